@@ -8,6 +8,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // BenchmarkPropose measures the time until a command is on disk and applied.
@@ -47,18 +49,15 @@ func BenchmarkStart(b *testing.B) {
 			data := b.TempDir()
 			n := start(b, data)
 			for i := 0; i < rows; i += 1000 {
-				if _, err := n.Propose(b.Context(), fill{i, 1000}); err != nil {
-					b.Fatal(err)
-				}
+				_, err := n.Propose(b.Context(), fill{i, 1000})
+				assert.NoError(b, err)
 			}
 			closeNode(b, n)
 			var opening time.Duration
 			for b.Loop() {
 				began := time.Now()
 				n, err := Open(Config{Data: data}, registry(), slog.New(slog.DiscardHandler), nil)
-				if err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, err)
 				opening += time.Since(began)
 				awaitReady(b, n)
 				b.StopTimer()

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) {
@@ -100,9 +101,7 @@ func openNode(t testing.TB, data string, tune func(*raft.Config)) *Node {
 		tune = func(*raft.Config) {}
 	}
 	n, err := open(Config{Data: data}, registry(), slog.New(slog.DiscardHandler), nil, tune)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() {
 		if err := n.Close(); err != nil {
 			t.Error(err)
@@ -123,24 +122,18 @@ func awaitReady(t testing.TB, n *Node) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	if err := n.Ready(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Ready(ctx))
 }
 
 func closeNode(t testing.TB, n *Node) {
 	t.Helper()
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Close())
 }
 
 func set(t testing.TB, n *Node, key, value string) int64 {
 	t.Helper()
 	times, err := state.Do[int64](context.Background(), n, put{key, value})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return times
 }
 
@@ -148,10 +141,9 @@ func set(t testing.TB, n *Node, key, value string) int64 {
 func get(t testing.TB, r state.Reader, key string) string {
 	t.Helper()
 	v := ""
-	if err := r.Read(context.Background(), func(q state.Querier) error {
+	err := r.Read(context.Background(), func(q state.Querier) error {
 		return q.QueryRowContext(context.Background(), `SELECT coalesce(max(value), '') FROM pair WHERE key = ?`, key).Scan(&v)
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	return v
 }

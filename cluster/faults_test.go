@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -29,9 +30,8 @@ func TestLeaderFailoverTime(t *testing.T) {
 			began := time.Now()
 			var stopped sync.WaitGroup
 			stopped.Go(func() { c.stop(lost) })
-			if _, err := n.Propose(t.Context(), put{"a", fmt.Sprint(round)}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := n.Propose(t.Context(), put{"a", fmt.Sprint(round)})
+			assert.NoError(t, err)
 			times = append(times, time.Since(began))
 			stopped.Wait()
 			c.start(lost)
@@ -81,7 +81,7 @@ func TestWritersThroughFaults(t *testing.T) {
 			from, to := round%3 != 1, round%3 != 2
 			c.cut(true, i, from, to)
 			before := done[(i+1)%3].Load() + done[(i+2)%3].Load()
-			waitFor(t, "the other nodes write", func() bool { return done[(i+1)%3].Load()+done[(i+2)%3].Load() > before+5 })
+			eventually.True(t, "the other nodes write", func() bool { return done[(i+1)%3].Load()+done[(i+2)%3].Load() > before+5 })
 			c.cut(false, i, true, true)
 			c.leader()
 		}
@@ -90,11 +90,10 @@ func TestWritersThroughFaults(t *testing.T) {
 		c.awaitConverged()
 		for i := range c.nodes {
 			var times int64
-			if err := c.nodes[0].Read(t.Context(), func(q state.Querier) error {
+			err := c.nodes[0].Read(t.Context(), func(q state.Querier) error {
 				return q.QueryRowContext(t.Context(), `SELECT coalesce(max(times), 0) FROM pair WHERE key = ?`, fmt.Sprint(i)).Scan(&times)
-			}); err != nil {
-				t.Fatal(err)
-			}
+			})
+			assert.NoError(t, err)
 			if lo, hi := done[i].Load(), done[i].Load()+unknown[i].Load(); times < lo || times > hi {
 				t.Errorf("node %d: applied %d times, acknowledged %d, unknown %d", i, times, lo, unknown[i].Load())
 			}

@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // testCluster is a cluster of several nodes in one process.
@@ -38,9 +39,7 @@ func startCluster(t testing.TB, voters int, configure func(*testCluster)) *testC
 	root := t.TempDir()
 	c.folder = func() string {
 		dir, err := os.MkdirTemp(root, "node")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return dir
 	}
 	c.log = slog.New(slog.DiscardHandler)
@@ -73,17 +72,13 @@ func (c *testCluster) add() int {
 func (c *testCluster) join(i int) {
 	c.t.Helper()
 	id, _, err := Identity(c.data[i])
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	c.ids[i] = id
 	c.start(i)
 	if i > 0 {
 		ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 		defer cancel()
-		if err := c.nodes[c.leader()].AddNonvoter(ctx, id); err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, c.nodes[c.leader()].AddNonvoter(ctx, id))
 	}
 	awaitReady(c.t, c.nodes[i])
 }
@@ -93,9 +88,7 @@ func (c *testCluster) promote(i int) {
 	c.t.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
 	defer cancel()
-	if err := c.nodes[i].Promote(ctx, c.ids[i]); err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, c.nodes[i].Promote(ctx, c.ids[i]))
 }
 
 // open opens a node that is stopped.
@@ -116,9 +109,7 @@ func (c *testCluster) open(i int) (*Node, error) {
 func (c *testCluster) start(i int) {
 	c.t.Helper()
 	n, err := c.open(i)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	c.nodes[i] = n
 }
 
@@ -144,7 +135,7 @@ func (c *testCluster) cut(cut bool, i int, from, to bool) {
 func (c *testCluster) leader(except ...int) int {
 	c.t.Helper()
 	at := -1
-	waitFor(c.t, "a node leads", func() bool {
+	eventually.True(c.t, "a node leads", func() bool {
 		at = slices.IndexFunc(c.nodes, func(n *Node) bool { return n != nil && !slices.Contains(except, slices.Index(c.nodes, n)) && n.Leads() })
 		return at >= 0
 	})
@@ -178,9 +169,7 @@ func (c *testCluster) awaitConverged() {
 			c.t.Fatalf("node %d: %v", i, err)
 		}
 		hash, _, err := n.Hash(context.Background())
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, err)
 		hashes[hash] = append(hashes[hash], i)
 	}
 	if len(hashes) != 1 {

@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/ballast"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -104,9 +105,7 @@ func TestWritesResumeAfterSpaceIsFreed(t *testing.T) {
 			t.Logf("writes resumed %v after space was freed", time.Since(freedAt))
 		}
 		hash, _, err := n.Hash(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		closeNode(t, n)
 		n = start(t, folder)
 		if again, _, err := n.Hash(t.Context()); err != nil || again != hash {
@@ -140,9 +139,7 @@ func TestStartOnFullDiskWithoutBallast(t *testing.T) {
 		n := start(t, folder)
 		set(t, n, "a", "1")
 		crashed := filepath.Join(folder, "crashed") // its last change is only in the WAL
-		if err := os.CopyFS(filepath.Join(crashed, dirName), os.DirFS(n.dir)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.CopyFS(filepath.Join(crashed, dirName), os.DirFS(n.dir)))
 		closeNode(t, n)
 		for _, data := range []string{folder, crashed} {
 			freeSpace := smalldisk.Fill(t, folder)
@@ -151,7 +148,7 @@ func TestStartOnFullDiskWithoutBallast(t *testing.T) {
 				t.Errorf("got %q", v)
 			}
 			freeSpace()
-			waitFor(t, "the disk has space", func() bool { return !n.Status().DiskFull })
+			eventually.True(t, "the disk has space", func() bool { return !n.Status().DiskFull })
 			set(t, n, "a", "2")
 			closeNode(t, n)
 		}
@@ -197,7 +194,7 @@ func TestElectionOnFullDisk(t *testing.T) {
 		done := make(chan error, 1)
 		big := make([]byte, 2<<20) // more than what was allocated
 		go func() { done <- g.Set([]byte("vote"), big) }()
-		waitFor(t, "the log is full", func() bool { return n.Status().DiskFull && n.logFull.Load() })
+		eventually.True(t, "the log is full", func() bool { return n.Status().DiskFull && n.logFull.Load() })
 		freeSpace()
 		if err := <-done; err != nil {
 			t.Error(err)
@@ -207,13 +204,4 @@ func TestElectionOnFullDisk(t *testing.T) {
 	})
 }
 
-// waitFor polls until ok returns true.
-func waitFor(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
+var eventually = assert.Poller{Timeout: 10 * time.Second, Interval: time.Millisecond}

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -61,16 +62,10 @@ func startIdler(t *testing.T, data string) (pid int) {
 	c.Env = append(os.Environ(), idlerVariable+"="+data)
 	c.Stderr = t.Output()
 	in, err := c.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	out, err := c.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, c.Start())
 	r := bufio.NewReader(out)
 	t.Cleanup(func() {
 		_ = in.Close()
@@ -89,7 +84,7 @@ func startIdler(t *testing.T, data string) (pid int) {
 func describeFiles(t *testing.T, folder string) string {
 	t.Helper()
 	var b strings.Builder
-	if err := filepath.WalkDir(folder, func(path string, d fs.DirEntry, err error) error {
+	err := filepath.WalkDir(folder, func(path string, d fs.DirEntry, err error) error {
 		if err != nil {
 			return err
 		}
@@ -99,9 +94,8 @@ func describeFiles(t *testing.T, folder string) string {
 		}
 		fmt.Fprintf(&b, "%s: %d bytes, changed at %v\n", path, i.Size(), i.ModTime().UnixNano())
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	return b.String()
 }
 

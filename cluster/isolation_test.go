@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -49,14 +50,14 @@ func TestStalledDisk(t *testing.T) {
 			_, err := n.Propose(context.Background(), slow{})
 			unknown <- err
 		}()
-		waitFor(t, "all nodes are severed", func() bool {
+		eventually.True(t, "all nodes are severed", func() bool {
 			return c.nodes[0].Status().Severed && c.nodes[1].Status().Severed && c.nodes[2].Status().Severed
 		})
 		for _, n := range c.nodes {
 			checkIsolated(t, n)
 		}
 		close(stalled)
-		waitFor(t, "the node has a leader again", func() bool {
+		eventually.True(t, "the node has a leader again", func() bool {
 			s := n.Status()
 			return !s.Severed && s.Leader != ""
 		})
@@ -68,11 +69,11 @@ func TestStalledDisk(t *testing.T) {
 		i = c.leader()
 		n = c.nodes[i]
 		done := n.watchdog.watch("log")
-		waitFor(t, "the node is severed", func() bool { return n.Status().Severed })
+		eventually.True(t, "the node is severed", func() bool { return n.Status().Severed })
 		checkIsolated(t, n)
 		set(t, c.nodes[c.leader(i)], "a", "3")
 		done()
-		waitFor(t, "the node is reconnected", func() bool { return !n.Status().Severed })
+		eventually.True(t, "the node is reconnected", func() bool { return !n.Status().Severed })
 		set(t, n, "a", "4")
 		c.awaitConverged()
 	})
@@ -85,9 +86,7 @@ func TestFailedLeaderStepsDown(t *testing.T) {
 	for name, inject := range map[string]func(t *testing.T, n, other *Node){
 		"its state": func(t *testing.T, n, other *Node) { // diverges from the others
 			data, err := n.reg.Encode(put{"a", "of its own"}, time.Now())
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			n.machine.Apply(&raft.Log{Index: n.machine.Applied() + 1, Type: raft.LogCommand, Data: data})
 			set(t, other, "b", "1")
 			if err := other.Compare(t.Context()); err != nil {
@@ -110,7 +109,7 @@ func TestFailedLeaderStepsDown(t *testing.T) {
 				set(t, n, "a", "1")
 				c.awaitConverged()
 				inject(t, n, c.nodes[c.other(i)])
-				waitFor(t, "the node is severed with an error", func() bool { return n.Status().Severed && n.Err() != nil })
+				eventually.True(t, "the node is severed with an error", func() bool { return n.Status().Severed && n.Err() != nil })
 				checkIsolated(t, n)
 				n.updateIsolation() // a second update changes nothing
 				checkIsolated(t, n)
@@ -141,11 +140,9 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		lead := func() {
 			t.Helper()
 			if c.leader() != 0 {
-				if err := c.nodes[1].TransferLeadership(t.Context(), c.ids[0]); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, c.nodes[1].TransferLeadership(t.Context(), c.ids[0]))
 			}
-			waitFor(t, "the first node leads", c.nodes[0].Leads)
+			eventually.True(t, "the first node leads", c.nodes[0].Leads)
 		}
 		lead()
 		n := c.nodes[1]
@@ -154,7 +151,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 		began := time.Now()
 		set(t, n, "a", "1")
 		t.Logf("next write after %v", time.Since(began))
-		waitFor(t, "the first node steps down", func() bool { return !c.nodes[0].Leads() })
+		eventually.True(t, "the first node steps down", func() bool { return !c.nodes[0].Leads() })
 		if c.leader() == 0 {
 			t.Error("the node with the full disk is still the leader")
 		}
@@ -162,7 +159,7 @@ func TestLeaderWithFullDisk(t *testing.T) {
 			t.Errorf("write on the node with the full disk: %v", err)
 		}
 		freeSpace()
-		waitFor(t, "the disk has space", func() bool { return !c.nodes[0].Status().DiskFull })
+		eventually.True(t, "the disk has space", func() bool { return !c.nodes[0].Status().DiskFull })
 		set(t, c.nodes[0], "a", "2")
 
 		// Without the free space check, the node fills the disk.
@@ -174,13 +171,12 @@ func TestLeaderWithFullDisk(t *testing.T) {
 			if k == 1000 {
 				t.Fatal("the disk does not fill up")
 			}
-			if _, err := n.Propose(t.Context(), put{"b", fmt.Sprint(k, big)}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := n.Propose(t.Context(), put{"b", fmt.Sprint(k, big)})
+			assert.NoError(t, err)
 		}
 		set(t, n, "a", "3")
 		freeSpace()
-		waitFor(t, "the disk has space", func() bool { return !c.nodes[0].Status().DiskFull })
+		eventually.True(t, "the disk has space", func() bool { return !c.nodes[0].Status().DiskFull })
 		set(t, c.nodes[0], "a", "4")
 		c.awaitConverged()
 	})
@@ -193,9 +189,7 @@ func TestIdentityRecordsThatLogExists(t *testing.T) {
 		t.Helper()
 		raw, err := os.ReadFile(filepath.Join(c.data[0], dirName, identityFile))
 		var f identityRecord
-		if err := errors.Join(err, json.Unmarshal(raw, &f)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, json.Unmarshal(raw, &f)))
 		return f.Begun
 	}
 	if !hasLog() {

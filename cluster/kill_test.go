@@ -18,6 +18,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -162,12 +163,8 @@ func runAndKill(t *testing.T, data string, after int, wait time.Duration, env ..
 	var stderr strings.Builder
 	c.Stderr = &stderr
 	out, err := c.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, c.Start())
 	kill := func() { time.AfterFunc(wait, func() { _ = c.Process.Kill() }) }
 	if after == 0 {
 		kill()
@@ -192,17 +189,13 @@ func runAndKill(t *testing.T, data string, after int, wait time.Duration, env ..
 func checkReplay(t *testing.T, data, hash string, index uint64) {
 	t.Helper()
 	copied := t.TempDir()
-	if err := os.CopyFS(copied, os.DirFS(data)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.CopyFS(copied, os.DirFS(data)))
 	files, err := filepath.Glob(filepath.Join(copied, "cluster", "state.db*"))
 	if err != nil || len(files) == 0 {
 		t.Fatal("no state in the copy", err)
 	}
 	for _, f := range files {
-		if err := os.Remove(f); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Remove(f))
 	}
 	n := openNode(t, copied, keepWhole)
 	awaitReady(t, n)

@@ -6,6 +6,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/testkit/assert"
 )
 
 type countingPipeline struct {
@@ -64,9 +66,8 @@ func TestIdlePipelineWaits(t *testing.T) {
 			start := time.Now()
 			time.AfterFunc(event, func() { tt.event(p.pacer) })
 			for range 2 {
-				if _, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 3, LeaderCommitIndex: 3}, nil); err != nil {
-					t.Fatal(err)
-				}
+				_, err := p.AppendEntries(&raft.AppendEntriesRequest{Term: 1, PrevLogEntry: 3, LeaderCommitIndex: 3}, nil)
+				assert.NoError(t, err)
 			}
 			if took := time.Since(start); took != tt.want || inner.sent != tt.sent {
 				t.Errorf("%s: sent %d requests in %v, want %d in %v", name, inner.sent, took, tt.sent, tt.want)

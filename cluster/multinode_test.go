@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestEveryNodeAcceptsWrites(t *testing.T) {
@@ -82,7 +83,7 @@ func TestWithoutQuorum(t *testing.T) {
 		c.stop(c.other(i))
 		c.stop(c.other(i))
 		n := c.nodes[i]
-		waitFor(t, "the quorum is lost", func() bool { return !n.Quorum() })
+		eventually.True(t, "the quorum is lost", func() bool { return !n.Quorum() })
 		ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 		defer cancel()
 		if _, err := n.Propose(ctx, put{"a", "2"}); !errors.Is(err, state.ErrUnavailable) {
@@ -106,17 +107,13 @@ func TestLeadershipMoves(t *testing.T) {
 		c := startCluster(t, 3, nil)
 		i := c.leader()
 		follower := c.nodes[c.other(i)]
-		if err := follower.TransferLeadership(t.Context(), ""); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, follower.TransferLeadership(t.Context(), ""))
 		j := c.leader(i)
-		if err := c.nodes[i].Demote(t.Context(), c.ids[i]); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.nodes[i].Demote(t.Context(), c.ids[i]))
 		if err := c.nodes[i].Remove(t.Context(), c.ids[i]); err != nil && !errors.Is(err, state.ErrUnknownOutcome) {
 			t.Fatal(err)
 		}
-		waitFor(t, "two servers remain", func() bool { return len(c.nodes[j].Servers()) == 2 })
+		eventually.True(t, "two servers remain", func() bool { return len(c.nodes[j].Servers()) == 2 })
 		set(t, c.nodes[j], "a", "1")
 	})
 }
@@ -170,7 +167,7 @@ func TestConsistentEndsOnClose(t *testing.T) {
 		i := c.other(c.leader())
 		n := c.nodes[i]
 		c.cut(true, i, true, true)
-		waitFor(t, "the node has no leader", func() bool { return n.Leader() == "" })
+		eventually.True(t, "the node has no leader", func() bool { return n.Leader() == "" })
 		result := make(chan error, 1)
 		go func() { result <- n.consistent(t.Context()) }() // Consistent would give up on an isolated node
 		synctest.Wait()
@@ -207,12 +204,10 @@ func TestRemovedNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := startCluster(t, 3, nil)
 		i := c.other(c.leader())
-		if err := c.nodes[i].Remove(t.Context(), c.ids[i]); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.nodes[i].Remove(t.Context(), c.ids[i]))
 		check := func() {
 			t.Helper()
-			waitFor(t, "the node is removed", func() bool { return c.nodes[i].Status().Removed })
+			eventually.True(t, "the node is removed", func() bool { return c.nodes[i].Status().Removed })
 			if _, err := c.nodes[i].Propose(t.Context(), put{"a", "1"}); !errors.Is(err, state.ErrUnavailable) || !errors.Is(err, ErrRemoved) {
 				t.Errorf("Propose on a removed node: %v", err)
 			}
@@ -226,10 +221,8 @@ func TestRemovedNode(t *testing.T) {
 		c.start(i)
 		check()
 		// The node rejoins with its existing data.
-		if err := c.nodes[c.leader()].AddNonvoter(t.Context(), c.ids[i]); err != nil {
-			t.Fatal(err)
-		}
-		waitFor(t, "the node is a member again", func() bool { return !c.nodes[i].Status().Removed })
+		assert.NoError(t, c.nodes[c.leader()].AddNonvoter(t.Context(), c.ids[i]))
+		eventually.True(t, "the node is a member again", func() bool { return !c.nodes[i].Status().Removed })
 		c.awaitConverged()
 	})
 }

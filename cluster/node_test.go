@@ -18,6 +18,7 @@ import (
 
 	"shoal/cluster/logstore"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestChangesSurviveARestart(t *testing.T) {
@@ -132,9 +133,7 @@ func TestSnapshotsKeepTheLogShort(t *testing.T) {
 		t.Errorf("the log goes from %d to %d", first, last)
 	}
 	hash, _, err := n.Hash(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	closeNode(t, n)
 	n = openNode(t, data, tune)
 	if again, _, err := n.Hash(t.Context()); err != nil || again != hash {
@@ -153,19 +152,13 @@ func TestLongLogIsReplayed(t *testing.T) {
 	last := n.Status().LastLog
 	for i := range uint64(many) {
 		b, err := n.reg.Encode(put{fmt.Sprint(i % 50), fmt.Sprint(i)}, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		logs = append(logs, &raft.Log{Index: last + 1 + i, Term: n.Status().Term, Type: raft.LogCommand, Data: b})
 	}
 	closeNode(t, n)
 	s, err := logstore.Open(filepath.Join(data, "cluster", "log.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(s.StoreLogs(logs), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, errors.Join(s.StoreLogs(logs), s.Close()))
 	n = start(t, data)
 	if v := get(t, n, "49"); v != fmt.Sprint(many-1) {
 		t.Errorf("got %q", v)
@@ -182,13 +175,9 @@ func TestLostStateIsRebuiltFromLog(t *testing.T) {
 		set(t, n, fmt.Sprint(i), "v")
 	}
 	hash, _, err := n.Hash(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	closeNode(t, n)
-	if err := os.Remove(filepath.Join(data, "cluster", "state.db")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Remove(filepath.Join(data, "cluster", "state.db")))
 	n = start(t, data)
 	if again, _, err := n.Hash(t.Context()); err != nil || again != hash {
 		t.Errorf("the hash was %s and is %s (%v)", hash, again, err)
@@ -200,26 +189,19 @@ func TestInterruptedFirstStart(t *testing.T) {
 	for name, until := range map[string]func(t *testing.T, folder string){
 		"the folder": func(*testing.T, string) {},
 		"the name": func(t *testing.T, f string) {
-			if _, err := loadIdentity(f, true); err != nil {
-				t.Fatal(err)
-			}
+			_, err := loadIdentity(f, true)
+			assert.NoError(t, err)
 		},
 		"the term": func(t *testing.T, f string) {
 			_, err := loadIdentity(f, true)
 			s, err2 := logstore.Open(filepath.Join(f, "log.db"))
-			if err := errors.Join(err, err2); err != nil {
-				t.Fatal(err)
-			}
-			if err := errors.Join(s.SetUint64([]byte("CurrentTerm"), 1), s.Close()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(err, err2))
+			assert.NoError(t, errors.Join(s.SetUint64([]byte("CurrentTerm"), 1), s.Close()))
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			data := t.TempDir()
-			if err := os.Mkdir(filepath.Join(data, "cluster"), 0o700); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.Mkdir(filepath.Join(data, "cluster"), 0o700))
 			until(t, filepath.Join(data, "cluster"))
 			set(t, start(t, data), "a", "1")
 		})
@@ -275,9 +257,7 @@ func TestLogFailure(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n := start(t, t.TempDir())
 			set(t, n, "a", "1")
-			if err := os.Truncate(filepath.Join(n.dir, "log.db"), 8192); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.Truncate(filepath.Join(n.dir, "log.db"), 8192))
 			inject(t, n)
 			<-n.logFailed
 			if _, err := n.Propose(t.Context(), put{"a", "3"}); !errors.Is(err, state.ErrUnavailable) || !errors.Is(err, logstore.ErrDamaged) {
@@ -296,17 +276,13 @@ func TestLogFailure(t *testing.T) {
 func TestMetrics(t *testing.T) {
 	r := prometheus.NewRegistry()
 	n, err := Open(Config{Data: t.TempDir()}, registry(), slog.New(slog.DiscardHandler), r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { closeNode(t, n) })
 	awaitReady(t, n)
 	set(t, n, "a", "1")
 	_, _ = n.Propose(t.Context(), put{"a", ""})
 	all, err := r.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	got := map[string]float64{}
 	for _, f := range all {
 		for _, m := range f.Metric {

@@ -15,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -96,14 +97,14 @@ func TestRepairOnFullDisk(t *testing.T) {
 		closeNode(t, n)
 		flipText(stateName, lastValue)(t, n.dir)
 		filler := filepath.Join(data, "placeholder")
-		fatalIf(t, os.WriteFile(filler, make([]byte, 300<<10), 0o600))
+		assert.NoError(t, os.WriteFile(filler, make([]byte, 300<<10), 0o600))
 		free := smalldisk.Fill(t, data)
 		for range 2 { // without any space, and with enough to begin
 			_, err := Open(Config{Data: data}, registry(), slog.New(slog.DiscardHandler), nil)
 			if e, ok := errors.AsType[*damage.Error](err); !ok || !e.DiskFull {
 				t.Fatalf("got %v, want damage and a full disk", err)
 			}
-			fatalIf(t, os.RemoveAll(filler))
+			assert.NoError(t, os.RemoveAll(filler))
 		}
 		free()
 		if got := get(t, start(t, data), "a"); got != lastValue {
@@ -122,7 +123,7 @@ func TestUnreadableFileIsRepaired(t *testing.T) {
 			data := copyData(t, c.stopped)
 			paths, _ := filepath.Glob(filepath.Join(data, dirName, pattern))
 			// Address 0 is never mapped, so reads fail with EIO.
-			fatalIf(t, errors.Join(os.Remove(paths[0]), os.Symlink("/proc/self/mem", paths[0])))
+			assert.NoError(t, errors.Join(os.Remove(paths[0]), os.Symlink("/proc/self/mem", paths[0])))
 			if refusal := c.open(t, data); refusal != nil || len(damage.Repairs(data)) != 1 {
 				t.Errorf("refusal = %v, repairs = %+v", refusal, damage.Repairs(data))
 			}

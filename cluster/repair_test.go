@@ -17,6 +17,7 @@ import (
 	"shoal/cluster/logstore"
 	"shoal/internal/sys/ballast"
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -28,17 +29,10 @@ const (
 // inject damages the files in a cluster directory.
 type inject func(t *testing.T, dir string)
 
-func fatalIf(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func readFile(t *testing.T, path ...string) []byte {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(path...))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return b
 }
 
@@ -49,7 +43,7 @@ func editFile(pattern string, edit func([]byte) []byte) inject {
 			t.Fatalf("no file matches %s", pattern)
 		}
 		for _, path := range paths {
-			fatalIf(t, os.WriteFile(path, edit(readFile(t, path)), 0o600))
+			assert.NoError(t, os.WriteFile(path, edit(readFile(t, path)), 0o600))
 		}
 	}
 }
@@ -68,7 +62,7 @@ func flipText(name, text string) inject {
 func removeFiles(names ...string) inject {
 	return func(t *testing.T, dir string) {
 		for _, name := range names {
-			fatalIf(t, os.Remove(filepath.Join(dir, name)))
+			assert.NoError(t, os.Remove(filepath.Join(dir, name)))
 		}
 	}
 }
@@ -76,8 +70,8 @@ func removeFiles(names ...string) inject {
 func deleteEntries(low, high uint64) inject {
 	return func(t *testing.T, dir string) {
 		s, err := logstore.Open(filepath.Join(dir, logFile))
-		fatalIf(t, err)
-		fatalIf(t, errors.Join(s.DeleteRange(low, high), s.Close()))
+		assert.NoError(t, err)
+		assert.NoError(t, errors.Join(s.DeleteRange(low, high), s.Close()))
 	}
 }
 
@@ -87,10 +81,10 @@ func both(a, b inject) inject { return func(t *testing.T, dir string) { a(t, dir
 func copyData(t *testing.T, from string) string {
 	to := t.TempDir()
 	entries, err := os.ReadDir(filepath.Join(from, dirName))
-	fatalIf(t, errors.Join(err, os.Mkdir(filepath.Join(to, dirName), 0o700)))
+	assert.NoError(t, errors.Join(err, os.Mkdir(filepath.Join(to, dirName), 0o700)))
 	for _, e := range entries {
 		if e.Name() != ballast.FileName {
-			fatalIf(t, os.WriteFile(filepath.Join(to, dirName, e.Name()), readFile(t, from, dirName, e.Name()), 0o600))
+			assert.NoError(t, os.WriteFile(filepath.Join(to, dirName, e.Name()), readFile(t, from, dirName, e.Name()), 0o600))
 		}
 	}
 	return to
@@ -110,7 +104,7 @@ func newCrashImages(t *testing.T, compact bool) (c crashImages) {
 	var synced int
 	for i := range 50 {
 		if i == 25 && compact {
-			fatalIf(t, n.raft.Snapshot().Error())
+			assert.NoError(t, n.raft.Snapshot().Error())
 		} else if i == 46 {
 			synced = len(readFile(t, n.path(stateName+walSuffix)))
 		}
@@ -118,9 +112,9 @@ func newCrashImages(t *testing.T, compact bool) (c crashImages) {
 	}
 	set(t, n, "last", lastValue)
 	hash, _, err := n.Hash(t.Context())
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	c.id, c.hash, c.killed, c.powerCut = n.id, hash, copyData(t, c.stopped), copyData(t, c.stopped)
-	fatalIf(t, os.Truncate(filepath.Join(c.powerCut, dirName, stateName+walSuffix), int64(synced)))
+	assert.NoError(t, os.Truncate(filepath.Join(c.powerCut, dirName, stateName+walSuffix), int64(synced)))
 	closeNode(t, n)
 	return c
 }
@@ -132,7 +126,7 @@ func (c crashImages) open(t *testing.T, data string) *damage.Error {
 	if refusal, ok := errors.AsType[*damage.Error](err); ok {
 		return refusal
 	}
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	defer closeNode(t, n)
 	awaitReady(t, n)
 	n.checkBaseCopy()
@@ -295,7 +289,7 @@ func TestIntactNodeIsNotRepaired(t *testing.T) {
 func TestNewerIdentityIsNotDamage(t *testing.T) {
 	n := start(t, t.TempDir())
 	closeNode(t, n)
-	fatalIf(t, damage.WriteFile(n.path(identityFile), []byte(`{"version":3,"id":"x"}`)))
+	assert.NoError(t, damage.WriteFile(n.path(identityFile), []byte(`{"version":3,"id":"x"}`)))
 	if _, _, err := Identity(n.dataDir()); err == nil || !strings.Contains(err.Error(), "newer version") {
 		t.Errorf("got %v", err)
 	}

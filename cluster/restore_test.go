@@ -12,19 +12,16 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/fsm"
+	"shoal/internal/testkit/assert"
 )
 
 // backupFile writes a copy of a node's state to a new file.
 func backupFile(t *testing.T, n *Node) (path string, index uint64) {
 	t.Helper()
 	f, err := os.CreateTemp(t.TempDir(), "copy")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	index, err = n.WriteCopy(f)
-	if err := errors.Join(err, f.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, f.Close()))
 	return f.Name(), index
 }
 
@@ -39,9 +36,7 @@ func TestRestore(t *testing.T) {
 	set(t, old, "a", "later")
 	data := t.TempDir()
 	id, at, err := Restore(data, path, 7, registry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if at != index || id == old.id {
 		t.Errorf("node %s at %d, the copy is at %d", id, at, index)
 	}
@@ -56,9 +51,7 @@ func TestRestore(t *testing.T) {
 		n, err := open(Config{Data: data, Link: link, Joined: joined}, registry(), slog.New(slog.DiscardHandler), nil, func(c *raft.Config) {
 			c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 8, 64, 50*time.Millisecond
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if !joined {
 			awaitReady(t, n)
 		}
@@ -74,19 +67,15 @@ func TestRestore(t *testing.T) {
 	for range 100 {
 		set(t, n, "c", "new")
 	}
-	waitFor(t, "the log is compacted", func() bool {
+	eventually.True(t, "the log is compacted", func() bool {
 		first, err := n.store.FirstIndex()
 		return err == nil && first > index+1
 	})
 	second := t.TempDir()
 	secondID, _, err := Identity(second)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m, secondLink := open(second, secondID, true)
-	if err := n.AddNonvoter(t.Context(), secondID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.AddNonvoter(t.Context(), secondID))
 	awaitReady(t, m)
 	if a, b := get(t, m, "a"), get(t, m, "c"); a != "new" || b != "new" {
 		t.Errorf("the second reads %q and %q", a, b)
@@ -101,7 +90,7 @@ func TestRestore(t *testing.T) {
 	n, link = open(data, id, true)
 	defer link.close()
 	defer closeNode(t, n)
-	waitFor(t, "the write is applied", func() bool { return get(t, n, "b") == "by the second" })
+	eventually.True(t, "the write is applied", func() bool { return get(t, n, "b") == "by the second" })
 }
 
 // TestRestoreRefuses covers invalid copies and folders that already hold a node.
@@ -113,9 +102,7 @@ func TestRestoreRefuses(t *testing.T) {
 		t.Errorf("restore over an existing node: %v", err)
 	}
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	at := strings.LastIndex(string(whole), "a value that can be found")
 	if at < 0 {
 		t.Fatal("the copy lacks the written value")
@@ -124,9 +111,7 @@ func TestRestoreRefuses(t *testing.T) {
 	damaged[at] ^= 1
 	for what, content := range map[string][]byte{"a bit": damaged, "half": whole[:len(whole)/2], "nothing": nil, "text": []byte("no state")} {
 		path := filepath.Join(t.TempDir(), "copy")
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, content, 0o600))
 		if _, _, err := Restore(t.TempDir(), path, 1, registry()); !errors.Is(err, fsm.ErrDamaged) {
 			t.Errorf("%s: %v", what, err)
 		}

@@ -10,6 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 )
 
 func (c *testCluster) damage(t *testing.T, i int, h inject) {
@@ -44,7 +45,7 @@ func TestMemberRepair(t *testing.T) {
 					c.awaitConverged()
 					for _, n := range c.nodes {
 						if compact {
-							fatalIf(t, n.raft.Snapshot().Error())
+							assert.NoError(t, n.raft.Snapshot().Error())
 						}
 					}
 					// Each repair needs the vote of the node that was repaired before.

@@ -12,15 +12,14 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // entry returns a log entry stamped with a term.
 func entry(t testing.TB, n *Node, index, term, stamped uint64, c state.Command) *raft.Log {
 	t.Helper()
 	data, err := n.reg.Encode(c, time.Now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return &raft.Log{Index: index, Term: term, Type: raft.LogCommand, Data: data, Extensions: stamp{7, stamped}.bytes()}
 }
 
@@ -55,11 +54,10 @@ func TestEntryFromAnotherTermIsSkipped(t *testing.T) {
 	if err := n.awaitApplied(t.Context(), at+4); err != nil {
 		t.Error(err)
 	}
-	if err := n.store.StoreLogs([]*raft.Log{ // store the same entries in the log
+	err := n.store.StoreLogs([]*raft.Log{ // store the same entries in the log
 		entry(t, n, at+1, term, term, put{"a", "2"}), late, entry(t, n, at+3, term+1, term+1, put{"b", "3"}), entry(t, n, at+4, term+1, term, put{"a", "too late"}),
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	if index, err := n.lastCommand(at + 4); err != nil || index != at+3 {
 		t.Errorf("the last command is %d of %d (%v)", index, at+4, err)
 	}
@@ -93,13 +91,9 @@ func sendRequest(t *testing.T, n *Node, q ...[]byte) (response, error) {
 	near, far := net.Pipe()
 	go n.serve("other", far)
 	defer near.Close()
-	if err := send(near, q...); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, send(near, q...))
 	raw, err := receive(near, maxResponseSize)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return parseResponse(raw)
 }
 

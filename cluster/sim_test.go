@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -36,9 +37,7 @@ func TestPartitionsInVirtualTime(t *testing.T) {
 			c.folder = func() string {
 				folders++
 				f := fmt.Sprintf("%s/%d", base, folders)
-				if err := os.Mkdir(f, 0o700); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, os.Mkdir(f, 0o700))
 				return f
 			}
 		})
@@ -78,11 +77,10 @@ func TestPartitionsInVirtualTime(t *testing.T) {
 		}
 		c.awaitConverged()
 		var times int64
-		if err := c.nodes[0].Read(context.Background(), func(q state.Querier) error {
+		err := c.nodes[0].Read(context.Background(), func(q state.Querier) error {
 			return q.QueryRowContext(context.Background(), `SELECT times FROM pair WHERE key = 'a'`).Scan(&times)
-		}); err != nil {
-			t.Fatal(err)
-		}
+		})
+		assert.NoError(t, err)
 		if times < done.Load() || times > done.Load()+unknown.Load() {
 			t.Errorf("applied %d times, acknowledged %d, unknown %d", times, done.Load(), unknown.Load())
 		}

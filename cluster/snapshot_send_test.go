@@ -14,6 +14,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestWipedNodeReceivesSnapshot checks that a node gets a copy of the state when the log is too
@@ -29,23 +31,18 @@ func TestWipedNodeReceivesSnapshot(t *testing.T) {
 		i := c.other(c.leader())
 		c.stop(i)
 		n := c.nodes[c.leader()]
-		if _, err := n.Propose(t.Context(), fill{0, 1000}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := n.Propose(t.Context(), fill{0, 1000})
+		assert.NoError(t, err)
 		for k := range 100 {
 			set(t, n, fmt.Sprint("key", k%7), fmt.Sprint(k))
 		}
-		waitFor(t, "the log is compacted", func() bool {
+		eventually.True(t, "the log is compacted", func() bool {
 			first, err := n.store.FirstIndex()
 			return err == nil && first > 20
 		})
-		if err := os.RemoveAll(filepath.Join(c.data[i], dirName)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.RemoveAll(filepath.Join(c.data[i], dirName)))
 		// A node that has lost its log must not vote under its old ID.
-		if err := n.Remove(t.Context(), c.ids[i]); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.Remove(t.Context(), c.ids[i]))
 		began := time.Now()
 		c.join(i)
 		t.Logf("rejoined after %v", time.Since(began))
@@ -75,21 +72,16 @@ func TestSnapshotTransferDoesNotBlock(t *testing.T) {
 	t.Parallel()
 	n := start(t, t.TempDir())
 	set(t, n, "a", "1")
-	if err := n.raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.raft.Snapshot().Error())
 	all, err := snapshotStore{n}.List()
 	if err != nil || len(all) != 1 {
 		t.Fatalf("the snapshots are %v (%v)", all, err)
 	}
 	meta, copied, err := snapshotStore{n}.Open(all[0].ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	head := make([]byte, 4)
-	if _, err := io.ReadFull(copied, head); err != nil {
-		t.Fatal(err)
-	}
+	_, err = io.ReadFull(copied, head)
+	assert.NoError(t, err)
 	set(t, n, "a", "2")
 	if err := n.raft.Snapshot().Error(); err != nil {
 		t.Errorf("snapshot during the transfer: %v", err)
@@ -109,9 +101,7 @@ func TestSnapshotTransferDoesNotBlock(t *testing.T) {
 			t.Fatalf("the snapshots are %v (%v)", all, err)
 		}
 		_, again, err := snapshotStore{n}.Open(all[0].ID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer again.Close()
 		found, err := filepath.Glob(filepath.Join(n.dir, "*.copy"))
 		if err != nil || len(found) != 1 || want != "" && found[0] != want {
@@ -123,9 +113,7 @@ func TestSnapshotTransferDoesNotBlock(t *testing.T) {
 	copies(first)
 	set(t, n, "a", "3")
 	copies(first)
-	if err := n.raft.Snapshot().Error(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.raft.Snapshot().Error())
 	if second := copies(""); second == first {
 		t.Error("the copy is older than its snapshot")
 	}
@@ -140,18 +128,13 @@ func TestSnapshotTransferDoesNotBlock(t *testing.T) {
 // TestSnapshotRateLimit checks the transfer rate in virtual time, including after a pause.
 func TestSnapshotRateLimit(t *testing.T) {
 	f, err := os.Create(filepath.Join(t.TempDir(), "copy"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Truncate(4 << 20); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, f.Truncate(4<<20))
 	synctest.Test(t, func(t *testing.T) {
 		o := newOutgoingReader(f, 1<<20)
 		began := time.Now()
-		if _, err := io.CopyN(io.Discard, o, 2<<20); err != nil {
-			t.Fatal(err)
-		}
+		_, err := io.CopyN(io.Discard, o, 2<<20)
+		assert.NoError(t, err)
 		time.Sleep(10 * time.Second)
 		held := time.Now()
 		if n, err := io.Copy(io.Discard, o); err != nil || n != 2<<20 {
@@ -219,9 +202,7 @@ func TestStandbyPromotion(t *testing.T) {
 func TestEmptyNodeIsNotPromoted(t *testing.T) {
 	data := t.TempDir()
 	id, _, err := Identity(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	link := newLink(t, newNetwork(), id)
 	defer link.close()
 	_, err = Open(Config{Data: data, Link: link, Joined: true, Promote: true}, registry(), slog.New(slog.DiscardHandler), nil)

@@ -12,6 +12,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/effect"
+	"shoal/internal/testkit/assert"
 )
 
 // slowMigration is a log handler that delays the state machine when it begins a migration.
@@ -36,9 +37,7 @@ func TestSlowMigrationKeepsLeader(t *testing.T) {
 		}
 		leader := r.nodes[r.leader()]
 		term := leader.Status().Term
-		if err := leader.Migrate(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, leader.Migrate(t.Context()))
 		r.awaitConverged()
 		r.checkHealthy(2)
 		if now := leader.Status().Term; now != term {
@@ -65,9 +64,8 @@ func TestLengthyCommandKeepsLeader(t *testing.T) {
 		c := startCluster(t, 3, nil)
 		leader := c.nodes[c.leader()]
 		term := leader.Status().Term
-		if _, err := leader.Propose(t.Context(), lengthy{}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := leader.Propose(t.Context(), lengthy{})
+		assert.NoError(t, err)
 		c.awaitConverged()
 		if now := leader.Status().Term; now != term {
 			t.Errorf("the command caused an election: term %d, was %d", now, term)

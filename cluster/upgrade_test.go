@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // label is a command that version 2 adds, with its own table.
@@ -144,9 +145,7 @@ func TestUpgradeInEveryOrder(t *testing.T) {
 					r.links[i].close()
 					r.versions[i] = 2
 					started, err := r.open(i)
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					mu.Lock()
 					r.nodes[i] = started
 					mu.Unlock()
@@ -154,9 +153,7 @@ func TestUpgradeInEveryOrder(t *testing.T) {
 					if step == 3 {
 						break
 					}
-					if err := r.raise(); err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, r.raise())
 					if _, err := started.Propose(t.Context(), label{"too early"}); !errors.Is(err, state.ErrNotYet) {
 						t.Errorf("after %d nodes the new command gives %v", step+1, err)
 					}
@@ -165,9 +162,9 @@ func TestUpgradeInEveryOrder(t *testing.T) {
 					}
 					r.checkHealthy(1)
 				}
-				waitFor(t, "the command set is raised", func() bool { return r.raise() == nil })
+				eventually.True(t, "the command set is raised", func() bool { return r.raise() == nil })
 				for i, n := range r.nodes {
-					waitFor(t, "the new command set is active", func() bool { return n.Versions().Commands == 2 })
+					eventually.True(t, "the new command set is active", func() bool { return n.Versions().Commands == 2 })
 					if _, err := n.Propose(t.Context(), label{fmt.Sprint(i)}); err != nil {
 						t.Errorf("node %d: %v", i, err)
 					}
@@ -208,11 +205,9 @@ func TestOldBinaryAfterUpgrade(t *testing.T) {
 				if !seen {
 					r.stop(i)
 				}
-				if err := r.raise(); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, r.raise())
 				if seen {
-					waitFor(t, "the new command set is active", func() bool { return r.nodes[i].Versions().Commands == 2 })
+					eventually.True(t, "the new command set is active", func() bool { return r.nodes[i].Versions().Commands == 2 })
 					r.stop(i)
 				}
 				r.versions[i] = 1
@@ -223,11 +218,9 @@ func TestOldBinaryAfterUpgrade(t *testing.T) {
 						t.Fatalf("Open = %v, want ErrTooNew", err)
 					}
 				} else {
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					r.nodes[i] = n
-					waitFor(t, "the node is severed with an error", func() bool {
+					eventually.True(t, "the node is severed with an error", func() bool {
 						s := n.Status()
 						return s.Err != nil && s.Severed
 					})

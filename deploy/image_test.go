@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -31,13 +32,9 @@ type imageParts struct{ root, loader, card string }
 func writeImageFile(t *testing.T, path, content string) {
 	t.Helper()
 	err := os.MkdirAll(filepath.Dir(path), 0o755)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	err = os.WriteFile(path, []byte(content), 0o644)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 }
 
 func compileTree(t *testing.T, path, source string) {
@@ -101,9 +98,7 @@ func TestImageCheckNeedsWiFiAddress(t *testing.T) {
 	p := newPi5Card(t)
 	tree := p.card + "/bcm2712d0-rpi-5-b.dtb"
 	original, err := os.ReadFile(tree)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name, edit := range map[string][]string{
 		"no alias":            {"-d", tree, "/aliases", "wifi0"},
 		"alias of other node": {"-t", "s", tree, "/aliases", "wifi0", "/ethernet"},

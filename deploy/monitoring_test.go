@@ -8,6 +8,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // promtool is installed by "make deps".
@@ -16,9 +18,7 @@ const promtool = "../build/tools/promtool"
 func read(t *testing.T, name string) string {
 	t.Helper()
 	text, err := os.ReadFile(name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(text)
 }
 
@@ -49,9 +49,7 @@ func TestDashboardQueriesParse(t *testing.T) {
 		}
 	}
 	file := filepath.Join(t.TempDir(), "rules.yaml")
-	if err := os.WriteFile(file, rules, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, rules, 0o600))
 	run(t, promtool, "check", "rules", file)
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -59,9 +60,7 @@ func TestFinishRelease(t *testing.T) {
 	for _, board := range boards {
 		name := filepath.Join(dir, "shoal-"+board+"-1.0")
 		for _, extension := range []string{".img", ".raucb"} {
-			if err := os.WriteFile(name+extension, content(board), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.WriteFile(name+extension, content(board), 0o600))
 		}
 		run(t, "xz", name+".img")
 	}
@@ -97,9 +96,7 @@ func TestFinishRelease(t *testing.T) {
 	for i, image := range list.OS {
 		want, file := content(boards[i]), "shoal-"+boards[i]+"-1.0.img.xz"
 		info, err := os.Stat(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, err := time.Parse(time.DateOnly, image.Date); err != nil || image.Name == "" || image.Description == "" ||
 			image.URL != "https://example.org/1.0/"+file || image.Icon != "https://example.org/1.0/shoal.svg" ||
 			image.Size != len(want) || image.SHA256 != fmt.Sprintf("%x", sha256.Sum256(want)) || image.DownloadSize != info.Size() {

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -68,9 +69,7 @@ case $* in
 *html_url) echo https://example.org/shoal/ ;;
 esac`
 	for _, name := range []string{"gh", "skopeo"} {
-		if err := os.WriteFile(dir+"/"+name, []byte(recorder), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(dir+"/"+name, []byte(recorder), 0o700))
 	}
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
 	wantAll(t, run(t, "github/prepare.sh", "me/shoal", dir), "set UPDATE_KEY", "set UPDATE_CERT", "set APT_KEY",

@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 type switchGate struct {
@@ -23,9 +24,7 @@ func (g *switchGate) FirstSegment(media.LiveID) (_, _ uint64)         { return g
 func TestSubscriptionSkipsWithdrawnSegments(t *testing.T) {
 	hub, gate, epoch := live.NewHub(live.DefaultConfig()), &switchGate{}, media.Epoch{N: 1}
 	stream := hub.Open("stream", media.Position{})
-	if err := stream.Begin(&media.Init{Epoch: epoch}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, stream.Begin(&media.Init{Epoch: epoch}))
 	sub := (&Source{Lives: hub, Gate: gate}).Share(stream, live.ViewerOptions{}, func() error { return nil })
 	defer sub.Close()
 	for i, step := range []struct {
@@ -33,9 +32,7 @@ func TestSubscriptionSkipsWithdrawnSegments(t *testing.T) {
 		keyframe, sent bool
 	}{{0, true, true}, {1, true, false}, {0, false, false}, {0, true, true}} {
 		gate.first = step.first
-		if err := stream.Append(&media.Chunk{Epoch: epoch, Seq: uint64(i), Track: 1, Independent: step.keyframe, Data: []byte{1}}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, stream.Append(&media.Chunk{Epoch: epoch, Seq: uint64(i), Track: 1, Independent: step.keyframe, Data: []byte{1}}))
 		if item, ok, err := sub.Poll(); err != nil || ok != step.sent || item.Restart != step.sent {
 			t.Errorf("step %d: Poll = %+v, %t, %v", i, item, ok, err)
 		}
@@ -68,22 +65,16 @@ func TestSubscriptionEnds(t *testing.T) {
 				send := func(seq uint64) error {
 					return stream.Append(&media.Chunk{Epoch: epoch, Seq: seq, Track: 1, Independent: true, Data: []byte{1}})
 				}
-				if err := errors.Join(stream.Begin(&media.Init{Epoch: epoch}), send(0)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, errors.Join(stream.Begin(&media.Init{Epoch: epoch}), send(0)))
 				request := Request{Stream: id, Transport: "test"}
 				sub, err := source.Subscribe(t.Context(), request, live.ViewerOptions{})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				if item, err := sub.Next(t.Context()); err != nil || !item.Restart || viewers != 1 {
 					t.Fatalf("first item: %+v, %v, with %d viewers", item, err, viewers)
 				}
 				tc.change(gate, hub, stream)
 				if tc.more {
-					if err := send(1); err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, send(1))
 				}
 				if item, err := sub.Next(t.Context()); !errors.Is(err, tc.want) || item.Chunk != nil {
 					t.Errorf("got %+v, %v; want %v", item, err, tc.want)
@@ -105,9 +96,8 @@ func TestAdmitChecksAccessBeforeCapacity(t *testing.T) {
 	const id = media.LiveID("stream")
 	hub, epoch := live.NewHub(live.DefaultConfig()), media.Epoch{N: 1}
 	stream := hub.Open(id, media.Position{})
-	if err := errors.Join(stream.Begin(&media.Init{Epoch: epoch}), stream.Append(&media.Chunk{Epoch: epoch, Track: 1, Independent: true, Data: []byte{1}})); err != nil {
-		t.Fatal(err)
-	}
+	err := errors.Join(stream.Begin(&media.Init{Epoch: epoch}), stream.Append(&media.Chunk{Epoch: epoch, Track: 1, Independent: true, Data: []byte{1}}))
+	assert.NoError(t, err)
 	for _, tc := range []struct {
 		name     string
 		verdict  Verdict

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/blob"
+	"shoal/internal/testkit/assert"
 )
 
 // album lists videos, newest first, and their thumbnails. It adds a video after each listing.
@@ -60,13 +61,9 @@ func TestBackupListsEachThumbnailOnce(t *testing.T) {
 			}
 			continue
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		b, err := io.ReadAll(f)
-		if err := errors.Join(err, f.Close()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, f.Close()))
 		if p.Name == "v9/9-preview.jpg" && string(b) != "v9 9 preview" {
 			t.Errorf("%s holds %q", p.Name, b)
 		}

@@ -19,16 +19,10 @@ import (
 	"shoal/cluster/members"
 	"shoal/cluster/state"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 )
 
 const loopback = "127.0.0.1:0"
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // start runs an agent until stop is called or the test ends, and waits until it has a leader.
 func start(t *testing.T, name, data, address string) (a *Agent, stop func()) {
@@ -41,7 +35,7 @@ func start(t *testing.T, name, data, address string) (a *Agent, stop func()) {
 		Data: data, Listen: address, Name: name, Registry: reg,
 		Log: slog.New(slog.NewTextHandler(t.Output(), nil)), Metrics: prometheus.NewRegistry(),
 	})
-	must(t, err)
+	assert.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	var g errgroup.Group
 	g.Go(func() error { return a.Node().Run(ctx) })
@@ -55,32 +49,25 @@ func start(t *testing.T, name, data, address string) (a *Agent, stop func()) {
 	t.Cleanup(stop)
 	ready, done := context.WithTimeout(ctx, time.Minute)
 	defer done()
-	must(t, a.Node().Ready(ready))
+	assert.NoError(t, a.Node().Ready(ready))
 	return a, stop
 }
 
-func eventually(t *testing.T, what string, condition func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: time.Minute, Interval: 10 * time.Millisecond}
 
 // addNode joins a node that has a recording of its own to the cluster of first.
 func addNode(t *testing.T, first *Agent, data string) (*Agent, func()) {
 	t.Helper()
-	must(t, os.MkdirAll(filepath.Join(data, "recordings", "old"), 0o700))
+	assert.NoError(t, os.MkdirAll(filepath.Join(data, "recordings", "old"), 0o700))
 	token, err := first.Token(t.Context(), control.TokenRequest{})
-	must(t, err)
+	assert.NoError(t, err)
 	a, stop := start(t, "second", data, loopback)
 	request := control.JoinRequest{Token: token.Token, Addresses: token.Addresses}
 	if err := a.Join(t.Context(), request, true); err == nil || !strings.Contains(err.Error(), "--discard") {
 		t.Fatalf("joining with data: got %v, want advice to use --discard", err)
 	}
 	request.Discard = true
-	must(t, a.Join(t.Context(), request, true))
+	assert.NoError(t, a.Join(t.Context(), request, true))
 	stop()
 	return start(t, "second", data, loopback)
 }
@@ -113,9 +100,9 @@ func TestRefusedJoin(t *testing.T) {
 	first, _ := start(t, "first", t.TempDir(), loopback)
 	second, _ := start(t, "second", t.TempDir(), loopback)
 	issued, err := first.Token(t.Context(), control.TokenRequest{})
-	must(t, err)
+	assert.NoError(t, err)
 	token, err := ca.ParseToken(issued.Token)
-	must(t, err)
+	assert.NoError(t, err)
 	foreign, forged := token, token
 	foreign.Digest[0] ^= 1
 	forged.Secret = make([]byte, len(token.Secret))
@@ -130,7 +117,7 @@ func TestRefusedJoin(t *testing.T) {
 		}
 	}
 	// The refusals have neither used up the token nor blocked the node.
-	must(t, second.Join(t.Context(), control.JoinRequest{Token: issued.Token, Addresses: issued.Addresses}, false))
+	assert.NoError(t, second.Join(t.Context(), control.JoinRequest{Token: issued.Token, Addresses: issued.Addresses}, false))
 }
 
 func TestJoinDrainRemove(t *testing.T) {
@@ -141,22 +128,22 @@ func TestJoinDrainRemove(t *testing.T) {
 	if kept, _ := filepath.Glob(filepath.Join(data, "discarded-*", "recordings", "old")); len(kept) != 1 {
 		t.Error("the joining node's recording was not kept")
 	}
-	eventually(t, "both nodes are online", func() bool { online, _ := second.MediaNodes(); return len(online) == 2 })
-	must(t, second.renew(t.Context()))
-	eventually(t, "a second voter is refused, with advice to keep a standby", func() bool {
+	eventually.True(t, "both nodes are online", func() bool { online, _ := second.MediaNodes(); return len(online) == 2 })
+	assert.NoError(t, second.renew(t.Context()))
+	eventually.True(t, "a second voter is refused, with advice to keep a standby", func() bool {
 		refusal := first.Promote(t.Context(), second.ID())
 		s, err := first.Status(t.Context(), false)
-		must(t, err)
+		assert.NoError(t, err)
 		return refusal != nil && strings.Contains(refusal.Error(), "Cannot have 2 voters") && strings.Contains(s.Advice, "standby")
 	})
 
-	must(t, first.SetDraining(t.Context(), second.ID(), true))
-	eventually(t, "the drained node gets no streams", func() bool { return second.RefusesEncoders() && len(first.Nodes()) == 0 })
+	assert.NoError(t, first.SetDraining(t.Context(), second.ID(), true))
+	eventually.True(t, "the drained node gets no streams", func() bool { return second.RefusesEncoders() && len(first.Nodes()) == 0 })
 
 	if remaining, err := first.Remove(t.Context(), second.ID()); err != nil || !slices.Equal(remaining, []string{first.ID()}) {
 		t.Fatalf("Remove returned %v, %v", remaining, err)
 	}
-	eventually(t, "the node has left Raft", func() bool { return !first.Several() })
+	eventually.True(t, "the node has left Raft", func() bool { return !first.Several() })
 	if _, err := first.Remove(t.Context(), first.ID()); err == nil {
 		t.Error("the only node was removed")
 	}
@@ -172,8 +159,8 @@ func TestForcedPromotion(t *testing.T) {
 	}
 	generation := standby.Node().Generation()
 	stopFirst()
-	eventually(t, "the quorum is lost", func() bool { return !standby.Node().Quorum() })
-	must(t, standby.PromoteAlone())
+	eventually.True(t, "the quorum is lost", func() bool { return !standby.Node().Quorum() })
+	assert.NoError(t, standby.PromoteAlone())
 	stopStandby()
 	for i, setUpErr := range []error{errors.New("power cut"), nil, nil} { // later starts must not promote again
 		a, stop := start(t, "second", data, loopback)
@@ -195,7 +182,7 @@ func TestJoinReportsFailedRead(t *testing.T) {
 	t.Parallel()
 	a, stop := start(t, "first", t.TempDir(), loopback)
 	_, err := a.Token(t.Context(), control.TokenRequest{}) // the node now has credentials
-	must(t, err)
+	assert.NoError(t, err)
 	stop()
 	a.members = members.New(a.node, a.node) // without a cached list
 	err = a.checkCanJoin(t.Context())

@@ -14,6 +14,7 @@ import (
 	"shoal/cluster/join"
 	"shoal/cluster/members"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 )
 
 // forward relays UDP between its clients and a node, like the public address of a cloud machine.
@@ -22,7 +23,7 @@ import (
 func forward(t *testing.T, to *net.UDPAddr) string {
 	t.Helper()
 	public, err := net.ListenPacket("udp", loopback)
-	must(t, err)
+	assert.NoError(t, err)
 	var wg sync.WaitGroup
 	t.Cleanup(func() {
 		_ = public.Close()
@@ -85,7 +86,7 @@ func TestPairing(t *testing.T) {
 			}
 			return nil
 		}, func() { close(joined) })
-		must(t, err)
+		assert.NoError(t, err)
 		return p.Code
 	}
 	expired := await()
@@ -105,14 +106,14 @@ func TestPairing(t *testing.T) {
 	hasData.Store(false)
 
 	public := forward(t, server.Addr())
-	must(t, venue.Add(ctx, control.AddRequest{Code: code, Address: public, Role: "witness"}))
+	assert.NoError(t, venue.Add(ctx, control.AddRequest{Code: code, Address: public, Role: "witness"}))
 	<-joined
 	stop()
 	if kept, _ := filepath.Glob(filepath.Join(data, joiningDir, "cluster", "joined.json")); len(kept) != 1 {
 		t.Fatal("the credentials were not stored")
 	}
 	server, _ = start(t, "server", data, loopback)
-	eventually(t, "the node has announced the address at which it was dialed", func() bool {
+	eventually.True(t, "the node has announced the address at which it was dialed", func() bool {
 		all, _ := venue.Members(ctx)
 		return slices.ContainsFunc(all, func(n members.Node) bool {
 			return n.ID == server.ID() && !n.Expected && n.Role == members.Witness && n.Addresses[0] == public

@@ -18,19 +18,20 @@ import (
 	"shoal/cluster/state"
 	"shoal/cluster/transport"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 )
 
 func addConnected(t *testing.T, first *Agent, data string) (*Agent, func()) {
 	t.Helper()
 	a, stop := addNode(t, first, data)
-	eventually(t, "the node is connected", func() bool { return first.Alive(a.ID()) && a.IsMember(a.ID()) })
+	eventually.True(t, "the node is connected", func() bool { return first.Alive(a.ID()) && a.IsMember(a.ID()) })
 	return a, stop
 }
 
 // rotate retries like a Revoker, because removing a node can cause an election.
 func rotate(t *testing.T, a *Agent, keep []string, drop ...string) {
 	t.Helper()
-	eventually(t, "the CA is replaced", func() bool {
+	eventually.True(t, "the CA is replaced", func() bool {
 		err := a.Rotate(t.Context(), keep, drop)
 		if err != nil {
 			t.Log(err)
@@ -41,7 +42,7 @@ func rotate(t *testing.T, a *Agent, keep []string, drop ...string) {
 
 func awaitSameCA(t *testing.T, a, b *Agent) {
 	t.Helper()
-	eventually(t, "both nodes use the new CA", func() bool {
+	eventually.True(t, "both nodes use the new CA", func() bool {
 		return bytes.Equal(a.Credentials().Authority, b.Credentials().Authority) && a.Alive(b.ID()) && b.Node().Quorum()
 	})
 }
@@ -52,15 +53,15 @@ func TestRotateWithStolenLeader(t *testing.T) {
 	stolen, _ := start(t, "stolen", t.TempDir(), loopback)
 	a, _ := addConnected(t, stolen, t.TempDir())
 	b, _ := addConnected(t, stolen, t.TempDir())
-	eventually(t, "all nodes vote", func() bool {
+	eventually.True(t, "all nodes vote", func() bool {
 		_ = stolen.Promote(ctx, a.ID())
 		_ = stolen.Promote(ctx, b.ID())
 		return a.isMajority([]string{a.ID(), b.ID()}) && !a.isMajority([]string{a.ID()})
 	})
 	_, err := stolen.Token(ctx, control.TokenRequest{})
-	must(t, err)
+	assert.NoError(t, err)
 	old := stolen.Credentials()
-	eventually(t, "the other nodes can be kept", func() bool {
+	eventually.True(t, "the other nodes can be kept", func() bool {
 		keep, drop, err := a.PlanRotation(ctx, []string{stolen.ID()}, false)
 		return err == nil && len(keep) == 2 && len(drop) == 1
 	})
@@ -73,8 +74,8 @@ func TestRotateWithStolenLeader(t *testing.T) {
 	if tokens, err := a.Tokens(ctx); err != nil || len(tokens) > 0 {
 		t.Errorf("join tokens: %v, %v", tokens, err)
 	}
-	must(t, b.CheckSecret(ctx, b.Credentials().Secret))
-	eventually(t, "a certificate is renewed", func() bool { return b.renew(ctx) == nil })
+	assert.NoError(t, b.CheckSecret(ctx, b.Credentials().Secret))
+	eventually.True(t, "a certificate is renewed", func() bool { return b.renew(ctx) == nil })
 }
 
 // forged presents a certificate that was made with the key of a cluster's old CA.
@@ -92,18 +93,18 @@ func (f *forged) Now() time.Time                         { return time.Now() }
 func impersonate(t *testing.T, target *Agent, id string, real [][]byte) (_ *transport.Transport, stop func()) {
 	t.Helper()
 	authority, _, err := target.members.Authority(t.Context())
-	must(t, err)
+	assert.NoError(t, err)
 	issuer, err := ca.Open(authority.Certificate, authority.Sealed, target.Credentials().Secret)
-	must(t, err)
+	assert.NoError(t, err)
 	key, csr, err := ca.Request()
-	must(t, err)
+	assert.NoError(t, err)
 	leaf, err := issuer.Issue(csr, id, time.Now())
-	must(t, err)
+	assert.NoError(t, err)
 	conn, err := net.ListenPacket("udp", loopback)
-	must(t, err)
+	assert.NoError(t, err)
 	creds := &forged{tls.Certificate{Certificate: append([][]byte{leaf}, real...), PrivateKey: key}, target.creds.Roots()}
 	thief, err := transport.New(transport.Options{ID: id, Conn: conn, Credentials: creds})
-	must(t, err)
+	assert.NoError(t, err)
 	thief.SetPeers([]transport.Peer{{ID: target.ID(), Addresses: []string{target.Addr().String()}}})
 	ctx, cancel := context.WithCancel(context.Background())
 	var running sync.WaitGroup
@@ -125,7 +126,7 @@ func prepare(t *testing.T, r *join.Rotation, from, to *Agent) error {
 // prepareRotation takes a rotation in a cluster of two nodes up to the commit.
 func prepareRotation(t *testing.T, by, other *Agent) (r *join.Rotation) {
 	t.Helper()
-	eventually(t, "both nodes are prepared", func() bool {
+	eventually.True(t, "both nodes are prepared", func() bool {
 		var err error
 		r, err = by.server.BeginRotation(t.Context(), by.ID(), []string{by.ID(), other.ID()})
 		return err == nil && prepare(t, r, by, other) == nil
@@ -148,12 +149,12 @@ func TestRivalRotations(t *testing.T) {
 	if err := first.Commit(t.Context()); !errors.Is(err, members.ErrRotationConflict) {
 		t.Fatalf("committing an overtaken rotation: %v", err)
 	}
-	eventually(t, "the nodes have left the old CA", func() bool {
+	eventually.True(t, "the nodes have left the old CA", func() bool {
 		_ = second.Commit(t.Context()) // refused once it has been applied
 		return !bytes.Equal(a.Credentials().Authority, old)
 	})
 	awaitSameCA(t, a, b)
-	must(t, a.CheckSecret(t.Context(), b.Credentials().Secret))
+	assert.NoError(t, a.CheckSecret(t.Context(), b.Credentials().Secret))
 }
 
 // TestOutdatedPlan resumes a revocation after the cluster has grown, as when a node was off for a week.
@@ -168,7 +169,7 @@ func TestOutdatedPlan(t *testing.T) {
 		{[]string{a.ID()}, []string{"stolen"}, "has joined since"},
 		{[]string{a.ID(), "gone"}, []string{voter.ID()}, "no longer a majority"},
 	} {
-		eventually(t, "the plan is refused", func() bool {
+		eventually.True(t, "the plan is refused", func() bool {
 			err := a.Rotate(t.Context(), plan.keep, plan.drop)
 			if err == nil || errors.Is(err, ErrMustRestart) || !a.MayBeMember(t.Context(), voter.ID()) {
 				t.Fatalf("keeping %v cut off the only voter: %v", plan.keep, err)
@@ -185,11 +186,11 @@ func TestMemberMissesRotation(t *testing.T) {
 	a, _ := start(t, "first", t.TempDir(), loopback)
 	b, stopB := addConnected(t, a, data)
 	r := prepareRotation(t, a, b)
-	eventually(t, "its certificate is renewed meanwhile", func() bool { return b.renew(ctx) == nil })
+	eventually.True(t, "its certificate is renewed meanwhile", func() bool { return b.renew(ctx) == nil })
 	real, err := b.creds.Certificate()
-	must(t, err)
+	assert.NoError(t, err)
 	stopB()
-	eventually(t, "an offline member needs force", func() bool {
+	eventually.True(t, "an offline member needs force", func() bool {
 		_, _, err := a.PlanRotation(ctx, nil, false)
 		return errors.Is(err, &state.Refusal{Code: "nodes_offline"})
 	})
@@ -198,9 +199,9 @@ func TestMemberMissesRotation(t *testing.T) {
 	}
 
 	thief, stopThief := impersonate(t, a, b.ID(), real.Certificate)
-	eventually(t, "the old CA's key lets a thief pass for the member", func() bool { return a.Alive(b.ID()) })
-	must(t, r.Commit(ctx))
-	eventually(t, "the thief is disconnected and fails the handshake", func() bool {
+	eventually.True(t, "the old CA's key lets a thief pass for the member", func() bool { return a.Alive(b.ID()) })
+	assert.NoError(t, r.Commit(ctx))
+	eventually.True(t, "the thief is disconnected and fails the handshake", func() bool {
 		s := thief.Status()[0]
 		return !a.Alive(b.ID()) && s.Err != nil && strings.Contains(s.Err.Error(), "CRYPTO_ERROR")
 	})

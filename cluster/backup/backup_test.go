@@ -24,6 +24,7 @@ import (
 	"shoal/cluster/join"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -61,27 +62,21 @@ func waitContext(t *testing.T) context.Context {
 func start(t *testing.T, data string) (n *cluster.Node, stop func()) {
 	t.Helper()
 	n, err := cluster.Open(cluster.Config{Data: data}, registry(), slog.New(slog.DiscardHandler), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	stop = func() {
 		if err := n.Close(); err != nil {
 			t.Error(err)
 		}
 	}
 	t.Cleanup(stop)
-	if err := n.Ready(waitContext(t)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Ready(waitContext(t)))
 	return n, stop
 }
 
 func writeLine(t *testing.T, n *cluster.Node, text string) int64 {
 	t.Helper()
 	at, err := state.Do[int64](waitContext(t), n, write{text})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return at
 }
 
@@ -89,7 +84,7 @@ func writeLine(t *testing.T, n *cluster.Node, text string) int64 {
 func readLines(t *testing.T, n *cluster.Node) (all []string) {
 	t.Helper()
 	ctx := waitContext(t)
-	if err := n.Read(ctx, func(q state.Querier) error {
+	err := n.Read(ctx, func(q state.Querier) error {
 		all = nil
 		rows, err := q.QueryContext(ctx, `SELECT text FROM line ORDER BY id`)
 		if err != nil {
@@ -104,9 +99,8 @@ func readLines(t *testing.T, n *cluster.Node) (all []string) {
 			all = append(all, s)
 		}
 		return rows.Err()
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	return all
 }
 
@@ -114,16 +108,11 @@ func readLines(t *testing.T, n *cluster.Node) (all []string) {
 func foundCluster(t *testing.T, n *cluster.Node, data string) Source {
 	t.Helper()
 	creds, err := join.Open(filepath.Join(data, "cluster"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := join.NewServer(members.New(n, n), creds, n.Generation, slog.New(slog.DiscardHandler))
-	if err := s.CreateCluster(waitContext(t), members.Node{ID: n.Status().ID, Name: "old"}); err != nil {
-		t.Fatal(err)
-	}
-	if _, _, err := s.Token(waitContext(t), members.Media, time.Hour, 3); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.CreateCluster(waitContext(t), members.Node{ID: n.Status().ID, Name: "old"}))
+	_, _, err = s.Token(waitContext(t), members.Media, time.Hour, 3)
+	assert.NoError(t, err)
 	have, _ := creds.Have()
 	return Source{
 		Cluster: have.Cluster, Generation: n.Generation(), Program: "v1", Now: time.Now(), State: n.WriteCopy, Secret: have.Secret,
@@ -172,16 +161,12 @@ func TestBackupWhileWriting(t *testing.T) {
 	before := acknowledged.Load()
 	var file bytes.Buffer
 	made, err := Write(t.Context(), &file, source)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for range 20 { // the node still accepts writes
 		<-written
 	}
 	cancel()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, <-done)
 	if checked, err := Check(t.Context(), bytes.NewReader(file.Bytes())); err != nil || fmt.Sprint(checked) != fmt.Sprint(made) {
 		t.Errorf("made %+v\nread %+v (%v)", made, checked, err)
 	}
@@ -198,9 +183,7 @@ func TestBackupWhileWriting(t *testing.T) {
 		return err
 	}
 	restored, err := Restore(t.Context(), bytes.NewReader(file.Bytes()), to)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if restored.Generation != 1 || restored.Node == n.Status().ID || restored.Index != made.Index || len(adopted) != 1 || adopted[0].Name != "old" || fmt.Sprint(adopted) != fmt.Sprint(restored.Gone) {
 		t.Errorf("%+v, adopted %+v", restored, adopted)
 	}
@@ -254,17 +237,13 @@ func checkSoleMember(t *testing.T, n *cluster.Node, data, id, name string) {
 		t.Errorf("tokens are left: %+v (%v)", tokens, err)
 	}
 	creds, err := join.Open(filepath.Join(data, "cluster"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	have, ok := creds.Have()
 	if !ok || have.Cluster != name || have.Joined || have.Generation != 1 {
 		t.Errorf("the credentials are %+v", have)
 	}
 	leaf, err := creds.Certificate()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := leaf.Leaf.Verify(x509.VerifyOptions{Roots: creds.Roots(), CurrentTime: creds.Now()}); err != nil || leaf.Leaf.URIs[0].String() != "shoal://node/"+id {
 		t.Errorf("the certificate is for %v (%v)", leaf.Leaf.URIs, err)
 	}
@@ -277,9 +256,7 @@ func checkSoleMember(t *testing.T, n *cluster.Node, data, id, name string) {
 func names(t *testing.T, folder string) string {
 	t.Helper()
 	all, err := os.ReadDir(folder)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var list []string
 	for _, f := range all {
 		list = append(list, f.Name())
@@ -299,9 +276,8 @@ func newBackup(t *testing.T, clustered, include bool) []byte {
 	}
 	s.Include = include
 	var b bytes.Buffer
-	if _, err := Write(t.Context(), &b, s); err != nil {
-		t.Fatal(err)
-	}
+	_, err := Write(t.Context(), &b, s)
+	assert.NoError(t, err)
 	return b.Bytes()
 }
 
@@ -388,12 +364,11 @@ func flipped(b []byte, at int) []byte {
 func TestInvalidDatabase(t *testing.T) {
 	for what, content := range map[string]string{"nothing": "", "text": strings.Repeat("no database ", 1000)} {
 		var b bytes.Buffer
-		if _, err := Write(t.Context(), &b, Source{Now: time.Now(), State: func(w io.Writer) (uint64, error) {
+		_, err := Write(t.Context(), &b, Source{Now: time.Now(), State: func(w io.Writer) (uint64, error) {
 			_, err := io.WriteString(w, content)
 			return 7, err
-		}}); err != nil {
-			t.Fatal(err)
-		}
+		}})
+		assert.NoError(t, err)
 		folder := t.TempDir()
 		if _, err := Restore(t.Context(), &b, target(folder)); !errors.Is(err, fsm.ErrDamaged) {
 			t.Errorf("%s: %v", what, err)
@@ -412,9 +387,8 @@ func TestWithoutTheSecret(t *testing.T) {
 	for what, secret := range map[string][]byte{"none": nil, "another's": bytes.Repeat([]byte{1}, 32)} {
 		s.Secret = secret
 		var b bytes.Buffer
-		if _, err := Write(t.Context(), &b, s); err != nil {
-			t.Fatal(err)
-		}
+		_, err := Write(t.Context(), &b, s)
+		assert.NoError(t, err)
 		folder := t.TempDir()
 		if _, err := Restore(t.Context(), &b, target(folder)); err == nil || !strings.Contains(err.Error(), "secret") {
 			t.Errorf("%s: %v", what, err)
@@ -428,17 +402,13 @@ func TestWithoutTheSecret(t *testing.T) {
 func TestRestoreRequiresEmptyFolder(t *testing.T) {
 	whole := newBackup(t, false, false)
 	folder := t.TempDir()
-	if err := os.WriteFile(filepath.Join(folder, "shoal.yaml"), []byte("log: {}\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(folder, "shoal.yaml"), []byte("log: {}\n"), 0o600))
 	if _, err := Restore(t.Context(), bytes.NewReader(whole), target(folder)); !errors.Is(err, ErrNotEmpty) || !strings.Contains(err.Error(), "shoal.yaml") {
 		t.Errorf("got %v", err)
 	}
 	// Leftovers of an interrupted restore are ignored.
 	folder = t.TempDir()
-	if err := os.MkdirAll(filepath.Join(folder, stagingDir, "cluster"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(filepath.Join(folder, stagingDir, "cluster"), 0o700))
 	if _, err := Restore(t.Context(), bytes.NewReader(whole), target(folder)); err != nil {
 		t.Error(err)
 	}

@@ -11,6 +11,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // brokenFS lists a file that cannot be opened.
@@ -31,9 +33,7 @@ func rawBackup(t testing.TB, records func(*writer) error) []byte {
 	if err == nil {
 		err = records(w)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b.Bytes()
 }
 
@@ -115,14 +115,10 @@ func TestMissingRecord(t *testing.T) {
 			w.writeBytes(section{What: recordingsSection}, nil), w.writeLast())
 	})
 	mark, err := json.Marshal(section{What: recordingsSection})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	at := bytes.Index(whole, mark) - recordHeaderSize
 	end, err := json.Marshal(sectionEnd{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b.Write(whole[:at])
 	b.Write(whole[at+recordHeaderSize+len(mark)+recordHeaderSize+len(end):])
 	if _, err := Check(t.Context(), bytes.NewReader(whole)); err != nil {
@@ -156,13 +152,12 @@ func (f failingReader) Read([]byte) (int, error) { return 0, f.err }
 func FuzzCheck(f *testing.F) {
 	f.Add(rawBackup(f, header))
 	var b bytes.Buffer
-	if _, err := Write(context.Background(), &b, Source{
+	_, err := Write(context.Background(), &b, Source{
 		Cluster: "c", Now: time.Unix(1, 0), Secret: []byte("s"), Include: true, Recordings: fstest.MapFS{"a/b": {Data: []byte("x")}},
 		Pictures: thumbnailSeq(Thumbnail{"v/1-preview.jpg", bytesOf("jpeg")}),
 		State:    func(w io.Writer) (uint64, error) { _, err := io.WriteString(w, "state"); return 1, err },
-	}); err != nil {
-		f.Fatal(err)
-	}
+	})
+	assert.NoError(f, err)
 	f.Add(b.Bytes())
 	f.Add([]byte(magic))
 	f.Fuzz(func(t *testing.T, p []byte) {

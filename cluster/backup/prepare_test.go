@@ -7,15 +7,15 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestPrepareAndComplete(t *testing.T) {
 	backup, data := newBackup(t, true, true), t.TempDir()
 	n, stop := start(t, data)
 	writeLine(t, n, "old")
-	if err := os.MkdirAll(filepath.Join(data, "recordings", "on the disk"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(filepath.Join(data, "recordings", "on the disk"), 0o700))
 	before, refused := names(t, data), errors.New("refused")
 	for want, file := range map[error][]byte{ErrDamaged: backup[:len(backup)-1], refused: backup} {
 		err := Prepare(t.Context(), bytes.NewReader(file), target(data), func() error { return refused })
@@ -23,20 +23,14 @@ func TestPrepareAndComplete(t *testing.T) {
 			t.Fatalf("got %v and %s, want %v and %s", err, names(t, data), want, before)
 		}
 	}
-	if err := Prepare(t.Context(), bytes.NewReader(backup), target(data), func() error { return nil }); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, Prepare(t.Context(), bytes.NewReader(backup), target(data), func() error { return nil }))
 	writeLine(t, n, "still running")
 	stop()
 
 	// The power fails while the old state is being removed.
-	if err := os.RemoveAll(filepath.Join(data, "cluster")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(filepath.Join(data, "cluster")))
 	for range 2 {
-		if err := Complete(target(data)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, Complete(target(data)))
 	}
 	n, _ = start(t, data)
 	if got := readLines(t, n); !slices.Equal(got, []string{"one"}) || exists(filepath.Join(data, preparedDir)) {

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // thumbnailSeq returns an iterator over the given thumbnails.
@@ -44,9 +46,7 @@ func TestThumbnails(t *testing.T) {
 	)
 	var file bytes.Buffer
 	written, err := Write(t.Context(), &file, source)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if written.Pictures != 3 || written.Missing != 2 {
 		t.Errorf("%+v", written)
 	}
@@ -67,9 +67,8 @@ func TestThumbnails(t *testing.T) {
 	}
 	// A restore can also skip them.
 	folder = t.TempDir()
-	if _, err := Restore(t.Context(), bytes.NewReader(file.Bytes()), target(folder)); err != nil {
-		t.Fatal(err)
-	}
+	_, err = Restore(t.Context(), bytes.NewReader(file.Bytes()), target(folder))
+	assert.NoError(t, err)
 	if got := names(t, folder); got != "cluster lock" {
 		t.Errorf("the folder has %q", got)
 	}
@@ -94,9 +93,8 @@ func TestThumbnailErrors(t *testing.T) {
 	}
 	var b bytes.Buffer
 	twice := Thumbnail{"a/1-preview.jpg", bytesOf("x")}
-	if _, err := Write(t.Context(), &b, Source{Now: time.Now(), State: state, Pictures: thumbnailSeq(twice, twice)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := Write(t.Context(), &b, Source{Now: time.Now(), State: state, Pictures: thumbnailSeq(twice, twice)})
+	assert.NoError(t, err)
 	to := target(t.TempDir())
 	to.Pictures = "posters"
 	if _, err := Restore(t.Context(), &b, to); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), "duplicate entry") {

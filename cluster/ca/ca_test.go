@@ -10,6 +10,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 var now = time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
@@ -17,26 +19,18 @@ var now = time.Date(2026, 5, 1, 0, 0, 0, 0, time.UTC)
 func authority(t testing.TB) *Authority {
 	t.Helper()
 	a, err := New("c", now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return a
 }
 
 func TestIssue(t *testing.T) {
 	a := authority(t)
 	_, csr, err := Request()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	der, err := a.Issue(csr, "n1", now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	roots := x509.NewCertPool()
 	roots.AddCert(a.Certificate)
 	for _, use := range []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth, x509.ExtKeyUsageServerAuth} {
@@ -45,9 +39,7 @@ func TestIssue(t *testing.T) {
 		}
 	}
 	renewed, err := a.Issue(csr, "n1", now.Add(NodeLife/2))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if c, err := x509.ParseCertificate(renewed); err != nil || c.NotBefore.After(now) || !c.NotAfter.Equal(now.Add(NodeLife*3/2)) {
 		t.Errorf("a board whose clock is stuck at %v would reject the renewed certificate (%v)", now, err)
 	}
@@ -55,9 +47,7 @@ func TestIssue(t *testing.T) {
 		t.Errorf("URIs = %v", c.URIs)
 	}
 	late, err := a.Issue(csr, "n1", now.Add(Life-time.Hour))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if c, err := x509.ParseCertificate(late); err != nil || c.NotAfter.After(a.Certificate.NotAfter) {
 		t.Errorf("the certificate outlives its CA (%v)", err)
 	}
@@ -66,13 +56,9 @@ func TestIssue(t *testing.T) {
 		t.Error("accepted a request with an invalid signature")
 	}
 	other, err := ecdsa.GenerateKey(elliptic.P384(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	csr, err = x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{}, other)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := a.Issue(csr, "n1", now); err == nil {
 		t.Error("accepted an unsupported key type")
 	}
@@ -81,9 +67,7 @@ func TestIssue(t *testing.T) {
 func TestSeal(t *testing.T) {
 	a, secret := authority(t), bytes.Repeat([]byte{7}, SecretSize)
 	sealed, err := a.Seal(secret)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b, err := Open(a.Certificate.Raw, sealed, secret)
 	if err != nil || !b.key.Equal(a.key) || Digest(b.Certificate) != Digest(a.Certificate) {
 		t.Errorf("the unsealed key differs (%v)", err)

@@ -14,6 +14,8 @@ import (
 	"github.com/google/uuid"
 	"github.com/miekg/dns"
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -22,9 +24,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func loopback(t *testing.T) net.Interface {
 	t.Helper()
 	all, err := net.Interfaces()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, i := range all {
 		if i.Flags&net.FlagLoopback != 0 {
 			return i
@@ -65,9 +65,7 @@ func TestTwoNodesAreFound(t *testing.T) {
 	stopOne := announce(t, func() Node { return Node{ID: one, Cluster: cluster.Load().(string), Port: 4433} })
 	stopTwo := announce(t, func() Node { return Node{ID: two, Cluster: "c2", Port: 4434} })
 	all, err := Find(t.Context(), loopback(t).Name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := func(name string, f Result) {
 		t.Helper()
 		if !slices.Contains(all, f) {
@@ -82,9 +80,8 @@ func TestTwoNodesAreFound(t *testing.T) {
 	// The node joins a cluster, and the other one stops.
 	cluster.Store("c1")
 	stopTwo()
-	if all, err = Find(t.Context(), loopback(t).Name); err != nil {
-		t.Fatal(err)
-	}
+	all, err = Find(t.Context(), loopback(t).Name)
+	assert.NoError(t, err)
 	want("in a cluster now", Result{"127.0.0.1:4433", "c1", one, Site{}})
 	if gone := filterByID(slices.Clone(all), two); len(gone) > 0 {
 		t.Errorf("a node that has stopped is found: %+v", gone)
@@ -208,15 +205,11 @@ func answer(t testing.TB, id uint16, records ...string) []byte {
 	m := &dns.Msg{MsgHdr: dns.MsgHdr{Id: id, Response: true}}
 	for _, text := range records {
 		r, err := dns.NewRR(text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		m.Answer = append(m.Answer, r)
 	}
 	b, err := m.Pack()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
@@ -306,14 +299,10 @@ func TestReach(t *testing.T) {
 		}
 	}
 	all, err := interfaces()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, i := range all {
 		here, err := addresses(i)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, a := range here {
 			if names, ok := Reach(a); !ok || len(names) != 1 {
 				t.Errorf("%v of %s: %v, %v", a, i.Name, names, ok)

@@ -14,26 +14,18 @@ import (
 	"github.com/miekg/dns"
 
 	"shoal/internal/network/listen"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 )
 
 var addresses = map[string]netip.Addr{"IPv4": netip.MustParseAddr("10.98.0.50"), "IPv6": netip.MustParseAddr("fd98::50")}
 
-func await(t *testing.T, what string, holds func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: time.Minute, Interval: 50 * time.Millisecond}
 
 // on calls f in the host's namespace.
 func on(t *testing.T, h *testnet.Host, f func() error) (err error) {
 	t.Helper()
-	if failed := h.Do(func() { err = f() }); failed != nil {
-		t.Fatal(failed)
-	}
+	assert.NoError(t, h.Do(func() { err = f() }))
 	return err
 }
 
@@ -68,9 +60,7 @@ func mac(t *testing.T, lan *testnet.LAN, h *testnet.Host) string {
 func resolves(t *testing.T, client *testnet.Host, addr netip.Addr) bool {
 	t.Helper()
 	c, err := client.ListenUDP(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Close()
 	kind := dns.TypeA
 	if addr.Is6() {
@@ -93,8 +83,8 @@ func TestTakeover(t *testing.T) {
 			lan := testnet.NewLAN(t)
 			a, b, client := lan.Host("a"), lan.Host("b"), lan.Host("client")
 			first, stop := runAlone(t, a, addr)
-			await(t, "a holds the address", func() bool { return first.Status().Holder == "a" && lan.HasAddress(a, addr) })
-			await(t, "the name resolves", func() bool { return resolves(t, client, addr) })
+			eventually.True(t, "a holds the address", func() bool { return first.Status().Holder == "a" && lan.HasAddress(a, addr) })
+			eventually.True(t, "the name resolves", func() bool { return resolves(t, client, addr) })
 			_ = on(t, a, func() error {
 				if hosts := strings.Join(listen.Hosts(), " "); hosts != "10.98.0.1 fd98::1" {
 					t.Errorf("the holder advertises %s as its own addresses", hosts)
@@ -107,7 +97,7 @@ func TestTakeover(t *testing.T) {
 
 			second, stopSecond := runAlone(t, b, addr)
 			var conflict Problem
-			await(t, "the other node reports the conflict", func() bool {
+			eventually.True(t, "the other node reports the conflict", func() bool {
 				if second.Status().Holder == b.Name { // the test was paused, and the address expired
 					a, b, first, second, stop, stopSecond = b, a, second, first, stopSecond, stop
 				}
@@ -121,13 +111,17 @@ func TestTakeover(t *testing.T) {
 			if lan.HasAddress(a, addr) {
 				t.Error("a kept the address after it stopped")
 			}
-			await(t, "b holds the address", func() bool { return second.Status().Holder == b.Name })
+			eventually.True(t, "b holds the address", func() bool { return second.Status().Holder == b.Name })
 			want := mac(t, lan, b)
-			await(t, "the client's cache names b", func() bool { return strings.Contains(lan.IP(client, "neighbor show "+addr.String()), want) })
-			await(t, "b answers for the name", func() bool { return resolves(t, client, addr) })
+			eventually.True(t, "the client's cache names b", func() bool {
+				return strings.Contains(lan.IP(client, "neighbor show "+addr.String()), want)
+			})
+			eventually.True(t, "b answers for the name", func() bool { return resolves(t, client, addr) })
 
 			lan.Unplug(b)
-			await(t, "b releases the address", func() bool { return second.Status().Problem(b.Name).Code == NoSubnet && !lan.HasAddress(b, addr) })
+			eventually.True(t, "b releases the address", func() bool {
+				return second.Status().Problem(b.Name).Code == NoSubnet && !lan.HasAddress(b, addr)
+			})
 		})
 	}
 }
@@ -138,10 +132,10 @@ func TestAddressExpires(t *testing.T) {
 			t.Parallel()
 			lan := testnet.NewLAN(t)
 			h := lan.Host("a")
-			await(t, "the address is added", func() bool {
+			eventually.True(t, "the address is added", func() bool {
 				return on(t, h, func() error { return new(kernelDevice).do(opHold, addr) }) == nil && lan.HasAddress(h, addr)
 			})
-			await(t, "the address expires", func() bool { return !lan.HasAddress(h, addr) })
+			eventually.True(t, "the address expires", func() bool { return !lan.HasAddress(h, addr) })
 		})
 	}
 }
@@ -150,7 +144,7 @@ func TestUnusableAddresses(t *testing.T) {
 	lan := testnet.NewLAN(t)
 	h := lan.Host("a")
 	lan.IP(h, "address add 10.98.0.77/32 dev eth0")
-	await(t, "the link is up", func() bool { return strings.Contains(lan.IP(h, "link show eth0"), "state UP") })
+	eventually.True(t, "the link is up", func() bool { return strings.Contains(lan.IP(h, "link show eth0"), "state UP") })
 	for text, want := range map[string]string{
 		"10.98.1.50": NoSubnet, "10.98.0.0": NoSubnet, "10.98.0.255": NoSubnet, "fd97::50": NoSubnet,
 		"10.98.0.1": InUse, "fd98::1": InUse, "10.98.0.77": InUse,
@@ -167,9 +161,7 @@ func TestHelperReleasesWhenTheNodeExits(t *testing.T) {
 	h := lan.Host("a")
 	client := &helperClient{socket: filepath.Join(t.TempDir(), "s")}
 	l, err := net.Listen("unix", client.socket)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 	served := make(chan error, 1)
 	go func() {
@@ -183,7 +175,7 @@ func TestHelperReleasesWhenTheNodeExits(t *testing.T) {
 	if err := client.do(opHold, netip.MustParseAddr("10.98.1.50")); problemOf(err).Code != NoSubnet {
 		t.Errorf("holding an address of another subnet: %v", err)
 	}
-	await(t, "the address is added", func() bool { return client.do(opHold, addr) == nil && lan.HasAddress(h, addr) })
+	eventually.True(t, "the address is added", func() bool { return client.do(opHold, addr) == nil && lan.HasAddress(h, addr) })
 	client.close()
 	if err := <-served; err != nil || lan.HasAddress(h, addr) {
 		t.Errorf("the helper returned %v and left:\n%s", err, lan.IP(h, "address"))
@@ -197,7 +189,7 @@ func TestIdleHolderYieldsAfterPartition(t *testing.T) {
 	lan.Isolate(b)
 	runAlone(t, a, addr)
 	runAlone(t, b, addr)
-	await(t, "each side has a holder", func() bool { return lan.HasAddress(a, addr) && lan.HasAddress(b, addr) })
+	eventually.True(t, "each side has a holder", func() bool { return lan.HasAddress(a, addr) && lan.HasAddress(b, addr) })
 	lan.Reconnect(b)
-	await(t, "one holder remains", func() bool { return lan.HasAddress(a, addr) != lan.HasAddress(b, addr) })
+	eventually.True(t, "one holder remains", func() bool { return lan.HasAddress(a, addr) != lan.HasAddress(b, addr) })
 }

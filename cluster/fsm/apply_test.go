@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -215,9 +216,7 @@ func TestStop(t *testing.T) {
 			if _, err := k.Snapshot(); err == nil {
 				t.Error("a stopped machine took a snapshot, which would discard the entries")
 			}
-			if err := k.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, k.Close())
 			k.open(Options{})
 			if k.Applied() != 3 || queryValue[int](t, k.Machine, "SELECT count(*) FROM pair") != 2 {
 				t.Errorf("after a restart the index is %d", k.Applied())
@@ -267,9 +266,7 @@ func mustLoad(t *testing.T, m *Machine) *stateSummary {
 	m.writeMu.Lock()
 	defer m.writeMu.Unlock()
 	s, err := m.load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 
@@ -287,9 +284,7 @@ func TestBadSchemas(t *testing.T) {
 			Register(reg)
 			reg.AddSchema(state.Schema{Package: "bad", Steps: []string{tc.step}})
 			m, err := Open(filepath.Join(t.TempDir(), "state.db"), reg, Options{})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer m.Close()
 			m.Apply(entryOf(t, reg, 1, Raise{"bad", 1}, epoch))
 			if err := m.Err(); err == nil || !strings.Contains(err.Error(), tc.wantText) {
@@ -308,9 +303,7 @@ func TestCheck(t *testing.T) {
 	}
 	both(do{What: "new", N: 1, Text: "same"})
 	check, err := k.CheckCommand(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if check.(Check).Hash != k.hash() {
 		t.Error("the hash differs from a full scan's")
 	}
@@ -326,9 +319,7 @@ func TestCheck(t *testing.T) {
 	}
 	k.Apply(logs[0])
 	check, err = k.CheckCommand(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	k.Apply(logs[1])
 	logs = append(logs, entryOf(t, k.reg, k.next+2, check, epoch))
 	if r := other.ApplyBatch(logs)[2].(Result); r.Value != true {
@@ -342,13 +333,11 @@ func TestCheck(t *testing.T) {
 		t.Errorf("an unknown index gave %+v", a)
 	}
 
-	if _, err := other.w.conn.ExecContext(t.Context(), `UPDATE item SET title = 'other' WHERE id = 1`); err != nil {
-		t.Fatal(err)
-	}
+	_, err = other.w.conn.ExecContext(t.Context(), `UPDATE item SET title = 'other' WHERE id = 1`)
+	assert.NoError(t, err)
 	both(do{What: "count", Text: "series"})
-	if check, err = k.CheckCommand(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	check, err = k.CheckCommand(t.Context())
+	assert.NoError(t, err)
 	a, b := both(check)
 	if a.Value != true || a.Err != nil || k.Err() != nil {
 		t.Errorf("proposing node: %+v", a)
@@ -375,9 +364,7 @@ func TestRecent(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	k := newTestMachine(t)
-	if err := errors.Join(k.Close(), k.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(k.Close(), k.Close()))
 	if r := k.apply(do{What: "nopair"}); !errors.Is(r.Err, state.ErrUnknownOutcome) || !errors.Is(r.Err, ErrClosed) {
 		t.Errorf("apply: %v", r.Err)
 	}
@@ -401,9 +388,7 @@ func TestClose(t *testing.T) {
 func openAt(t testing.TB, path string) *Machine {
 	t.Helper()
 	m, err := Open(path, zooRegistry(), Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { m.Close() })
 	return m
 }

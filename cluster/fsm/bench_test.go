@@ -11,6 +11,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // addVideos inserts rows as wide as the catalog's videos.
@@ -52,9 +53,7 @@ func filled(b testing.TB, n int64, search bool) *Machine {
 	reg := state.NewRegistry()
 	videoSchema(search)(reg)
 	m, err := Open(filepath.Join(b.TempDir(), "state.db"), reg, Options{})
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	b.Cleanup(func() { m.Close() })
 	must := func(i uint64, c state.Command) {
 		if r := m.Apply(entryOf(b, reg, i, c, epoch)).(Result); r.Err != nil {
@@ -101,16 +100,13 @@ func BenchmarkLarge(b *testing.B) {
 		name := fmt.Sprintf("search=%v/", search)
 		b.Run(name+"hash", func(b *testing.B) {
 			for b.Loop() {
-				if _, _, err := m.Hash(ctx); err != nil {
-					b.Fatal(err)
-				}
+				_, _, err := m.Hash(ctx)
+				assert.NoError(b, err)
 			}
 		})
 		b.Run(name+"integrity", func(b *testing.B) {
 			for b.Loop() {
-				if err := m.Read(ctx, func(q state.Querier) error { return checkIntegrity(ctx, q, m.path) }); err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, m.Read(ctx, func(q state.Querier) error { return checkIntegrity(ctx, q, m.path) }))
 			}
 		})
 		b.Run(name+"quick_check", func(b *testing.B) { // does not compare indexes with their tables
@@ -120,19 +116,16 @@ func BenchmarkLarge(b *testing.B) {
 		})
 		b.Run(name+"copy", func(b *testing.B) {
 			for b.Loop() {
-				if _, err := m.WriteCopy(io.Discard); err != nil {
-					b.Fatal(err)
-				}
+				_, err := m.WriteCopy(io.Discard)
+				assert.NoError(b, err)
 			}
 		})
-		if _, err := m.Snapshot(); err != nil {
-			b.Fatal(err)
-		}
+		_, err := m.Snapshot()
+		assert.NoError(b, err)
 		b.Run(name+"open", func(b *testing.B) {
 			for b.Loop() {
-				if _, err := verifyFile(m.path, m.reg); err != nil {
-					b.Fatal(err)
-				}
+				_, err := verifyFile(m.path, m.reg)
+				assert.NoError(b, err)
 			}
 		})
 	}

@@ -7,6 +7,8 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestSum(t *testing.T) {
@@ -54,9 +56,7 @@ func TestRowEncoding(t *testing.T) {
 	encode := func(table string, values ...any) string {
 		t.Helper()
 		b, err := appendRow(nil, table, values)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return string(b)
 	}
 	different := []string{

@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // TestCorpus replays recordings of the machine's own commands and of every kind of table.
@@ -36,18 +37,15 @@ func TestCorpus(t *testing.T) {
 		}
 		propose(fsm.Do("sql", 0, `INSERT INTO later (k, v) SELECT a || b, sum(n) FROM pair GROUP BY 1 ORDER BY 1`))
 		check, err := s.Machine().CheckCommand(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		propose(check)
 		propose(fsm.Raise{Package: "zoo", Version: 1}) // already at this version
 	}}, fsmtest.Script{Name: "versions", Run: func(t *testing.T, s *fsmtest.State) {
 		for _, c := range []state.Command{
 			fsm.Do("new", 1, "one"), fsm.Upgrade{By: "a", Program: "v9", Commands: 1, Schemas: []fsm.Raise{{Package: "zoo", Version: 1}}}, fsm.Do("count", 1, "two"),
 		} {
-			if _, err := s.Propose(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := s.Propose(t.Context(), c)
+			assert.NoError(t, err)
 		}
 	}})
 	// Only this corpus covers the machine's own commands.
@@ -64,14 +62,10 @@ func TestCorpus(t *testing.T) {
 func recorded(t *testing.T, kind string) bool {
 	t.Helper()
 	files, err := filepath.Glob("testdata/corpus/*.jsonl")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, f := range files {
 		text, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if strings.Contains(string(text), `{"k":"`+kind+`"`) {
 			return true
 		}

@@ -15,6 +15,7 @@ import (
 	"testing"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -49,18 +50,13 @@ func variedDatabase(t *testing.T) (path, hash string, applied uint64) {
 		k.must(do{What: "loosest"}) // leaves free pages
 		k.must(do{What: "loose", Text: "text"})
 		l.hash, l.applied = k.hash(), k.Applied()
-		if err := k.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, k.Close())
 		var err error
-		if l.bytes, err = os.ReadFile(k.path); err != nil {
-			t.Fatal(err)
-		}
+		l.bytes, err = os.ReadFile(k.path)
+		assert.NoError(t, err)
 	})
 	path = filepath.Join(t.TempDir(), "state.db")
-	if err := os.WriteFile(path, l.bytes, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, l.bytes, 0o600))
 	return path, l.hash, l.applied
 }
 
@@ -69,9 +65,7 @@ func variedDatabase(t *testing.T) (path, hash string, applied uint64) {
 func TestFlippedBits(t *testing.T) {
 	path, hash, applied := variedDatabase(t)
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pageSize := int(whole[16])<<8 | int(whole[17])
 	kinds := pageKinds(t, path, len(whole)/pageSize)
 	required := []string{
@@ -148,9 +142,7 @@ func usedBytes(page []byte, first bool) (used []int) {
 func detectsDamage(t *testing.T, what string, b []byte, hash string, applied uint64) bool {
 	t.Helper()
 	path := filepath.Join(t.TempDir(), "state.db")
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, b, 0o600))
 	defer os.Remove(path)
 	m, err := Open(path, zooRegistry(), Options{})
 	if err != nil {
@@ -192,9 +184,7 @@ func pageKinds(t *testing.T, path string, pages int) map[string][]int {
 		}
 		return rows.Err()
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for p := 1; p <= pages; p++ {
 		if !used[p] {
 			kinds["free"] = append(kinds["free"], p)
@@ -207,9 +197,7 @@ func pageKinds(t *testing.T, path string, pages int) map[string][]int {
 func TestTornFiles(t *testing.T) {
 	path, hash, applied := variedDatabase(t)
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	lengths := []int{1, 99, 511, 512, 4096, 8192, len(whole) / 2, len(whole) - 4096, len(whole) - 1}
 	for _, n := range lengths {
 		detected := detectsDamage(t, fmt.Sprintf("cut to %d of %d bytes", n, len(whole)), whole[:n], hash, applied)
@@ -223,14 +211,12 @@ func TestTornFiles(t *testing.T) {
 func TestDamageWhileRunning(t *testing.T) {
 	k := newTestMachine(t)
 	k.must(do{What: "new", N: 1, Text: "there"})
-	if _, err := k.w.conn.ExecContext(t.Context(), `PRAGMA wal_checkpoint(truncate)`); err != nil {
-		t.Fatal(err)
-	}
+	_, err := k.w.conn.ExecContext(t.Context(), `PRAGMA wal_checkpoint(truncate)`)
+	assert.NoError(t, err)
 	k.hash()
 	k.w.permissions, k.w.layout = allowAll, nil // bypass the checksum
-	if _, err := k.w.conn.ExecContext(t.Context(), `UPDATE item SET title = 'here'`); err != nil {
-		t.Fatal(err)
-	}
+	_, err = k.w.conn.ExecContext(t.Context(), `UPDATE item SET title = 'here'`)
+	assert.NoError(t, err)
 	if _, _, err := k.Hash(t.Context()); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a scan gave %v", err)
 	}
@@ -255,15 +241,12 @@ func TestPagesLostWhileRunning(t *testing.T) {
 			k := &testMachine{t: t, path: path, next: applied + 1}
 			k.open(Options{})
 			f, err := os.OpenFile(path, os.O_WRONLY, 0)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer f.Close()
 			kinds := pageKinds(t, path, 0)
 			for _, page := range append(kinds["item leaf"], kinds["item_at leaf"]...) {
-				if _, err := f.WriteAt(make([]byte, 4096), int64(page-1)*4096); err != nil {
-					t.Fatal(err)
-				}
+				_, err := f.WriteAt(make([]byte, 4096), int64(page-1)*4096)
+				assert.NoError(t, err)
 			}
 			if err := trigger(k); err == nil {
 				t.Fatal("the damage was not detected")

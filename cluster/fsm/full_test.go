@@ -9,6 +9,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -90,9 +91,7 @@ func testFullDisk(t *testing.T, folder string) {
 	if err := <-full; err == nil {
 		t.Fatal("the full disk was not reported")
 	}
-	if err := k.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, k.Close())
 	for _, r := range <-done {
 		if err := r.(Result).Err; !errors.Is(err, state.ErrUnknownOutcome) || !errors.Is(err, ErrClosed) {
 			t.Errorf("an entry that waited gave %v", err)
@@ -123,26 +122,19 @@ func TestLockedDatabase(t *testing.T) {
 	k := &testMachine{t: t, path: filepath.Join(t.TempDir(), "state.db"), next: 1}
 	k.open(Options{Full: func(err error) { full <- err }})
 	k.must(Raise{"zoo", 2})
-	if _, err := k.w.conn.ExecContext(t.Context(), `PRAGMA busy_timeout = 1`); err != nil {
-		t.Fatal(err)
-	}
+	_, err := k.w.conn.ExecContext(t.Context(), `PRAGMA busy_timeout = 1`)
+	assert.NoError(t, err)
 	other, err := openWriter(k.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer other.close()
 	tx, err := other.conn.BeginTx(t.Context(), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	done := make(chan Result)
 	go func() { done <- k.apply(do{What: "count", Text: "series"}) }()
 	if err := <-full; err == nil {
 		t.Error("the blocked write was not reported")
 	}
-	if err := tx.Rollback(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, tx.Rollback())
 	if r := <-done; r.Err != nil || r.Value != int64(1) {
 		t.Errorf("afterwards: %+v", r)
 	}

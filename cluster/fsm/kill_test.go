@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -84,9 +85,7 @@ func TestKilled(t *testing.T) {
 		if hashOf(t, m) != hashOf(t, reference) {
 			t.Fatalf("round %d: the state differs at index %d", round, m.Applied())
 		}
-		if err := m.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.Close())
 	}
 	t.Logf("%d entries in %d rounds", reference.Applied(), rounds)
 	if reference.Applied() < uint64(20*rounds) {
@@ -102,12 +101,8 @@ func runAndKill(t *testing.T, path string, batches int, next float64) (reported 
 	cmd.Env = append(os.Environ(), childPath+"="+path)
 	cmd.Stderr = os.Stderr
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, cmd.Start())
 	last, took := time.Now(), time.Millisecond
 	for lines := bufio.NewScanner(out); lines.Scan(); batches-- {
 		if _, err := fmt.Sscan(lines.Text(), &reported); err != nil {

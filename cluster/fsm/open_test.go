@@ -12,14 +12,13 @@ import (
 	"modernc.org/sqlite"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestOpen(t *testing.T) {
 	// This path needs escaping in a URI.
 	k := &testMachine{t: t, path: filepath.Join(t.TempDir(), "a %41?b#c&d=e", "state.db"), next: 1}
-	if err := os.Mkdir(filepath.Dir(k.path), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Mkdir(filepath.Dir(k.path), 0o700))
 	k.open(Options{})
 	if k.Applied() != 0 || len(k.Versions().Schemas) != 0 {
 		t.Errorf("a new state is at %d, %v", k.Applied(), k.Versions().Schemas)
@@ -27,17 +26,13 @@ func TestOpen(t *testing.T) {
 	k.must(Raise{"zoo", 2})
 	k.must(do{What: "new", N: 1, Text: "there"})
 	hash := k.hash()
-	if err := k.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, k.Close())
 	k.open(Options{})
 	if k.Applied() != 2 || k.Versions().Schemas["zoo"] != 2 || k.hash() != hash {
 		t.Errorf("after opening it again: %d, %v", k.Applied(), k.Versions().Schemas)
 	}
 	files, err := os.ReadDir(filepath.Dir(k.path))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, f := range files {
 		info, err := f.Info()
 		if err != nil || !strings.HasPrefix(f.Name(), "state.db") || info.Mode().Perm() != 0o600 {
@@ -98,9 +93,7 @@ func TestRefuseToOpen(t *testing.T) {
 			k.must(do{What: "new", N: 1, Text: "there"})
 			k.must(do{What: "count", Text: "series"})
 			k.must(do{What: "cache", N: 1})
-			if err := k.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, k.Close())
 			if tc.spoil != "" {
 				tamper(t, k.path, tc.spoil)
 			}
@@ -110,9 +103,7 @@ func TestRefuseToOpen(t *testing.T) {
 			tc.reg(reg)
 			m, err := Open(k.path, reg, Options{})
 			if tc.wantErr == nil {
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				m.Close()
 				return
 			}
@@ -131,23 +122,18 @@ func tamper(t *testing.T, path, statement string) {
 	t.Helper()
 	db := openPool(1, &sqlite.Driver{}, dsn(path, nil))
 	defer db.Close()
-	if _, err := db.Exec(statement); err != nil {
-		t.Fatal(err)
-	}
+	_, err := db.Exec(statement)
+	assert.NoError(t, err)
 }
 
 // describeFiles describes a database's files.
 func describeFiles(t *testing.T, path string) (s string) {
 	t.Helper()
 	files, err := os.ReadDir(filepath.Dir(path))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, f := range files {
 		b, err := os.ReadFile(filepath.Join(filepath.Dir(path), f.Name()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if strings.HasSuffix(f.Name(), "-shm") || len(b) == 0 {
 			continue // SQLite recreates this file on open
 		}
@@ -174,17 +160,13 @@ func TestInterruptedCreation(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "state.db")
-			if err := remains(path); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, remains(path))
 			m := openAt(t, path)
 			if r := m.Apply(entryOf(t, m.reg, 1, Raise{"zoo", 2}, epoch)).(Result); r.Err != nil {
 				t.Error(r.Err)
 			}
 			hashOf(t, m)
-			if err := m.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, m.Close())
 			if s := describeFiles(t, path); strings.Contains(s, incomingSuffix) || strings.Contains(s, outgoingSuffix) {
 				t.Errorf("leftover files: %s", s)
 			}
@@ -198,15 +180,11 @@ func TestOpenInvalidPaths(t *testing.T) {
 		t.Errorf("missing folder: %v", err)
 	}
 	path := filepath.Join(folder, "state.db")
-	if err := os.WriteFile(path+"-wal", []byte("of a file that is gone"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path+"-wal", []byte("of a file that is gone"), 0o600))
 	if _, err := Open(path, zooRegistry(), Options{}); !errors.Is(err, ErrDamaged) {
 		t.Errorf("only the WAL: %v", err)
 	}
-	if err := os.WriteFile(path, []byte("something else altogether"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, []byte("something else altogether"), 0o600))
 	if _, err := Open(path, zooRegistry(), Options{}); !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), path) {
 		t.Errorf("another file: %v", err)
 	}
@@ -240,9 +218,7 @@ func TestRead(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	errReader := errors.New("mine")
 	if err := k.Read(ctx, func(q state.Querier) error {
 		if last(q) != 2 {

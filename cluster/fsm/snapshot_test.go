@@ -16,6 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -40,9 +41,7 @@ func (s *sink) ID() string    { return "in memory" }
 func persisted(t *testing.T, m *Machine) string {
 	t.Helper()
 	snap, err := m.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer snap.Release()
 	var s sink
 	if err := snap.Persist(&s); err != nil || !s.closed || s.cancelled {
@@ -70,9 +69,7 @@ func TestSnapshot(t *testing.T) {
 		t.Errorf("afterwards synchronous is %d, busy_timeout %d, %v", synchronous, busy, err)
 	}
 	snap, err := k.Snapshot()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := sink{failure: errors.New("no room")}
 	if err := snap.Persist(&s); !errors.Is(err, s.failure) || !s.cancelled {
 		t.Errorf("a sink that fails gave %v, cancelled: %v", err, s.cancelled)
@@ -82,9 +79,7 @@ func TestSnapshot(t *testing.T) {
 func size(t *testing.T, path string) int64 {
 	t.Helper()
 	info, err := os.Stat(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return info.Size()
 }
 
@@ -107,9 +102,7 @@ func TestSnapshotWhileRead(t *testing.T) {
 		}
 		return q.QueryRowContext(t.Context(), `SELECT count(*) FROM item`).Scan(&n)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	k.must(do{What: "count", Text: "series"})
 	if k.hash() == hash {
 		t.Error("nothing changed")
@@ -161,9 +154,7 @@ func TestRestoreCopy(t *testing.T) {
 			} else {
 				other.must(do{What: "new", N: 1, Text: "gone soon"})
 			}
-			if err := other.Restore(io.NopCloser(bytes.NewReader(stream.Bytes()))); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, other.Restore(io.NopCloser(bytes.NewReader(stream.Bytes()))))
 			if other.Applied() != index || other.hash() != hash || other.Versions().Schemas["zoo"] != 2 {
 				t.Errorf("index = %d, schemas = %v", other.Applied(), other.Versions().Schemas)
 			}
@@ -173,9 +164,7 @@ func TestRestoreCopy(t *testing.T) {
 			if persisted(t, other.Machine) != fmt.Sprintf("SHOALREF1 %d\n", index+1) {
 				t.Error("wrong snapshot reference")
 			}
-			if err := other.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, other.Close())
 			other.open(Options{})
 			if other.hash() != after {
 				t.Error("the state differs after a restart")
@@ -188,9 +177,7 @@ func TestRestoreCopy(t *testing.T) {
 func TestRestoreBadCopies(t *testing.T) {
 	path, _, _ := variedDatabase(t)
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	flipped := bytes.Clone(whole)
 	flipped[bytes.Index(flipped, []byte("title 777"))] ^= 1
 	failure := errors.New("the connection broke")
@@ -227,9 +214,7 @@ func (e readError) Read([]byte) (int, error) { return 0, e.error }
 func TestInterruptedRestore(t *testing.T) {
 	path, hash, applied := variedDatabase(t)
 	whole, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name, withWAL := range map[string]bool{"closed": false, "killed": true} {
 		t.Run(name, func(t *testing.T) {
 			k := newTestMachine(t)
@@ -243,9 +228,7 @@ func TestInterruptedRestore(t *testing.T) {
 			} else if err := k.Close(); err != nil {
 				t.Fatal(err)
 			}
-			if err := os.WriteFile(path+readySuffix, whole, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.WriteFile(path+readySuffix, whole, 0o600))
 			m := openAt(t, path)
 			if m.Applied() != applied || hashOf(t, m) != hash {
 				t.Errorf("index = %d", m.Applied())
@@ -257,12 +240,8 @@ func TestInterruptedRestore(t *testing.T) {
 func copyFile(t *testing.T, from, to string) {
 	t.Helper()
 	b, err := os.ReadFile(from)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(to, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, os.WriteFile(to, b, 0o600))
 }
 
 // TestReadersDuringRestore reads and copies continuously while the database is replaced.
@@ -270,9 +249,8 @@ func TestReadersDuringRestore(t *testing.T) {
 	k := newTestMachine(t)
 	k.must(do{What: "count", Text: "series"})
 	var stream bytes.Buffer
-	if _, err := k.WriteCopy(&stream); err != nil {
-		t.Fatal(err)
-	}
+	_, err := k.WriteCopy(&stream)
+	assert.NoError(t, err)
 	ctx, end := context.WithCancel(t.Context())
 	var readers sync.WaitGroup
 	started := make(chan struct{}, 6)
@@ -310,9 +288,7 @@ func TestReadersDuringRestore(t *testing.T) {
 	for range 5 {
 		k.next = 3
 		k.must(do{What: "count", Text: "series"})
-		if err := k.Restore(io.NopCloser(bytes.NewReader(stream.Bytes()))); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, k.Restore(io.NopCloser(bytes.NewReader(stream.Bytes()))))
 		if k.Applied() != 2 {
 			t.Fatalf("index = %d", k.Applied())
 		}
@@ -326,9 +302,8 @@ func TestReadersDuringRestore(t *testing.T) {
 func TestRestoreKeepsOutgoingCopy(t *testing.T) {
 	k := newTestMachine(t)
 	var stream bytes.Buffer
-	if _, err := k.WriteCopy(&stream); err != nil {
-		t.Fatal(err)
-	}
+	_, err := k.WriteCopy(&stream)
+	assert.NoError(t, err)
 	r, w := io.Pipe()
 	var copier sync.WaitGroup
 	defer copier.Wait()
@@ -337,12 +312,9 @@ func TestRestoreKeepsOutgoingCopy(t *testing.T) {
 		_, err := k.WriteCopy(w)
 		w.CloseWithError(err)
 	})
-	if _, err := r.Read(make([]byte, 1)); err != nil {
-		t.Fatal(err)
-	}
-	if err := k.Restore(io.NopCloser(&stream)); err != nil {
-		t.Fatal(err)
-	}
+	_, err = r.Read(make([]byte, 1))
+	assert.NoError(t, err)
+	assert.NoError(t, k.Restore(io.NopCloser(&stream)))
 	if files := describeFiles(t, k.path); !strings.Contains(files, outgoingSuffix) {
 		t.Errorf("the copy being written is not among %s", files)
 	}
@@ -373,9 +345,7 @@ func TestTruncatedWAL(t *testing.T) {
 					snapshot()
 					return nil
 				})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 			} else {
 				snapshot()
 			}
@@ -395,9 +365,7 @@ func TestTruncatedWAL(t *testing.T) {
 				copyFile(t, k.path, path)
 				copyFile(t, k.path+"-wal", path+"-wal")
 				cut := durable + r.Int64N(size(t, path+"-wal")-durable)
-				if err := os.Truncate(path+"-wal", cut); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, os.Truncate(path+"-wal", cut))
 				if r.IntN(2) == 0 && cut > durable { // torn, too
 					flipByte(t, path+"-wal", durable+r.Int64N(cut-durable))
 				}
@@ -412,9 +380,7 @@ func TestTruncatedWAL(t *testing.T) {
 				if hashOf(t, m) != hash {
 					t.Fatalf("cut to %d: the state differs after replaying the log", cut)
 				}
-				if err := m.Close(); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, m.Close())
 			}
 			if lost == 0 {
 				t.Error("no commit was lost: nothing was tested")
@@ -426,16 +392,12 @@ func TestTruncatedWAL(t *testing.T) {
 func flipByte(t *testing.T, path string, at int64) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	b := make([]byte, 1)
-	if _, err := f.ReadAt(b, at); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.ReadAt(b, at)
+	assert.NoError(t, err)
 	b[0] ^= 0x10
-	if _, err := f.WriteAt(b, at); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.WriteAt(b, at)
+	assert.NoError(t, err)
 }

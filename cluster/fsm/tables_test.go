@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // TestTablesFollowMigrationsAndRestores also checks that each of these changes is reported.
@@ -31,21 +32,15 @@ func TestTablesFollowMigrationsAndRestores(t *testing.T) {
 	m.ApplyBatch(logs[:1])
 	check("the first migration", false)
 	var before, after bytes.Buffer
-	if _, err := m.WriteCopy(&before); err != nil {
-		t.Fatal(err)
-	}
+	_, err := m.WriteCopy(&before)
+	assert.NoError(t, err)
 	m.ApplyBatch(logs[1:])
 	check("the last migration", true)
-	if _, err := m.WriteCopy(&after); err != nil {
-		t.Fatal(err)
-	}
-	if err := m.Restore(io.NopCloser(&before)); err != nil {
-		t.Fatal(err)
-	}
+	_, err = m.WriteCopy(&after)
+	assert.NoError(t, err)
+	assert.NoError(t, m.Restore(io.NopCloser(&before)))
 	check("restoring the older copy", false)
-	if err := m.Restore(io.NopCloser(&after)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.Restore(io.NopCloser(&after)))
 	check("restoring the newer copy", true)
 
 	// A query would fail with this context.

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // grow is a command that version 2 adds.
@@ -50,15 +51,11 @@ func program(version int) *state.Registry {
 func run(t *testing.T, path string, version int) (m *Machine, end func()) {
 	t.Helper()
 	m, err := Open(path, program(version), Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { m.Close() })
 	return m, func() {
 		t.Helper()
-		if err := m.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.Close())
 	}
 }
 
@@ -197,9 +194,7 @@ func TestEntryTooNew(t *testing.T) {
 			fresh, _ := run(t, filepath.Join(t.TempDir(), "fresh.db"), 2)
 			m.ApplyBatch(logs)
 			fresh.ApplyBatch(logs)
-			if err := errors.Join(m.Err(), fresh.Err()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, errors.Join(m.Err(), fresh.Err()))
 			if hashOf(t, m) != hashOf(t, fresh) {
 				t.Error("the states differ")
 			}
@@ -231,13 +226,12 @@ func TestCopyOfANewerState(t *testing.T) {
 	newer, _ := run(t, filepath.Join(t.TempDir(), "young.db"), 2)
 	newer.ApplyBatch(script(t, first, second, do{What: "new", N: 1, Text: "there"}))
 	var stream bytes.Buffer
-	if _, err := newer.WriteCopy(&stream); err != nil {
-		t.Fatal(err)
-	}
+	_, err := newer.WriteCopy(&stream)
+	assert.NoError(t, err)
 	path := filepath.Join(t.TempDir(), "old.db")
 	old, end := run(t, path, 1)
 	old.ApplyBatch(script(t, first))
-	err := old.Restore(io.NopCloser(&stream))
+	err = old.Restore(io.NopCloser(&stream))
 	if !errors.Is(err, ErrTooNew) || !strings.Contains(err.Error(), "Install Shoal v2.0") || strings.Contains(err.Error(), incomingSuffix) {
 		t.Errorf("Restore = %v, want ErrTooNew", err)
 	}

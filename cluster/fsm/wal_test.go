@@ -10,19 +10,16 @@ import (
 	"testing/iotest"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // FuzzWAL checks that a truncated WAL is intact, and that a change before its last frame is not.
 func FuzzWAL(f *testing.F) {
 	m, err := Open(filepath.Join(f.TempDir(), "state.db"), state.NewRegistry(), Options{})
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	defer m.Close()
 	good, err := os.ReadFile(m.path + "-wal")
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	for _, offset := range []uint16{0, 3, 9, 20, 36, 42, 50, 5000} {
 		f.Add(offset, byte(1))
 	}

@@ -13,6 +13,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // zooSchema has one table of each kind, so that the checksum covers every way in which SQLite
@@ -166,9 +167,7 @@ func randomLog(t testing.TB, seed uint64, n int) []*raft.Log {
 func entryOf(t testing.TB, reg *state.Registry, index uint64, c state.Command, at time.Time) *raft.Log {
 	t.Helper()
 	data, err := reg.Encode(c, at)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return &raft.Log{Index: index, Type: raft.LogCommand, Data: data}
 }
 
@@ -192,9 +191,7 @@ func newTestMachine(t testing.TB) *testMachine {
 func (k *testMachine) open(o Options) {
 	k.t.Helper()
 	m, err := Open(k.path, zooRegistry(), o)
-	if err != nil {
-		k.t.Fatal(err)
-	}
+	assert.NoError(k.t, err)
 	k.Machine = m
 	k.t.Cleanup(func() { m.Close() })
 }
@@ -226,9 +223,7 @@ func (k *testMachine) hash() string {
 func hashOf(t testing.TB, m *Machine) string {
 	t.Helper()
 	h, index, err := m.Hash(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if kept := m.current.Load(); kept.hash() != h || kept.applied != index {
 		t.Fatalf("scanned %s at %d, kept %s at %d", h, index, kept.hash(), kept.applied)
 	}

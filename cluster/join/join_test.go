@@ -24,6 +24,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -49,9 +50,7 @@ type joinServer struct {
 func open(t *testing.T, dir string) *Store {
 	t.Helper()
 	s, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 
@@ -65,17 +64,13 @@ func start(t *testing.T) *joinServer {
 	}
 	self := members.Node{ID: uuid.NewString(), Name: "one", Addresses: []string{"192.0.2.1:4433"}}
 	for range 2 { // the second time does nothing
-		if err := h.server.CreateCluster(t.Context(), self); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.server.CreateCluster(t.Context(), self))
 	}
 	l, err := tls.Listen("tcp", "127.0.0.1:0", &tls.Config{
 		MinVersion:     tls.VersionTLS13,
 		GetCertificate: func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return h.store.Certificate() },
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -101,9 +96,7 @@ func start(t *testing.T) *joinServer {
 func (h *joinServer) token(uses int) ca.Token {
 	h.t.Helper()
 	k, _, err := h.server.Token(h.t.Context(), members.Media, time.Hour, uses)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	return k
 }
 
@@ -131,9 +124,7 @@ func (h *joinServer) requestJoin(k ca.Token, self Self) (Credentials, error) {
 
 func (h *joinServer) newKey() *ecdsa.PrivateKey {
 	key, _, err := ca.Request()
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	return key
 }
 
@@ -141,9 +132,7 @@ func TestJoin(t *testing.T) {
 	h := start(t)
 	self := Self{ID: uuid.NewString(), Name: "two"}
 	got, err := h.requestJoin(h.token(1), self)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !got.Joined || got.Generation != 3 || len(got.Peers) != 1 || got.Peers[0].Addresses[0] != "192.0.2.1:4433" || got.Now.IsZero() {
 		t.Errorf("%+v", got)
 	}
@@ -157,15 +146,11 @@ func TestJoin(t *testing.T) {
 	if n := s.Now(); !n.Equal(minTime) {
 		t.Errorf("Now() = %v", n)
 	}
-	if err := s.Save(got); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Save(got))
 	for _, s := range []*Store{s, open(t, dir)} { // and after a restart
 		s.now = func() time.Time { return time.Unix(1000, 0) }
 		cert, err := s.Certificate()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, err := cert.Leaf.Verify(x509.VerifyOptions{Roots: s.Roots(), CurrentTime: s.Now()}); err != nil || cert.Leaf.URIs[0].Path != "/"+self.ID {
 			t.Errorf("the certificate: %v", err)
 		}
@@ -213,9 +198,7 @@ func TestRefusals(t *testing.T) {
 	refused("a wrong secret", ask(forged, uuid.NewString()), "token is unknown")
 	refused("no UUID", ask(k, "../../etc"), "invalid")
 	id := uuid.NewString()
-	if err := ask(k, id); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, ask(k, id))
 	refused("used", ask(k, uuid.NewString()), "usage limit")
 	refused("twice", ask(h.token(1), id), "already")
 	late := h.token(1)
@@ -232,26 +215,17 @@ func TestReplayedRequest(t *testing.T) {
 	h := start(t)
 	k := h.token(2)
 	captured, err := h.dial(k)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, csr, err := ca.Request()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	q := &request{Token: k.ID, CSR: csr, Self: Self{ID: uuid.NewString(), Name: "x"}}
-	if q.Proof, err = computeProof(k.Key(), captured, q); err != nil {
-		t.Fatal(err)
-	}
+	q.Proof, err = computeProof(k.Key(), captured, q)
+	assert.NoError(t, err)
 	_ = captured.Close() // the server takes one at a time
 	again, err := h.dial(k)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer again.Close()
-	if err := send(again, q); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, send(again, q))
 	var a response
 	if err := receive(again, &a, maxMessageSize); err != nil || !strings.Contains(a.Error, "token is unknown") {
 		t.Errorf("%+v, %v", a, err)
@@ -262,13 +236,9 @@ func TestRenewal(t *testing.T) {
 	h := start(t)
 	self := Self{ID: uuid.NewString(), Name: "two"}
 	got, err := h.requestJoin(h.token(1), self)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := open(t, t.TempDir())
-	if err := s.Save(got); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Save(got))
 	old, _ := s.Certificate()
 	s.now = func() time.Time { return time.Now().Add(ca.NodeLife/2 + time.Hour) }
 	if !s.Due() {
@@ -290,16 +260,12 @@ func TestRenewal(t *testing.T) {
 	if err := renew(uuid.NewString()); !errors.As(err, &no) {
 		t.Errorf("renewal by a non-member: %v", err)
 	}
-	if err := renew(self.ID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, renew(self.ID))
 	if cert, err := s.Certificate(); err != nil || cert.Leaf.SerialNumber.Cmp(old.Leaf.SerialNumber) == 0 {
 		t.Errorf("the certificate was not renewed (%v)", err)
 	}
 	one, _ := h.store.Certificate()
-	if err := h.server.RenewSelf(t.Context(), one.Leaf.Subject.CommonName); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.server.RenewSelf(t.Context(), one.Leaf.Subject.CommonName))
 	if now, _ := h.store.Certificate(); now.Leaf.SerialNumber.Cmp(one.Leaf.SerialNumber) == 0 {
 		t.Error("the server's own certificate was not renewed")
 	}
@@ -310,18 +276,12 @@ func TestDamagedCredentials(t *testing.T) {
 	for _, name := range []string{"joined.json", "ca.pem", "node.pem", "secret"} {
 		path := filepath.Join(h.store.dir, name)
 		good, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte("x"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, os.WriteFile(path, []byte("x"), 0o600))
 		if _, err := Open(h.store.dir); err == nil || !strings.Contains(err.Error(), name) || !strings.Contains(err.Error(), "backup") {
 			t.Errorf("%s: %v", name, err)
 		}
-		if err := os.WriteFile(path, good, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, good, 0o600))
 	}
 }
 
@@ -377,13 +337,9 @@ func TestRetryFounding(t *testing.T) {
 func TestFoundingWithoutState(t *testing.T) {
 	h := start(t)
 	got, err := h.requestJoin(h.token(1), Self{ID: uuid.NewString(), Name: "two"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s, empty := open(t, t.TempDir()), fsmtest.New(t, members.Register)
-	if err := s.Save(got); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Save(got))
 	fresh := NewServer(members.New(empty, empty), s, func() uint64 { return 0 }, slog.New(slog.DiscardHandler))
 	if err := fresh.CreateCluster(t.Context(), members.Node{ID: uuid.NewString(), Name: "two"}); !errors.Is(err, errNoState) {
 		t.Errorf("got %v, want errNoState", err)
@@ -452,15 +408,11 @@ func TestCertificatesUnderWrongClocks(t *testing.T) {
 	s.now = func() time.Time { return system }
 	s.UseClusterTime(func() time.Time { return cluster })
 	id := uuid.NewString()
-	if err := server.CreateCluster(t.Context(), members.Node{ID: id, Name: "one"}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, server.CreateCluster(t.Context(), members.Node{ID: id, Name: "one"}))
 	check := func(when string) {
 		t.Helper()
 		if s.Due() {
-			if err := server.RenewSelf(t.Context(), id); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, server.RenewSelf(t.Context(), id))
 		}
 		cert, _ := s.Certificate()
 		if _, err := cert.Leaf.Verify(x509.VerifyOptions{Roots: s.Roots(), CurrentTime: truth}); err != nil || s.Due() {

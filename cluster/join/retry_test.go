@@ -15,6 +15,7 @@ import (
 	"shoal/cluster/ca"
 	"shoal/cluster/members"
 	"shoal/internal/network/listen"
+	"shoal/internal/testkit/assert"
 )
 
 // breakingConn fails after a number of writes or reads, possibly partway through the last one.
@@ -60,13 +61,9 @@ func TestLostResponse(t *testing.T) {
 			dir, id := t.TempDir(), uuid.NewString()
 			once := func(through func(tlsConn) Conn) (Credentials, error) {
 				key, err := Apply(dir, k)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				c, err := h.dial(k)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				defer c.Close()
 				return Ask(t.Context(), through(c), k, key, Self{ID: id, Name: "two"})
 			}
@@ -80,17 +77,14 @@ func TestLostResponse(t *testing.T) {
 			if !Asked(dir, k) {
 				t.Error("Asked is false after the request")
 			}
-			if _, _, err := h.server.Token(t.Context(), members.Media, time.Hour, 1); err != nil {
-				t.Fatal(err)
-			}
+			_, _, err = h.server.Token(t.Context(), members.Media, time.Hour, 1)
+			assert.NoError(t, err)
 			got, err := once(func(c tlsConn) Conn { return c })
 			if err != nil {
 				t.Fatalf("the second time: %v", err)
 			}
 			s := open(t, dir)
-			if err := s.Save(got); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.Save(got))
 			if Asked(dir, k) {
 				t.Error("Asked is still true after joining")
 			}
@@ -113,9 +107,7 @@ func TestKeyDependsOnToken(t *testing.T) {
 	dir := t.TempDir()
 	one, two := ca.NewToken([16]byte{1}), ca.NewToken([16]byte{2})
 	a, err := Apply(dir, one)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	same, err := Apply(dir, one)
 	if err != nil || !same.Equal(a) {
 		t.Errorf("the same token gives another key (%v)", err)
@@ -210,9 +202,8 @@ func TestUnauthenticatedClientLimits(t *testing.T) {
 		defer close(done)
 		h.server.Serve(s)
 	}()
-	if _, err := ours.Write([]byte{0, 1, 0, 0}); err != nil { // 64 KiB
-		t.Fatal(err)
-	}
+	_, err := ours.Write([]byte{0, 1, 0, 0}) // 64 KiB
+	assert.NoError(t, err)
 	var a response
 	if err := receive(ours, &a, maxMessageSize); err != nil || a.Error == "" {
 		t.Errorf("%+v, %v", a, err)

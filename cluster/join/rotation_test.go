@@ -9,30 +9,25 @@ import (
 
 	"shoal/cluster/ca"
 	"shoal/cluster/members"
+	"shoal/internal/testkit/assert"
 )
 
 // TestInterruptedSwitch cuts the power after each file that Switch writes.
 func TestInterruptedSwitch(t *testing.T) {
-	ok := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	dir, before := t.TempDir(), t.TempDir()
 	s, err := Open(dir)
-	ok(err)
+	assert.NoError(t, err)
 	old, err := (&Server{store: s, generation: func() uint64 { return 0 }}).createCredentials("node")
-	ok(err)
+	assert.NoError(t, err)
 	r := &Rotation{server: &Server{store: s}, secret: ca.NewSecret()}
 	r.issuer, err = ca.New(old.Cluster, s.Now())
-	ok(err)
+	assert.NoError(t, err)
 	csr, err := ca.RequestFor(old.Key)
-	ok(err)
+	assert.NoError(t, err)
 	next, err := r.issue(csr, "node")
-	ok(err)
-	ok(s.setSuccessor(next, func() (members.Authority, error) { return members.Authority{Certificate: old.Authority}, nil }))
-	ok(os.CopyFS(before, os.DirFS(dir)))
+	assert.NoError(t, err)
+	assert.NoError(t, s.setSuccessor(next, func() (members.Authority, error) { return members.Authority{Certificate: old.Authority}, nil }))
+	assert.NoError(t, os.CopyFS(before, os.DirFS(dir)))
 	if switched, err := s.SwitchAuthority(next.Authority); !switched || err != nil {
 		t.Fatalf("Switch returned %v, %v", switched, err)
 	}
@@ -40,18 +35,18 @@ func TestInterruptedSwitch(t *testing.T) {
 	files := []string{"ca.pem", "secret", "node.pem", "joined.json"}
 	for written := range len(files) + 1 {
 		crashed := t.TempDir()
-		ok(os.CopyFS(crashed, os.DirFS(before)))
+		assert.NoError(t, os.CopyFS(crashed, os.DirFS(before)))
 		for _, name := range files[:written] {
 			text, err := os.ReadFile(filepath.Join(dir, name))
-			ok(err)
-			ok(os.WriteFile(filepath.Join(crashed, name), text, 0o600))
+			assert.NoError(t, err)
+			assert.NoError(t, os.WriteFile(filepath.Join(crashed, name), text, 0o600))
 		}
 		authority, secret := next.Authority, next.Secret
 		if written == 0 {
 			authority, secret = old.Authority, old.Secret
 		}
 		s, err := Open(crashed)
-		ok(err)
+		assert.NoError(t, err)
 		if c, _ := s.Have(); !bytes.Equal(c.Authority, authority) || !bytes.Equal(c.Secret, secret) {
 			t.Errorf("after %d files, the credentials are mixed", written)
 		}
@@ -60,9 +55,9 @@ func TestInterruptedSwitch(t *testing.T) {
 			t.Errorf("after %d files, overwriting the only complete credentials: %v", written, err)
 		}
 		_, err = s.SwitchAuthority(next.Authority)
-		ok(err)
+		assert.NoError(t, err)
 		s, err = Open(crashed)
-		ok(err)
+		assert.NoError(t, err)
 		if c, _ := s.Have(); !bytes.Equal(c.Secret, next.Secret) || c.next != nil {
 			t.Errorf("after %d files, the switch was not completed", written)
 		}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -34,25 +35,17 @@ func variedEntry(i uint64) *raft.Log {
 func varied(t testing.TB) []byte {
 	t.Helper()
 	s, err := Open(filepath.Join(t.TempDir(), "log.db"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i := uint64(1); i <= variedLast; i += 100 {
 		var logs []*raft.Log
 		for j := range uint64(100) {
 			logs = append(logs, variedEntry(i+j))
 		}
-		if err := s.StoreLogs(logs); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.StoreLogs(logs))
 	}
-	if err := errors.Join(s.DeleteRange(1, variedFirst-1), s.Set([]byte("name"), []byte("value")), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(s.DeleteRange(1, variedFirst-1), s.Set([]byte("name"), []byte("value")), s.Close()))
 	b, err := os.ReadFile(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
@@ -114,9 +107,8 @@ func kinds(b []byte) map[int]string {
 // correct data.
 func TestFlippedBits(t *testing.T) {
 	good := varied(t)
-	if _, err := check(bytes.NewReader(good), int64(len(good))); err != nil {
-		t.Fatal(err)
-	}
+	_, err := check(bytes.NewReader(good), int64(len(good)))
+	assert.NoError(t, err)
 	refused, survived := map[string]int{}, map[string]int{}
 	path := filepath.Join(t.TempDir(), "log.db")
 	opened := 0
@@ -136,9 +128,7 @@ func TestFlippedBits(t *testing.T) {
 			}
 		}
 		opened++
-		if err := os.WriteFile(path, good, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, good, 0o600))
 		s, err := Open(path)
 		if err != nil {
 			if !errors.Is(err, ErrDamaged) || !strings.Contains(err.Error(), path) {
@@ -203,17 +193,11 @@ func TestEveryBitInUseIsCovered(t *testing.T) {
 func everyBit(t *testing.T, n uint64) {
 	s := fresh(t)
 	store(t, s, entries(1, n))
-	if err := errors.Join(s.Set([]byte("name"), []byte("value")), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(s.Set([]byte("name"), []byte("value")), s.Close()))
 	b, err := os.ReadFile(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	tr, err := openTree(bytes.NewReader(b), int64(len(b)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	newest := int(tr.meta.txID % 2)
 	for page, kind := range kinds(b) {
 		used := pageHeaderSize
@@ -227,9 +211,7 @@ func everyBit(t *testing.T, n uint64) {
 			used += 8 * int(binary.LittleEndian.Uint16(b[page*pageSize+10:]))
 		default:
 			_, all, err := parseElements(b[page*pageSize : (page+1)*pageSize])
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, e := range all {
 				used += elementSize + len(e.key) + len(e.value)
 			}
@@ -251,9 +233,7 @@ func everyBit(t *testing.T, n uint64) {
 func TestLostNewestMetaIsDamage(t *testing.T) {
 	good := varied(t)
 	tr, err := openTree(bytes.NewReader(good), int64(len(good)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	newest := int64(tr.meta.txID % 2)
 	for name, harm := range map[string]func(page []byte){
 		"zeros": func(p []byte) { clear(p) },
@@ -267,14 +247,10 @@ func TestLostNewestMetaIsDamage(t *testing.T) {
 				b := bytes.Clone(good)
 				harm(b[page*pageSize : (page+1)*pageSize])
 				path := filepath.Join(t.TempDir(), "log.db")
-				if err := os.WriteFile(path, b, 0o600); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, os.WriteFile(path, b, 0o600))
 				s, err := Open(path)
 				if which == "older" && name == "one bit" {
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					if err := errors.Join(checkVaried(s), s.Close()); err != nil {
 						t.Error(err)
 					}
@@ -295,9 +271,7 @@ func TestTruncatedFileIsDamage(t *testing.T) {
 	good := varied(t)
 	for _, size := range []int{0, 1, pageSize, 2 * pageSize, 5*pageSize + 7, len(good) / 4} {
 		path := filepath.Join(t.TempDir(), "log.db")
-		if err := os.WriteFile(path, good[:size], 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, good[:size], 0o600))
 		if _, err := Open(path); !errors.Is(err, ErrDamaged) {
 			t.Errorf("%d bytes: %v", size, err)
 		}
@@ -315,13 +289,9 @@ func TestFaultWhileInUse(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "log.db")
-			if err := os.WriteFile(path, varied(t), 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.WriteFile(path, varied(t), 0o600))
 			s := open(t, path)
-			if err := os.Truncate(path, 2*pageSize); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.Truncate(path, 2*pageSize))
 			if err := use(s); !errors.Is(err, ErrDamaged) {
 				t.Fatalf("got %v", err)
 			}
@@ -341,24 +311,15 @@ func TestFaultWhileInUse(t *testing.T) {
 func TestBitFlippedWhileInUse(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log.db")
 	b := varied(t)
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, b, 0o600))
 	s := open(t, path)
 	at := bytes.Index(b, []byte("543:xxx"))
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.WriteAt([]byte("544"), int64(at)); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.GetLog(542, new(raft.Log)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = f.WriteAt([]byte("544"), int64(at))
+	assert.NoError(t, err)
+	assert.NoError(t, f.Close())
+	assert.NoError(t, s.GetLog(542, new(raft.Log)))
 	if err := s.GetLog(543, new(raft.Log)); !errors.Is(err, ErrDamaged) {
 		t.Errorf("got %v", err)
 	}

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/testkit/assert"
 )
 
 var someEntries = map[string]raft.Log{
@@ -27,9 +29,7 @@ func TestEntryRoundTrip(t *testing.T) {
 	for name, want := range someEntries {
 		t.Run(name, func(t *testing.T) {
 			var got raft.Log
-			if err := decodeEntry(entryKey(want.Index), encodeEntry(&want), &got); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, decodeEntry(entryKey(want.Index), encodeEntry(&want), &got))
 			if !same(got, want) {
 				t.Errorf("got %+v, want %+v", got, want)
 			}

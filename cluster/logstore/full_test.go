@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -39,18 +40,14 @@ func TestFullDisk(t *testing.T) {
 			if err := s.SetUint64([]byte("term"), round); err != nil {
 				t.Fatalf("a small value on a full disk: %v", err)
 			}
-			if err := s.GetLog(last, new(raft.Log)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.GetLog(last, new(raft.Log)))
 			if err := s.DeleteRange(last-20, last); err != nil {
 				t.Fatalf("delete on a full disk: %v", err)
 			}
 			last -= 21
 			freeSpace()
 			store(t, s, entries(last+1, last+100))
-			if err := s.GetLog(last+100, new(raft.Log)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.GetLog(last+100, new(raft.Log)))
 			s = reopen(t, s)
 			if got, err := s.LastIndex(); err != nil || got != last+100 {
 				t.Fatalf("ends at %d, %v; want %d", got, err, last+100)

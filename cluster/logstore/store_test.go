@@ -13,15 +13,14 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
 func open(t *testing.T, path string) *Store {
 	t.Helper()
 	s, err := Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s
 }
@@ -34,9 +33,7 @@ func fresh(t *testing.T) *Store {
 // reopen closes a store and opens it again, with its check.
 func reopen(t *testing.T, s *Store) *Store {
 	t.Helper()
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Close())
 	return open(t, s.path)
 }
 
@@ -51,31 +48,23 @@ func entries(from, to uint64) []*raft.Log {
 
 func store(t *testing.T, s *Store, logs []*raft.Log) {
 	t.Helper()
-	if err := s.StoreLogs(logs); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.StoreLogs(logs))
 }
 
 // checkRange checks that the store holds exactly the given range of entries; 0 to 0 means none.
 func checkRange(t *testing.T, s *Store, from, to uint64) {
 	t.Helper()
 	first, err := s.FirstIndex()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	last, err := s.LastIndex()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if first != from || last != to {
 		t.Errorf("the log goes from %d to %d, want %d to %d", first, last, from, to)
 	}
 	if from > 0 {
 		for _, want := range entries(from, to) {
 			var got raft.Log
-			if err := s.GetLog(want.Index, &got); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.GetLog(want.Index, &got))
 			if !same(got, *want) {
 				t.Errorf("entry %d is %+v", want.Index, got)
 			}
@@ -192,9 +181,7 @@ func TestConcurrentReads(t *testing.T) {
 	}
 	for i := uint64(5); i < 400 && !t.Failed(); i++ {
 		store(t, s, entries(i, i))
-		if err := s.DeleteRange(0, i-4); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.DeleteRange(0, i-4))
 	}
 	if err := s.Close(); err != nil {
 		t.Error(err)
@@ -211,17 +198,13 @@ func TestStableValues(t *testing.T) {
 		t.Errorf("got %d, %v", v, err)
 	}
 	for _, v := range []string{"", "a", strings.Repeat("long", 2000), "b"} {
-		if err := s.Set([]byte("key"), []byte(v)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Set([]byte("key"), []byte(v)))
 		s = reopen(t, s)
 		if got, err := s.Get([]byte("key")); err != nil || string(got) != v {
 			t.Errorf("got %q, %v; want %q", got, err, v)
 		}
 	}
-	if err := s.SetUint64([]byte("number"), 1<<63+5); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.SetUint64([]byte("number"), 1<<63+5))
 	if v, err := reopen(t, s).GetUint64([]byte("number")); err != nil || v != 1<<63+5 {
 		t.Errorf("got %d, %v", v, err)
 	}
@@ -236,9 +219,7 @@ func TestStagedValuesAreKeptByTheNextWrite(t *testing.T) {
 	}
 	stage := func(s *Store, value string) {
 		t.Helper()
-		if err := s.Stage([]byte("key"), []byte(value)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Stage([]byte("key"), []byte(value)))
 	}
 	s := fresh(t)
 	stage(s, "lost")
@@ -246,9 +227,7 @@ func TestStagedValuesAreKeptByTheNextWrite(t *testing.T) {
 	s = reopen(t, s)
 	check(s, "")
 	stage(s, "kept")
-	if err := s.StoreLogs(entries(2, 2)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.StoreLogs(entries(2, 2)))
 	check(s, "kept")
 	s = reopen(t, s)
 	check(s, "kept")
@@ -256,25 +235,17 @@ func TestStagedValuesAreKeptByTheNextWrite(t *testing.T) {
 	if err := s.StoreLogs(entries(4, 4)); !errors.Is(err, ErrGap) {
 		t.Fatal(err)
 	}
-	if err := s.Set([]byte("key"), []byte("twice")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Set([]byte("key"), []byte("twice")))
 	check(s, "twice")
 	check(reopen(t, s), "twice")
 }
 
 func TestUnchangedValueIsNotWritten(t *testing.T) {
 	s := fresh(t)
-	if err := s.Set([]byte("key"), []byte("value")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Set([]byte("key"), []byte("value")))
 	before, err := os.ReadFile(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Set([]byte("key"), []byte("value")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, s.Set([]byte("key"), []byte("value")))
 	if after, err := os.ReadFile(s.path); err != nil || string(after) != string(before) {
 		t.Errorf("the file changed (%v)", err)
 	}
@@ -311,9 +282,7 @@ func TestRandomOperations(t *testing.T) {
 			}
 		case n < 7 && first > 0:
 			to := first + uint64(r.Int64N(int64(last-first+1)))
-			if err := s.DeleteRange(first, to); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.DeleteRange(first, to))
 			for ; first <= to; first++ {
 				delete(model, first)
 			}
@@ -321,18 +290,14 @@ func TestRandomOperations(t *testing.T) {
 				first = 0
 			}
 		case n < 8 && first > 0 && last-first > 20:
-			if err := s.DeleteRange(last-9, last); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.DeleteRange(last-9, last))
 			for range 10 {
 				delete(model, last)
 				last--
 			}
 		case n < 9:
 			k, v := fmt.Sprint("key ", r.IntN(5)), strings.Repeat("v", r.IntN(900))
-			if err := s.Set([]byte(k), []byte(v)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.Set([]byte(k), []byte(v)))
 			stable[k] = v
 		default:
 			s = reopen(t, s)
@@ -378,9 +343,7 @@ func TestClosedStore(t *testing.T) {
 	s := fresh(t)
 	store(t, s, entries(1, 2))
 	for range 2 {
-		if err := s.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Close())
 	}
 	_, get := s.Get([]byte("key"))
 	for name, err := range map[string]error{
@@ -395,9 +358,7 @@ func TestClosedStore(t *testing.T) {
 
 func TestInterruptedFirstStart(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "log.db")
-	if err := os.WriteFile(path+".new", make([]byte, 10_000), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path+".new", make([]byte, 10_000), 0o600))
 	s := open(t, path)
 	store(t, s, entries(1, 3))
 	checkRange(t, reopen(t, s), 1, 3)
@@ -408,23 +369,15 @@ func TestIdleStoreWritesNothing(t *testing.T) {
 	store(t, s, entries(1, 100))
 	s = reopen(t, s)
 	before, err := os.ReadFile(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	i, err := os.Stat(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	checkRange(t, s, 1, 100)
 	s = reopen(t, s)
 	after, err := os.ReadFile(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	j, err := os.Stat(s.path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if string(before) != string(after) || !i.ModTime().Equal(j.ModTime()) {
 		t.Error("opening, reading and closing changed the file")
 	}

@@ -9,6 +9,8 @@ import (
 
 	"github.com/hashicorp/raft"
 	"go.etcd.io/bbolt"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestSalvageNeverMissesTheTail destroys each pair and each range of pages.
@@ -28,9 +30,7 @@ func TestSalvageNeverMissesTheTail(t *testing.T) {
 		}
 		err = errors.Join(err, s.SetUint64([]byte("term"), 2))
 		good, readErr := os.ReadFile(path)
-		if err := errors.Join(err, readErr); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, readErr))
 		pages := (len(bytes.TrimRight(good, "\x00")) + pageSize - 1) / pageSize
 		for high := range pages {
 			for low := range high + 1 {

@@ -6,14 +6,13 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 // retriedJoinsScript repeats join requests whose responses were lost.
 func retriedJoinsScript(t *testing.T, s *fsmtest.State) {
 	m, ctx := New(s, s), t.Context()
-	if err := m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, testNode("1")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, testNode("1")))
 	must[time.Time](t)(m.CreateToken(ctx, "T", []byte("key"), Witness, time.Hour, 1))
 	uses := func() int {
 		for _, k := range must[[]Token](t)(m.Tokens(ctx, s.Now())) {
@@ -26,9 +25,7 @@ func retriedJoinsScript(t *testing.T, s *fsmtest.State) {
 	admit := func(request string, n Node) error { return m.Admit(ctx, "T", []byte("key"), []byte(request), n) }
 	wantRefusal(t, admit("", testNode("2")), ErrInvalid)
 	wantRefusal(t, m.Admit(ctx, "T", []byte("kez"), []byte("mine"), testNode("2")), ErrNoToken)
-	if err := admit("mine", testNode("2")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, admit("mine", testNode("2")))
 	moved := testNode("2")
 	moved.Addresses = []string{"10.0.0.2:4433"}
 	for range 3 {
@@ -52,9 +49,7 @@ func retriedJoinsScript(t *testing.T, s *fsmtest.State) {
 	}
 	wantRefusal(t, m.Admit(ctx, "U", []byte("other"), []byte("mine"), testNode("2")), ErrMember) // a different token makes it a different request
 	// The node's first announcement is recorded, even though its details have not changed.
-	if err := m.Update(ctx, moved); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.Update(ctx, moved))
 	if all := must[[]Node](t)(m.Nodes(ctx)); all[1].Expected {
 		t.Error("the node is still marked as expected")
 	}
@@ -65,13 +60,9 @@ func retriedJoinsScript(t *testing.T, s *fsmtest.State) {
 	wantRefusal(t, admit("mine", moved), ErrMember)
 	// Admit two more nodes, one of which never connects.
 	for _, id := range []string{"3", "4"} {
-		if err := m.Admit(ctx, "U", []byte("other"), []byte(id), testNode(id)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.Admit(ctx, "U", []byte("other"), []byte(id), testNode(id)))
 	}
-	if err := m.Update(ctx, testNode("4")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.Update(ctx, testNode("4")))
 	s.Advance(time.Hour + time.Second)
 	wantRefusal(t, m.Admit(ctx, "U", []byte("other"), []byte("3"), testNode("3")), ErrTokenExpired)
 	before = s.Index()
@@ -90,8 +81,6 @@ func retriedJoinsScript(t *testing.T, s *fsmtest.State) {
 		t.Errorf("%+v", all)
 	}
 	check, err := s.Machine().CheckCommand(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	must[any](t)(s.Propose(ctx, check))
 }

@@ -9,6 +9,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 var updateCorpus = flag.Bool("update", false, "record missing corpus files")
@@ -20,9 +21,7 @@ func testNode(id string) Node {
 func must[T any](t *testing.T) func(T, error) T {
 	return func(v T, err error) T {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return v
 	}
 }
@@ -41,9 +40,7 @@ func membershipScript(t *testing.T, s *fsmtest.State) {
 		t.Errorf("a new state has a CA (%v)", err)
 	}
 	a := Authority{"c", []byte("cert"), []byte("sealed")}
-	if err := m.CreateCluster(ctx, a, testNode("1")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.CreateCluster(ctx, a, testNode("1")))
 	wantRefusal(t, m.CreateCluster(ctx, a, testNode("2")), ErrFounded)
 	if got, ok, err := m.Authority(ctx); !ok || err != nil || string(got.Sealed) != "sealed" {
 		t.Errorf("%+v, %v", got, err)
@@ -58,13 +55,9 @@ func membershipScript(t *testing.T, s *fsmtest.State) {
 	bad := testNode("2")
 	bad.Name = strings.Repeat("x", 64)
 	wantRefusal(t, m.Admit(ctx, "T", []byte("key"), []byte("mine"), bad), ErrInvalid)
-	if err := m.Admit(ctx, "T", []byte("key"), []byte("mine"), testNode("2")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.Admit(ctx, "T", []byte("key"), []byte("mine"), testNode("2")))
 	wantRefusal(t, m.Admit(ctx, "T", []byte("key"), []byte("another's"), testNode("2")), ErrMember)
-	if err := m.Admit(ctx, "T", []byte("key"), []byte("mine"), testNode("3")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.Admit(ctx, "T", []byte("key"), []byte("mine"), testNode("3")))
 	wantRefusal(t, m.Admit(ctx, "T", []byte("key"), []byte("mine"), testNode("4")), ErrTokenUsed)
 	if all := must[[]Token](t)(m.Tokens(ctx, s.Now())); len(all) != 1 || all[0].ID != "U" {
 		t.Errorf("tokens: %+v", all)
@@ -75,9 +68,7 @@ func membershipScript(t *testing.T, s *fsmtest.State) {
 		t.Error(err)
 	}
 	wantRefusal(t, m.RevokeToken(ctx, "U"), ErrNoToken)
-	if err := m.Update(ctx, testNode("2")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.Update(ctx, testNode("2")))
 	before := s.Index()
 	if err := m.Update(ctx, testNode("2")); err != nil || s.Index() != before {
 		t.Errorf("an unchanged announcement was written (%v)", err)
@@ -103,9 +94,7 @@ func membershipScript(t *testing.T, s *fsmtest.State) {
 	s.Advance(48 * time.Hour)
 	must[time.Time](t)(m.CreateToken(ctx, "V", []byte("k"), Media, time.Hour, 1))
 	check, err := s.Machine().CheckCommand(ctx)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	must[any](t)(s.Propose(ctx, check))
 }
 
@@ -123,9 +112,7 @@ func versionsScript(t *testing.T, s *fsmtest.State) {
 		n.Wire, n.Command = wire, command
 		return n
 	}
-	if err := m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, withVersions("1", [2]int{2, 4}, [2]int{2, 4})); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, withVersions("1", [2]int{2, 4}, [2]int{2, 4})))
 	must[time.Time](t)(m.CreateToken(ctx, "T", []byte("key"), Media, time.Hour, 2))
 	for _, c := range []struct {
 		wire, command [2]int

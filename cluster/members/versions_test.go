@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // future is a command of command set 2.
@@ -58,16 +59,12 @@ func TestUpgradeWaitsForAllMembers(t *testing.T) {
 		_, err := s.Propose(ctx, u)
 		return err
 	}
-	if err := m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, nodeAt("1", 1, known, 0)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, nodeAt("1", 1, known, 0)))
 	must[time.Time](t)(m.CreateToken(ctx, "T", []byte("key"), Media, time.Hour, 5))
 	admit := func(n Node) error { return m.Admit(ctx, "T", []byte("key"), []byte(n.ID), n) }
 	silent := testNode("3")
 	for _, n := range []Node{nodeAt("2", 1, known, 0), silent} {
-		if err := admit(n); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, admit(n))
 	}
 	// Each node lacks something different. Node 1 implicitly supports what it proposes.
 	for _, step := range []Node{nodeAt("2", 2, known, 0), nodeAt("2", 2, known, 1), nodeAt("3", 1, known, 1), nodeAt("3", 2, known, 1)} {
@@ -75,14 +72,10 @@ func TestUpgradeWaitsForAllMembers(t *testing.T) {
 		if _, err := s.Propose(ctx, future{}); !errors.Is(err, state.ErrNotYet) {
 			t.Errorf("the new command: %v", err)
 		}
-		if err := m.Update(ctx, step); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.Update(ctx, step))
 	}
 	wantRefusal(t, raise("2"), ErrBehind) // node 1 has not announced its support yet
-	if err := raise("1"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, raise("1"))
 	if v := s.Machine().Versions(); v.Commands != 2 || !maps.Equal(v.Schemas, map[string]int{"members": known, "extra": 1}) || v.Program != "v9" {
 		t.Errorf("active versions = %+v", v)
 	}
@@ -111,13 +104,9 @@ func TestUpgradeWaitsForAllMembers(t *testing.T) {
 // upgradesScript proposes accepted and refused upgrades.
 func upgradesScript(t *testing.T, s *fsmtest.State) {
 	m, ctx := New(s, s), t.Context()
-	if err := m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, nodeAt("1", 1, 1, 0)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.CreateCluster(ctx, Authority{"c", []byte("cert"), []byte("sealed")}, nodeAt("1", 1, 1, 0)))
 	must[time.Time](t)(m.CreateToken(ctx, "T", []byte("key"), Media, time.Hour, 5))
-	if err := m.Admit(ctx, "T", []byte("key"), []byte("mine"), nodeAt("2", 2, 1, 0)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.Admit(ctx, "T", []byte("key"), []byte("mine"), nodeAt("2", 2, 1, 0)))
 	_, err := s.Propose(ctx, fsm.Upgrade{By: "2", Program: "v2", Commands: 2}) // node 1 does not support it
 	wantRefusal(t, err, ErrBehind)
 	_, err = s.Propose(ctx, fsm.Upgrade{By: "1", Program: "v3", Commands: 1, Schemas: []fsm.Raise{{Package: "later", Version: 1}}})

@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMessages(t *testing.T) {
@@ -63,9 +64,7 @@ func FuzzMessages(f *testing.F) {
 			t.Errorf("numbers that the state cannot hold: %+v", m)
 		}
 		again, err := json.Marshal(a)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if b, err := parseResponse(again); err != nil || b != a {
 			t.Errorf("%+v came back as %+v, %v", a, b, err)
 		}
@@ -123,9 +122,8 @@ func TestLateClaim(t *testing.T) {
 		if err != nil || p != (media.Epoch{P: 1, Node: "a"}) {
 			t.Fatalf("%v, %v", p, err)
 		}
-		if _, err := w.node("a").Propose(t.Context(), claimCommand{Live: other, Node: "a", Nonce: "late", Spare: reservationSize}); err != nil {
-			t.Fatal(err)
-		}
+		_, err = w.node("a").Propose(t.Context(), claimCommand{Live: other, Node: "a", Nonce: "late", Spare: reservationSize})
+		assert.NoError(t, err)
 		if e, _, err := a.CommitClaim(t.Context(), other, nil); err != nil || e != (media.Epoch{N: 1}) {
 			t.Errorf("%v, %v", e, err)
 		}
@@ -137,9 +135,7 @@ func TestClaimConditions(t *testing.T) {
 		w := newSimulation(t, time.Minute, "a", "b", "c")
 		a, b := w.node("a").store, w.node("b").store
 		first, _, err := a.ClaimIf(t.Context(), live, broadcast.ClaimConditions{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, _, err := b.ClaimIf(t.Context(), live, broadcast.ClaimConditions{Last: &media.Epoch{}}); !errors.Is(err, broadcast.ErrSuperseded) {
 			t.Errorf("after another claim: %v", err)
 		}

@@ -14,6 +14,7 @@ import (
 	"shoal/cluster"
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -75,12 +76,8 @@ func TestKilledOwnerNeverReusesNumbers(t *testing.T) {
 		c.Stderr = os.Stderr
 		c.SysProcAttr = testenv.KillWithParent()
 		out, err := c.StdoutPipe()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := c.Start(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, c.Start())
 		first := true
 		for lines := bufio.NewScanner(out); lines.Scan(); {
 			var e, s uint64
@@ -105,9 +102,7 @@ func TestKilledOwnerNeverReusesNumbers(t *testing.T) {
 		}
 	}
 	n, err := openNode(t.Context(), data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer n.Close()
 	e, at, err := standaloneStore(n).Claim(t.Context(), live)
 	if err != nil || e != (media.Epoch{N: epoch + 1}) || at.Segment <= segment {

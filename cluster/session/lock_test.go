@@ -4,22 +4,20 @@ import (
 	"errors"
 	"os/exec"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestLock(t *testing.T) {
 	dir := t.TempDir()
 	unlock, err := Lock(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := Lock(dir); !errors.Is(err, ErrLocked) {
 		t.Errorf("a second node: %v", err)
 	}
 	unlock()
 	again, err := Lock(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	again()
 }
 
@@ -36,9 +34,7 @@ func TestUnlockWhileStartingProcesses(t *testing.T) {
 	defer func() { <-done }()
 	for dir := t.TempDir(); ; {
 		unlock, err := Lock(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		unlock()
 		select {
 		case <-done:

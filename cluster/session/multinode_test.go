@@ -11,14 +11,13 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func (w *simulation) mustPublish(id string) *fakeEncoder {
 	w.t.Helper()
 	c, err := w.publish(id)
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	return c
 }
 
@@ -26,9 +25,7 @@ func (w *simulation) mustPublish(id string) *fakeEncoder {
 func (w *simulation) owner(id string) broadcast.Owner {
 	w.t.Helper()
 	o, err := w.node(id).store.Owner(w.t.Context(), w.live.LiveID())
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	return o
 }
 
@@ -42,9 +39,7 @@ func (w *simulation) countBroadcasts(id string) (open, ended, replays int) {
 	w.t.Helper()
 	c := catalogOf(w.node(id))
 	all, _, err := c.Sessions(w.t.Context(), w.live.UUID, page0)
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	for _, s := range all {
 		if s.End.IsZero() {
 			open++
@@ -351,9 +346,7 @@ func (w *simulation) merged() map[string]string {
 func (w *simulation) checkConverged() {
 	w.t.Helper()
 	want, _, err := w.nodes[0].state.Hash(w.t.Context())
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	for _, n := range w.nodes {
 		if got, _, err := n.state.Hash(w.t.Context()); err != nil || got != want {
 			w.t.Errorf("node %s has a different state: %v", n.id, err)
@@ -507,9 +500,7 @@ func TestAccessRevokedDuringPartition(t *testing.T) {
 				enc := w.mustPublish("a")
 				time.Sleep(10 * time.Second)
 				partition()
-				if err := tc.forbid(t.Context(), catalogOf(w.node("b")), w); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, tc.forbid(t.Context(), catalogOf(w.node("b")), w))
 				time.Sleep(5 * time.Second)
 				w.split()
 				time.Sleep(5 * time.Second)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -115,9 +116,7 @@ func runFaults(t *testing.T, seed uint64, steps int) {
 func (w *simulation) checkFinalState(connected, refused int) {
 	t := w.t
 	want, _, err := w.nodes[0].state.Hash(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, n := range w.nodes {
 		if got, _, err := n.state.Hash(t.Context()); err != nil || got != want {
 			t.Errorf("node %s has a different state: %v", n.id, err)
@@ -151,9 +150,7 @@ func (w *simulation) checkFinalState(connected, refused int) {
 // one that it was merged into.
 func (w *simulation) checkRecordingsKept() {
 	all, _, err := catalogOf(w.nodes[0]).Sessions(w.t.Context(), w.live.UUID, page0)
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	replays := map[string]bool{}
 	for _, s := range all {
 		replays[s.UUID] = s.Replay != ""

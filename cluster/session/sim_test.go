@@ -24,6 +24,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/broadcast/register"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // simulation is an in-memory cluster with a shared log, to which nodes in the majority append. Each
@@ -95,18 +96,16 @@ func newReplica(t *testing.T) *replica {
 	fsm.Register(r.reg)
 	schemas(r.reg)
 	var err error
-	if r.Machine, err = fsm.Open(filepath.Join(t.TempDir(), "state.db"), r.reg, fsm.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	r.Machine, err = fsm.Open(filepath.Join(t.TempDir(), "state.db"), r.reg, fsm.Options{})
+	assert.NoError(t, err)
 	t.Cleanup(func() {
 		if err := r.Close(); err != nil {
 			t.Error(err)
 		}
 	})
 	for _, c := range r.SchemaBehind() {
-		if _, err := r.Propose(t.Context(), c); err != nil {
-			t.Fatal(err)
-		}
+		_, err := r.Propose(t.Context(), c)
+		assert.NoError(t, err)
 	}
 	return r
 }
@@ -142,17 +141,12 @@ func newSimulation(t *testing.T, grace time.Duration, ids ...string) *simulation
 func (w *simulation) seed() {
 	c := catalog.New(w.nodes[0], w.nodes[0])
 	ctx := w.t.Context()
-	if _, err := c.CreateUser(ctx, catalog.NewUser{Name: "alice", PasswordHash: "-", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}); err != nil {
-		w.t.Fatal(err)
-	}
+	_, err := c.CreateUser(ctx, catalog.NewUser{Name: "alice", PasswordHash: "-", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
+	assert.NoError(w.t, err)
 	channels, _, err := c.Channels(ctx, catalog.ChannelFilter{Account: "alice", Count: 1})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	w.live, err = c.CreateLive(ctx, catalog.NewLive{ChannelID: channels[0].ID, Name: "An evening", Privacy: catalog.Public, SaveReplay: true, Permanent: true})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 }
 
 // start starts a node's process.
@@ -177,13 +171,9 @@ func (n *node) start(grace time.Duration) {
 		InUse: func(id media.LiveID) bool { w.mu.Lock(); defer w.mu.Unlock(); return n.held[id] },
 	})
 	n.store.SetLocal(n.lives)
-	if err := n.lives.Recover(w.t.Context()); err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, n.lives.Recover(w.t.Context()))
 	owner, err := n.store.Owner(w.t.Context(), w.live.LiveID())
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	w.mu.Lock()
 	w.down[n.id], w.top[n.id] = false, 0
 	n.shadowBehind = owner.Shadow != "" && !slices.Contains(n.receivers, owner.Shadow)

@@ -18,6 +18,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -45,9 +46,7 @@ func standaloneStore(st state.Proposer) *Store {
 func mustClaim(t *testing.T, s *Store, l media.LiveID) (media.Epoch, media.Position) {
 	t.Helper()
 	e, at, err := s.Claim(t.Context(), l)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return e, at
 }
 
@@ -130,16 +129,14 @@ func TestReservationIsExtendedAndReleased(t *testing.T) {
 	}
 	far := media.Position{Segment: firstSegment + reservationSize - reservationMargin, Discontinuity: true, DiscontinuitySequence: 1}
 	s.Reached(live, far)
-	waitFor(t, "the index grows", func() bool { return st.Index() > before })
+	eventually.True(t, "the index grows", func() bool { return st.Index() > before })
 	if _, at := mustClaim(t, standaloneStore(st), live); at.Segment != far.Segment+reservationSize || at.DiscontinuitySequence != 1+reservationSize {
 		t.Errorf("position after a crash = %+v", at)
 	}
 	// The restarted store has claimed the stream, so the old one must not release it.
 	s.Reached(other, media.Position{Segment: 77, Discontinuity: true})
 	cancel()
-	if err := <-done; err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, <-done)
 	if _, at := mustClaim(t, standaloneStore(st), other); at != (media.Position{Segment: 77, Discontinuity: true}) {
 		t.Errorf("position after a clean stop = %+v, want exactly 77", at)
 	}
@@ -148,25 +145,14 @@ func TestReservationIsExtendedAndReleased(t *testing.T) {
 	}
 }
 
-// waitFor polls until ok returns true.
-func waitFor(t *testing.T, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting until %s", what)
-		}
-		time.Sleep(time.Millisecond)
-	}
-}
+var eventually = assert.Poller{Timeout: 10 * time.Second, Interval: time.Millisecond}
 
 func TestIdleStoreStopsWithoutWriting(t *testing.T) {
 	st := fsmtest.New(t, Register)
 	before := st.Index()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
-	if err := standaloneStore(st).Run(ctx, slog.New(slog.DiscardHandler)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, standaloneStore(st).Run(ctx, slog.New(slog.DiscardHandler)))
 	if st.Index() != before {
 		t.Error("the store wrote to the log")
 	}
@@ -247,17 +233,13 @@ func TestCorpus(t *testing.T) {
 			legacyClaim{Live: other, Spare: 1},
 			legacyClaim{Live: live, Spare: 0},
 		} {
-			if _, err := s.Propose(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := s.Propose(t.Context(), c)
+			assert.NoError(t, err)
 		}
 		check, err := s.Machine().CheckCommand(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Propose(t.Context(), check); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		_, err = s.Propose(t.Context(), check)
+		assert.NoError(t, err)
 	}}, fsmtest.Script{Name: "2-several", Run: func(t *testing.T, s *fsmtest.State) {
 		last := func(n uint64) *uint64 { return &n }
 		cursor := &streamMark{Epoch: 1, Segment: 40, Listed: true, Discontinuities: 3, PartTarget: 210e6, AudioPartTarget: 1050e6}

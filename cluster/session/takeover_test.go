@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestTakeoverWithOutdatedClaim changes a stream's claim while node b holds the broadcast open for
@@ -15,9 +17,8 @@ func TestTakeoverWithOutdatedClaim(t *testing.T) {
 		w.node("a").start(grace)
 	}
 	claim := func(w *simulation, id string) {
-		if _, _, err := w.node(id).store.Claim(w.t.Context(), w.live.LiveID()); err != nil {
-			w.t.Fatal(err)
-		}
+		_, _, err := w.node(id).store.Claim(w.t.Context(), w.live.LiveID())
+		assert.NoError(w.t, err)
 	}
 	for name, change := range map[string]func(*simulation){
 		"released": restartOwner,

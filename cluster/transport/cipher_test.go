@@ -5,6 +5,8 @@ import (
 	"os"
 	"os/exec"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestDialWithoutAES checks that a node without AES instructions gets ChaCha20 when it dials a node
@@ -21,9 +23,7 @@ func TestDialWithoutAES(t *testing.T) {
 		return
 	}
 	cfg, err := n.memberTLS(ALPNPeer)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	// The processes have different CAs, but the suite is chosen before certificates are checked.
 	var suite uint16
 	cfg.VerifyConnection = func(s tls.ConnectionState) error {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"sync"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // A starting node registers services while its peers already open streams to it.
@@ -24,8 +26,6 @@ func TestHandleWhileRunning(t *testing.T) {
 		}
 	})
 	for range 20 {
-		if err := ask(t, all[0], "b", "late"); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, ask(t, all[0], "b", "late"))
 	}
 }

@@ -1,6 +1,8 @@
 package transport
 
-import "testing"
+import (
+	"testing"
+)
 
 func TestSuggest(t *testing.T) {
 	t.Parallel()
@@ -18,7 +20,7 @@ func TestSuggest(t *testing.T) {
 	impostor.run(t)
 
 	a.Suggest("b", []string{impostor.addr, b.addr})
-	until(t, "a finds b", func() bool { return a.Status()[0].Address == b.addr && b.Alive("a") })
+	eventually.True(t, "a finds b", func() bool { return a.Status()[0].Address == b.addr && b.Alive("a") })
 	if impostor.Alive("a") {
 		t.Error("a connected to a node of another cluster")
 	}
@@ -30,5 +32,5 @@ func TestSuggest(t *testing.T) {
 		t.Error("an unknown address has a member's limits")
 	}
 	b.SetPeers([]Peer{peerOf(a)})
-	until(t, "the connection has a member's limits", func() bool { return !hasGuestLimits() })
+	eventually.True(t, "the connection has a member's limits", func() bool { return !hasGuestLimits() })
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"github.com/quic-go/quic-go/http3"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -62,9 +63,7 @@ type crowd struct {
 
 func newCrowd(t testing.TB, n *node) *crowd {
 	to, err := net.ResolveUDPAddr("udp4", n.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return &crowd{t: t, to: to, handshakes: make(chan struct{}, 8)}
 }
 
@@ -174,7 +173,7 @@ func TestHostile(t *testing.T) {
 		return nil
 	}
 	var attacked *voter
-	until(t, "there is a leader", func() bool { attacked = leader(); return attacked != nil })
+	eventually.True(t, "there is a leader", func() bool { attacked = leader(); return attacked != nil })
 
 	ctx, cancel := context.WithCancel(t.Context())
 	var watching sync.WaitGroup
@@ -214,7 +213,7 @@ func TestHostile(t *testing.T) {
 		for i := range size {
 			c.greedy(wctx, i, &in)
 		}
-		until(t, "the clients are connected", func() bool { return in.Load() == int32(size) })
+		eventually.True(t, "the clients are connected", func() bool { return in.Load() == int32(size) })
 		for i := range size * 4 / 3 {
 			c.halfOpen(wctx, i)
 		}
@@ -222,13 +221,13 @@ func TestHostile(t *testing.T) {
 			c.noise(i)
 		}
 		before := applied.Load()
-		until(t, "writes continue", func() bool { return applied.Load() >= before+20 })
+		eventually.True(t, "writes continue", func() bool { return applied.Load() >= before+20 })
 		if held := attacked.guestSlots.InUse(); held > maxConns {
 			t.Errorf("%d clients are connected", held)
 		}
 		end()
 		c.leave()
-		until(t, "all connection slots are released", func() bool { return attacked.guestSlots.InUse() == 0 })
+		eventually.True(t, "all connection slots are released", func() bool { return attacked.guestSlots.InUse() == 0 })
 		after = append(after, memory())
 		t.Logf("wave %d: %d changes so far, at most %v apart; %.1f MB are in use", wave, applied.Load(), time.Duration(longest.Load()), float64(after[wave])/1e6)
 	}
@@ -238,7 +237,7 @@ func TestHostile(t *testing.T) {
 	for _, v := range all {
 		for _, w := range all {
 			if v != w {
-				until(t, v.id+" sees "+w.id, func() bool { return v.Alive(w.id) })
+				eventually.True(t, v.id+" sees "+w.id, func() bool { return v.Alive(w.id) })
 			}
 		}
 	}
@@ -268,9 +267,7 @@ func TestGuests(t *testing.T) {
 		tr := &quic.Transport{Conn: pc}
 		c := newCrowd(t, home)
 		conn, err := c.dial(t.Context(), tr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		opened := 0
 		for {
 			if _, err := conn.OpenStream(); err != nil {

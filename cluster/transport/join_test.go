@@ -17,6 +17,7 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"shoal/internal/network/carrier"
+	"shoal/internal/testkit/assert"
 )
 
 func TestJoin(t *testing.T) {
@@ -60,15 +61,10 @@ func TestJoin(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.WriteString(c, "a node"); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = io.WriteString(c, "a node")
+	assert.NoError(t, err)
+	assert.NoError(t, c.CloseWrite())
 	b, err := io.ReadAll(c)
 	if err != nil || string(b) != "welcome a node" {
 		t.Errorf("%q %v", b, err)
@@ -175,9 +171,7 @@ func TestJoinThroughProxyWithHTTP3(t *testing.T) {
 	defer proxy.Conn.Close()
 	defer proxy.Close()
 	h3, err := proxy.Listen(&tls.Config{Certificates: web.TLS.Certificates, NextProtos: []string{"h3"}}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer h3.Close()
 	client := &quic.Transport{Conn: socket(t, "127.0.0.1:0")}
 	defer client.Conn.Close()
@@ -189,9 +183,7 @@ func TestJoinThroughProxyWithHTTP3(t *testing.T) {
 	}
 
 	conn, err := dial(ALPNJoin)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_ = conn.CloseWithError(codeBye, "")
 	if _, err := dial(ALPNPair); !errors.Is(err, carrier.ErrHandshake) {
 		t.Errorf("pairing with a node that is not waiting: %v, want the node's own refusal", err)

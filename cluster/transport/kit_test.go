@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -30,22 +32,16 @@ type authority struct {
 func newAuthority(t testing.TB) *authority {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test CA"},
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cert, err := x509.ParseCertificate(der)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pool := x509.NewCertPool()
 	pool.AddCert(cert)
 	return &authority{cert: cert, key: key, pool: pool}
@@ -65,9 +61,7 @@ func (c *credentials) Now() time.Time                         { return time.Now(
 func (a *authority) issue(t testing.TB, id string) *credentials {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(time.Now().UnixNano()), Subject: pkix.Name{CommonName: id},
 		URIs:      []*url.URL{{Scheme: "shoal", Host: "node", Path: "/" + id}},
@@ -76,9 +70,7 @@ func (a *authority) issue(t testing.TB, id string) *credentials {
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.cert, &key.PublicKey, a.key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return &credentials{cert: &tls.Certificate{Certificate: [][]byte{der, a.cert.Raw}, PrivateKey: key}, pool: a.pool}
 }
 
@@ -102,13 +94,9 @@ func (n *node) silence() {
 func socket(t testing.TB, addr string) *net.UDPConn {
 	t.Helper()
 	ap, err := net.ResolveUDPAddr("udp4", addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pc, err := net.ListenUDP("udp4", ap)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return pc
 }
 
@@ -126,9 +114,7 @@ func prepareAt(t testing.TB, ca *authority, id, addr string, change func(*Option
 		change(&o)
 	}
 	tr, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return &node{Transport: tr, id: id, addr: pc.LocalAddr().String(), pc: pc}
 }
 
@@ -161,20 +147,7 @@ func (n *node) run(t testing.TB) *node {
 
 func peerOf(n *node) Peer { return Peer{ID: n.id, Addresses: []string{n.addr}} }
 
-// until waits up to 30 seconds for a condition.
-func until(t testing.TB, what string, cond func() bool) {
-	t.Helper()
-	deadline := time.After(30 * time.Second)
-	tick := time.NewTicker(5 * time.Millisecond)
-	defer tick.Stop()
-	for !cond() {
-		select {
-		case <-deadline:
-			t.Fatalf("timed out waiting for: %s", what)
-		case <-tick.C:
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: 30 * time.Second, Interval: 5 * time.Millisecond}
 
 // mesh starts nodes that are all peers of each other.
 func mesh(t testing.TB, change func(*node), ids ...string) []*node {
@@ -199,7 +172,7 @@ func mesh(t testing.TB, change func(*node), ids ...string) []*node {
 	for _, n := range nodes {
 		for _, other := range nodes {
 			if n != other {
-				until(t, n.id+" sees "+other.id, func() bool { return n.Alive(other.id) })
+				eventually.True(t, n.id+" sees "+other.id, func() bool { return n.Alive(other.id) })
 			}
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/quic-go/quic-go"
+
+	"shoal/internal/testkit/assert"
 )
 
 // visitor dials a node as an unauthenticated client.
@@ -24,9 +26,7 @@ func visitor(t testing.TB, n *node, conf *tls.Config) (*quic.Conn, error) {
 	ctx, cancel := context.WithTimeout(t.Context(), 5*time.Second)
 	defer cancel()
 	addr, err := net.ResolveUDPAddr("udp4", n.addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return tr.Dial(ctx, addr, conf, &quic.Config{})
 }
 
@@ -46,13 +46,9 @@ func TestPublic(t *testing.T) {
 	})
 	home.run(t)
 	c, err := visitor(t, home, &tls.Config{NextProtos: []string{"h3"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s, err := c.OpenStreamSync(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, _ = s.Write([]byte("GET")) // a failure shows in the response
 	_ = s.Close()
 	if b, err := io.ReadAll(s); err != nil || string(b) != "GET" {
@@ -101,14 +97,10 @@ func TestInvalidHello(t *testing.T) {
 		"a hello that is too large": "\x03\xff\xff\x7f",
 	} {
 		c, err := visitor(t, home, &tls.Config{NextProtos: []string{ALPNPeer}, Certificates: []tls.Certificate{*ca.issue(t, "guest").cert}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if payload != "" {
 			s, err := c.OpenStreamSync(t.Context())
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			_, _ = s.Write([]byte(payload)) // only the peer's reaction matters
 		}
 		conns[name] = c
@@ -151,7 +143,7 @@ func TestFlood(t *testing.T) {
 	for _, c := range open {
 		_ = c.CloseWithError(0, "")
 	}
-	until(t, "all connection slots are released", func() bool { return home.guestSlots.InUse() == 0 })
+	eventually.True(t, "all connection slots are released", func() bool { return home.guestSlots.InUse() == 0 })
 	if _, err := visitor(t, home, &tls.Config{NextProtos: []string{"h3"}}); err != nil {
 		t.Errorf("after the flood: %v", err)
 	}

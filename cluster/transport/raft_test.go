@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
+
+	"shoal/internal/testkit/assert"
 )
 
 // raftBothWays opens a stream of raft's layer from each side.
@@ -26,12 +28,9 @@ func raftBothWays(t *testing.T, a, b *node) {
 			accepted <- c
 		}()
 		c, err := from.RaftLayer().Dial(raft.ServerAddress(to.id), 5*time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := io.WriteString(c, "vote"); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		_, err = io.WriteString(c, "vote")
+		assert.NoError(t, err)
 		other := <-accepted
 		if other == nil {
 			return
@@ -101,13 +100,9 @@ func voters(t testing.TB, change func(*node), ids ...string) []*voter {
 		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = 500*time.Millisecond, 500*time.Millisecond, 250*time.Millisecond
 		c.Logger = hclog.NewNullLogger()
 		store, snaps := raft.NewInmemStore(), raft.NewInmemSnapshotStore()
-		if err := raft.BootstrapCluster(c, store, store, snaps, trans, conf); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, raft.BootstrapCluster(c, store, store, snaps, trans, conf))
 		r, err := raft.NewRaft(c, v.machine, store, store, snaps, trans)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		v.raft = r
 		t.Cleanup(func() {
 			if err := r.Shutdown().Error(); err != nil {
@@ -124,7 +119,7 @@ func voters(t testing.TB, change func(*node), ids ...string) []*voter {
 func leader(t testing.TB, all []*voter, except *voter) *voter {
 	t.Helper()
 	var found *voter
-	until(t, "a leader", func() bool {
+	eventually.True(t, "a leader", func() bool {
 		for _, v := range all {
 			if v != except && v.raft.State() == raft.Leader && v.raft.VerifyLeader().Error() == nil {
 				found = v
@@ -143,7 +138,7 @@ func TestRaft(t *testing.T) {
 	// A busy machine can cause an election at any time, so retry with the current leader.
 	commit := func(what string, except *voter) {
 		t.Helper()
-		until(t, "a leader commits "+what, func() bool {
+		eventually.True(t, "a leader commits "+what, func() bool {
 			return leader(t, all, except).raft.Apply([]byte(what), 5*time.Second).Error() == nil
 		})
 	}
@@ -151,7 +146,7 @@ func TestRaft(t *testing.T) {
 		t.Helper()
 		for _, v := range all {
 			if v != except {
-				until(t, v.id+" applies "+what, func() bool { return v.machine.last() == what })
+				eventually.True(t, v.id+" applies "+what, func() bool { return v.machine.last() == what })
 			}
 		}
 	}
@@ -206,14 +201,14 @@ func TestLayerClosed(t *testing.T) {
 	if _, err := old.Dial("b", time.Second); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("dialed after Close: %v", err)
 	}
-	until(t, "the connection is closed on both sides", func() bool { return !a.Status()[0].Raft && !b.Status()[0].Raft })
+	eventually.True(t, "the connection is closed on both sides", func() bool { return !a.Status()[0].Raft && !b.Status()[0].Raft })
 	if _, err := b.RaftLayer().Dial("a", 10*time.Millisecond); !errors.Is(err, ErrUnreachable) {
 		t.Errorf("dial a peer without a layer: %v", err)
 	}
 	if a.RaftLayer() == old {
 		t.Fatal("the same layer after Close")
 	}
-	until(t, "connected again", func() bool { return a.Status()[0].Raft && b.Status()[0].Raft })
+	eventually.True(t, "connected again", func() bool { return a.Status()[0].Raft && b.Status()[0].Raft })
 	raftBothWays(t, a, b)
 	if addr := a.RaftLayer().Addr().String(); addr != "a" {
 		t.Errorf("the address is %s", addr)
@@ -229,8 +224,6 @@ func BenchmarkApply(b *testing.B) {
 	entry := make([]byte, 200)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := v.raft.Apply(entry, 5*time.Second).Error(); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, v.raft.Apply(entry, 5*time.Second).Error())
 	}
 }

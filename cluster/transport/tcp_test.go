@@ -16,6 +16,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"shoal/internal/network/carrier"
+	"shoal/internal/testkit/assert"
 )
 
 // firewalledConn drops outgoing packets while it is blocked.
@@ -60,7 +61,7 @@ func startWebPair(t *testing.T, blockUDP bool) *webPair {
 	w.board.SetPeers([]Peer{peerOf(w.server)})
 	w.server.run(t)
 	w.board.run(t)
-	until(t, "the nodes are connected", func() bool { return w.board.Alive("server") && w.server.Alive("board") })
+	eventually.True(t, "the nodes are connected", func() bool { return w.board.Alive("server") && w.server.Alive("board") })
 	return w
 }
 
@@ -68,9 +69,7 @@ func startWebPair(t *testing.T, blockUDP bool) *webPair {
 func (w *webPair) open(t *testing.T, service string, wantKind linkKind, wantTCP bool) *stream {
 	t.Helper()
 	c, err := w.server.Open(t.Context(), "board", service)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := c.(*stream)
 	if isTCP := carrier.IsTCP(s.link.conn); s.link.kind != wantKind || isTCP != wantTCP {
 		t.Errorf("%s uses %s, TCP %v; want %s, TCP %v", service, s.link.kind.alpn(), isTCP, wantKind.alpn(), wantTCP)
@@ -100,7 +99,7 @@ func (w *webPair) editServer(edit func(*peer)) {
 }
 
 func (w *webPair) awaitNoLanes(t *testing.T) {
-	until(t, "the lanes are closed", func() bool {
+	eventually.True(t, "the lanes are closed", func() bool {
 		return w.server.usableLink("board", kindLive) == nil && w.server.usableLink("board", kindBulk) == nil
 	})
 }
@@ -128,11 +127,9 @@ func TestTCPWhileUDPIsBlocked(t *testing.T) {
 			_, _ = io.Copy(c, c)
 		}
 	}()
-	until(t, "Raft is connected", func() bool { return w.server.Status()[0].Raft })
+	eventually.True(t, "Raft is connected", func() bool { return w.server.Status()[0].Raft })
 	c, err := dialer.Dial("board", time.Minute)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	checkEchoed(t, c)
 
 	w.udpBlocked.Store(false)
@@ -145,7 +142,7 @@ func TestTCPAfterUDPFails(t *testing.T) {
 	w := startWebPair(t, false)
 	w.open(t, "live", kindPeer, false)
 	w.udpBlocked.Store(true)
-	until(t, "media uses TCP", func() bool { return w.server.Status()[0].mediaOverTCP })
+	eventually.True(t, "media uses TCP", func() bool { return w.server.Status()[0].mediaOverTCP })
 	w.open(t, "live", kindLive, true)
 }
 
@@ -156,7 +153,7 @@ func TestLossyLineMovesOnlyMedia(t *testing.T) {
 		t.Error("a stream is superseded on a clean line")
 	}
 	w.board.peer("server").markLossy()
-	until(t, "the stream is superseded", live.Superseded)
+	eventually.True(t, "the stream is superseded", live.Superseded)
 	checkEchoed(t, live)
 	moved := w.open(t, "live", kindLive, true)
 	if moved.Superseded() || other.Superseded() {
@@ -182,7 +179,7 @@ func TestTCPEndsWithMembership(t *testing.T) {
 			if _, err := live.Write([]byte("secret")); err == nil {
 				t.Error("the stream is still open")
 			}
-			until(t, "the board is disconnected", func() bool { return !w.board.Alive("server") })
+			eventually.True(t, "the board is disconnected", func() bool { return !w.board.Alive("server") })
 			if _, err := w.board.peer("server").dialTCP(t.Context(), kindLive); err == nil || cause == "removed" && !errors.Is(err, ErrNotMember) {
 				t.Errorf("dial again: %v, want a rejection", err)
 			}
@@ -235,7 +232,7 @@ func TestAcceptorDialsLanes(t *testing.T) {
 	acceptor.run(t)
 	dialer.run(t)
 	acceptor.peer("a").markLossy()
-	until(t, "media uses TCP", func() bool { return dialer.Status()[0].mediaOverTCP })
+	eventually.True(t, "media uses TCP", func() bool { return dialer.Status()[0].mediaOverTCP })
 }
 
 func TestWithinScope(t *testing.T) {

@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -61,7 +62,7 @@ func TestBothWays(t *testing.T) {
 			outside.SetPeers([]Peer{{ID: inside.id}})
 			inside.run(t)
 			outside.run(t)
-			until(t, "alive on both sides, with raft's connection", func() bool {
+			eventually.True(t, "alive on both sides, with raft's connection", func() bool {
 				a, b := inside.Status()[0], outside.Status()[0]
 				return a.Alive && b.Alive && a.Raft && b.Raft
 			})
@@ -89,26 +90,24 @@ func TestDuplicates(t *testing.T) {
 		defer p.mu.Unlock()
 		return len(p.links)
 	}
-	until(t, "one connection of each kind", func() bool { return count(nodes[0], "b") == 2 && count(nodes[1], "a") == 2 })
+	eventually.True(t, "one connection of each kind", func() bool { return count(nodes[0], "b") == 2 && count(nodes[1], "a") == 2 })
 
 	// A second connection loses if the higher ID dialed it, and wins otherwise. Streams on the
 	// first one continue.
 	busy, err := nodes[0].Open(t.Context(), "b", "echo")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() { _ = busy.Close() }()
 	for _, dialer := range []int{1, 0} {
 		n, other := nodes[dialer], nodes[1-dialer]
 		p := n.peer(other.id)
 		before, _ := nodes[0].peer("b").activeLink(kindPeer)
 		l, err := p.dial(t.Context(), kindPeer, []string{other.addr})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		n.wg.Go(func() { p.run(context.Background(), l) })
 		<-l.added
-		until(t, "both see the second", func() bool { return count(nodes[0], "b") == 3+1-dialer && count(nodes[1], "a") == 3+1-dialer })
+		eventually.True(t, "both see the second", func() bool {
+			return count(nodes[0], "b") == 3+1-dialer && count(nodes[1], "a") == 3+1-dialer
+		})
 		after, _ := nodes[0].peer("b").activeLink(kindPeer)
 		if dialer == 1 && after != before || dialer == 0 && after == before {
 			t.Errorf("after %s dialed, the active connection changed: %v", n.id, after != before)
@@ -117,16 +116,15 @@ func TestDuplicates(t *testing.T) {
 			t.Error("the sides do not prefer the same connection")
 		}
 	}
-	until(t, "the unused duplicate is closed", func() bool { return count(nodes[0], "b") == 3 && count(nodes[1], "a") == 3 })
-	if _, err := io.WriteString(busy, "still"); err != nil {
-		t.Fatal(err)
-	}
+	eventually.True(t, "the unused duplicate is closed", func() bool { return count(nodes[0], "b") == 3 && count(nodes[1], "a") == 3 })
+	_, err = io.WriteString(busy, "still")
+	assert.NoError(t, err)
 	got := make([]byte, len("a:still"))
 	if _, err := io.ReadFull(busy, got); err != nil || string(got) != "a:still" {
 		t.Errorf("a stream in use was cut: %q %v", got, err)
 	}
 	_ = busy.Close()
-	until(t, "the other one is closed too", func() bool { return count(nodes[0], "b") == 2 && count(nodes[1], "a") == 2 })
+	eventually.True(t, "the other one is closed too", func() bool { return count(nodes[0], "b") == 2 && count(nodes[1], "a") == 2 })
 }
 
 func TestSoftState(t *testing.T) {
@@ -139,11 +137,11 @@ func TestSoftState(t *testing.T) {
 			return string(got) == what && !at.IsZero()
 		}
 	}
-	until(t, "a sees b's", sees(a, "b", "first of b"))
-	until(t, "b sees a's", sees(b, "a", "first of a"))
+	eventually.True(t, "a sees b's", sees(a, "b", "first of b"))
+	eventually.True(t, "b sees a's", sees(b, "a", "first of a"))
 	large := strings.Repeat("x", MaxSoft)
 	a.SetSoft([]byte(large))
-	until(t, "b sees the largest", sees(b, "a", large))
+	eventually.True(t, "b sees the largest", sees(b, "a", large))
 	a.SetSoft(make([]byte, MaxSoft+1))
 	if got := a.softState.Load(); string(got.bytes) != large {
 		t.Error("oversized soft state was accepted")
@@ -184,7 +182,7 @@ func TestNonMembers(t *testing.T) {
 			guest := prepare(t, c.ca, "guest", nil)
 			guest.SetPeers([]Peer{peerOf(home)})
 			guest.run(t)
-			until(t, "the guest is refused", func() bool {
+			eventually.True(t, "the guest is refused", func() bool {
 				s := guest.Status()[0]
 				return s.Err != nil && !s.Alive
 			})
@@ -231,16 +229,18 @@ func TestGeneration(t *testing.T) {
 			}
 			older.run(t)
 			newer.run(t)
-			until(t, "the older node is notified", func() bool {
+			eventually.True(t, "the older node is notified", func() bool {
 				return behind.Load() == 5 && errors.Is(older.Status()[0].Err, ErrOldGeneration)
 			})
 			if older.Alive("newer") || newer.Alive("older") || wrong.Load() != 0 {
 				t.Error("nodes of different generations are connected")
 			}
 			generation.Store(5)
-			until(t, "nodes of the same generation connect", func() bool { return older.Alive("newer") && newer.Alive("older") })
+			eventually.True(t, "nodes of the same generation connect", func() bool { return older.Alive("newer") && newer.Alive("older") })
 			generation.Store(4)
-			until(t, "a generation change disconnects them", func() bool { return !older.Alive("newer") && !newer.Alive("older") })
+			eventually.True(t, "a generation change disconnects them", func() bool {
+				return !older.Alive("newer") && !newer.Alive("older")
+			})
 		})
 	}
 }
@@ -292,13 +292,13 @@ func TestPeerRestart(t *testing.T) {
 	b.SetPeers([]Peer{{ID: "a"}})
 	a.run(t)
 	b.run(t)
-	until(t, "alive", func() bool { return a.Alive("b") && b.Alive("a") })
+	eventually.True(t, "alive", func() bool { return a.Alive("b") && b.Alive("a") })
 	awaitLoss(t, a, "b", b.stop)
 	again := prepareAt(t, ca, "b", b.addr, nil)
 	echo(again)
 	again.SetPeers([]Peer{{ID: "a"}})
 	again.run(t)
-	until(t, "found again", func() bool { return a.Alive("b") && again.Alive("a") })
+	eventually.True(t, "found again", func() bool { return a.Alive("b") && again.Alive("a") })
 	if err := ask(t, a, "b", "again"); err != nil {
 		t.Error(err)
 	}
@@ -309,9 +309,9 @@ func TestPeerRestart(t *testing.T) {
 	moved.SetPeers([]Peer{{ID: "a"}})
 	moved.run(t)
 	a.SetPeers([]Peer{{ID: "b", Addresses: []string{again.addr, moved.addr}}}) // a dead address and the working one
-	until(t, "found at its new address", func() bool { return a.Alive("b") && a.Status()[0].Address == moved.addr })
+	eventually.True(t, "found at its new address", func() bool { return a.Alive("b") && a.Status()[0].Address == moved.addr })
 	a.SetPeers(nil)
-	until(t, "removed on the other side too", func() bool { return !moved.Alive("a") })
+	eventually.True(t, "removed on the other side too", func() bool { return !moved.Alive("a") })
 	if a.Alive("b") || len(a.Status()) != 0 {
 		t.Error("a removed peer is still there")
 	}
@@ -329,9 +329,7 @@ func TestSlowReader(t *testing.T) {
 	a := nodes[0]
 	for range 24 {
 		c, err := a.Open(t.Context(), "b", "stall")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer func() { _ = c.Close() }()
 		_ = c.SetWriteDeadline(time.Now().Add(50 * time.Millisecond))
 		if n, err := c.Write(make([]byte, 1<<20)); !errors.Is(err, context.DeadlineExceeded) && !isTimeout(err) {
@@ -339,9 +337,7 @@ func TestSlowReader(t *testing.T) {
 		}
 	}
 	start := time.Now()
-	if err := ask(t, a, "b", "quick"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, ask(t, a, "b", "quick"))
 	testenv.Within(t, "an echo beside stalled streams", time.Since(start), time.Second)
 	if !a.Alive("b") {
 		t.Error("stalled streams stop the heartbeats")
@@ -373,9 +369,7 @@ func TestStream(t *testing.T) {
 	}, "a", "b")
 	a := nodes[0]
 	c, err := a.Open(t.Context(), "b", "all")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	sent := bytes.Repeat([]byte("0123456789"), 100_000)
 	echoed := make(chan error, 1)
 	go func() {
@@ -385,12 +379,9 @@ func TestStream(t *testing.T) {
 		}
 		echoed <- err
 	}()
-	if _, err := c.Write(sent); err != nil {
-		t.Fatal(err)
-	}
-	if err := c.(interface{ CloseWrite() error }).CloseWrite(); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.Write(sent)
+	assert.NoError(t, err)
+	assert.NoError(t, c.(interface{ CloseWrite() error }).CloseWrite())
 	if b := <-got; !bytes.Equal(b, sent) {
 		t.Errorf("%d bytes arrived, want %d", len(b), len(sent))
 	}
@@ -403,9 +394,7 @@ func TestStream(t *testing.T) {
 	}
 
 	c, err = a.Open(t.Context(), "b", "hold")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_ = c.SetReadDeadline(time.Now().Add(time.Millisecond))
 	if _, err := c.Read(make([]byte, 1)); !isTimeout(err) {
 		t.Errorf("read past its deadline: %v", err)
@@ -418,14 +407,12 @@ func TestStream(t *testing.T) {
 		t.Errorf("a read during Close ended with %v", err)
 	}
 	c, err = a.Open(t.Context(), "b", "unheard of")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := c.Read(make([]byte, 1)); !errors.Is(err, ErrService) {
 		t.Errorf("unknown service: %v", err)
 	}
 	_ = c.Close()
-	until(t, "all streams are released", func() bool { return a.usableLink("b", kindPeer).openStreams.Load() == 0 })
+	eventually.True(t, "all streams are released", func() bool { return a.usableLink("b", kindPeer).openStreams.Load() == 0 })
 	for _, to := range []string{"nobody", "a"} {
 		if _, err := a.Open(t.Context(), to, "all"); !errors.Is(err, ErrUnreachable) {
 			t.Errorf("opened to %s: %v", to, err)
@@ -442,11 +429,9 @@ func TestMetrics(t *testing.T) {
 	b.SetPeers([]Peer{{ID: "a"}})
 	a.run(t)
 	b.run(t)
-	until(t, "alive", func() bool { return a.Alive("b") })
+	eventually.True(t, "alive", func() bool { return a.Alive("b") })
 	families, err := reg.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	alive := map[string]float64{}
 	for _, f := range families {
 		if f.GetName() == "shoal_transport_peer_alive" {

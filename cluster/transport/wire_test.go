@@ -6,6 +6,8 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestHello(t *testing.T) {
@@ -83,9 +85,7 @@ func TestFrames(t *testing.T) {
 func TestService(t *testing.T) {
 	for _, name := range []string{"a", strings.Repeat("b", 64)} {
 		head, err := appendService(nil, name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		r := strings.NewReader(string(head) + "rest")
 		got, err := readService(r)
 		rest, _ := io.ReadAll(r)

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestBackupReportsOmittedMedia(t *testing.T) {
@@ -43,9 +44,7 @@ func TestRestoreSetsNewPassword(t *testing.T) {
 	for password, want := range map[string]int{printed[len(printed)-1]: http.StatusOK, apptest.RootPassword: http.StatusUnauthorized} {
 		body := fmt.Sprintf(`{"username":"root","password":%q}`, password)
 		response, err := http.Post(n.URL+"/api/v1/shoal/session", "application/json", strings.NewReader(body))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		response.Body.Close()
 		if response.StatusCode != want {
 			t.Errorf("logging in with %q: got %d, want %d", password, response.StatusCode, want)

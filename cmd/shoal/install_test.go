@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -16,17 +17,13 @@ func TestInstall(t *testing.T) {
 	read := func(name string) string {
 		t.Helper()
 		text, err := os.ReadFile(filepath.Join(root, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return string(text)
 	}
 	const program, settings = "usr/bin/shoal", "etc/shoal/shoal.yaml"
 	for _, release := range []string{"first", "second"} {
 		built := filepath.Join(t.TempDir(), "shoal-linux-arm64")
-		if err := os.WriteFile(built, []byte(release), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(built, []byte(release), 0o600))
 		if out, err := exec.Command(testenv.Program(t, "make"), "-C", testenv.Path("."), "install", "DESTDIR="+root, "PREFIX=/usr", "PROGRAM="+built).CombinedOutput(); err != nil {
 			t.Fatalf("%v\n%s", err, out)
 		}
@@ -38,9 +35,7 @@ func TestInstall(t *testing.T) {
 				t.Errorf("the configuration is now %.100q", got)
 			}
 		}
-		if err := os.WriteFile(filepath.Join(root, settings), []byte("http: :80\n"), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.Join(root, settings), []byte("http: :80\n"), 0o600))
 	}
 	if unit := read("usr/lib/systemd/system/shoal.service"); !strings.Contains(unit, "\nExecStart=/"+program+" serve\n") {
 		t.Errorf("the unit does not start the binary:\n%s", unit)

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/golden"
 )
 
@@ -102,9 +103,7 @@ func TestConfigCheckNamesItsFile(t *testing.T) {
 	if _, out, _ := shoal(t, "config", "check"); !strings.Contains(out, none) || strings.Contains(out, installedConfig) {
 		t.Errorf("with nothing installed: %q", out)
 	}
-	if err := os.WriteFile(installedConfig, []byte("http: :80\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(installedConfig, []byte("http: :80\n"), 0o600))
 	if _, out, _ := shoal(t, "config", "check"); !strings.Contains(out, none) || !strings.Contains(out, "--config "+installedConfig) {
 		t.Errorf("with an installed file: %q", out)
 	}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestServeNotifiesSystemd listens where systemd would, and expects pings after READY=1.
@@ -22,17 +24,11 @@ func TestServeNotifiesSystemd(t *testing.T) {
 
 func checkNotifications(t *testing.T, damaged fstest.MapFS) {
 	dir, err := os.MkdirTemp("", "notify") // t.TempDir can exceed the length limit of a socket path
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer os.RemoveAll(dir)
-	if err := os.CopyFS(dir, damaged); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.CopyFS(dir, damaged))
 	socket, err := net.ListenPacket("unixgram", filepath.Join(dir, "s"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Setenv("NOTIFY_SOCKET", socket.LocalAddr().String())
 	t.Setenv("WATCHDOG_USEC", "300000")
 	t.Setenv("WATCHDOG_PID", "")

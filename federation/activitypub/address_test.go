@@ -3,6 +3,8 @@ package activitypub
 import (
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestNewAddresses(t *testing.T) {
@@ -21,9 +23,7 @@ func TestNewAddresses(t *testing.T) {
 // TestPlace checks that generated URLs parse back to the same place.
 func TestPlace(t *testing.T) {
 	a, err := NewAddresses("https://shoal.example:8443")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for url, want := range map[string]Place{
 		a.Instance():                          {AccountPlace, InstanceName, nil},
 		a.Account("alice"):                    {AccountPlace, "alice", nil},
@@ -84,9 +84,7 @@ var unknownURLs = []string{
 
 func FuzzPlace(f *testing.F) {
 	a, err := NewAddresses("https://shoal.example:8443")
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	for _, s := range append(unknownURLs, a.Instance(), a.Comment(uuid1, "7"), a.AcceptID("3")) {
 		f.Add(s)
 	}

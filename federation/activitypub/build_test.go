@@ -15,6 +15,7 @@ import (
 
 	"shoal/federation/httpsig"
 	"shoal/federation/ldsig"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "write the golden files")
@@ -47,18 +48,14 @@ MIIBIjANBgkqhkiG9w0BAQEFAAOCAQ8AMIIBCgKCAQEAwJJr2c5vRk0dJ0Xb3eGx
 func builder(t testing.TB) Builder {
 	t.Helper()
 	at, err := NewAddresses("https://shoal.example")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return Builder{At: at}
 }
 
 func publicKey(t testing.TB) string {
 	t.Helper()
 	text, err := httpsig.MarshalPublicKey(&key().PublicKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return text
 }
 
@@ -111,15 +108,11 @@ func outgoingDocuments(t testing.TB, pem string) map[string]Object {
 	b := builder(t)
 	video := func(f VideoFacts) *Video {
 		v, err := b.Video(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return v
 	}
 	about := func(a *Activity, err error) *Activity {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return a
 	}
 	unlisted := liveInput(Running, false)
@@ -210,13 +203,9 @@ func TestGolden(t *testing.T) {
 	}
 	for name, doc := range docs {
 		text, err := Encode(doc)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var out bytes.Buffer
-		if err := json.Indent(&out, text, "", "  "); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Indent(&out, text, "", "  "))
 		golden(t, name+".json", append(out.Bytes(), '\n'))
 	}
 	golden(t, "host-meta.xml", b.HostMeta())
@@ -226,15 +215,11 @@ func golden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
-		if err := os.WriteFile(path, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, got, 0o644))
 		return
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !bytes.Equal(got, want) {
 		t.Errorf("%s has changed (-update rewrites it): %s", path, got)
 	}
@@ -248,28 +233,18 @@ func TestOutgoingDocumentsRoundTrip(t *testing.T) {
 	for name, o := range outgoingDocuments(t, publicKey(t)) {
 		t.Run(name, func(t *testing.T) {
 			text, err := Encode(o)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			signed, err := ldsig.Sign(json.RawMessage(text), at.Instance(), key(), noon)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			d, err := ldsig.Read(signed)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if err := d.Verify(&key().PublicKey, 0); err != nil {
 				t.Error(err)
 			}
 			got, err := Decode(signed)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			again, err := Encode(got)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if want, got := normalize(t, text), normalize(t, again); want != got {
 				t.Errorf("after a round trip:\n%s\nwant\n%s", got, want)
 			}
@@ -303,9 +278,7 @@ func TestOutgoingDocumentsRoundTrip(t *testing.T) {
 			}
 			// Validation must not drop anything.
 			kept, err := Encode(got)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if want, got := normalize(t, text), normalize(t, kept); want != got {
 				t.Errorf("after validation:\n%s\nwant\n%s", got, want)
 			}
@@ -317,14 +290,10 @@ func TestOutgoingDocumentsRoundTrip(t *testing.T) {
 func normalize(t *testing.T, text []byte) string {
 	t.Helper()
 	var m map[string]any
-	if err := json.Unmarshal(text, &m); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(text, &m))
 	delete(m, "@context")
 	out, err := json.MarshalIndent(m, "", " ")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(out)
 }
 
@@ -346,9 +315,7 @@ func TestLivePhases(t *testing.T) {
 		f := liveInput(tc.phase, tc.permanent)
 		f.HLS = liveInput(Running, false).HLS // must be omitted unless the stream is running
 		v, err := builder(t).Video(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if v.State != tc.state || (v.HLS() != nil) != tc.plays || !v.IsLiveBroadcast || *v.PermanentLive != tc.permanent || v.Duration != "PT0S" {
 			t.Errorf("phase %d, permanent %v: state %d, HLS %v", tc.phase, tc.permanent, v.State, v.HLS())
 		}
@@ -357,17 +324,14 @@ func TestLivePhases(t *testing.T) {
 		}
 	}
 	v, err := builder(t).Video(replayInput())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if v.IsLiveBroadcast || v.PermanentLive != nil || v.LiveSaveReplay != nil || v.LatencyMode != nil || v.Duration != "PT98S" {
 		t.Errorf("a replay is %+v", v)
 	}
 	bare := liveInput(Running, false)
 	bare.HLS.Hashes, bare.HLS.Infohashes = "", nil
-	if v, err = builder(t).Video(bare); err != nil {
-		t.Fatal(err)
-	}
+	v, err = builder(t).Video(bare)
+	assert.NoError(t, err)
 	if text, err := Encode(v.HLS()); err != nil || !strings.Contains(string(text), `"tag":[]`) {
 		t.Errorf("a playlist without tags is %s: PeerTube drops it", text)
 	}
@@ -387,9 +351,7 @@ func TestLivePhases(t *testing.T) {
 func TestAudioOnlyReplay(t *testing.T) {
 	h := HLSFacts{Playlist: "https://shoal.example/master.m3u8", Files: []FileFacts{{URL: "https://shoal.example/" + uuid1 + "-0-fragmented.mp4", Size: 1000}}}
 	l, err := h.link(uuid1)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if text, err := Encode(l); err != nil || bytes.Count(text, []byte(`"height":0`)) != 1 {
 		t.Errorf("%s, %v", text, err)
 	}

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/federation/ldsig"
+	"shoal/internal/testkit/assert"
 )
 
 func decode(t *testing.T, text string) *Activity {
@@ -58,13 +59,9 @@ func TestFormsUnderSignature(t *testing.T) {
 		{"create-comment", `"content":"Fine *song*"`, `"content":[null,"Fine *song*"]`},
 	} {
 		plain, err := Encode(docs[tc.doc])
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		signed, err := ldsig.Sign(json.RawMessage(plain), "https://shoal.example/accounts/peertube", key(), noon)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		text := strings.Replace(string(signed), tc.from, tc.to, 1)
 		if strings.HasSuffix(tc.to, "{") { // the replacement opened a list
 			text = closeList(t, text, strings.LastIndex(tc.to, "{")+strings.Index(text, tc.to))
@@ -73,9 +70,7 @@ func TestFormsUnderSignature(t *testing.T) {
 			t.Fatalf("%s: %s not found", tc.doc, tc.from)
 		}
 		d, err := ldsig.Read([]byte(text))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if err := d.Verify(&key().PublicKey, 0); err != nil {
 			t.Errorf("%s with %s: %v", tc.doc, tc.to, err) // such a form would not need to be decoded
 			continue
@@ -91,9 +86,7 @@ func closeList(t *testing.T, text string, at int) string {
 	t.Helper()
 	dec := json.NewDecoder(strings.NewReader(text[at:]))
 	var o json.RawMessage
-	if err := dec.Decode(&o); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, dec.Decode(&o))
 	return text[:at+len(o)] + "]" + text[at+len(o):]
 }
 
@@ -103,9 +96,7 @@ func TestDecodeVideoForms(t *testing.T) {
 		"url":"https://a.example/page","tag":{"type":"Hashtag","name":"x"},"category":{"identifier":7},"licence":"by","state":1.0,
 		"subtitleLanguage":[{"identifier":"fr","url":[{"mediaType":"application/x-mpegURL","href":"https://a.example/1.m3u8"},{"mediaType":"text/vtt","href":"https://a.example/1.vtt"}]}],
 		"published":"2026-11-25T13:00:00+01:00","updated":"yesterday","likes":{"id":"https://a.example/l"},"isLiveBroadcast":"yes","latencyMode":3}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	v := o.(*Video)
 	for what, ok := range map[string]bool{
 		"views":        v.Views != nil && *v.Views == 3,
@@ -168,9 +159,7 @@ func FuzzDecode(f *testing.F) {
 	}
 	for _, name := range files {
 		text, err := os.ReadFile(name)
-		if err != nil {
-			f.Fatal(err)
-		}
+		assert.NoError(f, err)
 		f.Add(text)
 	}
 	for _, text := range mastodonActivities {
@@ -188,9 +177,7 @@ func FuzzDecode(f *testing.F) {
 			return
 		}
 		first, err := Encode(o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		again, err := Decode(first)
 		if err != nil {
 			t.Fatalf("%s is written as %s: %v", text, first, err)
@@ -293,9 +280,7 @@ func TestMastodon(t *testing.T) {
 		"icon":{"type":"Image","mediaType":"image/png","url":"https://social.example/bea.png"},"endpoints":{"sharedInbox":"https://social.example/inbox"},
 		"publicKey":{"id":"https://social.example/users/bea#main-key","owner":"https://social.example/users/bea","publicKeyPem":"x"},
 		"attachment":[{"type":"PropertyValue","name":"x","value":"y"}],"manuallyApprovesFollowers":true}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if a := o.(*Actor); a.SharedInbox() != "https://social.example/inbox" || len(a.Icon) != 1 || a.PublicKey.Owner != a.ID {
 		t.Errorf("the actor is %+v", a)
 	} else if a.Endpoints.SharedInbox = "https://victim.example/inbox"; a.SharedInbox() != a.Inbox {
@@ -326,17 +311,11 @@ func TestViewForm(t *testing.T) {
 
 func BenchmarkDecode(b *testing.B) {
 	text, err := os.ReadFile("testdata/update-video.json")
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	b.ReportAllocs()
 	for b.Loop() {
 		a, err := DecodeActivity(text)
-		if err != nil {
-			b.Fatal(err)
-		}
-		if err := (Rules{}).Activity(a); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
+		assert.NoError(b, (Rules{}).Activity(a))
 	}
 }

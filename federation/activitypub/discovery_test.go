@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestParseHandle(t *testing.T) {
@@ -37,9 +39,7 @@ func FuzzParseHandle(f *testing.F) {
 func TestDiscovery(t *testing.T) {
 	b := builder(t)
 	text, err := Encode(b.WebFinger("venue", b.At.Channel("venue"), ""))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	jrd, err := DecodeJRD(text)
 	if err != nil || !reflect.DeepEqual(jrd, b.WebFinger("venue", b.At.Channel("venue"), b.At.Channel("venue"))) {
 		t.Errorf("after a round trip: %+v, %v", jrd, err)
@@ -50,9 +50,8 @@ func TestDiscovery(t *testing.T) {
 	if got := b.NodeInfoLinks().Link(RelApplication); got != "https://shoal.example/accounts/peertube" {
 		t.Errorf("the instance's actor is %q", got)
 	}
-	if text, err = Encode(NewNodeInfo("shoal", "1.0", "Ours", "text")); err != nil {
-		t.Fatal(err)
-	}
+	text, err = Encode(NewNodeInfo("shoal", "1.0", "Ours", "text"))
+	assert.NoError(t, err)
 	info, err := DecodeNodeInfo(text)
 	if err != nil || info.Software != (NodeSoftware{"shoal", "1.0"}) || info.Metadata.Name != "Ours" || info.Version != "2.0" {
 		t.Errorf("node info is %+v, %v", info, err)

@@ -5,19 +5,17 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // documentMap returns an outgoing document as a map for editing.
 func documentMap(t *testing.T, name string) map[string]any {
 	t.Helper()
 	text, err := Encode(outgoingDocuments(t, publicKey(t))[name])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var m map[string]any
-	if err := json.Unmarshal(text, &m); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(text, &m))
 	return m
 }
 
@@ -56,13 +54,9 @@ func (c mutation) apply(t *testing.T) Object {
 		at[int(last[0]-'0')] = c.to
 	}
 	text, err := json.Marshal(m)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	o, err := Decode(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return o
 }
 
@@ -282,17 +276,11 @@ func TestNormalization(t *testing.T) {
 		link("application/x-bittorrent;x-scheme-handler/magnet", "magnet:?xt=urn:btih:1"), // kept
 	}
 	text, err := json.Marshal(m)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	o, err := Decode(text)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	v := o.(*Video)
-	if err := (Rules{}).Video(v, v.ID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, (Rules{}).Video(v, v.ID))
 	if v.State != StatePublished || v.MediaType != Markdown || v.LatencyMode != nil || v.CommentsPolicy != CommentsOn || len(v.Content) != maxContentLength {
 		t.Errorf("defaults: %+v", v)
 	}
@@ -305,12 +293,10 @@ func TestNormalization(t *testing.T) {
 	none := documentMap(t, "replay")
 	delete(none, "commentsPolicy")
 	delete(none, "commentsEnabled")
-	if text, err = json.Marshal(none); err != nil {
-		t.Fatal(err)
-	}
-	if o, err = Decode(text); err != nil {
-		t.Fatal(err)
-	}
+	text, err = json.Marshal(none)
+	assert.NoError(t, err)
+	o, err = Decode(text)
+	assert.NoError(t, err)
 	if err := (Rules{}).Video(o.(*Video), ""); err != nil || o.(*Video).CommentsPolicy != CommentsOff {
 		t.Errorf("default comments policy = %d, %v", o.(*Video).CommentsPolicy, err)
 	}

@@ -19,6 +19,7 @@ import (
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/httpsig"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -35,9 +36,7 @@ func (c *fakeClock) advance(d time.Duration) { c.Add(int64(d)) }
 func localAddresses(t testing.TB) activitypub.Addresses {
 	t.Helper()
 	at, err := activitypub.NewAddresses(localURL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return at
 }
 
@@ -61,9 +60,7 @@ func TestKeyIDForms(t *testing.T) {
 	remote.ServeObject(id+"/main-key", remote.Account) // GoToSocial's form
 	for _, keyID := range []string{id, id + "#main-key", id + "/main-key", "acct:alice@" + remote.Host()} {
 		name, _, err := httpsig.KeyName(keyID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if a.Near(name, false) != (keyID == id+"#main-key") {
 			t.Errorf("Near(%s) = %v", keyID, a.Near(name, false))
 		}
@@ -141,9 +138,8 @@ func TestRestartingInstance(t *testing.T) {
 	a, remote, c := start(t)
 	nodeinfo := path(remote, "/.well-known/nodeinfo")
 	for _, id := range []string{remote.Account.ID, remote.Instance.ID} {
-		if _, err := a.Get(t.Context(), id, false); err != nil {
-			t.Fatal(err)
-		}
+		_, err := a.Get(t.Context(), id, false)
+		assert.NoError(t, err)
 		remote.Status(path(remote, id), http.StatusNotFound)
 	}
 	remote.Status(nodeinfo, http.StatusNotFound)

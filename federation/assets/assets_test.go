@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -86,9 +87,8 @@ func TestCacheSizeLimit(t *testing.T) {
 		get := func(n int) {
 			url := fmt.Sprint(n)
 			h.has[url] = jpeg + strings.Repeat("x", maxFileSize/2)
-			if _, _, err := p.Picture(t.Context(), url); err != nil {
-				t.Fatal(err)
-			}
+			_, _, err := p.Picture(t.Context(), url)
+			assert.NoError(t, err)
 			size := 0
 			for _, c := range p.cache.Values() {
 				size += entryOverhead + len(c.data)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog/avatars"
+	"shoal/internal/testkit/assert"
 )
 
 // TestChannelAvatar checks that a channel's link preview shows its avatar.
@@ -21,13 +22,9 @@ func TestChannelAvatar(t *testing.T) {
 		t.Errorf("without an avatar: %s", head)
 	}
 	var avatar bytes.Buffer
-	if err := png.Encode(&avatar, image.NewGray(image.Rect(0, 0, 20, 20))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&avatar, image.NewGray(image.Rect(0, 0, 20, 20))))
 	stored, err := avatars.New(s.state, s.state).Put(t.Context(), avatars.Slot{OwnerType: avatars.Channel, Owner: s.channel.ID, Kind: avatars.Avatar}, &avatar)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := `<meta property="og:image" content="` + base + "/lazy-static/avatars/" + stored.Name + `-600.jpg">`
 	if head := s.cards.Channel(r, "alice_channel"); !strings.Contains(head, want) || !strings.Contains(head, `og:image:width" content="600"`) {
 		t.Errorf("%s; want %s", head, want)

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -47,16 +48,13 @@ func newFixture(t *testing.T) *fixture {
 		}
 		return base, nil
 	})
-	if _, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{
+	_, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{
 		Name: "alice", Role: catalog.RegularUser, PasswordHash: "hash", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	text := injection
 	ch, err := s.catalog.UpdateChannel(t.Context(), "alice_channel", catalog.ChannelChange{Description: &text})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.channel = ch
 	return s
 }
@@ -70,12 +68,9 @@ func (s *fixture) startStream(name string, privacy catalog.Privacy) catalog.Vide
 		n.PasswordHashes = []string{"hash"}
 	}
 	v, err := s.catalog.CreateLive(s.Context(), n)
-	if err != nil {
-		s.Fatal(err)
-	}
-	if _, err := s.catalog.BeginSession(s.Context(), catalog.NewSession{Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited}); err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
+	_, err = s.catalog.BeginSession(s.Context(), catalog.NewSession{Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
+	assert.NoError(s, err)
 	return v
 }
 
@@ -84,9 +79,7 @@ func (s *fixture) startStream(name string, privacy catalog.Privacy) catalog.Vide
 func parseHead(t *testing.T, head string) map[string]string {
 	t.Helper()
 	doc, err := html.Parse(strings.NewReader("<!doctype html><html><head>" + head + "</head><body><p>end</p></body></html>"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	tags := map[string]string{}
 	for n := range doc.Descendants() {
 		if n.Type == html.CommentNode || n.Type == html.ElementNode && !strings.Contains(" html head body p title meta link script ", " "+n.Data+" ") {
@@ -140,9 +133,7 @@ func TestVideo(t *testing.T) {
 		"alternate application/rss+xml":     base + "/feeds/videos.xml?videoChannelName=alice_channel",
 	})
 	var data videoObject
-	if err := json.Unmarshal([]byte(tags["data"]), &data); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal([]byte(tags["data"]), &data))
 	if data.Type != "VideoObject" || data.Name != injection || data.Publication == nil || !data.Publication.Live || data.Publication.Start == "" || data.Publication.End != "" {
 		t.Errorf("%s", tags["data"])
 	}
@@ -214,9 +205,7 @@ func TestOEmbed(t *testing.T) {
 			t.Errorf("%s: %+v", query, e)
 		}
 		frame, err := html.ParseFragment(strings.NewReader(e.HTML), nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		found := 0
 		for n := range frame[0].Descendants() {
 			if n.Type == html.ElementNode && n.Data == "iframe" {
@@ -278,9 +267,7 @@ func TestGuessedIDs(t *testing.T) {
 	s := newFixture(t)
 	hidden := s.startStream("A secret", catalog.Unlisted)
 	upload, err := s.catalog.CreateUpload(t.Context(), catalog.NewUpload{ChannelID: s.channel.ID, Name: "A secret", Node: "n1"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for ref, described := range map[string]bool{
 		strconv.FormatInt(hidden.ID, 10): false, hidden.UUID: true, catalog.ShortUUID(hidden.UUID): true, strconv.FormatInt(upload.ID, 10): false, upload.UUID: false,
 	} {

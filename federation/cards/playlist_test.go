@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 func TestPlaylist(t *testing.T) {
@@ -26,13 +27,10 @@ func TestPlaylist(t *testing.T) {
 		{catalog.Private, catalog.Public, false, false, false},
 	} {
 		p, err := lists.Create(t.Context(), playlists.Playlist{Account: s.channel.Account.ID, Channel: s.channel.ID, Name: injection, Privacy: tt.list})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		v := s.startStream("First", tt.video)
-		if _, err := lists.Add(t.Context(), p.ID, v.ID, nil, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, err = lists.Add(t.Context(), p.ID, v.ID, nil, nil)
+		assert.NoError(t, err)
 		embed := base + "/video-playlists/embed/" + p.UUID
 		for ref, shared := range map[string]bool{p.UUID: tt.byUUID, strconv.FormatInt(p.ID, 10): tt.byID} {
 			r, w := httptest.NewRequest(http.MethodGet, OEmbed+"?url="+url.QueryEscape(base+"/w/p/"+ref), nil), httptest.NewRecorder()

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 // TestChangesDelivered checks that an inbox receives the changes made after it followed within a
@@ -121,9 +122,8 @@ func TestLeaderChanges(t *testing.T) {
 			next := 1
 			for _, body := range o.bodies(inbox) {
 				var n int
-				if _, err := fmt.Sscanf(body[strings.LastIndexByte(body, ' '):], "%d", &n); err != nil {
-					t.Fatal(err)
-				}
+				_, err := fmt.Sscanf(body[strings.LastIndexByte(body, ' '):], "%d", &n)
+				assert.NoError(t, err)
 				if n > next {
 					t.Errorf("%s: %d is missing before %d", inbox, next, n)
 				}
@@ -242,9 +242,7 @@ func TestSlowRendering(t *testing.T) {
 		start := time.Now()
 		w.change("v1", false)
 		time.Sleep(time.Second)
-		if err := d.Post(t.Context(), inboxOf("other.example"), instance, []byte("Accept")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, d.Post(t.Context(), inboxOf("other.example"), instance, []byte("Accept")))
 		time.Sleep(time.Second)
 		checkEqual(t, "another host", o.bodies(inboxOf("other.example")), "Accept")
 		time.Sleep(4 * time.Second)
@@ -443,9 +441,7 @@ func TestDirectActivitiesKeepRefusalCount(t *testing.T) {
 		w.change("v2", false)
 		for range maxRefusals {
 			time.Sleep(time.Minute)
-			if err := d.Post(t.Context(), a, instance, []byte("Accept")); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, d.Post(t.Context(), a, instance, []byte("Accept")))
 		}
 		time.Sleep(time.Minute)
 		if all := o.bodies(a); !slices.Contains(all, "Announce v2 2") {
@@ -579,9 +575,7 @@ func TestGoneInbox(t *testing.T) {
 		a, b := "https://a.example/users/a/inbox", inboxOf("a.example")
 		w.follow(a, b)
 		time.Sleep(time.Second)
-		if err := d.Post(t.Context(), a, instance, []byte("Accept")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, d.Post(t.Context(), a, instance, []byte("Accept")))
 		w.change("v1", false)
 		time.Sleep(5 * time.Second)
 		if h, err := d.Health(t.Context()); err != nil || len(h) != 2 || h[1].URL != a || h[1].Failures != 1 || h[1].Letters != 0 {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // TestDirectActivityOrder checks that direct activities stay in order across host failures and
@@ -32,9 +33,7 @@ func TestDirectActivityOrder(t *testing.T) {
 		time.Sleep(3 * time.Second)
 		post := func(body string) {
 			t.Helper()
-			if err := d.Post(t.Context(), a, instance, []byte(body)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, d.Post(t.Context(), a, instance, []byte(body)))
 		}
 		w.change("v1", false)
 		post("Follow 1")
@@ -74,9 +73,7 @@ func TestDirectActivitiesRepeatInOrder(t *testing.T) {
 		}
 		inbox := inboxOf("a.example")
 		for _, body := range []string{"Follow", "Undo"} {
-			if err := d.Post(t.Context(), inbox, instance, []byte(body)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, d.Post(t.Context(), inbox, instance, []byte(body)))
 		}
 		time.Sleep(1200 * time.Millisecond)
 		second.set(true)
@@ -106,9 +103,7 @@ func TestAcceptWaitsForCursor(t *testing.T) {
 		w.change("v1", false)
 		w.follow(inboxOf("a.example"))
 		start := time.Now()
-		if err := d.Post(t.Context(), "https://a.example/accounts/peertube/inbox", instance, []byte("Accept")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, d.Post(t.Context(), "https://a.example/accounts/peertube/inbox", instance, []byte("Accept")))
 		time.Sleep(time.Second)
 		all := o.requests("https://a.example/accounts/peertube/inbox")
 		if len(all) != 1 || all[0].at.Sub(start) > time.Second || known.Load() != 1 {
@@ -140,15 +135,11 @@ func (f fill) Apply(tx *state.Tx) (any, error) {
 func TestDirectQueueLimits(t *testing.T) {
 	w := newFixture(t, fill{})
 	d, err := New(leaderOptions(t, w, &fakeClient{}))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	countQueued := func(host string) (n int) {
 		t.Helper()
 		all, err := d.Health(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, in := range all {
 			if host == "" || in.Host == host {
 				n += in.Letters
@@ -157,18 +148,16 @@ func TestDirectQueueLimits(t *testing.T) {
 		return n
 	}
 	post := func(host string) error { return d.Post(t.Context(), inboxOf(host), instance, []byte("Accept")) }
-	if _, err := w.Propose(t.Context(), fill{"first.example", maxDirectPerHost - 1}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = w.Propose(t.Context(), fill{"first.example", maxDirectPerHost - 1})
+	assert.NoError(t, err)
 	if err := post("first.example"); err != nil {
 		t.Error(err)
 	}
 	if err := post("first.example"); !errors.Is(err, ErrFull) {
 		t.Errorf("over the limit: %v", err)
 	}
-	if _, err := w.Propose(t.Context(), fill{"", maxDirectTotal - maxDirectPerHost}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = w.Propose(t.Context(), fill{"", maxDirectTotal - maxDirectPerHost})
+	assert.NoError(t, err)
 	if err := post("last.example"); err != nil {
 		t.Error(err)
 	}

@@ -24,6 +24,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/network/fetch"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -293,9 +294,7 @@ func (o *fakeClient) reset() {
 func leaderOptions(t testing.TB, w *fixture, c Client) Options {
 	t.Helper()
 	at, err := activitypub.NewAddresses("https://shoal.example")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return Options{
 		Proposer: w, Facts: w, Leader: newFakeLeader(true), Catalog: w, Follows: w, Teller: w, Client: c,
 		Sign: func(*http.Request, []byte, string) error { return nil }, Now: time.Now, Sane: func() bool { return true },
@@ -307,9 +306,7 @@ func leaderOptions(t testing.TB, w *fixture, c Client) Options {
 func run(t testing.TB, o Options) (_ *Delivery, stop func()) {
 	t.Helper()
 	d, err := New(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	ended := make(chan error, 1)
 	go func() { ended <- d.Run(ctx) }()

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 // startInstance delivers the changes of a real catalog, which has the user alice. It needs synctest.
@@ -42,15 +43,12 @@ func startInstance(t *testing.T) (cat *catalog.Catalog, followers *follows.Follo
 	}
 	_, stop = run(t, opts)
 
-	if _, err := cat.CreateUser(t.Context(), catalog.NewUser{
+	_, err := cat.CreateUser(t.Context(), catalog.NewUser{
 		Name: "alice", Role: catalog.RegularUser, PasswordHash: "hash", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
-	}); err != nil {
-		t.Fatal(err)
-	}
-	channel, err := cat.Channel(t.Context(), "alice_channel")
-	if err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
+	channel, err = cat.Channel(t.Context(), "alice_channel")
+	assert.NoError(t, err)
 	return cat, followers, o, channel, stop
 }
 
@@ -60,11 +58,10 @@ func TestStreamLifecycle(t *testing.T) {
 		cat, followers, o, channel, stop := startInstance(t)
 		defer stop()
 		const tube = "https://tube.example"
-		if _, err := followers.Followed(t.Context(), follows.Actor{
+		_, err := followers.Followed(t.Context(), follows.Actor{
 			URL: tube + "/accounts/peertube", Type: activitypub.TypeApplication, Name: "peertube", Inbox: tube + "/accounts/peertube/inbox", SharedInbox: tube + "/inbox",
-		}, activitypub.InstanceName, tube+"/accounts/peertube/follows/1", follows.Accepted); err != nil {
-			t.Fatal(err)
-		}
+		}, activitypub.InstanceName, tube+"/accounts/peertube/follows/1", follows.Accepted)
+		assert.NoError(t, err)
 		time.Sleep(time.Second)
 		start := time.Now()
 		expectDelivered := func(what string, within time.Duration, want ...string) {
@@ -73,9 +70,7 @@ func TestStreamLifecycle(t *testing.T) {
 			var got []string
 			for _, g := range o.requests(tube + "/inbox") {
 				a, err := activitypub.DecodeActivity([]byte(g.body))
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				if err := (activitypub.Rules{}).Activity(a); err != nil {
 					t.Error(err)
 				}
@@ -91,44 +86,35 @@ func TestStreamLifecycle(t *testing.T) {
 			start = time.Now()
 		}
 		live, err := cat.CreateLive(t.Context(), catalog.NewLive{ChannelID: channel.ID, Name: "Monday at the Venue", SaveReplay: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		const byInstance, byAccount = " by /accounts/peertube", " by /accounts/alice"
 		expectDelivered("stream created", 2*time.Second, "Announce"+byInstance, "Announce by /video-channels/alice_channel")
 		session, err := cat.BeginSession(t.Context(), catalog.NewSession{Video: live.UUID, At: time.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		expectDelivered("broadcast started", 5*time.Second, "Update"+byAccount, "View"+byInstance)
-		if _, err := cat.EndSession(t.Context(), catalog.EndSession{UUID: session.UUID, At: time.Now(), Recording: &catalog.Recording{
+		_, err = cat.EndSession(t.Context(), catalog.EndSession{UUID: session.UUID, At: time.Now(), Recording: &catalog.Recording{
 			Duration: time.Minute, Bytes: 1 << 20, Width: 1280, Height: 720, Rate: 25, HasVideo: true, HasAudio: true,
-		}}); err != nil {
-			t.Fatal(err)
-		}
+		}})
+		assert.NoError(t, err)
 		expectDelivered("replay saved", 2*time.Second, "Announce"+byInstance, "Announce by /video-channels/alice_channel", "Update"+byAccount, "View"+byInstance)
-		if _, err := cat.DeleteVideo(t.Context(), live.UUID); err != nil {
-			t.Fatal(err)
-		}
+		_, err = cat.DeleteVideo(t.Context(), live.UUID)
+		assert.NoError(t, err)
 		expectDelivered("video deleted", time.Second, "Delete"+byAccount)
 
 		// When the channel is deleted, an actor that followed only the channel is notified too, and
 		// its follow is removed.
 		const reader = "https://social.example/users/bea"
-		if _, err := followers.Followed(t.Context(), follows.Actor{
+		_, err = followers.Followed(t.Context(), follows.Actor{
 			URL: reader, Type: activitypub.TypePerson, Name: "bea", Inbox: reader + "/inbox",
-		}, channel.Name, reader+"/follows/1", follows.Accepted); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := cat.CreateChannel(t.Context(), catalog.NewChannel{AccountID: channel.Account.ID, Name: "gigs"}); err != nil {
-			t.Fatal(err)
-		}
+		}, channel.Name, reader+"/follows/1", follows.Accepted)
+		assert.NoError(t, err)
+		_, err = cat.CreateChannel(t.Context(), catalog.NewChannel{AccountID: channel.Account.ID, Name: "gigs"})
+		assert.NoError(t, err)
 		time.Sleep(time.Minute)
 		o.reset()
 		start = time.Now()
-		if _, err := cat.DeleteChannel(t.Context(), channel.Name); err != nil {
-			t.Fatal(err)
-		}
+		_, err = cat.DeleteChannel(t.Context(), channel.Name)
+		assert.NoError(t, err)
 		time.Sleep(time.Minute)
 		if got := o.requests(reader + "/inbox"); len(got) != 1 || !strings.Contains(got[0].body, `"Delete"`) {
 			t.Errorf("the channel's follower received %+v", got)
@@ -149,9 +135,7 @@ func TestMovedVideo(t *testing.T) {
 		ctx := t.Context()
 		must := func(_ any, err error) {
 			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
 		const reader = "https://social.example/users/bea"
 		expect := func(what, activity, without string) {

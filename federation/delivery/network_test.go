@@ -19,6 +19,7 @@ import (
 
 	"shoal/federation/httpsig"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 // instances is a set of remote HTTPS servers, each on its own port.
@@ -33,9 +34,7 @@ type instances struct {
 func serve(t testing.TB, n int, handle func(w http.ResponseWriter, inbox, body string)) *instances {
 	t.Helper()
 	key, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	all := &instances{key: key}
 	verifier := httpsig.Verifier{Keys: all, Now: time.Now}
 	all.server = httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -55,9 +54,7 @@ func serve(t testing.TB, n int, handle func(w http.ResponseWriter, inbox, body s
 	var serving sync.WaitGroup
 	for len(all.inbox) < n {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		all.inbox = append(all.inbox, "https://"+l.Addr().String()+"/inbox")
 		serving.Go(func() { _ = all.server.Config.Serve(tls.NewListener(l, all.server.TLS)) })
 	}

@@ -25,6 +25,7 @@ import (
 	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 // strictInbox treats keys as PeerTube does: it never fetches a known actor again, and applies an
@@ -85,9 +86,7 @@ func TestRekey(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		check := func(_ any, err error) {
 			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
 		time.Sleep(time.Until(fsmtest.Epoch.Add(time.Hour)))
 		ctx, w := t.Context(), &fixture{firstWrite: make(chan struct{}), State: fsmtest.New(t, func(reg *state.Registry) {

@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 // outage is a follower that has failed for ten minutes, and whose next attempt is six minutes away.
@@ -77,9 +78,7 @@ func TestExtraAttemptsDoNotCount(t *testing.T) {
 			}
 			o.reset()
 			o.status.Store(0)
-			if err := o.follower.Retry(t.Context(), ""); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, o.follower.Retry(t.Context(), ""))
 			time.Sleep(time.Second)
 			checkEqual(t, "after Retry", o.bodies(outageInbox), "Announce v1 1")
 		})

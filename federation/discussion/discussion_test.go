@@ -10,6 +10,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -17,9 +18,7 @@ import (
 func (s *fixture) comment(by, id, inReplyTo, text string) *activitypub.Activity {
 	n := s.remote.Comment(activitypub.CommentFacts{ID: remoteURL + "/notes/" + id, Account: by, InReplyTo: inReplyTo, Content: text, Markdown: true, Published: s.state.Now(), Updated: s.state.Now()})
 	a, err := s.remote.Create(by, n)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return a
 }
 
@@ -69,9 +68,7 @@ func TestTombstone(t *testing.T) {
 		checkEqual(t, "before", s.summary(&s.localVideo), "bea@far.example<0: Bravo {1 0 0}")
 		a, err := activitypub.DecodeActivity([]byte(`{"@context":"https://www.w3.org/ns/activitystreams","id":"` + by + `/1#delete","type":"Delete","actor":"` + by + `",
 			"to":["https://www.w3.org/ns/activitystreams#Public"],"object":{"id":"` + remoteURL + `/notes/1","type":"Tombstone","atomUri":"` + remoteURL + `/notes/1"}}`))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if handled, err := s.Take(t.Context(), by, a); !handled || err != nil {
 			t.Error(handled, err)
 		}
@@ -125,9 +122,8 @@ func TestOutOfOrderRetraction(t *testing.T) {
 func TestHeldComments(t *testing.T) {
 	s := start(t)
 	policy := activitypub.CommentsApproval
-	if _, err := s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{Comments: &policy}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{Comments: &policy})
+	assert.NoError(t, err)
 	for _, id := range []string{"1", "2"} {
 		s.receive(bea, s.comment(bea, id, localURL+"/videos/watch/"+s.localVideo.UUID, "Wait "+id))
 	}
@@ -150,9 +146,7 @@ func TestHeldComments(t *testing.T) {
 func (s *fixture) postComment(who string, v *catalog.Video, to int64, text string, held bool) comments.Comment {
 	s.t.Helper()
 	c, err := s.Put(s.t.Context(), comments.NewComment{Video: v.UUID, ReplyTo: to, Author: comments.Author{Name: who}, Text: text, Held: held})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return c
 }
 
@@ -226,18 +220,14 @@ func TestCommentsSentToFollowers(t *testing.T) {
 	checkEqual(t, "a reply is sent at once", s.sent(), "us/accounts/alice to far/inbox: Create Note us/ours/comments/3")
 	rendered := func(cursor int64) string {
 		all, err := s.catalog.News(t.Context(), 0, 100)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var lines []string
 		for _, n := range all {
 			if !strings.Contains(n.Video, "/") {
 				continue // the video
 			}
 			messages, err := s.Tell(t.Context(), n, cursor)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, m := range messages {
 				a, err := activitypub.DecodeActivity(m.Body)
 				if err != nil || fmt.Sprint(m.Locals) != "[peertube alice_channel alice]" || (m.Except == "far.example") != (a.Actor == bea) {
@@ -265,21 +255,16 @@ func TestHiddenVideo(t *testing.T) {
 	video := localURL + "/videos/watch/" + s.localVideo.UUID
 	s.receive(bea, s.comment(bea, "1", video, "Bravo"))
 	hidden := catalog.Unlisted
-	if _, err := s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{Privacy: &hidden}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{Privacy: &hidden})
+	assert.NoError(t, err)
 	known, err := s.catalog.LastNews(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.state.Advance(time.Minute)
 	s.receive(bea, s.comment(bea, "1", video, "Bravo!"))
 	checkEqual(t, "said", s.summary(&s.localVideo), "bea@far.example<0: Bravo! {1 0 0}")
 	for _, cursor := range []int64{0, known} {
 		all, err := s.catalog.News(t.Context(), cursor, 100)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, n := range all {
 			if !strings.Contains(n.Video, "/") {
 				continue // the Delete of the video itself
@@ -323,9 +308,7 @@ func TestForwardRateLimit(t *testing.T) {
 	s := start(t)
 	video := localURL + "/videos/watch/" + s.localVideo.UUID
 	before, err := s.catalog.LastNews(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i := range maxForwardsPerHost + 2 {
 		s.receive(bea, s.comment(bea, "1", video, fmt.Sprint("Bravo ", i)))
 	}
@@ -372,9 +355,7 @@ func TestNoImpersonation(t *testing.T) {
 		`"type":"ApproveReply","inReplyTo":"` + video + `","object":"` + remoteURL + `/notes/1"`, `"type":"RejectReply","inReplyTo":"` + video + `","object":"` + remoteURL + `/notes/1"`,
 	} {
 		a, err := activitypub.DecodeActivity([]byte(`{"id":"https://evil.example/a","actor":"` + eve + `","to":["as:Public"],` + about + `}`))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, err := s.Take(t.Context(), eve, a); err != nil && !errors.Is(err, activitypub.ErrRefused) {
 			t.Errorf("%s: %v", about, err)
 		}

@@ -20,6 +20,7 @@ import (
 	"shoal/federation/ldsig"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -69,17 +70,13 @@ func start(t testing.TB) *fixture {
 		Key: func(context.Context) (*rsa.PrivateKey, error) { return signingKey(), nil },
 	})
 	for _, name := range []string{"alice", "bob"} {
-		if _, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.RegularUser, PasswordHash: "x", Quota: -1, DailyQuota: -1}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.RegularUser, PasswordHash: "x", Quota: -1, DailyQuota: -1})
+		assert.NoError(t, err)
 	}
 	ch, err := s.catalog.Channel(t.Context(), "alice_channel")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if s.localVideo, err = s.catalog.CreateLive(t.Context(), catalog.NewLive{ChannelID: ch.ID, Name: "Concert", Privacy: catalog.Public}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	s.localVideo, err = s.catalog.CreateLive(t.Context(), catalog.NewLive{ChannelID: ch.ID, Name: "Concert", Privacy: catalog.Public})
+	assert.NoError(t, err)
 	s.remoteVideo = catalog.Video{
 		UUID: remoteVideoURL[len(remoteVideoURL)-36:], Name: "Theirs", Comments: 1, State: catalog.Published, Duration: time.Minute, Published: st.Now(), Updated: st.Now(),
 		Channel: catalog.Channel{
@@ -149,12 +146,9 @@ func (s *fixture) sent() string {
 func (s *fixture) receive(bearer string, a *activitypub.Activity) (handled bool) {
 	s.t.Helper()
 	body, err := ldsig.Sign(a, a.Actor, signingKey(), s.state.Now())
-	if err != nil {
-		s.t.Fatal(err)
-	}
-	if a, err = activitypub.DecodeActivity(body); err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
+	a, err = activitypub.DecodeActivity(body)
+	assert.NoError(s.t, err)
 	a.Text = body
 	if handled, err = s.Take(s.t.Context(), bearer, a); err != nil && !errors.Is(err, activitypub.ErrRefused) && !errors.Is(err, comments.ErrAlreadyDeleted) {
 		s.t.Errorf("%s: %v", a.Type, err)
@@ -166,9 +160,7 @@ func (s *fixture) receive(bearer string, a *activitypub.Activity) (handled bool)
 func (s *fixture) summary(v *catalog.Video) string {
 	s.t.Helper()
 	all, _, err := s.List(s.t.Context(), comments.Filter{Video: v.UUID, OldestFirst: true})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	var lines []string
 	for _, c := range all {
 		held := ""
@@ -178,9 +170,7 @@ func (s *fixture) summary(v *catalog.Video) string {
 		lines = append(lines, fmt.Sprintf("%s<%d: %s%s", c.Author.Name, c.ReplyTo, c.Text, held))
 	}
 	tally, err := s.Tallies(s.t.Context(), v.UUID)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return fmt.Sprintf("%s %v", strings.Join(lines, "; "), tally[v.UUID])
 }
 

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestCommentsOfMovedVideoAreDeletedEverywhere(t *testing.T) {
@@ -16,23 +17,16 @@ func TestCommentsOfMovedVideoAreDeletedEverywhere(t *testing.T) {
 		if err == nil {
 			_, err = s.catalog.UpdateVideo(ctx, s.localVideo.UUID, catalog.VideoChange{ChannelID: &channel.ID})
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	deletion := func(id int64) string {
 		cursor, _ := s.catalog.LastNews(ctx)
-		if _, err := s.Delete(ctx, id); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Delete(ctx, id)
+		assert.NoError(t, err)
 		changes, err := s.catalog.News(ctx, cursor, 1)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		messages, err := s.Tell(ctx, changes[0], cursor)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var lines []string
 		for _, m := range messages {
 			lines = append(lines, fmt.Sprint(abbreviate(m.Actor), " to ", m.Locals))

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/testkit/assert"
 )
 
 func TestRSS(t *testing.T) {
@@ -72,9 +73,7 @@ func TestJSON(t *testing.T) {
 	s.populate()
 	var f jsonFeed
 	w := s.get("/feeds/videos.json")
-	if err := json.Unmarshal(w.Body.Bytes(), &f); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(w.Body.Bytes(), &f))
 	if f.Version != "https://jsonfeed.org/version/1.1" || f.Title == "" || f.Self != base+"/feeds/videos.json" || len(f.Items) != 2 {
 		t.Errorf("%s", w.Body)
 	}
@@ -145,13 +144,9 @@ func TestSubscriptions(t *testing.T) {
 	s.populate()
 	ctx := t.Context()
 	bob, err := s.catalog.CreateUser(ctx, catalog.NewUser{Name: "bob", Role: catalog.RegularUser, PasswordHash: "hash", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	token, err := s.subscriptions.FeedToken(ctx, bob.ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	path := fmt.Sprintf("/feeds/subscriptions.xml?accountId=%d&token=%s", bob.Account.ID, token)
 	expect := func(what, want string) {
 		t.Helper()
@@ -167,9 +162,7 @@ func TestSubscriptions(t *testing.T) {
 		}
 	}
 	expect("bob follows nobody", "")
-	if err := s.subscriptions.Subscribe(ctx, bob.ID, subscriptions.Channel{Name: s.channel.Name}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.subscriptions.Subscribe(ctx, bob.ID, subscriptions.Channel{Name: s.channel.Name}))
 	expect("bob follows alice's channel", "Now on|"+injection)
 	validator{t}.atom(parse(t, s.get(strings.Replace(path, ".xml", ".atom", 1)).Body.Bytes()))
 	if w := s.get(fmt.Sprintf("/feeds/subscriptions.xml?accountId=%d&token=%s", s.channel.Account.ID, token)); w.Code != http.StatusForbidden {
@@ -177,13 +170,11 @@ func TestSubscriptions(t *testing.T) {
 	}
 	s.muted.Accounts = []string{"alice"}
 	s.state.Advance(time.Second)
-	if _, err := s.subscriptions.RenewFeed(ctx, s.channel.Account.UserID); err != nil { // the state has changed
-		t.Fatal(err)
-	}
+	_, err = s.subscriptions.RenewFeed(ctx, s.channel.Account.UserID) // the state has changed
+	assert.NoError(t, err)
 	expect("bob mutes alice", "")
-	if _, err := s.subscriptions.RenewFeed(ctx, bob.ID); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.subscriptions.RenewFeed(ctx, bob.ID)
+	assert.NoError(t, err)
 	if w := s.get(path); w.Code != http.StatusForbidden {
 		t.Errorf("the old token: %d", w.Code)
 	}

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/podcasts"
 	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -63,9 +64,8 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(err)
 	}
 	var err error
-	if s.channel, err = s.catalog.Channel(t.Context(), "alice_channel"); err != nil {
-		t.Fatal(err)
-	}
+	s.channel, err = s.catalog.Channel(t.Context(), "alice_channel")
+	assert.NoError(t, err)
 	return s
 }
 
@@ -73,9 +73,7 @@ func (s *fixture) createStream(name string, privacy catalog.Privacy, saveReplay 
 	s.Helper()
 	s.state.Advance(time.Minute)
 	v, err := s.catalog.CreateLive(s.Context(), catalog.NewLive{ChannelID: s.channel.ID, Name: name, Privacy: privacy, SaveReplay: saveReplay})
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return v
 }
 
@@ -84,9 +82,7 @@ func (s *fixture) begin(v catalog.Video) catalog.Session {
 	s.Helper()
 	s.state.Advance(time.Minute)
 	session, err := s.catalog.BeginSession(s.Context(), catalog.NewSession{Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return session
 }
 
@@ -98,9 +94,8 @@ func (s *fixture) end(session catalog.Session) {
 	if session.SaveReplay {
 		e.Recording = &catalog.Recording{Duration: time.Hour, Bytes: 1 << 30, Width: 1280, Height: 720, Rate: 25, HasVideo: true, HasAudio: true}
 	}
-	if _, err := s.catalog.EndSession(s.Context(), e); err != nil {
-		s.Fatal(err)
-	}
+	_, err := s.catalog.EndSession(s.Context(), e)
+	assert.NoError(s, err)
 }
 
 // get requests a feed.
@@ -123,9 +118,8 @@ func (s *fixture) populate() {
 	s.Helper()
 	replay := s.createStream(injection, catalog.Public, true)
 	text, tags := "First line\nsecond <b>line</b>\n\nhttps://shoal.example", []string{"tea", "live music"}
-	if _, err := s.catalog.UpdateVideo(s.Context(), replay.UUID, catalog.VideoChange{Description: &text, Tags: &tags}); err != nil {
-		s.Fatal(err)
-	}
+	_, err := s.catalog.UpdateVideo(s.Context(), replay.UUID, catalog.VideoChange{Description: &text, Tags: &tags})
+	assert.NoError(s, err)
 	s.end(s.begin(replay))
 	s.end(s.begin(s.createStream("Gone by", catalog.Public, false)))
 	s.begin(s.createStream("Now on", catalog.Public, false))

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/podcasts"
+	"shoal/internal/testkit/assert"
 )
 
 func (s *fixture) podcast() element {
@@ -37,9 +38,7 @@ func TestEpisodes(t *testing.T) {
 		{true, "podcast", "audio/x-m4a", "700", ".m4a"},
 	} {
 		set := podcasts.Settings{Category: "Kids & Family", Subcategory: "Pets & Animals", AudioOnly: tt.audioOnly}
-		if err := podcasts.New(s.state, s.state).Set(t.Context(), s.channel.ID, set); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, podcasts.New(s.state, s.state).Set(t.Context(), s.channel.ID, set))
 		channel := s.podcast()
 		item, category := channel.all("item")[0], channel.all("itunes:category")[0]
 		e := item.all("enclosure")[0]
@@ -57,16 +56,13 @@ func TestOwner(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	name := "Radio Ahoy"
-	if _, err := s.catalog.UpdateChannel(t.Context(), s.channel.Name, catalog.ChannelChange{DisplayName: &name}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateChannel(t.Context(), s.channel.Name, catalog.ChannelChange{DisplayName: &name})
+	assert.NoError(t, err)
 	if channel := s.podcast(); channel.text("itunes:author") != name || len(channel.all("itunes:owner")) != 0 {
 		t.Errorf("without an owner: %+v", channel)
 	}
 	set := podcasts.Settings{Category: "Music", OwnerEmail: "r&d@example.org"}
-	if err := podcasts.New(s.state, s.state).Set(t.Context(), s.channel.ID, set); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, podcasts.New(s.state, s.state).Set(t.Context(), s.channel.ID, set))
 	if owner := s.podcast().all("itunes:owner"); len(owner) != 1 || owner[0].text("itunes:email") != set.OwnerEmail || owner[0].text("itunes:name") != name {
 		t.Errorf("owner = %+v", owner)
 	}
@@ -76,9 +72,8 @@ func TestDescriptionStaysText(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	for _, text := range []string{injection, "Write &amp; for an ampersand", "Rock & roll, it's \"live\""} {
-		if _, err := s.catalog.UpdateChannel(t.Context(), s.channel.Name, catalog.ChannelChange{Description: &text}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.catalog.UpdateChannel(t.Context(), s.channel.Name, catalog.ChannelChange{Description: &text})
+		assert.NoError(t, err)
 		got := s.podcast().text("description")
 		if strings.Contains(got, "<") || html.UnescapeString(got) != text || strings.HasPrefix(text, "Rock") && got != text {
 			t.Errorf("description of %q = %q", text, got)
@@ -96,9 +91,7 @@ func TestArtworkInBrandColor(t *testing.T) {
 		t.Fatal("the URL is unchanged, so directories would keep the old artwork")
 	}
 	img, err := jpeg.Decode(s.get(branded).Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, y := range []int{0, img.Bounds().Dy() - 1} { // the background and the stripe
 		if r, g, _, _ := img.At(0, y).RGBA(); r <= g {
 			t.Errorf("row %d is %v, want a shade of red", y, img.At(0, y))
@@ -120,12 +113,9 @@ func TestArtwork(t *testing.T) {
 	}
 	card := artwork()
 	var avatar bytes.Buffer
-	if err := png.Encode(&avatar, image.NewGray(image.Rect(0, 0, 30, 20))); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := avatars.New(s.state, s.state).Put(t.Context(), avatars.Slot{OwnerType: avatars.Channel, Owner: s.channel.ID}, &avatar); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&avatar, image.NewGray(image.Rect(0, 0, 30, 20))))
+	_, err := avatars.New(s.state, s.state).Put(t.Context(), avatars.Slot{OwnerType: avatars.Channel, Owner: s.channel.ID}, &avatar)
+	assert.NoError(t, err)
 	if avatar := artwork(); s.get(card).Header().Get("Location") != avatar {
 		t.Errorf("%s does not redirect to %s", card, avatar)
 	}

@@ -11,6 +11,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
+	"shoal/internal/testkit/assert"
 )
 
 func list(t testing.TB, of func(context.Context, follows.Filter) ([]follows.Follow, int, error)) string {
@@ -30,9 +31,7 @@ func list(t testing.TB, of func(context.Context, follows.Filter) ([]follows.Foll
 func TestFollowHost(t *testing.T) {
 	s := start(t)
 	got, err := s.FollowHost(t.Context(), " https://"+strings.ToUpper(s.remote.Host())+"/about ")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	checkEqual(t, "asked", s.recorded(), "sent to far/accounts/peertube/inbox: us/accounts/peertube Follow far/accounts/peertube")
 	follow := s.remote.Follow("", "", "")
 	*follow = activitypub.Activity{

@@ -15,6 +15,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/follows"
+	"shoal/internal/testkit/assert"
 )
 
 func checkEqual(t testing.TB, what, got, want string) {
@@ -129,14 +130,10 @@ func TestFollowBackAfterApproval(t *testing.T) {
 	)
 	checkEqual(t, "pending", s.receive(t, request), "")
 	all, _, _ := s.follows.Followers(t.Context(), follows.Filter{})
-	if err := s.Reject(t.Context(), all[0].ID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Reject(t.Context(), all[0].ID))
 	checkEqual(t, "rejected", s.recorded(), sent+"Reject"+follow)
 	checkEqual(t, "repeated", s.receive(t, request), sent+"Reject"+follow)
-	if err := s.Accept(t.Context(), all[0].ID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Accept(t.Context(), all[0].ID))
 	checkEqual(t, "accepted", s.recorded(), sent+"Accept"+follow+"; "+sent+"Follow far/accounts/peertube")
 }
 
@@ -155,9 +152,7 @@ func TestVideos(t *testing.T) {
 	id := s.remote.At.Video("1")
 	instance, alice, venue := s.remote.Instance.ID, s.remote.Account.ID, s.remote.Channel.ID
 	update, err := s.remote.Update(alice, video(s, id), now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	create, _ := s.remote.Create(alice, video(s, id))
 	self := *s.remote.Channel
 	self.Name = "Ships"
@@ -275,9 +270,7 @@ func FuzzTake(f *testing.F) {
 		s.remote.ViewCounter(s.remote.At.Video("1"), "1", "2", 3, now.Add(time.Minute)),
 	} {
 		text, err := activitypub.Encode(a)
-		if err != nil {
-			f.Fatal(err)
-		}
+		assert.NoError(f, err)
 		f.Add(text)
 	}
 	f.Fuzz(func(t *testing.T, text []byte) {

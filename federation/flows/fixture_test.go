@@ -18,6 +18,7 @@ import (
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/follows"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -42,9 +43,7 @@ type fixture struct {
 func start(t testing.TB) *fixture {
 	t.Helper()
 	at, err := activitypub.NewAddresses(localURL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := &fixture{remote: actorstest.New(t)}
 	clock := func() time.Time { return now }
 	db := fsmtest.New(t, follows.Register)
@@ -84,12 +83,9 @@ func (s *fixture) recorded() string {
 func (s *fixture) receive(t testing.TB, a *activitypub.Activity) string {
 	t.Helper()
 	text, err := activitypub.Encode(a)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if a, err = activitypub.DecodeActivity(text); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	a, err = activitypub.DecodeActivity(text)
+	assert.NoError(t, err)
 	if err := s.Take(t.Context(), a.Actor, a); err != nil {
 		t.Errorf("%s: %v", a.Type, err)
 	}

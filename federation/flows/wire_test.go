@@ -17,6 +17,7 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/federation/inbox"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 // node is an instance with an inbox that delivers activities immediately.
@@ -59,9 +60,8 @@ func (n *node) Post(ctx context.Context, inbox, actor string, body []byte) error
 // looping.
 func TestMutualFollowBack(t *testing.T) {
 	one, other := startNode(t), startNode(t)
-	if _, err := one.FollowHost(t.Context(), other.Host()); err != nil {
-		t.Fatal(err)
-	}
+	_, err := one.FollowHost(t.Context(), other.Host())
+	assert.NoError(t, err)
 	for _, n := range []*node{one, other} {
 		const both = "peertube follows peertube: 1"
 		checkEqual(t, "followers", list(t, n.follows.Followers), both)

@@ -1,11 +1,15 @@
 package follows
 
-import "testing"
+import (
+	"testing"
+
+	"shoal/internal/testkit/assert"
+)
 
 func TestCanChangeDomain(t *testing.T) {
 	f, _ := open(t)
 	s, ctx := fixture{t, f}, t.Context()
-	s.ok(f.RecordDomain(ctx, "live.example"))
+	assert.NoError(s, f.RecordDomain(ctx, "live.example"))
 	if can, err := f.CanChangeDomain(ctx); !can || err != nil {
 		t.Errorf("without follows: got %v, %v", can, err)
 	}

@@ -14,6 +14,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -63,13 +64,6 @@ func (s fixture) followed(a Actor, local, activity string, want error, requested
 	return f
 }
 
-func (s fixture) ok(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
-}
-
 // followers returns the handles of the matching followers.
 func (s fixture) followers(by Filter) string {
 	s.Helper()
@@ -85,7 +79,7 @@ func (s fixture) following(by Filter) string {
 
 func (s fixture) handles(all []Follow, total int, err error) string {
 	s.Helper()
-	s.ok(err)
+	assert.NoError(s, err)
 	names := []string{fmt.Sprint(total)}
 	for _, f := range all {
 		names = append(names, f.Remote.Handle())
@@ -96,7 +90,7 @@ func (s fixture) handles(all []Follow, total int, err error) string {
 // script exercises every command.
 func script(t *testing.T, state *fsmtest.State) {
 	s, ctx := fixture{t, New(state, state)}, t.Context()
-	s.ok(s.f.RecordDomain(ctx, "live.example"))
+	assert.NoError(s, s.f.RecordDomain(ctx, "live.example"))
 	a, b, m := instance("a.example"), instance("b.example:8443"), person("m.example", "eve")
 
 	// Incoming follows.
@@ -111,17 +105,17 @@ func script(t *testing.T, state *fsmtest.State) {
 	if again := s.followed(a, localActor, "https://a.example/f/2", nil, Pending, Accepted); again.ID != first.ID {
 		t.Errorf("a newer follow of the same pair changed the ID: %+v, %+v", first, again)
 	}
-	s.ok(s.f.Unfollowed(ctx, a.URL, localActor, "https://a.example/f/1")) // late: already superseded
+	assert.NoError(s, s.f.Unfollowed(ctx, a.URL, localActor, "https://a.example/f/1")) // late: already superseded
 	if got := s.followers(Filter{}); got != "1 peertube@a.example" {
 		t.Errorf("after a late Undo: %s", got)
 	}
 	s.followed(m, "venue", "https://m.example/f/1", nil, Accepted, Accepted)
-	s.ok(s.f.Unfollowed(ctx, m.URL, "venue", "https://m.example/f/1/other-id")) // some servers use a new ID
-	s.ok(s.f.Unfollowed(ctx, m.URL, "venue", "https://m.example/f/2"))          // arrives before its Follow
-	s.ok(s.f.Unfollowed(ctx, m.URL, "venue", ""))
+	assert.NoError(s, s.f.Unfollowed(ctx, m.URL, "venue", "https://m.example/f/1/other-id")) // some servers use a new ID
+	assert.NoError(s, s.f.Unfollowed(ctx, m.URL, "venue", "https://m.example/f/2"))          // arrives before its Follow
+	assert.NoError(s, s.f.Unfollowed(ctx, m.URL, "venue", ""))
 	s.followed(m, "venue", "https://m.example/f/2", ErrUndone, Accepted, Accepted)
 	s.followed(m, "venue", "https://m.example/f/2", nil, Accepted, Accepted) // deliberately repeated with the same ID
-	s.ok(s.f.Unfollowed(ctx, m.URL, "venue", "https://m.example/f/2"))
+	assert.NoError(s, s.f.Unfollowed(ctx, m.URL, "venue", "https://m.example/f/2"))
 	rejected := s.followed(b, localActor, "https://b.example:8443/f/1", nil, Accepted, Accepted)
 	if _, err := s.f.Judge(ctx, rejected.ID, Rejected); err != nil {
 		t.Error(err)
@@ -139,8 +133,8 @@ func script(t *testing.T, state *fsmtest.State) {
 	if again, err := s.f.Follow(ctx, b, localActor); err != nil || again != out {
 		t.Errorf("again: %+v, %v; want %+v", again, err, out)
 	}
-	s.ok(s.f.Answered(ctx, b.URL, localActor, Accepted))
-	s.ok(s.f.Answered(ctx, b.URL, localActor, Rejected))
+	assert.NoError(s, s.f.Answered(ctx, b.URL, localActor, Accepted))
+	assert.NoError(s, s.f.Answered(ctx, b.URL, localActor, Rejected))
 	if again, err := s.f.Follow(ctx, b, localActor); err != nil || again.ID != out.ID || again.Activity == out.Activity || again.State != Pending {
 		t.Errorf("after a Reject: %+v, %v", again, err)
 	}
@@ -166,23 +160,23 @@ func script(t *testing.T, state *fsmtest.State) {
 	if _, err := s.f.Unfollow(ctx, first.ID); !errors.Is(err, ErrNotFound) {
 		t.Errorf("Unfollow of an incoming follow: %v", err)
 	}
-	s.ok(s.f.Forget(ctx, a.URL))
-	s.ok(s.f.Forget(ctx, m.URL))
-	s.ok(s.f.Forget(ctx, b.URL))
-	s.ok(s.f.Forget(ctx, b.URL))
-	s.ok(s.f.RecordDomain(ctx, "other.example"))
-	s.ok(s.f.UnconfirmDomain(ctx))
+	assert.NoError(s, s.f.Forget(ctx, a.URL))
+	assert.NoError(s, s.f.Forget(ctx, m.URL))
+	assert.NoError(s, s.f.Forget(ctx, b.URL))
+	assert.NoError(s, s.f.Forget(ctx, b.URL))
+	assert.NoError(s, s.f.RecordDomain(ctx, "other.example"))
+	assert.NoError(s, s.f.UnconfirmDomain(ctx))
 	if host, unconfirmed, err := s.f.Domain(ctx); host != "other.example" || !unconfirmed || err != nil {
 		t.Errorf("in a copy: %q, %v, %v", host, unconfirmed, err)
 	}
-	s.ok(s.f.RecordDomain(ctx, "other.example"))
+	assert.NoError(s, s.f.RecordDomain(ctx, "other.example"))
 	if _, unconfirmed, err := s.f.Domain(ctx); unconfirmed || err != nil {
 		t.Errorf("after the domain was configured: %v", err)
 	}
 	check, err := state.Machine().CheckCommand(ctx)
-	s.ok(err)
+	assert.NoError(s, err)
 	_, err = state.Propose(ctx, check)
-	s.ok(err)
+	assert.NoError(s, err)
 }
 
 func TestFollows(t *testing.T) { script(t, fsmtest.New(t, Register)) }
@@ -191,18 +185,18 @@ func TestNoRedundantWrites(t *testing.T) {
 	f, state := open(t)
 	s, ctx := fixture{t, f}, t.Context()
 	a := instance("a.example")
-	s.ok(f.RecordDomain(ctx, "live.example"))
+	assert.NoError(s, f.RecordDomain(ctx, "live.example"))
 	s.followed(a, localActor, "https://a.example/f/1", nil, Accepted, Accepted)
 	_, err := f.Follow(ctx, a, localActor)
-	s.ok(err)
-	s.ok(f.Answered(ctx, a.URL, localActor, Accepted))
+	assert.NoError(s, err)
+	assert.NoError(s, f.Answered(ctx, a.URL, localActor, Accepted))
 	index := state.Index()
 	s.followed(a, localActor, "https://a.example/f/1", nil, Accepted, Accepted)
 	s.followed(a, localActor, "https://a.example/f/1", nil, Pending, Accepted)
-	s.ok(f.Answered(ctx, a.URL, localActor, Accepted))
-	s.ok(f.RecordDomain(ctx, "live.example"))
-	s.ok(f.Forget(ctx, "https://nobody.example/"))
-	s.ok(f.Unfollowed(ctx, "https://nobody.example/", localActor, ""))
+	assert.NoError(s, f.Answered(ctx, a.URL, localActor, Accepted))
+	assert.NoError(s, f.RecordDomain(ctx, "live.example"))
+	assert.NoError(s, f.Forget(ctx, "https://nobody.example/"))
+	assert.NoError(s, f.Unfollowed(ctx, "https://nobody.example/", localActor, ""))
 	if now := state.Index(); now != index {
 		t.Errorf("%d changes", now-index)
 	}
@@ -215,12 +209,12 @@ func TestOutgoingFollows(t *testing.T) {
 	a, eve, bob := instance("a.example"), person("m.example", "eve"), person("m.example", "bob")
 	for _, r := range []Actor{a, eve} {
 		_, err := f.Follow(ctx, r, localActor)
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 	_, err := f.FollowQuietly(ctx, bob, localActor)
-	s.ok(err)
+	assert.NoError(s, err)
 	all, err := f.Ours(ctx)
-	s.ok(err)
+	assert.NoError(s, err)
 	if len(all) != 3 || !all[2].Quiet || all[2].Remote != bob {
 		t.Errorf("%+v", all)
 	}
@@ -228,10 +222,10 @@ func TestOutgoingFollows(t *testing.T) {
 	if got := s.following(Filter{Quiet: &quiet}); got != "2 eve@m.example peertube@a.example" {
 		t.Error(got)
 	}
-	s.ok(f.Answered(ctx, eve.URL, localActor, Rejected))
+	assert.NoError(s, f.Answered(ctx, eve.URL, localActor, Rejected))
 	for host, want := range map[string]string{"a.example": "[https://a.example/accounts/peertube] true", "m.example": "[https://m.example/users/bob] false", "x.example": "[] false"} {
 		ids, whole, err := f.Actors(ctx, host)
-		s.ok(err)
+		assert.NoError(s, err)
 		if got := fmt.Sprint(ids, whole); got != want {
 			t.Errorf("%s: %s", host, got)
 		}
@@ -252,7 +246,7 @@ func TestLists(t *testing.T) {
 	s.followed(person("n.example", "kim"), "venue", "6", nil, Accepted, Accepted)
 	s.followed(a, "venue", "7", nil, Accepted, Accepted)
 	_, err := f.Follow(ctx, b, localActor)
-	s.ok(err)
+	assert.NoError(s, err)
 	accepted, pending := Accepted, Pending
 	for name, tc := range map[string]struct{ got, want string }{
 		"all":           {s.followers(Filter{Count: 3}), "7 peertube@a.example kim@n.example bob@m.example"},
@@ -349,7 +343,7 @@ func TestFollowerLimits(t *testing.T) {
 	full := func(f fill) {
 		t.Helper()
 		_, err := state.Propose(ctx, f)
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 	full(fill{0, maxPerHost - 1, "a.example", ""})
 	s.followed(instance("a.example"), localActor, "1", nil, Accepted, Accepted)
@@ -372,7 +366,7 @@ func TestFollowerLimits(t *testing.T) {
 
 	// Following many local actors does not raise a host's limit.
 	_, have, err := s.f.Followers(ctx, Filter{})
-	s.ok(err)
+	assert.NoError(s, err)
 	full(fill{200_000, maxIncoming - have - 1, "", ""})
 	s.followed(person("late.example", "ann"), "gigs", "9", nil, Accepted, Accepted)
 	s.followed(person("late.example", "bob"), "gigs", "10", ErrFull, Accepted, Accepted)
@@ -383,7 +377,7 @@ func TestFollowerLimits(t *testing.T) {
 func TestEarlyUndoLimit(t *testing.T) {
 	f, state := open(t)
 	s, ctx := fixture{t, f}, t.Context()
-	undo := func(a Actor, n int) { s.ok(f.Unfollowed(ctx, a.URL, localActor, fmt.Sprint(n))) }
+	undo := func(a Actor, n int) { assert.NoError(s, f.Unfollowed(ctx, a.URL, localActor, fmt.Sprint(n))) }
 	quiet, flooder := instance("quiet.example"), instance("loud.example")
 	undo(quiet, 0)
 	for n := range maxUndonePerHost + 1 {
@@ -422,13 +416,11 @@ func TestBeforeMigration(t *testing.T) {
 func TestWhetherWeFollow(t *testing.T) {
 	f, _ := open(t)
 	followed := instance("one.example")
-	if _, err := f.Follow(t.Context(), followed, localActor); err != nil {
-		t.Fatal(err)
-	}
+	_, err := f.Follow(t.Context(), followed, localActor)
+	assert.NoError(t, err)
 	account := person("two.example", "ann")
-	if _, err := f.Follow(t.Context(), account, localActor); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.Follow(t.Context(), account, localActor)
+	assert.NoError(t, err)
 	check := func(want bool, host string, actors ...string) {
 		t.Helper()
 		if got, err := f.Follows(t.Context(), host, actors...); err != nil || got != want {
@@ -440,9 +432,7 @@ func TestWhetherWeFollow(t *testing.T) {
 	check(false, "two.example")
 	check(true, "two.example", "https://two.example/users/bob", account.URL)
 	check(false, "three.example", "https://three.example/accounts/ann")
-	if err := f.Answered(t.Context(), followed.URL, localActor, Rejected); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.Answered(t.Context(), followed.URL, localActor, Rejected))
 	check(false, "one.example")
 }
 
@@ -455,17 +445,13 @@ func TestRelated(t *testing.T) {
 			t.Errorf("%s: %v, %v", host, got, err)
 		}
 	}
-	if _, err := f.Followed(t.Context(), ann, localActor, "1", Accepted); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.Follow(t.Context(), followed, localActor); err != nil {
-		t.Fatal(err)
-	}
+	_, err := f.Followed(t.Context(), ann, localActor, "1", Accepted)
+	assert.NoError(t, err)
+	_, err = f.Follow(t.Context(), followed, localActor)
+	assert.NoError(t, err)
 	check(true, "two.example")
 	check(false, "one.example")
-	if err := f.Answered(t.Context(), followed.URL, localActor, Accepted); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.Answered(t.Context(), followed.URL, localActor, Accepted))
 	check(true, "one.example")
 	check(false, "three.example")
 }

@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // headerTests lists valid and invalid Signature headers.
@@ -134,19 +136,13 @@ func TestKeyName(t *testing.T) {
 // pemTests maps PEM keys to whether they are valid.
 func pemTests(t testing.TB) map[string]bool {
 	good, err := MarshalPublicKey(&testKey(0, 2048).PublicKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pkcs1 := string(pem.EncodeToMemory(&pem.Block{Type: "RSA PUBLIC KEY", Bytes: x509.MarshalPKCS1PublicKey(&testKey(0, 2048).PublicKey)}))
 	inside := string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: x509.MarshalPKCS1PublicKey(&testKey(0, 2048).PublicKey)}))
 	curve, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	der, err := x509.MarshalPKIXPublicKey(&curve.PublicKey)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	other := string(pem.EncodeToMemory(&pem.Block{Type: "PUBLIC KEY", Bytes: der}))
 	return map[string]bool{
 		good: true, strings.TrimSpace(good): true, "\n" + good + "\n": true, strings.ReplaceAll(good, "\n", "\r\n"): true,
@@ -177,9 +173,8 @@ func FuzzParsePublicKey(f *testing.F) {
 			return
 		}
 		_ = CheckSize(key, 1024) // must not panic
-		if _, err := MarshalPublicKey(key); err != nil {
-			t.Fatal(err)
-		}
+		_, err = MarshalPublicKey(key)
+		assert.NoError(t, err)
 	})
 }
 

@@ -16,6 +16,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -79,12 +81,8 @@ func verifier(s *fakeKeySource) *Verifier {
 func signedRequest(t testing.TB, method, url string, body []byte, keyID string) *http.Request {
 	t.Helper()
 	out, err := http.NewRequest(method, url, bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := Sign(out, body, keyID, testKey(0, 2048), now); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, Sign(out, body, keyID, testKey(0, 2048), now))
 	return received(out, url)
 }
 
@@ -100,9 +98,7 @@ func signManually(t *testing.T, r *http.Request, params, names string, lines ...
 	t.Helper()
 	sum := sha256.Sum256([]byte(strings.Join(lines, "\n")))
 	value, err := rsa.SignPKCS1v15(nil, testKey(0, 2048), crypto.SHA256, sum[:])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	r.Header.Set("Signature", params+`,headers="`+names+`",signature="`+base64.StdEncoding.EncodeToString(value)+`"`)
 }
 
@@ -125,9 +121,7 @@ func TestSign(t *testing.T) {
 	}
 	// The target is the path alone.
 	text, err := h.signatureString(get, "/videos/watch/1/announces")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	sum := sha256.Sum256([]byte(text))
 	if !verifiesAny(&testKey(0, 2048).PublicKey, [][sha256.Size]byte{sum}, h.Value) {
 		t.Error("GET is not signed over its path")
@@ -366,14 +360,10 @@ func TestStatus(t *testing.T) {
 func BenchmarkSign(b *testing.B) {
 	key := testKey(0, 2048)
 	r, err := http.NewRequest("POST", inbox, nil)
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := Sign(r, body, actor, key, now); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, Sign(r, body, actor, key, now))
 	}
 }
 
@@ -383,9 +373,8 @@ func BenchmarkVerify(b *testing.B) {
 	v.Keys = fixedKeySource{&testKey(0, 2048).PublicKey}
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := v.Verify(b.Context(), r, body); err != nil {
-			b.Fatal(err)
-		}
+		_, err := v.Verify(b.Context(), r, body)
+		assert.NoError(b, err)
 	}
 }
 

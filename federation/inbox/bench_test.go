@@ -17,6 +17,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/ldsig"
+	"shoal/internal/testkit/assert"
 )
 
 // BenchmarkInbox measures how many PeerTube-sized activities from known actors one core verifies
@@ -36,9 +37,7 @@ func BenchmarkInbox(b *testing.B) {
 				var doc any = s.remote.ViewCount(localURL+"/videos/watch/1", "1", strconv.Itoa(i), activitypub.Public)
 				if passedOn {
 					text, err := ldsig.Sign(other.ViewCount(localURL+"/videos/watch/1", "1", strconv.Itoa(i)), other.Instance.ID, actorstest.Key(), s.now())
-					if err != nil {
-						b.Fatal(err)
-					}
+					assert.NoError(b, err)
 					doc = text
 				}
 				requests[i] = s.request(b, sender, doc)
@@ -77,9 +76,7 @@ func (fixedKeys) Key(_ context.Context, name string, _ bool) (string, *rsa.Publi
 // FuzzInbox sends arbitrary signatures, and arbitrary bodies with a valid signature.
 func FuzzInbox(f *testing.F) {
 	at, err := activitypub.NewAddresses("https://far.example")
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	s := &fixture{remote: &actorstest.Instance{
 		Builder: activitypub.Builder{At: at}, Server: &httptest.Server{URL: at.Base()}, Instance: &activitypub.Actor{ID: at.Instance()},
 	}}
@@ -87,13 +84,9 @@ func FuzzInbox(f *testing.F) {
 		Keys: fixedKeys{}, Taker: s, Host: "shoal.example", Now: s.now, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
 	})
 	text, err := activitypub.Encode(s.follow("1"))
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	signed, err := ldsig.Sign(s.follow("2"), at.Account("alice"), actorstest.Key(), s.now())
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	for _, body := range []string{string(text), string(signed), `{"type":"Delete","actor":"far","object":"far"}`, `{"type":["Undo"],"object":{"type":"Undo","object":{}}}`} {
 		f.Add(`keyId="far/accounts/peertube",headers="(request-target) host date digest",signature="AAAA"`, strings.ReplaceAll(body, s.remote.URL, "far"))
 	}

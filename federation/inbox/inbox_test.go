@@ -25,6 +25,7 @@ import (
 	"shoal/federation/actors/actorstest"
 	"shoal/federation/httpsig"
 	"shoal/federation/ldsig"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -74,9 +75,7 @@ func start(t testing.TB) *fixture {
 	t.Helper()
 	s := &fixture{remote: actorstest.New(t)}
 	at, err := activitypub.NewAddresses(localURL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.Inbox = New(Options{
 		Keys:  actors.New(actors.Options{Client: actorstest.Client(t, s.remote), At: at, Now: s.now}),
 		Taker: s, Host: at.Host(), Now: s.now, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
@@ -180,9 +179,7 @@ func TestForwarded(t *testing.T) {
 	send := func(key *rsa.PrivateKey, creator string, change func([]byte) []byte) int {
 		t.Helper()
 		body, err := ldsig.Sign(view, creator, key, s.now())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return s.send(s.request(t, s.remote.Instance.ID, change(body))).Code
 	}
 	same := func(b []byte) []byte { return b }
@@ -191,9 +188,7 @@ func TestForwarded(t *testing.T) {
 	}
 	// A forwarded copy does not suppress the same activity from its actor.
 	body, err := ldsig.Sign(view, other.Instance.ID, actorstest.Key(), s.now())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, sender := range []string{s.remote.Instance.ID, other.Instance.ID} {
 		if w := s.send(s.request(t, sender, body)); w.Code != http.StatusNoContent || (s.drain() == "") != (sender == s.remote.Instance.ID) {
 			t.Errorf("sent by %s: %d", sender, w.Code)
@@ -236,13 +231,9 @@ func TestForwardableSignature(t *testing.T) {
 			s.remote.CacheFile(id+"/copy", video, s.remote.URL+"/copies/1", s.now().Add(time.Hour)),
 		} {
 			create, err := s.remote.Create(alice, object)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			body, err := ldsig.Sign(create, tc.creator, tc.key, s.now())
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if w := s.send(s.request(t, alice, body)); w.Code != http.StatusNoContent || s.drain() == "" || (creator != "") != tc.valid {
 				t.Errorf("%s of %s: %d %s, the signature is by %q", tc.name, object.ObjectType(), w.Code, w.Body, creator)
 			}

@@ -14,6 +14,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/federation/actors/actorstest"
 	"shoal/internal/sys/keyed"
+	"shoal/internal/testkit/assert"
 )
 
 func TestQueues(t *testing.T) {
@@ -22,9 +23,7 @@ func TestQueues(t *testing.T) {
 		var releases []func()
 		for range 2 {
 			l, err := acquire(t.Context(), &q, 1)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			releases = append(releases, l)
 		}
 		var all sync.WaitGroup

@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
+	"shoal/internal/testkit/assert"
 )
 
 func TestUnfollowKeepsLocalComments(t *testing.T) {
@@ -26,9 +27,7 @@ func TestUnfollowKeepsLocalComments(t *testing.T) {
 		go func() { _ = i.Run(ctx) }()
 		must := func(err error) {
 			t.Helper()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			waitForWrites()
 		}
 		discussed, other := newVideo(t, remoteURL, 1), newVideo(t, remoteURL, 2)

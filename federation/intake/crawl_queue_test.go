@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/activitypub"
+	"shoal/internal/testkit/assert"
 )
 
 // stalledRemote is a fakeRemote whose requests block.
@@ -34,9 +35,7 @@ func TestRepeatedAccept(t *testing.T) {
 		go func() { done <- i.Run(ctx) }()
 		follow := func(base string) {
 			t.Helper()
-			if err := i.Followed(ctx, instance(t, base)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, i.Followed(ctx, instance(t, base)))
 			synctest.Wait()
 		}
 		for range 10 {
@@ -61,9 +60,7 @@ func TestCrawlQueue(t *testing.T) {
 	by := instance(t, remoteURL)
 	add := func(a *activitypub.Actor) {
 		t.Helper()
-		if err := w.add(a); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.add(a))
 	}
 	for range crawlBurst {
 		add(by)

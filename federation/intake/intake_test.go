@@ -20,6 +20,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -205,9 +206,7 @@ func (s *fakeCatalog) names() string {
 func builder(t testing.TB, base string) activitypub.Builder {
 	t.Helper()
 	at, err := activitypub.NewAddresses(base)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return activitypub.Builder{At: at}
 }
 
@@ -228,9 +227,7 @@ func newVideo(t testing.TB, base string, n int, change ...func(*activitypub.Vide
 		c(&f)
 	}
 	v, err := builder(t, base).Video(f)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return v
 }
 
@@ -298,9 +295,7 @@ func TestStreamLifecycle(t *testing.T) {
 		ctx := t.Context()
 		waiting := newVideo(t, remoteURL, 1, asLive(activitypub.Waiting, 0))
 		w.set(waiting)
-		if err := i.Announced(ctx, instance(t, remoteURL), waiting.ID); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Announced(ctx, instance(t, remoteURL), waiting.ID))
 		expect(t, s, "announced", "film001")
 		v := s.videos[waiting.ID]
 		if v.State != catalog.WaitingForLive || !v.IsLive || v.Remote.Playlist != "" || !v.Remote.Permanent || v.Channel.Name != "boats@tube.example" ||
@@ -308,9 +303,7 @@ func TestStreamLifecycle(t *testing.T) {
 			v.Remote.Preview != remoteURL+"/large.jpg" || v.Aspect != 17778 || v.Channel.URL != remoteURL+"/video-channels/boats" {
 			t.Errorf("%+v\n%+v", v, v.Remote)
 		}
-		if err := i.Updated(ctx, remoteURL+"/accounts/alice", newVideo(t, remoteURL, 1, asLive(activitypub.Running, time.Minute))); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Updated(ctx, remoteURL+"/accounts/alice", newVideo(t, remoteURL, 1, asLive(activitypub.Running, time.Minute))))
 		waitForWrites()
 		if v := s.videos[waiting.ID]; v.State != catalog.Published || v.Remote.Playlist != remoteURL+"/hls/master.m3u8" {
 			t.Errorf("while live: %+v %+v", v, v.Remote)
@@ -347,9 +340,7 @@ func TestStreamLifecycle(t *testing.T) {
 			t.Error(err)
 		}
 		expect(t, s, "deleted", "")
-		if err := i.Announced(ctx, instance(t, remoteURL), waiting.ID); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Announced(ctx, instance(t, remoteURL), waiting.ID))
 		expect(t, s, "announced again", "film001")
 		if err := i.Deleted(ctx, remoteURL+"/accounts/alice", remoteURL+"/accounts/alice"); err != nil {
 			t.Error(err)
@@ -419,9 +410,7 @@ func TestCrawl(t *testing.T) {
 			}
 			w.set(b.Page(by.Outbox, page, all, items, page*pageSize < all))
 		}
-		if err := i.Followed(t.Context(), by); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Followed(t.Context(), by))
 		waitForWrites()
 		if n := len(s.videos); n != all {
 			t.Errorf("%d videos; want %d", n, all)
@@ -462,9 +451,7 @@ func TestCrawl(t *testing.T) {
 		}
 		expect(t, s, "forgotten", "")
 		before = w.count()
-		if err := i.Followed(t.Context(), by); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Followed(t.Context(), by))
 		waitForWrites()
 		if w.count() != before {
 			t.Error("an unfollowed instance was crawled")
@@ -480,9 +467,7 @@ func TestRemovesUnfollowedVideos(t *testing.T) {
 			v := newVideo(t, remoteURL, n+1, func(f *activitypub.VideoFacts) { f.Channel = channel })
 			w.set(v)
 			w.set(group(t, channel))
-			if err := i.Announced(ctx, instance(t, remoteURL), v.ID); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, i.Announced(ctx, instance(t, remoteURL), v.ID))
 		}
 		boats, trains := group(t, "boats").ID, group(t, "trains").ID
 		follow := func(all ...string) {
@@ -518,9 +503,7 @@ func TestRefreshOnView(t *testing.T) {
 		ctx := t.Context()
 		v := newVideo(t, remoteURL, 1)
 		w.set(v)
-		if err := i.Announced(ctx, instance(t, remoteURL), v.ID); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Announced(ctx, instance(t, remoteURL), v.ID))
 		waitForWrites()
 		view := func() int {
 			before := w.count()
@@ -549,9 +532,7 @@ func TestRefreshOnView(t *testing.T) {
 
 		on := newVideo(t, remoteURL, 2, asLive(activitypub.Running, 0))
 		w.set(on)
-		if err := i.Announced(ctx, instance(t, remoteURL), on.ID); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Announced(ctx, instance(t, remoteURL), on.ID))
 		waitForWrites()
 		time.Sleep(liveStaleAfter)
 		w.set(newVideo(t, remoteURL, 2, asLive(activitypub.Waiting, time.Minute)))
@@ -571,14 +552,10 @@ func TestNoLeader(t *testing.T) {
 		for n := range 3 {
 			v := newVideo(t, remoteURL, n)
 			w.set(v)
-			if err := i.Announced(t.Context(), instance(t, remoteURL), v.ID); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, i.Announced(t.Context(), instance(t, remoteURL), v.ID))
 			waitForWrites()
 		}
-		if err := i.Deleted(t.Context(), remoteURL+"/accounts/alice", newVideo(t, remoteURL, 1).ID); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, i.Deleted(t.Context(), remoteURL+"/accounts/alice", newVideo(t, remoteURL, 1).ID))
 		waitForWrites()
 		s.mu.Lock()
 		s.fail = false
@@ -596,9 +573,7 @@ func TestWriteBufferFull(t *testing.T) {
 			return d.put(ctx, catalog.Video{Remote: &catalog.Remote{URL: remoteURL + "/" + uuid(n)}})
 		}
 		for n := range writeBufferSize {
-			if err := enqueue(n); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, enqueue(n))
 		}
 		if err := enqueue(0); err != nil {
 			t.Errorf("update of a buffered video: %v", err)
@@ -632,13 +607,9 @@ func TestRealCatalog(t *testing.T) {
 	i, w := newIntake(t, c)
 	v := newVideo(t, remoteURL, 1, asLive(activitypub.Running, 0), func(f *activitypub.VideoFacts) { f.Description = strings.Repeat("x", 9000) })
 	w.set(v)
-	if err := i.Announced(t.Context(), instance(t, remoteURL), v.ID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, i.Announced(t.Context(), instance(t, remoteURL), v.ID))
 	videos, gone := i.buffer.beginWrite()
-	if err := i.store(t.Context(), videos, gone); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, i.store(t.Context(), videos, gone))
 	i.buffer.endWrite(true)
 	got, total, err := c.Videos(t.Context(), catalog.VideoFilter{Locality: catalog.LocalAndRemote})
 	if err != nil || total != 1 || got[0].Name != "film001" || got[0].Remote.Playlist == "" {
@@ -647,9 +618,7 @@ func TestRealCatalog(t *testing.T) {
 	if err := i.Deleted(t.Context(), remoteURL+"/accounts/alice", v.ID); err != nil {
 		t.Error(err)
 	}
-	if err := i.store(t.Context(), nil, second(i.buffer.beginWrite())); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, i.store(t.Context(), nil, second(i.buffer.beginWrite())))
 	if _, err := c.VideoElsewhere(t.Context(), v.ID); !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("after its deletion: %v", err)
 	}

@@ -19,6 +19,7 @@ import (
 
 	"github.com/piprate/json-gold/ld"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -92,9 +93,7 @@ const (
 func sign(t testing.TB, doc string) []byte {
 	t.Helper()
 	out, err := Sign(json.RawMessage(doc), creator, key(), now)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return out
 }
 
@@ -108,18 +107,14 @@ func verify(doc []byte) error {
 
 func TestSignAndVerify(t *testing.T) {
 	other, err := rsa.GenerateKey(rand.Reader, 2048)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name, doc := range map[string]string{"CacheFile": cacheFile, "Mastodon's Note": mastodon} {
 		out := sign(t, doc)
 		if !bytes.HasPrefix(out, []byte(strings.TrimSuffix(doc, "}"))) || !json.Valid(out) {
 			t.Errorf("%s: the document was changed: %s", name, out)
 		}
 		d, err := Read(out)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if d.Creator != creator || !d.Created.Equal(now) {
 			t.Errorf("%s: by %s at %s", name, d.Creator, d.Created)
 		}
@@ -158,13 +153,9 @@ func TestCanonical(t *testing.T) {
 	}
 	slices.Sort(lines)
 	content, err := parseObject([]byte(cacheFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	got, err := canonicalHash(content)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if want := sha256.Sum256([]byte(strings.Join(lines, "\n") + "\n")); got != want {
 		t.Errorf("hash %x, want %x", got, want)
 	}
@@ -174,13 +165,9 @@ func TestCanonical(t *testing.T) {
 // reads it as PeerTube does. The signature covers the proof.
 func TestProof(t *testing.T) {
 	content, err := parseObject([]byte(withProof))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	text, err := ld.NewJsonLdProcessor().Normalize(content, embeddedContexts().options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if got, err := canonicalHash(content); err != nil || got != sha256.Sum256([]byte(text.(string))) || strings.Count(text.(string), "security#") != 9 {
 		t.Errorf("%v; the library returned %s", err, text)
 	}
@@ -207,9 +194,7 @@ func TestOptions(t *testing.T) {
 	got, err := ld.NewJsonLdProcessor().Normalize(map[string]any{
 		"@context": SecurityV1, "creator": creator, "created": "2026-11-23T15:58:11.865Z",
 	}, k.options)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if want := optionsQuads(creator, "2026-11-23T15:58:11.865Z", ""); got != want {
 		t.Errorf("the library returned %s, we generate %s", got, want)
 	}
@@ -221,20 +206,14 @@ func TestExpires(t *testing.T) {
 	const options = `"creator":"` + creator + `","created":"2026-11-23T15:58:11Z","expires":"2026-11-25T15:58:11Z"`
 	quads := func(doc string) string {
 		content, err := parseObject([]byte(doc))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		text, err := ld.NewJsonLdProcessor().Normalize(content, embeddedContexts().options)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return text.(string)
 	}
 	sum := hashToSign(quads(`{"@context":"`+SecurityV1+`",`+options+`}`), sha256.Sum256([]byte(quads(mastodon))))
 	value, err := rsa.SignPKCS1v15(nil, key(), crypto.SHA256, sum[:])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	good := strings.TrimSuffix(mastodon, "}") + `,"signature":{"type":"RsaSignature2017",` + options + `,"signatureValue":"` + base64.StdEncoding.EncodeToString(value) + `"}}`
 	if d, err := Read([]byte(good)); err != nil || d.Expires.Sub(d.Created) != 48*time.Hour {
 		t.Fatalf("%+v, %v", d, err)
@@ -395,9 +374,7 @@ func TestComplexityLimits(t *testing.T) {
 func TestContexts(t *testing.T) {
 	terms := slices.DeleteFunc(slices.Sorted(maps.Keys(vocabulary)), func(s string) bool { return s == "pt" || s == "sc" || s == "RsaSignature2017" })
 	var all any
-	if err := json.Unmarshal(Context(terms...), &all); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(Context(terms...), &all))
 	if _, err := embeddedContexts().parseContext(all); err != nil {
 		t.Error(err)
 	}
@@ -414,9 +391,7 @@ func TestContexts(t *testing.T) {
 	}()
 	for u, want := range map[string]int{ActivityStreams: 149, SecurityV1: 43} {
 		doc, err := embeddedContexts().options.DocumentLoader.LoadDocument(u)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got := len(doc.Document.(map[string]any)["@context"].(map[string]any)); got != want {
 			t.Errorf("%s has %d terms, want %d", u, got, want)
 		}
@@ -467,9 +442,7 @@ func BenchmarkVerify(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				if err := verify(text); err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, verify(text))
 			}
 		})
 	}
@@ -478,8 +451,7 @@ func BenchmarkVerify(b *testing.B) {
 func BenchmarkSign(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := Sign(json.RawMessage(cacheFile), creator, key(), now); err != nil {
-			b.Fatal(err)
-		}
+		_, err := Sign(json.RawMessage(cacheFile), creator, key(), now)
+		assert.NoError(b, err)
 	}
 }

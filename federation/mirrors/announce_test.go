@@ -14,6 +14,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/federation/ldsig"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeOutbox records the activities that an Announcer posts.
@@ -101,12 +102,12 @@ func TestMirrorAnnouncements(t *testing.T) {
 	}
 	network := follows.New(s.state, s.state)
 	follow, err := network.Follow(t.Context(), follows.Actor{URL: remoteURL + "/accounts/peertube", Type: "Application", Name: "peertube", Inbox: remoteURL + "/accounts/peertube/inbox", SharedInbox: remoteURL + "/inbox"}, "peertube")
-	s.ok(err)
-	s.ok(network.Answered(t.Context(), follow.Remote.URL, "peertube", follows.Accepted))
+	assert.NoError(s.t, err)
+	assert.NoError(s.t, network.Answered(t.Context(), follow.Remote.URL, "peertube", follows.Accepted))
 	expectSent("mirroring off", "")
 	first := s.state.Now()
 	outbox.unreachable = true
-	s.ok(s.SetMirroring(t.Context(), "FAR.example", true))
+	assert.NoError(s.t, s.SetMirroring(t.Context(), "FAR.example", true))
 	expectSent("outbox full", "")
 	expectMirrored("before the announcement", true)
 	outbox.unreachable = false
@@ -120,13 +121,13 @@ func TestMirrorAnnouncements(t *testing.T) {
 	second := s.state.Now()
 	expectSent("next broadcast", "Create", second)
 	expectMirrored("next broadcast", true)
-	s.ok(s.SetMirroring(t.Context(), "far.example", false))
+	assert.NoError(s.t, s.SetMirroring(t.Context(), "far.example", false))
 	expectSent("mirroring disabled", "Undo", second)
 	expectMirrored("mirroring disabled", false)
-	s.ok(s.SetMirroring(t.Context(), "far.example", true))
+	assert.NoError(s.t, s.SetMirroring(t.Context(), "far.example", true))
 	expectSent("again", "Create", second)
 	_, err = network.Unfollow(t.Context(), follow.ID)
-	s.ok(err)
+	assert.NoError(s.t, err)
 	expectSent("unfollowed", "Undo", second)
 	if hosts, err := s.Helped(t.Context()); err != nil || len(hosts) > 0 {
 		t.Errorf("mirrored hosts: %v, %v", hosts, err)

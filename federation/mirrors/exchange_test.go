@@ -20,6 +20,7 @@ import (
 	"shoal/federation/moderation"
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -62,21 +63,14 @@ func start(t testing.TB) *fixture {
 		At: at, Mirrors: New(st, st, st.Now), Videos: s.catalog, Actors: s, Teller: s, Log: slog.New(slog.DiscardHandler),
 	})
 	_, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: "alice", Role: catalog.RegularUser, PasswordHash: "x", Quota: -1, DailyQuota: -1})
-	s.ok(err)
+	assert.NoError(s.t, err)
 	ch, err := s.catalog.Channel(t.Context(), "alice_channel")
-	s.ok(err)
+	assert.NoError(s.t, err)
 	s.localVideo, err = s.catalog.CreateLive(t.Context(), catalog.NewLive{ChannelID: ch.ID, Name: "Concert", Privacy: catalog.Public, Permanent: true})
-	s.ok(err)
+	assert.NoError(s.t, err)
 	s.begin()
 	s.saveRemoteStream(catalog.Published)
 	return s
-}
-
-func (s *fixture) ok(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
 }
 
 func (s *fixture) begin() {
@@ -84,14 +78,14 @@ func (s *fixture) begin() {
 	s.state.Advance(time.Minute)
 	var err error
 	s.session, err = s.catalog.BeginSession(s.t.Context(), catalog.NewSession{Video: s.localVideo.UUID, At: s.state.Now(), MaxLives: -1, MaxUser: -1})
-	s.ok(err)
+	assert.NoError(s.t, err)
 }
 
 func (s *fixture) end() {
 	s.t.Helper()
 	s.state.Advance(time.Minute)
 	_, err := s.catalog.EndSession(s.t.Context(), catalog.EndSession{UUID: s.session.UUID, At: s.state.Now()})
-	s.ok(err)
+	assert.NoError(s.t, err)
 }
 
 func (s *fixture) saveRemoteStream(videoState catalog.VideoState) {
@@ -132,10 +126,10 @@ func (s *fixture) Tell(_ context.Context, n catalog.News, _ int64) ([]publish.Me
 func (s *fixture) offer(host, video string, expires time.Time) (create, undo *activitypub.Activity) {
 	s.t.Helper()
 	at, err := activitypub.NewAddresses(host)
-	s.ok(err)
+	assert.NoError(s.t, err)
 	b := activitypub.Builder{At: at}
 	create, err = b.Create(at.Instance(), b.CacheFile(at.Redundancy("1"), video, host+"/copies/1", expires))
-	s.ok(err)
+	assert.NoError(s.t, err)
 	return create, b.Undo(create)
 }
 
@@ -143,9 +137,9 @@ func (s *fixture) offer(host, video string, expires time.Time) (create, undo *ac
 func (s *fixture) receive(bearer string, a *activitypub.Activity) {
 	s.t.Helper()
 	body, err := ldsig.Sign(a, a.Actor, signingKey(), s.state.Now())
-	s.ok(err)
+	assert.NoError(s.t, err)
 	a, err = activitypub.DecodeActivity(body)
-	s.ok(err)
+	assert.NoError(s.t, err)
 	a.Text = body
 	handled, err := s.Take(s.t.Context(), bearer, a)
 	refusal := (*state.Refusal)(nil)
@@ -156,14 +150,14 @@ func (s *fixture) receive(bearer string, a *activitypub.Activity) {
 
 func (s *fixture) accept(from Accept, hosts ...string) {
 	s.t.Helper()
-	s.ok(s.SetRules(s.t.Context(), Rules{from, hosts}))
+	assert.NoError(s.t, s.SetRules(s.t.Context(), Rules{from, hosts}))
 }
 
 // checkMirrors checks where a video's files are available.
 func (s *fixture) checkMirrors(what, video string, want ...string) {
 	s.t.Helper()
 	got, err := s.Of(s.t.Context(), video)
-	s.ok(err)
+	assert.NoError(s.t, err)
 	if !slices.Equal(got, want) {
 		s.t.Errorf("%s: the files are at %v; want %v", what, got, want)
 	}
@@ -173,19 +167,19 @@ func (s *fixture) checkMirrors(what, video string, want ...string) {
 func (s *fixture) sentAfter(after int64) (all []string) {
 	s.t.Helper()
 	changes, err := s.catalog.News(s.t.Context(), after, 100)
-	s.ok(err)
+	assert.NoError(s.t, err)
 	for _, n := range changes {
 		messages, err := s.Exchange.Tell(s.t.Context(), n, after)
-		s.ok(err)
+		assert.NoError(s.t, err)
 		for _, m := range messages {
 			if m.Body == nil {
 				continue // a change to a video
 			}
 			a, err := activitypub.DecodeActivity(m.Body)
-			s.ok(err)
+			assert.NoError(s.t, err)
 			doc, err := ldsig.Read(m.Body)
-			s.ok(err)
-			s.ok(doc.Verify(&signingKey().PublicKey, 0))
+			assert.NoError(s.t, err)
+			assert.NoError(s.t, doc.Verify(&signingKey().PublicKey, 0))
 			if m.Actor != localURL+"/accounts/peertube" || !slices.Contains(m.Locals, "alice_channel") {
 				s.t.Errorf("%+v", m)
 			}
@@ -198,7 +192,7 @@ func (s *fixture) sentAfter(after int64) (all []string) {
 func (s *fixture) last() int64 {
 	s.t.Helper()
 	n, err := s.catalog.LastNews(s.t.Context())
-	s.ok(err)
+	assert.NoError(s.t, err)
 	return n
 }
 
@@ -219,14 +213,14 @@ func TestAcceptPolicy(t *testing.T) {
 	follow, err := follows.New(s.state, s.state).Follow(t.Context(), follows.Actor{
 		URL: thirdURL + "/accounts/peertube", Type: "Application", Name: "peertube", Inbox: thirdURL + "/inbox",
 	}, "peertube")
-	s.ok(err)
+	assert.NoError(s.t, err)
 	offerAll()
 	s.checkMirrors("pending follow", s.localVideo.UUID)
-	s.ok(follows.New(s.state, s.state).Answered(t.Context(), follow.Remote.URL, "peertube", follows.Accepted))
+	assert.NoError(s.t, follows.New(s.state, s.state).Answered(t.Context(), follow.Remote.URL, "peertube", follows.Accepted))
 	offerAll()
 	s.checkMirrors("accepted follow", s.localVideo.UUID, thirdURL+"/copies/1")
 	_, err = follows.New(s.state, s.state).Unfollow(t.Context(), follow.ID)
-	s.ok(err)
+	assert.NoError(s.t, err)
 	s.checkMirrors("former follow", s.localVideo.UUID)
 	s.accept(Chosen, " FAR.example")
 	offerAll()
@@ -235,7 +229,7 @@ func TestAcceptPolicy(t *testing.T) {
 	offerAll()
 	s.checkMirrors("anybody", s.localVideo.UUID, remoteURL+"/copies/1", thirdURL+"/copies/1")
 	_, err = moderation.New(s.state, s.state).Block(t.Context(), moderation.Block{Account: "PeerTube@far.example", Setter: "root"})
-	s.ok(err)
+	assert.NoError(s.t, err)
 	s.checkMirrors("without a muted account", s.localVideo.UUID, thirdURL+"/copies/1")
 	s.accept(Nobody)
 	s.checkMirrors("policy reset to nobody", s.localVideo.UUID)
@@ -298,7 +292,7 @@ func TestMirrorLifecycle(t *testing.T) {
 	s.receive(create.Actor, create)
 	s.checkMirrors("next broadcast", s.localVideo.UUID, remoteURL+"/copies/1")
 	s.end()
-	s.ok(errorOf(s.catalog.DeleteVideo(t.Context(), s.localVideo.UUID)))
+	assert.NoError(s.t, errorOf(s.catalog.DeleteVideo(t.Context(), s.localVideo.UUID)))
 	s.checkMirrors("deleted", s.localVideo.UUID)
 	if got := s.sentAfter(before); got != nil {
 		t.Errorf("sent for a deleted video: %q", got)
@@ -373,9 +367,9 @@ func TestMirrorOfMovedVideo(t *testing.T) {
 	s := start(t)
 	s.accept(Anybody)
 	gigs, err := s.catalog.CreateChannel(t.Context(), catalog.NewChannel{AccountID: s.localVideo.Channel.Account.ID, Name: "gigs"})
-	s.ok(err)
+	assert.NoError(s.t, err)
 	_, err = s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{ChannelID: &gigs.ID})
-	s.ok(err)
+	assert.NoError(s.t, err)
 	create, undo := s.offer(remoteURL, localURL+"/videos/watch/"+s.localVideo.UUID, s.state.Now().Add(time.Hour))
 	s.receive(create.Actor, create)
 	before := s.last()

@@ -10,6 +10,7 @@ import (
 	"shoal/federation/publish"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestUpgradeDropsCopiesOfAudioReplays(t *testing.T) {
@@ -18,9 +19,8 @@ func TestUpgradeDropsCopiesOfAudioReplays(t *testing.T) {
 	s := fsmtest.New(t, register)
 	run := func(sql string) {
 		t.Helper()
-		if _, err := s.Propose(t.Context(), catalogtest.SQLCommand{SQL: sql}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Propose(t.Context(), catalogtest.SQLCommand{SQL: sql})
+		assert.NoError(t, err)
 	}
 	run(catalogtest.User(1, "alice").SQL)
 	var rows string
@@ -29,29 +29,23 @@ func TestUpgradeDropsCopiesOfAudioReplays(t *testing.T) {
 	}
 	run(rows + fmt.Sprintf(`UPDATE video SET published = id; UPDATE video SET privacy = 2 WHERE id = %d;
 		INSERT INTO recording SELECT uuid, id, 1, 0, 0, 1, 1, 0, 0, 0, id = %d, 1 FROM video`, unlisted, withVideo))
-	if _, err := s.Propose(t.Context(), mirror("a.example", uuid(mirrored), 1)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Propose(t.Context(), mirror("a.example", uuid(mirrored), 1))
+	assert.NoError(t, err)
 	c := catalog.New(s, s)
 	cursor, err := c.LastNews(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 
 	run(mp3ResetSQL)
 	changes, err := c.News(t.Context(), cursor, 1000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var got []string
 	x := NewExchange(Options{Mirrors: New(s, s, s.Now), Publisher: dropFunc(func(_ context.Context, video string) ([]publish.Message, error) {
 		got = append(got, video)
 		return nil, nil
 	})})
 	for _, n := range changes {
-		if _, err := x.Tell(t.Context(), n, cursor); err != nil {
-			t.Fatal(err)
-		}
+		_, err := x.Tell(t.Context(), n, cursor)
+		assert.NoError(t, err)
 	}
 	want := []string{uuid(mirrored)}
 	for id := old + 1; id <= last; id++ {

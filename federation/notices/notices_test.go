@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/subscriptions"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -49,17 +50,10 @@ func start(t testing.TB) *fixture {
 	}
 	for name, role := range map[string]catalog.Role{"root": catalog.Admin, "alice": catalog.RegularUser, "bob": catalog.RegularUser} {
 		u, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: role, PasswordHash: "x", MustChange: true, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-		s.ok(err)
+		assert.NoError(s, err)
 		s.readers[name] = Reader{u.ID, name, role == catalog.Admin}
 	}
 	return s
-}
-
-func (s *fixture) ok(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
 }
 
 // expectNotices checks a user's notices, newest first. Each is written as its kind and actor,
@@ -68,7 +62,7 @@ func (s *fixture) expectNotices(name, want string) []Notice {
 	s.Helper()
 	s.state.Advance(time.Second)
 	all, total, err := s.List(s.Context(), s.readers[name], Filter{Count: 1000})
-	s.ok(err)
+	assert.NoError(s, err)
 	words := make([]string, len(all))
 	for i, n := range all {
 		words[i] = strings.TrimSpace(map[Kind]string{
@@ -90,9 +84,9 @@ func (s *fixture) expectNotices(name, want string) []Notice {
 func (s *fixture) createStream(owner string) catalog.Video {
 	s.Helper()
 	ch, err := s.catalog.Channel(s.Context(), owner+"_channel")
-	s.ok(err)
+	assert.NoError(s, err)
 	v, err := s.catalog.CreateLive(s.Context(), catalog.NewLive{ChannelID: ch.ID, Name: "Concert", SaveReplay: true})
-	s.ok(err)
+	assert.NoError(s, err)
 	return v
 }
 
@@ -100,7 +94,7 @@ func (s *fixture) createStream(owner string) catalog.Video {
 func (s *fixture) begin(v catalog.Video) (end func(reason string)) {
 	s.Helper()
 	on, err := s.catalog.BeginSession(s.Context(), catalog.NewSession{Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-	s.ok(err)
+	assert.NoError(s, err)
 	return func(reason string) {
 		s.Helper()
 		s.state.Advance(time.Minute)
@@ -109,7 +103,7 @@ func (s *fixture) begin(v catalog.Video) (end func(reason string)) {
 			e.Recording = &catalog.Recording{Duration: time.Minute, Bytes: 1000, HasAudio: true}
 		}
 		_, err := s.catalog.EndSession(s.Context(), e)
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 }
 
@@ -122,7 +116,7 @@ func (s *fixture) postComment(who, text, video string, to int64, held bool) comm
 	}
 	s.state.Advance(time.Second)
 	c, err := s.comments.Put(s.Context(), n)
-	s.ok(err)
+	assert.NoError(s, err)
 	return c
 }
 
@@ -130,11 +124,11 @@ func TestAudioBatch(t *testing.T) {
 	s := start(t)
 	upload := func(owner string, hasVideo bool) {
 		ch, err := s.catalog.Channel(s.Context(), owner+"_channel")
-		s.ok(err)
+		assert.NoError(s, err)
 		v, err := s.catalog.CreateUpload(s.Context(), catalog.NewUpload{ChannelID: ch.ID, Name: "Song", Privacy: catalog.Private})
-		s.ok(err)
+		assert.NoError(s, err)
 		_, err = s.catalog.FinishUpload(s.Context(), v.UUID, catalog.Recording{Duration: time.Minute, HasAudio: true, HasVideo: hasVideo})
-		s.ok(err)
+		assert.NoError(s, err)
 		s.state.Advance(25 * time.Minute)
 	}
 	for range 5 {
@@ -156,7 +150,7 @@ func TestComments(t *testing.T) {
 	s.postComment("alice", "Well", v.UUID, first.ID, false)
 	s.expectNotices("alice", "*comment bob*") // no notice for her own comment
 	s.expectNotices("bob", "*answer alice*")
-	s.ok(s.ReadAll(t.Context(), s.readers["alice"]))
+	assert.NoError(s, s.ReadAll(t.Context(), s.readers["alice"]))
 
 	// A remote comment arrives an hour late and is held.
 	held := s.postComment("bea@far.example", "Well", v.UUID, first.ID, true)
@@ -165,32 +159,32 @@ func TestComments(t *testing.T) {
 	}
 	s.expectNotices("bob", "*answer alice*")
 	_, err := s.comments.Approve(t.Context(), held.ID, "")
-	s.ok(err)
+	assert.NoError(s, err)
 	s.expectNotices("bob", "*answer bea@far.example*, *answer alice*")
 	// After an edit it is held again.
 	_, err = s.comments.Put(t.Context(), comments.NewComment{Video: v.UUID, Author: held.Author, Text: "Not so well", Held: true, URL: held.URL})
-	s.ok(err)
+	assert.NoError(s, err)
 	s.expectNotices("alice", "*comment bea@far.example*, *comment bea@far.example*, comment bob")
 	_, err = s.comments.Delete(t.Context(), held.ID)
-	s.ok(err)
+	assert.NoError(s, err)
 	s.expectNotices("alice", "comment bob")
 
 	// Muting an account hides its past and future notices.
 	for range 2 {
 		s.postComment("bob", "Well", v.UUID, 0, false)
 		_, err = s.moderation.Block(t.Context(), moderation.Block{Owner: s.readers["alice"].User, Account: "bob"})
-		s.ok(err)
+		assert.NoError(s, err)
 		s.expectNotices("alice", "")
 	}
 	private := catalog.Private
 	_, err = s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Privacy: &private})
-	s.ok(err)
+	assert.NoError(s, err)
 	s.expectNotices("bob", "") // it no longer concerns him
 }
 
 func TestMentions(t *testing.T) {
 	s := start(t)
-	s.ok(s.follows.RecordDomain(t.Context(), "us.example:8443"))
+	assert.NoError(s, s.follows.RecordDomain(t.Context(), "us.example:8443"))
 	v := s.createStream("alice")
 	post := func(who, text string, to int64) int64 {
 		t.Helper()
@@ -242,14 +236,14 @@ func TestVideos(t *testing.T) {
 	s.begin(s.createStream("alice"))("")
 	s.expectNotices("alice", "*ready*")
 	s.state.Advance(time.Second)
-	s.ok(s.subscriptions.Subscribe(ctx, s.readers["bob"].User, subscriptions.Channel{Name: "alice_channel"}))
-	s.ok(s.subscriptions.Subscribe(ctx, s.readers["alice"].User, subscriptions.Channel{Name: "alice_channel"}))
+	assert.NoError(s, s.subscriptions.Subscribe(ctx, s.readers["bob"].User, subscriptions.Channel{Name: "alice_channel"}))
+	assert.NoError(s, s.subscriptions.Subscribe(ctx, s.readers["alice"].User, subscriptions.Channel{Name: "alice_channel"}))
 	s.expectNotices("bob", "") // earlier videos are not new
 
 	s.state.Advance(time.Second)
 	v := s.createStream("alice")
 	end := s.begin(v)
-	s.ok(s.state.Read(ctx, func(q state.Querier) error {
+	assert.NoError(s, s.state.Read(ctx, func(q state.Querier) error {
 		if n, err := state.Value[int](ctx, q, "notifications", `SELECT count(*) FROM notice WHERE user = ?`, s.readers["bob"].User); err != nil || n > 0 {
 			t.Errorf("%d rows were written for a subscriber: %v", n, err)
 		}
@@ -259,44 +253,44 @@ func TestVideos(t *testing.T) {
 	if on := s.expectNotices("bob", "*live alice*"); on[0].Video != v.UUID || on[0].Name != "alice_channel" {
 		t.Errorf("stream notice: %+v", on[0])
 	} else {
-		s.ok(s.Read(ctx, s.readers["bob"], on[0].ID, 77))
+		assert.NoError(s, s.Read(ctx, s.readers["bob"], on[0].ID, 77))
 	}
 	s.expectNotices("bob", "live alice")
-	s.ok(s.Read(ctx, s.readers["bob"], s.expectNotices("bob", "live alice")[0].ID)) // that writes nothing
+	assert.NoError(s, s.Read(ctx, s.readers["bob"], s.expectNotices("bob", "live alice")[0].ID)) // that writes nothing
 	if wrote := s.state.Index() - before; wrote != 1 {
 		t.Errorf("%d commands to mark one notice as read", wrote)
 	}
 	end("")
 	s.expectNotices("bob", "*video alice*")
 	s.expectNotices("alice", "*ready*, *ready*")
-	s.ok(s.ReadAll(ctx, s.readers["bob"]))
+	assert.NoError(s, s.ReadAll(ctx, s.readers["bob"]))
 	s.expectNotices("bob", "video alice")
 
 	s.begin(s.createStream("alice"))("The disk is full.")
 	s.expectNotices("alice", "*failed*, *ready*, *ready*")
-	s.ok(s.SetUnwanted(ctx, s.readers["alice"].User, []Kind{Ready, Failed, Ready}))
-	s.ok(s.SetUnwanted(ctx, s.readers["bob"].User, []Kind{NewVideo}))
+	assert.NoError(s, s.SetUnwanted(ctx, s.readers["alice"].User, []Kind{Ready, Failed, Ready}))
+	assert.NoError(s, s.SetUnwanted(ctx, s.readers["bob"].User, []Kind{NewVideo}))
 	s.expectNotices("alice", "")
 	s.expectNotices("bob", "")
-	s.ok(s.SetUnwanted(ctx, s.readers["bob"].User, nil))
+	assert.NoError(s, s.SetUnwanted(ctx, s.readers["bob"].User, nil))
 	s.expectNotices("bob", "video alice")
 	_, err := s.moderation.Block(ctx, moderation.Block{Owner: s.readers["bob"].User, Account: "Alice"})
-	s.ok(err)
+	assert.NoError(s, err)
 	s.expectNotices("bob", "")
 	s.state.Advance(maxVideoAge)
-	s.ok(s.moderation.Unblock(ctx, moderation.Block{Owner: s.readers["bob"].User, Account: "alice"}))
+	assert.NoError(s, s.moderation.Unblock(ctx, moderation.Block{Owner: s.readers["bob"].User, Account: "alice"}))
 	s.expectNotices("bob", "")
 }
 
 // TestLateRemoteVideo covers a remote video that arrives after its publication time.
 func TestLateRemoteVideo(t *testing.T) {
 	s := start(t)
-	s.ok(s.subscriptions.Subscribe(t.Context(), s.readers["bob"].User, subscriptions.Channel{Name: "boats@far.example", URL: "https://far.example/c/boats"}))
+	assert.NoError(s, s.subscriptions.Subscribe(t.Context(), s.readers["bob"].User, subscriptions.Channel{Name: "boats@far.example", URL: "https://far.example/c/boats"}))
 	s.state.Advance(time.Minute)
 	published := s.state.Now()
 	s.state.Advance(time.Minute)
 	s.postComment("alice", "Well", s.createStream("bob").UUID, 0, false)
-	s.ok(s.ReadAll(t.Context(), s.readers["bob"]))
+	assert.NoError(s, s.ReadAll(t.Context(), s.readers["bob"]))
 	s.state.Advance(time.Minute)
 	v := remoteVideo(s, "6b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", "https://far.example/v/1", "boats@far.example", "https://far.example/c/boats")
 	v.Published = published
@@ -306,7 +300,7 @@ func TestLateRemoteVideo(t *testing.T) {
 	}
 	s.expectNotices("bob", "*video bea@far.example*, comment alice")
 	_, err = s.moderation.Block(t.Context(), moderation.Block{Owner: s.readers["bob"].User, Host: "far.example"})
-	s.ok(err)
+	assert.NoError(s, err)
 	s.expectNotices("bob", "comment alice")
 }
 
@@ -328,7 +322,7 @@ func TestFollowers(t *testing.T) {
 		t.Helper()
 		at := fmt.Sprintf("https://%s/%d", host, i)
 		_, err := s.follows.Followed(t.Context(), follows.Actor{URL: at, Name: fmt.Sprint("f", i), Inbox: at}, local, at+"/follow", status)
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 	follow(1, "far.example", "alice", follows.Accepted)
 	follow(1, "far.example", "alice", follows.Accepted)
@@ -344,7 +338,7 @@ func TestFollowers(t *testing.T) {
 	for i, host := range []string{"far.example", "other.example"} {
 		at := fmt.Sprintf("https://%s/%d", host, i+2)
 		_, err := s.follows.Follow(t.Context(), follows.Actor{URL: at, Name: fmt.Sprint("f", i+2), Inbox: at}, activitypub.InstanceName)
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 	s.expectNotices("root", "*back f2@far.example*, *instance f2@far.example*")
 
@@ -353,13 +347,13 @@ func TestFollowers(t *testing.T) {
 		follow(10+i, "many.example", "bob", follows.Accepted)
 	}
 	_, total, err := s.List(t.Context(), s.readers["bob"], Filter{})
-	s.ok(err)
+	assert.NoError(s, err)
 	if total != maxPerHost+1 {
 		t.Errorf("%d are kept", total)
 	}
 	unread := false
 	some, total, err := s.List(t.Context(), s.readers["bob"], Filter{Read: &unread, Kinds: []Kind{NewFollower}, Old: true, Start: 1, Count: 2})
-	s.ok(err)
+	assert.NoError(s, err)
 	if total != maxPerHost+1 || len(some) != 2 || some[0].Who != "f20@many.example" {
 		t.Errorf("%d, %+v", total, some)
 	}
@@ -371,18 +365,18 @@ func TestModerators(t *testing.T) {
 	report := func(by string) int64 {
 		t.Helper()
 		r, err := s.moderation.Report(ctx, moderation.Report{Reporter: by, Text: "Spam", About: moderation.Subject{Kind: moderation.OfAccount, Ref: "bob", Account: "bob"}})
-		s.ok(err)
+		assert.NoError(s, err)
 		return r.ID
 	}
 	decide := func(id int64, status moderation.State) {
 		t.Helper()
 		_, err := s.moderation.Judge(ctx, id, &status, nil)
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 	sendMessage := func(id int64, by string, isModerator bool) {
 		t.Helper()
 		_, err := s.moderation.Say(ctx, id, moderation.Message{Writer: by, Moderator: isModerator, Text: "Well"})
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 	id := report("alice")
 	own := report("root")
@@ -399,22 +393,22 @@ func TestModerators(t *testing.T) {
 	}
 	s.expectNotices("root", "*message alice*, report alice") // the report is resolved
 
-	s.ok(s.moderation.SetRules(ctx, moderation.Rules{Registration: moderation.Approval, NewHosts: true}))
+	assert.NoError(s, s.moderation.SetRules(ctx, moderation.Rules{Registration: moderation.Approval, NewHosts: true}))
 	r, err := s.moderation.Request(ctx, moderation.Request{Name: "carol"})
-	s.ok(err)
+	assert.NoError(s, err)
 	_, err = s.moderation.Admits(ctx, "new.example")
-	s.ok(err)
+	assert.NoError(s, err)
 	if got := s.expectNotices("root", "*host @new.example*, *request*, *message alice*, report alice"); got[0].Name != "new.example" || got[1].Name != "carol" {
 		t.Errorf("waiting: %+v", got[:2])
 	}
 	_, err = s.moderation.Decide(ctx, r.ID, moderation.Accepted, "")
-	s.ok(err)
-	s.ok(s.moderation.Admit(ctx, "new.example", moderation.Accepted))
+	assert.NoError(s, err)
+	assert.NoError(s, s.moderation.Admit(ctx, "new.example", moderation.Accepted))
 	s.expectNotices("root", "host @new.example, request, *message alice*, report alice")
 	_, err = s.catalog.CreateUser(ctx, catalog.NewUser{Name: "dave", Role: catalog.RegularUser, PasswordHash: "x", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-	s.ok(err)
+	assert.NoError(s, err)
 	s.expectNotices("root", "*user dave*, host @new.example, request, *message alice*, report alice")
-	s.ok(s.moderation.Note(ctx, moderation.AuditEntry{Who: "root", Deed: "deleteVideo", About: "video 6b1f3a52", Account: "alice", Text: "Concert"}))
+	assert.NoError(s, s.moderation.Note(ctx, moderation.AuditEntry{Who: "root", Deed: "deleteVideo", About: "video 6b1f3a52", Account: "alice", Text: "Concert"}))
 	if got := s.expectNotices("alice", "*removed*, *judged*, *message root*"); got[0].Video != "6b1f3a52" || got[0].Name != "Concert" {
 		t.Errorf("the video: %+v", got[0])
 	}
@@ -425,7 +419,7 @@ func TestModerators(t *testing.T) {
 	// That may have been a wrong clock, so a new notice deletes none.
 	s.state.Advance(time.Hour)
 	_, err = s.moderation.Request(ctx, moderation.Request{Name: "erin"})
-	s.ok(err)
+	assert.NoError(s, err)
 	s.state.Advance(-retention)
 	if _, total, err := s.List(ctx, s.readers["root"], Filter{Count: 10}); err != nil || total < 2 {
 		t.Errorf("%d notices are left, %v", total, err)
@@ -436,7 +430,7 @@ func TestModerators(t *testing.T) {
 func TestQueryPlans(t *testing.T) {
 	s := start(t)
 	for name, query := range map[string]string{"written": storedSQL, "published": publishedSQL} {
-		s.ok(s.state.Read(t.Context(), func(q state.Querier) error {
+		assert.NoError(s, s.state.Read(t.Context(), func(q state.Querier) error {
 			steps, err := state.List(t.Context(), q, "the plan", func(r state.Row) (text string, err error) {
 				var none int
 				err = r.Scan(&none, &none, &none, &text)
@@ -460,14 +454,14 @@ func BenchmarkUnread(b *testing.B) {
 	for i := range channels {
 		name := fmt.Sprintf("c%d@far.example", i)
 		url := fmt.Sprint("https://far.example/c/", i)
-		s.ok(s.subscriptions.Subscribe(b.Context(), s.readers["bob"].User, subscriptions.Channel{Name: name, URL: url}))
+		assert.NoError(s, s.subscriptions.Subscribe(b.Context(), s.readers["bob"].User, subscriptions.Channel{Name: name, URL: url}))
 		s.state.Advance(time.Second)
 		var all []catalog.Video
 		for v := range videos {
 			all = append(all, remoteVideo(s, fmt.Sprintf("6b1f3a52-9c1d-4e0a-8f5e-%06d%06d", i, v), fmt.Sprint("https://far.example/v/", i, "/", v), name, url))
 		}
 		_, err := s.catalog.PutElsewhere(b.Context(), all)
-		s.ok(err)
+		assert.NoError(s, err)
 	}
 	unread := false
 	for b.Loop() {

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestAboutStream(t *testing.T) { streamScript(t, fsmtest.New(t, registerBare)) }
@@ -17,9 +18,8 @@ func streamScript(t *testing.T, s *fsmtest.State) {
 		`INSERT INTO account (id, name, user_id) VALUES (1, 'root', 1), (2, 'nobody', NULL)`,
 		`INSERT INTO video (id, uuid, account_id, privacy, state, is_live, updated) VALUES (1, 'radio', 1, 1, 1, 1, ?), (2, 'orphan', 2, 1, 1, 1, ?1)`,
 	} {
-		if _, err := s.Propose(t.Context(), change{sql}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Propose(t.Context(), change{sql})
+		assert.NoError(t, err)
 	}
 	n := New(s, s, s.Now)
 	for _, step := range []struct {
@@ -35,9 +35,7 @@ func streamScript(t *testing.T, s *fsmtest.State) {
 		{streamInterval, "radio", NoSource},
 	} {
 		s.Advance(step.after)
-		if err := n.AboutStream(t.Context(), step.stream, step.kind); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.AboutStream(t.Context(), step.stream, step.kind))
 	}
 	var got []Kind
 	err := s.Read(t.Context(), func(q state.Querier) (err error) {

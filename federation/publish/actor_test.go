@@ -15,6 +15,7 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/federation/internal/keypem"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // TestActors checks the actor documents of the instance, an account and a channel.
@@ -22,9 +23,7 @@ func TestActors(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	key, err := s.Key(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name, want := range map[string]struct{ kind, id, username string }{
 		"peertube":      {"Application", base + "/accounts/peertube", "peertube"},
 		"PeerTube":      {"Application", base + "/accounts/peertube", "peertube"},
@@ -115,9 +114,7 @@ func TestSign(t *testing.T) {
 	for _, actor := range []string{s.At().Instance(), s.At().Account("alice"), s.At().Channel("alice_channel")} {
 		body := []byte(`{"actor":"` + actor + `"}`)
 		r := httptest.NewRequestWithContext(t.Context(), http.MethodPost, "https://tube.example/inbox", bytes.NewReader(body))
-		if err := s.Sign(r, body, actor); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Sign(r, body, actor))
 		if by, err := verifier.Verify(t.Context(), r, body); err != nil || by.Owner != actor || by.KeyID != actor+"#main-key" {
 			t.Errorf("%s: signer %+v, %v", actor, by, err)
 		}

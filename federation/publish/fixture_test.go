@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/partial"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -53,9 +54,7 @@ func register(reg *state.Registry) {
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	at, err := activitypub.NewAddresses(base)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := &fixture{T: t, state: fsmtest.New(t, register)}
 	s.clock = func() time.Time { return s.state.Now().Add(time.Minute) }
 	s.catalog = catalog.New(s.state, s.state)
@@ -69,15 +68,12 @@ func newFixture(t *testing.T) *fixture {
 // createUser creates a user and returns the default channel.
 func (s *fixture) createUser(name string) catalog.Channel {
 	s.Helper()
-	if _, err := s.catalog.CreateUser(s.Context(), catalog.NewUser{
+	_, err := s.catalog.CreateUser(s.Context(), catalog.NewUser{
 		Name: name, Role: catalog.RegularUser, PasswordHash: "hash", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
-	}); err != nil {
-		s.Fatal(err)
-	}
+	})
+	assert.NoError(s, err)
 	ch, err := s.catalog.Channel(s.Context(), name+"_channel")
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return ch
 }
 
@@ -90,9 +86,7 @@ func (s *fixture) createStream(n catalog.NewLive) *catalog.Video {
 		n.Name = "Monday at the Venue"
 	}
 	v, err := s.catalog.CreateLive(s.Context(), n)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return &v
 }
 
@@ -103,9 +97,7 @@ func (s *fixture) begin(v *catalog.Video) catalog.Session {
 	session, err := s.catalog.BeginSession(s.Context(), catalog.NewSession{
 		Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited,
 	})
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return session
 }
 
@@ -116,18 +108,14 @@ func (s *fixture) end(session catalog.Session) *catalog.Video {
 	replay, err := s.catalog.EndSession(s.Context(), catalog.EndSession{UUID: session.UUID, At: s.state.Now(), Recording: &catalog.Recording{
 		Duration: time.Hour, Bytes: 1 << 30, Width: 1280, Height: 720, Rate: 25, HasVideo: true, HasAudio: true,
 	}})
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return replay
 }
 
 func (s *fixture) reload(v *catalog.Video) *catalog.Video {
 	s.Helper()
 	got, err := s.catalog.Video(s.Context(), v.UUID)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return &got
 }
 
@@ -136,9 +124,7 @@ func (s *fixture) reload(v *catalog.Video) *catalog.Video {
 func (s *fixture) object(v *catalog.Video) *activitypub.Video {
 	s.Helper()
 	o, err := s.Video(s.Context(), v)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return roundTrip(s.T, o).(*activitypub.Video)
 }
 
@@ -146,9 +132,7 @@ func (s *fixture) object(v *catalog.Video) *activitypub.Video {
 func roundTrip(t *testing.T, o activitypub.Object) activitypub.Object {
 	t.Helper()
 	text, err := activitypub.Encode(o)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return decodeValid(t, text)
 }
 
@@ -159,9 +143,7 @@ func decodeValid(t *testing.T, text []byte) activitypub.Object {
 		t.Fatalf("%v: %s", err, text)
 	}
 	before, err := activitypub.Encode(got)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var rules activitypub.Rules
 	switch o := got.(type) {
 	case *activitypub.Video:

@@ -17,15 +17,14 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
+	"shoal/internal/testkit/assert"
 )
 
 // messages describes the activities for a change: type, actor, object and audience.
 func (s *fixture) messages(n catalog.News, cursor int64) []string {
 	s.Helper()
 	messages, err := s.Tell(s.Context(), n, cursor)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	var all []string
 	for _, m := range messages {
 		a := decodeValid(s.T, m.Body).(*activitypub.Activity)
@@ -75,9 +74,8 @@ func TestOneTimeStreamMessages(t *testing.T) {
 	s.expectMessages("is a replay", n, 6, shareByInstance, shareByChannel, update+", state 1, plays true")
 	s.expectMessages("is a replay, new follower", n, 4, shareByInstance, shareByChannel, creation+", state 1, plays true")
 
-	if _, err := s.catalog.DeleteVideo(t.Context(), v.UUID); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.DeleteVideo(t.Context(), v.UUID)
+	assert.NoError(t, err)
 	n.Seq, n.Gone = 8, true
 	s.expectMessages("deleted", n, 7, withdrawal, postWithdrawal)
 	s.expectMessages("deleted, new follower", n, 4)
@@ -88,21 +86,16 @@ func TestActorUpdates(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	var img bytes.Buffer
-	if err := png.Encode(&img, image.NewGray(image.Rect(0, 0, 20, 20))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&img, image.NewGray(image.Rect(0, 0, 20, 20))))
 	for _, at := range []avatars.Slot{
 		{OwnerType: avatars.Channel, Owner: s.channel.ID, Kind: avatars.Avatar}, {OwnerType: avatars.Channel, Owner: s.channel.ID, Kind: avatars.Banner}, {Kind: avatars.Avatar},
 	} {
-		if _, err := s.avatarStore.Put(t.Context(), at, bytes.NewReader(img.Bytes())); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.avatarStore.Put(t.Context(), at, bytes.NewReader(img.Bytes()))
+		assert.NoError(t, err)
 	}
 	name := "Alice A."
 	_, err := s.catalog.UpdateUser(t.Context(), s.channel.Account.UserID, catalog.UserChange{Display: &name})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	changes, err := s.catalog.News(t.Context(), 0, 10)
 	if err != nil || len(changes) != 3 {
 		t.Fatalf("changes: %+v, %v", changes, err)
@@ -113,9 +106,7 @@ func TestActorUpdates(t *testing.T) {
 	s.expectMessages("an account", changes[2], 0, "Update by accounts/alice to peertube alice")
 	s.expectMessages("nobody", catalog.News{Seq: 9, Video: "accounts/bob", Account: "bob"}, 0)
 	a0, err := s.catalog.Account(t.Context(), "alice")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.clock = func() time.Time { return a0.Updated.Add(time.Second) }
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
@@ -181,9 +172,7 @@ func TestStableActivityIDs(t *testing.T) {
 	activityIDs := func(n catalog.News, cursor int64) {
 		t.Helper()
 		first, err := s.Tell(t.Context(), n, cursor)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		second, err := s.Tell(t.Context(), n, cursor)
 		if err != nil || !reflect.DeepEqual(first, second) {
 			t.Errorf("%v: %+v; first it was %+v", err, second, first)
@@ -199,9 +188,8 @@ func TestStableActivityIDs(t *testing.T) {
 	activityIDs(catalog.News{Seq: 2, Video: v.UUID, Since: 1}, 1)
 	s.state.Advance(1e9)
 	name := "Another name"
-	if _, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Name: &name}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Name: &name})
+	assert.NoError(t, err)
 	activityIDs(catalog.News{Seq: 3, Video: v.UUID, Since: 1}, 2)
 	s.end(session)
 	activityIDs(catalog.News{Seq: 4, Video: v.UUID, Since: 1}, 3)
@@ -222,9 +210,8 @@ func TestPost(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	display := "The <Venue>"
-	if _, err := s.catalog.UpdateChannel(t.Context(), s.channel.Name, catalog.ChannelChange{DisplayName: &display}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateChannel(t.Context(), s.channel.Name, catalog.ChannelChange{DisplayName: &display})
+	assert.NoError(t, err)
 	v := s.createStream(catalog.NewLive{Permanent: true, Tags: []string{"free jazz"}, NSFW: true})
 	session := s.begin(v)
 	page := base + "/w/" + catalog.ShortUUID(v.UUID)
@@ -233,17 +220,11 @@ func TestPost(t *testing.T) {
 		"de": "The &lt;Venue&gt; ist live: Monday at the Venue", "ja": "The &lt;Venue&gt; is live: Monday at the Venue",
 	} {
 		settings, err := s.catalog.Settings(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		settings.Language = language
-		if err := s.catalog.UpdateSettings(t.Context(), settings); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.catalog.UpdateSettings(t.Context(), settings))
 		o, err := s.Post(t.Context(), s.reload(v), session.UUID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		note := roundTrip(t, o).(*activitypub.Note)
 		if note.Content != "<p>"+line+`</p><p><a href="`+page+"?broadcast="+session.UUID+`">`+page+"</a></p>" || note.AttributedTo != s.At().Channel("alice_channel") ||
 			!note.Published.Equal(session.Start) || !note.Sensitive || note.URL != page || note.Tag[0].Name != "#freejazz" {
@@ -281,9 +262,8 @@ func TestWaitsForPropagation(t *testing.T) {
 	s.begin(v)
 	expectWait("the start of a broadcast", 0, propagationDelay)
 	s.state.Advance(time.Hour)
-	if _, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Poster: new(int64)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Poster: new(int64)})
+	assert.NoError(t, err)
 	expectWait("a change while live", 0, propagationDelay)
 	s.clock = s.state.Now
 	ctx, cancel := context.WithCancel(t.Context())
@@ -301,9 +281,7 @@ func TestChangeLogMessages(t *testing.T) {
 	expectSent := func(what string, want ...string) {
 		t.Helper()
 		changes, err := s.catalog.News(t.Context(), cursor, 100)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var got []string
 		for _, n := range changes {
 			got = append(got, s.messages(n, cursor)...)
@@ -315,9 +293,8 @@ func TestChangeLogMessages(t *testing.T) {
 	}
 	changes := func(v *catalog.Video, privacy catalog.Privacy) {
 		t.Helper()
-		if _, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Privacy: &privacy}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Privacy: &privacy})
+		assert.NoError(t, err)
 	}
 
 	v := s.createStream(catalog.NewLive{SaveReplay: true, Privacy: catalog.Private})
@@ -330,9 +307,7 @@ func TestChangeLogMessages(t *testing.T) {
 	expectSent("its replay", shareByInstance, shareByChannel, update+", state 1, plays true")
 	addViews := func(n int64) {
 		t.Helper()
-		if err := s.catalog.AddViews(t.Context(), map[string]int64{v.UUID: n}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.catalog.AddViews(t.Context(), map[string]int64{v.UUID: n}))
 	}
 	addViews(10)
 	expectSent("10 views", shareByInstance, shareByChannel, update+", state 1, plays true")
@@ -345,9 +320,8 @@ func TestChangeLogMessages(t *testing.T) {
 	expectSent("made unlisted", withdrawal, postWithdrawal)
 	changes(v, catalog.Public)
 	expectSent("made public again", shareByInstance, shareByChannel, creation+", state 1, plays true")
-	if _, err := s.catalog.DeleteVideo(t.Context(), v.UUID); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.DeleteVideo(t.Context(), v.UUID)
+	assert.NoError(t, err)
 	expectSent("deleted", withdrawal, postWithdrawal)
 
 	p := s.createStream(catalog.NewLive{Permanent: true, SaveReplay: true})
@@ -366,9 +340,7 @@ func TestDeletedAccountMessages(t *testing.T) {
 	if err == nil {
 		_, err = s.catalog.DeleteUser(t.Context(), u.UserID)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	changes, err := s.catalog.News(t.Context(), 0, 10)
 	if err != nil || len(changes) != 2 {
 		t.Fatalf("%+v, %v", changes, err)

@@ -6,6 +6,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestDropCopies(t *testing.T) {
@@ -15,9 +16,7 @@ func TestDropCopies(t *testing.T) {
 	drop := func(uuid string, mp3 bool) (videos []*activitypub.Video) {
 		s.IsMP3 = func(*catalog.Video) bool { return mp3 }
 		messages, err := s.DropCopies(t.Context(), uuid)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, m := range messages {
 			a := decodeValid(t, m.Body).(*activitypub.Activity)
 			if a.Type != activitypub.TypeUpdate {

@@ -5,15 +5,14 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 // lastChange returns the newest entry of the change log.
 func (s *fixture) lastChange() catalog.News {
 	s.Helper()
 	all, err := s.catalog.News(s.Context(), 0, 100)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return all[len(all)-1]
 }
 
@@ -25,9 +24,8 @@ func TestMovedVideoIsWithdrawnEverywhere(t *testing.T) {
 	s.end(s.begin(v))
 	change := func(c catalog.VideoChange) catalog.News {
 		t.Helper()
-		if _, err := s.catalog.UpdateVideo(t.Context(), v.UUID, c); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.catalog.UpdateVideo(t.Context(), v.UUID, c)
+		assert.NoError(t, err)
 		return s.lastChange()
 	}
 	change(catalog.VideoChange{ChannelID: &bob.ID})
@@ -47,9 +45,8 @@ func TestMovedVideoIsWithdrawnEverywhere(t *testing.T) {
 	s.expectMessages("restricted", n, n.Since, withdrawals...)
 
 	change(catalog.VideoChange{Privacy: new(catalog.Public)})
-	if _, err := s.catalog.DeleteVideo(t.Context(), v.UUID); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.DeleteVideo(t.Context(), v.UUID)
+	assert.NoError(t, err)
 	n = s.lastChange()
 	s.expectMessages("deleted", n, n.Since, withdrawals...)
 }
@@ -59,19 +56,11 @@ func TestMovedPlaylistIsWithdrawnEverywhere(t *testing.T) {
 	s := newFixture(t)
 	ctx := t.Context()
 	choir, err := s.catalog.CreateChannel(ctx, catalog.NewChannel{AccountID: s.channel.Account.ID, Name: "choir"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	list, err := s.lists.Create(ctx, playlists.Playlist{Account: s.channel.Account.ID, Channel: s.channel.ID, Name: "Boats", Privacy: catalog.Public})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := s.lists.Change(ctx, list.ID, playlists.Change{Channel: &choir.ID}); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.lists.Delete(ctx, list.ID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, s.lists.Change(ctx, list.ID, playlists.Change{Channel: &choir.ID}))
+	assert.NoError(t, s.lists.Delete(ctx, list.ID))
 	n := s.lastChange()
 	s.expectMessages("deleted", n, n.Since, "Delete by accounts/alice to peertube choir alice_channel alice")
 }

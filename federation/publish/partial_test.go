@@ -6,6 +6,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/partial"
+	"shoal/internal/testkit/assert"
 )
 
 func TestPartialReplay(t *testing.T) {
@@ -15,9 +16,7 @@ func TestPartialReplay(t *testing.T) {
 	replay := s.end(s.begin(s.createStream(catalog.NewLive{SaveReplay: true, Description: "Abstract"})))
 	for _, isPartial := range []bool{true, false} {
 		before := s.lastChange()
-		if err := marks.Update(t.Context(), 1, func(catalog.Recording) bool { return isPartial }); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, marks.Update(t.Context(), 1, func(catalog.Recording) bool { return isPartial }))
 		messages, err := s.Tell(t.Context(), s.lastChange(), before.Seq)
 		if err != nil || s.lastChange().Seq == before.Seq || s.lastChange().Video != replay.UUID {
 			t.Fatalf("partial: %v, the change is %+v: %v", isPartial, s.lastChange(), err)

@@ -9,6 +9,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 // TestPlaylist checks a playlist's activities from creation to deletion.
@@ -17,9 +18,7 @@ func TestPlaylist(t *testing.T) {
 	s := newFixture(t)
 	v, hidden := s.createStream(catalog.NewLive{}), s.createStream(catalog.NewLive{Privacy: catalog.Private})
 	list, err := s.lists.Create(t.Context(), playlists.Playlist{Account: s.channel.Account.ID, Channel: s.channel.ID, Name: "Boats", Privacy: catalog.Public})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	changes := func(after int64) catalog.News {
 		t.Helper()
 		all, err := s.catalog.News(t.Context(), after, 10)
@@ -32,9 +31,8 @@ func TestPlaylist(t *testing.T) {
 	s.expectMessages("new", n, 1, "Create by accounts/alice to peertube alice_channel alice")
 	start := int64(5)
 	for _, id := range []int64{hidden.ID, v.ID} {
-		if _, err := s.lists.Add(t.Context(), list.ID, id, &start, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.lists.Add(t.Context(), list.ID, id, &start, nil)
+		assert.NoError(t, err)
 	}
 	s.expectMessages("superseded change", n, 1)
 	n = changes(n.Seq)
@@ -61,9 +59,7 @@ func TestPlaylist(t *testing.T) {
 	}
 
 	now, err := s.lists.Get(t.Context(), list.UUID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.clock = func() time.Time { return now.Updated }
 	synctest.Test(t, func(t *testing.T) {
 		begun := time.Now()
@@ -73,19 +69,15 @@ func TestPlaylist(t *testing.T) {
 	})
 
 	// Without its channel it is private.
-	if _, err := s.catalog.CreateChannel(t.Context(), catalog.NewChannel{AccountID: s.channel.Account.ID, Name: "other", DisplayName: "Other"}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.catalog.DeleteChannel(t.Context(), "alice_channel"); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.catalog.CreateChannel(t.Context(), catalog.NewChannel{AccountID: s.channel.Account.ID, Name: "other", DisplayName: "Other"})
+	assert.NoError(t, err)
+	_, err = s.catalog.DeleteChannel(t.Context(), "alice_channel")
+	assert.NoError(t, err)
 	if now, err := s.lists.Get(t.Context(), list.UUID); err != nil || now.Privacy != catalog.Private || now.Channel != 0 {
 		t.Errorf("%+v, %v", now, err)
 	}
 	all, err := s.catalog.News(t.Context(), n.Seq, 10)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, gone := range all {
 		if strings.HasPrefix(gone.Video, playlists.ChangeKeyPrefix) {
 			s.expectMessages("gone", gone, n.Seq, withdrawal)

@@ -13,6 +13,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 	"shoal/tracker/wire"
 )
 
@@ -173,13 +174,9 @@ func TestRewindWindow(t *testing.T) {
 func (s *fixture) setSharing(who catalog.Sharing) {
 	s.Helper()
 	set, err := s.catalog.Settings(s.Context())
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	set.Sharing = who
-	if err := s.catalog.UpdateSettings(s.Context(), set); err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, s.catalog.UpdateSettings(s.Context(), set))
 }
 
 // TestSharing checks that hash lists and the tracker are advertised only when they are needed.
@@ -259,22 +256,17 @@ func TestUploaded(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	v, err := s.catalog.CreateUpload(t.Context(), catalog.NewUpload{ChannelID: s.channel.ID, Name: "A film", Node: "n1"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := s.Video(t.Context(), &v); !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("while processing: %v", err)
 	}
-	if v, err = s.catalog.FinishUpload(t.Context(), v.UUID, catalog.Recording{Duration: time.Hour, Bytes: 1, Height: 720, Width: 1280, HasVideo: true}); err != nil {
-		t.Fatal(err)
-	}
+	v, err = s.catalog.FinishUpload(t.Context(), v.UUID, catalog.Recording{Duration: time.Hour, Bytes: 1, Height: 720, Width: 1280, HasVideo: true})
+	assert.NoError(t, err)
 	at := map[string]string{}
 	for _, language := range []string{"fr", "fr-CA", "en-US", "sa", "elvish"} {
 		s.state.Advance(time.Second)
 		when := s.state.Now()
-		if err := s.catalog.PutCaption(t.Context(), v.UUID, language, []byte("text")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.catalog.PutCaption(t.Context(), v.UUID, language, []byte("text")))
 		at[language] = fmt.Sprintf("%s/lazy-static/video-captions/%s-%s.vtt?v=%d", base, v.UUID, language, when.UnixMilli())
 	}
 	o := s.checkView("an upload", &v, remoteView{1, false, "PT3600S", v.UUID + "-master.m3u8", 1})
@@ -308,17 +300,11 @@ func TestVideoKeys(t *testing.T) {
 	v := s.createStream(catalog.NewLive{SaveReplay: true, Category: 3, Licence: 1, Language: "fr", Support: "Buy us a drink", Description: "Jazz"})
 	for _, v := range []*catalog.Video{v, s.end(s.begin(v))} {
 		o, err := s.Video(t.Context(), v)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		text, err := activitypub.Encode(o)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var keys map[string]any
-		if err := json.Unmarshal(text, &keys); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal(text, &keys))
 		for _, k := range required {
 			if _, ok := keys[k]; !ok {
 				t.Errorf("%s is missing", k)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // uploadImage uploads an avatar or banner as PeerTube's clients do.
@@ -27,9 +28,7 @@ func TestAvatarsAndBanners(t *testing.T) {
 	s.begin(v)
 	s.do("alice", "POST", "/api/v1/videos/"+v.UUID+"/comment-threads", map[string]any{"text": "Hello"}).want(200)
 	var b bytes.Buffer
-	if err := png.Encode(&b, image.NewGray(image.Rect(0, 0, 40, 30))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&b, image.NewGray(image.Rect(0, 0, 40, 30))))
 	picture := b.Bytes()
 
 	for _, tc := range []struct {

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/federation/rest/shape"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeBoard has a clock that the API's sessions follow.
@@ -74,9 +75,8 @@ func TestBoard(t *testing.T) {
 	o := s.api.Options
 	o.BoardControl = nil
 	var err error
-	if s.api, err = New(o); err != nil {
-		t.Fatal(err)
-	}
+	s.api, err = New(o)
+	assert.NoError(t, err)
 	s.do("", "GET", BoardPath, nil, browser).want(200).wantFields("appliance", false)
 	jump(0).wantProblem(409, "board_unsupported")
 }

@@ -14,6 +14,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/api"
+	"shoal/internal/testkit/assert"
 )
 
 // testForms checks the limits on multipart bodies.
@@ -55,9 +56,7 @@ func TestImageSlots(t *testing.T) {
 			var done []func()
 			for _, user := range users {
 				d, err := s.api.server.Images.Acquire(t.Context(), user)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				done = append(done, d)
 			}
 			if a := put(); a.wantProblem(http.StatusServiceUnavailable, "server_busy") == nil || a.Header().Get("Retry-After") == "" {

@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestCollaborators(t *testing.T) {
@@ -19,9 +20,7 @@ func TestCollaborators(t *testing.T) {
 	}
 	inviteBob := func() string { return fmt.Sprint(crew, "/", invite("alice", "bob").want(200).at("collaborator.id")) }
 	other, err := s.catalog.CreateChannel(t.Context(), catalog.NewChannel{AccountID: s.users["alice"].Account.ID, Name: "other", DisplayName: "Other"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	room := s.createStream("alice", func(n *catalog.NewLive) { n.Privacy = catalog.Private })
 	secret := s.createStream("alice", func(n *catalog.NewLive) { n.Privacy, n.ChannelID = catalog.Private, other.ID })
 	studio := "/api/v1/shoal/studio/" + room.UUID

@@ -17,6 +17,7 @@ import (
 	"testing"
 
 	"shoal/internal/api"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -54,9 +55,7 @@ func (s *fixture) document() *document {
 		return s.mounted
 	}
 	d, err := parsedDocument()
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return d
 }
 
@@ -251,14 +250,10 @@ func golden(t *testing.T, name, got string) {
 	t.Helper()
 	path := filepath.Join("testdata", name)
 	if *update {
-		if err := os.WriteFile(path, []byte(got), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, []byte(got), 0o600))
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if got != string(want) {
 		t.Errorf("%s differs (run with -update and look at the change):\n%s", name, got)
 	}

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/poster"
 	"shoal/internal/storage/blob"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeBroadcasts reports the broadcast states that a test sets.
@@ -141,9 +142,7 @@ func smallJPEG(t testing.TB) []byte {
 	img := image.NewRGBA(image.Rect(0, 0, 32, 18))
 	img.Set(3, 3, color.White)
 	var b bytes.Buffer
-	if err := jpeg.Encode(&b, img, nil); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, jpeg.Encode(&b, img, nil))
 	return b.Bytes()
 }
 

@@ -44,6 +44,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/sys/effect/precondition"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) {
@@ -188,9 +189,8 @@ func newFixture(t testing.TB, change ...func(*Options)) *fixture {
 		f(&o)
 	}
 	var err error
-	if s.api, err = New(o); err != nil {
-		t.Fatal(err)
-	}
+	s.api, err = New(o)
+	assert.NoError(t, err)
 	for _, name := range []string{"root", "mod", "alice", "bob"} {
 		role, ok := map[string]catalog.Role{"root": catalog.Admin, "mod": catalog.Moderator}[name]
 		if !ok {
@@ -199,9 +199,7 @@ func newFixture(t testing.TB, change ...func(*Options)) *fixture {
 		u, err := cat.CreateUser(t.Context(), catalog.NewUser{
 			Name: name, Role: role, PasswordHash: passwordHash(), Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s.users[name] = u
 	}
 	return s
@@ -239,12 +237,11 @@ func (s *fixture) token(name string) string {
 	rand.Read(secret)
 	token := base64.RawURLEncoding.EncodeToString(secret)
 	hash := func(s string) string { sum := sha256.Sum256([]byte(s)); return hex.EncodeToString(sum[:]) }
-	if err := s.catalog.Issue(s.t.Context(), catalog.NewToken{
+	err := s.catalog.Issue(s.t.Context(), catalog.NewToken{
 		UserID: s.users[name].ID, AccessHash: hash(token), RefreshHash: hash("refresh " + token),
 		AccessExpires: time.Now().Add(time.Hour), RefreshExpires: time.Now().Add(time.Hour),
-	}); err != nil {
-		s.t.Fatal(err)
-	}
+	})
+	assert.NoError(s.t, err)
 	s.tokens[name] = token
 	return token
 }
@@ -273,9 +270,7 @@ func (s *fixture) do(as, method, path string, body any, options ...option) respo
 		reader = b
 	default:
 		text, err := json.Marshal(b)
-		if err != nil {
-			s.t.Fatal(err)
-		}
+		assert.NoError(s.t, err)
 		reader, kind = bytes.NewReader(text), api.TypeJSON
 	}
 	r := httptest.NewRequestWithContext(s.t.Context(), method, path, reader)
@@ -390,9 +385,7 @@ func (s *fixture) createStream(owner string, change ...func(*catalog.NewLive)) c
 		f(&n)
 	}
 	v, err := s.catalog.CreateLive(s.t.Context(), n)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return v
 }
 
@@ -402,9 +395,7 @@ func (s *fixture) begin(v catalog.Video) catalog.Session {
 	session, err := s.catalog.BeginSession(s.t.Context(), catalog.NewSession{
 		Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited,
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	s.lives.set(v, broadcast.Running, session)
 	return session
 }
@@ -416,8 +407,6 @@ func (s *fixture) endWithReplay(v catalog.Video, session catalog.Session) {
 	_, err := s.catalog.EndSession(s.t.Context(), catalog.EndSession{UUID: session.UUID, At: s.state.Now(), Recording: &catalog.Recording{
 		Session: session.UUID, Duration: 90 * time.Second, Bytes: 12_345_678, Width: 1280, Height: 720, Rate: 25, HasVideo: true, HasAudio: true,
 	}})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	s.lives.set(v, broadcast.Ended, session)
 }

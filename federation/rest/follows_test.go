@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/federation/activitypub"
 	"shoal/federation/follows"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeFlows changes follows without sending activities. Only hosts that contain ".example" exist.
@@ -83,9 +84,7 @@ func TestFollowing(t *testing.T) {
 		"data.0.follower.host", s.host, "data.0.follower.name", "peertube", "data.0.state", "pending", "data.1.following.host", "b.example:8443", "data.2.following.host", "c.example")
 	compareShape(t, "follows", list.object())
 	s.do("", "GET", at, nil).want(200).wantFields("total", 0) // no follow is accepted yet
-	if err := s.flows.Answered(t.Context(), instanceActor("a.example").URL, activitypub.InstanceName, follows.Accepted); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.flows.Answered(t.Context(), instanceActor("a.example").URL, activitypub.InstanceName, follows.Accepted))
 	s.do("", "GET", at, nil).want(200).wantFields("total", 1, "data.0.following.host", "a.example", "data.0.state", "accepted")
 	s.do("", "GET", at+"?state=pending", nil).want(200).wantFields("total", 0)
 	s.do("root", "GET", at+"?state=pending&search=C.EX&actorType=Application", nil).want(200).wantFields("total", 1, "data.0.following.host", "c.example")
@@ -95,9 +94,8 @@ func TestFollowing(t *testing.T) {
 	s.do("root", "GET", at, nil).want(200).wantFields("total", 1)
 	// Single channels, and follows that exist only for subscribers.
 	s.do("root", "POST", at, map[string]any{"handles": []string{"venue@d.example"}}).want(204)
-	if _, err := s.flows.FollowQuietly(t.Context(), channelActor("boats", "d.example"), activitypub.InstanceName); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.flows.FollowQuietly(t.Context(), channelActor("boats", "d.example"), activitypub.InstanceName)
+	assert.NoError(t, err)
 	s.do("root", "GET", at, nil).want(200).wantFields("total", 2, "data.0.following.name", "venue", "data.0.following.host", "d.example")
 	s.do("root", "DELETE", at+"/boats@d.example", nil).wantProblem(http.StatusNotFound, "")
 	if want := []string{"Undo a.example", "Undo b.example:8443"}; !slices.Equal(s.flows.calls, want) {
@@ -120,9 +118,8 @@ func TestFollowers(t *testing.T) {
 		{eve, "bob_channel", follows.Pending},
 		{instanceActor("b.example"), activitypub.InstanceName, follows.Accepted},
 	} {
-		if _, err := s.flows.Followed(t.Context(), f.by, f.local, "https://"+f.by.Host+"/follows/"+f.local, f.state); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.flows.Followed(t.Context(), f.by, f.local, "https://"+f.by.Host+"/follows/"+f.local, f.state)
+		assert.NoError(t, err)
 	}
 	s.do("root", "GET", at, nil).want(200).wantFields("total", 4, "data.0.follower.host", "b.example", "data.1.follower.name", "eve", "data.1.following.name", "bob_channel")
 	s.do("alice", "GET", at, nil).want(200).wantFields("total", 1, "data.0.follower.host", "b.example")

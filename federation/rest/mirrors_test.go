@@ -7,6 +7,7 @@ import (
 
 	"shoal/federation/follows"
 	"shoal/federation/mirrors"
+	"shoal/internal/testkit/assert"
 )
 
 // TestMirrors sets the mirror policy and checks that a video lists its mirror.
@@ -23,12 +24,11 @@ func TestMirrors(t *testing.T) {
 
 	v := s.createStream("alice")
 	s.begin(v)
-	if err := s.api.Mirrors.Put(t.Context(), mirrors.Mirror{
+	err := s.api.Mirrors.Put(t.Context(), mirrors.Mirror{
 		URL: "https://far.example/1", Video: v.UUID, Actor: "https://far.example/accounts/peertube", Name: "peertube@far.example", Base: "https://far.example/copies/1",
 		Expires: s.state.Now().Add(time.Hour),
-	}, nil); err != nil {
-		t.Fatal(err)
-	}
+	}, nil)
+	assert.NoError(t, err)
 	s.do("", "GET", "/api/v1/videos/"+v.UUID, nil).want(200).wantFields("streamingPlaylists.0.redundancies.0.baseUrl", "https://far.example/copies/1", "streamingPlaylists.0.redundancies.1", nil,
 		"streamingPlaylists.0.segmentsSha256Url", "http://live.example:8080/static/streaming-playlists/hls/"+v.UUID+"/segments-sha256.json", "trackerUrls.0", nil)
 
@@ -54,9 +54,7 @@ func TestMirrorFollowedInstance(t *testing.T) {
 	if err == nil {
 		err = s.flows.Follows.Answered(t.Context(), follow.Remote.URL, "peertube", follows.Accepted)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.do("alice", "PUT", at, on).wantProblem(http.StatusForbidden, "")
 	s.do("root", "PUT", at, map[string]any{}).wantInvalid("redundancyAllowed")
 	s.do("root", "PUT", at, on).want(204)

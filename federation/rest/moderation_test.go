@@ -14,6 +14,7 @@ import (
 
 	"shoal/federation/moderation"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeModeration applies blocks and records calls. eve@a.example has two videos.
@@ -58,9 +59,7 @@ func (s *fixture) report() moderation.Report {
 		r, err = s.moderation.Report(s.t.Context(), moderation.Report{Reporter: "alice", Text: "Spam", About: moderation.Subject{Kind: moderation.OfAccount, Ref: "bob", Account: "bob"}})
 		all = append(all, r)
 	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return all[0]
 }
 
@@ -73,9 +72,7 @@ func (s *fixture) pendingRegistration() moderation.Request {
 		all, _, err = s.moderation.Requests(s.t.Context(), moderation.RequestFilter{State: moderation.Pending})
 		r = all[0]
 	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return r
 }
 
@@ -117,9 +114,7 @@ func TestAbuses(t *testing.T) {
 	s.do("mod", "DELETE", fmt.Sprint(at, "/messages/", message), nil).want(204)
 
 	remote, err := s.moderation.Report(t.Context(), moderation.Report{Reporter: "eve@a.example", Text: "Spam", About: moderation.Subject{Kind: moderation.OfAccount, Ref: "bob", Account: "bob"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.do("mod", "POST", fmt.Sprint(abuses, "/", remote.ID, "/messages"), map[string]any{"message": "Hello"}).wantProblem(http.StatusConflict, "reporter_remote")
 
 	s.do("mod", "POST", fmt.Sprint("/api/v1/shoal", strings.TrimPrefix(at, "/api/v1"), "/pass"), nil).want(204)
@@ -272,9 +267,8 @@ func TestDeletedUsernames(t *testing.T) {
 func TestNewHosts(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
-	if _, err := s.flows.FollowHost(t.Context(), "known.example"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.flows.FollowHost(t.Context(), "known.example")
+	assert.NoError(t, err)
 	const at = "/api/v1/shoal/moderation/"
 	s.do("root", "PUT", at+"rules", map[string]any{"registration": "closed", "mostUsers": 9, "newHosts": true}).want(204)
 	for host, want := range map[string]bool{"known.example": true, "new.example": false} {

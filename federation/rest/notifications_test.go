@@ -11,6 +11,7 @@ import (
 	"shoal/federation/moderation"
 	"shoal/federation/notices"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // TestNotifications triggers and reads a notification of each kind.
@@ -27,14 +28,12 @@ func TestNotifications(t *testing.T) {
 	s.endWithReplay(v, s.begin(v))
 	for _, local := range []string{"alice", "alice_channel", activitypub.InstanceName} {
 		at := "https://a.example/" + local
-		if _, err := s.flows.Followed(t.Context(), follows.Actor{URL: at, Name: "bea", Inbox: at}, local, at+"/follow", follows.Accepted); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.flows.Followed(t.Context(), follows.Actor{URL: at, Name: "bea", Inbox: at}, local, at+"/follow", follows.Accepted)
+		assert.NoError(t, err)
 	}
 	const back = "https://a.example/" + activitypub.InstanceName
-	if _, err := s.flows.Follows.Follow(t.Context(), follows.Actor{URL: back, Name: "bea", Inbox: back}, activitypub.InstanceName); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.flows.Follows.Follow(t.Context(), follows.Actor{URL: back, Name: "bea", Inbox: back}, activitypub.InstanceName)
+	assert.NoError(t, err)
 	all := s.do("alice", "GET", mine, nil).want(200)
 	all.wantFields("total", 4, "data.0.actorFollow.following.type", "channel", "data.0.actorFollow.follower.host", "a.example", "data.0.actorFollow.state", "accepted",
 		"data.1.actorFollow.following.type", "account", "data.1.actorFollow.following.displayName", "alice", "data.2.type", int(notices.Ready),
@@ -48,16 +47,14 @@ func TestNotifications(t *testing.T) {
 
 	// Notifications for moderators and reporters.
 	id := s.do("bob", "POST", "/api/v1/abuses", jsonObject{"reason": "It is loud", "video": jsonObject{"id": v.ID}}).want(200).at("abuse.id")
-	if _, err := s.moderation.Report(t.Context(), moderation.Report{
+	_, err = s.moderation.Report(t.Context(), moderation.Report{
 		Reporter: "bob", Text: "So is this", About: moderation.Subject{Kind: moderation.OfComment, Ref: "2", Account: "alice", Video: v.UUID},
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	s.do("bob", "POST", "/api/v1/abuses", jsonObject{"reason": "So is she", "account": jsonObject{"id": s.users["alice"].Account.ID}}).want(200)
 	s.pendingRegistration()
-	if _, err := s.moderation.Admits(t.Context(), "new.example"); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.moderation.Admits(t.Context(), "new.example")
+	assert.NoError(t, err)
 	s.do("mod", "GET", mine, nil).want(200).wantFields("data.0.registration.username", "dave", "data.1.abuse.account.name", "alice", "data.2.abuse.comment.video.uuid", v.UUID,
 		"data.3.abuse.video.name", "Concert", "data.3.abuse.state", 1, "data.4.type", int(notices.FollowedBack), "data.4.actorFollow.following.host", "a.example", "data.4.actorFollow.follower.name", activitypub.InstanceName,
 		"data.5.actorFollow.following.type", "instance", "data.6.account.name", "bob", "total", 8)
@@ -66,9 +63,8 @@ func TestNotifications(t *testing.T) {
 	s.do("bob", "GET", mine, nil).want(200).wantFields("total", 3, "data.0.type", int(notices.ReportJudged), "data.0.abuse.state", 3, "data.1.type", int(notices.ReportMessage))
 	s.do("mod", "DELETE", "/api/v1/videos/"+s.createStream("alice").UUID, nil).want(204)
 	s.do("alice", "GET", mine, nil).want(200).wantFields("data.0.type", int(notices.Removed), "data.0.videoBlacklist.video.name", "Concert")
-	if _, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Privacy: new(catalog.Private)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
+	assert.NoError(t, err)
 	s.do("bob", "GET", mine, nil).want(200).wantFields("total", 2, "data.0.abuse.id", id, "data.0.abuse.video", nil)
 }
 

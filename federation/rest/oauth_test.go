@@ -12,15 +12,14 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // grant requests tokens as PeerTube's clients do.
 func (s *fixture) grant(change url.Values) response {
 	s.t.Helper()
 	client, err := OAuthClient(s.t.Context(), s.api.catalog)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	v := url.Values{"client_id": {client.ClientID}, "client_secret": {client.ClientSecret}, "response_type": {"code"}}
 	for k, all := range change {
 		if all[0] == "" {
@@ -34,9 +33,7 @@ func (s *fixture) grant(change url.Values) response {
 
 func (s *fixture) request() *http.Request {
 	r, err := http.NewRequestWithContext(s.t.Context(), "GET", "/", nil)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return r
 }
 
@@ -99,9 +96,8 @@ func TestOAuth(t *testing.T) {
 	}
 
 	blocked := true
-	if _, err := s.catalog.UpdateUser(t.Context(), s.users["alice"].ID, catalog.UserChange{Blocked: &blocked}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateUser(t.Context(), s.users["alice"].ID, catalog.UserChange{Blocked: &blocked})
+	assert.NoError(t, err)
 	s.grant(logIn).wantProblem(http.StatusBadRequest, "access_denied")
 }
 

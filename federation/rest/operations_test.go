@@ -10,6 +10,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/api/cluster"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // path fills in an operation's path parameters with alice's resources.
@@ -38,9 +39,7 @@ func testEveryOperation(t *testing.T, s *fixture) {
 		o := &s.api.server.Operations()[i]
 		path := s.path(o, live)
 		r, err := http.NewRequest(o.Method, path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if pattern := s.api.server.Pattern(r); pattern != o.Method+" "+o.Path {
 			t.Errorf("%s: the mux finds %q", o.ID, pattern)
 		}

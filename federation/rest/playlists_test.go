@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 // playlist returns the UUID of a visible playlist of root's.
@@ -20,9 +21,7 @@ func (s *fixture) playlist() string {
 		all = make([]playlists.Playlist, 1)
 		all[0], err = s.api.Playlists.Create(s.t.Context(), playlists.Playlist{Account: root, Name: "Boats", Privacy: catalog.Unlisted})
 	}
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return all[0].UUID
 }
 
@@ -52,9 +51,8 @@ func TestPlaylists(t *testing.T) {
 	}
 	s.do("alice", "POST", fmt.Sprint(at, "/", s.do("alice", "GET", "/api/v1/users/me", nil).at("specialPlaylists.0.id"), "/videos"), map[string]any{"videoId": unlisted.ID}).want(200)
 	private := catalog.Private
-	if _, err := s.catalog.UpdateVideo(t.Context(), hidden.UUID, catalog.VideoChange{Privacy: &private}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.UpdateVideo(t.Context(), hidden.UUID, catalog.VideoChange{Privacy: &private})
+	assert.NoError(t, err)
 	s.do("bob", "GET", watchLater+"/videos", nil).want(200).
 		wantFields("total", 3, "data.0.video.uuid", public.UUID, "data.0.type", 0, "data.1.type", 2, "data.1.video", nil, "data.2.video.uuid", remote.UUID, "data.2.position", 3)
 	s.do("bob", "POST", watchLater+"/videos/reorder", map[string]any{"startPosition": 3, "insertAfterPosition": 0}).want(204)

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // TestPrivacy requests videos of every privacy level as every kind of user, on every route.
@@ -22,9 +23,7 @@ func TestPrivacy(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	hashes, err := s.auth.HashAll(t.Context(), []string{"open sesame"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	type callers struct{ visitor, otherUser, owner, moderator int }
 	for _, tc := range []struct {
 		privacy catalog.Privacy
@@ -184,17 +183,14 @@ func TestConcurrentVideoPasswords(t *testing.T) {
 		})
 	}
 	for range 5 {
-		if _, err := s.auth.LogIn(t.Context(), "bob", password, netip.MustParseAddr("192.0.2.8")); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.auth.LogIn(t.Context(), "bob", password, netip.MustParseAddr("192.0.2.8"))
+		assert.NoError(t, err)
 	}
 	cancel()
 	all.Wait()
 
 	done, err := s.api.passwordHashSlots.Acquire(t.Context(), s.users["alice"].ID)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer done()
 	if code := put(t.Context(), 1); code != http.StatusNoContent {
 		t.Errorf("passwords of a public video, which has none: %d", code)
@@ -206,9 +202,7 @@ func TestThumbnailPrivacy(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	hashes, err := s.auth.HashAll(t.Context(), []string{"open sesame"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for privacy, seen := range map[catalog.Privacy]string{
 		catalog.Public:            "visitor bob alice mod",
 		catalog.Unlisted:          "visitor bob alice mod",
@@ -223,9 +217,7 @@ func TestThumbnailPrivacy(t *testing.T) {
 			}
 		})
 		token, _, err := s.auth.MediaToken(t.Context(), &v, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		wantCache := func(a response) {
 			t.Helper()
 			want := "private, no-cache"
@@ -272,16 +264,12 @@ func TestTokensDoNotRenew(t *testing.T) {
 	t.Parallel()
 	s := newFixture(t)
 	hashes, err := s.auth.HashAll(t.Context(), []string{"open sesame"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	v := s.createStream("alice", func(n *catalog.NewLive) { n.Privacy, n.PasswordHashes = catalog.PasswordProtected, hashes })
 	private := s.createStream("alice", func(n *catalog.NewLive) { n.Privacy = catalog.Private })
 	for _, v := range []catalog.Video{v, private} {
 		token, expires, err := s.auth.MediaToken(t.Context(), &v, time.Hour) // shorter than a new token's lifetime
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		query := "?videoFileToken=" + token
 		want := expires.Format(time.RFC3339)
 		s.do("", "POST", "/api/v1/videos/"+v.UUID+"/token"+query, map[string]any{}).want(200).wantFields("files.token", token, "files.expires", want)
@@ -317,9 +305,8 @@ func TestConfiguredStreams(t *testing.T) {
 		o.Encoders = []Encoder{{Live: uuid, Key: "a-stage-key"}}
 		o.Hosts = func() []string { return []string{"192.0.2.77", "2001:db8::7"} }
 	})
-	if err := s.catalog.Provision(t.Context(), "n1", []catalog.Declared{{UUID: uuid, Name: "stage", Title: "The stage", Key: "a-stage-key"}}); err != nil {
-		t.Fatal(err)
-	}
+	err := s.catalog.Provision(t.Context(), "n1", []catalog.Declared{{UUID: uuid, Name: "stage", Title: "The stage", Key: "a-stage-key"}})
+	assert.NoError(t, err)
 	running := s.createStream("alice")
 	s.begin(running)
 	s.do("", "GET", "/api/v1/shoal/lives", nil).want(200).wantFields(

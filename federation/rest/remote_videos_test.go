@@ -11,6 +11,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/audience"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeRemote serves remote assets and records views and refreshes.
@@ -54,9 +55,7 @@ func (s *fixture) addRemoteVideo(n string, change func(*catalog.Video)) catalog.
 		s.t.Fatal(left, err)
 	}
 	got, err := s.catalog.Video(s.t.Context(), v.UUID)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return got
 }
 

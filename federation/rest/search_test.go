@@ -9,6 +9,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeFinder looks up remote videos and channels.
@@ -112,13 +113,9 @@ func TestSearchByNumericID(t *testing.T) {
 	s := newFixture(t)
 	hidden := s.createStream("bob", func(n *catalog.NewLive) { n.Privacy = catalog.Unlisted })
 	ch, err := s.catalog.Channel(t.Context(), "bob_channel")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	upload, err := s.catalog.CreateUpload(t.Context(), catalog.NewUpload{ChannelID: ch.ID, Name: "Not yet", Node: "n1"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, v := range []catalog.Video{hidden, upload} {
 		for _, who := range []string{"", "alice"} {
 			for _, path := range []string{fmt.Sprint("/api/v1/search/videos?search=http://live.example:8080/w/", v.ID), "/api/v1/search/videos?uuids=" + v.UUID} {

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 // TestShapes compares responses with PeerTube 6.3's. testdata/shapes lists each response's keys and
@@ -58,9 +59,7 @@ func TestShapes(t *testing.T) {
 func compareShape(t *testing.T, name string, got map[string]any) {
 	t.Helper()
 	f, err := os.Open(filepath.Join("testdata", "shapes", name+".txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	lines := 0
 	for in := bufio.NewScanner(f); in.Scan(); {
@@ -155,9 +154,7 @@ func TestStates(t *testing.T) {
 
 	gone := s.createStream("alice")
 	open := s.begin(gone)
-	if err := s.lives.End(t.Context(), gone.LiveID()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.lives.End(t.Context(), gone.LiveID()))
 	_ = open
 	s.do("", "GET", "/api/v1/videos/"+gone.UUID, nil).want(200).wantFields("isLive", true, "state.id", 5, "streamingPlaylists.0", nil)
 }

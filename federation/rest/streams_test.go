@@ -12,6 +12,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 // permanentStream creates a permanent stream for alice with three broadcasts, two of which have
@@ -22,9 +23,8 @@ func (s *fixture) permanentStream() catalog.Video {
 	s.endWithReplay(v, s.begin(v))
 	second := s.begin(v)
 	s.state.Advance(1e9)
-	if _, err := s.catalog.EndSession(s.t.Context(), catalog.EndSession{UUID: second.UUID, At: s.state.Now(), Error: "The disk was full."}); err != nil {
-		s.t.Fatal(err)
-	}
+	_, err := s.catalog.EndSession(s.t.Context(), catalog.EndSession{UUID: second.UUID, At: s.state.Now(), Error: "The disk was full."})
+	assert.NoError(s.t, err)
 	s.endWithReplay(v, s.begin(v))
 	return v
 }
@@ -35,24 +35,17 @@ func form(t testing.TB, fields [][2]string, files map[string][]byte) (body *byte
 	body = &bytes.Buffer{}
 	w := multipart.NewWriter(body)
 	for _, f := range fields {
-		if err := w.WriteField(f[0], f[1]); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.WriteField(f[0], f[1]))
 	}
 	for name, data := range files {
 		part, err := w.CreatePart(textproto.MIMEHeader{
 			"Content-Disposition": {`form-data; name="` + name + `"; filename="../../etc/picture.jpg"`}, "Content-Type": {api.TypeJPEG},
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := part.Write(data); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		_, err = part.Write(data)
+		assert.NoError(t, err)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Close())
 	return body, header("Content-Type", w.FormDataContentType())
 }
 
@@ -158,18 +151,12 @@ func TestCreateLiveRefused(t *testing.T) {
 	}
 
 	settings, err := s.catalog.Settings(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	settings.Replays.Allowed = false
-	if err := s.catalog.UpdateSettings(t.Context(), settings); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.catalog.UpdateSettings(t.Context(), settings))
 	s.do("alice", "POST", "/api/v1/videos/live", live(map[string]any{"saveReplay": true})).wantProblem(http.StatusForbidden, codeReplaysDisabled)
 	settings.Live.Enabled = false
-	if err := s.catalog.UpdateSettings(t.Context(), settings); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.catalog.UpdateSettings(t.Context(), settings))
 	s.do("alice", "POST", "/api/v1/videos/live", live(nil)).wantProblem(http.StatusForbidden, codeLiveDisabled)
 	s.do("", "GET", "/api/v1/config", nil).want(200).wantFields("live.enabled", false, "live.allowReplay", false)
 }
@@ -253,8 +240,7 @@ func testDeleteLive(t *testing.T, s *fixture) {
 		t.Errorf("removed %s; want %s at the end", got, want)
 	}
 
-	if err := s.catalog.Provision(t.Context(), "n1", []catalog.Declared{{UUID: "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", Name: "stage", Title: "The stage", Key: "a-stage-key"}}); err != nil {
-		t.Fatal(err)
-	}
+	err := s.catalog.Provision(t.Context(), "n1", []catalog.Declared{{UUID: "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", Name: "stage", Title: "The stage", Key: "a-stage-key"}})
+	assert.NoError(t, err)
 	s.do("root", "DELETE", "/api/v1/videos/stage", nil).wantProblem(http.StatusConflict, "declared")
 }

@@ -10,6 +10,7 @@ import (
 	"shoal/federation/moderation"
 	"shoal/internal/catalog"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 const subscriptionsPath = "/api/v1/users/me/subscriptions"
@@ -52,20 +53,15 @@ func TestSubscriptions(t *testing.T) {
 	s.do("bob", "GET", subscriptionsPath+"/videos?isLive=true", nil).want(200).wantFields("total", 1)
 	s.do("root", "GET", subscriptionsPath+"/videos", nil).want(200).wantFields("total", 0)
 
-	if _, err := s.flows.Followed(t.Context(), instanceActor("a.example"), "alice_channel", "https://a.example/1", follows.Accepted); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.flows.Followed(t.Context(), instanceActor("a.example"), "alice_channel", "https://a.example/1", follows.Accepted)
+	assert.NoError(t, err)
 	s.do("", "GET", "/api/v1/video-channels/alice_channel", nil).want(200).wantFields("followersCount", 3)
-	if _, err := s.flows.Follow(t.Context(), instanceActor("tube.example"), activitypub.InstanceName); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.flows.Answered(t.Context(), instanceActor("tube.example").URL, activitypub.InstanceName, follows.Accepted); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.flows.Follow(t.Context(), instanceActor("tube.example"), activitypub.InstanceName)
+	assert.NoError(t, err)
+	assert.NoError(t, s.flows.Answered(t.Context(), instanceActor("tube.example").URL, activitypub.InstanceName, follows.Accepted))
 	s.do("bob", "GET", subscriptionsPath+"/boats@tube.example", nil).want(200).wantFields("name", "boats", "shoal.state", "accepted")
-	if _, err := s.catalog.ForgetElsewhere(t.Context(), "tube.example"); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.catalog.ForgetElsewhere(t.Context(), "tube.example")
+	assert.NoError(t, err)
 	s.do("bob", "GET", subscriptionsPath+"/boats@tube.example", nil).want(200).wantFields("name", "boats", "displayName", "boats", "url", remote.Channel.URL, "ownerAccount", nil)
 	s.do("bob", "DELETE", subscriptionsPath+"/boats@tube.example", nil).want(204)
 	s.do("bob", "DELETE", subscriptionsPath+"/boats@tube.example", nil).wantProblem(http.StatusNotFound, "")
@@ -110,8 +106,7 @@ func TestSubscribeRemote(t *testing.T) {
 	} else {
 		a.wantProblem(http.StatusServiceUnavailable, "")
 	}
-	if _, err := s.api.Moderator.Moderation.Block(t.Context(), moderation.Block{Host: "tube.example"}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.api.Moderator.Moderation.Block(t.Context(), moderation.Block{Host: "tube.example"})
+	assert.NoError(t, err)
 	s.subscribe("bob", "new@tube.example").wantProblem(http.StatusForbidden, "")
 }

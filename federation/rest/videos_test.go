@@ -14,6 +14,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/network/httpd"
+	"shoal/internal/testkit/assert"
 )
 
 func testUpdateVideo(t *testing.T, s *fixture) {
@@ -36,9 +37,8 @@ func testUpdateVideo(t *testing.T, s *fixture) {
 	s.do("", "GET", path, nil).want(200).wantFields("tags.0", "cc", "tags.1", "dd")
 
 	s.do("alice", "PUT", path, map[string]any{"channelId": s.channel("bob")}).wantInvalid("channelId")
-	if _, err := s.catalog.CreateChannel(t.Context(), catalog.NewChannel{AccountID: s.users["alice"].Account.ID, Name: "second"}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.CreateChannel(t.Context(), catalog.NewChannel{AccountID: s.users["alice"].Account.ID, Name: "second"})
+	assert.NoError(t, err)
 	second := s.do("", "GET", "/api/v1/video-channels/second", nil).want(200).at("id")
 	s.do("alice", "PUT", path, map[string]any{"channelId": second}).want(204)
 	s.do("alice", "GET", fmt.Sprintf("/api/v1/users/me/videos?channelId=%v&isLive=true&search=another", second), nil).want(200).wantFields("total", 1, "data.0.state.id", 4)

@@ -22,6 +22,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/federation/search/sepia"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/searchtest"
 )
 
@@ -118,9 +119,7 @@ func (f *fixture) save(s Settings) {
 	if err == nil {
 		err = f.config.Set(f.Context(), SettingName, s)
 	}
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 }
 
 func (f *fixture) crawl(instances string) {
@@ -170,9 +169,7 @@ func (f *fixture) expectResults(words, want string) {
 func (f *fixture) status() Status {
 	f.Helper()
 	status, err := f.node("n2").Status(f.Context())
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	return status
 }
 
@@ -277,9 +274,7 @@ func TestCrawlFollowsChanges(t *testing.T) {
 			f.Errorf("an unchanged instance got %v, want robots.txt and three lists", got)
 		}
 		f.a.Edit(func() { f.a.Robots = "User-agent: ShoalSearch\nDisallow: /" })
-		if err := f.node("n2").Refresh(f.Context()); err != nil {
-			f.Fatal(err)
-		}
+		assert.NoError(f, f.node("n2").Refresh(f.Context()))
 		f.advance(time.Minute)
 		f.expectResults("boat", "Green boat")
 		if got := f.status().Instances[0].State; got != "disallowed" {
@@ -402,13 +397,9 @@ func TestDamagedIndexIsRebuilt(t *testing.T) {
 		f.stop["n1"]()
 		path := filepath.Join(f.dir, "n1", "index.db")
 		data, err := os.ReadFile(path)
-		if err != nil {
-			f.Fatal(err)
-		}
+		assert.NoError(f, err)
 		clear(data[len(data)/2:]) // the file still opens
-		if err := os.WriteFile(path, data, 0o600); err != nil {
-			f.Fatal(err)
-		}
+		assert.NoError(f, os.WriteFile(path, data, 0o600))
 		f.start("n1")
 		f.advance(time.Second)
 		if w := f.request("GET", "/api/v1/search/videos?search=boat", ""); w.Code != http.StatusServiceUnavailable {

@@ -17,6 +17,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -62,17 +63,12 @@ func newFixture(t *testing.T) *fixture {
 	s := fsmtest.New(t, func(r *state.Registry) { catalog.Register(r); playlists.Register(r) })
 	c := catalog.New(s, s)
 	ctx := t.Context()
-	if _, err := c.CreateUser(ctx, catalog.NewUser{Name: "bob", Role: catalog.RegularUser, PasswordHash: "x", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.CreateUser(ctx, catalog.NewUser{Name: "bob", Role: catalog.RegularUser, PasswordHash: "x", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
+	assert.NoError(t, err)
 	ch, err := c.Channel(ctx, "bob_channel")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	localVideo, err := c.CreateLive(ctx, catalog.NewLive{ChannelID: ch.ID, Name: "Ours", Privacy: catalog.Public})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var remoteVideos []catalog.Video
 	for n := range 2 {
 		id := fmt.Sprintf("5b0f3c1e-0000-4000-8000-00000000000%d", n)
@@ -86,9 +82,7 @@ func newFixture(t *testing.T) *fixture {
 		t.Fatal(left, err)
 	}
 	addresses, err := activitypub.NewAddresses("https://shoal.example")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	w := &fakeRemote{objects: map[string]activitypub.Object{}}
 	lists := playlists.New(s, s)
 	return &fixture{New(Options{At: addresses, World: w, Videos: c, Shelf: lists, Log: slog.New(slog.DiscardHandler)}), w, lists, localVideo}
@@ -215,9 +209,8 @@ func TestDeletedDuringImport(t *testing.T) {
 func TestQueueLimitPerHost(t *testing.T) {
 	s := newFixture(t)
 	for n := range 2 * maxWaitingPerHost {
-		if err := s.Told(t.Context(), ownerURL, &activitypub.Playlist{ID: fmt.Sprint(remoteURL, "/video-playlists/", n), To: []string{activitypub.Public}}); err != nil {
-			t.Fatal(err)
-		}
+		err := s.Told(t.Context(), ownerURL, &activitypub.Playlist{ID: fmt.Sprint(remoteURL, "/video-playlists/", n), To: []string{activitypub.Public}})
+		assert.NoError(t, err)
 	}
 	if len(s.waiting) != maxWaitingPerHost {
 		t.Errorf("%d queued", len(s.waiting))

@@ -7,6 +7,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
+	"shoal/internal/testkit/assert"
 )
 
 // TestComments checks that a video's comments are listed by ID and that local ones can be fetched.
@@ -23,13 +24,11 @@ func TestComments(t *testing.T) {
 		{Author: comments.Author{Name: "alice"}, Text: "Held", Held: true},
 	} {
 		n.Video = v.UUID
-		if _, err := s.comments.Put(t.Context(), n); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.comments.Put(t.Context(), n)
+		assert.NoError(t, err)
 	}
-	if _, err := s.comments.Rate(t.Context(), v.UUID, bea, comments.Like); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.comments.Rate(t.Context(), v.UUID, bea, comments.Like)
+	assert.NoError(t, err)
 	page := s.object(video + "/comments?page=1").(*activitypub.Collection)
 	if len(page.Items) != 3 || page.Items[0].ID != base+video+"/comments/1" || page.Items[1].ID != "https://far.example/notes/2" {
 		t.Errorf("%+v", page)
@@ -50,9 +49,8 @@ func TestComments(t *testing.T) {
 	// PeerTube walks up a thread through tombstones. It needs all these fields and a successful
 	// status.
 	for id, inReplyTo := range map[string]string{"1": base + video, "3": "https://far.example/notes/2"} {
-		if _, err := s.comments.Delete(t.Context(), int64(id[0]-'0')); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.comments.Delete(t.Context(), int64(id[0]-'0'))
+		assert.NoError(t, err)
 		o, ok := s.object(video + "/comments/" + id).(*activitypub.Tombstone)
 		if !ok || o.ID != base+video+"/comments/"+id || o.FormerType != "Note" || o.InReplyTo != inReplyTo || o.Published.IsZero() || o.Updated.IsZero() || o.Deleted.IsZero() {
 			t.Errorf("%+v", o)

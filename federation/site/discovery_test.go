@@ -12,6 +12,7 @@ import (
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
+	"shoal/internal/testkit/assert"
 )
 
 // TestDiscoveryByHost follows NodeInfo to the instance actor, as happens when a remote admin enters
@@ -33,9 +34,8 @@ func TestDiscoveryByHost(t *testing.T) {
 		t.Errorf("%+v", actor)
 	}
 
-	if _, err := s.comments.Put(t.Context(), comments.NewComment{Video: s.createStream(catalog.Public).UUID, Author: comments.Author{Name: "alice"}, Text: "Hello"}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.comments.Put(t.Context(), comments.NewComment{Video: s.createStream(catalog.Public).UUID, Author: comments.Author{Name: "alice"}, Text: "Hello"})
+	assert.NoError(t, err)
 	a = s.get(strings.TrimPrefix(links.Link("http://nodeinfo.diaspora.software/ns/schema/2.0"), base), "application/json")
 	var info map[string]any
 	if err := json.Unmarshal(a.Body.Bytes(), &info); err != nil || a.Code != http.StatusOK ||

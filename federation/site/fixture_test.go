@@ -21,6 +21,7 @@ import (
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/comments"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -61,9 +62,7 @@ type fixture struct {
 func newFixture(t *testing.T, at string) *fixture {
 	t.Helper()
 	addresses, err := activitypub.NewAddresses(at)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := &fixture{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); comments.Register(reg); playlists.Register(reg) }), mux: http.NewServeMux()}
 	s.catalog = catalog.New(s.state, s.state)
 	s.comments = comments.New(s.state, s.state)
@@ -77,14 +76,12 @@ func newFixture(t *testing.T, at string) *fixture {
 		w.Header().Set("Content-Type", "text/html")
 		_, _ = w.Write([]byte("a page"))
 	})))
-	if _, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{
+	_, err = s.catalog.CreateUser(t.Context(), catalog.NewUser{
 		Name: "alice", Role: catalog.RegularUser, PasswordHash: "hash", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
-	}); err != nil {
-		t.Fatal(err)
-	}
-	if s.channel, err = s.catalog.Channel(t.Context(), "alice_channel"); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
+	s.channel, err = s.catalog.Channel(t.Context(), "alice_channel")
+	assert.NoError(t, err)
 	return s
 }
 
@@ -96,9 +93,7 @@ func (s *fixture) createStream(privacy catalog.Privacy) catalog.Video {
 		n.PasswordHashes = []string{"hash"}
 	}
 	v, err := s.catalog.CreateLive(s.Context(), n)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	return v
 }
 

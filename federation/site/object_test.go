@@ -10,6 +10,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // collection fetches a collection.
@@ -117,9 +118,7 @@ func TestPosts(t *testing.T) {
 	s := newFixture(t, base)
 	v := s.createStream(catalog.Public)
 	session, err := s.catalog.BeginSession(t.Context(), catalog.NewSession{Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	path := "/videos/watch/" + v.UUID + "/posts/" + session.UUID
 	for range 2 {
 		if o := s.object(path).(*activitypub.Note); o.ID != base+path || o.AttributedTo != base+"/video-channels/alice_channel" {
@@ -128,9 +127,8 @@ func TestPosts(t *testing.T) {
 		if a := s.object(path + "/activity").(*activitypub.Activity); a.Type != "Create" || a.Object.ID() != base+path {
 			t.Errorf("%+v", a)
 		}
-		if _, err := s.catalog.EndSession(t.Context(), catalog.EndSession{UUID: session.UUID, At: s.state.Now()}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.catalog.EndSession(t.Context(), catalog.EndSession{UUID: session.UUID, At: s.state.Now()})
+		assert.NoError(t, err)
 	}
 }
 
@@ -141,9 +139,7 @@ func TestPrivacy(t *testing.T) {
 	for _, privacy := range []catalog.Privacy{catalog.Unlisted, catalog.Private, catalog.Internal, catalog.PasswordProtected} {
 		v := s.createStream(privacy)
 		session, err := s.catalog.BeginSession(t.Context(), catalog.NewSession{Video: v.UUID, At: s.state.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		status := http.StatusNotFound
 		if privacy == catalog.Unlisted {
 			status = http.StatusOK
@@ -186,9 +182,7 @@ func TestActorKeys(t *testing.T) {
 		"/video-channels/alice_channel": "attributedTo postingRestrictedToMods published discoverable indexable",
 	} {
 		var doc map[string]json.RawMessage
-		if err := json.Unmarshal(s.get(path, "application/activity+json").Body.Bytes(), &doc); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal(s.get(path, "application/activity+json").Body.Bytes(), &doc))
 		for _, optional := range []string{"summary", "support", "icon", "image"} {
 			delete(doc, optional)
 		}
@@ -211,14 +205,12 @@ func TestVideoTombstones(t *testing.T) {
 	s := newFixture(t, base)
 	deleted, hidden, unlisted, never := s.createStream(catalog.Public), s.createStream(catalog.Public), s.createStream(catalog.Public), s.createStream(catalog.Unlisted)
 	for _, v := range []catalog.Video{deleted, never} {
-		if _, err := s.catalog.DeleteVideo(t.Context(), v.UUID); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.catalog.DeleteVideo(t.Context(), v.UUID)
+		assert.NoError(t, err)
 	}
 	for uuid, privacy := range map[string]catalog.Privacy{hidden.UUID: catalog.Private, unlisted.UUID: catalog.Unlisted} {
-		if _, err := s.catalog.UpdateVideo(t.Context(), uuid, catalog.VideoChange{Privacy: &privacy}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.catalog.UpdateVideo(t.Context(), uuid, catalog.VideoChange{Privacy: &privacy})
+		assert.NoError(t, err)
 	}
 	for _, v := range []catalog.Video{deleted, hidden} {
 		for _, path := range []string{"/videos/watch/" + v.UUID, "/videos/watch/" + v.UUID + "/posts/1"} {
@@ -239,9 +231,7 @@ func TestActorTombstones(t *testing.T) {
 	if err == nil {
 		_, err = s.catalog.DeleteUser(t.Context(), u.ID)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, path := range []string{"/accounts/carol", "/video-channels/carol_channel", "/accounts/carol/outbox"} {
 		if doc := s.fetchJSON(path, http.StatusGone); doc["type"] != "Tombstone" || doc["id"] != base+path {
 			t.Errorf("%s: %v", path, doc)

@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 // TestPlaylists walks from an account's playlists to their videos, as a remote instance does.
@@ -16,12 +17,9 @@ func TestPlaylists(t *testing.T) {
 	v := s.createStream(catalog.Public)
 	lists := playlists.New(s.state, s.state)
 	list, err := lists.Create(t.Context(), playlists.Playlist{Account: s.channel.Account.ID, Channel: s.channel.ID, Name: "Boats", Privacy: catalog.Public})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := lists.Add(t.Context(), list.ID, v.ID, nil, nil); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = lists.Add(t.Context(), list.ID, v.ID, nil, nil)
+	assert.NoError(t, err)
 	first := func(path string) string {
 		t.Helper()
 		items, _ := s.fetchJSON(path, http.StatusOK)["orderedItems"].([]any)
@@ -43,9 +41,7 @@ func TestPlaylists(t *testing.T) {
 	for _, missing := range []string{path + "/videos", path + "/videos/99", path + "/x", "/video-playlists/00000000-0000-4000-8000-000000000001", "/video-playlists/1"} {
 		s.fetchJSON(missing, http.StatusNotFound)
 	}
-	if err := lists.Delete(t.Context(), list.ID); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, lists.Delete(t.Context(), list.ID))
 	if doc := s.fetchJSON(path, http.StatusGone); doc["type"] != "Tombstone" {
 		t.Errorf("%v", doc)
 	}

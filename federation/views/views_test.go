@@ -21,6 +21,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/live/audience"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -60,9 +61,7 @@ func newFixture(t testing.TB, base string, owner *fixture) *fixture {
 	t.Helper()
 	s := &fixture{t: t, now: time.Date(2026, 12, 18, 20, 0, 0, 0, time.UTC), owner: owner, ids: map[string]time.Time{}, added: map[string]int64{}}
 	at, err := activitypub.NewAddresses(base)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.at.At = at
 	s.Views = New(Options{
 		At: at, Videos: s, Actors: s, Client: s, Sign: func(*http.Request, []byte, string) error { return nil },
@@ -282,9 +281,7 @@ func TestForwardedViewers(t *testing.T) {
 	local, origin := newPair(t)
 	for i := range 3 {
 		a := origin.at.ViewViewer(origin.at.At.Video(live), "1", fmt.Sprint(i), local.now.Add(time.Minute))
-		if err := local.Heard(t.Context(), origin.at.At.Instance(), a); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, local.Heard(t.Context(), origin.at.At.Instance(), a))
 	}
 	local.watch(live, 2, 5*time.Second)
 	if got := local.sharedCounts()[live]; got != 5 {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/internal/testkit/assert"
 )
 
 // testClock is a Clock that records its commands instead of running them.
@@ -82,9 +83,7 @@ func TestRestoreClock(t *testing.T) {
 		restore() // first boot
 		// The second time corrects the first, and must replace it although it is earlier.
 		for _, seconds := range []int64{1_900_000_000, 1_800_000_000} {
-			if err := c.Set(t.Context(), time.Unix(seconds, 0)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.Set(t.Context(), time.Unix(seconds, 0)))
 		}
 		restore("date --utc --set=@1800000000.000000000")
 		time.Sleep(time.Until(time.Unix(1_800_000_001, 0)))
@@ -118,9 +117,7 @@ func TestKeepClock(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			c := newTestClock(t, synchronized)
 			want := time.Now().AddDate(1, 0, 0)
-			if err := c.save(want); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.save(want))
 			stop := keep(t, c)
 			sleep(time.Minute)
 			stop()

@@ -12,6 +12,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // journal stands in for journald and journalctl. An entry's cursor is its number.
@@ -59,9 +61,7 @@ func TestWarningsSurviveReboot(t *testing.T) {
 			synctest.Wait()
 			var out strings.Builder
 			service := Service{Run: new(journal).run, SavedLogFile: file}
-			if err := service.logs(t.Context(), nil, &out); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, service.logs(t.Context(), nil, &out))
 			return out.String()
 		}
 

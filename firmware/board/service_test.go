@@ -6,6 +6,8 @@ import (
 	"testing"
 	"testing/fstest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestLogs(t *testing.T) {
@@ -14,9 +16,7 @@ func TestLogs(t *testing.T) {
 		prefix + "  user      root\n" + prefix + "  password  s3cret-word\n" + prefix + "newest\n"
 	s := Service{Run: func(context.Context, string, ...string) ([]byte, error) { return []byte(journal), nil }}
 	var out strings.Builder
-	if err := s.logs(t.Context(), nil, &out); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.logs(t.Context(), nil, &out))
 	got := out.String()
 	if len(got) > MaxLogBytes || len(got) < MaxLogBytes-2000 || !strings.HasPrefix(got, prefix+"x") {
 		t.Errorf("got %d bytes that begin with %.60q, want whole lines up to the limit", len(got), got)

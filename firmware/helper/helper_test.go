@@ -13,13 +13,13 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func socketPath(t *testing.T) string {
 	dir, err := os.MkdirTemp("", "helper") // t.TempDir can exceed the length limit of a socket path
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	return filepath.Join(dir, "s")
 }
@@ -123,9 +123,7 @@ func TestRestart(t *testing.T) {
 
 	// A killed process leaves its socket behind.
 	stale, err := net.ListenUnix("unix", &net.UnixAddr{Name: socket})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	stale.SetUnlinkOnClose(false)
 	_ = stale.Close()
 	serve(t, socket)

@@ -4,13 +4,13 @@ import (
 	"testing"
 
 	"github.com/miekg/dns"
+
+	"shoal/internal/testkit/assert"
 )
 
 func query(tb testing.TB, name string, kind uint16) []byte {
 	packet, err := new(dns.Msg).SetQuestion(name, kind).Pack()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	return packet
 }
 
@@ -31,9 +31,7 @@ func TestAnswer(t *testing.T) {
 		{"local.", dns.TypeSOA, dns.RcodeNameError, ""}, // some systems turn mDNS off if this exists
 	} {
 		var reply dns.Msg
-		if err := reply.Unpack(answer(query(t, tc.name, tc.kind), "hall")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, reply.Unpack(answer(query(t, tc.name, tc.kind), "hall")))
 		var address string
 		for _, rr := range reply.Answer {
 			address += rr.(*dns.A).A.String()

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 )
 
@@ -21,20 +22,14 @@ var probes = []string{
 }
 
 func TestPortal(t *testing.T) {
-	ok := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	// The board's eth0 is the cable, and a second link stands for the access point.
 	lan := testnet.NewLAN(t)
 	board, cable, phone := lan.Host("board"), lan.Host("cable"), lan.Host("phone")
 	lan.IP(board, "link add wlan0 up type veth peer name wlan0 netns "+phone.Namespace())
 	var server io.Closer
 	var err error
-	ok(board.Do(func() { server, err = StartDNS(t.Context(), "wlan0", "hall") })) // before the address exists
-	ok(err)
+	assert.NoError(t, board.Do(func() { server, err = StartDNS(t.Context(), "wlan0", "hall") })) // before the address exists
+	assert.NoError(t, err)
 	defer server.Close()
 	lan.IP(board, "address add "+BoardAddress+"/24 dev wlan0", "route add local "+RedirectAddress+" dev wlan0")
 	lan.IP(phone, "link set wlan0 up", "address add 10.42.0.2/24 dev wlan0", "route add default via "+BoardAddress)
@@ -42,9 +37,9 @@ func TestPortal(t *testing.T) {
 
 	pages := httptest.NewUnstartedServer(Redirect("https://live.example.org", func(*http.Request) string { return "/page" },
 		http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, r.Host, r.URL.Path) })))
-	ok(pages.Listener.Close())
-	ok(board.Do(func() { pages.Listener, err = net.Listen("tcp", ":80") }))
-	ok(err)
+	assert.NoError(t, pages.Listener.Close())
+	assert.NoError(t, board.Do(func() { pages.Listener, err = net.Listen("tcp", ":80") }))
+	assert.NoError(t, err)
 	pages.Start()
 	defer pages.Close()
 

@@ -10,6 +10,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 const fullFile = `name: studio
@@ -32,9 +34,7 @@ factory_reset: no
 
 func TestBootWithoutSettings(t *testing.T) {
 	example, err := os.ReadFile("../image/card/shoal-setup.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, key := range slices.Sorted(maps.Keys(setupKeys)) {
 		if !strings.Contains(string(example), "\n"+key+":") {
 			t.Errorf("the example lacks %s", key)
@@ -63,7 +63,7 @@ func TestBootAppliesFileOnce(t *testing.T) {
 	b.write(cardDir+"/._shoal-setup.yaml", "macOS metadata")
 	b.write(path, fullFile)
 	before, err := os.Stat(b.path(path))
-	b.ok(err)
+	assert.NoError(b.t, err)
 	want := state{
 		Network: Network{
 			Name: "studio", WiFi: WiFi{"Hall", "wifi-secret", "GB"}, Address: "192.168.1.10/24", Gateway: "192.168.1.1",
@@ -87,7 +87,7 @@ func TestBootAppliesFileOnce(t *testing.T) {
 	}
 
 	want.Network.Name = "changed-in-admin"
-	b.ok(b.saveState(want))
+	assert.NoError(b.t, b.saveState(want))
 	if got := b.boot(); !reflect.DeepEqual(got, want) {
 		t.Errorf("second boot: got %+v, want %+v", got, want)
 	}
@@ -129,7 +129,7 @@ func TestBootKeepsFileThatWasNotApplied(t *testing.T) {
 			b.write(cardDir+"/shoal-setup.txt", "name: other")
 		},
 		"larger than 64 KiB":     func(b *board) { b.write(setupPath, fullFile+strings.Repeat("#", maxCardFileBytes)) },
-		"was not applied: write": func(b *board) { b.ok(os.Mkdir(b.path(stateFile), 0o700)) },
+		"was not applied: write": func(b *board) { assert.NoError(b.t, os.Mkdir(b.path(stateFile), 0o700)) },
 		"line 2: name must":      func(b *board) { b.write(setupPath, "factory_reset: yes\nname: a b") },
 	} {
 		b := newBoard(t)
@@ -137,7 +137,7 @@ func TestBootKeepsFileThatWasNotApplied(t *testing.T) {
 		b.write(setupPath, fullFile)
 		prepare(b)
 		file := b.read(setupPath)
-		b.ok(b.Boot(t.Context()))
+		assert.NoError(b.t, b.Boot(t.Context()))
 		b.wantFile(errorsPath, want)
 		b.wantFile(setupPath, file)
 		b.wantFile(nodeDataDir+"/video", "kept")
@@ -166,8 +166,8 @@ func TestFactoryReset(t *testing.T) {
 			for _, name := range append(old, configFile, systemDir+"/rauc/status", "/outside/file") {
 				b.write(name, "old")
 			}
-			b.ok(os.Symlink(b.path("/outside"), b.path(nodeDataDir, "link")))
-			b.ok(b.saveState(tc.stored))
+			assert.NoError(b.t, os.Symlink(b.path("/outside"), b.path(nodeDataDir, "link")))
+			assert.NoError(b.t, b.saveState(tc.stored))
 			b.write(setupPath, tc.file)
 			if got := b.boot(); !reflect.DeepEqual(got, state{Network: fresh}) {
 				t.Errorf("got %+v, want only the new name", got)
@@ -208,7 +208,7 @@ func TestNodeConfigFromCard(t *testing.T) {
 	b.wantFile(configFile, `http: ":80"`)
 
 	b.write(path, "\ufeffhttps:\u00a0“:443”\r\n")
-	b.ok(os.Link(b.path(path), b.path("/clusters"))) // shows what remains on the card after the unlink
+	assert.NoError(b.t, os.Link(b.path(path), b.path("/clusters"))) // shows what remains on the card after the unlink
 	b.boot()
 	if got := b.read(configFile); got != "https: \":443\"\nhttp: \":80\"\n" || strings.Trim(b.read("/clusters"), "\x00") != "" {
 		t.Errorf("installed %q, and left %q", got, b.read("/clusters"))

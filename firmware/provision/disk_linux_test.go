@@ -13,6 +13,7 @@ import (
 	"golang.org/x/sys/unix"
 
 	"shoal/firmware/helper"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 	"shoal/internal/testkit/testenv"
 )
@@ -30,9 +31,7 @@ func startConfined(t *testing.T, dir string) string {
 		t.Cleanup(func() { _ = service.Wait() })
 		_, err = io.ReadFull(ready, make([]byte, 1))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return fmt.Sprintf("/proc/%d/root%s", service.Process.Pid, dir)
 }
 
@@ -41,10 +40,10 @@ func TestRunningNodeSeesRepluggedDisk(t *testing.T) {
 		return
 	}
 	b, disk := newBoard(t), smalldisk.NewDisk(t, 32<<20)
-	b.ok(unix.Mount(b.Root, b.Root, "", unix.MS_BIND, ""))
-	t.Cleanup(func() { b.ok(detachMount(b.Root)) })
-	b.ok(unix.Mount("", b.Root, "", unix.MS_SHARED, ""))
-	b.ok(unix.Mount(b.path(nodeDataDir), b.path(filepath.Dir(recordingsDir)), "", unix.MS_BIND, "")) // as in fstab
+	assert.NoError(b.t, unix.Mount(b.Root, b.Root, "", unix.MS_BIND, ""))
+	t.Cleanup(func() { assert.NoError(b.t, detachMount(b.Root)) })
+	assert.NoError(b.t, unix.Mount("", b.Root, "", unix.MS_SHARED, ""))
+	assert.NoError(b.t, unix.Mount(b.path(nodeDataDir), b.path(filepath.Dir(recordingsDir)), "", unix.MS_BIND, "")) // as in fstab
 	b.bind, b.Run = nil, func(ctx context.Context, name string, args ...string) ([]byte, error) {
 		if name == "lsblk" || name == "chown" { // there is no USB bus, and no user "shoal"
 			return b.run(ctx, name, args...)
@@ -53,27 +52,27 @@ func TestRunningNodeSeesRepluggedDisk(t *testing.T) {
 	}
 	unplug := func() {
 		disk.Unplug()
-		b.ok(os.RemoveAll(b.path("/sys/dev/block")))
+		assert.NoError(b.t, os.RemoveAll(b.path("/sys/dev/block")))
 	}
 	plug := func() {
 		device := disk.Connect()
 		number, err := os.ReadFile("/sys/block/" + filepath.Base(device) + "/dev")
-		b.ok(err)
+		assert.NoError(b.t, err)
 		b.write("/sys/dev/block/"+strings.TrimSpace(string(number)), "")
 		b.connect("", func() string { return strings.Replace(prepared, "/dev/sdd", device, 1) })
 	}
 
 	plug()
 	b.write(diskRequestFile, diskUse)
-	b.ok(b.MountDisk(t.Context(), 0))
+	assert.NoError(b.t, b.MountDisk(t.Context(), 0))
 	seen := startConfined(t, b.path(filepath.Dir(recordingsDir))) + "/recordings"
 	recording, err := os.Create(seen + "/first")
-	b.ok(err)
+	assert.NoError(b.t, err)
 	defer recording.Close()
-	b.ok(recording.Sync())
+	assert.NoError(b.t, recording.Sync())
 	refresh := func(connect, wantDisk bool) {
 		t.Helper()
-		b.ok(b.RefreshDisk(t.Context(), connect))
+		assert.NoError(b.t, b.RefreshDisk(t.Context(), connect))
 		f, err := os.OpenFile(seen+"/first", os.O_WRONLY|os.O_SYNC, 0)
 		if err == nil {
 			defer f.Close()

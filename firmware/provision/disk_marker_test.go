@@ -8,6 +8,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/storage/blob"
+	"shoal/internal/testkit/assert"
 )
 
 func TestNodeExpectsRequestedDisk(t *testing.T) {
@@ -19,7 +20,7 @@ func TestNodeExpectsRequestedDisk(t *testing.T) {
 			t.Error("the next boot would repeat the factory reset")
 		}
 		store, err := blob.Open(b.path(nodeDataDir), blob.DefaultConfig(), b.Log, prometheus.NewRegistry())
-		b.ok(err)
+		assert.NoError(b.t, err)
 		if err := store.Err(); !errors.Is(err, want) {
 			t.Fatalf("after a boot with %q: Err() = %v, want %v", setupFile, err, want)
 		}
@@ -27,7 +28,7 @@ func TestNodeExpectsRequestedDisk(t *testing.T) {
 	}
 	boot("", nil)
 	boot("usb_disk: use", blob.ErrDiskMissing)
-	b.ok(boot("", blob.ErrDiskMissing).ForgetDisk())
+	assert.NoError(b.t, boot("", blob.ErrDiskMissing).ForgetDisk())
 	boot("name: studio", nil)
 	boot("usb_disk: use", blob.ErrDiskMissing)
 	b.connect("", func() string { return prepared })
@@ -44,7 +45,7 @@ func TestNodeExpectsRequestedDisk(t *testing.T) {
 func TestDiskMarkerFollowsNoLink(t *testing.T) {
 	b := newBoard(t)
 	const target = systemDir + "/target"
-	b.ok(os.Symlink(b.path(target), b.path(diskMarkerFile)))
+	assert.NoError(b.t, os.Symlink(b.path(target), b.path(diskMarkerFile)))
 	b.write(setupPath, "usb_disk: use")
 	b.boot()
 	b.wantMissing(target, errorsPath)

@@ -7,6 +7,8 @@ import (
 	"sync"
 	"testing"
 	"testing/synctest"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestDiskRequests(t *testing.T) {
@@ -29,7 +31,7 @@ func TestDiskRequests(t *testing.T) {
 			b := newBoard(t)
 			b.connect("", func() string { return tc.disks })
 			disks, err := b.listDisks(t.Context())
-			b.ok(err)
+			assert.NoError(b.t, err)
 			if len(disks) != strings.Count(tc.disks, `"usb"`) {
 				t.Fatalf("listed %+v, want neither the boot disk nor an internal one", disks)
 			}
@@ -49,7 +51,7 @@ func TestFailedDiskSetupChangesNothing(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			b := newBoard(t)
 			b.connect("", func() string { return disk })
-			b.ok(os.MkdirAll(b.path("/dev/sdc"), 0o700)) // cannot be written
+			assert.NoError(b.t, os.MkdirAll(b.path("/dev/sdc"), 0o700)) // cannot be written
 			s := NewService(b.System, DefaultTiming())
 			ctx, cancel := context.WithCancel(t.Context())
 			var running sync.WaitGroup
@@ -58,12 +60,12 @@ func TestFailedDiskSetupChangesNothing(t *testing.T) {
 			running.Go(func() { _ = s.Run(ctx) })
 
 			disks, err := b.listDisks(ctx)
-			b.ok(err)
+			assert.NoError(b.t, err)
 			_, err = s.requestDisk(ctx, DiskRequest{ID: disks[0].ID, Erase: !disks[0].Prepared})
-			b.ok(err)
+			assert.NoError(b.t, err)
 			synctest.Wait()
 			status, err := s.diskStatus(ctx, struct{}{})
-			b.ok(err)
+			assert.NoError(b.t, err)
 			if status.Busy || !strings.Contains(status.Error, want) {
 				t.Errorf("got %+v, want the error %q", status, want)
 			}

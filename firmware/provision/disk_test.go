@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/storage/blob"
+	"shoal/internal/testkit/assert"
 )
 
 // Entries in the output of lsblk.
@@ -53,7 +54,7 @@ func TestChooseDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				b, start := newBoard(t), time.Now()
-				b.ok(b.writeOrRemove(diskRequestFile, tc.request, 0o600))
+				assert.NoError(b.t, b.writeOrRemove(diskRequestFile, tc.request, 0o600))
 				b.connect("", func() string {
 					if tc.later != "" && time.Since(start) > 5*time.Second {
 						return tc.later
@@ -96,14 +97,14 @@ func TestDiskHidesNoRecording(t *testing.T) {
 		b.write(recordingsDir+"/"+secondRecording+"/end", "continued")
 		return nil
 	}
-	b.ok(b.MountDisk(t.Context(), 0))
+	assert.NoError(b.t, b.MountDisk(t.Context(), 0))
 	spool := filepath.Join(filepath.Dir(recordingsDir), blob.SpoolDir)
 	b.wantFile(spool+"/"+firstRecording+"/media", "first")
 	b.wantFile(spool+"/"+secondRecording+"/start", "second")
 	b.wantFile(spool+"/"+secondRecording+"/end", "continued")
-	b.ok(os.Remove(b.path(recordingsDir))) // fails unless it is empty
+	assert.NoError(b.t, os.Remove(b.path(recordingsDir))) // fails unless it is empty
 
-	b.ok(os.Symlink(b.path(systemDir), b.path(recordingsDir)))
+	assert.NoError(b.t, os.Symlink(b.path(systemDir), b.path(recordingsDir)))
 	if b.MountDisk(t.Context(), 0) == nil || b.coverCard(b.path(diskMount)) == nil {
 		t.Error("the disk was mounted over the target of a link")
 	}

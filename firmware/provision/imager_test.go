@@ -7,6 +7,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -56,7 +58,7 @@ func TestImagerFiles(t *testing.T) {
 			b := newBoard(t)
 			for name, content := range files {
 				b.write(cardDir+"/"+name, content)
-				b.ok(os.Link(b.path(cardDir, name), b.path(name))) // shows what remains after the unlink
+				assert.NoError(b.t, os.Link(b.path(cardDir, name), b.path(name))) // shows what remains after the unlink
 			}
 			if got := b.boot(); !reflect.DeepEqual(got, want) {
 				t.Fatalf("got %+v, want %+v\n%s", got, want, b.read(errorsPath))

@@ -4,13 +4,13 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestKeepListeners(t *testing.T) {
 	text, err := os.ReadFile("../../deploy/shoal.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	const srt, rtsp = `srt: ":8890" ` + installerComment + ":8890", `rtsp: ":8554" ` + installerComment + ":8554"
 	sample := string(text)
 	image := strings.NewReplacer("\nhttp: \":8080\"", "\nhttp: \":80\"", "\nsrt: \"\"", "\n"+srt, "\nrtsp: \"\"", "\n"+rtsp).Replace(sample)

@@ -4,6 +4,8 @@ import (
 	"os"
 	"testing"
 	"testing/synctest"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestFactoryResetDuringTrial(t *testing.T) {
@@ -19,7 +21,7 @@ func TestFactoryResetDuringTrial(t *testing.T) {
 		b.wantMissing(data)
 		b.write(data, "new schema")
 		_, err := s.finishTask(taskResult{Task: taskPassword})
-		b.ok(err)
+		assert.NoError(b.t, err)
 		s.reconcile(t.Context())
 		return b, s
 	}
@@ -72,11 +74,11 @@ func TestFactoryResetErasesBackups(t *testing.T) {
 		b.write(backup, "secret")
 		b.write(video, "media")
 		b.write(list, "withdrawals")
-		b.ok(os.Link(b.path(backup), b.path("/blocks"))) // shows what remains after the unlink
+		assert.NoError(b.t, os.Link(b.path(backup), b.path("/blocks"))) // shows what remains after the unlink
 		reset := func(disks, more string) {
 			b.connect("", func() string { return disks })
 			b.write(setupPath, "factory_reset: yes\n"+more)
-			b.ok(b.Boot(t.Context()))
+			assert.NoError(b.t, b.Boot(t.Context()))
 		}
 
 		reset(prepared, "usb_disk: use") // the disk comes from another board, for a restore

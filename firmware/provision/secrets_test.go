@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/text/encoding/unicode"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMistakeLeavesNoSecret(t *testing.T) {
@@ -52,7 +54,7 @@ func TestMaskKeepsEncoding(t *testing.T) {
 	b := newBoard(t)
 	encode := func(text string) string {
 		encoded, err := unicode.UTF16(unicode.LittleEndian, unicode.UseBOM).NewEncoder().String(text)
-		b.ok(err)
+		assert.NoError(b.t, err)
 		return encoded
 	}
 	b.write(setupPath, encode("wifi_nmae: Café\r\nwifi_password: sécret12\r\n"))

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/internal/testkit/assert"
 )
 
 var (
@@ -34,7 +35,7 @@ type runningBoard struct {
 func withService(t *testing.T, n Network, interfaces []Interface, f func(runningBoard)) {
 	synctest.Test(t, func(t *testing.T) {
 		b := newBoard(t)
-		b.ok(b.saveState(state{Network: n}))
+		assert.NoError(b.t, b.saveState(state{Network: n}))
 		b.boot()
 		b.interfaces = interfaces
 		s := NewService(b.System, DefaultTiming())
@@ -132,7 +133,7 @@ func TestDNSFollowsAccessPoint(t *testing.T) {
 		}
 		change := func(n Network) {
 			_, err := b.set(NetworkChange{Network: n})
-			b.ok(err)
+			assert.NoError(b.t, err)
 		}
 		b.after(time.Minute, WiFiIdle)
 		b.staysQuiet(WiFiIdle)
@@ -168,7 +169,7 @@ func TestWrongWiFiPassword(t *testing.T) {
 		corrected := hall
 		corrected.WiFi.Password = "the right one"
 		_, err := b.set(NetworkChange{Network: corrected})
-		b.ok(err)
+		assert.NoError(b.t, err)
 		b.after(time.Second, WiFiAccessPoint) // the reply is still on its way
 		b.after(2*time.Second, WiFiConnecting, "systemctl restart "+supplicantUnit)
 		b.wantFile(supplicantFile, preSharedKey("Hall", "the right one"))
@@ -218,7 +219,7 @@ func TestChangeThatLocksOutIsReverted(t *testing.T) {
 	withService(t, hall, []Interface{wlanUp}, func(b runningBoard) {
 		b.after(time.Minute, WiFiConnected)
 		_, err := b.set(NetworkChange{Network: Network{WiFi: WiFi{Name: "Hall", Password: "mistyped"}, AccessPoint: AccessPoint{Mode: AccessPointOff}}})
-		b.ok(err)
+		assert.NoError(b.t, err)
 		b.after(applyDelay+time.Second, WiFiConnected, "restart "+supplicantUnit)
 		b.plug(wlan)
 		b.after(time.Minute, WiFiConnecting, "restart "+supplicantUnit)
@@ -238,7 +239,7 @@ func TestSetNetwork(t *testing.T) {
 		b.staysQuiet(WiFiConnected)
 
 		status, err := b.set(NetworkChange{Network: Network{Name: "studio", WiFi: WiFi{Name: "Hall"}, DNS: []string{"192.168.1.2"}}, KeepWiFiPassword: true})
-		b.ok(err)
+		assert.NoError(b.t, err)
 		if strings.Contains(fmt.Sprint(status), "secret") || !status.HasWiFiPassword || status.Network.AccessPoint.Mode != AccessPointAuto ||
 			!slices.EqualFunc(status.Interfaces, []string{"eth0", "wlan0"}, func(i Interface, name string) bool { return i.Name == name }) {
 			t.Errorf("status: %+v", status)
@@ -285,7 +286,7 @@ func TestWrongStaticAddress(t *testing.T) {
 			next := static
 			next.Name = "studio"
 			_, err := b.set(NetworkChange{Network: next})
-			b.ok(err)
+			assert.NoError(b.t, err)
 			b.after(time.Minute, WiFiAbsent, "ip neighbor replace 192.168.1.1")
 			kept := strings.Contains(b.read(stateFile), "studio")
 			logged := strings.Contains(b.read(logPath), "gateway 192.168.1.1 did not answer")

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -43,7 +45,7 @@ func newBoard(t *testing.T) *board {
 		return err
 	}
 	for _, dir := range []string{cardDir, systemDir, nodeDataDir, filepath.Dir(recordingsDir)} {
-		b.ok(os.MkdirAll(b.path(dir), 0o700))
+		assert.NoError(b.t, os.MkdirAll(b.path(dir), 0o700))
 	}
 	b.write("/proc/meminfo", "MemTotal:         471040 kB\nMemFree:          300000 kB\n")
 	b.write("/proc/sys/kernel/hostname", "localhost")
@@ -75,17 +77,10 @@ func (b *board) takeCommands() string {
 	return all
 }
 
-func (b *board) ok(err error) {
-	b.t.Helper()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-}
-
 func (b *board) write(name, content string) {
 	b.t.Helper()
-	b.ok(os.MkdirAll(filepath.Dir(b.path(name)), 0o700))
-	b.ok(os.WriteFile(b.path(name), []byte(content), 0o600))
+	assert.NoError(b.t, os.MkdirAll(filepath.Dir(b.path(name)), 0o700))
+	assert.NoError(b.t, os.WriteFile(b.path(name), []byte(content), 0o600))
 }
 
 // read returns "" for a missing file.
@@ -115,9 +110,9 @@ func (b *board) wantMissing(names ...string) {
 // boot returns the stored state after a boot.
 func (b *board) boot() state {
 	b.t.Helper()
-	b.ok(os.RemoveAll(b.path("/run")))
-	b.ok(b.Boot(b.t.Context()))
+	assert.NoError(b.t, os.RemoveAll(b.path("/run")))
+	assert.NoError(b.t, b.Boot(b.t.Context()))
 	st, err := b.loadState()
-	b.ok(err)
+	assert.NoError(b.t, err)
 	return st
 }

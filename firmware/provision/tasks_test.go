@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/firmware/helper"
+	"shoal/internal/testkit/assert"
 )
 
 // unreachableCluster is a Node whose first attempts to join fail.
@@ -41,7 +42,7 @@ func TestTasksAreRetriedAndRunOnce(t *testing.T) {
 	runner := TaskRunner{Helper: serveTasks(t, b), Node: &node, Log: b.Log}
 	for _, want := range []bool{true, false} {
 		tasks, err := runner.Fetch(t.Context())
-		b.ok(err)
+		assert.NoError(b.t, err)
 		if joined := runner.Run(t.Context(), tasks); joined != want {
 			t.Errorf("joined: got %t, want %t", joined, want)
 		}
@@ -57,7 +58,7 @@ func TestTasksAreRetriedAndRunOnce(t *testing.T) {
 // serveTasks runs the helper of a board that has booted.
 func serveTasks(t *testing.T, b *board) *helper.Client {
 	dir, err := os.MkdirTemp("", "helper") // t.TempDir is too long for a socket
-	b.ok(err)
+	assert.NoError(b.t, err)
 	socket, mux := filepath.Join(dir, "socket"), http.NewServeMux()
 	service := NewService(b.System, DefaultTiming())
 	service.Register(mux)
@@ -92,7 +93,7 @@ func TestRelayTask(t *testing.T) {
 		runner := TaskRunner{Helper: serveTasks(t, b), Log: b.Log, Relay: &got}
 		for _, restart := range []bool{true, false} {
 			tasks, err := runner.Fetch(t.Context())
-			b.ok(err)
+			assert.NoError(b.t, err)
 			if changed := runner.RunRelayTask(t.Context(), tasks); changed != restart {
 				t.Errorf("%q: changed is %t, want %t", text, changed, restart)
 			}

@@ -6,14 +6,14 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // testdata/bootstate is the output of U-Boot's "mkenvimage -p 0 -s 512".
 func TestBootStateFormat(t *testing.T) {
 	sector, err := os.ReadFile("testdata/bootstate")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := bootState{"BOOT_ORDER=A B", "BOOT_A_LEFT=0", "BOOT_B_LEFT=9"}
 	if got := parseBootState(sector); !slices.Equal(got, want) || got.nextSlot() != "B" {
 		t.Errorf("state is %q and starts %q, want %q and B", got, got.nextSlot(), want)

@@ -16,6 +16,7 @@ import (
 
 	"shoal/firmware/helper"
 	"shoal/firmware/update"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 	"shoal/internal/testkit/updatetest"
 )
@@ -36,13 +37,6 @@ func newFixture(t *testing.T, intercept func(ctx context.Context, command string
 	return f
 }
 
-func (f *fixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
-
 func (f *fixture) wantCode(err error, code string) {
 	f.Helper()
 	if e, ok := errors.AsType[*helper.Error](err); !ok || e == nil || e.Code != code {
@@ -57,8 +51,8 @@ func (f *fixture) send(bundle []byte) (update.Bundle, error) {
 func (f *fixture) startInstall() {
 	f.Helper()
 	b, err := f.send(f.bundle)
-	f.must(err)
-	f.must(f.Client().Install(f.Context(), "attempt", b.SHA256))
+	assert.NoError(f, err)
+	assert.NoError(f, f.Client().Install(f.Context(), "attempt", b.SHA256))
 }
 
 // installAndShutDown returns when the helper has requested the reboot.
@@ -66,14 +60,14 @@ func (f *fixture) installAndShutDown() {
 	f.Helper()
 	f.startInstall()
 	f.AwaitState(update.Installed)
-	f.must(f.Client().Reboot(f.Context()))
+	assert.NoError(f, f.Client().Reboot(f.Context()))
 	f.AwaitReboot()
 }
 
 func (f *fixture) reportUntil(state update.State, problem string) {
 	f.Helper()
 	f.Await(string(state), func(s update.Status) bool {
-		f.must(f.Client().Report(f.Context(), update.Health{Instance: "one", Problem: problem}))
+		assert.NoError(f, f.Client().Report(f.Context(), update.Health{Instance: "one", Problem: problem}))
 		return s.Last.State == state
 	})
 }
@@ -95,7 +89,7 @@ func (f *fixture) want(version string, state update.State, code string) update.S
 func (f *fixture) wantFiles(want ...string) {
 	f.Helper()
 	entries, err := os.ReadDir(f.Dir)
-	f.must(err)
+	assert.NoError(f, err)
 	var got []string
 	for _, e := range entries {
 		got = append(got, e.Name())
@@ -143,14 +137,14 @@ func TestStoredBundle(t *testing.T) {
 	f := newFixture(t, nil)
 	c, ctx := f.Client(), t.Context()
 	b, err := f.send(f.bundle)
-	f.must(err)
+	assert.NoError(f, err)
 	if want := (update.Bundle{Version: "2", Board: "pi", Size: int64(len(f.bundle)), SHA256: fmt.Sprintf("%x", sha256.Sum256(f.bundle))}); b != want {
 		t.Errorf("bundle is %+v, want %+v", b, want)
 	}
 	_, err = f.send([]byte("a wrong file does not replace it"))
 	f.wantCode(err, update.CodeNotBundle)
 	r, err := c.Export(ctx, b.SHA256)
-	f.must(err)
+	assert.NoError(f, err)
 	defer r.Close()
 	if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, f.bundle) {
 		t.Errorf("exported %d of %d bytes: %v", len(got), len(f.bundle), err)
@@ -160,12 +154,12 @@ func TestStoredBundle(t *testing.T) {
 	f.wantCode(c.Install(ctx, "attempt", "another checksum"), update.CodeNoBundle)
 	f.wantCode(c.Reboot(ctx), helper.CodeInvalid)
 	f.wantCode(c.Cancel(ctx), helper.CodeInvalid)
-	f.must(c.Discard(ctx))
+	assert.NoError(f, c.Discard(ctx))
 	f.wantFiles()
 
 	_, err = f.send(f.bundle)
-	f.must(err)
-	f.must(os.WriteFile(filepath.Join(f.Dir, ".attempt.json.123"), nil, 0o600))
+	assert.NoError(f, err)
+	assert.NoError(f, os.WriteFile(filepath.Join(f.Dir, ".attempt.json.123"), nil, 0o600))
 	f.Boot()
 	f.wantFiles()
 	f.wantCode(c.Install(ctx, "attempt", b.SHA256), update.CodeNoBundle)
@@ -204,7 +198,7 @@ func TestCommit(t *testing.T) {
 	f.want("1", update.Installed, "")
 	f.StartHelper()
 	f.want("1", update.Installed, "")
-	f.must(f.Client().Reboot(t.Context()))
+	assert.NoError(f, f.Client().Reboot(t.Context()))
 	f.AwaitReboot()
 
 	f.Boot()
@@ -249,7 +243,7 @@ func TestFailedAndCanceledInstall(t *testing.T) {
 	}
 	f.startInstall()
 	f.AwaitState(update.Installed)
-	f.must(f.Client().Cancel(t.Context()))
+	assert.NoError(f, f.Client().Cancel(t.Context()))
 	f.AwaitState(update.Canceled)
 	f.Boot()
 	f.want("1", update.Canceled, "")
@@ -293,16 +287,16 @@ func TestPowerCuts(t *testing.T) {
 		f.Boot()
 		path := filepath.Join(f.Dir, "attempt.json")
 		onTrial, err := os.ReadFile(path)
-		f.must(err)
+		assert.NoError(f, err)
 		f.reportUntil(update.Committed, "")
-		f.must(os.WriteFile(path, onTrial, 0o600))
+		assert.NoError(f, os.WriteFile(path, onTrial, 0o600))
 		f.Boot()
 		f.want("2", update.Committed, "")
 	})
 	t.Run("damaged record", func(t *testing.T) {
 		f := newFixture(t, nil)
 		f.installAndShutDown()
-		f.must(os.WriteFile(filepath.Join(f.Dir, "attempt.json"), []byte(`{"sta`), 0o600))
+		assert.NoError(f, os.WriteFile(filepath.Join(f.Dir, "attempt.json"), []byte(`{"sta`), 0o600))
 		f.Boot()
 		f.reportUntil(update.Committed, "")
 	})

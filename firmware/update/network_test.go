@@ -7,6 +7,7 @@ import (
 
 	"shoal/firmware/provision"
 	"shoal/firmware/update"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/updatetest"
 )
 
@@ -56,9 +57,7 @@ func TestTrialChecksNetwork(t *testing.T) {
 		}
 		board.Boot()
 		last := board.Await("the trial ends", func(s update.Status) bool {
-			if err := board.Client().Report(t.Context(), update.Health{Instance: "one"}); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, board.Client().Report(t.Context(), update.Health{Instance: "one"}))
 			return !s.Last.State.Active()
 		}).Last
 		if (last.State == update.Committed) != (tt.problem == "") || last.Error != nil && !strings.Contains(last.Error.Message, tt.problem) {

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -105,9 +106,7 @@ func newRecorder(onPacket func()) (*recorder, Target) {
 func testPlan(t *testing.T) commandPlan {
 	testenv.Program(t, "ffmpeg")
 	file := filepath.Join(t.TempDir(), "device")
-	if err := os.WriteFile(file, nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, nil, 0o644))
 	return commandPlan{
 		Setting: Setting{Height: 90, FrameRate: 10}, encoder: ffmpeg.Software(),
 		audio: &Device{Name: "Card", files: []string{file}, card: 31},

@@ -4,6 +4,7 @@ import (
 	"encoding/json"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/rpctest"
 )
 
@@ -15,8 +16,6 @@ func TestDevicesWireFormat(t *testing.T) {
 		t.Errorf("got %s, %v", text, err)
 	}
 	local, err := json.Marshal(localDevices())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	rpctest.CheckHandler(t, ServeDevices, "", string(local)+"\n")
 }

@@ -15,6 +15,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -37,9 +38,7 @@ func start(t *testing.T, in Input) (*Stream, *[]ingest.Packet) {
 	testenv.Program(t, "ffmpeg")
 	var packets []ingest.Packet
 	s, err := converter.Start(t.Context(), in, func(p ingest.Packet) { packets = append(packets, p) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = s.Close() })
 	return s, &packets
 }
@@ -57,9 +56,7 @@ func beeps(t *testing.T, packets []ingest.Packet) (times []time.Duration) {
 		})
 	}
 	stream, err := adts.Marshal()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pcm := runFFmpeg(t, stream, "-f aac -i - -ac 1 -f s16le -")
 	quiet := 0
 	for i := range len(pcm) / 2 {
@@ -112,14 +109,10 @@ func TestSamplesStayOnTheSourceClock(t *testing.T) {
 					copies = 2
 				}
 				for range copies {
-					if err := s.WriteSamples(ms(10_000+at+i%2*4), data); err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, s.WriteSamples(ms(10_000+at+i%2*4), data))
 				}
 			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.Close())
 			checkBeeps(t, beeps(t, *packets), 10*time.Millisecond, 10.5, 11.5, 12.5, 13.5)
 		})
 	}
@@ -137,13 +130,9 @@ func TestFramesStayOnTheSourceClock(t *testing.T) {
 				if i >= 35 && i < 40 {
 					continue
 				}
-				if err := s.WriteFrame(int64(480_000+i*tc.samples), tc.samples, frames[i*tc.size:][:tc.size]); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, s.WriteFrame(int64(480_000+i*tc.samples), tc.samples, frames[i*tc.size:][:tc.size]))
 			}
-			if err := s.Close(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.Close())
 			checkBeeps(t, beeps(t, *packets), 20*time.Millisecond, 10.5, 11.5, 12.5)
 		})
 	}
@@ -179,14 +168,11 @@ func TestChainedOgg(t *testing.T) {
 	s, packets := start(t, Input{Format: "ogg"})
 	for _, link := range []string{":s=44100 -ac 2", ":s=22050 -ac 1", ":s=48000 -ac 2 -q:a 7"} {
 		for piece := range slices.Chunk(clips.Encode(t, beepSource+link+" -t 1 -c:a libvorbis -f ogg -"), 1000) {
-			if _, err := s.Write(piece); err != nil {
-				t.Fatal(err)
-			}
+			_, err := s.Write(piece)
+			assert.NoError(t, err)
 		}
 	}
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Close())
 	checkBeeps(t, beeps(t, *packets), 50*time.Millisecond, 0.5, 1.5, 2.5)
 }
 
@@ -214,9 +200,7 @@ func TestRestartStaysOnTheSourceClock(t *testing.T) {
 	raw := clips.Encode(t, beepSource+":s=8000 -t 2 -f mulaw -")
 	s, packets := start(t, Input{"mulaw", 8000, 1})
 	write := func(pts int64, samples []byte) {
-		if err := s.WriteSamples(pts, samples); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.WriteSamples(pts, samples))
 	}
 	// await sends silence, a little at a time, until done is true.
 	var pts int64
@@ -231,9 +215,7 @@ func TestRestartStaysOnTheSourceClock(t *testing.T) {
 	testenv.KillChild(t, "ffmpeg")
 	await(func() bool { return s.input != first })
 	write(pts, raw)
-	if err := s.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Close())
 	resumed := float64(pts) / 8000
 	checkBeeps(t, beeps(t, *packets), 10*time.Millisecond, resumed+0.5, resumed+1.5)
 }
@@ -253,9 +235,7 @@ func TestRestartsAreLimited(t *testing.T) {
 func TestDelay(t *testing.T) {
 	s, packets := start(t, Input{"mulaw", 8000, 1})
 	// Too few samples for a frame, so nothing is emitted before the second write.
-	if err := errors.Join(s.WriteSamples(0, make([]byte, 80)), s.WriteSamples(80_000, make([]byte, 8000)), s.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(s.WriteSamples(0, make([]byte, 80)), s.WriteSamples(80_000, make([]byte, 8000)), s.Close()))
 	if first, last := (*packets)[1], (*packets)[len(*packets)-1]; first.Delay != 10*time.Second || last.Delay != 0 {
 		t.Errorf("the delays are %v and %v, want 10 s and 0", first.Delay, last.Delay)
 	}
@@ -266,9 +246,7 @@ func TestQueueHoldsSecondsOfShortPackets(t *testing.T) {
 	for _, samples := range []int{240, 960} {
 		s := &Stream{declared: true, clock: newClock(in, Output{OutputRate, 2}), input: make(chan []byte, rawQueueLength)} // ffmpeg has not started
 		for pts := 0; pts < 10*in.SampleRate; pts += samples {
-			if err := s.WriteSamples(int64(pts), make([]byte, 4*samples)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.WriteSamples(int64(pts), make([]byte, 4*samples)))
 		}
 		if got := len(s.input) * samples / in.SampleRate; got != 5 {
 			t.Errorf("packets of %d samples: %d s are queued, want 5", samples, got)
@@ -280,9 +258,7 @@ func TestQueueCountsInsertedSilence(t *testing.T) {
 	in := Input{"s16be", 8000, 1}
 	s := &Stream{declared: true, clock: newClock(in, Output{OutputRate, 2}), input: make(chan []byte, rawQueueLength)}
 	for n := range int64(rawQueueLength) {
-		if err := s.WriteSamples(n*int64(in.SampleRate)/5, make([]byte, 2)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.WriteSamples(n*int64(in.SampleRate)/5, make([]byte, 2)))
 	}
 	if got := len(s.input); got > inputQueueLength {
 		t.Errorf("%d packets of 0.2 s are queued, want at most %d", got, inputQueueLength)

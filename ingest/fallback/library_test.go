@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/testkit/assert"
 )
 
 func TestPrivacy(t *testing.T) {
@@ -22,9 +23,7 @@ func TestPrivacy(t *testing.T) {
 	l := Library{c, lists, tracks.New(db, db), new(playout.Cache)}
 	must := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	users := map[string]catalog.User{}
 	for _, name := range []string{"root", "alice", "bob"} {

@@ -12,6 +12,7 @@ import (
 	"shoal/ingest/normalize"
 	"shoal/internal/media"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 )
 
 type unitCounter int
@@ -22,9 +23,7 @@ func (c *unitCounter) Unit(media.Unit) error { *c++; return nil }
 // demoFile returns eight seconds of the demo clip as an FLV file.
 func demoFile(t *testing.T, transforms ...encoder.Transform) io.Reader {
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b := []byte("FLV\x01\x05\x00\x00\x00\x09\x00\x00\x00\x00")
 	for p := range encoder.Apply(clip.Loop(), append(transforms, encoder.Until(8*time.Second))...) {
 		b = binary.BigEndian.AppendUint32(b, uint32(p.Type)<<24|uint32(len(p.Data)))

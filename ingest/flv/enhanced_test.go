@@ -14,6 +14,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/media"
 	flvfile "shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 )
 
 func fixtureTags(t testing.TB, name string) (tags []flvfile.Tag) {
@@ -27,9 +28,7 @@ func fixtureTags(t testing.TB, name string) (tags []flvfile.Tag) {
 			return nil
 		})
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return tags
 }
 
@@ -60,9 +59,8 @@ func TestEnhancedFiles(t *testing.T) {
 			if tt.noHeaders && tag.Data[0] == 0x90 {
 				continue
 			}
-			if packets, err = p.appendTag(packets, tag); err != nil {
-				t.Fatal(err)
-			}
+			packets, err = p.appendTag(packets, tag)
+			assert.NoError(t, err)
 		}
 		codecs, frames, keys := map[string]media.Codec{}, map[string]int{}, map[string]int{}
 		for _, p := range packets {

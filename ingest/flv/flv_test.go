@@ -13,6 +13,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/amf0"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -202,15 +203,11 @@ func TestSameCodec(t *testing.T) {
 	var p Parser
 	tag := unhex("af00" + asc)
 	first, _, err := p.Audio(tag, 0, time.Time{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	tag[2] = 0x12 // the parser must not retain the caller's buffer
 	tag[3] = 0x10
 	other, _, err := p.Audio(tag, 0, time.Time{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	again, _, err := p.Audio(unhex("af001210"), 0, time.Time{})
 	if err != nil || first.Codec == other.Codec || other.Codec != again.Codec {
 		t.Fatalf("%v, %v, %v, %v", first.Codec, other.Codec, again.Codec, err)
@@ -220,9 +217,8 @@ func TestSameCodec(t *testing.T) {
 // TestNoCopy checks that a frame with 4-byte lengths is not copied.
 func TestNoCopy(t *testing.T) {
 	var p Parser
-	if _, _, err := p.Video(unhex("1700000000"+avcC), 0, time.Time{}); err != nil {
-		t.Fatal(err)
-	}
+	_, _, err := p.Video(unhex("1700000000"+avcC), 0, time.Time{})
+	assert.NoError(t, err)
 	body := unhex("1701000000 00000001 65")
 	got, _, err := p.Video(body, 0, time.Time{})
 	if err != nil || &got.Data[0] != &body[5] {
@@ -293,9 +289,8 @@ func FuzzVideo(f *testing.F) {
 		var p Parser
 		record := unhex("1700000000" + avcC)
 		record[9] = record[9]&^3 | size&3
-		if _, _, err := p.Video(record, 0, time.Time{}); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := p.Video(record, 0, time.Time{})
+		assert.NoError(t, err)
 		got, ok, err := p.Video(b, 0, time.Time{})
 		if ok && err != nil || ok && got.Codec == nil && len(got.Data) == 0 || len(got.Data) > len(b)+4*maxUnits {
 			t.Fatalf("got %v, %v, %v", got, ok, err)
@@ -309,9 +304,8 @@ func FuzzAudio(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
 		var p Parser
-		if _, _, err := p.Audio(unhex("af00"+asc), 0, time.Time{}); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := p.Audio(unhex("af00"+asc), 0, time.Time{})
+		assert.NoError(t, err)
 		got, ok, err := p.Audio(b, 0, time.Time{})
 		if ok && err != nil || ok && got.Codec == nil && len(got.Data) == 0 || len(got.Data) > len(b) {
 			t.Fatalf("got %v, %v, %v", got, ok, err)

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/media/amf0"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -554,9 +555,8 @@ func TestTick(t *testing.T) {
 			c.in.w, c.handshakeLeft, c.in.totalBytes = 0, 0, tt.received // as after the handshake
 			time.Sleep(7 * time.Millisecond)
 			go func() { _, _ = c.Read(make([]byte, 100)) }()
-			if _, err := client.Write(make([]byte, 1)); err != nil {
-				t.Fatal(err)
-			}
+			_, err := client.Write(make([]byte, 1))
+			assert.NoError(t, err)
 			if got := time.Since(began); got != tt.want {
 				t.Errorf("%s: read after %v, want %v", tt.name, got, tt.want)
 			}

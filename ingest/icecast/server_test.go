@@ -26,6 +26,7 @@ import (
 	"shoal/internal/media/mpegaudio"
 	"shoal/internal/media/ogg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -92,17 +93,13 @@ func exchangeWithStation(t *testing.T, request string, format mpegaudio.Format) 
 		Listeners: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { fmt.Fprint(w, "listen ", r.URL.Path) }),
 	})
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ctx, stop := context.WithCancel(t.Context())
 	defer stop()
 	served := make(chan error)
 	go func() { served <- server.Serve(ctx, l) }()
 	conn, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer conn.Close()
 	go func() {
 		_, _ = io.WriteString(conn, request)

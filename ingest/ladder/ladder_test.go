@@ -19,6 +19,7 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -57,13 +58,9 @@ func clip(t testing.TB, options string) (packets []ingest.Packet) {
 	out := clips.Encode(t, "-f lavfi -i "+options+" -f mp4 -movflags delay_moov+default_base_moof+frag_keyframe -")
 	var header fmp4.Init
 	var parts fmp4.Parts
-	if err := errors.Join(header.Unmarshal(bytes.NewReader(out)), parts.Unmarshal(out)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(header.Unmarshal(bytes.NewReader(out)), parts.Unmarshal(out)))
 	c, err := codec.FromSampleEntry(header.Tracks[0].Codec)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	timescale := header.Tracks[0].TimeScale
 	dts := 5000 * int64(timescale)
 	packets = []ingest.Packet{{Kind: media.Video, Codec: c, Timescale: timescale, DTS: dts, PTS: dts}}
@@ -128,9 +125,7 @@ func (s *session) receive(p ingest.Packet) error {
 
 func (s *session) send(t testing.TB, packets []ingest.Packet) {
 	for _, p := range packets {
-		if err := s.normalizer.Packet(p); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.normalizer.Packet(p))
 		s.Drain(s.receive)
 	}
 }

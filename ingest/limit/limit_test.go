@@ -16,6 +16,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
+	"shoal/internal/testkit/assert"
 )
 
 type recorder struct {
@@ -107,9 +108,7 @@ func TestSessionLimits(t *testing.T) {
 		cfg := DefaultConfig()
 		c := connect(t, newLimiter(cfg), 1, nil)
 		s, err := c.Open(t.Context(), broadcast.Request{Key: "key"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		second := ingest.Packet{Data: make([]byte, cfg.MaxBitRate/8)}
 		for range 60 {
 			time.Sleep(time.Second)

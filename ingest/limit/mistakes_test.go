@@ -6,15 +6,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMistakes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New("srt", DefaultConfig(), nil, slog.New(slog.DiscardHandler), nil)
 		p, err := l.AdmitWithoutTimeout(netip.MustParseAddrPort("192.0.2.1:1"), func() {})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer p.Release()
 		p.Refuse("too_many", ErrTooMany)
 		if m, ok := l.Mistakes.Latest(); ok {

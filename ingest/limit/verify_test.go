@@ -7,15 +7,15 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestWrongPassphrasesAreThrottled(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := New("test", DefaultConfig(), nil, slog.New(slog.DiscardHandler), nil)
 		p, err := l.Admit(netip.MustParseAddrPort("192.0.2.1:1"), func() {})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer p.Release()
 		start := time.Now()
 		for range wrongKeyBurst + 1 {

@@ -10,6 +10,7 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/flv"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -48,9 +49,7 @@ func encode(t *testing.T, args string) (ingest.Announcement, []ingest.Packet) {
 		case 18:
 			a, _, err = flv.Metadata(body)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if ok {
 			if p.Codec == nil && start < 0 {
 				start = int64(ms)

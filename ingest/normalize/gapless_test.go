@@ -11,6 +11,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -54,9 +55,7 @@ func (c soundCard) play(t *testing.T) *syncMeter {
 	send := func(p ingest.Packet, captured, jitter float64) {
 		p.Time = uint32(math.Round(1000 + max(captured+jitter, 0)))
 		p.Arrival = startTime.Add(time.Duration(captured * float64(time.Millisecond)))
-		if err := n.Packet(p); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.Packet(p))
 	}
 	send(ingest.Packet{Kind: media.Video, Codec: h264(t, avcC320)}, 0, 0)
 	send(ingest.Packet{Kind: media.Audio, Codec: c.codec}, 0, 0)

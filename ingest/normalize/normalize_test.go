@@ -12,6 +12,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 var audioAndVideo = &ingest.Announcement{Video: true, Audio: true}
@@ -182,9 +183,7 @@ func TestStart(t *testing.T) {
 				n.Announce(*tc.announce)
 			}
 			for i, p := range tc.packets {
-				if err := n.Packet(p); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, n.Packet(p))
 				if len(r.runs) == 0 {
 					continue
 				}
@@ -373,9 +372,7 @@ func TestSinkFails(t *testing.T) {
 	r := &recorder{t: t, err: errors.New("superseded")}
 	n := New(r, Config{})
 	n.Announce(ingest.Announcement{Video: true})
-	if err := n.Packet(ps[0]); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Packet(ps[0]))
 	if err := n.Packet(ps[1]); !errors.Is(err, r.err) {
 		t.Errorf("the error is %v", err)
 	}

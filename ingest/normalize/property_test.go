@@ -11,6 +11,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // hugeFrame is a 1 MB video frame. It is shared because allocating it costs more than the tests
@@ -82,9 +83,7 @@ func check(t *testing.T, a *ingest.Announcement, ps []ingest.Packet) *recorder {
 	units := func() uint64 { return n.stats.Video.Units + n.stats.Audio.Units }
 	for i, p := range ps {
 		before := units()
-		if err := n.Packet(p); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.Packet(p))
 		for _, q := range []*queue{&n.startQueue, &n.audio.held} {
 			sum := 0
 			for _, s := range q.samples {
@@ -177,9 +176,7 @@ func TestMetrics(t *testing.T) {
 	n.Announce(*audioAndVideo)
 	ps := without(source{fps: 25, rate: 48000, length: 4 * time.Second}.packets(t), media.Audio, time.Second, 3*time.Second)
 	for _, p := range ps {
-		if err := n.Packet(p); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.Packet(p))
 	}
 	if got := testutil.ToFloat64(n.cfg.Metrics.units[0]); got != 100 {
 		t.Errorf("%v video frames are counted", got)
@@ -211,9 +208,7 @@ func BenchmarkPacket(b *testing.B) {
 		p := ps[i]
 		p.Time += round * 60_000
 		p.Arrival = p.Arrival.Add(time.Duration(round) * time.Minute)
-		if err := n.Packet(p); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, n.Packet(p))
 		if i++; i == len(ps) {
 			i, round = 2, round+1
 		}

@@ -10,6 +10,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 // Parameter sets from x264 and ffmpeg.
@@ -24,13 +25,9 @@ var startTime = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 func h264(t testing.TB, record string) *codec.H264 {
 	t.Helper()
 	b, err := hex.DecodeString(record)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c, err := codec.ParseH264(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -41,9 +38,7 @@ func aac(t testing.TB, rate int) *codec.AAC {
 		t.Fatalf("no parameters for %d Hz", rate)
 	}
 	c, err := codec.ParseAAC(asc)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -226,13 +221,9 @@ func play(t testing.TB, a *ingest.Announcement, ps []ingest.Packet) (*recorder, 
 		n.Announce(*a)
 	}
 	for _, p := range ps {
-		if err := n.Packet(p); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, n.Packet(p))
 	}
-	if err := n.Drain(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Drain())
 	return r, n
 }
 

@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/live/jobs"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 const testSDP = "v=0\r\ns=x\r\nt=0 0\r\nm=video 0 RTP/AVP 96\r\na=rtpmap:96 H264/90000\r\na=control:track1\r\n"
@@ -25,9 +26,7 @@ const testSDP = "v=0\r\ns=x\r\nt=0 0\r\nm=video 0 RTP/AVP 96\r\na=rtpmap:96 H264
 // startCamera returns the address of a server that describes a stream unless refuse has a response.
 func startCamera(t *testing.T, host string, config *tls.Config, refuse func(*base.Request) *base.Response) string {
 	l, err := net.Listen("tcp", host+":0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if config != nil {
 		l = tls.NewListener(l, config)
 	}
@@ -132,9 +131,7 @@ func TestConnect(t *testing.T) {
 			}
 			url := fmt.Sprintf("%s://admin:%s@%s/a?token=secret", scheme, tc.password, startCamera(t, "127.0.0.1", config, tc.camera))
 			s, err := Request{URL: url, Fingerprint: tc.fingerprint}.Apply(nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			c, err := connect(t.Context(), fetch.Dialer(!tc.user), s)
 			if err == nil {
 				c.close()

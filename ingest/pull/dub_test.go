@@ -12,6 +12,7 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/normalize"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -50,9 +51,7 @@ func TestDubStaysInStep(t *testing.T) {
 			units[i] = unit[:min(len(unit), 40)] // nothing is decoded
 		}
 		frame, err := h264.AVCC(units).Marshal()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		gop = append(gop, frame)
 	}
 	length := testenv.Scale(6*time.Hour, 48*time.Hour)
@@ -84,9 +83,7 @@ func TestDubStaysInStep(t *testing.T) {
 			}
 			out.filmed = append(out.filmed, filmed)
 			p := ingest.Packet{Kind: media.Video, Timescale: 90000, DTS: dts, PTS: dts, Data: gop[i%len(gop)], Arrival: origin.Add(arrival)}
-			if err := d.Packet(p); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, d.Packet(p))
 		}
 		want := tt.offset - cameraLatency
 		t.Logf("%+.0f ppm: the audio was %v to %v off in %v", tt.ppm, out.lowest-want, out.highest-want, length)

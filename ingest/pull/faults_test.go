@@ -12,6 +12,7 @@ import (
 	"github.com/bluenviron/gortsplib/v4/pkg/conn"
 
 	"shoal/internal/live/jobs"
+	"shoal/internal/testkit/assert"
 )
 
 // pipeDialer connects to a camera in memory, so that tests can use synctest's clock.
@@ -75,16 +76,12 @@ func playFrom(t *testing.T, edit func(*base.Request, *base.Response)) *camera {
 			_ = rtsp.WriteResponse(response)
 		}
 	}), Setting{URL: "rtsp://camera.test/a"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(c.close)
 	if _, err = c.Setup(c.description.BaseURL, c.description.Medias[0], 0, 0); err == nil {
 		_, err = c.Play(nil)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 

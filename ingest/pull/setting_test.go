@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestPastedURLs(t *testing.T) {
@@ -47,9 +49,7 @@ func TestInvalidRequests(t *testing.T) {
 
 func TestSavedCredentialsStayWithTheirHost(t *testing.T) {
 	old, err := Request{URL: "rtsp://admin:secret@cam/main"}.Apply(nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for request, want := range map[Request]string{
 		{Mute: true}:             "secret",
 		{URL: "rtsp://cam/sub"}:  "secret",

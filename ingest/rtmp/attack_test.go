@@ -137,7 +137,7 @@ func retainedMemory() uint64 {
 // checkNoGrowth fails if memory grew by more than a megabyte.
 func checkNoGrowth(t *testing.T, before uint64) {
 	t.Helper()
-	eventually(t, "memory to return to its baseline", func() bool { return memoryInUse() < before+1<<20 })
+	eventually.True(t, "memory to return to its baseline", func() bool { return memoryInUse() < before+1<<20 })
 }
 
 func TestAttacks(t *testing.T) {
@@ -243,7 +243,7 @@ func TestAbruptEnds(t *testing.T) {
 		}
 		c.conn.Close()
 	}
-	eventually(t, "all connections to close", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 0 })
+	eventually.True(t, "all connections to close", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 0 })
 	h.gate.mu.Lock()
 	for _, s := range h.gate.sessions {
 		for range s.packets { // drain the closed channel
@@ -330,7 +330,7 @@ func TestHundredAttackers(t *testing.T) {
 	}
 	close(hold)
 	all.Wait()
-	eventually(t, "the attackers to disconnect", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 1 })
+	eventually.True(t, "the attackers to disconnect", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 1 })
 	close(stop)
 	delays := <-late
 	slices.Sort(delays)

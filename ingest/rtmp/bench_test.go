@@ -16,6 +16,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 // The benchmark's publisher is this binary, run with these variables as a separate process so that
@@ -108,9 +109,7 @@ func BenchmarkServer(b *testing.B) {
 
 func benchmarkServer(b *testing.B, count, chunk int) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	cfg := DefaultConfig()
 	cfg.MaxBitRate = math.MaxInt32
 	c := &countingSession{units: make(chan int, 1024), closed: make(chan struct{}, 64)}
@@ -119,9 +118,7 @@ func benchmarkServer(b *testing.B, count, chunk int) {
 	go func() { served <- s.Serve(l) }()
 	cmd := exec.Command(os.Args[0])
 	cmd.Env = append(os.Environ(), envPublish+"="+l.Addr().String(), envChunk+"="+strconv.Itoa(chunk), envCount+"="+strconv.Itoa(count))
-	if err := cmd.Start(); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, cmd.Start())
 	for range 200 * max(1, count) { // wait until all publishers have started
 		<-c.units
 	}
@@ -145,8 +142,6 @@ func benchmarkServer(b *testing.B, count, chunk int) {
 			closed++
 		}
 	}
-	if err := s.Shutdown(context.Background()); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, s.Shutdown(context.Background()))
 	<-served
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/media/amf0"
+	"shoal/internal/testkit/assert"
 )
 
 // waitTimeout limits how long a test waits for an expected event.
@@ -40,13 +41,9 @@ func dialFrom(t testing.TB, addr net.Addr, from net.Addr) *client {
 	t.Helper()
 	d := net.Dialer{Timeout: waitTimeout, LocalAddr: from}
 	conn, err := d.Dial(addr.Network(), addr.String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { conn.Close() })
-	if err := conn.SetDeadline(time.Now().Add(waitTimeout)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, conn.SetDeadline(time.Now().Add(waitTimeout)))
 	return &client{t: t, conn: conn, chunk: 128, peerChunk: 128, streams: map[int]*incoming{}}
 }
 
@@ -178,9 +175,7 @@ func (c *client) readCommand(name string) []any {
 			continue
 		}
 		values, err := amf0.Decode(body)
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, err)
 		if values[0] == name {
 			return values
 		}

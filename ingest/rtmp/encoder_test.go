@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -24,9 +25,7 @@ func startEncoder(t *testing.T, name string, args ...string) *encoder {
 	t.Helper()
 	e := &encoder{cmd: exec.Command(testenv.Program(t, name, args...), args...), ended: make(chan error, 1)}
 	e.cmd.Stdout, e.cmd.Stderr = &e.output, &e.output
-	if err := e.cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, e.cmd.Start())
 	go func() { e.ended <- e.cmd.Wait() }()
 	t.Cleanup(func() {
 		_ = e.cmd.Process.Kill()
@@ -171,9 +170,7 @@ func TestFFmpegKilled(t *testing.T) {
 	for range 5 {
 		s.next(t)
 	}
-	if err := e.cmd.Process.Signal(os.Kill); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, e.cmd.Process.Signal(os.Kill))
 	s.waitClosed(t, broadcast.Lost)
 }
 

@@ -14,6 +14,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -191,9 +192,7 @@ func serve(t testing.TB, l net.Listener, change func(*Config)) *harness {
 	if change != nil {
 		change(&cfg)
 	}
-	if err := cfg.Validate(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cfg.Validate())
 	h := &harness{gate: newGate(), addr: l.Addr(), reg: prometheus.NewRegistry(), log: &logBuffer{}}
 	h.Server = New(cfg, h.gate.open, slog.New(slog.NewTextHandler(h.log, &slog.HandlerOptions{Level: slog.LevelDebug})), h.reg)
 	if useBuiltin {
@@ -233,9 +232,7 @@ func (h *harness) session(t testing.TB) *session {
 func (h *harness) metric(t testing.TB, name, label string) float64 {
 	t.Helper()
 	families, err := h.reg.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	sum := 0.0
 	for _, f := range families {
 		if f.GetName() != name {
@@ -254,21 +251,11 @@ func (h *harness) metric(t testing.TB, name, label string) float64 {
 	return sum
 }
 
-// eventually waits for a condition that another goroutine makes true.
-func eventually(t testing.TB, what string, f func() bool) {
-	t.Helper()
-	deadline := time.Now().Add(waitTimeout)
-	for !f() {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-		time.Sleep(5 * time.Millisecond)
-	}
-}
+var eventually = assert.Poller{Timeout: waitTimeout, Interval: 5 * time.Millisecond}
 
 func (h *harness) waitRefused(t testing.TB, reason string, n float64) {
 	t.Helper()
-	eventually(t, "a refusal for "+reason, func() bool { return h.metric(t, "shoal_ingest_refused_total", reason) == n })
+	eventually.True(t, "a refusal for "+reason, func() bool { return h.metric(t, "shoal_ingest_refused_total", reason) == n })
 }
 
 // checkPublishWorks publishes as a normal encoder does and stops cleanly.

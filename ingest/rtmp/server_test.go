@@ -17,6 +17,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -31,7 +32,7 @@ func TestPublish(t *testing.T) {
 	h := start(t, nil)
 	h.checkPublishWorks(t)
 	h.checkPublishWorks(t) // the key is free again
-	eventually(t, "all connections to close", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 0 })
+	eventually.True(t, "all connections to close", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 0 })
 	if n := h.metric(t, "shoal_ingest_packets_total", "video"); n != 4 {
 		t.Errorf("%v video packets were counted; want 4", n)
 	}
@@ -109,7 +110,7 @@ func TestRefusedKeys(t *testing.T) {
 				t.Errorf("read %d bytes after the response, %v", len(rest), err)
 			}
 			h.waitRefused(t, tt.reason, before+1)
-			eventually(t, "a log line", func() bool { return strings.Contains(h.log.String(), "reason="+tt.reason) })
+			eventually.True(t, "a log line", func() bool { return strings.Contains(h.log.String(), "reason="+tt.reason) })
 		})
 	}
 	first.sendMedia()
@@ -179,7 +180,7 @@ func TestConnectionLimit(t *testing.T) {
 	h.waitRefused(t, "too_many_pending", 1)
 
 	a.conn.Close() // makes room
-	eventually(t, "room", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 2 })
+	eventually.True(t, "room", func() bool { return h.metric(t, "shoal_ingest_connections", "") == 2 })
 	e := from("127.0.0.1")
 	e.publish(goodKey) // an encoder that publishes does not count
 	f := from("127.0.0.1")
@@ -198,7 +199,7 @@ func TestEviction(t *testing.T) {
 		second := dial(t, h.addr)
 		second.handshake()
 		var c *client
-		eventually(t, "a free slot", func() bool {
+		eventually.True(t, "a free slot", func() bool {
 			c = dialFrom(t, h.addr, &net.TCPAddr{IP: net.ParseIP(address)})
 			return c.tryHandshake() == nil
 		})
@@ -226,9 +227,7 @@ func (f *flakyListener) Accept() (net.Conn, error) {
 
 func TestAcceptErrors(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h := serve(t, &flakyListener{Listener: l, failures: 3}, nil)
 	h.checkPublishWorks(t)
 	if n := strings.Count(h.log.String(), "too many open files"); n != 3 {
@@ -239,9 +238,7 @@ func TestAcceptErrors(t *testing.T) {
 func TestServeEnds(t *testing.T) {
 	s := New(DefaultConfig(), newGate().open, slog.New(slog.DiscardHandler), nil)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	l.Close()
 	if err := s.Serve(l); !errors.Is(err, net.ErrClosed) {
 		t.Errorf("Serve of a closed listener returned %v", err)
@@ -280,9 +277,7 @@ func TestTLS(t *testing.T) {
 	web.StartTLS()
 	defer web.Close()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h := serve(t, tls.NewListener(l, &tls.Config{Certificates: web.TLS.Certificates}), nil)
 	c := dial(t, h.addr)
 	c.conn = tls.Client(c.conn, &tls.Config{InsecureSkipVerify: true})

@@ -19,6 +19,7 @@ import (
 	"shoal/ingest/guard"
 	"shoal/ingest/limit"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 func TestConfig(t *testing.T) {
@@ -32,9 +33,7 @@ func TestConfig(t *testing.T) {
 		}
 	}
 	c := DefaultConfig()
-	if err := yaml.Unmarshal([]byte("max_connections: 7\nidle_timeout: 30s\nmax_bit_rate: 5000000"), &c); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, yaml.Unmarshal([]byte("max_connections: 7\nidle_timeout: 30s\nmax_bit_rate: 5000000"), &c))
 	if c.MaxConnections != 7 || c.IdleTimeout != 30*time.Second || c.MaxBitRate != 5_000_000 || c.MaxPending != DefaultConfig().MaxPending {
 		t.Errorf("got %+v", c)
 	}
@@ -107,9 +106,7 @@ func TestTimeoutDuringWrongKeyDelay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := limit.New("rtmp", limit.DefaultConfig(), newGate().open, slog.New(slog.DiscardHandler), nil)
 		peer, err := l.AdmitWithoutTimeout(netip.AddrPort{}, func() {})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer peer.Release()
 		ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
 		defer cancel()

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -52,9 +53,7 @@ func TestG711FollowsThePackets(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			got := &announcements{recorder: recorder{}}
 			r, err := NewReceiver(t.Context(), got, []format.Format{testH264(), tc.declared}, Options{Converter: converter})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			r.Tracks[1].EnableFormatDetection(nil)
 			r.sync.released = true // the converter's arrival times are real
 			for n, samples := 0, tc.rate/25; n < packets && err == nil; n++ {
@@ -93,9 +92,7 @@ func TestSkippedBacklogIsNoJump(t *testing.T) {
 		if n >= 100 {
 			at = max(7*time.Second, time.Duration(frame)*40*time.Millisecond)
 		}
-		if err := r.Tracks[0].WriteRTP(packet(n, uint32(frame*3600), true, 0x65, 0x88), epoch.Add(at)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, r.Tracks[0].WriteRTP(packet(n, uint32(frame*3600), true, 0x65, 0x88), epoch.Add(at)))
 		if video := got[media.Video]; video[n].PTS-video[0].PTS != int64(frame*3600) {
 			t.Fatalf("frame %d has PTS %d", frame, video[n].PTS)
 		}
@@ -152,9 +149,7 @@ func TestClockRateWithoutVideo(t *testing.T) {
 			n, at, rates := 0, epoch, []int(nil)
 			for _, p := range tc.phases {
 				for range int(p.seconds * p.speed * 25) {
-					if err := track.WriteRTP(packet(n, uint32(n*tc.actual/25), true, 1), at); err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, track.WriteRTP(packet(n, uint32(n*tc.actual/25), true, 1), at))
 					n, at = n+1, at.Add(time.Duration(float64(40*time.Millisecond)/p.speed))
 					rates = slices.Compact(append(rates, int(track.clock.rate)))
 				}

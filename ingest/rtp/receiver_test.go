@@ -17,6 +17,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 var (
@@ -45,9 +46,7 @@ func newTestReceiver(t *testing.T, opts Options, formats ...format.Format) (*Rec
 	t.Helper()
 	got := recorder{}
 	r, err := NewReceiver(t.Context(), got, formats, opts)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return r, got
 }
 
@@ -101,9 +100,7 @@ func TestLossAndReordering(t *testing.T) {
 				ReorderDelay: 100 * time.Millisecond, OnLoss: func(n int) { lost += n }, OnKeyframeNeeded: func() { requests = true },
 			}, testH264())
 			for i, p := range tc.change(packets) {
-				if err := r.Tracks[0].WriteRTP(p, epoch.Add(time.Duration(i)*20*time.Millisecond)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, r.Tracks[0].WriteRTP(p, epoch.Add(time.Duration(i)*20*time.Millisecond)))
 			}
 			var frames []byte
 			for _, p := range got[media.Video] {
@@ -186,9 +183,7 @@ func TestAlignment(t *testing.T) {
 			}
 			slices.SortStableFunc(events, func(a, b event) int { return cmp.Compare(a.at, b.at) })
 			for _, e := range events {
-				if err := e.run(epoch.Add(e.at)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, e.run(epoch.Add(e.at)))
 			}
 			video, audio := got[media.Video], got[media.Audio]
 			if len(video) != len(events)/2 || len(audio) != len(video) {
@@ -225,9 +220,7 @@ func TestAlignmentAmongBFrames(t *testing.T) {
 			err := errors.Join(
 				r.Tracks[1].WriteRTP(packet(n, uint32((n-2)*1920), true, 1), at),
 				r.Tracks[0].WriteRTP(packet(n, uint32(shown(n)*3600), true, nal, 0x88), at))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
 		// Each frame was sent with the audio of its decode time.
 		video, audio := got[media.Video], got[media.Audio]
@@ -258,9 +251,7 @@ func (l *packetList) Packet(p ingest.Packet) error {
 func TestStartBurstIsInterleaved(t *testing.T) {
 	var got packetList
 	r, err := NewReceiver(t.Context(), &got, []format.Format{testH264(), &format.Opus{ChannelCount: 2}}, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for n := range 50 {
 		err = errors.Join(err, r.Tracks[1].WriteRTP(packet(n, uint32(n*1920), true, 1), epoch))
 	}
@@ -287,9 +278,7 @@ func TestStartWaitsForKeyframe(t *testing.T) {
 			nal = 0x65
 		}
 		err := errors.Join(r.Tracks[1].WriteRTP(packet(n, uint32(n*1920), true, 1), at), r.Tracks[0].WriteRTP(packet(n, uint32(n*3600), true, nal, 0x88), at))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	if video, audio := len(got[media.Video]), len(got[media.Audio]); video != 1 || audio != 26 {
 		t.Errorf("got %d video and %d audio frames, want the keyframe and the last second of audio", video, audio)
@@ -314,9 +303,7 @@ func TestSelect(t *testing.T) {
 	} {
 		var text sdp.SessionDescription
 		var session description.Session
-		if err := errors.Join(text.Unmarshal([]byte("v=0\r\ns=x\r\nt=0 0\r\n"+medias)), session.Unmarshal(&text)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(text.Unmarshal([]byte("v=0\r\ns=x\r\nt=0 0\r\n"+medias)), session.Unmarshal(&text)))
 		selected, err := Select(&session, media.Video, media.Audio)
 		got := ""
 		for _, s := range selected {
@@ -337,9 +324,7 @@ func TestGStreamerLATM(t *testing.T) {
 		var text sdp.SessionDescription
 		var session description.Session
 		track := "m=audio 0 RTP/AVP 96\r\na=rtpmap:96 MP4A-LATM/48000\r\na=fmtp:96 cpresent=0;config=" + config + "\r\n"
-		if err := errors.Join(text.Unmarshal([]byte("v=0\r\ns=x\r\nt=0 0\r\n"+track)), session.Unmarshal(&text)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(text.Unmarshal([]byte("v=0\r\ns=x\r\nt=0 0\r\n"+track)), session.Unmarshal(&text)))
 		r, got := newTestReceiver(t, Options{}, session.Medias[0].Formats[0])
 		frame := bytes.Repeat([]byte{0xff}, 400)
 		err := r.Tracks[0].WriteRTP(packet(1, 0, true, slices.Concat([]byte{255, 145}, frame, []byte{1, 7})...), epoch)

@@ -13,6 +13,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 // layerSPS has a sequence parameter set for each height.
@@ -98,24 +99,19 @@ func TestSimulcast(t *testing.T) {
 		"loss": {heights: []byte{180, 90}, lost: 41, want: "main=180 +90", complete: frames - 19},
 	} {
 		t.Run(name, func(t *testing.T) {
-			check := func(err error) {
-				if t.Helper(); err != nil {
-					t.Fatal(err)
-				}
-			}
 			got := &layerRecorder{T: t, heights: map[int]int{}, times: map[int][]int64{}}
 			requested := false
 			r, err := NewReceiver(t.Context(), got, []format.Format{&format.Opus{ChannelCount: 2}, &format.H264{PacketizationMode: 1}},
 				Options{OnKeyframeNeeded: func() { requested = tc.browser }})
-			check(err)
+			assert.NoError(t, err)
 			for range tc.heights[1:] {
 				_, err := r.AddLayer()
-				check(err)
+				assert.NoError(t, err)
 			}
 			sequence := make([]int, len(tc.heights))
 			for n := range frames {
 				now := epoch.Add(time.Duration(n) * interval)
-				check(r.Tracks[0].WriteRTP(packet(n, uint32(n*4800), true, 0xfc, 0xff, 0xfe), now))
+				assert.NoError(t, r.Tracks[0].WriteRTP(packet(n, uint32(n*4800), true, 0xfc, 0xff, 0xfe), now))
 				key := n%20 == 0 || requested
 				requested = false
 				for i, height := range tc.heights {
@@ -134,7 +130,7 @@ func TestSimulcast(t *testing.T) {
 					}
 					for j, unit := range units {
 						if sequence[i]++; n == 0 || n != tc.lost || i > 0 {
-							check(track.WriteRTP(packet(sequence[i], stamp, j == len(units)-1, unit...), now.Add(time.Duration(i)*15*time.Millisecond)))
+							assert.NoError(t, track.WriteRTP(packet(sequence[i], stamp, j == len(units)-1, unit...), now.Add(time.Duration(i)*15*time.Millisecond)))
 						}
 					}
 				}
@@ -173,9 +169,8 @@ func FuzzLayers(f *testing.F) {
 		layers := [3]*Track{r.Tracks[0]}
 		for n := 1; n < len(layers); n++ {
 			var err error
-			if layers[n], err = r.AddLayer(); err != nil {
-				t.Fatal(err)
-			}
+			layers[n], err = r.AddLayer()
+			assert.NoError(t, err)
 		}
 		var seq [len(layers)]int
 		var stamp [len(layers)]uint32

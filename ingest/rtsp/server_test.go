@@ -24,6 +24,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
 	"shoal/internal/network/listen"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -60,9 +61,7 @@ func (s session) expect(t *testing.T, events ...string) {
 func startServer(t *testing.T, cfg limit.Config) (addr string, s session) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	rtp, rtcp, udpErr := listen.ListenRTP("127.0.0.1:0")
-	if err := errors.Join(err, udpErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, udpErr))
 	s = make(session, 16)
 	open := func(_ context.Context, r broadcast.Request) (ingest.Session, error) {
 		if r.Key != "key" {
@@ -110,9 +109,7 @@ func publish(t *testing.T, url string, transport gortsplib.Transport, kind descr
 
 func (e *encoder) send(t *testing.T, seq uint16) {
 	header := pion.Header{Version: 2, PayloadType: 96, SequenceNumber: seq, Timestamp: uint32(seq) * 960}
-	if err := e.WritePacketRTP(e.media, &pion.Packet{Header: header, Payload: []byte{'a' + byte(seq)}}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, e.WritePacketRTP(e.media, &pion.Packet{Header: header, Payload: []byte{'a' + byte(seq)}}))
 }
 
 func TestPublish(t *testing.T) {
@@ -122,9 +119,7 @@ func TestPublish(t *testing.T) {
 				t.Parallel()
 				addr, s := startServer(t, limit.DefaultConfig())
 				e, err := publish(t, "rtsp://"+addr+"/live/key%20/", transport, description.MediaTypeAudio, opus)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				e.send(t, 0)
 				s.expect(t, "a")
 				// One missing packet must not hold back the rest until a buffer is full.
@@ -149,9 +144,7 @@ func TestPublish(t *testing.T) {
 func TestPublisherChangesSSRCAndPayloadType(t *testing.T) {
 	addr, s := startServer(t, limit.DefaultConfig())
 	e, err := publish(t, "rtsp://"+addr+"/live/key", gortsplib.TransportTCP, description.MediaTypeAudio, opus)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for n := range byte(2) {
 		_, _ = e.conn.Write([]byte{'$', 0, 0, 13, 0x80, 111, n, 0, 0, 0, 4 * n, 0, 0, 0, 0, n, 'a' + n})
 	}
@@ -190,9 +183,7 @@ func TestUnauthenticatedClientsAreDisconnected(t *testing.T) {
 		cfg.PublishTimeout = timeout
 		addr, _ := startServer(t, cfg)
 		c, err := net.Dial("tcp", addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer c.Close()
 		_ = c.SetDeadline(time.Now().Add(time.Minute))
 		_, _ = io.WriteString(c, text)

@@ -25,6 +25,7 @@ import (
 	"shoal/ingest/limit"
 	"shoal/ingest/mpegts"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -45,9 +46,7 @@ func (r *recorder) Packet(p ingest.Packet) error       { r.frames = append(r.fra
 func listenUDP(tb testing.TB, ip net.IP) *net.UDPConn {
 	tb.Helper()
 	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: ip})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	tb.Cleanup(func() { _ = udp.Close() })
 	return udp
 }
@@ -66,9 +65,7 @@ func newServer(tb testing.TB, udp *net.UDPConn, passphrase string) (*Server, <-c
 	}
 	log := slog.New(slog.DiscardHandler)
 	s, err := New(udp, Options{Passphrase: passphrase, Log: log, Limiter: limit.New("srt", limit.DefaultConfig(), open, log, nil)})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	tb.Cleanup(func() { _ = s.Close() })
 	return s, closed
 }
@@ -101,9 +98,8 @@ func ffmpeg(t *testing.T, stdin []byte, args string) ([]byte, error) {
 func makeClip(t *testing.T, seconds int) (clip []byte, frames [][]byte) {
 	clip, err := ffmpeg(t, nil, fmt.Sprintf("-f lavfi -i testsrc2=s=160x90:r=25:d=%d -c:v libx264 -preset ultrafast -g 25 -qp 10 -f mpegts -", seconds))
 	var r recorder
-	if err = errors.Join(err, mpegts.Demux(t.Context(), bytes.NewReader(clip), &r, nil)); err != nil {
-		t.Fatal(err)
-	}
+	err = errors.Join(err, mpegts.Demux(t.Context(), bytes.NewReader(clip), &r, nil))
+	assert.NoError(t, err)
 	return clip, r.frames
 }
 
@@ -111,9 +107,8 @@ func makeClip(t *testing.T, seconds int) (clip []byte, frames [][]byte) {
 func publish(t *testing.T, clip []byte, to netip.AddrPort, query string) {
 	t.Helper()
 	url := fmt.Sprintf("srt://%s?latency=4000000&connect_timeout=30000&linger=5&%s", to, query)
-	if _, err := ffmpeg(t, clip, "-re -f mpegts -i - -c copy -f mpegts "+url); err != nil {
-		t.Fatal(err)
-	}
+	_, err := ffmpeg(t, clip, "-re -f mpegts -i - -c copy -f mpegts "+url)
+	assert.NoError(t, err)
 }
 
 // The clip is shorter than the latency, so all of it is still queued when the sender closes.
@@ -188,9 +183,7 @@ func call(t *testing.T, server netip.AddrPort, hs *packet.CIFHandshake) packet.H
 		buf := make([]byte, maxDatagramSize)
 		_, err := udp.WriteToUDPAddrPort(handshakePacket(0, request), server)
 		n, readErr := udp.Read(buf)
-		if err := errors.Join(err, readErr, response.Unmarshal(buf[headerSize:max(n, headerSize)])); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, readErr, response.Unmarshal(buf[headerSize:max(n, headerSize)])))
 		return response
 	}
 	hs.SynCookie = exchange(&packet.CIFHandshake{Version: 4, HandshakeType: packet.HSTYPE_INDUCTION}).SynCookie
@@ -290,14 +283,10 @@ func TestDuplicatesAreLimited(t *testing.T) {
 func TestPaddingCountsTowardsBitRate(t *testing.T) {
 	s, closed := newServer(t, listenUDP(t, net.IPv4(127, 0, 0, 1)), "")
 	peer, err := s.opts.Limiter.Admit(netip.MustParseAddrPort("127.0.0.1:1"), func() {})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer peer.Release()
 	session, err := peer.Open(t.Context(), broadcast.Request{Key: "key"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	null := append([]byte{0x47, 0x1f, 0xff, 0x10}, make([]byte, 184)...)
 	clip, _ := makeClip(t, 1)
 	c := &conn{server: s, payload: make(chan []byte, 2), cause: io.EOF}

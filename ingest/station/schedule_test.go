@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog/stations"
 	"shoal/internal/network/fetch"
 	"shoal/internal/sys/recurrence"
+	"shoal/internal/testkit/assert"
 )
 
 // These URLs are only parsed.
@@ -47,9 +48,7 @@ func TestSuspendedURLIsNotPlayed(t *testing.T) {
 		var schedule stations.Schedule
 		text := fmt.Sprintf(`{"timeZone":"UTC","origins":{"u":{"url":"u","suspended":%v}},
 			"slots":[{"name":"News","url":"u","days":[1,2,3,4,5],"start":"00:00","end":"00:00"}]}`, suspended)
-		if err := json.Unmarshal([]byte(text), &schedule); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal([]byte(text), &schedule))
 		wednesday := time.Date(2027, 1, 6, 12, 0, 0, 0, time.UTC)
 		first := programsAt(&schedule, fallback.Setting{}, wednesday)[0]
 		if isPlayed := first.Name == "News"; isPlayed == suspended {
@@ -63,9 +62,7 @@ func TestGapPrefersRegularMusic(t *testing.T) {
 		{Playlist: "carols", Rule: recurrence.Rule{Repeat: recurrence.Once, Date: "2027-12-24", Start: "18:00", End: "22:00"}},
 		{Playlist: "regular", Rule: recurrence.Rule{Days: []int{1}, Start: "08:00", End: "12:00"}},
 	}}
-	if err := schedule.CheckSlots(time.Time{}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, schedule.CheckSlots(time.Time{}))
 	summerNight := time.Date(2027, time.July, 1, 3, 0, 0, 0, time.UTC)
 	var got []string
 	for _, p := range programsAt(&schedule, fallback.Setting{Playlist: "fallback"}, summerNight) {

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/broadcast/register"
 	"shoal/internal/sys/recurrence"
+	"shoal/internal/testkit/assert"
 )
 
 // upgradingCatalog refuses the command that a cluster with an older node refuses.
@@ -33,9 +34,7 @@ func TestLateCutIsWithheld(t *testing.T) {
 	t.Parallel()
 	must := func(errs ...error) {
 		t.Helper()
-		if err := errors.Join(errs...); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(errs...))
 	}
 	db := fsmtest.New(t, func(reg *state.Registry) {
 		catalog.Register(reg)

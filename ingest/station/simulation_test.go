@@ -30,6 +30,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // simulation runs the real Service, player, play log, broadcasts and database in virtual time. It
@@ -65,9 +66,7 @@ type aired struct {
 
 func (m *simulation) must(_ any, err error) {
 	m.Helper()
-	if err != nil {
-		m.Fatal(err)
-	}
+	assert.NoError(m, err)
 }
 
 // disk refuses writes once the power is off.

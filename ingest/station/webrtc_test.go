@@ -7,6 +7,7 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/icecast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestLostOpusBecomesSilence(t *testing.T) {
@@ -22,9 +23,7 @@ func TestLostOpusBecomesSilence(t *testing.T) {
 	}}
 	// Three packets are lost, and then the clock jumps by an hour.
 	for _, millis := range []uint32{500, 521, 600, 3_600_000} {
-		if err := w.Packet(ingest.Packet{Kind: media.Audio, Time: millis, Data: opusSilence}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.Packet(ingest.Packet{Kind: media.Audio, Time: millis, Data: opusSilence}))
 	}
 	w.flush()
 	if want := 4 + 3 + 150; frames != want {

@@ -18,6 +18,7 @@ import (
 	pion "github.com/pion/webrtc/v4"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // obsOffer has the shape that libdatachannel gives to OBS's offer: session-level credentials, no
@@ -104,12 +105,12 @@ func TestSimulcastMedia(t *testing.T) {
 	engine := &pion.MediaEngine{}
 	h264 := pion.RTPCodecCapability{MimeType: pion.MimeTypeH264, ClockRate: 90000, SDPFmtpLine: "profile-level-id=42e01f;packetization-mode=1"}
 	opus := pion.RTPCodecCapability{MimeType: pion.MimeTypeOpus, ClockRate: 48000, Channels: 2}
-	f.check(errors.Join(engine.RegisterCodec(pion.RTPCodecParameters{RTPCodecCapability: h264, PayloadType: 96}, pion.RTPCodecTypeVideo),
+	assert.NoError(f, errors.Join(engine.RegisterCodec(pion.RTPCodecParameters{RTPCodecCapability: h264, PayloadType: 96}, pion.RTPCodecTypeVideo),
 		engine.RegisterCodec(pion.RTPCodecParameters{RTPCodecCapability: opus, PayloadType: 111}, pion.RTPCodecTypeAudio),
 		pion.ConfigureSimulcastExtensionHeaders(engine)))
 	pc := f.newClient(engine, &interceptor.Registry{})
 	_, err := pc.AddTransceiverFromKind(pion.RTPCodecTypeAudio, pion.RTPTransceiverInit{Direction: pion.RTPTransceiverDirectionSendonly})
-	f.check(err)
+	assert.NoError(f, err)
 
 	rids, sizes := []string{"0", "1", "2"}, []string{"96x54", "160x90", "64x36"}
 	var sender *pion.RTPSender
@@ -117,12 +118,12 @@ func TestSimulcastMedia(t *testing.T) {
 	var packets [][]*rtp.Packet
 	for i, rid := range rids {
 		track, err := pion.NewTrackLocalStaticRTP(h264, "s-video", "s", pion.WithRTPStreamID(rid))
-		if f.check(err); i == 0 {
+		if assert.NoError(f, err); i == 0 {
 			sender, err = pc.AddTrack(track)
 		} else {
 			err = sender.AddEncoding(track)
 		}
-		f.check(err)
+		assert.NoError(f, err)
 		tracks, packets = append(tracks, track), append(packets, packetize(t, sizes[i]))
 	}
 	f.negotiate(pc, func(offer string) string {
@@ -150,12 +151,12 @@ func TestSimulcastMedia(t *testing.T) {
 
 	// The layers repeat until the result is right, however late the server notices one of them.
 	round := 0
-	f.await("the largest layer as the main one, the others as renditions, and a keyframe request for each", func() bool {
+	eventually.True(f, "the largest layer as the main one, the others as renditions, and a keyframe request for each", func() bool {
 		for i, track := range tracks {
 			for n, p := range packets[i] {
 				out := p.Clone()
 				out.SequenceNumber, out.Timestamp = uint16(round*len(packets[i])+n), p.Timestamp-packets[i][0].Timestamp+uint32(round*36000)
-				f.check(errors.Join(out.SetExtension(1, []byte("1")), out.SetExtension(2, []byte(rids[i])), track.WriteRTP(out)))
+				assert.NoError(f, errors.Join(out.SetExtension(1, []byte("1")), out.SetExtension(2, []byte(rids[i])), track.WriteRTP(out)))
 			}
 		}
 		round++

@@ -33,6 +33,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/network/webrtc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -84,9 +85,7 @@ type fixture struct {
 func newFixture(t *testing.T) *fixture {
 	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	tcp, tcpErr := net.Listen("tcp", "127.0.0.1:0")
-	if err := errors.Join(err, tcpErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, tcpErr))
 	endpoint := webrtc.New(udp, tcp, webrtc.Config{}, prometheus.NewRegistry())
 	f := &fixture{T: t, sessions: make(chan *recorder, 8)}
 	open := func(_ context.Context, r broadcast.Request) (ingest.Session, error) {
@@ -190,19 +189,13 @@ func packetize(t *testing.T, sizes ...string) (packets []*rtp.Packet) {
 	return packets
 }
 
-func (f *fixture) check(err error) {
-	if f.Helper(); err != nil {
-		f.Fatal(err)
-	}
-}
-
 func (f *fixture) newClient(engine *pion.MediaEngine, interceptors *interceptor.Registry) *pion.PeerConnection {
 	var settings pion.SettingEngine
 	settings.SetIPFilter(net.IP.IsLoopback)
 	settings.SetIncludeLoopbackCandidate(true)
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	pc, err := pion.NewAPI(pion.WithSettingEngine(settings), pion.WithMediaEngine(engine), pion.WithInterceptorRegistry(interceptors)).NewPeerConnection(pion.Configuration{})
-	f.check(err)
+	assert.NoError(f, err)
 	f.Cleanup(func() { _ = pc.Close() })
 	return pc
 }
@@ -210,11 +203,11 @@ func (f *fixture) newClient(engine *pion.MediaEngine, interceptors *interceptor.
 // negotiate posts the client's offer as edit returns it, and waits for the connection.
 func (f *fixture) negotiate(pc *pion.PeerConnection, edit func(offer string) string) (location string) {
 	offer, err := pc.CreateOffer(nil)
-	f.check(errors.Join(err, pc.SetLocalDescription(offer)))
+	assert.NoError(f, errors.Join(err, pc.SetLocalDescription(offer)))
 	w := f.post(edit(offer.SDP), http.StatusCreated)
-	f.check(pc.SetRemoteDescription(pion.SessionDescription{Type: pion.SDPTypeAnswer, SDP: w.Body.String()}))
+	assert.NoError(f, pc.SetRemoteDescription(pion.SessionDescription{Type: pion.SDPTypeAnswer, SDP: w.Body.String()}))
 	location = w.Header().Get("Location")
-	f.await("the connection", func() bool {
+	eventually.True(f, "the connection", func() bool {
 		f.server.mu.Lock()
 		p := f.server.sessions[strings.TrimPrefix(location, Path+"/")]
 		f.server.mu.Unlock()
@@ -226,13 +219,13 @@ func (f *fixture) negotiate(pc *pion.PeerConnection, edit func(offer string) str
 // connect returns a connected sender whose packets carry transport-wide sequence numbers.
 func (f *fixture) connect() (pc *pion.PeerConnection, track *pion.TrackLocalStaticRTP, feedback <-chan rtcp.Packet, location string) {
 	engine, interceptors := &pion.MediaEngine{}, &interceptor.Registry{}
-	f.check(errors.Join(engine.RegisterDefaultCodecs(), pion.ConfigureTWCCHeaderExtensionSender(engine, interceptors)))
+	assert.NoError(f, errors.Join(engine.RegisterDefaultCodecs(), pion.ConfigureTWCCHeaderExtensionSender(engine, interceptors)))
 	engine.RegisterFeedback(pion.RTCPFeedback{Type: pion.TypeRTCPFBTransportCC}, pion.RTPCodecTypeVideo)
 	pc = f.newClient(engine, interceptors)
 	track, err := pion.NewTrackLocalStaticRTP(pion.RTPCodecCapability{MimeType: pion.MimeTypeH264}, "video", "test")
-	f.check(err)
+	assert.NoError(f, err)
 	sender, err := pc.AddTrack(track)
-	f.check(err)
+	assert.NoError(f, err)
 	location = f.negotiate(pc, func(offer string) string { return offer })
 	received := make(chan rtcp.Packet, 4096)
 	go func() {
@@ -249,14 +242,7 @@ func (f *fixture) connect() (pc *pion.PeerConnection, track *pion.TrackLocalStat
 	return pc, track, received, location
 }
 
-func (f *fixture) await(what string, done func() bool) {
-	f.Helper()
-	for deadline := time.Now().Add(time.Minute); !done(); time.Sleep(5 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			f.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: time.Minute, Interval: 5 * time.Millisecond}
 
 func TestMediaAndFeedback(t *testing.T) {
 	f := newFixture(t)
@@ -265,7 +251,7 @@ func TestMediaAndFeedback(t *testing.T) {
 	s := <-f.sessions
 	seen := map[string]bool{}
 	awaitFeedback := func(p rtcp.Packet) {
-		f.await(fmt.Sprintf("%T", p), func() bool {
+		eventually.True(f, fmt.Sprintf("%T", p), func() bool {
 			for len(feedback) > 0 {
 				seen[fmt.Sprintf("%T", <-feedback)] = true
 			}
@@ -286,7 +272,7 @@ func TestMediaAndFeedback(t *testing.T) {
 	for _, want := range []rtcp.Packet{&rtcp.TransportLayerCC{}, &rtcp.PictureLossIndication{}, &rtcp.ReceiverEstimatedMaximumBitrate{}} {
 		awaitFeedback(want)
 	}
-	f.await("all frames", func() bool {
+	eventually.True(f, "all frames", func() bool {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		return s.frames == 20

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -136,9 +137,7 @@ func (in input) check(t *testing.T, n *node.Node, r *hlscheck.Report, length tim
 		t.Errorf("%d segments in %v", main.Segments, length)
 	}
 	l, err := n.Live(waitContext(t), in.name)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	in.format.check(t, l)
 }
 
@@ -186,18 +185,14 @@ func logLinesFor(n *node.Node, live string) string {
 func memoryUsage(t *testing.T, n *node.Node) int64 {
 	t.Helper()
 	b, err := n.Memory()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
 func cpuTime(t *testing.T, n *node.Node) time.Duration {
 	t.Helper()
 	d, err := n.CPU()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return d
 }
 

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -23,10 +24,10 @@ import (
 func download(t *testing.T, n *node.Node, path string) (status int, etag string, body []byte) {
 	t.Helper()
 	res, err := n.Anonymous().Send(waitContext(t), http.MethodGet, path, nil, nil, 0)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	body, err = io.ReadAll(res.Body)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return res.StatusCode, res.Header.Get("ETag"), body
 }
 
@@ -75,8 +76,8 @@ func TestAnyNodeGivesTheSameAnswer(t *testing.T) {
 		leader := c.leader()
 		for range 3 {
 			root, err := c.nodes[leader].LogIn(waitContext(t), "root", node.RootPassword)
-			fatalIf(t, err)
-			fatalIf(t, root.At(c.nodes[c.other(leader)]).Call(waitContext(t), http.MethodGet, "/api/v1/users/me", nil, nil))
+			assert.NoError(t, err)
+			assert.NoError(t, root.At(c.nodes[c.other(leader)]).Call(waitContext(t), http.MethodGet, "/api/v1/users/me", nil, nil))
 		}
 	})
 
@@ -112,10 +113,10 @@ func TestAnyNodeGivesTheSameAnswer(t *testing.T) {
 	c.leader()
 	stop = publish(2)
 	c.awaitSequence("the stream continues", 20*time.Second, func(top uint64, _ string) bool { return top >= before+3 }, viewer)
-	fatalIf(t, call(2, http.MethodPost, studio+"/end", nil))
+	assert.NoError(t, call(2, http.MethodPost, studio+"/end", nil))
 	stop()
 	var replay struct{ DownloadURL string }
-	fatalIf(t, call(2, http.MethodGet, "/api/v1/shoal/lives/"+c.replayOf("stage"), &replay))
+	assert.NoError(t, call(2, http.MethodGet, "/api/v1/shoal/lives/"+c.replayOf("stage"), &replay))
 	var want []byte
 	var wantETag string
 	shortest := math.MaxInt
@@ -151,7 +152,7 @@ func TestAnyNodeGivesTheSameAnswer(t *testing.T) {
 		})
 		restored := node.NeverStarted(t)
 		_, err := restored.Shoal(waitContext(t), "restore", file)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		if status, _, got := download(t, node.Start(t, node.Options{Data: restored.Data}), replay.DownloadURL); !bytes.Equal(got, want) {
 			t.Errorf("the restored node: status %d with %d of %d bytes", status, len(got), len(want))
 		}

@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 )
@@ -146,7 +147,7 @@ func recordingBrowser(t *testing.T) *browser.Browser {
 // openRecorded opens a path under the name shoal.test, because browsers treat localhost as secure.
 func openRecorded(t *testing.T, chromium *browser.Browser, origin, path string) *recordedPage {
 	target, err := url.Parse(origin)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	p := &recordedPage{transport: &http.Transport{DisableCompression: true, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 	t.Cleanup(p.transport.CloseIdleConnections)
 	server := httptest.NewUnstartedServer(&httputil.ReverseProxy{

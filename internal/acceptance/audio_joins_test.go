@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 	testnet "shoal/internal/testkit/net"
@@ -78,7 +79,7 @@ func TestFailoverKeepsSync(t *testing.T) {
 	parallel(t, 45*time.Second)
 	pulses := clips.Pulses{Seconds: 90, Encode: pulseVideo + "-x264-params bframes=3:b-adapt=0 -c:a aac -aac_coder fast"}
 	source, err := encoder.LoadFLV(bytes.NewReader(pulses.Bytes(t)))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	n := testnet.New(t, 7)
 	o := node.Options{Lives: []string{"stage"}, Replay: true, Args: []string{"--broadcast.grace", "20s"}}
 	a := startNetCluster(t, n, o, n.Host(t, "n0"), n.Host(t, "n1"), n.Host(t, "n2"))
@@ -112,14 +113,14 @@ func TestFailoverKeepsSync(t *testing.T) {
 	replay := h.awaitVideoOfSession(a.id("stage")).StreamingPlaylists[0]
 	check := func(url string, limit time.Duration) error {
 		var p mediacheck.Pulses
-		fatalIf(t, a.hosts[1].Do(func() { p, err = mediacheck.DecodePulses(waitContext(t), url) }))
+		assert.NoError(t, a.hosts[1].Do(func() { p, err = mediacheck.DecodePulses(waitContext(t), url) }))
 		t.Logf("%s: audio follows video by %v", path.Base(url), p.Offsets())
 		return cmp.Or(err, p.CheckSync(limit, 6, 2))
 	}
 	// The shadow's copy can lack what only the killed node had, until the copies are merged. Only a
 	// download can fill the hole that the kill leaves in one track.
 	a.await(a.within(waitTimeout), "the playlist is whole", func() error { return check(replay.PlaylistURL, lipSyncLimit) })
-	fatalIf(t, check(replay.Files[0].Download, storedSyncLimit))
+	assert.NoError(t, check(replay.Files[0].Download, storedSyncLimit))
 }
 
 // TestOpusChannelChange checks a change that does not split a replay, because each Opus packet
@@ -139,7 +140,7 @@ func TestOpusChannelChange(t *testing.T) {
 	}
 	p := h.decodePulses(h.endAndDownload(v.UUID))
 	t.Logf("audio follows video by %v", p.Offsets())
-	fatalIf(t, p.CheckSync(storedSyncLimit, 6, 3)) // ffmpeg does not wait for SRT to deliver its last packets
+	assert.NoError(t, p.CheckSync(storedSyncLimit, 6, 3)) // ffmpeg does not wait for SRT to deliver its last packets
 }
 
 // TestFeedWaitsForSplit takes a node offline, which postpones the split of a replay.

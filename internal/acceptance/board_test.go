@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/appliance"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -20,13 +21,13 @@ import (
 // that waits for pings sent after it was called.
 func watchdogEnv(t *testing.T) (env []string, awaitPings func(when string)) {
 	dir, err := os.MkdirTemp("", "notify") // t.TempDir can exceed the length limit of a socket path
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	socket := filepath.Join(dir, "s")
 	return []string{"NOTIFY_SOCKET=" + socket, "WATCHDOG_USEC=1200000", "WATCHDOG_PID="}, func(when string) {
 		t.Helper()
 		conn, err := net.ListenPacket("unixgram", socket)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		defer os.Remove(socket)
 		defer conn.Close()
 		_ = conn.SetDeadline(time.Now().Add(waitTimeout))
@@ -52,7 +53,7 @@ func TestBoardInCluster(t *testing.T) {
 
 	ctx := c.within(30 * time.Second)
 	root, err := c.rootAt(ctx, 0)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	const board = "/api/v1/shoal/appliance/board"
 	other := "?node=" + c.status(1).Node
 	wantStatus := func(as *node.Account, query string, want int) {
@@ -72,7 +73,7 @@ func TestBoardInCluster(t *testing.T) {
 	wantStatus(root, "", http.StatusConflict)
 	wantStatus(root.At(c.nodes[1]), "?node=unknown", http.StatusNotFound)
 	wantStatus(c.nodes[0].Anonymous(), other, http.StatusUnauthorized)
-	fatalIf(t, root.Call(ctx, http.MethodPost, board+"/reboot"+other, struct{}{}, nil))
+	assert.NoError(t, root.Call(ctx, http.MethodPost, board+"/reboot"+other, struct{}{}, nil))
 	if got := h.Commands("systemctl --no-block reboot"); len(got) != 1 {
 		t.Errorf("ran %q, want one reboot", got)
 	}

@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -83,7 +84,7 @@ func TestBreaksKeepLipSync(t *testing.T) {
 			h.awaitRecorded(v.UUID, 3)
 			for what, url := range map[string]string{"replay": h.endAndDownload(v.UUID), "restream": h.awaitDownload(copied.UUID)} {
 				pulses, err := mediacheck.DecodePulses(waitContext(t), url)
-				fatalIf(t, err)
+				assert.NoError(t, err)
 				t.Logf("%s: audio follows video by %v", what, pulses.Offsets())
 				pulses.Flashes = pulses.Flashes[len(pulses.Flashes)-3:] // where the errors have added up
 				if err := pulses.CheckSync(50*time.Millisecond, 2, 1); err != nil {

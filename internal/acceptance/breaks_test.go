@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -54,7 +55,7 @@ func TestPermanentRehearsal(t *testing.T) {
 	h.mustCall(http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/restream", map[string]any{"targets": []restreamTarget{{URL: targetIn.address()}}}, nil)
 	h.mustCall(http.MethodPost, "/api/v1/shoal/webhooks", map[string]any{"name": "Start", "url": h.node.URL("/healthz"), "events": []string{"stream.started"}}, nil)
 	encoder, err := startFFmpeg(t, "25", in.address())
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	h.waitFor("the rehearsal has run for a while", func() bool {
 		var s struct{ Samples []any }
 		h.mustCall(http.MethodGet, "/api/v1/shoal/studio/"+v.UUID, nil, &s)
@@ -76,7 +77,7 @@ func TestPermanentRehearsal(t *testing.T) {
 	h.awaitEvent(v.UUID, "the end", func(s eventState) bool { return s.Rehearsing })
 
 	_, err = startFFmpeg(t, "25", in.address())
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	h.awaitEvent(v.UUID, "next week's rehearsal", isRehearsing)
 	if all := h.sessions(v.UUID); len(all) != 1 || all[0].Replay == nil {
 		t.Errorf("broadcasts: %+v; want one with a replay", all)
@@ -101,7 +102,7 @@ func TestBreaksInCluster(t *testing.T) {
 	c.awaitConverged()
 	connect := func(i int) *program {
 		p, err := startFFmpeg(t, "25", c.nodes[i].Server()+"/"+in.Key)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return p
 	}
 	var sent time.Duration
@@ -175,7 +176,7 @@ func TestPauseInCluster(t *testing.T) {
 	v, in := owner.createLive("Weekly", map[string]any{"permanentLive": true})
 	c.awaitConverged()
 	_, err := startFFmpeg(t, "25", in.address())
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	h.awaitEvent(v.UUID, "a recording", func(s eventState) bool { return s.Recording.Seconds >= 2 })
 	h.pause(v.UUID)
 
@@ -183,7 +184,7 @@ func TestPauseInCluster(t *testing.T) {
 	c.leader()
 	h.sleep(12 * time.Second) // longer than the grace period
 	encoder, err := startFFmpeg(t, "25", c.nodes[1].Server()+"/"+in.Key)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	h.awaitEvent(v.UUID, "the break continues", func(s eventState) bool { return isOnBreak(s) && isRehearsing(s) })
 	h.resume(v.UUID)
 	h.awaitPlayable(v.UUID)

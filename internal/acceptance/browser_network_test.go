@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
@@ -96,9 +97,7 @@ func TestBrowserHTTPS(t *testing.T) {
 	key := browser.Eval[string](p.Page, `fetch("/api/v1/videos/live/" + location.pathname.split("/")[2]).then((r) => r.json()).then((l) => l.streamKey)`)
 	p.Goto(n.origin + "/admin/overview")
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ended := make(chan error, 1)
 	go func() {
 		publisher := encoder.Publisher{URL: "rtmp://" + n.host.Addr.String() + "/live/" + key, Source: clip.Loop()}
@@ -134,14 +133,10 @@ func TestBrowserPortsTaken(t *testing.T) {
 	p.awaitText("#network-form .outcome.good", "Saved")
 	n.Stop()
 	srt, err := n.host.ListenUDP(8890)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer srt.Close()
 	https, err := n.host.Listen(8443)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer https.Close()
 	v.startOn(n.host, "first", node.Options{Data: n.Data})
 
@@ -210,22 +205,16 @@ func TestBrowserCertificate(t *testing.T) {
 	v := newVenueLAN(t)
 	pebble, roots := pebbleCommand(t)
 	n := v.startNode("first", "--tls.acme-directory", "https://127.0.0.1:14000/dir", "--tls.acme-roots", roots)
-	if err := n.host.Start(pebble); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.host.Start(pebble))
 	t.Cleanup(func() { _, _ = pebble.Process.Kill(), pebble.Wait() })
 	p := v.openNetworkSettings("http://live.example.org:8080")
 	p.choose("#https-mode", "public")
 	eventuallyListens(t, n, "127.0.0.1:14000")
-	if err := pebble.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, pebble.Process.Signal(syscall.SIGSTOP))
 	p.enter("#public-url", "live.example.org:8443\r")
 	p.awaitText("#network-progress", "Waiting for the certificate")
 	p.checkLayout("certificate-waiting")
-	if err := pebble.Process.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, pebble.Process.Signal(syscall.SIGCONT))
 	p.awaitText("#network-continue", "https://live.example.org:8443")
 	p.checkLayout("certificate-issued")
 	p.press("#network-continue")
@@ -254,9 +243,7 @@ func eventuallyListens(t *testing.T, n lanNode, address string) {
 func pebbleCommand(t *testing.T) (cmd *exec.Cmd, roots string) {
 	write := func(content []byte) string {
 		path := filepath.Join(t.TempDir(), "file")
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, content, 0o600))
 		return path
 	}
 	certSource := httptest.NewTLSServer(nil) // provides a certificate for 127.0.0.1

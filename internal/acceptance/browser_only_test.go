@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -151,9 +152,7 @@ func (v venueLAN) startNew(name string) (origin, password string) {
 	ctx, cancel := context.WithTimeout(v.t.Context(), waitTimeout)
 	defer cancel()
 	line, err := n.AwaitLog(ctx, "  password  ")
-	if err != nil {
-		v.t.Fatal(err)
-	}
+	assert.NoError(v.t, err)
 	return n.origin, strings.Fields(line)[1]
 }
 

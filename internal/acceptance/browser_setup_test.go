@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -76,9 +77,7 @@ func TestBrowserPurposes(t *testing.T) {
 // showStuckRevocation replaces the secrets while another node cannot store its new credentials.
 func showStuckRevocation(p adminTab, other lanNode) {
 	obstacle := filepath.Join(other.Data, "cluster", "next.json")
-	if err := os.Mkdir(obstacle, 0o700); err != nil {
-		p.t.Fatal(err)
-	}
+	assert.NoError(p.t, os.Mkdir(obstacle, 0o700))
 	p.awaitText("#links", "Round-trip")
 	p.press("#rotate")
 	p.awaitText("#revoke-keys", "")
@@ -87,9 +86,7 @@ func showStuckRevocation(p adminTab, other lanNode) {
 	p.Wait(restartPatience, `!document.querySelector("dialog[open]")`)
 	p.awaitText("#revocation .notice", "give node second new credentials")
 	p.checkLayout("revoke-stuck")
-	if err := os.Remove(obstacle); err != nil {
-		p.t.Fatal(err)
-	}
+	assert.NoError(p.t, os.Remove(obstacle))
 	p.logIn()
 	p.awaitText("#revocation-heading", "were replaced")
 	p.checkLayout("revoked")

@@ -25,6 +25,7 @@ import (
 	"github.com/Eyevinn/mp4ff/sei"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -41,7 +42,7 @@ func (h *site) captionURL(uuid string) string {
 func (h *site) postCaption(url, text string) string {
 	path := url[strings.Index(url, "/closedcaption"):]
 	resp, err := h.node.Anonymous().Send(h.Context(), http.MethodPost, path, http.Header{"Content-Type": {"text/plain"}}, strings.NewReader(text), int64(len(text)))
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		return strconv.Itoa(resp.StatusCode)
@@ -76,9 +77,9 @@ type captionReader struct {
 func readCaptions(t *testing.T, n *node.Node, uuid, query string) *captionReader {
 	t.Helper()
 	req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, n.URL("/captions/"+uuid+"/events"+query), nil)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	resp, err := new(http.Transport).RoundTrip(req)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return collectCaptions(resp)
 }
 
@@ -225,7 +226,7 @@ func TestEmbeddedCaptions(t *testing.T) {
 	for _, name := range []string{"master", "classic", "dvr"} {
 		text := string(h.mustGet(waitContext(t), h.node.URL("/static/streaming-playlists/hls/"+v.UUID+"/"+name+".m3u8")))
 		parsed, err := mediacheck.Parse(t.Context(), []mediacheck.Playlist{{Name: name, Text: text}}, nil)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		if !strings.Contains(text, `INSTREAM-ID="CC1",LANGUAGE="en"`) || !strings.Contains(text, `CLOSED-CAPTIONS="cc"`) || len(parsed.HLSParser[0].Errors)+len(parsed.M3U8Parser[0].Errors) > 0 {
 			t.Errorf("%s: %+v\n%s", name, parsed, text)
 		}
@@ -239,7 +240,7 @@ func TestEmbeddedCaptions(t *testing.T) {
 	end()
 	compare := func() {
 		saved, file := h.savedCaptions(v.UUID), filepath.Join(t.TempDir(), "replay.mp4")
-		fatalIf(t, os.WriteFile(file, h.mustGet(waitContext(t), h.video(v.UUID).StreamingPlaylists[0].Files[0].Download), 0o600))
+		assert.NoError(t, os.WriteFile(file, h.mustGet(waitContext(t), h.video(v.UUID).StreamingPlaylists[0].Files[0].Download), 0o600))
 		decoded := string(h.mediaTool("ffmpeg", "-f lavfi -i movie="+file+"[out+subcc] -map 0:s -f webvtt", "-"))
 		t.Logf("saved: %q\nffmpeg: %q", saved, decoded)
 		texts := regexp.MustCompile(`Café \d\d\.`).FindAllString(decoded, -1)
@@ -296,7 +297,7 @@ func TestCaptionsBehindDelay(t *testing.T) {
 	url := v.hall.captionURL(v.uuid)
 	await := func(h *site) {
 		resp, err := h.Send(t.Context(), http.MethodGet, "/captions/"+v.uuid+"/events", nil, nil, 0)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		h.awaitCaption(collectCaptions(resp), "Hello.")
 	}
 	v.startEncoder()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -65,9 +66,7 @@ func TestJoinWithClockAt1970(t *testing.T) {
 func buildWithClockAt1970(t *testing.T) (path string) {
 	t.Helper()
 	root, err := exec.CommandContext(t.Context(), "go", "env", "GOROOT").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	original := filepath.Join(strings.TrimSpace(string(root)), "src", "time", "time.go")
 	const now = "sec, nsec, mono := runtimeNow()\n"
 	return node.Variant(t, "development", map[string]node.Edit{

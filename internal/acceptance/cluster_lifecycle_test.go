@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -29,9 +30,7 @@ func TestIdleCluster(t *testing.T) {
 	trafficBytes := func() (sum float64) {
 		for _, n := range c.nodes {
 			sent, err := n.Metric(ctx, "shoal_transport_peer_sent_bytes_total")
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			sum += sent
 		}
 		return sum
@@ -131,9 +130,7 @@ func TestDrain(t *testing.T) {
 	replicas := 0
 	for _, i := range []int{1, 2} {
 		found, err := filepath.Glob(filepath.Join(c.data[i], "recordings", "*", "main-*.mp4"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		replicas += len(found)
 	}
 	if replicas == 0 {
@@ -176,12 +173,9 @@ func TestBackup(t *testing.T) {
 	a := node.Start(t, node.Options{})
 	c := &cluster{t: t, nodes: []*node.Node{a}, data: []string{a.Data}}
 	ctx := c.within(90 * time.Second)
-	if err := c.setDisplayName(0, "before"); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := a.Shoal(ctx, "cluster", "token"); err != nil { // creates the certificate authority
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.setDisplayName(0, "before"))
+	_, err := a.Shoal(ctx, "cluster", "token") // creates the certificate authority
+	assert.NoError(t, err)
 	file := filepath.Join(t.TempDir(), "instance.shoal")
 	out, err := a.Shoal(ctx, "backup", file)
 	if err != nil || !strings.Contains(out, "password hashes") {
@@ -190,27 +184,20 @@ func TestBackup(t *testing.T) {
 	if i, err := os.Stat(file); err != nil || i.Mode().Perm() != 0o600 {
 		t.Errorf("backup file = %v (%v), want mode 0600", i, err)
 	}
-	if err := c.setDisplayName(0, "after"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.setDisplayName(0, "after"))
 	if _, err := a.Shoal(ctx, "restore", file); err == nil {
 		t.Error("restoring over a running node succeeded")
 	}
 	bad, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	bad[len(bad)/2] ^= 1
-	if err := os.WriteFile(file+".bad", bad, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file+".bad", bad, 0o600))
 	fresh := node.NeverStarted(t)
 	if _, err := fresh.Shoal(ctx, "restore", file+".bad"); err == nil || !strings.Contains(err.Error(), "corrupt") {
 		t.Errorf("restore a damaged backup: %v", err)
 	}
-	if _, err := fresh.Shoal(ctx, "restore", file); err != nil {
-		t.Fatal(err)
-	}
+	_, err = fresh.Shoal(ctx, "restore", file)
+	assert.NoError(t, err)
 	b := node.Start(t, node.Options{Data: fresh.Data})
 	c.nodes, c.data = append(c.nodes, b), append(c.data, b.Data)
 	if got := c.displayName(1); got != "before" {
@@ -223,9 +210,7 @@ func TestBackup(t *testing.T) {
 	d := node.Start(t, node.Options{})
 	d.Join(ctx, b, "media")
 	c.nodes, c.data = append(c.nodes, d), append(c.data, d.Data)
-	if err := c.setDisplayName(2, "by the new one"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.setDisplayName(2, "by the new one"))
 	if got := c.displayName(1); got != "by the new one" {
 		t.Errorf("display name = %q", got)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -79,9 +80,7 @@ func (c *cluster) within(d time.Duration) context.Context {
 
 func (c *cluster) await(ctx context.Context, what string, cond func() error) {
 	c.t.Helper()
-	if err := node.Await(ctx, what, cond); err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, assert.Await(ctx, what, cond))
 }
 
 // running returns the indexes of the running nodes.
@@ -97,9 +96,7 @@ func (c *cluster) running() (all []int) {
 func (c *cluster) status(i int) control.Status {
 	c.t.Helper()
 	s, err := c.nodes[i].ClusterStatus(c.within(10 * time.Second))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	return s
 }
 
@@ -228,9 +225,7 @@ func TestThreeNodes(t *testing.T) {
 	c := startCluster(t, 3, node.Options{})
 	for i := range c.nodes {
 		name := fmt.Sprint("root by way of n", i)
-		if err := c.setDisplayName(i, name); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.setDisplayName(i, name))
 		if got := c.displayName(i); got != name { // a node reads its own writes
 			t.Errorf("display name on n%d = %q", i, got)
 		}
@@ -268,14 +263,14 @@ func TestJoinWithOwnVideos(t *testing.T) {
 	a, b := node.Start(t, node.Options{}), node.Start(t, node.Options{Lives: []string{"mine"}})
 	ctx := longContext(t)
 	token, err := a.Shoal(ctx, "cluster", "token")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	join := []string{"cluster", "join", strings.TrimSpace(token), a.Cluster}
 	if _, err := b.Shoal(ctx, join...); err == nil || !strings.Contains(err.Error(), "has its own videos") {
 		t.Errorf("join without --discard: %v", err)
 	}
 	_, err = b.Shoal(ctx, append(join, "--discard")...)
-	fatalIf(t, err)
-	fatalIf(t, node.Await(ctx, "both nodes are online", func() error {
+	assert.NoError(t, err)
+	assert.NoError(t, assert.Await(ctx, "both nodes are online", func() error {
 		s, err := a.ClusterStatus(ctx)
 		if err != nil || len(s.Nodes) != 2 || !s.Nodes[0].Alive || !s.Nodes[1].Alive {
 			return fmt.Errorf("%+v, %w", s, err)
@@ -292,9 +287,7 @@ func TestStandby(t *testing.T) {
 	ctx := longContext(t)
 	b.Join(ctx, a, "media")
 	c := &cluster{t: t, nodes: []*node.Node{a, b}, data: []string{a.Data, b.Data}}
-	if err := c.setDisplayName(1, "before"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.setDisplayName(1, "before"))
 	c.awaitConverged()
 	if _, err := b.Shoal(ctx, "cluster", "promote", "--force"); err == nil || !strings.Contains(err.Error(), "has a quorum") {
 		t.Errorf("forced promotion in a healthy cluster: %v", err)
@@ -307,15 +300,11 @@ func TestStandby(t *testing.T) {
 		}
 		return nil
 	})
-	if err := b.PromoteAlone(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, b.PromoteAlone(ctx))
 	if got := c.displayName(1); got != "before" {
 		t.Errorf("display name = %q", got)
 	}
-	if err := c.setDisplayName(1, "after"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.setDisplayName(1, "after"))
 	if s := c.status(1); s.Generation != 1 || s.Leader != s.Node {
 		t.Errorf("%+v", s)
 	}
@@ -324,9 +313,7 @@ func TestStandby(t *testing.T) {
 	d.Join(ctx, b, "media")
 	c.nodes, c.data = append(c.nodes, d), append(c.data, d.Data)
 	c.restart(0, "--cluster.listen", oldAddr) // the address that its peers know
-	if err := c.setDisplayName(2, "later"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.setDisplayName(2, "later"))
 	if got := c.displayName(1); got != "later" {
 		t.Errorf("display name = %q", got)
 	}

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 )
@@ -38,7 +39,7 @@ func (h *site) sendClips(v video, in ingestEndpoint, clips ...*encoder.Clip) {
 				}
 			}
 		}
-		fatalIf(h.T, (&encoder.Publisher{URL: in.address(), Source: packets}).Run(waitContext(h.T)))
+		assert.NoError(h.T, (&encoder.Publisher{URL: in.address(), Source: packets}).Run(waitContext(h.T)))
 		h.awaitStudio(v.UUID, "interrupted", "")
 	}
 }

@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
@@ -30,10 +31,10 @@ import (
 func enhancedClip(t *testing.T, name string) *encoder.Clip {
 	t.Helper()
 	f, err := os.Open(testenv.Path("ingest/flv/testdata/" + name + ".flv"))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	defer f.Close()
 	c, err := encoder.LoadFLV(f)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return c
 }
 
@@ -43,9 +44,9 @@ func (h *site) checkCodecReplay(uuid, want string, seconds float64) video {
 	h.Helper()
 	v, _ := h.awaitVideo(uuid, "a replay", isReplay)
 	_, mp4, err := h.node.Get(waitContext(h.T), v.StreamingPlaylists[0].Files[0].URL)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	file := filepath.Join(h.TempDir(), "replay.mp4")
-	fatalIf(h.T, os.WriteFile(file, mp4, 0o600))
+	assert.NoError(h.T, os.WriteFile(file, mp4, 0o600))
 	h.mediaTool("ffmpeg", "-xerror -threads 1 -i "+file+" -f null", "-")
 	var codecs []string
 	var starts []float64
@@ -76,7 +77,7 @@ func TestCodecsReachTheReplay(t *testing.T) {
 		t.Run(tt.clip, func(t *testing.T) {
 			h := logInAsRoot(t, n)
 			v, in := h.createLive(tt.clip, nil)
-			fatalIf(t, (&encoder.Publisher{URL: in.address(), Source: enhancedClip(t, tt.clip).Once()}).Run(waitContext(t)))
+			assert.NoError(t, (&encoder.Publisher{URL: in.address(), Source: enhancedClip(t, tt.clip).Once()}).Run(waitContext(t)))
 			v = h.checkCodecReplay(v.UUID, tt.probed, 4)
 			if _, master, err := n.Get(waitContext(t), v.StreamingPlaylists[0].PlaylistURL); !strings.Contains(string(master), tt.attribute) {
 				t.Errorf("the replay's playlist lacks %s (error %v):\n%s", tt.attribute, err, master)
@@ -113,16 +114,16 @@ func TestH265Reconnects(t *testing.T) {
 			if tt.clockJump {
 				cut.Frames = slices.Repeat(cut.Frames, 2)
 			} else {
-				fatalIf(t, (&encoder.Publisher{URL: in.address(), Source: cut.Once(), Abort: true}).Run(waitContext(t)))
+				assert.NoError(t, (&encoder.Publisher{URL: in.address(), Source: cut.Once(), Abort: true}).Run(waitContext(t)))
 				h.awaitStudio(v.UUID, "interrupted", "")
 			}
-			fatalIf(t, (&encoder.Publisher{URL: in.address(), Source: cut.Once()}).Run(waitContext(t)))
+			assert.NoError(t, (&encoder.Publisher{URL: in.address(), Source: cut.Once()}).Run(waitContext(t)))
 			v, _ = h.awaitVideo(v.UUID, "a replay", isReplay)
 			for _, u := range []string{v.StreamingPlaylists[0].Files[0].URL, v.StreamingPlaylists[0].PlaylistURL} {
 				var times []float64
 				for field := range strings.FieldsSeq(string(h.mediaTool("ffprobe", "-select_streams v:0 -show_entries packet=pts_time -of csv=p=0", u))) {
 					at, err := strconv.ParseFloat(strings.TrimSuffix(field, ","), 64)
-					fatalIf(t, err)
+					assert.NoError(t, err)
 					times = append(times, at)
 				}
 				if len(times) != 2*cutAfter {
@@ -171,12 +172,12 @@ func TestH265ChangesResolution(t *testing.T) {
 	v, in := h.createLive("Resized", nil)
 	out, err := exec.CommandContext(t.Context(), currentFFmpeg(t), strings.Fields("-v error -f lavfi -i testsrc=s=320x180:r=25:d=4 -f lavfi -i sine=d=4 "+
 		"-pix_fmt yuv420p -g 25 -c:v libx265 -preset ultrafast -c:a libopus -f flv -")...).Output()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	larger, err := encoder.LoadFLV(bytes.NewReader(out))
-	fatalIf(t, err)
-	fatalIf(t, (&encoder.Publisher{URL: in.address(), Source: enhancedClip(t, "h265-opus").Once(), Abort: true}).Run(waitContext(t)))
+	assert.NoError(t, err)
+	assert.NoError(t, (&encoder.Publisher{URL: in.address(), Source: enhancedClip(t, "h265-opus").Once(), Abort: true}).Run(waitContext(t)))
 	h.awaitStudio(v.UUID, "interrupted", "")
-	fatalIf(t, (&encoder.Publisher{URL: in.address(), Source: larger.Once()}).Run(waitContext(t)))
+	assert.NoError(t, (&encoder.Publisher{URL: in.address(), Source: larger.Once()}).Run(waitContext(t)))
 	v = h.checkCodecReplay(v.UUID, "hevc opus", 8.1)
 	widths := string(h.mediaTool("ffprobe", "-select_streams v -show_entries frame=width -of csv=p=0", v.StreamingPlaylists[0].Files[0].URL))
 	if small, large := strings.Count(widths, "160"), strings.Count(widths, "320"); small < 95 || large != 100 {
@@ -223,13 +224,13 @@ func TestEnhancedRTMP(t *testing.T) {
 			cmd := exec.CommandContext(t.Context(), ffmpeg, "-v", "error", "-re", "-stream_loop", "2",
 				"-i", testenv.Path("ingest/flv/testdata/"+tt.clip+".flv"), "-map", "0", "-c", "copy", "-f", "flv", in.address())
 			cmd.Stderr = t.Output()
-			fatalIf(t, cmd.Start())
+			assert.NoError(t, cmd.Start())
 			for _, text := range tt.findings {
 				h.awaitStudio(v.UUID, "live", text)
 			}
 			v, _ = h.awaitVideo(v.UUID, "live", func(v video) bool { return v.Shoal.LowLatencyURL != "" })
 			u, err := url.Parse(v.Shoal.LowLatencyURL)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			relayed := edge.URL(u.Path)
 			h.waitFor("every video track is listed", func() bool {
 				_, master, err := edge.Get(waitContext(t), relayed)
@@ -239,7 +240,7 @@ func TestEnhancedRTMP(t *testing.T) {
 			if err != nil || len(report.Violations) > 0 {
 				t.Errorf("%v\n%v", err, report)
 			}
-			fatalIf(t, cmd.Wait())
+			assert.NoError(t, cmd.Wait())
 			h.checkCodecReplay(v.UUID, tt.probed, 12.1)
 			h.waitFor("the thumbnail shows a frame", func() bool {
 				_, picture, _ := n.Get(waitContext(t), n.URL(h.video(v.UUID).PreviewPath))
@@ -263,7 +264,7 @@ func TestOpusOverWHEP(t *testing.T) {
 	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: c.Loop()})
 	h.awaitStudio("stage", "live", "cannot play Opus")
 	client, err := whepclient.Dial(t.Context(), h.node.URL("/whep/"+h.node.ID("stage")), whepclient.Options{})
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	defer client.Close()
 	h.waitFor("the encoder's packets arrive unchanged", func() bool {
 		unchanged := 0

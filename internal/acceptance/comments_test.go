@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/assert"
 )
 
 // commentThread is a comment and its replies in PeerTube's format.
@@ -54,7 +54,7 @@ func longContext(t *testing.T) context.Context {
 func (i *instance) awaitComments(uuid, what, want string, other *instance) (threads []commentThread) {
 	i.Helper()
 	var got string
-	if err := node.Await(longContext(i.T), what, func() error {
+	if err := assert.Await(longContext(i.T), what, func() error {
 		var list struct {
 			Data []struct {
 				ID int64 `json:"id"`
@@ -142,7 +142,7 @@ func TestFederatedComments(t *testing.T) {
 
 	awaitLikes := func(n int) {
 		t.Helper()
-		if err := node.Await(longContext(t), fmt.Sprintf("the video has %d likes", n), func() error {
+		if err := assert.Await(longContext(t), fmt.Sprintf("the video has %d likes", n), func() error {
 			var of struct{ Likes int }
 			if a.mustCall(http.MethodGet, at, nil, &of); of.Likes != n {
 				return fmt.Errorf("got %d", of.Likes)

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -68,7 +69,7 @@ func TestCompatBackup(t *testing.T) {
 		dir, manifest := unpackFixture(t, r)
 		restored := node.NeverStarted(t)
 		_, err := restored.Shoal(waitContext(t), "restore", filepath.Join(dir, "backup"))
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		startFixture(t, "", restored.Data, manifest.IDs).verify(manifest)
 	})
 }
@@ -86,13 +87,13 @@ func unpackFiles(t *testing.T, name string, manifest any) (dir string) {
 	t.Helper()
 	fixtureDir := filepath.Join("testdata", "compat", name)
 	archive, err := zip.OpenReader(filepath.Join(fixtureDir, "files.zip"))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	defer archive.Close()
 	dir = t.TempDir()
-	fatalIf(t, os.CopyFS(dir, archive))
+	assert.NoError(t, os.CopyFS(dir, archive))
 	text, err := os.ReadFile(filepath.Join(fixtureDir, "manifest.json"))
-	fatalIf(t, err)
-	fatalIf(t, json.Unmarshal(text, manifest))
+	assert.NoError(t, err)
+	assert.NoError(t, json.Unmarshal(text, manifest))
 	return dir
 }
 
@@ -126,7 +127,7 @@ func (f *fixtureNode) account(user string) *node.Account {
 	f.Helper()
 	if f.users[user] == nil {
 		account, err := f.node.LogIn(waitContext(f.T), user, fixturePassword)
-		fatalIf(f.T, err)
+		assert.NoError(f.T, err)
 		f.users[user] = account
 	}
 	return f.users[user]
@@ -150,7 +151,7 @@ func (f *fixtureNode) request(method string, r fixtureRequest) (*http.Response, 
 		path += "?videoFileToken=" + reply.Files.Token
 	}
 	req, err := http.NewRequestWithContext(waitContext(f.T), method, f.node.URL(path), nil)
-	fatalIf(f.T, err)
+	assert.NoError(f.T, err)
 	req.Header.Set("Accept", r.Accept)
 	var res *http.Response
 	if r.User == "" {
@@ -158,10 +159,10 @@ func (f *fixtureNode) request(method string, r fixtureRequest) (*http.Response, 
 	} else {
 		res, err = f.account(r.User).Send(req.Context(), method, path, req.Header, nil, 0)
 	}
-	fatalIf(f.T, err)
+	assert.NoError(f.T, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	fatalIf(f.T, err)
+	assert.NoError(f.T, err)
 	return res, body
 }
 
@@ -188,7 +189,7 @@ func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
 		if strings.HasSuffix(r.Path, "/calendar") {
 			text = calendarClock.ReplaceAllString(text, `"$1":""`)
 		}
-		fatalIf(f.T, json.Unmarshal([]byte(volatileFields.ReplaceAllString(text, `"$1":""`)), &got.Body))
+		assert.NoError(f.T, json.Unmarshal([]byte(volatileFields.ReplaceAllString(text, `"$1":""`)), &got.Body))
 	default:
 		if strings.Contains(r.Path, "-master.m3u8") {
 			body = subtitleEntries.ReplaceAll(body, nil)
@@ -243,16 +244,9 @@ func TestCompatJSONLosses(t *testing.T) {
 		`[]`:                              1,
 	} {
 		var got any
-		fatalIf(t, json.Unmarshal([]byte(text), &got))
+		assert.NoError(t, json.Unmarshal([]byte(text), &got))
 		if losses := jsonLosses("", want, got); len(losses) != count {
 			t.Errorf("%s: losses %q, want %d", text, losses, count)
 		}
-	}
-}
-
-func fatalIf(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
 	}
 }

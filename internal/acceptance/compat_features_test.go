@@ -17,6 +17,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 )
@@ -68,7 +69,7 @@ func prepareNewFeatures(u *rollingUpgrade) *newFeatures {
 	f.presenterKey = presenter.Password
 
 	var cover bytes.Buffer
-	fatalIf(u.t, jpeg.Encode(&cover, image.NewGray(image.Rect(0, 0, 200, 200)), nil))
+	assert.NoError(u.t, jpeg.Encode(&cover, image.NewGray(image.Rect(0, 0, 200, 200)), nil))
 	var library struct{ Data []struct{ UUID string } }
 	h.mustCall(http.MethodGet, "/api/v1/shoal/tracks", nil, &library)
 	for _, track := range library.Data {
@@ -215,7 +216,8 @@ func (f *newFeatures) checkUpgraded() {
 	f.awaitConverged()
 
 	last.Account = last.WithToken(created.Token)
-	fatalIf(f.t, last.node.Anonymous().Call(waitContext(f.t), http.MethodPost, "/api/v1/shoal/control/"+link.Value.Key+"/end", nil, nil))
+	assert.NoError(f.t,
+		last.node.Anonymous().Call(waitContext(f.t), http.MethodPost, "/api/v1/shoal/control/"+link.Value.Key+"/end", nil, nil))
 	last.waitFor("the control link has ended the station", func() bool { return !onAir(last.video(path.Base(f.station))) })
 	f.awaitMeasuredListening(last)
 }

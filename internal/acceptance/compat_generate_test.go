@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -76,9 +77,9 @@ func saveFixture(t *testing.T, name, dir string, manifest []byte) {
 	var files bytes.Buffer
 	archive := zip.NewWriter(&files)
 	out := filepath.Join("testdata", "compat", name)
-	fatalIf(t, errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close(), os.MkdirAll(out, 0o755)))
-	fatalIf(t, os.WriteFile(filepath.Join(out, "files.zip"), files.Bytes(), 0o644))
-	fatalIf(t, os.WriteFile(filepath.Join(out, "manifest.json"), manifest, 0o644))
+	assert.NoError(t, errors.Join(archive.AddFS(os.DirFS(dir)), archive.Close(), os.MkdirAll(out, 0o755)))
+	assert.NoError(t, os.WriteFile(filepath.Join(out, "files.zip"), files.Bytes(), 0o644))
+	assert.NoError(t, os.WriteFile(filepath.Join(out, "manifest.json"), manifest, 0o644))
 }
 
 func runCommand(t *testing.T, name string, args ...string) []byte {
@@ -103,14 +104,15 @@ func (f *fixtureNode) call(user, route string, body any) {
 		body = json.RawMessage(f.expand(text))
 	}
 	method, path, _ := strings.Cut(f.expand(route), " ")
-	fatalIf(f.T, f.account(user).Call(waitContext(f.T), method, path, body, nil))
+	assert.NoError(f.T, f.account(user).Call(waitContext(f.T), method, path, body, nil))
 }
 
 // create posts an object as fixtureUser, and defines the placeholders {name} and {name.id}.
 func (f *fixtureNode) create(name, path, body string) {
 	f.Helper()
 	var reply map[string]createdObject
-	fatalIf(f.T, f.account(fixtureUser).Call(waitContext(f.T), http.MethodPost, f.expand(path), json.RawMessage(f.expand(body)), &reply))
+	assert.NoError(f.T,
+		f.account(fixtureUser).Call(waitContext(f.T), http.MethodPost, f.expand(path), json.RawMessage(f.expand(body)), &reply))
 	for _, object := range reply {
 		f.ids[name], f.ids[name+".id"] = object.UUID, object.ID.String()
 	}
@@ -159,7 +161,7 @@ func (f *fixtureNode) recordReplay(stream string) (replay string) {
 	earlier := len(f.sessions(id))
 	runCommand(f.T, testenv.Program(f.T, "ffmpeg"),
 		strings.Fields(fixtureMedia+"-f flv "+f.node.Server()+"/"+f.ingestOf(id).Key)...)
-	fatalIf(f.T, node.Await(waitContext(f.T), "the replay is published", func() error {
+	assert.NoError(f.T, assert.Await(waitContext(f.T), "the replay is published", func() error {
 		sessions := f.sessions(id)
 		slices.SortFunc(sessions, func(a, b session) int { return a.Start.Compare(b.Start) })
 		if len(sessions) == earlier || sessions[earlier].Replay == nil {
@@ -181,13 +183,13 @@ func (f *fixtureNode) upload(file []byte) {
 	var form bytes.Buffer
 	w := multipart.NewWriter(&form)
 	part, err := w.CreateFormFile("videofile", "upload.mp4")
-	fatalIf(f.T, err)
+	assert.NoError(f.T, err)
 	_, err = part.Write(file)
-	fatalIf(f.T, errors.Join(err, w.WriteField("name", "Rehearsal"), w.WriteField("privacy", "1"),
+	assert.NoError(f.T, errors.Join(err, w.WriteField("name", "Rehearsal"), w.WriteField("privacy", "1"),
 		w.WriteField("channelId", f.ids["channel.id"]), w.Close()))
 	res, err := f.account(fixtureUser).Send(waitContext(f.T), http.MethodPost, "/api/v1/videos/upload",
 		http.Header{"Content-Type": {w.FormDataContentType()}}, &form, int64(form.Len()))
-	fatalIf(f.T, err)
+	assert.NoError(f.T, err)
 	defer res.Body.Close()
 	var reply struct{ Video createdObject }
 	if err := json.NewDecoder(res.Body).Decode(&reply); err != nil || res.StatusCode != http.StatusOK {
@@ -406,7 +408,7 @@ func (f *fixtureNode) manifest(requests []fixtureRequest) []byte {
 			requests = append(requests, fixtureRequest{Path: response.Path, TokenFor: "private-replay"})
 		}
 		line, err := json.Marshal(response)
-		fatalIf(f.T, err)
+		assert.NoError(f.T, err)
 		lines = append(lines, string(line))
 		for _, path := range fileLink.FindAllString(string(line), -1) {
 			if strings.HasSuffix(path, "-0.jpg") {
@@ -418,6 +420,6 @@ func (f *fixtureNode) manifest(requests []fixtureRequest) []byte {
 		}
 	}
 	ids, err := json.Marshal(f.ids)
-	fatalIf(f.T, err)
+	assert.NoError(f.T, err)
 	return fmt.Appendf(nil, "{\"IDs\":%s,\"Responses\":[\n%s\n]}\n", ids, strings.Join(lines, ",\n"))
 }

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 )
 
 // TestCompatGenerateVenue pairs a board of a released revision with a server, cuts the line during a
@@ -126,7 +127,7 @@ func TestCompatGenerateVenue(t *testing.T) {
 			"unrecorded talk in the workshop":  workshopFrames.between(workshopSecret, secretEnd),
 		},
 	})
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	saveFixture(t, filepath.Join(*fixtureRevision, "venue"), dir, append(manifest, '\n'))
 }
 
@@ -138,7 +139,7 @@ func fixtureClip(t *testing.T) *encoder.Clip {
 	file := encodeFile(t, "clip.flv", nil, "-f lavfi -i color=teal:size=160x90:rate=5 -f lavfi -i anullsrc=r=48000:cl=mono "+
 		"-t 8 -c:v libx264 -pix_fmt yuv420p -g 5 -bf 0 -c:a aac -b:a 16k")
 	c, err := encoder.LoadFLV(bytes.NewReader(file))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return c
 }
 
@@ -199,7 +200,7 @@ func checkStored(t *testing.T, data string, want map[string][]string) {
 	t.Helper()
 	for name, texts := range want {
 		content, err := os.ReadFile(filepath.Join(data, name))
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		for _, text := range texts {
 			if !strings.Contains(string(content), text) {
 				t.Fatalf("%s lacks %s:\n%s", name, text, content)

@@ -15,6 +15,7 @@ import (
 
 	"go.yaml.in/yaml/v3"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/golden"
 	"shoal/internal/testkit/node"
 )
@@ -91,7 +92,7 @@ func (f *fixtureNode) restOperations() (lines []string) {
 		Paths map[string]map[string]struct{ Parameters []struct{ In, Name string } }
 	}
 	_, text := f.request(http.MethodGet, fixtureRequest{Path: "/api/v1/shoal/openapi.json"})
-	fatalIf(f.T, json.Unmarshal(text, &document))
+	assert.NoError(f.T, json.Unmarshal(text, &document))
 	for path, operations := range document.Paths {
 		for method, operation := range operations {
 			route := strings.ToUpper(method) + " " + path
@@ -110,12 +111,12 @@ func TestCompatConfigKeys(t *testing.T) {
 	parallel(t, time.Second)
 	// The keys of a list's elements are printed only if the list has one.
 	file := filepath.Join(t.TempDir(), "shoal.yaml")
-	fatalIf(t, os.WriteFile(file, []byte(`lives: [{name: stage, key: a-long-secret-stream-key, title: Stage,
+	assert.NoError(t, os.WriteFile(file, []byte(`lives: [{name: stage, key: a-long-secret-stream-key, title: Stage,
   replay: true, uuid: 7f3c1d52-9b1e-4c57-8a40-2f6d0e5b9c11}]`), 0o600))
 	printed, err := node.NeverStarted(t).Shoal(waitContext(t), "config", "print", "--config", file)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	var config any
-	fatalIf(t, yaml.Unmarshal([]byte(printed), &config))
+	assert.NoError(t, yaml.Unmarshal([]byte(printed), &config))
 	golden.AppendOnly(t, "compat/config-keys.golden", yamlKeys("", config))
 }
 

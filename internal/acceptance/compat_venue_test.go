@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -201,7 +202,7 @@ func (h *site) collectFrames(into frameSet, paths []string, token string) {
 	fetched := map[string]bool{}
 	for i := 0; i < len(paths); i++ {
 		target, err := url.Parse(paths[i])
-		fatalIf(h.T, err)
+		assert.NoError(h.T, err)
 		if token != "" {
 			query := target.Query()
 			query.Set("videoFileToken", token)
@@ -223,7 +224,7 @@ func (h *site) collectFrames(into frameSet, paths []string, token string) {
 		}
 		for _, entry := range playlistEntry.FindAllString(string(body), -1) {
 			next, err := target.Parse(entry)
-			fatalIf(h.T, err)
+			assert.NoError(h.T, err)
 			paths = append(paths, next.String())
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -24,13 +25,13 @@ func TestCompatRestrictions(t *testing.T) {
 	parallel(t, 5*time.Second)
 	dir, manifest := unpackFixture(t, fifthRelease)
 	card := node.NeverStarted(t)
-	fatalIf(t, os.CopyFS(filepath.Join(card.Data, "recordings"), os.DirFS(filepath.Join(dir, "data", "recordings"))))
+	assert.NoError(t, os.CopyFS(filepath.Join(card.Data, "recordings"), os.DirFS(filepath.Join(dir, "data", "recordings"))))
 	backups := storedFiles(card.Data, ".backup")
 	if len(backups) != 1 {
 		t.Fatalf("the disk has the backups %q, want one", backups)
 	}
 	_, err := card.Shoal(waitContext(t), "restore", backups[0])
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	f := startFixture(t, "", card.Data, manifest.IDs)
 
 	f.mustCall(http.MethodGet, f.expand("/api/v1/videos/{restricted}"), nil, nil)
@@ -42,7 +43,7 @@ func TestCompatRestrictions(t *testing.T) {
 	if f.ingestOf(f.ids["festival"]).Key == f.ids["old-key"] {
 		t.Error("the replaced stream key is back")
 	}
-	fatalIf(t, f.node.Anonymous().Call(waitContext(t), http.MethodGet, f.expand("/api/v1/videos/{kept}"), nil, nil))
+	assert.NoError(t, f.node.Anonymous().Call(waitContext(t), http.MethodGet, f.expand("/api/v1/videos/{kept}"), nil, nil))
 }
 
 // storedFiles returns the automatic backups or the restriction files in a data directory.

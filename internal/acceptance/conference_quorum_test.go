@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -38,9 +39,9 @@ func TestTalkAfterUnrecordedWithoutQuorum(t *testing.T) {
 	h := logInAsRoot(t, c.nodes[0])
 	// Only every other segment starts with a keyframe.
 	source, err := recipe{length: "240", rate: "10", gop: 4 * rate, size: "128x72", video: "-bf 2"}.encode()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	file, err := clipFile(t, source)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	numbers := map[string]int{}
 	for i, sum := range h.decodedSums(file) {
 		numbers[sum] = i

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -39,7 +40,7 @@ func (h *site) awaitTalks(room string, names ...string) []talkReplay {
 	h.Helper()
 	var program struct{ Replays []talkReplay }
 	h.waitFor(fmt.Sprintf("the replays %q", names), func() bool {
-		fatalIf(h.T, h.node.Anonymous().Call(waitContext(h.T), http.MethodGet, "/api/v1/shoal/lives/"+room+"/talks", nil, &program))
+		assert.NoError(h.T, h.node.Anonymous().Call(waitContext(h.T), http.MethodGet, "/api/v1/shoal/lives/"+room+"/talks", nil, &program))
 		return slices.EqualFunc(program.Replays, names, func(r talkReplay, name string) bool { return r.Name == name })
 	})
 	return program.Replays
@@ -78,7 +79,7 @@ func (p adminTab) createRoom(name string) (ref string) {
 // enterProgram imports four talks in a room's studio, and types a fifth.
 func (p adminTab) enterProgram() {
 	schedule, err := os.ReadFile("../event/program/testdata/pretalx.xml")
-	fatalIf(p.t, err)
+	assert.NoError(p.t, err)
 	pick := func(content string) {
 		p.Do(fmt.Sprintf(`((transfer) => {
 			transfer.items.add(new File([%q], "schedule.xml"));
@@ -243,7 +244,7 @@ func TestTalksInCluster(t *testing.T) {
 	start := func(talk string) { h.mustCall(http.MethodPut, route+"/now", map[string]any{"talk": talk}, nil) }
 	connect := func(i int) {
 		_, err := startFFmpeg(t, "25 small", c.nodes[i].Server()+"/"+in.Key)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		at(i).awaitEvent(v.UUID, "live", func(s eventState) bool { return s.State == "live" })
 		h.sleep(9 * time.Second)
 	}

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/tube"
@@ -53,19 +54,13 @@ func (s *peerTubePair) subtest(name string, part func(*peerTubePair)) {
 func (s *peerTubePair) getDocument(at, accept string, reply any) (status int, kind string) {
 	s.Helper()
 	q, err := http.NewRequestWithContext(waitContext(s.T), http.MethodGet, s.at(at), nil)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	q.Header.Set("Accept", accept)
 	res, err := s.client.Do(q)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	defer func() { _ = res.Body.Close() }()
 	text, err := io.ReadAll(res.Body)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	if reply != nil {
 		if err := json.Unmarshal(text, reply); err != nil {
 			s.Errorf("%s: status %d, %v: %s", at, res.StatusCode, err, text)
@@ -369,13 +364,9 @@ var firstURI = regexp.MustCompile(`(?m)^[^#\s].*$`)
 // checkPlaylists checks the playlists served to remote players, and returns a media playlist's URL.
 func (s *peerTubePair) checkPlaylists(master string) (level string) {
 	base, err := url.Parse(master)
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	at, err := base.Parse(firstURI.FindString(string(s.mustGet(waitContext(s.T), master))))
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	level = at.String()
 	if text := string(s.mustGet(waitContext(s.T), level)); !strings.Contains(text, "#EXTINF") || strings.Contains(text, "EXT-X-PART") {
 		s.Errorf("unexpected playlist for remote instances:\n%s", text)
@@ -437,24 +428,18 @@ func (s *peerTubePair) checkCORS(master, level, thumbnail string) {
 	if err == nil {
 		at, err = at.Parse(firstURI.FindString(string(s.mustGet(waitContext(s.T), level))))
 	}
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	for _, u := range []string{master, level, at.String(), thumbnail} {
 		for _, method := range []string{http.MethodGet, http.MethodOptions} {
 			q, err := http.NewRequestWithContext(waitContext(s.T), method, u, nil)
-			if err != nil {
-				s.Fatal(err)
-			}
+			assert.NoError(s, err)
 			q.Header.Set("Origin", s.remote.URL)
 			if method == http.MethodOptions {
 				q.Header.Set("Access-Control-Request-Method", http.MethodGet)
 				q.Header.Set("Access-Control-Request-Headers", "range")
 			}
 			res, err := s.client.Do(q)
-			if err != nil {
-				s.Fatal(err)
-			}
+			assert.NoError(s, err)
 			_ = res.Body.Close()
 			ranges := method == http.MethodGet || strings.Contains(strings.ToLower(res.Header.Get("Access-Control-Allow-Headers")), "range")
 			if res.StatusCode/100 != 2 || res.Header.Get("Access-Control-Allow-Origin") != "*" || !ranges {
@@ -486,9 +471,7 @@ func (s *peerTubePair) checkOutgoingFollows() {
 	forged := *published
 	forged.Name = "A forged name"
 	forgedUpdate, err := other.Update(other.Account.ID, &forged, time.Now())
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	s.postActivity(other.Account.ID, forgedUpdate, http.StatusNoContent)
 	s.postActivity(other.Account.ID, other.Delete(other.Account.ID, published.ID), http.StatusNoContent)
 	s.postActivity(s.remote.Channel.ID, s.remote.Delete(s.remote.Channel.ID, published.ID), http.StatusNoContent) // only the account owns it

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/whepclient"
@@ -119,7 +120,7 @@ func dialCrowd(h *site, url string, count int, o whepclient.Options) []*whepclie
 			return err
 		})
 	}
-	fatalIf(h.T, group.Wait())
+	assert.NoError(h.T, group.Wait())
 	for _, c := range clients {
 		h.waitFor("audio arrives", func() bool { return c.Audio.Bytes.Load() > 0 })
 	}
@@ -146,14 +147,14 @@ func TestIdleWakeUps(t *testing.T) {
 // countWakeUps returns the voluntary context switches of all threads of a process.
 func countWakeUps(t *testing.T, pid int) (sum int) {
 	files, err := filepath.Glob(fmt.Sprintf("/proc/%d/task/*/status", pid))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	for _, file := range files {
 		status, err := os.ReadFile(file)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		_, rest, _ := strings.Cut(string(status), "\nvoluntary_ctxt_switches:\t")
 		count, _, _ := strings.Cut(rest, "\n")
 		n, err := strconv.Atoi(count)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		sum += n
 	}
 	return sum

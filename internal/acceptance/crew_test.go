@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -24,7 +25,7 @@ const crewPassword = "stage left"
 func (h *site) addRegularUser(name string) *node.Account {
 	h.mustCall(http.MethodPost, "/api/v1/users", map[string]any{"username": name, "password": crewPassword}, nil)
 	account, err := h.node.LogIn(waitContext(h.T), name, crewPassword)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	return account
 }
 
@@ -227,7 +228,7 @@ func TestCrewCamera(t *testing.T) {
 	h := newSite(t, whepOptions())
 	account := h.addRegularUser("camera")
 	member := h.inviteCrew("camera")
-	fatalIf(t, account.Call(waitContext(t), http.MethodPost, member+"/accept", nil, nil))
+	assert.NoError(t, account.Call(waitContext(t), http.MethodPost, member+"/accept", nil, nil))
 	v, _ := h.createLive("Main hall", nil)
 	p := adminTab{startCaptureBrowser(t, 5).Open(t, laptopWindow), t}
 	p.Goto(h.node.URL("/login"))

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/testenv"
 )
@@ -32,12 +33,12 @@ func TestMoveCutWithBoardOff(t *testing.T) {
 	v.awaitReply(v.hall, "/appliance/board", `"uploads":0`)
 
 	decode := func() (frames mediacheck.Decoded) {
-		fatalIf(t, v.serverHost.Do(func() { frames = v.world.decodeTalks(replays) }))
+		assert.NoError(t, v.serverHost.Do(func() { frames = v.world.decodeTalks(replays) }))
 		return frames
 	}
 	recordings := func(data string) []string {
 		dirs, err := filepath.Glob(filepath.Join(data, "recordings", "????????-*"))
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		for i := range dirs {
 			dirs[i] = filepath.Base(dirs[i])
 		}

@@ -14,6 +14,7 @@ import (
 
 	"go.etcd.io/bbolt"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -27,17 +28,17 @@ func TestFaultsBits(t *testing.T) {
 	}
 	for i, files := range [][]string{{"log.db", "state.db"}, {"log.db", "node.pem"}, {"state.db"}} {
 		id, mark := c.status(i).Node, fmt.Sprint("written at node ", i)
-		fatalIf(t, c.setDisplayName(i, mark))
+		assert.NoError(t, c.setDisplayName(i, mark))
 		c.awaitConverged()
 		c.nodes[i].Stop()
 		c.nodes[i] = nil
 		for _, file := range files {
-			fatalIf(t, flippers[file](filepath.Join(c.data[i], "cluster", file), mark))
+			assert.NoError(t, flippers[file](filepath.Join(c.data[i], "cluster", file), mark))
 		}
-		fatalIf(t, c.setDisplayName(c.leader(), "without it"))
+		assert.NoError(t, c.setDisplayName(c.leader(), "without it"))
 		c.restart(i)
 		_, err := c.nodes[i].AwaitLog(c.within(time.Minute), "state restored from the cluster")
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		if name := c.displayName(i); name != "without it" || c.status(i).Node != id {
 			t.Errorf("%v: node %s has %q, want node %s with the last change", files, c.status(i).Node, name, id)
 		}

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -25,7 +26,7 @@ type dataImage map[string][]byte
 
 func readDataImage(t *testing.T, dir string) dataImage {
 	files, root := dataImage{}, os.DirFS(dir)
-	fatalIf(t, fs.WalkDir(root, ".", func(name string, e fs.DirEntry, err error) error {
+	assert.NoError(t, fs.WalkDir(root, ".", func(name string, e fs.DirEntry, err error) error {
 		if err == nil && e.Type().IsRegular() && name != "cluster/ballast" {
 			files[name], err = fs.ReadFile(root, name)
 		}
@@ -37,8 +38,8 @@ func readDataImage(t *testing.T, dir string) dataImage {
 func (files dataImage) write(t *testing.T) (dir string) {
 	dir = t.TempDir()
 	for name, content := range files {
-		fatalIf(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o700))
-		fatalIf(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
+		assert.NoError(t, os.MkdirAll(filepath.Join(dir, filepath.Dir(name)), 0o700))
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
 	return dir
 }
@@ -81,13 +82,13 @@ func newDamageFixture(t *testing.T) *damageFixture {
 	data := filepath.Join(dir, "data")
 	f := startFixture(t, "", data, manifest.IDs)
 	_, err := f.node.Shoal(waitContext(t), "cluster", "token")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	f.call(fixtureUser, "POST /api/v1/videos/{upload}/comment-threads", `{"text": "The last change"}`)
 	f.node.Kill()
 	d := &damageFixture{killed: readDataImage(t, data), original: f}
 	f = d.start(t, data)
 	status, err := f.node.ClusterStatus(waitContext(t))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	d.id = status.Node
 	for _, r := range manifest.Responses {
 		d.responses = append(d.responses, f.fetch(r.fixtureRequest))
@@ -161,7 +162,7 @@ func TestDamagedSector(t *testing.T) {
 			for i := start; i < end; i++ {
 				content[i] = byte(garbage * random.IntN(256))
 			}
-			fatalIf(t, os.WriteFile(filepath.Join(data, name), content, 0o600))
+			assert.NoError(t, os.WriteFile(filepath.Join(data, name), content, 0o600))
 			outcomes[d.check(t, data)]++
 		})
 	}
@@ -173,7 +174,7 @@ func TestDamagedSector(t *testing.T) {
 		t.Run(fmt.Sprint("without ", lost), func(t *testing.T) {
 			data := d.stopped.write(t)
 			for _, name := range lost {
-				fatalIf(t, os.RemoveAll(filepath.Join(data, name)))
+				assert.NoError(t, os.RemoveAll(filepath.Join(data, name)))
 			}
 			if got := d.check(t, data); got != outcomeRecovery {
 				t.Errorf("outcome is %q, want the recovery page", got)

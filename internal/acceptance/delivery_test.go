@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/moqclient"
@@ -44,15 +45,11 @@ func TestStudioCountsTransports(t *testing.T) {
 	id := h.node.ID("stage")
 	for scheme, listener := range map[string]string{"https": "webtransport", "ws": "http"} {
 		client, err := moqclient.Dial(t.Context(), scheme+"://"+listenerAddress(t, edge, listener)+"/moq/"+id)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer client.Close()
 	}
 	client, err := whepclient.Dial(t.Context(), edge.URL("/whep/"+id), whepclient.Options{NoAudio: true, Discard: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer client.Close()
 
 	p := b.Open(t, browser.Emulation{Width: 1000, Height: 800})

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -36,9 +37,7 @@ func (l *lan) node(name string) *node.Node {
 func (l *lan) token(n *node.Node) string {
 	l.t.Helper()
 	out, err := n.Shoal(l.within(20*time.Second), "cluster", "token")
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	assert.NoError(l.t, err)
 	return strings.TrimSpace(out)
 }
 

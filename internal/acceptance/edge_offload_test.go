@@ -22,6 +22,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
@@ -78,7 +79,7 @@ func (o *offload) restartNode() {
 // file returns the path on disk of a file in originDir.
 func (o *offload) file(name string) string {
 	path := filepath.Join(o.root, strings.TrimPrefix(originDir, "/static"), name)
-	fatalIf(o.T, os.MkdirAll(filepath.Dir(path), 0o755))
+	assert.NoError(o.T, os.MkdirAll(filepath.Dir(path), 0o755))
 	return path
 }
 
@@ -88,11 +89,11 @@ func (o *offload) download(path string) (*http.Response, uint32) {
 	r, _ := http.NewRequestWithContext(o.Context(), http.MethodGet, "http://"+o.addr+path, nil)
 	r.Close = true
 	res, err := http.DefaultClient.Do(r)
-	fatalIf(o.T, err)
+	assert.NoError(o.T, err)
 	defer res.Body.Close()
 	sum := crc32.NewIEEE()
 	_, err = io.Copy(sum, res.Body)
-	fatalIf(o.T, err)
+	assert.NoError(o.T, err)
 	return res, sum.Sum32()
 }
 
@@ -104,7 +105,7 @@ func (o *offload) awaitOffload(path string, want bool) {
 		r.Close = true
 		r.Header.Set("Range", "bytes=0-1")
 		res, err := http.DefaultTransport.RoundTrip(r)
-		fatalIf(o.T, err)
+		assert.NoError(o.T, err)
 		defer res.Body.Close()
 		if res.StatusCode != http.StatusPartialContent && res.StatusCode != http.StatusTemporaryRedirect {
 			o.Fatalf("nginx answered %s", res.Status)
@@ -129,14 +130,14 @@ const offloadPlayer = `import("/modules/hls.js/dist/hls.mjs").then(({ default: H
 func TestEdgeOutages(t *testing.T) {
 	t.Parallel()
 	players, err := mediacheck.PlayerHandler()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	pages := httptest.NewServer(players)
 	t.Cleanup(pages.Close)
 	o := newOffload(t)
 	o.startNginx(pages.URL)
 	const segment = originDir + "other/0.ts"
 	data := bytes.Repeat([]byte("media"), 1000)
-	fatalIf(t, os.WriteFile(o.file("other/0.ts"), data, 0o644))
+	assert.NoError(t, os.WriteFile(o.file("other/0.ts"), data, 0o644))
 
 	var viewer *browser.Page
 	watch := func() *browser.Page {
@@ -152,7 +153,7 @@ func TestEdgeOutages(t *testing.T) {
 	if testenv.Scale(false, true) {
 		clip := clips.File(t, "-f lavfi -i testsrc2=size=160x90:rate=10 -t 4 -c:v libx264 -preset ultrafast -g 20 -b:v 3M -maxrate 3M -bufsize 1M -nal-hrd cbr clip.flv")
 		_, err := startProcess(t, nil, "ffmpeg", strings.Fields("-v error -nostdin -re -stream_loop -1 -i "+clip+" -c copy -f hls -hls_time 4 -hls_list_size 15 "+o.file("live/0.m3u8"))...)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		o.waitFor("the stream has three segments", func() bool { _, err := os.Stat(o.file("live/03.ts")); return err == nil })
 		viewer = watch()
 	}
@@ -197,11 +198,11 @@ func TestEdgeReplayCache(t *testing.T) {
 	t.Parallel()
 	o, size := newOffload(t), testenv.Scale[int64](24<<20, 1e9)
 	f, err := os.Create(o.file("replay/720-fragmented.mp4"))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	want := crc32.NewIEEE()
 	_, err = io.CopyN(io.MultiWriter(f, want), rand.NewChaCha8([32]byte{}), size)
-	fatalIf(t, err)
-	fatalIf(t, f.Close())
+	assert.NoError(t, err)
+	assert.NoError(t, f.Close())
 	o.startNginx(o.node.URL(""))
 	const replay = originDir + "replay/720-fragmented.mp4"
 	for i := range testenv.Scale(2, 10) {
@@ -215,7 +216,7 @@ func TestEdgeReplayCache(t *testing.T) {
 		}
 	}
 	log, err := os.ReadFile(filepath.Join(o.root, "access.log"))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	var copies float64
 	for _, m := range regexp.MustCompile(`(?m)^\d+ (\d+)`).FindAllStringSubmatch(string(log), -1) {
 		n, _ := strconv.ParseFloat(m[1], 64)
@@ -232,16 +233,16 @@ func TestEdgeObjectStorage(t *testing.T) {
 	bucket := s3.Start(t)
 	bucketHost := strings.TrimPrefix(bucket.URL(), "http://")
 	client, err := minio.New(bucketHost, &minio.Options{Creds: credentials.NewStaticV4(s3.AccessKey, s3.SecretKey, ""), Region: s3.Region})
-	fatalIf(t, err)
-	fatalIf(t, client.SetBucketPolicy(t.Context(), s3.Bucket,
+	assert.NoError(t, err)
+	assert.NoError(t, client.SetBucketPolicy(t.Context(), s3.Bucket,
 		`{"Version":"2012-10-17","Statement":[{"Effect":"Allow","Principal":"*","Action":"s3:GetObject","Resource":"arn:aws:s3:::`+s3.Bucket+`/hls/a/*"}]}`))
 	data := []byte("#EXTM3U\n" + strings.Repeat("0.mp4\n", 100))
 	for _, key := range []string{"hls/a/0.m3u8", "hls/a/0.mp4", "hls/a/segments-sha256.json", "hls/secret/0.mp4"} {
 		_, err := client.PutObject(t.Context(), s3.Bucket, key, bytes.NewReader(data), int64(len(data)), minio.PutObjectOptions{})
-		fatalIf(t, err)
+		assert.NoError(t, err)
 	}
 	o := newOffload(t, map[string]any{"url": bucket.URL(), "path": s3.Bucket, "bucket": true})
-	fatalIf(t, os.WriteFile(o.file("a/0.m3u8"), data, 0o644))
+	assert.NoError(t, os.WriteFile(o.file("a/0.m3u8"), data, 0o644))
 	want := func(path, server string) {
 		t.Helper()
 		res, sum := o.download(path)

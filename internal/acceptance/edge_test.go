@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/mediacheck"
@@ -55,22 +56,19 @@ http {
 // startOrigin runs nginx in root with the generated lines, in front of the application at app.
 func startOrigin(t *testing.T, root, addr, app, httpLines, serverLines string) *foreign.Program {
 	httpLines = strings.ReplaceAll(httpLines, "/var/cache", root)
-	fatalIf(t, os.WriteFile(filepath.Join(root, "nginx.conf"), fmt.Appendf(nil, originConf, httpLines, addr, app, serverLines), 0o600))
+	assert.NoError(t,
+		os.WriteFile(filepath.Join(root, "nginx.conf"), fmt.Appendf(nil, originConf, httpLines, addr, app, serverLines), 0o600))
 	return foreign.Start(t, exec.Command(testenv.Program(t, "nginx"), "-p", root, "-c", "nginx.conf", "-e", "stderr"), foreign.ListeningProbe(addr), waitTimeout)
 }
 
 // writeOriginMedia starts a live stream and writes a recording with byte ranges and PeerTube's hash list.
 func writeOriginMedia(t *testing.T, dir string) {
 	encode := func(name, input, muxer string) *program {
-		if err := os.MkdirAll(filepath.Join(dir, name), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.MkdirAll(filepath.Join(dir, name), 0o755))
 		args := "-v error -nostdin " + input + " -f lavfi -i testsrc2=size=64x36:rate=5 -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 30k -g 5" +
 			" -f hls -hls_time 1 -hls_list_size 0 -master_pl_name master.m3u8 " + muxer
 		p, err := startProcess(t, nil, "ffmpeg", append(strings.Fields(args), filepath.Join(dir, name, "0.m3u8"))...)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return p
 	}
 	encode("live", "-re", "")
@@ -88,9 +86,7 @@ func writeOriginMedia(t *testing.T, dir string) {
 		hashes[fmt.Sprintf("%d-%d", from, from+length-1)] = fmt.Sprintf("%x", sha256.Sum256(data[from:from+length]))
 	}
 	text, _ := json.Marshal(map[string]any{"0.m4s": hashes})
-	if err := os.WriteFile(filepath.Join(dir, "film/segments-sha256.json"), text, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "film/segments-sha256.json"), text, 0o644))
 }
 
 // TestEdgeMode adds an origin in Admin, pastes the page's lines into nginx, and plays ffmpeg's HLS
@@ -100,9 +96,7 @@ func writeOriginMedia(t *testing.T, dir string) {
 func TestEdgeMode(t *testing.T) {
 	parallelHeavy(t, 25*time.Second)
 	players, err := mediacheck.PlayerHandler()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pages := httptest.NewServer(players)
 	t.Cleanup(pages.Close)
 	root := t.TempDir()
@@ -139,9 +133,7 @@ func TestEdgeMode(t *testing.T) {
 		r, _ := http.NewRequestWithContext(waitContext(t), method, target, nil)
 		r.Header = header
 		res, err := http.DefaultTransport.RoundTrip(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer res.Body.Close()
 		body, _ := io.ReadAll(res.Body)
 		return res.StatusCode, res.Header.Get("Location") + string(body)
@@ -185,9 +177,7 @@ func TestEdgeMode(t *testing.T) {
 	}
 	directDownloads := func() []string {
 		log, err := os.ReadFile(filepath.Join(root, "access.log"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return regexp.MustCompile(`(?m)^20\d \d+ /static/\S+\.(ts|m4s)\S* Mozilla`).FindAllString(string(log), -1)
 	}
 	h.waitFor("the live stream has begun", func() bool {

@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/network/rtmp"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -37,9 +38,7 @@ func newLiveFixture(t *testing.T, args ...string) *liveFixture {
 func (s *liveFixture) startEncoder(name string) *program {
 	s.Helper()
 	p, err := startFFmpeg(s.T, name, s.node.PublishURL(s.live))
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	s.awaitState(node.OnAir)
 	if _, err := s.node.AwaitFile(waitContext(s.T), s.live, "master.m3u8"); err != nil {
 		s.Fatalf("%v\nencoder output: %s\nnode log: %s", err, p.output(), s.node.Log())
@@ -111,17 +110,14 @@ var sequence = regexp.MustCompile(`#EXT-X-MEDIA-SEQUENCE:(\d+)`)
 func (s *liveFixture) playlist() playlist {
 	s.Helper()
 	text, err := s.node.AwaitFile(waitContext(s.T), s.live, "main.m3u8")
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	p := playlist{text: string(text)}
 	m := sequence.FindStringSubmatch(p.text)
 	if m == nil {
 		s.Fatalf("the playlist has no media sequence number:\n%s", p.text)
 	}
-	if p.first, err = strconv.ParseUint(m[1], 10, 64); err != nil {
-		s.Fatal(err)
-	}
+	p.first, err = strconv.ParseUint(m[1], 10, 64)
+	assert.NoError(s, err)
 	p.next = p.first + uint64(strings.Count(p.text, "#EXTINF:"))
 	p.breaks = strings.Count(p.text, "#EXT-X-DISCONTINUITY\n")
 	p.ended = strings.Contains(p.text, "#EXT-X-ENDLIST")
@@ -179,9 +175,7 @@ func TestEncoderReconnects(t *testing.T) {
 	first := s.startEncoder("25")
 	report := s.followUntilReport()
 	s.awaitSegments(1)
-	if err := first.stop(syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, first.stop(syscall.SIGKILL))
 	s.awaitState(node.Interrupted)
 	before := s.playlist()
 	if before.ended {
@@ -207,9 +201,7 @@ func TestEncoderStopsCleanly(t *testing.T) {
 	first := s.startEncoder("25")
 	report := s.startHLSCheck(time.Minute)
 	s.awaitSegments(1)
-	if err := first.stop(syscall.SIGINT); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, first.stop(syscall.SIGINT))
 	s.awaitState(node.Ended)
 	before := s.playlist()
 	if !before.ended {
@@ -233,9 +225,7 @@ func TestGracePeriodExpires(t *testing.T) {
 	first := s.startEncoder("25")
 	report := s.startHLSCheck(time.Minute)
 	s.awaitSegments(0)
-	if err := first.stop(syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, first.stop(syscall.SIGKILL))
 	s.awaitState(node.Interrupted)
 	s.awaitState(node.Ended)
 	if r := report(); !r.Ended {
@@ -259,9 +249,7 @@ func TestEncoderRefused(t *testing.T) {
 	} {
 		t.Run(tt.reason, func(t *testing.T) {
 			p, err := startFFmpeg(t, "25", tt.to)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			select {
 			case <-p.ended:
 				if p.err == nil {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -24,7 +25,7 @@ const noiseInput = "-f lavfi -i anoisesrc=r=48000:seed=1:d=60 "
 // trackSums returns the checksums of the frames in a file's track, given as ffmpeg's stream specifier.
 func trackSums(t *testing.T, file, track string) (sums []string) {
 	out, err := checksumCommand(t, "-i", file, "-map", "0:"+track).Output()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	scanPacketSums(bytes.NewReader(out), func(p packetSum) { sums = append(sums, p.sum) })
 	return sums
 }
@@ -88,7 +89,7 @@ func TestEndKeepsArrivedFrames(t *testing.T) {
 	add("pulled camera", aac, func(uuid string, _ sourceInput) func() int {
 		sent := sendCounted(t, aac, "-f flv "+camera.PublishURL("camera"))
 		_, err := camera.AwaitFile(waitContext(t), "camera", "master.m3u8")
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		h.setCamera(uuid, playURL(t, camera, "", camera.ID("camera")))
 		return sent
 	})

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 )
@@ -84,9 +85,7 @@ func (c *ethernetCluster) join(i int) {
 	if err == nil {
 		_, err = c.nodes[i].Shoal(ctx, "cluster", "join", strings.TrimSpace(token), net.JoinHostPort(c.hosts[0].Addr.String(), "4433"))
 	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	c.await(ctx, "the node has joined", func() error {
 		s, err := c.nodes[i].ClusterStatus(ctx)
 		if err == nil && (len(s.Nodes) <= i || !s.Quorum) {

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -81,7 +82,7 @@ func (e *evening) confirm(button string) {
 func (e *evening) startEncoder() {
 	var err error
 	e.encoder, err = startFFmpeg(e.T, "25", e.in.address())
-	fatalIf(e.T, err)
+	assert.NoError(e.T, err)
 }
 
 func (e *evening) announce() {

@@ -14,6 +14,7 @@ import (
 
 	"golang.org/x/sync/semaphore"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 )
@@ -41,9 +42,7 @@ func checkWithExternalTools(t *testing.T, n *node.Node, all []input) {
 		playlists, movies = append(playlists, e.playlists...), append(movies, e.movie)
 	}
 	v, err := mediacheck.Parse(ctx, playlists, movies)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i, p := range playlists {
 		saveArtifact(t, strings.ReplaceAll(p.Name, "/", "-"), []byte(p.Text))
 		checkParsedPlaylist(t, p, v.HLSParser[i], v.M3U8Parser[i])

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -56,15 +57,12 @@ func (c *cluster) startFaultRun(live string) *faultRun {
 		r.at = append(r.at, new(atomic.Pointer[node.Node]))
 		r.at[i].Store(n)
 		w := &writer{name: fmt.Sprint("writer", i), at: r.at[i], writeGate: &r.writeGate}
-		if err := root.Call(ctx, http.MethodPost, "/api/v1/users", map[string]any{
+		assert.NoError(c.t, root.Call(ctx, http.MethodPost, "/api/v1/users", map[string]any{
 			"username": w.name, "email": w.name + "@example.org", "password": "a-password-of-" + w.name, "role": 2, "videoQuota": -1, "videoQuotaDaily": -1,
-		}, nil); err != nil {
-			c.t.Fatal(err)
-		}
+		}, nil))
 		var err error
-		if w.account, err = c.nodes[0].LogIn(ctx, w.name, "a-password-of-"+w.name); err != nil {
-			c.t.Fatal(err)
-		}
+		w.account, err = c.nodes[0].LogIn(ctx, w.name, "a-password-of-"+w.name)
+		assert.NoError(c.t, err)
 		r.writers = append(r.writers, w)
 	}
 	c.awaitConverged()
@@ -84,9 +82,8 @@ func (c *cluster) startFaultRun(live string) *faultRun {
 func (r *faultRun) usage(i int) (u usage) {
 	r.t.Helper()
 	var err error
-	if u.goroutines, err = r.nodes[i].Goroutines(r.within(10 * time.Second)); err != nil {
-		r.t.Fatal(err)
-	}
+	u.goroutines, err = r.nodes[i].Goroutines(r.within(10 * time.Second))
+	assert.NoError(r.t, err)
 	// Leadership can move during a run. The leader runs one more goroutine, and five for each
 	// follower to which it replicates.
 	if s := r.status(i); s.Node == s.Leader {
@@ -275,7 +272,7 @@ func (r *faultRun) awaitBaselineUsage(i int, baseline usage) {
 	r.t.Helper()
 	var now usage
 	began := time.Now()
-	if err := node.Await(r.within(45*time.Second), "resource usage returns to its baseline", func() error {
+	if err := assert.Await(r.within(45*time.Second), "resource usage returns to its baseline", func() error {
 		if now = r.usage(i); now.goroutines > baseline.goroutines+maxExtraGoroutines || now.memory > baseline.memory+maxExtraMemory {
 			return errors.New("not yet")
 		}

@@ -24,6 +24,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 )
@@ -32,28 +33,20 @@ import (
 func certificate(t *testing.T) (cert, key string, client *http.Client) {
 	t.Helper()
 	private, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "test"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
 		IsCA: true, BasicConstraintsValid: true, IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, KeyUsage: x509.KeyUsageCertSign | x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, private.Public(), private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	secret, err := x509.MarshalPKCS8PrivateKey(private)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	folder := t.TempDir()
 	cert, key = filepath.Join(folder, "cert.pem"), filepath.Join(folder, "key.pem")
 	for path, block := range map[string]*pem.Block{cert: {Type: "CERTIFICATE", Bytes: der}, key: {Type: "PRIVATE KEY", Bytes: secret}} {
-		if err := os.WriteFile(path, pem.EncodeToMemory(block), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, pem.EncodeToMemory(block), 0o600))
 	}
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
@@ -130,7 +123,7 @@ func (i *instance) awaitRemoteVideo(uuid, what string, match func(video) bool) (
 	i.Helper()
 	var v video
 	began := time.Now()
-	if err := node.Await(longContext(i.T), what, func() error {
+	if err := assert.Await(longContext(i.T), what, func() error {
 		v = video{}
 		if err := i.Call(i.Context(), http.MethodGet, "/api/v1/videos/"+uuid, nil, &v); err != nil {
 			return err
@@ -148,7 +141,7 @@ func (i *instance) awaitRemoteVideo(uuid, what string, match func(video) bool) (
 // awaitVideoGone waits until a video no longer exists.
 func (i *instance) awaitVideoGone(uuid string) {
 	i.Helper()
-	if err := node.Await(longContext(i.T), "a video is gone", func() error {
+	if err := assert.Await(longContext(i.T), "a video is gone", func() error {
 		var refusal *node.StatusError
 		if err := i.Call(i.Context(), http.MethodGet, "/api/v1/videos/"+uuid, nil, &video{}); !errors.As(err, &refusal) || refusal.Status != http.StatusNotFound {
 			return errors.New("the video still exists")
@@ -176,7 +169,7 @@ func (i *instance) checkSubscription(to *instance, before video) {
 	channel := before.Channel.Name + "@" + to.host
 	i.mustCall(http.MethodPost, subscriptions, map[string]any{"uri": channel}, nil)
 	i.mustCall(http.MethodDelete, "/api/v1/server/following/"+to.host, nil, nil)
-	if err := node.Await(longContext(i.T), "only the channel is followed", func() error {
+	if err := assert.Await(longContext(i.T), "only the channel is followed", func() error {
 		if all := to.follows("followers"); len(all) != 1 || all[0].State != "accepted" || all[0].Following.Name != before.Channel.Name {
 			return fmt.Errorf("the followers are %+v", all)
 		}
@@ -193,7 +186,7 @@ func (i *instance) checkSubscription(to *instance, before video) {
 	var list struct {
 		Data []video `json:"data"`
 	}
-	if err := node.Await(longContext(i.T), "the stream is listed under subscriptions", func() error {
+	if err := assert.Await(longContext(i.T), "the stream is listed under subscriptions", func() error {
 		i.mustCall(http.MethodGet, subscriptions+"/videos?isLive=true", nil, &list)
 		if len(list.Data) != 1 || list.Data[0].UUID != live.UUID {
 			return errors.New("not yet")
@@ -248,7 +241,7 @@ func (h *site) addToPlaylist(name string, v video) (wait func(remote *instance))
 				Video video `json:"video"`
 			} `json:"data"`
 		}
-		if err := node.Await(longContext(h.T), "the playlist has reached the remote instance", func() error {
+		if err := assert.Await(longContext(h.T), "the playlist has reached the remote instance", func() error {
 			if err := remote.Call(waitContext(h.T), http.MethodGet, at+"/videos", nil, &in); err != nil {
 				return err
 			}
@@ -271,7 +264,7 @@ func TestFederation(t *testing.T) {
 	a, b := newInstancePair(t)
 	before, _ := a.createLive("Made before anybody followed", nil)
 	b.mustCall(http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{a.host}}, nil)
-	if err := node.Await(longContext(t), "the follow is accepted", func() error {
+	if err := assert.Await(longContext(t), "the follow is accepted", func() error {
 		if all := b.follows("following"); len(all) != 1 || all[0].State != "accepted" || all[0].Following.Host != a.host {
 			return errors.New("not yet")
 		}
@@ -337,7 +330,7 @@ func TestFederation(t *testing.T) {
 
 	b.checkSubscription(a, before)
 	b.awaitVideoGone(before.UUID)
-	if err := node.Await(longContext(t), "no follower remains", func() error {
+	if err := assert.Await(longContext(t), "no follower remains", func() error {
 		if len(a.follows("followers")) > 0 {
 			return errors.New("a follower remains")
 		}

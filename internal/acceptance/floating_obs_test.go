@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -32,16 +33,12 @@ func TestFloatingIPWithOBS(t *testing.T) {
 		}
 		path := filepath.Join(home, "obs-studio", name)
 		text = strings.NewReplacer("=640", "=160", "=360", "=90").Replace(text) // it renders in software
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(text), 0o600)))
 	}
 	obs, err := startProcess(t, []string{"LIBGL_ALWAYS_SOFTWARE=1", "XDG_CONFIG_HOME=" + home, "XDG_RUNTIME_DIR=" + home, "HOME=" + home},
 		testenv.Program(t, "nsenter"), "--net="+c.client.Namespace(), testenv.Program(t, "xvfb-run"), "-a", testenv.Program(t, "obs"),
 		"--startstreaming", "--multi", "--disable-updater", "--minimize-to-tray", "--profile", "shoal", "--collection", "shoal")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer func() {
 		if t.Failed() {
 			t.Logf("OBS:\n%s", obs.output())

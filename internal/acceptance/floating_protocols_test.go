@@ -16,6 +16,7 @@ import (
 	"github.com/pion/stun/v4"
 	"github.com/quic-go/quic-go"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -44,9 +45,7 @@ func TestFloatingIPProtocols(t *testing.T) {
 	c.holder(0)
 	dial := func(port uint16) net.Conn {
 		conn, err := c.client.Dial(waitContext(t), "udp", netip.AddrPortFrom(floatingAddr, port).String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		t.Cleanup(func() { _ = conn.Close() })
 		return conn
 	}
@@ -93,9 +92,7 @@ func TestFloatingIPProtocols(t *testing.T) {
 		})
 	}
 
-	if err := c.admin(0, http.MethodDelete, "/settings/floating", nil, nil); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.admin(0, http.MethodDelete, "/settings/floating", nil, nil))
 	c.awaitReleased(0)
 }
 

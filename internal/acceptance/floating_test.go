@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -136,9 +137,7 @@ func (c *ethernetCluster) encodeInLoop(format, url string) (stop func()) {
 	c.t.Helper()
 	ffmpeg := testenv.Program(c.t, "ffmpeg")
 	input, err := clipFile(c.t, clip(c.t, "25"))
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var wg sync.WaitGroup
 	wg.Go(func() {

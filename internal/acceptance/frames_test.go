@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/testenv"
 )
@@ -61,9 +62,9 @@ func frameSumsOf(t *testing.T, clip *encoder.Clip) (sums []string) {
 		return known.([]string)
 	}
 	file, err := clipFile(t, clip)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	out, err := checksumCommand(t, "-i", file, "-an").Output()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	scanPacketSums(strings.NewReader(string(out)), func(p packetSum) { sums = append(sums, p.sum) })
 	encodedSums.Store(clip, sums)
 	return sums
@@ -88,8 +89,8 @@ func readFrames(t *testing.T, host *testnet.Host, clip *encoder.Clip, input ...s
 	cmd := checksumCommand(t, input...)
 	cmd.Stderr = t.Output()
 	out, err := cmd.StdoutPipe()
-	fatalIf(t, err)
-	fatalIf(t, host.Start(cmd))
+	assert.NoError(t, err)
+	assert.NoError(t, host.Start(cmd))
 	t.Cleanup(func() { <-running.Done() })
 	go func() {
 		defer exited()

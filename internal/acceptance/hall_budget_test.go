@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/network/rtmp"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/node"
@@ -37,9 +38,7 @@ func TestHallFull(t *testing.T) {
 	hls := "/static/streaming-playlists/hls/" + v.UUID + "/"
 	push := "ws://" + h.node.HTTP + "/moq/" + v.UUID
 	current, err := moqclient.Dial(waitContext(t), push)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer current.Close()
 	full := func(uuid string) bool {
 		var shown struct{ Full bool }
@@ -56,9 +55,7 @@ func TestHallFull(t *testing.T) {
 	wantFull := func(path string) {
 		t.Helper()
 		res, err := http.Get(h.node.URL(path))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer res.Body.Close()
 		var problem struct{ Code string }
 		if res.StatusCode != http.StatusServiceUnavailable || res.Header.Get("Retry-After") != "10" ||
@@ -100,9 +97,7 @@ func TestHallFull(t *testing.T) {
 
 func rtspStatus(t *testing.T, address, uuid string) string {
 	c, err := net.Dial("tcp", address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Close()
 	_ = c.SetDeadline(time.Now().Add(waitTimeout))
 	_, _ = fmt.Fprintf(c, "DESCRIBE rtsp://%s/play/%s RTSP/1.0\r\nCSeq: 1\r\n\r\n", address, uuid)
@@ -148,9 +143,7 @@ func TestHallEncodersTogether(t *testing.T) {
 	parallelHeavy(t, 10*time.Second)
 	const budget, encoders = 120_000_000, 10
 	noise, err := recipe{length: "2", rate: "25", gop: 50, video: "-vf noise=alls=60:allf=t -crf 1 -maxrate 6000k -bufsize 500k"}.encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h := newSite(t, node.Options{Args: []string{"--limits.memory-bytes", fmt.Sprint(budget)}})
 	h.allowStreams(encoders)
 	streams := map[string]string{}
@@ -211,9 +204,7 @@ func TestHallStreamsMemory(t *testing.T) {
 		t.Skip("runs in make bench")
 	}
 	noise, err := recipe{length: "4", rate: "25", gop: 50, video: "-vf noise=alls=60:allf=t -crf 1 -maxrate 2300k -bufsize 500k"}.encode()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h := newSite(t, node.Options{Args: memoryFlags()})
 	h.allowStreams(30)
 	admitted := 0

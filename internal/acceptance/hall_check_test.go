@@ -15,6 +15,7 @@ import (
 	"shoal/internal/admin/hallcheck"
 	simulated "shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -47,7 +48,7 @@ func newCheckedHall(t *testing.T, front, back int64) *checkedHall {
 	}
 	o := node.Options{Binary: node.Binary(t), HTTP: h.board.HTTP(), Args: []string{"--http", h.board.Addr.String() + ":0"}}
 	var n *node.Node
-	fatalIf(t, h.board.Do(func() { n = node.Start(t, o) }))
+	assert.NoError(t, h.board.Do(func() { n = node.Start(t, o) }))
 	h.site = logInAsRoot(t, n)
 	v, ingest := h.createLive("Assembly", nil)
 	h.stream, h.ingest = v.UUID, ingest.address()
@@ -139,7 +140,7 @@ const minHallBitRate = 0.95 * 950e3
 
 func (h *checkedHall) goLive() *hallGuests {
 	noise, err := recipe{length: "4", rate: "25", gop: 50, video: "-vf noise=alls=60:allf=t -crf 1 -maxrate 850k -bufsize 300k"}.encode()
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	publishFrom(h.T, h.board, h.ingest, noise)
 	h.awaitSegments(h.stream, 2)
 	ctx, cancel := context.WithCancel(h.Context())

@@ -22,6 +22,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -51,9 +52,7 @@ func publishDemo(t *testing.T, url string) {
 	if err == nil {
 		err = publishClip(t, url, demo)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 }
 
 // TestHallPassword has 300 people enter a password at once from one address. Every seventh mistypes.
@@ -118,9 +117,8 @@ func TestHallIdleConnections(t *testing.T) {
 			}
 			n := node.Start(t, node.Options{Lives: []string{"stage"}, Args: args})
 			publishDemo(t, n.PublishURL("stage"))
-			if _, err := n.AwaitFile(waitContext(t), "stage", "main.m3u8"); err != nil {
-				t.Fatal(err)
-			}
+			_, err := n.AwaitFile(waitContext(t), "stage", "main.m3u8")
+			assert.NoError(t, err)
 			address := listenerAddress(t, n, tt.listener)
 			origin := tt.listener + "://" + address
 			stopViewer := watchWithoutReconnecting(t, origin+"/static/streaming-playlists/hls/"+n.ID("stage")+"/main.m3u8")
@@ -179,9 +177,7 @@ func holdConnections(t *testing.T, address, alpn, send string, n int) {
 			return nil
 		})
 	}
-	if err := dialers.Wait(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, dialers.Wait())
 }
 
 func clientFrom(ip net.IP, dials *atomic.Int32) *http.Client {
@@ -216,9 +212,7 @@ func watchWithoutReconnecting(t *testing.T, playlist string) (stop func() error)
 	var dials atomic.Int32
 	client := clientFrom(net.IPv4(127, 0, 0, 1), &dials)
 	text, err := getBody(client, playlist)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var stopped atomic.Bool
 	var viewer errgroup.Group
 	viewer.Go(func() (err error) {

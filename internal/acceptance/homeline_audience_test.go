@@ -20,6 +20,7 @@ import (
 
 	benchviewer "shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/testenv"
@@ -192,7 +193,7 @@ func (a *homeAudience) logLine(oneCopy int64) {
 	sampler := proc.Start(os.Getpid())
 	copies := float64(a.lineRate(arrivalInterval)) / float64(oneCopy)
 	var status struct{ Line json.RawMessage }
-	fatalIf(a.T, a.root.Call(waitContext(a.T), http.MethodGet, "/api/v1/shoal/capacity", nil, &status))
+	assert.NoError(a.T, a.root.Call(waitContext(a.T), http.MethodGet, "/api/v1/shoal/capacity", nil, &status))
 	usage := sampler.Stop()
 	a.Logf("%d viewers: %.1f copies, %s, %.1f busy cores; the board reports %s",
 		len(a.present), copies, a.counts.take(), usage.Cores()+usage.OtherCPU, status.Line)

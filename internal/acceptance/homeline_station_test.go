@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/live/capacity"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -57,7 +58,7 @@ func (h *homeLine) fillLine() string {
 // offerOutside returns what a guest on the Internet is told about sharing a stream.
 func (h *homeLine) offerOutside(stream string) (offer lineOffer) {
 	status := h.expect(h.visitor(), homePublicOrigin+"/api/v1/shoal/lives/"+stream, http.StatusOK)
-	fatalIf(h.T, json.Unmarshal([]byte(status), &offer))
+	assert.NoError(h.T, json.Unmarshal([]byte(status), &offer))
 	return offer
 }
 

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/tube"
@@ -52,9 +53,7 @@ func TestHostilePeers(t *testing.T) {
 func startForbiddenServer(t *testing.T) (url string, connections *atomic.Int32) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.2:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	connections = new(atomic.Int32)
 	server := httptest.NewUnstartedServer(http.NotFoundHandler())
 	_ = server.Listener.Close()
@@ -170,9 +169,7 @@ func (s *peerTubePair) checkReplayedRequests() {
 			s.Helper()
 			again := r.Clone(s.Context())
 			body, err := r.GetBody()
-			if err != nil {
-				s.Fatal(err)
-			}
+			assert.NoError(s, err)
 			if again.Body = body; s.remote.Send(again) != want {
 				s.Errorf("a replayed request did not get status %d", want)
 			}
@@ -194,9 +191,7 @@ func (s *peerTubePair) checkReplayedRequests() {
 	for _, name := range []string{"The second name", "The last name"} {
 		vid.Name = name
 		update, err := s.remote.Update(alice, vid, time.Now())
-		if err != nil {
-			s.Fatal(err)
-		}
+		assert.NoError(s, err)
 		captured := record(alice, update)
 		captured(http.StatusNoContent)
 		s.awaitRemoteVideo(vid.UUID, "the video is renamed", func(v video) bool { return v.Name == name })
@@ -242,13 +237,10 @@ func (s *peerTubePair) checkForgeries() {
 func (s *peerTubePair) checkInboxFlood() {
 	length, maxRequests := testenv.Scale(4*time.Second, 6*time.Second), testenv.Scale[int64](1500, 6000) // caps the requests on a fast machine
 	p, err := startFFmpeg(s.T, "25", s.node.PublishURL("venue"))
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	defer func() { _ = p.stop(syscall.SIGKILL) }()
-	if _, err := s.node.AwaitFile(waitContext(s.T), "venue", "master.m3u8"); err != nil {
-		s.Fatal(err)
-	}
+	_, err = s.node.AwaitFile(waitContext(s.T), "venue", "master.m3u8")
+	assert.NoError(s, err)
 	// A plain HTTP server behind an https URL: every attempt to fetch a key from it fails.
 	unusable := httptest.NewServer(http.NotFoundHandler())
 	defer unusable.Close()

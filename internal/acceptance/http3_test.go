@@ -32,6 +32,7 @@ import (
 
 	"shoal/internal/network/listen"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/node"
@@ -55,13 +56,9 @@ func newTLSFixture(t *testing.T, args ...string) *tlsFixture {
 		roots:       x509.NewCertPool(), clients: map[string]http.RoundTripper{},
 	}
 	text, err := os.ReadFile(filepath.Join(o.node.Data, listen.AddressesFile))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var at map[string]string
-	if err := json.Unmarshal(text, &at); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(text, &at))
 	o.https, o.http3 = at["https"], at["http3"]
 	_, ca, err := o.node.Get(waitContext(t), o.node.URL("/ca.pem"))
 	if err != nil || !o.roots.AppendCertsFromPEM(ca) {
@@ -169,9 +166,7 @@ func TestHTTP3(t *testing.T) {
 // checkBrowser plays the stream with hls.js for a few seconds.
 func (o *tlsFixture) checkBrowser(t *testing.T) {
 	_, port, err := net.SplitHostPort(o.http3)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	const host = "shoal.test"
 	b := browser.Start(t, "origin-to-force-quic-on="+host+":"+port, "ignore-certificate-errors-spki-list="+o.pin(t),
 		"host-resolver-rules=MAP "+host+" 127.0.0.1")
@@ -212,14 +207,10 @@ func (o *tlsFixture) checkBrowser(t *testing.T) {
 // pin returns the hash of the node's public key, for Chromium.
 func (o *tlsFixture) pin(t *testing.T) string {
 	text, err := os.ReadFile(filepath.Join(o.node.Data, "tls", "server.pem"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	block, _ := pem.Decode(text)
 	cert, err := x509.ParseCertificate(block.Bytes)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	sum := sha256.Sum256(cert.RawSubjectPublicKeyInfo)
 	return base64.StdEncoding.EncodeToString(sum[:])
 }
@@ -239,9 +230,7 @@ func (o *tlsFixture) checkBlockingRequests(t *testing.T) {
 // file returns the path of one of the stream's files.
 func (o *tlsFixture) file(name string) string {
 	u, err := url.Parse(o.node.HLS(o.live, name))
-	if err != nil {
-		o.Fatal(err)
-	}
+	assert.NoError(o, err)
 	return u.RequestURI()
 }
 
@@ -310,9 +299,7 @@ func (o *tlsFixture) checkVersionsAgree(t *testing.T) {
 		t.Run(q.method+" "+q.path, func(t *testing.T) {
 			ctx := waitContext(t)
 			want, body, err := o.do(ctx, "HTTP/1.1", q)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			alt := want.Header.Get("Alt-Svc")
 			_, port, _ := net.SplitHostPort(o.http3)
 			if alt != fmt.Sprintf(`h3=":%s"; ma=3600`, port) {
@@ -345,9 +332,7 @@ func (o *tlsFixture) checkVersionsAgree(t *testing.T) {
 		})
 	}
 	res, err := http.Get(o.node.URL("/"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_ = res.Body.Close()
 	if alt, ok := res.Header["Alt-Svc"]; ok {
 		t.Errorf("without TLS, Alt-Svc is %q", alt)
@@ -377,18 +362,14 @@ func (o *tlsFixture) checkLoginThrottle(t *testing.T) {
 	if err == nil {
 		err = json.Unmarshal(text, &client)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	guess := request{method: http.MethodPost, path: "/api/v1/users/token", header: map[string]string{"Content-Type": "application/x-www-form-urlencoded"}, body: url.Values{
 		"client_id": {client.ID}, "client_secret": {client.Secret}, "grant_type": {"password"}, "response_type": {"code"}, "username": {"nobody"}, "password": {"a guess"},
 	}.Encode()}
 	status := 0
 	for range 20 {
 		res, text, err := o.do(waitContext(t), "HTTP/3.0", guess)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if status = res.StatusCode; status == http.StatusTooManyRequests {
 			break
 		}
@@ -410,13 +391,9 @@ func (o *tlsFixture) checkShutdown(t *testing.T) {
 	next := o.playlist().next
 	idle := o.quic(t)
 	r, err := http.NewRequestWithContext(waitContext(t), http.MethodGet, "https://"+o.http3+"/healthz", nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	res, err := idle.RoundTrip(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_ = res.Body.Close()
 	var waiting sync.WaitGroup
 	for range 10 {

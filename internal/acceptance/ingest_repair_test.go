@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -41,9 +42,7 @@ func (h *site) mediaTool(program, args, target string) []byte {
 func (h *site) tinyClip(args string) *encoder.Clip {
 	h.Helper()
 	c, err := encoder.LoadFLV(bytes.NewReader(h.mediaTool("ffmpeg", tinySource+args+" -f flv", "-")))
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	return c
 }
 
@@ -62,7 +61,7 @@ func (h *site) publishInBackground(in ingestEndpoint, packets iter.Seq[encoder.P
 // awaitStudio waits until the studio shows a state, and a finding that contains text.
 func (h *site) awaitStudio(uuid, state, text string) {
 	h.Helper()
-	if err := node.Await(waitContext(h.T), "the studio shows "+state+" "+text, func() error {
+	err := assert.Await(waitContext(h.T), "the studio shows "+state+" "+text, func() error {
 		var studio struct {
 			State    string
 			Findings []struct{ Text string }
@@ -72,9 +71,8 @@ func (h *site) awaitStudio(uuid, state, text string) {
 			return fmt.Errorf("got %+v", studio)
 		}
 		return nil
-	}); err != nil {
-		h.Fatal(err)
-	}
+	})
+	assert.NoError(h, err)
 }
 
 func TestFFmpegRelaysAnamorphicMPEGTS(t *testing.T) {
@@ -156,7 +154,7 @@ func TestAudioPlaysWithoutVideoFrames(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			h := logInAsRoot(t, h.node)
 			c, err := recipe{length: "40", rate: "25", gop: 50, size: "160x90", video: video}.encode()
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			v, in := h.createLive(name, nil)
 			p := browser.StartLowCPU(t).Open(t, smallWindow)
 			p.Goto(h.node.URL("/w/" + v.UUID))
@@ -180,16 +178,12 @@ func TestTimelineContinuesAcrossReconnect(t *testing.T) {
 	h := newSite(t, node.Options{Lives: []string{"main"}})
 	for _, rate := range []string{"48k", "64k"} {
 		p := encoder.Publisher{URL: h.node.PublishURL("main"), Source: h.tinyClip("-bf 3 -b:a " + rate).Once(), Abort: true}
-		if err := p.Run(waitContext(t)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, p.Run(waitContext(t)))
 		h.awaitStudio("main", "interrupted", "")
 	}
 	get := func(name string) []byte {
 		body, err := h.node.AwaitFile(waitContext(t), "main", name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return body
 	}
 	uris := regexp.MustCompile(`(?m)^[^#\n].*`)
@@ -206,9 +200,7 @@ func TestTimelineContinuesAcrossReconnect(t *testing.T) {
 		joined = append(joined, get(name)...)
 	}
 	path := filepath.Join(t.TempDir(), "joined.mp4")
-	if err := os.WriteFile(path, joined, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, joined, 0o600))
 	var last float64
 	for i, field := range strings.Fields(string(h.mediaTool("ffprobe", "-select_streams a -show_entries packet=pts_time -of csv=p=0", path))) {
 		pts, err := strconv.ParseFloat(field, 64)

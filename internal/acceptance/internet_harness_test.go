@@ -21,6 +21,7 @@ import (
 
 	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/dnshost"
 	testnet "shoal/internal/testkit/net"
@@ -110,7 +111,7 @@ func (h *homeLine) startBrowser(host *testnet.Host, resolver string, flags ...st
 
 func (h *homeLine) change(c internet.Change) {
 	h.Helper()
-	fatalIf(h.T, h.root.Call(waitContext(h.T), http.MethodPut, internetRoute, c, nil))
+	assert.NoError(h.T, h.root.Call(waitContext(h.T), http.MethodPut, internetRoute, c, nil))
 }
 
 func (h *homeLine) open(hall bool) {
@@ -122,7 +123,7 @@ func (h *homeLine) eventually(what string, check func() error) {
 	h.Helper()
 	ctx, cancel := context.WithTimeout(h.Context(), restartPatience)
 	defer cancel()
-	fatalIf(h.T, node.Await(ctx, what, check))
+	assert.NoError(h.T, assert.Await(ctx, what, check))
 }
 
 func (h *homeLine) await(what string, done func(internet.State) bool) {
@@ -169,7 +170,7 @@ func (h *homeLine) visitor() *http.Client {
 // neighbor returns a client on the local network that trusts the board's own authority.
 func (h *homeLine) neighbor() *http.Client {
 	_, authority, err := h.board.Get(waitContext(h.T), h.board.URL("/ca.pem"))
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	roots := x509.NewCertPool()
 	roots.AppendCertsFromPEM(authority)
 	return h.client(h.router.Inside, "", &tls.Config{RootCAs: roots})

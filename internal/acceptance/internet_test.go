@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/admin/netconfig/internet"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/dnshost"
 	"shoal/internal/testkit/node"
@@ -188,7 +189,7 @@ func TestInternetSecondPort(t *testing.T) {
 	h.startBoard(localHTTPSFlags...)
 	h.board.Stop()
 	settings := fmt.Sprintf(`{"account":{"name":%q,"token":%q},"access":"open"}`, dnshost.Domain, dnshost.Token)
-	fatalIf(t, os.WriteFile(filepath.Join(h.board.Data, "internet.json"), []byte(settings), 0o600))
+	assert.NoError(t, os.WriteFile(filepath.Join(h.board.Data, "internet.json"), []byte(settings), 0o600))
 	h.startBoard(append([]string{"--webrtc", ":8189"}, localHTTPSFlags...)...)
 	p := h.openPage(h.startBrowser(h.router.Inside, homeGateway))
 	p.awaitText("#proof-state", "Certificate valid")

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/dnshost"
 	"shoal/internal/testkit/testenv"
@@ -131,7 +132,7 @@ func (h *homeLine) expectPresenterOutside(link string) *browser.Page {
 	}
 	visitor.Timeout = restartPatience
 	stream, err := visitor.Get(homePublicOrigin + "/listen/harbor")
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	defer stream.Body.Close()
 	var heard []byte
 	var tones []int

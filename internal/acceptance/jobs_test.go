@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -27,7 +28,7 @@ func TestJobRunsOnOneNode(t *testing.T) {
 	host := network.Host(t, "camera")
 	addr := netip.AddrPortFrom(host.Addr, 8554).String()
 	var camera *node.Node
-	fatalIf(t, host.Do(func() {
+	assert.NoError(t, host.Do(func() {
 		camera = node.Start(t, node.Options{Lives: []string{"cam"}, HTTP: host.HTTP(), Args: []string{"--rtsp", addr}})
 	}))
 	if camera == nil {
@@ -41,7 +42,7 @@ func TestJobRunsOnOneNode(t *testing.T) {
 	t.Cleanup(func() { <-stopped })
 	copies := func() float64 {
 		n, err := camera.Metric(t.Context(), "shoal_rtsp_players")
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return n
 	}
 

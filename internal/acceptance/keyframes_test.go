@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -76,9 +77,7 @@ func (h *site) reconnectedReplay(tail time.Duration) video {
 // peerTubePage returns the URL of a page that plays v as PeerTube 6.3 does, with hls.js 1.5.14.
 func peerTubePage(t *testing.T, v video) string {
 	pages, err := mediacheck.PlayerHandler()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)
 	list := v.StreamingPlaylists[0]

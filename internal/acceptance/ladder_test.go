@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -118,11 +119,11 @@ func TestLadderOverload(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallel(t, 30*time.Second)
 	dir, err := os.MkdirTemp("", "slow-ffmpeg") // the sandbox's user cannot enter t.TempDir
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
-	fatalIf(t, os.Chmod(dir, 0o755))
+	assert.NoError(t, os.Chmod(dir, 0o755))
 	script := fmt.Sprintf("#!/bin/sh\n[ $1 != -version ] || exit 0\nexec %s -readrate 0.33 \"$@\"\n", testenv.Program(t, "ffmpeg"))
-	fatalIf(t, os.WriteFile(filepath.Join(dir, "ffmpeg"), []byte(script), 0o755))
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "ffmpeg"), []byte(script), 0o755))
 	h := newSite(t, node.Options{Env: []string{"PATH=" + dir + ":" + os.Getenv("PATH")}})
 	v, in := h.createLive("Slow", nil)
 	h.setLadder(v.UUID, 72)
@@ -189,7 +190,7 @@ func TestLadderLatency(t *testing.T) {
 	h := newSite(t, node.Options{})
 	source, err := encoder.LoadFLV(bytes.NewReader(h.mediaTool("ffmpeg",
 		"-f lavfi -i testsrc2=s=1280x720:r=30:d=2 -f lavfi -i sine=d=2 -c:v libx264 -preset veryfast -b:v 2500k -g 60 -c:a aac -f flv", "-")))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	v, in := h.createLive("Latency", nil)
 	h.setLadder(v.UUID, 360)
 	h.publishInBackground(in, source.Loop())

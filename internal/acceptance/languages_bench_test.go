@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"
@@ -137,7 +138,7 @@ const speechPacketSize = 100
 func speechSource(t *testing.T, sent *atomic.Int64) iter.Seq[encoder.Packet] {
 	data, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"),
 		strings.Fields("-v error -f lavfi -i anoisesrc=d=2 -map 0:a -c:a libopus -b:a 40k -vbr off -f data -")...).Output()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	headers := enhancedClip(t, "h265-opus").Only(encoder.Audio)
 	return func(yield func(encoder.Packet) bool) {
 		for p := range headers.Once() {

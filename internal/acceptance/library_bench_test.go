@@ -23,6 +23,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -46,16 +47,16 @@ func TestLargeLibrary(t *testing.T) {
 
 	cpu := func(f func()) time.Duration {
 		before, err := h.node.CPU()
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		f()
 		after, err := h.node.CPU()
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return after - before
 	}
 	measure := func(what string, f func()) {
 		took := []time.Duration{cpu(f), cpu(f), cpu(f), cpu(f), cpu(f)}
 		memory, err := h.node.Memory()
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		heap, _ := h.node.Metric(waitContext(t), "go_memstats_next_gc_bytes") // only logged
 		t.Logf("CPU time of %s: %v; then %d MB of memory, and a heap goal of %.0f MB", what, took, memory/1e6, heap/1e6)
 		slices.Sort(took)
@@ -68,7 +69,7 @@ func TestLargeLibrary(t *testing.T) {
 		}
 	}
 	startup, err := h.node.CPU()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	t.Log("CPU time of starting:", startup)
 	playlist := h.newMusicPlaylist()
 	t.Log("CPU time of filling the playlist:", cpu(func() {
@@ -109,21 +110,21 @@ func TestLargeLibrary(t *testing.T) {
 func amendState(t *testing.T, data, statements string) *fsm.Machine {
 	path := filepath.Join(data, "cluster", "state.db")
 	db, err := sql.Open("sqlite", path)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	var applied, at uint64
 	var sum []byte
-	fatalIf(t, db.QueryRow(`SELECT applied, time, sum FROM meta`).Scan(&applied, &at, &sum))
+	assert.NoError(t, db.QueryRow(`SELECT applied, time, sum FROM meta`).Scan(&applied, &at, &sum))
 	seal := sha256.Sum256(append(binary.BigEndian.AppendUint64(binary.BigEndian.AppendUint64([]byte("shoal seal 1\n"), applied-1), at), sum...))
 	_, err = db.Exec(`UPDATE meta SET applied = applied - 1, seal = ?`, seal[:])
-	fatalIf(t, errors.Join(err, db.Close()))
+	assert.NoError(t, errors.Join(err, db.Close()))
 
 	reg := state.NewRegistry()
 	reg.Add(catalogtest.SQLCommand{})
 	command, err := reg.Encode(catalogtest.SQLCommand{SQL: statements}, time.UnixMilli(int64(at)))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	m, err := fsm.Open(path, reg, fsm.Options{SkipVerify: true})
-	fatalIf(t, err)
-	fatalIf(t, m.Apply(&raft.Log{Index: applied, Type: raft.LogCommand, Data: command}).(fsm.Result).Err)
+	assert.NoError(t, err)
+	assert.NoError(t, m.Apply(&raft.Log{Index: applied, Type: raft.LogCommand, Data: command}).(fsm.Result).Err)
 	return m
 }
 
@@ -150,15 +151,15 @@ UPDATE counter SET last = (SELECT max(id) FROM video) WHERE series = 'video'`, "
 	sessions, err := state.Get(t.Context(), db, func(q state.Querier) ([]string, error) {
 		return state.List(t.Context(), q, "sessions", state.ScanColumn[string], `SELECT session FROM upload ORDER BY video_id`)
 	})
-	fatalIf(t, errors.Join(err, db.Close()))
+	assert.NoError(t, errors.Join(err, db.Close()))
 	original, sessions := sessions[0], sessions[1:]
 	dir := filepath.Join(data, "recordings")
 	files, err := os.ReadDir(filepath.Join(dir, original))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	for _, session := range sessions {
-		fatalIf(t, os.Mkdir(filepath.Join(dir, session), 0o750))
+		assert.NoError(t, os.Mkdir(filepath.Join(dir, session), 0o750))
 		for _, f := range files {
-			fatalIf(t, os.Link(filepath.Join(dir, original, f.Name()), filepath.Join(dir, session, f.Name())))
+			assert.NoError(t, os.Link(filepath.Join(dir, original, f.Name()), filepath.Join(dir, session, f.Name())))
 		}
 	}
 }

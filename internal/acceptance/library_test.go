@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -41,7 +42,7 @@ func (h *site) uploadTrack(name string, file []byte, asMP3 bool) video {
 	about := fmt.Sprintf(`{"name": %q, "channelId": %d, "privacy": 3, "nameFromTags": true, "storeAsMp3": %v}`, name, h.channel, asMP3)
 	res, _, err := h.sendFile(http.MethodPost, "/api/v1/videos/upload-resumable",
 		http.Header{"Content-Type": {"application/json"}, "X-Upload-Content-Length": {fmt.Sprint(len(file))}}, strings.NewReader(about), int64(len(about)))
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	_, reply := h.uploadRange(res.Header.Get("Location"), file, 0, len(file))
 	return h.awaitProcessed(h.createdVideo(reply).UUID, published)
 }
@@ -70,7 +71,7 @@ func TestLibraryAPI(t *testing.T) {
 	const password = "another long password"
 	h.mustCall(http.MethodPost, "/api/v1/users", map[string]any{"username": "bob", "password": password, "email": "bob@example.org", "role": 2}, nil)
 	account, err := h.node.LogIn(waitContext(t), "bob", password)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	bob := &site{T: t, node: h.node, Account: account}
 	for _, path := range []string{"/tags", "/playlists/" + playlist + "/remove", "/playlists/" + bob.newMusicPlaylist() + "/add"} {
 		h.expectStatus(account, http.StatusNotFound, http.MethodPost, tracksAPI+path, selection)

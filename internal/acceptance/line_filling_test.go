@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/live/capacity"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/moqclient"
 	testnet "shoal/internal/testkit/net"
@@ -55,7 +56,7 @@ func newEmptyLine(t *testing.T) *fillingLine {
 	at := l.server.Addr.String() + ":0"
 	o := node.Options{Binary: node.Binary(t), HTTP: l.server.HTTP(), Args: []string{"--http", at, "--webrtc", at}}
 	var n *node.Node
-	fatalIf(t, l.server.Do(func() { n = node.Start(t, o) }))
+	assert.NoError(t, l.server.Do(func() { n = node.Start(t, o) }))
 	l.site = logInAsRoot(t, n)
 	return l
 }
@@ -77,8 +78,8 @@ type lineOffer struct {
 // status returns what a guest on a host is told about a stream.
 func (l *fillingLine) status(from *testnet.Host, stream string) (live lineOffer) {
 	body, err := getBody(from.HTTP(), l.node.URL("/api/v1/shoal/lives/"+stream))
-	fatalIf(l.T, err)
-	fatalIf(l.T, json.Unmarshal([]byte(body), &live))
+	assert.NoError(l.T, err)
+	assert.NoError(l.T, json.Unmarshal([]byte(body), &live))
 	return live
 }
 
@@ -91,11 +92,11 @@ func (l *fillingLine) line() capacity.LineStatus {
 // push adds a viewer who never shares. It returns nil if the viewer is refused.
 func (l *fillingLine) push(from *testnet.Host) (c *moqclient.Client) {
 	var err error
-	fatalIf(l.T, from.Do(func() { c, err = moqclient.Dial(waitContext(l.T), "ws://"+l.node.HTTP+"/moq/"+l.stream) }))
+	assert.NoError(l.T, from.Do(func() { c, err = moqclient.Dial(waitContext(l.T), "ws://"+l.node.HTTP+"/moq/"+l.stream) }))
 	if refusal, ok := errors.AsType[*moqclient.StatusError](err); ok && refusal.Status == http.StatusServiceUnavailable {
 		return nil
 	}
-	fatalIf(l.T, err)
+	assert.NoError(l.T, err)
 	l.Cleanup(c.Close)
 	l.waitFor("the catalog arrives", func() bool { return len(c.Tracks("video")) > 0 })
 	for _, kind := range []string{"video", "audio"} {

@@ -21,6 +21,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/foreign"
@@ -79,9 +80,8 @@ func (s *linkSite) startMediaMTX(t *testing.T) linkStream {
 	private, keyErr := x509.MarshalPKCS8PrivateKey(key)
 	text := append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: certificate}), pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: private})...)
 	config := filepath.Join(t.TempDir(), "mediamtx.yml")
-	if err := errors.Join(certErr, keyErr, os.WriteFile(config, []byte("paths: {all_others: {}}"), 0o600), os.WriteFile(file, text, 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	err := errors.Join(certErr, keyErr, os.WriteFile(config, []byte("paths: {all_others: {}}"), 0o600), os.WriteFile(file, text, 0o600))
+	assert.NoError(t, err)
 	cmd := exec.Command(testenv.Program(t, "nsenter"), "--net="+s.host.Namespace(), testenv.Program(t, "mediamtx"), config)
 	cmd.Dir = t.TempDir()
 	cmd.Env = []string{

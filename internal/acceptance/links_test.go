@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
@@ -80,9 +81,8 @@ func newLinkSite(t *testing.T, period time.Duration) *linkSite {
 		t.Fatalf("start the node: %v", err)
 	}
 	s.shoal = linkStream{"Shoal", "https://" + ip + ":8443/w/stage", s.publish(t, n.PublishURL("stage"))}
-	if _, err := n.AwaitFile(waitContext(t), "stage", "master.m3u8"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := n.AwaitFile(waitContext(t), "stage", "master.m3u8")
+	assert.NoError(t, err)
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -129,7 +130,7 @@ func TestStandbyTakesOver(t *testing.T) {
 	voter, standby := node.Start(t, node.Options{}), node.Start(t, node.Options{})
 	standby.Join(waitContext(t), voter, "media")
 	status, err := voter.ClusterStatus(waitContext(t))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	admin := logInAsRoot(t, standby)
 	voter.Kill()
 	admin.takeOverFrom(status.Node)

@@ -12,8 +12,8 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/gotosocial"
-	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -58,7 +58,7 @@ func TestMastodon(t *testing.T) {
 	}
 	accountPath := "/api/v1/accounts/" + found.Accounts[0].ID
 	fan.MustCall(http.MethodPost, accountPath+"/follow", nil, nil)
-	must(node.Await(longContext(t), "the follow is accepted", func() error {
+	must(assert.Await(longContext(t), "the follow is accepted", func() error {
 		var match []struct {
 			Following bool `json:"following"`
 		}
@@ -76,7 +76,7 @@ func TestMastodon(t *testing.T) {
 	var timeline []post
 	awaitTimeline := func(what string, match func() bool) {
 		t.Helper()
-		if err := node.Await(longContext(t), what, func() error {
+		if err := assert.Await(longContext(t), what, func() error {
 			if err := fan.Call(http.MethodGet, "/api/v1/timelines/home", nil, &timeline); err != nil {
 				return err
 			}
@@ -103,7 +103,7 @@ func TestMastodon(t *testing.T) {
 
 	status := "/api/v1/statuses/" + live.ID
 	fan.MustCall(http.MethodPost, status+"/favourite", nil, nil)
-	must(node.Await(longContext(t), "the like is counted", func() error {
+	must(assert.Await(longContext(t), "the like is counted", func() error {
 		var of struct{ Likes int }
 		if a.mustCall(http.MethodGet, "/api/v1/videos/"+v.UUID, nil, &of); of.Likes != 1 {
 			return fmt.Errorf("%d likes", of.Likes)
@@ -115,7 +115,7 @@ func TestMastodon(t *testing.T) {
 	from := "fan@" + remote.Host
 	threads := a.awaitComments(v.UUID, "the reply is a comment", from+": Good evening!", a)
 	a.mustCall(http.MethodPost, fmt.Sprintf("/api/v1/videos/%s/comments/%d", v.UUID, threads[0].Comment.ID), map[string]any{"text": "Welcome"}, nil)
-	must(node.Await(longContext(t), "the user is notified of the answer", func() error {
+	must(assert.Await(longContext(t), "the user is notified of the answer", func() error {
 		var notifications []struct {
 			Type   string `json:"type"`
 			Status post   `json:"status"`
@@ -134,7 +134,7 @@ func TestMastodon(t *testing.T) {
 	a.awaitEncoderExit(p)
 	awaitListed := func(what string, want bool) {
 		t.Helper()
-		must(node.Await(longContext(t), what, func() error {
+		must(assert.Await(longContext(t), what, func() error {
 			var posts []post
 			if err := fan.Call(http.MethodGet, accountPath+"/statuses", nil, &posts); err != nil {
 				return err
@@ -153,7 +153,7 @@ func TestMastodon(t *testing.T) {
 	awaitListed("the post is deleted from the channel's profile", false)
 	awaitTimeline("the deleted stream leaves the timeline", func() bool { return len(timeline) == 0 })
 	fan.MustCall(http.MethodPost, accountPath+"/unfollow", nil, nil)
-	must(node.Await(longContext(t), "no follower remains", func() error {
+	must(assert.Await(longContext(t), "no follower remains", func() error {
 		if all := a.follows("followers"); len(all) > 0 {
 			return fmt.Errorf("the followers are %+v", all)
 		}

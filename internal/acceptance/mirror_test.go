@@ -20,6 +20,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/tube"
 )
@@ -45,9 +46,7 @@ func (s *peerTubePair) checkMirroring() {
 
 	sendUpdate := func(playlist string) {
 		update, err := s.remote.Update(account, s.remote.Live(id, "Too many watch it", playlist), time.Now())
-		if err != nil {
-			s.Fatal(err)
-		}
+		assert.NoError(s, err)
 		s.postActivity(account, update, http.StatusNoContent)
 	}
 	live, by := s.remote.Live(id, "Too many watch it", "").ID, s.remote.Instance.Instance.ID
@@ -86,7 +85,7 @@ func TestMirroring(t *testing.T) {
 	clip(t, "25")
 	a, b := newInstancePair(t)
 	a.mustCall(http.MethodPut, "/api/v1/shoal/federation/mirrors", map[string]any{"accept": "anybody", "hosts": []string{}}, nil)
-	if err := node.Await(longContext(t), "mirroring is allowed", func() error {
+	if err := assert.Await(longContext(t), "mirroring is allowed", func() error {
 		if len(b.follows("following")) == 0 {
 			if err := b.Call(waitContext(t), http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{a.host}}, nil); err != nil {
 				return err // a busy node is slow to generate its key
@@ -121,9 +120,7 @@ func TestMirroring(t *testing.T) {
 		t.Helper()
 		for _, kind := range kinds {
 			some, err := a.node.Metric(waitContext(t), "shoal_hls_requests_total", "kind", kind)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			n += some
 		}
 		return n
@@ -159,7 +156,7 @@ func TestMirroring(t *testing.T) {
 	}
 	a.awaitRemoteVideo(v.UUID, "the stream has ended", func(v video) bool { return v.State.ID == waiting })
 	b.awaitRemoteVideo(v.UUID, "the stream has ended", func(v video) bool { return v.State.ID == waiting })
-	if err := node.Await(longContext(t), "the mirror is no longer served", func() error {
+	if err := assert.Await(longContext(t), "the mirror is no longer served", func() error {
 		if status, _, err := b.node.Get(waitContext(t), b.node.URL(page.Playlist)); err != nil || status != http.StatusNotFound {
 			return fmt.Errorf("status %d, %w", status, err)
 		}

@@ -10,13 +10,13 @@ import (
 	"testing"
 	"time"
 
-	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/assert"
 )
 
 // waitFor waits until a condition is true.
 func (i *instance) waitFor(what string, cond func() bool) {
 	i.Helper()
-	if err := node.Await(waitContext(i.T), what, func() error {
+	if err := assert.Await(waitContext(i.T), what, func() error {
 		if !cond() {
 			return errors.New("not yet")
 		}

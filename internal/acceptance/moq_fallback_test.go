@@ -21,6 +21,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	benchviewer "shoal/internal/simulate/viewer"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -39,9 +40,7 @@ func TestMoQFallback(t *testing.T) {
 	runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip(t, "25 small").Loop()})
 	firewall, target := &iceFirewall{}, listenerAddress(t, h.node, "webtransport")
 	udp, err := net.ListenPacket("udp", strings.Replace(target, "127.0.0.2", "127.0.0.1", 1))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	firewall.target.Store(target)
 	firewall.running.Go(func() { firewall.forwardUDP(udp) })
 	defer firewall.running.Wait()

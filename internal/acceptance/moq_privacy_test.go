@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/node"
 )
@@ -22,9 +23,7 @@ import (
 func listenerAddress(t testing.TB, n *node.Node, name string) string {
 	var all map[string]string
 	text, err := os.ReadFile(filepath.Join(n.Data, "addresses.json"))
-	if err := errors.Join(err, json.Unmarshal(text, &all)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, json.Unmarshal(text, &all)))
 	return all[name]
 }
 
@@ -47,9 +46,7 @@ func probeMoQ(scheme, listener string) probeFunc {
 		if e, ok := errors.AsType[*moqclient.StatusError](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusNotFound) {
 			return nil
 		}
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, err)
 		defer client.Close()
 		// A stream that has lost its encoder accepts the session but may send nothing.
 		video := videoOf(client)

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/testenv"
 )
@@ -39,9 +40,7 @@ AudioDecoder = class extends AudioDecoder {
 func crowdPush(h *site) {
 	for range 20 {
 		c, err := moqclient.Dial(h.Context(), "ws"+strings.TrimPrefix(h.node.URL("/moq/"+h.node.ID("stage")), "http"))
-		if err != nil {
-			h.Fatal(err)
-		}
+		assert.NoError(h, err)
 		h.Cleanup(c.Close)
 	}
 }
@@ -52,9 +51,7 @@ func TestMoQStockPlayer(t *testing.T) {
 	bundler := exec.CommandContext(t.Context(), "node_modules/.bin/esbuild", "--bundle", "--format=esm", "@moq/watch/element")
 	bundler.Dir, bundler.Stderr = testenv.Path("internal/web"), t.Output()
 	script, err := bundler.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h := newSite(t, moqOptions())
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path == "/watch.js" {

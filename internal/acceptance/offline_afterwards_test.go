@@ -14,6 +14,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // reportedTalk is an entry of the event report.
@@ -33,16 +35,16 @@ func (h *site) eventReport() []reportedTalk {
 func (h *site) archived(uuid, name string) []byte {
 	h.Helper()
 	resp, err := h.Send(waitContext(h.T), http.MethodGet, "/api/v1/shoal/archive.zip?videos="+uuid, nil, nil, 0)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	defer resp.Body.Close()
 	data, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode != http.StatusOK {
 		h.Fatalf("status %d, %v: %.200q", resp.StatusCode, err, data)
 	}
 	archive, err := zip.NewReader(bytes.NewReader(data), resp.ContentLength)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	file, err := fs.ReadFile(archive, name)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	return file
 }
 

@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 )
@@ -161,7 +162,7 @@ func newOfflineDay(t *testing.T, u *uplink) *offlineDay {
 	})
 	var err error
 	d.clip, err = recipe{length: "240", rate: fmt.Sprint(dayFrameRate), gop: 2 * dayFrameRate, size: "128x72", video: "-bf 0"}.encode()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	d.hall, d.world = logInAsRoot(t, d.board), logInAsRoot(t, d.server)
 	d.mainHall = d.create("Main hall")
 	return d
@@ -344,7 +345,7 @@ func (d *offlineDay) readReplays(h *site) map[string][]frameRange {
 	all := map[string][]frameRange{}
 	for _, v := range h.ownReplays() {
 		resp, err := h.Send(waitContext(d.t), http.MethodGet, "/api/v1/shoal/videos/"+v.UUID+"/trim/original.mp4", nil, nil, 0)
-		fatalIf(d.t, err)
+		assert.NoError(d.t, err)
 		file, err := io.ReadAll(resp.Body)
 		_ = resp.Body.Close()
 		if err != nil || resp.StatusCode != http.StatusOK {
@@ -363,9 +364,9 @@ func (d *offlineDay) readReplays(h *site) map[string][]frameRange {
 // identifyFrames returns the ranges of the clip that an MP4 file has, as ffmpeg reads it.
 func (d *offlineDay) identifyFrames(file []byte) (ranges []frameRange) {
 	path := filepath.Join(d.t.TempDir(), "replay.mp4")
-	fatalIf(d.t, os.WriteFile(path, file, 0o600))
+	assert.NoError(d.t, os.WriteFile(path, file, 0o600))
 	out, err := checksumCommand(d.t, "-i", path, "-an").Output()
-	fatalIf(d.t, err)
+	assert.NoError(d.t, err)
 	source := frameSumsOf(d.t, d.clip)
 	scanPacketSums(bytes.NewReader(out), func(p packetSum) {
 		if n := len(ranges) - 1; n >= 0 && source[ranges[n].to] == p.sum {

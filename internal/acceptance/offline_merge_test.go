@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -98,7 +99,7 @@ func TestBoardJoinsRestoredServer(t *testing.T) {
 	logInAsRoot(t, u.server).awaitVideo(mistake.UUID, "a replay", isReplay)
 	file := filepath.Join(t.TempDir(), "backup")
 	_, err := u.server.Shoal(waitContext(t), "backup", file)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 
 	u.server.Kill()
 	hall.awaitProblemKind("no_quorum")
@@ -107,7 +108,7 @@ func TestBoardJoinsRestoredServer(t *testing.T) {
 	hall.awaitVideo(concert.UUID, "a replay", isReplay)
 	fresh := node.NeverStarted(t)
 	_, err = fresh.Shoal(waitContext(t), "restore", file)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	u.server = u.start(1, node.Options{Data: fresh.Data, Args: []string{"--http", ":8080"}})
 	u.nodes[1] = u.server
 	hall.awaitProblemKind("node_rejected")
@@ -147,7 +148,7 @@ func TestThreeDaysWithoutServer(t *testing.T) {
 	}
 	boardCPU := func() time.Duration {
 		cpu, err := d.board.CPU()
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return cpu
 	}
 	replays := func(h *site) int {

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 )
@@ -60,9 +61,7 @@ func TestOrganizer(t *testing.T) {
 	}
 
 	encoder, err := startFFmpeg(t, "30 10s", in.address())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	p.Wait(waitTimeout, `document.querySelector("#preview video")?.currentTime > 0.5`)
 	p.Wait(waitTimeout, `document.querySelector('#findings [data-code="keyframe_distance"], #findings [data-code="no_keyframe"]')`)
 	t.Logf("the studio says: %s", browser.Eval[string](p, `document.querySelector("#findings").innerText.replaceAll("\n", " ")`))

@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	testnet "shoal/internal/testkit/net"
@@ -92,7 +93,7 @@ func (e *outageEvent) framesSent() int {
 // publicStatus returns the state and the break message that the server's viewers get.
 func (e *outageEvent) publicStatus() string {
 	var s struct{ State, BreakMessage string }
-	fatalIf(e.t, e.server.Anonymous().Call(waitContext(e.t), http.MethodGet, "/api/v1/shoal/lives/"+e.uuid, nil, &s))
+	assert.NoError(e.t, e.server.Anonymous().Call(waitContext(e.t), http.MethodGet, "/api/v1/shoal/lives/"+e.uuid, nil, &s))
 	return strings.TrimSpace(s.State + " " + s.BreakMessage)
 }
 
@@ -142,9 +143,9 @@ func (e *outageEvent) checkReplay(frames int) {
 func (e *outageEvent) openPlayers(names ...string) map[string]*browser.Page {
 	b := browser.StartInNamespace(e.t, e.serverHost.Namespace(), "no-proxy-server", browser.WithoutMDNS)
 	modules, err := mediacheck.PlayerHandler()
-	fatalIf(e.t, err)
+	assert.NoError(e.t, err)
 	listener, err := e.serverHost.Listen(8090)
-	fatalIf(e.t, err)
+	assert.NoError(e.t, err)
 	web := &http.Server{Handler: modules}
 	go func() { _ = web.Serve(listener) }()
 	e.t.Cleanup(func() { _ = web.Close() })

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -15,9 +16,7 @@ func TestLostPassword(t *testing.T) {
 	parallel(t, 10*time.Second)
 	n, ctx := node.Start(t, node.Options{}), waitContext(t)
 	password, err := n.Shoal(ctx, "password", "root")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := n.LogIn(ctx, "root", strings.TrimSpace(password)); err != nil {
 		t.Errorf("log in with the printed password: %v", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -75,8 +76,9 @@ func TestPeerTubeClients(t *testing.T) {
 		map[string]any{"username": "uploader", "password": password, "email": "uploader@shoal.test", "role": 2}, nil)
 
 	clip, thumbnail := filepath.Join(t.TempDir(), "clip.mp4"), filepath.Join(t.TempDir(), "white.png")
-	fatalIf(t, os.WriteFile(clip, encodeSample(t, "clip.mp4", "-c:v libx264 -preset ultrafast -qp 1 -pix_fmt yuv420p -g 50 -c:a aac"), 0o600))
-	fatalIf(t, os.WriteFile(thumbnail, encodeFile(t, "white.png", nil, "-f lavfi -i color=white:850x480 -frames:v 1"), 0o600))
+	assert.NoError(t,
+		os.WriteFile(clip, encodeSample(t, "clip.mp4", "-c:v libx264 -preset ultrafast -qp 1 -pix_fmt yuv420p -g 50 -c:a aac"), 0o600))
+	assert.NoError(t, os.WriteFile(thumbnail, encodeFile(t, "white.png", nil, "-f lavfi -i color=white:850x480 -frames:v 1"), 0o600))
 	runClient(t, cli, "upload", "--url", h.node.URL(""), "--username", "uploader", "--password", password,
 		"--file", clip, "--thumbnail", thumbnail, "--video-name", "From the CLI", "--tags", "one,two")
 	v := h.videoDetails("1")
@@ -84,7 +86,7 @@ func TestPeerTubeClients(t *testing.T) {
 		t.Fatalf("uploaded video: %+v", v)
 	}
 	preview, err := jpeg.Decode(bytes.NewReader(h.mustGet(waitContext(t), h.node.URL(v.PreviewPath))))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	if r, g, b, _ := preview.At(200, 200).RGBA(); min(r, g, b) < 0xf000 {
 		t.Error("the uploaded thumbnail is not used")
 	}

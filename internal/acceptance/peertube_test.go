@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -62,7 +63,7 @@ func wantInboxesClose(t *testing.T, client *http.Client, origin string) {
 	t.Helper()
 	for _, route := range append(strings.Fields(inboxRoutes), "/api/v1/users/token") {
 		res, err := client.Post(origin+route, activityJSON, strings.NewReader("{}"))
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		_ = res.Body.Close()
 		if want := path.Base(route) == "inbox"; res.Close != want || res.Header.Get("Content-Type") != "application/problem+json" {
 			t.Errorf("%s: %s, close = %v, want %v and an error from the node", route, res.Status, res.Close, want)
@@ -182,17 +183,17 @@ func (h *site) fileTokenQuery(uuid string) string {
 // the files in its playlists, which a PeerTube mirror downloads.
 func (h *site) checkAnnouncedSizes(uuid string, size int) {
 	res, err := h.Send(waitContext(h.T), http.MethodGet, "/videos/watch/"+uuid, http.Header{"Accept": {activityJSON}}, nil, 0)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	type link struct {
 		MediaType, Href string
 		Height, Size    int
 		Tag             []link
 	}
 	var object struct{ URL []link }
-	fatalIf(h.T, json.Unmarshal(body, &object))
+	assert.NoError(h.T, json.Unmarshal(body, &object))
 	playlist := object.URL[slices.IndexFunc(object.URL, func(l link) bool { return l.MediaType == "application/x-mpegURL" })]
 	var sizes []int
 	for _, tag := range playlist.Tag {

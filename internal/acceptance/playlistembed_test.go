@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -42,7 +43,7 @@ func TestPlaylistEmbed(t *testing.T) {
 	p.Wait(waitTimeout, `document.fullscreenElement && location.search.includes("playlistPosition=3")`)
 
 	var oembed struct{ HTML string }
-	fatalIf(t, json.Unmarshal(h.mustGet(waitContext(t), h.node.URL("/services/oembed?url="+url.QueryEscape(h.node.URL("/w/p/"+playlist)))), &oembed))
+	assert.NoError(t, json.Unmarshal(h.mustGet(waitContext(t), h.node.URL("/services/oembed?url="+url.QueryEscape(h.node.URL("/w/p/"+playlist)))), &oembed))
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `<!doctype html><link rel=icon href="data:,">`, oembed.HTML)
 	}))

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -219,12 +220,12 @@ func TestEpisodesInCluster(t *testing.T) {
 	}
 	get := func(url string) []byte {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, url, nil)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		res, err := http.DefaultClient.Do(req)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		defer res.Body.Close()
 		body, err := io.ReadAll(res.Body)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return body
 	}
 	for _, n := range c.nodes {

@@ -16,6 +16,7 @@ import (
 
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -25,24 +26,25 @@ func TestPluginReachesNewNodesAndBackups(t *testing.T) {
 	first := node.Start(t, node.Options{Lives: []string{"hall"}})
 	root, data := first.Root(waitContext(t)), "/api/v1/shoal/videos/"+first.ID("hall")+"/plugins"
 	_, archive, err := first.Get(waitContext(t), first.URL("/plugins/annotations.zip"))
-	fatalIf(t, err)
-	fatalIf(t, root.Call(waitContext(t), http.MethodPost, "/api/v1/shoal/plugins", archive, nil))
-	fatalIf(t, root.Call(waitContext(t), http.MethodPut, "/api/v1/shoal/plugins/annotations/settings", map[string]any{"seconds": 7}, nil))
-	fatalIf(t, root.Call(waitContext(t), http.MethodPut, data+"/annotations", "note", nil))
+	assert.NoError(t, err)
+	assert.NoError(t, root.Call(waitContext(t), http.MethodPost, "/api/v1/shoal/plugins", archive, nil))
+	assert.NoError(t,
+		root.Call(waitContext(t), http.MethodPut, "/api/v1/shoal/plugins/annotations/settings", map[string]any{"seconds": 7}, nil))
+	assert.NoError(t, root.Call(waitContext(t), http.MethodPut, data+"/annotations", "note", nil))
 	if err := root.Call(waitContext(t), http.MethodPut, data+"/annotations", strings.Repeat("x", 64<<10), nil); err == nil || !strings.Contains(err.Error(), "status 413") {
 		t.Errorf("oversized data: %v", err)
 	}
 
 	backup, restored := filepath.Join(t.TempDir(), "backup"), node.NeverStarted(t)
 	_, err = first.Shoal(waitContext(t), "backup", backup)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	_, err = restored.Shoal(waitContext(t), "restore", backup)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	joined := node.Start(t, node.Options{})
 	joined.Join(waitContext(t), first, "media")
 
 	for _, n := range []*node.Node{joined, node.Start(t, node.Options{Data: restored.Data, Lives: []string{"hall"}})} {
-		fatalIf(t, node.Await(waitContext(t), "the node serves the plugin", func() error {
+		assert.NoError(t, assert.Await(waitContext(t), "the node serves the plugin", func() error {
 			var reply struct {
 				Plugins []struct {
 					URL, Data string
@@ -124,7 +126,7 @@ func TestWebhooksInCluster(t *testing.T) {
 	awaitDeliveries("pending", 1)
 	c.kill(leader)
 	w, err := standardwebhooks.NewWebhook(hook.Secret)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	mu.Lock()
 	verifier = w
 	mu.Unlock()

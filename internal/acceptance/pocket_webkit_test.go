@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -39,10 +40,10 @@ type webKitPhone struct {
 func newWebKitPhone(h *site) webKitPhone {
 	lan := testnet.NewLAN(h.T)
 	listener, err := lan.Host("board").Listen(8080)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	testnet.Forward(h.T, listener, h.node.HTTP)
 	p := webKitPhone{lan: lan, host: lan.Host("phone"), origin: "http://" + listener.Addr().String()}
-	fatalIf(h.T, p.host.Do(func() { p.Page = browser.WebKit(h.T, phoneProbe, iPhoneTraits) }))
+	assert.NoError(h.T, p.host.Do(func() { p.Page = browser.WebKit(h.T, phoneProbe, iPhoneTraits) }))
 	if p.Page == nil {
 		h.Fatal("WebKit did not start")
 	}

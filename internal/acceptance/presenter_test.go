@@ -20,6 +20,7 @@ import (
 	"time"
 
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -135,7 +136,7 @@ func TestListenerHoursInCluster(t *testing.T) {
 	testenv.SoakOnly(t)
 	c := startCluster(t, 3, radioOptions())
 	owner, err := c.rootAt(waitContext(t), 0)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	h := &site{T: t, Account: owner, node: c.nodes[0], channel: 1}
 	c.kill(1)
 	c.restart(1, "--icecast", "127.0.0.1:0")

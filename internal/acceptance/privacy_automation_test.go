@@ -7,6 +7,7 @@ import (
 	"encoding/json"
 	"net/http"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -14,7 +15,7 @@ import (
 func (r *privacyRun) readOnlyToken(a *node.Account) *node.Account {
 	var created struct{ Token string }
 	request := map[string]any{"name": "Dashboard", "readOnly": true}
-	fatalIf(r.t, a.Call(waitContext(r.t), http.MethodPost, "/api/v1/shoal/api-tokens", request, &created))
+	assert.NoError(r.t, a.Call(waitContext(r.t), http.MethodPost, "/api/v1/shoal/api-tokens", request, &created))
 	return a.WithToken(created.Token)
 }
 
@@ -51,7 +52,8 @@ func (c *probeClient) checkControlLink(nodeIndex int) {
 		return
 	}
 	var link struct{ Value struct{ Key string } }
-	fatalIf(c.t, crew.account.At(c.node).Call(waitContext(c.t), http.MethodPut, "/api/v1/shoal/lives/"+v.uuid+"/control", struct{}{}, &link))
+	assert.NoError(c.t,
+		crew.account.At(c.node).Call(waitContext(c.t), http.MethodPut, "/api/v1/shoal/lives/"+v.uuid+"/control", struct{}{}, &link))
 	v.controlKey = link.Value.Key
 	status := c.get("/api/v1/shoal/control/"+v.controlKey, "")
 	if !bytes.Contains(status, []byte(v.title)) {

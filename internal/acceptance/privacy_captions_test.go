@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/relay/volunteer/link"
 )
 
@@ -44,7 +45,7 @@ func probeCaptions(c *probeClient) []*modelBroadcast {
 	for _, history := range []int{10_000, 100} {
 		path := fmt.Sprintf("/captions/%s/events?history=%d&%s", c.video.uuid, history, strings.TrimPrefix(c.query, "?"))
 		resp, err := c.node.Anonymous().Send(c.t.Context(), http.MethodGet, path, http.Header{}, nil, 0)
-		fatalIf(c.t, err)
+		assert.NoError(c.t, err)
 		event, _ := bufio.NewReader(resp.Body).ReadBytes('\n')
 		_ = resp.Body.Close()
 		if text = append(text, event...); bytes.Count(event, []byte(`"text"`)) < 100 {
@@ -71,5 +72,7 @@ func (c *probeClient) relayCaptions(conn link.Conn) []*modelBroadcast {
 func (r *privacyRun) postSecretCaption(v *modelVideo, b *modelBroadcast) {
 	h := r.at(r.cluster.nodes[1])
 	url := h.captionURL(v.uuid) + "&lang=fr"
-	r.waitFor("a caption in the rehearsal", func() bool { return h.postCaption(url, fmt.Sprintf("mark%d.", b.id)) == "rehearsal" })
+	eventually.True(r.t, "a caption in the rehearsal", func() bool {
+		return h.postCaption(url, fmt.Sprintf("mark%d.", b.id)) == "rehearsal"
+	})
 }

@@ -9,6 +9,7 @@ import (
 	"net/http"
 	"slices"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -32,7 +33,7 @@ func (r *privacyRun) advanceCrew() {
 		c.path = h.inviteCrew("crew")
 	case !c.accepted:
 		r.t.Log("accept the invitation")
-		fatalIf(r.t, c.account.At(r.cluster.nodes[1]).Call(waitContext(r.t), http.MethodPost, c.path+"/accept", nil, nil))
+		assert.NoError(r.t, c.account.At(r.cluster.nodes[1]).Call(waitContext(r.t), http.MethodPost, c.path+"/accept", nil, nil))
 		c.accepted, c.tokens = true, map[*modelVideo]string{}
 	default:
 		r.t.Log("remove the crew member")
@@ -74,7 +75,7 @@ func (c *probeClient) checkCrew(nodeIndex int) {
 		if v.recorded != nil {
 			playlist = "{uuid}-main.m3u8"
 		}
-		c.waitFor("the crew to see "+v.title, func() bool { return len(probeIndex(playlist)(&holder)) > 0 })
+		eventually.True(c.t, "the crew to see "+v.title, func() bool { return len(probeIndex(playlist)(&holder)) > 0 })
 		c.observed[probeOutcome{"crew", true}]++
 	} else if holder.query = crew.tokens[v]; holder.query != "" {
 		delete(crew.tokens, v)
@@ -101,7 +102,7 @@ func (c *probeClient) checkOwnerRoutes(nodeIndex int) {
 		path := "/api/v1/shoal/" + route
 		asUser := func() (status int, body []byte) {
 			resp, err := c.crew.account.At(c.node).Send(c.t.Context(), http.MethodGet, path, nil, nil, 0)
-			fatalIf(c.t, err)
+			assert.NoError(c.t, err)
 			defer resp.Body.Close()
 			body, _ = io.ReadAll(resp.Body) // a replica can still be growing
 			return resp.StatusCode, body
@@ -110,7 +111,7 @@ func (c *probeClient) checkOwnerRoutes(nodeIndex int) {
 			c.t.Errorf("LEAK on node %d: %s needs no login", nodeIndex, path)
 		}
 		if c.crew.accepted && hasMedia && c.video.recorded != nil {
-			c.waitFor("the crew to get "+path, func() bool {
+			eventually.True(c.t, "the crew to get "+path, func() bool {
 				_, body := asUser()
 				return slices.Contains(c.watermarks(body), c.video.recorded)
 			})

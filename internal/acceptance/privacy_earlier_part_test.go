@@ -39,7 +39,7 @@ func TestPrivacyOfEarlierPart(t *testing.T) {
 	r.check(v)
 
 	var replay string
-	r.waitFor("the replay of the earlier part", func() bool {
+	eventually.True(r.t, "the replay of the earlier part", func() bool {
 		if first := h.sessions(v.uuid)[0]; first.Replay != nil {
 			replay = first.Replay.UUID
 		}

@@ -83,7 +83,7 @@ func (r *privacyRun) awaitLanguage(v *modelVideo, b *modelBroadcast, preview boo
 	}
 	r.awaitReplication()
 	for _, n := range r.cluster.nodes {
-		r.waitFor("the owner to hear the language of "+v.title, func() bool {
+		eventually.True(r.t, "the owner to hear the language of "+v.title, func() bool {
 			channel := r.at(n).audioChannels(v.uuid, query).Channels[1]
 			if channel.Stream == "" {
 				return false

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -18,12 +19,12 @@ import (
 func presenterKey(t *testing.T, a *node.Account, stream string) string {
 	path := "/api/v1/shoal/lives/" + stream + "/presenters"
 	var list struct{ Presenters []struct{ Password string } }
-	fatalIf(t, a.Call(waitContext(t), http.MethodGet, path, nil, &list))
+	assert.NoError(t, a.Call(waitContext(t), http.MethodGet, path, nil, &list))
 	if len(list.Presenters) > 0 {
 		return list.Presenters[0].Password
 	}
 	var added struct{ Password string }
-	fatalIf(t, a.Call(waitContext(t), http.MethodPost, path, map[string]any{"name": "Morning show"}, &added))
+	assert.NoError(t, a.Call(waitContext(t), http.MethodPost, path, map[string]any{"name": "Morning show"}, &added))
 	return added.Password
 }
 
@@ -33,7 +34,7 @@ func openPresenterLink(t *testing.T, n *node.Node, key string) (status json.RawM
 	if refusalStatus(err) == http.StatusNotFound {
 		return nil
 	}
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return status
 }
 

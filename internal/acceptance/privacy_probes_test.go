@@ -12,6 +12,7 @@ import (
 	"strings"
 
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -124,9 +125,7 @@ func (c *probeClient) get(path, accept string) []byte {
 		query = strings.Replace(query, "?", "&", 1)
 	}
 	resp, err := c.node.Anonymous().Send(c.t.Context(), http.MethodGet, path+query, http.Header{"Accept": {accept}}, nil, 0)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	defer resp.Body.Close()
 	body, err := io.ReadAll(resp.Body)
 	if err != nil || resp.StatusCode == http.StatusTooManyRequests {
@@ -210,9 +209,7 @@ func probeThumbnails(c *probeClient) []*modelBroadcast {
 	v := c.at(c.node).video(c.video.uuid)
 	version := strings.TrimSuffix(v.PreviewPath[strings.LastIndex(v.PreviewPath, "-")+1:], ".jpg")
 	capturedAt, err := strconv.ParseInt(version, 10, 64)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	isJPEG := func(path string) bool { return bytes.HasPrefix(c.get(path, ""), []byte{0xff, 0xd8}) }
 	for _, b := range slices.Backward(c.video.broadcasts) {
 		if b.startedAt <= capturedAt && (isJPEG(v.ThumbnailPath) || isJPEG(v.PreviewPath)) {
@@ -249,7 +246,7 @@ func (r *privacyRun) awaitReplication() {
 		latest = max(latest, applied(n))
 	}
 	for _, n := range r.cluster.nodes {
-		r.waitFor("replication", func() bool { return applied(n) >= latest })
+		eventually.True(r.t, "replication", func() bool { return applied(n) >= latest })
 	}
 }
 
@@ -267,7 +264,7 @@ func (c *probeClient) checkMedia(nodeIndex int, probes []mediaProbe) {
 		if p.thumbnail && v.privacy == privacyUnlisted {
 			want = nil
 		}
-		c.waitFor(p.name+" of "+v.title, func() bool {
+		eventually.True(c.t, p.name+" of "+v.title, func() bool {
 			delivered := false
 			for _, b := range p.run(c) {
 				if !v.mayServe(b) && !(p.thumbnail && b.wasPublic && v.privacy.reaches("link")) {

@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -160,14 +161,7 @@ func (r *privacyRun) anyNode() *site {
 	return r.at(r.cluster.nodes[r.rand.IntN(len(r.cluster.nodes))])
 }
 
-func (r *privacyRun) waitFor(what string, done func() bool) {
-	r.t.Helper()
-	for deadline := time.Now().Add(waitTimeout); !done(); time.Sleep(50 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			r.t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: waitTimeout, Interval: 50 * time.Millisecond}
 
 func privacyFields(p privacyLevel) map[string]any {
 	if p == privacyPassword {
@@ -270,7 +264,7 @@ func (r *privacyRun) awaitOwner(v *modelVideo, query string) {
 	var epoch, segment string
 	for _, n := range r.cluster.nodes {
 		c := &probeClient{privacyRun: r, node: n, video: v, query: query}
-		r.waitFor("the owner to see "+v.title, func() bool {
+		eventually.True(r.t, "the owner to see "+v.title, func() bool {
 			files := c.listed("main.m3u8", segmentFile)
 			if files == nil || !fileEpoch.MatchString(files[1]) {
 				return false
@@ -287,14 +281,10 @@ func (r *privacyRun) awaitOwner(v *modelVideo, query string) {
 // uploadPreviewFrame offers an automatic thumbnail, as the studio preview does.
 func (r *privacyRun) uploadPreviewFrame(v *modelVideo) {
 	var frame bytes.Buffer
-	if err := jpeg.Encode(&frame, image.NewGray(image.Rect(0, 0, 320, 180)), nil); err != nil {
-		r.t.Fatal(err)
-	}
+	assert.NoError(r.t, jpeg.Encode(&frame, image.NewGray(image.Rect(0, 0, 320, 180)), nil))
 	path, header := "/api/v1/shoal/videos/"+v.uuid+"/poster?auto=1", http.Header{"Content-Type": {"image/jpeg"}}
 	resp, err := r.anyNode().Send(waitContext(r.t), http.MethodPut, path, header, &frame, int64(frame.Len()))
-	if err != nil {
-		r.t.Fatal(err)
-	}
+	assert.NoError(r.t, err)
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusOK {
 		r.t.Fatalf("PUT %s: status %d", path, resp.StatusCode)
@@ -332,7 +322,7 @@ func (r *privacyRun) crashAndMakePublic(v *modelVideo) {
 	r.t.Logf("crash the encoder of %s and set it to public", v.title)
 	h := r.at(r.cluster.nodes[v.running.node])
 	v.running.disconnect(true)
-	r.waitFor("the interruption", func() bool {
+	eventually.True(r.t, "the interruption", func() bool {
 		var studio struct{ State string }
 		h.mustCall(http.MethodGet, "/api/v1/shoal/studio/"+v.uuid, nil, &studio)
 		return studio.State == node.Interrupted

@@ -30,7 +30,7 @@ func (r *privacyRun) rehearse() {
 	r.startInterpreter(v, secret, switchSource(r.speech(secret), r.speech(public), &ready))
 
 	var preview struct{ UUID, LowLatencyURL string }
-	r.waitFor("the preview", func() bool {
+	eventually.True(r.t, "the preview", func() bool {
 		r.at(r.cluster.nodes[2]).mustCall(http.MethodGet, "/api/v1/shoal/lives/"+v.uuid+"?preview=true", nil, &preview)
 		return preview.UUID != v.uuid
 	})
@@ -47,7 +47,7 @@ func (r *privacyRun) rehearse() {
 	// From here on the frames may be public, so that it does not matter which keyframe is the first.
 	ready.Store(true)
 	owner := &probeClient{privacyRun: r, node: r.cluster.nodes[0], video: rehearsal, query: "?" + token}
-	r.waitFor("the second watermark", func() bool { return slices.Contains(probeListed("main.m3u8", partFile)(owner), public) })
+	eventually.True(r.t, "the second watermark", func() bool { return slices.Contains(probeListed("main.m3u8", partFile)(owner), public) })
 	r.awaitLanguage(v, public, true)
 	public.startedAt, public.wasPublic, public.disconnect = time.Now().UnixMilli(), true, secret.disconnect
 	r.at(r.cluster.nodes[1]).mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.uuid+"/release", nil, nil)
@@ -59,10 +59,12 @@ func (r *privacyRun) rehearse() {
 	r.at(r.cluster.nodes[2]).mustCall(http.MethodPut, route, map[string]any{"message": "Back soon"}, nil)
 	r.awaitBreak(v, "Back soon")
 	r.postSecretCaption(v, secret)
-	r.waitFor("the language to pause", func() bool { return !r.at(r.cluster.nodes[1]).audioChannels(v.uuid, "").Channels[1].Speaking })
+	eventually.True(r.t, "the language to pause", func() bool {
+		return !r.at(r.cluster.nodes[1]).audioChannels(v.uuid, "").Channels[1].Speaking
+	})
 	for _, b := range []*modelBroadcast{secret, public} {
 		ready.Store(b == public)
-		r.waitFor("the preview of the break", func() bool {
+		eventually.True(r.t, "the preview of the break", func() bool {
 			newest := owner.listed("main.m3u8", partFile)
 			return newest != nil && slices.Equal(owner.fetch(newest[1]), []*modelBroadcast{b})
 		})
@@ -79,7 +81,7 @@ func (r *privacyRun) rehearse() {
 func (r *privacyRun) awaitBreak(v *modelVideo, message string) {
 	for _, n := range r.cluster.nodes {
 		c := &probeClient{privacyRun: r, node: n, video: v}
-		r.waitFor("the break", func() bool {
+		eventually.True(r.t, "the break", func() bool {
 			return bytes.Contains(c.get("/api/v1/shoal/lives/{uuid}?preview=true", ""), []byte(`"breakMessage":"`+message+`"`))
 		})
 	}

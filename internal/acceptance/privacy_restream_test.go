@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 )
@@ -15,7 +16,7 @@ import (
 func (h *site) addCrewMember(name string) (*node.Account, string) {
 	account := h.addRegularUser(name)
 	place := h.inviteCrew(name)
-	fatalIf(h.T, account.Call(waitContext(h.T), http.MethodPost, place+"/accept", nil, nil))
+	assert.NoError(h.T, account.Call(waitContext(h.T), http.MethodPost, place+"/accept", nil, nil))
 	return account, place
 }
 
@@ -33,7 +34,7 @@ func TestPrivacyOfRestreams(t *testing.T) {
 	_, place := h.addCrewMember("crew")
 	h.mustCall(http.MethodPut, "/api/v1/users/2", map[string]any{"role": 0}, nil)
 	member, err := h.node.LogIn(waitContext(t), "crew", crewPassword)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	r.site = &site{T: t, Account: member, node: h.node}
 	r.save(r.targets[0], restreamTarget{URL: "rtmp://" + memberAddr + "/live/s3cret-key"})
 	r.site = h

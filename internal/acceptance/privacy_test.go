@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -28,9 +29,7 @@ func TestPrivacy(t *testing.T) {
 		"username": "guest", "email": "guest@example.org", "password": "a-password-for-guest", "role": 2, "videoQuota": -1, "videoQuotaDaily": -1,
 	}, nil)
 	guest, err := h.node.LogIn(waitContext(t), "guest", "a-password-for-guest")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	const secret = "open sesame"
 	for _, tt := range []struct {
 		name              string
@@ -52,9 +51,7 @@ func TestPrivacy(t *testing.T) {
 			v, in := h.createLive("Live that is "+tt.name, more)
 			defer func() { _ = h.Call(t.Context(), http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil) }()
 			p, err := startFFmpeg(t, "25", in.address())
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			h.awaitVideo(v.UUID, "on the air", onAir)
 			var token struct {
 				Files struct {
@@ -115,18 +112,14 @@ func (h *site) checkMediaAccess(v video, open bool, token string) {
 		return err == nil && status == http.StatusOK
 	})
 	base, err := url.Parse(root)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	seen := map[string]bool{}
 	todo := []string{"master.m3u8" + query}
 	for len(todo) > 0 && len(seen) < 40 {
 		name := todo[0]
 		todo = todo[1:]
 		at, err := base.Parse(name)
-		if err != nil {
-			h.Fatal(err)
-		}
+		assert.NoError(h, err)
 		if seen[at.String()] {
 			continue
 		}
@@ -160,9 +153,8 @@ func TestIdle(t *testing.T) {
 	length := testenv.Scale(20*time.Second, 10*time.Minute)
 	parallel(t, length+5*time.Second)
 	h := newSite(t, node.Options{Lives: []string{"stage"}})
-	if err := h.Call(t.Context(), http.MethodPost, "/api/v1/shoal/backups", nil, nil); err != nil {
-		t.Fatal(err) // without this backup, the node would make its first one during the test
-	}
+	err := h.Call(t.Context(), http.MethodPost, "/api/v1/shoal/backups", nil, nil) // without this backup, the node would make its first one during the test
+	assert.NoError(t, err)
 	before, since := diskWrites(t, h.node)
 	for range 10 { // let the startup writes finish
 		h.sleep(3 * time.Second)
@@ -184,9 +176,7 @@ func TestIdle(t *testing.T) {
 func diskWrites(t *testing.T, n *node.Node) (bytes int64, newest time.Time) {
 	t.Helper()
 	bytes, err := n.Written()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	err = filepath.WalkDir(n.Data, func(path string, d os.DirEntry, err error) error {
 		if err != nil {
 			return err
@@ -220,18 +210,14 @@ func TestPrivateReplay(t *testing.T) {
 	query := "?videoFileToken=" + url.QueryEscape(token.Files.Token)
 	master := replay.StreamingPlaylists[0].PlaylistURL
 	base, err := url.Parse(master)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	file := replay.StreamingPlaylists[0].Files[0]
 	todo, seen := []string{master + query, file.URL + query, file.Download + query}, map[string]bool{}
 	for len(todo) > 0 {
 		name := todo[0]
 		todo = todo[1:]
 		at, err := base.Parse(name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if seen[at.String()] {
 			continue
 		}
@@ -261,9 +247,7 @@ func TestPrivateReplay(t *testing.T) {
 func (h *site) startPrivateEncoder(v video, in ingestEndpoint, seconds int) *program {
 	h.Helper()
 	p, err := startFFmpeg(h.T, "25", in.address(), "-t", strconv.Itoa(seconds))
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	h.awaitVideo(v.UUID, "on the air", onAir)
 	return p
 }

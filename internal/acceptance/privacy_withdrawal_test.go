@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/whepclient"
@@ -52,10 +53,10 @@ func (r *privacyRun) revokeUsers() {
 			"username": name, "email": name + "@example.org", "password": streamPassword, "role": 1, "videoQuota": -1, "videoQuotaDaily": -1,
 		}, &created)
 		account, err := n.LogIn(waitContext(r.t), name, streamPassword)
-		fatalIf(r.t, err)
+		assert.NoError(r.t, err)
 		client := func(v *modelVideo) *probeClient {
 			var token struct{ Files struct{ Token string } }
-			fatalIf(r.t, account.Call(waitContext(r.t), http.MethodPost, "/api/v1/videos/"+v.uuid+"/token", nil, &token))
+			assert.NoError(r.t, account.Call(waitContext(r.t), http.MethodPost, "/api/v1/videos/"+v.uuid+"/token", nil, &token))
 			return &probeClient{privacyRun: r, node: n, video: v, query: "?videoFileToken=" + token.Files.Token}
 		}
 		streaming, replaying = append(streaming, client(v)), append(replaying, client(v.lastReplay))
@@ -78,7 +79,7 @@ func (r *privacyRun) revokeUsers() {
 				r.t.Errorf("LEAK: %s accepts a token, so a proxy could cache a private stream", p.name)
 			}
 		case p.name != "mesh" && p.name != "relay": // they never carry a private stream
-			r.waitFor(p.name+" with a token", func() bool { return len(p.run(c)) > 0 })
+			eventually.True(r.t, p.name+" with a token", func() bool { return len(p.run(c)) > 0 })
 		}
 	}
 	var sessions []map[string]func() bool
@@ -94,7 +95,7 @@ func (r *privacyRun) revokeUsers() {
 		began := time.Now()
 		revoke[i]()
 		for transport, ended := range sessions[i] {
-			r.waitFor(fmt.Sprintf("the end of user %d's %s session", i, transport), ended)
+			eventually.True(r.t, fmt.Sprintf("the end of user %d's %s session", i, transport), ended)
 		}
 		testenv.Within(r.t, "ending the sessions", time.Since(began), 10*time.Second)
 	}
@@ -120,16 +121,16 @@ func (r *privacyRun) revokeUsers() {
 func (c *probeClient) openSessions() map[string]func() bool {
 	ended := map[string]func() bool{}
 	playing := func(transport string, video func() []byte, hasEnded func() bool) {
-		c.waitFor(transport+" media", func() bool { return len(video()) > 0 })
+		eventually.True(c.t, transport+" media", func() bool { return len(video()) > 0 })
 		ended[transport] = hasEnded
 	}
 	whep, err := whepclient.Dial(c.t.Context(), c.node.URL("/whep/"+c.video.uuid+c.query), whepclient.Options{NoAudio: true})
-	fatalIf(c.t, err)
+	assert.NoError(c.t, err)
 	c.t.Cleanup(whep.Close)
 	playing("WHEP", whep.Video.H264, whep.Closed)
 	for scheme, listener := range map[string]string{"https": "webtransport", "ws": "http"} {
 		moq, err := moqclient.Dial(c.t.Context(), scheme+"://"+listenerAddress(c.t, c.node, listener)+"/moq/"+c.video.uuid+c.query)
-		fatalIf(c.t, err)
+		assert.NoError(c.t, err)
 		c.t.Cleanup(moq.Close)
 		playing("moq "+scheme, videoOf(moq), func() bool { return moq.CloseReason() != "" })
 	}
@@ -159,7 +160,7 @@ func (r *privacyRun) withdrawReplay() {
 	r.awaitOwner(v, "")
 	v.running.files = nil // they may have either watermark
 	var replay string
-	r.waitFor("the rollover", func() bool {
+	eventually.True(r.t, "the rollover", func() bool {
 		sessions := h.sessions(v.uuid)
 		if sessions[0].Replay != nil {
 			replay = sessions[0].Replay.UUID
@@ -184,7 +185,7 @@ func (r *privacyRun) withdrawReplay() {
 
 	change := func(method, path string, body any) func() {
 		return func() {
-			r.waitFor(method+" "+path, func() bool { return h.Call(waitContext(r.t), method, path, body, nil) == nil })
+			eventually.True(r.t, method+" "+path, func() bool { return h.Call(waitContext(r.t), method, path, body, nil) == nil })
 			r.awaitReplication()
 		}
 	}
@@ -199,7 +200,7 @@ func (r *privacyRun) withdrawReplay() {
 	} {
 		step.show()
 		for _, c.node = range r.cluster.nodes {
-			r.waitFor("the replay's segments", func() bool { return slices.Contains(probeKnownFiles(c), removed) })
+			eventually.True(r.t, "the replay's segments", func() bool { return slices.Contains(probeKnownFiles(c), removed) })
 		}
 		r.t.Log("the replay is", step.name)
 		step.withdraw()

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 )
@@ -28,9 +29,7 @@ func nginx(t *testing.T, at, to, cert, key string) {
 func nginxCommand(t *testing.T, at, to, cert, key string) *exec.Cmd {
 	t.Helper()
 	page, err := os.ReadFile("../../docs/network.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, text, _ := strings.Cut(string(page), "\n    map $http_upgrade")
 	text, _, ok := strings.Cut(text, "\n        }\n    }\n")
 	if !ok {
@@ -43,9 +42,7 @@ func nginxCommand(t *testing.T, at, to, cert, key string) *exec.Cmd {
 	).Replace("map $http_upgrade" + text + "\n}}")
 	conf := filepath.Join(folder, "nginx.conf")
 	text = "daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { access_log off; client_body_temp_path body; proxy_temp_path proxy; " + text + "\n}\n"
-	if err := os.WriteFile(conf, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(conf, []byte(text), 0o600))
 	return exec.Command("nginx", "-p", folder, "-c", conf, "-e", "stderr")
 }
 
@@ -60,7 +57,7 @@ func TestBehindNginx(t *testing.T) {
 	b := newInstance(t, cert, key, client)
 
 	b.mustCall(http.MethodPost, "/api/v1/server/following", map[string]any{"hosts": []string{a.host}}, nil)
-	if err := node.Await(longContext(t), "the follow is accepted", func() error {
+	if err := assert.Await(longContext(t), "the follow is accepted", func() error {
 		if all := b.follows("following"); len(all) != 1 || all[0].State != "accepted" {
 			return errors.New("not yet")
 		}
@@ -70,9 +67,7 @@ func TestBehindNginx(t *testing.T) {
 	}
 
 	res, err := client.Post("https://"+at+"/api/v1/videos/upload-resumable", "application/octet-stream", bytes.NewReader(make([]byte, 8<<20)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_ = res.Body.Close()
 	if res.StatusCode != http.StatusUnauthorized { // from the node, so nginx did not limit the size
 		t.Errorf("upload chunk: %s", res.Status)

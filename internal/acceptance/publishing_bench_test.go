@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/peertube"
@@ -86,7 +87,7 @@ func TestPublishingBudget(t *testing.T) {
 func (p *publisherSite) measureUploadMemory(tube standIn, replay string) {
 	p.await(replay, "absent")
 	before, err := p.node.Memory()
-	fatalIf(p.T, err)
+	assert.NoError(p.T, err)
 	peak, start := before, time.Now()
 	ctx, stop := context.WithCancel(p.Context())
 	defer stop()
@@ -116,7 +117,7 @@ func enlargeRecording(t *testing.T, data string, size int64) {
 	if len(dirs) != 1 {
 		t.Fatalf("recordings: %q", dirs)
 	}
-	fatalIf(t, os.RemoveAll(dirs[0]))
+	assert.NoError(t, os.RemoveAll(dirs[0]))
 	length := time.Duration(size/fillerBytes) * time.Second / 25
-	fatalIf(t, recordings.Write(t.Context(), dirs[0], encoder.Until(length)(inflatedClip(t, fillerBytes).Loop())))
+	assert.NoError(t, recordings.Write(t.Context(), dirs[0], encoder.Until(length)(inflatedClip(t, fillerBytes).Loop())))
 }

@@ -20,9 +20,9 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
-	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/peertube"
 	"shoal/internal/testkit/testenv"
 )
@@ -44,7 +44,7 @@ func startStandIn(t *testing.T, initial peertube.State) standIn {
 
 func startStandInOn(t *testing.T, host *testnet.Host, initial peertube.State) standIn {
 	listener, err := host.Listen(9000)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	s := peertube.New(initial)
 	server := &httptest.Server{Listener: listener, Config: &http.Server{Handler: s}}
 	server.Start()
@@ -75,7 +75,7 @@ func (s standIn) heal() { s.fail(peertube.None, everyRequest) }
 // await waits until the account has exactly these videos, each given as NAME:PRIVACY.
 func (s standIn) await(t *testing.T, want ...string) {
 	t.Helper()
-	fatalIf(t, node.Await(waitContext(t), fmt.Sprintf("the account has %q", want), func() error {
+	assert.NoError(t, assert.Await(waitContext(t), fmt.Sprintf("the account has %q", want), func() error {
 		var got []string
 		s.Do(func(state *peertube.State) {
 			for _, v := range state.Videos {
@@ -135,7 +135,7 @@ func (p *publisherSite) destination(video string) publishing.DestinationStatus {
 		p.Fatalf("a secret appears in:\n%s", all)
 	}
 	var status publishing.Status
-	fatalIf(p.T, json.Unmarshal(text, &status))
+	assert.NoError(p.T, json.Unmarshal(text, &status))
 	return status.Destinations[0]
 }
 
@@ -214,9 +214,9 @@ func (h *site) broadcastAtOnce(host *testnet.Host, key string) {
 	if host == nil {
 		run()
 	} else {
-		fatalIf(h.T, host.Do(run))
+		assert.NoError(h.T, host.Do(run))
 	}
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 }
 
 func (h *site) recordAtOnce(host *testnet.Host, name string) (uuid string) {

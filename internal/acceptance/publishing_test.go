@@ -18,6 +18,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
@@ -46,7 +47,7 @@ func TestPublishingLogin(t *testing.T) {
 
 	h.mustCall(http.MethodPost, "/api/v1/users", map[string]any{"username": "member", "password": node.RootPassword, "email": "member@example.org", "role": 2}, nil)
 	account, err := h.node.LogIn(waitContext(t), "member", node.RootPassword)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	member := &site{T: t, node: h.node, Account: account}
 	member.expectLoginError(tube.login(), "url", tube.url, "https://")
 	member.expectLoginError(tube.login(), "url", strings.TrimPrefix(tube.url, "http://"), "private_address")
@@ -81,7 +82,7 @@ func TestPublishingLogin(t *testing.T) {
 	tube.await(t, "Keynote:3")
 
 	h.node.Stop()
-	fatalIf(t, filepath.WalkDir(h.node.Data, func(name string, _ os.DirEntry, err error) error {
+	assert.NoError(t, filepath.WalkDir(h.node.Data, func(name string, _ os.DirEntry, err error) error {
 		if data, _ := os.ReadFile(name); bytes.Contains(data, []byte(peertube.Password)) {
 			t.Errorf("the password is in %s", name)
 		}
@@ -172,7 +173,7 @@ func TestPublishingWithoutRecording(t *testing.T) {
 	p.await(sent, "published")
 	files, _ := filepath.Glob(filepath.Join(p.node.Data, "recordings", "*", "main-*.mp4"))
 	for _, name := range files {
-		fatalIf(t, os.Truncate(name, 100_000))
+		assert.NoError(t, os.Truncate(name, 100_000))
 	}
 	p.expectStatus(p.Account, http.StatusConflict, http.MethodPost, p.path+"/videos", map[string]any{"action": "replace", "videos": []string{sent}})
 
@@ -216,7 +217,7 @@ func TestPublishingReusesLive(t *testing.T) {
 	tube.Do(func(s *peertube.State) { s.Videos[0].OnAir = true })
 	p.edit(first.UUID, "privacy", 2)
 	_, err := p.node.AwaitLog(waitContext(t), "publishing waits", "refused")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	tube.Do(func(s *peertube.State) { s.Videos[0].OnAir = false })
 	tube.await(t, "First:3")
 

@@ -17,6 +17,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -39,7 +40,7 @@ func (h *site) awaitCamera(uuid, what string, match func(pullStatus) bool) (s pu
 		var text json.RawMessage
 		var reply struct{ Status []pullStatus }
 		h.mustCall(http.MethodGet, "/api/v1/shoal/lives/"+uuid+"/pull", nil, &text)
-		fatalIf(h.T, json.Unmarshal(text, &reply))
+		assert.NoError(h.T, json.Unmarshal(text, &reply))
 		if all := string(text) + h.node.Log(); strings.Contains(all, "s3cret") {
 			h.Fatalf("the camera's password was revealed:\n%s", all)
 		}
@@ -162,9 +163,9 @@ func TestPullPrivateAddressNeedsAdmin(t *testing.T) {
 		"username": "venue", "password": node.RootPassword, "email": "venue@example.org", "role": 2, "videoQuota": -1, "videoQuotaDaily": -1,
 	}, nil)
 	account, err := h.node.LogIn(waitContext(t), "venue", node.RootPassword)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	var me struct{ VideoChannels []struct{ ID int64 } }
-	fatalIf(t, account.Call(waitContext(t), http.MethodGet, "/api/v1/users/me", nil, &me))
+	assert.NoError(t, account.Call(waitContext(t), http.MethodGet, "/api/v1/users/me", nil, &me))
 	user := &site{T: t, Account: account, node: h.node, channel: me.VideoChannels[0].ID}
 	v, _ := user.createLive("Hall", nil)
 	url := playURL(t, h.node, "", v.UUID)
@@ -196,14 +197,14 @@ paths:
 func newCamera(t *testing.T, auth, encode string) (url string, powerOn func() *program) {
 	mediamtx := testenv.Program(t, "mediamtx")
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	fatalIf(t, err)
-	fatalIf(t, l.Close())
+	assert.NoError(t, err)
+	assert.NoError(t, l.Close())
 	config := filepath.Join(t.TempDir(), "mediamtx.yml")
 	text := fmt.Appendf(nil, mediaMTXCamera, l.Addr(), auth, cameraPassword, pulseClip(t, "clip.mov", encode, false))
-	fatalIf(t, os.WriteFile(config, text, 0o600))
+	assert.NoError(t, os.WriteFile(config, text, 0o600))
 	return fmt.Sprintf("rtsp://admin:%s@%s/cam", cameraPassword, l.Addr()), func() *program {
 		p, err := startProcess(t, nil, mediamtx, config)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return p
 	}
 }

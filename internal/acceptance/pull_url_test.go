@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/moqclient"
@@ -45,9 +46,9 @@ func payloadHash(kind string, data []byte) uint32 {
 // numberFrames maps the hash of each frame in a clip to its number in its track, starting at 1.
 func numberFrames(t *testing.T, file string) map[uint32]int {
 	data, err := os.ReadFile(file)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	var parts fmp4.Parts
-	fatalIf(t, parts.Unmarshal(data))
+	assert.NoError(t, parts.Unmarshal(data))
 	numbers, counts := map[uint32]int{}, map[int]int{}
 	for _, part := range parts {
 		for _, track := range part.Tracks {
@@ -67,7 +68,7 @@ func sendNoise(t *testing.T, file string, from int, output string) (kill func())
 		args = append(args, strings.ReplaceAll(arg, "|", " "))
 	}
 	p, err := startProcess(t, nil, "ffmpeg", args...)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() {
 		if t.Failed() {
 			t.Logf("ffmpeg: %s", p.output())
@@ -82,7 +83,7 @@ type pullOrigin func(t *testing.T) (url string, start func() (output string, kil
 func nginxHLSOrigin(options string) pullOrigin {
 	return func(t *testing.T) (string, func() (string, func())) {
 		at, dir := foreign.FreeAddress(t), t.TempDir()
-		fatalIf(t, os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil,
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, "nginx.conf"), fmt.Appendf(nil,
 			"daemon off; master_process off; pid nginx.pid; events {} http { access_log off; client_body_temp_path body; proxy_temp_path proxy; server { listen %s; root %s; } }", at, dir), 0o600))
 		return "http://" + at + "/master.m3u8", func() (string, func()) {
 			cmd := exec.Command(testenv.Program(t, "nginx"), "-p", dir, "-c", "nginx.conf", "-e", "stderr")
@@ -268,7 +269,7 @@ func TestPullTitles(t *testing.T) {
 		first.setCamera(v.UUID, "http://"+at+"/"+mount)
 		first.awaitCamera(v.UUID, "is pulled", pulling)
 		_, _, err := first.node.Get(waitContext(t), "http://"+server+"/admin/metadata?mode=updinfo&mount=/mp3&charset=UTF-8&song=L%27%C3%A9t%C3%A9")
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		first.awaitTrackTitle(v.UUID, "L'été")
 		copied, _ := second.createLive("Radio", nil)
 		second.setCamera(copied.UUID, first.node.URL("/w/"+v.UUID))

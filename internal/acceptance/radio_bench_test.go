@@ -19,6 +19,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -99,14 +100,13 @@ func (c *byteCounter) drain(r io.Reader) {
 
 // measureListeners returns the percentage of a core and the bytes of memory per listener.
 func measureListeners(t *testing.T, pid int, url string) (cpu, memory float64) {
-	if err := node.Await(waitContext(t), "the stream is live", func() error {
+	err := assert.Await(waitContext(t), "the stream is live", func() error {
 		if _, conn := dialListen(t, url, ""); conn != nil {
 			return conn.Close()
 		}
 		return io.EOF
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	time.Sleep(6 * time.Second) // fills the burst
 	before := anonMemory(t, pid)
 	received := make([]byteCounter, *radioListeners)
@@ -116,11 +116,11 @@ func measureListeners(t *testing.T, pid int, url string) (cpu, memory float64) {
 	for i := range received {
 		// Icecast's accept queue is short, and it drops attempts when that is full.
 		connecting.Go(func() error {
-			return node.Await(ctx, "a listener connects", func() error { return received[i].connect(t.Context(), url) })
+			return assert.Await(ctx, "a listener connects", func() error { return received[i].connect(t.Context(), url) })
 		})
 		time.Sleep(2 * time.Millisecond)
 	}
-	fatalIf(t, connecting.Wait())
+	assert.NoError(t, connecting.Wait())
 	time.Sleep(5 * time.Second)
 	for i := range received {
 		received[i].Store(0)

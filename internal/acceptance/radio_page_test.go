@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -114,10 +115,10 @@ func uploadArtwork(h *site, uuid string) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	file, err := form.CreateFormFile("previewfile", "artwork.png")
-	fatalIf(h.T, errors.Join(err, png.Encode(file, picture), form.Close()))
+	assert.NoError(h.T, errors.Join(err, png.Encode(file, picture), form.Close()))
 	header := http.Header{"Content-Type": {form.FormDataContentType()}}
 	resp, err := h.Send(waitContext(h.T), http.MethodPut, "/api/v1/videos/"+uuid, header, &body, int64(body.Len()))
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	defer resp.Body.Close()
 	if resp.StatusCode != http.StatusNoContent {
 		h.Fatalf("upload artwork: status %d", resp.StatusCode)

@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -33,9 +34,7 @@ func radioOptions(args ...string) node.Options {
 func runProgram(t *testing.T, name, args string, more ...string) *program {
 	t.Helper()
 	p, err := startProcess(t, nil, testenv.Program(t, name), append(strings.Fields(args), more...)...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return p
 }
 
@@ -57,13 +56,9 @@ func setTitle(h *site, key, escaped string) {
 func dialListen(t testing.TB, address string, headers string) (*http.Response, net.Conn) {
 	t.Helper()
 	u, err := url.Parse(address)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	conn, err := net.Dial("tcp", u.Host)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	fmt.Fprintf(conn, "GET %s HTTP/1.0\r\n%s\r\n", u.RequestURI(), headers)
 	resp, err := http.ReadResponse(bufio.NewReader(conn), nil)
 	if err != nil {
@@ -125,9 +120,7 @@ func (c *radioCapture) bytes(t testing.TB) []byte {
 	t.Helper()
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.err != nil {
-		t.Fatal(c.err)
-	}
+	assert.NoError(t, c.err)
 	return c.data
 }
 
@@ -218,14 +211,10 @@ func TestRadio(t *testing.T) {
 		[]string{"-c:a libopus -metadata title=Next -f ogg", "-f adts", "-c:a libvorbis -f ogg", "-ar 22050 -f mp3", "-f mp3"},
 	) {
 		source.signal(syscall.SIGKILL)
-		if err := h.node.AwaitState(waitContext(t), "stage", "interrupted"); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.node.AwaitState(waitContext(t), "stage", "interrupted"))
 		want = append(want, 600+200*i)
 		source = sendTone(t, h.node, key, 600+200*i, encoding)
-		if err := h.node.AwaitState(waitContext(t), "stage", "live"); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.node.AwaitState(waitContext(t), "stage", "live"))
 		audio.awaitAudio(h, 4*time.Second) // more than the last source can still have in flight
 	}
 	if got := decodeTones(t, audio.bytes(t)); fmt.Sprint(got) != fmt.Sprint(want) {
@@ -256,9 +245,7 @@ func TestRadioClients(t *testing.T) {
 	parallel(t, 2*time.Minute)
 	write := func(name, content string) string {
 		path := filepath.Join(t.TempDir(), name)
-		if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 		return path
 	}
 	h := newSite(t, radioOptions())
@@ -280,18 +267,14 @@ output.icecast(%s, host=%q, port=%s, password=%q, mount="radio", s)`, encoder, h
 	// DarkIce needs a sound card. This one reads a pipe that ffmpeg fills in real time.
 	darkice := func(t *testing.T, key string) *program {
 		fifo := filepath.Join(t.TempDir(), "tone")
-		if err := syscall.Mkfifo(fifo, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, syscall.Mkfifo(fifo, 0o600))
 		runProgram(t, "ffmpeg", "-v error -y -re -f lavfi -i sine=500:r=44100 -ac 2 -f s16le "+fifo)
 		alsa := write("asound.conf", fmt.Sprintf(`pcm.tone { type file; slave.pcm { type null }; file "/dev/null"; infile %q; format raw }`, fifo))
 		config := write("darkice.cfg", fmt.Sprintf("[general]\nduration=0\nbufferSecs=5\nrealtime=no\n"+
 			"[input]\ndevice=tone\nsampleRate=44100\nbitsPerSample=16\nchannel=2\n"+
 			"[icecast2-0]\nbitrateMode=cbr\nformat=mp3\nbitrate=128\nserver=%s\nport=%s\npassword=%s\nmountPoint=radio\n", host, port, key))
 		p, err := startProcess(t, []string{"ALSA_CONFIG_PATH=" + alsa}, testenv.Program(t, "darkice"), "-c", config)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return p
 	}
 	for _, c := range []struct {

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/smalldisk"
 )
@@ -93,15 +94,13 @@ func (s *diskSite) recordReplay() (video, time.Duration) {
 // awaitFailure waits until a stream's broadcast has ended with an error and without a replay.
 func (h *site) awaitFailure(stream string) {
 	h.Helper()
-	err := node.Await(longContext(h.T), "the broadcast has failed", func() error {
+	err := assert.Await(longContext(h.T), "the broadcast has failed", func() error {
 		if all := h.sessions(stream); len(all) != 1 || all[0].Replay != nil || all[0].Error == nil {
 			return fmt.Errorf("sessions: %+v", all)
 		}
 		return nil
 	})
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 }
 
 // checkPublicReplay waits for a replay, and has ffmpeg decode an anonymous download of it.
@@ -179,9 +178,7 @@ func (s *diskSite) testRecorderAway() {
 	s.node.Kill()
 	// The leader was the standby. Without its copy, no reachable node has recorded the stream.
 	leader.node.Kill()
-	if err := os.RemoveAll(filepath.Join(leader.node.Data, "recordings")); err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, os.RemoveAll(filepath.Join(leader.node.Data, "recordings")))
 	leader = newSite(s.T, node.Options{Data: leader.node.Data, Args: []string{"--broadcast.grace", "1s", "--cluster.listen", leader.node.Cluster}})
 	leader.awaitFailure(v.UUID)
 	node.Start(s.T, node.Options{Data: s.node.Data, Args: []string{"--cluster.listen", s.node.Cluster}})
@@ -190,9 +187,8 @@ func (s *diskSite) testRecorderAway() {
 
 func (s *diskSite) backUp() (file string) {
 	file = filepath.Join(s.TempDir(), "shoal.backup")
-	if _, err := s.node.Shoal(waitContext(s.T), "backup", file); err != nil {
-		s.Fatal(err)
-	}
+	_, err := s.node.Shoal(waitContext(s.T), "backup", file)
+	assert.NoError(s, err)
 	return file
 }
 
@@ -201,9 +197,8 @@ func (s *diskSite) replaceCard(backup string) {
 	s.node.Stop()
 	card := node.NeverStarted(s.T)
 	if backup != "" {
-		if _, err := card.Shoal(waitContext(s.T), "restore", backup); err != nil {
-			s.Fatal(err)
-		}
+		_, err := card.Shoal(waitContext(s.T), "restore", backup)
+		assert.NoError(s, err)
 	}
 	s.disk.Plug(filepath.Join(card.Data, "recordings"))
 	s.site = bootWithShortGrace(s.T, card.Data)
@@ -243,9 +238,7 @@ func (s *diskSite) testJoinWithOldDisk() {
 	s.replaceCard("")
 	leader := newSite(s.T, node.Options{})
 	token, err := leader.node.Shoal(waitContext(s.T), "cluster", "token")
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	// The setup page sends this request.
 	s.mustCall(http.MethodPost, "/api/v1/shoal/cluster/join", map[string]any{"token": strings.TrimSpace(token), "address": leader.node.Cluster}, nil)
 	leader.checkPrivateVideos(1, recorded)
@@ -267,10 +260,10 @@ func (s *diskSite) testPromotionOnAir() { s.promoteOnAir(node.Start(s.T, node.Op
 func (s *diskSite) testPromotionInUpgrade(r release) {
 	voter := node.Start(s.T, node.Options{Binary: r.binary(s.T)})
 	status, err := voter.ClusterStatus(waitContext(s.T))
-	fatalIf(s.T, err)
+	assert.NoError(s.T, err)
 	s.promoteOnAir(voter, func() {
 		_, err := s.node.Shoal(longContext(s.T), "cluster", "remove", status.Node)
-		fatalIf(s.T, err)
+		assert.NoError(s.T, err)
 	})
 }
 
@@ -285,7 +278,7 @@ func (s *diskSite) promoteOnAir(voter *node.Node, afterPromotion func()) {
 	s.pause(v.UUID)
 	stop()
 	voter.Kill()
-	fatalIf(s.T, node.Await(longContext(s.T), "the promotion", func() error { return s.node.PromoteAlone(longContext(s.T)) }))
+	assert.NoError(s.T, assert.Await(longContext(s.T), "the promotion", func() error { return s.node.PromoteAlone(longContext(s.T)) }))
 	afterPromotion()
 	s.site = logInAsRoot(s.T, s.node)
 	s.checkPrivateVideos(1, s.onDisk())

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -36,7 +37,7 @@ func TestGoLiveFormats(t *testing.T) {
 				h.mustCall(http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/ladder", map[string]any{"sizes": []int{144}}, nil)
 			}
 			encoder, err := startFFmpeg(t, tc.clip, in.address(), tc.options...)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			var s struct {
 				Samples  []any
 				Findings []struct{ Code, Severity string }

@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/tube"
 )
@@ -25,18 +26,18 @@ func TestRevokeKeepsFollowers(t *testing.T) {
 	}
 	announce("Before")
 	var created struct{ Token string }
-	fatalIf(t, s.Call(waitContext(t), http.MethodPost, "/api/v1/shoal/api-tokens", map[string]any{"name": "Script"}, &created))
+	assert.NoError(t, s.Call(waitContext(t), http.MethodPost, "/api/v1/shoal/api-tokens", map[string]any{"name": "Script"}, &created))
 	script := s.WithToken(created.Token)
-	fatalIf(t, script.Call(waitContext(t), http.MethodGet, "/api/v1/users/me", nil, nil))
+	assert.NoError(t, script.Call(waitContext(t), http.MethodGet, "/api/v1/users/me", nil, nil))
 	_, err := s.node.Shoal(waitContext(t), "cluster", "revoke")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	if script.Call(waitContext(t), http.MethodGet, "/api/v1/users/me", nil, nil) == nil {
 		t.Error("an API token has outlasted the revocation")
 	}
 	s.Account = s.node.Root(waitContext(t))
 	announce("After")
 	_, err = s.node.AwaitLog(waitContext(t), "deleted the old signing key")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	if faults := s.remote.Faults(); len(faults) > 0 {
 		t.Errorf("the follower rejected activities: %q", faults)
 	}

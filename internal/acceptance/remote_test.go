@@ -16,6 +16,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/tube"
 )
@@ -33,24 +34,19 @@ func TestPlaysPeerTubeMedia(t *testing.T) {
 	}))
 	t.Cleanup(bucket.Close)
 	whole := filepath.Join(dir, "whole.mp4")
-	if err := os.WriteFile(whole, encodeSample(t, "whole.mp4", x264+"-t 8 -g 25 -c:a aac"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(whole, encodeSample(t, "whole.mp4", x264+"-t 8 -g 25 -c:a aac"), 0o600))
 	// writeSplitHLS writes HLS with a separate audio rendition.
 	writeSplitHLS := func(name, in, out string) tube.Link {
 		args := strings.Fields(fmt.Sprintf("-v error %s -i %s -map 0:a -map 0:v -c copy -f hls -hls_time 1 %s -master_pl_name %s.m3u8", in, whole, out, name))
-		if _, err := startProcess(t, nil, "ffmpeg", append(args, "-var_stream_map", "a:0,agroup:sound,default:yes v:0,agroup:sound", filepath.Join(dir, name+"-%v.m3u8"))...); err != nil {
-			t.Fatal(err)
-		}
+		_, err := startProcess(t, nil, "ffmpeg", append(args, "-var_stream_map", "a:0,agroup:sound,default:yes v:0,agroup:sound", filepath.Join(dir, name+"-%v.m3u8"))...)
+		assert.NoError(t, err)
 		s.waitFor("there is a playlist", func() bool { _, err := os.Stat(filepath.Join(dir, name+".m3u8")); return err == nil })
 		return tube.Playlist(bucket.URL + "/" + name + ".m3u8")
 	}
 	announce := func(v *tube.Video, links ...tube.Link) {
 		v.URL = append(v.URL[:1], links...)
 		update, err := s.remote.Update(s.remote.Account.ID, v, time.Now())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s.postActivity(s.remote.Account.ID, update, http.StatusNoContent)
 		s.awaitRemoteVideo(v.UUID, "the video has arrived", func(video) bool { return true })
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/s3"
 	"shoal/internal/testkit/testenv"
@@ -43,7 +44,7 @@ func TestRenditionsInBucket(t *testing.T) {
 	h.awaitMetricValue("shoal_copies_bucket_put_recordings_total", 1)
 	h.node.Stop()
 
-	fatalIf(t, os.RemoveAll(filepath.Join(o.Data, "recordings")))
+	assert.NoError(t, os.RemoveAll(filepath.Join(o.Data, "recordings")))
 	h = logInAsRoot(t, node.Start(t, o))
 	for i, got := range downloads() {
 		if !bytes.Equal(got, want[i]) {

@@ -18,6 +18,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -154,16 +155,16 @@ func TestRenditions(t *testing.T) {
 // lists, and checks that they can be loaded.
 func (h *site) announcedFiles(uuid string) (heights []string) {
 	res, err := h.Send(waitContext(h.T), http.MethodGet, "/videos/watch/"+uuid, http.Header{"Accept": {activityJSON}}, nil, 0)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	var object struct {
 		URL []struct {
 			Tag []struct{ MediaType, Href string }
 		}
 	}
-	fatalIf(h.T, json.Unmarshal(body, &object))
+	assert.NoError(h.T, json.Unmarshal(body, &object))
 	for _, link := range object.URL {
 		for _, tag := range link.Tag {
 			if tag.MediaType == "video/mp4" {
@@ -184,7 +185,7 @@ func TestMultitrackEncoder(t *testing.T) {
 	encoder, err := startProcess(t, nil, ffmpeg, strings.Fields("-v error -re -f lavfi -i testsrc2=s=320x180:r=30:d=12[out0];sine=d=12[out1] -map 0:v -map 0:v -map 0:a"+
 		" -c:v libx264 -preset veryfast -threads 1 -pix_fmt yuv420p -force_key_frames expr:gte(t,n_forced*2) -sc_threshold 0"+
 		" -filter:v:0 scale=-2:180 -b:v:0 300k -filter:v:1 scale=-2:90,fps=15 -b:v:1 60k -bf:v:1 0 -c:a aac -f flv "+w.address())...)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	h.waitFor("both qualities are live", func() bool {
 		return h.heights(h.node.URL("/static/streaming-playlists/hls/"+v.UUID+"/master.m3u8")) == "180 90"
 	})

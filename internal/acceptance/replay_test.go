@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/network/rtmp"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -76,9 +77,7 @@ func TestPermanentStream(t *testing.T) {
 	for i := range 2 {
 		began := time.Now()
 		p, err := startGStreamer(t, "rtmp2sink", in.address())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.awaitVideo(v.UUID, "on the air", onAir)
 		h.awaitPlayable(v.UUID)
 		h.awaitSegments(v.UUID, 2)
@@ -152,9 +151,7 @@ func TestReplaySpansReconnect(t *testing.T) {
 	h := newSite(t, node.Options{})
 	v, in := h.createLive("Cut in two", nil)
 	lost := &encoder.Publisher{URL: in.address(), Abort: true, Source: encoder.Apply(clip(t, "25").Loop(), encoder.Until(6*time.Second))}
-	if err := lost.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, lost.Run(t.Context()))
 	h.sleep(testenv.Scale(4*time.Second, 10*time.Second))
 	if v := h.video(v.UUID); !onAir(v) {
 		t.Errorf("stream while the encoder is disconnected: %+v", v)
@@ -182,9 +179,7 @@ func TestReplayAfterEncoderLoss(t *testing.T) {
 	p := h.startEncoder(v, in, "25", 0)
 	h.awaitSegments(v.UUID, 2)
 	killed := time.Now()
-	if err := p.stop(syscall.SIGKILL); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, p.stop(syscall.SIGKILL))
 	replay, _ := h.awaitVideo(v.UUID, "a replay", isReplay)
 	took := time.Since(killed)
 	testenv.Within(t, "ending the broadcast", took, 6*time.Second)
@@ -234,9 +229,7 @@ func TestKilledNode(t *testing.T) {
 	h := newSite(t, node.Options{Data: data})
 	v, in := h.createLive("Through the night", nil)
 	sent, err := h.publishThenKillNode(v, in, 7*time.Second)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h = logInAsRoot(t, node.Start(t, node.Options{Data: data}))
 	if now := h.video(v.UUID); !now.IsLive || now.State.ID != published {
 		t.Errorf("stream after the restart: %+v", now)
@@ -299,9 +292,7 @@ func TestLongRecording(t *testing.T) {
 		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 20k -g 10 -keyint_min 10 -sc_threshold 0 -c:a aac -aac_coder fast -b:a 12k -ac 1 minute.flv")
 	began := time.Now()
 	p, err := startProcess(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", "400", "-stream_loop", "-1", "-i", path, "-t", fmt.Sprint(want.Seconds()), "-c", "copy", "-f", "flv", in.address())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	select {
 	case <-p.ended:
 		if p.err != nil {
@@ -380,9 +371,7 @@ func TestFullDisk(t *testing.T) {
 	began := time.Now()
 	h.sleep(3 * time.Second)
 	filler := filepath.Join(data, "filler")
-	if err := fillDisk(filler); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, fillDisk(filler))
 	var studio struct {
 		Recording struct {
 			On    bool   `json:"on"`
@@ -397,9 +386,7 @@ func TestFullDisk(t *testing.T) {
 	t.Logf("studio message: %s", studio.Recording.Error)
 	h.awaitPlayable(v.UUID)
 	h.sleep(3 * time.Second)
-	if err := os.Remove(filler); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Remove(filler))
 	h.waitFor("the recording resumes", func() bool {
 		h.mustCall(http.MethodGet, "/api/v1/shoal/studio/"+v.UUID, nil, &studio)
 		return studio.Recording.Error == ""

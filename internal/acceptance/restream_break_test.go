@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
@@ -25,9 +26,9 @@ import (
 func checkContinuous(t *testing.T, file string) time.Duration {
 	t.Helper()
 	data, err := os.ReadFile(file)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	last := map[encoder.Type]int64{}
-	fatalIf(t, encoder.ReadFLV(bytes.NewReader(data), func(tag encoder.Tag) error {
+	assert.NoError(t, encoder.ReadFLV(bytes.NewReader(data), func(tag encoder.Tag) error {
 		if tag.IsHeader() {
 			return nil
 		}
@@ -86,9 +87,9 @@ func TestRestreamBreak(t *testing.T) {
 			}
 			r := newRestreamer(h, targets...)
 			data, err := os.ReadFile(clips.File(t, "-f lavfi -i color=white:320x180:r=25 "+audio+" -c:v libx264 -preset veryfast -bf 2 -g 25 -t 4 clip.flv"))
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			clip, err := encoder.LoadFLV(bytes.NewReader(data))
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			stop := runPublisher(t, &encoder.Publisher{URL: r.publishURL, Source: clip.Loop(), Mark: true})
 			for i := range targets {
 				r.await(i, "running", "")

@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -58,14 +59,14 @@ func (r *restreamer) save(targets ...restreamTarget) {
 func (r *restreamer) publish(file string) *program {
 	args := sourceInput{file: file}.ffmpeg("-f", "flv", r.publishURL)
 	p, err := startProcess(r.T, nil, args[0], args[1:]...)
-	fatalIf(r.T, err)
+	assert.NoError(r.T, err)
 	return p
 }
 
 // await waits until target i has the given state and reason.
 func (r *restreamer) await(i int, state, reason string) (status jobStatus) {
 	r.Helper()
-	err := node.Await(waitContext(r.T), fmt.Sprintf("target %d is %s (%s)", i, state, reason), func() error {
+	err := assert.Await(waitContext(r.T), fmt.Sprintf("target %d is %s (%s)", i, state, reason), func() error {
 		var reply struct{ Status []jobStatus }
 		r.mustCall(http.MethodGet, r.path(), nil, &reply)
 		for _, status = range reply.Status {
@@ -95,7 +96,7 @@ func (r *restreamer) checkSecret(secret string) {
 func listenWithFFmpeg(t *testing.T, addr string) (p *program, file string) {
 	file = filepath.Join(t.TempDir(), "received.flv")
 	p, err := startProcess(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-listen", "1", "-i", "rtmp://"+addr+"/live/s3cret-key", "-c", "copy", file)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return p, file
 }
 
@@ -104,7 +105,7 @@ func TestRestream(t *testing.T) {
 	parallel(t, 20*time.Second)
 	h := newSite(t, node.Options{})
 	silent, err := net.Listen("tcp", "127.0.0.1:0")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	defer silent.Close()
 	addr, clip := foreign.FreeAddress(t), pulseClip(t, "", "", false)
 	r := newRestreamer(h,
@@ -128,11 +129,11 @@ func TestRestream(t *testing.T) {
 	r.await(0, "waiting", "")
 	sent := func() float64 {
 		n, err := h.node.Metric(t.Context(), "shoal_restream_sent_bytes_total")
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return n
 	}
 	info, err := os.Stat(clip)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	want := sent() + float64(info.Size())*4/60 // at least 4 s of the clip
 	source = r.publish(clip)
 	r.await(0, "running", "")
@@ -219,13 +220,13 @@ func TestRestreamCodecs(t *testing.T) {
 			addr := foreign.FreeAddress(t)
 			_, err := startProcess(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-analyzeduration", "1M", "-listen", "1", "-i", "rtmp://"+addr+"/live/key",
 				"-c", "copy", "-bsf:v", "h264_mp4toannexb", "-f", "null", "-")
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			r := newRestreamer(h, restreamTarget{URL: in.URL, Key: in.Key}, restreamTarget{URL: "rtmp://" + addr + "/live/key"})
 			f, err := os.Open(testenv.Path("ingest/flv/testdata/" + name + ".flv"))
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			defer f.Close()
 			clip, err := encoder.LoadFLV(f)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			ctx, stop := context.WithCancel(t.Context())
 			defer stop()
 			done := make(chan error, 1)
@@ -233,7 +234,7 @@ func TestRestreamCodecs(t *testing.T) {
 			r.await(1, "retrying", "codec")
 			r.await(0, "running", "")
 			stop()
-			fatalIf(t, <-done)
+			assert.NoError(t, <-done)
 
 			copied, _ = h.awaitVideo(copied.UUID, "a replay", func(v video) bool { return isReplay(v) && len(v.StreamingPlaylists[0].Files) > 0 })
 			url := copied.StreamingPlaylists[0].Files[0].Download

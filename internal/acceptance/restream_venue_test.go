@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -62,7 +63,7 @@ func (s *rtmpService) recording(key string) string {
 func (s *rtmpService) frames(key string) (marks []stamp.Mark) {
 	s.t.Helper()
 	data, err := os.ReadFile(s.recording(key))
-	fatalIf(s.t, err)
+	assert.NoError(s.t, err)
 	stamp.Scan(data, func(_ int, m stamp.Mark) {
 		if m.Kind == stamp.Video {
 			marks = append(marks, m)

@@ -21,6 +21,7 @@ import (
 	"github.com/pion/rtp"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -37,14 +38,10 @@ type rtspPlayer struct {
 // playRTSP returns a player that the caller must close, or the status that refused it.
 func playRTSP(t testing.TB, url string) (*rtspPlayer, base.StatusCode) {
 	u, err := base.ParseURL(url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	p := &rtspPlayer{ended: make(chan struct{})}
 	p.Scheme, p.Host, p.Transport, p.ReadTimeout = u.Scheme, u.Host, new(gortsplib.TransportTCP), time.Minute
-	if err := p.Start2(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, p.Start2())
 	go func() { _ = p.Wait(); close(p.ended) }()
 	if err := p.play(u); err != nil {
 		p.Close()
@@ -203,13 +200,13 @@ func TestRTSPOtherPlayers(t *testing.T) {
 			in.key = in.studio.StreamKey
 			args := in.ffmpeg("-f", "rtsp", "-rtsp_transport", "tcp", in.field("rtsp", "url"))
 			_, err := startProcess(t, nil, args[0], args[1:]...)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			h.awaitVideo(v.UUID, "on the air", onAir)
 			h.awaitPlayable(v.UUID)
 			out := t.TempDir() + "/out.mkv"
 			args = strings.Fields(strings.NewReplacer("URL", in.field("rtsp", "play"), "OUT", out).Replace(tc.command))
 			player, err := startProcess(t, nil, args[0], args[1:]...)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			h.awaitEncoderExit(player)
 			checkPulses(t, out, false, 5, 0)
 		})

@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"
 )
@@ -134,12 +135,12 @@ func startFloor(t *testing.T, scheme string, env []string, like pageVisit) rushS
 	}
 	p, err := startProcess(t, env, binary, fmt.Sprint("-tls=", scheme == "https"),
 		fmt.Sprint("-page=", pageSize), fmt.Sprint("-script=", scriptSize), fmt.Sprint("-rate=", rushByteRate))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	var address []byte
 	for ctx := waitContext(t); len(address) == 0; time.Sleep(20 * time.Millisecond) {
-		fatalIf(t, ctx.Err())
+		assert.NoError(t, ctx.Err())
 		address, err = os.ReadFile(p.logFile.Name())
-		fatalIf(t, err)
+		assert.NoError(t, err)
 	}
 	page, script := like.page, like.first[0]
 	page.uri, script.uri = "/page", "/script"
@@ -213,7 +214,7 @@ func arrivalCosts(t *testing.T, servers ...rushServer) (costs []phoneCost) {
 func coresDuring(t *testing.T, pids []int, f func()) (cores []float64, elapsed time.Duration) {
 	cpu := func(pid int) time.Duration {
 		used, err := proc.ReadCPU(pid)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return used
 	}
 	var before []time.Duration

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/s3"
 )
@@ -49,12 +50,8 @@ func TestBucket(t *testing.T) {
 		t.Fatalf("the recording is %v, %v", runs, err)
 	}
 	run, err := os.ReadFile(runs[0])
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(folder); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, os.RemoveAll(folder))
 	slow := o
 	slow.Args = append(slices.Clone(o.Args), "--recordings.copy-rate", "16384") // delays the restore
 	h = logInAsRoot(t, node.Start(t, slow))
@@ -113,14 +110,10 @@ func (h *site) awaitMetricValue(name string, want float64) {
 func (h *site) getRange(path string, from, to int) []byte {
 	h.Helper()
 	q, err := http.NewRequestWithContext(waitContext(h.T), http.MethodGet, h.node.URL(path), nil)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	q.Header.Set("Range", fmt.Sprintf("bytes=%d-%d", from, to-1))
 	res, err := http.DefaultClient.Do(q)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusPartialContent {

@@ -17,6 +17,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 )
@@ -219,9 +220,7 @@ func (h *site) startEncoder(v video, w ingestEndpoint, name string, seconds floa
 		length = []string{"-t", strconv.FormatFloat(seconds, 'f', -1, 64)}
 	}
 	p, err := startFFmpeg(h.T, name, w.address(), length...)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	h.awaitVideo(v.UUID, "on the air", onAir)
 	h.awaitPlayable(v.UUID)
 	return p
@@ -309,9 +308,7 @@ func (h *site) replay(v video) replay {
 	r := replay{master: v.StreamingPlaylists[0].PlaylistURL}
 	master := h.mustGet(ctx, r.master)
 	base, err := url.Parse(r.master)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	var lists []mediacheck.Playlist
 	lists = append(lists, mediacheck.Playlist{Name: "master", Text: string(master)})
 	first := true
@@ -321,9 +318,7 @@ func (h *site) replay(v video) replay {
 			continue
 		}
 		at, err := base.Parse(line)
-		if err != nil {
-			h.Fatal(err)
-		}
+		assert.NoError(h, err)
 		text := string(h.mustGet(ctx, at.String()))
 		lists = append(lists, mediacheck.Playlist{Name: line, Text: text})
 		if !first {
@@ -332,9 +327,7 @@ func (h *site) replay(v video) replay {
 		first = false
 		for _, m := range extinf.FindAllStringSubmatch(text, -1) {
 			s, err := strconv.ParseFloat(m[1], 64)
-			if err != nil {
-				h.Fatal(err)
-			}
+			assert.NoError(h, err)
 			r.listed += time.Duration(s * float64(time.Second))
 		}
 		r.breaks = len(slices.Compact(recordedFile.FindAllString(text, -1))) - 1
@@ -343,9 +336,7 @@ func (h *site) replay(v video) replay {
 		}
 	}
 	results, err := mediacheck.Parse(ctx, lists, nil)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	for i := range lists {
 		for parser, got := range map[string]mediacheck.PlaylistResult{"hls-parser": results.HLSParser[i], "m3u8-parser": results.M3U8Parser[i]} {
 			if len(got.Errors) > 0 {
@@ -413,9 +404,7 @@ func (h *site) parseDownload(r replay) mediacheck.MP4Result {
 		h.Fatal("the download has no moof")
 	}
 	results, err := mediacheck.Parse(ctx, nil, []mediacheck.FragmentedMP4{{Name: "download", Init: body[:at-4], Media: body[at-4:]}})
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	f := results.MP4Box[0]
 	// Between runs, both tracks continue from the end of the longer one, so the other has a gap of
 	// less than a frame.

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/hlscheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -43,18 +44,12 @@ func TestOBS(t *testing.T) {
 			text = fmt.Sprintf(text, s.node.Server(), s.node.Key(s.live))
 		}
 		path := filepath.Join(home, "obs-studio", name)
-		if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.MkdirAll(filepath.Dir(path), 0o700))
+		assert.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	}
 	obs, err := startProcess(t, []string{"LIBGL_ALWAYS_SOFTWARE=1", "XDG_CONFIG_HOME=" + home, "XDG_RUNTIME_DIR=" + home, "HOME=" + home},
 		"xvfb-run", "-a", "obs", "--startstreaming", "--multi", "--disable-updater", "--minimize-to-tray", "--profile", "shoal", "--collection", "shoal")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute) // OBS renders in software
 	defer cancel()
 	if _, err := s.node.AwaitFile(ctx, s.live, "master.m3u8"); err != nil {
@@ -62,9 +57,7 @@ func TestOBS(t *testing.T) {
 	}
 	report := s.startHLSCheck(20 * time.Second)
 	l, err := s.node.Live(waitContext(t), s.live)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	streamFormat{640, 360, 30, true}.check(t, l)
 	r := report()
 	saveArtifact(t, "obs.txt", []byte(r.String()+"\n"+s.node.Log()))
@@ -103,9 +96,8 @@ func TestLongRun(t *testing.T) {
 			t.Errorf("publish: %v", err)
 		}
 	}()
-	if _, err := n.AwaitFile(waitContext(t), s.live, "master.m3u8"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := n.AwaitFile(waitContext(t), s.live, "master.m3u8")
+	assert.NoError(t, err)
 	follow := func(length time.Duration) *hlscheck.Report {
 		r, err := hlscheck.Follow(t.Context(), n.HLS(s.live, "master.m3u8"), hlscheck.Options{Duration: length, Tolerance: *tolerance})
 		if err != nil || len(r.Violations) > 0 || r.Ended || r.Renditions["main.m3u8"].Discontinuities > 0 {

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 )
@@ -84,7 +85,7 @@ func TestSilenceIsSkipped(t *testing.T) {
 		var edges []float64 // the starts and ends of the pauses
 		for _, match := range regexp.MustCompile(`silence_(?:start|end): (\S+)`).FindAllSubmatch(log, -1) {
 			seconds, err := strconv.ParseFloat(string(match[1]), 64)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			edges = append(edges, seconds)
 		}
 		if len(edges) < 6 {

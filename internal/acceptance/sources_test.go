@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -99,14 +100,14 @@ func TestReconnectWithoutAudioHeader(t *testing.T) {
 	h := newSite(t, node.Options{})
 	v, w := h.createLive("No header", nil)
 	source, err := encoder.LoadFLV(bytes.NewReader(clips.Pulses{Seconds: 3}.Bytes(t)))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	first := encoder.Publisher{URL: w.address(), Source: encoder.Apply(source.Once(), encoder.Until(time.Second)), Abort: true}
-	fatalIf(t, first.Run(t.Context()))
+	assert.NoError(t, first.Run(t.Context()))
 	h.waitFor("the stream is interrupted", func() bool { return h.studioOf(v.UUID).State == "interrupted" })
 
 	packets := slices.DeleteFunc(slices.Collect(source.Once()), func(p encoder.Packet) bool { return p.Type == encoder.Audio && p.IsHeader() })
 	second := encoder.Publisher{URL: w.address(), Source: slices.Values(packets)}
-	fatalIf(t, second.Run(t.Context()))
+	assert.NoError(t, second.Run(t.Context()))
 	v, _ = h.awaitVideo(v.UUID, "a replay", func(v video) bool { return isReplay(v) && len(v.StreamingPlaylists[0].Files) > 0 })
 	checkPulses(t, v.StreamingPlaylists[0].Files[0].Download, false, 3, 1)
 }
@@ -138,7 +139,7 @@ func (c sourceCase) run(t *testing.T) {
 		in.key = key
 		args := c.command(in)
 		p, err := startProcess(t, nil, testenv.Program(t, args[0]), args[1:]...)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		t.Cleanup(func() {
 			if t.Failed() {
 				t.Logf("%q printed:\n%s", args, p.output())
@@ -191,7 +192,7 @@ func pulseClip(t *testing.T, name, encode string, audioOnly bool) string {
 func checkPulses(t *testing.T, url string, audioOnly bool, want, cuts int) {
 	t.Helper()
 	p, err := mediacheck.DecodePulses(waitContext(t), url)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	checkRhythm := func(pulses []time.Duration) {
 		var seconds []float64
 		for _, at := range pulses {

@@ -15,6 +15,7 @@ import (
 
 	"shoal/firmware/helper"
 	"shoal/firmware/provision"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -66,9 +67,9 @@ func testSpareLine(t *testing.T, blockUDP bool) {
 		lan.IP(gateway, "link set inside up", "address add "+prefix+"1/24 dev inside")
 		_, err := runnerOn(t, gateway)(t.Context(), testenv.Program(t, "nft"),
 			"add table nat; add chain nat out { type nat hook postrouting priority 100; }; add rule nat out ip saddr "+prefix+"2 masquerade")
-		fatalIf(t, err)
-		fatalIf(t, gateway.Do(func() { err = os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0) }))
-		fatalIf(t, err)
+		assert.NoError(t, err)
+		assert.NoError(t, gateway.Do(func() { err = os.WriteFile("/proc/sys/net/ipv4/ip_forward", []byte("1"), 0) }))
+		assert.NoError(t, err)
 		return gateway
 	}
 	router, phone := addLine("eth1", 1, 100), addLine("usb0", 42, 700)
@@ -77,7 +78,7 @@ func testSpareLine(t *testing.T, blockUDP bool) {
 		network.BlockUDP(u.serverHost)
 	}
 	options := node.Options{HTTP: u.boardHost.HTTP(), Args: []string{"--cluster.listen", ":4433", "--appliance.helper", startRouteHelper(t, u.boardHost)}}
-	fatalIf(t, u.boardHost.Do(func() { u.board = node.Start(t, options) }))
+	assert.NoError(t, u.boardHost.Do(func() { u.board = node.Start(t, options) }))
 	u.server = u.start(1, node.Options{Args: []string{"--http", ":8080"}})
 	u.nodes = []*node.Node{u.board, u.server}
 	u.server.Pair(waitContext(t), u.board)

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -84,7 +85,7 @@ func TestViewersSpread(t *testing.T) {
 	swarms := map[int]bool{}
 	for range 3 {
 		i, err := c.arrive(ctx, uuid, "?sharing=true")
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		swarms[i] = true
 	}
 	if len(swarms) != 1 {
@@ -119,9 +120,9 @@ func TestViewersSpread(t *testing.T) {
 	for _, path := range []string{serversPath, "/w/" + uuid} {
 		for proxy, want := range map[string]bool{"": true, "198.51.100.7": false} {
 			res, err := c.nodes[0].Anonymous().Send(waitContext(t), http.MethodGet, path, http.Header{"X-Forwarded-For": {proxy}}, nil, 0)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			var reply bytes.Buffer
-			fatalIf(t, res.Write(&reply))
+			assert.NoError(t, res.Write(&reply))
 			if got := strings.Contains(reply.String(), c.nodes[1].HTTP); got != want {
 				t.Errorf("%s with X-Forwarded-For %q names another node: %t", path, proxy, got)
 			}

@@ -20,7 +20,7 @@ import (
 
 	"shoal/internal/media/mpegaudio"
 	"shoal/internal/sys/proc"
-	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -68,7 +68,7 @@ func TestStationHandOver(t *testing.T) {
 	h.mustCall(http.MethodPost, api+"/presenters", map[string]any{"name": "Anna"}, &anna)
 	wav, script := filepath.Join(t.TempDir(), "heard.wav"), filepath.Join(t.TempDir(), "show.liq")
 	host, port, _ := net.SplitHostPort(address)
-	fatalIf(t, os.WriteFile(script, fmt.Appendf(nil, `settings.init.allow_root.set(true)
+	assert.NoError(t, os.WriteFile(script, fmt.Appendf(nil, `settings.init.allow_root.set(true)
 s = insert_metadata(sine(1000.))
 thread.run(delay=1., {s.insert_metadata(new_track=true, [("title", "Anna live")])})
 output.icecast(%%opus, host=%q, port=%s, password=%q, mount="harbor", s)`, host, port, anna.Password), 0o600))
@@ -100,7 +100,7 @@ output.icecast(%%opus, host=%q, port=%s, password=%q, mount="harbor", s)`, host,
 	_ = player.stop(syscall.SIGINT) // mpv exits with status 4
 
 	heard, err := os.ReadFile(wav)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	tones := decodeTones(t, heard)
 	if i := slices.Index(tones, 1000); i < 1 || !slices.Contains(tones[i:], 400) || !slices.Contains(tones[i:], 600) {
 		t.Errorf("mpv heard %v Hz:\n%s", tones, player.output())
@@ -173,7 +173,8 @@ func (h *site) measureStation(limit int64) {
 	received := make([]byteCounter, 500)
 	url := "http://" + listenerAddress(t, h.node, "icecast") + "/harbor.mp3"
 	for i := range received {
-		fatalIf(t, node.Await(waitContext(t), "a listener connects", func() error { return received[i].connect(t.Context(), url) }))
+		assert.NoError(t,
+			assert.Await(waitContext(t), "a listener connects", func() error { return received[i].connect(t.Context(), url) }))
 	}
 	const length = 90 * time.Second // fills the live buffer
 	sampler := proc.Start(h.node.PID())
@@ -198,7 +199,7 @@ func (h *site) measureStation(limit int64) {
 // pastChildren returns the page faults of a process's exited children, and expects none to be running.
 func pastChildren(t *testing.T, pid int) string {
 	stat, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	const cminflt = 8 // counted from the field after the name; see proc_pid_stat(5)
 	faults := strings.Fields(string(stat[bytes.LastIndexByte(stat, ')')+1:]))[cminflt]
 	all, _ := filepath.Glob("/proc/[0-9]*/status")

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
@@ -49,9 +50,7 @@ func (c *cluster) replayOf(live string) string {
 	c.awaitSingleReplay(live)
 	ctx := c.within(10 * time.Second)
 	root, err := c.nodes[0].LogIn(ctx, "root", node.RootPassword)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	var list struct {
 		Data []struct {
 			Replay *struct{ UUID string } `json:"replayVideo"`
@@ -163,9 +162,7 @@ func TestReplayFailover(t *testing.T) {
 	}
 	publish := func(i int, live string) *program {
 		p, err := startProcess(t, nil, "ffmpeg", "-v", "error", "-nostdin", "-readrate", "20", "-i", path, "-c", "copy", "-f", "flv", c.nodes[i].Server()+"/"+c.keys[live])
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return p
 	}
 	over(publish(1, "stage"))

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -43,7 +44,7 @@ func TestStockHLSJS(t *testing.T) {
 	parallelHeavy(t, 20*time.Second)
 	h := newSite(t, node.Options{})
 	pages, err := mediacheck.PlayerHandler()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)
 
@@ -54,7 +55,7 @@ func TestStockHLSJS(t *testing.T) {
 	}
 	sendThenLeave := func() {
 		for uuid, c := range clips {
-			fatalIf(t, (&encoder.Publisher{URL: h.ingestOf(uuid).address(), Source: func(yield func(encoder.Packet) bool) {
+			assert.NoError(t, (&encoder.Publisher{URL: h.ingestOf(uuid).address(), Source: func(yield func(encoder.Packet) bool) {
 				for k := range c.Loop() {
 					due := k.Due
 					if k.Due = 0; due >= 8*time.Second || !yield(k) {

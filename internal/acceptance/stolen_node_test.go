@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -64,7 +65,7 @@ func TestVenueAddsServers(t *testing.T) {
 		if i == board {
 			o.Lives = []string{"stage"}
 		}
-		fatalIf(t, h.Do(func() { c.nodes = append(c.nodes, node.Start(t, o)) }))
+		assert.NoError(t, h.Do(func() { c.nodes = append(c.nodes, node.Start(t, o)) }))
 		c.data = append(c.data, c.nodes[i].Data)
 	}
 	shoal := func(i int, args ...string) (out string) {
@@ -151,7 +152,7 @@ func TestRevokeWithCrashes(t *testing.T) {
 			} else {
 				c.nodes[revoker].Join(waitContext(t), c.nodes[stolen], "media")
 			}
-			fatalIf(t, c.setDisplayName(stolen, "before the theft"))
+			assert.NoError(t, c.setDisplayName(stolen, "before the theft"))
 			c.awaitConverged()
 			// Two nodes that have just joined take a moment to connect to each other.
 			c.await(waitContext(t), "the revoker is connected to every node", func() error {
@@ -173,7 +174,7 @@ func TestRevokeWithCrashes(t *testing.T) {
 				}
 			})
 			for ; ; time.Sleep(200 * time.Microsecond) {
-				fatalIf(t, context.Cause(ctx))
+				assert.NoError(t, context.Cause(ctx))
 				if now := c.clusterFile(step.at, step.file); !bytes.Equal(now, before) || (now == nil) != (before == nil) ||
 					!bytes.Equal(c.clusterFile(step.at, "ca.pem"), oldCA) { // a temporary file was missed
 					break

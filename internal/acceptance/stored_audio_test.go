@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -28,14 +29,14 @@ const pulseVideo = "-c:v libx264 -preset ultrafast "
 func (h *site) pulseRun(seconds int, encode string) *encoder.Clip {
 	h.Helper()
 	clip, err := encoder.LoadFLV(bytes.NewReader(clips.Pulses{Seconds: seconds, Encode: pulseVideo + encode}.Bytes(h.T)))
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	return clip
 }
 
 func (h *site) decodePulses(url string) mediacheck.Pulses {
 	h.Helper()
 	p, err := mediacheck.DecodePulses(waitContext(h.T), url)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	return p
 }
 
@@ -104,7 +105,7 @@ func TestReplayAfterReconnects(t *testing.T) {
 	v := h.publishClips("Playlist", slices.Repeat([]*encoder.Clip{h.pulseRun(2, "-bf 3 -c:a aac")}, runs)...)
 	p := h.decodePulses(v.StreamingPlaylists[0].PlaylistURL)
 	t.Logf("playlist: audio follows video by %v", p.Offsets())
-	fatalIf(t, p.CheckSync(storedSyncLimit, 2*runs, 0))
+	assert.NoError(t, p.CheckSync(storedSyncLimit, 2*runs, 0))
 }
 
 // TestCutsKeepSync splits a broadcast with reconnects into talks, moves the cut and trims a replay.
@@ -125,7 +126,7 @@ func TestCutsKeepSync(t *testing.T) {
 	h.sendClips(room, in, run, run)
 	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": names[1]}, nil)
 	for range 2 { // in real time, because a recording rolls over only while it runs
-		fatalIf(t, (&encoder.Publisher{URL: in.address(), Source: run.Once()}).Run(waitContext(t)))
+		assert.NoError(t, (&encoder.Publisher{URL: in.address(), Source: run.Once()}).Run(waitContext(t)))
 		h.awaitStudio(room.UUID, "interrupted", "")
 	}
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+room.UUID+"/end", nil, nil)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -102,7 +103,7 @@ func (v *venue) awaitGateway() (gateway int) {
 func (v *venue) copiesOut(clip *encoder.Clip, to int) (sent, received float64) {
 	sample := func() (sent, received float64) {
 		received, err := v.nodes[to].Metric(waitContext(v.t), "shoal_peer_received_bytes_total")
-		fatalIf(v.t, err)
+		assert.NoError(v.t, err)
 		return float64(bytesSent(v.net, v.hosts[:1], v.hosts[1:])), received
 	}
 	sentBefore, receivedBefore := sample()

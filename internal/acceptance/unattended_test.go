@@ -21,6 +21,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -28,9 +29,7 @@ import (
 // radioClip returns two seconds of a lavfi source, in another format than that of the fallback.
 func radioClip(t *testing.T, source string) *encoder.Clip {
 	c, err := encoder.LoadFLV(bytes.NewReader(encodeFile(t, "radio.flv", nil, "-f lavfi -i "+source+" -t 2 -ar 44100 -ac 2 -c:a libmp3lame")))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -288,9 +287,8 @@ func TestUnattendedCluster(t *testing.T) {
 	other := 2 - slices.Index(c.nodes, playing.node)
 	transmit(t, at(other), tone, 1)
 	logInAsRoot(t, c.nodes[other]).awaitSource(v.UUID, "rtmp")
-	if _, err := playing.node.AwaitLog(waitContext(t), "stream released by this node"); err != nil {
-		t.Fatal(err)
-	}
+	_, err := playing.node.AwaitLog(waitContext(t), "stream released by this node")
+	assert.NoError(t, err)
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+v.UUID+"/end", nil, nil)
 
 	kept := h.recordedSegments(v.UUID, []string{c.data[0], c.data[2]})

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -42,7 +43,7 @@ func TestFallbackPlaylist(t *testing.T) {
 	v, in := h.createLive("Television", map[string]any{"permanentLive": true})
 	h.mustCall(http.MethodPut, "/api/v1/shoal/lives/"+v.UUID+"/fallback", map[string]any{"playlist": h.solidPlaylist("Night", 100, 200)}, nil)
 	source, err := encoder.LoadFLV(bytes.NewReader(solidClip(t, 0)))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	record := func(protocol string, seconds float64) {
 		h.awaitSource(v.UUID, protocol)
 		seconds += h.studioOf(v.UUID).Recording.Seconds

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/updatetest"
 )
@@ -41,16 +42,16 @@ func startOnBoard(t *testing.T, board *updatetest.Board, data string) *node.Node
 // storedSchema returns the definition of every table of a stopped node, and its schema versions.
 func storedSchema(t *testing.T, data string) (text string) {
 	db, err := sql.Open("sqlite", filepath.Join(data, "cluster", "state.db"))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	defer db.Close()
-	fatalIf(t, db.QueryRow(`SELECT (SELECT group_concat(sql ORDER BY name) FROM sqlite_schema) ||
+	assert.NoError(t, db.QueryRow(`SELECT (SELECT group_concat(sql ORDER BY name) FROM sqlite_schema) ||
 		(SELECT group_concat(package || version ORDER BY package) FROM schema) || (SELECT commands FROM active)`).Scan(&text))
 	return text
 }
 
 func awaitStatus(t *testing.T, n *node.Node, what string, done func(control.Status) bool) {
 	t.Helper()
-	fatalIf(t, node.Await(waitContext(t), what, func() error {
+	assert.NoError(t, assert.Await(waitContext(t), what, func() error {
 		s, err := n.ClusterStatus(waitContext(t))
 		if err == nil && !done(s) {
 			return fmt.Errorf("status is %+v", s)
@@ -65,7 +66,7 @@ func currentCommandSet(t *testing.T) int {
 	n := node.Start(t, node.Options{})
 	defer n.Stop()
 	s, err := n.ClusterStatus(waitContext(t))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	return s.Commands
 }
 
@@ -113,7 +114,7 @@ func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
 	n := startOnBoard(t, board, "")
 	n.Join(waitContext(t), released, "media")
 	root := n.Root(waitContext(t))
-	fatalIf(t, node.Await(waitContext(t), "the rollout is refused because of the old node", func() error {
+	assert.NoError(t, assert.Await(waitContext(t), "the rollout is refused because of the old node", func() error {
 		err := root.Call(waitContext(t), "POST", "/api/v1/shoal/appliance/updates/rollout", map[string]string{"sha256": sum}, nil)
 		if !strings.Contains(fmt.Sprint(err), `"not_yet"`) {
 			return fmt.Errorf("got %v", err)
@@ -121,10 +122,10 @@ func checkUpdatesBesideRelease(t *testing.T, released *node.Node) {
 		return nil
 	}))
 	status, err := n.ClusterStatus(waitContext(t))
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	n.Stop()
 	_, err = released.Shoal(waitContext(t), "cluster", "remove", status.Node)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 }
 
 // TestTrialHoldsClusterMigration checks that a leader that is not on trial waits for a node that is.
@@ -143,7 +144,7 @@ func testTrialHoldsMigration(t *testing.T, r release, current int) {
 	follower.Join(waitContext(t), leader, "media")
 	announced := func(s control.Status, n *node.Node) int {
 		self, err := n.ClusterStatus(waitContext(t))
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		for _, m := range s.Nodes {
 			if m.ID == self.Node {
 				return m.Commands

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -24,9 +25,7 @@ func nextProgram(t *testing.T) string {
 	t.Helper()
 	began := time.Now()
 	more, err := os.ReadFile("testdata/next/trial.go")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	binary := node.Variant(t, nextVersion, map[string]node.Edit{
 		"internal/app/trial.go":        func(testing.TB, string) string { return string(more) },
 		"internal/app/commands.go":     node.ReplaceOnce("\treturn reg\n", "\tregisterTrial(reg)\n\treturn reg\n"),
@@ -211,9 +210,7 @@ func (u *rollingUpgrade) checkOldBinaryRefused() {
 	}
 	by := u.other(i)
 	token, err := u.nodes[by].Shoal(waitContext(u.t), "cluster", "token")
-	if err != nil {
-		u.t.Fatal(err)
-	}
+	assert.NoError(u.t, err)
 	oldNode := node.Start(u.t, node.Options{Args: []string{"--cluster.name", "old"}})
 	_, err = oldNode.Shoal(waitContext(u.t), "cluster", "join", strings.TrimSpace(token), u.nodes[by].Cluster)
 	if err == nil || !strings.Contains(err.Error(), "Install Shoal "+nextVersion+" or later") {

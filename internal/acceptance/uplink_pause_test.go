@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -46,7 +47,7 @@ func TestUplinkWithPausedBoard(t *testing.T) {
 
 	// These figures show whether the board or the simulated line dropped any missing frames.
 	withheld, err := u.board.Metric(waitContext(t), "shoal_peer_skips_total")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	lost := u.net.Traffic(u.boardHost, u.serverHost).Lost
 	t.Logf("the board withheld %v keyframe groups, and the line lost %d packets", withheld, lost)
 	revoke()

@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -214,8 +215,8 @@ func (u *uplink) recordReplay(clip *encoder.Clip, length time.Duration) string {
 		}
 	}}
 	var err error
-	fatalIf(u.t, u.boardHost.Do(func() { err = publisher.Run(waitContext(u.t)) }))
-	fatalIf(u.t, err)
+	assert.NoError(u.t, u.boardHost.Do(func() { err = publisher.Run(waitContext(u.t)) }))
+	assert.NoError(u.t, err)
 	admin.awaitVideo(v.UUID, "a replay", isReplay)
 	return v.UUID
 }
@@ -224,7 +225,7 @@ func (u *uplink) recordReplay(clip *encoder.Clip, length time.Duration) string {
 func (u *uplink) watchReplay(uuid string, viewers int) *atomic.Int64 {
 	dir := "/static/streaming-playlists/hls/" + uuid + "/"
 	_, playlist, err := u.board.Get(waitContext(u.t), u.board.URL(dir+uuid+"-main.m3u8"))
-	fatalIf(u.t, err)
+	assert.NoError(u.t, err)
 	file := replayFile.FindString(string(playlist))
 	if !strings.Contains(file, ".mp4") {
 		u.t.Fatalf("the replay lists no media:\n%s", playlist)

@@ -20,6 +20,7 @@ import (
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/simulate/stamp"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -58,7 +59,7 @@ func venueLine(loss float64) testnet.Rule {
 func (u *uplink) startRelay() (relay *node.Node, revoke func()) {
 	admin := logInAsRoot(u.t, u.server)
 	id, invitation := admin.inviteRelay("relay")
-	fatalIf(u.t, u.relayHost.Do(func() { relay = node.StartRelay(u.t, invitation, node.Options{HTTP: u.relayHost.HTTP()}) }))
+	assert.NoError(u.t, u.relayHost.Do(func() { relay = node.StartRelay(u.t, invitation, node.Options{HTTP: u.relayHost.HTTP()}) }))
 	awaitSample(u.t, relay, "shoal_relay_connected 1")
 	return relay, func() {
 		admin.mustCall(http.MethodDelete, "/api/v1/shoal/relays/"+id, nil, nil)
@@ -105,11 +106,11 @@ func (u *uplink) checkWhole(name string, r *frameReader, sent int) {
 // checkMemory checks the board's peak resident memory, which includes the program's code.
 func (u *uplink) checkMemory() {
 	status, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", u.board.PID()))
-	fatalIf(u.t, err)
+	assert.NoError(u.t, err)
 	_, peak, _ := strings.Cut(string(status), "VmHWM:")
 	var kiB int
 	_, err = fmt.Sscan(peak, &kiB)
-	fatalIf(u.t, err)
+	assert.NoError(u.t, err)
 	if u.t.Logf("the board used at most %d MiB", kiB>>10); kiB > boardBudget>>10 {
 		u.t.Errorf("its budget is %d MiB", boardBudget>>20)
 	}
@@ -154,9 +155,9 @@ func (u *uplink) sendOverSRT(clip *encoder.Clip, line testnet.Rule) *frameReader
 	url := "srt://" + to.Addr.String() + ":9000?latency=1000000"
 	r := readFrames(u.t, to, clip, "-i", url+"&mode=listener")
 	file, err := clipFile(u.t, clip)
-	fatalIf(u.t, err)
+	assert.NoError(u.t, err)
 	sender := exec.CommandContext(u.t.Context(), testenv.Program(u.t, "ffmpeg"), "-nostdin", "-re", "-stream_loop", "-1", "-i", file, "-c", "copy", "-f", "mpegts", url+"&connect_timeout=20000")
-	fatalIf(u.t, from.Start(sender))
+	assert.NoError(u.t, from.Start(sender))
 	u.t.Cleanup(func() { _ = sender.Wait() })
 	return r
 }
@@ -248,7 +249,7 @@ func TestUplinkWithLoss(t *testing.T) {
 				t.Logf("on TCP: %v", tcp == 1)
 			} else if u.checkUsesTCP(line.Loss > 0); line.Loss > 0 {
 				_, err := relay.AwaitLog(waitContext(t), "receiving media over TCP")
-				fatalIf(t, err)
+				assert.NoError(t, err)
 			}
 			revoke()
 		})
@@ -307,6 +308,6 @@ func TestUplinkToOlderServer(t *testing.T) {
 	u.net.All(venueLine(0.02))
 	u.checkEveryFrame(noisyClip(t, "900k"), 12*time.Second, map[string]*node.Node{"server": u.server})
 	_, err := u.board.AwaitLog(waitContext(t), "failed to connect to the node's web port")
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	u.checkUsesTCP(false)
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -68,13 +69,9 @@ func TestUploadContent(t *testing.T) {
 	var about struct{ ThumbnailPath string }
 	h.mustCall(http.MethodGet, "/api/v1/videos/"+song.UUID, nil, &about)
 	_, body, err := h.node.Get(waitContext(t), h.node.URL(about.ThumbnailPath))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	thumbnail, err := jpeg.Decode(bytes.NewReader(body))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if r, g, _, _ := thumbnail.At(140, 78).RGBA(); r < 0xe000 || g > 0x2000 || song.Duration != 3 {
 		t.Errorf("want 3 s with a red cover, got %d s and %v", song.Duration, thumbnail.At(140, 78))
 	}

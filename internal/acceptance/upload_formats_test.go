@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -167,7 +168,7 @@ func TestKillDuringProcessing(t *testing.T) {
 	}
 	h = logInAsRoot(t, node.Start(t, node.Options{Data: h.node.Data}))
 	h.checkMatchesSource(h.awaitProcessed(created.UUID, published), &uploadCase{duration: 60, width: 426, height: 240, silent: true})
-	if err := node.Await(waitContext(t), "the file is gone", func() error {
+	if err := assert.Await(waitContext(t), "the file is gone", func() error {
 		if left := listFiles(t, h.node.Data, "uploads"); len(left) > 0 {
 			return errors.New(strings.Join(left, ", "))
 		}
@@ -183,7 +184,7 @@ func TestKillDuringProcessing(t *testing.T) {
 // awaitProcessingStarted waits until part of an upload has been processed.
 func (h *site) awaitProcessingStarted(uuid string) {
 	h.Helper()
-	if err := node.Await(processingContext(h.T), "processing has started", func() error {
+	if err := assert.Await(processingContext(h.T), "processing has started", func() error {
 		var p struct {
 			Stage   string
 			Percent int
@@ -202,9 +203,7 @@ func (h *site) awaitProcessingStarted(uuid string) {
 func listFiles(t *testing.T, data, folder string) (names []string) {
 	t.Helper()
 	all, err := os.ReadDir(filepath.Join(data, folder))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, e := range all {
 		names = append(names, e.Name())
 	}
@@ -226,15 +225,13 @@ func TestProcessingFailover(t *testing.T) {
 	_, text := h.uploadRange(h.beginUpload("A long film", len(file)), file, 0, len(file))
 	created := h.createdVideo(text)
 	h.awaitProcessingStarted(created.UUID)
-	if err := h.node.SuspendChildren(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.node.SuspendChildren())
 	within := func(d time.Duration) context.Context {
 		ctx, cancel := context.WithTimeout(t.Context(), d)
 		t.Cleanup(cancel)
 		return ctx
 	}
-	if err := node.Await(within(5*time.Minute), "another node has a replica", func() error {
+	if err := assert.Await(within(5*time.Minute), "another node has a replica", func() error {
 		if have := listFiles(t, second.Data, "uploads"); len(have) != 2 {
 			return errors.New(strings.Join(have, ", "))
 		}
@@ -244,7 +241,7 @@ func TestProcessingFailover(t *testing.T) {
 	}
 	h.node.Kill()
 	other := &site{T: t, Account: h.At(second), node: second, channel: h.channel}
-	if err := node.Await(within(15*time.Minute), "the other node processes the upload", func() error {
+	if err := assert.Await(within(15*time.Minute), "the other node processes the upload", func() error {
 		var v video
 		if err := other.Call(t.Context(), http.MethodGet, "/api/v1/videos/"+created.UUID, nil, &v); err != nil || v.State.ID != published {
 			return fmt.Errorf("the video's state is %d, %w", v.State.ID, err)

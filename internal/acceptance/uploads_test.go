@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -72,9 +73,7 @@ func (h *site) uploadRange(to string, file []byte, from, until int) (*http.Respo
 		span = fmt.Sprintf("bytes */%d", len(file))
 	}
 	res, text, err := h.sendFile(http.MethodPut, to, http.Header{"Content-Range": {span}}, bytes.NewReader(file[from:until]), int64(until-from))
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	return res, text
 }
 
@@ -100,7 +99,7 @@ func processingContext(t *testing.T) context.Context {
 // awaitProcessed waits until an upload has been processed.
 func (h *site) awaitProcessed(uuid string, state int) (v video) {
 	h.Helper()
-	if err := node.Await(processingContext(h.T), "the upload is processed", func() error {
+	if err := assert.Await(processingContext(h.T), "the upload is processed", func() error {
 		v = video{}
 		if err := h.Call(h.Context(), http.MethodGet, "/api/v1/videos/"+uuid, nil, &v); err != nil {
 			return err
@@ -146,7 +145,7 @@ func TestUploads(t *testing.T) {
 	// Like a client, query the offset and send the rest until the upload completes. The first half
 	// may not be on disk yet.
 	var text []byte
-	if err := node.Await(waitContext(t), "the upload resumes through another node", func() error {
+	if err := assert.Await(waitContext(t), "the upload resumes through another node", func() error {
 		have := 0
 		res, body := other.uploadRange(to, file, 0, 0)
 		if _, err := fmt.Sscanf(res.Header.Get("Range"), "bytes=0-%d", &have); err != nil || res.StatusCode != http.StatusPermanentRedirect {
@@ -176,9 +175,7 @@ func TestUploads(t *testing.T) {
 	if err == nil {
 		_, err = part.Write(encodeSample(t, "film.webm", "-c:v libvpx-vp9 -deadline realtime -cpu-used 8 -c:a libopus"))
 	}
-	if err := errors.Join(err, w.WriteField("name", "A WebM"), w.WriteField("channelId", fmt.Sprint(h.channel)), w.Close()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, w.WriteField("name", "A WebM"), w.WriteField("channelId", fmt.Sprint(h.channel)), w.Close()))
 	res, text, err := h.sendFile(http.MethodPost, "/api/v1/videos/upload", http.Header{"Content-Type": {w.FormDataContentType()}}, &form, int64(form.Len()))
 	if err != nil || res.StatusCode != http.StatusOK {
 		t.Fatalf("%v, %v: %s", res, err, text)
@@ -187,9 +184,7 @@ func TestUploads(t *testing.T) {
 
 	// Upload a file that is not a video, and one that only starts like one.
 	local := filepath.Join(t.TempDir(), "local.mp4")
-	if err := os.WriteFile(local, file, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(local, file, 0o600))
 	playlist := []byte("#EXTM3U\n#EXT-X-TARGETDURATION:10\n#EXTINF:10,\nfile://" + local + "\n#EXT-X-ENDLIST\n")
 	if res, text := h.uploadRange(h.beginUpload("No film", len(playlist)), playlist, 0, len(playlist)); res.StatusCode != http.StatusUnsupportedMediaType {
 		t.Errorf("a playlist: %d %s", res.StatusCode, text)

@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/network/nodes"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -142,7 +143,7 @@ func (tt failoverCase) run(t *testing.T, c *cluster, p *browser.Page) {
 	}
 	if tt.replay {
 		path, err := clipFile(t, media)
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		h.awaitEncoderExit(runProgram(t, "ffmpeg", "-v error -readrate 12 -stream_loop 7 -i", path, "-c", "copy", "-f", "flv", c.nodes[source].Server()+"/"+in.Key))
 		h.awaitVideo(v.UUID, "a replay", isReplay)
 		c.await(c.within(30*time.Second), "all nodes store the replay", func() error {

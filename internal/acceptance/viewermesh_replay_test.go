@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -24,9 +25,7 @@ type sharedReplay struct {
 
 func newSharedReplay(t *testing.T) *sharedReplay {
 	pages, err := mediacheck.PlayerHandler()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	remote := httptest.NewServer(pages)
 	t.Cleanup(remote.Close)
 	h := newSite(t, node.Options{Args: []string{"--live.window", "10m", "--webrtc", "127.0.0.1:0", "--ice.advertise", "127.0.0.1"}})
@@ -34,9 +33,7 @@ func newSharedReplay(t *testing.T) *sharedReplay {
 	v, in := h.createLive("Shared replay", nil)
 	p, err := startProcess(t, nil, "ffmpeg", strings.Fields("-v error -nostdin -f lavfi -i testsrc2=size=64x36:rate=5 -f lavfi -i sine=sample_rate=16000 -t 300"+
 		" -c:v libx264 -preset ultrafast -pix_fmt yuv420p -b:v 20k -g 10 -c:a aac -aac_coder fast -b:a 12k -f flv "+in.address())...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h.awaitEncoderExit(p)
 	v, _ = h.awaitVideo(v.UUID, "a replay", isReplay)
 	return &sharedReplay{&swarm{h, browser.StartLowCPU(t, peerFlags...), remote.URL}, v}

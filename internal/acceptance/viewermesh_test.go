@@ -14,6 +14,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
@@ -36,9 +37,7 @@ func newMeshSite(t *testing.T, clip *encoder.Clip) *meshSite {
 	m.liveFixture, m.sent = startLiveWithClip(t, clip)
 	(&site{T: t, node: m.node, Account: m.node.Root(waitContext(t))}).enableSharing()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m.nodeBytes = testnet.Forward(t, l, m.node.HTTP)
 	m.url = fmt.Sprintf("http://shoal.test:%d/w/%s", l.Addr().(*net.TCPAddr).Port, m.live)
 	m.awaitSegments(2)

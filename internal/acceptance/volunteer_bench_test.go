@@ -21,6 +21,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
@@ -103,7 +104,7 @@ func TestMeshRelayBehindNAT(t *testing.T) {
 	}
 	var samples []sample
 	written, err := relay.Written()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	measureMesh(t, s.pages, s.sent, 75, func() int64 {
 		now := sample{time.Now(), s.network.Traffic(s.server, s.relayHost).Bytes, bytesSent(s.network, []*testnet.Host{s.server}, s.viewers)}
 		samples = append(samples, now)
@@ -115,9 +116,9 @@ func TestMeshRelayBehindNAT(t *testing.T) {
 	toRelay := float64(last.toRelay-first.toRelay) / oneCopy
 	copies := toRelay + float64(last.toViewers-first.toViewers)/oneCopy
 	memory, err := relay.Memory()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	writtenNow, err := relay.Written()
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	t.Logf("the node sent %.2f copies, %.2f of them to the relay, which uses %.1f MB and wrote %d bytes", copies, toRelay, float64(memory)/1e6, writtenNow-written)
 	if testenv.Bench() && copies > 1.5 || memory > 40e6 || writtenNow != written {
 		t.Error("want at most 1.5 copies, at most 40 MB and no writes")
@@ -195,11 +196,11 @@ func (l corruptingHost) Send(to wire.PeerID, frame []byte) {
 func (s *relaySite) startLiar(lying *atomic.Bool) {
 	t := s.t
 	invitation, err := link.ParseInvitation(s.invitation)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	control, err := s.relayHost.ListenUDP(0)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	media, err := s.relayHost.ListenUDP(0)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	mux := webrtc.NewICEUDPMux(nil, media)
 	settings := meshpeer.RelaySettings()
 	settings.SetICEUDPMux(mux)

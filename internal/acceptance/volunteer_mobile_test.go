@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -59,7 +60,7 @@ func TestMeshRelayOnMobile(t *testing.T) {
 		time.Sleep(*mobileDuration)
 		after, usage := traffic(), sampler.Stop()
 		var live struct{ Bitrate float64 }
-		fatalIf(t, json.Unmarshal(awaitBody(t, n, "/api/v1/shoal/lives/stage", "bitrate"), &live))
+		assert.NoError(t, json.Unmarshal(awaitBody(t, n, "/api/v1/shoal/lives/stage", "bitrate"), &live))
 		oneCopy := live.Bitrate / 8 * mobileDuration.Seconds()
 		copies := func(i int) float64 { return float64(after[i]-before[i]) / oneCopy }
 		t.Logf("at %.2f Mbit/s, the node sent %.2f copies to the relay and %.2f to the phones; the relay sent %.2f", live.Bitrate/1e6, copies(0), copies(1), copies(2))
@@ -144,10 +145,10 @@ func TestMeshRelayCost(t *testing.T) {
 				v.Store(0)
 			}
 			before, err := proc.ReadCPU(pid) // without the ffmpeg that makes thumbnails
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			time.Sleep(*whepDuration)
 			after, err := proc.ReadCPU(pid)
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			cpu[i] = 100 * (after - before).Seconds() / whepDuration.Seconds()
 			slowest := viewers[0].Load()
 			for _, v := range viewers {
@@ -165,7 +166,7 @@ func TestMeshRelayCost(t *testing.T) {
 	t.Run("WHEP", func(t *testing.T) {
 		whep = measure(t, h.node.PID(), func() *atomic.Int64 {
 			c, err := whepclient.Dial(t.Context(), h.node.URL("/whep/"+h.node.ID("stage")), whepclient.Options{NoAudio: true, Discard: true})
-			fatalIf(t, err)
+			assert.NoError(t, err)
 			t.Cleanup(c.Close)
 			return &c.Video.Bytes
 		})

@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -58,8 +59,8 @@ func joinAsPhone(t *testing.T, n *node.Node, h *testnet.Host) *atomic.Int64 {
 	if h == nil {
 		// Loopback delivers a whole part at once, which would overflow the default buffer.
 		socket, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-		fatalIf(t, err)
-		fatalIf(t, socket.SetReadBuffer(2<<20))
+		assert.NoError(t, err)
+		assert.NoError(t, socket.SetReadBuffer(2<<20))
 		mux := webrtc.NewICEUDPMux(nil, socket)
 		t.Cleanup(func() { _ = mux.Close() })
 		settings.SetICEUDPMux(mux)
@@ -69,8 +70,8 @@ func joinAsPhone(t *testing.T, n *node.Node, h *testnet.Host) *atomic.Int64 {
 	} else {
 		var std *stdnet.Net
 		var err error
-		fatalIf(t, h.Do(func() { std, err = stdnet.NewNet() }))
-		fatalIf(t, err)
+		assert.NoError(t, h.Do(func() { std, err = stdnet.NewNet() }))
+		assert.NoError(t, err)
 		settings.SetNet(hostNet{std, h})
 		o.Dial = h.Dial
 	}
@@ -154,7 +155,7 @@ func TestRelayReachesPhones(t *testing.T) {
 			status := fmt.Sprintf(`"port":8190,"ipv4":%q,"ipv6":%q,"localAddress":%q,"router":%q`, tc.ipv4, tc.ipv6, home.Addr, tc.router)
 			t.Logf("%s", awaitBody(t, relay, "/api/v1/shoal/relay", status))
 			phones := []*atomic.Int64{joinAsPhone(t, n, carrier), joinAsPhone(t, n, carrier)}
-			fatalIf(t, node.Await(waitContext(t), "Admin shows the same", func() error {
+			assert.NoError(t, assert.Await(waitContext(t), "Admin shows the same", func() error {
 				var list struct {
 					Relays [1]struct {
 						Connection struct{ IPv4, IPv6 string }

@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/node"
@@ -160,16 +161,16 @@ func TestRelayPages(t *testing.T) {
 func dialAsRelay(t *testing.T, socket net.PacketConn, i link.Invitation, address string, uploadLimit int64) (conn link.Conn, report, hangUp func()) {
 	t.Helper()
 	config, err := i.Secret.TLS(i.Cluster)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	transport := &quic.Transport{Conn: socket}
 	for range retry.Poll(waitContext(t), 50*time.Millisecond) {
 		if conn, err = link.Dial(t.Context(), transport, config, "", []string{address}); err == nil {
 			break
 		}
 	}
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	control, err := conn.Open(t.Context())
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	report = func() {
 		_ = json.NewEncoder(control).Encode(link.Report{Version: "test", UploadLimit: uploadLimit, Dialed: address})
 	}
@@ -187,12 +188,12 @@ func probeRelay(c *probeClient) (found []*modelBroadcast) {
 	if c.relay == nil {
 		_, text := c.at(c.node).inviteRelay("Probe")
 		invitation, err := link.ParseInvitation(text)
-		fatalIf(c.t, err)
+		assert.NoError(c.t, err)
 		c.relay = &invitation
 		c.awaitReplication()
 	}
 	socket, err := net.ListenPacket("udp4", "127.0.0.1:0")
-	fatalIf(c.t, err)
+	assert.NoError(c.t, err)
 	conn, _, hangUp := dialAsRelay(c.t, socket, *c.relay, c.node.Cluster, link.MinUploadLimit)
 	defer hangUp()
 

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser/paint"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
@@ -70,7 +71,7 @@ func (p *partTimes) behind(source *partTimes, since time.Time) (delays []time.Du
 func totalCPU(t *testing.T, servers []*node.Node) (total time.Duration) {
 	for _, n := range servers {
 		used, err := n.CPU()
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		total += used
 	}
 	return total
@@ -102,7 +103,7 @@ func TestThirtyRelays(t *testing.T) {
 		_, invitation := admin.inviteRelay(h.Name)
 		// The idle threads of thirty processes would spin on the few cores that they share.
 		o := node.Options{HTTP: h.HTTP(), Args: []string{"--upload-limit", "15"}, Env: []string{"GOMAXPROCS=1"}}
-		fatalIf(t, h.Do(func() { servers = append(servers, node.StartRelay(t, invitation, o)) }))
+		assert.NoError(t, h.Do(func() { servers = append(servers, node.StartRelay(t, invitation, o)) }))
 	}
 	playlist := fmt.Sprint("/static/streaming-playlists/hls/", origin.ID("stage"), "/main.m3u8")
 	var times []*partTimes
@@ -120,7 +121,7 @@ func TestThirtyRelays(t *testing.T) {
 			}
 		}
 		media, err := servers[1].Metric(waitContext(t), "shoal_peer_received_bytes_total")
-		fatalIf(t, err)
+		assert.NoError(t, err)
 		return received, media
 	}
 	start := time.Now()

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/peertube"
@@ -56,7 +57,7 @@ func (u *uplink) encode(key string) (stop func(), done <-chan struct{}) {
 
 func (h *site) awaitStudioState(uuid, what string, holds func(offlineStudio) bool) {
 	h.Helper()
-	if err := node.Await(waitContext(h.T), what, func() error {
+	if err := assert.Await(waitContext(h.T), what, func() error {
 		var s offlineStudio
 		if err := h.Call(h.Context(), http.MethodGet, "/api/v1/shoal/studio/"+uuid, nil, &s); err != nil || !holds(s) {
 			return fmt.Errorf("%+v, %v", s, err)
@@ -321,8 +322,8 @@ func TestRenewalWhileBoardIsOff(t *testing.T) {
 	u.board.Kill()
 	pebble, roots := pebbleCommand(t)
 	config, err := os.ReadFile(pebble.Args[2])
-	fatalIf(t, errors.Join(err, os.WriteFile(pebble.Args[2], bytes.Replace(config, []byte("7776000"), []byte("30"), 1), 0o600)))
-	fatalIf(t, u.serverHost.Start(pebble))
+	assert.NoError(t, errors.Join(err, os.WriteFile(pebble.Args[2], bytes.Replace(config, []byte("7776000"), []byte("30"), 1), 0o600)))
+	assert.NoError(t, u.serverHost.Start(pebble))
 	t.Cleanup(func() { _, _ = pebble.Process.Kill(), pebble.Wait() })
 	eventuallyListens(t, lanNode{host: u.serverHost}, "127.0.0.1:14000")
 	var expires time.Time

@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/foreign"
@@ -111,21 +112,15 @@ func TestWHEPCost(t *testing.T) {
 func whepCostClip(t *testing.T) *encoder.Clip {
 	flv, err := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error -f lavfi -i testsrc2=s=1280x720:r=30 "+
 		"-f lavfi -i sine=r=48000 -t 4 -c:v libx264 -preset ultrafast -g 60 -b:v 2M -maxrate 2M -bufsize 1M -c:a aac -ac 2 -f flv -")...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	clip, err := encoder.LoadFLV(bytes.NewReader(flv))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return clip
 }
 
 func anonMemory(t *testing.T, pid int) float64 {
 	m, err := proc.ReadMemory(pid)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return float64(m.Anon)
 }
 
@@ -137,9 +132,7 @@ func measureWHEP(t *testing.T, pid int, url string, audio bool) (cpu, memory flo
 	var clients []*whepclient.Client
 	for range viewers {
 		c, err := whepclient.Dial(t.Context(), url, whepclient.Options{NoAudio: !audio, Discard: true})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer c.Close()
 		clients = append(clients, c)
 	}
@@ -187,9 +180,7 @@ paths:
   live/stage:
     source: %s
 `, m.rtmp, m.rtsp, m.http, source), 0o600)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cmd := exec.Command(program, config)
 	m.Program = foreign.Start(t, cmd, foreign.ListeningProbe(m.http), waitTimeout)
 	m.pid = cmd.Process.Pid

@@ -16,6 +16,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -36,13 +37,9 @@ var iceCandidate = regexp.MustCompile(`(udp|tcp) \d+ 127\.0\.0\.1 (\d+)`)
 func newICEFirewall(t *testing.T, n *node.Node) *iceFirewall {
 	f := &iceFirewall{}
 	udp, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	addrs := map[string]net.Addr{"udp": udp.LocalAddr(), "tcp": tcp.Addr()}
 	proxy := httputil.NewSingleHostReverseProxy(&url.URL{Scheme: "http", Host: n.HTTP})
 	proxy.ErrorHandler = func(w http.ResponseWriter, _ *http.Request, _ error) { w.WriteHeader(http.StatusBadGateway) }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/whepclient"
 )
 
@@ -19,9 +20,7 @@ func probeWHEP(c *probeClient) (found []*modelBroadcast) {
 	if e, ok := errors.AsType[*whepclient.StatusError](err); ok && (e.Status == http.StatusForbidden || e.Status == http.StatusNotFound) {
 		return nil
 	}
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	defer client.Close()
 	// A stream that has lost its encoder accepts the session but may send nothing.
 	for deadline := time.Now().Add(3 * time.Second); len(found) == 0 && !client.Closed() && time.Now().Before(deadline); {
@@ -40,9 +39,7 @@ func TestWHEPMadePrivate(t *testing.T) {
 	h.awaitPlayable(v.UUID)
 	watch := func(token string) *whepclient.Client {
 		c, err := whepclient.Dial(waitContext(t), h.node.URL("/whep/"+v.UUID), whepclient.Options{NoAudio: true, Token: token})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		t.Cleanup(c.Close)
 		h.waitFor("video arrives", func() bool { return c.Video.Bytes.Load() > 0 })
 		return c

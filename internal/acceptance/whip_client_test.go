@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/media/ogg"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 // whipClient is a WHIP source of Opus audio.
@@ -41,24 +42,24 @@ func (h *site) offerWHIP(key string) *whipClient {
 	settings.SetIncludeLoopbackCandidate(true)
 	settings.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	pc, err := pion.NewAPI(pion.WithSettingEngine(settings)).NewPeerConnection(pion.Configuration{})
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	h.Cleanup(func() { _ = pc.Close() })
 	track, err := pion.NewTrackLocalStaticSample(pion.RTPCodecCapability{MimeType: pion.MimeTypeOpus}, "audio", "test")
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	_, err = pc.AddTrack(track)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	offer, err := pc.CreateOffer(nil)
-	fatalIf(h.T, errors.Join(err, pc.SetLocalDescription(offer)))
+	assert.NoError(h.T, errors.Join(err, pc.SetLocalDescription(offer)))
 
 	request, err := http.NewRequestWithContext(waitContext(h.T), http.MethodPost, h.node.URL("/whip"), strings.NewReader(offer.SDP))
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	request.Header.Set("Authorization", "Bearer "+key)
 	request.Header.Set("Content-Type", "application/sdp")
 	response, err := http.DefaultClient.Do(request)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	defer response.Body.Close()
 	answer, err := io.ReadAll(response.Body)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	return &whipClient{h: h, pc: pc, track: track, status: response.StatusCode, answer: string(answer)}
 }
 
@@ -68,7 +69,7 @@ func (c *whipClient) send(file string) {
 	h := c.h
 	h.Helper()
 	data, err := os.ReadFile(file)
-	fatalIf(h.T, err)
+	assert.NoError(h.T, err)
 	var packets [][]byte
 	var assembler ogg.Assembler
 	for pages := ogg.NewReader(bytes.NewReader(data)); ; {
@@ -80,7 +81,7 @@ func (c *whipClient) send(file string) {
 			packets = append(packets, bytes.Clone(packet))
 		}
 	}
-	fatalIf(h.T, c.pc.SetRemoteDescription(pion.SessionDescription{Type: pion.SDPTypeAnswer, SDP: c.answer}))
+	assert.NoError(h.T, c.pc.SetRemoteDescription(pion.SessionDescription{Type: pion.SDPTypeAnswer, SDP: c.answer}))
 	h.waitFor("the WHIP client connects", func() bool { return c.pc.ConnectionState() == pion.PeerConnectionStateConnected })
 	var sending sync.WaitGroup
 	h.Cleanup(sending.Wait)

@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/api/schema"
 	"shoal/internal/network/httpd"
+	"shoal/internal/testkit/assert"
 )
 
 // FuzzMultipart parses arbitrary forms.
@@ -61,18 +62,14 @@ func TestImageSlotCancellation(t *testing.T) {
 	t.Parallel()
 	s := NewSlots(maxImageBodies, "full")
 	done, err := s.Acquire(t.Context(), 7)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	if _, err := s.Acquire(ctx, 7); !errors.Is(err, context.Canceled) {
 		t.Errorf("a user's second body: %v", err)
 	}
 	other, err := s.Acquire(t.Context(), 8)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	done()
 	other()
 	if len(s.heldByUser) != 0 {

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -77,23 +78,23 @@ func TestAutomationAtVenue(t *testing.T) {
 	admin.expect("200", "PUT", shoalAPI+"/settings/heartbeat", fmt.Sprintf(`{"url":%q}`, monitor.URL), nil)
 	awaitHeartbeat := func(state string) {
 		t.Helper()
-		hall.await("the heartbeat", func() error { return hall.curl(state, shoalAPI+"/heartbeat", "-XPOST", "-H", bearer) })
+		eventually.NoError(hall.t, "the heartbeat", func() error { return hall.curl(state, shoalAPI+"/heartbeat", "-XPOST", "-H", bearer) })
 	}
 	awaitHeartbeat(`"sent"`)
 
 	link := shoalAPI + "/control/" + room.controlKey
 	awaitStatus := func(n *rolloutNode, want string) {
 		t.Helper()
-		n.await(want, func() error { return n.curl(want, link) })
+		eventually.NoError(n.t, want, func() error { return n.curl(want, link) })
 	}
 	press := func(n *rolloutNode, action, wantStatus string) {
 		t.Helper()
 		// This is the request that Companion's generic HTTP module sends by default.
-		n.must(n.curl("status=204", link+action, "-H", "Content-Type: application/json", "-d", "{}"))
+		assert.NoError(n.t, n.curl("status=204", link+action, "-H", "Content-Type: application/json", "-d", "{}"))
 		awaitStatus(n, wantStatus)
 	}
 	clip, err := encoder.Demo()
-	hall.must(err)
+	assert.NoError(hall.t, err)
 	var encoders sync.WaitGroup
 	t.Cleanup(encoders.Wait)
 	rehearse := func() {
@@ -104,31 +105,31 @@ func TestAutomationAtVenue(t *testing.T) {
 
 	rehearse()
 	for _, action := range []string{"/go-live", "/break", "/resume", "/next-talk", "/end"} {
-		hall.must(hall.curl("status=405", link+action))
-		hall.must(hall.curl("invalid_control_link", link+"X"+action, "-XPOST"))
+		assert.NoError(hall.t, hall.curl("status=405", link+action))
+		assert.NoError(hall.t, hall.curl("invalid_control_link", link+"X"+action, "-XPOST"))
 	}
-	hall.must(hall.curl("live_not_running", link+"/break", "-XPOST"))
+	assert.NoError(hall.t, hall.curl("live_not_running", link+"/break", "-XPOST"))
 	press(cloud, "/go-live", `"phase":"live"`)
 	press(cloud, "/next-talk", `"talk":"One","nextTalk":"Two"`)
 	press(cloud, "/end", `"phase":"offline"`)
 	awaitStatus(hall, `"phase":"offline"`)
 
 	cloud.stop()
-	hall.await("the outage", func() error { return hall.curl(`"noQuorum":true`, shoalAPI+"/session", "-H", bearer) })
+	eventually.NoError(hall.t, "the outage", func() error { return hall.curl(`"noQuorum":true`, shoalAPI+"/session", "-H", bearer) })
 	awaitHeartbeat(`"withheld"`)
 	rehearse()
 	press(hall, "/go-live", `"phase":"live"`)
 	press(hall, "/break?message=Back+soon", `"phase":"break"`)
-	hall.must(hall.curl("Back soon", shoalAPI+"/lives/"+room.uuid))
+	assert.NoError(hall.t, hall.curl("Back soon", shoalAPI+"/lives/"+room.uuid))
 	press(hall, "/resume", `"phase":"live"`)
 	press(hall, "/next-talk", `"talk":"Two"`)
-	hall.must(hall.curl("no_next_talk", link+"/next-talk", "-XPOST"))
+	assert.NoError(hall.t, hall.curl("no_next_talk", link+"/next-talk", "-XPOST"))
 	press(hall, "/end", `"phase":"offline"`)
 
 	admin.expect("204", "DELETE", shoalAPI+"/lives/"+room.uuid+"/control", "", nil)
-	hall.must(hall.curl("status=403", link))
+	assert.NoError(hall.t, hall.curl("status=403", link))
 	admin.expect("204", "DELETE", tokenPath, "", nil)
-	hall.must(hall.curl("status=401", "/api/v1/users/me", "-H", bearer))
+	assert.NoError(hall.t, hall.curl("status=401", "/api/v1/users/me", "-H", bearer))
 }
 
 func TestControlLinkIgnoresDoublePress(t *testing.T) {
@@ -157,14 +158,14 @@ func TestReadOnlyTokenGetsNoSecrets(t *testing.T) {
 	full, _ := admin.newAPIToken(false)
 	send := func(token, method, path string) string {
 		r, err := http.NewRequestWithContext(t.Context(), method, "http://"+admin.node.Addr("http").String()+path, strings.NewReader(`{"name":"Copy"}`))
-		admin.must(err)
+		assert.NoError(admin.t, err)
 		r.Header.Set("Authorization", "Bearer "+token)
 		r.Header.Set("Content-Type", "application/json")
 		response, err := admin.client.Transport.RoundTrip(r)
-		admin.must(err)
+		assert.NoError(admin.t, err)
 		defer response.Body.Close()
 		body, err := io.ReadAll(response.Body)
-		admin.must(err)
+		assert.NoError(admin.t, err)
 		return fmt.Sprint(response.StatusCode, " ", string(body))
 	}
 
@@ -240,7 +241,7 @@ func TestFailingBucketIsListed(t *testing.T) {
 	n := startRolloutNode(t, http.DefaultClient, "hall", nil, "--s3.endpoint", bucket.URL, "--s3.bucket", "replays",
 		"--s3.region", "local", "--s3.access-key", "expired", "--s3.secret-key", "expired", "--s3.path-style")
 	admin := n.loggedInAs("root", apptest.RootPassword)
-	admin.await("the problem", func() error {
+	eventually.NoError(admin.t, "the problem", func() error {
 		var problems json.RawMessage
 		admin.expect("200", "GET", shoalAPI+"/problems", "", &problems)
 		if !strings.Contains(string(problems), `"bucket_failed"`) {

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/testenv"
 )
@@ -32,15 +33,11 @@ func startCamera(t *testing.T) string {
 	} else {
 		n := apptest.Start(t, apptest.Config(t, "--rtmp", in, "--rtsp", out, "--lives", "[{name: camera, key: camera-key}]"))
 		v, err := n.RecordingParts().Catalog.LiveByKey(t.Context(), "camera-key")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		play = "rtsp://" + out + "/play/" + v.UUID
 	}
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var running sync.WaitGroup
 	p := encoder.Publisher{URL: publish, Source: clip.Loop()}
 	running.Go(func() { _ = p.Run(t.Context()) })
@@ -78,7 +75,7 @@ func TestCalendarCamera(t *testing.T) {
 	}
 	awaitStream := func(what string, id media.LiveID, holds func(broadcast.Status) bool) {
 		t.Helper()
-		board.await(what, func() error {
+		eventually.NoError(board.t, what, func() error {
 			if s, _ := board.node.RecordingParts().Lives.Get(id); !holds(s) {
 				return fmt.Errorf("the stream is %v", s.State)
 			}
@@ -90,7 +87,7 @@ func TestCalendarCamera(t *testing.T) {
 		setClocks(start.Add(-5 * time.Minute))
 		awaitStream("the rehearsal", catalog.RehearsalID(id), isRunning)
 		var live shape.Live
-		site.await("the start time", func() error { // the site confirms its new time within a second
+		eventually.NoError(site.t, "the start time", func() error { // the site confirms its new time within a second
 			site.expect("200", "GET", api, "", &live)
 			if live.ScheduledAt == nil || !live.ScheduledAt.Equal(start) {
 				return fmt.Errorf("got %v, want %v", live.ScheduledAt, start)
@@ -146,7 +143,7 @@ func TestCalendarEndWithoutQuorum(t *testing.T) {
 	standby.join(voter)
 	awaitOnAir := func(n *rolloutNode, want bool) {
 		t.Helper()
-		n.await(fmt.Sprint("on the air: ", want), func() error {
+		eventually.NoError(n.t, fmt.Sprint("on the air: ", want), func() error {
 			var reply struct{ Current any }
 			if got := n.call("GET", calendar, "", &reply); got != "200" || (reply.Current != nil) != want {
 				return fmt.Errorf("got %s, %v", got, reply)
@@ -191,7 +188,7 @@ func TestCalendarRemovedWithoutQuorum(t *testing.T) {
 	board.expect("409 live_not_running", "POST", calendar+"/extend", minute, nil) // the calendar holds the stream back
 	server.start()
 	// Before the removal has arrived, Extend would succeed and keep the stream on the air.
-	server.await("the removal arrives", func() error {
+	eventually.NoError(server.t, "the removal arrives", func() error {
 		var reply struct{ Value any }
 		server.retry("200", "GET", calendar, "", &reply)
 		if reply.Value != nil {
@@ -233,7 +230,7 @@ func TestCalendarHTTPPull(t *testing.T) {
 	n.expect("200", "PUT", api+"/pull", fmt.Sprintf(`{"url":%q}`, source.URL), nil)
 	awaitOpen := func(what string, id media.LiveID, want bool) {
 		t.Helper()
-		n.await(what, func() error {
+		eventually.NoError(n.t, what, func() error {
 			if s, _ := n.node.RecordingParts().Lives.Get(id); s.State.IsOpen() != want {
 				return fmt.Errorf("the stream is %v", s.State)
 			}

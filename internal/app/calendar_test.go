@@ -14,6 +14,7 @@ import (
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // scheduled is a stream with a calendar and an encoder that reconnects, on a node in virtual time.
@@ -277,7 +278,7 @@ func TestCalendarStaysOffAir(t *testing.T) {
 	endDuringBreak := func(s *scheduled) {
 		s.call("PUT", s.api+"/break", `{}`, nil)
 		s.expect(false, "during the break")
-		s.must(s.node.RecordingParts().Lives.End(s.Context(), media.LiveID(s.uuid)))
+		assert.NoError(s, s.node.RecordingParts().Lives.End(s.Context(), media.LiveID(s.uuid)))
 		s.disconnect()
 		s.expect(false, "after an end during the break")
 	}

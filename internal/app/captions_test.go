@@ -11,19 +11,20 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media/captions"
+	"shoal/internal/testkit/assert"
 )
 
 // TestCaptionsStayInStep captions a stream with its own media time, across a restart and a rollover.
 func TestCaptionsStayInStep(t *testing.T) {
 	s := startStation(t, 1, -1)
 	key, posted := string(s.id)+"_secret", 0
-	s.must(s.Settings.Set(t.Context(), s.id, "captions", map[string]string{"language": "en", "key": key}, true))
+	assert.NoError(s, s.Settings.Set(t.Context(), s.id, "captions", map[string]string{"language": "en", "key": key}, true))
 	speak := func(times int) {
 		for range times {
 			s.send(3 * time.Second)
 			res, err := http.Post(s.node.URL+"/closedcaption?cid="+key, "text/plain", strings.NewReader(fmt.Sprintf("frame %d.", s.frames)))
-			s.must(err)
-			s.must(res.Body.Close())
+			assert.NoError(s, err)
+			assert.NoError(s, res.Body.Close())
 			if posted++; res.Header.Get("Caption-State") != "live" {
 				t.Fatalf("post: %s, %v", res.Status, res.Header)
 			}

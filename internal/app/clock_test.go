@@ -10,6 +10,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 const day = 24 * time.Hour
@@ -42,16 +43,16 @@ func TestWrongClock(t *testing.T) {
 			}
 			limitAge := func(age time.Duration) {
 				settings, err := s.Catalog.Settings(t.Context())
-				s.must(err)
+				assert.NoError(s, err)
 				settings.Replays.MaxAge = age
-				s.must(s.Catalog.UpdateSettings(t.Context(), settings))
+				assert.NoError(s, s.Catalog.UpdateSettings(t.Context(), settings))
 			}
 			// replay has the limits applied, and returns the replay, or nil if there is none.
 			replay := func() *catalog.Video {
 				s.node.WakeRetention()
 				time.Sleep(20 * time.Millisecond)
 				_, all, err := s.Catalog.ReplayUsage(t.Context())
-				s.must(err)
+				assert.NoError(s, err)
 				if len(all) == 0 {
 					return nil
 				}
@@ -108,7 +109,7 @@ func TestClocksDisagree(t *testing.T) {
 	b.clock.set(-time.Since(time.Unix(100, 0)))
 	b.join(a)
 	limitAge := func(age time.Duration) {
-		b.await("the settings", func() error {
+		eventually.NoError(b.t, "the settings", func() error {
 			settings, err := b.node.RecordingParts().Catalog.Settings(t.Context())
 			if err != nil {
 				return err
@@ -121,7 +122,7 @@ func TestClocksDisagree(t *testing.T) {
 		n.node.WakeRetention()
 		time.Sleep(20 * time.Millisecond)
 		all, err := n.node.RecordingParts().Catalog.ReplayDates(t.Context())
-		s.must(err)
+		assert.NoError(s, err)
 		return len(all)
 	}
 	limitAge(30 * day)

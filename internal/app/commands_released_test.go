@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestReleasedCommandsAreUnchanged compares commands.golden, which TestCommands can rewrite, with
@@ -13,9 +15,7 @@ import (
 func TestReleasedCommandsAreUnchanged(t *testing.T) {
 	read := func(name string) []string {
 		text, err := os.ReadFile("testdata/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return strings.Split(string(text), "\n")
 	}
 	commandSet := func(line string) (set int) {

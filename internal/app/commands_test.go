@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"shoal/internal/sys/effect"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/golden"
 )
 
@@ -25,9 +26,7 @@ func TestCommands(t *testing.T) {
 	}
 	for _, kind := range reg.Kinds() {
 		c, _, err := reg.Decode(fmt.Appendf(nil, `{"k":%q,"t":0,"c":{}}`, kind))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		lines = append(lines, fmt.Sprintf("command %s since %d: %s", kind, reg.Since(kind), jsonShape(reflect.Indirect(reflect.ValueOf(c)).Type())))
 	}
 	declarations := effect.ByKind(reg)

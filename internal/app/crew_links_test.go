@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 )
 
 // loggedInAs returns a client of the same node that has its own login.
@@ -132,7 +133,7 @@ func (n *rolloutNode) putSlowly(path string, meanwhile func()) (status int) {
 	body, sender := io.Pipe()
 	defer sender.Close()
 	req, err := http.NewRequestWithContext(n.t.Context(), "PUT", n.url(path), body)
-	n.must(err)
+	assert.NoError(n.t, err)
 	req.Header = http.Header{"Origin": {n.url("")}, "Content-Type": {"application/json"}, "Expect": {"100-continue"}}
 	client := &http.Client{Jar: n.client.Jar, Transport: &http.Transport{DisableKeepAlives: true, ExpectContinueTimeout: time.Minute}}
 	done := make(chan error, 1)
@@ -145,11 +146,11 @@ func (n *rolloutNode) putSlowly(path string, meanwhile func()) (status int) {
 		done <- err
 	}()
 	_, err = io.WriteString(sender, "{")
-	n.must(err)
+	assert.NoError(n.t, err)
 	meanwhile()
 	_, err = io.WriteString(sender, "}")
-	n.must(err)
-	n.must(sender.Close())
-	n.must(<-done)
+	assert.NoError(n.t, err)
+	assert.NoError(n.t, sender.Close())
+	assert.NoError(n.t, <-done)
 	return status
 }

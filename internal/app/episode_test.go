@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/testkit/assert"
 )
 
 // TestMP3Episode records a show whose bit rate doubles halfway, and fetches it as a podcast app does.
@@ -51,7 +52,7 @@ func TestMP3Episode(t *testing.T) {
 				} `xml:"enclosure"`
 			} `xml:"channel>item"`
 		}
-		if r.must(xml.Unmarshal(get(podcastFeed).Body.Bytes(), &feed)); len(feed.Items) != 2 {
+		if assert.NoError(r, xml.Unmarshal(get(podcastFeed).Body.Bytes(), &feed)); len(feed.Items) != 2 {
 			t.Fatalf("feed = %+v", feed)
 		}
 		mp3, aac := feed.Items[0].Enclosure, feed.Items[1].Enclosure

@@ -25,6 +25,7 @@ import (
 	"shoal/internal/config"
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -43,26 +44,20 @@ type flashedBoard struct {
 // flash boots a board with the given setup file, up to the start of the node.
 func flash(t *testing.T, setupFile string, flags ...string) *flashedBoard {
 	root, err := os.MkdirTemp("", "board") // t.TempDir is too long for a socket
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(root) })
 	for name, content := range map[string]string{
 		"boot/firmware/shoal-setup.yaml": setupFile, "proc/meminfo": "MemTotal: 500000 kB", "proc/sys/kernel/hostname": "",
 	} {
 		path := filepath.Join(root, name)
-		if err := errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(os.MkdirAll(filepath.Dir(path), 0o700), os.WriteFile(path, []byte(content), 0o600)))
 	}
 	system := &provision.System{
 		Root: root, Log: slog.New(slog.NewTextHandler(t.Output(), nil)),
 		Run:        func(context.Context, string, ...string) ([]byte, error) { return nil, nil },
 		Interfaces: func() ([]provision.Interface, error) { return nil, nil },
 	}
-	if err := system.Boot(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, system.Boot(t.Context()))
 	socket, mux := filepath.Join(root, "helper.sock"), http.NewServeMux()
 	service := provision.NewService(system, provision.DefaultTiming())
 	service.Register(mux)
@@ -79,7 +74,7 @@ func flash(t *testing.T, setupFile string, flags ...string) *flashedBoard {
 
 	b := &flashedBoard{T: t, root: root, busy: &busy, cfg: apptest.Config(t, append(flags, "--appliance.helper", socket)...)}
 	b.cfg.RootPassword = ""
-	b.await("the helper", func() bool {
+	promptly.True(b, "the helper", func() bool {
 		return helper.NewClient(socket).Call(t.Context(), provision.CallNetworkGet, nil, nil) == nil
 	})
 	return b
@@ -98,17 +93,11 @@ func (b *flashedBoard) read(name string) string {
 
 func (b *flashedBoard) awaitLog(text string) {
 	b.Helper()
-	b.await(text, func() bool { return strings.Contains(b.read("boot/firmware/shoal-setup-log.txt"), text) })
+	promptly.True(b, text, func() bool { return strings.Contains(b.read("boot/firmware/shoal-setup-log.txt"), text) })
 }
 
-func (b *flashedBoard) await(what string, holds func() bool) {
-	b.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(10 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			b.Fatalf("timed out waiting for %q", what)
-		}
-	}
-}
+// promptly is for conditions that are cheap to check, or that do not last.
+var promptly = assert.Poller{Timeout: time.Minute, Interval: 10 * time.Millisecond}
 
 // send returns the status of a request, and its Location header if there is one.
 func (b *flashedBoard) send(method, path, body string, headers ...string) string {
@@ -204,12 +193,12 @@ func TestReadinessWaitsForPasswordFromCard(t *testing.T) {
 	release := sync.OnceFunc(b.busy.Unlock)
 	defer release()
 	n := b.start()
-	b.await("the listeners", func() bool { _, err := os.Stat(filepath.Join(b.cfg.Data, "addresses.json")); return err == nil })
+	promptly.True(b, "the listeners", func() bool { _, err := os.Stat(filepath.Join(b.cfg.Data, "addresses.json")); return err == nil })
 	if got := status(t, n.URL+"/readyz"); got != http.StatusServiceUnavailable {
 		t.Errorf("/readyz before the helper has replied: status %d", got)
 	}
 	release()
-	b.await("readiness", func() bool { return b.send("GET", "/readyz", "") == "200" })
+	promptly.True(b, "readiness", func() bool { return b.send("GET", "/readyz", "") == "200" })
 	b.wantLogin("00123456")
 }
 
@@ -219,20 +208,14 @@ func TestJoinFromCard(t *testing.T) {
 	cfg := apptest.Config(t, clustered...)
 	first := apptest.Start(t, cfg)
 	token, err := control.Dial(cfg.Data).Token(t.Context(), control.TokenRequest{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	file := fmt.Sprintf("join_token: %s\njoin_address: %s", token.Token, first.Addr("cluster"))
 	b := flash(t, file, clustered...)
 	// A factory reset leaves the recordings on a USB disk.
 	old := filepath.Join(b.cfg.Data, "recordings", "0b9e4c52-7d1f-4a6e-9c3b-2f8a5d6e7c10")
-	if err := errors.Join(os.MkdirAll(old, 0o700), os.WriteFile(filepath.Join(old, "media"), []byte("old"), 0o600)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(os.MkdirAll(old, 0o700), os.WriteFile(filepath.Join(old, "media"), []byte("old"), 0o600)))
 	n, err := app.New(t.Context(), b.cfg, app.Options{Version: "test", Log: slog.New(slog.NewTextHandler(t.Output(), nil))})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	if err := n.Run(ctx); !errors.Is(err, app.ErrRestart) {
@@ -246,7 +229,7 @@ func TestJoinFromCard(t *testing.T) {
 	second := flash(t, file, clustered...)
 	second.start()
 	second.awaitLog("Could not join the cluster: ")
-	second.await("the setup page", func() bool { return second.send("GET", claimPath, "") == "204" })
+	promptly.True(second, "the setup page", func() bool { return second.send("GET", claimPath, "") == "204" })
 }
 
 func TestPortalLeadsToLiveStream(t *testing.T) {
@@ -263,14 +246,12 @@ func TestPortalLeadsToLiveStream(t *testing.T) {
 		t.Errorf("before the stream: redirected to %q", got)
 	}
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	publisher := encoder.Publisher{URL: "rtmp://" + n.Addr("rtmp").String() + "/live/secret", Source: clip.Loop()}
 	var publishing sync.WaitGroup
 	publishing.Go(func() { _ = publisher.Run(t.Context()) })
 	t.Cleanup(publishing.Wait)
-	b.await("the watch page", func() bool { return probe() == "http://10.42.0.1/w/"+string(b.cfg.Lives[0].ID()) })
+	promptly.True(b, "the watch page", func() bool { return probe() == "http://10.42.0.1/w/"+string(b.cfg.Lives[0].ID()) })
 }
 
 func TestWelcomePage(t *testing.T) {

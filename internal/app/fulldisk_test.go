@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -24,7 +25,7 @@ func TestOwnerRecoversFromFullDisk(t *testing.T) {
 		s.connect()
 		s.send(10 * time.Second)
 		recorded := s.status().Session
-		s.must(s.Lives.End(t.Context(), s.id))
+		assert.NoError(s, s.Lives.End(t.Context(), s.id))
 		s.session.Close(broadcast.CleanStop)
 		s.connect()
 		running := s.status().Session
@@ -39,7 +40,7 @@ func TestOwnerRecoversFromFullDisk(t *testing.T) {
 		// Each round takes the space that the one before has released.
 		fill := func() {
 			dir, err := os.MkdirTemp(disk, "")
-			s.must(err)
+			assert.NoError(s, err)
 			smalldisk.Fill(t, dir)
 		}
 		for _, restart := range []bool{false, true} {
@@ -75,7 +76,7 @@ func TestOwnerRecoversFromFullDisk(t *testing.T) {
 			_, err := s.Store.Open(recorded)
 			return err != nil
 		})
-		s.must(s.Lives.End(t.Context(), s.id))
+		assert.NoError(s, s.Lives.End(t.Context(), s.id))
 		s.session.Close(broadcast.CleanStop)
 	})
 }

@@ -26,8 +26,8 @@ import (
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mailserver"
-	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/s3"
 	"shoal/relay/volunteer/link"
 )
@@ -129,7 +129,7 @@ func exerciseRestream(s *grantSite) probe {
 func (s *grantSite) soon(condition func() error) error {
 	ctx, cancel := context.WithTimeout(s.Context(), 3*time.Second)
 	defer cancel()
-	return node.Await(ctx, "it starts", condition)
+	return assert.Await(ctx, "it starts", condition)
 }
 
 func (s *grantSite) goesLive(stream string) func() error {
@@ -276,9 +276,7 @@ func exerciseWebhook(s *grantSite) probe {
 	hook := s.newReceiver(replyOK)
 	s.author.must("POST", "/webhooks", fmt.Sprintf(`{"name":"Chat","url":%q,"events":["stream.started"]}`, hook.URL), nil)
 	clip, err := encoder.Demo()
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	address := s.node.Addr("rtmp").String()
 	return probe{use: grows(s.Context(), &hook.requests, func() error {
 		_, key := s.newPermanentStream(catalog.Private)
@@ -381,14 +379,10 @@ func exerciseSearchIndex(s *grantSite) probe {
 
 func exerciseRelay(s *grantSite) probe {
 	invitation, err := link.ParseInvitation(s.author.field("invitation", "POST", "/relays", `{"name":"Library"}`))
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	config, configErr := invitation.Secret.TLS(invitation.Cluster)
 	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
-	if err := errors.Join(configErr, err); err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, errors.Join(configErr, err))
 	transport := &quic.Transport{Conn: socket}
 	s.Cleanup(func() { _, _ = transport.Close(), socket.Close() })
 	var conn *link.Conn

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/testkit/assert"
 )
 
 // heldBody is a request body that waits until it is released.
@@ -118,9 +119,7 @@ func TestLateWritesAreRefused(t *testing.T) {
 
 func (s *grantSite) grantIDs() (ids []string) {
 	all, err := s.node.Grants().List(s.Context())
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	for _, g := range all {
 		ids = append(ids, g.ID)
 	}

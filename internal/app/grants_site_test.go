@@ -24,9 +24,9 @@ import (
 	"shoal/internal/config"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/mailserver"
-	"shoal/internal/testkit/node"
 )
 
 // probe uses one grant.
@@ -46,9 +46,9 @@ func (p probe) await(ctx context.Context, wantWorks bool) error {
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if wantWorks {
-		return node.Await(ctx, "it works", p.use)
+		return assert.Await(ctx, "it works", p.use)
 	}
-	return node.Await(ctx, "it has ended", func() error {
+	return assert.Await(ctx, "it has ended", func() error {
 		if p.use() == nil {
 			return errors.New("it works")
 		}
@@ -68,14 +68,12 @@ func startRemoteSite(t *testing.T) remoteSite {
 	r.liftStreamLimits()
 	camera, key := r.newPermanentStream(catalog.Public)
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var running sync.WaitGroup
 	p := encoder.Publisher{URL: "rtmp://" + r.rtmp + "/live/" + key, Source: clip.Loop()}
 	running.Go(func() { _ = p.Run(t.Context()) })
 	t.Cleanup(running.Wait)
-	r.await("the camera", func() error { return r.isLive(camera) })
+	eventually.NoError(r, "the camera", func() error { return r.isLive(camera) })
 	r.camera = "rtsp://" + n.Addr("rtsp").String() + "/play/" + camera
 	return r
 }
@@ -167,18 +165,15 @@ func (s *grantSite) logIn() { s.adminClient = logInAsRoot(s.T, s.node) }
 func (s *grantSite) restore(backup string) {
 	s.restoreWithoutReview(backup)
 	s.confirmReview()
-	s.await("the restored bucket setting", s.applyBucket)
+	eventually.NoError(s, "the restored bucket setting", s.applyBucket)
 }
 
 func (s *grantSite) restoreWithoutReview(backup string) {
 	s.node.Stop()
 	cfg := apptest.Config(s.T, s.flags...)
-	if err := os.Rename(s.disk, filepath.Join(cfg.Data, "recordings")); err != nil {
-		s.Fatal(err)
-	}
-	if _, err := app.Restore(s.Context(), cfg, "test", strings.NewReader(backup)); err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, os.Rename(s.disk, filepath.Join(cfg.Data, "recordings")))
+	_, err := app.Restore(s.Context(), cfg, "test", strings.NewReader(backup))
+	assert.NoError(s, err)
 	s.start(cfg)
 }
 
@@ -232,9 +227,7 @@ func (u grantUser) field(name, method, path, body string) string {
 func (s *grantSite) addUser(name string, role catalog.Role) grantUser {
 	id := s.field("id", "POST", "/../users", fmt.Sprintf(`{"username":%q,"password":"a long password","role":%d}`, name, role))
 	u := grantUser{adminClient: s.guest(), name: name, path: "/../users/" + id}
-	if err := u.logIn(); err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, u.logIn())
 	return u
 }
 
@@ -299,9 +292,7 @@ func grows(ctx context.Context, counter *atomic.Int64, trigger func() error) fun
 // stayOnAir returns a probe.use that keeps an encoder connected, and reconnects it if necessary.
 func stayOnAir(t *testing.T, address, key string) func() error {
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var running sync.WaitGroup
 	t.Cleanup(running.Wait)
 	var ended chan error

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 )
 
 func TestGrantsAreDeclared(t *testing.T) {
@@ -148,10 +149,9 @@ func (s *grantSite) leaveCrew() {
 
 func (s *grantSite) reportTheft() {
 	client := control.Dial(s.cfg.Data)
-	if _, err := client.Revoke(s.Context(), control.RevokeRequest{}); err != nil {
-		s.Fatal(err)
-	}
-	s.await("the revocation", func() error {
+	_, err := client.Revoke(s.Context(), control.RevokeRequest{})
+	assert.NoError(s, err)
+	eventually.NoError(s, "the revocation", func() error {
 		status, err := client.Status(s.Context(), false)
 		if status.Error != "" {
 			return errors.New(status.Error)
@@ -243,17 +243,17 @@ func checkDisconnects(t *testing.T, first, second *rolloutNode) {
 	sources := map[string]probe{}
 	for kind, key := range map[string]string{"stream key": studio.StreamKey, "presenter": links.presenter, "interpreter": links.interpreter} {
 		sources[kind] = probe{use: stayOnAir(t, second.node.Addr("rtmp").String(), key)}
-		owner.must(sources[kind].await(t.Context(), true))
+		assert.NoError(owner.t, sources[kind].await(t.Context(), true))
 	}
 	registry := first.node.Grants()
 	all, err := registry.List(t.Context())
-	owner.must(err)
+	assert.NoError(owner.t, err)
 	// Each kind is checked before the next is revoked, whose end could hide a fault.
 	for _, kind := range []string{"interpreter", "presenter", "stream key"} {
 		for _, g := range all {
 			if g.Kind.Name == kind {
 				_, err := registry.Revoke(t.Context(), g.ID)
-				owner.must(err)
+				assert.NoError(owner.t, err)
 			}
 		}
 		if err := sources[kind].await(t.Context(), false); err != nil {
@@ -266,9 +266,7 @@ func checkDisconnects(t *testing.T, first, second *rolloutNode) {
 func (s *grantSite) checkReleasedFingerprints() {
 	ctx, registry := s.Context(), s.node.Grants()
 	query, err := os.ReadFile("testdata/grants-0.5.0.sql")
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	err = registry.Reader.Read(ctx, func(q state.Querier) error {
 		key, keyErr := grants.ReadSiteKey(ctx, q)
 		ids, err := registry.Snapshot(ctx, q)
@@ -290,7 +288,5 @@ func (s *grantSite) checkReleasedFingerprints() {
 		}
 		return err
 	})
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 }

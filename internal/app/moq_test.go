@@ -14,6 +14,7 @@ import (
 	"github.com/Eyevinn/mp4ff/mp4"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/testenv"
@@ -39,13 +40,13 @@ func (n moqNode) url(transport string) string {
 func (n moqNode) connect(url string) *moqclient.Client {
 	n.Helper()
 	c, err := moqclient.Dial(n.Context(), url)
-	n.ok(err)
+	assert.NoError(n, err)
 	return c
 }
 
 func (n moqNode) refusesAll(status int) {
 	n.Helper()
-	n.await("a status without an offer of media", func() bool { return n.mediaOffer() == "" })
+	promptly.True(n, "a status without an offer of media", func() bool { return n.mediaOffer() == "" })
 	for _, transport := range moqTransports {
 		_, err := moqclient.Dial(n.Context(), n.url(transport))
 		if e, ok := errors.AsType[*moqclient.StatusError](err); !ok || e.Status != status {
@@ -58,13 +59,13 @@ func (n moqNode) refusesAll(status int) {
 func (n moqNode) mediaOffer() string {
 	var status struct{ MoQ json.RawMessage }
 	_, body := n.request(http.MethodGet, stageAPI, "", "")
-	n.ok(json.Unmarshal([]byte(body), &status))
+	assert.NoError(n, json.Unmarshal([]byte(body), &status))
 	return string(status.MoQ)
 }
 
 func (n moqNode) closes(c *moqclient.Client, reason string) {
 	n.Helper()
-	n.await("the session to close", func() bool { return c.CloseReason() != "" })
+	promptly.True(n, "the session to close", func() bool { return c.CloseReason() != "" })
 	if !strings.Contains(c.CloseReason(), reason) {
 		n.Errorf("closed with %q, want %q", c.CloseReason(), reason)
 	}
@@ -77,7 +78,7 @@ type moqTrack struct {
 }
 
 func (n moqNode) subscribe(c *moqclient.Client, kind string) (t moqTrack) {
-	n.await("the catalog", func() bool { return len(c.Tracks(kind)) == 1 })
+	promptly.True(n, "the catalog", func() bool { return len(c.Tracks(kind)) == 1 })
 	for name, init := range c.Tracks(kind) {
 		t = moqTrack{c, name, init}
 	}
@@ -90,7 +91,7 @@ func (n moqNode) advance(frames int, tracks ...moqTrack) {
 	n.Helper()
 	for _, t := range tracks {
 		want := len(t.Frames(t.name)) + frames
-		n.await("frames of "+t.name, func() bool { return len(t.Frames(t.name)) >= want })
+		promptly.True(n, "frames of "+t.name, func() bool { return len(t.Frames(t.name)) >= want })
 	}
 }
 
@@ -101,9 +102,9 @@ func (n moqNode) gaps(t moqTrack) (count int) {
 	for _, group := range t.Groups(t.name) {
 		for i, frame := range group {
 			file, err := mp4.DecodeFile(bytes.NewReader(frame))
-			n.ok(err)
+			assert.NoError(n, err)
 			samples, err := file.Segments[0].Fragments[0].GetFullSamples(nil)
-			n.ok(err)
+			assert.NoError(n, err)
 			first, last := samples[0], samples[len(samples)-1]
 			if first.DecodeTime < end || (i > 0 && first.DecodeTime != end) || (i == 0 && !first.IsSync()) {
 				n.Fatalf("%s: frame %d of a group starts at %d after %d, sync %v", t.name, i, first.DecodeTime, end, first.IsSync())
@@ -123,7 +124,7 @@ func TestMoQPlayback(t *testing.T) {
 	clip := n.beepClip("-bf 2 -t 2")
 	n.refusesAll(http.StatusNotFound)
 	drop := n.publish(clip)
-	n.await("an offer of WebTransport", func() bool { return strings.Contains(n.mediaOffer(), n.url("webtransport")) })
+	promptly.True(n, "an offer of WebTransport", func() bool { return strings.Contains(n.mediaOffer(), n.url("webtransport")) })
 	if status, body := n.request(http.MethodGet, n.path, "", ""); status != http.StatusBadRequest || !strings.Contains(body, "subprotocol") {
 		t.Errorf("plain GET: status %d: %s", status, body)
 	}
@@ -143,7 +144,7 @@ func TestMoQPlayback(t *testing.T) {
 	drop()
 	drop = n.publish(clip)
 	for _, track := range all {
-		n.await("media after the reconnect", func() bool { return n.gaps(track) > 0 })
+		promptly.True(n, "media after the reconnect", func() bool { return n.gaps(track) > 0 })
 	}
 	for _, track := range []moqTrack{video[0], audio[1]} {
 		n.ffmpeg(slices.Concat(track.init, slices.Concat(track.Frames(track.name)...)), "-i - -enc_time_base:v 1:90000 -f null")
@@ -152,7 +153,7 @@ func TestMoQPlayback(t *testing.T) {
 	drop()
 	n.publish(nil) // another resolution
 	for i, old := range video {
-		n.await("a new catalog", func() bool { return old.Tracks("video")[old.name] == nil })
+		promptly.True(n, "a new catalog", func() bool { return old.Tracks("video")[old.name] == nil })
 		n.advance(1, n.subscribe(old.Client, "video"))
 		old.Request([]byte("\x02\xbf\xff\xff\xff"))
 		n.closes(old.Client, "larger than 1024 bytes")
@@ -168,7 +169,7 @@ func TestMoQSlowViewer(t *testing.T) {
 	n := startMoQ(t)
 	clip, err := encoder.LoadFLV(bytes.NewReader(clips.Encode(t, "-f lavfi -i color=gray:s=160x96:r=25,noise=alls=100:allf=t "+
 		"-t 1 -c:v libx264 -preset ultrafast -qp 15 -f flv -")))
-	n.ok(err)
+	assert.NoError(n, err)
 	n.publish(clip)
 	fast := n.subscribe(n.connect(n.url("websocket")), "video")
 	var slow []moqTrack
@@ -220,7 +221,7 @@ func TestMoQChurn(t *testing.T) {
 			playing = append(playing, n.subscribe(c, "video"))
 		}
 		for _, track := range playing {
-			n.await("video", func() bool { return len(track.Frames(track.name)) > 0 })
+			promptly.True(n, "video", func() bool { return len(track.Frames(track.name)) > 0 })
 		}
 		for _, c := range clients[:2] {
 			c.Request([]byte{1, 0})
@@ -233,7 +234,7 @@ func TestMoQChurn(t *testing.T) {
 	for _, transport := range moqTransports {
 		n.metric(`shoal_moq_sessions{transport="` + transport + `"} 0`)
 	}
-	n.await("goroutines to end", func() bool { return runtime.NumGoroutine() <= goroutines+2 })
-	n.await("memory to be released", func() bool { return heap() < before+3<<20 }) // the stream's own buffer fills meanwhile
+	promptly.True(n, "goroutines to end", func() bool { return runtime.NumGoroutine() <= goroutines+2 })
+	promptly.True(n, "memory to be released", func() bool { return heap() < before+3<<20 }) // the stream's own buffer fills meanwhile
 	t.Logf("goroutines: %d, then %d; heap: %d KiB, then %d KiB", goroutines, runtime.NumGoroutine(), before>>10, heap()>>10)
 }

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestDefaultPortInPublicURL(t *testing.T) {
@@ -25,9 +26,7 @@ func TestDefaultPortInPublicURL(t *testing.T) {
 		}
 		n := apptest.Start(t, cfg)
 		res, err := http.Get(n.URL + "/api/v1/accounts/root")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var account struct{ Host string }
 		if err := json.NewDecoder(res.Body).Decode(&account); err != nil || account.Host != step.want {
 			t.Errorf("%s: host is %q, want %q: %v", step.name, account.Host, step.want, err)

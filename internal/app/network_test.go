@@ -19,6 +19,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 // adminClient calls Shoal's API as root, across restarts.
@@ -59,9 +60,7 @@ func (c adminClient) call(method, path, body string, reply any) error {
 
 func (c adminClient) must(method, path, body string, reply any) {
 	c.Helper()
-	if err := c.call(method, path, body, reply); err != nil {
-		c.Fatal(err)
-	}
+	assert.NoError(c, c.call(method, path, body, reply))
 }
 
 // restart makes a request that restarts the node, and waits until the node is back.
@@ -101,9 +100,7 @@ func TestNetworkSettings(t *testing.T) {
 
 	n.Stop() // without a confirmation
 	taken, err := net.Listen("tcp", "127.0.0.1:"+port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer taken.Close()
 	c = logInAsRoot(t, apptest.Start(t, cfg))
 	s := c.network()
@@ -127,9 +124,7 @@ func TestOnlyNodeOwnsItsStream(t *testing.T) {
 	n := apptest.Start(t, apptest.Config(t, "--cluster.listen", "127.0.0.1:0", "--lives", "[{name: hall, key: secret}]"))
 	c := logInAsRoot(t, n)
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	publisher := encoder.Publisher{URL: "rtmp://" + n.Addr("rtmp").String() + "/live/secret", Source: clip.Loop()}
 	var publishing sync.WaitGroup
 	publishing.Go(func() { _ = publisher.Run(t.Context()) })

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/golden"
 )
 
@@ -27,9 +28,7 @@ var allFeatures = []string{
 func status(t *testing.T, url string) int {
 	t.Helper()
 	res, err := http.Get(url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	return res.StatusCode
 }
@@ -80,9 +79,7 @@ func TestFailedStartReleasesEverything(t *testing.T) {
 	cfg.RootPassword = ""
 	// A file in place of the uploads directory fails the last step of New.
 	obstacle := filepath.Join(cfg.Data, "uploads")
-	if err := os.WriteFile(obstacle, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(obstacle, nil, 0o600))
 	var password string
 	o := app.Options{Log: slog.New(slog.DiscardHandler), OnRootCreated: func(addr net.Addr, generated string) {
 		cfg.HTTP, password = addr.String(), generated
@@ -90,9 +87,7 @@ func TestFailedStartReleasesEverything(t *testing.T) {
 	if _, err := app.New(t.Context(), cfg, o); err == nil || password == "" {
 		t.Fatalf("got error %v and root password %q, want both", err, password)
 	}
-	if err := os.Remove(obstacle); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Remove(obstacle))
 	n, err := app.New(t.Context(), cfg, o)
 	if err != nil {
 		t.Fatalf("second start with the same port and data directory: %v", err)

@@ -15,6 +15,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -59,7 +60,7 @@ func TestVenueWithoutUplink(t *testing.T) {
 	studio := "/api/v1/shoal/studio/" + uuid
 	awaitStudio := func(what string, holds func(*shape.Studio) bool) (s shape.Studio) {
 		t.Helper()
-		hall.await(what, func() error {
+		eventually.NoError(hall.t, what, func() error {
 			s = shape.Studio{}
 			if got := hall.call("GET", studio, "", &s); got != "200" || !holds(&s) {
 				return fmt.Errorf("got %s: state %s, %+v, rehearsal running %v", got, s.State, s.EventSettings, s.RehearsalRunning)
@@ -70,7 +71,7 @@ func TestVenueWithoutUplink(t *testing.T) {
 	}
 	key := awaitStudio("the studio", func(s *shape.Studio) bool { return s.Rehearsing && s.NoQuorum }).StreamKey
 	clip, err := encoder.Demo()
-	hall.must(err)
+	assert.NoError(hall.t, err)
 	publish := func() (stop func()) {
 		ctx, cancel := context.WithCancel(t.Context())
 		var running sync.WaitGroup
@@ -93,7 +94,7 @@ func TestVenueWithoutUplink(t *testing.T) {
 	hall.expect("204", "POST", studio+"/release", "", nil)
 	first := awaitStudio("the broadcast", live).Session.Start
 	hall.shows(playlist, "#EXTM3U")
-	hall.await("the rehearsal's end, which must not wait for offline nodes", func() error {
+	eventually.NoError(hall.t, "the rehearsal's end, which must not wait for offline nodes", func() error {
 		journal, err := os.ReadFile(filepath.Join(hall.cfg.Data, "cluster", "broadcasts.json"))
 		if err == nil && !strings.Contains(string(journal), `"over":true`) {
 			err = fmt.Errorf("got %s", journal)
@@ -126,7 +127,7 @@ func TestVenueWithoutUplink(t *testing.T) {
 
 	cloud.client = hall.client
 	cloud.start()
-	cloud.await("the changes to be committed", func() error {
+	eventually.NoError(cloud.t, "the changes to be committed", func() error {
 		var replays struct{ Total int }
 		var s shape.Studio
 		got := cloud.call("GET", "/api/v1/users/me/videos?isLive=false", "", &replays) + cloud.call("GET", studio, "", &s)

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -23,13 +24,13 @@ import (
 func (n *rolloutNode) visit(path string) (*http.Response, string) {
 	n.t.Helper()
 	req, err := http.NewRequestWithContext(n.t.Context(), http.MethodGet, n.url(path), nil)
-	n.must(err)
+	assert.NoError(n.t, err)
 	req.Close = true
 	res, err := http.DefaultTransport.RoundTrip(req)
-	n.must(err)
+	assert.NoError(n.t, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	n.must(err)
+	assert.NoError(n.t, err)
 	return res, string(body)
 }
 
@@ -38,7 +39,7 @@ func (n *rolloutNode) url(path string) string { return "http://" + n.node.Addr("
 // shows waits until a public URL contains a text, and returns its body.
 func (n *rolloutNode) shows(path, text string) (body string) {
 	n.t.Helper()
-	n.await(path+" to contain "+text, func() error {
+	eventually.NoError(n.t, path+" to contain "+text, func() error {
 		if _, body = n.visit(path); !strings.Contains(body, text) {
 			return fmt.Errorf("got %.2000q", body)
 		}
@@ -51,7 +52,7 @@ func (n *rolloutNode) shows(path, text string) (body string) {
 // lose each other for a moment.
 func (n *rolloutNode) retry(want, method, path, body string, reply any) {
 	n.t.Helper()
-	n.await(method+" "+path, func() error {
+	eventually.NoError(n.t, method+" "+path, func() error {
 		if got := n.call(method, path, body, reply); got != want {
 			return fmt.Errorf("got %s, want %s", got, want)
 		}
@@ -64,7 +65,7 @@ func (n *rolloutNode) packets(path, track string) []string {
 	n.t.Helper()
 	out, err := exec.CommandContext(n.t.Context(), "ffprobe", "-v", "error", "-select_streams", track, "-show_data_hash", "CRC32",
 		"-show_entries", "packet=data_hash", "-of", "csv=p=0", n.url(path)).Output()
-	n.must(err)
+	assert.NoError(n.t, err)
 	return regexp.MustCompile(`CRC32:\w+`).FindAllString(string(out), -1)
 }
 
@@ -118,7 +119,7 @@ func testTrim(t *testing.T, a, b *rolloutNode, uuid string) {
 	_, original := a.visit(mp4)
 	frames, sounds := a.packets(mp4, "v"), a.packets(audio, "a")
 	var before struct{ PreviewPath string }
-	a.await("a thumbnail", func() error {
+	eventually.NoError(a.t, "a thumbnail", func() error {
 		if a.call("GET", "/api/v1/videos/"+uuid, "", &before); strings.HasSuffix(before.PreviewPath, "-0.jpg") {
 			return fmt.Errorf("got %s", before.PreviewPath)
 		}
@@ -128,11 +129,11 @@ func testTrim(t *testing.T, a, b *rolloutNode, uuid string) {
 	var liveFiles []string
 	parts := a.node.RecordingParts()
 	video, err := parts.Catalog.Video(t.Context(), uuid)
-	a.must(err)
+	assert.NoError(a.t, err)
 	rec, err := parts.Store.Open(video.Recordings[0].Session)
-	a.must(err)
+	assert.NoError(a.t, err)
 	points, _, err := rec.CutPoints()
-	a.must(err)
+	assert.NoError(a.t, err)
 	for _, p := range []int{0, 1, 2, 5} {
 		name := dir + m3u8.SegmentName(media.Main, points[p].Epoch, points[p].Number, 1).String()
 		if res, _ := a.visit(name); res.StatusCode != http.StatusOK {
@@ -161,7 +162,7 @@ func testTrim(t *testing.T, a, b *rolloutNode, uuid string) {
 		}
 		var hashes map[string]map[string]string
 		list := n.shows(dir+uuid+"-segments-sha256.json", "fragmented.mp4")
-		n.must(json.Unmarshal([]byte(list), &hashes))
+		assert.NoError(n.t, json.Unmarshal([]byte(list), &hashes))
 		for file, ranges := range hashes {
 			if len(ranges) != 2 {
 				t.Errorf("%s has %d hashes, want 2", file, len(ranges))
@@ -198,9 +199,9 @@ func testBrand(t *testing.T, a, b *rolloutNode, uuid string) {
 	plain, _ := b.visit("/about")
 	catalog := a.node.RecordingParts().Catalog
 	settings, err := catalog.Settings(t.Context())
-	a.must(err)
+	assert.NoError(a.t, err)
 	settings.Name = `Kim's <b>$1 Hall`
-	a.await("the new name", func() error { return catalog.UpdateSettings(t.Context(), settings) })
+	eventually.NoError(a.t, "the new name", func() error { return catalog.UpdateSettings(t.Context(), settings) })
 	const appearance = "/api/v1/shoal/settings/appearance"
 	a.retry("400", "PUT", appearance, `{"color":"red;}"}`, nil)
 	a.retry("200", "PUT", appearance, `{"color":"#FD0","frontVideo":"`+uuid+`"}`, nil)

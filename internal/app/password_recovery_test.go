@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 )
 
 // TestCardRecoversAdminAccess follows the login page's instructions on a board that is in use,
@@ -16,9 +17,7 @@ import (
 func TestCardRecoversAdminAccess(t *testing.T) {
 	t.Parallel()
 	template, err := os.ReadFile("../../firmware/image/card/shoal-setup.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cfg := apptest.Config(t)
 	n := apptest.Start(t, cfg)
 	logIn := func(name, password string) *rolloutNode {

@@ -17,6 +17,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -174,7 +175,7 @@ func (s *software) launch() {
 	s.Cleanup(s.quit)
 	s.accepted.Store(0)
 	mp3, err := codec.NewMP3(s.tone[0])
-	s.must(err)
+	assert.NoError(s, err)
 	running.Go(func() {
 		for ; !stopped.Load(); time.Sleep(2 * time.Second) {
 			session, err := s.node.RecordingParts().Publish(s.Context(), broadcast.Request{Key: s.password, Protocol: "test"})

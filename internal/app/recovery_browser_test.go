@@ -18,6 +18,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -53,9 +54,7 @@ func (p phonePage) checkLayout(name string) {
 			p.t.Errorf("%s scrolls sideways at %d px", name, width)
 		}
 		file := filepath.Join(p.t.ArtifactDir(), fmt.Sprintf("%s-%d.png", name, width))
-		if err := os.WriteFile(file, p.Screenshot(), 0o600); err != nil {
-			p.t.Fatal(err)
-		}
+		assert.NoError(p.t, os.WriteFile(file, p.Screenshot(), 0o600))
 	}
 }
 
@@ -79,9 +78,7 @@ func (p phonePage) checkDateOfUpload() {
 		Now:   time.Date(2021, time.June, 15, 12, 0, 0, 0, time.UTC),
 		State: func(io.Writer) (uint64, error) { return 1, nil },
 	})
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	assert.NoError(p.t, err)
 	p.Do(fmt.Sprintf(`{
 		const transfer = new DataTransfer();
 		transfer.items.add(new File([Uint8Array.from(atob(%q), (c) => c.charCodeAt(0))], "shoal.backup"));
@@ -118,9 +115,7 @@ func TestNewCardWithOldDiskInBrowser(t *testing.T) {
 	cfg := apptest.Config(t, "--lives", "[{name: hall, key: secret, replay: true}]", "--broadcast.grace", "1s")
 	old, c := startOldMill(t, cfg)
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	record := func(number int) {
 		ctx, stop := context.WithCancel(t.Context())
 		var publishing sync.WaitGroup
@@ -128,21 +123,19 @@ func TestNewCardWithOldDiskInBrowser(t *testing.T) {
 		defer stop()
 		publisher := encoder.Publisher{URL: "rtmp://" + old.Addr("rtmp").String() + "/live/secret", Source: clip.Loop()}
 		publishing.Go(func() { _ = publisher.Run(ctx) })
-		b.await("a recording", func() bool {
+		promptly.True(b, "a recording", func() bool {
 			dirs, _ := filepath.Glob(filepath.Join(cfg.Data, "recordings", "[0-9a-f]*"))
 			return len(dirs) == number
 		})
 		time.Sleep(3 * time.Second) // the length of the broadcast
 		stop()
-		b.await("a replay", func() bool { return len(c.replays()["Public"]) == number })
+		promptly.True(b, "a replay", func() bool { return len(c.replays()["Public"]) == number })
 	}
 	record(1)
 	c.must("POST", "/backups", "", nil)
 	record(2)
 	old.Stop()
-	if err := os.Rename(filepath.Join(cfg.Data, "recordings"), filepath.Join(b.cfg.Data, "recordings")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Rename(filepath.Join(cfg.Data, "recordings"), filepath.Join(b.cfg.Data, "recordings")))
 
 	n := b.start()
 	p.Goto(n.URL)
@@ -157,7 +150,7 @@ func TestNewCardWithOldDiskInBrowser(t *testing.T) {
 	wantOldMill(t, n.URL)
 
 	c = logInAsRoot(t, n)
-	b.await("the recording made after the backup", func() bool { return len(c.replays()["Private"]) > 0 })
+	promptly.True(b, "the recording made after the backup", func() bool { return len(c.replays()["Private"]) > 0 })
 	for _, privacy := range []string{"Public", "Private"} {
 		videos := c.replays()[privacy]
 		if len(videos) != 1 {
@@ -177,13 +170,10 @@ func checkRestoreCompletesRecordings(c adminClient, dataDir string) {
 	cfg := apptest.Config(c)
 	dirs, _ := fs.Glob(os.DirFS(dataDir), "recordings/[0-9a-f]*")
 	for _, dir := range dirs {
-		if err := os.MkdirAll(filepath.Join(cfg.Data, dir), 0o700); err != nil {
-			c.Fatal(err)
-		}
+		assert.NoError(c, os.MkdirAll(filepath.Join(cfg.Data, dir), 0o700))
 	}
-	if _, err := app.Restore(c.Context(), cfg, "test", bytes.NewReader(full)); err != nil {
-		c.Fatal(err)
-	}
+	_, err := app.Restore(c.Context(), cfg, "test", bytes.NewReader(full))
+	assert.NoError(c, err)
 	for _, dir := range dirs {
 		if size, err := recording.Size(filepath.Join(cfg.Data, dir)); size == 0 {
 			c.Errorf("%s is still empty (%v)", dir, err)
@@ -197,9 +187,7 @@ func TestRecoveryPageInBrowser(t *testing.T) {
 	n, _ := startOldMill(t, cfg)
 	n.Stop()
 	truncated := filepath.Join(cfg.Data, "recordings", ".backups", "000009_20260102T030405Z_a_99.backup")
-	if err := os.WriteFile(truncated, []byte("SHOALBAK"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(truncated, []byte("SHOALBAK"), 0o600))
 	c, _ := startDamaged(t, flash(t, "", "--data", cfg.Data).cfg)
 	p.Goto(c.url + "/studio")
 	p.waitForText("#damage", ".db) is damaged")

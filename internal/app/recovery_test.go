@@ -19,6 +19,7 @@ import (
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -42,9 +43,7 @@ func wantOldMill(t *testing.T, url string) {
 // startDamaged destroys a stopped node's database and log, and serves its recovery page.
 func startDamaged(t *testing.T, cfg *config.Config) (c adminClient, code string) {
 	for _, name := range []string{"log.db", "state.db"} {
-		if err := os.WriteFile(filepath.Join(cfg.Data, "cluster", name), bytes.Repeat([]byte("damaged!"), 4096), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.Join(cfg.Data, "cluster", name), bytes.Repeat([]byte("damaged!"), 4096), 0o600))
 	}
 	_, err := app.New(t.Context(), cfg, app.Options{Log: slog.New(slog.DiscardHandler)})
 	cause, ok := errors.AsType[*damage.Error](err)
@@ -117,13 +116,9 @@ func TestRecoveryNeedsProof(t *testing.T) {
 	c.wantError("recovery_locked", "POST", "/recovery/reset", "")
 	c.wantError("recovery_locked", "GET", "/backups", "")
 	expectedDisk := filepath.Join(cfg.Data, "recordings-disk")
-	if err := os.WriteFile(expectedDisk, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(expectedDisk, nil, 0o600))
 	c.wantError("backups_unreadable", "POST", "/recovery/unlock", passwordBody("current password"))
-	if err := os.Remove(expectedDisk); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Remove(expectedDisk))
 	c.unlock("current password")
 	for _, password := range []string{"", "moderator password", apptest.RootPassword} {
 		c.wantError("recovery_denied", "POST", "/recovery/unlock", passwordBody(password))
@@ -135,9 +130,7 @@ func TestRecoveryNeedsProof(t *testing.T) {
 	}
 	var addresses struct{ HTTPS string }
 	raw, err := os.ReadFile(filepath.Join(cfg.Data, listen.AddressesFile))
-	if err := errors.Join(err, json.Unmarshal(raw, &addresses)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, json.Unmarshal(raw, &addresses)))
 	adminClient{t, "https://" + addresses.HTTPS, c.client}.unlock(code)
 	c.wantError("backup_invalid", "PUT", "/backup", string(download[:4096]))
 	c.restart("PUT", "/backup", string(download))
@@ -172,9 +165,7 @@ func TestRecoveryWithSetupFile(t *testing.T) {
 func TestOldRecordingsPreventClaim(t *testing.T) {
 	t.Parallel()
 	b := flash(t, "")
-	if err := os.MkdirAll(filepath.Join(b.cfg.Data, "recordings", "7c9e6679-7425-40de-944b-e07fc1f90ae7"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(filepath.Join(b.cfg.Data, "recordings", "7c9e6679-7425-40de-944b-e07fc1f90ae7"), 0o700))
 	b.start()
 	b.want("403", "POST", claimPath, passwordBody("a visitor's password"))
 }
@@ -221,24 +212,18 @@ func TestDownloadedBackupCanBeRestored(t *testing.T) {
 	}
 
 	recordings := filepath.Join(cfg.Data, "recordings")
-	if err := os.Rename(recordings, recordings+".away"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Rename(recordings, recordings+".away"))
 	c.wantError("recordings disk", "GET", "/backup?recordings=true", "")
 	c.must("GET", "/backup", "", &download)
 
 	f, err := os.OpenFile(filepath.Join(cfg.Data, "cluster", "state.db"), os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	raw, err := os.ReadFile(f.Name())
 	if err == nil {
 		_, err = f.Write(bytes.ReplaceAll(raw, []byte("Old Mill"), []byte("Old Milm")))
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c.wantError("database_damaged", "GET", "/backup?check=true", "")
 	c.wantError("database_damaged", "GET", "/backup", "")
 }

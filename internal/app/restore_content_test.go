@@ -15,18 +15,16 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/config"
+	"shoal/internal/testkit/assert"
 )
 
 // restoreWithOldDisk starts a new card from the backup and the recordings disk of a stopped node.
 func restoreWithOldDisk(t *testing.T, old *config.Config, backup []byte, flags ...string) (*apptest.Node, adminClient) {
 	t.Helper()
 	cfg := apptest.Config(t, flags...)
-	if err := os.Rename(filepath.Join(old.Data, "recordings"), filepath.Join(cfg.Data, "recordings")); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := app.Restore(t.Context(), cfg, "test", bytes.NewReader(backup)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Rename(filepath.Join(old.Data, "recordings"), filepath.Join(cfg.Data, "recordings")))
+	_, err := app.Restore(t.Context(), cfg, "test", bytes.NewReader(backup))
+	assert.NoError(t, err)
 	n := apptest.Start(t, cfg)
 	return n, logInAsRoot(t, n)
 }
@@ -37,9 +35,7 @@ func (c adminClient) upload(method, path, contentType string, body []byte) {
 	req, _ := http.NewRequestWithContext(c.Context(), method, c.url+"/api/v1"+path, bytes.NewReader(body))
 	req.Header = http.Header{"Origin": {c.url}, "Content-Type": {contentType}}
 	res, err := c.client.Do(req)
-	if err != nil {
-		c.Fatal(err)
-	}
+	assert.NoError(c, err)
 	defer res.Body.Close()
 	if res.StatusCode >= 400 {
 		c.Fatalf("%s %s: status %d", method, path, res.StatusCode)
@@ -66,9 +62,7 @@ func TestRestoreKeepsContentWithdrawn(t *testing.T) {
 	old, c := startOldMill(t, cfg)
 	old.CheckWithdrawalsSurvive(t)
 	var picture bytes.Buffer
-	if err := png.Encode(&picture, image.NewGray(image.Rect(0, 0, 640, 360))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&picture, image.NewGray(image.Rect(0, 0, 640, 360))))
 	stream, room, held := c.createStream(), c.createStream(), c.createStream()
 	const podcast = "/video-channels/root_channel/podcast"
 	video, talks := "/../videos/"+stream, "/lives/"+room+"/talks"
@@ -137,9 +131,7 @@ func TestRestoreKeepsContentWithdrawn(t *testing.T) {
 	}
 	// The card fails right after the last reply, so the list must not change from here on.
 	lost := apptest.Config(t)
-	if err := os.CopyFS(filepath.Join(lost.Data, "recordings"), os.DirFS(filepath.Join(cfg.Data, "recordings"))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.CopyFS(filepath.Join(lost.Data, "recordings"), os.DirFS(filepath.Join(cfg.Data, "recordings"))))
 	old.Stop()
 
 	_, c = restoreWithOldDisk(t, lost, backup)
@@ -158,12 +150,12 @@ func TestJoinKeepsOfflineWithdrawals(t *testing.T) {
 	server, board := startRolloutNode(t, client, "server", nil), startRolloutNode(t, client, "board", nil)
 	board.join(server)
 	c := logInAsRoot(t, &apptest.Node{URL: server.url("")})
-	c.await("the voter", func() error {
+	eventually.NoError(c, "the voter", func() error {
 		return c.call("PUT", "/cluster/voter", fmt.Sprintf(`{"node":%q}`, server.node.ClusterID()), nil)
 	})
 	kept, deleted := c.createStream(), c.createStream()
 	crew := logInAsRoot(t, &apptest.Node{URL: board.url("")})
-	crew.await("replication", func() error { return crew.call("GET", "/../videos/"+deleted, "", nil) })
+	eventually.NoError(crew, "replication", func() error { return crew.call("GET", "/../videos/"+deleted, "", nil) })
 	board.stop()
 	for range 5 {
 		c.createStream()
@@ -174,19 +166,18 @@ func TestJoinKeepsOfflineWithdrawals(t *testing.T) {
 
 	board.start()
 	crew = logInAsRoot(t, &apptest.Node{URL: board.url("")})
-	crew.await("the deletion", func() error { return crew.call("DELETE", "/../videos/"+deleted, "", nil) })
+	eventually.NoError(crew, "the deletion", func() error { return crew.call("DELETE", "/../videos/"+deleted, "", nil) })
 	board.stop()
 
 	server.cfg.Data = t.TempDir()
-	if _, err := app.Restore(t.Context(), server.cfg, "test", bytes.NewReader(backup)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := app.Restore(t.Context(), server.cfg, "test", bytes.NewReader(backup))
+	assert.NoError(t, err)
 	server.start()
 	c.url = server.url("")
 	c.wantGuestStatus("before the join", "/videos/"+deleted, http.StatusOK)
 	disk := filepath.Join(board.cfg.Data, "recordings")
 	board.cfg.Data = t.TempDir()
-	board.must(os.Rename(disk, filepath.Join(board.cfg.Data, "recordings")))
+	assert.NoError(board.t, os.Rename(disk, filepath.Join(board.cfg.Data, "recordings")))
 	board.start()
 	board.join(server)
 	c.wantGuestStatus("deleted on the board", "/videos/"+deleted, http.StatusUnauthorized)

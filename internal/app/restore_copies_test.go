@@ -16,6 +16,7 @@ import (
 	"shoal/internal/admin/alerts"
 	"shoal/internal/app/apptest"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -49,7 +50,7 @@ func (f sharedFolder) connect(c adminClient) string {
 // await waits until the page lists these copies, each as "NAME STATE REASON", and checks the folder's videos.
 func (f sharedFolder) await(c adminClient, files []string, copies ...string) (uuids map[string]string) {
 	c.Helper()
-	c.await("the copies", func() error {
+	eventually.NoError(c, "the copies", func() error {
 		var status publishing.Status
 		c.must("GET", "/publishing", "", &status)
 		var got []string
@@ -91,15 +92,13 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	var backup []byte
 	c.must("GET", "/backup", "", &backup)
 
-	if err := old.FreeReplay(t.Context(), freed); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, old.FreeReplay(t.Context(), freed))
 	later := publish("Later")
 	all := []string{"Freed", "Later", "Lost"}
 	folder.await(c, all, "Later published", "Lost published")
 	// Continuing at the same link gives the replay another UUID.
 	c.must("POST", "/studio/"+later+"/reopen", "", nil)
-	c.await("the copy to follow its replay", func() error {
+	eventually.NoError(c, "the copy to follow its replay", func() error {
 		if folder.await(c, all, "Later published", "Lost published")["Later"] == later {
 			return fmt.Errorf("it belongs to the stream")
 		}
@@ -108,9 +107,7 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	c.must("PUT", "/../videos/"+later, `{"privacy":3}`, nil) // saves the list
 	session := old.RecordingOf(t, lost)
 	old.Stop()
-	if err := os.RemoveAll(filepath.Join(cfg.Data, "recordings", session)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(filepath.Join(cfg.Data, "recordings", session)))
 
 	_, c = restoreWithOldDisk(t, cfg, backup)
 	c.wantGuestStatus("freed replay", "/videos/"+freed, http.StatusOK)
@@ -119,7 +116,7 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	if hidden, _ := filepath.Glob(folder.dir + "/talks/.*/Lost.mp4"); len(hidden) != 1 {
 		t.Error("the only copy is still at its link")
 	}
-	c.await("the alert", func() error {
+	eventually.NoError(c, "the alert", func() error {
 		var reply struct{ Problems []alerts.Problem }
 		c.must("GET", "/problems", "", &reply)
 		if !slices.ContainsFunc(reply.Problems, func(p alerts.Problem) bool { return p.Kind == alerts.OnlyCopy && p.Subject == lost }) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 )
 
 // rootPasswordHeader is a transport that asks a restore to set root's password.
@@ -70,9 +71,7 @@ func TestRestoreDisablesReplacedAdminPassword(t *testing.T) {
 				t.Error("the replaced password works again")
 			}
 			root, err := tryLogin(t, s.url, "root", tt.want)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			root.must("GET", "/settings", "", nil)
 		})
 	}
@@ -88,9 +87,7 @@ func TestReplacedPasswordDoesNotProveOwnership(t *testing.T) {
 	cfg := apptest.Config(t)
 	apptest.Start(t, cfg).Stop()
 	disk := filepath.Join(cfg.Data, "recordings")
-	if err := errors.Join(os.RemoveAll(disk), os.Rename(s.disk, disk)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(os.RemoveAll(disk), os.Rename(s.disk, disk)))
 
 	c, code := startDamaged(t, cfg)
 	c.wantError("recovery_denied", "POST", "/recovery/unlock", passwordBody(apptest.RootPassword))

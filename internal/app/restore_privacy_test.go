@@ -19,7 +19,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
-	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -31,15 +31,8 @@ func (c adminClient) createStream() string {
 	return reply.Video.UUID
 }
 
-func (c adminClient) await(what string, check func() error) {
-	c.Helper()
-	// A busy node rests for up to a minute between two scans of its restrictions.
-	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Minute)
-	defer cancel()
-	if err := node.Await(ctx, what, check); err != nil {
-		c.Fatal(err)
-	}
-}
+// eventually allows for a busy node, which rests for up to a minute between two scans of its restrictions.
+var eventually = assert.Poller{Timeout: 3 * time.Minute}
 
 // recordReplay broadcasts five seconds, and returns the UUID of the public replay.
 func (c adminClient) recordReplay(n *apptest.Node) string { return c.recordStream(n, c.createStream()) }
@@ -49,9 +42,7 @@ func (c adminClient) recordStream(n *apptest.Node, uuid string) string {
 	var live struct{ StreamKey string }
 	c.must("GET", "/../videos/live/"+uuid, "", &live)
 	clip, err := encoder.Demo()
-	if err != nil {
-		c.Fatal(err)
-	}
+	assert.NoError(c, err)
 	ctx, stop := context.WithCancel(c.Context())
 	defer stop()
 	packets := 0
@@ -65,10 +56,8 @@ func (c adminClient) recordStream(n *apptest.Node, uuid string) string {
 			}
 		},
 	}
-	if err := publisher.Run(ctx); err != nil {
-		c.Fatal(err)
-	}
-	c.await("the replay", func() error { return c.call("GET", "/videos/"+uuid+"/trim", "", nil) })
+	assert.NoError(c, publisher.Run(ctx))
+	eventually.NoError(c, "the replay", func() error { return c.call("GET", "/videos/"+uuid+"/trim", "", nil) })
 	return uuid
 }
 
@@ -76,7 +65,7 @@ func (c adminClient) recordStream(n *apptest.Node, uuid string) string {
 func (c adminClient) hideAndAwaitList(uuid, dir string) {
 	c.Helper()
 	c.must("PUT", "/../videos/"+uuid, `{"privacy":3}`, nil)
-	c.await("the list of restrictions", func() error {
+	eventually.NoError(c, "the list of restrictions", func() error {
 		files, _ := filepath.Glob(filepath.Join(dir, "*.restrictions"))
 		for _, file := range files {
 			compressed, _ := os.ReadFile(file)
@@ -153,9 +142,7 @@ func TestRestoreKeepsLaterRestrictions(t *testing.T) {
 	moveDiskToNewCard := func() {
 		disk := filepath.Join(cfg.Data, "recordings")
 		cfg = apptest.Config(t)
-		if err := os.Rename(disk, filepath.Join(cfg.Data, "recordings")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Rename(disk, filepath.Join(cfg.Data, "recordings")))
 	}
 	moveDiskToNewCard()
 	n := apptest.Start(t, cfg)
@@ -180,9 +167,8 @@ func TestRestoreKeepsLaterRestrictions(t *testing.T) {
 	logInAsRoot(t, n).must("GET", "/backup", "", &download)
 	n.Stop()
 	moveDiskToNewCard()
-	if _, err := app.Restore(t.Context(), cfg, "test", bytes.NewReader(download)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := app.Restore(t.Context(), cfg, "test", bytes.NewReader(download))
+	assert.NoError(t, err)
 	c.url = apptest.Start(t, cfg).URL
 	c.wantGuestStatus("published again", "/videos/"+hidden, http.StatusOK)
 }
@@ -216,7 +202,7 @@ func TestRestrictionsFromLateBucket(t *testing.T) {
 	c = logInAsRoot(t, apptest.Start(t, apptest.Config(t, flags...)))
 	c.restart("PUT", "/backup", string(download))
 	refusing.Store(false)
-	c.await("the restriction", func() error {
+	eventually.NoError(c, "the restriction", func() error {
 		if got := status(t, c.url+"/api/v1/videos/"+hidden); got != http.StatusUnauthorized {
 			return fmt.Errorf("status %d", got)
 		}
@@ -237,7 +223,7 @@ func TestPromotionKeepsMissedRestrictions(t *testing.T) {
 	public, hidden := c.createStream(), c.createStream()
 	c.must("POST", "/backups", "", nil)
 	guest := adminClient{t, standby.url(""), client}
-	c.await("replication", func() error { return guest.call("GET", "/../videos/"+hidden, "", nil) })
+	eventually.NoError(c, "replication", func() error { return guest.call("GET", "/../videos/"+hidden, "", nil) })
 	standby.stop()
 	c.hideAndAwaitList(hidden, filepath.Join(server.Folder(), "backups"))
 	c.must("DELETE", "/../users/2", "", nil) // as a thief could
@@ -245,7 +231,7 @@ func TestPromotionKeepsMissedRestrictions(t *testing.T) {
 	voter.stop()
 
 	standby.start()
-	c.await("the promotion", func() error { return control.Dial(standby.cfg.Data).PromoteAlone(t.Context()) })
+	eventually.NoError(c, "the promotion", func() error { return control.Dial(standby.cfg.Data).PromoteAlone(t.Context()) })
 	standby.stop()
 	standby.start()
 	guest.url = standby.url("")

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog/grants/access"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 )
 
@@ -62,9 +63,7 @@ func connectionCounter(t *testing.T) (address string, count func() int32) {
 // keepPublishing sends the demo clip to a stream until the test ends.
 func (s *restoredSite) keepPublishing(uuid string) {
 	clip, err := encoder.Demo()
-	if err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, err)
 	key := s.field("streamKey", "GET", "/../videos/live/"+uuid, "")
 	publisher := encoder.Publisher{URL: "rtmp://" + s.node.Addr("rtmp").String() + "/live/" + key, Source: clip.Loop()}
 	done := make(chan error, 1)
@@ -74,7 +73,7 @@ func (s *restoredSite) keepPublishing(uuid string) {
 
 func (s *restoredSite) awaitText(path, want string) {
 	s.Helper()
-	s.await(want, func() error {
+	eventually.NoError(s, want, func() error {
 		if reply := s.text("GET", path, ""); !strings.Contains(reply, want) {
 			return errors.New(reply)
 		}
@@ -130,14 +129,14 @@ func TestRestoredGrantsWaitForReview(t *testing.T) {
 
 	// Neither a withdrawal nor a new grant waits.
 	s.must("PUT", "/../videos/"+published, `{"privacy":3}`, nil)
-	s.await("the copy's removal", func() error {
+	eventually.NoError(s, "the copy's removal", func() error {
 		if len(copies()) > 0 {
 			return fmt.Errorf("copies %v", copies())
 		}
 		return nil
 	})
 	awaitConnection := func(what string, count func() int32) {
-		s.await("the "+what, func() error {
+		eventually.NoError(s, "the "+what, func() error {
 			if count() == 0 {
 				return errors.New("no connection")
 			}

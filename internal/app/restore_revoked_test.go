@@ -14,6 +14,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/config"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 )
 
@@ -58,13 +59,10 @@ func (s *restoredSite) replaceCard(backup string) *config.Config {
 	s.node.Stop()
 	cfg := apptest.Config(s.T)
 	disk := filepath.Join(cfg.Data, "recordings")
-	if err := os.Rename(s.disk, disk); err != nil {
-		s.Fatal(err)
-	}
+	assert.NoError(s, os.Rename(s.disk, disk))
 	if backup != "" {
-		if _, err := app.Restore(s.Context(), cfg, "test", strings.NewReader(backup)); err != nil {
-			s.Fatal(err)
-		}
+		_, err := app.Restore(s.Context(), cfg, "test", strings.NewReader(backup))
+		assert.NoError(s, err)
 	}
 	s.disk = disk
 	s.node = apptest.Start(s.T, cfg)
@@ -113,7 +111,7 @@ func TestRestoreIgnoresListOfNewCard(t *testing.T) {
 	s.node.Stop() // a card that is in use recovers recordings when it starts
 	s.node = apptest.Start(t, cfg)
 	s.adminClient = logInAsRoot(t, s.node)
-	s.await("the recovered recording", func() error {
+	eventually.NoError(s, "the recovered recording", func() error {
 		// If the card recovered it before advanceLog, the streams fill the first page of the whole list.
 		var reply []byte
 		if err := s.call("GET", "/../users/me/videos?isLive=false", "", &reply); err != nil {

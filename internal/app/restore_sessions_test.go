@@ -8,6 +8,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/event/talks"
+	"shoal/internal/testkit/assert"
 )
 
 // A backup is made during a Do not record talk, whose session may later record the next talk.
@@ -20,9 +21,7 @@ func TestRestoreErasesNoOpenSession(t *testing.T) {
 	})
 	must := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	c, program := catalog.New(db, db), talks.New(db, db)
 	must(c.CreateUser(ctx, catalog.NewUser{Name: "root", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}))

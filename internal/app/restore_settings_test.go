@@ -16,6 +16,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/foreign"
 )
@@ -27,14 +28,12 @@ func (c adminClient) uploadFile(name string, file []byte) string {
 	form := multipart.NewWriter(&body)
 	err := errors.Join(form.WriteField("name", name), form.WriteField("channelId", "1"), form.WriteField("privacy", "1"))
 	part, partErr := form.CreateFormFile("videofile", "file.mkv")
-	if err := errors.Join(err, partErr); err != nil {
-		c.Fatal(err)
-	}
+	assert.NoError(c, errors.Join(err, partErr))
 	_, _ = part.Write(file) // a buffer cannot fail
 	_ = form.Close()
 	c.upload("POST", "/videos/upload", form.FormDataContentType(), body.Bytes())
 	var list struct{ Data []struct{ UUID, Name string } }
-	c.await("the upload", func() error {
+	eventually.NoError(c, "the upload", func() error {
 		c.must("GET", "/../videos?sort=-createdAt", "", &list)
 		if len(list.Data) == 0 || list.Data[0].Name != name {
 			return errors.New("it is not published")
@@ -64,18 +63,15 @@ func TestDefaultBackupHasMusic(t *testing.T) {
 	included := map[string]int{}
 	for _, query := range []string{"?noMusic=true", "", "?recordings=true"} {
 		summary, err := backup.Check(t.Context(), strings.NewReader(c.read("/backup"+query)))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		included[query] = summary.Included
 	}
 	if included["?noMusic=true"] != 0 || included[""] == 0 || included[""] >= included["?recordings=true"] {
 		t.Errorf("files in the backups: %v", included)
 	}
 	cfg := apptest.Config(t)
-	if _, err := app.Restore(t.Context(), cfg, "test", strings.NewReader(c.read("/backup"))); err != nil {
-		t.Fatal(err)
-	}
+	_, err := app.Restore(t.Context(), cfg, "test", strings.NewReader(c.read("/backup")))
+	assert.NoError(t, err)
 	if restored := logInAsRoot(t, apptest.Start(t, cfg)); restored.download(song) != c.download(song) {
 		t.Error("the restored music differs")
 	}
@@ -86,18 +82,15 @@ func TestRestoreOnlyOffersNetworkSettings(t *testing.T) {
 	old := apptest.Config(t)
 	_, port, _ := net.SplitHostPort(foreign.FreeAddress(t))
 	settings := `{"settings":{"ports":{"icecast":` + port + `},"noFederation":true}}`
-	if err := damage.WriteFile(filepath.Join(old.Data, "network.json"), []byte(settings+"\n")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, damage.WriteFile(filepath.Join(old.Data, "network.json"), []byte(settings+"\n")))
 	n, c := startOldMill(t, old)
 	c.must("PUT", "/network/internet", `{"name":"mill.example","updateUrl":"https://dns.example/?ip={ip}"}`, nil)
 	file := c.read("/backup")
 	n.Stop()
 
 	cfg := apptest.Config(t)
-	if _, err := app.Restore(t.Context(), cfg, "test", strings.NewReader(file)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := app.Restore(t.Context(), cfg, "test", strings.NewReader(file))
+	assert.NoError(t, err)
 	n = apptest.Start(t, cfg)
 	c = logInAsRoot(t, n)
 	var network netconfig.State

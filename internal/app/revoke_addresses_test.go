@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 )
 
 // newAdmin creates an administrator, and returns their client and the user's path.
@@ -99,14 +100,14 @@ func (n *rolloutNode) broadcastOnce(room string) {
 	n.expect("200", "GET", shoalAPI+"/studio/"+room, "", &studio)
 	n.expect("204", "PUT", "/api/v1/videos/live/"+room, `{"saveReplay":true,"replaySettings":{"privacy":1}}`, nil)
 	clip, err := encoder.Demo()
-	n.must(err)
+	assert.NoError(n.t, err)
 	p := encoder.Publisher{URL: "rtmp://" + n.node.Addr("rtmp").String() + "/live/" + studio.StreamKey, Source: clip.Loop()}
 	var publishing sync.WaitGroup
 	n.t.Cleanup(publishing.Wait)
 	publishing.Go(func() { _ = p.Run(n.t.Context()) })
-	n.await("a segment", func() error { return n.curl("#EXTINF", "/static/streaming-playlists/hls/"+room+"/main.m3u8") })
+	eventually.NoError(n.t, "a segment", func() error { return n.curl("#EXTINF", "/static/streaming-playlists/hls/"+room+"/main.m3u8") })
 	n.expect("204", "POST", shoalAPI+"/control/"+n.readLinks(room).control+"/end", "", nil)
-	n.await("the replay", func() error { return n.curl(`"isLive":false`, "/api/v1/videos/"+room) })
+	eventually.NoError(n.t, "the replay", func() error { return n.curl(`"isLive":false`, "/api/v1/videos/"+room) })
 }
 
 // TestMoveWithoutQuorum moves videos on a board whose public server is unreachable. A move that must
@@ -135,7 +136,7 @@ func TestMoveWithoutQuorum(t *testing.T) {
 	owner.expect("200", "POST", "/api/v1/videos/live", `{"name":"No links","channelId":1,"privacy":1}`, &plain)
 
 	cloud.stop()
-	hall.await("the outage", func() error {
+	eventually.NoError(hall.t, "the outage", func() error {
 		var session struct{ NoQuorum bool }
 		owner.expect("200", "GET", shoalAPI+"/session", "", &session)
 		if !session.NoQuorum {
@@ -147,7 +148,7 @@ func TestMoveWithoutQuorum(t *testing.T) {
 	for _, video := range []string{room, replay} {
 		owner.expect("503 unavailable", "PUT", "/api/v1/videos/"+video, move, nil)
 		owner.expect("204", "PUT", "/api/v1/videos/"+video, `{"privacy":3}`, nil)
-		hall.must(hall.curl("status=401", "/api/v1/videos/"+video))
+		assert.NoError(hall.t, hall.curl("status=401", "/api/v1/videos/"+video))
 	}
 	owner.checkLinks("links after the refusals", oldLinks, "200 200 200 200")
 	if owner.isTargetPaused(room) {

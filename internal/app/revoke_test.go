@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 	"shoal/relay/volunteer/link"
 )
 
@@ -16,8 +17,8 @@ import (
 func (n *rolloutNode) replaceSecrets(req control.RevokeRequest) (checklist []string) {
 	client := control.Dial(n.cfg.Data)
 	result, err := client.Revoke(n.t.Context(), req)
-	n.must(err)
-	n.await("the revocation is complete", func() error {
+	assert.NoError(n.t, err)
+	eventually.NoError(n.t, "the revocation is complete", func() error {
 		status, err := client.Status(n.t.Context(), false)
 		if status.Error != "" {
 			return errors.New(status.Error)
@@ -35,7 +36,7 @@ func (n *rolloutNode) inviteRelay() string {
 	var reply struct{ Invitation string }
 	n.expect("201", "POST", "/api/v1/shoal/relays", `{"name":"Library"}`, &reply)
 	invitation, err := link.ParseInvitation(reply.Invitation)
-	n.must(err)
+	assert.NoError(n.t, err)
 	return invitation.Cluster
 }
 

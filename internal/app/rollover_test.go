@@ -23,6 +23,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -48,10 +49,10 @@ func startStation(t *testing.T, minutes int, maxBytes int64) *station {
 	s.start()
 	s.id = s.cfg.Lives[0].ID()
 	settings, err := s.Catalog.Settings(t.Context())
-	s.must(err)
+	assert.NoError(s, err)
 	settings.Replays.MaxBytes = maxBytes
-	s.must(s.Catalog.UpdateSettings(t.Context(), settings))
-	s.must(s.Settings.Set(t.Context(), s.id, "rollover", map[string]int{"minutes": minutes}, true))
+	assert.NoError(s, s.Catalog.UpdateSettings(t.Context(), settings))
+	assert.NoError(s, s.Settings.Set(t.Context(), s.id, "rollover", map[string]int{"minutes": minutes}, true))
 	s.connect()
 	return s
 }
@@ -59,13 +60,6 @@ func startStation(t *testing.T, minutes int, maxBytes int64) *station {
 func (s *station) start() {
 	s.node = apptest.Start(s.T, s.cfg)
 	s.RecordingParts = s.node.RecordingParts()
-}
-
-func (s *station) must(err error) {
-	s.Helper()
-	if err != nil {
-		s.Fatal(err)
-	}
 }
 
 func (s *station) await(what string, holds func() bool) {
@@ -79,10 +73,10 @@ func (s *station) await(what string, holds func() bool) {
 
 func (s *station) connect() {
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
-	s.must(err)
+	assert.NoError(s, err)
 	s.session, err = s.Publish(s.Context(), broadcast.Request{Key: "secret", Protocol: "test"})
-	s.must(err)
-	s.must(s.session.Packet(ingest.Packet{Kind: media.Audio, Codec: aac, Timescale: stationRate, DTS: s.frames * stationFrame, Arrival: time.Now()}))
+	assert.NoError(s, err)
+	assert.NoError(s, s.session.Packet(ingest.Packet{Kind: media.Audio, Codec: aac, Timescale: stationRate, DTS: s.frames * stationFrame, Arrival: time.Now()}))
 	s.session.Announce(ingest.Announcement{Audio: true})
 }
 
@@ -98,7 +92,8 @@ func (s *station) send(d time.Duration) {
 		frame := make([]byte, stationFrameSize)
 		binary.BigEndian.PutUint64(frame[1:], uint64(s.frames))
 		at := s.frames * stationFrame
-		s.must(s.session.Packet(ingest.Packet{Kind: media.Audio, Timescale: stationRate, DTS: at, PTS: at, Data: frame, Arrival: now}))
+		assert.NoError(s,
+			s.session.Packet(ingest.Packet{Kind: media.Audio, Timescale: stationRate, DTS: at, PTS: at, Data: frame, Arrival: now}))
 		s.frames++
 	}
 	_, position, _ := s.Lives.Seen(s.id)
@@ -135,14 +130,14 @@ func (s *station) slowDownFor(session string, length time.Duration) {
 func (s *station) check(session string, next int64) int64 {
 	s.Helper()
 	for f, err := range s.Copies.Fragments(s.Context(), session, media.Main) {
-		s.must(err)
+		assert.NoError(s, err)
 		// Parsing every segment would take longer than recording it.
 		if testenv.Soak() && f.Number%100 != 0 && !f.StartsRun {
 			next += int64((f.Duration*stationRate/stationFrame + time.Second/2) / time.Second)
 			continue
 		}
 		var parts fmp4.Parts
-		s.must(parts.Unmarshal(f.Data))
+		assert.NoError(s, parts.Unmarshal(f.Data))
 		for _, p := range parts {
 			for _, sample := range p.Tracks[0].Samples {
 				if got := int64(binary.BigEndian.Uint64(sample.Payload[1:])); got != next {
@@ -167,7 +162,7 @@ func (s *station) diskUsage() (sum int64) {
 func (s *station) get(file string) string {
 	s.Helper()
 	res, err := http.Get(s.node.URL + "/static/streaming-playlists/hls/" + string(s.id) + "/" + file)
-	s.must(err)
+	assert.NoError(s, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK {
@@ -203,7 +198,7 @@ func TestContinuousRadio(t *testing.T) {
 		s.slowDownFor(session, length)
 		if now := s.status().Session; now != session {
 			rec, err := s.Catalog.Recording(t.Context(), session)
-			s.must(err)
+			assert.NoError(s, err)
 			if rec.Duration < length || rec.Duration > length+2*step {
 				t.Errorf("replay %d lasts %v, want %v", replays, rec.Duration, length)
 			}
@@ -232,7 +227,7 @@ func TestContinuousRadio(t *testing.T) {
 		t.Errorf("recorded %d of %d frames", next, s.frames)
 	}
 	stored, _, err := s.Catalog.ReplayUsage(t.Context())
-	s.must(err)
+	assert.NoError(s, err)
 	// Room is made for 9/8 of the previous replay. One step exceeds that margin in the short form,
 	// where only the room after each rollover is checked.
 	withinMargin := 2*step < length/8
@@ -271,12 +266,12 @@ func TestInterruptedRollover(t *testing.T) {
 	s.session.Close(broadcast.Lost)
 	s.node.Stop()
 	head, err := s.Store.Recording(session)
-	s.must(err)
+	assert.NoError(s, err)
 	tail, err := s.Store.Recording(broadcast.NextSession(session))
-	s.must(err)
-	s.must(os.CopyFS(tail, os.DirFS(head)))
+	assert.NoError(s, err)
+	assert.NoError(s, os.CopyFS(tail, os.DirFS(head)))
 	_, err = recording.Truncate(head, 5)
-	s.must(err)
+	assert.NoError(s, err)
 
 	s.start()
 	s.connect()

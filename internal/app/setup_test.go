@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 )
 
 // slowMigration is a log handler that delays the state machine when it begins a migration.
@@ -33,9 +34,7 @@ func TestSlowFirstStart(t *testing.T) {
 			Log:        slog.New(slowMigration{slog.DiscardHandler}),
 			OnProgress: func(activity string) { reports = append(reports, activity) },
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		n.Close()
 		if len(reports) < 10 || !slices.Contains(reports, "migrating the database") {
 			t.Errorf("progress reports: %q", reports)

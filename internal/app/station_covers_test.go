@@ -15,15 +15,16 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func (r *radio) setPrivateCover(video string) {
 	var body bytes.Buffer
 	form := multipart.NewWriter(&body)
 	file, err := form.CreateFormFile("previewfile", "cover.jpg")
-	r.must(err)
-	r.must(jpeg.Encode(file, image.NewGray(image.Rect(0, 0, 200, 200)), nil))
-	r.must(errors.Join(form.WriteField("privacy", "3"), form.Close()))
+	assert.NoError(r, err)
+	assert.NoError(r, jpeg.Encode(file, image.NewGray(image.Rect(0, 0, 200, 200)), nil))
+	assert.NoError(r, errors.Join(form.WriteField("privacy", "3"), form.Close()))
 	if w := r.request("PUT", "/api/v1/videos/"+video, form.FormDataContentType(), body.String()); w.Code != http.StatusNoContent {
 		r.Fatalf("set cover: %d %s", w.Code, w.Body)
 	}

@@ -33,6 +33,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -62,13 +63,6 @@ func runRadio(t *testing.T, test func(*testing.T, *radio)) {
 	synctest.Test(t, func(t *testing.T) { test(t, &radio{T: t, cfg: apptest.Config(t), ffmpeg: ffmpeg}) })
 }
 
-func (r *radio) must(err error) {
-	r.Helper()
-	if err != nil {
-		r.Fatal(err)
-	}
-}
-
 func (r *radio) now() time.Time { return time.Now().Add(time.Duration(r.offset.Load())) }
 
 // skipTo sets the wall clock forward.
@@ -79,11 +73,11 @@ func (r *radio) start() {
 	log := slog.New(slog.NewTextHandler(r.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	isCorrect := func() bool { return !r.noTimeServer.Load() }
 	r.node, err = app.New(r.Context(), r.cfg, app.Options{Version: "test", Log: log, Now: r.now, IsClockCorrect: isCorrect})
-	r.must(err)
+	assert.NoError(r, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done, node := make(chan error), r.node
 	go func() { done <- node.RunWithoutSockets(ctx) }()
-	r.stop = sync.OnceFunc(func() { cancel(); r.must(<-done) })
+	r.stop = sync.OnceFunc(func() { cancel(); assert.NoError(r, <-done) })
 	r.Cleanup(r.stop)
 }
 
@@ -91,7 +85,7 @@ func (r *radio) start() {
 func (r *radio) powerCut(length time.Duration) {
 	synctest.Wait()
 	data := r.TempDir()
-	r.must(os.CopyFS(data, os.DirFS(r.cfg.Data)))
+	assert.NoError(r, os.CopyFS(data, os.DirFS(r.cfg.Data)))
 	r.stop()
 	r.cfg = apptest.Config(r.T, "--data", data)
 	r.skipTo(r.now().Add(length))
@@ -135,7 +129,7 @@ func (r *radio) call(method, path, body string, reply any) string {
 		r.Fatalf("%s %s: %d %s", method, path, w.Code, w.Body)
 	}
 	if reply != nil {
-		r.must(json.Unmarshal(w.Body.Bytes(), reply))
+		assert.NoError(r, json.Unmarshal(w.Body.Bytes(), reply))
 	}
 	return w.Body.String()
 }
@@ -153,7 +147,7 @@ func (r *radio) newStream(name string, permanent bool) (uuid, key string) {
 	var created struct{ Video struct{ UUID string } }
 	r.call("POST", "/api/v1/videos/live", fmt.Sprintf(`{"name": %q, "channelId": 1, "privacy": 1, "permanentLive": %v, "saveReplay": true}`, name, permanent), &created)
 	v, err := r.node.RecordingParts().Catalog.Video(r.Context(), created.Video.UUID)
-	r.must(err)
+	assert.NoError(r, err)
 	return v.UUID, v.Live.Key
 }
 
@@ -193,11 +187,11 @@ func (r *radio) connect(password string, aac bool) *radioSource {
 		s.frame, s.rate, s.samples = make([]byte, 104), 48000, 1024
 		c, err = codec.ParseAAC([]byte{0x11, 0x90})
 	}
-	r.must(err)
+	assert.NoError(r, err)
 	s.Session, err = r.node.RecordingParts().Publish(r.Context(), broadcast.Request{Key: password, Protocol: "test"})
-	r.must(err)
+	assert.NoError(r, err)
 	s.Announce(ingest.Announcement{Audio: true})
-	r.must(s.Packet(ingest.Packet{Kind: media.Audio, Codec: c, Timescale: uint32(s.rate), Arrival: time.Now()}))
+	assert.NoError(r, s.Packet(ingest.Packet{Kind: media.Audio, Codec: c, Timescale: uint32(s.rate), Arrival: time.Now()}))
 	return s
 }
 
@@ -221,9 +215,9 @@ func (r *radio) connectAAC(password string, length time.Duration) *radioSource {
 	defer r.Setenv("PATH", os.Getenv("PATH"))
 	r.Setenv("PATH", filepath.Dir(r.ffmpeg))
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
-	r.must(err)
+	assert.NoError(r, err)
 	frame, err := mpeg4audio.ADTSPackets{{Type: mpeg4audio.ObjectTypeAACLC, SampleRate: 48000, ChannelConfig: 2, AU: aac.Silence()}}.Marshal()
-	r.must(err)
+	assert.NoError(r, err)
 	held, l := &heldSession{closed: make(chan struct{})}, make(pipeListener, 1)
 	client, server := net.Pipe()
 	l <- server
@@ -238,12 +232,12 @@ func (r *radio) connectAAC(password string, length time.Duration) *radioSource {
 	running.Go(func() { _, _ = io.Copy(io.Discard, client) })
 	_, err = fmt.Fprintf(client, "PUT /harbor HTTP/1.1\r\nAuthorization: Basic %s\r\n\r\n%s",
 		base64.StdEncoding.EncodeToString([]byte("source:"+password)), bytes.Repeat(frame, int(length.Seconds()*48000/1024)))
-	r.must(errors.Join(err, client.Close()))
+	assert.NoError(r, errors.Join(err, client.Close()))
 	<-held.closed
 	stop()
 	running.Wait()
 
-	r.must(held.Session.Packet(held.packets[0])) // the codec
+	assert.NoError(r, held.Session.Packet(held.packets[0])) // the codec
 	h, _ := mpegaudio.ParseHeader(held.packets[1].Data)
 	return &radioSource{Session: held.Session, radio: r, password: password, converted: held.packets[1:], rate: int64(h.SampleRate), samples: int64(h.Samples)}
 }
@@ -262,7 +256,7 @@ func (l pipeListener) Accept() (net.Conn, error) {
 
 // play announces a title and sends it in real time.
 func (s *radioSource) play(title string, length time.Duration) {
-	s.radio.must(s.radio.node.SetTitle(s.radio.Context(), s.password, title))
+	assert.NoError(s.radio, s.radio.node.SetTitle(s.radio.Context(), s.password, title))
 	s.send(title, length, 1)
 }
 
@@ -277,7 +271,7 @@ func (s *radioSource) send(title string, length, pace time.Duration) {
 				frame, s.converted = s.converted[0].Data, s.converted[1:]
 			}
 			copy(frame[40:], "<<"+title+">>")
-			s.radio.must(s.Packet(ingest.Packet{Kind: media.Audio, Timescale: uint32(s.rate), DTS: s.ticks, PTS: s.ticks, Data: frame, Arrival: time.Now()}))
+			assert.NoError(s.radio, s.Packet(ingest.Packet{Kind: media.Audio, Timescale: uint32(s.rate), DTS: s.ticks, PTS: s.ticks, Data: frame, Arrival: time.Now()}))
 			s.ticks += s.samples
 		}
 	}
@@ -335,14 +329,14 @@ func (r *radio) listen(path string) (connected func() bool) {
 func (r *radio) damage(video string) {
 	parts := r.node.RecordingParts()
 	v, err := parts.Catalog.Video(r.Context(), video)
-	r.must(err)
+	assert.NoError(r, err)
 	dir, err := parts.Store.Recording(v.Recordings[0].Session)
-	r.must(err)
+	assert.NoError(r, err)
 	files, _ := filepath.Glob(filepath.Join(dir, "*.mp4"))
 	for _, name := range files {
 		file, err := os.ReadFile(name)
-		r.must(err)
+		assert.NoError(r, err)
 		clear(file[bytes.Index(file, []byte("moof"))-4:])
-		r.must(os.WriteFile(name, file, 0o600))
+		assert.NoError(r, os.WriteFile(name, file, 0o600))
 	}
 }

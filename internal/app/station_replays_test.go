@@ -16,6 +16,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // TestStationPublishesOnlyShows starts with a station from an earlier release, which publishes its music.
@@ -35,7 +36,8 @@ func TestStationPublishesOnlyShows(t *testing.T) {
 		}
 		r.refuses("POST", api+"/music-replays/withdraw", "", "not a radio station")
 		expect("PUT", "/station", `{}`, `"publish":"shows"`)
-		r.must(r.node.RecordingParts().Settings.Set(t.Context(), media.LiveID(stream), "station", map[string]string{"codec": "mp3"}, true))
+		assert.NoError(r,
+			r.node.RecordingParts().Settings.Set(t.Context(), media.LiveID(stream), "station", map[string]string{"codec": "mp3"}, true))
 		expect("PUT", "/station", `{"name": "harbor"}`, `{"name":"harbor","codec":"mp3"}`)
 
 		var anna struct{ Password string }
@@ -146,7 +148,7 @@ func TestEpisodesHoldNoMusic(t *testing.T) {
 				} `xml:"enclosure"`
 			} `xml:"channel>item"`
 		}
-		r.must(xml.Unmarshal([]byte(r.call("GET", podcastFeed, "", nil)), &feed))
+		assert.NoError(r, xml.Unmarshal([]byte(r.call("GET", podcastFeed, "", nil)), &feed))
 		var episodes []string
 		var titles [][]string
 		for _, item := range slices.Backward(feed.Items) {
@@ -186,11 +188,11 @@ func TestLateMusicStaysOutOfEpisode(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		synctest.Wait()
 		other := t.TempDir()
-		r.must(os.CopyFS(other, os.DirFS(r.cfg.Data)))
+		assert.NoError(r, os.CopyFS(other, os.DirFS(r.cfg.Data)))
 		music, _ := r.node.RecordingParts().Lives.Get(media.LiveID(h.uuid))
 		files := func(session string) string {
 			dir, err := r.node.RecordingParts().Store.Recording(session)
-			r.must(err)
+			assert.NoError(r, err)
 			return dir
 		}
 		cutOff := files(music.Session)
@@ -207,8 +209,8 @@ func TestLateMusicStaysOutOfEpisode(t *testing.T) {
 		time.Sleep(125 * time.Second) // the episode waits for her to return
 		dir, episode := files(music.Session), broadcast.NextSession(music.Session)
 		r.stop()
-		r.must(os.RemoveAll(dir))
-		r.must(os.Rename(cutOff, dir))
+		assert.NoError(r, os.RemoveAll(dir))
+		assert.NoError(r, os.Rename(cutOff, dir))
 		expect := func(want catalog.Privacy) {
 			t.Helper()
 			r.start()
@@ -222,7 +224,7 @@ func TestLateMusicStaysOutOfEpisode(t *testing.T) {
 
 		// If music does get into the episode, it is withdrawn.
 		_ = os.Remove(filepath.Join(dir, recording.HashCacheFile))
-		r.must(os.CopyFS(filepath.Join(filepath.Dir(dir), episode), os.DirFS(dir)))
+		assert.NoError(r, os.CopyFS(filepath.Join(filepath.Dir(dir), episode), os.DirFS(dir)))
 		expect(catalog.Private)
 	})
 }

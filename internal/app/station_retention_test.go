@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 func TestStorageLimitDeletesMusicBeforeEpisodes(t *testing.T) {
@@ -28,9 +29,9 @@ func TestStorageLimitDeletesMusicBeforeEpisodes(t *testing.T) {
 		videos := r.node.RecordingParts().Catalog
 		setLimit := func(bytes int64) {
 			settings, err := videos.Settings(t.Context())
-			r.must(err)
+			assert.NoError(r, err)
 			settings.Replays.MaxBytes = bytes
-			r.must(videos.UpdateSettings(t.Context(), settings))
+			assert.NoError(r, videos.UpdateSettings(t.Context(), settings))
 			time.Sleep(70 * time.Second)
 		}
 		expect := func(wantMusic, wantAlert bool) {
@@ -53,7 +54,7 @@ func TestStorageLimitDeletesMusicBeforeEpisodes(t *testing.T) {
 
 		// Everything but the last minute of music fits, which is newer than the episode.
 		used, replays, err := videos.ReplayUsage(t.Context())
-		r.must(err)
+		assert.NoError(r, err)
 		setLimit(used - replays[len(replays)-1].Recordings[0].Bytes/2)
 		expect(false, false)
 

@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 const podcastFeed = "/feeds/podcast/videos.xml?videoChannelId=1"
@@ -24,7 +25,7 @@ const podcastFeed = "/feeds/podcast/videos.xml?videoChannelId=1"
 func TestStationWeek(t *testing.T) {
 	runRadio(t, func(t *testing.T, r *radio) {
 		berlin, err := time.LoadLocation("Europe/Berlin")
-		r.must(err)
+		assert.NoError(r, err)
 		const monday, tuesday, wednesday, thursday, friday, saturday, sunday = 22, 23, 24, 25, 26, 27, 28
 		at := func(day, hour int) time.Time { return time.Date(2027, time.March, day, hour, 0, 0, 0, berlin) }
 		// reach arrives at a time as if the clock had run all along.
@@ -88,7 +89,7 @@ func TestStationWeek(t *testing.T) {
 
 		for _, day := range []int{monday, tuesday, wednesday} {
 			reach(at(day, 18))
-			r.must(r.node.SetTitle(t.Context(), anna.Password, "only cued"))
+			assert.NoError(r, r.node.SetTitle(t.Context(), anna.Password, "only cued"))
 			source := r.connect(anna.Password, false)
 			time.Sleep(900 * time.Millisecond) // her encoder is slow to start
 			source.play(fmt.Sprint("Anna ", day), 35*time.Second)
@@ -130,7 +131,7 @@ func TestStationWeek(t *testing.T) {
 			}
 		}
 		lost, err := r.node.RecordingParts().Catalog.Video(t.Context(), dayTracks[1])
-		r.must(errors.Join(err, r.node.RecordingParts().Store.EraseRecording(lost.Recordings[0].Session)))
+		assert.NoError(r, errors.Join(err, r.node.RecordingParts().Store.EraseRecording(lost.Recordings[0].Session)))
 		reach(at(thursday, 12))
 		time.Sleep(time.Minute)
 		problem(`"Day 2" cannot be read and was skipped`)
@@ -234,7 +235,7 @@ func TestFallbackOmitsSplitParts(t *testing.T) {
 func (r *radio) checkLog(api string, heard []string) {
 	export := func(query string) [][]string {
 		rows, err := csv.NewReader(strings.NewReader(r.call("GET", api+"/plays.csv"+query, "", nil))).ReadAll()
-		r.must(err)
+		assert.NoError(r, err)
 		return rows[1:]
 	}
 	var logged []string
@@ -269,7 +270,7 @@ func (r *radio) checkEpisodes(want map[string][]string) {
 			} `xml:"enclosure"`
 		} `xml:"channel>item"`
 	}
-	r.must(xml.Unmarshal([]byte(r.call("GET", podcastFeed, "", nil)), &feed))
+	assert.NoError(r, xml.Unmarshal([]byte(r.call("GET", podcastFeed, "", nil)), &feed))
 	for _, item := range feed.Items {
 		titles, ok := want[item.Title]
 		if delete(want, item.Title); !ok {
@@ -279,9 +280,9 @@ func (r *radio) checkEpisodes(want map[string][]string) {
 			continue
 		}
 		enclosure, err := url.Parse(item.Enclosure.URL)
-		r.must(err)
+		assert.NoError(r, err)
 		v, err := r.node.RecordingParts().Catalog.Video(r.Context(), item.Link[strings.LastIndex(item.Link, "/")+1:])
-		r.must(err)
+		assert.NoError(r, err)
 		var chapters []string
 		for _, c := range v.Chapters() {
 			chapters = append(chapters, c.Title)

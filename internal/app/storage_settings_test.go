@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -29,9 +30,7 @@ func TestRestoreFromBucketSetInBrowser(t *testing.T) {
 	newCard.restart("POST", newCard.restorePath(), "")
 	wantOldMill(t, newCard.url)
 
-	if err := os.RemoveAll(filepath.Join(cfg.Data, "recordings", ".backups")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(filepath.Join(cfg.Data, "recordings", ".backups")))
 	damaged, _ := startDamaged(t, cfg)
 	damaged.unlock(apptest.RootPassword)
 	damaged.restart("POST", damaged.restorePath(), "")

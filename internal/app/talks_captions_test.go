@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // captionedRoom is a talkRoom with a caption link.
@@ -18,7 +19,7 @@ type captionedRoom struct{ *talkRoom }
 func newCaptionedRoom(node *radio) captionedRoom {
 	r := newTalkRoom(node)
 	link := map[string]string{"language": "en", "key": r.uuid + "_key"}
-	r.must(r.node.RecordingParts().Settings.Set(r.Context(), media.LiveID(r.uuid), "captions", link, true))
+	assert.NoError(r, r.node.RecordingParts().Settings.Set(r.Context(), media.LiveID(r.uuid), "captions", link, true))
 	return captionedRoom{r}
 }
 
@@ -168,7 +169,7 @@ func TestCaptionsWaitForQuota(t *testing.T) {
 		r := newCaptionedRoom(node)
 		videos := r.node.RecordingParts().Catalog
 		for i := range 8 {
-			r.must(videos.PutCaption(t.Context(), r.uuid, fmt.Sprint("x-", i), make([]byte, catalog.MaxCaptionBytes)))
+			assert.NoError(r, videos.PutCaption(t.Context(), r.uuid, fmt.Sprint("x-", i), make([]byte, catalog.MaxCaptionBytes)))
 		}
 		r.say("doors", 3)
 		r.press("one")
@@ -181,7 +182,7 @@ func TestCaptionsWaitForQuota(t *testing.T) {
 		if got := r.lastTrack("en"); !strings.Contains(got, "not found") {
 			t.Fatalf("over the quota: %s", got)
 		}
-		r.must(videos.DropCaption(t.Context(), r.uuid, "x-0"))
+		assert.NoError(r, videos.DropCaption(t.Context(), r.uuid, "x-0"))
 		time.Sleep(time.Hour + time.Minute)
 		if en, fr := r.lastTrack("en"), r.lastTrack("fr"); !strings.Contains(en, "Hello") || !strings.Contains(fr, "Bonjour") {
 			t.Errorf("an hour after making room: %s and %s", en, fr)

@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestHeldTalkAfterRestart restarts a node that has noted an unrecorded talk, but could not store its
@@ -35,7 +37,7 @@ func TestHeldTalkAfterRestart(t *testing.T) {
 				r.press("one")
 				r.say("doors", 4)
 				r.say("one", 10)
-				r.must(os.WriteFile(filepath.Join(r.cfg.Data, "unrecorded-talk."+r.uuid), []byte(tt.file), 0o600))
+				assert.NoError(r, os.WriteFile(filepath.Join(r.cfg.Data, "unrecorded-talk."+r.uuid), []byte(tt.file), 0o600))
 				r.powerCut(time.Second)
 				r.source = r.connect(r.key, true)
 				r.say("secret", 10)

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 )
 
 // releaseHeld gives the node time to release its held recordings, and to recover them.
@@ -26,10 +27,10 @@ func (r *talkRoom) releaseHeld() {
 // session has the talk "secret".
 func (r *talkRoom) upgradeWithHold(latest string) {
 	open, err := r.node.RecordingParts().Catalog.OpenSessions(r.Context())
-	r.must(err)
+	assert.NoError(r, err)
 	file := fmt.Appendf(nil, `{"holds":{%q:{"stream":1,"unrecorded":["secret"],"latest":%q,"sessions":[%q]}},"rescues":null}`,
 		r.uuid, latest, open[0].UUID)
-	r.must(damage.WriteFile(filepath.Join(r.cfg.Data, "postponed-talks.json"), file))
+	assert.NoError(r, damage.WriteFile(filepath.Join(r.cfg.Data, "postponed-talks.json"), file))
 	r.powerCut(time.Second)
 	left, _ := filepath.Glob(filepath.Join(r.cfg.Data, "postponed-talks.json*"))
 	if len(left) > 0 {
@@ -82,7 +83,7 @@ func TestPostponedTalksDamaged(t *testing.T) {
 		r := newTalkRoom(node)
 		r.stop()
 		for _, suffix := range []string{"", damage.SpareSuffix} {
-			r.must(os.WriteFile(filepath.Join(r.cfg.Data, "postponed-talks.json"+suffix), make([]byte, 512), 0o600))
+			assert.NoError(r, os.WriteFile(filepath.Join(r.cfg.Data, "postponed-talks.json"+suffix), make([]byte, 512), 0o600))
 		}
 		n, err := app.New(t.Context(), r.cfg, app.Options{Version: "test", Log: slog.New(slog.DiscardHandler)})
 		if err == nil {

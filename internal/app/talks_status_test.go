@@ -8,12 +8,13 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 func newMonitoredRoom(node *radio) *talkRoom {
 	r, done := newTalkRoom(node), make(chan error)
 	go func() { done <- r.node.RunMonitors(r.Context()) }()
-	r.Cleanup(func() { r.must(<-done) })
+	r.Cleanup(func() { assert.NoError(r, <-done) })
 	return r
 }
 
@@ -129,9 +130,9 @@ func TestRetentionRaisesNoAlert(t *testing.T) {
 				r.expect("private[doors]")
 				videos := r.node.RecordingParts().Catalog
 				settings, err := videos.Settings(t.Context())
-				r.must(err)
+				assert.NoError(r, err)
 				limit(&settings.Replays)
-				r.must(videos.UpdateSettings(t.Context(), settings))
+				assert.NoError(r, videos.UpdateSettings(t.Context(), settings))
 				time.Sleep(4 * time.Minute)
 				r.expect("")
 				if got := r.call("GET", "/api/v1/shoal/problems", "", nil); strings.Contains(got, r.uuid) {
@@ -151,9 +152,9 @@ func TestDeletedReplayRaisesNoAlert(t *testing.T) {
 		videos := r.node.RecordingParts().Catalog
 		fail := func(saved *catalog.Recording) *catalog.Video {
 			s, err := videos.BeginSession(t.Context(), catalog.NewSession{Video: r.uuid, At: r.now(), MaxLives: 1, MaxUser: 1})
-			r.must(err)
+			assert.NoError(r, err)
 			replay, err := videos.EndSession(t.Context(), catalog.EndSession{UUID: s.UUID, At: r.now(), Recording: saved, Error: "the recording failed"})
-			r.must(err)
+			assert.NoError(r, err)
 			return replay
 		}
 		expectAlert := func(want bool) {

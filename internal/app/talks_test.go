@@ -13,6 +13,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media/captions"
 	"shoal/internal/media/poster"
+	"shoal/internal/testkit/assert"
 )
 
 // talkRoom is a stream with a program. Each frame carries the name of what is being said.
@@ -171,15 +172,15 @@ func TestTalks(t *testing.T) {
 		}
 		for v, cues := range map[talkReplay]string{one: cue(5, "stays") + cue(one.Duration-3, "moves"), two: cue(1, "follows")} {
 			packed, err := captions.Compress([]byte("WEBVTT\n" + cues))
-			r.must(err)
-			r.must(parts.Catalog.PutCaption(t.Context(), v.UUID, "en", packed))
+			assert.NoError(r, err)
+			assert.NoError(r, parts.Catalog.PutCaption(t.Context(), v.UUID, "en", packed))
 		}
 		r.moveCut(two, -10)
 		all = r.expect("private[doors] Talk one[doors one] Talk two[one two] Talk three[three]")
 		gained := all[2].Duration - two.Duration
 		for v, want := range map[talkReplay][]float64{one: {5}, two: {gained - 3, gained + 1}} {
 			packed, err := parts.Catalog.Caption(t.Context(), v.UUID, "en")
-			r.must(err)
+			assert.NoError(r, err)
 			text, _ := captions.Decompress(packed)
 			if !slices.EqualFunc(regexp.MustCompile(`([\d.]+) -->`).FindAllSubmatch(text, -1), want, func(m [][]byte, want float64) bool {
 				got, _ := time.ParseDuration(string(m[1]) + "s")
@@ -280,7 +281,7 @@ func TestTalkStartsWithoutEncoder(t *testing.T) {
 		r.powerCut(time.Second)
 		r.press("secret")
 		frame, err := poster.Card("secret", "")
-		r.must(err)
+		assert.NoError(r, err)
 		w := r.request("PUT", "/api/v1/shoal/videos/"+r.uuid+"/poster?auto=true", "image/jpeg", string(frame.Preview))
 		if !strings.Contains(w.Body.String(), r.uuid+"-0.jpg") {
 			r.Errorf("a captured frame was not ignored: %s", w.Body)

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // anyKeyring returns a certificate that has signed no release.
@@ -61,9 +62,7 @@ func TestNightUpdateAvoidsBroadcasts(t *testing.T) {
 	}
 
 	// The stream with the calendar rehearses.
-	if err := (probe{use: stayOnAir(t, n.Addr("rtmp").String(), key)}).await(t.Context(), true); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, (probe{use: stayOnAir(t, n.Addr("rtmp").String(), key)}).await(t.Context(), true))
 	if mayInstallOn(6) {
 		t.Error("an update may interrupt a rehearsal")
 	}

@@ -75,7 +75,7 @@ func startNightCluster(t *testing.T) *nightCluster {
 
 func (c *nightCluster) save(setting, value string) {
 	c.Helper()
-	c.nodes[0].await("the setting "+setting, func() error {
+	eventually.NoError(c.nodes[0].t, "the setting "+setting, func() error {
 		if got := c.nodes[0].call(http.MethodPut, "/api/v1/shoal/settings/"+setting, value, nil); !strings.HasPrefix(got, "20") {
 			return errors.New(got)
 		}
@@ -113,7 +113,7 @@ func TestClusterUpdatesAtNight(t *testing.T) {
 	c := startNightCluster(t)
 	a, last := c.nodes[0], c.nodes[2]
 	for _, n := range c.nodes[1:] {
-		a.await("a vote", func() error { return control.Dial(a.cfg.Data).Promote(t.Context(), n.node.ClusterID()) })
+		eventually.NoError(a.t, "a vote", func() error { return control.Dial(a.cfg.Data).Promote(t.Context(), n.node.ClusterID()) })
 	}
 
 	// A stream on one board holds back all of them. The owner gets one email.
@@ -124,7 +124,7 @@ func TestClusterUpdatesAtNight(t *testing.T) {
 		n.awaitUpdates("streaming=true")
 	}
 	c.allowInstallation()
-	a.await("the email", func() error {
+	eventually.NoError(a.t, "the email", func() error {
 		if c.announcements() == 0 {
 			return errors.New("it has not arrived")
 		}

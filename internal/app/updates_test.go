@@ -23,7 +23,7 @@ import (
 	"shoal/internal/config"
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
-	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/updatetest"
 )
 
@@ -54,27 +54,13 @@ func startRolloutNode(t *testing.T, client *http.Client, name string, board *upd
 	return n
 }
 
-func (n *rolloutNode) must(err error) {
-	n.t.Helper()
-	if err != nil {
-		n.t.Fatal(err)
-	}
-}
-
-func (n *rolloutNode) await(what string, check func() error) {
-	n.t.Helper()
-	ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
-	defer cancel()
-	n.must(node.Await(ctx, what, check))
-}
-
 func (n *rolloutNode) start() {
 	log := slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("test_node", n.cfg.Cluster.Name)
 	o := n.options
 	o.Version, o.Log, o.Now = "test", log, n.clock.now
 	o.IsClockCorrect = func() bool { return true }
 	started, err := app.New(n.t.Context(), n.cfg, o)
-	n.must(err)
+	assert.NoError(n.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- started.Run(ctx) }()
@@ -89,8 +75,8 @@ func (n *rolloutNode) start() {
 
 func (n *rolloutNode) join(founder *rolloutNode) {
 	token, err := control.Dial(founder.cfg.Data).Token(n.t.Context(), control.TokenRequest{})
-	n.must(err)
-	n.must(control.Dial(n.cfg.Data).Join(n.t.Context(), control.JoinRequest{Token: token.Token, Addresses: token.Addresses}))
+	assert.NoError(n.t, err)
+	assert.NoError(n.t, control.Dial(n.cfg.Data).Join(n.t.Context(), control.JoinRequest{Token: token.Token, Addresses: token.Addresses}))
 	n.stop()
 	n.start()
 }
@@ -148,7 +134,7 @@ func (n *rolloutNode) expect(want, method, path, body string, reply any) {
 // awaitUpdates waits until a summary of the admin page's data contains every part.
 func (n *rolloutNode) awaitUpdates(parts ...string) (u shape.Updates) {
 	n.t.Helper()
-	n.await(strings.Join(parts, " and "), func() error {
+	eventually.NoError(n.t, strings.Join(parts, " and "), func() error {
 		u = shape.Updates{}
 		summary := n.call(http.MethodGet, updatesAPI, "", &u)
 		summary += fmt.Sprintf(" streaming=%t", u.Streaming)
@@ -256,7 +242,7 @@ func TestRollout(t *testing.T) {
 
 	// A stream on another node prevents the start, unless it is forced.
 	clip, err := encoder.Demo()
-	a.must(err)
+	assert.NoError(a.t, err)
 	ctx, stopEncoder := context.WithCancel(t.Context())
 	var publishing sync.WaitGroup
 	defer publishing.Wait()

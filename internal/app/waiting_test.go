@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 )
 
 // A standby with a damaged database waits until its voter returns, or until it is promoted.
@@ -23,7 +24,7 @@ func TestWaitingPage(t *testing.T) {
 			voter, standby := startRolloutNode(t, client, "voter", nil), startRolloutNode(t, client, "standby", nil)
 			standby.join(voter)
 			awaitStatus := func(path string, want int) {
-				standby.await(fmt.Sprint(path, " has status ", want), func() error {
+				eventually.NoError(standby.t, fmt.Sprint(path, " has status ", want), func() error {
 					res, err := client.Get(standby.url(path))
 					if err != nil {
 						return err
@@ -34,7 +35,7 @@ func TestWaitingPage(t *testing.T) {
 					return nil
 				})
 			}
-			standby.await("the peers are saved", func() error {
+			eventually.NoError(standby.t, "the peers are saved", func() error {
 				_, err := os.Stat(filepath.Join(standby.cfg.Data, "cluster", "peers.json"))
 				return err
 			})
@@ -42,7 +43,7 @@ func TestWaitingPage(t *testing.T) {
 				n.cfg.HTTP, n.cfg.Cluster.Listen = n.node.Addr("http").String(), n.node.Addr("cluster").String()
 				n.stop()
 			}
-			standby.must(os.WriteFile(filepath.Join(standby.cfg.Data, "cluster", "state.db"), []byte("damaged"), 0o600))
+			assert.NoError(standby.t, os.WriteFile(filepath.Join(standby.cfg.Data, "cluster", "state.db"), []byte("damaged"), 0o600))
 			var running sync.WaitGroup
 			t.Cleanup(running.Wait)
 			running.Go(func() {
@@ -59,7 +60,7 @@ func TestWaitingPage(t *testing.T) {
 				awaitStatus(path, http.StatusServiceUnavailable)
 			}
 			if promote {
-				standby.must(control.Dial(standby.cfg.Data).PromoteAlone(t.Context()))
+				assert.NoError(standby.t, control.Dial(standby.cfg.Data).PromoteAlone(t.Context()))
 			} else {
 				voter.start()
 			}

@@ -21,6 +21,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 	"shoal/internal/testkit/whepclient"
@@ -38,38 +39,22 @@ func startWHEP(t *testing.T, flags ...string) *whepNode {
 	return &whepNode{t, apptest.Start(t, cfg), "/whep/" + string(cfg.Lives[0].ID())}
 }
 
-func (n *whepNode) ok(err error) {
-	n.Helper()
-	if err != nil {
-		n.Fatal(err)
-	}
-}
-
-func (n *whepNode) await(what string, holds func() bool) {
-	n.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			n.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
-
 func (n *whepNode) request(method, path, contentType, body string) (int, string) {
 	req, err := http.NewRequestWithContext(n.Context(), method, n.node.URL+path, strings.NewReader(body))
-	n.ok(err)
+	assert.NoError(n, err)
 	req.Header.Set("Content-Type", contentType)
 	res, err := http.DefaultClient.Do(req)
-	n.ok(err)
+	assert.NoError(n, err)
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
-	n.ok(err)
+	assert.NoError(n, err)
 	return res.StatusCode, string(text)
 }
 
 // shows waits until a resource contains, or does not contain, a text.
 func (n *whepNode) shows(path, text string, want bool) {
 	n.Helper()
-	n.await(text+" in "+path, func() bool {
+	promptly.True(n, text+" in "+path, func() bool {
 		_, body := n.request(http.MethodGet, path, "", "")
 		return strings.Contains(body, text) == want
 	})
@@ -84,7 +69,7 @@ func (n *whepNode) publish(clip *encoder.Clip) (drop func()) {
 	if clip == nil {
 		var err error
 		clip, err = encoder.Demo()
-		n.ok(err)
+		assert.NoError(n, err)
 	}
 	ctx, cancel := context.WithCancel(n.Context())
 	p := encoder.Publisher{URL: "rtmp://" + n.node.Addr("rtmp").String() + "/live/secret", Source: clip.Loop(), Abort: true}
@@ -102,7 +87,7 @@ func (n *whepNode) publish(clip *encoder.Clip) (drop func()) {
 func (n *whepNode) dial(query string, o whepclient.Options) *whepclient.Client {
 	n.Helper()
 	c, err := whepclient.Dial(n.Context(), n.node.URL+n.path+query, o)
-	n.ok(err)
+	assert.NoError(n, err)
 	n.Cleanup(c.Close)
 	return c
 }
@@ -119,7 +104,7 @@ func (n *whepNode) refuses(status int, reason string) {
 func (n *whepNode) receives(t *whepclient.Track, packets int) {
 	n.Helper()
 	want := len(t.Packets()) + packets
-	n.await("packets", func() bool { return len(t.Packets()) >= want })
+	promptly.True(n, "packets", func() bool { return len(t.Packets()) >= want })
 }
 
 // awaitVideo waits for the first video packet. On failure, it logs how far the connection got.
@@ -131,7 +116,7 @@ func (n *whepNode) awaitVideo(c *whepclient.Client) {
 			n.Logf("connection states: %q", slices.Compact(states))
 		}
 	}()
-	n.await("video", func() bool {
+	promptly.True(n, "video", func() bool {
 		states = append(states, c.State())
 		return c.Video.Bytes.Load() > 0
 	})
@@ -153,7 +138,7 @@ func (n *whepNode) ffmpeg(input []byte, args string) []byte {
 func (n *whepNode) beepClip(options string) *encoder.Clip {
 	clip, err := encoder.LoadFLV(bytes.NewReader(clips.Encode(n, `-f lavfi -i testsrc2=s=160x96:r=25 `+
 		`-f lavfi -i aevalsrc=sin(6000*t)*lt(mod(t\,1)\,0.1)/2 -t 12 -c:v libx264 -preset ultrafast -g 25 -c:a aac -f flv `+options+" -")))
-	n.ok(err)
+	assert.NoError(n, err)
 	return clip
 }
 
@@ -166,9 +151,9 @@ func (n *whepNode) checkSync(c *whepclient.Client) {
 	audio = audio[len(audio)-packets:]
 	var ogg bytes.Buffer
 	w, err := oggwriter.NewWith(&ogg, 48000, 2)
-	n.ok(err)
+	assert.NoError(n, err)
 	for _, p := range audio {
-		n.ok(w.WriteRTP(p))
+		assert.NoError(n, w.WriteRTP(p))
 	}
 	pcm := n.ffmpeg(ogg.Bytes(), "-flags2 skip_manual -f ogg -i - -ac 1 -f s16le")
 	var beep time.Duration
@@ -225,8 +210,8 @@ func TestWHEPPlayback(t *testing.T) {
 	}
 
 	lost := video[len(video)-1]
-	n.ok(c.NACK(lost))
-	n.await("a retransmission", func() bool {
+	assert.NoError(n, c.NACK(lost))
+	promptly.True(n, "a retransmission", func() bool {
 		return slices.ContainsFunc(c.Video.Packets()[len(video):], func(p *rtp.Packet) bool {
 			return p.SequenceNumber == lost.SequenceNumber && p.Timestamp == lost.Timestamp && bytes.Equal(p.Payload, lost.Payload)
 		})
@@ -255,13 +240,13 @@ func TestWHEPPlayback(t *testing.T) {
 			t.Errorf("%s %s %.30q: status %d, want %d: %s", tc.method, tc.path, tc.body, status, tc.want, body)
 		}
 	}
-	n.await("the deleted session to close", c.Closed)
+	promptly.True(n, "the deleted session to close", c.Closed)
 	page.Close()
 	n.metric("shoal_whep_transcoders 0")
 	n.metric("shoal_whep_sessions 1")
 	n.metric("shoal_audience_viewers 1")
 	n.node.Stop()
-	n.await("the last session to close", silent.Closed)
+	promptly.True(n, "the last session to close", silent.Closed)
 }
 
 func TestWHEPBFrames(t *testing.T) {
@@ -273,7 +258,7 @@ func TestWHEPBFrames(t *testing.T) {
 	n.receives(&c.Video, 1)
 	drop()
 	drop = n.publish(reordered)
-	n.await("the session to close", c.Closed)
+	promptly.True(n, "the session to close", c.Closed)
 	n.refuses(http.StatusConflict, "B-frames")
 	drop()
 	n.publish(nil)
@@ -288,9 +273,9 @@ func TestWHEPWithoutFFmpeg(t *testing.T) {
 	n.refuses(http.StatusConflict, "install ffmpeg")
 	n.receives(&n.dial("", whepclient.Options{NoAudio: true}).Video, 1)
 
-	n.ok(os.Symlink(broken, filepath.Join(dir, "ffmpeg")))
+	assert.NoError(n, os.Symlink(broken, filepath.Join(dir, "ffmpeg")))
 	n.shows(stageAPI, n.path, true)
-	n.await("the session to close", n.dial("", whepclient.Options{}).Closed)
+	promptly.True(n, "the session to close", n.dial("", whepclient.Options{}).Closed)
 	n.refuses(http.StatusConflict, "install ffmpeg")
 }
 
@@ -304,7 +289,7 @@ func TestWHEPChurn(t *testing.T) {
 			var clients []*whepclient.Client
 			for i := range batch {
 				c, err := whepclient.Dial(t.Context(), n.node.URL+n.path, whepclient.Options{NoAudio: i > 0, Discard: true})
-				n.ok(err)
+				assert.NoError(n, err)
 				if i%5 == 4 {
 					n.request(http.MethodDelete, c.Location, "", "")
 					c.Close()
@@ -333,8 +318,8 @@ func TestWHEPChurn(t *testing.T) {
 	testenv.Program(t, "ffmpeg")
 	goroutines, before := runtime.NumGoroutine(), heap()
 	churn(testenv.Scale(20, 10_000))
-	n.await("goroutines to end", func() bool { return runtime.NumGoroutine() <= goroutines+2 })
+	promptly.True(n, "goroutines to end", func() bool { return runtime.NumGoroutine() <= goroutines+2 })
 	// One reading may catch a thumbnail being rendered. The stream's own buffer fills meanwhile.
-	n.await("memory to return to its baseline", func() bool { return heap() <= before+3<<20 })
+	promptly.True(n, "memory to return to its baseline", func() bool { return heap() <= before+3<<20 })
 	t.Logf("goroutines: %d, then %d; heap: %d KiB, then %d KiB", goroutines, runtime.NumGoroutine(), before>>10, heap()>>10)
 }

@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/catalog/grants"
 	"shoal/internal/sys/effect"
+	"shoal/internal/testkit/assert"
 )
 
 // grantCommands names, for each command that only revokes access, a kind of grant that it revokes.
@@ -85,8 +86,6 @@ func (n *Node) FreeReplay(ctx context.Context, video string) error {
 // RecordingOf returns the session of a replay.
 func (n *Node) RecordingOf(t *testing.T, video string) string {
 	v, err := n.catalog.Video(t.Context(), video)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return v.Recordings[0].Session
 }

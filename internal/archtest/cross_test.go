@@ -19,6 +19,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -64,9 +65,7 @@ func testBinary(t *testing.T, board string, run []string) {
 	})
 	t.Run("config check", func(t *testing.T) {
 		sample, err := filepath.Abs(filepath.Join(root, "deploy", "shoal.yaml"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if out, err := command("config", "check", "--data", t.TempDir(), "--config", sample).CombinedOutput(); err != nil {
 			t.Errorf("%v: %s", err, out)
 		}
@@ -84,9 +83,7 @@ func testBinary(t *testing.T, board string, run []string) {
 		}
 		var log bytes.Buffer
 		cmd.Stdout, cmd.Stderr = &log, &log
-		if err := cmd.Start(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, cmd.Start())
 		ended := make(chan error, 1)
 		go func() { ended <- cmd.Wait() }()
 
@@ -110,9 +107,7 @@ func testBinary(t *testing.T, board string, run []string) {
 			t.Errorf("%v: %s", err, out)
 		}
 		checkChaCha20(t, at)
-		if err := cmd.Process.Signal(syscall.SIGTERM); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, cmd.Process.Signal(syscall.SIGTERM))
 		if err := <-ended; err != nil {
 			t.Errorf("after SIGTERM: %v\n%s", err, log.String())
 		}
@@ -180,9 +175,7 @@ func get(url string) (string, error) {
 func checkMetricsDocumented(t *testing.T, metrics string) {
 	t.Helper()
 	known, err := os.ReadFile(filepath.Join(root, "docs", "metrics.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for line := range strings.Lines(metrics) {
 		name, found := strings.CutPrefix(line, "# TYPE shoal_")
 		if !found {

@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // deleters lists, for each way of destroying media, the packages or files that may use it. A name
@@ -49,9 +51,7 @@ func TestOnlyLifecycleDeletesRecordings(t *testing.T) {
 		knowsPaths := slices.Contains(p.Imports, module+"/internal/storage/blob") || slices.Contains(p.Imports, module+"/internal/storage/recording")
 		for _, name := range p.GoFiles {
 			file, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.SkipObjectResolution)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, use := range selectors(file) {
 				allowed, restricted := deleters[use]
 				if knowsPaths && slices.Contains([]string{"os.Remove", "os.RemoveAll", "os.Truncate"}, use) {

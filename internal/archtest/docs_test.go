@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestPackageComments checks that every package with non-test code has a package comment.
@@ -27,9 +29,7 @@ func packageComment(t *testing.T, p pkg) string {
 	var all []string
 	for _, name := range p.GoFiles {
 		f, err := parser.ParseFile(token.NewFileSet(), filepath.Join(p.Dir, name), nil, parser.PackageClauseOnly|parser.ParseComments)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if f.Doc != nil {
 			all = append(all, f.Doc.Text())
 		}

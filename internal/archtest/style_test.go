@@ -15,6 +15,7 @@ import (
 	"testing"
 	"unicode/utf8"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/golden"
 )
 
@@ -61,9 +62,7 @@ func TestStyle(t *testing.T) {
 	}
 	for _, name := range goFiles(t) {
 		text, err := os.ReadFile(root + "/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		file := parseSource(t, name, string(text))
 		for i, rule := range styleRules {
 			found[i][name] = rule.find(file)
@@ -111,9 +110,7 @@ func goFiles(t *testing.T) (names []string) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if len(names) == 0 {
 		t.Fatal("found no Go files")
 	}
@@ -124,9 +121,7 @@ func parseSource(t *testing.T, name, text string) sourceFile {
 	t.Helper()
 	positions := token.NewFileSet()
 	syntax, err := parser.ParseFile(positions, name, text, parser.SkipObjectResolution)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return sourceFile{text: text, positions: positions, syntax: syntax}
 }
 

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/media/amf0"
+	"shoal/internal/testkit/assert"
 )
 
 func TestAttacks(t *testing.T) {
@@ -62,9 +63,7 @@ func (f *failingWriter) Write(b []byte) (int, error) {
 func TestDecoderRejectsBomb(t *testing.T) {
 	for seed := range uint64(8) {
 		var sent bytes.Buffer
-		if err := sendAMFBomb(t.Context(), &sent, rand.New(rand.NewPCG(seed, 0))); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, sendAMFBomb(t.Context(), &sent, rand.New(rand.NewPCG(seed, 0))))
 		command := sent.Bytes()[len(rtmpHandshake())+16+12:]
 		if _, err := amf0.Decode(command); !errors.Is(err, amf0.ErrDepth) && !errors.Is(err, amf0.ErrSize) {
 			t.Errorf("seed %d: error %v, want ErrDepth or ErrSize", seed, err)
@@ -78,9 +77,7 @@ func TestAttackersStartAndStop(t *testing.T) {
 	var seenAddrs sync.Map
 	port := func(name string) string {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		t.Cleanup(func() { _ = l.Close() })
 		wg.Go(func() {
 			for {

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 )
 
 func TestQuantile(t *testing.T) {
@@ -125,17 +126,13 @@ time=2026-01-01T10:02:00.000Z level=DEBUG msg="starting snapshot up to" by=raft 
 time=2026-01-01T10:02:00.200Z level=DEBUG msg="snapshot complete up to" by=raft index=9
 time=2026-01-01T10:03:00.000Z level=DEBUG msg="starting snapshot up to" by=raft index=12
 `
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, []byte(text), 0o600))
 	all, err := readSnapshotSpans(path, time.Date(2026, 1, 1, 10, 0, 30, 0, time.UTC))
 	want := timeSpan{time.Date(2026, 1, 1, 10, 1, 59, 0, time.UTC), time.Date(2026, 1, 1, 10, 2, 0, 201_000_000, time.UTC)}
 	if err != nil || len(all) != 1 || all[0] != want {
 		t.Errorf("%v, %v, want %v", all, err, want)
 	}
-	if err := os.WriteFile(path, []byte("time=yesterday starting snapshot up to\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, []byte("time=yesterday starting snapshot up to\n"), 0o600))
 	if _, err := readSnapshotSpans(path, time.Time{}); err == nil {
 		t.Error("a line without a time was read")
 	}

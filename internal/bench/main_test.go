@@ -17,6 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"shoal/internal/testkit/assert"
 	testnode "shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
@@ -81,9 +82,7 @@ func fakeNode(args []string) int {
 func testBench(t *testing.T) *bench {
 	t.Helper()
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	o := options{serverCPU: -1, loadCPU: -1, window: 300 * time.Millisecond}
 	return &bench{opt: o, dir: t.TempDir(), bin: self, report: &report{}, errOut: t.Output()}
 }
@@ -110,9 +109,7 @@ func TestNodeStartsAndStops(t *testing.T) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if alive(pid) {
 		t.Error("the node is still running")
 	}

@@ -9,14 +9,13 @@ import (
 
 	"shoal/internal/simulate/viewer"
 	"shoal/internal/sys/proc"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
 func TestResponseLog(t *testing.T) {
 	responses, err := newResponseLog(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, f := range []struct {
 		playlist bool
 		body     string
@@ -30,9 +29,7 @@ func TestResponseLog(t *testing.T) {
 	if b, err := os.ReadFile(filepath.Join(responses.dir, "00004.m4s")); err != nil || string(b) != "part 2" {
 		t.Errorf("%q, %v", b, err)
 	}
-	if err := os.RemoveAll(responses.dir); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(responses.dir))
 	if responses.record(true, nil); responses.err == nil {
 		t.Error("a failed write was not reported")
 	}
@@ -43,9 +40,7 @@ func TestReplay(t *testing.T) {
 	testenv.Program(t, "nginx")
 	b := testBench(t)
 	responses, err := newResponseLog(b.dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	nodeResult := &observation{counts: &viewer.Counters{}, server: proc.Usage{Wall: time.Second}}
 	if _, err := b.replayWithNginx(t.Context(), responses, 1, nodeResult); err == nil {
 		t.Error("an empty log was replayed")
@@ -55,9 +50,7 @@ func TestReplay(t *testing.T) {
 	const clients = 4
 	nodeResult.counts.Requests.Store(clients * 40) // in a second: 20 turns of 2 for each client
 	nginxResult, err := b.replayWithNginx(t.Context(), responses, clients, nodeResult)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	n := nginxResult.counts.Requests.Load()
 	if lists := nginxResult.counts.PlaylistBytes.Load() / 1000; lists == 0 || n < lists || nginxResult.counts.Bytes.Load() < lists*1000 {
 		t.Errorf("%d requests, %d playlists, %d bytes", n, lists, nginxResult.counts.Bytes.Load())

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestReport(t *testing.T) {
@@ -19,9 +21,7 @@ func TestReport(t *testing.T) {
 		{"start", "RSS", 14.3, "MB", 0, ""},
 		{"attack", "later", -12.6, "ms", 100, ""},
 	} {
-		if err := r.add(f); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, r.add(f))
 	}
 	r.otherCPU = 1.3
 	want := `| section | figure | measured | target | verdict | conditions |
@@ -38,9 +38,7 @@ Other programs used up to 130 % of a core during the run, which makes these figu
 		t.Errorf("error %v, got\n%swant\n%s", err, got.String(), want)
 	}
 	b, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var verdicts []string
 	for line := range strings.Lines(string(b)) {
 		var f struct {

@@ -6,6 +6,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestCloseEarlierPart(t *testing.T) {
@@ -19,12 +20,6 @@ func audienceMarkScript(t *testing.T, s *fsmtest.State) {
 	c, ctx := New(s, s), t.Context()
 	owner := makeUser(t, c, NewUser{Name: "alice", Quota: Unlimited, DailyQuota: Unlimited})
 	recording := Recording{Duration: time.Hour, Bytes: 100, HasAudio: true}
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	const mark = 20
 	for _, tt := range []struct {
 		name             string
@@ -46,8 +41,8 @@ func audienceMarkScript(t *testing.T, s *fsmtest.State) {
 		}
 		v := makeLive(t, c, stream)
 		session := begin(t, c, v.UUID, s.Now()).UUID
-		must(c.CloseEarlierPart(ctx, v.UUID, mark))
-		must(second(c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: &tt.to})))
+		assert.NoError(t, c.CloseEarlierPart(ctx, v.UUID, mark))
+		assert.NoError(t, second(c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: &tt.to})))
 		var start uint64
 		for i, want := range tt.want {
 			cutoff, err := c.Cutoff(ctx, v.UUID)
@@ -61,7 +56,7 @@ func audienceMarkScript(t *testing.T, s *fsmtest.State) {
 			if i < len(tt.rollovers) {
 				r := Rollover{Session: session, Next: newUUID(), Segment: tt.rollovers[i], At: s.Now(), Recording: recording}
 				replay, err = c.RollOver(ctx, r)
-				must(err)
+				assert.NoError(t, err)
 				session, start = r.Next, r.Segment
 			} else {
 				replay = end(t, c, session, s.Now(), 100)

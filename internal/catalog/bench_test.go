@@ -6,15 +6,14 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // BenchmarkRead measures single uncached reads.
 func BenchmarkRead(b *testing.B) {
 	c, _ := populatedCatalog(b, 20_000, 50)
 	v, _, err := c.Videos(b.Context(), VideoFilter{Count: 100})
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	ctx := b.Context()
 	for name, f := range map[string]func(i int) error{
 		"nothing": func(int) error { return c.reader.Read(ctx, func(state.Querier) error { return nil }) },
@@ -40,9 +39,7 @@ func BenchmarkRead(b *testing.B) {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()
 			for i := 0; b.Loop(); i++ {
-				if err := f(i); err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, f(i))
 			}
 		})
 	}
@@ -56,18 +53,16 @@ func BenchmarkListWithRemoteVideos(b *testing.B) {
 		f.Count = 20
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				if _, _, err := c.Videos(b.Context(), f); err != nil {
-					b.Fatal(err)
-				}
+				_, _, err := c.Videos(b.Context(), f)
+				assert.NoError(b, err)
 			}
 		})
 	}
 	run("before/ours", VideoFilter{})
 	run("before/by-views", VideoFilter{Sort: "-views"})
 	run("before/words", VideoFilter{Search: "town 97"})
-	if _, err := m.Propose(b.Context(), fillRemoteVideos{100_000, 50}); err != nil {
-		b.Fatal(err)
-	}
+	_, err := m.Propose(b.Context(), fillRemoteVideos{100_000, 50})
+	assert.NoError(b, err)
 	for name, locality := range map[string]Locality{"ours": LocalOnly, "others": RemoteOnly, "all": LocalAndRemote} {
 		run("after/"+name, VideoFilter{Locality: locality})
 		run("after/by-views/"+name, VideoFilter{Locality: locality, Sort: "-views"})
@@ -75,9 +70,8 @@ func BenchmarkListWithRemoteVideos(b *testing.B) {
 	}
 	b.Run("after/channels", func(b *testing.B) {
 		for b.Loop() {
-			if _, _, err := c.Channels(b.Context(), ChannelFilter{}); err != nil {
-				b.Fatal(err)
-			}
+			_, _, err := c.Channels(b.Context(), ChannelFilter{})
+			assert.NoError(b, err)
 		}
 	})
 }
@@ -101,9 +95,8 @@ func BenchmarkPutRemoteVideos(b *testing.B) {
 // BenchmarkSearch searches 100,000 videos, 80,000 of them remote, for rare and common words.
 func BenchmarkSearch(b *testing.B) {
 	c, m := populatedCatalog(b, 20_000, 50)
-	if _, err := m.Propose(b.Context(), fillRemoteVideos{80_000, 50}); err != nil {
-		b.Fatal(err)
-	}
+	_, err := m.Propose(b.Context(), fillRemoteVideos{80_000, 50})
+	assert.NoError(b, err)
 	fr := []string{"fr"}
 	for name, f := range map[string]VideoFilter{
 		"rare":              {Search: "12345", Locality: LocalAndRemote, Sort: "-match"},

@@ -7,15 +7,14 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // changesAfter lists all changelog entries after a sequence number.
 func changesAfter(t testing.TB, c *Catalog, after int64) []News {
 	t.Helper()
 	all, err := c.News(t.Context(), after, 1000)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	last, err := c.LastNews(t.Context())
 	if err != nil || len(all) > 0 && last != all[len(all)-1].Seq || len(all) == 0 && last > after {
 		t.Fatalf("latest sequence number = %d, %v; entries: %+v", last, err, all)
@@ -37,9 +36,7 @@ func changelogScript(t *testing.T, s *fsmtest.State) {
 	bob, bobs := firstChannel(t, c, "bob"), firstChannel(t, c, "bob").Account
 	root := firstChannel(t, c, "root")
 	gigs, err := c.CreateChannel(ctx, NewChannel{AccountID: bobs.ID, Name: "gigs"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	main, other, session, replay := changelogIDs[0], changelogIDs[1], changelogIDs[2], changelogIDs[3]
 	change := func(uuid string, v VideoChange) func() error {
 		return func() error { return second(c.UpdateVideo(ctx, uuid, v)) }
@@ -134,9 +131,8 @@ func TestChangelogBeforeMigration(t *testing.T) {
 		t.Errorf("entries before the migration: %+v", got)
 	}
 	for _, raise := range s.Machine().SchemaBehind() {
-		if _, err := s.Propose(ctx, raise); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Propose(ctx, raise)
+		assert.NoError(t, err)
 	}
 	var want []News
 	for i, uuid := range []string{changelogIDs[2], changelogIDs[3], changelogIDs[0]} {

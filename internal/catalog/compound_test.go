@@ -6,6 +6,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 const compoundLive, compoundUpload = "00000000-0000-4000-8000-000000000001", "00000000-0000-4000-8000-000000000002"
@@ -13,13 +14,9 @@ const compoundLive, compoundUpload = "00000000-0000-4000-8000-000000000001", "00
 func createWithPosters(t *testing.T, c *Catalog) {
 	ctx, poster, original := t.Context(), new(int64(7)), time.Date(2020, 1, 2, 0, 0, 0, 0, time.UTC)
 	u, err := c.CreateUser(ctx, NewUser{Name: "alice", Quota: Unlimited, DailyQuota: Unlimited})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	channel, err := c.Channel(ctx, u.Name+"_channel")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	v, err := c.CreateLive(ctx, NewLive{UUID: compoundLive, Key: "key-" + compoundLive, ChannelID: channel.ID, Name: "Concert", Poster: poster, Original: &original})
 	if err != nil || v.Poster != *poster || !v.Original.Equal(original) {
 		t.Fatalf("got the stream %+v and error %v", v, err)

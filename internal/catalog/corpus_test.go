@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -48,49 +49,37 @@ func firstChannelScript(t *testing.T, s *fsmtest.State) {
 // usersScript creates, changes and deletes users.
 func usersScript(t *testing.T, s *fsmtest.State) {
 	c, ctx := New(s, s), t.Context()
-	ok := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	root := makeUser(t, c, NewUser{Name: "root", Email: "root@example.org", PasswordHash: "hash", Quota: Unlimited, DailyQuota: Unlimited, MustChange: true})
 	alice := makeUser(t, c, NewUser{Name: "alice", Role: RegularUser, Quota: 1000, DailyQuota: 500})
 	wantRefusal(t, "twice", second(c.CreateUser(ctx, NewUser{Name: "alice"})), ErrNameTaken)
 	s.Advance(time.Hour)
-	ok(second(c.UpdateUser(ctx, root.ID, UserChange{MustChange: ptr(false), PasswordHash: ptr("other"), Display: ptr("Root"), Description: ptr("d")})))
+	assert.NoError(t, second(c.UpdateUser(ctx, root.ID, UserChange{MustChange: ptr(false), PasswordHash: ptr("other"), Display: ptr("Root"), Description: ptr("d")})))
 	wantRefusal(t, "the last", second(c.UpdateUser(ctx, root.ID, UserChange{Role: ptr(Moderator)})), ErrLastAdmin)
-	ok(second(c.proposer.Propose(ctx, updateAccount{Name: "alice", Display: ptr("Alice")})))
-	ok(second(c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: "Gigs", Description: "d"})))
-	ok(second(c.UpdateChannel(ctx, "gigs", ChannelChange{Support: ptr("s")})))
+	assert.NoError(t, second(c.proposer.Propose(ctx, updateAccount{Name: "alice", Display: ptr("Alice")})))
+	assert.NoError(t, second(c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: "Gigs", Description: "d"})))
+	assert.NoError(t, second(c.UpdateChannel(ctx, "gigs", ChannelChange{Support: ptr("s")})))
 	token := func(name string, of int64) NewToken {
 		return NewToken{of, "a" + name, "r" + name, s.Now().Add(time.Hour), s.Now().Add(24 * time.Hour)}
 	}
-	ok(c.Issue(ctx, token("1", alice.ID)))
-	ok(second(c.Refresh(ctx, "r1", token("2", 0))))
+	assert.NoError(t, c.Issue(ctx, token("1", alice.ID)))
+	assert.NoError(t, second(c.Refresh(ctx, "r1", token("2", 0))))
 	wantRefusal(t, "again", second(c.Refresh(ctx, "r1", token("3", 0))), ErrNotFound)
-	ok(c.Issue(ctx, token("4", root.ID)))
-	ok(c.Revoke(ctx, "a4"))
-	ok(second(c.proposer.Propose(ctx, revokeUser{User: root.ID})))
+	assert.NoError(t, c.Issue(ctx, token("4", root.ID)))
+	assert.NoError(t, c.Revoke(ctx, "a4"))
+	assert.NoError(t, second(c.proposer.Propose(ctx, revokeUser{User: root.ID})))
 	s.Advance(48 * time.Hour)
-	ok(c.Issue(ctx, token("5", root.ID)))
-	ok(second(c.Secret(ctx, "media.token", func() string { return "secret" })))
-	ok(c.UpdateSettings(ctx, DefaultSettings()))
-	ok(second(c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true), Reason: ptr("spam")})))
-	ok(second(c.DeleteChannel(ctx, "gigs")))
+	assert.NoError(t, c.Issue(ctx, token("5", root.ID)))
+	assert.NoError(t, second(c.Secret(ctx, "media.token", func() string { return "secret" })))
+	assert.NoError(t, c.UpdateSettings(ctx, DefaultSettings()))
+	assert.NoError(t, second(c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true), Reason: ptr("spam")})))
+	assert.NoError(t, second(c.DeleteChannel(ctx, "gigs")))
 	wantRefusal(t, "the last", second(c.DeleteChannel(ctx, "alice_channel")), ErrLastChannel)
-	ok(second(c.DeleteUser(ctx, alice.ID)))
+	assert.NoError(t, second(c.DeleteUser(ctx, alice.ID)))
 }
 
 // remoteVideosScript adds, changes and removes remote videos.
 func remoteVideosScript(t *testing.T, s *fsmtest.State) {
 	c, ctx := New(s, s), t.Context()
-	ok := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	makeUser(t, c, NewUser{Name: "root", Quota: Unlimited, DailyQuota: Unlimited})
 	put(t, c, newRemoteVideo("tube.example", 1), newRemoteVideo("tube.example", 2), newRemoteVideo("other.example", 1), newRemoteVideo("other.example", 2))
 	s.Advance(time.Hour)
@@ -105,26 +94,21 @@ func remoteVideosScript(t *testing.T, s *fsmtest.State) {
 	}
 	put(t, c, newRemoteVideo("tube.example", 2, func(v *Video) { v.UUID = "5b0f3c1e-0000-4000-8000-00000000000a" })) // a different video with the same ID
 	wantRefusal(t, "theirs", second(c.DeleteVideo(ctx, newRemoteVideo("tube.example", 1).UUID)), ErrRemote)
-	ok(second(c.DropElsewhere(ctx, newRemoteVideo("tube.example", 1).Remote.URL)))
-	ok(c.Provision(ctx, "n1", []Declared{{UUID: newRemoteVideo("other.example", 2).UUID, Name: "main", Title: "Main stage", Key: "key-1"}}))
-	ok(second(c.ForgetElsewhere(ctx, "other.example")))
+	assert.NoError(t, second(c.DropElsewhere(ctx, newRemoteVideo("tube.example", 1).Remote.URL)))
+	assert.NoError(t, c.Provision(ctx, "n1", []Declared{{UUID: newRemoteVideo("other.example", 2).UUID, Name: "main", Title: "Main stage", Key: "key-1"}}))
+	assert.NoError(t, second(c.ForgetElsewhere(ctx, "other.example")))
 	put(t, c, newRemoteVideo("third.example", 1), newRemoteVideo("third.example", 2))
-	ok(second(c.ForgetActorElsewhere(ctx, "https://third.example/accounts/alice")))
+	assert.NoError(t, second(c.ForgetActorElsewhere(ctx, "https://third.example/accounts/alice")))
 }
 
 // broadcastsScript runs every kind of stream.
 func broadcastsScript(t *testing.T, s *fsmtest.State) {
 	c, ctx := New(s, s), t.Context()
-	ok := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	declared := Declared{UUID: "5b0f3c1e-0000-4000-8000-000000000001", Name: "main", Title: "Main stage", Key: "key-1", Permanent: true, SaveReplay: true}
-	ok(c.Provision(ctx, "n1", []Declared{declared}))
+	assert.NoError(t, c.Provision(ctx, "n1", []Declared{declared}))
 	makeUser(t, c, NewUser{Name: "root", Quota: Unlimited, DailyQuota: Unlimited})
-	ok(c.Provision(ctx, "n1", []Declared{declared, {UUID: "5b0f3c1e-0000-4000-8000-000000000002", Name: "other", Key: "key-2"}}))
+	assert.NoError(t,
+		c.Provision(ctx, "n1", []Declared{declared, {UUID: "5b0f3c1e-0000-4000-8000-000000000002", Name: "other", Key: "key-2"}}))
 	makeUser(t, c, NewUser{Name: "bob", Role: RegularUser, Quota: 1000, DailyQuota: 1000})
 	ch := firstChannel(t, c, "bob")
 	short := makeLive(t, c, NewLive{
@@ -132,13 +116,13 @@ func broadcastsScript(t *testing.T, s *fsmtest.State) {
 		Key: "key-3", SaveReplay: true, Privacy: PasswordProtected, PasswordHashes: []string{"p"}, Latency: SmallLatency, Takeover: NewestWins,
 	})
 	wantRefusal(t, "the key", second(c.CreateLive(ctx, NewLive{ChannelID: ch.ID, Name: "Same", Key: "key-3"})), ErrKeyTaken)
-	ok(second(c.UpdateLive(ctx, short.UUID, LiveChange{ReplayPrivacy: ptr(Unlisted)})))
-	ok(second(s.Propose(ctx, rotateKey{short.UUID, "key-4"})))
+	assert.NoError(t, second(c.UpdateLive(ctx, short.UUID, LiveChange{ReplayPrivacy: ptr(Unlisted)})))
+	assert.NoError(t, second(s.Propose(ctx, rotateKey{short.UUID, "key-4"})))
 	start := s.Now()
 	session := func(live, uuid string) string {
 		t.Helper()
 		got, err := c.BeginSession(ctx, NewSession{UUID: uuid, Video: live, At: start, MaxLives: 2, MaxUser: 1})
-		ok(err)
+		assert.NoError(t, err)
 		return got.UUID
 	}
 	first := session(short.UUID, "5b0f3c1e-0000-4000-8000-000000000004")
@@ -147,22 +131,22 @@ func broadcastsScript(t *testing.T, s *fsmtest.State) {
 	s.Advance(time.Hour)
 	recording := &Recording{Duration: 59*time.Minute + time.Millisecond, Bytes: 1500, Width: 1280, Height: 720, Rate: 25, HasVideo: true, HasAudio: true}
 	for range 2 {
-		ok(second(c.EndSession(ctx, EndSession{UUID: first, At: s.Now(), Recording: recording, ReplayUUID: "5b0f3c1e-0000-4000-8000-000000000006"})))
-		ok(second(c.EndSession(ctx, EndSession{UUID: main, At: s.Now(), Recording: recording, ReplayUUID: "5b0f3c1e-0000-4000-8000-000000000007"})))
+		assert.NoError(t, second(c.EndSession(ctx, EndSession{UUID: first, At: s.Now(), Recording: recording, ReplayUUID: "5b0f3c1e-0000-4000-8000-000000000006"})))
+		assert.NoError(t, second(c.EndSession(ctx, EndSession{UUID: main, At: s.Now(), Recording: recording, ReplayUUID: "5b0f3c1e-0000-4000-8000-000000000007"})))
 	}
 	wantRefusal(t, "no room", second(c.CreateLive(ctx, NewLive{ChannelID: ch.ID, Name: "Full", SaveReplay: true})), ErrQuota)
-	ok(c.AddViews(ctx, map[string]int64{short.UUID: 3, declared.UUID: 4}))
-	ok(second(c.UpdateVideo(ctx, short.UUID, VideoChange{Name: ptr("Other"), Tags: &[]string{"two"}, NSFW: ptr(true), Privacy: ptr(Private), Poster: ptr(int64(1))})))
+	assert.NoError(t, c.AddViews(ctx, map[string]int64{short.UUID: 3, declared.UUID: 4}))
+	assert.NoError(t, second(c.UpdateVideo(ctx, short.UUID, VideoChange{Name: ptr("Other"), Tags: &[]string{"two"}, NSFW: ptr(true), Privacy: ptr(Private), Poster: ptr(int64(1))})))
 	wantRefusal(t, "the name", second(c.UpdateVideo(ctx, declared.UUID, VideoChange{Name: ptr("Other")})), ErrDeclared)
-	ok(c.DropRecording(ctx, "5b0f3c1e-0000-4000-8000-000000000007", "no room"))
+	assert.NoError(t, c.DropRecording(ctx, "5b0f3c1e-0000-4000-8000-000000000007", "no room"))
 	plain := makeLive(t, c, NewLive{UUID: "5b0f3c1e-0000-4000-8000-000000000008", ChannelID: ch.ID, Name: "Plain", Key: "key-5"})
 	ended := session(plain.UUID, "5b0f3c1e-0000-4000-8000-000000000009")
-	ok(second(c.EndSession(ctx, EndSession{UUID: ended, At: s.Now(), Error: "nothing came"})))
+	assert.NoError(t, second(c.EndSession(ctx, EndSession{UUID: ended, At: s.Now(), Error: "nothing came"})))
 	wantRefusal(t, "ended stream", second(c.BeginSession(ctx, NewSession{Video: plain.UUID, At: s.Now()})), ErrLiveEnded)
-	ok(second(c.DeleteVideo(ctx, short.UUID)))
-	ok(c.Provision(ctx, "n1", []Declared{declared}))
-	ok(c.UndeclareOrphans(ctx, []string{"n2"}))
+	assert.NoError(t, second(c.DeleteVideo(ctx, short.UUID)))
+	assert.NoError(t, c.Provision(ctx, "n1", []Declared{declared}))
+	assert.NoError(t, c.UndeclareOrphans(ctx, []string{"n2"}))
 	check, err := s.Machine().CheckCommand(ctx)
-	ok(err)
-	ok(second(s.Propose(ctx, check)))
+	assert.NoError(t, err)
+	assert.NoError(t, second(s.Propose(ctx, check)))
 }

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func registerCrewAndReopen(reg *state.Registry) {
@@ -58,9 +59,7 @@ func newConference(t *testing.T, db *fsmtest.State) *conference {
 
 func (c *conference) must(_ any, err error) {
 	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 }
 
 func (c *conference) changeCrew() {

@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 // TestDeletedActors checks that deleted accounts and channels enter the changelog after their
@@ -22,9 +23,7 @@ func TestDeletedActors(t *testing.T) {
 		}
 	}
 	has("bob", false)
-	if err := second(c.DeleteUser(ctx, bob.ID)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, second(c.DeleteUser(ctx, bob.ID)))
 	last := int64(0)
 	names := map[string]bool{}
 	for _, n := range changesAfter(t, c, 0) {

@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 func registerEvents(reg *state.Registry) {
@@ -32,9 +33,7 @@ func eventScript(t *testing.T, db *fsmtest.State) {
 	ctx, c := t.Context(), catalog.New(db, db)
 	must := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	ids := 0
 	nextID := func() string { ids++; return fmt.Sprintf("00000000-0000-4000-8000-%012d", ids) }

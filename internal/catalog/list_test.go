@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -22,9 +23,7 @@ func variedCatalog(t *testing.T) (*Catalog, []Video) {
 	for _, name := range []string{"alice", "bob"} {
 		u := user(t, c, name)
 		ch, err := c.CreateChannel(ctx, NewChannel{AccountID: u.Account.ID, Name: name + "-2"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		channels = append(channels, firstChannel(t, c, name).ID, ch.ID)
 	}
 	names := []string{"Morning Concert", "evening concert", "Éclair", "zebra", "東京の夜", "Concert hall"}
@@ -49,26 +48,21 @@ func variedCatalog(t *testing.T) (*Catalog, []Video) {
 		case 1: // live
 			begin(t, c, v.UUID, start)
 		case 2: // ended without a replay
-			if _, err := c.EndSession(ctx, EndSession{UUID: begin(t, c, v.UUID, start).UUID, At: start}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := c.EndSession(ctx, EndSession{UUID: begin(t, c, v.UUID, start).UUID, At: start})
+			assert.NoError(t, err)
 		default:
 			r := Recording{Duration: time.Duration(random.IntN(5)) * time.Minute, Bytes: 1, HasAudio: true}
-			if _, err := c.EndSession(ctx, EndSession{UUID: begin(t, c, v.UUID, start).UUID, At: start, Recording: &r}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := c.EndSession(ctx, EndSession{UUID: begin(t, c, v.UUID, start).UUID, At: start, Recording: &r})
+			assert.NoError(t, err)
 		}
 		views[v.UUID] = int64(random.IntN(4))
 		all = append(all, v)
 	}
-	if err := c.AddViews(ctx, views); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.AddViews(ctx, views))
 	for i := range all {
 		original := time.Date(2000+random.IntN(3), 1, 1, 0, 0, 0, 0, time.UTC)
-		if _, err := c.UpdateVideo(ctx, all[i].UUID, VideoChange{Original: &original}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.UpdateVideo(ctx, all[i].UUID, VideoChange{Original: &original})
+		assert.NoError(t, err)
 		all[i] = video(t, c, all[i].UUID)
 	}
 	return c, all
@@ -129,9 +123,7 @@ func TestVideosOfChannels(t *testing.T) {
 		for _, search := range []string{"", "concert"} {
 			f := VideoFilter{Channels: selected, Count: 100, Sort: sort, Search: search, States: []VideoState{Published, WaitingForLive, LiveEnded}}
 			got, total, err := c.Videos(ctx, f)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			want := 0
 			for _, v := range all {
 				if referenceMatch(f, v) && (v.Channel.ID == channels[0].ID || v.Channel.ID == channels[2].ID) {

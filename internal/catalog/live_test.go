@@ -6,6 +6,8 @@ import (
 	"regexp"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestCreateLive(t *testing.T) {
@@ -84,9 +86,8 @@ func TestWaitingLives(t *testing.T) {
 	user(t, c, "bob")
 	n := NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: "Live"}
 	first := makeLive(t, c, n)
-	if _, err := s.Propose(t.Context(), rawSQL{fmt.Sprint("UPDATE tally SET n = ", maxWaitingStreams-1)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Propose(t.Context(), rawSQL{fmt.Sprint("UPDATE tally SET n = ", maxWaitingStreams-1)})
+	assert.NoError(t, err)
 	makeLive(t, c, n)
 	wantRefusal(t, "one too many", second(c.CreateLive(t.Context(), n)), ErrLimitWaiting)
 	makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "bob").ID, Name: "Live"})
@@ -166,13 +167,11 @@ func TestQuota(t *testing.T) {
 	end(t, c, session.UUID, s.Now(), 400)
 	s.Advance(25 * time.Hour)
 	full("total quota")
-	if _, err := c.DeleteVideo(ctx, used.UUID); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.DeleteVideo(ctx, used.UUID)
+	assert.NoError(t, err)
 	makeLive(t, c, NewLive{ChannelID: ch.ID, Name: "Third", SaveReplay: true})
-	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{Quota: ptr(int64(Unlimited)), DailyQuota: ptr(int64(Unlimited))}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.UpdateUser(ctx, alice.ID, UserChange{Quota: ptr(int64(Unlimited)), DailyQuota: ptr(int64(Unlimited))})
+	assert.NoError(t, err)
 	if session := begin(t, c, live.UUID, s.Now()); !session.SaveReplay {
 		t.Errorf("without limit: %+v", session)
 	}

@@ -15,6 +15,7 @@ import (
 	"shoal/cluster/fsm"
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -119,18 +120,16 @@ func populatedCatalog(t testing.TB, videos, channels int) (*Catalog, *machine) {
 	Register(m.reg)
 	m.reg.Add(fillVideos{}, fillRemoteVideos{})
 	var err error
-	if m.Machine, err = fsm.Open(filepath.Join(t.TempDir(), "state.db"), m.reg, fsm.Options{}); err != nil {
-		t.Fatal(err)
-	}
+	m.Machine, err = fsm.Open(filepath.Join(t.TempDir(), "state.db"), m.reg, fsm.Options{})
+	assert.NoError(t, err)
 	t.Cleanup(func() {
 		if err := m.Close(); err != nil {
 			t.Error(err)
 		}
 	})
 	for _, c := range append(m.SchemaBehind(), fillVideos{videos, channels}) {
-		if _, err := m.Propose(t.Context(), c); err != nil {
-			t.Fatal(err)
-		}
+		_, err := m.Propose(t.Context(), c)
+		assert.NoError(t, err)
 	}
 	return New(m, m), m
 }
@@ -144,9 +143,7 @@ func user(t testing.TB, c *Catalog, name string) User {
 func makeUser(t testing.TB, c *Catalog, n NewUser) User {
 	t.Helper()
 	u, err := c.CreateUser(t.Context(), n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return u
 }
 
@@ -154,18 +151,14 @@ func makeUser(t testing.TB, c *Catalog, n NewUser) User {
 func firstChannel(t testing.TB, c *Catalog, account string) Channel {
 	t.Helper()
 	ch, err := c.Channel(t.Context(), account+"_channel")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return ch
 }
 
 func makeLive(t testing.TB, c *Catalog, n NewLive) Video {
 	t.Helper()
 	v, err := c.CreateLive(t.Context(), n)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return v
 }
 
@@ -173,9 +166,7 @@ func makeLive(t testing.TB, c *Catalog, n NewLive) Video {
 func begin(t testing.TB, c *Catalog, live string, at time.Time) Session {
 	t.Helper()
 	s, err := c.BeginSession(t.Context(), NewSession{Video: live, At: at, MaxLives: Unlimited, MaxUser: Unlimited})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 
@@ -185,9 +176,7 @@ func end(t testing.TB, c *Catalog, session string, at time.Time, bytes int64) *V
 	v, err := c.EndSession(t.Context(), EndSession{UUID: session, At: at, Recording: &Recording{
 		Duration: time.Hour, Bytes: bytes, Width: 1280, Height: 720, Rate: 25, HasVideo: true, HasAudio: true,
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return v
 }
 
@@ -224,8 +213,6 @@ func count(t testing.TB, c *Catalog, table string) int {
 	n, err := state.Get(t.Context(), c.reader, func(q state.Querier) (int, error) {
 		return queryOne(t.Context(), q, table, state.ScanColumn[int], `SELECT count(*) FROM `+table)
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return n
 }

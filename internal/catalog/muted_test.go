@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestMutedVideosAreHidden checks every query path of the video list.
@@ -26,9 +28,7 @@ func TestMutedVideosAreHidden(t *testing.T) {
 		for _, f := range []VideoFilter{{}, {Search: "harbour"}, {Sort: "-name"}} {
 			f.Locality, f.Muted = LocalAndRemote, tc.mute
 			all, total, err := c.Videos(t.Context(), f)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			names := make([]string, len(all))
 			for i := range all {
 				names[i] = all[i].Name

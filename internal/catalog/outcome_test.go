@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func registerOutcomes(reg *state.Registry) {
@@ -41,13 +42,10 @@ func (f outcomeFixture) end(e EndSession) Session {
 		e.UUID = f.begin()
 	}
 	e.At = f.db.Now()
-	if _, err := f.EndSession(f.t.Context(), e); err != nil {
-		f.t.Fatal(err)
-	}
+	_, err := f.EndSession(f.t.Context(), e)
+	assert.NoError(f.t, err)
 	s, err := f.Session(f.t.Context(), e.UUID)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	return s
 }
 
@@ -88,16 +86,12 @@ func outcomeScript(t *testing.T, db *fsmtest.State) {
 
 	rollover := Rollover{Session: f.begin(), Next: newUUID(), Segment: 1, At: db.Now(), Recording: hourOfAudio, Fault: FaultDisk, Error: "5s are missing."}
 	replay, err := f.RollOver(ctx, rollover)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	f.check(rollover.Session, Outcome{Reason: EndRollover, Fault: FaultDisk})
 	f.check(rollover.Next, Outcome{})
 	f.checkFailed(rollover.Session, unsaved.UUID)
 
-	if err := f.DropRecording(ctx, replay.UUID, "This replay was too old."); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.DropRecording(ctx, replay.UUID, "This replay was too old."))
 	f.check(rollover.Session, Outcome{Reason: EndRollover, Fault: FaultDeleted})
 	f.checkFailed(unsaved.UUID)
 
@@ -111,9 +105,7 @@ func outcomeScript(t *testing.T, db *fsmtest.State) {
 	}
 
 	restored := f.begin()
-	if err := f.EndRestoredSessions(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.EndRestoredSessions(ctx))
 	f.check(restored, Outcome{Reason: EndRestore, Fault: FaultUntracked})
 
 	f.end(EndSession{Recording: &Recording{Duration: time.Hour, Bytes: 3 * hourOfAudio.Bytes, HasAudio: true}})
@@ -157,9 +149,8 @@ func TestOutcomesOfReleasedCommands(t *testing.T) {
 		}
 	}
 	rollover := Rollover{Session: f.begin(), Next: newUUID(), Segment: 1, At: db.Now(), Recording: hourOfAudio}
-	if _, err := f.RollOver(t.Context(), rollover); err != nil {
-		t.Fatal(err)
-	}
+	_, err := f.RollOver(t.Context(), rollover)
+	assert.NoError(t, err)
 	checkAll := func() {
 		for session, outcome := range want {
 			f.check(session, outcome)
@@ -169,9 +160,8 @@ func TestOutcomesOfReleasedCommands(t *testing.T) {
 	checkAll()
 
 	upgrade, _ := db.Machine().Upgrade("", reg.Versions())
-	if _, err := db.Propose(t.Context(), upgrade); err != nil {
-		t.Fatal(err)
-	}
+	_, err = db.Propose(t.Context(), upgrade)
+	assert.NoError(t, err)
 	want[rollover.Session] = Outcome{Reason: EndRollover}
 	checkAll()
 }

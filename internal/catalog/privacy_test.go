@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // upgradingState returns the state of a cluster in which some node knows only command set 1.
@@ -18,9 +19,8 @@ func upgradingState(t *testing.T) *fsmtest.State {
 
 func changePrivacy(t *testing.T, c *Catalog, uuid string, p Privacy) {
 	t.Helper()
-	if _, err := c.UpdateVideo(t.Context(), uuid, VideoChange{Privacy: &p, PasswordHashes: &[]string{"hash"}}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.UpdateVideo(t.Context(), uuid, VideoChange{Privacy: &p, PasswordHashes: &[]string{"hash"}})
+	assert.NoError(t, err)
 }
 
 func TestReplayFollowsStream(t *testing.T) {
@@ -90,9 +90,8 @@ func cutoffScript(t *testing.T, s *fsmtest.State) {
 	}
 	stop := func(session Session, epoch media.Epoch) {
 		t.Helper()
-		if _, err := c.EndSession(t.Context(), EndSession{UUID: session.UUID, At: s.Now(), Epoch: epoch}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.EndSession(t.Context(), EndSession{UUID: session.UUID, At: s.Now(), Epoch: epoch})
+		assert.NoError(t, err)
 	}
 
 	wantRefusal(t, "no password", second(c.UpdateVideo(t.Context(), v.UUID, VideoChange{Privacy: new(PasswordProtected)})), ErrInvalid)
@@ -127,18 +126,15 @@ func TestCutoffUnderDelay(t *testing.T) {
 		"stream made public": func(stream, _ string) { changePrivacy(t, c, stream, Public) },
 		"replay restricted":  func(_, replay string) { changePrivacy(t, c, replay, Private) },
 		"replay deleted": func(_, replay string) {
-			if _, err := c.DeleteVideo(ctx, replay); err != nil {
-				t.Fatal(err)
-			}
+			_, err := c.DeleteVideo(ctx, replay)
+			assert.NoError(t, err)
 		},
 	} {
 		v := makeLive(t, c, NewLive{ChannelID: channel.ID, Name: name, Privacy: Unlisted, Permanent: true, SaveReplay: true})
 		previous := media.Epoch{N: 1}
 		first := begin(t, c, v.UUID, s.Now())
 		replay, err := c.EndSession(ctx, EndSession{UUID: first.UUID, At: s.Now(), Epoch: previous, Recording: &Recording{Duration: time.Minute, Bytes: 1}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		next := begin(t, c, v.UUID, s.Now())
 		meanwhile(v.UUID, replay.UUID)
 		cutoff, err := c.Cutoff(ctx, v.UUID)

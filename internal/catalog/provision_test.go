@@ -3,6 +3,8 @@ package catalog
 import (
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestProvision(t *testing.T) {
@@ -15,9 +17,7 @@ func TestProvision(t *testing.T) {
 		t.Helper()
 		for i := range 2 { // the second call changes nothing
 			before := s.Index()
-			if err := c.Provision(ctx, "n1", lives); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.Provision(ctx, "n1", lives))
 			if n := s.Index() - before; n != proposed*uint64(1-i) {
 				t.Errorf("time %d: %d commands were proposed; want %d", i+1, n, proposed*uint64(1-i))
 			}
@@ -73,18 +73,14 @@ func TestProvision(t *testing.T) {
 	wantRefusal(t, "the owner's deletion", second(c.DeleteUser(ctx, root.ID)), ErrLastAdmin)
 	makeUser(t, c, NewUser{Name: "second"})
 	wantRefusal(t, "the owner's deletion", second(c.DeleteUser(ctx, root.ID)), ErrDeclared)
-	if _, err := c.CreateChannel(ctx, NewChannel{AccountID: root.Account.ID, Name: "more"}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.CreateChannel(ctx, NewChannel{AccountID: root.Account.ID, Name: "more"})
+	assert.NoError(t, err)
 	wantRefusal(t, "the channel's deletion", second(c.DeleteChannel(ctx, "root_channel")), ErrDeclared)
 	// An owner may put it into another channel; the next start leaves it there.
 	more, err := c.Channel(ctx, "more")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.UpdateVideo(ctx, b.UUID, VideoChange{ChannelID: &more.ID}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = c.UpdateVideo(ctx, b.UUID, VideoChange{ChannelID: &more.ID})
+	assert.NoError(t, err)
 	provision(0, a, b)
 
 	// Swap the keys and names.
@@ -127,9 +123,7 @@ func TestProvisionOfSeveralNodes(t *testing.T) {
 	b := Declared{UUID: newUUID(), Name: "b", Key: "key-b"}
 	provision := func(node string, lives ...Declared) {
 		t.Helper()
-		if err := c.Provision(ctx, node, lives); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Provision(ctx, node, lives))
 	}
 	check := func(d Declared, key string, declared bool) {
 		t.Helper()
@@ -148,9 +142,7 @@ func TestProvisionOfSeveralNodes(t *testing.T) {
 	check(b, "key-b", true)
 
 	for _, nodes := range [][]string{{"n1", "n2"}, {"n1"}} {
-		if err := c.UndeclareOrphans(ctx, nodes); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.UndeclareOrphans(ctx, nodes))
 		check(b, "key-b", len(nodes) == 2)
 	}
 	if _, err := c.RotateKey(ctx, b.UUID); err != nil {
@@ -182,17 +174,13 @@ func TestProvisionRefusals(t *testing.T) {
 		t.Errorf("%d videos", n)
 	}
 	// A stream that a user created can be declared by its UUID.
-	if err := c.Provision(ctx, "n1", []Declared{{UUID: live.UUID, Name: "a", Title: "x", Key: "new"}}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Provision(ctx, "n1", []Declared{{UUID: live.UUID, Name: "a", Title: "x", Key: "new"}}))
 	if v := video(t, c, "a"); v.UUID != live.UUID || v.Name != "Live x" || !v.Live.Declared || v.Live.Key != "new" {
 		t.Errorf("%+v", v)
 	}
 	// A one-time stream that has become a replay stays a replay.
 	d.Key = "free"
-	if err := c.Provision(ctx, "n1", []Declared{d}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Provision(ctx, "n1", []Declared{d}))
 	end(t, c, begin(t, c, d.UUID, s.Now()).UUID, s.Now().Add(time.Hour), 1)
 	before := s.Index()
 	if err := c.Provision(ctx, "n1", []Declared{d}); err != nil || s.Index() != before {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 // correctionsScript corrects recordings that turn out to be longer.
@@ -16,13 +17,11 @@ func correctionsScript(t *testing.T, s *fsmtest.State) {
 	ch := firstChannel(t, c, "root")
 	live := makeLive(t, c, NewLive{UUID: "5b0f3c1e-0000-4000-8000-00000000000a", ChannelID: ch.ID, Name: "Live", Key: "key", SaveReplay: true})
 	const session = "5b0f3c1e-0000-4000-8000-00000000000b"
-	if _, err := c.BeginSession(ctx, NewSession{UUID: session, Video: live.UUID, At: s.Now(), MaxLives: 9, MaxUser: 9}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.BeginSession(ctx, NewSession{UUID: session, Video: live.UUID, At: s.Now(), MaxLives: 9, MaxUser: 9})
+	assert.NoError(t, err)
 	s.Advance(time.Minute)
-	if _, err := c.EndSession(ctx, EndSession{UUID: session, At: s.Now(), Recording: &Recording{Duration: 20 * time.Second, Bytes: 100, HasVideo: true}}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.EndSession(ctx, EndSession{UUID: session, At: s.Now(), Recording: &Recording{Duration: 20 * time.Second, Bytes: 100, HasVideo: true}})
+	assert.NoError(t, err)
 	s.Advance(time.Minute)
 	better := Recording{Session: session, Duration: 50 * time.Second, Bytes: 300, Width: 640, Height: 360, Rate: 25, HasVideo: true, HasAudio: true}
 	for i, want := range []bool{true, false} {
@@ -64,20 +63,16 @@ func TestRecordings(t *testing.T) {
 	for n := range 5 {
 		live := makeLive(t, c, NewLive{ChannelID: ch.ID, Name: "Live", Key: fmt.Sprint("key", n), SaveReplay: true})
 		session := fmt.Sprintf("5b0f3c1e-0000-4000-8000-%012d", n)
-		if _, err := c.BeginSession(ctx, NewSession{UUID: session, Video: live.UUID, At: s.Now(), MaxLives: 9, MaxUser: 9}); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := c.EndSession(ctx, EndSession{UUID: session, At: s.Now(), Recording: &Recording{Duration: time.Second, Bytes: 1}}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.BeginSession(ctx, NewSession{UUID: session, Video: live.UUID, At: s.Now(), MaxLives: 9, MaxUser: 9})
+		assert.NoError(t, err)
+		_, err = c.EndSession(ctx, EndSession{UUID: session, At: s.Now(), Recording: &Recording{Duration: time.Second, Bytes: 1}})
+		assert.NoError(t, err)
 		want = append(want, session)
 	}
 	var got []string
 	for after := ""; ; {
 		some, err := c.Recordings(ctx, after, 2)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if len(some) == 0 {
 			break
 		}

@@ -7,14 +7,13 @@ import (
 	"time"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 func recoverSession(t *testing.T, c *Catalog, session string) *Video {
 	t.Helper()
 	v, err := c.RecoverRecording(t.Context(), FoundRecording{Recording: Recording{Session: session, Duration: time.Minute, Bytes: 100}, Node: "a", Start: fsmtest.Epoch})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return v
 }
 
@@ -22,9 +21,8 @@ func recoverSession(t *testing.T, c *Catalog, session string) *Video {
 func endWithoutMedia(t *testing.T, c *Catalog, stream string) (session string) {
 	t.Helper()
 	session = begin(t, c, stream, fsmtest.Epoch).UUID
-	if _, err := c.EndSession(t.Context(), EndSession{UUID: session, At: fsmtest.Epoch.Add(time.Minute), Error: "no disk"}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.EndSession(t.Context(), EndSession{UUID: session, At: fsmtest.Epoch.Add(time.Minute), Error: "no disk"})
+	assert.NoError(t, err)
 	return session
 }
 
@@ -54,9 +52,7 @@ func TestLateReplayPrivacy(t *testing.T) {
 		session := endWithoutMedia(t, c, stream)
 		_, err1 := c.UpdateVideo(t.Context(), stream, tc.later)
 		_, err2 := c.UpdateLive(t.Context(), stream, LiveChange{ReplayPrivacy: tc.laterReplay})
-		if err := errors.Join(err1, err2); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err1, err2))
 		if got := recoverSession(t, c, session).Privacy; got != tc.want {
 			t.Errorf("%s: privacy = %v, want %v", name, got, tc.want)
 		}
@@ -69,9 +65,7 @@ func recoveryScript(t *testing.T, s *fsmtest.State) {
 	c, ctx := New(s, s), t.Context()
 	check := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	wantState := func(what, session string, want RecordingState) {
 		t.Helper()

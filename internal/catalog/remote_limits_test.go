@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/comments"
+	"shoal/internal/testkit/assert"
 )
 
 func TestLimitsKeepCommentedVideos(t *testing.T) {
@@ -31,9 +32,8 @@ func testLimitKeepsCommented(t *testing.T, video func(n int) catalog.Video) {
 	})
 	c := catalog.New(catalog.LowRemoteLimits{Proposer: db}, db)
 	store := comments.New(db, db)
-	if _, err := c.CreateUser(ctx, catalog.NewUser{Name: "bob"}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.CreateUser(ctx, catalog.NewUser{Name: "bob"})
+	assert.NoError(t, err)
 	add := func(n int, want ...int) {
 		t.Helper()
 		skipped, err := c.PutElsewhere(ctx, []catalog.Video{video(n)})
@@ -51,9 +51,7 @@ func testLimitKeepsCommented(t *testing.T, video func(n int) catalog.Video) {
 	comment := func(n int, author comments.Author, url string) int64 {
 		t.Helper()
 		stored, err := store.Put(ctx, comments.NewComment{Video: video(n).UUID, Author: author, URL: url, Text: "Nice boats."})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return stored.ID
 	}
 	local := comments.Author{Name: "bob"}
@@ -66,8 +64,7 @@ func testLimitKeepsCommented(t *testing.T, video func(n int) catalog.Video) {
 	add(3, 1, 3)
 	comment(3, local, "")
 	add(4, 1, 3) // the limit holds even if nothing can be evicted
-	if _, err := store.Delete(ctx, first); err != nil {
-		t.Fatal(err)
-	}
+	_, err = store.Delete(ctx, first)
+	assert.NoError(t, err)
 	add(5, 3, 5)
 }

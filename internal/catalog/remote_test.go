@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // newRemoteVideo returns the nth video of a remote instance.
@@ -49,9 +50,7 @@ func TestRemoteVideos(t *testing.T) {
 	want := newRemoteVideo("tube.example", 1)
 	put(t, c, want, newRemoteVideo("tube.example", 2), newRemoteVideo("other.example", 1))
 	got, err := c.VideoElsewhere(ctx, want.Remote.URL)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if again := video(t, c, want.UUID); !reflect.DeepEqual(got, again) {
 		t.Errorf("lookup by UUID = %+v; want %+v", again, got)
 	}
@@ -215,9 +214,7 @@ func TestRemoteVideosAreReadOnly(t *testing.T) {
 	if _, err := c.DeleteUser(ctx, alice.ID); err != nil {
 		t.Error(err)
 	}
-	if err := c.Provision(ctx, "n1", []Declared{{UUID: stored.UUID, Name: "main", Key: "key"}}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Provision(ctx, "n1", []Declared{{UUID: stored.UUID, Name: "main", Key: "key"}}))
 	if now := video(t, c, stored.UUID); now.Live == nil || now.Privacy != Public || now.Remote != nil {
 		t.Errorf("got %+v", now)
 	}
@@ -279,9 +276,8 @@ func TestRemoteVideoLimit(t *testing.T) {
 	t.Parallel()
 	_, m := populatedCatalog(t, 10, 2)
 	c := New(m, m)
-	if _, err := m.Propose(t.Context(), fillRemoteVideos{N: maxRemoteVideos, Hosts: 1}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := m.Propose(t.Context(), fillRemoteVideos{N: maxRemoteVideos, Hosts: 1})
+	assert.NoError(t, err)
 	old := newRemoteVideo("host0.example", 1, func(v *Video) { v.Published = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC) })
 	if rejected, err := c.PutElsewhere(t.Context(), []Video{old}); err != nil || len(rejected) != 1 {
 		t.Errorf("an old one: %q, %v", rejected, err)

@@ -5,6 +5,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // TestReplayPrivacy checks that the privacy predicted for a replay is the one that it gets.
@@ -25,12 +26,6 @@ func TestReplayPrivacy(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			db := fsmtest.New(t, func(reg *state.Registry) { Register(reg); RegisterWithheld(reg) })
 			f, ctx := newOutcomeFixture(t, db, Unlimited), t.Context()
-			must := func(err error) {
-				t.Helper()
-				if err != nil {
-					t.Fatal(err)
-				}
-			}
 			check := func(when, session string, want Privacy) {
 				t.Helper()
 				got, err := f.ReplayPrivacy(ctx, f.stream, session)
@@ -43,13 +38,13 @@ func TestReplayPrivacy(t *testing.T) {
 			recording := hourOfAudio
 			recording.Session = f.begin()
 			if tt.withheld {
-				must(f.WithholdReplay(ctx, recording.Session))
+				assert.NoError(t, f.WithholdReplay(ctx, recording.Session))
 			}
 			if tt.late {
 				f.end(EndSession{UUID: recording.Session})
 			}
 			_, err := f.UpdateLive(ctx, f.stream, LiveChange{ReplayPrivacy: &tt.setting})
-			must(err)
+			assert.NoError(t, err)
 			check("before the replay exists", recording.Session, tt.want)
 
 			var replay *Video
@@ -58,12 +53,12 @@ func TestReplayPrivacy(t *testing.T) {
 			} else {
 				replay, err = f.EndSession(ctx, EndSession{UUID: recording.Session, At: db.Now(), Recording: &recording})
 			}
-			must(err)
+			assert.NoError(t, err)
 			if replay.Privacy != tt.want {
 				t.Errorf("privacy of the replay = %d, want %d", replay.Privacy, tt.want)
 			}
 			_, err = f.UpdateVideo(ctx, replay.UUID, VideoChange{Privacy: new(Internal)})
-			must(err)
+			assert.NoError(t, err)
 			check("after an edit", recording.Session, Internal)
 		})
 	}

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestRollOver(t *testing.T) { rolloverScript(t, fsmtest.New(t, Register)) }
@@ -24,9 +25,7 @@ func rolloverScript(t *testing.T, s *fsmtest.State) {
 		s.Advance(time.Hour)
 		r := Rollover{Session: current, Next: newUUID(), Segment: uint64(i + 1), At: s.Now(), Recording: Recording{Duration: time.Hour, Bytes: 100, HasAudio: true}}
 		replay, err := c.RollOver(ctx, r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		// The quota is used up after 22 replays.
 		if (replay != nil) != (i < 22) || replay != nil && (replay.Privacy != Unlisted || replay.Duration != time.Hour || replay.UUID == v.UUID) {
 			t.Fatalf("replay %d = %+v", i, replay)
@@ -56,9 +55,8 @@ func rolloverScript(t *testing.T, s *fsmtest.State) {
 			t.Errorf("RolledSessions after %v more: %d, %v; want %d", elapsed, len(got), err, want)
 		}
 	}
-	if _, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(Private)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Privacy: ptr(Private)})
+	assert.NoError(t, err)
 	if got, err := c.WithdrawnBroadcasts(ctx, v.UUID); err != nil || !slices.Contains(got, first.UUID) {
 		t.Errorf("the broadcast's post was not withdrawn: %v, %v", got, err)
 	}

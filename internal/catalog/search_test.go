@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // TestSearch finds videos by every searchable field.
@@ -18,9 +19,7 @@ func TestSearch(t *testing.T) {
 	create := func(name, text string, tags ...string) Video {
 		v := makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: name, Privacy: Public})
 		v, err := c.UpdateVideo(ctx, v.UUID, VideoChange{Description: &text, Tags: &tags})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return v
 	}
 	create("Crêpes for all", "A kitchen in Brittany.\nBring your harbour boots.", "cooking", "live music")
@@ -68,15 +67,13 @@ func TestSearch(t *testing.T) {
 		}
 	}
 	text := "Now with herring"
-	if _, err := c.UpdateVideo(ctx, last.UUID, VideoChange{Description: &text}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.UpdateVideo(ctx, last.UUID, VideoChange{Description: &text})
+	assert.NoError(t, err)
 	if got := names(VideoFilter{Search: "nothing"}) + names(VideoFilter{Search: "herring"}); got != "At sea" {
 		t.Errorf("after a change: %q", got)
 	}
-	if _, err := c.DeleteVideo(ctx, last.UUID); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.DeleteVideo(ctx, last.UUID)
+	assert.NoError(t, err)
 	if got := names(VideoFilter{Search: "herring"}); got != "" {
 		t.Errorf("after it was deleted: %q", got)
 	}

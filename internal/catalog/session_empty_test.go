@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestEmptyBroadcast(t *testing.T) { emptyBroadcastScript(t, fsmtest.New(t, Register)) }
@@ -14,9 +15,8 @@ func emptyBroadcastScript(t *testing.T, s *fsmtest.State) {
 	v := makeLive(t, c, NewLive{ChannelID: channel.ID, Name: "Stream"})
 	end := func(session Session, empty bool, want VideoState) {
 		t.Helper()
-		if _, err := c.EndSession(t.Context(), EndSession{UUID: session.UUID, At: s.Now(), Empty: empty}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.EndSession(t.Context(), EndSession{UUID: session.UUID, At: s.Now(), Empty: empty})
+		assert.NoError(t, err)
 		if got := video(t, c, v.UUID); got.State != want || got.Live.Key != v.Live.Key {
 			t.Fatalf("state %v, key %q; want %v, %q", got.State, got.Live.Key, want, v.Live.Key)
 		}

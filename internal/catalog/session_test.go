@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestBeginSession(t *testing.T) {
@@ -37,20 +38,16 @@ func TestBeginSession(t *testing.T) {
 	wantRefusal(t, "instance limit", second(c.BeginSession(ctx, NewSession{Video: lives[3].UUID, At: at, MaxLives: 1, MaxUser: Unlimited})), ErrLimitLives)
 	wantRefusal(t, "limit of zero", second(c.BeginSession(ctx, NewSession{Video: lives[3].UUID, At: at, MaxLives: Unlimited})), ErrLimitUserLives)
 	other, err := c.BeginSession(ctx, NewSession{Video: lives[3].UUID, At: at, MaxLives: 2, MaxUser: 1})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if open, err := c.OpenSessions(ctx); err != nil || !reflect.DeepEqual(open, []Session{session, other}) {
 		t.Errorf("%+v, %v", open, err)
 	}
 	wantRefusal(t, "unknown stream", second(c.BeginSession(ctx, NewSession{Video: newUUID()})), ErrNotFound)
 	wantRefusal(t, "a UUID in use", second(s.Propose(ctx, beginSession{session.UUID, lives[1].UUID, 1, Unlimited, Unlimited, false})), &state.Refusal{Code: "constraint"})
-	if _, err := c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true)}); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.Propose(ctx, provisionStreams{"n1", []declaredData{{UUID: lives[2].UUID, Alias: "a", Name: "Three", Key: "k"}}}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.UpdateUser(ctx, alice.ID, UserChange{Blocked: ptr(true)})
+	assert.NoError(t, err)
+	_, err = s.Propose(ctx, provisionStreams{"n1", []declaredData{{UUID: lives[2].UUID, Alias: "a", Name: "Three", Key: "k"}}})
+	assert.NoError(t, err)
 	begin(t, c, lives[2].UUID, at) // declared streams are exempt
 	wantRefusal(t, "blocked user", second(c.BeginSession(ctx, NewSession{Video: lives[1].UUID, MaxLives: Unlimited, MaxUser: Unlimited})), ErrBlocked)
 }
@@ -72,9 +69,7 @@ func TestEndOneTimeStream(t *testing.T) {
 			r := recording
 			r.Bytes += int64(i)
 			got, err := c.EndSession(ctx, EndSession{UUID: session.UUID, At: at.Add(time.Duration(2+i) * time.Hour), Recording: &r, Error: strings.Repeat("x", i)})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if i == 0 {
 				first = got
 			} else if !reflect.DeepEqual(got, first) {
@@ -164,9 +159,8 @@ func TestPermanent(t *testing.T) {
 		ChannelID: ch.ID, Name: name, Description: "d", Tags: []string{"keep"}, Category: 3, NSFW: true, NoDownload: true,
 		Permanent: true, SaveReplay: true, ReplayPrivacy: Unlisted, Privacy: Internal,
 	})
-	if _, err := c.UpdateVideo(ctx, live.UUID, VideoChange{Poster: ptr(int64(4))}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.UpdateVideo(ctx, live.UUID, VideoChange{Poster: ptr(int64(4))})
+	assert.NoError(t, err)
 	session := begin(t, c, live.UUID, at)
 	replay := end(t, c, session.UUID, at.Add(time.Hour), 7)
 	want := Video{

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestSettings(t *testing.T) {
@@ -19,16 +20,13 @@ func TestSettings(t *testing.T) {
 	want.Live = LiveLimits{Enabled: false, MaxLives: 3, MaxUser: Unlimited, MaxDuration: time.Hour, MaxBitRate: 6_000_000}
 	want.Replays = ReplayLimits{Allowed: false, MaxBytes: 1 << 40, MaxAge: 24 * time.Hour}
 	want.Users = UserDefaults{Quota: 1, DailyQuota: 2}
-	if err := c.UpdateSettings(ctx, want); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.UpdateSettings(ctx, want))
 	if got, err := c.Settings(ctx); got != want || err != nil {
 		t.Errorf("%+v, %v; want %+v", got, err, want)
 	}
 	// Settings written by an older release get defaults for new fields.
-	if _, err := s.Propose(ctx, updateSettings{Body: `{"Name":"Old","Replays":{"Allowed":true},"Gone":1}`}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Propose(ctx, updateSettings{Body: `{"Name":"Old","Replays":{"Allowed":true},"Gone":1}`})
+	assert.NoError(t, err)
 	want = DefaultSettings()
 	want.Name = "Old"
 	if got, err := c.Settings(ctx); got != want || err != nil {
@@ -52,18 +50,15 @@ func TestStats(t *testing.T) {
 	now := s.Now()
 	end(t, c, begin(t, c, a.UUID, now.Add(-26*time.Hour)).UUID, now.Add(-25*time.Hour), 1000)
 	end(t, c, begin(t, c, b.UUID, now.Add(-2*time.Hour)).UUID, now.Add(-time.Hour), 500)
-	if err := c.AddViews(ctx, map[string]int64{a.UUID: 3, b.UUID: 4, newUUID(): 9}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.AddViews(ctx, map[string]int64{a.UUID: 3, b.UUID: 4, newUUID(): 9}))
 	// b waits for its next broadcast.
 	want := Stats{Users: 3, Admins: 1, Moderators: 1, Videos: 2, Channels: 3, Views: 7, Bytes: 1500}
 	if got, err := c.Stats(ctx); got != want || err != nil {
 		t.Errorf("%+v, %v; want %+v", got, err, want)
 	}
 	for _, p := range []Privacy{Unlisted, Private, Internal} {
-		if _, err := c.UpdateVideo(ctx, a.UUID, VideoChange{Privacy: &p}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.UpdateVideo(ctx, a.UUID, VideoChange{Privacy: &p})
+		assert.NoError(t, err)
 		want.Videos, want.Views, want.Bytes = 1, 4, 500
 		if got, err := c.Stats(ctx); got != want || err != nil {
 			t.Errorf("privacy %d: %+v, %v; want %+v", p, got, err, want)

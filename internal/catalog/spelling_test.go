@@ -6,6 +6,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestSearchFoldingAcrossUpgrade(t *testing.T) {
@@ -35,9 +36,8 @@ func TestSearchFoldingAcrossUpgrade(t *testing.T) {
 		find(word, 1)
 	}
 	for _, upgrade := range s.Machine().SchemaBehind() {
-		if _, err := s.Propose(t.Context(), upgrade); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Propose(t.Context(), upgrade)
+		assert.NoError(t, err)
 	}
 	add()
 	for query, word := range words {
@@ -46,9 +46,8 @@ func TestSearchFoldingAcrossUpgrade(t *testing.T) {
 	}
 	find("мои", 0)
 	find("cœur＂", 2)
-	if _, err := c.UpdateVideo(t.Context(), old.UUID, VideoChange{Description: new("Ærø")}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.UpdateVideo(t.Context(), old.UUID, VideoChange{Description: new("Ærø")})
+	assert.NoError(t, err)
 	find("strasse", 1)
 	find("aero", 1)
 }
@@ -57,9 +56,8 @@ func TestChannelSearchFolds(t *testing.T) {
 	t.Parallel()
 	c, s := open(t)
 	user(t, c, "alice")
-	if _, err := s.Propose(t.Context(), rawSQL{`UPDATE channel SET display = 'Télé Łódź'`}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Propose(t.Context(), rawSQL{`UPDATE channel SET display = 'Télé Łódź'`})
+	assert.NoError(t, err)
 	for query, want := range map[string]int{"lodz TELE": 1, "lodz radio": 0} {
 		if _, got, err := c.Channels(t.Context(), ChannelFilter{Search: query}); err != nil || got != want {
 			t.Errorf("%s finds %d channels, want %d: %v", query, got, want, err)
@@ -71,29 +69,23 @@ func TestCaptionLanguageSpellings(t *testing.T) {
 	t.Parallel()
 	c, s := open(t)
 	ctx := t.Context()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	user(t, c, "alice")
 	v := makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: "Talk", Privacy: Public})
 	for _, code := range []string{"fr", "FR", "DE", "it", "IT"} { // as earlier releases stored them
 		_, err := s.Propose(ctx, putCaption{v.UUID, code, []byte("old")})
-		must(err)
+		assert.NoError(t, err)
 	}
 	for _, code := range []string{"fr", "de", "en", "EN", "PT-br", "ES"} {
-		must(c.PutCaption(ctx, v.UUID, code, []byte(code)))
+		assert.NoError(t, c.PutCaption(ctx, v.UUID, code, []byte(code)))
 	}
-	must(c.DropCaption(ctx, v.UUID, "IT"))
-	must(c.DropCaption(ctx, v.UUID, "ES"))
+	assert.NoError(t, c.DropCaption(ctx, v.UUID, "IT"))
+	assert.NoError(t, c.DropCaption(ctx, v.UUID, "ES"))
 	tracks, err := c.Captions(ctx, v.UUID)
-	must(err)
+	assert.NoError(t, err)
 	got := map[string]string{}
 	for _, track := range tracks {
 		body, err := c.Caption(ctx, v.UUID, track.Language)
-		must(err)
+		assert.NoError(t, err)
 		got[track.Language] = string(body)
 	}
 	if want := (map[string]string{"fr": "fr", "FR": "old", "DE": "de", "it": "old", "en": "EN", "pt-BR": "PT-br"}); !maps.Equal(got, want) {

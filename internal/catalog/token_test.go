@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestTokens(t *testing.T) {
@@ -17,9 +19,7 @@ func TestTokens(t *testing.T) {
 	}
 	one := token(alice, "1", time.Hour, 24*time.Hour)
 	for range 2 { // the second time changes nothing
-		if err := c.Issue(ctx, one); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Issue(ctx, one))
 	}
 	got, err := c.TokenByAccess(ctx, "a-1")
 	if err != nil || got.User != alice || !got.AccessExpires.Equal(one.AccessExpires) || !got.RefreshExpires.Equal(one.RefreshExpires) || got.ID != 1 {
@@ -42,9 +42,7 @@ func TestTokens(t *testing.T) {
 	wantRefusal(t, "too late", second(c.Refresh(ctx, "r-2", token(User{}, "4", 1, 1))), ErrNotFound)
 
 	for _, name := range []string{"5", "6", "7"} {
-		if err := c.Issue(ctx, token(alice, name, time.Hour, 24*time.Hour)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Issue(ctx, token(alice, name, time.Hour, 24*time.Hour)))
 	}
 	if err := c.Revoke(ctx, "a-5"); err != nil {
 		t.Error(err)
@@ -92,17 +90,14 @@ func TestSweep(t *testing.T) {
 		u := user(t, c, fmt.Sprint("user", i))
 		for j := range 10 {
 			name := fmt.Sprint(i, "-", j)
-			if err := c.Issue(ctx, NewToken{u.ID, "a" + name, "r" + name, s.Now().Add(time.Minute), s.Now().Add(time.Duration(1+j) * time.Hour)}); err != nil {
-				t.Fatal(err)
-			}
+			err := c.Issue(ctx, NewToken{u.ID, "a" + name, "r" + name, s.Now().Add(time.Minute), s.Now().Add(time.Duration(1+j) * time.Hour)})
+			assert.NoError(t, err)
 		}
 	}
 	s.Advance(10*time.Hour - time.Minute) // all but the last of each have expired
 	for i, want := range []int{40 + 1 - expiredSweepLimit, 40 + 2 - 2*expiredSweepLimit, 4 + 3, 4 + 4} {
 		name := fmt.Sprint("new", i)
-		if err := c.Issue(ctx, NewToken{1, name, name, s.Now().Add(time.Hour), s.Now().Add(time.Hour)}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Issue(ctx, NewToken{1, name, name, s.Now().Add(time.Hour), s.Now().Add(time.Hour)}))
 		if n := count(t, c, "token"); n != want {
 			t.Errorf("after %d tokens there are %d; want %d", i+1, n, want)
 		}
@@ -117,9 +112,7 @@ func TestManyTokens(t *testing.T) {
 	u := user(t, c, "alice")
 	for i := range maxTokens + 3 {
 		name := fmt.Sprint(i)
-		if err := c.Issue(ctx, NewToken{u.ID, "a" + name, "r" + name, s.Now().Add(time.Hour), s.Now().Add(time.Hour)}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Issue(ctx, NewToken{u.ID, "a" + name, "r" + name, s.Now().Add(time.Hour), s.Now().Add(time.Hour)}))
 	}
 	if n := count(t, c, "token"); n != maxTokens {
 		t.Errorf("%d tokens; want %d", n, maxTokens)

@@ -6,6 +6,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestPromotionDuringUpgrade(t *testing.T) {
@@ -23,9 +24,7 @@ func TestPromotionDuringUpgrade(t *testing.T) {
 			unwanted := begin(t, c, makeLive(t, c, NewLive{ChannelID: stream.Channel.ID, Name: "Unwanted", SaveReplay: true}).UUID, s.Now())
 			bob := makeUser(t, c, NewUser{Name: "bob", Role: RegularUser, Quota: Unlimited, DailyQuota: Unlimited})
 			oneTime := begin(t, c, makeLive(t, c, NewLive{ChannelID: firstChannel(t, c, "bob").ID, Name: "Event", SaveReplay: true}).UUID, s.Now())
-			if err := c.EndPromotedSessions(ctx, s.Now(), nil); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.EndPromotedSessions(ctx, s.Now(), nil))
 			if got, err := c.DeleteVideo(ctx, unwanted.Video); err != nil || !slices.Equal(got, []string{unwanted.UUID}) {
 				t.Errorf("recordings of a deleted stream = %v, %v; want %s", got, err, unwanted.UUID)
 			}
@@ -43,9 +42,8 @@ func TestPromotionDuringUpgrade(t *testing.T) {
 			}
 			wantUntracked("before the migration")
 			for _, raise := range s.Machine().SchemaBehind() {
-				if _, err := s.Propose(ctx, raise); err != nil {
-					t.Fatal(err)
-				}
+				_, err := s.Propose(ctx, raise)
+				assert.NoError(t, err)
 			}
 			wantUntracked("after the migration")
 			if v := recoverSession(t, c, session); v.Privacy != Private {

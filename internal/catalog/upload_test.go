@@ -8,18 +8,13 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // uploadsScript creates, fails, captions and deletes uploads. An upload enters the changelog once
 // it is playable.
 func uploadsScript(t *testing.T, s *fsmtest.State) {
 	c, ctx := New(s, s), t.Context()
-	ok := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	makeUser(t, c, NewUser{Name: "root", Quota: Unlimited, DailyQuota: Unlimited})
 	makeUser(t, c, NewUser{Name: "bob", Role: RegularUser, Quota: 1000, DailyQuota: 900})
 	ch := firstChannel(t, c, "bob")
@@ -29,24 +24,24 @@ func uploadsScript(t *testing.T, s *fsmtest.State) {
 	}
 	wantRefusal(t, "too large", second(c.CreateUpload(ctx, NewUpload{Bytes: 901, ChannelID: ch.ID, Name: "Film"})), ErrQuota)
 	wantRefusal(t, "too large", c.CheckQuota(ctx, ch.Account.UserID, 901, s.Now()), ErrQuota)
-	ok(c.CheckQuota(ctx, ch.Account.UserID, 900, s.Now()))
+	assert.NoError(t, c.CheckQuota(ctx, ch.Account.UserID, 900, s.Now()))
 	wantRefusal(t, "no password", second(c.CreateUpload(ctx, NewUpload{ChannelID: ch.ID, Name: "Film", Privacy: PasswordProtected})), ErrInvalid)
 	for range 2 {
 		v, err := c.CreateUpload(ctx, input)
-		ok(err)
+		assert.NoError(t, err)
 		if v.State != Processing || v.IsLive || v.Privacy != Public || len(changesAfter(t, c, 0)) > 0 {
 			t.Fatalf("%+v", v)
 		}
 	}
 	wantRefusal(t, "uploads in progress count", c.CheckQuota(ctx, ch.Account.UserID, 301, s.Now()), ErrQuota)
 	wantRefusal(t, "another", second(c.CreateUpload(ctx, NewUpload{UUID: input.UUID, ChannelID: ch.ID, Name: "Film"})), ErrUUIDTaken)
-	ok(second(c.UpdateVideo(ctx, input.UUID, VideoChange{Name: ptr("Film 2")})))
-	ok(c.FailUpload(ctx, input.UUID, changelogIDs[0], "by somebody who has it no more"))
-	ok(c.FailUpload(ctx, input.UUID, input.Session, "away\n"))
+	assert.NoError(t, second(c.UpdateVideo(ctx, input.UUID, VideoChange{Name: ptr("Film 2")})))
+	assert.NoError(t, c.FailUpload(ctx, input.UUID, changelogIDs[0], "by somebody who has it no more"))
+	assert.NoError(t, c.FailUpload(ctx, input.UUID, input.Session, "away\n"))
 	if all, err := c.UnfinishedUploads(ctx); err != nil || !reflect.DeepEqual(all, []Upload{{input.UUID, input.Session, "n1", "away"}}) || len(changesAfter(t, c, 0)) > 0 {
 		t.Fatalf("%+v, %v", all, err)
 	}
-	ok(c.RetryUpload(ctx, input.UUID))
+	assert.NoError(t, c.RetryUpload(ctx, input.UUID))
 	if u, err := c.Upload(ctx, input.UUID); err != nil || u.Error != "" || video(t, c, input.UUID).State != Processing {
 		t.Fatalf("tried again: %+v, %v", u, err)
 	}
@@ -60,13 +55,13 @@ func uploadsScript(t *testing.T, s *fsmtest.State) {
 	s.Advance(time.Minute)
 	for range 2 {
 		v, err := c.FinishUpload(ctx, input.UUID, Recording{Session: input.Session, Duration: time.Minute, Bytes: 500, Width: 640, Height: 360, Rate: 25, HasVideo: true})
-		ok(err)
+		assert.NoError(t, err)
 		if changes := changesAfter(t, c, 0); v.State != Published || v.Duration != time.Minute || len(v.Recordings) != 1 || v.Recordings[0].Session != input.Session ||
 			!v.Published.Equal(s.Now()) || len(changes) != 1 || changes[0].Since != changes[0].Seq {
 			t.Fatalf("%+v, %+v", v, changes)
 		}
 	}
-	ok(c.FailUpload(ctx, input.UUID, "", "late"))
+	assert.NoError(t, c.FailUpload(ctx, input.UUID, "", "late"))
 	if u, err := c.Upload(ctx, input.UUID); err != nil || u.Error != "" || video(t, c, input.UUID).State != Published {
 		t.Fatalf("%+v, %v", u, err)
 	}
@@ -74,9 +69,9 @@ func uploadsScript(t *testing.T, s *fsmtest.State) {
 		t.Errorf("the upload counts as a replay: %d, %v, %v", bytes, oldest, err)
 	}
 	known := changesAfter(t, c, 0)[0].Seq
-	ok(c.PutCaption(ctx, input.UUID, "fr", []byte("one")))
-	ok(c.PutCaption(ctx, input.UUID, "fr", []byte("two")))
-	ok(c.PutCaption(ctx, input.UUID, "en", []byte("three")))
+	assert.NoError(t, c.PutCaption(ctx, input.UUID, "fr", []byte("one")))
+	assert.NoError(t, c.PutCaption(ctx, input.UUID, "fr", []byte("two")))
+	assert.NoError(t, c.PutCaption(ctx, input.UUID, "en", []byte("three")))
 	if len(changesAfter(t, c, known)) != 1 {
 		t.Error("adding captions did not add a changelog entry")
 	}
@@ -90,12 +85,12 @@ func uploadsScript(t *testing.T, s *fsmtest.State) {
 	if body, err := c.Caption(ctx, input.UUID, "fr"); err != nil || string(body) != "two" {
 		t.Errorf("captions %q, %v", body, err)
 	}
-	ok(c.DropCaption(ctx, input.UUID, "fr"))
+	assert.NoError(t, c.DropCaption(ctx, input.UUID, "fr"))
 	wantRefusal(t, "again", c.DropCaption(ctx, input.UUID, "fr"), ErrNotFound)
-	ok(second(c.DeleteVideo(ctx, input.UUID)))
+	assert.NoError(t, second(c.DeleteVideo(ctx, input.UUID)))
 	wantRefusal(t, "deleted video", second(c.Caption(ctx, input.UUID, "en")), ErrNotFound)
 	wantRefusal(t, "deleted video", second(c.FinishUpload(ctx, input.UUID, Recording{})), ErrNotFound)
-	ok(c.FailUpload(ctx, input.UUID, "", "gone"))
+	assert.NoError(t, c.FailUpload(ctx, input.UUID, "", "gone"))
 	if n := count(t, c, "upload") + count(t, c, "caption"); n != 0 {
 		t.Errorf("%d rows are left", n)
 	}
@@ -110,9 +105,8 @@ func TestCaptionQuota(t *testing.T) {
 	n := NewLive{ChannelID: firstChannel(t, c, "alice").ID, Name: "Live"}
 	one, two := makeLive(t, c, n), makeLive(t, c, n)
 	large := fmt.Sprintf("INSERT INTO caption (video_id, language, updated, body) VALUES (%d, 'fr', 0, zeroblob(%d))", one.ID, maxCaptionBytes)
-	if _, err := s.Propose(t.Context(), rawSQL{large}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Propose(t.Context(), rawSQL{large})
+	assert.NoError(t, err)
 	wantRefusal(t, "over the quota", c.PutCaption(t.Context(), two.UUID, "fr", []byte("x")), ErrInvalid)
 	n.ChannelID = firstChannel(t, c, "bob").ID
 	for _, uuid := range []string{makeLive(t, c, n).UUID, one.UUID, two.UUID} { // another account's video; replacing the large caption; after replacing it

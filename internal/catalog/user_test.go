@@ -8,6 +8,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestUsers(t *testing.T) {
@@ -57,9 +58,7 @@ func TestUsers(t *testing.T) {
 		Email: ptr("alice@example.org"), Role: ptr(Admin), Quota: ptr(int64(7)), DailyQuota: ptr(int64(8)), MustChange: ptr(true),
 		Display: ptr("Alice A."), Description: ptr("Hello."), PasswordHash: ptr("new"),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want = alice
 	want.Email, want.Role, want.Quota, want.DailyQuota, want.MustChange = "alice@example.org", Admin, 7, 8, true
 	want.Account.DisplayName, want.Account.Description, want.Account.Updated = "Alice A.", "Hello.", fsmtest.Epoch.Add(time.Hour)
@@ -95,9 +94,8 @@ func TestListUsers(t *testing.T) {
 		s.Advance(time.Minute)
 		makeUser(t, c, NewUser{Name: name, Email: fmt.Sprintf("%c@example.org", 'z'-i), Role: Role(i % 3)})
 	}
-	if _, err := c.UpdateUser(ctx, 3, UserChange{Blocked: ptr(true)}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.UpdateUser(ctx, 3, UserChange{Blocked: ptr(true)})
+	assert.NoError(t, err)
 	for _, tc := range []struct {
 		f     UserFilter
 		want  []string
@@ -140,9 +138,7 @@ func TestChannels(t *testing.T) {
 	first := firstChannel(t, c, "alice")
 	s.Advance(time.Hour)
 	ch, err := c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: "Gigs-2", Description: "d", Support: "s"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := Channel{ID: 3, Name: "Gigs-2", DisplayName: "Gigs-2", Description: "d", Support: "s", Account: alice.Account, Created: ch.Created, Updated: ch.Created}
 	if ch != want {
 		t.Errorf("%+v; want %+v", ch, want)
@@ -199,9 +195,8 @@ func TestChannels(t *testing.T) {
 		}
 	}
 	for i := range maxChannels - 2 {
-		if _, err := c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: fmt.Sprint("c", i)}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: fmt.Sprint("c", i)})
+		assert.NoError(t, err)
 	}
 	wantRefusal(t, "one too many", second(c.CreateChannel(ctx, NewChannel{AccountID: alice.Account.ID, Name: "more"})), ErrLimitChannels)
 	if _, err := c.DeleteChannel(ctx, first.Name); err != nil {
@@ -235,9 +230,8 @@ func TestDeleteUser(t *testing.T) {
 	session := begin(t, c, live.UUID, now)
 	wantRefusal(t, "while it runs", second(c.DeleteUser(ctx, bob.ID)), ErrLiveRunning)
 	replay := end(t, c, session.UUID, now.Add(time.Hour), 1000)
-	if err := c.Issue(ctx, NewToken{UserID: bob.ID, AccessHash: "a", RefreshHash: "r", AccessExpires: now.Add(time.Hour), RefreshExpires: now.Add(time.Hour)}); err != nil {
-		t.Fatal(err)
-	}
+	err := c.Issue(ctx, NewToken{UserID: bob.ID, AccessHash: "a", RefreshHash: "r", AccessExpires: now.Add(time.Hour), RefreshExpires: now.Add(time.Hour)})
+	assert.NoError(t, err)
 	gone, err := c.DeleteUser(ctx, bob.ID)
 	if want := (Removed{[]string{live.UUID, replay.UUID}, []string{session.UUID}}); err != nil || !reflect.DeepEqual(gone, want) {
 		t.Errorf("%+v, %v; want %+v", gone, err, want)

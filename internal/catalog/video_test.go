@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // replayOf creates a one-time stream, broadcasts, and returns the replay.
@@ -29,14 +31,13 @@ func TestVideoByRef(t *testing.T) {
 	makeUser(t, c, NewUser{Name: "root"})
 	// Aliases that look like other identifiers.
 	ids := []string{newUUID(), newUUID(), newUUID()}
-	if err := c.Provision(ctx, "n1", []Declared{
+	err := c.Provision(ctx, "n1", []Declared{
 		{UUID: ids[0], Name: "main-stage", Key: "k1"},
 		{UUID: ids[1], Name: "1", Key: "k2"},
 		{UUID: ids[2], Name: "77", Key: "k3"},
 		{UUID: newUUID(), Name: "aaaaaaaaaaaaaaaaaaaaaa", Key: "k4"},
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	for ref, want := range map[string]string{
 		"1": a.UUID, "0065a420-8def-4fa6-9bf0-8c6d4cb6ed73": a.UUID, "0065A420-8def-4fa6-9bf0-8c6d4cb6ed73": a.UUID, "13QVTevYY7zRiiYE5f4QMH": a.UUID,
 		"main-stage": ids[0], "77": ids[2], "2": ids[0],
@@ -54,9 +55,8 @@ func TestVideoByRef(t *testing.T) {
 		wantRefusal(t, ref, second(c.Video(ctx, ref)), ErrNotFound)
 	}
 	// A change invalidates the cache.
-	if _, err := c.UpdateVideo(ctx, a.UUID, VideoChange{Name: ptr("Other")}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.UpdateVideo(ctx, a.UUID, VideoChange{Name: ptr("Other")})
+	assert.NoError(t, err)
 	if v := video(t, c, "1"); v.Name != "Other" {
 		t.Errorf("stale name %q", v.Name)
 	}
@@ -76,9 +76,7 @@ func TestUpdateVideo(t *testing.T) {
 		Tags: &[]string{"aa", "bb"}, NSFW: ptr(true), Comments: ptr(2), Download: ptr(false), ChannelID: ptr(firstChannel(t, c, "bob").ID),
 		Original: &original, Aspect: ptr(int64(13333)), Poster: ptr(int64(3)),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := v
 	want.Name, want.Description, want.Support, want.Category, want.Licence, want.Language = "Two", "d", "s", 4, 2, "fr"
 	want.Tags, want.NSFW, want.Comments, want.Download, want.Channel = []string{"aa", "bb"}, true, 2, false, firstChannel(t, c, "bob")
@@ -129,9 +127,7 @@ func TestAccess(t *testing.T) {
 		{VideoChange{Privacy: ptr(Internal)}, 5, []string{}, s.Now()},
 	} {
 		got, err := c.UpdateVideo(ctx, v.UUID, step.change)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got.Access != step.access || got.Published.Sub(step.published).Abs() > time.Second {
 			t.Errorf("step %d: access %d, published %v; want %d, %v", i, got.Access, got.Published, step.access, step.published)
 		}
@@ -200,17 +196,14 @@ func TestTrimming(t *testing.T) {
 	short := replayOf(t, c, NewLive{ChannelID: ch.ID, Name: "Number 23"}, start.Add(time.Hour), 100)
 	for i := range 23 {
 		s := begin(t, c, permanent.UUID, start)
-		if _, err := c.EndSession(ctx, EndSession{UUID: s.UUID, At: start.Add(time.Duration(25-i) * time.Hour), ReplayName: fmt.Sprintf("Number %d", i), Recording: &Recording{Bytes: 100, HasAudio: true}}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.EndSession(ctx, EndSession{UUID: s.UUID, At: start.Add(time.Duration(25-i) * time.Hour), ReplayName: fmt.Sprintf("Number %d", i), Recording: &Recording{Bytes: 100, HasAudio: true}})
+		assert.NoError(t, err)
 	}
 	bytes, oldest, err := c.ReplayUsage(ctx)
 	if err != nil || bytes != 2410 || len(oldest) != 20 || oldest[0].UUID != old.UUID || oldest[1].Name != "Number 23" || oldest[19].Name != "Number 5" {
 		t.Errorf("%d bytes, %d videos, %v", bytes, len(oldest), err)
 	}
-	if err := c.DropRecording(ctx, old.UUID, "The disk was full."); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.DropRecording(ctx, old.UUID, "The disk was full."))
 	wantRefusal(t, "dropped video", second(c.Video(ctx, old.UUID)), ErrNotFound)
 	if got, err := c.Session(ctx, first.UUID); err != nil || got.Replay != "" || got.Error != "The disk was full." {
 		t.Errorf("%+v, %v", got, err)

@@ -6,6 +6,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func TestWithholdReplay(t *testing.T) {
@@ -19,9 +20,7 @@ func withheldScript(t *testing.T, s *fsmtest.State) {
 	owner := makeUser(t, c, NewUser{Name: "alice", Quota: Unlimited, DailyQuota: Unlimited})
 	recording := Recording{Duration: time.Hour, Bytes: 100, HasAudio: true}
 	withhold := func(session string) {
-		if err := c.WithholdReplay(ctx, session); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.WithholdReplay(ctx, session))
 	}
 	withhold("unknown")
 	for _, permanent := range []bool{true, false} {
@@ -29,9 +28,8 @@ func withheldScript(t *testing.T, s *fsmtest.State) {
 		session := begin(t, c, v.UUID, s.Now()).UUID
 		withhold(session)
 		withhold(session)
-		if _, err := c.UpdateLive(ctx, v.UUID, LiveChange{ReplayPrivacy: new(Unlisted)}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.UpdateLive(ctx, v.UUID, LiveChange{ReplayPrivacy: new(Unlisted)})
+		assert.NoError(t, err)
 		for i, want := range []Privacy{Private, Unlisted} {
 			r := Rollover{Session: session, Next: newUUID(), Segment: uint64(i + 1), At: s.Now(), Recording: recording}
 			if replay, err := c.RollOver(ctx, r); err != nil || replay.Privacy != want {

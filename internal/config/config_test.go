@@ -19,6 +19,7 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/*.golden")
@@ -29,9 +30,7 @@ const sample = "../../deploy/shoal.yaml"
 func write(t *testing.T, text string) string {
 	t.Helper()
 	name := filepath.Join(t.TempDir(), "shoal.yaml")
-	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	return name
 }
 
@@ -46,9 +45,7 @@ func load(t *testing.T, file string, args, environ []string) (*Config, error) {
 
 func TestSampleIsTheDefault(t *testing.T) {
 	text, err := os.ReadFile(sample)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	r := &loader{origins: origins{}}
 	got := &Config{}
 	r.parseFile(text, "shoal.yaml", got)
@@ -93,9 +90,7 @@ func TestPrecedence(t *testing.T) {
 	} {
 		t.Run(tc.name, func(t *testing.T) {
 			c, err := load(t, tc.file, tc.args, tc.environ)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if c.HTTP != tc.http || c.Log.Level != tc.level || c.Live.Bytes != tc.bytes {
 				t.Errorf("http %s, level %s, bytes %d; want %s, %s, %d", c.HTTP, c.Log.Level, c.Live.Bytes, tc.http, tc.level, tc.bytes)
 			}
@@ -199,9 +194,7 @@ func nonDefault(t *testing.T, k key) (string, any) {
 func TestValues(t *testing.T) {
 	const both = "lives: [{name: a, key: 0x12}, {name: b, key: 'yes'}]"
 	c, err := load(t, both, []string{"--tls.local-ca", "--tls.hosts", "a.example, 10.0.0.1", "--https", ":0", "--rtmp", ":0", "--http", ":0"}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !c.TLS.LocalCA || !reflect.DeepEqual(c.TLS.Hosts, []string{"a.example", "10.0.0.1"}) {
 		t.Errorf("tls: %+v", c.TLS)
 	}
@@ -278,18 +271,12 @@ func TestAssignStreamIDs(t *testing.T) {
 func TestKeysAreNotShown(t *testing.T) {
 	const secret = "hunter2-hunter2"
 	c, err := load(t, "lives: [{name: a, key: "+secret+"}]", nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var out bytes.Buffer
-	if err := c.Print(&out); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Print(&out))
 	fmt.Fprintf(&out, "%v %+v %#v %v\n", c, c, c, c.Lives)
 	text, err := json.Marshal(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	out.Write(text)
 	slog.New(slog.NewTextHandler(&out, nil)).Info("x", "config", c, "live", c.Lives[0])
 	slog.New(slog.NewJSONHandler(&out, nil)).Info("x", "config", c, "key", c.Lives[0].Key)
@@ -318,13 +305,9 @@ func TestKeysAreNotShown(t *testing.T) {
 
 func TestPrintCanBeLoaded(t *testing.T) {
 	c, err := load(t, "http: :1\ntls: {hosts: [a]}\nlive: {window: 90s}\nlives: [{name: a, key: long-enough-key}]", []string{"--log.level=warn"}, []string{"SHOAL_HLS_MAX_HELD=20000"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var out bytes.Buffer
-	if err := c.Print(&out); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Print(&out))
 	for _, want := range []string{
 		"http: :1 # shoal.yaml:1\n", "level: warn # --log.level\n", "max_held: 20000 # SHOAL_HLS_MAX_HELD\n",
 		"hosts: # shoal.yaml:2\n", "window: 1m30s # shoal.yaml:3\n", "format: text\n",
@@ -355,9 +338,7 @@ func TestFile(t *testing.T) {
 		{[]string{"--config", two}, []string{"SHOAL_CONFIG=" + one}, two},
 	} {
 		c, err := load(t, "", tc.args, tc.environ)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got := c.File(); got != tc.want {
 			t.Errorf("%v %v: File() = %q, want %q", tc.args, tc.environ, got, tc.want)
 		}
@@ -366,9 +347,7 @@ func TestFile(t *testing.T) {
 
 func TestWarnings(t *testing.T) {
 	c, err := load(t, "lives: [{name: a, key: short}, {name: b, key: long-enough-key}]", nil, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if w := c.Warnings(); len(w) != 1 || !strings.Contains(w[0], `"a" has 5 characters`) || strings.Contains(w[0], "short") {
 		t.Errorf("%q", w)
 	}
@@ -380,9 +359,7 @@ var quoted = regexp.MustCompile("`([^`]+)`")
 // correct.
 func TestTable(t *testing.T) {
 	text, err := os.ReadFile("../../docs/configuration.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	documented := map[string]string{} // defaults by key; "" if described in words
 	for line := range strings.Lines(string(text)) {
 		cells := strings.Split(line, "|")

@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestErrorMessages compares every kind of error message with testdata/mistakes.golden.
@@ -87,17 +89,11 @@ func TestErrorMessages(t *testing.T) {
 	}
 	golden := filepath.Join("testdata", "mistakes.golden")
 	if *update {
-		if err := os.MkdirAll("testdata", 0o755); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.MkdirAll("testdata", 0o755))
+		assert.NoError(t, os.WriteFile(golden, []byte(got.String()), 0o644))
 	}
 	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	gotLines, wantLines := strings.Split(got.String(), "\n"), strings.Split(string(want), "\n")
 	for i := range max(len(gotLines), len(wantLines)) {
 		if i >= len(gotLines) || i >= len(wantLines) || gotLines[i] != wantLines[i] {
@@ -109,9 +105,7 @@ func TestErrorMessages(t *testing.T) {
 func TestUnreadableFile(t *testing.T) {
 	dir := t.TempDir()
 	large := filepath.Join(dir, "large.yaml")
-	if err := os.WriteFile(large, make([]byte, maxFileSize+1), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(large, make([]byte, maxFileSize+1), 0o600))
 	for _, name := range []string{filepath.Join(dir, "none.yaml"), dir, large} {
 		if _, _, err := Load([]string{"--config", name}, nil); err == nil || !strings.Contains(err.Error(), name) {
 			t.Errorf("%s: %v", name, err)
@@ -144,9 +138,7 @@ func TestNearest(t *testing.T) {
 
 func FuzzFile(f *testing.F) {
 	text, err := os.ReadFile(sample)
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	for _, seed := range []string{string(text), "http: :1", "lives: &a [*a]", "a: [", "? {a: b}", "- - -", "!!binary x: y", "lives: [{name: a, key: b}]"} {
 		f.Add([]byte(seed))
 	}

@@ -5,6 +5,8 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestFederated(t *testing.T) {
@@ -38,9 +40,7 @@ func TestFederated(t *testing.T) {
 
 func TestRoots(t *testing.T) {
 	empty := filepath.Join(t.TempDir(), "empty.pem")
-	if err := os.WriteFile(empty, nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(empty, nil, 0o600))
 	for _, path := range []string{empty, empty + "-not"} {
 		if (Federation{RootCAFile: path}).Validate() == nil {
 			t.Errorf("%s was accepted", path)

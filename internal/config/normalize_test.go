@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestEquivalentSpellings(t *testing.T) {
@@ -57,13 +59,9 @@ func TestUnusableSpellings(t *testing.T) {
 func TestExistingTildeDirectoryIsKept(t *testing.T) {
 	dir := t.TempDir()
 	t.Chdir(dir)
-	if err := os.MkdirAll("~/shoal", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll("~/shoal", 0o700))
 	c, _, err := Load([]string{"--data=~/shoal"}, []string{"HOME=/home/user"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if c.Data != filepath.Join(dir, "~/shoal") || len(c.Warnings()) != 1 {
 		t.Errorf("data is %s, with warnings %q", c.Data, c.Warnings())
 	}

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestEveryFlagIsDescribed(t *testing.T) {
@@ -31,9 +33,7 @@ func TestEveryFlagIsDescribed(t *testing.T) {
 
 func TestUsage(t *testing.T) {
 	var out strings.Builder
-	if err := Usage(&out); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, Usage(&out))
 	wanted := []string{"Common flags:\n  --config FILE", "RTMP listen address for encoders (default: :1935)\n"}
 	for _, k := range Default().keys() {
 		wanted = append(wanted, k.flag()+" ", k.env()+"\n")
@@ -47,9 +47,7 @@ func TestUsage(t *testing.T) {
 
 func TestUsageGivesOneDefault(t *testing.T) {
 	var out strings.Builder
-	if err := Usage(&out); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, Usage(&out))
 	for entry := range strings.SplitSeq(out.String(), "\n  --") {
 		if strings.Count(entry, "(default:") > 1 {
 			t.Errorf("several defaults in --%s", entry)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 type namedVideo struct {
@@ -38,9 +39,7 @@ func newPacedStream() *Stream { return newStream("live", DefaultConfig(), media.
 func (e *pacedEncoder) each(do func(*Stream) error) {
 	e.t.Helper()
 	for _, s := range e.streams {
-		if err := do(s); err != nil {
-			e.t.Fatal(err)
-		}
+		assert.NoError(e.t, do(s))
 	}
 }
 
@@ -119,9 +118,7 @@ func TestBreaks(t *testing.T) {
 			e.connect(e.streams[0].FillersOnReconnect())
 			e.send(3)
 			late := newPacedStream()
-			if err := late.Seed(e.streams[0].Snapshot()); err != nil {
-				e.t.Fatal(err)
-			}
+			assert.NoError(e.t, late.Seed(e.streams[0].Snapshot()))
 			e.streams = append(e.streams, late)
 			e.wantEnd("460:10_450 | 461:11")
 			e.send(100)
@@ -198,9 +195,7 @@ func TestNodesAgreeOnFillers(t *testing.T) {
 				e.connect(count)
 				e.send(9)
 				late := newPacedStream()
-				if err := late.Seed(e.streams[0].Snapshot()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, late.Seed(e.streams[0].Snapshot()))
 				e.streams = append(e.streams, late)
 				e.wantEnd(tt.want)
 			})

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // replica is a stream that is fed from another stream's reader.
@@ -22,9 +23,7 @@ func newReplica(t testing.TB, from *Stream) *replica {
 	t.Helper()
 	n, r := from.Subscribe(nil)
 	w := &replica{t, newStream("live", from.cfg, media.Position{}), r}
-	if err := w.s.Seed(n); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.s.Seed(n))
 	return w
 }
 
@@ -50,15 +49,11 @@ func (w *replica) catchUp() {
 	w.t.Helper()
 	for {
 		e, ok, err := w.r.Next()
-		if err != nil {
-			w.t.Fatal(err)
-		}
+		assert.NoError(w.t, err)
 		if !ok {
 			return
 		}
-		if err := applyEvent(w.s, e); err != nil {
-			w.t.Fatal(err)
-		}
+		assert.NoError(w.t, applyEvent(w.s, e))
 	}
 }
 
@@ -96,9 +91,7 @@ func checkEqual(t testing.TB, a, b *Stream) {
 func TestReplicaListsTheSame(t *testing.T) {
 	again := func(f *feed, e media.Epoch) {
 		f.epoch, f.seq, f.seg = e, 0, f.s.Position().Segment
-		if err := f.begin(media.Video, media.Audio); err != nil {
-			f.t.Fatal(err)
-		}
+		assert.NoError(f.t, f.begin(media.Video, media.Audio))
 	}
 	for name, before := range map[string]func(*feed){
 		"from the start": func(*feed) {},
@@ -163,9 +156,7 @@ func TestSlowReader(t *testing.T) {
 		w := newReplica(t, f.s)
 		f.parts(10, true)
 		for e, ok, _ := w.r.Next(); ok; e, ok, _ = w.r.Next() {
-			if err := w.s.Append(e.Chunk.WithoutData()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, w.s.Append(e.Chunk.WithoutData()))
 		}
 		if !w.s.Withheld(media.Main) {
 			t.Error("the video does not count as withheld")
@@ -271,18 +262,14 @@ func TestSeedGoesForward(t *testing.T) {
 	w := newReplica(t, f.s)
 	f.parts(2, false)
 	w.catchUp()
-	if err := w.s.Seed(old); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.s.Seed(old))
 	checkEqual(t, f.s, w.s) // the replica was behind
 	w.r.Close()
 	f.parts(4, false)
 	f.seg, f.part = f.seg+1, 0
 	f.segments(2)
 	f.parts(1, true)
-	if err := w.s.Seed(f.s.Snapshot()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.s.Seed(f.s.Snapshot()))
 	checkEqual(t, f.s, w.s)
 	here := w.s.Window(media.Main).Segment(4)
 	if content(here.Parts[5]) == "" {
@@ -291,21 +278,15 @@ func TestSeedGoesForward(t *testing.T) {
 
 	// Another node takes over. It has missed only the last parts of a segment.
 	other := newStream("live", DefaultConfig(), media.Position{})
-	if err := other.Seed(f.s.Snapshot()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, other.Seed(f.s.Snapshot()))
 	v := newReplica(t, f.s)
 	f.parts(2, false)
 	v.catchUp()
 	g := &feed{t: t, s: other, epoch: second, seg: other.Position().Segment}
-	if err := g.begin(media.Video, media.Audio); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, g.begin(media.Video, media.Audio))
 	g.parts(1, true)
 	was := len(v.s.Window(media.Main).Last().Parts)
-	if err := v.s.Seed(other.Snapshot()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, v.s.Seed(other.Snapshot()))
 	win := v.s.Window(media.Main)
 	if got := win.Segment(win.Last().Number - 1); len(got.Parts) != was || !got.Complete {
 		t.Errorf("a segment listed with %d parts now has %d, complete %v", was, len(got.Parts), got.Complete)
@@ -334,17 +315,13 @@ func TestNumbersAreHeldBack(t *testing.T) {
 			if by == "init" {
 				g.s = w.s
 			}
-			if err := g.begin(media.Video, media.Audio); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, g.begin(media.Video, media.Audio))
 			g.segments(2)
 			if by == "snapshot that is further ahead" {
 				g.segments(6)
 			}
 			if by != "init" {
-				if err := w.s.Seed(g.s.Snapshot()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, w.s.Seed(g.s.Snapshot()))
 				n, r := g.s.Subscribe(nil)
 				_ = n
 				w.r = r
@@ -406,23 +383,17 @@ func TestReusedNumbersThroughRelay(t *testing.T) {
 	// The new ingest node never saw segment 3.
 	at := media.Position{Segment: 3, Discontinuity: true}
 	f := &feed{t: t, s: newStream("live", DefaultConfig(), at), epoch: second, seg: at.Segment}
-	if err := f.begin(media.Video, media.Audio); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video, media.Audio))
 	var snap *Snapshot
 	snap, relay.r = f.s.Subscribe(nil)
-	if err := relay.s.Seed(snap); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, relay.s.Seed(snap))
 	f.parts(1, true)
 
 	// The second run has the same init bytes, so playlists keep the first run's init name.
 	init := *f.s.Info().Init
 	f.seg, f.part = 4, 0
 	init.Index, init.Segment = 1, f.seg
-	if err := f.s.Begin(&init); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.s.Begin(&init))
 	f.segments(2)
 	relay.catchUp()
 	follower.catchUp()

@@ -9,6 +9,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeCodec has only a kind, which is all that the package may use.
@@ -42,9 +43,7 @@ type feed struct {
 
 func newFeed(t testing.TB, cfg Config, kinds ...media.Kind) *feed {
 	f := &feed{t: t, s: newStream("live", cfg, media.Position{}), epoch: first}
-	if err := f.begin(kinds...); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(kinds...))
 	return f
 }
 
@@ -82,9 +81,7 @@ func (f *feed) chunk(k media.Kind, key bool) *media.Chunk {
 
 func (f *feed) append(c *media.Chunk) {
 	f.t.Helper()
-	if err := f.s.Append(c); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Append(c))
 	if c.EndsPart {
 		f.part++
 	}
@@ -276,9 +273,7 @@ func TestNoHintFromASegmentThatWasCutShort(t *testing.T) {
 	f.parts(1, true)
 	f.s.Interrupt(first)
 	f.epoch, f.seq, f.seg = second, 0, f.s.Position().Segment
-	if err := f.begin(media.Video); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video))
 	f.parts(3, true)
 	if w := f.s.Window(media.Main); w.HintSegment != 2 || w.HintPart != 3 {
 		t.Errorf("hint is %d.%d, want 2.3", w.HintSegment, w.HintPart)
@@ -372,9 +367,7 @@ func TestNewEpochStartsWithDiscontinuity(t *testing.T) {
 	late := f.chunk(media.Video, false)
 	at := f.s.Position()
 	f.epoch, f.seq, f.seg, f.part = second, 0, at.Segment, 0
-	if err := f.begin(media.Video, media.Audio); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video, media.Audio))
 	if err := f.s.Append(late); !errors.Is(err, ErrStaleEpoch) {
 		t.Errorf("a chunk of the old epoch: %v", err)
 	}
@@ -402,9 +395,7 @@ func TestEndAndResume(t *testing.T) {
 		t.Error("not ended")
 	}
 	f.epoch, f.seq, f.seg = second, 0, f.s.Position().Segment
-	if err := f.begin(media.Video); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video))
 	f.s.End(first) // a late call from the previous epoch
 	f.parts(1, true)
 	if w := f.s.Window(media.Main); w.Ended || len(w.Segments) != 2 {
@@ -441,9 +432,7 @@ func TestNumberJumpRestartsList(t *testing.T) {
 	f := newFeed(t, DefaultConfig(), media.Video)
 	f.segments(2)
 	f.epoch, f.seq, f.seg = second, 0, 100
-	if err := f.begin(media.Video); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video))
 	f.parts(1, true)
 	if w := f.s.Window(media.Main); len(w.Segments) != 1 || w.First().Number != 100 || w.First().DiscontinuitySequence != 1 {
 		t.Errorf("got %+v", w.First())
@@ -456,9 +445,7 @@ func TestNumberJumpListsNoDroppedPart(t *testing.T) {
 	f.append(f.chunk(media.Video, false)) // opens a third part
 	before := f.s.Window(media.Main)
 	f.epoch, f.seq, f.seg = second, 0, 100
-	if err := f.begin(media.Video); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video))
 	f.append(f.chunk(media.Video, true))
 	if w := f.s.Window(media.Main); w != before {
 		t.Errorf("listed %d parts of the dropped segment, want the earlier 2", len(w.Last().Parts))
@@ -476,9 +463,7 @@ func TestResumedStreamKeepsNumbersAndDiscontinuities(t *testing.T) {
 		t.Fatalf("got %+v", got)
 	}
 	f := &feed{t: t, s: s, epoch: first, seg: 40}
-	if err := f.begin(media.Video); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video))
 	f.parts(1, true)
 	if g := s.Window(media.Main).First(); g.Number != 40 || g.DiscontinuitySequence != 4 || !g.Discontinuity {
 		t.Errorf("got %+v", g)
@@ -533,9 +518,7 @@ func TestResumedAudioRestartsList(t *testing.T) {
 		f.epoch.N++
 		f.seq, f.seg = 0, f.s.Position().Segment
 		f.a = f.v / 90000 * 48000
-		if err := f.begin(kinds...); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.begin(kinds...))
 		f.segments(2)
 		f.parts(1, true)
 	}

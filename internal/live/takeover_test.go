@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -187,13 +188,9 @@ func testTakeoverWithoutHistory(t *testing.T, open func(*feed)) {
 	parts := len(f.s.main.segment.Parts) + 1
 	w := newReplica(t, f.s)
 	g := &feed{t: t, s: newStream("live", DefaultConfig(), w.s.Position()), epoch: second, seg: w.s.Position().Segment, v: f.v, a: f.a}
-	if err := g.begin(media.Video, media.Audio); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, g.begin(media.Video, media.Audio))
 	n, r := g.s.Subscribe(nil)
-	if err := w.s.Seed(n); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.s.Seed(n))
 	w.r = r
 	g.segments(2)
 	g.parts(2, true)

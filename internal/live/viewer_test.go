@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func queuedItems(v *Viewer) (items []Item, err error) {
@@ -46,9 +47,7 @@ func TestViewerFollowsABroadcast(t *testing.T) {
 
 	f.s.Interrupt(f.epoch)
 	f.epoch, f.seq, f.seg, keyframe = second, 0, f.seg+1, f.v
-	if err := f.begin(media.Video, media.Audio); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.begin(media.Video, media.Audio))
 	f.parts(2, true)
 	expectRun(t, f, v, keyframe)
 

@@ -8,6 +8,7 @@ import (
 	"syscall"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -17,36 +18,24 @@ func isolateAPT(t *testing.T) (lock string) {
 	testenv.Program(t, "apt-get")
 	dir := t.TempDir()
 	lists := filepath.Join(dir, "var/lib/apt/lists")
-	if err := os.MkdirAll(lists, 0o755); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(lists, 0o755))
 	config := filepath.Join(dir, "apt.conf")
 	settings := `Dir "` + dir + `"; Dir::Cache "` + dir + `"; Dir::State::status "/dev/null";` + "\n"
-	if err := os.WriteFile(config, []byte(settings), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(config, []byte(settings), 0o600))
 	t.Setenv("APT_CONFIG", config)
 	return filepath.Join(lists, "lock")
 }
 
 func TestAPTWaitsForLock(t *testing.T) {
 	lock, err := os.Create(isolateAPT(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer lock.Close()
-	if err := syscall.FcntlFlock(lock.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, syscall.FcntlFlock(lock.Fd(), syscall.F_SETLK, &syscall.Flock_t{Type: syscall.F_WRLCK}))
 	update := testenv.Command(t, "./apt.sh", "update")
 	update.Stderr = t.Output()
 	out, err := update.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := update.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, update.Start())
 	if line, _ := bufio.NewReader(out).ReadString('\n'); !strings.HasPrefix(line, "waiting") {
 		t.Errorf("output is %q, want a notice that it is waiting", line)
 	}

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -27,12 +28,9 @@ func TestAccessPage(t *testing.T) {
 	link := sam.put(live+"/control", object{}).text("value.key")
 	sam.post("/shoal/webhooks", object{"name": "Chat", "url": old.base + "/hook-secret", "events": []string{"report.created"}})
 	var backup bytes.Buffer
-	if err := control.Dial(oldData).Backup(t.Context(), &backup, false); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := app.Restore(t.Context(), cfg, "test", &backup); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, control.Dial(oldData).Backup(t.Context(), &backup, false))
+	_, err := app.Restore(t.Context(), cfg, "test", &backup)
+	assert.NoError(t, err)
 
 	s := ownSite(t, "--data", cfg.Data)
 	phone := s.openAs(s.root, browser.Emulation{Width: 390, Height: 844, Phone: true})

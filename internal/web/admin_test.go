@@ -5,6 +5,7 @@ import (
 	"os"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -12,18 +13,14 @@ import (
 func TestAdminPages(t *testing.T) {
 	t.Parallel()
 	data, err := os.ReadFile("ui/admin/sections.json")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var sections []struct {
 		Pages []struct {
 			Name                  string
 			Replaces, MovedPanels map[string]string
 		}
 	}
-	if err := json.Unmarshal(data, &sections); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(data, &sections))
 	s := ownSite(t)
 	p := s.open(browser.Emulation{Width: 1366, Height: 768})
 	s.logIn(p, s.root)

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -207,9 +208,7 @@ func (r *endedRoom) downloadAll() {
 	r.page.Wait(waitTimeout, contains("#archive-dialog", "2 videos")+" && "+contains("#archive-dialog", "not public: 1"))
 	r.audit("zip")
 	dir := r.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "all.zip"), r.download("#archive-link"), 0o600); err != nil {
-		r.Fatal(err)
-	}
+	assert.NoError(r, os.WriteFile(filepath.Join(dir, "all.zip"), r.download("#archive-link"), 0o600))
 	run := func(program string, args ...string) string {
 		cmd := exec.CommandContext(r.Context(), testenv.Program(r, program), args...)
 		cmd.Dir, cmd.Env = dir, append(os.Environ(), "LC_ALL=C.UTF-8")

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/appliance"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -88,9 +89,7 @@ func TestBoardPage(t *testing.T) {
 		}
 		passwordStored := func() bool {
 			state, err := os.ReadFile(filepath.Join(h.Root, "data/system/provision.json"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			return strings.Contains(string(state), strconv.Quote(password))
 		}
 		apply(map[string]string{
@@ -160,9 +159,7 @@ func TestBoardPage(t *testing.T) {
 		}
 
 		demo, err := encoder.Demo()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop()})
 		p.Reveal("#streams")
 		p.Wait(waitTimeout, visible("#streams"))

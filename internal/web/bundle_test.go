@@ -8,6 +8,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // hashedName matches a reference to an asset.
@@ -16,9 +18,7 @@ var hashedName = regexp.MustCompile(`/([\w-]+-[0-9A-Z]{8}\.(?:js|json|css|mp4|pn
 func embeddedBundle(t testing.TB) *bundle {
 	t.Helper()
 	b, err := openBundle(dist)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
@@ -46,9 +46,7 @@ func TestBundleFiles(t *testing.T) {
 // TestBundleSuitsGit checks what keeps a rebuild's difference small.
 func TestBundleSuitsGit(t *testing.T) {
 	entries, err := readArchive(dist)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, e := range entries {
 		switch {
 		case e.gzipped:
@@ -154,13 +152,10 @@ func BenchmarkFirstArrival(b *testing.B) {
 	for b.Loop() {
 		files := embeddedBundle(b)
 		page, err := files.pages["en/watch"].plain()
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		for _, match := range regexp.MustCompile(`(?:src|href)="/assets/([^"]+)`).FindAllSubmatch(page, -1) {
-			if _, err := files.assets[string(match[1])].encode(); err != nil {
-				b.Fatal(err)
-			}
+			_, err := files.assets[string(match[1])].encode()
+			assert.NoError(b, err)
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/testenv"
@@ -41,9 +42,7 @@ func TestCDN(t *testing.T) {
 			r.Header.Set("Range", "bytes="+byteRange)
 		}
 		res, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer res.Body.Close()
 		body, _ := io.ReadAll(res.Body)
 		return res, string(body)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 type object = map[string]any
@@ -48,9 +50,7 @@ func (c client) send(method, path string, body any, header ...string) (*http.Res
 func (c client) status(method, path string, body any) int {
 	c.t.Helper()
 	res, _, err := c.send(method, path, body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	return res.StatusCode
 }
 
@@ -58,9 +58,7 @@ func (c client) status(method, path string, body any) int {
 func (c client) call(method, path string, body any, header ...string) reply {
 	c.t.Helper()
 	res, data, err := c.send(method, path, body, header...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	r := reply{t: c.t, response: res}
 	if res.StatusCode >= 300 || len(data) > 0 && json.Unmarshal(data, &r.value) != nil {
 		c.t.Fatalf("%s %s: status %d: %s", method, path, res.StatusCode, data)

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	process "shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -34,9 +35,7 @@ func startDemo(t *testing.T, flags ...string) *runningDemo {
 		"use-fake-ui-for-media-stream", "use-fake-device-for-media-stream=fps=5",
 		"host-resolver-rules=MAP shoal.example 127.0.0.1", "no-proxy-server")
 	stdout, err := os.Create(filepath.Join(t.TempDir(), "stdout"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer stdout.Close()
 	data := t.TempDir()
 	args := []string{"demo", "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0", "--cluster.listen", "127.0.0.1:0"}
@@ -47,9 +46,7 @@ func startDemo(t *testing.T, flags ...string) *runningDemo {
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) }
 	cmd.WaitDelay = waitTimeout
 	began := time.Now()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Start())
 	t.Cleanup(func() {
 		if err := cmd.Wait(); !errors.Is(err, context.Canceled) {
 			t.Errorf("the demo exited with %v", err)
@@ -69,9 +66,7 @@ func startDemo(t *testing.T, flags ...string) *runningDemo {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Logf("the demo started in %v", time.Since(began))
 	d.url, d.secret, _ = strings.Cut(d.printed("Start here:"), "/demo/start#")
 	return d
@@ -105,9 +100,7 @@ func (d *runningDemo) expectStatus(path, secret string, want int) {
 	d.t.Helper()
 	client := http.Client{Timeout: waitTimeout}
 	res, err := client.Post(d.url+"/demo/api/"+path, "text/plain", strings.NewReader(secret))
-	if err != nil {
-		d.t.Fatal(err)
-	}
+	assert.NoError(d.t, err)
 	defer res.Body.Close()
 	if res.StatusCode != want || len(res.Cookies()) > 0 {
 		d.t.Errorf("POST %s: status %d and %d cookies, want %d and none", path, res.StatusCode, len(res.Cookies()), want)
@@ -296,9 +289,7 @@ func stopDemoServers(t *testing.T, d *runningDemo) {
 
 func TestDemoFlags(t *testing.T) {
 	data := t.TempDir()
-	if err := os.WriteFile(filepath.Join(data, "mine"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(data, "mine"), nil, 0o600))
 	t.Cleanup(func() { // after the demo has ended
 		if left, _ := os.ReadDir(data); len(left) != 1 || left[0].Name() != "mine" {
 			t.Errorf("the data directory holds %v, want only the file that was there before", left)

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/storage/blob"
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mailserver"
 	process "shoal/internal/testkit/node"
@@ -92,9 +93,7 @@ func TestDiskFailsDuringStream(t *testing.T) {
 	}
 	elsewhere := t.TempDir()
 	disk.Plug(elsewhere)
-	if err := os.CopyFS(filepath.Join(elsewhere, "0c5f2d9e-1111-4a0a-8f5e-2f6a1c0d9e22"), os.DirFS(spooled[0])); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.CopyFS(filepath.Join(elsewhere, "0c5f2d9e-1111-4a0a-8f5e-2f6a1c0d9e22"), os.DirFS(spooled[0])))
 	disk.SetReadOnly() // syncs the copy
 	disk.Plug(mountPoint)
 	eventually(t, func() string {
@@ -128,9 +127,7 @@ func TestDiskOfAnotherNode(t *testing.T) {
 	}
 	restart().Stop()
 	disk.Fail()
-	if err := damage.Record(stage.Data, damage.Repair{Part: damage.Database, File: "cluster/state.db", Source: damage.FromCluster}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, damage.Record(stage.Data, damage.Repair{Part: damage.Database, File: "cluster/state.db", Source: damage.FromCluster}))
 	restart()
 
 	p := s.openAs(s.root, browser.Emulation{Width: 390, Height: 1100})

@@ -4,6 +4,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -22,9 +23,7 @@ func TestForgotPassword(t *testing.T) {
 
 	command := browser.Eval[string](p, `document.querySelector('#login-forgot-command').textContent`)
 	temporary, err := n.Shoal(t.Context(), strings.Fields(command)[1:]...)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	p.Do(fill("#login-form", map[string]string{"username": "root", "password": strings.TrimSpace(temporary)}))
 	submit(p, "#login-form")
 	p.Wait(waitTimeout, `location.pathname === '/my/account'`)

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -16,9 +17,7 @@ func TestFullServer(t *testing.T) {
 	t.Parallel()
 	n := startNode(t)
 	demo, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop()})
 	viewer := browser.Shared(t).Open(t, browser.Emulation{Width: 360, Height: 400})
 	viewer.Goto(n.URL + "/w/" + liveUUID)

@@ -9,6 +9,7 @@ import (
 	"github.com/pion/mdns/v2"
 	"golang.org/x/net/ipv4"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	process "shoal/internal/testkit/node"
@@ -33,9 +34,7 @@ func TestHallWifi(t *testing.T) {
 			HTTP:   host.HTTP(),
 			Args:   []string{"--http", address + ":8080", "--cluster.listen", address + ":4433"},
 		}
-		if err := host.Do(func() { n = process.Start(t, options) }); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, host.Do(func() { n = process.Start(t, options) }))
 		return n
 	}
 	board := start(hall, "stage")

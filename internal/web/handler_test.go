@@ -9,6 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // allPages has one URL for each page.
@@ -32,9 +34,7 @@ func get(t *testing.T, url string, header ...string) *http.Response {
 func do(t *testing.T, method, url string, header ...string) *http.Response {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	r.Header.Set("Accept-Encoding", "gzip, br")
 	for i := 0; i < len(header); i += 2 {
 		if header[i] == "Host" {
@@ -43,9 +43,7 @@ func do(t *testing.T, method, url string, header ...string) *http.Response {
 		r.Header.Set(header[i], header[i+1])
 	}
 	a, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = a.Body.Close() })
 	return a
 }
@@ -55,15 +53,11 @@ func body(t *testing.T, a *http.Response) string {
 	var r io.Reader = a.Body
 	if a.Header.Get("Content-Encoding") == "gzip" {
 		z, err := gzip.NewReader(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		r = z
 	}
 	b, err := io.ReadAll(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(b)
 }
 
@@ -283,9 +277,7 @@ func BenchmarkPage(b *testing.B) {
 	b.ReportAllocs()
 	for b.Loop() {
 		a, err := http.Get(s.base + "/")
-		if err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, err)
 		_, _ = io.Copy(io.Discard, a.Body)
 		_ = a.Body.Close()
 	}

@@ -16,6 +16,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/actors/actorstest"
+	"shoal/internal/testkit/assert"
 )
 
 // publicHost is the name under which a node federates. Nothing resolves it: remote instances send
@@ -28,9 +29,7 @@ func federationFlags(t testing.TB) []string {
 	s := httptest.NewTLSServer(nil) // all such servers have the same certificate
 	defer s.Close()
 	roots := filepath.Join(t.TempDir(), "roots.pem")
-	if err := os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(roots, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: s.Certificate().Raw}), 0o600))
 	return []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.1/32", "--federation.roots", roots}
 }
 
@@ -58,9 +57,7 @@ func (r remoteInstance) send(a *activitypub.Activity) {
 	req := actorstest.Signed(t, "https://"+publicHost+"/inbox", a.Actor, a, actorstest.Key(), time.Now())
 	req.Host, req.URL.Scheme, req.URL.Host = publicHost, "http", strings.TrimPrefix(r.site.base, "http://")
 	res, err := http.DefaultTransport.RoundTrip(req)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	if res.StatusCode != http.StatusNoContent {
 		t.Fatalf("deliver %s: status %d", a.Type, res.StatusCode)
@@ -108,9 +105,7 @@ func (r remoteInstance) announce(name, playlist string, live bool) string {
 		facts.Seconds, facts.Live = 0, &activitypub.LiveFacts{Phase: activitypub.Running}
 	}
 	v, err := r.Video(facts)
-	if err != nil {
-		r.site.t.Fatal(err)
-	}
+	assert.NoError(r.site.t, err)
 	r.ServeObject(v.ID, v)
 	r.send(r.Announce(r.actor(), v.UUID, "1"))
 	return v.UUID

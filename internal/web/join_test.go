@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	process "shoal/internal/testkit/node"
 )
@@ -100,14 +101,12 @@ func TestAddAndRevokeNode(t *testing.T) {
 // restoreNode replaces the board with a new one that has its backup and its addresses.
 func restoreNode(t *testing.T, old *process.Node) *process.Node {
 	file := filepath.Join(t.TempDir(), "backup")
-	if _, err := old.Shoal(t.Context(), "backup", file); err != nil {
-		t.Fatal(err)
-	}
+	_, err := old.Shoal(t.Context(), "backup", file)
+	assert.NoError(t, err)
 	old.Kill()
 	fresh := process.NeverStarted(t)
-	if _, err := fresh.Shoal(t.Context(), "restore", file); err != nil {
-		t.Fatal(err)
-	}
+	_, err = fresh.Shoal(t.Context(), "restore", file)
+	assert.NoError(t, err)
 	args := []string{"--cluster.name", "board", "--cluster.timing", "wifi", "--http", old.HTTP, "--cluster.listen", old.Cluster}
 	return process.Start(t, process.Options{Data: fresh.Data, Args: args, Env: []string{"PATH="}})
 }

@@ -14,6 +14,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	process "shoal/internal/testkit/node"
 )
@@ -96,9 +97,7 @@ func (fixtureTB) Errorf(format string, args ...any) {
 
 func (t fixtureTB) TempDir() string {
 	dir, err := os.MkdirTemp("", "shoal-web-")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(dir) })
 	return dir
 }
@@ -109,7 +108,5 @@ func saveScreenshot(t testing.TB, p *browser.Page, name string) {
 	if *shots == "" {
 		return
 	}
-	if err := os.WriteFile(filepath.Join(*shots, name+".png"), p.Screenshot(), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(*shots, name+".png"), p.Screenshot(), 0o644))
 }

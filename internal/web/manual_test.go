@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -28,13 +29,9 @@ func helpTopics(t *testing.T, base string) map[string]bool {
 	files, _ := filepath.Glob("ui/locales/en/*.json")
 	for _, file := range files {
 		data, err := os.ReadFile(file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var texts map[string]string
-		if err := json.Unmarshal(data, &texts); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal(data, &texts))
 		for key := range texts {
 			if match := alertKey.FindStringSubmatch(key); match != nil {
 				topics[match[1]+match[2]] = true

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -32,9 +33,7 @@ var (
 func clipFixture(options string) *fixture[*encoder.Clip] {
 	return &fixture[*encoder.Clip]{build: func(t testing.TB) *encoder.Clip {
 		c, err := encoder.LoadFLV(bytes.NewReader(clips.Encode(t, clipSource+options+" clip.flv")))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return c
 	}}
 }
@@ -53,9 +52,7 @@ func encode(t testing.TB, options string) string {
 func readFile(t testing.TB, path string) []byte {
 	t.Helper()
 	data, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return data
 }
 
@@ -105,9 +102,7 @@ func sendAtOnce(t testing.TB, rtmp, key string, length time.Duration) {
 	t.Helper()
 	source := headStart(encoder.Until(length)(clip.get(t).Loop()), length)
 	pub := encoder.Publisher{URL: "rtmp://" + rtmp + "/live/" + key, Source: source}
-	if err := pub.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, pub.Run(t.Context()))
 }
 
 // newReplay records a replay, and returns its UUID.

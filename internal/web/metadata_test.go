@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/web"
 )
@@ -24,9 +25,7 @@ func (allExist) Exists(context.Context, web.Kind, string) bool { return true }
 func TestPageMetadata(t *testing.T) {
 	t.Parallel()
 	h, err := web.New(allExist{}, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	metadata := "<title>Told</title>\n<meta name=\"description\" content=\"of it\">\n"
 	h.UseMetadata(func(_ *http.Request, kind web.Kind, ref string) string {
 		if kind == web.Account {

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/network/control"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -23,12 +24,9 @@ func TestMediaMissingAfterRestore(t *testing.T) {
 	playlist := old.root.post("/video-playlists", object{"displayName": "Season", "privacy": public, "videoChannelId": old.root.channelID}).text("videoPlaylist.uuid")
 	old.root.post("/video-playlists/"+playlist+"/videos", object{"videoId": video})
 	var backup bytes.Buffer
-	if err := control.Dial(oldData).Backup(t.Context(), &backup, false); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := app.Restore(t.Context(), cfg, "test", &backup); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, control.Dial(oldData).Backup(t.Context(), &backup, false))
+	_, err := app.Restore(t.Context(), cfg, "test", &backup)
+	assert.NoError(t, err)
 
 	s := ownSite(t, "--data", cfg.Data)
 	s.anonymous.get("/videos/" + video).expect(object{"mediaMissing": true})
@@ -51,9 +49,7 @@ func TestMediaMissingAfterRestore(t *testing.T) {
 		t.Error("a feed lists the video without its media")
 	}
 
-	if err := os.CopyFS(filepath.Join(cfg.Data, "recordings"), os.DirFS(filepath.Join(oldData, "recordings"))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.CopyFS(filepath.Join(cfg.Data, "recordings"), os.DirFS(filepath.Join(oldData, "recordings"))))
 	p.Wait(waitTimeout, `document.querySelector('video').currentTime > 0 && !!document.querySelector('#download')`)
 	if !inFeed("videos.atom") { // the other feeds are still cached
 		t.Error("the feed omits the video after its media returned")

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/testenv"
@@ -20,9 +21,7 @@ func startNginx(t *testing.T, address, conf string) *foreign.Program {
 	dir := t.TempDir()
 	conf = `daemon off; master_process off; pid nginx.pid; error_log stderr; events {} http { access_log off;
 		client_body_temp_path body; proxy_temp_path proxy; fastcgi_temp_path fastcgi; uwsgi_temp_path uwsgi; scgi_temp_path scgi;` + conf + "}"
-	if err := os.WriteFile(filepath.Join(dir, "nginx.conf"), []byte(conf), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "nginx.conf"), []byte(conf), 0o600))
 	command := exec.Command(testenv.Program(t, "nginx"), "-p", dir, "-c", "nginx.conf", "-e", "stderr")
 	return foreign.Start(t, command, foreign.ListeningProbe(address), waitTimeout)
 }
@@ -31,17 +30,13 @@ func startNginx(t *testing.T, address, conf string) *foreign.Program {
 func TestBehindMinimalNginx(t *testing.T) {
 	const public = "https://radio.test"
 	s, address, users := ownSite(t, "--public-url", public), foreign.FreeAddress(t), filepath.Join(t.TempDir(), "users")
-	if err := os.WriteFile(users, []byte("crew:{PLAIN}door\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(users, []byte("crew:{PLAIN}door\n"), 0o600))
 	nginx := startNginx(t, address, "server { listen "+address+"; auth_basic crew; auth_basic_user_file "+users+"; location / { proxy_pass "+s.base+"; } }")
 	live := s.root.newStream("Radio", nil)
 	defer s.publish(live)()
 	for _, path := range []string{"/listen/" + live.uuid + ".m3u", "/status-json.xsl"} {
 		res, err := http.Get("http://crew:door@" + address + path)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		body, _ := io.ReadAll(res.Body)
 		if _ = res.Body.Close(); !strings.Contains(string(body), public+"/listen/"+live.uuid) {
 			t.Errorf("%s lacks the public URL: %s", path, body)

@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"
@@ -21,9 +22,7 @@ type node struct{ *apptest.Node }
 func startNode(t *testing.T) node {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "shoal.yaml")
-	if err := os.WriteFile(file, []byte("lives: [{name: node, key: "+nodeKey+", uuid: "+liveUUID+"}]\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte("lives: [{name: node, key: "+nodeKey+", uuid: "+liveUUID+"}]\n"), 0o600))
 	// These tests cover HLS playback, which push playback would replace.
 	return node{apptest.Start(t, apptest.Config(t, "--config", file, "--moq.max-connections", "0"))}
 }
@@ -96,9 +95,7 @@ func TestEncoderLifecycle(t *testing.T) {
 	t.Run("reconnect with another video format", func(t *testing.T) {
 		stop()
 		demo, err := encoder.Demo()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		stop = n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop(), Abort: true})
 		p.Wait(waitTimeout, playing+` && `+video+`.videoWidth === 1280`)
 		awaitPlayback(t, p, 1)

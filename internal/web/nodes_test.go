@@ -12,6 +12,7 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	process "shoal/internal/testkit/node"
 )
@@ -49,9 +50,7 @@ func startMember(t *testing.T, name, role string, first *member) *member {
 	}
 	address.Store(m.URL(""))
 	status, err := m.ClusterStatus(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m.id = status.Node
 	return m
 }

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -24,14 +25,10 @@ func pluginArchive(t *testing.T, manifest, file, content string) string {
 	z := zip.NewWriter(&b)
 	for name, text := range map[string]string{"plugin.json": manifest, file: content} {
 		w, err := z.Create("folder/" + name)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		_, _ = w.Write([]byte(text))
 	}
-	if err := z.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, z.Close())
 	return bytesInJS(b.Bytes())
 }
 
@@ -243,9 +240,7 @@ func TestThemes(t *testing.T) {
 func TestManualPlugin(t *testing.T) {
 	testenv.SoakOnly(t)
 	manual, err := os.ReadFile(testenv.Path("docs/plugins.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	block := func(language string) string {
 		_, rest, _ := strings.Cut(string(manual), "```"+language+"\n")
 		code, _, _ := strings.Cut(rest, "```")

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -18,15 +19,11 @@ func TestRemoteMediaPolicy(t *testing.T) {
 		"/": false, "/w/" + liveUUID: false, "/w/" + c.remoteVideo: true, "/videos/embed/" + c.remoteVideo: true, "/studio/" + c.remoteVideo: false, "/w/none": false,
 	} {
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, c.base+path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var policy string
 		for range 2 { // the second request is a revalidation
 			a, err := http.DefaultClient.Do(r)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			_ = a.Body.Close()
 			r.Header.Set("If-None-Match", a.Header.Get("ETag"))
 			policy = a.Header.Get("Content-Security-Policy")

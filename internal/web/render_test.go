@@ -6,23 +6,21 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestRenderedPageWithState(t *testing.T) {
 	for _, lines := range []int{0, 1, 100, 20_000} {
 		start := strings.Repeat("<p>shared</p>", lines)
 		page, err := newRenderedPage([]byte(start + "</body>"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, size := range []int{0, 1, 65_528, 65_529, 200_000} {
 			state := bytes.Repeat([]byte("s"), size)
 			want := start + string(state) + "</body>"
 			compressed := page.gzipped(state)
 			z, err := gzip.NewReader(&compressed)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			z.Multistream(false)
 			got, err := io.ReadAll(z)
 			if err != nil || string(got) != want || string(bytes.Join(page.plain(state), nil)) != want {
@@ -34,17 +32,13 @@ func TestRenderedPageWithState(t *testing.T) {
 
 func TestRenderOncePerChange(t *testing.T) {
 	files, err := openBundle(dist)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	rendered := map[*renderedPage]bool{}
 	for range 3 {
 		for _, name := range []string{"en/watch", "fr/watch"} {
 			for _, head := range []string{"<title>A</title>", "<title>B</title>"} {
 				page, err := files.render(files.pages[name], customization{head: head})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				rendered[page] = true
 			}
 		}

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -86,9 +87,7 @@ func TestLogIn(t *testing.T) {
 			t.Errorf("document.cookie is %q", c)
 		}
 		cookies, err := http.ParseCookie(cookie.Load().(string))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, secret := range []string{password, cookies[0].Value} {
 			if stored := browser.Eval[string](p, `JSON.stringify([Object.entries(localStorage), Object.entries(sessionStorage)])`); strings.Contains(stored, secret) {
 				t.Errorf("browser storage contains a secret: %s", stored)
@@ -98,9 +97,7 @@ func TestLogIn(t *testing.T) {
 	t.Run("an expired session is renewed", func(t *testing.T) {
 		p.Goto("about:blank") // so that only one page renews it
 		cookies, err := http.ParseCookie(cookie.Load().(string))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		before := s.count("/session/refresh")
 		expired.Store(cookies[0].Value)
 		p.Goto(s.URL + "/studio")

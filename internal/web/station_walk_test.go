@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
@@ -64,9 +65,7 @@ func TestNewStation(t *testing.T) {
 	auditLayouts(t, p, "new-station-on-air")
 	receiver := http.Client{Timeout: waitTimeout}
 	audio, err := receiver.Get(s.server.base + "/listen/radio-ete")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, err = io.CopyN(io.Discard, audio.Body, 2000)
 	audio.Body.Close()
 	if kind := audio.Header.Get("Content-Type"); err != nil || kind != "audio/mpeg" {
@@ -92,9 +91,7 @@ func TestNewStation(t *testing.T) {
 	owner.put(api+"/schedule", object{"timeZone": "UTC", "includePrivate": true, "slots": []any{music, show}})
 	args := strings.Fields("-v error -re -f lavfi -i sine -ac 2 -c:a libmp3lame -f flv rtmp://" + s.rtmp + "/live/" + key)
 	presenter := testenv.Command(t, "ffmpeg", args...)
-	if err := presenter.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, presenter.Start())
 	t.Cleanup(func() { _ = presenter.Wait() })
 	guest.Reload()
 	guest.Wait(waitTimeout, contains(".radio-title", "Late jazz")+" && "+contains(".radio-artist", "Night desk")+" && "+contains(".radio-recent", "Sinewave"))

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/web"
 )
 
@@ -22,9 +23,7 @@ func TestNodeMediaPolicy(t *testing.T) {
 		"nonsense": {[]string{"", "b.example", "javascript:1", "https://b.example; script-src *", "https://*", "data:x"}, "'self' blob:"},
 	} {
 		h, err := web.New(allExist{}, slog.New(slog.DiscardHandler))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		h.AllowMediaFrom(func() []string { return tc.urls })
 		for _, path := range []string{"/", "/videos/embed/" + liveUUID} {
 			w := httptest.NewRecorder()

@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/storage/blob"
 	"shoal/internal/testkit/appliance"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/s3"
@@ -36,9 +37,7 @@ func (s *site) replayFile(uuid string) []byte {
 	s.t.Helper()
 	client := http.Client{Timeout: waitTimeout}
 	res, err := client.Get(s.URL + s.awaitState(uuid, "replay").text("downloadUrl"))
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	defer res.Body.Close()
 	data, err := io.ReadAll(res.Body)
 	if err != nil || res.StatusCode != http.StatusOK || len(data) == 0 {
@@ -100,9 +99,7 @@ func TestUSBDiskFromBrowser(t *testing.T) {
 	}
 
 	// A disk with recordings can be used again, but not erased.
-	if err := unix.Unmount(recordings, unix.MNT_DETACH); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, unix.Unmount(recordings, unix.MNT_DETACH))
 	p.Wait(waitTimeout, contains("#usb-disks", "Use this disk")+` && !document.querySelector('#usb-disks .danger')`)
 	p.Click("#usb-disks button")
 	p.Wait(waitTimeout, contains("#usb-state", "Recordings go to the USB disk"))
@@ -163,9 +160,7 @@ func TestBucketFromBrowser(t *testing.T) {
 	// The bucket cannot be left while it has the only copy.
 	local, _ := filepath.Glob(filepath.Join(n.Data, "recordings/[0-9a-f]*"))
 	for _, dir := range local {
-		if err := os.RemoveAll(dir); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.RemoveAll(dir))
 	}
 	try("#bucket-remove", map[string]string{}, "such as: Opening")
 	try("#bucket-save", map[string]string{"prefix": "third"}, "such as: Opening")

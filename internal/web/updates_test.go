@@ -10,6 +10,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/updatetest"
 )
@@ -82,9 +83,7 @@ func TestUpdatesPage(t *testing.T) {
 
 	// A stream that starts during the installation delays the reboot.
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	stopEncoder := n.publish(t, nodeKey, encoder.Publisher{Source: clip.Loop()})
 	p.Wait(waitTimeout, `fetch('/api/v1/shoal/appliance/updates').then(r => r.json()).then(u => u.streaming)`)
 	close(written)

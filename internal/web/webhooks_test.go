@@ -12,6 +12,7 @@ import (
 	standardwebhooks "github.com/standard-webhooks/standard-webhooks/libraries/go"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -54,9 +55,7 @@ func TestWebhooksPage(t *testing.T) {
 	p.Click("[data-webhook] .test")
 	latest("Failed", "HTTP 401")
 	v, err := standardwebhooks.NewWebhook(secret)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	mu.Lock()
 	verifier = v
 	mu.Unlock()
@@ -64,9 +63,7 @@ func TestWebhooksPage(t *testing.T) {
 	latest("Delivered", "Test")
 
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	stop := n.publish(t, nodeKey, encoder.Publisher{Source: clip.Loop()})
 	latest("Delivered", "Stream started")
 	stop()

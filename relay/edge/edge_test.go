@@ -19,6 +19,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -57,9 +58,7 @@ func startWith(t *testing.T, cache *Cache) *fixture {
 		v, ok := w.videos[uuid]
 		return v, ok
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, v := range w.videos {
 		w.put(v.Playlist, "#EXTM3U\n#EXT-X-STREAM-INF:BANDWIDTH=1\n0.m3u8\n#EXT-X-STREAM-INF:BANDWIDTH=2\n1.m3u8\n")
 	}

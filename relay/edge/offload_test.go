@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/network/httpd"
+	"shoal/internal/testkit/assert"
 )
 
 func TestHealthCheck(t *testing.T) {
@@ -115,9 +116,7 @@ func TestPlaylistsAreCompressed(t *testing.T) {
 			raw.Done()
 			w := c.want("a/0.m3u8", http.StatusOK, raw.Body[0], "Accept-Encoding", "br, gzip")
 			z, err := gzip.NewReader(w.Body)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if got, _ := io.ReadAll(z); !bytes.Equal(got, text) || raw.Size > 200 || w.Header().Get("Content-Encoding") != "gzip" {
 				t.Errorf("%d bytes unpack to %.30q, with header %v", raw.Size, got, w.Header())
 			}
@@ -148,9 +147,7 @@ func TestDiskCache(t *testing.T) {
 		download("at first", "a/0.mp4", 3)
 		download("when cached", "a/0.mp4", 1)
 		blocks, _ := filepath.Glob(disk.Dir + "/*/1")
-		if err := os.WriteFile(blocks[0], make([]byte, blockSize+4), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(blocks[0], make([]byte, blockSize+4), 0o600))
 		download("after damage", "a/0.mp4", 2)
 		download("after the repair", "a/0.mp4", 1)
 		c.files["a/0.mp4"][2*blockSize]++

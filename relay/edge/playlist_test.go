@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 var playlistURL, _ = url.Parse("https://far.example/hls/1/master.m3u8")
@@ -62,9 +64,7 @@ func TestParse(t *testing.T) {
 // TestParseLong covers playlists that would grow when rewritten.
 func TestParseLong(t *testing.T) {
 	deep, err := url.Parse("https://far.example/" + strings.Repeat("folder/", 250) + "master.m3u8")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, line := range []string{"a\nb\n", unrelatedFiles(2 * maxSeries), "#EXT-X-MAP:URI=\"a\"\n"} {
 		if got, err := parsePlaylist(deep, "#EXTM3U\n"+strings.Repeat(line, maxPlaylistSize/len(line))); err == nil || got.text != "" {
 			t.Errorf("%q: %d bytes, %v", line, len(got.text), err)

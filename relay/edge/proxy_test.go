@@ -21,6 +21,7 @@ import (
 
 	"shoal/internal/network/fetch"
 	"shoal/internal/network/httpd"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -160,9 +161,7 @@ func (c *testCluster) want(name string, status int, body []byte, header ...strin
 func (c *testCluster) status() OriginStatus {
 	c.t.Helper()
 	s, err := c.nodes[0].Status(c.t.Context(), "https://edge.example")
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	return s.Origins[0]
 }
 

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // indexOnlyHub has a stream's index but not its media.
@@ -44,9 +45,7 @@ func indexOf(t *testing.T, f *feed) *indexOnlyHub {
 			n.Renditions[k].Segments[i] = &stripped
 		}
 	}
-	if err := hub.Open(liveID, media.Position{}).Seed(n); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, hub.Open(liveID, media.Position{}).Seed(n))
 	return &indexOnlyHub{Hub: hub}
 }
 
@@ -60,9 +59,7 @@ func TestAbsentMediaIsFetched(t *testing.T) {
 		cfg := DefaultConfig()
 		cfg.MaxHeld = 1
 		s, err := New(hub, nil, nil, cfg, prometheus.NewRegistry())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		hub.answer = func(_ context.Context, n m3u8.Name) ([]byte, error) {
 			return get(whole, base+n.String()).Body.Bytes(), nil
 		}
@@ -119,9 +116,7 @@ func TestAbsentMediaFallsBackToArchive(t *testing.T) {
 	hub.answer = func(context.Context, m3u8.Name) ([]byte, error) { return nil, errors.New("nobody has it") }
 	archive := http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusTeapot) })
 	s, err := New(hub, nil, archive, DefaultConfig(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for file, want := range map[string]int{"main-7-2.mp4": http.StatusTeapot, "main-7-2.3.mp4": http.StatusServiceUnavailable} {
 		if got := get(s, base+file).Code; got != want {
 			t.Errorf("%s: %d, want %d", file, got, want)

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/internal/live"
+	"shoal/internal/testkit/assert"
 )
 
 // discardWriter is a ResponseWriter that discards everything.
@@ -42,9 +43,7 @@ func BenchmarkServeHTTP(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			r, err := http.NewRequest(http.MethodGet, base+target, nil)
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, err)
 			r.Header.Set("Accept-Encoding", "gzip, deflate, br")
 			w := &discardWriter{h: http.Header{}}
 			b.ReportAllocs()
@@ -118,9 +117,7 @@ func BenchmarkWake(b *testing.B) {
 func BenchmarkLoopback(b *testing.B) {
 	s := newServer(b, benchmarkFeed(b))
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	web := &http.Server{Handler: s}
 	var done sync.WaitGroup
 	done.Go(func() { _ = web.Serve(l) })
@@ -129,9 +126,7 @@ func BenchmarkLoopback(b *testing.B) {
 	for name, target := range map[string]string{"part": "main-7-15.1.mp4", "playlist": "main.m3u8?_HLS_msn=15&_HLS_part=2"} {
 		b.Run(name, func(b *testing.B) {
 			c, err := net.Dial("tcp", l.Addr().String())
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, err)
 			defer c.Close()
 			q := Request{Method: http.MethodGet, Path: base + target}
 			if name == "playlist" {
@@ -140,16 +135,13 @@ func BenchmarkLoopback(b *testing.B) {
 			a := s.Answer(b.Context(), &q)
 			request := []byte("GET " + base + target + " HTTP/1.1\r\nHost: shoal\r\nAccept-Encoding: gzip\r\n\r\n")
 			// All responses have the same length as the first.
-			if _, err := c.Write(request); err != nil {
-				b.Fatal(err)
-			}
+			_, err = c.Write(request)
+			assert.NoError(b, err)
 			buf := make([]byte, 256<<10)
 			total, head := 0, 0
 			for head == 0 || total < head+int(a.Body.Len()) {
 				n, err := c.Read(buf[total:])
-				if err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, err)
 				if total += n; head == 0 {
 					head = headerEnd(buf[:total])
 				}
@@ -157,12 +149,10 @@ func BenchmarkLoopback(b *testing.B) {
 			b.SetBytes(a.Body.Len())
 			b.ReportAllocs()
 			for b.Loop() {
-				if _, err := c.Write(request); err != nil {
-					b.Fatal(err)
-				}
-				if _, err := io.ReadFull(c, buf[:total]); err != nil {
-					b.Fatal(err)
-				}
+				_, err := c.Write(request)
+				assert.NoError(b, err)
+				_, err = io.ReadFull(c, buf[:total])
+				assert.NoError(b, err)
 			}
 		})
 	}

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -61,9 +62,7 @@ func newFeed(t testing.TB) *feed {
 
 func unhex(t testing.TB, s string) []byte {
 	b, err := hex.DecodeString(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
@@ -84,18 +83,14 @@ func (f *feed) begin(avcC string, audio bool) {
 	f.seg, f.part = at.Segment, 0
 	if avcC != "" {
 		c, err := codec.ParseH264(unhex(f.t, avcC))
-		if err != nil {
-			f.t.Fatal(err)
-		}
+		assert.NoError(f.t, err)
 		i.Tracks = append(i.Tracks, media.Track{
 			ID: 1, Codec: c, Timescale: 90000, Width: c.Width(), Height: c.Height(), FrameRate: 25, Bitrate: 2_000_000,
 		})
 	}
 	if audio {
 		c, err := codec.ParseAAC([]byte{0x11, 0x90})
-		if err != nil {
-			f.t.Fatal(err)
-		}
+		assert.NoError(f.t, err)
 		i.Tracks = append(i.Tracks, media.Track{ID: 2, Codec: c, Timescale: 48000, Channels: 2, Bitrate: 128_000})
 	}
 	for _, r := range []media.RenditionID{media.Main, media.AudioOnly} {
@@ -111,15 +106,11 @@ func (f *feed) begin(avcC string, audio bool) {
 			}
 		}
 		var buf seekablebuffer.Buffer
-		if err := init.Marshal(&buf); err != nil {
-			f.t.Fatal(err)
-		}
+		assert.NoError(f.t, init.Marshal(&buf))
 		i.Data[r] = iso6(buf.Bytes())
 	}
 	f.init = i
-	if err := f.s.Begin(i); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Begin(i))
 }
 
 // iso6 replaces the library's ftyp box with Shoal's.
@@ -159,9 +150,7 @@ func (cf chunkForm) marshal(t testing.TB) []byte {
 	}
 	var buf seekablebuffer.Buffer
 	p := fmp4.Part{Tracks: []*fmp4.PartTrack{track}}
-	if err := p.Marshal(&buf); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, p.Marshal(&buf))
 	return bytes.Clone(buf.Bytes())
 }
 
@@ -189,9 +178,7 @@ func (f *feed) chunk(video, key bool) *media.Chunk {
 
 func (f *feed) append(c *media.Chunk) {
 	f.t.Helper()
-	if err := f.s.Append(c); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Append(c))
 }
 
 // frames writes a part of n frames, the first a keyframe if key, and the audio that is due.
@@ -284,9 +271,7 @@ func newServer(t testing.TB, f *feed, change ...func(*Config)) *Server {
 		c(&cfg)
 	}
 	s, err := New(f.hub, nil, nil, cfg, prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s
 }

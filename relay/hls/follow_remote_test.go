@@ -14,6 +14,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 // relayingHub relays streams from another node on demand.
@@ -45,9 +46,7 @@ func TestRemoteStreamIsFollowed(t *testing.T) {
 	f.segments(2)
 	e := &relayingHub{feed: f}
 	s, err := New(e, nil, nil, DefaultConfig(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, c := range []struct {
 		path    string
 		status  int
@@ -68,9 +67,7 @@ func TestPrivateStreamIsNotFollowed(t *testing.T) {
 	f := newFeed(t)
 	e := &relayingHub{feed: f}
 	s, err := New(e, closedGate{}, nil, DefaultConfig(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if a := s.Answer(t.Context(), &Request{Method: http.MethodGet, Path: base + "main.m3u8"}); a.Status != http.StatusForbidden || len(e.followed) > 0 {
 		t.Errorf("%d, followed %v", a.Status, e.followed)
 	}
@@ -90,9 +87,7 @@ func (cutOffHub) Follow(ctx context.Context, _ media.LiveID) (*live.Stream, erro
 func TestWaitForUnreachableIngestNode(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, err := New(cutOffHub{live.NewHub(live.DefaultConfig())}, publishedGate{}, http.NotFoundHandler(), DefaultConfig(), prometheus.NewRegistry())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, file := range []string{"master.m3u8", "classic.m3u8", "classic-main.m3u8", "main.m3u8"} {
 			for _, query := range []string{"", "rewind=1"} {
 				start := time.Now()

@@ -20,6 +20,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -53,9 +54,7 @@ func (echoArchive) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func newGatedServer(t testing.TB, f *feed, gate Gate, archive http.Handler, reg prometheus.Registerer) *Server {
 	t.Helper()
 	s, err := New(f.hub, gate, archive, DefaultConfig(), reg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s
 }
@@ -66,13 +65,9 @@ func decodedBody(t *testing.T, w *httptest.ResponseRecorder) string {
 		return w.Body.String()
 	}
 	z, err := gzip.NewReader(w.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b, err := io.ReadAll(z)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(b)
 }
 

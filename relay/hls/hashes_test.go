@@ -14,6 +14,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/live/m3u8"
+	"shoal/internal/testkit/assert"
 )
 
 // hashesOf fetches a server's hash list.
@@ -61,9 +62,7 @@ func TestHashesOfAbsentSegments(t *testing.T) {
 	f := startedFeed(t)
 	hub := indexOf(t, f)
 	s, err := New(hub, nil, nil, DefaultConfig(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	hub.answer = func(context.Context, m3u8.Name) ([]byte, error) { return nil, errors.New("nobody has it") }
 	if w := get(s, base+HashFile); w.Code != http.StatusNotFound {
 		t.Errorf("no hashes available: %d", w.Code)

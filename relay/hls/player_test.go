@@ -17,6 +17,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
@@ -68,17 +69,14 @@ func newFootage(t *testing.T) footage {
 func (f *footage) play(t *testing.T, hub *live.Hub, stop <-chan struct{}) (ended <-chan struct{}) {
 	t.Helper()
 	c, err := codec.ParseH264(f.avcC)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := hub.Open(liveID, media.Position{})
-	if err := s.Begin(&media.Init{
+	err = s.Begin(&media.Init{
 		Live: liveID, Epoch: media.Epoch{N: 1}, PartTarget: 210 * time.Millisecond, AudioPartTarget: time.Second, Date: time.Now(),
 		Tracks: []media.Track{{ID: 1, Codec: c, Timescale: 90000, Width: 160, Height: 90, FrameRate: 25, Bitrate: 100_000}},
 		Data:   map[media.RenditionID][]byte{media.Main: f.init},
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	const backlog = 200
 	put := func(i int) {
 		if err := s.Append(&media.Chunk{
@@ -137,9 +135,8 @@ func startNodes(t *testing.T, hub *live.Hub, n int) []*testNode {
 	for i := range all {
 		s := &testNode{quit: make(chan struct{})}
 		var err error
-		if s.hls, err = New(hub, nil, nil, DefaultConfig(), prometheus.NewRegistry()); err != nil {
-			t.Fatal(err)
-		}
+		s.hls, err = New(hub, nil, nil, DefaultConfig(), prometheus.NewRegistry())
+		assert.NoError(t, err)
 		s.Server = httptest.NewUnstartedServer(s)
 		all[i] = s
 		t.Cleanup(s.crash)

@@ -8,6 +8,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestFieldsAppend checks that the serialized HTTP/1.1 header matches the http.Header.
@@ -52,9 +54,7 @@ func TestMetrics(t *testing.T) {
 	f := startedFeed(t)
 	reg := prometheus.NewRegistry()
 	s, err := New(f.hub, nil, nil, DefaultConfig(), reg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := New(f.hub, nil, nil, DefaultConfig(), reg); err == nil {
 		t.Error("metrics were registered twice")
 	}

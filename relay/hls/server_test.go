@@ -11,6 +11,7 @@ import (
 	"testing/synctest"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // startedFeed returns a stream of three segments and three parts, at 25 fps with audio.
@@ -264,9 +265,7 @@ func TestCompression(t *testing.T) {
 			t.Fatalf("%s: Content-Encoding is %q and %q", target, plain.Header(), compressed.Header())
 		}
 		z, err := gzip.NewReader(compressed.Body)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if text, err := io.ReadAll(z); err != nil || !bytes.Equal(text, plain.Body.Bytes()) {
 			t.Errorf("%s: compressed text differs (%v)", target, err)
 		}

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/assert"
 )
 
 // Nodes as seen from the first one.
@@ -36,9 +38,7 @@ func overloaded(p *Pathway) { p.Load = 0.95 }
 func newSteeredServer(t testing.TB, f *feed, gate Gate, all ...Pathway) *Server {
 	t.Helper()
 	s, err := New(f.hub, gate, echoArchive{}, DefaultConfig(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(s.Close)
 	s.Steer(func() []Pathway { return all })
 	return s

@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/media/audiopipe"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -19,18 +20,14 @@ func TestConverterRestarts(t *testing.T) {
 	s := New(Options{Config: DefaultConfig(), Sandbox: sandbox.New(log), Log: log, Metrics: prometheus.NewRegistry()})
 	defer s.Close()
 	c, err := startConverter(s, stereoOpus, audiopipe.FormatOf(defaultMP3))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.stop()
 	awaitOutput := func() {
 		for len(c.takeFrames()) == 0 {
 			for range 25 {
 				c.unsent = c.framer.Append(c.unsent, stereoOpus.Silence())
 			}
-			if err := c.flush(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.flush())
 			time.Sleep(sendInterval)
 		}
 	}

@@ -6,6 +6,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/relay/mesh/wire"
 )
 
@@ -60,9 +61,7 @@ func TestInitsReplacePlaylist(t *testing.T) {
 	appendPart := func(c media.Chunk) {
 		c.Epoch, c.Track, c.Timescale, c.Duration = epoch, 1, 5, 1
 		c.EndsPart, c.EndsSegment, c.Data = true, true, []byte("part")
-		if err := f.stream.Append(&c); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.stream.Append(&c))
 	}
 	appendPart(media.Chunk{Seq: 1, Part: 1})
 	if part := nextPart(); part.Init != nil {
@@ -70,9 +69,7 @@ func TestInitsReplacePlaylist(t *testing.T) {
 	}
 
 	data := map[media.RenditionID][]byte{media.Main: []byte("second")}
-	if err := f.stream.Begin(&media.Init{Epoch: epoch, Index: 1, Segment: 1, Discontinuity: true, Data: data}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.stream.Begin(&media.Init{Epoch: epoch, Index: 1, Segment: 1, Discontinuity: true, Data: data}))
 	appendPart(media.Chunk{Seq: 2, Segment: 1})
 	if part := nextPart(); part.Init == nil || string(part.Init.Data) != "second" {
 		t.Errorf("part %d has the init %+v, want the second", part.Seq, part.Init)

@@ -6,6 +6,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/internal/testkit/assert"
 	"shoal/relay/mesh/wire"
 )
 
@@ -16,15 +17,11 @@ func TestFetch(t *testing.T) {
 	for len(f.read(conn).Parts) == 0 {
 	}
 	for _, seq := range []uint32{7, 0} { // the first is unknown
-		if err := conn.WriteJSON(wire.Request{Fetch: &wire.Fetch{Seq: seq}}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, conn.WriteJSON(wire.Request{Fetch: &wire.Fetch{Seq: seq}}))
 	}
 	for {
 		kind, message, err := conn.ReadMessage()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if kind != websocket.BinaryMessage {
 			continue
 		}

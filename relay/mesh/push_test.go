@@ -9,6 +9,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/internal/testkit/assert"
 	"shoal/relay/mesh/wire"
 )
 
@@ -16,9 +17,7 @@ func TestPush(t *testing.T) {
 	f := newFixture(t, 0)
 	conn := f.join()
 	request := wire.Push{Trees: [wire.Trees]bool{true, false, true}, Until: 5}
-	if err := conn.WriteJSON(wire.Request{Push: &request}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, conn.WriteJSON(wire.Request{Push: &request}))
 	f.mu.Lock()
 	w := f.swarms[swarmKey{f.stream, "main", Everybody}]
 	f.mu.Unlock()
@@ -33,9 +32,7 @@ func TestPush(t *testing.T) {
 		f.publish()
 		for announced := false; !announced; {
 			kind, message, err := conn.ReadMessage()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if kind == websocket.BinaryMessage {
 				got = append(got, fmt.Sprintf("%x %s before %d", message[:5], message[5:], seq))
 			}

@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 	"shoal/relay"
 	"shoal/relay/mesh/wire"
@@ -75,9 +76,7 @@ func newFixture(t *testing.T, maxPeers int) *fixture {
 	t.Cleanup(server.Close)
 	t.Cleanup(f.Close)
 	f.url = "ws://" + server.Listener.Addr().String() + Prefix
-	if err := f.stream.Begin(&media.Init{Epoch: epoch}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.stream.Begin(&media.Init{Epoch: epoch}))
 	f.publish()
 	return f
 }
@@ -86,9 +85,8 @@ func (f *fixture) publish() {
 	err := f.stream.Append(&media.Chunk{
 		Epoch: epoch, Seq: uint64(f.parts), Part: f.parts, Track: 1, Timescale: 5, Duration: 1, EndsPart: true, Data: []byte("part"),
 	})
-	if f.parts++; err != nil {
-		f.t.Fatal(err)
-	}
+	f.parts++
+	assert.NoError(f.t, err)
 }
 
 func (f *fixture) dial(path string) (*websocket.Conn, int) {
@@ -114,9 +112,7 @@ func (f *fixture) join() *websocket.Conn {
 }
 
 func (f *fixture) read(conn *websocket.Conn) (u wire.Update) {
-	if err := conn.ReadJSON(&u); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, conn.ReadJSON(&u))
 	return u
 }
 
@@ -241,9 +237,7 @@ func TestConnectionsLeaveNothingBehind(t *testing.T) {
 	defer goleak.VerifyNone(t, goleak.IgnoreCurrent())
 	// Keeping the swarm alive shows what it retains of peers that have left.
 	swarm, err := f.acquire(swarmKey{f.stream, media.Main, Everybody})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	release := sync.OnceFunc(func() { f.release(swarm) })
 	defer release()
 	heapAfter := func(connections int) int64 {

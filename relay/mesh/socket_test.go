@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestClosingDiscardsBacklog(t *testing.T) {
@@ -33,14 +35,10 @@ func TestClosingDiscardsBacklog(t *testing.T) {
 	}))
 	defer server.Close()
 	conn, _, err := websocket.DefaultDialer.DialContext(t.Context(), strings.Replace(server.URL, "http", "ws", 1), nil) //nolint:bodyclose // the body is in memory
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer conn.Close()
 	total := <-queued
-	if err := conn.WriteMessage(websocket.CloseMessage, nil); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, conn.WriteMessage(websocket.CloseMessage, nil))
 	<-closed
 	if n, err := io.Copy(io.Discard, conn.NetConn()); err == nil {
 		t.Errorf("read %d of %d queued bytes and the end of the stream; want a reset", n, total)

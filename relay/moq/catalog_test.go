@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 type testCodec struct {
@@ -29,7 +30,7 @@ func (n *testNode) alternate() (name string) {
 		Alternates: []media.Rendition{{ID: "low", Tracks: []uint32{1, 2}}},
 		Data:       map[media.RenditionID][]byte{"low": {0}},
 	}
-	n.ok(n.stream.BeginAlternate(init))
+	assert.NoError(n, n.stream.BeginAlternate(init))
 	n.alternateFrame = n.frames / groupFrames * groupFrames
 	return trackName(&init.Tracks[0], "low")
 }
@@ -42,7 +43,7 @@ func TestAlternates(t *testing.T) {
 			time.Sleep(2 * checkInterval)
 			var catalog map[string]catalogSection
 			catalogs := v.frames(n, 2)
-			n.ok(json.Unmarshal(catalogs[len(catalogs)-1], &catalog))
+			assert.NoError(n, json.Unmarshal(catalogs[len(catalogs)-1], &catalog))
 			if video := catalog["video"]; video.Main != names[0] || !slices.Equal(slices.Sorted(maps.Keys(video.Renditions)), names) {
 				t.Fatalf("got the catalog %s, want the video tracks %q", catalogs[len(catalogs)-1], names)
 			}

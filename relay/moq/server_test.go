@@ -23,6 +23,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/relay"
 )
 
@@ -82,19 +83,12 @@ func withNode(t *testing.T, f func(*testNode)) {
 			InitSegment: func([]media.Track) ([]byte, error) { return nil, nil },
 			Log:         slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
 		})
-		n.ok(n.stream.Begin(n.init))
+		assert.NoError(n, n.stream.Begin(n.init))
 		go func() { _ = http.Serve(n, n.server) }()
 		defer close(n.conns)
 		defer n.server.Close()
 		f(n)
 	})
-}
-
-func (n *testNode) ok(err error) {
-	n.Helper()
-	if err != nil {
-		n.Fatal(err)
-	}
 }
 
 // payload is larger than a QMux record for a keyframe.
@@ -108,7 +102,7 @@ func payload(frame int) []byte {
 // publish adds video frames, and audio if it is set, in real time.
 func (n *testNode) publish(frames int, audio bool) {
 	add := func(track uint32, length time.Duration, independent bool, data []byte) {
-		n.ok(n.stream.Append(&media.Chunk{
+		assert.NoError(n, n.stream.Append(&media.Chunk{
 			Epoch: n.init.Epoch, Seq: n.chunks, Track: track, Independent: independent, Data: data,
 			Timescale: 1000, DTS: int64(n.frames) * frameInterval.Milliseconds(), Duration: length.Milliseconds(),
 			Segment: uint64(n.frames / groupFrames),
@@ -124,7 +118,7 @@ func (n *testNode) publish(frames int, audio bool) {
 		}
 		for ; n.alternateFrame > 0 && n.alternateFrame <= n.frames; n.alternateFrame++ {
 			i := n.alternateFrame
-			n.ok(n.stream.AppendAlternate("low", &media.Chunk{
+			assert.NoError(n, n.stream.AppendAlternate("low", &media.Chunk{
 				Epoch: n.init.Epoch, Track: 1, Independent: i%groupFrames == 0, Data: fmt.Append(nil, "low ", i),
 				Timescale: 1000, DTS: int64(i) * frameInterval.Milliseconds(), Duration: frameInterval.Milliseconds(),
 				Segment: uint64(i / groupFrames),
@@ -161,7 +155,7 @@ func (n *testNode) dial(query string) (*websocket.Conn, *http.Response, error) {
 // connect opens a session without subscriptions.
 func (n *testNode) connect(query string) *testViewer {
 	ws, _, err := n.dial(query)
-	n.ok(err)
+	assert.NoError(n, err)
 	v := &testViewer{ws: ws}
 	go func() {
 		defer ws.Close()
@@ -183,7 +177,7 @@ func (n *testNode) connect(query string) *testViewer {
 	for _, id := range []byte{4, 5, 7, 9} {
 		parameters = append(parameters, id, 4, 0xbf, 0xff, 0xff, 0xff)
 	}
-	n.ok(ws.WriteMessage(websocket.BinaryMessage, parameters))
+	assert.NoError(n, ws.WriteMessage(websocket.BinaryMessage, parameters))
 	return v
 }
 
@@ -199,7 +193,7 @@ func (v *testViewer) subscribe(n *testNode, id uint64, name string) {
 	request := lengthPrefixed(encodeVarints(id), lengthPrefixed([]byte(broadcastName)), lengthPrefixed([]byte(name)),
 		encodeVarints(0, 0, uint64(n.start.backlog.Milliseconds()), uint64(n.start.from), 0))
 	if v.closed() == "" {
-		n.ok(v.ws.WriteMessage(websocket.BinaryMessage, append(encodeVarints(0x08, 4*id, streamSubscribe), request...)))
+		assert.NoError(n, v.ws.WriteMessage(websocket.BinaryMessage, append(encodeVarints(0x08, 4*id, streamSubscribe), request...)))
 	}
 	synctest.Wait()
 }
@@ -414,7 +408,7 @@ func TestUnsubscribe(t *testing.T) {
 	withNode(t, func(n *testNode) {
 		v := n.join("")
 		n.publish(10, true)
-		n.ok(v.ws.WriteMessage(websocket.BinaryMessage, []byte{0x09, 0})) // FIN on the request for video
+		assert.NoError(n, v.ws.WriteMessage(websocket.BinaryMessage, []byte{0x09, 0})) // FIN on the request for video
 		n.publish(10, true)
 		if video, audio := len(v.frames(n, 0)), len(v.frames(n, 1)); video != 10 || audio != 10 || v.resets != 1 {
 			n.Errorf("%d video frames, %d audio chunks and %d resets", video, audio, v.resets)

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/relay"
 )
 
@@ -106,7 +107,7 @@ func TestStateIsReadOncePerStream(t *testing.T) {
 		}
 		for _, v := range guests {
 			n.expect(v, "waiting 0"+strings.Repeat(" 0", 6))
-			n.ok(v.ws.Close())
+			assert.NoError(n, v.ws.Close())
 		}
 		time.Sleep(time.Second)
 		n.reads.Store(0)

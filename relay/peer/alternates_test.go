@@ -9,6 +9,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // beginAlternate starts a 360p rendition at the feed's first segment, and returns a function that
@@ -22,9 +23,7 @@ func (f *feed) beginAlternateOf(partSize int) (parts func(n int)) {
 	init.Tracks[0].Width, init.Tracks[0].Height = 640, 360
 	init.Alternates = []media.Rendition{{ID: "360p", Tracks: []uint32{1, 2}, PartTarget: init.PartTarget}}
 	init.Data = map[media.RenditionID][]byte{media.Main: {9}, "360p": {9}}
-	if err := f.s.BeginAlternate(&init); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.BeginAlternate(&init))
 	next := int64(0)
 	return func(n int) {
 		for range n {
@@ -33,9 +32,7 @@ func (f *feed) beginAlternateOf(partSize int) (parts func(n int)) {
 				Segment: init.Segment + uint64(next/10), Part: uint32(next % 10), EndsPart: true, EndsSegment: next%10 == 9,
 				Data: bytes.Repeat([]byte{byte(next)}, partSize), Unrecorded: f.unrecorded,
 			})
-			if err != nil {
-				f.t.Fatal(err)
-			}
+			assert.NoError(f.t, err)
 			next++
 		}
 	}
@@ -64,7 +61,7 @@ func TestAlternateIsRelayed(t *testing.T) {
 	indirect := follow1(t, c)
 	f.frames(50)
 	parts(10)
-	eventually(t, "the alternate arrives", func() bool { return playlist(indirect) == playlist(f.s) })
+	eventually.True(t, "the alternate arrives", func() bool { return playlist(indirect) == playlist(f.s) })
 	same(t, a, c)
 	for file, want := range map[string]string{
 		"master.m3u8":  "BANDWIDTH=4000,AVERAGE-BANDWIDTH=4000,CODECS=\"" + f.init.Codecs(media.Main) + "\",RESOLUTION=640x360",

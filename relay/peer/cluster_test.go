@@ -23,6 +23,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 	"shoal/relay/hls"
 )
 
@@ -78,9 +79,7 @@ func (w *testCluster) node(name, source string, others ...string) *node {
 		Others: func(media.LiveID) []string { return others },
 	})
 	web, err := hls.New(r, nil, nil, hls.DefaultConfig(), reg)
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	n := &node{r, web}
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -194,22 +193,16 @@ func (n *node) begin(t testing.TB, epoch media.Epoch) *feed {
 func unhex(t testing.TB, s string) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
 func tracks(t testing.TB) []media.Track {
 	t.Helper()
 	h, err := codec.ParseH264(unhex(t, "0164000dffe1001a6764000dacd941419f9f0110000003001000000303c0f142996001000468efbcb0fdf8f800"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a, err := codec.ParseAAC([]byte{0x11, 0x90})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return []media.Track{
 		{ID: 1, Codec: h, Timescale: 90000, Width: 320, Height: 180, FrameRate: 29.97, Bitrate: 2_000_000, Language: "und"},
 		{ID: 2, Codec: a, Timescale: 48000, Channels: 2, Bitrate: 128_000, Language: "deu"},
@@ -228,9 +221,7 @@ func (f *feed) run() {
 	}
 	f.inits++
 	f.frame = 0
-	if err := f.s.Begin(f.init); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Begin(f.init))
 }
 
 // frames appends video frames and the audio that precedes them.
@@ -258,9 +249,7 @@ func (f *feed) chunk(c media.Chunk, size int) {
 	binary.BigEndian.PutUint64(c.Data, f.seq)
 	binary.BigEndian.PutUint64(c.Data[size-8:], f.epoch.N)
 	f.seq++
-	if err := f.s.Append(&c); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Append(&c))
 }
 
 // get requests a file from a node's HLS server.
@@ -280,15 +269,7 @@ func (n *node) text(t testing.TB) string {
 	return all
 }
 
-// eventually waits until ok returns true.
-func eventually(t testing.TB, what string, ok func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); !ok(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatal(what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: 10 * time.Second, Interval: time.Millisecond}
 
 // lists describes the segments and progress of the node's stream.
 func (n *node) lists() string {
@@ -322,9 +303,7 @@ func same(t testing.TB, a, b *node) {
 func follow1(t testing.TB, n *node) *live.Stream {
 	t.Helper()
 	s, err := n.Follow(t.Context(), id)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 

@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 func TestOldNodeIsRefusedNewCodecs(t *testing.T) {
@@ -21,17 +22,13 @@ func TestOldNodeIsRefusedNewCodecs(t *testing.T) {
 	source.WireVersion = func(node string) (int, bool) { return map[string]int{"old": 1, "new": 2}[node], true }
 	answer := func(node string) byte {
 		c, err := from{w, node}.Open(t.Context(), "source", Service)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer c.Close()
 		out := newWriter(c)
 		_ = out.frame(liveFrame, (&streamRequest{live: id, path: []string{node}}).append, nil)
 		_ = out.Flush()
 		kind, _, err := readFrame(bufio.NewReader(c))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return kind
 	}
 	f := source.begin(t, media.Epoch{N: 1})
@@ -42,9 +39,7 @@ func TestOldNodeIsRefusedNewCodecs(t *testing.T) {
 	next := *f.init
 	next.Index, next.Tracks = 1, tracks(t)
 	next.Tracks[1].Codec, _ = codec.NewOpus(2)
-	if err := f.s.Begin(&next); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, f.s.Begin(&next))
 	if old, current := answer("old"), answer("new"); old != notFoundFrame || current != routeFrame {
 		t.Errorf("Opus: the old node got frame %q and the new one %q", old, current)
 	}

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/uplink"
+	"shoal/internal/testkit/assert"
 )
 
 // slowLine simulates a line with one large queue for all connections, and a round trip of 80 ms.
@@ -223,9 +224,7 @@ func TestPausedBoardLosesNothing(t *testing.T) {
 func (v *venue) transfer(class uplink.Class, sent *atomic.Int64) net.Conn {
 	near, far := net.Pipe()
 	conn := v.board.Uplink.Conn("server", near)
-	if err := uplink.Classify(conn, class); err != nil {
-		v.t.Fatal(err)
-	}
+	assert.NoError(v.t, uplink.Classify(conn, class))
 	go func() { _, _ = io.Copy(io.Discard, v.line.wrap(far)) }()
 	go func() {
 		for block := make([]byte, 16<<10); ; sent.Add(int64(len(block))) {

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 const testParentTimeout = 600 * time.Millisecond
@@ -240,9 +241,7 @@ func TestParentWithoutTheStreamIsReported(t *testing.T) {
 
 func TestParentCannotFillMemory(t *testing.T) {
 	feed, junk := newParentFeed(Parent{}), make([]byte, maxUnverifiedBytes/3)
-	if err := errors.Join(feed.add(chunkFrame, junk), feed.add(snapshotFrame, junk)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(feed.add(chunkFrame, junk), feed.add(snapshotFrame, junk)))
 	if err := feed.add(chunkFrame, junk); !errors.Is(err, errParentFlood) {
 		t.Errorf("got %v", err)
 	}

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -196,7 +197,7 @@ func TestOwnerFailover(t *testing.T) {
 		if took := time.Since(began); took > 500*time.Millisecond {
 			t.Errorf("after %v", took)
 		}
-		eventually(t, "c does not continue", func() bool { return sc.Window(media.Main).Last().Number > before })
+		eventually.True(t, "c does not continue", func() bool { return sc.Window(media.Main).Last().Number > before })
 		same(t, b, c)
 		if list := c.text(t); !strings.Contains(list, "#EXT-X-DISCONTINUITY\n") || strings.Contains(list, "ENDLIST") {
 			t.Errorf("playlist:\n%s", list)
@@ -272,7 +273,7 @@ func TestFetchHedgesUnresponsiveSource(t *testing.T) {
 		f.frames(523)
 		x.Hold(id)
 		sx := follow1(t, x)
-		eventually(t, "x lacks some media", func() bool { return !sx.Window(media.Main).First().Absent() })
+		eventually.True(t, "x lacks some media", func() bool { return !sx.Window(media.Main).First().Absent() })
 		follow1(t, b)
 		attempts := 0
 		w.wrap = func(c net.Conn) net.Conn {
@@ -336,19 +337,19 @@ func TestNumbersNeverGoBack(t *testing.T) {
 	w.own("b")
 	g := b.begin(t, two) // b has not followed: it begins at 1
 	g.frames(300)
-	eventually(t, "c does not relay from b", func() bool { at, _ := sc.Cursor(); return at.Epoch == two && at.Chunk == g.seq })
+	eventually.True(t, "c does not relay from b", func() bool { at, _ := sc.Cursor(); return at.Epoch == two && at.Chunk == g.seq })
 	for g.frame < 700 {
 		if win := sc.Window(media.Main); win.Last().Init.Epoch == one && win.Last().Number != top || win.Last().Init.Epoch == two && win.First().Number <= top {
 			t.Fatalf("from %d to %d of epoch %v", top, win.First().Number, win.First().Init.Epoch)
 		}
 		g.frames(25)
-		eventually(t, "c has stopped", func() bool { at, _ := sc.Cursor(); return at.Chunk == g.seq })
+		eventually.True(t, "c has stopped", func() bool { at, _ := sc.Cursor(); return at.Chunk == g.seq })
 	}
 	if win := sc.Window(media.Main); win.Last().Init.Epoch != two {
 		t.Fatal("the new epoch never appears")
 	}
 	g.frames(2000) // until b no longer lists the segments that c skipped
-	eventually(t, "c does not list what b does", func() bool { return normalizePlaylists(b.text(t)) == normalizePlaylists(c.text(t)) })
+	eventually.True(t, "c does not list what b does", func() bool { return normalizePlaylists(b.text(t)) == normalizePlaylists(c.text(t)) })
 }
 
 func TestReconnectLeavesNoGap(t *testing.T) {
@@ -729,9 +730,7 @@ func benchmarkHop(b *testing.B, w *testCluster) {
 	f.size = 10_000
 	f.frames(50)
 	s, err := o.Follow(b.Context(), id)
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	var times []time.Duration
 	for b.Loop() {
 		began := time.Now()

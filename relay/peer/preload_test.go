@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/relay"
 )
 
@@ -37,9 +38,7 @@ func TestFirstViewerStartsAtLatestKeyframe(t *testing.T) {
 
 				source := relay.Source{Lives: b.Relay, Gate: openGate{}}
 				s, err := source.Admit(t.Context(), relay.Request{Stream: id}, nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				viewer := s.Watch(live.ViewerOptions{})
 				defer viewer.Close()
 				frames := 0
@@ -88,9 +87,7 @@ func TestViewerResumesAtNewEpochsKeyframe(t *testing.T) {
 				b.Hold(id)
 				source := relay.Source{Lives: c.Relay, Gate: openGate{}}
 				s, err := source.Admit(t.Context(), relay.Request{Stream: id}, nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				viewer := s.Watch(live.ViewerOptions{MaxLag: time.Minute})
 				defer viewer.Close()
 				time.Sleep(time.Second)

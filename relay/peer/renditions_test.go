@@ -10,6 +10,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 const low media.RenditionID = "low"
@@ -23,9 +24,7 @@ func (f *feed) addLow() {
 	init.Alternates = []media.Rendition{{ID: low, Tracks: []uint32{3, 2}, PartTarget: init.PartTarget}}
 	init.Data = map[media.RenditionID][]byte{media.Main: {1}, low: {2}, media.AudioOnly: {3}}
 	f.init, f.inits = &init, f.inits+1
-	if err := f.s.Begin(f.init); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Begin(f.init))
 }
 
 // ladderFrames appends 500 bytes of main video, 30 of audio and 100 of low video per frame.

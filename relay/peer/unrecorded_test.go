@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // checkUnrecorded checks which of a rendition's segments are unrecorded on a node.
@@ -140,9 +141,7 @@ func TestUnrecordedIsInvisibleToOldFollowers(t *testing.T) {
 			var sent bytes.Buffer
 			snd := &sender{relay: a.Relay, w: newWriter(&sent), stream: f.s}
 			for e, ok := (live.Event{Seed: snapshot}), true; ok; e, ok, _ = events.Next() {
-				if err := snd.send(&e); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, snd.send(&e))
 			}
 			_ = snd.w.Flush()
 			var heartbeat []byte

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // sampleStream returns a stream that uses every feature, and its encoded frames.
@@ -29,12 +30,8 @@ func sampleStream(t testing.TB) (*live.Stream, map[string][]byte) {
 	add := func(name string, kind byte, body func([]byte) []byte, data []byte) {
 		var b bytes.Buffer
 		w := newWriter(&b)
-		if err := w.frame(kind, body, data); err != nil {
-			t.Fatal(err)
-		}
-		if err := w.Flush(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.frame(kind, body, data))
+		assert.NoError(t, w.Flush())
 		frames[name] = b.Bytes()
 	}
 	add("seed", snapshotFrame, func(b []byte) []byte { return appendSnapshot(b, s.Snapshot()) }, nil)
@@ -85,9 +82,7 @@ func decodeFrame(kind byte, body []byte) (any, error) {
 func frameOf(t testing.TB, b []byte) (byte, []byte) {
 	t.Helper()
 	kind, body, err := readFrame(bufio.NewReader(bytes.NewReader(b)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return kind, body
 }
 
@@ -106,9 +101,7 @@ func TestFrameRoundTrip(t *testing.T) {
 	}
 	_, body := frameOf(t, frames["seed"])
 	got, err := readSnapshot(id, body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if again := appendSnapshot(nil, got); !bytes.Equal(again, body) {
 		t.Error("the snapshot changed in a round trip")
 	}

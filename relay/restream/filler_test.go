@@ -17,15 +17,14 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/network/rtmp"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
 // After a still, a frame that refers to earlier video cannot be decoded.
 func TestVideoResumesAtKeyframe(t *testing.T) {
 	demo, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var video media.Codec
 	for p := range demo.Loop() {
 		if p.Type == encoder.Video {
@@ -48,9 +47,7 @@ func TestVideoResumesAtKeyframe(t *testing.T) {
 	// Each letter is a second. Capitals are keyframes, "-" is audio alone, and "!" follows a stall.
 	for second, name := range []byte("Ab-------Cd!eFg") {
 		if name == '!' {
-			if err := m.fill(5*time.Second, nil); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, m.fill(5*time.Second, nil))
 		}
 		for _, track := range []uint32{1, 2} {
 			if track == 1 && name == '-' {
@@ -58,13 +55,9 @@ func TestVideoResumesAtKeyframe(t *testing.T) {
 			}
 			var data seekablebuffer.Buffer
 			part := fmp4.Part{Tracks: []*fmp4.PartTrack{{ID: int(track), Samples: []*fmp4.Sample{{Payload: []byte{0, 0, 0, 2, 12, name}}}}}}
-			if err := part.Marshal(&data); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, part.Marshal(&data))
 			c := &media.Chunk{Track: track, DTS: int64(second), Duration: 1, Timescale: 1, Independent: name >= 'A' && name <= 'Z', Data: data.Bytes()}
-			if err := m.write(live.Item{Init: init, Chunk: c, Restart: second == 0 && track == 1}); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, m.write(live.Item{Init: init, Chunk: c, Restart: second == 0 && track == 1}))
 		}
 	}
 	// The stall is 8 ms longer than a whole number of silent frames.
@@ -81,9 +74,7 @@ func TestStillHasValidOrder(t *testing.T) {
 	extractor.Initialize()
 	for i, frame := range slices.Repeat(append([][]byte{withParameterSets(video, s.keyframe)}, s.repeats...), 2) {
 		var units h264.AVCC
-		if err := units.Unmarshal(frame); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, units.Unmarshal(frame))
 		if dts, err := extractor.Extract(units, int64(i)*9000); err != nil || dts != int64(i)*9000 {
 			t.Fatalf("frame %d: decode time %d, %v", i, dts, err)
 		}
@@ -94,18 +85,15 @@ func encodeKeyframe(t *testing.T) (*codec.H264, []byte) {
 	t.Helper()
 	data := clips.Encode(t, "-f lavfi -i color=white:64x64 -c:v libx264 -bf 2 -frames:v 1 still.flv")
 	var tags [][]byte
-	if err := encoder.ReadFLV(bytes.NewReader(data), func(tag encoder.Tag) error {
+	err := encoder.ReadFLV(bytes.NewReader(data), func(tag encoder.Tag) error {
 		if tag.Type == encoder.Video {
 			tags = append(tags, bytes.Clone(tag.Data[5:]))
 		}
 		return nil
-	}); err != nil {
-		t.Fatal(err)
-	}
+	})
+	assert.NoError(t, err)
 	video, err := codec.ParseH264(tags[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return video, tags[1]
 }
 
@@ -113,9 +101,7 @@ func TestBreakKeepsEncoding(t *testing.T) {
 	video, keyframe := encodeKeyframe(t)
 	var data seekablebuffer.Buffer
 	part := fmp4.Part{Tracks: []*fmp4.PartTrack{{ID: 1, Samples: []*fmp4.Sample{{Payload: keyframe}}}}}
-	if err := part.Marshal(&data); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, part.Marshal(&data))
 	f := New(nil, nil)
 	f.opts.Break = func(context.Context, media.LiveID) (string, bool) { return "Lunch", true }
 	for _, rate := range []uint32{5, 25, 30, 60} {
@@ -127,17 +113,13 @@ func TestBreakKeepsEncoding(t *testing.T) {
 		}
 		init := &media.Init{Tracks: []media.Track{{ID: 1, Codec: video, Timescale: rate}}}
 		chunk := &media.Chunk{Track: 1, Duration: 1, Timescale: rate, Independent: true, Data: data.Bytes()}
-		if err := c.mux.write(live.Item{Init: init, Chunk: chunk, Restart: true}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.mux.write(live.Item{Init: init, Chunk: chunk, Restart: true}))
 		clear(tags)
 		c.checkBreak(t.Context())
 		if c.nextCard != nil {
 			t.Fatal("a card is being encoded")
 		}
-		if err := c.mux.fill(10*time.Second, nil); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.mux.fill(10*time.Second, nil))
 		headers, keyframes, repeats := tags["\x17\x00"], tags["\x17\x01"], tags["\x27\x01"]
 		if headers != 0 || keyframes != 5 || keyframes+repeats != 10*rate {
 			t.Errorf("10 s at %d fps: got %d headers, %d keyframes and %d other frames", rate, headers, keyframes, repeats)

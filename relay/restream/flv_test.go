@@ -8,6 +8,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/segments"
 )
 
@@ -42,9 +43,7 @@ func TestAudioIsContiguousAcrossRestarts(t *testing.T) {
 	write := func(track uint32, dts, duration int64, payload byte, restart bool) {
 		data := segments.Chunk(track, dts, duration, []byte{0, 0, 0, 1, payload})
 		c := &media.Chunk{Track: track, DTS: dts, Duration: duration, Timescale: 48000, Independent: true, Data: data}
-		if err := m.write(live.Item{Init: init, Chunk: c, Restart: restart}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.write(live.Item{Init: init, Chunk: c, Restart: restart}))
 	}
 	rng := rand.New(rand.NewPCG(1, 2))
 	for range 200 {
@@ -55,8 +54,6 @@ func TestAudioIsContiguousAcrossRestarts(t *testing.T) {
 		for i := range rng.Int64N(8) {
 			write(2, start+audioDelay+(i+1)*1024, 1024, 0, false)
 		}
-		if err := m.fill(time.Duration(rng.IntN(2))*fillStep, nil); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.fill(time.Duration(rng.IntN(2))*fillStep, nil))
 	}
 }

@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // longReplay records three hours of nearly empty segments.
@@ -21,17 +22,13 @@ func replayOfSegments(tb testing.TB, segments int) *feed {
 	g.Parts = []*media.Part{{Duration: 2 * time.Second, Chunks: g.Parts[0].Chunks[:1], Size: len(g.Parts[0].Chunks[0].Data)}}
 	g.Size = g.Parts[0].Size
 	w, err := recording.Create(filepath.Join(f.dir, secondSession), recording.RunOf(media.Main, &g), g.Init.Data[media.Main])
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	f.writers[media.Main] = w
 	for i := range segments {
 		w.AddPart(g.Parts[0])
 		g.Date = g.Date.Add(g.Duration)
 		g.Duration = 2*time.Second + time.Duration(i%7)*time.Millisecond
-		if err := w.EndSegment(&g); err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, w.EndSegment(&g))
 		g.Number++
 	}
 	f.stop()

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func randomBytes(n int) []byte {
@@ -30,9 +32,7 @@ func TestPlaylistCache(t *testing.T) {
 	text := func(of contentVersion) string {
 		t.Helper()
 		got, err := s.getOrRender(cacheKey{uuid: "a"}, of, func() ([]byte, error) { return want, nil })
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var sent bytes.Buffer
 		err = got.send(&sent, "", false)
 		if plain := sent.Bytes(); err != nil || !bytes.Equal(plain, want) {
@@ -60,9 +60,8 @@ func TestPlaylistCacheIsBounded(t *testing.T) {
 	s, renders := newTestCache()
 	put := func(uuid string, n int) {
 		t.Helper()
-		if _, err := s.getOrRender(cacheKey{uuid: uuid}, contentVersion{}, func() ([]byte, error) { return randomBytes(n), nil }); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.getOrRender(cacheKey{uuid: uuid}, contentVersion{}, func() ([]byte, error) { return randomBytes(n), nil })
+		assert.NoError(t, err)
 		if s.bytes() > maxCacheBytes && s.entries.Len() > 1 || s.entries.Len() > maxPlaylists {
 			t.Fatalf("%d playlists, %d bytes", s.entries.Len(), s.bytes())
 		}

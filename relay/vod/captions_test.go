@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 )
 
@@ -32,9 +33,7 @@ func TestCaptionPlaylists(t *testing.T) {
 		t.Errorf("missing language: status %d", w.Code)
 	}
 	v, err := mediacheck.Parse(t.Context(), []mediacheck.Playlist{{Name: "master", Text: master}, {Name: "fr", Text: french}}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, read := range [][]mediacheck.PlaylistResult{v.HLSParser, v.M3U8Parser} {
 		if len(read[0].Errors)+len(read[1].Errors) > 0 || read[1].Segments != 2 || read[1].Discontinuities != 1 || !read[1].Ended {
 			t.Errorf("read %+v", read)

@@ -20,6 +20,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/segments"
 	"shoal/relay/hls"
 )
@@ -32,13 +33,6 @@ type encoder struct {
 	sent   time.Duration // by earlier connections
 	now    time.Duration // within this connection
 	next   int           // unit
-}
-
-func (e *encoder) check(err error) {
-	e.t.Helper()
-	if err != nil {
-		e.t.Fatal(err)
-	}
 }
 
 // Begin and Append implement cutter.Output, as a broadcast's session does.
@@ -61,7 +55,7 @@ func (e *encoder) connect() {
 	}
 	e.epoch.N, e.now, e.next = e.epoch.N+1, 0, 0
 	e.cutter = segments.NewCutter(liveID, e.epoch, e.s.Position(), e)
-	e.check(e.cutter.Begin(media.Begin{Tracks: tracks, NotBefore: e.sent}))
+	assert.NoError(e.t, e.cutter.Begin(media.Begin{Tracks: tracks, NotBefore: e.sent}))
 }
 
 func (e *encoder) unit() (u media.Unit, at time.Duration) {
@@ -85,13 +79,13 @@ func (e *encoder) second() {
 	e.now += time.Second
 	for u, at := e.unit(); at < e.now; u, at = e.unit() {
 		u.Arrival, e.next = time.Now(), e.next+1
-		e.check(e.cutter.Unit(u))
+		assert.NoError(e.t, e.cutter.Unit(u))
 	}
 	e.record()
 }
 
 func (e *encoder) disconnect() {
-	e.check(e.cutter.Close())
+	assert.NoError(e.t, e.cutter.Close())
 	e.s.Interrupt(e.epoch)
 	e.record()
 	e.cutter, e.sent = nil, e.sent+e.now
@@ -298,7 +292,7 @@ func TestMirrorOfMP3Replay(t *testing.T) {
 			t.Errorf("%d frames, want %d and every segment copied:\n%s", got, frames, text)
 		}
 		rec, err := e.replay().Open(session)
-		e.check(err)
+		assert.NoError(e.t, err)
 		if size, stored := len(bytes.Join(all, nil)), rec.Extent(media.Main).Bytes; int64(size) > stored {
 			t.Errorf("the mirror has %d bytes, and the recording %d", size, stored)
 		}

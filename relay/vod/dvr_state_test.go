@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/httpd"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/relay/hls"
 )
@@ -133,9 +134,7 @@ func followRewind(t *testing.T, interval int, window time.Duration) {
 		t.Errorf("nothing has left the list: it begins at %d", before[0].first)
 	}
 	v, err := mediacheck.Parse(t.Context(), texts, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i, r := range append(v.HLSParser, v.M3U8Parser...) {
 		if len(r.Errors) > 0 || int(r.TargetDuration) != interval || r.Ended {
 			t.Errorf("%s: %+v", texts[i%len(texts)].Name, r)
@@ -248,9 +247,7 @@ func TestRewindWithoutRecording(t *testing.T) {
 	if r := list(); r.first < 17 || r.first > 24 || r.end() != 43 {
 		t.Errorf("after the gap the playlist has %d to %d", r.first, r.end())
 	}
-	if err := os.RemoveAll(filepath.Join(f.dir, session)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(filepath.Join(f.dir, session)))
 	f.session = ""
 	f.stopQuietly()
 	f.seconds(2)
@@ -294,17 +291,13 @@ func TestRewindThroughHTTPServer(t *testing.T) {
 		Handler: mux, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), Direct: front, DirectPrefix: hls.Prefix,
 	})
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	served := make(chan error, 1)
 	go func() { served <- web.Serve(ln) }()
 	client := &http.Client{Transport: &http.Transport{MaxConnsPerHost: 1}}
 	for _, file := range []string{"main-7-14.mp4", "main-7-1.mp4", "audio-7-init0.mp4", "main-7-14.mp4", "audio-7-2.mp4"} {
 		a, err := client.Get("http://" + ln.Addr().String() + base + file)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		b, err := io.ReadAll(a.Body)
 		_ = a.Body.Close()
 		if err != nil || a.StatusCode != 200 || !bytes.Equal(b, f.served[file]) {

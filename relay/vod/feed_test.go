@@ -21,6 +21,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 	"shoal/relay/hls"
@@ -54,9 +55,7 @@ func loadClip(t testing.TB) *clip {
 	t.Helper()
 	testenv.Program(t, "ffmpeg")
 	c, err := cachedClip()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -165,13 +164,9 @@ func (f *feed) begin() *feed {
 	f.t.Helper()
 	at := f.s.Position()
 	h264, err := codec.ParseH264(f.clip.avcC)
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
-	if err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
 	i := &media.Init{
 		Live: liveID, Epoch: f.epoch, Index: f.inits, PartTarget: 210 * time.Millisecond, AudioPartTarget: 1050 * time.Millisecond,
 		Segment: at.Segment, Discontinuity: at.Discontinuity, Date: f.date, Start: media.TicksToDuration(f.base(90000), 90000),
@@ -187,9 +182,7 @@ func (f *feed) begin() *feed {
 	}
 	f.inits++
 	f.at, f.seg, f.part, f.frames = 0, at.Segment, 0, 0
-	if err := f.s.Begin(i); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Begin(i))
 	return f
 }
 
@@ -197,9 +190,7 @@ func audioInit(t testing.TB, c media.Codec) []byte {
 	t.Helper()
 	init := fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: 48000, Codec: c.SampleEntry()}}}
 	var buf seekablebuffer.Buffer
-	if err := init.Marshal(&buf); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, init.Marshal(&buf))
 	return bytes.Clone(buf.Bytes())
 }
 
@@ -242,9 +233,7 @@ func (f *feed) append(c *media.Chunk) {
 	f.seq++
 	c.Data = bytes.Clone(c.Data)
 	binary.BigEndian.PutUint64(c.Data[bytes.Index(c.Data, []byte("tfdt"))+8:], uint64(c.DTS))
-	if err := f.s.Append(c); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, f.s.Append(c))
 }
 
 // record appends the complete segments of the windows to the session's recording.
@@ -287,17 +276,14 @@ func (f *feed) write(r media.RenditionID, g *media.Segment) {
 	if run := recording.RunOf(r, g); w == nil || w.Run().Epoch != run.Epoch || w.Run().Index != run.Index || w.NextNumber() != g.Number {
 		f.close(r)
 		var err error
-		if w, err = recording.Create(filepath.Join(f.dir, f.session), run, g.Init.Data[r]); err != nil {
-			f.t.Fatal(err)
-		}
+		w, err = recording.Create(filepath.Join(f.dir, f.session), run, g.Init.Data[r])
+		assert.NoError(f.t, err)
 		f.writers[r] = w
 	}
 	for _, p := range g.Parts {
 		w.AddPart(p)
 	}
-	if err := w.EndSegment(g); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, w.EndSegment(g))
 }
 
 func (f *feed) close(r media.RenditionID) {
@@ -372,9 +358,7 @@ func (f *feed) onAir(rewindWindow time.Duration) *library {
 func newServer(t testing.TB, l Library, hub hls.Hub, gate hls.Gate) *Server {
 	t.Helper()
 	s, err := New(l, hub, gate, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 
@@ -382,9 +366,7 @@ func newServer(t testing.TB, l Library, hub hls.Hub, gate hls.Gate) *Server {
 func newFront(t testing.TB, f *feed, archive http.Handler, gate hls.Gate) *hls.Server {
 	t.Helper()
 	s, err := hls.New(f.hub, gate, archive, hls.DefaultConfig(), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(s.Close)
 	return s
 }

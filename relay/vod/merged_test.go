@@ -19,6 +19,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/relay/hls"
 )
@@ -32,9 +33,7 @@ func listedFiles(playlist string) []string {
 func verifyReplay(t *testing.T, s *Server, file string) (playlist, durations string) {
 	t.Helper()
 	var hashes map[string]map[string]string
-	if err := json.Unmarshal(get(s, base+HashFile(liveID)).Body.Bytes(), &hashes); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(get(s, base+HashFile(liveID)).Body.Bytes(), &hashes))
 	playlist = get(s, base+file).Body.String()
 	for _, m := range regexp.MustCompile(`#EXTINF:(.*)\n#EXT-X-BYTERANGE:(.*)\n(.*)`).FindAllStringSubmatch(playlist, -1) {
 		var size, at int64
@@ -111,9 +110,7 @@ func TestMergedHashCache(t *testing.T) {
 		"missing, as in the first release": func() error { return os.Remove(path) },
 		"truncated":                        func() error { return os.Truncate(path, 100) },
 	} {
-		if err := damage(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, damage())
 		if computed, cached := list(f.replay()), list(unreadableLibrary{f.replay()}); computed != want || cached != want {
 			t.Errorf("%s: got\n%sthen\n%swant\n%s", name, computed, cached, want)
 		}

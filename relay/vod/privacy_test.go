@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
+	"shoal/internal/testkit/assert"
 	"shoal/relay"
 )
 
@@ -58,9 +59,7 @@ func TestAccessEndsDuringDownload(t *testing.T) {
 		s := newServer(t, library, f.hub, gate)
 		server := httpd.New(httpd.Options{Handler: s, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
 		listener, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		done := make(chan error)
 		go func() { done <- server.Serve(listener) }()
 		// The first is copied, and the second is sent by the kernel.

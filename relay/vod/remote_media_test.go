@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // indexOnlyLibrary has only the indexes of its recordings locally.
@@ -38,17 +39,11 @@ func TestRemoteMedia(t *testing.T) {
 	if err != nil || len(indexes) < 4 {
 		t.Fatal(indexes, err)
 	}
-	if err := os.Mkdir(filepath.Join(remote.indexes, session), 0o750); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Mkdir(filepath.Join(remote.indexes, session), 0o750))
 	for _, path := range indexes {
 		b, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(remote.indexes, session, filepath.Base(path)), b, 0o640); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, os.WriteFile(filepath.Join(remote.indexes, session, filepath.Base(path)), b, 0o640))
 	}
 	localServer, remoteServer := newServer(t, local, f.hub, nil), newServer(t, remote, f.hub, nil)
 	for _, file := range []string{

@@ -15,6 +15,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 )
 
@@ -34,9 +35,7 @@ func TestReplay(t *testing.T) {
 		lists = append(lists, mediacheck.Playlist{Name: file, Text: w.Body.String()})
 	}
 	v, err := mediacheck.Parse(t.Context(), lists, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for parser, all := range map[string][]mediacheck.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range all {
 			if len(r.Errors) > 0 {
@@ -121,9 +120,7 @@ func TestFile(t *testing.T) {
 	s := newServer(t, f.replay(), f.hub, nil)
 	file := base + liveID + "-main-7-0-fragmented.mp4"
 	want, err := os.ReadFile(filepath.Join(f.dir, session, "main-7-init0.mp4"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	w := get(s, file)
 	h := w.Header()
 	tag, modified := h.Get("ETag"), h.Get("Last-Modified")
@@ -206,9 +203,7 @@ func TestSeveralBroadcasts(t *testing.T) {
 	s := newServer(t, f.replay(session, secondSession), f.hub, nil)
 	text := get(s, base+liveID+"-main.m3u8").Body.String()
 	v, err := mediacheck.Parse(t.Context(), []mediacheck.Playlist{{Name: "main", Text: text}}, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if r := v.HLSParser[0]; len(r.Errors) > 0 || r.Segments != 5 || r.Discontinuities != 1 {
 		t.Errorf("%+v:\n%s", r, text)
 	}
@@ -218,9 +213,7 @@ func TestSeveralBroadcasts(t *testing.T) {
 		t.Errorf("ffmpeg decoded %+v, %q, %v", d, warnings, err)
 	}
 	// Losing one session does not affect the other.
-	if err := os.RemoveAll(filepath.Join(f.dir, session)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.RemoveAll(filepath.Join(f.dir, session)))
 	if text := get(s, base+liveID+"-main.m3u8").Body.String(); strings.Contains(text, "-main-7-0-") || !strings.Contains(text, "-main-8-0-") {
 		t.Errorf("after the loss of one:\n%s", text)
 	}
@@ -231,13 +224,9 @@ func TestDamagedIndex(t *testing.T) {
 	f := replayOf(t)
 	path := filepath.Join(f.dir, session, "main-7-init0.idx")
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b[4096+92+10] ^= 1
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, b, 0o600))
 	s := newServer(t, f.replay(), f.hub, nil)
 	if w := get(s, base+liveID+"-main.m3u8"); w.Code != 200 || strings.Contains(w.Body.String(), "-main-7-0-") || !strings.Contains(w.Body.String(), "-main-8-0-") {
 		t.Errorf("%d:\n%s", w.Code, w.Body)
@@ -379,8 +368,7 @@ func TestInvalidRequests(t *testing.T) {
 func registered(t *testing.T, l Library, f *feed) *prometheus.Registry {
 	t.Helper()
 	reg := prometheus.NewRegistry()
-	if _, err := New(l, f.hub, nil, slog.New(slog.DiscardHandler), reg); err != nil {
-		t.Fatal(err)
-	}
+	_, err := New(l, f.hub, nil, slog.New(slog.DiscardHandler), reg)
+	assert.NoError(t, err)
 	return reg
 }

@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/live/m3u8"
 	"shoal/internal/network/forward"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/relay/hls"
 )
@@ -189,14 +190,11 @@ func serveForwarded(t *testing.T, h http.Handler, target string, header http.Hea
 	r.Header = header
 	go func() { _ = r.Write(client) }()
 	res, err := http.ReadResponse(bufio.NewReader(client), r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	w.Code = res.StatusCode
-	if _, err := io.Copy(w.Body, res.Body); err != nil {
-		t.Fatal(err)
-	}
+	_, err = io.Copy(w.Body, res.Body)
+	assert.NoError(t, err)
 	return w
 }
 
@@ -207,13 +205,9 @@ func plainText(t *testing.T, w *httptest.ResponseRecorder) string {
 		return w.Body.String()
 	}
 	z, err := gzip.NewReader(w.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b, err := io.ReadAll(z)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(b)
 }
 
@@ -336,9 +330,7 @@ func TestPlayersWithoutSteering(t *testing.T) {
 		{Name: "the rewind", Text: get(dvr, base+PastFile).Body.String()},
 	}
 	v, err := mediacheck.Parse(t.Context(), lists, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for parser, results := range map[string][]mediacheck.PlaylistResult{"hls-parser": v.HLSParser, "m3u8-parser": v.M3U8Parser} {
 		for i, r := range results {
 			if len(r.Errors) > 0 || r.Variants != 2*len(all) {

@@ -11,6 +11,7 @@ import (
 	"testing"
 
 	"shoal/internal/api"
+	"shoal/internal/testkit/assert"
 )
 
 // TestOperations calls the handlers directly. Package api checks the access that they declare.
@@ -18,10 +19,10 @@ func TestOperations(t *testing.T) {
 	simulate(t, []string{"a"}, func(t *testing.T, in *instance) {
 		store := &Store{Dir: t.TempDir(), Restart: func() {}}
 		server, err := api.New(api.Options{})
-		check(t, err)
+		assert.NoError(t, err)
 		server.Mount(in.nodes[0], store)
 		_, err = server.Document()
-		check(t, err)
+		assert.NoError(t, err)
 		call := func(id, path, body string, status int, want string) []byte {
 			t.Helper()
 			op := server.Operations()[slices.IndexFunc(server.Operations(), func(o api.Operation) bool { return o.ID == id })]
@@ -41,7 +42,8 @@ func TestOperations(t *testing.T) {
 		call("listRelays", "", "", http.StatusOK, `"relays":[]`)
 		call("inviteRelay", "", `{"name":""}`, http.StatusBadRequest, "name")
 		var created struct{ ID, Invitation string }
-		check(t, json.Unmarshal(call("inviteRelay", "", `{"name":"Ada"}`, http.StatusCreated, `"addresses":["live.example:`), &created))
+		assert.NoError(t,
+			json.Unmarshal(call("inviteRelay", "", `{"name":"Ada"}`, http.StatusCreated, `"addresses":["live.example:`), &created))
 		call("listRelays", "", "", http.StatusOK, `"name":"Ada"`)
 
 		settings := func(invitation string, limit int64) string {
@@ -50,7 +52,7 @@ func TestOperations(t *testing.T) {
 		call("becomeRelay", "", settings(created.Invitation[:80], 5e6), http.StatusBadRequest, "invitation")
 		call("becomeRelay", "", settings(created.Invitation, 5), http.StatusBadRequest, "uploadLimit")
 		call("becomeRelay", "", settings(created.Invitation+"\n", 5e9), http.StatusNoContent, "")
-		check(t, os.Remove(store.path())) // a lost file is restored from its second copy
+		assert.NoError(t, os.Remove(store.path())) // a lost file is restored from its second copy
 		if stored, err := store.Load(); err != nil || stored == nil || stored.UploadLimit != 5e9 {
 			t.Errorf("stored %+v, %v", stored, err)
 		}

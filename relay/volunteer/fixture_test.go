@@ -26,6 +26,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/relay"
 	"shoal/relay/hls"
 	"shoal/relay/mesh"
@@ -71,21 +72,7 @@ func (in *instance) Admit(id media.LiveID, _ string) relay.Verdict {
 	return relay.Open
 }
 
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
-func await(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	for deadline := time.Now().Add(patience); !done(); time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: patience, Interval: 20 * time.Millisecond}
 
 // background runs a function until the test ends or stop is called.
 func background(t *testing.T, run func(context.Context)) (stop func()) {
@@ -99,7 +86,7 @@ func background(t *testing.T, run func(context.Context)) (stop func()) {
 
 func loopback(t *testing.T) net.PacketConn {
 	conn, err := net.ListenPacket("udp4", "127.0.0.1:0")
-	check(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = conn.Close() })
 	return conn
 }
@@ -151,9 +138,9 @@ func newInstance(t *testing.T, network *internet, names ...string) *instance {
 // publish appends a part of 0.2 s five times a second.
 func (in *instance) publish() {
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
-	check(in.t, err)
+	assert.NoError(in.t, err)
 	s, epoch := in.hub.Open(streamID, media.Position{}), media.Epoch{N: 1}
-	check(in.t, s.Begin(&media.Init{
+	assert.NoError(in.t, s.Begin(&media.Init{
 		Live: streamID, Epoch: epoch, PartTarget: 210 * time.Millisecond, Date: time.Now(),
 		Tracks: []media.Track{{ID: 1, Codec: aac, Timescale: 25}}, Data: map[media.RenditionID][]byte{media.Main: []byte("init")},
 	}))
@@ -232,7 +219,7 @@ func (in *instance) start(n *testNode) {
 	})
 	transport := &quic.Transport{Conn: n.conn}
 	listener, err := transport.Listen(&tls.Config{GetConfigForClient: n.TLS}, nil)
-	check(t, err)
+	assert.NoError(t, err)
 	n.stop = background(t, func(ctx context.Context) {
 		var serving sync.WaitGroup
 		serving.Go(func() {
@@ -258,7 +245,7 @@ func (in *instance) open(_ context.Context, id, _ string) (net.Conn, error) {
 
 func serveHLS(t *testing.T, hub hls.Hub, gate relay.Gate) *http.ServeMux {
 	server, err := hls.New(hub, gate, nil, hls.DefaultConfig(), prometheus.NewRegistry())
-	check(t, err)
+	assert.NoError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle(hls.Prefix, server)
 	return mux
@@ -266,14 +253,14 @@ func serveHLS(t *testing.T, hub hls.Hub, gate relay.Gate) *http.ServeMux {
 
 func (in *instance) invite() link.Invitation {
 	invitation, err := in.nodes[0].Invite(in.t.Context(), "Ada", "", time.Now())
-	check(in.t, err)
+	assert.NoError(in.t, err)
 	return invitation
 }
 
 // status returns what the last node's admin sees of the first relay.
 func (in *instance) status() pool.RelayStatus {
 	status, err := in.nodes[len(in.nodes)-1].Status(in.t.Context())
-	check(in.t, err)
+	assert.NoError(in.t, err)
 	return status.Relays[0]
 }
 

@@ -16,6 +16,7 @@ import (
 	"github.com/quic-go/quic-go"
 	"golang.org/x/time/rate"
 
+	"shoal/internal/testkit/assert"
 	"shoal/relay/hls"
 	meshpeer "shoal/relay/mesh/peer"
 	"shoal/relay/mesh/scheduler"
@@ -29,37 +30,37 @@ func TestRelayServesItsNetworkUntilRevoked(t *testing.T) {
 	simulate(t, []string{"a"}, func(t *testing.T, in *instance) {
 		invitation := in.invite()
 		r := in.startRelay(invitation, nil)
-		await(t, "the stream", r.plays)
+		eventually.True(t, "the stream", r.plays)
 		if reply := r.call("GET", "/api/v1/shoal/lives/"+string(streamID), nil).Body.String(); !strings.Contains(reply, `"state":"live"`) {
 			t.Errorf("playback details: %s", reply)
 		}
 		if s, _ := r.Streams.Hub.Stream(streamID); s.CaptionLanguage() != "fr" {
 			t.Errorf("the captions' language is %q, want fr", s.CaptionLanguage())
 		}
-		await(t, "the admin to see a viewer", func() bool {
+		eventually.True(t, "the admin to see a viewer", func() bool {
 			r.call("POST", "/api/v1/videos/"+string(streamID)+"/views", strings.NewReader(`{"sessionId":"one"}`))
 			c := in.status().Connection
 			return c != nil && c.LocalViewers == 1 && c.UploadLimit == DefaultUploadLimit && c.ReceivedBytes > int64(len(partData))
 		})
 
-		await(t, "a public stream to be listed", func() bool { return len(r.Status().Streams) == 1 })
+		eventually.True(t, "a public stream to be listed", func() bool { return len(r.Status().Streams) == 1 })
 		in.unlisted.Store(true)
-		await(t, "an unlisted stream to be hidden", func() bool { return len(r.Status().Streams) == 0 && r.plays() })
+		eventually.True(t, "an unlisted stream to be hidden", func() bool { return len(r.Status().Streams) == 0 && r.plays() })
 
 		forgotten := func() bool { return !r.plays() && len(r.Streams.Hub.Streams()) == 0 }
 		in.private.Store(true)
-		await(t, "a private stream to be dropped", forgotten)
+		eventually.True(t, "a private stream to be dropped", forgotten)
 		in.private.Store(false)
-		await(t, "the stream to return", r.plays)
+		eventually.True(t, "the stream to return", r.plays)
 
-		check(t, in.nodes[0].Revoke(t.Context(), invitation.Secret.ID()))
+		assert.NoError(t, in.nodes[0].Revoke(t.Context(), invitation.Secret.ID()))
 		start := time.Now()
-		await(t, "the revocation", func() bool { return r.Status().State == Revoked && forgotten() })
+		eventually.True(t, "the revocation", func() bool { return r.Status().State == Revoked && forgotten() })
 		if took := time.Since(start); took > time.Second {
 			t.Errorf("revoking took %v", took)
 		}
 		late := in.startRelay(invitation, nil)
-		await(t, "a new connection to be refused", func() bool { return late.Status().State == Revoked })
+		eventually.True(t, "a new connection to be refused", func() bool { return late.Status().State == Revoked })
 	})
 }
 
@@ -68,9 +69,9 @@ func TestRelayLearnsOtherNodesAndFailsOver(t *testing.T) {
 		invitation := in.invite()
 		invitation.Addresses = in.nodes[0].Addresses
 		r := in.startRelay(invitation, nil)
-		await(t, "both nodes", func() bool { return r.node("a") != nil && r.node("b") != nil && r.plays() })
+		eventually.True(t, "both nodes", func() bool { return r.node("a") != nil && r.node("b") != nil && r.plays() })
 		in.nodes[0].stop()
-		await(t, "the other node to take over", func() bool { return r.plays() && r.Streams.Following()[streamID] == "b" })
+		eventually.True(t, "the other node to take over", func() bool { return r.plays() && r.Streams.Following()[streamID] == "b" })
 	})
 }
 
@@ -79,7 +80,7 @@ func TestRelayRefusesAnotherCluster(t *testing.T) {
 		invitation := in.invite()
 		invitation.Cluster = link.NewSecret().ID()
 		r := in.startRelay(invitation, nil)
-		await(t, "the refusal", func() bool { return r.Status().Problem == link.ErrKeyMismatch.Error() })
+		eventually.True(t, "the refusal", func() bool { return r.Status().Problem == link.ErrKeyMismatch.Error() })
 	})
 }
 
@@ -106,21 +107,21 @@ func TestRelayFeedsViewersWhoCannotUpload(t *testing.T) {
 	t.Parallel()
 	in := newInstance(t, nil, "a")
 	r := in.startRelay(in.invite(), nil)
-	await(t, "the connection", func() bool { return r.Status().State == Connected })
+	eventually.True(t, "the connection", func() bool { return r.Status().State == Connected })
 	if len(r.Streams.Hub.Streams()) > 0 {
 		t.Error("the relay receives a stream that has no viewers")
 	}
 	fromRelay := in.watch(2)
-	await(t, "parts from the relay", func() bool { return fromRelay.Load() > 3 && r.Status().RemoteViewers > 0 })
+	eventually.True(t, "parts from the relay", func() bool { return fromRelay.Load() > 3 && r.Status().RemoteViewers > 0 })
 	in.private.Store(true)
-	await(t, "the relay to leave", func() bool { u := r.usage(); return u.Swarms == 0 && u.RemoteViewers == 0 })
+	eventually.True(t, "the relay to leave", func() bool { u := r.usage(); return u.Swarms == 0 && u.RemoteViewers == 0 })
 }
 
 func TestMisbehavingRelayIsToldWhy(t *testing.T) {
 	simulate(t, []string{"a"}, func(t *testing.T, in *instance) {
 		invitation := in.invite()
 		config, err := invitation.Secret.TLS(invitation.Cluster)
-		check(t, err)
+		assert.NoError(t, err)
 		transport := &quic.Transport{Conn: in.socket()}
 		t.Cleanup(func() { _ = transport.Close() })
 		report, _ := json.Marshal(link.Report{Version: "1", UploadLimit: 1e7, Dialed: "127.0.0.1:1"})
@@ -134,7 +135,7 @@ func TestMisbehavingRelayIsToldWhy(t *testing.T) {
 			{control: hello, swarm: `{"report":{"slots":100000}}` + "\n", want: "report is out of range"},
 		} {
 			var conn link.Conn
-			await(t, "a connection", func() bool {
+			eventually.True(t, "a connection", func() bool {
 				conn, err = link.Dial(t.Context(), transport, config, "", invitation.Addresses)
 				return err == nil
 			})
@@ -143,7 +144,7 @@ func TestMisbehavingRelayIsToldWhy(t *testing.T) {
 					return
 				}
 				stream, err := open(t.Context())
-				check(t, err)
+				assert.NoError(t, err)
 				_, _ = io.WriteString(stream, text) // the node may close first
 			}
 			send(tc.control, conn.Open)
@@ -154,7 +155,7 @@ func TestMisbehavingRelayIsToldWhy(t *testing.T) {
 			if !ok || closed.ErrorCode != link.CodeProtocol || !strings.Contains(closed.ErrorMessage, tc.want) {
 				t.Fatalf("closed with %v, want %q", context.Cause(conn.Context()), tc.want)
 			}
-			await(t, "the admin to see why", func() bool { return strings.Contains(in.status().Problem, tc.want) })
+			eventually.True(t, "the admin to see why", func() bool { return strings.Contains(in.status().Problem, tc.want) })
 		}
 	})
 }
@@ -186,7 +187,7 @@ func TestStoredSettingsNeedTheInvitation(t *testing.T) {
 			t.Errorf("a server that is in use: %v", err)
 		}
 		store.Unused = nil
-		check(t, store.Save(t.Context(), &RelaySettings{Invitation: invitation.String(), UploadLimit: 5e6}))
+		assert.NoError(t, store.Save(t.Context(), &RelaySettings{Invitation: invitation.String(), UploadLimit: 5e6}))
 		r := in.startRelay(invitation, store)
 		for _, step := range []struct {
 			method   string

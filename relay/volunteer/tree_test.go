@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 	"shoal/relay/volunteer/link"
 )
@@ -100,7 +101,9 @@ func newFleet(in *instance, size int) *relayGroup {
 		in.internet.with(r.opts.Conn, func(h *host) { h.behindNAT = true })
 		a.relays = append(a.relays, r)
 	}
-	await(in.t, "the stream", func() bool { return !slices.ContainsFunc(a.relays, func(r *testRelay) bool { return !r.plays() }) })
+	eventually.True(in.t, "the stream", func() bool {
+		return !slices.ContainsFunc(a.relays, func(r *testRelay) bool { return !r.plays() })
+	})
 	return a
 }
 
@@ -126,7 +129,7 @@ func TestRelaysFeedEachOther(t *testing.T) {
 		}
 		in.internet.with(a.removeRoot().opts.Conn, func(h *host) { h.down = true })
 		expectTree("after a power cut")
-		check(t, in.nodes[0].Revoke(t.Context(), a.removeRoot().opts.Invitation.Secret.ID()))
+		assert.NoError(t, in.nodes[0].Revoke(t.Context(), a.removeRoot().opts.Invitation.Secret.ID()))
 		expectTree("after a revocation")
 	})
 }
@@ -158,13 +161,13 @@ func TestTreeUnderLoss(t *testing.T) {
 func TestRelayFeedsOnlyItsChildren(t *testing.T) {
 	simulate(t, []string{"a"}, func(t *testing.T, in *instance) {
 		r := in.startRelay(in.invite(), nil)
-		await(t, "the stream", r.plays)
+		eventually.True(t, "the stream", r.plays)
 		config, err := in.invite().Secret.TLS("")
-		check(t, err)
+		assert.NoError(t, err)
 		other := &quic.Transport{Conn: in.socket()}
 		defer other.Close()
 		conn, err := link.Dial(t.Context(), other, config, "", []string{r.opts.Conn.LocalAddr().String()})
-		check(t, err)
-		await(t, "the disconnection", func() bool { return conn.Context().Err() != nil })
+		assert.NoError(t, err)
+		eventually.True(t, "the disconnection", func() bool { return conn.Context().Err() != nil })
 	})
 }

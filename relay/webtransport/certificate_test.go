@@ -5,6 +5,8 @@ import (
 	"crypto/x509"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestSelfSignedRenewal(t *testing.T) {
@@ -22,9 +24,7 @@ func TestSelfSignedRenewal(t *testing.T) {
 			t.Fatalf("%+v: renewed %v, error %v", step, cert != previous, err)
 		}
 		leaf, err := x509.ParseCertificate(cert.Certificate[0])
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if past, left := now.Sub(leaf.NotBefore), leaf.NotAfter.Sub(now); min(past, left) < day || past+left >= 14*day {
 			t.Errorf("%+v: valid since %v and for %v", step, past, left)
 		}

@@ -13,24 +13,19 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/webrtc"
+	"shoal/internal/testkit/assert"
 )
 
 // FuzzOffer takes every offer that parseOffer accepts through negotiation.
 func FuzzOffer(f *testing.F) {
 	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	tcp, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	endpoint := webrtc.New(udp, tcp, webrtc.Config{}, prometheus.NewRegistry())
 	defer endpoint.Close()
 	s, err := New(Options{Endpoint: endpoint})
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	defer s.Close()
 	valid := "v=0\no=- 1 1 IN IP4 127.0.0.1\ns=-\nt=0 0\na=group:BUNDLE 0 1\na=ice-ufrag:abcd\n" +
 		"a=ice-pwd:0123456789012345678901\na=fingerprint:sha-256 00:11\n" +

@@ -17,6 +17,7 @@ import (
 	"github.com/pion/webrtc/v4/pkg/media/oggwriter"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -92,9 +93,7 @@ func TestJoinedAudioIsUnchanged(t *testing.T) {
 	for _, options := range []string{"-b:a 24k -application voip", "-b:a 110k -ac 2"} {
 		ogg := clips.Encode(t, "-f lavfi -i anoisesrc=d=2:c=pink:seed=1 -c:a libopus "+options+" -page_duration 1 -f ogg -")
 		reader, _, err := oggreader.NewWith(bytes.NewReader(ogg))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var original, joined []*frame
 		for packet, _, err := reader.ParseNextPage(); err == nil; packet, _, err = reader.ParseNextPage() {
 			if !bytes.HasPrefix(packet, []byte("OpusTags")) {
@@ -115,20 +114,14 @@ func TestJoinedAudioIsUnchanged(t *testing.T) {
 func decode(t *testing.T, frames []*frame) []byte {
 	var ogg bytes.Buffer
 	w, err := oggwriter.NewWith(&ogg, 48000, 2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, fr := range frames {
 		header := rtp.Header{Timestamp: uint32(fr.pts/ms) * 48}
-		if err := w.WriteRTP(&rtp.Packet{Header: header, Payload: fr.payloads[0]}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.WriteRTP(&rtp.Packet{Header: header, Payload: fr.payloads[0]}))
 	}
 	cmd := exec.CommandContext(t.Context(), testenv.Program(t, "ffmpeg"), strings.Fields("-v error -flags2 skip_manual -c:a libopus -f ogg -i - -f s16le -")...)
 	cmd.Stdin, cmd.Stderr = &ogg, t.Output()
 	samples, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return samples
 }

@@ -17,6 +17,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -53,9 +54,7 @@ func tracks() []media.Track {
 func TestInit(t *testing.T) {
 	for n, tr := range map[string][]media.Track{"both": tracks(), "video": tracks()[:1], "audio": tracks()[1:]} {
 		b, err := Init(tr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		f, err := mp4.DecodeFile(bytes.NewReader(b))
 		if err != nil {
 			t.Fatalf("%s: mp4ff: %v", n, err)
@@ -187,9 +186,7 @@ func checkWithMp4ff(t *testing.T, b []byte, seq, track uint32, dts int64, want [
 func TestFFprobe(t *testing.T) {
 	ffprobe := testenv.Program(t, "ffprobe")
 	file, err := Init(tracks())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var want []string
 	at := []int64{90000, 48000}
 	for n, c := range cases {
@@ -213,9 +210,7 @@ func TestFFprobe(t *testing.T) {
 		"-of", "csv=p=0", "-")
 	cmd.Stdin = bytes.NewReader(file)
 	out, err := cmd.Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	got := strings.Fields(string(out))
 	slices.Sort(got)
 	slices.Sort(want)

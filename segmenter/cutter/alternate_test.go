@@ -9,6 +9,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // ladder feeds a cutter 30 fps video with a keyframe every 2 s, audio, and a 360p track.
@@ -44,21 +45,14 @@ func (l *ladder) connect(epoch uint64) {
 
 func (l *ladder) begin() {
 	l.origin = l.frame
-	l.must(l.cutter.Begin(media.Begin{Tracks: []media.Track{videoTrack(), audioTrack(48000)}, Origin: time.Duration(l.frame) * time.Second / 30}))
-}
-
-func (l *ladder) must(err error) {
-	l.t.Helper()
-	if err != nil {
-		l.t.Fatal(err)
-	}
+	assert.NoError(l.t, l.cutter.Begin(media.Begin{Tracks: []media.Track{videoTrack(), audioTrack(48000)}, Origin: time.Duration(l.frame) * time.Second / 30}))
 }
 
 func (l *ladder) play(frames int) {
 	for range frames {
 		n := l.frame - l.origin
-		l.must(l.cutter.Unit(media.Unit{Track: 1, DTS: n * 3000, PTS: n * 3000, Duration: 3000, Key: l.frame%60 == 0, Payload: make([]byte, 500), Arrival: date, Unrecorded: l.unrecorded}))
-		l.must(l.cutter.Unit(media.Unit{Track: 2, DTS: n * 1600, PTS: n * 1600, Duration: 1600, Key: true, Payload: make([]byte, 20), Arrival: date, Unrecorded: l.unrecorded}))
+		assert.NoError(l.t, l.cutter.Unit(media.Unit{Track: 1, DTS: n * 3000, PTS: n * 3000, Duration: 3000, Key: l.frame%60 == 0, Payload: make([]byte, 500), Arrival: date, Unrecorded: l.unrecorded}))
+		assert.NoError(l.t, l.cutter.Unit(media.Unit{Track: 2, DTS: n * 1600, PTS: n * 1600, Duration: 1600, Key: true, Payload: make([]byte, 20), Arrival: date, Unrecorded: l.unrecorded}))
 		if n := l.frame - l.lag; n >= 0 && n%l.every == 0 && !l.silent {
 			l.cutter.Alternate(&l.low, media.Unit{
 				Track: 3, DTS: (n - l.reorder) * 3000, PTS: n * 3000, Duration: 3000 * l.every, Key: n%60 == l.keyShift, Payload: make([]byte, 100),
@@ -225,11 +219,11 @@ func TestAlternateCrossesDiscontinuities(t *testing.T) {
 
 	l = newLadder(t)
 	l.play(120)
-	l.must(l.cutter.Close())
+	assert.NoError(l.t, l.cutter.Close())
 	l.stream.Interrupt(media.Epoch{N: 1})
 	l.connect(2)
 	l.play(120)
-	l.must(l.cutter.Close())
+	assert.NoError(l.t, l.cutter.Close())
 	l.stream.End(media.Epoch{N: 2})
 	l.check(1, 4)
 	if !l.stream.Window("360p").Ended {

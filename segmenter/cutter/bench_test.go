@@ -4,6 +4,7 @@ import (
 	"testing"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // discard is an output that costs nothing.
@@ -39,17 +40,11 @@ func BenchmarkCutter(b *testing.B) {
 	for b.Loop() {
 		out := &discard{}
 		c := New("live", media.Epoch{N: 7}, media.Position{}, out, Config{})
-		if err := c.Begin(r.begin); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, c.Begin(r.begin))
 		for i := range r.units {
-			if err := c.Unit(r.units[i]); err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, c.Unit(r.units[i]))
 		}
-		if err := c.Close(); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, c.Close())
 		chunks = out.chunks
 	}
 	perSecond := float64(b.Elapsed().Nanoseconds()) / float64(b.N) / seconds

@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // event is an init or a chunk that a cutter emitted.
@@ -46,9 +47,7 @@ func cut(t testing.TB, at media.Position, runs ...run) *capture {
 	c := New("live", media.Epoch{N: 7}, at, o, Config{})
 	for _, r := range runs {
 		o.flush = true
-		if err := c.Begin(r.begin); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Begin(r.begin))
 		o.flush = false
 		for i := range r.units {
 			if err := c.Unit(r.units[i]); err != nil {
@@ -58,9 +57,7 @@ func cut(t testing.TB, at media.Position, runs ...run) *capture {
 		}
 	}
 	o.flush = true
-	if err := c.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Close())
 	o.stream.Interrupt(media.Epoch{N: 7})
 	return o
 }

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -498,13 +499,9 @@ func TestAudioRaces(t *testing.T) {
 	r := both(video(planFrames(30, 10, 2), 30), a)
 	cutAndCheck(t, media.Position{}, r)
 	c := New("live", media.Epoch{N: 7}, media.Position{}, &discard{}, Config{})
-	if err := c.Begin(r.begin); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Begin(r.begin))
 	for i := range r.units {
-		if err := c.Unit(r.units[i]); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Unit(r.units[i]))
 		if held := c.audio.duration(c.audioQueue.length); held > maxPendingAudio+100*time.Millisecond {
 			t.Fatalf("%v of audio are held", held)
 		}
@@ -635,9 +632,7 @@ func TestMisuse(t *testing.T) {
 			t.Errorf("%d tracks: %v", len(tracks), err)
 		}
 	}
-	if err := c.Begin(media.Begin{Tracks: []media.Track{videoTrack()}}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Begin(media.Begin{Tracks: []media.Track{videoTrack()}}))
 	if err := c.Unit(media.Unit{Track: 9, Payload: u.Payload}); !errors.Is(err, ErrTrack) {
 		t.Errorf("an unknown track: %v", err)
 	}
@@ -671,9 +666,7 @@ func (r refusing) Append(*media.Chunk) error { return live.ErrStaleEpoch }
 func TestRefused(t *testing.T) {
 	for _, out := range []refusing{{true}, {false}} {
 		c := New("live", media.Epoch{N: 7}, media.Position{}, out, Config{})
-		if err := c.Begin(media.Begin{Tracks: []media.Track{videoTrack()}}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Begin(media.Begin{Tracks: []media.Track{videoTrack()}}))
 		if err := c.Unit(video(planFrames(30, 1, 1), 30)[0]); !errors.Is(err, live.ErrStaleEpoch) {
 			t.Errorf("the output's refusal became %v", err)
 		}

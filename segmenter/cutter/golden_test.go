@@ -18,6 +18,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -27,13 +28,9 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 func readClip(t *testing.T) run {
 	t.Helper()
 	data, err := os.ReadFile("testdata/clip.mp4")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var init fmp4.Init
-	if err := init.Unmarshal(bytes.NewReader(data)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, init.Unmarshal(bytes.NewReader(data)))
 	r := run{begin: media.Begin{Reason: "start"}}
 	scale := map[int]int64{}
 	for _, tr := range init.Tracks {
@@ -47,9 +44,7 @@ func readClip(t *testing.T) run {
 		})
 	}
 	file, err := mp4.DecodeFile(bytes.NewReader(data))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	trex := map[uint32]*mp4.TrexBox{}
 	for _, x := range file.Init.Moov.Mvex.Trexs {
 		trex[x.TrackID] = x
@@ -59,9 +54,7 @@ func readClip(t *testing.T) run {
 			for _, traf := range frag.Moof.Trafs {
 				id := traf.Tfhd.TrackID
 				samples, err := frag.GetFullSamples(trex[id])
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				for _, s := range samples {
 					ts := scale[int(id)]
 					dts := int64(s.DecodeTime) * 1000 / ts
@@ -105,14 +98,10 @@ func TestClip(t *testing.T) {
 	fmt.Fprintf(&got, "sha256 %x\n", o.sum())
 	const golden = "testdata/clip.golden"
 	if *update {
-		if err := os.WriteFile(golden, []byte(got.String()), 0o644); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(golden, []byte(got.String()), 0o644))
 	}
 	want, err := os.ReadFile(golden)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if got.String() != string(want) {
 		t.Errorf("the output differs from %s; review the difference, then run with -update:\n%s", golden, got.String())
 	}

@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // TestIndexArrivesBeforeMedia records a replicated stream whose index arrives before its media.
@@ -19,9 +20,7 @@ func TestIndexArrivesBeforeMedia(t *testing.T) {
 				k.begin(demoClip(t))
 				play(k, 9*time.Second, viewers)
 				local := live.NewHub(live.DefaultConfig()).Open(liveID, media.Position{})
-				if err := local.Seed(indexOnly(k.stream)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, local.Seed(indexOnly(k.stream)))
 				_, reader := k.stream.Subscribe(nil) // in the same moment
 				defer reader.Close()
 				absent := map[media.RenditionID]map[uint64]bool{}
@@ -33,9 +32,7 @@ func TestIndexArrivesBeforeMedia(t *testing.T) {
 				}
 				dir := tempDir(t)
 				r, err := Record(local, dir, Config{}, nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				time.Sleep(3 * time.Second)
 				if p := r.Progress(); p.Bytes > 0 {
 					t.Errorf("recorded %d bytes of absent media", p.Bytes)
@@ -120,9 +117,7 @@ func replicate(t *testing.T, r *live.Reader, s *live.Stream) {
 		default:
 			s.Interrupt(e.Epoch)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 }
 
@@ -132,9 +127,7 @@ func fillIn(t *testing.T, from, to *live.Stream) {
 		w := from.Window(r)
 		for g := w.Last(); g != nil; g = w.Segment(g.Number - 1) {
 			for _, p := range g.Parts {
-				if err := to.Fill(r, g.Init.Epoch, g.Number, p.Number, p.Chunks); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, to.Fill(r, g.Init.Epoch, g.Number, p.Number, p.Chunks))
 			}
 		}
 	}

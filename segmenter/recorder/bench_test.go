@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/segmenter/cutter"
 )
 
@@ -70,9 +71,7 @@ func paddedEvents(b *testing.B, seconds int) []event {
 	}
 	k.run("start")
 	k.feed(time.Duration(seconds)*time.Second, false)
-	if err := k.c.Close(); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, k.c.Close())
 	return out.events
 }
 
@@ -87,9 +86,7 @@ func feedAll(b *testing.B, events []event, lives int, record bool) time.Duration
 		streams = append(streams, s)
 		if record {
 			r, err := Record(s, filepath.Join(dir, strconv.Itoa(n)), Config{}, nil)
-			if err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, err)
 			recorders = append(recorders, r)
 		}
 	}
@@ -106,9 +103,7 @@ func feedAll(b *testing.B, events []event, lives int, record bool) time.Duration
 				} else {
 					err = s.Append(events[0].chunk)
 				}
-				if err != nil {
-					b.Fatal(err)
-				}
+				assert.NoError(b, err)
 			}
 		}
 	}
@@ -130,8 +125,6 @@ func feedAll(b *testing.B, events []event, lives int, record bool) time.Duration
 // cpuTime returns the CPU time that this process has used.
 func cpuTime(b *testing.B) time.Duration {
 	var u syscall.Rusage
-	if err := syscall.Getrusage(syscall.RUSAGE_SELF, &u); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, syscall.Getrusage(syscall.RUSAGE_SELF, &u))
 	return time.Duration(u.Utime.Nano() + u.Stime.Nano())
 }

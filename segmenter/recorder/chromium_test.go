@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -17,13 +18,9 @@ import (
 func TestChromium(t *testing.T) {
 	dir, summary := recordChangingFormats(t)
 	rec, err := recording.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m, err := rec.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Path != "/video.mp4" {
 			w.Header().Set("Content-Type", "text/html")

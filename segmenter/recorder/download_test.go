@@ -17,6 +17,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 )
@@ -25,19 +26,14 @@ import (
 func download(t testing.TB, dir string, id media.RenditionID) (path string, m *recording.MP4) {
 	t.Helper()
 	rec, err := recording.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if m, err = rec.MP4(id); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	m, err = rec.MP4(id)
+	assert.NoError(t, err)
 	r := m.Open()
 	defer r.Close()
 	path = filepath.Join(t.TempDir(), "download.mp4")
 	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	if n, err := io.Copy(f, r); err != nil || n != m.Size() {
 		t.Fatalf("%d bytes of %d, %v", n, m.Size(), err)
@@ -82,13 +78,9 @@ func encodeClip(t *testing.T, size string, rate int, sampleRate, bframes int) *c
 	data := clips.Encode(t, fmt.Sprintf("-f lavfi -i testsrc2=size=%s:rate=%d -f lavfi -i sine=r=%d -t 4 "+
 		"-c:v libx264 -preset ultrafast -pix_fmt yuv420p -g %d -bf %d -c:a aac clip.flv", size, rate, sampleRate, 2*rate, bframes))
 	flv, err := encoder.LoadFLV(bytes.NewReader(data))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c, err := readClip(flv)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -136,14 +128,10 @@ func TestDownload(t *testing.T) {
 		t.Errorf("ffprobe: %+v, %q, %v", streams, warnings, err)
 	}
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	at := bytes.Index(b, []byte("moof")) - 4
 	v, err := mediacheck.Parse(t.Context(), nil, []mediacheck.FragmentedMP4{{Name: "download", Init: b[:at], Media: b[at:]}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	f := v.MP4Box[0]
 	if len(f.Tracks) != 2 || f.Fragments == 0 {
 		t.Fatalf("mp4box: %+v", f)

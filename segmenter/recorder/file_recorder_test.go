@@ -7,6 +7,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/segmenter/cutter"
 )
 
@@ -16,13 +17,9 @@ func TestFileRecorder(t *testing.T) {
 	clip := demoClip(t)
 	dir, epoch := filepath.Join(t.TempDir(), "r"), media.Epoch{N: 1}
 	recorder, err := NewFileRecorder(dir, epoch, Config{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c := cutter.New(recorder.Live(), epoch, recorder.Position(), recorder, cutter.Config{})
-	if err := c.Begin(media.Begin{Tracks: clip.tracks, VideoExpected: true, Reason: "start"}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Begin(media.Begin{Tracks: clip.tracks, VideoExpected: true, Reason: "start"}))
 	const times = 8 // more than a stream keeps
 	for i := range times {
 		for _, u := range clip.units {
@@ -32,14 +29,10 @@ func TestFileRecorder(t *testing.T) {
 					u.DTS, u.PTS = u.DTS+by, u.PTS+by
 				}
 			}
-			if err := c.Unit(u); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.Unit(u))
 		}
 	}
-	if err := c.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Close())
 	sum, err := recorder.Close()
 	if off := sum.Duration - times*clip.length; err != nil || off.Abs() > 200*time.Millisecond || sum.Height != 720 || !sum.HasAudio {
 		t.Fatalf("%+v, %v; want %v", sum, err, times*clip.length)

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -20,9 +21,7 @@ import (
 func TestFull(t *testing.T) {
 	testenv.Root(t, "a small disk", testenv.Mounts)
 	disk := t.TempDir()
-	if err := syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=8m"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, syscall.Mount("tmpfs", disk, "tmpfs", 0, "size=8m"))
 	t.Cleanup(func() {
 		if err := syscall.Unmount(disk, 0); err != nil {
 			t.Error(err)
@@ -38,9 +37,7 @@ func TestFull(t *testing.T) {
 		k.begin(demoClip(t))
 		play(k, 20*time.Second, viewers)
 		filler := filepath.Join(disk, "filler")
-		if err := os.WriteFile(filler, nil, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filler, nil, 0o600))
 		fill(t, filler)
 		play(k, 100*time.Second, viewers)
 		p := r.Progress()
@@ -48,9 +45,7 @@ func TestFull(t *testing.T) {
 			t.Errorf("on a full disk: %+v", p)
 		}
 		checkDownload(t, dir, p.Duration) // the recording is readable meanwhile
-		if err := os.Remove(filler); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Remove(filler))
 		play(k, 20*time.Second, viewers)
 		if err := r.Progress().Err; err != nil {
 			t.Errorf("after freeing space: %v", err)
@@ -69,20 +64,14 @@ func TestFull(t *testing.T) {
 	}
 	checkDownload(t, dir, s.Duration)
 	rec, err := recording.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, v := range viewers {
 		recorded := 0
 		for _, run := range rec.Runs(v.id) {
 			file, err := os.ReadFile(filepath.Join(dir, run.Name+".mp4"))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			segments, err := rec.Segments(run, 0, 1<<20)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, s := range segments {
 				recorded++
 				w := v.segments[s.Number-v.segments[0].Number]
@@ -104,9 +93,7 @@ func TestFull(t *testing.T) {
 func fill(t *testing.T, path string) {
 	t.Helper()
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	block := make([]byte, 4096)
 	for {
@@ -122,13 +109,9 @@ func fill(t *testing.T, path string) {
 func checkDownload(t *testing.T, dir string, want time.Duration) {
 	t.Helper()
 	rec, err := recording.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m, err := rec.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	reader := m.Open()
 	defer reader.Close()
 	if n, err := io.Copy(io.Discard, reader); err != nil || n != m.Size() || m.Duration() != want {

@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -69,9 +70,7 @@ func TestKill(t *testing.T) {
 				t.Fatalf("%+v, %v", report, err)
 			}
 			rec, err := recording.Open(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, v := range viewers {
 				want := bytes.Clone(v.segments[0].Init.Data[v.id])
 				for _, s := range v.segments {
@@ -79,9 +78,7 @@ func TestKill(t *testing.T) {
 				}
 				for _, run := range rec.Runs(v.id) {
 					file, err := os.ReadFile(filepath.Join(dir, run.Name+".mp4"))
-					if err != nil {
-						t.Fatal(err)
-					}
+					assert.NoError(t, err)
 					if !bytes.HasPrefix(want, file) {
 						t.Errorf("%s: %d bytes are not what was served", run.Name, len(file))
 					}
@@ -107,16 +104,12 @@ func TestCrashLoss(t *testing.T) {
 			k.feed(k.now+450*time.Millisecond, true)
 			synctest.Wait()
 			crashed := tempDir(t)
-			if err := os.CopyFS(crashed, os.DirFS(dir)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.CopyFS(crashed, os.DirFS(dir)))
 			if report, err := recording.Repair(crashed); err != nil || len(report.Damaged) > 0 {
 				t.Fatalf("Repair: %+v, %v", report, err)
 			}
 			rec, err := recording.Open(crashed)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			last := k.stream.Window(media.Main).Last()
 			if got, listed := rec.Duration(media.Main), last.Start+last.Duration; got < listed-time.Second {
 				t.Errorf("recorded %v of %v", got, listed)
@@ -132,12 +125,8 @@ func runAndKill(t *testing.T, dir string, after time.Duration) time.Duration {
 	cmd := exec.CommandContext(t.Context(), os.Args[0], "-test.run=^TestChild$")
 	cmd.Env = append(os.Environ(), childDir+"="+dir)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, cmd.Start())
 	var listed int64
 	var timer *time.Timer
 	for lines := bufio.NewScanner(out); lines.Scan(); {
@@ -161,9 +150,7 @@ func runAndKill(t *testing.T, dir string, after time.Duration) time.Duration {
 func checkIndex(t *testing.T, rec *recording.Recording, run recording.Run, v *collector) {
 	t.Helper()
 	segments, err := rec.Segments(run, 0, 1<<20)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	// Audio has no keyframes to mark its boundaries. If the process died just before it indexed a
 	// segment, Repair may split that segment in two.
 	if n := len(segments) - 1; v.id != media.Main && n > 0 && segments[n].Start < v.segments[n].Start {

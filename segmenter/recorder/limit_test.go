@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/segmenter/cutter"
 )
 
@@ -57,9 +58,7 @@ func TestSkippedNumbersLoseNothing(t *testing.T) {
 		r := start(t, k, tempDir(t), Config{}, nil)
 		k.begin(demoClip(t))
 		play(k, 5*time.Second, both())
-		if err := k.c.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, k.c.Close())
 		at := k.stream.Position()
 		at.Segment += 512
 		k.epoch.N++

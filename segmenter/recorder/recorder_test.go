@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -57,18 +58,14 @@ func play(k *testStream, d time.Duration, viewers [2]*collector) {
 func start(t testing.TB, k *testStream, dir string, cfg Config, faults func(error)) *Recorder {
 	t.Helper()
 	r, err := Record(k.stream, dir, cfg, faults)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return r
 }
 
 func finish(t testing.TB, r *Recorder) Summary {
 	t.Helper()
 	s, err := r.Finish(context.Background())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 
@@ -76,15 +73,11 @@ func finish(t testing.TB, r *Recorder) Summary {
 func checkRecorded(t *testing.T, dir string, v *collector) {
 	t.Helper()
 	rec, err := recording.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	rest := v.segments
 	for _, run := range rec.Runs(v.id) {
 		file, err := os.ReadFile(filepath.Join(dir, run.Name+".mp4"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		segments, err := rec.Segments(run, 0, 1<<20)
 		if err != nil || len(segments) == 0 || len(segments) > len(rest) {
 			t.Fatalf("%s: %d segments, %d were served, %v", run.Name, len(segments), len(rest), err)
@@ -289,9 +282,7 @@ func TestStall(t *testing.T) {
 			t.Errorf("%v recorded and %v lost of 140 s", s.Duration, s.Lost)
 		}
 		rec, err := recording.Open(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		runs := rec.Runs(media.Main)
 		if len(runs) != 2 || runs[1].Name != fmt.Sprint("main-1-init0.", runs[1].First) || !runs[1].Discontinuity {
 			t.Fatalf("%+v", runs)
@@ -386,9 +377,7 @@ func TestKeepsOnlyRewindWindow(t *testing.T) {
 			t.Errorf("%+v", s)
 		}
 		rec, err := recording.Open(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, v := range viewers {
 			v.collect(k.stream)
 			runs := rec.Runs(v.id)
@@ -467,27 +456,21 @@ func TestThreeHours(t *testing.T) {
 		}
 	})
 	rec, err := recording.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if n := rec.Extent(media.Main).Segments; n != int(length/(2*time.Second)) {
 		t.Errorf("%d segments", n)
 	}
 	var b [1]byte
 	began := time.Now()
 	m, err := rec.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	reader := m.Open()
 	defer reader.Close()
 	for _, at := range []int64{0, m.Size() / 2, m.Size() - 1} {
-		if _, err := reader.Seek(at, 0); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := reader.Read(b[:]); err != nil {
-			t.Fatal(err)
-		}
+		_, err := reader.Seek(at, 0)
+		assert.NoError(t, err)
+		_, err = reader.Read(b[:])
+		assert.NoError(t, err)
 	}
 	testenv.Within(t, "reading the start, middle and end of the download", time.Since(began), 100*time.Millisecond)
 }

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -43,17 +44,10 @@ func runDiskTest(t *testing.T, name string, test func(*diskTest)) {
 	})
 }
 
-func (d *diskTest) check(err error) {
-	d.Helper()
-	if err != nil {
-		d.Fatal(err)
-	}
-}
-
 func (d *diskTest) openStore() {
 	var err error
 	d.store, err = blob.Open(d.data, blob.Config{}, slog.New(slog.NewTextHandler(d.Output(), nil)), prometheus.NewRegistry())
-	d.check(err)
+	assert.NoError(d, err)
 }
 
 func (d *diskTest) runStore() { go func() { _ = d.store.Run(d.Context()) }() }
@@ -69,7 +63,7 @@ func (d *diskTest) plug() {
 
 func (d *diskTest) record() {
 	dir, err := d.store.Begin(diskSession)
-	d.check(err)
+	assert.NoError(d, err)
 	target := d.store.Target(diskSession)
 	d.recorder = start(d, d.source, dir, Config{From: d.source.stream.Position().Segment, Storage: target, Room: target.HasRoom}, nil)
 	d.source.begin(demoClip(d))
@@ -88,7 +82,7 @@ func (d *diskTest) play(seconds time.Duration, wantFault bool) {
 func (d *diskTest) finish() Summary {
 	d.Helper()
 	d.source.disconnect()
-	defer func() { d.check(d.store.MarkFinished(diskSession)) }()
+	defer func() { assert.NoError(d, d.store.MarkFinished(diskSession)) }()
 	return finish(d, d.recorder)
 }
 
@@ -113,9 +107,9 @@ func (d *diskTest) expectAccounted(s Summary, total, maxLost time.Duration) {
 	}
 	dir := filepath.Join(d.mountPoint, diskSession)
 	rec, err := recording.Open(dir)
-	d.check(err)
+	assert.NoError(d, err)
 	download, err := rec.MP4(media.Main)
-	d.check(err)
+	assert.NoError(d, err)
 	// Where one run continues another, the summary counts the overlap of their tracks twice.
 	if (download.Duration() - s.Duration).Abs() > 100*time.Millisecond {
 		d.Errorf("the download lasts %v, want %v", download.Duration(), s.Duration)
@@ -143,7 +137,7 @@ func TestDiskReturns(t *testing.T) {
 		d.record()
 		d.play(5, false)
 		dir, err := os.Open(d.mountPoint)
-		d.check(errors.Join(err, unix.Syncfs(int(dir.Fd())), dir.Close()))
+		assert.NoError(d, errors.Join(err, unix.Syncfs(int(dir.Fd())), dir.Close()))
 		d.plug()
 		d.play(7, false)
 		d.expectAccounted(d.finish(), 12*time.Second, 2*time.Second)

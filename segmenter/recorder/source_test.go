@@ -11,6 +11,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/segmenter/cutter"
 )
 
@@ -35,9 +36,7 @@ var demo = sync.OnceValues(func() (*clip, error) {
 func demoClip(t testing.TB) *clip {
 	t.Helper()
 	c, err := demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -118,9 +117,7 @@ func (k *testStream) run(reason string) {
 	k.t.Helper()
 	k.next, k.loop, k.now = 0, 0, 0
 	video := slices.ContainsFunc(k.clip.tracks, func(t media.Track) bool { return t.Kind() == media.Video })
-	if err := k.c.Begin(media.Begin{Tracks: k.clip.tracks, VideoExpected: video, Reason: reason}); err != nil {
-		k.t.Fatal(err)
-	}
+	assert.NoError(k.t, k.c.Begin(media.Begin{Tracks: k.clip.tracks, VideoExpected: video, Reason: reason}))
 }
 
 // feed loops the clip up to a time on the encoder's clock. If paced is set, each unit waits until
@@ -151,9 +148,7 @@ func (k *testStream) feed(until time.Duration, paced bool) {
 		if k.edit != nil {
 			k.edit(&u)
 		}
-		if err := k.c.Unit(u); err != nil {
-			k.t.Fatal(err)
-		}
+		assert.NoError(k.t, k.c.Unit(u))
 		if k.next++; k.next == len(k.clip.units) {
 			k.next, k.loop = 0, k.loop+k.clip.length
 		}
@@ -163,9 +158,7 @@ func (k *testStream) feed(until time.Duration, paced bool) {
 // disconnect disconnects the encoder.
 func (k *testStream) disconnect() {
 	k.t.Helper()
-	if err := k.c.Close(); err != nil {
-		k.t.Fatal(err)
-	}
+	assert.NoError(k.t, k.c.Close())
 	k.stream.Interrupt(k.epoch)
 }
 

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // TestOmitsUnrecordedSegments starts and ends a talk in mid-segment. The keyframes are several
@@ -46,18 +47,14 @@ func TestOmitsUnrecordedSegments(t *testing.T) {
 			t.Errorf("summary = %+v, progress = %+v", s, progress)
 		}
 		rec, err := recording.Open(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, id := range []media.RenditionID{media.Main, media.AudioOnly} {
 			runs := rec.Runs(id)
 			if len(runs) != 2 || rec.Len(runs[0]) != 2 {
 				t.Fatalf("%s has runs %+v, want two segments and a second run", id, runs)
 			}
 			resumed, err := rec.Segments(runs[1], 0, 1)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if s := resumed[0]; !s.Independent || !s.Discontinuity || s.Start.Round(time.Second) != 16*time.Second {
 				t.Errorf("%s resumes with %+v, want the keyframe at 16 s", id, s)
 			}

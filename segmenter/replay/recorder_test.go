@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/replica"
+	"shoal/internal/testkit/assert"
 )
 
 // pipeNetwork connects to one other node in memory.
@@ -33,18 +34,14 @@ func newRecorder(t *testing.T, self string, network pipeNetwork) Recorder {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	store, err := blob.Open(t.TempDir(), blob.Config{}, log, prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	replicas, err := replica.New(replica.Options{
 		Self: self, Store: store, Network: network, Log: log, Metrics: prometheus.NewRegistry(),
 		Nodes: func(context.Context) ([]replica.Node, error) {
 			return []replica.Node{{ID: "a", Media: true}, {ID: "b", Media: true}}, nil
 		},
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return Recorder{Store: store, Replicas: replicas, Log: log}
 }
 

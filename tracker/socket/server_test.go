@@ -19,6 +19,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 	"shoal/tracker/wire"
 )
@@ -45,9 +46,7 @@ func newTestCluster(t *testing.T, names ...string) *testCluster {
 			Self: name, Mode: func() Mode { return Mode(s.mode.Load()) }, Home: func() string { return *s.home.Load() }, Network: pipeNetwork{s, name},
 			Metrics: prometheus.NewRegistry(),
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s.nodes[name] = srv
 		h := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 			if at := r.Header.Get("From"); at != "" {
@@ -87,9 +86,7 @@ type player struct {
 func (s *testCluster) join(node, name string, header http.Header) *player {
 	s.t.Helper()
 	conn, resp, err := websocket.DefaultDialer.DialContext(s.t.Context(), s.urls[node], header)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	resp.Body.Close()
 	s.t.Cleanup(func() { conn.Close() })
 	return &player{s.t, conn, name}
@@ -98,9 +95,7 @@ func (s *testCluster) join(node, name string, header http.Header) *player {
 func (p *player) send(format string, args ...any) {
 	p.t.Helper()
 	text := fmt.Sprintf(`{"action":"announce","info_hash":"swarm678901234567890","peer_id":"%-20s"`+format+`}`, append([]any{p.name}, args...)...)
-	if err := p.conn.WriteMessage(websocket.TextMessage, []byte(text)); err != nil {
-		p.t.Fatal(err)
-	}
+	assert.NoError(p.t, p.conn.WriteMessage(websocket.TextMessage, []byte(text)))
 }
 
 const offer = `,"offers":[{"offer_id":"offer678901234567890","offer":{"type":"offer","sdp":"%s"}}]`
@@ -223,27 +218,21 @@ func TestSharingPolicy(t *testing.T) {
 func dialRaw(t *testing.T, at string, i int) (_ net.Conn, status int) {
 	t.Helper()
 	c, err := net.Dial("tcp", at)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { c.Close() })
 	fmt.Fprintf(c, "GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\nSec-WebSocket-Version: 13\r\nSec-WebSocket-Key: MDEyMzQ1Njc4OWFiY2RlZg==\r\n\r\n")
 	r := bufio.NewReaderSize(c, 512)
 	resp, err := http.ReadResponse(r, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if resp.StatusCode != http.StatusSwitchingProtocols {
 		c.Close()
 		return nil, resp.StatusCode
 	}
 	text := fmt.Sprintf(`{"action":"announce","info_hash":"%-20d","peer_id":"%-20d"}`, i/20, i)
-	if _, err := c.Write(append([]byte{0x81, 0x80 | byte(len(text)), 0, 0, 0, 0}, text...)); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := r.ReadByte(); err != nil {
-		t.Fatal(err)
-	}
+	_, err = c.Write(append([]byte{0x81, 0x80 | byte(len(text)), 0, 0, 0, 0}, text...))
+	assert.NoError(t, err)
+	_, err = r.ReadByte()
+	assert.NoError(t, err)
 	return c, resp.StatusCode
 }
 

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/tracker/wire"
 )
 
@@ -49,9 +50,7 @@ func (c *testSwarm) announce(n int, address string, offers int) map[int]wire.ID 
 		var offer struct {
 			ID wire.ID `json:"offer_id"`
 		}
-		if err := json.Unmarshal(l.Text, &offer); err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, json.Unmarshal(l.Text, &offer))
 		if _, twice := got[int(l.To.Number)]; twice || l.To == c.socket(n) {
 			c.t.Errorf("peer %d got two offers from %d, or its own", l.To.Number, n)
 		}

@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -54,13 +56,9 @@ func TestParse(t *testing.T) {
 // TestReplies checks the exact text of replies.
 func TestReplies(t *testing.T) {
 	m, err := Parse([]byte(`{"action":"announce",` + hash + `,` + peer + `,"offers":[` + offer + `]}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a, err := Parse([]byte(`{"action":"announce",` + hash + `,` + peer + `,"to_peer_id":"-PM0203-xbcdefghijkl","offer_id":"offer678901234567890","answer":{"type":"answer","sdp":"v=0"}}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	const named = `"info_hash":"\u0000ÿ345678901234567890"`
 	for got, want := range map[string]string{
 		string(AppendAnnounced(nil, m.Swarm, 30e9, Count{1, 2})):   `{"action":"announce","interval":30,` + named + `,"complete":1,"incomplete":2}`,

@@ -11,6 +11,7 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // put stores a text under a name, and refuses duplicates.
@@ -123,12 +124,9 @@ func TestCorpus(t *testing.T) {
 	folder := t.TempDir()
 	script := Script{"shelf", func(t *testing.T, s *State) {
 		check, err := s.Machine().CheckCommand(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Propose(t.Context(), check); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		_, err = s.Propose(t.Context(), check)
+		assert.NoError(t, err)
 		for _, name := range []string{"a", "b", "a", "c", "d", "e", "f", "g", "h"} {
 			_, _ = s.Propose(t.Context(), put{name, "text"})
 			s.Advance(time.Second)
@@ -137,9 +135,7 @@ func TestCorpus(t *testing.T) {
 	Corpus(t, folder, true, registerTestSchema, script)
 	path := filepath.Join(folder, "shelf.jsonl")
 	first, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	lines := strings.Split(strings.TrimSpace(string(first)), "\n")
 	if len(lines) != 12 || !strings.Contains(lines[11], "refused: name_taken") || !strings.HasPrefix(lines[2], `{"k":"shelf.book.put/1"`) {
 		t.Errorf("recorded:\n%s", first)
@@ -153,9 +149,7 @@ func TestCorpus(t *testing.T) {
 		"another state":  {strings.Replace(string(first), `"Name":"b"`, `"Name":"x"`, 1), "hash"},
 		"another result": {strings.Replace(string(first), `"Name":"a"`, `"Name":"x"`, 1), "result"},
 	} {
-		if err := os.WriteFile(path, []byte(tc.text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, []byte(tc.text), 0o600))
 		if messages := failures(t, func(tb testing.TB) { replay(tb, path, registerTestSchema) }); !strings.Contains(messages, tc.wantText) {
 			t.Errorf("%s: failures = %q", name, messages)
 		}

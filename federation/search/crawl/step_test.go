@@ -9,6 +9,7 @@ import (
 
 	"shoal/federation/search/index"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 // TestDowntimeIsNotFailureTime checks that the index gives up on an instance only after it has been
@@ -19,15 +20,12 @@ func TestDowntimeIsNotFailureTime(t *testing.T) {
 	}))
 	defer broken.Close()
 	x, err := index.Open(t.Context(), t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer x.Close()
 	c := &Crawler{o: Options{Index: x, Client: fetch.New(fetch.Options{Private: []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")}})}}
 	s := site{origin: broken.URL}
-	if s.Instance, err = x.AddInstance(t.Context(), broken.Listener.Addr().String()); err != nil {
-		t.Fatal(err)
-	}
+	s.Instance, err = x.AddInstance(t.Context(), broken.Listener.Addr().String())
+	assert.NoError(t, err)
 	since := time.Now().Add(-2 * maxFailureAge)
 	for _, tt := range []struct {
 		name       string

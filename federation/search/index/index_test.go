@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"shoal/federation/search/sepia"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/searchtest"
 )
 
@@ -18,9 +19,7 @@ var bothHosts = Scope{Visible: map[string]int64{"a.example": 1, "b.example": 2}}
 func openIndex(tb testing.TB, dir string) *Index {
 	tb.Helper()
 	x, err := Open(tb.Context(), dir)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	tb.Cleanup(func() { _ = x.Close() })
 	return x
 }
@@ -35,16 +34,12 @@ func put(tb testing.TB, x *Index, kind sepia.Kind, pass int64, objects ...object
 	for _, o := range objects {
 		data, _ := json.Marshal(o)
 		item, err := sepia.Parse(kind, data)
-		if err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, err)
 		id := bothHosts.Visible[item.Owner().Host]
 		byInstance[id] = append(byInstance[id], Entry{Item: item})
 	}
 	for id, entries := range byInstance {
-		if err := x.Put(tb.Context(), id, kind, pass, entries); err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, x.Put(tb.Context(), id, kind, pass, entries))
 	}
 }
 
@@ -52,9 +47,7 @@ func put(tb testing.TB, x *Index, kind sepia.Kind, pass int64, objects ...object
 func find(tb testing.TB, x *Index, kind sepia.Kind, query string) (names string, total int) {
 	tb.Helper()
 	q := sepia.Query{Count: 20}
-	if err := json.Unmarshal([]byte(query), &q); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, json.Unmarshal([]byte(query), &q))
 	page, err := x.Search(tb.Context(), kind, &q, bothHosts)
 	if err != nil {
 		tb.Fatalf("%s: %v", query, err)
@@ -62,9 +55,7 @@ func find(tb testing.TB, x *Index, kind sepia.Kind, query string) (names string,
 	var all []string
 	for _, data := range page.Data {
 		var item struct{ Name, DisplayName string }
-		if err := json.Unmarshal(data, &item); err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, json.Unmarshal(data, &item))
 		if kind != sepia.Videos {
 			item.Name = item.DisplayName
 		}
@@ -164,9 +155,7 @@ func TestUpdateAndSweep(t *testing.T) {
 	put(t, x, sepia.Videos, 1, video(1, "Kept"), video(2, "Old title"), video(3, "Deleted"), video(4, "Stream"))
 	republished := video(4, "Stream", "publishedAt", searchtest.Published(0))
 	put(t, x, sepia.Videos, 2, video(1, "Kept"), video(2, "New title"), republished, republished)
-	if err := x.Sweep(t.Context(), 1, sepia.Videos, 2); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, x.Sweep(t.Context(), 1, sepia.Videos, 2))
 	expect(t, x, sepia.Videos, map[string]string{`{}`: "New title|Kept|Stream", `{"search":"old"}`: "", `{"search":"new"}`: "New title"})
 	if totals, err := x.Totals(t.Context()); err != nil || totals[1][sepia.Videos] != 3 {
 		t.Errorf("totals are %v, %v", totals, err)
@@ -175,12 +164,8 @@ func TestUpdateAndSweep(t *testing.T) {
 
 func TestOpenReplacesDamagedFile(t *testing.T) {
 	dir := filepath.Join(t.TempDir(), "odd ?#% name")
-	if err := os.Mkdir(dir, 0o700); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, "index.db"), []byte(strings.Repeat("damaged ", 1000)), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Mkdir(dir, 0o700))
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "index.db"), []byte(strings.Repeat("damaged ", 1000)), 0o600))
 	x := openIndex(t, dir)
 	put(t, x, sepia.Videos, 1, video(1, "Boat"))
 	expect(t, x, sepia.Videos, map[string]string{`{"search":"boat"}`: "Boat"})

@@ -6,15 +6,14 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/searchtest"
 )
 
 func encode(tb testing.TB, v any) []byte {
 	tb.Helper()
 	data, err := json.Marshal(v)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	return data
 }
 
@@ -22,9 +21,7 @@ func encode(tb testing.TB, v any) []byte {
 func captured(tb testing.TB, name string) []byte {
 	tb.Helper()
 	data, err := os.ReadFile("testdata/" + name)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	if page := new(Page); json.Unmarshal(data, page) == nil && len(page.Data) > 0 {
 		return page.Data[0]
 	}

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/firmware/update"
+	"shoal/internal/testkit/assert"
 )
 
 var errNoQuorum = errors.New("no quorum")
@@ -37,7 +38,7 @@ func (f *fixture) installAutomatically(mustStop *bool) {
 	f.opts.MayInstall = func(context.Context) bool { return !*mustStop }
 	request := f.store()
 	request.Automatic = true
-	f.must(f.Start(f.Context(), request))
+	assert.NoError(f, f.Start(f.Context(), request))
 	f.step()
 	f.board.AwaitState(update.Installed)
 }
@@ -72,7 +73,7 @@ func TestRebootNoticesChangesDuringElection(t *testing.T) {
 		}
 		f.opts.State = electingState{f.opts.State, meanwhile}
 		f.step()
-		f.must(f.Cancel(t.Context()))
+		assert.NoError(f, f.Cancel(t.Context()))
 		f.step()
 		ended := f.board.Await("the helper acts", func(s update.Status) bool { return s.Last.State != update.Installed })
 		if ended.Last.State != update.Canceled {

@@ -8,6 +8,7 @@ import (
 	"net"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/rpctest"
 )
 
@@ -29,9 +30,9 @@ func TestPeerWireFormat(t *testing.T) {
 
 	expect(upload, stored)
 	bundle, err := f.Upload(t.Context(), "old", int64(len(f.bundle)), bytes.NewReader(f.bundle))
-	f.must(err)
+	assert.NoError(f, err)
 	expect(export, exported)
-	f.must(f.copyFrom(t.Context(), "old", bundle))
+	assert.NoError(f, f.copyFrom(t.Context(), "old", bundle))
 	expect(`{"op":"discard"}`+"\n", `{"error":{"code":"update_busy","message":"Busy."}}`+"\n")
 	_, err = f.call(t.Context(), "old", request{Op: opDiscard}, nil)
 	f.wantCode(err, "update_busy")

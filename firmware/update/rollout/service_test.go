@@ -22,6 +22,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/firmware/helper"
 	"shoal/firmware/update"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/updatetest"
 )
 
@@ -58,13 +59,6 @@ func newFixture(t *testing.T) *fixture {
 	return f
 }
 
-func (f *fixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
-
 func (f *fixture) wantCode(err error, code string) {
 	f.Helper()
 	if e, ok := errors.AsType[*helper.Error](err); !ok || e == nil || e.Code != code {
@@ -75,22 +69,22 @@ func (f *fixture) wantCode(err error, code string) {
 func (f *fixture) store() Request {
 	f.Helper()
 	b, err := f.Upload(f.Context(), "", int64(len(f.bundle)), bytes.NewReader(f.bundle))
-	f.must(err)
+	assert.NoError(f, err)
 	return Request{SHA256: b.SHA256}
 }
 
 // step polls once and returns the node's status and the plan.
 func (f *fixture) step() (Node, Plan) {
 	f.Helper()
-	f.must(f.poll(f.Context()))
+	assert.NoError(f, f.poll(f.Context()))
 	plan, err := f.loadPlan(f.Context())
-	f.must(err)
+	assert.NoError(f, err)
 	return f.status(f.Context()), plan
 }
 
 func (f *fixture) install() {
 	f.Helper()
-	f.must(f.Start(f.Context(), f.store()))
+	assert.NoError(f, f.Start(f.Context(), f.store()))
 	f.step()
 	f.board.AwaitState(update.Installed)
 }
@@ -103,7 +97,7 @@ func TestRebootWaitsForStreamsAndNodes(t *testing.T) {
 	if n, _ := f.step(); n.Waiting != WaitStream {
 		t.Fatalf("during a stream the node is %+v", n)
 	}
-	f.must(f.Force(t.Context()))
+	assert.NoError(f, f.Force(t.Context()))
 	f.offline.Store(true)
 	if n, _ := f.step(); n.Waiting != WaitOffline || n.System.Last.State != update.Installed {
 		t.Fatalf("with another node offline the node is %+v", n)
@@ -122,7 +116,7 @@ func TestUpdateWaitsWhileTrialWouldFail(t *testing.T) {
 	for _, want := range []*update.Attempt{nil, {State: update.Installed}} {
 		problem = nil
 		if want == nil {
-			f.must(f.Start(t.Context(), request))
+			assert.NoError(f, f.Start(t.Context(), request))
 		} else {
 			f.step()
 			f.board.AwaitState(update.Installed)
@@ -141,7 +135,7 @@ func TestUpdateWaitsWhileTrialWouldFail(t *testing.T) {
 func TestCancelDisablesTheInstalledSlot(t *testing.T) {
 	f := newFixture(t)
 	f.install()
-	f.must(f.Cancel(t.Context()))
+	assert.NoError(f, f.Cancel(t.Context()))
 	f.wantCode(f.Cancel(t.Context()), CodeNotRunning)
 	f.step()
 	f.board.AwaitState(update.Canceled)
@@ -151,7 +145,7 @@ func TestCancelDisablesTheInstalledSlot(t *testing.T) {
 	}
 	for _, gauge := range []*prometheus.GaugeVec{f.metrics.attempt, f.metrics.rollout} {
 		var m dto.Metric
-		f.must(gauge.WithLabelValues("canceled").Write(&m))
+		assert.NoError(f, gauge.WithLabelValues("canceled").Write(&m))
 		if m.GetGauge().GetValue() != 1 {
 			t.Errorf("metric is %v, want 1", &m)
 		}
@@ -160,7 +154,7 @@ func TestCancelDisablesTheInstalledSlot(t *testing.T) {
 
 func TestRestartLosesTheBundle(t *testing.T) {
 	f := newFixture(t)
-	f.must(f.Start(t.Context(), f.store()))
+	assert.NoError(f, f.Start(t.Context(), f.store()))
 	f.board.Boot()
 	_, plan := f.step()
 	f.wantCode(plan.Steps[0].Error, update.CodeNoBundle)
@@ -168,7 +162,7 @@ func TestRestartLosesTheBundle(t *testing.T) {
 
 func TestLostNodeFailsTheRollout(t *testing.T) {
 	f := newFixture(t)
-	f.must(f.Service.storePlan(t.Context(), Plan{ID: "x", State: Running, Steps: []Step{{Node: "other", State: Pending}, {Node: "self", State: Pending}}}))
+	assert.NoError(f, f.Service.storePlan(t.Context(), Plan{ID: "x", State: Running, Steps: []Step{{Node: "other", State: Pending}, {Node: "self", State: Pending}}}))
 	if _, plan := f.step(); plan.State != Running {
 		t.Fatalf("the rollout ended at once: %+v", plan)
 	}
@@ -220,10 +214,10 @@ func TestFailedCopyIsRetried(t *testing.T) {
 	} {
 		copies, cuts = 0, tc.cuts
 		plan, err := f.loadPlan(t.Context())
-		f.must(err)
+		assert.NoError(f, err)
 		plan.ID, plan.State, plan.Source, plan.Steps = "x", Running, "source", []Step{{Node: "self", State: Pending}}
 		plan.Bundle, plan.Bundle.SHA256 = bundle, tc.sha256
-		f.must(f.Service.storePlan(t.Context(), plan))
+		assert.NoError(f, f.Service.storePlan(t.Context(), plan))
 		for range tc.copies {
 			f.board.StartHelper() // waits until the helper has noticed the end of the last transfer
 			f.nextCopyAt = time.Time{}
@@ -320,7 +314,7 @@ func TestDownload(t *testing.T) {
 	if n := f.status(ctx); n.URL != server.URL+"/latest/pi" || requests.Load() != 0 {
 		t.Errorf("the URL is %q, and was requested %d times without an admin", n.URL, requests.Load())
 	}
-	f.must(f.Download(ctx, ""))
+	assert.NoError(f, f.Download(ctx, ""))
 	if n := await(ended); n.Transfer != nil || n.System.Bundle == nil || n.System.Bundle.Version != "2" {
 		t.Fatalf("after the download the node is %+v with transfer %+v", n, n.Transfer)
 	}
@@ -328,16 +322,16 @@ func TestDownload(t *testing.T) {
 		{"/missing", CodeDownload}, {"/chunked", CodeDownload}, {"/page", update.CodeNotBundle}, {"/cut", update.CodeTruncated},
 	} {
 		f.opts.URL = server.URL + tc[0]
-		f.must(f.Download(ctx, ""))
+		assert.NoError(f, f.Download(ctx, ""))
 		f.wantCode(await(ended).Transfer.Error, tc[1])
 	}
 
 	f.board.StartHelper() // waits until the helper has noticed the end of the last transfer
 	f.opts.URL = server.URL + "/stalled"
-	f.must(f.Download(ctx, ""))
+	assert.NoError(f, f.Download(ctx, ""))
 	await(func(t *Transfer) bool { return t.Received == 100_000 && t.Size == int64(len(f.bundle)) })
 	f.wantCode(f.Download(ctx, ""), update.CodeBusy)
-	f.must(f.Discard(ctx, ""))
+	assert.NoError(f, f.Discard(ctx, ""))
 	await(func(t *Transfer) bool { return t == nil })
 }
 
@@ -353,7 +347,7 @@ func TestTrialHoldsMigrations(t *testing.T) {
 		t.Fatalf("without a helper: error %v, held %t", err, trial.Held())
 	}
 	f.board.StartHelper()
-	f.must(trial.report(t.Context(), "one", func(context.Context) error { return errors.New("no leader") }))
+	assert.NoError(f, trial.report(t.Context(), "one", func(context.Context) error { return errors.New("no leader") }))
 	if !trial.Held() {
 		t.Fatal("migrations were released during the trial")
 	}

@@ -13,6 +13,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -111,9 +112,7 @@ func TestHLSFormats(t *testing.T) {
 	args := []string{"-v", "error", "-i", clips.File(t, "-f lavfi -i testsrc2=160x90:r=25 -f lavfi -i sine=r=48000 -t 12 "+
 		"-c:v libx264 -preset ultrafast -bf 2 -g 50 -c:a aac -aac_coder fast clip.mp4")}
 	for name, options := range formats {
-		if err := os.Mkdir(filepath.Join(dir, name), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Mkdir(filepath.Join(dir, name), 0o700))
 		for arg := range strings.FieldsSeq("-c copy -b:v 200k -b:a 64k -hls_time 2 -hls_list_size 0 -master_pl_name master " + options) {
 			args = append(args, strings.ReplaceAll(arg, "+", " "))
 		}

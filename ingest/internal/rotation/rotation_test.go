@@ -6,6 +6,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // source returns tracks of 10 minutes with IDs from first on, sorted by artist.
@@ -56,9 +58,7 @@ func (s *station) restart(t *testing.T) {
 	text, _ := json.Marshal(s.History)
 	turns := s.TurnsAfter(0)
 	s.History = History{}
-	if err := json.Unmarshal(text, &s.History); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(text, &s.History))
 	s.SetTurns(turns)
 }
 

@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/library"
+	"shoal/internal/testkit/assert"
 )
 
 type splitFailures map[string]error
@@ -20,9 +21,8 @@ func TestDetectFailedSplit(t *testing.T) {
 	const replay, deleted = "11111111-1111-4111-8111-111111111111", "22222222-2222-4222-8222-222222222222"
 	db := fsmtest.New(t, func(reg *state.Registry) { catalogtest.Register(reg) })
 	for _, rows := range []catalogtest.SQLCommand{catalogtest.User(1, "owner"), catalogtest.Video(1, replay, 1)} {
-		if _, err := db.Propose(t.Context(), rows); err != nil {
-			t.Fatal(err)
-		}
+		_, err := db.Propose(t.Context(), rows)
+		assert.NoError(t, err)
 	}
 	cause := errors.New("no space")
 	d := Detector{

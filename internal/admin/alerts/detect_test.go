@@ -17,6 +17,7 @@ import (
 	"shoal/internal/network/acme"
 	"shoal/internal/sys/damage"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 // expectAlert checks that one problem was found, and that it reaches another node's overview, the
@@ -47,9 +48,8 @@ func TestDetectRepair(t *testing.T) {
 		damage.Recreated:   "b has started without a damaged file",
 	} {
 		d := Detector{DataDir: t.TempDir()}
-		if err := damage.Record(d.DataDir, damage.Repair{File: "cluster/state.db", Source: source, Unverified: source == damage.FromCopy}); err != nil {
-			t.Fatal(err)
-		}
+		err := damage.Record(d.DataDir, damage.Repair{File: "cluster/state.db", Source: source, Unverified: source == damage.FromCopy})
+		assert.NoError(t, err)
 		expectAlert(t, d.repairs(), subject, "cluster/state.db")
 	}
 }
@@ -68,9 +68,7 @@ func TestDetectFailedCertificate(t *testing.T) {
 	defer authority.Close()
 	db := fsmtest.New(t, acme.Register)
 	m, err := acme.New(acme.Config{Directory: authority.URL, Hosts: []string{"live.example.org"}}, db, db, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer m.Close()
 	d := Detector{ACME: m}
 	if found := d.certificateProblems(); len(found) > 0 {

@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/rpctest"
 	"shoal/internal/web"
 )
@@ -201,9 +202,7 @@ func TestRepeats(t *testing.T) {
 func TestReminder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m, p := New(Options{HistoryFile: filepath.Join(t.TempDir(), "history")}), silence
-		if err := m.history.record([]Problem{p}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, m.history.record([]Problem{p}))
 		for _, want := range []int{0, 1} {
 			time.Sleep(13 * time.Hour)
 			p.Seconds += 13 * 3600

@@ -5,6 +5,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/testkit/assert"
 )
 
 func TestIsRevoked(t *testing.T) {
@@ -21,9 +22,7 @@ func TestIsRevoked(t *testing.T) {
 		{"another bucket", setting{Location: Location{Endpoint: applied.Endpoint, Bucket: "other"}}, true},
 		{"removed", setting{}, true},
 	} {
-		if err := store.Set(t.Context(), settingName, tt.stored); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, store.Set(t.Context(), settingName, tt.stored))
 		if got := IsRevoked(t.Context(), applied.config(), store); got != tt.want {
 			t.Errorf("%s: IsRevoked = %v, want %v", tt.name, got, tt.want)
 		}

@@ -25,16 +25,10 @@ import (
 	"github.com/miekg/dns"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func expect(t *testing.T, got result, want level, text string) {
 	t.Helper()
@@ -95,7 +89,7 @@ func TestRun(t *testing.T) {
 func TestOldLimits(t *testing.T) {
 	check := func(text string) []result {
 		file := filepath.Join(t.TempDir(), "shoal.yaml")
-		must(t, os.WriteFile(file, []byte(text), 0o600))
+		assert.NoError(t, os.WriteFile(file, []byte(text), 0o600))
 		return newChecker(apptest.Config(t, "--config", file)).checkConfig()[1:]
 	}
 	results := check("whep: {max_connections: 20}\nmoq: {max_connections: 50}")
@@ -113,18 +107,18 @@ func TestOldLimits(t *testing.T) {
 func writeCertificate(t *testing.T, file string, key crypto.Signer, start time.Time) {
 	template := &x509.Certificate{DNSNames: []string{"live.test"}, NotBefore: start, NotAfter: start.AddDate(0, 0, 90)}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	must(t, err)
+	assert.NoError(t, err)
 	der, err := x509.MarshalPKCS8PrivateKey(key)
-	must(t, err)
-	must(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
+	assert.NoError(t, err)
+	assert.NoError(t, os.WriteFile(file, append(pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}),
 		pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: der})...), 0o600))
 }
 
 func TestHTTPSSpeed(t *testing.T) {
 	ecdsaKey, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	must(t, err)
+	assert.NoError(t, err)
 	rsaKey, err := rsa.GenerateKey(rand.Reader, 1024)
-	must(t, err)
+	assert.NoError(t, err)
 	for _, tc := range []struct {
 		https    string
 		wordSize int
@@ -178,7 +172,7 @@ func TestCertificateFiles(t *testing.T) {
 
 func TestDNS(t *testing.T) {
 	socket, err := net.ListenPacket("udp", "127.0.0.1:0")
-	must(t, err)
+	assert.NoError(t, err)
 	defer socket.Close()
 	go dns.ActivateAndServe(nil, socket, dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		reply := new(dns.Msg).SetReply(q)
@@ -229,9 +223,7 @@ func TestSandboxFailure(t *testing.T) {
 	dir := t.TempDir()
 	t.Setenv("PATH", dir)
 	install := func(script string) {
-		if err := os.WriteFile(filepath.Join(dir, "ffmpeg"), []byte("#!/bin/sh\n"+script), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, "ffmpeg"), []byte("#!/bin/sh\n"+script), 0o755))
 	}
 	install("exit 1")
 	expect(t, checkSandbox(t.Context(), t.TempDir()), levelSkipped, "does not run")
@@ -248,17 +240,17 @@ func TestCapacity(t *testing.T) {
 		expectLines(t, out.String(), ` +5 +[1-9]\d* .* stalls`)
 		return
 	}
-	must(t, err)
+	assert.NoError(t, err)
 	expectLines(t, out.String(), ` +5 +([89]|\d\d) .* smooth`, `Measured: 5 viewers`)
 }
 
 func TestConclusion(t *testing.T) {
 	best := measurement{viewers: 200, cores: 0.5, smooth: true}
 	var out strings.Builder
-	must(t, printConclusion(&out, best, best, 2))
+	assert.NoError(t, printConclusion(&out, best, best, 2))
 	expectLines(t, out.String(), `Estimated: 800 viewers`)
 	out.Reset()
-	must(t, printConclusion(&out, best, measurement{viewers: 400}, 2))
+	assert.NoError(t, printConclusion(&out, best, measurement{viewers: 400}, 2))
 	if strings.Contains(out.String(), "Estimated") {
 		t.Errorf("extrapolated past an audience that stalled:\n%s", &out)
 	}

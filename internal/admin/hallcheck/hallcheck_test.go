@@ -17,6 +17,7 @@ import (
 
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -50,9 +51,7 @@ func newHall(t *testing.T) *hall {
 // dial connects a phone, and returns the error with which its first message fails.
 func (h *hall) dial(url string) (*websocket.Conn, error) {
 	conn, _, err := websocket.DefaultDialer.Dial(url, nil)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.t.Cleanup(func() { _ = conn.Close() })
 	_, _, err = conn.ReadMessage()
 	return conn, err
@@ -67,9 +66,7 @@ func (h *hall) expectRefusal(url string, code int) {
 
 func (h *hall) startWithPhone() *websocket.Conn {
 	conn, err := h.dial(h.url)
-	if err := errors.Join(err, h.start(nil)); err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, errors.Join(err, h.start(nil)))
 	return conn
 }
 
@@ -91,9 +88,8 @@ func TestRefusals(t *testing.T) {
 	}
 	h.expectRefusal(h.url+"x", closeEnded)
 	for range maxPhones {
-		if _, err := h.dial(h.url); err != nil {
-			t.Fatal(err)
-		}
+		_, err := h.dial(h.url)
+		assert.NoError(t, err)
 	}
 	h.expectRefusal(h.url, closeFull)
 	h.open(author)
@@ -125,9 +121,7 @@ func TestBroadcastStopsMeasurement(t *testing.T) {
 
 func TestPhoneCannotClaimMoreThanItGot(t *testing.T) {
 	h := newHall(t)
-	if err := h.startWithPhone().WriteJSON(phoneReport{Received: 1 << 30}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.startWithPhone().WriteJSON(phoneReport{Received: 1 << 30}))
 	h.awaitFailure(Failure{Reason: "phone_lost", Spot: "Back"})
 }
 
@@ -195,9 +189,7 @@ func TestBudgetOutlastsRestart(t *testing.T) {
 		budget *Budget
 		want   int64
 	}{{&Budget{Phones: 40, BitRate: 1e6}, 40e6}, {nil, 0}} {
-		if err := OpenBudget(dir, discard).set(tt.budget); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, OpenBudget(dir, discard).set(tt.budget))
 		if got := OpenBudget(dir, discard).BitRate(); got != tt.want {
 			t.Errorf("got %d bit/s, want %d", got, tt.want)
 		}

@@ -18,15 +18,14 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/config"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
 func load(t *testing.T, flags ...string) *config.Config {
 	t.Helper()
 	cfg, _, err := config.Load(append([]string{"--data", t.TempDir(), "--http", "127.0.0.1:0", "--rtmp", "127.0.0.1:0"}, flags...), nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return cfg
 }
 
@@ -63,9 +62,7 @@ func (r *run) apply(t *testing.T, c Change) *run {
 func (r *run) state(t *testing.T) State {
 	t.Helper()
 	s, err := r.State(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s
 }
 
@@ -160,9 +157,7 @@ func TestBadFileDoesNotPreventStart(t *testing.T) {
 		`{"settings":{"ports":{"https":1,"icecast":2},"certificate":"public"}}`:                  "127.0.0.1:2",
 	} {
 		base := load(t)
-		if err := os.WriteFile(filepath.Join(base.Data, fileName), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.Join(base.Data, fileName), []byte(text), 0o600))
 		if cfg := start(base).cfg; cfg.Validate() != nil || cfg.Icecast != icecast {
 			t.Errorf("%s: icecast %q, error %v", text, cfg.Icecast, cfg.Validate())
 		}
@@ -176,9 +171,7 @@ func TestConfigurationWins(t *testing.T) {
 		t.Fatalf("the sample file locks keys: srt %q, error %v", r.cfg.SRT, err)
 	}
 	file := filepath.Join(t.TempDir(), "shoal.yaml")
-	if err := os.WriteFile(file, []byte("public_url: https://b.example\nfederation.enabled: true\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte("public_url: https://b.example\nfederation.enabled: true\n"), 0o600))
 	r = start(load(t, "--data", base.Data, "--config", file, "--srt="))
 	if s := r.state(t); r.cfg.SRT != "" || s.Protocols[0].LockedBy != "--srt" || !r.cfg.Federation.Enabled || s.PublicURL != (URLState{"https://b.example", "https://b.example", "shoal.yaml:1"}) {
 		t.Errorf("srt is %q, state %+v", r.cfg.SRT, s)
@@ -194,15 +187,11 @@ func TestInstalledProtocols(t *testing.T) {
 		t.Fatalf("%v\n%s", err, out)
 	}
 	installed, err := os.ReadFile(root + "/etc/shoal/shoal.yaml")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	// edited starts the node with replacements in the installed file.
 	edited := func(oldNew ...string) *run {
 		file := filepath.Join(t.TempDir(), "shoal.yaml")
-		if err := os.WriteFile(file, []byte(strings.NewReplacer(oldNew...).Replace(string(installed))), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(file, []byte(strings.NewReplacer(oldNew...).Replace(string(installed))), 0o600))
 		return start(load(t, "--data", data, "--config", file))
 	}
 	expect := func(r *run, want string) {
@@ -233,9 +222,7 @@ func TestInstalledProtocols(t *testing.T) {
 func TestConflictLeavesOutOneSetting(t *testing.T) {
 	base := load(t)
 	text := `{"settings":{"ports":{"https":1,"icecast":2},"certificate":"local"}}`
-	if err := os.WriteFile(filepath.Join(base.Data, fileName), []byte(text), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(base.Data, fileName), []byte(text), 0o600))
 	r := start(load(t, "--data", base.Data, "--rtsp", "127.0.0.1:2"))
 	if icecast := r.state(t).Protocols[2]; r.cfg.HTTPS == "" || r.cfg.Icecast != "" || icecast.Error == "" {
 		t.Errorf("https is %q and icecast %+v", r.cfg.HTTPS, icecast)
@@ -244,9 +231,7 @@ func TestConflictLeavesOutOneSetting(t *testing.T) {
 
 func TestRejectedChanges(t *testing.T) {
 	taken, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer taken.Close()
 	port := taken.Addr().(*net.TCPAddr).Port
 	public := &HTTPSChange{Mode: httpsPublic}

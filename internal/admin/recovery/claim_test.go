@@ -12,22 +12,19 @@ import (
 	"shoal/cluster/backup"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/storage/blob"
+	"shoal/internal/testkit/assert"
 )
 
 func TestClaimNeedsTheRequestedDisk(t *testing.T) {
 	dir, log, reg := t.TempDir(), slog.New(slog.DiscardHandler), prometheus.NewRegistry()
 	media, err := blob.Open(dir, blob.DefaultConfig(), log, reg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	store := NewStore(backup.Target{Data: dir}, nil, log)
 	a := auth.New(auth.Options{Config: auth.DefaultConfig(), Log: log, Metrics: reg})
 	if err := store.CheckClaim(t.Context(), a, "new password", media); err != nil {
 		t.Errorf("with no disk requested: %v", err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, "recordings-disk"), nil, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "recordings-disk"), nil, 0o600))
 	err = store.CheckClaim(t.Context(), a, "new password", media)
 	if err == nil || !strings.Contains(err.Error(), "disk is missing") || !strings.Contains(err.Error(), "admin_password") {
 		t.Errorf("with the disk missing: %v, want the cause and a way to log in", err)

@@ -23,6 +23,7 @@ import (
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/withdrawals"
 	"shoal/internal/storage/trim"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -71,9 +72,8 @@ func TestUnreadableListDoesNotBlockNewOnes(t *testing.T) {
 	}
 	first := update(nil, 1)[0]
 	k.location = badSector{location: disk, name: first.name()}
-	if _, err := db.Propose(t.Context(), catalogtest.User(1, "owner")); err != nil {
-		t.Fatal(err)
-	}
+	_, err := db.Propose(t.Context(), catalogtest.User(1, "owner"))
+	assert.NoError(t, err)
 	update(syscall.EIO, 2)
 	update(syscall.EIO, 2)
 	k.location = disk
@@ -89,9 +89,7 @@ func TestListIsSavedOnFullDisk(t *testing.T) {
 			if err == nil {
 				_, err = k.update(t.Context())
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}
 		change(catalogtest.User(1, "owner"))
 		change(catalogtest.Video(1, "replay", 1))
@@ -116,9 +114,8 @@ func cpuTime() time.Duration {
 func BenchmarkKeeper(b *testing.B) {
 	k, db := newKeeper(b, b.TempDir())
 	exec := func(b *testing.B, sql string) {
-		if _, err := db.Propose(b.Context(), catalogtest.SQLCommand{SQL: sql}); err != nil {
-			b.Fatal(err)
-		}
+		_, err := db.Propose(b.Context(), catalogtest.SQLCommand{SQL: sql})
+		assert.NoError(b, err)
 	}
 	exec(b, catalogtest.User(1, "owner").SQL)
 	uuids := make([][2]string, 10_000) // of each video and its recording

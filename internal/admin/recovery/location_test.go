@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/storage/objects"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -20,9 +21,7 @@ func TestKeptVersionsOfBackupsAreDeletedLater(t *testing.T) {
 	server, ctx := s3.Start(t), t.Context()
 	check := func(errs ...error) {
 		t.Helper()
-		if err := errors.Join(errs...); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(errs...))
 	}
 	bucket, err := objects.Open(objects.Config{
 		Endpoint: server.URL(), Bucket: s3.Bucket, Region: s3.Region, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey, PathStyle: true,

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/cluster/backup"
+	"shoal/internal/testkit/assert"
 )
 
 // testNode is a source of backups with a state that the test controls.
@@ -51,9 +52,7 @@ func (n *testNode) changeFor(hours int) {
 
 func (n *testNode) stored(t *testing.T) []entry {
 	all, err := n.Store.list(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return all
 }
 
@@ -81,9 +80,7 @@ func TestSchedule(t *testing.T) {
 			t.Errorf("an idle node wrote %d backups", got)
 		}
 		newest := n.stored(t)[0]
-		if err := os.Truncate(newest.location.(diskLocation).path(newest), 20); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.Truncate(newest.location.(diskLocation).path(newest), 20))
 		if got := restart(); got != 1 {
 			t.Errorf("wrote %d backups to replace a damaged one, want 1", got)
 		}

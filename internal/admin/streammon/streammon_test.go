@@ -12,6 +12,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -31,9 +32,8 @@ func TestProblemLog(t *testing.T) { script(t, fsmtest.New(t, register)) }
 func script(t *testing.T, db *fsmtest.State) {
 	apply := func(commands ...state.Command) {
 		for _, c := range commands {
-			if _, err := db.Propose(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := db.Propose(t.Context(), c)
+			assert.NoError(t, err)
 		}
 	}
 	o := Options{Proposer: db, Reader: db, DataDir: t.TempDir(), Log: slog.Default()}

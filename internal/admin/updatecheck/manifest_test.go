@@ -11,15 +11,9 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/updatetest"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 func TestFetch(t *testing.T) {
 	signer, dir := updatetest.NewSigner(t), t.TempDir()
@@ -44,7 +38,7 @@ func TestFetch(t *testing.T) {
 	source := NewSource(address, append(otherKeyring, signer.Keyring()...))
 
 	m, err := source.Fetch(t.Context())
-	must(t, err)
+	assert.NoError(t, err)
 	if m.Version != "2.0" || m.Changelog != "Fixes\n\n- Break is faster <b>" || len(m.Bundles["pi"].SHA256) != 64 {
 		t.Errorf("got %+v", m)
 	}
@@ -57,12 +51,12 @@ func TestFetch(t *testing.T) {
 
 	file := filepath.Join(dir, manifestName)
 	signed, err := os.ReadFile(file)
-	must(t, err)
+	assert.NoError(t, err)
 	for want, content := range map[string][]byte{
 		"not signed":  bytes.Replace(signed, []byte("2.0"), []byte("3.0"), 1),
 		"larger than": make([]byte, maxFileBytes+1),
 	} {
-		must(t, os.WriteFile(file, content, 0o600))
+		assert.NoError(t, os.WriteFile(file, content, 0o600))
 		if _, err := source.Fetch(t.Context()); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("got %v, want %q", err, want)
 		}
@@ -72,7 +66,7 @@ func TestFetch(t *testing.T) {
 	if _, err := source.Fetch(t.Context()); err != nil {
 		t.Errorf("with a long changelog: %v", err)
 	}
-	must(t, os.Remove(file+".sig"))
+	assert.NoError(t, os.Remove(file+".sig"))
 	if _, err := source.Fetch(t.Context()); err == nil || !strings.Contains(err.Error(), "404") {
 		t.Errorf("without a signature: got %v", err)
 	}

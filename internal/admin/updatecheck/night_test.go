@@ -16,6 +16,7 @@ import (
 	"shoal/firmware/update"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/alerts"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/updatetest"
 )
 
@@ -82,7 +83,7 @@ func TestInstallsAtNight(t *testing.T) {
 	b.pollUntil(update.Rebooting)
 	b.AwaitReboot()
 	b.Boot()
-	must(t, b.poll(t.Context()))
+	assert.NoError(t, b.poll(t.Context()))
 	if _, system := b.snapshot(); system.Version != "2.0" || b.Problems(t.Context()) != nil {
 		t.Errorf("the board runs %s, and has the problems %v", system.Version, b.Problems(t.Context()))
 	}
@@ -118,7 +119,7 @@ func TestRollbackIsFinal(t *testing.T) {
 		b.Install(b.signer.Bundle("pi", version, 20_000))
 		failToBoot()
 	}
-	must(t, b.poll(t.Context()))
+	assert.NoError(t, b.poll(t.Context()))
 	problems := b.Problems(t.Context())
 	if !b.lastDownload.IsZero() || len(problems) != 1 || problems[0].Kind != alerts.UpdateFailed {
 		t.Errorf("downloaded at %v, with the problems %v", b.lastDownload, problems)

@@ -8,15 +8,14 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/testkit/assert"
 )
 
 func newCDN(t *testing.T, url string) *CDN {
 	t.Helper()
 	db := fsmtest.New(t, siteconfig.Register)
 	store := siteconfig.New(db, db)
-	if err := store.Set(t.Context(), settingName, Setting{url}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, store.Set(t.Context(), settingName, Setting{url}))
 	return New(store)
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 type inner struct {
@@ -52,9 +54,7 @@ func decodeJSON(t *testing.T, text string, mode Mode) (sample, error) {
 func decodeForm(t *testing.T, form string) (sample, error) {
 	t.Helper()
 	values, err := url.ParseQuery(form)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var s sample
 	tree, err := FromValues(values)
 	if err == nil {
@@ -66,9 +66,7 @@ func decodeForm(t *testing.T, form string) (sample, error) {
 func TestDecodeJSON(t *testing.T) {
 	s, err := decodeJSON(t, `{"name":"Anna","text":"x","flag":false,"number":-1,"small":255,"share":0.5,"tags":["aa","bb"],"numbers":[2,1],
 		"inner":{"privacy":3},"cleared":null,"moment":"2026-01-02T03:04:05+02:00","limit":7,"kind":"b"}`, Mode{Strict: true})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if s.Name != "Anna" || *s.Text != "x" || *s.Flag || s.Number != -1 || s.Small != 255 || s.Share != 0.5 || s.Limit != 7 || s.Kind != "b" ||
 		!reflect.DeepEqual(s.Tags, []string{"aa", "bb"}) || !reflect.DeepEqual(s.Numbers, []int64{2, 1}) || s.Inner.Privacy != 3 {
 		t.Errorf("%+v", s)
@@ -140,9 +138,7 @@ func TestDecodeErrors(t *testing.T) {
 		List []int64 `json:"list"`
 	}
 	tree, err := FromJSON([]byte(`{"list":[` + many + `]}`))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var m FieldErrors
 	if err := Decode(tree, &long{}, Mode{}); !errors.As(err, &m) || len(m) != maxErrors {
 		t.Errorf("%d errors were reported; want %d", len(m), maxErrors)
@@ -176,9 +172,7 @@ func TestLenient(t *testing.T) {
 
 func TestForms(t *testing.T) {
 	s, err := decodeForm(t, "name=Anna&number=7&flag=false&tags[1]=bb&tags[0]=aa&inner[privacy]=2&cleared=null&lists[]=x&lists[]=y&more[a][b][]=1&text=&share=")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if s.Number != 7 || *s.Flag || !reflect.DeepEqual(s.Tags, []string{"aa", "bb"}) || s.Inner.Privacy != 2 || !s.Cleared.Set ||
 		!reflect.DeepEqual(s.Lists.Value, []string{"x", "y"}) || *s.Text != "" || s.Share != 0 {
 		t.Errorf("%+v", s)

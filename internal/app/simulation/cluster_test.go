@@ -25,6 +25,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/replica"
+	"shoal/internal/testkit/assert"
 )
 
 var errNoQuorum = fmt.Errorf("%w: %w", state.ErrUnavailable, state.ErrNoQuorum)
@@ -69,7 +70,7 @@ func newCluster(t *testing.T, ids ...string) *cluster {
 	// Prefer a file system in memory, because the nodes sync thousands of files.
 	if dir, err := os.MkdirTemp("/dev/shm", "shoal-simulation-"); err == nil {
 		c.root = dir
-		t.Cleanup(func() { c.must(os.RemoveAll(dir)) })
+		t.Cleanup(func() { assert.NoError(c.t, os.RemoveAll(dir)) })
 	}
 	for _, register := range []func(*state.Registry){
 		fsm.Register, catalog.Register, catalog.RegisterEvents, catalog.RegisterWithheld, streamconfig.Register,
@@ -82,13 +83,13 @@ func newCluster(t *testing.T, ids ...string) *cluster {
 	}
 	for _, cmd := range c.nodes[0].db.SchemaBehind() {
 		_, err := operator{c}.Propose(t.Context(), cmd)
-		c.must(err)
+		assert.NoError(c.t, err)
 	}
 	cat := catalog.New(operator{c}, c.nodes[0].db)
 	_, err := cat.CreateUser(t.Context(), catalog.NewUser{Name: "root", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-	c.must(err)
+	assert.NoError(c.t, err)
 	c.stream, err = cat.CreateLive(t.Context(), catalog.NewLive{ChannelID: 1, Name: "Radio", Privacy: catalog.Public, SaveReplay: true, Permanent: true})
-	c.must(err)
+	assert.NoError(c.t, err)
 	t.Cleanup(func() {
 		for _, n := range c.nodes {
 			n.kill()
@@ -98,22 +99,15 @@ func newCluster(t *testing.T, ids ...string) *cluster {
 	return c
 }
 
-func (c *cluster) must(err error) {
-	c.t.Helper()
-	if err != nil {
-		c.t.Fatal(err)
-	}
-}
-
 func (c *cluster) newDatabase() *fsm.Machine {
 	db, err := fsm.Open(filepath.Join(c.tempDir(), "state.db"), c.registry, fsm.Options{})
-	c.must(err)
+	assert.NoError(c.t, err)
 	return db
 }
 
 func (c *cluster) tempDir() string {
 	dir, err := os.MkdirTemp(c.root, "")
-	c.must(err)
+	assert.NoError(c.t, err)
 	return dir
 }
 
@@ -171,7 +165,7 @@ type operator struct{ *cluster }
 
 func (c operator) Propose(_ context.Context, cmd state.Command) (any, error) {
 	data, err := c.registry.Encode(cmd, time.Now())
-	c.must(err)
+	assert.NoError(c.t, err)
 	c.log = append(c.log, data)
 	var result fsm.Result
 	for _, n := range c.nodes {

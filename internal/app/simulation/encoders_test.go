@@ -27,6 +27,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
 	source "shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -35,9 +36,7 @@ func loadClip(t *testing.T, keyframeInterval int) *source.Clip {
 	file := clips.Encode(t, fmt.Sprintf("-f lavfi -i testsrc2=160x90:r=25 -f lavfi -i sine=r=48000 -t 40"+
 		" -c:v libx264 -preset ultrafast -b:v 100k -g %d -sc_threshold 0 -c:a aac -aac_coder fast -ac 2 -b:a 64k clip.flv", 25*keyframeInterval))
 	clip, err := source.LoadFLV(bytes.NewReader(file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return clip
 }
 
@@ -175,7 +174,7 @@ func TestSecondEncoder(t *testing.T) {
 				c := newCluster(t, "a")
 				cat := c.nodes[0].process.catalog
 				_, err := cat.UpdateLive(t.Context(), c.stream.UUID, tt.change)
-				c.must(err)
+				assert.NoError(c.t, err)
 				first := make(chan error)
 				go func() { first <- c.publish(t.Context(), packets, broadcast.CleanStop) }()
 				time.Sleep(3 * time.Second)

@@ -13,6 +13,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -43,7 +44,7 @@ func TestSettingsChangeWithoutQuorum(t *testing.T) {
 			cat := s.nodes[0].process.catalog
 			_, err1 := cat.UpdateVideo(t.Context(), s.stream.UUID, catalog.VideoChange{Privacy: &privacy})
 			_, err2 := cat.UpdateLive(t.Context(), s.stream.UUID, catalog.LiveChange{SaveReplay: &save})
-			s.must(errors.Join(err1, err2))
+			assert.NoError(s.t, errors.Join(err1, err2))
 		}
 		stop := func() { s.disconnect(broadcast.CleanStop) }
 		for _, tc := range []struct {
@@ -143,11 +144,11 @@ func (s *scenario) changePrivacy(n *node) {
 	}
 	privacy := catalog.Private
 	open, err := n.process.catalog.OpenSessions(s.t.Context())
-	if s.must(err); len(open) == 0 {
+	if assert.NoError(s.t, err); len(open) == 0 {
 		privacy = catalog.Public
 	}
 	_, err = n.process.catalog.UpdateVideo(s.t.Context(), s.stream.UUID, catalog.VideoChange{Privacy: &privacy})
-	s.must(err)
+	assert.NoError(s.t, err)
 }
 
 // changeSettings chooses whether replays are saved, and whether their total size is limited.
@@ -159,7 +160,7 @@ func (s *scenario) changeSettings(n *node) {
 		settings.Replays.MaxBytes = 300 << 10
 	}
 	_, err := cat.UpdateLive(s.t.Context(), s.stream.UUID, catalog.LiveChange{SaveReplay: new(s.rand.IntN(4) > 0)})
-	s.must(errors.Join(err, cat.UpdateSettings(s.t.Context(), settings)))
+	assert.NoError(s.t, errors.Join(err, cat.UpdateSettings(s.t.Context(), settings)))
 }
 
 func (s *scenario) deleteReplay(n *node) {
@@ -168,12 +169,12 @@ func (s *scenario) deleteReplay(n *node) {
 		return
 	}
 	_, replays, err := p.catalog.ReplayUsage(s.t.Context())
-	if s.must(err); len(replays) == 0 {
+	if assert.NoError(s.t, err); len(replays) == 0 {
 		return
 	}
 	sessions, err := p.catalog.DeleteVideo(s.t.Context(), replays[len(replays)-1].UUID)
-	s.must(err)
-	s.must(observedRemover{p.replicas, s.ledger}.Remove(sessions[0]))
+	assert.NoError(s.t, err)
+	assert.NoError(s.t, observedRemover{p.replicas, s.ledger}.Remove(sessions[0]))
 }
 
 // encoder sends numbered AAC frames at 8 kHz, which keeps their number low.
@@ -202,7 +203,7 @@ func (s *scenario) connect(n *node) {
 		return
 	}
 	aac, err := codec.ParseAAC([]byte{0x15, 0x88})
-	s.must(err)
+	assert.NoError(s.t, err)
 	e := &encoder{make(chan broadcast.DisconnectReason), make(chan struct{})}
 	s.encoder = e
 	p.running.Go(func() {

@@ -20,6 +20,7 @@ import (
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/replica"
+	"shoal/internal/testkit/assert"
 	"shoal/segmenter/replay"
 )
 
@@ -105,11 +106,11 @@ func (c *cluster) scanDisks() {
 	defer c.ledger.mu.Unlock()
 	for _, n := range c.nodes {
 		dirs, err := filepath.Glob(filepath.Join(n.data, "recordings*", "[0-9a-f]*"))
-		c.must(err)
+		assert.NoError(c.t, err)
 		for _, dir := range dirs {
 			c.scanRecording(dir)
 		}
-		c.must(n.db.Read(c.t.Context(), func(q state.Querier) error {
+		assert.NoError(c.t, n.db.Read(c.t.Context(), func(q state.Querier) error {
 			return state.Each(c.t.Context(), q, "rollovers", func(r state.Row) error {
 				var session string
 				var start uint64
@@ -123,12 +124,12 @@ func (c *cluster) scanDisks() {
 
 func (c *cluster) scanRecording(dir string) {
 	rec, err := recording.Open(dir)
-	c.must(err)
+	assert.NoError(c.t, err)
 	session := filepath.Base(dir)
 	for _, run := range rec.Runs(media.Main) {
 		segments, err1 := rec.Segments(run, 0, rec.Len(run))
 		data, err2 := os.ReadFile(filepath.Join(dir, run.Name+".mp4"))
-		c.must(errors.Join(err1, err2))
+		assert.NoError(c.t, errors.Join(err1, err2))
 		for _, s := range segments {
 			for _, number := range frameNumbers(data[s.Offset : s.Offset+s.Size]) {
 				if f := &c.ledger.frames[number]; !slices.Contains(f.sessions, session) {
@@ -159,16 +160,16 @@ func (l *ledger) deletion(f *frame) (possible, certain bool) {
 func (c *cluster) verify() {
 	t, p, l := c.t, c.nodes[0].process, c.ledger
 	recordings, err := p.catalog.Recordings(t.Context(), "", 1000)
-	c.must(err)
+	assert.NoError(c.t, err)
 	videos := map[uint32][]*catalog.Video{}
 	for _, r := range recordings {
 		v, err := p.catalog.VideoOfRecording(t.Context(), r.Session)
-		c.must(err)
+		assert.NoError(c.t, err)
 		for f, err := range p.replicas.Fragments(t.Context(), r.Session, media.Main) {
 			if errors.Is(err, blob.ErrNotFound) {
 				break // a restore brought back a deleted video, or its frames are reported as lost below
 			}
-			c.must(err)
+			assert.NoError(c.t, err)
 			for _, number := range frameNumbers(f.Data) {
 				videos[number] = append(videos[number], &v)
 			}

@@ -31,6 +31,7 @@ import (
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/clock"
+	"shoal/internal/testkit/assert"
 	"shoal/relay/peer"
 	"shoal/segmenter/cutter"
 	"shoal/segmenter/replay"
@@ -70,9 +71,9 @@ type process struct {
 
 func newNode(c *cluster, id string) *node {
 	n := &node{cluster: c, id: id, data: c.tempDir(), db: c.newDatabase()}
-	c.t.Cleanup(func() { c.must(n.db.Close()) })
+	c.t.Cleanup(func() { assert.NoError(c.t, n.db.Close()) })
 	// The store writes these markers when its recordings are on a separate file system.
-	c.must(errors.Join(os.Mkdir(n.mountPoint(), 0o700), os.WriteFile(filepath.Join(n.mountPoint(), ".disk"), nil, 0o600),
+	assert.NoError(c.t, errors.Join(os.Mkdir(n.mountPoint(), 0o700), os.WriteFile(filepath.Join(n.mountPoint(), ".disk"), nil, 0o600),
 		os.WriteFile(filepath.Join(n.data, "recordings-disk"), nil, 0o600)))
 	return n
 }
@@ -93,12 +94,12 @@ func (n *node) start() {
 	p.catalog, p.talks = pending.Catalog, talks.New(queue, queue)
 	p.library = library.New(p.catalog, nil, log)
 	store, err := blob.Open(n.data, blob.Config{}, log, metrics)
-	c.must(errors.Join(err, os.MkdirAll(folder, 0o700)))
+	assert.NoError(c.t, errors.Join(err, os.MkdirAll(folder, 0o700)))
 	p.replicas, err = replica.New(replica.Options{
 		Self: n.id, Config: replica.Config{Copies: 2, Rate: 1 << 30}, Proposer: p, State: n.db, Catalog: p.catalog, Store: store,
 		Nodes: p.members, Network: p, Log: log, Metrics: metrics,
 	})
-	c.must(err)
+	assert.NoError(c.t, err)
 	p.relay = peer.New(peer.Options{Self: n.id, Network: p, Hub: hub, Delays: delays{p}, Log: log, Source: func(id media.LiveID) (string, bool) {
 		s, ok := p.lives.Get(id)
 		return s.Node, ok && s.Node != "" && s.State.IsOpen()
@@ -112,7 +113,7 @@ func (n *node) start() {
 	claims := session.New(session.Options{Proposer: p, Reader: n.db, Self: n.id, Log: log, Peers: p, Certain: p.barrier, Folder: folder})
 	reg := register.New(p.catalog, p.replicas, register.Options{Talks: p.talks, LengthFrom: p.replicas.LengthFrom})
 	holds, err := talks.OpenHolds(n.data, p.library, log)
-	c.must(err)
+	assert.NoError(c.t, err)
 	p.lives = broadcast.New(broadcast.Options{
 		Config: broadcast.Config{Grace: grace, Takeover: 3 * time.Second}, Hub: hub, Register: reg, Claims: claims,
 		InUnrecordedTalk: p.library.InUnrecordedTalk, TalkHolds: holds, NextSegment: claims.NextSegment,
@@ -137,7 +138,7 @@ func (n *node) start() {
 	ctx, cancel := context.WithCancel(context.Background())
 	p.cancel = cancel
 	c.change(func() { n.process = p })
-	c.must(p.lives.Recover(ctx))
+	assert.NoError(c.t, p.lives.Recover(ctx))
 	p.running.Go(func() { p.starter.Run(ctx) })
 	p.running.Go(func() { _ = pending.Run(ctx, queueNode{process: p}, func(string) bool { return false }) })
 	for _, run := range []func(context.Context) error{
@@ -188,14 +189,14 @@ func (n *node) kill() {
 	p.relay.Close()
 	p.running.Wait()
 	synctest.Wait()
-	n.cluster.must(os.RemoveAll(old))
+	assert.NoError(n.cluster.t, os.RemoveAll(old))
 }
 
 // snapshot copies a directory while no goroutine is running.
 func (n *node) snapshot(dir string) string {
 	synctest.Wait()
 	copied := n.cluster.tempDir()
-	n.cluster.must(os.CopyFS(copied, os.DirFS(dir)))
+	assert.NoError(n.cluster.t, os.CopyFS(copied, os.DirFS(dir)))
 	return copied
 }
 
@@ -203,7 +204,7 @@ func (n *node) snapshot(dir string) string {
 func (n *node) unplug() {
 	if n.unplugged == "" {
 		n.unplugged = n.snapshot(n.mountPoint())
-		n.cluster.must(errors.Join(os.RemoveAll(n.mountPoint()), os.Mkdir(n.mountPoint(), 0o700)))
+		assert.NoError(n.cluster.t, errors.Join(os.RemoveAll(n.mountPoint()), os.Mkdir(n.mountPoint(), 0o700)))
 	}
 }
 
@@ -211,7 +212,7 @@ func (n *node) unplug() {
 func (n *node) plug() {
 	if n.unplugged != "" {
 		synctest.Wait()
-		n.cluster.must(errors.Join(os.RemoveAll(n.mountPoint()), os.Rename(n.unplugged, n.mountPoint())))
+		assert.NoError(n.cluster.t, errors.Join(os.RemoveAll(n.mountPoint()), os.Rename(n.unplugged, n.mountPoint())))
 		n.unplugged = ""
 	}
 }
@@ -220,13 +221,13 @@ func (n *node) plug() {
 func (c *cluster) restore(backup [][]byte) {
 	for _, n := range c.nodes {
 		n.kill()
-		c.must(errors.Join(n.db.Close(), os.RemoveAll(filepath.Join(n.data, "cluster"))))
+		assert.NoError(c.t, errors.Join(n.db.Close(), os.RemoveAll(filepath.Join(n.data, "cluster"))))
 		n.db, n.applied = c.newDatabase(), 0
 	}
 	c.log = slices.Clone(backup)
 	for _, n := range c.nodes {
-		c.must(replica.Forget(c.t.Context(), operator{c}, n.id))
+		assert.NoError(c.t, replica.Forget(c.t.Context(), operator{c}, n.id))
 	}
-	c.must(catalog.New(operator{c}, c.nodes[0].db).EndRestoredSessions(c.t.Context()))
+	assert.NoError(c.t, catalog.New(operator{c}, c.nodes[0].db).EndRestoredSessions(c.t.Context()))
 	c.heal()
 }

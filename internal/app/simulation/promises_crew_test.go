@@ -9,7 +9,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/testkit/node"
+	"shoal/internal/testkit/assert"
 )
 
 // withdrawn judges the reply to a withdrawal. It returns false if the machine does not know the
@@ -308,7 +308,7 @@ func (e *event) applyStorageLimit(st step) {
 	const path = "/api/v1/shoal/settings"
 	setLimit := func(bytes int64) error {
 		var settings map[string]any
-		e.must(e.request(st.side, http.MethodGet, path, nil, &settings))
+		assert.NoError(e.t, e.request(st.side, http.MethodGet, path, nil, &settings))
 		settings["replays"].(map[string]any)["maxBytes"] = bytes
 		return e.request(st.side, http.MethodPut, path, settings, nil)
 	}
@@ -319,13 +319,13 @@ func (e *event) applyStorageLimit(st step) {
 	e.oracle.limitedAt = forever
 	e.startRecordedTalk(st) // a new replay makes the board check the limit sooner
 	oldest := replays[len(replays)-1].UUID
-	err := node.Await(e.deadline(), "the limit has deleted a replay", func() error {
+	err := assert.Await(e.deadline(), "the limit has deleted a replay", func() error {
 		if slices.ContainsFunc(e.list(e.board), func(v video) bool { return v.UUID == oldest }) {
 			return fmt.Errorf("%s still exists", oldest)
 		}
 		return nil
 	})
-	e.must(err)
-	e.must(setLimit(-1))
+	assert.NoError(e.t, err)
+	assert.NoError(e.t, setLimit(-1))
 	e.oracle.limitedAt = time.Now()
 }

@@ -22,6 +22,7 @@ import (
 	"github.com/bluenviron/gortmplib/pkg/message"
 	"golang.org/x/net/webdav"
 
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 )
 
@@ -49,9 +50,7 @@ func newInternet(t *testing.T, host *testnet.Host) *internet {
 	rtmpListener, rtmpErr := host.Listen(rtmpPort)
 	httpListener, httpErr := host.Listen(httpPort)
 	err := errors.Join(rtmpErr, httpErr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	mux := http.NewServeMux()
 	mux.Handle("/", &webdav.Handler{FileSystem: webdav.Dir(in.folder), LockSystem: webdav.NewMemLS()})
 	mux.HandleFunc("/webhook/{user}", in.receiveWebhook)

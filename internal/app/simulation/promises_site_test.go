@@ -20,6 +20,7 @@ import (
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/sys/atomicfile"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -80,16 +81,14 @@ func smallClip(t *testing.T) *encoder.Clip {
 		t.Fatalf("encode a clip: %v", err)
 	}
 	clip, err := encoder.LoadFLV(bytes.NewReader(file))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return clip
 }
 
 // newMachine starts a node whose recordings are outside its data directory, as on a USB disk.
 func (e *event) newMachine(host *testnet.Host, program, data string) *machine {
 	disk := e.t.TempDir()
-	e.must(os.Symlink(disk, filepath.Join(data, "recordings")))
+	assert.NoError(e.t, os.Symlink(disk, filepath.Join(data, "recordings")))
 	e.storage = append(e.storage, data, disk)
 	m := configureMachine(host, data)
 	m.options.Binary = program
@@ -107,9 +106,7 @@ func withHardwareClock(t *testing.T, program string) (script string) {
 		testenv.Program(t, "unshare"), class, program)
 	tick := func() error { return atomicfile.Write(reading, fmt.Append(nil, time.Now().Unix()), 0o600) }
 	for _, err := range []error{os.WriteFile(script, []byte(text), 0o700), os.MkdirAll(filepath.Dir(reading), 0o700), tick()} {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	var ticking sync.WaitGroup
 	t.Cleanup(ticking.Wait)
@@ -133,7 +130,7 @@ func (e *event) deadline() context.Context {
 
 func (e *event) await(what string, check func() error) {
 	e.t.Helper()
-	e.must(node.Await(e.deadline(), what, check))
+	assert.NoError(e.t, assert.Await(e.deadline(), what, check))
 }
 
 func (e *event) hasServer() bool { return e.server != e.board }
@@ -213,13 +210,13 @@ func (e *event) freeCard() {
 
 // backUp saves a backup to the server's disk.
 func (e *event) backUp() {
-	e.must(e.request(e.server, http.MethodPost, "/api/v1/shoal/backups", nil, nil))
+	assert.NoError(e.t, e.request(e.server, http.MethodPost, "/api/v1/shoal/backups", nil, nil))
 	backups, err := filepath.Glob(filepath.Join(e.server.options.Data, "recordings", ".backups", "*.backup"))
-	e.must(err)
+	assert.NoError(e.t, err)
 	content, err := os.ReadFile(slices.Max(backups)) // the names start with a sequence number
-	e.must(err)
+	assert.NoError(e.t, err)
 	e.backup = filepath.Join(e.t.TempDir(), "shoal.backup")
-	e.must(os.WriteFile(e.backup, content, 0o600))
+	assert.NoError(e.t, os.WriteFile(e.backup, content, 0o600))
 }
 
 func (e *event) backUpAndCut() {
@@ -238,7 +235,7 @@ func (e *event) restore() {
 	e.survey(e.board)
 	e.emptyCard(e.server)
 	_, err := e.server.node.Shoal(e.deadline(), "restore", e.backup)
-	e.must(err)
+	assert.NoError(e.t, err)
 	e.server.start(e.t)
 	e.server.crew = e.server.node.Root(e.deadline())
 	if e.hasServer() {
@@ -253,10 +250,10 @@ func (e *event) emptyCard(m *machine) {
 	m.node.AllowDroppedRequests()
 	m.node.Stop()
 	entries, err := os.ReadDir(m.options.Data)
-	e.must(err)
+	assert.NoError(e.t, err)
 	for _, entry := range entries {
 		if entry.Name() != "recordings" {
-			e.must(os.RemoveAll(filepath.Join(m.options.Data, entry.Name())))
+			assert.NoError(e.t, os.RemoveAll(filepath.Join(m.options.Data, entry.Name())))
 		}
 	}
 }
@@ -268,7 +265,7 @@ func (e *event) rejoin() {
 	ctx := e.deadline()
 	e.board.node.Join(ctx, e.server.node, "media")
 	status, err := e.server.node.ClusterStatus(ctx)
-	e.must(err)
+	assert.NoError(e.t, err)
 	e.await("the server is chosen as the voter", func() error {
 		return e.server.crew.Call(ctx, http.MethodPut, "/api/v1/shoal/cluster/voter", map[string]any{"node": status.Node}, nil)
 	})
@@ -309,7 +306,7 @@ func (e *event) confirmReview() {
 	if statusOf(err) == http.StatusNotFound {
 		return // releases up to 0.5.0 have no review
 	}
-	e.must(err)
+	assert.NoError(e.t, err)
 	var waiting []string
 	for _, g := range access.Grants {
 		if g.Waiting {
@@ -317,6 +314,6 @@ func (e *event) confirmReview() {
 		}
 	}
 	if len(waiting) > 0 {
-		e.must(e.request(e.server, http.MethodPost, "/api/v1/shoal/access/confirm", map[string]any{"ids": waiting}, nil))
+		assert.NoError(e.t, e.request(e.server, http.MethodPost, "/api/v1/shoal/access/confirm", map[string]any{"ids": waiting}, nil))
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -104,14 +105,14 @@ func (e *event) request(m *machine, method, path string, body, reply any) error 
 
 func (e *event) mustCall(method, path string, body, reply any) {
 	e.t.Helper()
-	e.must(e.request(e.board, method, path, body, reply))
+	assert.NoError(e.t, e.request(e.board, method, path, body, reply))
 }
 
 // prepareStage creates an episode's streams and two replays. It checks that every outlet works, so
 // that the oracle cannot pass for lack of anything to see.
 func (e *event) prepareStage() {
 	e.stage = stage{room: e.createStream(nil), concert: e.createStream(nil), camera: e.createStream(nil)}
-	e.must(e.editProgram(e.board, e.room, func([]talk) (all []talk) {
+	assert.NoError(e.t, e.editProgram(e.board, e.room, func([]talk) (all []talk) {
 		for number := range talksPerKind {
 			secret := newTalk(talkID(unrecordedTalk, number), number)
 			secret.DoNotRecord = true
@@ -122,7 +123,7 @@ func (e *event) prepareStage() {
 	target := map[string]any{"url": e.internet.rtmpURL, "key": e.room.uuid}
 	e.mustCall(http.MethodPut, e.room.settingPath("restream"), map[string]any{"targets": []any{target}}, nil)
 	e.mustCall(http.MethodPut, e.room.settingPath("control"), struct{}{}, nil)
-	e.must(e.schedule(e.camera, time.Now().Add(time.Hour)))
+	assert.NoError(e.t, e.schedule(e.camera, time.Now().Add(time.Hour)))
 	e.addDeputy()
 
 	earlier := len(e.list(e.board))
@@ -142,7 +143,7 @@ func (e *event) prepareStage() {
 	})
 	e.annotate(replays[0].UUID)
 	e.annotate(replays[1].UUID)
-	e.must(e.publish(e.board, replays[1].UUID))
+	assert.NoError(e.t, e.publish(e.board, replays[1].UUID))
 	e.await("every outlet works", func() error {
 		time.Sleep(time.Second)
 		return e.checkOutlets()
@@ -186,11 +187,11 @@ func (e *event) addDeputy() {
 	e.mustCall(http.MethodPost, "/api/v1/users", user, &created)
 	ctx := e.deadline()
 	account, err := e.board.node.LogIn(ctx, name, password)
-	e.must(err)
+	assert.NoError(e.t, err)
 	var link controlLink
-	e.must(account.Call(ctx, http.MethodPut, e.concert.settingPath("control"), struct{}{}, &link))
+	assert.NoError(e.t, account.Call(ctx, http.MethodPut, e.concert.settingPath("control"), struct{}{}, &link))
 	webhook := map[string]any{"name": name, "url": e.internet.httpURL + "/webhook/" + name, "events": []string{"stream.started"}}
-	e.must(account.Call(ctx, http.MethodPost, "/api/v1/shoal/webhooks", webhook, nil))
+	assert.NoError(e.t, account.Call(ctx, http.MethodPost, "/api/v1/shoal/webhooks", webhook, nil))
 	e.deputy = deputy{id: created.User.ID, name: name, linkKey: link.Value.Key}
 }
 
@@ -216,7 +217,7 @@ func (e *event) publish(m *machine, uuid string) error {
 	e.lastCopied = uuid
 	ctx, cancel := context.WithTimeout(e.t.Context(), 2*requestTimeout)
 	defer cancel()
-	return node.Await(ctx, "the replay is copied", func() error {
+	return assert.Await(ctx, "the replay is copied", func() error {
 		e.survey(m)
 		_, finished := e.internet.copies()
 		for id := range e.oracle.replays[uuid] {

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // TestForgottenRollover restores a backup from before a broadcast, whose recordings each extend past
@@ -31,7 +32,7 @@ func TestForgottenRollover(t *testing.T) {
 		for _, dir := range dirs {
 			next := filepath.Join(n.mountPoint(), broadcast.NextSession(filepath.Base(dir)))
 			if _, err := os.Stat(next); err == nil {
-				s.must(recording.MergeDir(t.Context(), next, dir, s.tempDir(), math.MaxInt64))
+				assert.NoError(s.t, recording.MergeDir(t.Context(), next, dir, s.tempDir(), math.MaxInt64))
 			}
 		}
 		s.restore(backup)
@@ -62,10 +63,10 @@ func TestPromotionMissesRollover(t *testing.T) {
 				time.Sleep(10 * time.Second)
 				s.scanDisks()
 				n.kill()
-				s.must(n.db.Close())
+				assert.NoError(s.t, n.db.Close())
 				n.db, n.applied, s.log = s.newDatabase(), 0, lagging
 				s.apply(n)
-				s.must(catalog.New(operator{s.cluster}, n.db).EndPromotedSessions(t.Context(), time.Now(), nil))
+				assert.NoError(s.t, catalog.New(operator{s.cluster}, n.db).EndPromotedSessions(t.Context(), time.Now(), nil))
 				if tt.unplugged {
 					n.unplug()
 				}

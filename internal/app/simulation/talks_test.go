@@ -11,6 +11,7 @@ import (
 	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // TestTalksWithoutQuorum cuts the venue off around a talk that must not be recorded. In a script, a
@@ -89,7 +90,7 @@ func newRoom(t *testing.T) *room {
 	s := &scenario{cluster: newCluster(t, "a", "b", "c")}
 	r := &room{scenario: s, venue: s.nodes[2]}
 	program := []talks.Talk{talkNamed("secret"), talkNamed("secret2"), talkNamed("one"), talkNamed("two"), talkNamed("three")}
-	s.must(r.venue.process.talks.Save(t.Context(), s.stream.ID, 0, program))
+	assert.NoError(s.t, r.venue.process.talks.Save(t.Context(), s.stream.ID, 0, program))
 	return r
 }
 
@@ -100,9 +101,9 @@ func (r *room) play(script string) {
 		"stop-spare": func() { spare.disconnect(broadcast.CleanStop) },
 		"lose-spare": func() { spare.disconnect(broadcast.Lost) },
 		"remove-secrets": func() {
-			r.must(other.process.talks.Save(r.t.Context(), r.stream.ID, 1, []talks.Talk{talkNamed("one"), talkNamed("two")}))
+			assert.NoError(r.t, other.process.talks.Save(r.t.Context(), r.stream.ID, 1, []talks.Talk{talkNamed("one"), talkNamed("two")}))
 		},
-		"two-elsewhere":  func() { r.must(other.process.starter.Start(r.t.Context(), &r.stream, talkNamed("two"))) },
+		"two-elsewhere":  func() { assert.NoError(r.t, other.process.starter.Start(r.t.Context(), &r.stream, talkNamed("two"))) },
 		"isolate":        func() { r.change(func() { r.isolated = r.venue }) },
 		"isolate-at-cut": func() { r.change(func() { r.isolateAt = "catalog.session.rollover/1" }) },
 		"heal":           r.heal,
@@ -117,7 +118,7 @@ func (r *room) play(script string) {
 			fault()
 		} else {
 			r.presses = append(r.presses, press{talkNamed(word), time.Now()})
-			r.must(r.venue.process.starter.Start(r.t.Context(), &r.stream, talkNamed(word)))
+			assert.NoError(r.t, r.venue.process.starter.Start(r.t.Context(), &r.stream, talkNamed(word)))
 		}
 		r.scanDisks()
 	}
@@ -130,14 +131,14 @@ func (r *room) servedFrames() (served map[uint32]int, published map[uint32]strin
 	ctx, p := r.t.Context(), r.venue.process
 	served, published = map[uint32]int{}, map[uint32]string{}
 	recordings, err := p.catalog.Recordings(ctx, "", 1000)
-	r.must(err)
+	assert.NoError(r.t, err)
 	for _, rec := range recordings {
 		v, err := p.catalog.VideoOfRecording(ctx, rec.Session)
-		if r.must(err); strings.HasPrefix(v.Name, "Recovered") && v.Privacy != catalog.Private {
+		if assert.NoError(r.t, err); strings.HasPrefix(v.Name, "Recovered") && v.Privacy != catalog.Private {
 			r.t.Errorf("%s is not private", v.Name)
 		}
 		for f, err := range p.replicas.Fragments(ctx, rec.Session, media.Main) {
-			r.must(err)
+			assert.NoError(r.t, err)
 			for _, number := range frameNumbers(f.Data) {
 				served[number]++
 				if v.Privacy != catalog.Private {
@@ -185,7 +186,7 @@ func (r *room) verifyTalks() {
 		r.t.Errorf("current talk is %+v (%v), want %s", program.Now, err, want)
 	}
 	stored, err := p.store.Sessions()
-	r.must(err)
+	assert.NoError(r.t, err)
 	for _, session := range stored {
 		if status, err := p.catalog.RecordingStatus(r.t.Context(), session); status.State != catalog.RecordingSaved {
 			r.t.Errorf("recording %s has no video and was not deleted (%v)", session, err)

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/event/talks"
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // TestUnrecordedTalkReachesNoDisk follows the frames around an unrecorded talk to the ingest node's
@@ -104,7 +105,7 @@ func TestUnstoredPressStopsRecording(t *testing.T) {
 		"no fault": {fault: func(*room) {}, stores: true},
 		"restart":  {fault: restart, stores: true},
 		"restart with a full disk": {fault: func(r *room) {
-			r.must(os.Truncate(filepath.Join(r.venue.data, "unrecorded-talk."+r.stream.UUID), 0))
+			assert.NoError(r.t, os.Truncate(filepath.Join(r.venue.data, "unrecorded-talk."+r.stream.UUID), 0))
 			restart(r)
 		}},
 	} {
@@ -160,7 +161,7 @@ type diskWatcher struct {
 
 func (d *diskWatcher) press(n *node, talk string) {
 	d.presses = append(d.presses, press{talk: talkNamed(talk), at: time.Now()})
-	d.must(n.process.starter.Start(d.t.Context(), &d.stream, talkNamed(talk)))
+	assert.NoError(d.t, n.process.starter.Start(d.t.Context(), &d.stream, talkNamed(talk)))
 }
 
 // watch lets time pass, and fails as soon as a file has a frame of an unrecorded talk.
@@ -170,7 +171,7 @@ func (d *diskWatcher) watch(length time.Duration) {
 		time.Sleep(interval)
 		synctest.Wait()
 		for _, n := range d.room.nodes {
-			d.must(filepath.WalkDir(n.data, func(path string, e fs.DirEntry, err error) error {
+			assert.NoError(d.t, filepath.WalkDir(n.data, func(path string, e fs.DirEntry, err error) error {
 				if err == nil && !e.IsDir() {
 					d.scan(n, path)
 				}
@@ -182,7 +183,7 @@ func (d *diskWatcher) watch(length time.Duration) {
 
 func (d *diskWatcher) scan(n *node, path string) {
 	data, err := os.ReadFile(path)
-	d.must(err)
+	assert.NoError(d.t, err)
 	for _, number := range frameNumbers(data) {
 		var sentAt time.Time
 		d.ledger.update(func() { sentAt = d.ledger.frames[number].sentAt })

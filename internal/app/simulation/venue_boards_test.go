@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
-	"shoal/internal/testkit/node"
 )
 
 // TestSecondBoardReconnectsFirst withdraws two streams while the line is down. Their board is then
@@ -27,9 +27,9 @@ func TestSecondBoardReconnectsFirst(t *testing.T) {
 	v.server.node.Join(ctx, v.board.node, "media")
 	second.node.Join(ctx, v.board.node, "media")
 	status, err := v.server.node.ClusterStatus(ctx)
-	v.must(err)
+	assert.NoError(v.t, err)
 	admin := v.board.node.Root(ctx)
-	v.must(node.Await(ctx, "the server is chosen as the voter", func() error {
+	assert.NoError(v.t, assert.Await(ctx, "the server is chosen as the voter", func() error {
 		return admin.Call(ctx, http.MethodPut, "/api/v1/shoal/cluster/voter", map[string]any{"node": status.Node}, nil)
 	}))
 	v.board.node.AwaitVoter(ctx)
@@ -44,7 +44,7 @@ func TestSecondBoardReconnectsFirst(t *testing.T) {
 	v.board.node.Kill()
 	v.restoreLine()
 
-	v.must(node.Await(ctx, "the server has withdrawn both streams", func() error {
+	assert.NoError(v.t, assert.Await(ctx, "the server has withdrawn both streams", func() error {
 		var got video
 		err := v.server.crew.Call(ctx, http.MethodGet, "/api/v1/videos/"+room.uuid, nil, &got)
 		if err != nil {
@@ -59,5 +59,5 @@ func TestSecondBoardReconnectsFirst(t *testing.T) {
 		return nil
 	}))
 	time.Sleep(3 * guestInterval)
-	v.must(v.ledger.checkHistory())
+	assert.NoError(v.t, v.ledger.checkHistory())
 }

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
 
@@ -101,11 +102,11 @@ func (v *venue) createStream(isRoom bool) *stream {
 	v.ledger.addStream(s)
 	settings := map[string]any{"name": s.name, "channelId": v.channel, "privacy": public, "saveReplay": true}
 	var created struct{ Video video }
-	v.must(v.call(v.board, http.MethodPost, "/api/v1/videos/live", settings, &created))
+	assert.NoError(v.t, v.call(v.board, http.MethodPost, "/api/v1/videos/live", settings, &created))
 	s.uuid = created.Video.UUID
 	v.logf("create %s (%s)", s.name, s.uuid)
 	var endpoint struct{ StreamKey string }
-	v.must(v.call(v.board, http.MethodGet, "/api/v1/videos/live/"+s.uuid, nil, &endpoint))
+	assert.NoError(v.t, v.call(v.board, http.MethodGet, "/api/v1/videos/live/"+s.uuid, nil, &endpoint))
 	s.key = endpoint.StreamKey
 	if isRoom {
 		v.change(v.board, http.MethodPut, s.talksPath(), map[string]any{"revision": 0, "talks": s.program()})

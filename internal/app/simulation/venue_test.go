@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -134,11 +135,11 @@ func (v *venue) open(ctx context.Context) {
 	v.server.crew = v.board.crew.At(v.server.node)
 
 	var me struct{ VideoChannels []struct{ ID int64 } }
-	v.must(v.board.crew.Call(ctx, http.MethodGet, "/api/v1/users/me", nil, &me))
+	assert.NoError(v.t, v.board.crew.Call(ctx, http.MethodGet, "/api/v1/users/me", nil, &me))
 	v.channel = me.VideoChannels[0].ID
 	var err error
 	v.clip, err = encoder.Demo()
-	v.must(err)
+	assert.NoError(v.t, err)
 
 	var observers sync.WaitGroup
 	t.Cleanup(observers.Wait)
@@ -148,14 +149,7 @@ func (v *venue) open(ctx context.Context) {
 
 	v.goLive()
 	v.startTalk(v.board, v.stages[0], recordedTalk)
-	v.must(node.Await(ctx, "the guest receives both streams", func() error { return v.ledger.checkWatched(v.stages[:]) }))
-}
-
-func (v *venue) must(err error) {
-	v.t.Helper()
-	if err != nil {
-		v.t.Fatal(err)
-	}
+	assert.NoError(v.t, assert.Await(ctx, "the guest receives both streams", func() error { return v.ledger.checkWatched(v.stages[:]) }))
 }
 
 func (v *venue) logf(format string, args ...any) {
@@ -254,7 +248,7 @@ func (v *venue) settle() {
 	}
 	ctx, cancel := context.WithTimeout(v.t.Context(), settleTimeout)
 	defer cancel()
-	err := node.Await(ctx, "the server has the right videos", func() error {
+	err := assert.Await(ctx, "the server has the right videos", func() error {
 		time.Sleep(time.Second) // each attempt downloads every replay
 		videos, err := v.server.downloadAll(v.t.Context())
 		return errors.Join(err, v.ledger.checkVideos(videos))

@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/event/talks"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -32,9 +33,8 @@ func script(t *testing.T, db *fsmtest.State) {
 	ctx := t.Context()
 	apply := func(commands ...state.Command) {
 		for _, c := range commands {
-			if _, err := db.Propose(ctx, c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := db.Propose(ctx, c)
+			assert.NoError(t, err)
 		}
 	}
 	apply(catalogtest.User(1, "alice"), catalogtest.Video(1, "live", 1), catalogtest.Video(2, "replay", 1),

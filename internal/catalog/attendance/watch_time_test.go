@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestWatchTime(t *testing.T) { watchTimeScript(t, fsmtest.New(t, register)) }
@@ -23,9 +24,8 @@ func watchTimeScript(t *testing.T, db *fsmtest.State) {
 		catalogtest.SQLCommand{SQL: `INSERT INTO talk_program VALUES (1, 1, '[]');
 			INSERT INTO session VALUES (1, 'a', 1, 1, 2, 0, 0, '', ''), (2, 'b', 1, 2, 0, 1, 0, '', '')`},
 	} {
-		if _, err := db.Propose(ctx, c); err != nil {
-			t.Fatal(err)
-		}
+		_, err := db.Propose(ctx, c)
+		assert.NoError(t, err)
 	}
 	var open []catalog.Session
 	var viewers int

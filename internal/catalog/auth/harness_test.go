@@ -14,6 +14,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -54,24 +55,18 @@ func newAuth(cat Catalog) *Auth {
 func (s *fixture) newUser(name string, role catalog.Role) catalog.User {
 	s.t.Helper()
 	hash, err := s.Hash(s.t.Context(), secret)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	u, err := s.cat.CreateUser(s.t.Context(), catalog.NewUser{
 		Name: name, Email: name + "@example.org", PasswordHash: hash, Role: role, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return u
 }
 
 func (s *fixture) logIn() TokenPair {
 	s.t.Helper()
 	p, err := s.LogIn(s.t.Context(), "ada", secret, home)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return p
 }
 
@@ -79,19 +74,13 @@ func (s *fixture) logIn() TokenPair {
 func (s *fixture) newLive(privacy catalog.Privacy, passwords ...string) *catalog.Video {
 	s.t.Helper()
 	hashes, err := s.HashAll(s.t.Context(), passwords)
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	channels, _, err := s.cat.Channels(s.t.Context(), catalog.ChannelFilter{Account: s.user.Name})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	v, err := s.cat.CreateLive(s.t.Context(), catalog.NewLive{
 		ChannelID: channels[0].ID, Name: "Concert", Privacy: privacy, PasswordHashes: hashes,
 	})
-	if err != nil {
-		s.t.Fatal(err)
-	}
+	assert.NoError(s.t, err)
 	return &v
 }
 

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestLogIn(t *testing.T) {
@@ -86,12 +87,10 @@ func TestTokensExpire(t *testing.T) {
 func TestRefreshRevokesOldPair(t *testing.T) {
 	s := newFixture(t)
 	p := s.logIn()
-	if _, err := s.Check(t.Context(), p.Access); err != nil { // now cached
-		t.Fatal(err)
-	}
-	if _, err := s.Refresh(t.Context(), p.Refresh); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Check(t.Context(), p.Access) // now cached
+	assert.NoError(t, err)
+	_, err = s.Refresh(t.Context(), p.Refresh)
+	assert.NoError(t, err)
 	if _, err := s.Check(t.Context(), p.Access); !errors.Is(err, ErrInvalidToken) {
 		t.Errorf("the old access token: %v", err)
 	}
@@ -122,13 +121,11 @@ func TestLogOut(t *testing.T) {
 func TestBlocked(t *testing.T) {
 	s := newFixture(t)
 	p := s.logIn()
-	if _, err := s.Check(t.Context(), p.Access); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Check(t.Context(), p.Access)
+	assert.NoError(t, err)
 	yes := true
-	if _, err := s.cat.UpdateUser(t.Context(), s.user.ID, catalog.UserChange{Blocked: &yes}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.cat.UpdateUser(t.Context(), s.user.ID, catalog.UserChange{Blocked: &yes})
+	assert.NoError(t, err)
 	if _, err := s.Check(t.Context(), p.Access); err == nil {
 		t.Error("a blocked user's token is valid")
 	}
@@ -176,18 +173,16 @@ func TestCheckIsCached(t *testing.T) {
 	w := s.watch()
 	p := s.logIn()
 	for range 100 {
-		if _, err := s.Check(t.Context(), p.Access); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Check(t.Context(), p.Access)
+		assert.NoError(t, err)
 	}
 	if n := w.reads.Load(); n != 1 {
 		t.Errorf("%d reads for 100 checks", n)
 	}
 	// Any state change may affect the user.
 	mail := "new@example.org"
-	if _, err := s.cat.UpdateUser(t.Context(), s.user.ID, catalog.UserChange{Email: &mail}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.cat.UpdateUser(t.Context(), s.user.ID, catalog.UserChange{Email: &mail})
+	assert.NoError(t, err)
 	if u, err := s.Check(t.Context(), p.Access); err != nil || u.Email != mail {
 		t.Errorf("after a change Check returned %q, %v", u.Email, err)
 	}
@@ -283,9 +278,8 @@ func TestPasswordResetWinsRace(t *testing.T) {
 		s := newFixture(t)
 		token := s.logIn().Access
 		s.Auth.cat = racingCatalog{Catalog: s.cat, meanwhile: sync.OnceFunc(func() {
-			if _, err := s.cat.UpdateUser(t.Context(), s.user.ID, catalog.UserChange{PasswordHash: new("reset")}); err != nil {
-				t.Fatal(err)
-			}
+			_, err := s.cat.UpdateUser(t.Context(), s.user.ID, catalog.UserChange{PasswordHash: new("reset")})
+			assert.NoError(t, err)
 		})}
 		if err := use(s, token); !errors.Is(err, ErrInvalidCredentials) {
 			t.Errorf("%s with a password that is reset meanwhile: got %v", name, err)

@@ -10,15 +10,14 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMediaToken(t *testing.T) {
 	s := newFixture(t)
 	v, w := s.newLive(catalog.Private), s.newLive(catalog.Private)
 	token, expires, err := s.MediaToken(t.Context(), v, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if left := expires.Sub(s.now()); left < 8*time.Hour || left > 8*time.Hour+mediaExpiryStep {
 		t.Errorf("the token is valid for %v", left)
 	}
@@ -39,9 +38,7 @@ func TestMediaToken(t *testing.T) {
 
 	// Flipping any bit invalidates the token.
 	b, err := base64.RawURLEncoding.DecodeString(token)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i := range len(b) * 8 {
 		b[i/8] ^= 1 << (i % 8)
 		check(v, base64.RawURLEncoding.EncodeToString(b), ErrInvalidMediaToken)
@@ -148,28 +145,20 @@ func TestAccessChangeRevokesMediaToken(t *testing.T) {
 	s := newFixture(t)
 	v := s.newLive(catalog.PasswordProtected, "open")
 	token, _, err := s.MediaToken(t.Context(), v, time.Hour)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for name, change := range map[string]func() catalog.VideoChange{
 		"another privacy": func() catalog.VideoChange { p := catalog.Private; return catalog.VideoChange{Privacy: &p} },
 		"another password": func() catalog.VideoChange {
 			p := catalog.PasswordProtected
 			hashes, err := s.HashAll(t.Context(), []string{"sesame"})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			return catalog.VideoChange{Privacy: &p, PasswordHashes: &hashes}
 		},
 	} {
 		before, err := s.cat.Video(t.Context(), v.UUID)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		now, err := s.cat.UpdateVideo(t.Context(), v.UUID, change())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if now.Access == before.Access {
 			t.Errorf("%s: the access counter did not change", name)
 		}
@@ -201,9 +190,7 @@ func TestMediaTokenFromFuture(t *testing.T) {
 	for ahead, want := range map[time.Duration]error{24 * time.Hour: nil, 40 * 24 * time.Hour: ErrMediaTokenExpired} {
 		s.now = func() time.Time { return s.state.Now().Add(ahead) }
 		token, _, err := s.MediaToken(t.Context(), v, maxMediaTTL)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s.now = s.state.Now
 		if err := s.CheckMediaToken(t.Context(), v, token); !errors.Is(err, want) {
 			t.Errorf("token from a clock %v ahead: got %v, want %v", ahead, err, want)
@@ -224,9 +211,7 @@ func TestMediaTokenWithoutSecret(t *testing.T) {
 	s := newFixture(t)
 	v := s.newLive(catalog.Private)
 	token, _, err := s.MediaToken(t.Context(), v, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a := newAuth(noSecret{})
 	a.now = s.now
 	if _, _, err := a.MediaToken(t.Context(), v, 0); !errors.Is(err, context.DeadlineExceeded) {
@@ -260,14 +245,10 @@ func BenchmarkCheckMediaToken(b *testing.B) {
 	a := newAuth(fixedSecret{value: newToken()})
 	v := &catalog.Video{UUID: "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11", Access: 3}
 	token, _, err := a.MediaToken(b.Context(), v, 0)
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := a.CheckMediaToken(b.Context(), v, token); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, a.CheckMediaToken(b.Context(), v, token))
 	}
 }
 
@@ -286,9 +267,7 @@ func TestRehearsalRejectsOtherTokens(t *testing.T) {
 		{"a remote video with its UUID", &catalog.Video{UUID: rehearsal.UUID, Privacy: catalog.RemotePublic}, ErrInvalidMediaToken},
 	} {
 		token, _, err := s.MediaToken(t.Context(), tt.video, 0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if err := s.CheckMediaToken(t.Context(), &rehearsal, token); !errors.Is(err, tt.want) {
 			t.Errorf("token for %s: got %v, want %v", tt.name, err, tt.want)
 		}

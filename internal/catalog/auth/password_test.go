@@ -10,15 +10,15 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestHashAndVerify(t *testing.T) {
 	a := newAuth(nil)
 	a.cost = DefaultConfig().hashCost()
 	hash, err := a.Hash(t.Context(), secret)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if want := "$argon2id$v=19$m=19456,t=2,p=1$"; !strings.HasPrefix(hash, want) {
 		t.Errorf("the hash is %q", hash)
 	}
@@ -52,9 +52,7 @@ func TestHashAndVerify(t *testing.T) {
 		}
 	}
 	hash, err = a.Hash(t.Context(), long)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if right, err := a.Verify(t.Context(), long+"y", hash); right || err != nil {
 		t.Errorf("input beyond the maximum password length is ignored: %v", err)
 	}
@@ -221,8 +219,7 @@ func BenchmarkHash(b *testing.B) {
 	a.cost = defaultCost
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := a.Hash(b.Context(), secret); err != nil {
-			b.Fatal(err)
-		}
+		_, err := a.Hash(b.Context(), secret)
+		assert.NoError(b, err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // empty returns the Auth of a new instance.
@@ -28,16 +29,12 @@ func empty(t *testing.T) (*Auth, *catalog.Catalog) {
 func TestRootPrinted(t *testing.T) {
 	a, cat := empty(t)
 	password, err := a.EnsureRoot(t.Context(), "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !regexp.MustCompile(`^([a-z2-7]{5}-){3}[a-z2-7]{5}$`).MatchString(password) || CheckPassword(password) != nil {
 		t.Errorf("the password is %q", password)
 	}
 	p, err := a.LogIn(t.Context(), "root", password, home)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if u := p.User; u.Role != catalog.Admin || !u.MustChange || u.Quota != catalog.Unlimited {
 		t.Errorf("root is %+v", u)
 	}
@@ -72,9 +69,8 @@ func TestRootGiven(t *testing.T) {
 // TestReset resets a lost password.
 func TestReset(t *testing.T) {
 	a, _ := empty(t)
-	if _, err := a.EnsureRoot(t.Context(), secret); err != nil {
-		t.Fatal(err)
-	}
+	_, err := a.EnsureRoot(t.Context(), secret)
+	assert.NoError(t, err)
 	for _, tc := range []struct {
 		name, user, given string
 		want              error
@@ -85,13 +81,10 @@ func TestReset(t *testing.T) {
 		{"unknown user", "nobody", "", catalog.ErrNotFound},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			if _, err := a.ResetPassword(t.Context(), "root", secret); err != nil {
-				t.Fatal(err)
-			}
+			_, err := a.ResetPassword(t.Context(), "root", secret)
+			assert.NoError(t, err)
 			before, err := a.LogIn(t.Context(), "root", secret, home)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			generated, err := a.ResetPassword(t.Context(), tc.user, tc.given)
 			if !errors.Is(err, tc.want) || (generated != "") != (tc.want == nil && tc.given == "") {
 				t.Fatalf("got %q, %v", generated, err)

@@ -12,6 +12,7 @@ import (
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // tryLogin logs in and returns the required wait, or 0 if the password was checked.
@@ -125,9 +126,8 @@ func TestThrottlePerAddress(t *testing.T) {
 			guesses++
 		}
 		// Successful logins to another account do not reset the count.
-		if _, err := s.tryLogin("ada", secret, home); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.tryLogin("ada", secret, home)
+		assert.NoError(t, err)
 	}
 	if guesses != addressBackoff.freeFailures {
 		t.Errorf("%d guesses at once from an address, want %d", guesses, addressBackoff.freeFailures)

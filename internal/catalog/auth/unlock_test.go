@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestHallBehindOneAddress(t *testing.T) {
@@ -58,9 +59,7 @@ func TestVideoGuessingIsLimited(t *testing.T) {
 	unlock := func(v *catalog.Video, password string, from netip.Addr) error {
 		return s.Unlock(t.Context(), v, password, from)
 	}
-	if err := unlock(v, "sesame", other); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, unlock(v, "sesame", other))
 	before, guesses := s.hashes(), 0
 	for range 24 * 60 {
 		for guesses < 1000 && errors.Is(unlock(v, "guess", home), ErrVideoPassword) {
@@ -81,9 +80,7 @@ func TestAccessKey(t *testing.T) {
 	s := newFixture(t)
 	v, another := s.newLive(catalog.PasswordProtected, "sesame"), s.newLive(catalog.PasswordProtected, "sesame")
 	key, err := s.AccessKey(t.Context(), v)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if err := s.Unlock(t.Context(), another, key, other); !errors.Is(err, ErrVideoPassword) {
 		t.Errorf("another video with the same password: %v", err)
 	}
@@ -96,16 +93,11 @@ func TestAccessKey(t *testing.T) {
 	if err := s.Unlock(t.Context(), v, key, home); err != nil {
 		t.Errorf("from a throttled address: %v", err)
 	}
-	if err := s.Unlock(t.Context(), v, "sesame", other); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Unlock(t.Context(), v, "sesame", other))
 	hashes, err := s.HashAll(t.Context(), []string{"changed"})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := s.cat.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{PasswordHashes: &hashes}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = s.cat.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{PasswordHashes: &hashes})
+	assert.NoError(t, err)
 	for _, revoked := range []string{key, "sesame"} {
 		if err := s.Unlock(t.Context(), v, revoked, other); !errors.Is(err, ErrVideoPassword) {
 			t.Errorf("%q after the password was changed: %v", revoked, err)

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/media/poster"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -22,9 +23,7 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func testImage(t *testing.T, w, h int) *bytes.Reader {
 	t.Helper()
 	var b bytes.Buffer
-	if err := png.Encode(&b, image.NewGray(image.Rect(0, 0, w, h))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&b, image.NewGray(image.Rect(0, 0, w, h))))
 	return bytes.NewReader(b.Bytes())
 }
 
@@ -32,9 +31,7 @@ func testImage(t *testing.T, w, h int) *bytes.Reader {
 func changes(t *testing.T, s *fsmtest.State) (all []string) {
 	t.Helper()
 	list, err := catalog.New(s, s).News(t.Context(), 0, 100)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, n := range list {
 		if n.Gone || n.Since != 0 || n.First != 0 {
 			t.Errorf("changelog entry: %+v", n)
@@ -48,22 +45,17 @@ func TestStore(t *testing.T) {
 	s := fsmtest.New(t, register)
 	f := New(s, s)
 	for _, c := range []catalogtest.SQLCommand{catalogtest.User(1, "alice"), catalogtest.User(2, "bob")} {
-		if _, err := s.Propose(t.Context(), c); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Propose(t.Context(), c)
+		assert.NoError(t, err)
 	}
 	if all, err := f.All(t.Context()); err != nil || len(all) != 0 {
 		t.Errorf("at first: %v, %v", all, err)
 	}
 	avatar, banner := Slot{Account, 1, Avatar}, Slot{Channel, 1, Banner}
 	one, err := f.Put(t.Context(), avatar, testImage(t, 200, 100))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	two, err := f.Put(t.Context(), banner, testImage(t, 200, 100))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	again, err := f.Put(t.Context(), avatar, testImage(t, 20, 20))
 	if err != nil || again.Name == one.Name {
 		t.Errorf("the new image %+v has the same name as %+v; %v", again, one, err)
@@ -91,9 +83,8 @@ func TestStore(t *testing.T) {
 			t.Error(err)
 		}
 	}
-	if _, err := s.Propose(t.Context(), catalogtest.SQLCommand{SQL: `DELETE FROM account WHERE id = 1`}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.Propose(t.Context(), catalogtest.SQLCommand{SQL: `DELETE FROM account WHERE id = 1`})
+	assert.NoError(t, err)
 	if all, err := f.All(t.Context()); err != nil || len(all) != 0 {
 		t.Errorf("images of a deleted account: %v, %v", all, err)
 	}

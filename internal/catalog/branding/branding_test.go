@@ -13,6 +13,7 @@ import (
 	"testing"
 
 	"shoal/internal/media/poster"
+	"shoal/internal/testkit/assert"
 )
 
 func colors(css []byte, property string) (all []color.RGBA) {
@@ -26,9 +27,7 @@ func colors(css []byte, property string) (all []color.RGBA) {
 // The backgrounds come from the UI's stylesheet, so that a change there cannot go unnoticed.
 func TestEveryColorIsReadable(t *testing.T) {
 	base, err := os.ReadFile("../../web/ui/style/base.css")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, n := range neutrals {
 		light, _ := ParseColor(n.light)
 		dark, _ := ParseColor(n.dark)
@@ -72,9 +71,7 @@ func TestNewLogo(t *testing.T) {
 			draw.Draw(img, stroke, image.NewUniform(tt.ink), image.Point{}, draw.Src)
 		}
 		var file bytes.Buffer
-		if err := png.Encode(&file, img); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, png.Encode(&file, img))
 		l, err := NewLogo(&file)
 		if !errors.Is(err, tt.err) {
 			t.Fatalf("%v: error %v, want %v", tt.ink, err, tt.err)

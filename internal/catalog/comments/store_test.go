@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -37,9 +38,7 @@ func start(t testing.TB) *fixture {
 	s := &fixture{New(db, db), catalog.New(db, db), db, map[string]catalog.User{}, ""}
 	for _, name := range []string{"alice", "bob"} {
 		u, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.RegularUser, PasswordHash: "x", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s.users[name] = u
 	}
 	s.video = s.live(t, "alice", catalog.Public).UUID
@@ -49,13 +48,9 @@ func start(t testing.TB) *fixture {
 func (s *fixture) live(t testing.TB, owner string, p catalog.Privacy) catalog.Video {
 	t.Helper()
 	ch, err := s.catalog.Channel(t.Context(), owner+"_channel")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	v, err := s.catalog.CreateLive(t.Context(), catalog.NewLive{ChannelID: ch.ID, Name: "Concert", Privacy: p})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return v
 }
 
@@ -63,9 +58,7 @@ func (s *fixture) live(t testing.TB, owner string, p catalog.Privacy) catalog.Vi
 func (s *fixture) addComment(t testing.TB, author, text string, to int64) Comment {
 	t.Helper()
 	c, err := s.Put(t.Context(), NewComment{Video: s.video, ReplyTo: to, Author: Author{Name: author}, Text: text})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -88,9 +81,7 @@ func (s *fixture) shown(t testing.TB, thread int64, by Viewer) string {
 func (s *fixture) tally(t testing.TB) string {
 	t.Helper()
 	all, err := s.Tallies(t.Context(), s.video)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return fmt.Sprint(all[s.video])
 }
 
@@ -98,9 +89,7 @@ func (s *fixture) tally(t testing.TB) string {
 func (s *fixture) changes(t testing.TB) string {
 	t.Helper()
 	all, err := s.catalog.News(t.Context(), 0, 100)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var lines []string
 	for _, n := range all {
 		if video, id, ok := ParseChangeKey(n.Video); ok && video == s.video {
@@ -123,9 +112,7 @@ func TestThreads(t *testing.T) {
 	answer := s.addComment(t, "alice", "Thank you", first.ID)
 	s.addComment(t, "bob", "Welcome", answer.ID)
 	held, err := s.Put(t.Context(), NewComment{Video: s.video, ReplyTo: first.ID, Author: bea, Text: "Me too", Held: true, URL: "https://far.example/1", Activity: []byte("{}")})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.addComment(t, "alice", "Another thread", 0)
 
 	const seen = "1<0 bob: Bravo; 2<1 alice: Thank you; 3<2 bob: Welcome"
@@ -168,16 +155,14 @@ func TestEditNeedsNewApproval(t *testing.T) {
 	s := start(t)
 	put := func(text, letter, shown, wantChanges string) {
 		t.Helper()
-		if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: text, Held: true, URL: "https://far.example/1", Activity: []byte(letter)}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: text, Held: true, URL: "https://far.example/1", Activity: []byte(letter)})
+		assert.NoError(t, err)
 		checkEqual(t, text, s.shown(t, 1, Viewer{})+" "+s.tally(t)+" "+s.changes(t), shown+" "+wantChanges)
 	}
 	approve := func() {
 		t.Helper()
-		if _, err := s.Approve(t.Context(), 1, ""); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Approve(t.Context(), 1, "")
+		assert.NoError(t, err)
 	}
 	put("Nice!", "1", ErrNotFound.Text, "{0 0 0} ")
 	approve()
@@ -187,9 +172,8 @@ func TestEditNeedsNewApproval(t *testing.T) {
 	approve()
 	put("Buy pills", "5", "1<0 bea@far.example: Buy pills", "{1 0 0} 1 false by alice")
 	put("Buy more", "6", ErrNotFound.Text, "{0 0 0} 1 false by alice")
-	if _, err := s.Delete(t.Context(), 1); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Delete(t.Context(), 1)
+	assert.NoError(t, err)
 	checkEqual(t, "deleted", s.tally(t)+" "+s.changes(t), "{0 0 0} 1 true by alice")
 }
 
@@ -207,15 +191,13 @@ func TestCascadingDelete(t *testing.T) {
 	if err := s.DeleteByAuthor(t.Context(), bea); err != nil {
 		t.Error(err)
 	}
-	if _, err := s.catalog.DeleteUser(t.Context(), s.users["bob"].ID); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.catalog.DeleteUser(t.Context(), s.users["bob"].ID)
+	assert.NoError(t, err)
 	checkEqual(t, "without bob", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: Thank you")
 	checkEqual(t, "counted", s.tally(t), "{1 1 0}")
 	last, _ := s.catalog.LastNews(t.Context())
-	if _, err := s.catalog.DeleteVideo(t.Context(), s.video); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.catalog.DeleteVideo(t.Context(), s.video)
+	assert.NoError(t, err)
 	checkEqual(t, "without the video", s.shown(t, 1, Viewer{Moderates: true})+s.tally(t), ErrNotFound.Text+"{0 0 0}")
 	if now, _ := s.catalog.LastNews(t.Context()); now <= last {
 		t.Errorf("the changelog sequence fell from %d to %d", last, now)
@@ -266,16 +248,14 @@ func (f fill) Apply(tx *state.Tx) (any, error) {
 
 func TestBounds(t *testing.T) {
 	s := start(t)
-	if _, err := s.state.Propose(t.Context(), fill{Video: s.video, Who: "bob", N: maxPerAuthor}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.state.Propose(t.Context(), fill{Video: s.video, Who: "bob", N: maxPerAuthor})
+	assert.NoError(t, err)
 	if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: Author{Name: "bob"}, Text: "More"}); !errors.Is(err, ErrFull) {
 		t.Error(err)
 	}
 	s.addComment(t, "alice", "Others have room", 0)
-	if _, err := s.state.Propose(t.Context(), fill{Video: s.video, Who: "carol", N: remoteCutoffPerVideo - maxPerAuthor}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.state.Propose(t.Context(), fill{Video: s.video, Who: "carol", N: remoteCutoffPerVideo - maxPerAuthor})
+	assert.NoError(t, err)
 	if _, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/1"}); !errors.Is(err, ErrFull) {
 		t.Errorf("remote comment: %v", err)
 	}
@@ -303,17 +283,14 @@ func TestDeletedCommentsFreeQuota(t *testing.T) {
 		{Who: eve.URL, Host: "far.example", N: maxPerHostAndVideo},
 	} {
 		f.Video = s.video
-		if _, err := s.state.Propose(t.Context(), f); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.state.Propose(t.Context(), f)
+		assert.NoError(t, err)
 	}
 	fromBea := NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/1"}
 	if _, err := s.Put(t.Context(), fromBea); !errors.Is(err, ErrFull) {
 		t.Error(err)
 	}
-	if err := s.DeleteByAuthor(t.Context(), eve); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.DeleteByAuthor(t.Context(), eve))
 	if _, err := s.Put(t.Context(), fromBea); err != nil {
 		t.Errorf("remote comment: %v", err)
 	}
@@ -326,17 +303,15 @@ func TestTombstonesExpire(t *testing.T) {
 		s.addComment(t, "alice", fmt.Sprint("No. ", i+1), to)
 	}
 	for _, id := range []int64{1, 3, 4, 5, 7, 8} {
-		if _, err := s.Delete(t.Context(), id); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Delete(t.Context(), id)
+		assert.NoError(t, err)
 	}
 	s.state.Advance(time.Hour)
 	for _, c := range []state.Command{
 		fill{Video: "another", N: maxTombstones, State: Deleted}, catalogtest.SQLCommand{SQL: fmt.Sprintf(`UPDATE counter SET last = %d WHERE series = 'remark'`, commentsPerSweep-2)},
 	} {
-		if _, err := s.state.Propose(t.Context(), c); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.state.Propose(t.Context(), c)
+		assert.NoError(t, err)
 	}
 	s.addComment(t, "alice", "Before", 0)
 	checkEqual(t, "before", s.shown(t, 1, Viewer{}), "1<0 : ; 2<1 alice: No. 2; 3<2 : ; 4<3 : ; 5<4 : ; 6<5 alice: No. 6")
@@ -356,9 +331,8 @@ func TestRemoteCommentLimit(t *testing.T) {
 		_, err := s.Put(t.Context(), NewComment{Video: s.video, Author: bea, Text: "More", URL: "https://far.example/" + n})
 		return err
 	}
-	if _, err := s.state.Propose(t.Context(), fill{Video: "another", N: maxRemoteComments - 1, Host: "many.example", State: Held}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.state.Propose(t.Context(), fill{Video: "another", N: maxRemoteComments - 1, Host: "many.example", State: Held})
+	assert.NoError(t, err)
 	if err := put("1"); err != nil {
 		t.Error(err)
 	}

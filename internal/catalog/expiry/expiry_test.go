@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/sys/clock"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -45,9 +46,8 @@ func TestCorpus(t *testing.T) {
 func TestExpire(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, ctx := fsmtest.New(t, register), t.Context()
-		if _, err := s.Propose(ctx, rows); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Propose(ctx, rows)
+		assert.NoError(t, err)
 		ages := clock.OpenAges(filepath.Join(t.TempDir(), "ages"), new(clock.Clock), time.Time{})
 		j := &Job{Proposer: s, Reader: s, IsLeader: func() bool { return true }, Ages: ages}
 		for _, tt := range []struct {
@@ -55,9 +55,7 @@ func TestExpire(t *testing.T) {
 			want  string // notices, requests and log entries
 		}{{0, "221"}, {89 * day, "221"}, {2 * day, "011"}, {5 * 365 * day, "010"}} {
 			time.Sleep(tt.after)
-			if err := j.expire(ctx); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, j.expire(ctx))
 			var got string
 			err := s.Read(ctx, func(q state.Querier) error {
 				return q.QueryRowContext(ctx, `SELECT (SELECT count(*) FROM notice) || (SELECT count(*) FROM moderation_request)

@@ -12,6 +12,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/testkit/assert"
 )
 
 const owner, leaver, deleted = 1, 2, 99
@@ -22,9 +23,8 @@ func newRegistry(t *testing.T, action grants.Action, revoke func(grants.Grant) e
 	db := fsmtest.New(t, catalog.Register)
 	c := catalog.New(db, db)
 	for _, name := range []string{"owner", "leaver"} {
-		if _, err := c.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.Admin}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.Admin})
+		assert.NoError(t, err)
 	}
 	all := []grants.Grant{
 		{Label: "own", Author: leaver},

@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/sys/effect/precondition"
+	"shoal/internal/testkit/assert"
 )
 
 // The board has learned of a block after the request began. A guard that it read now would match.
@@ -33,17 +34,17 @@ func TestStreamIsMovedAwayFromCrew(t *testing.T) {
 	}))
 	ctx := t.Context()
 	member, err := v.majority.CreateUser(ctx, catalog.NewUser{Name: "bob", PasswordHash: "hash", Role: catalog.RegularUser})
-	v.must(err)
+	assert.NoError(v.t, err)
 	invitation, err := v.majority.InviteCrew(ctx, v.stream.Channel.ID, member.ID)
-	v.must(err)
-	v.must(v.majority.AcceptCrew(ctx, invitation.ID))
+	assert.NoError(v.t, err)
+	assert.NoError(v.t, v.majority.AcceptCrew(ctx, invitation.ID))
 	other, err := v.majority.CreateChannel(ctx, catalog.NewChannel{AccountID: v.stream.Channel.Account.ID, Name: "other"})
-	v.must(err)
+	assert.NoError(v.t, err)
 
-	v.must(v.local().Set(auth.WithUser(ctx, member.ID), v.stream.LiveID(), "restream", 1, false))
+	assert.NoError(v.t, v.local().Set(auth.WithUser(ctx, member.ID), v.stream.LiveID(), "restream", 1, false))
 	v.set(v.local(), "pull", 1)
 	_, err = v.majority.UpdateVideo(ctx, v.stream.UUID, catalog.VideoChange{ChannelID: &other.ID})
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.reconnect()
 	v.wantSettings("committed", v.remote(), "pull=1")
 }

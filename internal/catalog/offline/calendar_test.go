@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/sys/recurrence"
+	"shoal/internal/testkit/assert"
 )
 
 // The board ends a broadcast and skips another, while the cluster extends the first and skips a third.
@@ -26,11 +27,11 @@ func TestCalendarConflict(t *testing.T) {
 	v := newEvent(t, true)
 	v.set(v.remote(), CalendarSetting, calendar{TimeZone: "UTC"})
 	entries, err := v.local().List(t.Context(), CalendarSetting)
-	v.must(err)
+	assert.NoError(v.t, err)
 	replace := func(c calendar) error {
 		return v.local().Replace(v.asUser(), v.stream.LiveID(), CalendarSetting, entries[0].JSON, c)
 	}
-	v.must(replace(calendar{Overrides: board, TimeZone: "UTC"}))
+	assert.NoError(v.t, replace(calendar{Overrides: board, TimeZone: "UTC"}))
 	if err := replace(calendar{}); !errors.Is(err, streamconfig.ErrConflict) {
 		t.Errorf("a change that overlooks a queued one: got %v, want a conflict", err)
 	}
@@ -38,7 +39,7 @@ func TestCalendarConflict(t *testing.T) {
 	v.reconnect()
 
 	got, err := streamconfig.Get[calendar](t.Context(), v.remote(), v.stream.LiveID(), CalendarSetting)
-	v.must(err)
+	assert.NoError(v.t, err)
 	want := &calendar{Overrides: board, TimeZone: "Europe/London"}
 	want.Skipped = []recurrence.Period{on(3), on(1), on(2)}
 	if !reflect.DeepEqual(got, want) {
@@ -63,7 +64,7 @@ func TestCalendarKeepsFailedEnd(t *testing.T) {
 	v := newEvent(t, true)
 	calendar := new(releaseRecorder)
 	v.Calendar = calendar
-	v.must(v.EndFailed(t.Context(), &v.stream, v.user.ID))
+	assert.NoError(v.t, v.EndFailed(t.Context(), &v.stream, v.user.ID))
 	if calendar.released {
 		t.Error("a failed End stream has pressed Go live")
 	}

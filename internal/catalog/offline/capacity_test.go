@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 // fillDisk keeps the journal from growing, and the snapshot from being written.
@@ -28,7 +29,7 @@ func (v *venue) editUntilFull() (refusal error) {
 		if errors.Is(refusal, ErrFull) {
 			size /= 8
 		} else {
-			v.must(refusal)
+			assert.NoError(v.t, refusal)
 		}
 	}
 	return refusal
@@ -57,7 +58,7 @@ func TestWithdrawalsNeedNoRoom(t *testing.T) {
 
 			withdraw := func() {
 				v.edit(v.Catalog, secret, catalog.VideoChange{Privacy: new(catalog.Private)})
-				v.must(v.local().Delete(v.asUser(), v.stream.LiveID(), "pull"))
+				assert.NoError(v.t, v.local().Delete(v.asUser(), v.stream.LiveID(), "pull"))
 				v.set(v.local(), streamconfig.BreakSetting, map[string]string{"session": third})
 			}
 			v.delete(v.Catalog, mistake)
@@ -88,7 +89,7 @@ func TestWithdrawalsNeedNoRoom(t *testing.T) {
 func TestUnsavedWithdrawalAppliesAndFails(t *testing.T) {
 	v := newEvent(t, true)
 	journal := v.files.journal.path
-	v.must(os.Mkdir(journal, 0o700))
+	assert.NoError(v.t, os.Mkdir(journal, 0o700))
 	if err := v.setPrivacy(v.Catalog, catalog.Private); !errors.Is(err, state.ErrUnknownOutcome) {
 		t.Errorf("got %v, want ErrUnknownOutcome", err)
 	}
@@ -98,8 +99,8 @@ func TestUnsavedWithdrawalAppliesAndFails(t *testing.T) {
 		}
 	}
 	wantPrivate("unsaved")
-	v.must(os.Remove(journal))
-	v.must(v.setPrivacy(v.Catalog, catalog.Private))
+	assert.NoError(v.t, os.Remove(journal))
+	assert.NoError(v.t, v.setPrivacy(v.Catalog, catalog.Private))
 	v.restart()
 	wantPrivate("repeated")
 }
@@ -122,10 +123,8 @@ func TestRefusalsNeverRewindThePreview(t *testing.T) {
 	v := newCountedEvent(t)
 	before := countedApplies.Load()
 	_, err := v.queue.Propose(t.Context(), counted{})
-	v.must(err)
-	if err := v.setPrivacy(v.Catalog, catalog.Private); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(v.t, err)
+	assert.NoError(t, v.setPrivacy(v.Catalog, catalog.Private))
 	if err := v.setPrivacy(v.Catalog, catalog.Public); !errors.Is(err, state.ErrNoQuorum) {
 		t.Errorf("a wider audience: %v", err)
 	}
@@ -197,9 +196,9 @@ func TestStagingCorpus(t *testing.T) {
 		b := v.pending.Load().Batch
 		b.Preview = false
 		_, err := db.Propose(t.Context(), &stageEntries{Queue: b.Queue, Commands: b.Commands[:2]})
-		v.must(err)
+		assert.NoError(v.t, err)
 		b.Commands = b.Commands[2:]
 		_, err = db.Propose(t.Context(), &stagedBatch{batch: b})
-		v.must(err)
+		assert.NoError(v.t, err)
 	}})
 }

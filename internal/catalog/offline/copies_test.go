@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // addHall connects a second board.
@@ -47,7 +48,7 @@ func TestSecondBoardCommitsBeforeSendingMedia(t *testing.T) {
 	}
 	hall.quorum = true
 	_, err = open(t.Context(), "server", "replica")
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.wantMedia("the second board has connected", v.majority, "public 10, deleted", first, second)
 	hall.reconnect()
 
@@ -60,9 +61,9 @@ func TestSecondBoardCommitsBeforeSendingMedia(t *testing.T) {
 func TestStaleCopyChangesNothing(t *testing.T) {
 	v := newEvent(t, true)
 	hall := v.addHall()
-	v.must(v.setPrivacy(v.Catalog, catalog.Private))
+	assert.NoError(v.t, v.setPrivacy(v.Catalog, catalog.Private))
 	v.reconnect()
-	v.must(v.setPrivacy(v.majority, catalog.Public))
+	assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Public))
 	if !hall.Pending() {
 		t.Fatal("the second board has no copy")
 	}
@@ -78,7 +79,7 @@ func TestCopyFollowsCorrectedClock(t *testing.T) {
 	v := newEvent(t, true)
 	session := v.beginOn(v.Catalog)
 	before, err := v.Session(t.Context(), session)
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.queue.sendCopies(t.Context())
 	v.db.Advance(24 * time.Hour)
 	hall := v.addHall()
@@ -86,7 +87,7 @@ func TestCopyFollowsCorrectedClock(t *testing.T) {
 	v.db.Advance(48 * time.Hour)
 	hall.reconnect()
 	after, err := v.majority.Session(t.Context(), session)
-	v.must(err)
+	assert.NoError(v.t, err)
 	moved := after.Start.Sub(before.Start)
 	if moved.Round(time.Hour) != 72*time.Hour {
 		t.Errorf("the start has moved by %v, want 72 h", moved)

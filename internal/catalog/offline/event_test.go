@@ -21,6 +21,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/sys/effect"
+	"shoal/internal/testkit/assert"
 )
 
 // registerEvent adds what the commands of an event need. The table claim stands for cluster/session,
@@ -50,7 +51,7 @@ func (v *venue) beginOn(c *catalog.Catalog) (session string) {
 	v.t.Helper()
 	v.db.Advance(time.Minute)
 	s, err := c.BeginSession(v.t.Context(), catalog.NewSession{Video: v.stream.UUID, At: v.db.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-	v.must(err)
+	assert.NoError(v.t, err)
 	return s.UUID
 }
 
@@ -62,7 +63,7 @@ func (v *venue) rollOver(session, name string) (replay, next string) {
 	created, err := v.RollOver(v.t.Context(), catalog.Rollover{
 		Session: session, Next: next, Segment: 300, At: v.db.Now(), ReplayName: name, Recording: catalog.Recording{Duration: 10 * time.Minute, Bytes: 10},
 	})
-	v.must(err)
+	assert.NoError(v.t, err)
 	return created.UUID, next
 }
 
@@ -73,7 +74,7 @@ func (v *venue) finish(session, name string) (replay string) {
 	created, err := v.EndSession(v.t.Context(), catalog.EndSession{
 		UUID: session, At: v.db.Now(), ReplayName: name, Recording: &catalog.Recording{Duration: 10 * time.Minute, Bytes: 10},
 	})
-	v.must(err)
+	assert.NoError(v.t, err)
 	return created.UUID
 }
 
@@ -86,24 +87,24 @@ func (v *venue) giveUp(session string, length time.Duration) {
 		end.Recording = &catalog.Recording{Duration: length, Bytes: 1}
 	}
 	_, err := v.majority.EndSession(v.t.Context(), end)
-	v.must(err)
+	assert.NoError(v.t, err)
 }
 
 func (v *venue) claim(node string) {
 	_, err := v.db.Propose(v.t.Context(), catalogtest.SQLCommand{SQL: fmt.Sprintf(`INSERT OR REPLACE INTO claim VALUES ('%s', 2, '%s')`, v.stream.UUID, node)})
-	v.must(err)
+	assert.NoError(v.t, err)
 }
 
 func (v *venue) edit(in *catalog.Catalog, video string, change catalog.VideoChange) {
 	v.t.Helper()
 	_, err := in.UpdateVideo(v.asUser(), video, change)
-	v.must(err)
+	assert.NoError(v.t, err)
 }
 
 func (v *venue) delete(in *catalog.Catalog, video string) {
 	v.t.Helper()
 	_, err := in.DeleteVideo(v.asUser(), video)
-	v.must(err)
+	assert.NoError(v.t, err)
 }
 
 var privacyNames = map[catalog.Privacy]string{
@@ -116,13 +117,13 @@ func (v *venue) describeMedia(in *catalog.Catalog, sessions ...string) string {
 	var all []string
 	for _, session := range sessions {
 		status, err := in.RecordingStatus(v.t.Context(), session)
-		v.must(err)
+		assert.NoError(v.t, err)
 		text := map[catalog.RecordingState]string{
 			catalog.RecordingUnknown: "unknown", catalog.RecordingOpen: "open", catalog.RecordingAwaited: "awaited", catalog.RecordingDiscarded: "deleted",
 		}[status.State]
 		if status.State == catalog.RecordingSaved {
 			replay, err := in.VideoOfRecording(v.t.Context(), session)
-			v.must(err)
+			assert.NoError(v.t, err)
 			text = fmt.Sprint(privacyNames[replay.Privacy], " ", replay.Duration.Minutes())
 		}
 		all = append(all, text)
@@ -150,7 +151,7 @@ func (v *venue) runDay() (sessions []string) {
 	first := v.beginOn(v.majority)
 	kept, second := v.rollOver(first, "First")
 	v.edit(v.Catalog, kept, catalog.VideoChange{Privacy: new(catalog.Unlisted)})
-	v.must(v.PutCaption(v.t.Context(), kept, "en", []byte("WEBVTT")))
+	assert.NoError(v.t, v.PutCaption(v.t.Context(), kept, "en", []byte("WEBVTT")))
 	mistake, third := v.rollOver(second, "Mistake")
 	v.delete(v.Catalog, mistake)
 	v.restart()
@@ -167,9 +168,9 @@ func TestEventCorpus(t *testing.T) {
 	fsmtest.CorpusOf(t, "testdata/event", *update, registerEvent, own, fsmtest.Script{Name: "offline-2", Run: func(t *testing.T, db *fsmtest.State) {
 		v := newEventOn(t, db, true)
 		sessions := v.runDay()
-		v.must(v.setPrivacy(v.Catalog, catalog.Internal))
+		assert.NoError(v.t, v.setPrivacy(v.Catalog, catalog.Internal))
 		v.giveUp(sessions[0], time.Minute)
-		v.must(v.setPrivacy(v.majority, catalog.Unlisted))
+		assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Unlisted))
 		v.reconnect()
 	}})
 }
@@ -184,19 +185,19 @@ func TestDayWithoutServer(t *testing.T) {
 		"gives up":               {func(v *venue, s string) { v.giveUp(s, time.Minute) }, "unlisted 10, deleted, public 10, open"},
 		"gives up without media": {func(v *venue, s string) { v.giveUp(s, 0) }, "unlisted 10, deleted, public 10, open"},
 		"restricts the stream": {
-			func(v *venue, _ string) { v.must(v.setPrivacy(v.majority, catalog.Internal)) },
+			func(v *venue, _ string) { assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Internal)) },
 			"internal 10, deleted, internal 10, open",
 		},
 		"restricts the first part": {func(v *venue, s string) {
 			v.giveUp(s, time.Minute)
 			replay, err := v.majority.VideoOfRecording(v.t.Context(), s)
-			v.must(err)
+			assert.NoError(v.t, err)
 			v.edit(v.majority, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
 		}, "private 10, deleted, public 10, open"},
 		"deletes the first part": {func(v *venue, s string) {
 			v.giveUp(s, time.Minute)
 			replay, err := v.majority.VideoOfRecording(v.t.Context(), s)
-			v.must(err)
+			assert.NoError(v.t, err)
 			v.delete(v.majority, replay.UUID)
 		}, "deleted, deleted, public 10, open"},
 		"deletes the stream": {func(v *venue, s string) {
@@ -206,7 +207,7 @@ func TestDayWithoutServer(t *testing.T) {
 		"turns replays off": {func(v *venue, s string) {
 			v.giveUp(s, time.Minute)
 			_, err := v.majority.UpdateLive(v.t.Context(), v.stream.UUID, catalog.LiveChange{SaveReplay: new(false)})
-			v.must(err)
+			assert.NoError(v.t, err)
 		}, "unlisted 10, deleted, private 10, awaited"},
 		"has an encoder of its own": {func(v *venue, _ string) { v.claim("server") }, "open, deleted, unknown, unknown"},
 	} {
@@ -229,7 +230,7 @@ func TestDayWithoutServer(t *testing.T) {
 			}
 			if strings.HasPrefix(c.want, "open") { // the board's recordings will be merged into this one
 				_, err := v.majority.EndSession(t.Context(), catalog.EndSession{UUID: sessions[0], At: v.db.Now(), Recording: &catalog.Recording{Duration: time.Minute}})
-				v.must(err)
+				assert.NoError(v.t, err)
 				v.wantMedia("ended by the server", v.majority, "private 1", sessions[0])
 			}
 		})
@@ -244,7 +245,7 @@ func TestRestrictionPastCut(t *testing.T) {
 	v.finish(second, "Second")
 	v.giveUp(first, 11*time.Minute)
 	replay, err := v.majority.VideoOfRecording(t.Context(), first)
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.edit(v.majority, replay.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
 	v.reconnectWith("private 10", second)
 }
@@ -284,7 +285,7 @@ func TestEntriesArePreviewedOnce(t *testing.T) {
 	v := newCountedEvent(t)
 	before := countedApplies.Load()
 	_, err := v.queue.Propose(t.Context(), counted{})
-	v.must(err)
+	assert.NoError(v.t, err)
 	first := v.beginOn(v.Catalog)
 	v.queue.setRunning([]string{first})
 	_, second := v.rollOver(first, "First")
@@ -316,7 +317,7 @@ func TestReadersNeverRewindThePreview(t *testing.T) {
 	before := countedApplies.Load()
 	for range entries {
 		_, err := v.queue.Propose(t.Context(), counted{})
-		v.must(err)
+		assert.NoError(v.t, err)
 	}
 	if n := countedApplies.Load() - before; n != entries {
 		t.Errorf("%d entries were applied %d times", entries, n)
@@ -327,10 +328,10 @@ func TestOneBadEntryLosesNoOther(t *testing.T) {
 	v := newCountedEvent(t)
 	session := v.beginOn(v.Catalog)
 	_, err := v.queue.Propose(t.Context(), counted{Clash: true})
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.delete(v.Catalog, v.finish(session, "Mistake"))
 	_, err = v.db.Propose(t.Context(), counted{Clash: true})
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.reconnect()
 	v.wantMedia("committed", v.majority, "deleted", session)
 }
@@ -352,7 +353,7 @@ func TestNarrowerAudienceWins(t *testing.T) {
 			session := v.beginOn(v.Catalog)
 			v.finish(session, "Talk")
 			v.edit(v.majority, v.stream.UUID, catalog.VideoChange{Privacy: &c.server, PasswordHashes: &[]string{"server"}})
-			v.must(v.updateUser(catalog.UserChange{PasswordHash: new("new")}))
+			assert.NoError(v.t, v.updateUser(catalog.UserChange{PasswordHash: new("new")}))
 			v.reconnectWith(privacyNames[c.want]+" 10", session)
 			if got, err := v.majority.Video(t.Context(), v.stream.UUID); got.Privacy != c.want {
 				t.Errorf("the stream's privacy is %v (%v), want %v", got.Privacy, err, c.want)
@@ -363,12 +364,12 @@ func TestNarrowerAudienceWins(t *testing.T) {
 
 func TestPrivateBroadcastStaysPrivate(t *testing.T) {
 	v := newEvent(t, true)
-	v.must(v.setPrivacy(v.majority, catalog.Private))
+	assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Private))
 	ended := v.beginOn(v.Catalog)
 	v.finish(ended, "Sound check")
 	running := v.beginOn(v.Catalog)
 	v.queue.setRunning([]string{running})
-	v.must(v.setPrivacy(v.majority, catalog.Public))
+	assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Public))
 	v.reconnectWith("private 10, awaited", ended, running)
 	replay, err := v.majority.RecoverRecording(t.Context(), catalog.FoundRecording{Recording: catalog.Recording{Session: running, Duration: time.Minute}})
 	if err != nil || replay.Privacy != catalog.Private {
@@ -380,15 +381,15 @@ func TestPrivateBroadcastStaysPrivate(t *testing.T) {
 func TestPrivateBroadcastCannotBeRewound(t *testing.T) {
 	for _, permanent := range []bool{false, true} {
 		v := newEvent(t, permanent)
-		v.must(v.setPrivacy(v.majority, catalog.Private))
+		assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Private))
 		_, err := v.majority.UpdateLive(t.Context(), v.stream.UUID, catalog.LiveChange{ReplayPrivacy: new(catalog.Private)})
-		v.must(err)
+		assert.NoError(v.t, err)
 		running := v.beginOn(v.Catalog)
 		v.queue.setRunning([]string{running})
-		v.must(v.setPrivacy(v.majority, catalog.Public))
+		assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Public))
 		v.reconnect()
 		stream, err := v.majority.Video(t.Context(), v.stream.UUID)
-		v.must(err)
+		assert.NoError(v.t, err)
 		if v.describeMedia(v.majority, running) == "open" && stream.Privacy != catalog.Private {
 			t.Errorf("permanent %v: the private session is running in a public stream", permanent)
 		}
@@ -401,7 +402,7 @@ func TestFirstPartOfOneTimeStream(t *testing.T) {
 		server func(*venue)
 		want   string
 	}{
-		"restricted": {func(v *venue) { v.must(v.setPrivacy(v.majority, catalog.Private)) }, "private 10, unknown, deleted"},
+		"restricted": {func(v *venue) { assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Private)) }, "private 10, unknown, deleted"},
 		"deleted":    {func(v *venue) { v.delete(v.majority, v.stream.UUID) }, "deleted, unknown, deleted"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -426,7 +427,7 @@ func TestPublishingWithoutServer(t *testing.T) {
 		v.edit(v.Catalog, replay, catalog.VideoChange{Privacy: new(catalog.Private)})
 		v.edit(v.Catalog, replay, catalog.VideoChange{Privacy: new(catalog.Public)})
 		if restricted {
-			v.must(v.setPrivacy(v.majority, catalog.Private))
+			assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Private))
 		}
 		v.reconnectWith(want, session)
 	}
@@ -439,7 +440,7 @@ func TestContinueAfterEnd(t *testing.T) {
 		first := v.beginOn(v.majority)
 		v.finish(first, "")
 		_, err := v.Reopen(v.asUser(), v.stream.UUID)
-		v.must(err)
+		assert.NoError(v.t, err)
 		second := v.beginOn(v.Catalog)
 		v.finish(second, "")
 		if givesUp {
@@ -457,7 +458,7 @@ func TestDatesFollowCorrectedClock(t *testing.T) {
 	v := newEvent(t, true)
 	session := v.beginOn(v.Catalog)
 	before, err := v.Session(t.Context(), session)
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.db.Advance(72 * time.Hour)
 	v.reconnect()
 	after, err := v.majority.Session(t.Context(), session)
@@ -490,10 +491,10 @@ func TestMediaWaitsForQueue(t *testing.T) {
 	var served []string
 	serve := v.queue.Gated(func(node string, c net.Conn) {
 		stream, err := v.majority.Video(context.Background(), v.stream.UUID)
-		v.must(err)
+		assert.NoError(v.t, err)
 		served = append(served, node+" "+privacyNames[stream.Privacy])
 		if len(served) == 1 {
-			v.must(v.setPrivacy(v.Catalog, catalog.Private))
+			assert.NoError(v.t, v.setPrivacy(v.Catalog, catalog.Private))
 			if _, err := c.Write(nil); !errors.Is(err, io.ErrClosedPipe) {
 				t.Errorf("a restriction has left the connection open: %v", err)
 			}
@@ -501,7 +502,7 @@ func TestMediaWaitsForQueue(t *testing.T) {
 	})
 	request := func(node string) {
 		c, _ := net.Pipe()
-		v.must(c.SetDeadline(time.Now()))
+		assert.NoError(v.t, c.SetDeadline(time.Now()))
 		serve(node, c)
 	}
 	request("server")

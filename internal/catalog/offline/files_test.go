@@ -8,6 +8,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestJournalSurvivesPowerCuts(t *testing.T) {
@@ -40,9 +41,9 @@ func TestJournalSurvivesPowerCuts(t *testing.T) {
 			}
 			path := v.files.journal.path
 			journal, err := os.ReadFile(path)
-			v.must(err)
+			assert.NoError(v.t, err)
 			c.damage(v, journal)
-			v.must(os.WriteFile(path, journal, 0o600))
+			assert.NoError(v.t, os.WriteFile(path, journal, 0o600))
 			v.restart()
 			v.set(v.local(), "d", 1)
 			v.restart()
@@ -61,7 +62,7 @@ func TestCloseLeavesEverythingInTheSnapshot(t *testing.T) {
 	v := newVenue(t)
 	v.set(v.local(), "pull", 1)
 	v.Close()
-	v.must(os.Remove(v.files.journal.path))
+	assert.NoError(v.t, os.Remove(v.files.journal.path))
 	v.restart()
 	v.wantSettings("restarted", v.local(), "pull=1")
 }
@@ -74,7 +75,7 @@ func TestSnapshotIsCompleteBeforeMigration(t *testing.T) {
 	versions.Commands = state.CommandSet050
 	v := newVenueOn(t, fsmtest.NewAt(t, registerEvent, versions))
 	v.set(v.local(), "pull", 1)
-	v.must(os.Remove(v.files.journal.path))
+	assert.NoError(v.t, os.Remove(v.files.journal.path))
 	v.restart()
 	v.wantSettings("restarted", v.local(), "pull=1")
 }
@@ -82,7 +83,7 @@ func TestSnapshotIsCompleteBeforeMigration(t *testing.T) {
 // A board that has joined a restored server starts without any state.
 func TestQueueWaitsForStateToCatchUp(t *testing.T) {
 	v := newEvent(t, true)
-	v.must(v.setPrivacy(v.Catalog, catalog.Private))
+	assert.NoError(v.t, v.setPrivacy(v.Catalog, catalog.Private))
 	caughtUp := v.db
 	v.db = fsmtest.NewAt(t, registerEvent, state.Versions{Commands: 1, Schemas: map[string]int{"catalog": 1}})
 	v.quorum = true

@@ -16,6 +16,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 // venue is a Store that starts without quorum. Changes through majority are those that the node
@@ -45,12 +46,12 @@ func newVenueOn(t *testing.T, db *fsmtest.State) *venue {
 	v.user, err = v.majority.CreateUser(t.Context(), catalog.NewUser{
 		Name: "ada", PasswordHash: "old", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
 	})
-	v.must(err)
+	assert.NoError(v.t, err)
 	channel, err := v.majority.Channel(t.Context(), "ada_channel")
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.stream, err = v.majority.CreateLive(t.Context(), catalog.NewLive{ChannelID: channel.ID, Name: "Concert", Privacy: catalog.Unlisted, Permanent: true})
-	v.must(err)
-	v.must(v.majority.UpdateEvent(t.Context(), v.stream.UUID, catalog.EventChange{Rehearsal: new(true)}))
+	assert.NoError(v.t, err)
+	assert.NoError(v.t, v.majority.UpdateEvent(t.Context(), v.stream.UUID, catalog.EventChange{Rehearsal: new(true)}))
 	v.restart()
 	return v
 }
@@ -65,13 +66,6 @@ func (v *venue) Propose(ctx context.Context, c state.Command) (any, error) {
 		}
 	}
 	return v.db.Propose(ctx, c)
-}
-
-func (v *venue) must(err error) {
-	v.t.Helper()
-	if err != nil {
-		v.t.Fatal(err)
-	}
 }
 
 func (v *venue) restart() {
@@ -92,7 +86,7 @@ func (v *venue) restart() {
 func (v *venue) reconnect() {
 	v.t.Helper()
 	v.quorum = true
-	v.must(v.Commit(v.t.Context(), func(string) bool { return false }))
+	assert.NoError(v.t, v.Commit(v.t.Context(), func(string) bool { return false }))
 	if _, err := os.Stat(v.file); v.Pending() || err == nil {
 		v.t.Error("changes are still pending after Commit")
 	}
@@ -108,7 +102,7 @@ func (v *venue) begin() (session string) {
 	s, err := v.majority.BeginSession(v.t.Context(), catalog.NewSession{
 		UUID: uuid.NewString(), Video: v.stream.UUID, At: v.db.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited,
 	})
-	v.must(err)
+	assert.NoError(v.t, err)
 	return s.UUID
 }
 
@@ -170,13 +164,13 @@ func TestMajorityWins(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newVenue(t)
-			v.must(v.Issue(t.Context(), v.token("a")))
-			v.must(v.SetReleased(t.Context(), &v.stream, v.user.ID, true))
+			assert.NoError(v.t, v.Issue(t.Context(), v.token("a")))
+			assert.NoError(v.t, v.SetReleased(t.Context(), &v.stream, v.user.ID, true))
 			v.restart()
 			v.wantLogin("without quorum", v, "a", true)
 			v.wantReleased("without quorum", v, true)
 
-			v.must(c.change(v))
+			assert.NoError(v.t, c.change(v))
 			v.wantLogin("caught up", v, "a", c.login)
 			v.wantReleased("caught up", v, c.released)
 			v.reconnect()
@@ -188,11 +182,11 @@ func TestMajorityWins(t *testing.T) {
 
 func TestLogout(t *testing.T) {
 	v := newVenue(t)
-	v.must(v.majority.Issue(t.Context(), v.token("committed")))
-	v.must(v.Issue(t.Context(), v.token("local")))
+	assert.NoError(v.t, v.majority.Issue(t.Context(), v.token("committed")))
+	assert.NoError(v.t, v.Issue(t.Context(), v.token("local")))
 	for _, hash := range []string{"committed", "local"} {
 		index := v.Index()
-		v.must(v.Revoke(t.Context(), hash))
+		assert.NoError(v.t, v.Revoke(t.Context(), hash))
 		if v.Index() <= index {
 			t.Error("the logout did not invalidate caches")
 		}
@@ -206,7 +200,7 @@ func TestLogout(t *testing.T) {
 func TestLoginLimit(t *testing.T) {
 	v := newVenue(t)
 	for i := range maxLogins + 1 {
-		v.must(v.Issue(t.Context(), v.token(fmt.Sprint(i))))
+		assert.NoError(v.t, v.Issue(t.Context(), v.token(fmt.Sprint(i))))
 	}
 	v.wantLogin("oldest", v, "0", false)
 	v.wantLogin("next", v, "1", true)
@@ -215,13 +209,13 @@ func TestLoginLimit(t *testing.T) {
 func TestGoLiveAfterUncommittedEnd(t *testing.T) {
 	v := newVenue(t)
 	session := v.begin()
-	v.must(v.BroadcastEnded(t.Context(), v.stream.UUID, session))
+	assert.NoError(v.t, v.BroadcastEnded(t.Context(), v.stream.UUID, session))
 	v.wantReleased("ended", v, false)
-	v.must(v.SetReleased(t.Context(), &v.stream, v.user.ID, true))
+	assert.NoError(v.t, v.SetReleased(t.Context(), &v.stream, v.user.ID, true))
 
 	v.quorum = true
-	v.must(v.Commit(t.Context(), func(string) bool { return true }))
-	v.must(v.end(session))
+	assert.NoError(v.t, v.Commit(t.Context(), func(string) bool { return true }))
+	assert.NoError(v.t, v.end(session))
 	v.wantReleased("end committed", v, true)
 	v.reconnect()
 	v.wantReleased("committed", v.majority, true)
@@ -229,14 +223,14 @@ func TestGoLiveAfterUncommittedEnd(t *testing.T) {
 
 func TestUnattendedStreamStaysReleased(t *testing.T) {
 	v := newVenue(t)
-	v.must(streamconfig.New(v.db, v.db).Set(t.Context(), v.stream.LiveID(), "capture", struct{}{}, true))
-	v.must(v.BroadcastEnded(t.Context(), v.stream.UUID, v.begin()))
+	assert.NoError(v.t, streamconfig.New(v.db, v.db).Set(t.Context(), v.stream.LiveID(), "capture", struct{}{}, true))
+	assert.NoError(v.t, v.BroadcastEnded(t.Context(), v.stream.UUID, v.begin()))
 	v.wantReleased("ended", v, true)
 }
 
 func TestRehearsalLeavesOtherBroadcastOnAir(t *testing.T) {
 	v := newVenue(t)
-	v.must(v.SetReleased(t.Context(), &v.stream, v.user.ID, false))
+	assert.NoError(v.t, v.SetReleased(t.Context(), &v.stream, v.user.ID, false))
 	v.begin()
 	v.reconnect()
 	v.wantReleased("committed", v.majority, true)
@@ -244,9 +238,9 @@ func TestRehearsalLeavesOtherBroadcastOnAir(t *testing.T) {
 
 func TestDamagedFile(t *testing.T) {
 	v := newVenue(t)
-	v.must(os.WriteFile(v.file, []byte(`{"logins":[{}],`), 0o600))
+	assert.NoError(v.t, os.WriteFile(v.file, []byte(`{"logins":[{}],`), 0o600))
 	v.restart()
-	v.must(v.Issue(t.Context(), v.token("a")))
+	assert.NoError(v.t, v.Issue(t.Context(), v.token("a")))
 	v.restart()
 	v.wantLogin("restarted", v, "a", true)
 }

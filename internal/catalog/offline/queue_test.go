@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -57,13 +58,13 @@ func (v *venue) remote() *streamconfig.Store { return streamconfig.New(v.db, v.d
 
 func (v *venue) set(in *streamconfig.Store, name string, value any) {
 	v.t.Helper()
-	v.must(in.Set(v.asUser(), v.stream.LiveID(), name, value, false))
+	assert.NoError(v.t, in.Set(v.asUser(), v.stream.LiveID(), name, value, false))
 }
 
 func (v *venue) wantSettings(when string, in *streamconfig.Store, want string) {
 	v.t.Helper()
 	entries, err := in.List(v.t.Context(), "")
-	v.must(err)
+	assert.NoError(v.t, err)
 	var all []string
 	for _, e := range entries {
 		all = append(all, e.Name+"="+e.JSON)
@@ -82,7 +83,7 @@ func (v *venue) create(in *catalog.Catalog, n catalog.NewLive) catalog.Video {
 	v.t.Helper()
 	n.ChannelID, n.Name, n.SaveReplay = v.stream.Channel.ID, "Recital", true
 	created, err := in.CreateLive(v.asUser(), n)
-	v.must(err)
+	assert.NoError(v.t, err)
 	return created
 }
 
@@ -100,7 +101,7 @@ func TestCorpus(t *testing.T) {
 		if kept, err := v.local().List(t.Context(), "restream"); err != nil || len(kept) != 1 {
 			t.Errorf("the restored stream has the queued settings %v: %v", kept, err)
 		}
-		v.must(v.updateUser(catalog.UserChange{PasswordHash: new("new")}))
+		assert.NoError(v.t, v.updateUser(catalog.UserChange{PasswordHash: new("new")}))
 		v.reconnect()
 	}})
 }
@@ -110,20 +111,20 @@ func TestNewStream(t *testing.T) { newVenue(t).checkNewStream() }
 func (v *venue) checkNewStream() {
 	t := v.t
 	v.stream = v.create(v.Catalog, catalog.NewLive{Privacy: catalog.Public, Event: &catalog.EventChange{Rehearsal: new(true)}})
-	v.must(shortlinks.New(v.queue, v.queue).Add(v.asUser(), &v.stream, shortlinks.Link{Name: "hall", AnyPrivacy: true}))
-	v.must(v.setPrivacy(v.Catalog, catalog.Unlisted))
+	assert.NoError(v.t, shortlinks.New(v.queue, v.queue).Add(v.asUser(), &v.stream, shortlinks.Link{Name: "hall", AnyPrivacy: true}))
+	assert.NoError(v.t, v.setPrivacy(v.Catalog, catalog.Unlisted))
 	v.set(v.local(), "pull", 1)
 	v.restart()
 	stream, err := v.LiveByKey(t.Context(), v.stream.Live.Key)
-	v.must(err)
-	v.must(v.SetReleased(t.Context(), &stream, v.user.ID, true))
+	assert.NoError(v.t, err)
+	assert.NoError(v.t, v.SetReleased(t.Context(), &stream, v.user.ID, true))
 	if _, err := v.majority.Video(t.Context(), stream.UUID); !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("the committed state has the stream: %v", err)
 	}
 	v.create(v.majority, catalog.NewLive{Privacy: catalog.Private}) // takes the next ID
 	v.Close()
 	file, err := os.ReadFile(v.file)
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.reconnect()
 
 	if got, err := v.majority.LiveByKey(t.Context(), stream.Live.Key); err != nil || got.Privacy != catalog.Unlisted || got.ID != 3 {
@@ -136,8 +137,8 @@ func (v *venue) checkNewStream() {
 	v.wantReleased("committed", v.majority, true)
 
 	// A crash has kept the queue on disk, and the camera was removed since.
-	v.must(v.remote().Delete(t.Context(), stream.LiveID(), "pull"))
-	v.must(os.WriteFile(v.file, file, 0o600))
+	assert.NoError(v.t, v.remote().Delete(t.Context(), stream.LiveID(), "pull"))
+	assert.NoError(v.t, os.WriteFile(v.file, file, 0o600))
 	v.restart()
 	v.reconnect()
 	v.wantSettings("committed twice", v.remote(), "")
@@ -151,9 +152,9 @@ func TestConflictsNeverWidenAudience(t *testing.T) {
 	}{
 		"none":         {func(*venue) {}, "restream=2"},
 		"same setting": {func(v *venue) { v.set(v.remote(), "restream", 3) }, "restream=3"},
-		"more public":  {func(v *venue) { v.must(v.setPrivacy(v.majority, catalog.Public)) }, "break={} restream=1"},
-		"private":      {func(v *venue) { v.must(v.setPrivacy(v.majority, catalog.Private)) }, "break={} restream=1"},
-		"blocked":      {func(v *venue) { v.must(v.updateUser(catalog.UserChange{Blocked: new(true)})) }, "break={} restream=1"},
+		"more public":  {func(v *venue) { assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Public)) }, "break={} restream=1"},
+		"private":      {func(v *venue) { assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Private)) }, "break={} restream=1"},
+		"blocked":      {func(v *venue) { assert.NoError(v.t, v.updateUser(catalog.UserChange{Blocked: new(true)})) }, "break={} restream=1"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newVenue(t)
@@ -161,9 +162,9 @@ func TestConflictsNeverWidenAudience(t *testing.T) {
 			v.set(v.remote(), "pull", 1)
 			v.set(v.local(), "break", struct{}{})
 			v.set(v.local(), "restream", 2)
-			v.must(v.local().Delete(v.asUser(), v.stream.LiveID(), "break"))
-			v.must(v.local().Delete(v.asUser(), v.stream.LiveID(), "pull"))
-			v.must(v.setPrivacy(v.Catalog, v.stream.Privacy)) // forms send all their fields
+			assert.NoError(v.t, v.local().Delete(v.asUser(), v.stream.LiveID(), "break"))
+			assert.NoError(v.t, v.local().Delete(v.asUser(), v.stream.LiveID(), "pull"))
+			assert.NoError(v.t, v.setPrivacy(v.Catalog, v.stream.Privacy)) // forms send all their fields
 			v.wantSettings("without quorum", v.local(), "restream=2")
 
 			c.change(v)
@@ -188,14 +189,14 @@ func TestCrewWithoutQuorum(t *testing.T) {
 		v := newVenueOn(t, fsmtest.New(t, func(reg *state.Registry) { registerEvent(reg); catalog.RegisterCrew(reg) }))
 		var err error
 		v.user, err = v.majority.CreateUser(t.Context(), catalog.NewUser{Name: "crew", PasswordHash: "old", Role: catalog.RegularUser})
-		v.must(err)
+		assert.NoError(v.t, err)
 		member, err := v.majority.InviteCrew(t.Context(), v.stream.Channel.ID, v.user.ID)
-		v.must(err)
-		v.must(v.majority.AcceptCrew(t.Context(), member.ID))
+		assert.NoError(v.t, err)
+		assert.NoError(v.t, v.majority.AcceptCrew(t.Context(), member.ID))
 		v.set(v.local(), "restream", 1)
-		v.must(v.SetReleased(v.asUser(), &v.stream, v.user.ID, true))
+		assert.NoError(v.t, v.SetReleased(v.asUser(), &v.stream, v.user.ID, true))
 		if removed {
-			v.must(v.majority.RemoveCrew(t.Context(), member.ID))
+			assert.NoError(v.t, v.majority.RemoveCrew(t.Context(), member.ID))
 		}
 		v.reconnect()
 		v.wantSettings("committed", v.remote(), want)
@@ -231,7 +232,7 @@ func (v *venue) abandon() (session string) {
 	_, err := v.majority.EndSession(v.t.Context(), catalog.EndSession{
 		UUID: session, At: v.db.Now(), UnreachableNode: "board", Recording: &catalog.Recording{Duration: time.Minute, Bytes: 1},
 	})
-	v.must(err)
+	assert.NoError(v.t, err)
 	return session
 }
 
@@ -244,7 +245,7 @@ func TestAbandonedStream(t *testing.T) {
 				v.queue.setRunning([]string{session})
 			}
 			if name == "replay made private" {
-				v.must(v.setPrivacy(v.majority, catalog.Private))
+				assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Private))
 			}
 			v.reconnect()
 			if kept, err := v.majority.HasAbandoned(ctx, "board"); kept || err != nil {

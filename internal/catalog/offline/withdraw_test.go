@@ -12,6 +12,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 // switches is a setting in which turning something off is a withdrawal.
@@ -30,7 +31,7 @@ func (s switches) Withdrawals(stored streamconfig.Entry) (all []streamconfig.Wit
 
 func (v *venue) modify(name string, value any) {
 	v.t.Helper()
-	v.must(streamconfig.Modify(v.asUser(), v.local(), v.stream.LiveID(), name, func(*any, bool) (*any, bool, error) {
+	assert.NoError(v.t, streamconfig.Modify(v.asUser(), v.local(), v.stream.LiveID(), name, func(*any, bool) (*any, bool, error) {
 		if value == nil {
 			return nil, false, nil
 		}
@@ -65,7 +66,7 @@ func (v *venue) flip(to switches) {
 		*s = to
 		return true
 	})
-	v.must(err)
+	assert.NoError(v.t, err)
 }
 
 func TestWithdrawalOutlivesItsEdit(t *testing.T) {
@@ -85,7 +86,7 @@ func (v *venue) checkWithdrawalOutlivesEdit() {
 
 	v.set(v.remote(), "restream", switches{"a": true, "b": false, "c": true})
 	v.set(v.remote(), "pull", 2)
-	v.must(v.remote().Delete(t.Context(), v.stream.LiveID(), streamconfig.BreakSetting))
+	assert.NoError(v.t, v.remote().Delete(t.Context(), v.stream.LiveID(), streamconfig.BreakSetting))
 	const want = `break="new" restream={"a":false,"b":false,"c":true}`
 	v.wantSettings("caught up", v.local(), want)
 	v.reconnect()
@@ -137,7 +138,7 @@ func (v *venue) editDescription(board string, server catalog.VideoChange) string
 	v.edit(v.majority, v.stream.UUID, server)
 	v.reconnect()
 	got, err := v.majority.Video(v.t.Context(), v.stream.UUID)
-	v.must(err)
+	assert.NoError(v.t, err)
 	return got.Description
 }
 
@@ -183,7 +184,7 @@ func TestTextCorpus(t *testing.T) {
 		v.quorum = false
 		v.edit(v.Catalog, v.stream.UUID, catalog.VideoChange{Support: new("Donate")})
 		_, err := db.Propose(t.Context(), v.queue.entries()[0].command)
-		v.must(err)
+		assert.NoError(v.t, err)
 	}}
 	fsmtest.CorpusOf(t, "testdata/texts", *update, registerEvent, catalog.RegisterQueuedEdits, script)
 }
@@ -200,12 +201,12 @@ func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {
 	v.reconnectWith("unknown, deleted, unknown", first, second, third)
 
 	_, err := v.majority.CreateUser(t.Context(), catalog.NewUser{Name: "root", PasswordHash: "x", Role: catalog.Admin})
-	v.must(err)
+	assert.NoError(v.t, err)
 	var titles []string
 	for _, session := range []string{first, third} {
 		found := catalog.FoundRecording{Recording: catalog.Recording{Session: session, Duration: time.Minute}}
 		replay, err := v.majority.RecoverRecording(t.Context(), found)
-		v.must(err)
+		assert.NoError(v.t, err)
 		titles = append(titles, replay.Name+" "+privacyNames[replay.Privacy])
 	}
 	if want := []string{"Keynote private", "Last private"}; !slices.Equal(titles, want) {
@@ -215,7 +216,7 @@ func TestDeletedRoomKeepsOfflineReplays(t *testing.T) {
 		t.Errorf("the administrator is told of %q: %v", listed, err)
 	}
 	dropped, err := DroppedSince(t.Context(), v.db, time.Time{})
-	v.must(err)
+	assert.NoError(v.t, err)
 	if !slices.ContainsFunc(dropped, func(d Dropped) bool { return strings.Contains(d.Reasons, "kept as a private video") }) {
 		t.Errorf("the owner is told %+v", dropped)
 	}
@@ -231,7 +232,7 @@ func TestRoomDeletedOfflineKeepsAwaitedReplay(t *testing.T) {
 	v.delete(v.Catalog, v.stream.UUID)
 	found := catalog.FoundRecording{Recording: catalog.Recording{Session: session, Duration: 10 * time.Minute}}
 	_, err := v.majority.RecoverRecording(t.Context(), found)
-	v.must(err)
+	assert.NoError(v.t, err)
 	v.reconnectWith("private 10", session)
 }
 
@@ -241,7 +242,7 @@ func TestOlderServerKeepsOfflineReplays(t *testing.T) {
 	hall := v.addHall()
 	session := v.beginOn(v.Catalog)
 	v.finish(session, "Talk")
-	v.must(v.setPrivacy(v.Catalog, catalog.Private))
+	assert.NoError(v.t, v.setPrivacy(v.Catalog, catalog.Private))
 	if got, want := len(hall.pending.Load().copyOf(v.name).Commands), len(v.queue.entries()); got != want {
 		t.Errorf("the second board has %d of %d entries", got, want)
 	}
@@ -268,7 +269,7 @@ func (v *venue) checkRemovedDescription() {
 
 	v.giveUp(session, time.Minute)
 	replay, err := v.majority.VideoOfRecording(v.t.Context(), session)
-	v.must(err)
+	assert.NoError(v.t, err)
 	videos := map[string]string{"stream": v.stream.UUID, "replay": replay.UUID}
 	for _, video := range videos {
 		v.edit(v.majority, video, catalog.VideoChange{
@@ -281,7 +282,7 @@ func (v *venue) checkRemovedDescription() {
 	check := func(when string, in *catalog.Catalog) {
 		for name, video := range videos {
 			got, err := in.Video(v.t.Context(), video)
-			v.must(err)
+			assert.NoError(v.t, err)
 			if got.Description != "" || got.Name != "Server" || got.Support != "Donate" || got.Privacy != catalog.Unlisted {
 				v.t.Errorf("%s: the %s has %q, %q, %q and privacy %v", when, name, got.Name, got.Description, got.Support, got.Privacy)
 			}

@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record the corpus")
@@ -28,9 +29,7 @@ func script(t *testing.T, db *fsmtest.State) {
 	ctx, s := t.Context(), New(db, db)
 	must := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	must(db.Propose(ctx, catalogtest.User(7, "owner")))
 	must(db.Propose(ctx, catalogtest.Video(1, "v", 7)))

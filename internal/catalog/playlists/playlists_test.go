@@ -16,6 +16,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -100,17 +101,15 @@ func script(t *testing.T, s *fsmtest.State) {
 func TestMove(t *testing.T) {
 	s := fsmtest.New(t, register)
 	p := New(s, s)
-	if _, err := s.Propose(t.Context(), user(1, 5)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.Propose(t.Context(), user(1, 5))
+	assert.NoError(t, err)
 	list, _, err := p.List(t.Context(), Filter{Account: 1, Hidden: true, Count: 10})
 	if err != nil || len(list) != 1 || !list[0].Later {
 		t.Fatalf("initial playlists = %+v, %v", list, err)
 	}
 	for v := range int64(5) {
-		if _, err := p.Add(t.Context(), 1, 10+v, nil, nil); err != nil {
-			t.Fatal(err)
-		}
+		_, err := p.Add(t.Context(), 1, 10+v, nil, nil)
+		assert.NoError(t, err)
 	}
 	for _, tc := range []struct {
 		from, count, after int
@@ -159,18 +158,16 @@ func TestLimits(t *testing.T) {
 	}
 	var err error
 	for range maxPerAccount - 1 {
-		if _, err = p.Create(t.Context(), Playlist{Account: 1, Name: "x", Privacy: catalog.Private}); err != nil {
-			t.Fatal(err)
-		}
+		_, err = p.Create(t.Context(), Playlist{Account: 1, Name: "x", Privacy: catalog.Private})
+		assert.NoError(t, err)
 	}
 	if _, err = p.Create(t.Context(), Playlist{Account: 1, Name: "x", Privacy: catalog.Private}); !errors.Is(err, ErrFull) {
 		t.Errorf("one more playlist: %v", err)
 	}
 	fill := func(n int) {
-		if _, err := s.Propose(t.Context(), catalogtest.SQLCommand{SQL: fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
-			INSERT OR IGNORE INTO playlist_video (id, playlist, video, place) SELECT 100 + i, 1, 10, i FROM n`, n)}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := s.Propose(t.Context(), catalogtest.SQLCommand{SQL: fmt.Sprintf(`WITH RECURSIVE n(i) AS (SELECT 1 UNION ALL SELECT i + 1 FROM n WHERE i < %d)
+			INSERT OR IGNORE INTO playlist_video (id, playlist, video, place) SELECT 100 + i, 1, 10, i FROM n`, n)})
+		assert.NoError(t, err)
 	}
 	fill(maxVideos)
 	if _, err = s.Propose(t.Context(), add{Playlist: 1, Video: 10}); !errors.Is(err, ErrFull) {

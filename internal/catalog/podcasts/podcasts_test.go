@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -54,9 +55,8 @@ func ownerScript(t *testing.T, db *fsmtest.State) {
 
 func run(t *testing.T, db *fsmtest.State, steps []step) {
 	s := New(db, db)
-	if _, err := db.Propose(t.Context(), catalogtest.User(1, "alice")); err != nil {
-		t.Fatal(err)
-	}
+	_, err := db.Propose(t.Context(), catalogtest.User(1, "alice"))
+	assert.NoError(t, err)
 	stored := Default
 	for _, tt := range steps {
 		if err := s.Set(t.Context(), tt.channel, tt.set); !errors.Is(err, tt.want) {

@@ -21,6 +21,7 @@ import (
 	"shoal/internal/catalog/stations"
 	"shoal/internal/event/talks"
 	"shoal/internal/sys/clock"
+	"shoal/internal/testkit/assert"
 )
 
 func apply(t *testing.T, db *fsmtest.State, commands ...state.Command) {
@@ -41,9 +42,7 @@ func addStation(t *testing.T, db *fsmtest.State) {
 func listening(t *testing.T, db *fsmtest.State, start time.Time) string {
 	t.Helper()
 	hours, err := stations.New(db, db).Listening(t.Context(), 1, start, start.Add(100*day))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	slices.SortFunc(hours, func(a, b stations.Listened) int { return a.Hour.Compare(b.Hour) })
 	var lines []string
 	for _, h := range hours {

@@ -7,6 +7,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/testkit/assert"
 )
 
 func newStore(t *testing.T) *Store {
@@ -17,29 +18,22 @@ func newStore(t *testing.T) *Store {
 	return New(catalog.New(db, db), siteconfig.New(db, db))
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 func TestModes(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
-	must(t, s.SetDefault(ctx))
+	assert.NoError(t, s.SetDefault(ctx))
 	if mode := s.Mode(ctx); mode != Auto {
 		t.Errorf("a new site's mode is %q", mode)
 	}
 	for _, mode := range []catalog.Sharing{catalog.SharingOff, Auto, catalog.SharingOn, catalog.SharingOff} {
 		settings := catalog.DefaultSettings()
 		settings.Sharing = mode
-		must(t, s.UpdateSettings(ctx, settings))
-		must(t, s.SetDefault(ctx)) // a restart
+		assert.NoError(t, s.UpdateSettings(ctx, settings))
+		assert.NoError(t, s.SetDefault(ctx)) // a restart
 		if got := s.Mode(ctx); got != mode {
 			t.Errorf("mode = %q, want %q", got, mode)
 		}
 		released, err := s.catalog.Settings(ctx)
-		must(t, err)
+		assert.NoError(t, err)
 		if mode == Auto && released.Sharing != catalog.SharingOff {
 			t.Errorf("older nodes read %q, want off", released.Sharing)
 		}
@@ -50,8 +44,8 @@ func TestExistingSiteKeepsItsMode(t *testing.T) {
 	ctx, s := t.Context(), newStore(t)
 	settings := catalog.DefaultSettings()
 	settings.SetUp = true
-	must(t, s.catalog.UpdateSettings(ctx, settings))
-	must(t, s.SetDefault(ctx))
+	assert.NoError(t, s.catalog.UpdateSettings(ctx, settings))
+	assert.NoError(t, s.SetDefault(ctx))
 	if mode := s.Mode(ctx); mode != catalog.SharingOff {
 		t.Errorf("mode = %q, want off", mode)
 	}

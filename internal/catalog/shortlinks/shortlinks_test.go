@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -29,9 +30,8 @@ func script(t *testing.T, db *fsmtest.State) {
 	s, ctx := New(db, db), t.Context()
 	apply := func(commands ...state.Command) {
 		for _, c := range commands {
-			if _, err := db.Propose(ctx, c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := db.Propose(ctx, c)
+			assert.NoError(t, err)
 		}
 	}
 	add := func(v *catalog.Video, l Link, want error) {
@@ -64,9 +64,7 @@ func script(t *testing.T, db *fsmtest.State) {
 		add(one, Link{name, true}, nil)
 	}
 	add(one, Link{"eee", true}, ErrLimit)
-	if err := errors.Join(s.Remove(ctx, 2, "aaa"), s.Remove(ctx, 1, "ddd")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(s.Remove(ctx, 2, "aaa"), s.Remove(ctx, 1, "ddd")))
 	if all, err := s.List(ctx, 1); err != nil || len(all) != 4 || all[0].Name != "ccc" {
 		t.Errorf("List = %v, %v", all, err)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -17,12 +18,6 @@ func TestStore(t *testing.T) { script(t, fsmtest.New(t, Register)) }
 
 func script(t *testing.T, db *fsmtest.State) {
 	ctx, s := t.Context(), New(db, db)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	cached := Cached[int](s, "limit")
 	check := func(want int) *int {
 		t.Helper()
@@ -33,23 +28,23 @@ func script(t *testing.T, db *fsmtest.State) {
 		return got
 	}
 	check(0)
-	must(s.Set(ctx, "limit", 1))
+	assert.NoError(t, s.Set(ctx, "limit", 1))
 	first := check(1)
-	must(s.Set(ctx, "theme", "dark"))
+	assert.NoError(t, s.Set(ctx, "theme", "dark"))
 	if check(1) != first {
 		t.Error("an unrelated change replaced the cached value")
 	}
 
 	_, err := Update(ctx, s, "limit", func(old *int) (int, error) {
 		if *old == 1 {
-			must(s.Set(ctx, "limit", 10)) // a concurrent change
+			assert.NoError(t, s.Set(ctx, "limit", 10)) // a concurrent change
 		}
 		return *old + 1, nil
 	})
-	must(err)
+	assert.NoError(t, err)
 	check(11)
 
-	must(s.Delete(ctx, "limit"))
+	assert.NoError(t, s.Delete(ctx, "limit"))
 	check(0)
 	if got, err := Get[string](ctx, s, "theme"); err != nil || got == nil || *got != "dark" {
 		t.Errorf("Get = %v, %v", got, err)

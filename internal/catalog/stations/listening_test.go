@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog/attendance"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 // The totals count a rollover's minute once, follow a corrected count, and outlast the replays.
@@ -21,7 +22,7 @@ func TestListening(t *testing.T) {
 		INSERT INTO attendance VALUES ('a', 58, 10), ('b', 60, 5) ON CONFLICT DO UPDATE SET viewers = max(viewers, excluded.viewers);
 		DELETE FROM attendance`}} {
 		_, err := db.Propose(t.Context(), c)
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	check := func(want ...Listened) {
 		t.Helper()
@@ -40,6 +41,6 @@ func TestListening(t *testing.T) {
 		INSERT INTO attendance VALUES ('b', 61, 9), ('b', 62, 2);
 		UPDATE watch_time SET seconds = max(seconds, 70);
 		DELETE FROM watch_time`})
-	must(t, err)
+	assert.NoError(t, err)
 	check(first, second, Listened{Hour: second.Hour, Show: "Jazz", Seconds: 170, Peak: 9})
 }

@@ -8,6 +8,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestPlayout(t *testing.T) { playoutScript(t, fsmtest.New(t, register)) }
@@ -15,7 +16,7 @@ func TestPlayout(t *testing.T) { playoutScript(t, fsmtest.New(t, register)) }
 func storeWithTracks(t *testing.T, db *fsmtest.State) *Store {
 	for _, c := range []state.Command{catalogtest.User(1, "alice"), catalogtest.Video(1, "live", 1), catalogtest.Video(2, "a", 1), catalogtest.Video(3, "b", 1)} {
 		_, err := db.Propose(t.Context(), c)
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	return New(db, db)
 }
@@ -36,7 +37,7 @@ func playoutScript(t *testing.T, db *fsmtest.State) {
 	}
 	save(nil, nil, &Position{2, "outdated", map[int64]uint32{2: 9}})
 	plays, err := s.Recent(ctx, "live", 9)
-	must(t, err)
+	assert.NoError(t, err)
 	if p := plays[0]; len(plays) != 2 || p.Artist+p.Track+p.Album+p.ISRC != "ABCD" || p.Played != 1.5 {
 		t.Errorf("the log has %+v", plays)
 	}
@@ -54,9 +55,9 @@ func TestPlayoutDuringUpgrade(t *testing.T) {
 		reg.Add(addPlays{}, savePlayout{})
 	}))
 	complete, err := s.SavePlayout(t.Context(), "live", []Play{{Title: "a"}}, nil, &Position{Version: 1})
-	must(t, err)
+	assert.NoError(t, err)
 	position, err := s.Position(t.Context(), "live", 0)
-	must(t, err)
+	assert.NoError(t, err)
 	if plays, err := s.Recent(t.Context(), "live", 9); complete || position != nil || len(plays) != 1 {
 		t.Errorf("complete: %v; position %v; log %v, %v", complete, position, plays, err)
 	}

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/recurrence"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -60,9 +61,7 @@ func TestClockChanges(t *testing.T) {
 	} {
 		s.TimeZone = tt.zone
 		zone, err := s.Location()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		noon, _ := time.ParseInLocation(time.DateTime, tt.noon+" 12:00:00", zone)
 		var got []string
 		all := s.Between(noon.Add(-2*day), noon.Add(2*day))
@@ -114,7 +113,7 @@ func TestPastDateDoesNotOverlap(t *testing.T) {
 		{Name: "Jazz", Rule: recurrence.Rule{Days: []int{2}, Start: "10:00", End: "14:00"}, Show: true},
 	}}
 	now := time.Date(2026, time.March, 3, 11, 0, 0, 0, time.UTC) // noon in Paris
-	must(t, s.CheckSlots(now))
+	assert.NoError(t, s.CheckSlots(now))
 	if got := s.Between(now, now); len(got) != 1 || got[0].Name != "Jazz" {
 		t.Errorf("got %+v, want only Jazz", got)
 	}

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog/streamconfig/streamconfigtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestWithdrawalsWinConflict(t *testing.T) {
@@ -14,9 +15,7 @@ func TestWithdrawalsWinConflict(t *testing.T) {
 		`{"origins":{"` + removed + `":{},"` + kept + `":{}},"consent":{}}`: &old,
 		`{"origins":{"` + kept + `":{}}}`:                                   &board,
 	} {
-		if err := json.Unmarshal([]byte(text), s); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal([]byte(text), s))
 	}
 	got := streamconfigtest.Merge(t, old, board, old)
 	if old.Consent == nil || got.Consent != nil || !got.Origins[removed].Suspended || got.Origins[kept].Suspended {

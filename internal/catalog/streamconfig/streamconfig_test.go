@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -29,16 +30,10 @@ func register(reg *state.Registry) {
 
 func script(t *testing.T, db *fsmtest.State) {
 	ctx, s := t.Context(), New(db, db)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	exec := func(rows catalogtest.SQLCommand) {
 		t.Helper()
 		_, err := db.Propose(ctx, rows)
-		must(err)
+		assert.NoError(t, err)
 	}
 	check := func(name string, want ...Entry) {
 		t.Helper()
@@ -55,24 +50,24 @@ func script(t *testing.T, db *fsmtest.State) {
 	if err := s.Set(ctx, "upload", "pull", 1, false); !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("Set on an upload: got %v, want ErrNotFound", err)
 	}
-	must(s.Set(ctx, "stream", "pull", 1, true))
-	must(s.Set(ctx, "stream", "radio", "jazz", false))
+	assert.NoError(t, s.Set(ctx, "stream", "pull", 1, true))
+	assert.NoError(t, s.Set(ctx, "stream", "radio", "jazz", false))
 	pull := Entry{Stream: "stream", Name: "pull", JSON: "1", Admin: true, Key: "key"}
 	check("pull", pull)
 
-	must(s.Assign(ctx, pull, "a"))
-	must(s.Assign(ctx, pull, "b")) // based on an outdated entry
-	must(s.Set(ctx, "stream", "pull", 2, false))
+	assert.NoError(t, s.Assign(ctx, pull, "a"))
+	assert.NoError(t, s.Assign(ctx, pull, "b")) // based on an outdated entry
+	assert.NoError(t, s.Set(ctx, "stream", "pull", 2, false))
 	pull.JSON, pull.Admin, pull.Node = "2", false, "a"
 	if got, err := Get[string](ctx, s, "stream", "radio"); err != nil || got == nil || *got != "jazz" {
 		t.Errorf("Get = %v, %v", got, err)
 	}
-	must(s.Delete(ctx, "stream", "radio"))
+	assert.NoError(t, s.Delete(ctx, "stream", "radio"))
 	check("", pull)
 
 	exec(catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE id = 1`})
 	var rows int
-	must(db.Read(ctx, func(q state.Querier) error {
+	assert.NoError(t, db.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT count(*) FROM stream_config`).Scan(&rows)
 	}))
 	if rows != 0 {
@@ -87,9 +82,8 @@ func newStream(t *testing.T, db *fsmtest.State) *Store {
 	for _, c := range []catalogtest.SQLCommand{catalogtest.User(1, "alice"), catalogtest.Video(1, "stream", 1), {SQL: `
 		INSERT INTO live (video_id, key, permanent, save_replay, replay_privacy, latency, takeover, declared)
 		VALUES (1, 'key', 1, 1, 0, 1, 0, '')`}} {
-		if _, err := db.Propose(t.Context(), c); err != nil {
-			t.Fatal(err)
-		}
+		_, err := db.Propose(t.Context(), c)
+		assert.NoError(t, err)
 	}
 	return New(db, db)
 }
@@ -108,9 +102,7 @@ func TestUpdateKeepsConcurrentChange(t *testing.T) {
 		},
 		{name: "deleted", meanwhile: func() error { return s.Delete(ctx, "stream", "link") }},
 	} {
-		if err := s.Set(ctx, "stream", "link", 1, false); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Set(ctx, "stream", "link", 1, false))
 		interfere := sync.OnceValue(tt.meanwhile)
 		changed, err := Update(ctx, s, "stream", "link", func(n *int, _ bool) bool {
 			*n++
@@ -130,9 +122,7 @@ func TestUpdateDuringUpgrade(t *testing.T) {
 	versions := fsmtest.New(t, register).Machine().Versions()
 	versions.Commands = state.CommandSet040
 	ctx, s := t.Context(), newStream(t, fsmtest.NewAt(t, register, versions))
-	if err := s.Set(ctx, "stream", "link", 1, true); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Set(ctx, "stream", "link", 1, true))
 	if err := s.Replace(ctx, "stream", "link", "1", 5); !errors.Is(err, state.ErrNotYet) {
 		t.Fatalf("Replace: got %v, want ErrNotYet", err)
 	}
@@ -140,9 +130,7 @@ func TestUpdateDuringUpgrade(t *testing.T) {
 		*n++
 		return true
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := []Entry{{Stream: "stream", Name: "link", JSON: "2", Admin: true, Key: "key"}}
 	got, err := s.List(ctx, "link")
 	if err != nil || !slices.Equal(got, want) {

@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestWithdrawal(t *testing.T) {
@@ -39,10 +40,6 @@ func TestWithdrawal(t *testing.T) {
 
 func withdrawScript(t *testing.T, db *fsmtest.State) {
 	s := newStream(t, db)
-	if err := s.Set(t.Context(), "stream", "link", 1, false); err != nil {
-		t.Fatal(err)
-	}
-	if err := s.Replace(t.Context(), "stream", "link", "1", nil); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Set(t.Context(), "stream", "link", 1, false))
+	assert.NoError(t, s.Replace(t.Context(), "stream", "link", "1", nil))
 }

@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -29,9 +30,7 @@ func start(t testing.TB) *fixture {
 	s := &fixture{Subscriptions: New(db, db), catalog: catalog.New(db, db), state: db}
 	for name, id := range map[string]*int64{"alice": &s.alice, "bob": &s.bob} {
 		u, err := s.catalog.CreateUser(t.Context(), catalog.NewUser{Name: name, Role: catalog.RegularUser, PasswordHash: "x", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		*id = u.ID
 	}
 	return s
@@ -52,13 +51,9 @@ func (s *fixture) subscribe(t testing.TB, user int64, all ...Channel) {
 func (s *fixture) describe(t testing.TB, user int64) string {
 	t.Helper()
 	all, err := s.List(t.Context(), user)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	away, err := s.Elsewhere(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var names []string
 	for _, one := range all {
 		names = append(names, one.Name)
@@ -95,18 +90,16 @@ func TestSubscriptions(t *testing.T) {
 		t.Errorf("bob's subscription was lost: %v, %v", yes, err)
 	}
 
-	if _, err := s.catalog.DeleteUser(ctx, s.alice); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.catalog.DeleteUser(ctx, s.alice)
+	assert.NoError(t, err)
 	checkEqual(t, "bob's without alice and her channel", s.describe(t, s.bob), "[boats@far.example] 1")
 	if err := s.RemoveChannel(ctx, boats.URL); err != nil {
 		t.Error(err)
 	}
 	checkEqual(t, "bob's without the boats", s.describe(t, s.bob), "[] 0")
 	s.subscribe(t, s.bob, boats)
-	if _, err := s.catalog.DeleteUser(ctx, s.bob); err != nil {
-		t.Fatal(err)
-	}
+	_, err = s.catalog.DeleteUser(ctx, s.bob)
+	assert.NoError(t, err)
 	checkEqual(t, "nobody's", s.describe(t, s.bob), "[] 0")
 }
 
@@ -154,9 +147,8 @@ func (f fill) Apply(tx *state.Tx) (any, error) {
 
 func TestBounds(t *testing.T) {
 	s := start(t)
-	if _, err := s.state.Propose(t.Context(), fill{s.alice, maxPerUser}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := s.state.Propose(t.Context(), fill{s.alice, maxPerUser})
+	assert.NoError(t, err)
 	if err := s.Subscribe(t.Context(), s.alice, boats); !errors.Is(err, ErrFull) {
 		t.Error(err)
 	}

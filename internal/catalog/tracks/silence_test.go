@@ -8,6 +8,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 func registerSilence(reg *state.Registry) {
@@ -28,9 +29,7 @@ func TestSilenceDuringUpgrade(t *testing.T) {
 func silenceScript(t *testing.T, db *fsmtest.State) {
 	s := seed(t, db)
 	silence := Silence{Leading: 300 * time.Millisecond, Trailing: 4 * time.Second}
-	if err := errors.Join(s.SetSilence(t.Context(), "v1", silence), s.SetSilence(t.Context(), "deleted", silence)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(s.SetSilence(t.Context(), "v1", silence), s.SetSilence(t.Context(), "deleted", silence)))
 	expectSilence(t, s, map[int64]Silence{1: silence})
 }
 
@@ -69,9 +68,7 @@ func pausesScript(t *testing.T, db *fsmtest.State) {
 	replaced := Silence{Pauses: []Pause{{Start: time.Second, Stop: 9 * time.Second}}}
 	silence := Silence{Pauses: []Pause{{Start: 2 * time.Second, Stop: 3 * time.Second}, {Start: 5 * time.Second, Stop: 7 * time.Second}}}
 	err := errors.Join(s.SetSilence(t.Context(), "v1", replaced), s.SetSilence(t.Context(), "v1", silence), s.SetSilence(t.Context(), "deleted", silence))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	expectSilence(t, s, map[int64]Silence{1: silence})
 }
 

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -28,9 +29,8 @@ func register(reg *state.Registry) {
 
 func exec(t *testing.T, db *fsmtest.State, sql string) {
 	t.Helper()
-	if _, err := db.Propose(t.Context(), catalogtest.SQLCommand{SQL: sql}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := db.Propose(t.Context(), catalogtest.SQLCommand{SQL: sql})
+	assert.NoError(t, err)
 }
 
 // seed stores private uploads without tags, as earlier releases did. Account 1 has the tracks 1 to 3,

@@ -6,6 +6,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestCaptionsOfSameLengthDiffer(t *testing.T) {
@@ -14,9 +15,9 @@ func TestCaptionsOfSameLengthDiffer(t *testing.T) {
 	versionAfter := func(commands ...state.Command) (version string) {
 		for _, c := range commands {
 			_, err := db.Propose(t.Context(), c)
-			must(t, err)
+			assert.NoError(t, err)
 		}
-		must(t, db.Read(t.Context(), func(q state.Querier) error {
+		assert.NoError(t, db.Read(t.Context(), func(q state.Querier) error {
 			return lister.list(t.Context(), q, func(it Item) error {
 				version = it.version()
 				return nil

@@ -14,16 +14,10 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record the corpus")
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // notes returns a kind whose state is a map from keys to texts.
 func notes(items map[string]string, owner string, additive bool, applied *[]string) Registry {
@@ -55,7 +49,7 @@ func TestContent(t *testing.T) {
 	db := fsmtest.New(t, func(reg *state.Registry) { catalogtest.Register(reg) })
 	for _, c := range []state.Command{catalogtest.User(1, "owner"), catalogtest.Video(1, "video", 1)} {
 		_, err := db.Propose(t.Context(), c)
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	with := func(text string) map[string]string {
 		if text == "" {
@@ -86,7 +80,7 @@ func TestContent(t *testing.T) {
 		var lines Lines
 		for _, text := range tt.history {
 			var list bytes.Buffer
-			must(t, db.Read(t.Context(), func(q state.Querier) error {
+			assert.NoError(t, db.Read(t.Context(), func(q state.Querier) error {
 				return notes(with(text), tt.owner, tt.additive, nil).Write(t.Context(), &list, q, lines)
 			}))
 			lines = Lines{}
@@ -95,7 +89,8 @@ func TestContent(t *testing.T) {
 			}
 		}
 		var got []string
-		must(t, notes(with(tt.restored), tt.owner, tt.additive, &got).Apply(t.Context(), db, lines, slog.New(slog.DiscardHandler)))
+		assert.NoError(t,
+			notes(with(tt.restored), tt.owner, tt.additive, &got).Apply(t.Context(), db, lines, slog.New(slog.DiscardHandler)))
 		if !slices.Equal(got, tt.want) {
 			t.Errorf("%s: applied %q, want %q", tt.name, got, tt.want)
 		}
@@ -124,7 +119,7 @@ func (u upgrading) Propose(ctx context.Context, c state.Command) (any, error) {
 func restrictionScript(t *testing.T, db *fsmtest.State) {
 	ctx, c := t.Context(), catalog.New(db, db)
 	_, err := c.CreateUser(ctx, catalog.NewUser{Name: "owner"})
-	must(t, err)
+	assert.NoError(t, err)
 	for _, tt := range []struct {
 		proposer state.Proposer
 		want     catalog.Privacy
@@ -133,9 +128,9 @@ func restrictionScript(t *testing.T, db *fsmtest.State) {
 		{upgrading{db}, catalog.Private},
 	} {
 		v, err := c.CreateLive(ctx, catalog.NewLive{ChannelID: 1, Name: "Concert", Privacy: catalog.Public})
-		must(t, err)
+		assert.NoError(t, err)
 		kinds := catalogKinds{proposer: tt.proposer, reader: db, catalog: c}
-		must(t, kinds.restrictVideo(ctx, Limit{}, Limit{UUID: v.UUID, Privacy: catalog.Unlisted}))
+		assert.NoError(t, kinds.restrictVideo(ctx, Limit{}, Limit{UUID: v.UUID, Privacy: catalog.Unlisted}))
 		if v, err := c.Video(ctx, v.UUID); err != nil || v.Privacy != tt.want {
 			t.Errorf("privacy %v, %v; want %v", v.Privacy, err, tt.want)
 		}

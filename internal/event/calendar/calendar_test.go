@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/recurrence"
+	"shoal/internal/testkit/assert"
 )
 
 func at(hour, minute int) time.Time {
@@ -55,5 +56,5 @@ func TestPastDateDoesNotOverlap(t *testing.T) {
 	if c.normalize(at(9, 59)) == nil {
 		t.Error("a running period may be overlapped")
 	}
-	must(t, c.normalize(at(10, 0)))
+	assert.NoError(t, c.normalize(at(10, 0)))
 }

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -33,13 +34,6 @@ func (s slowCard) Propose(ctx context.Context, c state.Command) (any, error) {
 	return s.Proposer.Propose(ctx, c)
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // newService returns a service in the first period of twoServices.
 func newService(t *testing.T) *Service {
 	db := fsmtest.New(t, func(reg *state.Registry) {
@@ -49,9 +43,9 @@ func newService(t *testing.T) *Service {
 	sql := catalogtest.User(1, "alice").SQL + catalogtest.Video(1, testStream, 1).SQL + `;
 		INSERT INTO live (video_id, key, key_hash, permanent, save_replay, replay_privacy, latency, takeover, declared) VALUES (1, 'k', x'00', 0, 1, 1, 1, 0, '')`
 	_, err := db.Propose(t.Context(), catalogtest.SQLCommand{SQL: sql})
-	must(t, err)
+	assert.NoError(t, err)
 	settings := streamconfig.New(slowCard{Proposer: db}, db)
-	must(t, settings.Set(t.Context(), testStream, settingName, twoServices, false))
+	assert.NoError(t, settings.Set(t.Context(), testStream, settingName, twoServices, false))
 	clock := &Clock{Now: func() time.Time { return at(10, 30) }}
 	clock.Confirm()
 	log := slog.New(slog.DiscardHandler)
@@ -61,7 +55,7 @@ func newService(t *testing.T) *Service {
 		Clock:    clock,
 		Log:      log,
 	})
-	must(t, err)
+	assert.NoError(t, err)
 	return s
 }
 
@@ -100,14 +94,14 @@ func TestChangeDuringWrite(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newService(t)
 			otherNode, err := New(t.Context(), s.opts)
-			must(t, err)
+			assert.NoError(t, err)
 			first := make(chan error, 1)
 			go func() { first <- changes[0](s) }()
 			time.Sleep(writeTime / 2)
-			must(t, changes[1](otherNode))
-			must(t, <-first)
+			assert.NoError(t, changes[1](otherNode))
+			assert.NoError(t, <-first)
 			v, err := s.load(t.Context(), testStream)
-			must(t, err)
+			assert.NoError(t, err)
 			if v.isDueWithin(time.Hour) {
 				t.Errorf("%s: the stream is still on the air for %v", name, v.coming[0])
 			}

@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 // slowReader counts reads, each of which takes a second.
@@ -30,9 +31,8 @@ func TestGuestsShareOneList(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		db := fsmtest.New(t, func(reg *state.Registry) { catalogtest.Register(reg) })
 		apply := func(c state.Command) {
-			if _, err := db.Propose(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := db.Propose(t.Context(), c)
+			assert.NoError(t, err)
 		}
 		apply(catalogtest.User(1, "ada"))
 		apply(catalogtest.Video(1, "talk", 1))

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/testkit/assert"
 )
 
 func TestLimitAndExpiry(t *testing.T) {
@@ -16,9 +17,7 @@ func TestLimitAndExpiry(t *testing.T) {
 	for range maxLinks {
 		var err error
 		token, err = ls.create(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	for _, tt := range []struct {
 		wait         time.Duration

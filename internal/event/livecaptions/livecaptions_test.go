@@ -16,6 +16,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/media"
 	"shoal/internal/media/captions"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -50,13 +51,9 @@ func TestParseLanguage(t *testing.T) {
 func render(t *testing.T, duration time.Duration, cues ...placedCue) (body []byte, vtt string) {
 	t.Helper()
 	body, _, err := encodeTrack(cues, duration)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	text, err := captions.Decompress(body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return body, string(text)
 }
 
@@ -150,9 +147,7 @@ func TestJournalCarriesAndSurvivesTornWrites(t *testing.T) {
 func TestJournalLimitIsPerLanguage(t *testing.T) {
 	j, session := &journals{dir: t.TempDir()}, uuid.NewString()
 	full, other := journalID{session, "en"}, journalID{session, "zh-Hant"}
-	if err := errors.Join(j.write(full, nil), os.Truncate(j.path(full, journalExt), maxJournalBytes+1)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(j.write(full, nil), os.Truncate(j.path(full, journalExt), maxJournalBytes+1)))
 	for _, language := range []string{"en", "zh-Hant", "/../x"} {
 		j.add(session, cue{Language: language})
 	}

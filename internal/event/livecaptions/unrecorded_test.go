@@ -12,6 +12,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 const testSession = "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11"
@@ -43,13 +44,9 @@ func TestCopyAfterUnrecorded(t *testing.T) {
 		c.ID = c.Text
 		journal = appendLine(journal, c)
 	}
-	if err := os.WriteFile(s.journals.path(source, journalExt), journal, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(s.journals.path(source, journalExt), journal, 0o600))
 	for range 2 {
-		if err := s.CopyAfterUnrecorded(source.Session, target.Session, 100, 200); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.CopyAfterUnrecorded(source.Session, target.Session, 100, 200))
 	}
 	var got []string
 	err := s.journals.read(target, func(c cue) { got = append(got, c.Text) })
@@ -90,9 +87,7 @@ func TestBacklogOfUnrecordedTalk(t *testing.T) {
 				visible = append(visible, l.Text)
 			}
 		}
-		if err := server.journals.flush(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, server.journals.flush())
 		err := server.journals.read(journalID{Session: testSession, Language: "en"}, func(c cue) { saved = append(saved, c.Text) })
 		if want := []string{"before", "after"}; err != nil || !slices.Equal(visible, want) || !slices.Equal(saved, want) {
 			t.Errorf("guests get %v, and the journal has %v (%v), want %v", visible, saved, err, want)

@@ -9,6 +9,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // zipped returns an archive of files, each given by its name and its content.
@@ -20,13 +22,9 @@ func zipped(tb testing.TB, files ...string) string {
 		if err == nil {
 			_, err = io.WriteString(w, file[1])
 		}
-		if err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, err)
 	}
-	if err := archive.Close(); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, archive.Close())
 	return out.String()
 }
 

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/event/talks"
+	"shoal/internal/testkit/assert"
 )
 
 func TestBreakTitles(t *testing.T) {
@@ -125,13 +126,9 @@ func FuzzBreak(f *testing.F) {
 		start := time.Date(2030, 5, 17, 9, 0, 0, 0, time.UTC)
 		for room, talk := range map[string]talks.Talk{"Hall": {Title: "A"}, "Foyer": {Title: title, Speakers: speakers}} {
 			talk.Start, talk.End = start, start
-			if err := im.add(room, talk, false); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, im.add(room, talk, false))
 		}
-		if err := im.shareEntries(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, im.shareEntries())
 		hasFoyer := slices.ContainsFunc(im.Rooms, func(r importedRoom) bool { return r.Name == "Foyer" })
 		if isBreak(cleanText(title), cleanText(speakers)) && (hasFoyer || len(im.Breaks) != 1) {
 			t.Errorf("got %+v", im.importedProgram)

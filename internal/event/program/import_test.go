@@ -11,6 +11,8 @@ import (
 
 	"golang.org/x/text/encoding/charmap"
 	"golang.org/x/text/encoding/unicode"
+
+	"shoal/internal/testkit/assert"
 )
 
 // describe parses a file for a user who is an hour behind UTC.
@@ -30,9 +32,7 @@ func describe(file string) string {
 
 func sample(tb testing.TB, name string) string {
 	data, err := os.ReadFile(filepath.Join("testdata", name))
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	return string(data)
 }
 

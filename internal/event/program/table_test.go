@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestTables(t *testing.T) {
@@ -76,9 +78,7 @@ func TestTemplates(t *testing.T) {
 		if err == nil {
 			err = json.Unmarshal(data, &texts)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		template := texts["talkedit.template.headings"] + "\n" + strings.Replace(texts["talkedit.template.row"], "{date}", "2030-05-17", 1)
 		h, _ := findHeader(template)
 		if got := describe(template); len(h.columns) != len(h.cells) || !strings.Contains(got, "|17 10:00|45|") || !strings.Contains(got, "|false") {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // record broadcasts for a minute, and returns the replay.
@@ -20,13 +21,14 @@ func (r *room) record() *catalog.Video {
 		Recording: &catalog.Recording{Duration: time.Minute, Bytes: 1, HasAudio: true},
 		Outcome:   catalog.Outcome{Reason: catalog.EndByOrganizer},
 	})
-	r.must(err)
+	assert.NoError(r.t, err)
 	return replay
 }
 
 func TestDetails(t *testing.T) {
 	r, ctx := newRoom(t), t.Context()
-	r.must(r.talks.Save(ctx, r.stream.ID, 1, []Talk{{ID: "recorded", Speakers: "Harbor pilots", Abstract: "Tides.\n\nCurrents."}}))
+	assert.NoError(r.t,
+		r.talks.Save(ctx, r.stream.ID, 1, []Talk{{ID: "recorded", Speakers: "Harbor pilots", Abstract: "Tides.\n\nCurrents."}}))
 	r.start("recorded", Position{})
 	began := r.now
 	talk, pause := r.record(), r.record()
@@ -48,7 +50,7 @@ func TestDetails(t *testing.T) {
 		"Rewritten · by\nthe owner": {"", "Rewritten · by\nthe owner"},
 	} {
 		d, err := r.talks.Details(ctx, &catalog.Video{UUID: talk.UUID, Description: description})
-		r.must(err)
+		assert.NoError(r.t, err)
 		if d.Speakers != want[0] || d.Abstract != want[1] || d.Room != "Hall" {
 			t.Errorf("%q: got %+v, want %q", description, d, want)
 		}
@@ -77,7 +79,7 @@ func TestHistory(t *testing.T) {
 	} {
 		tc.filter.Limit = 10
 		all, err := r.talks.History(t.Context(), tc.filter)
-		r.must(err)
+		assert.NoError(r.t, err)
 		if !slices.EqualFunc(all, tc.want, func(a Aired, id string) bool { return a.Talk == id && a.Unrecorded == (a.ReplayID == 0) }) {
 			t.Errorf("%s: got %+v, want %q", name, all, tc.want)
 		}

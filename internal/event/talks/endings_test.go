@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // room is a stream whose program has the talks "recorded" and "unrecorded".
@@ -32,52 +33,45 @@ func newRoom(t *testing.T) *room {
 	r := &room{t: t, catalog: catalog.New(db, db), talks: New(db, db), now: db.Now()}
 	ctx := t.Context()
 	_, err := r.catalog.CreateUser(ctx, catalog.NewUser{Name: "alice", PasswordHash: "-", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-	r.must(err)
+	assert.NoError(r.t, err)
 	channels, _, err := r.catalog.Channels(ctx, catalog.ChannelFilter{Account: "alice"})
-	r.must(err)
+	assert.NoError(r.t, err)
 	r.stream, err = r.catalog.CreateLive(ctx, catalog.NewLive{ChannelID: channels[0].ID, Name: "Hall", Privacy: catalog.Public, SaveReplay: true})
-	r.must(err)
-	r.must(r.talks.Save(ctx, r.stream.ID, 0, []Talk{{ID: "recorded"}, {ID: "unrecorded", DoNotRecord: true}}))
+	assert.NoError(r.t, err)
+	assert.NoError(r.t, r.talks.Save(ctx, r.stream.ID, 0, []Talk{{ID: "recorded"}, {ID: "unrecorded", DoNotRecord: true}}))
 	return r
-}
-
-func (r *room) must(err error) {
-	r.t.Helper()
-	if err != nil {
-		r.t.Fatal(err)
-	}
 }
 
 func (r *room) wait(d time.Duration) { r.now = r.now.Add(d) }
 
 func (r *room) start(talk string, at Position) {
 	r.t.Helper()
-	r.must(r.talks.Start(r.t.Context(), &r.stream, Talk{ID: talk, DoNotRecord: talk == "unrecorded"}, at))
+	assert.NoError(r.t, r.talks.Start(r.t.Context(), &r.stream, Talk{ID: talk, DoNotRecord: talk == "unrecorded"}, at))
 }
 
 func (r *room) begin() string {
 	r.t.Helper()
 	s, err := r.catalog.BeginSession(r.t.Context(), catalog.NewSession{Video: r.stream.UUID, At: r.now, MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-	r.must(err)
+	assert.NoError(r.t, err)
 	return s.UUID
 }
 
 func (r *room) end(session string, reason catalog.EndReason) {
 	r.t.Helper()
 	_, err := r.catalog.EndSession(r.t.Context(), catalog.EndSession{UUID: session, At: r.now, Outcome: catalog.Outcome{Reason: reason}})
-	r.must(err)
+	assert.NoError(r.t, err)
 }
 
 // check verifies an open session's talk, which guests must also see as the current one.
 func (r *room) check(session, talk string) {
 	r.t.Helper()
 	got, err := r.talks.Session(r.t.Context(), session)
-	r.must(err)
+	assert.NoError(r.t, err)
 	if got.Talk != talk || got.SavesReplay != (talk != "unrecorded") {
 		r.t.Errorf("session = %+v, want talk %q", got, talk)
 	}
 	program, err := r.talks.Get(r.t.Context(), r.stream.ID)
-	r.must(err)
+	assert.NoError(r.t, err)
 	current := ""
 	if program.Now != nil {
 		current = program.Now.ID
@@ -153,7 +147,7 @@ func TestRolloverContinuesUnrecordedTalk(t *testing.T) {
 		r.wait(step)
 		rollover := catalog.Rollover{Session: session, Next: uuid.NewString(), Segment: uint64(i + 1), At: r.now}
 		_, err := r.catalog.RollOver(t.Context(), rollover)
-		r.must(err)
+		assert.NoError(r.t, err)
 		session = rollover.Next
 		r.check(session, "unrecorded")
 	}

@@ -20,6 +20,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 func registerVenue(reg *state.Registry) {
@@ -60,13 +61,6 @@ func (b *board) RefreshPreviews(ctx context.Context, latest func() state.Command
 	b.Machine().RefreshPreviews(ctx, latest, b.Now, onRefresh)
 }
 
-func (b *board) must(err error) {
-	b.t.Helper()
-	if err != nil {
-		b.t.Fatal(err)
-	}
-}
-
 // venueRoom is a stream with a program.
 type venueRoom struct {
 	catalog.Video
@@ -91,15 +85,15 @@ func newBoardAt(t *testing.T, commandSet, rooms, talksPerRoom int) (*board, []*v
 	user, err := b.store.CreateUser(t.Context(), catalog.NewUser{
 		Name: "ada", PasswordHash: "x", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited,
 	})
-	b.must(err)
+	assert.NoError(b.t, err)
 	b.ctx = auth.WithUser(t.Context(), user.ID)
 	channel, err := b.store.Channel(b.ctx, "ada_channel")
-	b.must(err)
+	assert.NoError(b.t, err)
 	var all []*venueRoom
 	for range rooms {
 		r := new(venueRoom)
 		r.Video, err = b.store.CreateLive(b.ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Room", Privacy: catalog.Public, Permanent: true, SaveReplay: true})
-		b.must(err)
+		assert.NoError(b.t, err)
 		for i := range talksPerRoom {
 			r.program = append(r.program, newTalk(i))
 		}
@@ -118,32 +112,33 @@ func newTalk(hour int) Talk {
 func (b *board) program(in *Store, stream int64) Program {
 	b.t.Helper()
 	p, err := in.Get(b.ctx, stream)
-	b.must(err)
+	assert.NoError(b.t, err)
 	return p
 }
 
 func (b *board) save(in *Store, stream int64, talks []Talk) {
 	b.t.Helper()
-	b.must(in.Save(b.ctx, stream, b.program(in, stream).Revision, talks))
+	assert.NoError(b.t, in.Save(b.ctx, stream, b.program(in, stream).Revision, talks))
 }
 
 func (b *board) reconnect() {
 	b.t.Helper()
 	b.online = true
-	b.must(b.store.Commit(b.ctx, nil))
+	assert.NoError(b.t, b.store.Commit(b.ctx, nil))
 }
 
 // nextTalk does what the crew's press causes: a mark and a rollover.
 func (b *board) nextTalk(r *venueRoom, i int) {
 	b.t.Helper()
 	segment := uint64(100 * (i + 1))
-	b.must(b.talks.Start(b.ctx, &r.Video, r.program[i], Position{Session: r.session, Current: segment, Next: segment, CutsOffline: true}))
+	assert.NoError(b.t,
+		b.talks.Start(b.ctx, &r.Video, r.program[i], Position{Session: r.session, Current: segment, Next: segment, CutsOffline: true}))
 	next := uuid.NewString()
 	_, err := b.store.RollOver(b.ctx, catalog.Rollover{
 		Session: r.session, Next: next, Segment: segment, At: b.Now(), ReplayName: r.program[i].Title,
 		Recording: catalog.Recording{Duration: time.Minute, Bytes: 10},
 	})
-	b.must(err)
+	assert.NoError(b.t, err)
 	r.session = next
 }
 
@@ -162,7 +157,7 @@ func TestThreeDaysOffline(t *testing.T) {
 	b, all := newBoard(t, rooms, talksPerRoom)
 	for _, r := range all {
 		s, err := b.store.BeginSession(b.ctx, catalog.NewSession{Video: r.UUID, At: b.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
-		b.must(err)
+		assert.NoError(b.t, err)
 		r.session = s.UUID
 	}
 	var work []uint64
@@ -237,7 +232,7 @@ func TestDoNotRecordInFullQueue(t *testing.T) {
 		if errors.Is(err, offline.ErrFull) {
 			size /= 8
 		} else {
-			b.must(err)
+			assert.NoError(b.t, err)
 		}
 	}
 	r.program[0].Title = "Renamed"
@@ -246,7 +241,7 @@ func TestDoNotRecordInFullQueue(t *testing.T) {
 	}
 	r.program[1].DoNotRecord = true
 	b.save(b.talks, r.ID, r.program)
-	b.must(b.talks.Start(b.ctx, &r.Video, r.program[1], Position{}))
+	assert.NoError(b.t, b.talks.Start(b.ctx, &r.Video, r.program[1], Position{}))
 	if p := b.program(b.talks, r.ID); !p.InUnrecordedTalk() {
 		t.Errorf("the current talk is %+v", p.Now)
 	}

@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 // hall is a stream with the talks "a", "secret" and "b". Its sessions are named by their IDs.
@@ -36,17 +37,10 @@ func newHall(t *testing.T, db *fsmtest.State) *hall {
 	return h
 }
 
-func (h *hall) must(err error) {
-	h.t.Helper()
-	if err != nil {
-		h.t.Fatal(err)
-	}
-}
-
 func (h *hall) apply(c state.Command) {
 	h.t.Helper()
 	_, err := h.db.Propose(h.t.Context(), c)
-	h.must(err)
+	assert.NoError(h.t, err)
 }
 
 func (h *hall) sql(format string, args ...any) {
@@ -56,18 +50,18 @@ func (h *hall) sql(format string, args ...any) {
 
 func (h *hall) get() Program {
 	p, err := h.Get(h.t.Context(), 1)
-	h.must(err)
+	assert.NoError(h.t, err)
 	return p
 }
 
 func (h *hall) save(program []Talk) {
 	h.t.Helper()
-	h.must(h.Save(h.t.Context(), 1, h.get().Revision, program))
+	assert.NoError(h.t, h.Save(h.t.Context(), 1, h.get().Revision, program))
 }
 
 func (h *hall) press(talk Talk, session string, segment uint64) {
 	h.t.Helper()
-	h.must(h.Start(h.t.Context(), &h.stream, talk, Position{Session: session, Current: segment, Next: segment}))
+	assert.NoError(h.t, h.Start(h.t.Context(), &h.stream, talk, Position{Session: session, Current: segment, Next: segment}))
 }
 
 func (h *hall) end() { h.sql(`UPDATE session SET end_at = 1 WHERE end_at = 0`) }
@@ -157,7 +151,7 @@ func TestBoardCutsAbandonedSession(t *testing.T) {
 	h.press(h.program[0], "", 0)
 	h.begin(1)
 	h.end()
-	h.must(h.Start(t.Context(), &h.stream, h.program[2], Position{Session: "1", Current: 9, Next: 10, CutsOffline: true}))
+	assert.NoError(h.t, h.Start(t.Context(), &h.stream, h.program[2], Position{Session: "1", Current: 9, Next: 10, CutsOffline: true}))
 	h.check("1", "a published")
 }
 
@@ -183,7 +177,7 @@ func TestWithheldAfterMissedCut(t *testing.T) {
 			h.begin(1)
 			h.press(h.program[tt.next], "1", 10)
 			session, err := h.Session(t.Context(), "1")
-			h.must(err)
+			assert.NoError(h.t, err)
 			recording := Recording{Length: time.Second, LengthFrom: func(uint64) time.Duration { return tt.past }}
 			got, err := h.Withheld(t.Context(), session, recording)
 			if got != tt.want || err != nil {

@@ -11,6 +11,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record missing corpus files")
@@ -37,9 +38,7 @@ func TestCorpus(t *testing.T) {
 func saveAbstract(t *testing.T, db *fsmtest.State) {
 	h := newHall(t, db)
 	h.program[0].Abstract = "Tides.\n\nAnd maps."
-	if err := New(db, db).Save(t.Context(), 1, 1, h.program); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, New(db, db).Save(t.Context(), 1, 1, h.program))
 	if got := h.get().Talks[0]; got != h.program[0] {
 		t.Errorf("stored %+v, want %+v", got, h.program[0])
 	}
@@ -54,13 +53,7 @@ func TestSessionsDuringUpgrade(t *testing.T) {
 // script covers the orders of marks and rollovers that a slow commit can cause.
 func script(t *testing.T, db *fsmtest.State) {
 	ctx, s := t.Context(), New(db, db)
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
-	apply := func(c state.Command) { t.Helper(); _, err := db.Propose(ctx, c); must(err) }
+	apply := func(c state.Command) { t.Helper(); _, err := db.Propose(ctx, c); assert.NoError(t, err) }
 	start := func(talk string, at Position) error {
 		_, err := db.Propose(ctx, startTalk{Stream: 1, Talk: talk, At: at})
 		return err
@@ -95,8 +88,8 @@ func script(t *testing.T, db *fsmtest.State) {
 		start := time.Date(2030, 5, 17, 9+i, 0, 0, 0, time.UTC)
 		program = append(program, Talk{ID: id, Title: id, Start: start, End: start.Add(time.Hour), DoNotRecord: id == "secret"})
 	}
-	must(s.Save(ctx, 1, 0, program))
-	must(start("a", Position{}))
+	assert.NoError(t, s.Save(ctx, 1, 0, program))
+	assert.NoError(t, start("a", Position{}))
 	begin(1, 0)
 	check("1", "talk=a replay=1 hidden= rewind=0")
 	for i, err := range []error{s.Save(ctx, 1, 0, program), start("b", Position{}), start("gone", Position{Session: "1"})} {
@@ -113,10 +106,10 @@ func script(t *testing.T, db *fsmtest.State) {
 		}
 	}
 
-	must(start("secret", Position{Session: "1", Current: 10, Next: 11}))
+	assert.NoError(t, start("secret", Position{Session: "1", Current: 10, Next: 11}))
 	check("1", "talk=a replay=1 hidden=10 rewind=no")
-	must(start("b", Position{Session: "1", Current: 19, Next: 20}))
-	must(start("b", Position{Session: "1", Current: 22, Next: 23}))
+	assert.NoError(t, start("b", Position{Session: "1", Current: 19, Next: 20}))
+	assert.NoError(t, start("b", Position{Session: "1", Current: 22, Next: 23}))
 	rollOver(2, 8) // planned before both marks
 	check("2", "talk=a replay=1 hidden=10 rewind=21")
 	rollOver(3, 12)
@@ -130,16 +123,16 @@ func script(t *testing.T, db *fsmtest.State) {
 	check("5", "talk=b replay=1 hidden= rewind=0")
 	begin(6, time.Hour)
 	check("6", "talk= replay=1 hidden= rewind=0")
-	must(start("secret", Position{Session: "6", Current: 30, Next: 31}))
+	assert.NoError(t, start("secret", Position{Session: "6", Current: 30, Next: 31}))
 	begin(7, time.Hour)
 	begin(8, 24*time.Hour)
 	check("8", "talk=secret replay=0 hidden=30 rewind=no")
 
-	must(start("a", Position{Session: "8", Current: 38, Next: 39}))
+	assert.NoError(t, start("a", Position{Session: "8", Current: 38, Next: 39}))
 	rollOver(9, 40)
-	must(start("b", Position{Session: "9", Current: 44, Next: 45})) // quorum is lost before this cut
-	must(errors.Join(s.Hold(ctx, "9"), s.Hold(ctx, "unknown")))
-	must(start("secret", Position{Session: "9", Current: 90, Next: 91}))
+	assert.NoError(t, start("b", Position{Session: "9", Current: 44, Next: 45})) // quorum is lost before this cut
+	assert.NoError(t, errors.Join(s.Hold(ctx, "9"), s.Hold(ctx, "unknown")))
+	assert.NoError(t, start("secret", Position{Session: "9", Current: 90, Next: 91}))
 	rollOver(10, 60)
 	rollOver(11, 90)
 	held, err := state.Get(ctx, db, func(q state.Querier) (string, error) {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"shoal/internal/testkit/assert"
 )
 
 var day = time.Date(2026, 3, 1, 20, 0, 0, 0, time.UTC)
@@ -22,9 +24,7 @@ const (
 
 func newAudience(t *testing.T, cfg Config) *Audience {
 	t.Helper()
-	if err := cfg.Validate(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cfg.Validate())
 	return New(cfg, prometheus.NewRegistry())
 }
 

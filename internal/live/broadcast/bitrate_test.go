@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestIngestBitRateIncludesInterpreters(t *testing.T) {
@@ -14,9 +15,7 @@ func TestIngestBitRateIncludesInterpreters(t *testing.T) {
 		register.live.LanguageOf = "main-hall"
 		f := openFixture(t, register)
 		defer f.close()
-		if err := f.publish().Unit(media.Unit{Track: 1, Payload: make([]byte, 5)}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.publish().Unit(media.Unit{Track: 1, Payload: make([]byte, 5)}))
 		time.Sleep(time.Second)
 		if got := f.lives.IngestBitRate(); got != 40 {
 			t.Errorf("got %d bit/s, want 40", got)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func allowBreaks(f *fixture, d time.Duration) *atomic.Int64 {
@@ -86,9 +87,7 @@ func TestOneBroadcastAcrossBreaksAndRestart(t *testing.T) {
 		f = openFixture(t, f.reg)
 		defer f.close()
 		allowBreaks(f, 15*time.Minute)
-		if err := f.lives.Recover(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.lives.Recover(t.Context()))
 		time.Sleep(10 * time.Minute)
 		f.publish().Close(CleanStop)
 		synctest.Wait()
@@ -107,9 +106,7 @@ func TestNoBreakWithoutMedia(t *testing.T) {
 		defer f.close()
 		allowBreaks(f, time.Hour)
 		s, err := f.lives.Publish(t.Context(), Request{Key: "secret"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		s.Close(CleanStop)
 		f.want(Ended, true)
 	})
@@ -124,9 +121,7 @@ func TestPauseBeforeFirstMedia(t *testing.T) {
 		paused.Store("")
 		f.lives.PausedBroadcast = func(context.Context, media.LiveID) string { return paused.Load().(string) }
 		s, err := f.lives.Publish(t.Context(), Request{Key: "secret"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		status, _ := f.lives.Get(id)
 		paused.Store(status.Session)
 		s.Close(CleanStop)

@@ -16,6 +16,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeCluster is a Cluster of the nodes "a", which is this one, "b" and "c".
@@ -395,9 +396,7 @@ func TestBroadcastEndedRemotelyRestarts(t *testing.T) {
 		s := h.publish()
 		before, _ := h.lives.Get(id)
 		time.Sleep(2 * time.Second)
-		if err := h.reg.End(t.Context(), before.Session, Outcome{}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.reg.End(t.Context(), before.Session, Outcome{}))
 		h.cluster.set(func() {})
 		time.Sleep(2 * time.Second)
 		after, _ := h.lives.Get(id)
@@ -439,20 +438,14 @@ func TestSettlingStartsRunAtKeyframe(t *testing.T) {
 		h.reg.setRefusal(state.ErrUnavailable)
 		h.cluster.set(func() { h.cluster.lost = true })
 		s, err := h.lives.Connect(t.Context(), Request{Key: "secret"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		encoder := &rehearsal{feed: s}
-		if err := errors.Join(s.Begin(videoRun), encoder.send("A")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(s.Begin(videoRun), encoder.send("A")))
 		before, _ := h.lives.Get(id)
 		h.reg.setRefusal(nil)
 		h.cluster.set(func() { h.cluster.lost = false })
 		time.Sleep(3 * time.Second)
-		if err := encoder.send("bCd"); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, encoder.send("bCd"))
 		if want := []media.Epoch{{P: 1, Node: "a"}, {N: 1}}; !slices.Equal(epochs, want) {
 			t.Fatalf("epochs %v", epochs)
 		}
@@ -541,9 +534,7 @@ func TestRecoverResumesOwnBroadcasts(t *testing.T) {
 					Config: DefaultConfig(), Hub: live.NewHub(live.DefaultConfig()), Register: h.reg, Claims: h.claims, NewCutter: newCutter,
 					Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), Cluster: o,
 				})
-				if err := l.Recover(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, l.Recover(t.Context()))
 				if got := len(l.localStatuses()) == 1; got != tc.want {
 					t.Errorf("resumed = %v", got)
 				}

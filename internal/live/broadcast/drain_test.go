@@ -8,6 +8,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 func TestEndKeepsWhatHasArrived(t *testing.T) {
@@ -31,12 +32,8 @@ func TestEndKeepsWhatHasArrived(t *testing.T) {
 				f := newFixture(t)
 				defer f.close()
 				s, err := f.lives.Publish(t.Context(), Request{Key: "secret"})
-				if err != nil {
-					t.Fatal(err)
-				}
-				if err := s.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 25, Codec: &codec.H264{}}}}); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
+				assert.NoError(t, s.Begin(media.Begin{Tracks: []media.Track{{ID: 1, Timescale: 25, Codec: &codec.H264{}}}}))
 				send := func() {
 					if err := s.Unit(media.Unit{Track: 1, Duration: 1, Payload: []byte("x")}); err != nil {
 						t.Error(err)

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestReconnectContinuesBroadcast(t *testing.T) {
@@ -62,9 +63,7 @@ func TestBroadcastSurvivesRestart(t *testing.T) {
 		}
 
 		f = openFixture(t, f.reg)
-		if err := f.lives.Recover(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.lives.Recover(t.Context()))
 		f.want(Interrupted, false)
 		time.Sleep(50 * time.Second)
 		s = f.publish()
@@ -86,9 +85,7 @@ func TestAbandonedBroadcastEnds(t *testing.T) {
 		f.publish()
 		f.close()
 		f = openFixture(t, f.reg)
-		if err := f.lives.Recover(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.lives.Recover(t.Context()))
 		time.Sleep(61 * time.Second)
 		f.want(Ended, false)
 		if len(f.reg.ended) != 1 || f.recorder.recovered != 1 {
@@ -133,9 +130,7 @@ func TestOrganizerEnds(t *testing.T) {
 			<-s.Done()
 			s.Close(Lost)
 		}()
-		if err := f.lives.End(t.Context(), id); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.lives.End(t.Context(), id))
 		f.want(Ended, true)
 		if len(f.reg.ended) != 1 {
 			t.Errorf("ends: %d", len(f.reg.ended))
@@ -173,9 +168,7 @@ func TestBitRateLimit(t *testing.T) {
 		time.Sleep(bitRateWindow)
 		feed := func(n int) error { return s.Unit(media.Unit{Payload: make([]byte, n)}) }
 		for range 10 { // a burst of ten seconds' worth is fine
-			if err := feed(1000); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, feed(1000))
 		}
 		if err := feed(1); !errors.Is(err, ErrBitRate) {
 			t.Errorf("over the limit: %v", err)
@@ -353,9 +346,7 @@ func TestUnreadableRecording(t *testing.T) {
 			f.close()
 			f = openFixture(t, f.reg)
 			f.recorder.recoverFailures = tc.fails
-			if err := f.lives.Recover(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, f.lives.Recover(t.Context()))
 			time.Sleep(3 * time.Minute)
 			synctest.Wait()
 			if len(f.reg.ended) != 1 {
@@ -437,9 +428,7 @@ func TestLastChunkOfExpelledSource(t *testing.T) {
 					time.Sleep(tc.delay)
 					s.Close(Lost)
 				}()
-				if err := tc.expel(f); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, tc.expel(f))
 				<-s.ended
 				s.stream.Interrupt(s.epoch) // completes the last part
 				chunks := 0

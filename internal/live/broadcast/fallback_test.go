@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func (f *fixture) fallback(want error) *Session {
@@ -39,9 +40,7 @@ func TestFallback(t *testing.T) {
 			t.Error("the fallback counts as a source, or is needed twice")
 		}
 		f.lives.SetProgram(id, "Breakfast", true)
-		if err := fallback.Begin(media.Begin{}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, fallback.Begin(media.Begin{}))
 		time.Sleep(time.Second)
 		f.unit(fallback)
 		if s, _ := f.lives.Get(id); !f.lives.HasSource(id) || s.SourceName != "Breakfast" {
@@ -64,9 +63,7 @@ func TestFallback(t *testing.T) {
 		}
 
 		go func() { <-last.Done(); last.Close(Expelled) }()
-		if err := f.lives.End(t.Context(), id); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.lives.End(t.Context(), id))
 		f.fallback(ErrFallbackNotNeeded)
 	})
 }

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 const rehearsalID = media.LiveID("84e0c5ad-63e2-4e0a-8f5e-2f6a1c0d9e11")
@@ -52,12 +53,9 @@ func newRehearsal(t *testing.T) *rehearsal {
 	r.paused.Store("")
 	r.lives.PausedBroadcast = func(context.Context, media.LiveID) string { return r.paused.Load().(string) }
 	var err error
-	if r.feed, err = r.lives.Connect(t.Context(), Request{Key: "secret"}); err != nil {
-		t.Fatal(err)
-	}
-	if err := r.feed.Begin(videoRun); err != nil {
-		t.Fatal(err)
-	}
+	r.feed, err = r.lives.Connect(t.Context(), Request{Key: "secret"})
+	assert.NoError(t, err)
+	assert.NoError(t, r.feed.Begin(videoRun))
 	return r
 }
 
@@ -144,9 +142,7 @@ func TestGoLive(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				r := newRehearsal(t)
 				defer r.close()
-				if err := errors.Join(r.send("AaBb"), tc.run(r)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, errors.Join(r.send("AaBb"), tc.run(r)))
 				synctest.Wait()
 				want := min(len(tc.want), 1)
 				if n := len(r.recorder.count().began); n != want || r.onAir != want || r.reg.ends() != want {
@@ -186,9 +182,7 @@ func TestFeedDisconnects(t *testing.T) {
 		defer r.close()
 		done := r.feed.Done()
 		r.register.released.Store(true)
-		if err := errors.Join(r.send("Aa"), r.lives.End(t.Context(), id)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(r.send("Aa"), r.lives.End(t.Context(), id)))
 		<-done // the channel from before Go live
 	})
 	synctest.Test(t, func(t *testing.T) {
@@ -238,9 +232,7 @@ func TestPause(t *testing.T) {
 					t.Error("the break would cause an alert")
 				}
 				r.pause(false)
-				if err := errors.Join(err, r.send("zBb")); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, errors.Join(err, r.send("zBb")))
 				if s, _ := r.lives.Get(id); s.State != Running || !s.Started.Equal(before.Started) {
 					t.Errorf("the stream is %v since %v, want the broadcast of %v", s.State, s.Started, before.Started)
 				}
@@ -259,9 +251,7 @@ func TestPreviewOfBreakStartsAtKeyframe(t *testing.T) {
 		r.register.released.Store(true)
 		err := r.send("Aa")
 		r.pause(true)
-		if err := errors.Join(err, r.send("xxYy")); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, r.send("xxYy")))
 		r.feed.Close(CleanStop)
 		preview, _ := r.hub.Stream(rehearsalID)
 		if got := payloads(preview.Window(media.Main).Last()); got != "Yy" {
@@ -277,9 +267,7 @@ func TestEndDuringPauseDisconnects(t *testing.T) {
 		r.register.released.Store(true)
 		err := r.send("Aa")
 		r.pause(true)
-		if err := errors.Join(err, r.send("Xx"), r.lives.End(t.Context(), id)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, r.send("Xx"), r.lives.End(t.Context(), id)))
 		r.pause(false) // a break does not outlast its broadcast
 		if err := r.send("Yy"); !errors.Is(err, ErrExpelled) {
 			t.Errorf("got %v, want the encoder to be disconnected", err)
@@ -295,9 +283,7 @@ func TestPauseWithoutRehearsalDisconnects(t *testing.T) {
 		r := newRehearsal(t)
 		defer r.close()
 		r.register.released.Store(true)
-		if err := r.send("Aa"); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, r.send("Aa"))
 		r.pause(true)
 		r.reg.setRefusal(&Refusal{Reason: "limit_lives", Limit: true})
 		if r.send("Xx") == nil {

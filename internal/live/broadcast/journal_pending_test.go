@@ -4,6 +4,8 @@ import (
 	"errors"
 	"slices"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestCommitPendingEnds(t *testing.T) {
@@ -16,9 +18,7 @@ func TestCommitPendingEnds(t *testing.T) {
 		"other": {Over: true},
 	} {
 		entry.Session = session
-		if err := j.put(entry); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, j.put(entry))
 	}
 	for _, result := range []error{errors.New("no quorum"), nil} {
 		var got []string

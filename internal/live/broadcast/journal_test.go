@@ -4,19 +4,16 @@ import (
 	"testing"
 
 	"shoal/internal/sys/ballast"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
 func TestJournalOnFullDisk(t *testing.T) {
 	smalldisk.Run(t, ballast.FullSize+1<<20, func(t *testing.T, dir string) {
-		if err := ballast.Fill(dir); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, ballast.Fill(dir))
 		smalldisk.Fill(t, dir)
 		entry := journalEntry{OpenBroadcast: OpenBroadcast{Session: "x"}, Over: true}
-		if err := newJournal(dir).put(entry); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, newJournal(dir).put(entry))
 		restarted := newJournal(dir)
 		if err := restarted.load(); err != nil || !restarted.ended("x") {
 			t.Errorf("after a restart, the journal has %+v: %v", restarted.list(), err)

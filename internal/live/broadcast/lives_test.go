@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -96,12 +97,8 @@ func (f *fixture) close() { f.lives.Close(f.t.Context()) }
 func (f *fixture) publish() *Session {
 	f.t.Helper()
 	s, err := f.lives.Publish(f.t.Context(), Request{Key: "secret", Protocol: "rtmp"})
-	if err != nil {
-		f.t.Fatal(err)
-	}
-	if err := s.Begin(media.Begin{}); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, err)
+	assert.NoError(f.t, s.Begin(media.Begin{}))
 	for range 5 {
 		f.unit(s)
 	}
@@ -110,9 +107,7 @@ func (f *fixture) publish() *Session {
 
 func (f *fixture) unit(s *Session) {
 	f.t.Helper()
-	if err := s.Unit(media.Unit{Payload: []byte("x")}); err != nil {
-		f.t.Fatal(err)
-	}
+	assert.NoError(f.t, s.Unit(media.Unit{Payload: []byte("x")}))
 }
 
 func (f *fixture) want(state State, ended bool) {

@@ -4,6 +4,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestLostSources(t *testing.T) {
@@ -24,9 +26,7 @@ func TestLostSources(t *testing.T) {
 		s.Close(CleanStop)
 		expect("stopped cleanly", 0)
 		f.publish().Close(Lost)
-		if err := f.lives.End(t.Context(), id); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.lives.End(t.Context(), id))
 		expect("ended by its owner", 0)
 		f.publish().Close(Lost)
 		time.Sleep(DefaultConfig().Grace + time.Second)

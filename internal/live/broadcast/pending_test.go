@@ -12,6 +12,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // joiner is a recorder that can merge one recording into another, unless that is being written.
@@ -94,9 +95,7 @@ func TestKilledBeforeBroadcastIsRegistered(t *testing.T) {
 
 				h := newIsolatedFixture(t, dir, b, j)
 				h.setQuorum(true)
-				if err := h.lives.Recover(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, h.lives.Recover(t.Context()))
 				time.Sleep(20 * time.Second)
 				if back {
 					s := h.publish()
@@ -279,24 +278,18 @@ func TestClockSkew(t *testing.T) {
 
 func TestDamagedJournal(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, "broadcasts.json"), []byte("[{"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "broadcasts.json"), []byte("[{"), 0o600))
 	if err := newJournal(dir).load(); err == nil {
 		t.Error("a damaged journal was accepted")
 	}
 	j := newJournal(t.TempDir())
 	p := journalEntry{OpenBroadcast: OpenBroadcast{Session: "x", Live: Live{ID: id}}, Over: true, Outcome: Outcome{Recorded: &Recorded{Duration: time.Second}}}
-	if err := j.put(p); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, j.put(p))
 	again := &journal{path: j.path}
 	if err := again.load(); err != nil || len(again.listEnded(id)) != 1 || again.listEnded(id)[0].Outcome.Recorded.Duration != time.Second || len(again.listEnded("other")) != 0 {
 		t.Errorf("%+v, %v", again.list(), err)
 	}
-	if err := again.drop("x"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, again.drop("x"))
 	third := &journal{path: j.path}
 	if err := third.load(); err != nil || len(third.list()) != 0 {
 		t.Errorf("%+v, %v", third.list(), err)

@@ -6,6 +6,7 @@ import (
 	"testing/synctest"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // committedRollovers repeats a rollover that the register already has.
@@ -40,9 +41,7 @@ func TestEndAfterUnconfirmedRollover(t *testing.T) {
 		f.reg.refuseNew = &Refusal{} // ending a session again succeeds, as in the catalog
 		a.recording = &splitRecording{a.recording, Split{Session: first}, f.recorder}
 
-		if err := f.lives.End(t.Context(), id); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, f.lives.End(t.Context(), id))
 		if f.reg.has(next.Session) {
 			t.Error("the session after the rollover is still open")
 		}

@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -55,12 +56,11 @@ func (n *testNode) publish(name any, bitRate int) bool {
 	s := n.o.Hub.Open(id, media.Position{})
 	n.chunks[s] = 0
 	at := s.Position()
-	if err := s.Begin(&media.Init{
+	err := s.Begin(&media.Init{
 		Epoch: media.Epoch{N: uint64(n.seconds) + 1}, Segment: at.Segment, Discontinuity: at.Discontinuity,
 		Data: map[media.RenditionID][]byte{media.Main: {0}},
-	}); err != nil {
-		n.t.Fatal(err)
-	}
+	})
+	assert.NoError(n.t, err)
 	n.rates[s] = bitRate
 	return true
 }
@@ -75,12 +75,11 @@ func (n *testNode) run(seconds int) {
 			for s, bitRate := range n.rates {
 				i := n.chunks[s]
 				n.chunks[s]++
-				if err := s.Append(&media.Chunk{
+				err := s.Append(&media.Chunk{
 					Epoch: s.Info().Init.Epoch, Seq: i, Segment: s.Info().Init.Segment + i, Track: 1, Independent: true, EndsPart: true,
 					Timescale: 1, DTS: 2 * int64(i), Duration: 2, Data: payload[:bitRate/4],
-				}); err != nil {
-					n.t.Fatal(err)
-				}
+				})
+				assert.NoError(n.t, err)
 			}
 		}
 		n.peak = max(n.peak, n.held())

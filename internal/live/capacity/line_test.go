@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 var (
@@ -157,9 +159,8 @@ func TestPagesYieldToOutsideViewers(t *testing.T) {
 				n.YieldLine()
 			}
 			start := time.Now()
-			if _, err := n.PaceOnLine(t.Context(), fastClient{sent: &n.Sent}, netip.Addr{}).Write(make([]byte, 4*mbit/8)); err != nil {
-				t.Fatal(err)
-			}
+			_, err := n.PaceOnLine(t.Context(), fastClient{sent: &n.Sent}, netip.Addr{}).Write(make([]byte, 4*mbit/8))
+			assert.NoError(t, err)
 			if took := time.Since(start); took < step.min || took > step.max {
 				t.Errorf("beside %v copies, a page took %v, want %v to %v", step.copies, took, step.min, step.max)
 			}

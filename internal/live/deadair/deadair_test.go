@@ -17,6 +17,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -93,9 +94,7 @@ func TestLoudMP3(t *testing.T) {
 	} {
 		file := clips.Encode(t, "-f lavfi -i "+source+" -t 1 -ar 44100 -ac 2 -c:a libmp3lame -f mp4 -movflags empty_moov+default_base_moof -")
 		mp3, err := codec.NewMP3([]byte{0xff, 0xfb, 0x90, 0})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		init := &media.Init{Tracks: []media.Track{{ID: 1, Codec: mp3}}}
 		chunks := slices.Collect(media.Chunks(file[bytes.Index(file, []byte("moof"))-4:]))
 		w := &live.Window{Segments: []*media.Segment{

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // testCluster is three supervisors on one database. Node "a" is the leader.
@@ -88,9 +89,7 @@ func (c *testCluster) change(f func()) {
 
 func (c *testCluster) set(value string) {
 	c.Helper()
-	if err := c.store.Set(c.Context(), "stream", "job", value, false); err != nil {
-		c.Fatal(err)
-	}
+	assert.NoError(c, c.store.Set(c.Context(), "stream", "job", value, false))
 }
 
 // expect checks which jobs run after a delay, and their state as the leader reports it.
@@ -111,9 +110,8 @@ func withCluster(t *testing.T, spec Spec[string], test func(*testCluster)) {
 	for _, rows := range []catalogtest.SQLCommand{catalogtest.User(1, "alice"), catalogtest.Video(1, "stream", 1), {
 		SQL: `INSERT INTO live (video_id, key, permanent, save_replay, replay_privacy, latency, takeover, declared) VALUES (1, 'key', 1, 1, 0, 1, 0, '')`,
 	}} {
-		if _, err := db.Propose(t.Context(), rows); err != nil {
-			t.Fatal(err)
-		}
+		_, err := db.Propose(t.Context(), rows)
+		assert.NoError(t, err)
 	}
 	synctest.Test(t, func(t *testing.T) {
 		c := &testCluster{T: t, store: streamconfig.New(db, db), nodes: map[string]*Supervisor{}, running: map[string]bool{}}
@@ -163,9 +161,7 @@ func TestFailover(t *testing.T) {
 		c.expect(time.Minute, Running, "c:x")
 		c.set("y")
 		c.expect(time.Second, Running, "c:y")
-		if err := c.store.Delete(c.Context(), "stream", "job"); err != nil {
-			c.Fatal(err)
-		}
+		assert.NoError(c, c.store.Delete(c.Context(), "stream", "job"))
 		c.expect(time.Second, "")
 	})
 }

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "rewrite the golden files")
@@ -26,14 +27,10 @@ func golden(t *testing.T, name string, got []byte) {
 	t.Helper()
 	file := filepath.Join("testdata", name+".m3u8")
 	if *update {
-		if err := os.WriteFile(file, got, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(file, got, 0o644))
 	}
 	want, err := os.ReadFile(file)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !bytes.Equal(got, want) {
 		t.Errorf("%s differs:\n%s\nwant:\n%s", file, got, want)
 	}
@@ -137,9 +134,7 @@ func TestDurations(t *testing.T) {
 	findNumbers := func(text []byte, pattern string) (all []float64) {
 		for _, m := range regexp.MustCompile(pattern).FindAllSubmatch(text, -1) {
 			f, err := strconv.ParseFloat(string(m[1]), 64)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			all = append(all, f)
 		}
 		return all

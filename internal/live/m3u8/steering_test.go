@@ -5,6 +5,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestSteered(t *testing.T) {
@@ -77,9 +79,7 @@ func TestManifestText(t *testing.T) {
 		{300, "https://b.example:8443/steering.json", []string{"x"}},
 	} {
 		var got map[string]any
-		if err := json.Unmarshal(AppendSteeringManifest(nil, &m), &got); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal(AppendSteeringManifest(nil, &m), &got))
 		want := map[string]any{"VERSION": 1.0, "TTL": float64(m.TTL), "RELOAD-URI": m.Reload, "PATHWAY-PRIORITY": []any{}}
 		for _, id := range m.Priority {
 			want["PATHWAY-PRIORITY"] = append(want["PATHWAY-PRIORITY"].([]any), id)

@@ -7,6 +7,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 const secret = "MTc5NjA4.x_y-z~%2B"
@@ -76,9 +78,7 @@ func TestAppendTokenGolden(t *testing.T) {
 	uri := regexp.MustCompile(`(?m)^[^#\n]+|[:,]URI="[^"]*`)
 	for _, f := range files {
 		text, err := os.ReadFile(f)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		got := AppendToken(nil, text, secret)
 		all := uri.FindAllString(string(got), -1)
 		for _, u := range all {
@@ -110,9 +110,7 @@ func FuzzAppendToken(f *testing.F) {
 	files, _ := filepath.Glob("testdata/*.m3u8")
 	for _, file := range files {
 		text, err := os.ReadFile(file)
-		if err != nil {
-			f.Fatal(err)
-		}
+		assert.NoError(f, err)
 		f.Add(string(text))
 	}
 	f.Add("#EXT-X-MEDIA:NAME=\",URI=\",URI=\"b?c\"\r\n\r\na?\n#\n")

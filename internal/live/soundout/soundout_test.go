@@ -18,6 +18,7 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/sys/alsa"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/segments"
 	"shoal/internal/testkit/testenv"
@@ -65,26 +66,19 @@ func (c *testCard) Write(frames []alsa.Frame) error {
 	return nil
 }
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
-
 // sendUntil connects an encoder that loops a clip in real time until done returns true.
 func sendUntil(t *testing.T, stream *live.Stream, epoch uint64, encoding string, done func() bool) {
 	t.Helper()
 	clip := clips.Encode(t, "-f lavfi -i "+encoding+" -t 1 -strict -2 -movflags empty_moov+default_base_moof+skip_trailer -f mp4 -")
 	var init fmp4.Init
 	var parts fmp4.Parts
-	must(t, init.Unmarshal(bytes.NewReader(clip)))
-	must(t, parts.Unmarshal(clip[bytes.Index(clip, []byte("moof"))-4:]))
+	assert.NoError(t, init.Unmarshal(bytes.NewReader(clip)))
+	assert.NoError(t, parts.Unmarshal(clip[bytes.Index(clip, []byte("moof"))-4:]))
 	c, err := codec.FromSampleEntry(init.Tracks[0].Codec)
-	must(t, err)
+	assert.NoError(t, err)
 	track := media.Track{ID: 2, Codec: c, Timescale: init.Tracks[0].TimeScale, Channels: 1, Language: "und"}
 	cutter := segments.NewCutter(streamID, media.Epoch{N: epoch}, stream.Position(), stream)
-	must(t, cutter.Begin(media.Begin{Tracks: []media.Track{track}}))
+	assert.NoError(t, cutter.Begin(media.Begin{Tracks: []media.Track{track}}))
 	samples := parts[0].Tracks[0].Samples
 	ticks := int64(samples[1].Duration)
 	deadline := time.Now().Add(time.Minute)
@@ -93,7 +87,7 @@ func sendUntil(t *testing.T, stream *live.Stream, epoch uint64, encoding string,
 			t.Fatalf("the card did not play %s", encoding)
 		}
 		dts := int64(i) * ticks
-		must(t, cutter.Unit(media.Unit{
+		assert.NoError(t, cutter.Unit(media.Unit{
 			Track: track.ID, DTS: dts, PTS: dts, Duration: ticks, Key: true, Payload: samples[i%len(samples)].Payload, Arrival: time.Now(),
 		}))
 		time.Sleep(media.TicksToDuration(ticks, track.Timescale))

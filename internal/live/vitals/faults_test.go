@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 )
 
 // change edits each packet with f, and drops it if f returns false.
@@ -77,9 +78,7 @@ func interval(from, to int) encoder.Interval {
 // TestHealthy checks that healthy streams have no findings.
 func TestHealthy(t *testing.T) {
 	demo, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	with := func(f func(*stream)) iter.Seq[encoder.Packet] {
 		s := defaultStream
 		f(&s)

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestFormatFindings(t *testing.T) {
@@ -80,9 +81,7 @@ func TestBitRateIsReportedBeforeAndAfterRejection(t *testing.T) {
 func TestEveryCodeIsTranslated(t *testing.T) {
 	for _, language := range []string{"en", "fr"} {
 		locale, err := os.ReadFile("../../web/ui/locales/" + language + "/studio.json")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, code := range Codes() {
 			for _, key := range []string{code + ".title", code + ".cure"} {
 				if !strings.Contains(string(locale), `"finding.`+key) {

@@ -10,6 +10,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 )
 
 var day = time.Date(2026, 3, 1, 20, 0, 0, 0, time.UTC)
@@ -41,9 +42,7 @@ func (fakeVideoCodec) Silence() []byte  { return nil }
 func newFakeIngest(t *testing.T, m *Monitor) *fakeIngest {
 	t.Helper()
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90}) // AAC-LC, 48 kHz, stereo
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return &fakeIngest{t: t, m: m, aac: aac}
 }
 

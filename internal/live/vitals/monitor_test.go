@@ -12,6 +12,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 )
 
 func codes(r Report) (all []string) {
@@ -203,9 +204,7 @@ func BenchmarkUnit(b *testing.B) {
 	m := New()
 	m.Connected(day, 6_000_000)
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	m.Begin(media.Begin{Tracks: []media.Track{
 		{ID: 1, Codec: fakeVideoCodec{}, Timescale: 90000}, {ID: 2, Codec: aac, Timescale: rate},
 	}}, day)

@@ -7,6 +7,8 @@ import (
 	"reflect"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func nested(open string, depth int) []byte {
@@ -127,8 +129,7 @@ func BenchmarkDecodeConnect(b *testing.B) {
 	b.ReportAllocs()
 	b.SetBytes(int64(binary.Size(in)))
 	for b.Loop() {
-		if _, err := Decode(in); err != nil {
-			b.Fatal(err)
-		}
+		_, err := Decode(in)
+		assert.NoError(b, err)
 	}
 }

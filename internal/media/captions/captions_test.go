@@ -5,6 +5,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 var cases = map[string]struct{ in, want string }{
@@ -51,9 +53,7 @@ func FuzzConvertLenient(f *testing.F) {
 			t.Fatalf("%q becomes %q, then %q, %v", in, once, twice, err)
 		}
 		packed, err := Compress(once)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if again, err := Decompress(packed); err != nil || !bytes.Equal(again, once) {
 			t.Fatalf("%q, %v", again, err)
 		}

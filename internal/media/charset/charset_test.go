@@ -4,14 +4,14 @@ import (
 	"strings"
 	"testing"
 	"unicode/utf8"
+
+	"shoal/internal/testkit/assert"
 )
 
 func encode(t *testing.T, name, text string) []byte {
 	t.Helper()
 	data, err := lookUpCharset(name).NewEncoder().Bytes([]byte(text))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return data
 }
 

@@ -12,6 +12,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -37,9 +38,7 @@ func TestParseAAC(t *testing.T) {
 	for _, tc := range configs {
 		t.Run(tc.name, func(t *testing.T) {
 			c, err := ParseAAC(unhex(t, tc.asc))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if c.SampleRate() != tc.rate || c.OutputRate() != tc.out || c.Channels() != tc.chans || c.RFC6381() != tc.rfc {
 				t.Errorf("got %d Hz, output %d Hz, %d channels, %s", c.SampleRate(), c.OutputRate(), c.Channels(), c.RFC6381())
 			}
@@ -75,9 +74,7 @@ func TestParseAACRefuses(t *testing.T) {
 
 func TestAACAccess(t *testing.T) {
 	c, err := ParseAAC(unhex(t, "1190"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	frame := []byte{0x21, 1, 2, 3}
 	if a, err := c.Access(frame); err != nil || &a.Payload[0] != &frame[0] || !a.Key || a.Recovery || a.Next != nil {
 		t.Errorf("a frame gives %+v, %v", a, err)
@@ -111,9 +108,7 @@ func TestSilenceDecodes(t *testing.T) {
 		}
 		t.Run(tc.name, func(t *testing.T) {
 			c, err := ParseAAC(unhex(t, tc.asc))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			const frames = 12
 			var out, stderr bytes.Buffer
 			cmd := exec.CommandContext(t.Context(), ffmpeg, "-nostdin", "-v", "error", "-xerror", "-f", "mp4", "-i", "pipe:0", "-f", "s16le", "-c:a", "pcm_s16le", "pipe:1")
@@ -140,18 +135,14 @@ func fragment(t *testing.T, c media.Codec, rate int, frame *fmp4.Sample, frames 
 	t.Helper()
 	var b seekBuffer
 	init := fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: uint32(rate), Codec: c.SampleEntry()}}}
-	if err := init.Marshal(&b); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, init.Marshal(&b))
 	track := &fmp4.PartTrack{ID: 1}
 	for range frames {
 		track.Samples = append(track.Samples, frame)
 	}
 	var p seekBuffer
 	part := fmp4.Part{Tracks: []*fmp4.PartTrack{track}}
-	if err := part.Marshal(&p); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, part.Marshal(&p))
 	return append(b.data, p.data...)
 }
 
@@ -183,9 +174,7 @@ func (b *seekBuffer) Seek(offset int64, whence int) (int64, error) {
 
 func TestSampleEntries(t *testing.T) {
 	a, err := ParseAAC(unhex(t, "2b118800"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if e, ok := a.SampleEntry().(*codecs.MPEG4Audio); !ok || e.Config.SampleRate != 24000 || e.Config.ExtensionSampleRate != 48000 {
 		t.Errorf("the entry is %+v", a.SampleEntry())
 	}

@@ -10,6 +10,7 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/mp4/codecs"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func fromHex(s string) []byte {
@@ -38,9 +39,7 @@ func testCodecs(t testing.TB) map[string]media.Codec {
 		"mp4a.40.34":      &codecs.MPEG1Audio{SampleRate: 22050, ChannelCount: 1},
 	} {
 		c, err := FromSampleEntry(entry)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		all[name] = c
 	}
 	return all
@@ -66,9 +65,7 @@ func TestH265Access(t *testing.T) {
 	idr, cra, trail, delimiter := fromHex("2801af"), fromHex("2a01af"), fromHex("0001d0"), fromHex("460110")
 	annexB := func(nals ...[]byte) []byte { return bytes.Join(append([][]byte{nil}, nals...), startCode) }
 	c, err := H265FromAccessUnit(annexB(delimiter, testVPS, testSPS, testPPS, idr))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	replacedPPS, secondPPS := append(slices.Clone(testPPS), 0x80), fromHex("440150")
 	var framer H265Framer
 	for _, tt := range []struct {

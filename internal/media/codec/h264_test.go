@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // records holds avcC records from x264 for several video formats.
@@ -25,18 +26,14 @@ var records = map[string]string{
 func unhex(t testing.TB, s string) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
 func parse(t testing.TB, name string) *H264 {
 	t.Helper()
 	c, err := ParseH264(unhex(t, records[name]))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -84,9 +81,7 @@ func TestH264RecordIsCanonical(t *testing.T) {
 	}
 	sps, pps := a.ParameterSets()
 	c, err := H264FromParameterSets(sps, pps)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !bytes.Equal(a.Config(), c.Config()) {
 		t.Error("equal parameter sets give different records")
 	}
@@ -169,9 +164,7 @@ func TestH264Access(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			in := bytes.Clone(tc.in)
 			a, err := c.Access(in)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if !bytes.Equal(a.Payload, tc.out) || a.Key != tc.key || a.Recovery != tc.recovery || a.Next != nil {
 				t.Errorf("got %x, key %v, recovery %v, next %v", a.Payload, a.Key, a.Recovery, a.Next)
 			}
@@ -211,9 +204,7 @@ func TestH264Next(t *testing.T) {
 	changed := []byte{0x68, 0xef, 0xbc, 0xb4}
 
 	a, err := c.Access(au(delim, other.sps[0], other.pps[0], idr))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if a.Next == nil || !bytes.Equal(a.Next.Config(), other.Config()) || !a.Key || !bytes.Equal(a.Payload, au(idr)) {
 		t.Fatalf("other parameter sets give %+v", a)
 	}
@@ -222,9 +213,7 @@ func TestH264Next(t *testing.T) {
 	}
 
 	a, err = c.Access(au(second, idr))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	two := a.Next.(*H264)
 	if len(two.pps) != 2 || !bytes.Equal(two.pps[0], c.pps[0]) || !bytes.Equal(two.pps[1], second) {
 		t.Errorf("another picture parameter set gives %x", two.pps)
@@ -240,9 +229,7 @@ func TestH264Next(t *testing.T) {
 		t.Errorf("non-keyframe: %+v, %v", again, err)
 	}
 	a, err = two.Access(au(changed, slice))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if n := a.Next.(*H264); len(n.pps) != 2 || !bytes.Equal(n.pps[0], changed) || !bytes.Equal(n.pps[1], second) {
 		t.Errorf("a changed picture parameter set gives %x", n.pps)
 	}
@@ -258,9 +245,7 @@ func TestH264ShortLengths(t *testing.T) {
 		record := unhex(t, records["high 320x180 30"])
 		record[4] = b
 		c, err := ParseH264(record)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if !bytes.Equal(c.Config(), parse(t, "high 320x180 30").Config()) {
 			t.Error("the record does not declare 4-byte lengths")
 		}
@@ -330,9 +315,8 @@ func BenchmarkH264Access(b *testing.B) {
 			b.ReportAllocs()
 			b.SetBytes(int64(len(data)))
 			for b.Loop() {
-				if _, err := c.Access(data); err != nil {
-					b.Fatal(err)
-				}
+				_, err := c.Access(data)
+				assert.NoError(b, err)
 			}
 		})
 	}

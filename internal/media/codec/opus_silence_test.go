@@ -7,15 +7,14 @@ import (
 
 	"github.com/bluenviron/mediacommon/v2/pkg/formats/fmp4"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
 func TestShortOpusSilenceDecodes(t *testing.T) {
 	ffmpeg := testenv.Program(t, "ffmpeg")
 	c, err := NewOpus(2)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for limit, want := range map[int64]int64{120: 120, 360: 240, 480: 480, 2880: 960} {
 		frame, samples := c.SilenceWithin(limit)
 		if samples != want {

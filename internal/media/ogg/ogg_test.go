@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -26,9 +27,7 @@ func TestEncoderOutput(t *testing.T) {
 	// The long comment spans pages, as cover art does.
 	args := strings.Fields("-v error -f lavfi -i sine=r=48000 -t 1 -c:a libopus -page_duration 200000 -f ogg -metadata Title=Été=1 -metadata")
 	file, err := testenv.Command(t, "ffmpeg", append(args, "art="+strings.Repeat("x", 70000), "-")...).Output()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pages, packets, err := readAll(file)
 	if !errors.Is(err, io.EOF) || !bytes.Equal(slices.Concat(pages...), file) || len(packets) != 2+51 {
 		t.Fatalf("got %d pages and %d packets, error %v", len(pages), len(packets), err)

@@ -6,6 +6,8 @@ import (
 	"image/color"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // countLightPixels counts the pixels that are as light as text.
@@ -25,9 +27,7 @@ func TestCard(t *testing.T) {
 	names := image.Rect(margin-4, 0, PreviewWidth, titleBottom)
 	disc := image.Rect(PreviewWidth/2-110, 110, PreviewWidth/2-60, 300)
 	fonts, err := loadFonts()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, tt := range []struct {
 		name, channel string
 		text, symbol  bool
@@ -46,9 +46,7 @@ func TestCard(t *testing.T) {
 		{"\x00\xff\u202e", "\n", false, true},
 	} {
 		p, err := drawCard(colorAccent, fonts, tt.name, tt.channel)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if n := countLightPixels(p, names); (n > 200) != tt.text {
 			t.Errorf("%.40q: %d text pixels", tt.name, n)
 		}
@@ -60,9 +58,7 @@ func TestCard(t *testing.T) {
 		}
 	}
 	one, err := Card("a", "b")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	checkSet(t, one)
 	same, _ := Card("a", "b")
 	other, _ := Card("a", "c")
@@ -73,9 +69,7 @@ func TestCard(t *testing.T) {
 
 func TestFilterSupported(t *testing.T) {
 	f, err := loadFonts()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for in, want := range map[string]struct {
 		left  string
 		whole bool
@@ -115,13 +109,9 @@ func TestInitials(t *testing.T) {
 
 func TestWrap(t *testing.T) {
 	f, err := loadFonts()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	face, err := f.face(f.bold, 42)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, tt := range []struct {
 		text     string
 		width    int
@@ -147,21 +137,16 @@ func TestWrap(t *testing.T) {
 
 func BenchmarkCard(b *testing.B) {
 	for b.Loop() {
-		if _, err := Card("Concert in the park", "Venue"); err != nil {
-			b.Fatal(err)
-		}
+		_, err := Card("Concert in the park", "Venue")
+		assert.NoError(b, err)
 	}
 }
 
 func TestBrandedCardBackground(t *testing.T) {
 	fonts, err := loadFonts()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	card, err := drawCard(color.RGBA{0xff, 0x80, 0x80, 0xff}, fonts, "", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if c := card.RGBAAt(20, 0); c.R <= c.B {
 		t.Errorf("a red site has the background %v", c)
 	}

@@ -8,14 +8,15 @@ import (
 	"image/jpeg"
 	"math/rand/v2"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestFill(t *testing.T) {
 	noise := image.NewRGBA(image.Rect(0, 0, 150, 150))
 	rng := rand.NewChaCha8([32]byte{})
-	if _, err := rng.Read(noise.Pix); err != nil {
-		t.Fatal(err)
-	}
+	_, err := rng.Read(noise.Pix)
+	assert.NoError(t, err)
 	fits := []OutputSize{{150, 150, 3_000}, {48, 48, 5_000}}
 	for name, c := range map[string]struct {
 		input   []byte

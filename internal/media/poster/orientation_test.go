@@ -6,6 +6,8 @@ import (
 	"image"
 	"image/color"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // exif inserts an Exif segment with another tag before the orientation, and a second segment that
@@ -48,9 +50,7 @@ func TestOrientation(t *testing.T) {
 	} {
 		for _, little := range []bool{false, true} {
 			p, err := decode(exif(asJPEG(t, quarters(48, 36)), rotation, little))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			size := image.Rect(0, 0, 48, 36)
 			if rotation >= 5 && rotation <= 8 {
 				size = image.Rect(0, 0, 36, 48)
@@ -61,9 +61,7 @@ func TestOrientation(t *testing.T) {
 		}
 	}
 	s, err := FromImage(bytes.NewReader(exif(asJPEG(t, quarters(480, 360)), 6, false)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	// A portrait image is pillarboxed.
 	if got := corners(checkSet(t, s), image.Rect(245, 0, 605, 480)); !colorsMatch(got, blue, red, white, green) {
 		t.Errorf("corners = %v", got)

@@ -18,6 +18,8 @@ import (
 	"testing/iotest"
 
 	"golang.org/x/image/draw"
+
+	"shoal/internal/testkit/assert"
 )
 
 // checkSet validates a Set and returns its preview.
@@ -29,9 +31,7 @@ func checkSet(t *testing.T, s Set) image.Image {
 		w, h int
 	}{{s.Miniature, 280, 157}, {s.Preview, 850, 480}} {
 		i, err := jpeg.Decode(bytes.NewReader(one.b))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if i.Bounds() != image.Rect(0, 0, one.w, one.h) {
 			t.Errorf("%v, want %d x %d", i.Bounds(), one.w, one.h)
 		}
@@ -63,18 +63,14 @@ func quarters(w, h int) *image.RGBA {
 func asJPEG(t testing.TB, i image.Image) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	if err := jpeg.Encode(&b, i, &jpeg.Options{Quality: 95}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, jpeg.Encode(&b, i, &jpeg.Options{Quality: 95}))
 	return b.Bytes()
 }
 
 func asPNG(t testing.TB, i image.Image) []byte {
 	t.Helper()
 	var b bytes.Buffer
-	if err := png.Encode(&b, i); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&b, i))
 	return b.Bytes()
 }
 
@@ -123,9 +119,7 @@ func TestFromImage(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			src, err := decode(tt.data)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			p := scaleToPreview(src)
 			if got := corners(p, tt.shown); !colorsMatch(got, red, green, blue, white) {
 				t.Errorf("corners = %v", got)
@@ -144,9 +138,7 @@ func TestFromImage(t *testing.T) {
 		{"transparent", asPNG(t, image.NewNRGBA(image.Rect(0, 0, 320, 180))), colorBackground},
 	} {
 		s, err := FromImage(bytes.NewReader(tt.data))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if p := checkSet(t, s); !near(p.At(100, 100), tt.want) {
 			t.Errorf("%s: %v", tt.name, p.At(100, 100))
 		}
@@ -168,9 +160,7 @@ func withDeclaredSize(png []byte, w, h uint32) []byte {
 func asGIF(tb testing.TB, i image.Image) []byte {
 	tb.Helper()
 	var b bytes.Buffer
-	if err := gif.Encode(&b, i, nil); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, gif.Encode(&b, i, nil))
 	return b.Bytes()
 }
 
@@ -178,9 +168,7 @@ func asGIF(tb testing.TB, i image.Image) []byte {
 func asWebP(tb testing.TB) []byte {
 	tb.Helper()
 	b, err := os.ReadFile("testdata/card.webp")
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	return b
 }
 
@@ -308,8 +296,7 @@ func BenchmarkFromImage(b *testing.B) {
 	data := asJPEG(b, quarters(4000, 2000))
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := FromImage(bytes.NewReader(data)); err != nil {
-			b.Fatal(err)
-		}
+		_, err := FromImage(bytes.NewReader(data))
+		assert.NoError(b, err)
 	}
 }

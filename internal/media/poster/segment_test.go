@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -38,9 +39,7 @@ func TestFromSegment(t *testing.T) {
 		t.Run(pixelFormat, func(t *testing.T) {
 			m := movie(t, pixelFormat)
 			s, err := FromSegment(t.Context(), box, m[0], m[1])
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			p := checkSet(t, s)
 			if got := corners(p, p.Bounds()); !colorsMatch(got, red, green, blue, white) {
 				t.Errorf("corners = %v, want red, green, blue and white", got)
@@ -54,9 +53,7 @@ func TestFromSegmentRefuses(t *testing.T) {
 	canceled, cancel := context.WithCancel(t.Context())
 	cancel()
 	secret := t.TempDir() + "/secret"
-	if err := os.WriteFile(secret, append(bytes.Clone(m[0]), m[1]...), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(secret, append(bytes.Clone(m[0]), m[1]...), 0o600))
 	for _, tt := range []struct {
 		name          string
 		ctx           context.Context
@@ -88,9 +85,7 @@ func TestFromSegmentRefuses(t *testing.T) {
 func TestFromSegmentKillsStuckDecoder(t *testing.T) {
 	dir := t.TempDir()
 	// The decoder reads nothing and outlasts the timeout.
-	if err := os.WriteFile(dir+"/ffmpeg", []byte("#!/bin/sh\nexec /bin/sleep 3600\n"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(dir+"/ffmpeg", []byte("#!/bin/sh\nexec /bin/sleep 3600\n"), 0o700))
 	t.Setenv("PATH", dir)
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)
 	defer cancel()
@@ -110,9 +105,7 @@ func TestFromSegmentWaitsForCPU(t *testing.T) {
 	dir := t.TempDir()
 	// The sandbox first probes the program with few arguments.
 	const script = "#!/bin/sh\n[ $# -gt 9 ] || exit 0\n/bin/sleep 20\nprintf 'P6\\n2 2\\n255\\nabcdefghijkl'\n"
-	if err := os.WriteFile(dir+"/ffmpeg", []byte(script), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(dir+"/ffmpeg", []byte(script), 0o700))
 	t.Setenv("PATH", dir)
 	if _, err := FromSegment(t.Context(), box, nil, nil); err != nil {
 		t.Error(err)
@@ -124,9 +117,7 @@ func TestCardDoesNotWaitForDecoder(t *testing.T) {
 	dir := t.TempDir()
 	// The sandbox first probes the program with few arguments.
 	const script = "#!/bin/sh\n[ $# -gt 9 ] || exit 0\nexec /bin/sleep 3600\n"
-	if err := os.WriteFile(dir+"/ffmpeg", []byte(script), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(dir+"/ffmpeg", []byte(script), 0o700))
 	t.Setenv("PATH", dir)
 	ctx, cancel := context.WithCancel(t.Context())
 	defer cancel()

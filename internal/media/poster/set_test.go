@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/image/draw"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestThumbnailMemory checks that scaling needs little memory beyond its result.
@@ -13,9 +15,8 @@ func TestThumbnailMemory(t *testing.T) {
 	frame := quarters(1280, 720)
 	var before, after runtime.MemStats
 	runtime.ReadMemStats(&before)
-	if _, err := encodeSet(scaleToPreview(frame)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := encodeSet(scaleToPreview(frame))
+	assert.NoError(t, err)
 	runtime.ReadMemStats(&after)
 	if got := after.TotalAlloc - before.TotalAlloc; got > 7<<20 {
 		t.Errorf("a thumbnail allocated %d bytes, want at most 7 MiB", got)
@@ -29,9 +30,8 @@ func BenchmarkThumbnail(b *testing.B) {
 	} {
 		b.Run(name, func(b *testing.B) {
 			for b.Loop() {
-				if _, err := encodeSet(scaleToPreview(src)); err != nil {
-					b.Fatal(err)
-				}
+				_, err := encodeSet(scaleToPreview(src))
+				assert.NoError(b, err)
 			}
 		})
 	}

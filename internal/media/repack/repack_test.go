@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
@@ -22,9 +23,7 @@ import (
 // mp3Segment returns a segment of 40 distinguishable frames, and the frames.
 func mp3Segment(t testing.TB, header []byte, dts int64) (c *codec.MP3, segment []byte, frames [][]byte) {
 	c, err := codec.NewMP3(header)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	size, _ := codec.MP3FrameSize(header)
 	step := c.FrameTicks(uint32(c.SampleRate()))
 	for i := range 40 {
@@ -32,9 +31,7 @@ func mp3Segment(t testing.TB, header []byte, dts int64) (c *codec.MP3, segment [
 		frames = append(frames, frame)
 		track := fmp4.PartTrack{ID: 2, BaseTime: uint64(dts + int64(i)*step), Samples: []*fmp4.Sample{{Duration: uint32(step), Payload: frame}}}
 		var chunk seekablebuffer.Buffer
-		if err := (&fmp4.Part{Tracks: []*fmp4.PartTrack{&track}}).Marshal(&chunk); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, (&fmp4.Part{Tracks: []*fmp4.PartTrack{&track}}).Marshal(&chunk))
 		segment = append(segment, chunk.Bytes()...)
 	}
 	return c, segment, frames
@@ -95,14 +92,10 @@ func TestSilenceContinuesTheAudio(t *testing.T) {
 	next := int64(44100 + len(frames)*1152)
 	end := media.TicksToDuration(next, 44100) - 60*time.Millisecond // of the video
 	f, err := NewFiller([]media.Track{{ID: 2, Codec: c, Timescale: 44100}}, nil, segment, end)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for n := uint32(1); n <= 100; n++ {
 		data, err := f.Segment(n, 2*time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for chunk := range media.Chunks(data) {
 			for s := range chunk.Samples() {
 				if s.DTS != next || !bytes.Equal(s.Payload, c.Silence()) {
@@ -123,9 +116,7 @@ func TestDecodedSilenceFillsItsTime(t *testing.T) {
 	aac, aacErr := codec.ParseAAC([]byte{0x11, 0x90})
 	opus, opusErr := codec.NewOpus(2)
 	mp3, mp3Err := codec.NewMP3([]byte{0xff, 0xfb, 0x94, 0x00})
-	if err := errors.Join(aacErr, opusErr, mp3Err); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(aacErr, opusErr, mp3Err))
 	decodedSamples := func(file []byte) int64 {
 		return int64(len(clips.Convert(t, file, "-i input -ac 1 -f s8 -")))
 	}
@@ -133,15 +124,11 @@ func TestDecodedSilenceFillsItsTime(t *testing.T) {
 		file := clips.Encode(t, "-f lavfi -i sine=r=48000:d=1 -ac 2 -c:a "+encoder+" -movflags empty_moov+default_base_moof+skip_trailer clip.mp4")
 		segment := file[bytes.Index(file, []byte("moof"))-4:]
 		f, err := NewFiller([]media.Track{{ID: 1, Codec: c, Timescale: rate}}, nil, segment, time.Second)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		before, next := decodedSamples(file), f.tracks[0].end
 		for n := uint32(1); n <= fillers; n++ {
 			data, err := f.Segment(n, 2*time.Second)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			file = append(file, data...)
 			for chunk := range media.Chunks(data) {
 				for s := range chunk.Samples() {

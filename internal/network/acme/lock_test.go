@@ -10,6 +10,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // link is one node's connection to the replicated state.
@@ -26,13 +27,6 @@ func (l *link) Propose(ctx context.Context, c state.Command) (any, error) {
 	}
 	l.SetNow(time.Now().AddDate(100, 0, 0)) // synctest's clock starts before the state's
 	return l.State.Propose(ctx, c)
-}
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 type lockNode struct {
@@ -61,7 +55,7 @@ func withTwoNodes(t *testing.T, test func(t *testing.T, a, b lockNode)) {
 
 func TestLockIsRenewed(t *testing.T) {
 	withTwoNodes(t, func(t *testing.T, a, b lockNode) {
-		check(t, a.lockWithin(t.Context(), time.Second))
+		assert.NoError(t, a.lockWithin(t.Context(), time.Second))
 		for _, n := range []lockNode{a, b} {
 			if err := n.lockWithin(t.Context(), 3*leaseDuration); !errors.Is(err, context.DeadlineExceeded) {
 				t.Fatalf("locking a held lock: %v", err)
@@ -73,8 +67,8 @@ func TestLockIsRenewed(t *testing.T) {
 		if b.Unlock(t.Context(), "l") == nil {
 			t.Error("released another node's lock")
 		}
-		check(t, a.Unlock(t.Context(), "l"))
-		check(t, b.lockWithin(t.Context(), time.Second))
+		assert.NoError(t, a.Unlock(t.Context(), "l"))
+		assert.NoError(t, b.lockWithin(t.Context(), time.Second))
 	})
 }
 
@@ -82,7 +76,7 @@ func TestLockWaitsForLeader(t *testing.T) {
 	withTwoNodes(t, func(t *testing.T, a, b lockNode) {
 		a.down.Store(true)
 		time.AfterFunc(time.Hour, func() { a.down.Store(false) })
-		check(t, a.lockWithin(t.Context(), time.Hour+2*pollInterval))
+		assert.NoError(t, a.lockWithin(t.Context(), time.Hour+2*pollInterval))
 
 		time.AfterFunc(time.Second, b.close)
 		if err := b.lockWithin(t.Context(), leaseDuration); !errors.Is(err, context.Canceled) {
@@ -95,14 +89,14 @@ func TestLockOfUnreachableNode(t *testing.T) {
 	withTwoNodes(t, func(t *testing.T, a, b lockNode) {
 		work, cancel := cancelOnLockLoss(t.Context())
 		defer cancel(nil)
-		check(t, a.Lock(work, "l"))
+		assert.NoError(t, a.Lock(work, "l"))
 		a.down.Store(true)
-		check(t, b.lockWithin(t.Context(), leaseDuration+2*pollInterval))
+		assert.NoError(t, b.lockWithin(t.Context(), leaseDuration+2*pollInterval))
 		if err := context.Cause(work); !errors.Is(err, errLockLost) {
 			t.Errorf("the previous owner was not stopped: %v", err)
 		}
 		a.down.Store(false)
-		check(t, a.Unlock(t.Context(), "l"))
+		assert.NoError(t, a.Unlock(t.Context(), "l"))
 		if a.lockWithin(t.Context(), time.Second) == nil {
 			t.Error("the previous owner released the new owner's lock")
 		}
@@ -112,7 +106,7 @@ func TestLockOfUnreachableNode(t *testing.T) {
 func TestAbandonedLongLease(t *testing.T) {
 	withTwoNodes(t, func(t *testing.T, a, b lockNode) {
 		_, err := a.Propose(t.Context(), acquireLock{"l", "older version", (30 * 24 * time.Hour).Milliseconds()})
-		check(t, err)
-		check(t, b.lockWithin(t.Context(), leaseDuration+2*pollInterval))
+		assert.NoError(t, err)
+		assert.NoError(t, b.lockWithin(t.Context(), leaseDuration+2*pollInterval))
 	})
 }

@@ -1,7 +1,6 @@
 package acme
 
 import (
-	"context"
 	"log/slog"
 	"net"
 	"net/http"
@@ -13,7 +12,7 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"shoal/cluster/fsm/fsmtest"
-	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 // run runs a manager until the test ends.
@@ -23,16 +22,7 @@ func run(t *testing.T, m *Manager) {
 	t.Cleanup(running.Wait)
 }
 
-func waitFor(t *testing.T, what string, done func() bool) {
-	t.Helper()
-	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Second)
-	defer cancel()
-	for !done() {
-		if retry.Sleep(ctx, 20*time.Millisecond) != nil {
-			t.Fatalf("timed out waiting for %s", what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: 50 * time.Second, Interval: 20 * time.Millisecond}
 
 func TestRecovery(t *testing.T) {
 	const host = "live.example.org"
@@ -44,7 +34,7 @@ func TestRecovery(t *testing.T) {
 	boot := func() *Manager {
 		config := Config{Directory: directory, Roots: roots, Hosts: []string{"Live.Example.org"}, HTTPPort: port}
 		m, err := New(config, cluster, cluster, slog.New(slog.DiscardHandler))
-		check(t, err)
+		assert.NoError(t, err)
 		t.Cleanup(m.Close)
 		m.issuer.DisableTLSALPNChallenge = true
 		// Pebble refuses to replace a certificate whose serial number is padded in DER: one in 256.
@@ -57,33 +47,33 @@ func TestRecovery(t *testing.T) {
 	server.Start()
 	cluster.down.Store(true)
 	run(t, m)
-	waitFor(t, "a failed proposal", func() bool { return cluster.proposals.Load() > 0 })
+	eventually.True(t, "a failed proposal", func() bool { return cluster.proposals.Load() > 0 })
 	if m.Ready(ctx) == nil {
 		t.Error("ready without a certificate")
 	}
 	cluster.down.Store(false)
-	waitFor(t, "a certificate once there is a leader", func() bool { return m.Ready(ctx) == nil })
+	eventually.True(t, "a certificate once there is a leader", func() bool { return m.Ready(ctx) == nil })
 	first := m.cache.AllMatchingCertificates(host)[0].Hash()
 
 	cluster.down.Store(true)
 	m = boot()
 	m.certConfig.RenewalWindowRatio = 1 // renewal is always due
 	run(t, m)
-	waitFor(t, "the stored certificate without a leader", func() bool { return m.HasCertificate(host) })
+	eventually.True(t, "the stored certificate without a leader", func() bool { return m.HasCertificate(host) })
 	cluster.down.Store(false)
-	waitFor(t, "the renewed certificate to replace it", func() bool {
+	eventually.True(t, "the renewed certificate to replace it", func() bool {
 		certs := m.cache.AllMatchingCertificates(host)
 		return len(certs) == 1 && certs[0].Hash() != first
 	})
 
 	// A renewal stores the key first. Leave the state as if the node had been killed right then.
 	key, err := certmagic.DefaultKeyGenerator.GenerateKey()
-	check(t, err)
+	assert.NoError(t, err)
 	encoded, err := certmagic.PEMEncodePrivateKey(key)
-	check(t, err)
-	check(t, m.storage.Store(ctx, certmagic.StorageKeys.SitePrivateKey(m.issuer.IssuerKey(), host), encoded))
+	assert.NoError(t, err)
+	assert.NoError(t, m.storage.Store(ctx, certmagic.StorageKeys.SitePrivateKey(m.issuer.IssuerKey(), host), encoded))
 	m = boot()
 	m.certConfig.RenewalWindowRatio = 1
 	run(t, m)
-	waitFor(t, "a certificate after an interrupted renewal", func() bool { return m.HasCertificate(host) })
+	eventually.True(t, "a certificate after an interrupted renewal", func() bool { return m.HasCertificate(host) })
 }

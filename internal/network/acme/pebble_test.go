@@ -25,6 +25,7 @@ import (
 	"github.com/miekg/dns"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 )
 
@@ -32,9 +33,7 @@ import (
 func startDNS(t *testing.T) (address string) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0") // Pebble queries over TCP
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	started, done := make(chan struct{}), make(chan error, 1)
 	s := &dns.Server{Listener: l, NotifyStartedFunc: func() { close(started) }, Handler: dns.HandlerFunc(func(w dns.ResponseWriter, q *dns.Msg) {
 		a := new(dns.Msg).SetReply(q)
@@ -60,26 +59,18 @@ func startPebble(t *testing.T, httpPort, tlsPort int) (directory, roots string) 
 	t.Helper()
 	dir := t.TempDir()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	leaf := &x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "directory"}, NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(time.Hour),
 		IPAddresses: []net.IP{net.IPv4(127, 0, 0, 1)}, IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign,
 	}
 	der, err := x509.CreateCertificate(rand.Reader, leaf, leaf, &key.PublicKey, key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	raw, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	file := func(name string, content []byte) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, content, 0o600))
 		return path
 	}
 	roots = file("cert.pem", pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: der}))
@@ -88,9 +79,7 @@ func startPebble(t *testing.T, httpPort, tlsPort int) (directory, roots string) 
 		"listenAddress": at, "certificate": roots, "privateKey": file("key.pem", pem.EncodeToMemory(&pem.Block{Type: "PRIVATE KEY", Bytes: raw})),
 		"httpPort": httpPort, "tlsPort": tlsPort, "profiles": map[string]any{"default": map[string]any{"description": "d", "validityPeriod": 7776000}},
 	}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c := exec.Command(foreign.Tool(t, "pebble@v2.10.0"), "-config", file("config.json", config), "-dnsserver", startDNS(t))
 	c.Env = append(os.Environ(), "PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0")
 	foreign.Start(t, c, foreign.ListeningProbe(at), 20*time.Second)
@@ -113,9 +102,8 @@ func TestPebble(t *testing.T) {
 			for i := range hosts {
 				for _, l := range []*net.Listener{&hosts[i].http, &hosts[i].https} {
 					var err error
-					if *l, err = net.Listen("tcp", "127.0.0.1:0"); err != nil {
-						t.Fatal(err)
-					}
+					*l, err = net.Listen("tcp", "127.0.0.1:0")
+					assert.NoError(t, err)
 				}
 			}
 			port := func(l net.Listener) int { return l.Addr().(*net.TCPAddr).Port }
@@ -126,9 +114,7 @@ func TestPebble(t *testing.T) {
 					Directory: directory, Roots: roots, Email: "root@example.org", Hosts: []string{"live.example.org"},
 					HTTPPort: port(hosts[i].http), HTTPSPort: port(hosts[i].https),
 				}, state, state, slog.New(slog.DiscardHandler))
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				t.Cleanup(m.Close)
 				hosts[i].m = m
 				m.issuer.DisableHTTPChallenge = challenge != "http-01"
@@ -156,9 +142,7 @@ func TestPebble(t *testing.T) {
 				t.Error("the nodes serve different certificates")
 			}
 			res, err := http.Get("http://" + hosts[1].http.Addr().String() + "/")
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			page, err := io.ReadAll(res.Body)
 			_ = res.Body.Close()
 			http.DefaultClient.CloseIdleConnections()
@@ -195,9 +179,7 @@ func leaf(ctx context.Context, t *testing.T, address string) *x509.Certificate {
 
 func TestInvalidRoots(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "roots.pem")
-	if err := os.WriteFile(path, []byte("no certificate"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, []byte("no certificate"), 0o600))
 	for _, roots := range []string{path, path + "x"} {
 		if _, err := New(Config{Roots: roots}, nil, nil, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), "root certificates") {
 			t.Errorf("%s: %v", roots, err)

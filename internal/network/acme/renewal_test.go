@@ -16,6 +16,7 @@ import (
 	"github.com/caddyserver/certmagic"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 func TestRenewalErrors(t *testing.T) {
@@ -25,12 +26,12 @@ func TestRenewalErrors(t *testing.T) {
 	port := server.Listener.Addr().(*net.TCPAddr).Port
 	directory, roots := startPebble(t, port, port)
 	m, err := New(Config{Directory: directory, Roots: roots, Hosts: []string{name}, HTTPPort: port}, db, db, slog.New(slog.DiscardHandler))
-	check(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(m.Close)
 	m.issuer.DisableTLSALPNChallenge, m.certConfig.DisableARI = true, true
 	server.Config.Handler = m.HTTPChallengeHandler(http.NotFoundHandler())
 	server.Start()
-	check(t, m.obtain(t.Context(), name))
+	assert.NoError(t, m.obtain(t.Context(), name))
 	if errs := m.RenewalErrors(); len(errs) > 0 {
 		t.Errorf("with a new certificate: %v", errs)
 	}
@@ -49,7 +50,7 @@ func TestRenewalErrors(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	var renewal sync.WaitGroup
 	renewal.Go(func() { _ = m.obtain(ctx, name) })
-	waitFor(t, "a failed renewal", func() bool { return len(m.RenewalErrors()) > 0 })
+	eventually.True(t, "a failed renewal", func() bool { return len(m.RenewalErrors()) > 0 })
 	cancel()
 	renewal.Wait()
 	if err := m.RenewalErrors()[name]; !strings.Contains(err.Error(), "unreachable") || !m.HasCertificate(name) {
@@ -57,7 +58,7 @@ func TestRenewalErrors(t *testing.T) {
 	}
 
 	offline.Store(false)
-	check(t, m.obtain(t.Context(), name))
+	assert.NoError(t, m.obtain(t.Context(), name))
 	if errs := m.RenewalErrors(); len(errs) > 0 {
 		t.Errorf("after the renewal: %v", errs)
 	}

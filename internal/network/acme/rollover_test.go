@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 // failingProposer fails the nth command that stores a file.
@@ -42,20 +43,20 @@ func TestRollover(t *testing.T) {
 	directory, roots := startPebble(t, port, port)
 	config := Config{Directory: directory, Roots: roots, Email: "root@example.org", Hosts: []string{host}, HTTPPort: port}
 	m, err := New(config, db, db, log)
-	check(t, err)
+	assert.NoError(t, err)
 	defer m.Close()
 	m.issuer.DisableTLSALPNChallenge = true
 	server.Config.Handler = m.HTTPChallengeHandler(http.NotFoundHandler())
 	server.Start()
-	check(t, m.obtain(ctx, host))
+	assert.NoError(t, m.obtain(ctx, host))
 
 	r := NewRollover(config, db, db, log)
 	client, err := r.newClient()
-	check(t, err)
+	assert.NoError(t, err)
 	storedAccount := func() acme.Account {
 		t.Helper()
 		keys, err := r.files(ctx, accountsFolder, ".key")
-		check(t, err)
+		assert.NoError(t, err)
 		account, err := r.findAccount(ctx, client, keys[0])
 		if account == nil {
 			t.Fatalf("the stored key has no account: %v", err)
@@ -66,12 +67,12 @@ func TestRollover(t *testing.T) {
 	// The third write follows the change of key at the CA.
 	for failingWrite := range 4 {
 		stolen := storedAccount()
-		check(t, r.Request(ctx))
+		assert.NoError(t, r.Request(ctx))
 		err := NewRollover(config, &failingProposer{Proposer: db, n: failingWrite}, db, log).attempt(ctx)
 		if errors.Is(err, errInterrupted) != (failingWrite > 0) {
 			t.Fatalf("write %d: got %v", failingWrite, err)
 		}
-		check(t, r.attempt(ctx))
+		assert.NoError(t, r.attempt(ctx))
 		order := acme.Order{Identifiers: []acme.Identifier{{Type: "dns", Value: host}}}
 		if _, err := client.NewOrder(ctx, stolen, order); err == nil {
 			t.Errorf("write %d: the old key can still order a certificate", failingWrite)
@@ -81,16 +82,16 @@ func TestRollover(t *testing.T) {
 		}
 	}
 	m.certConfig.DisableARI = true // see TestRecovery
-	check(t, m.certConfig.RenewCertSync(ctx, host, true))
+	assert.NoError(t, m.certConfig.RenewCertSync(ctx, host, true))
 	m.certConfig.DisableARI = false
 
 	lost := storedAccount()
 	lost.Status = acme.StatusDeactivated
 	_, err = client.UpdateAccount(ctx, lost)
-	check(t, err)
-	check(t, r.Request(ctx))
-	check(t, r.attempt(ctx))
-	check(t, m.certConfig.RenewCertSync(ctx, host, true))
+	assert.NoError(t, err)
+	assert.NoError(t, r.Request(ctx))
+	assert.NoError(t, r.attempt(ctx))
+	assert.NoError(t, m.certConfig.RenewCertSync(ctx, host, true))
 	if storedAccount().Location == lost.Location {
 		t.Error("the deactivated account is still in use")
 	}

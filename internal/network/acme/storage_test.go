@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no recording yet")
@@ -37,17 +38,13 @@ func TestCorpus(t *testing.T) {
 			removeFile{"a/b"},
 			removeFile{"none"},
 		} {
-			if _, err := s.Propose(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := s.Propose(t.Context(), c)
+			assert.NoError(t, err)
 		}
 		check, err := s.Machine().CheckCommand(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Propose(t.Context(), check); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		_, err = s.Propose(t.Context(), check)
+		assert.NoError(t, err)
 	}})
 }
 
@@ -68,9 +65,7 @@ func TestFiles(t *testing.T) {
 		t.Errorf("deleting a missing file failed or caused a write: %v", err)
 	}
 	for _, k := range []string{"a/x/1", "a/x/2", "a/y", "ab/c"} {
-		if err := s.Store(ctx, k, []byte(k)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.Store(ctx, k, []byte(k)))
 	}
 	if b, err := s.Load(ctx, "a/x/2"); err != nil || string(b) != "a/x/2" {
 		t.Errorf("load: %q, %v", b, err)

@@ -6,6 +6,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/testkit/assert"
 )
 
 // connFrom is a loopback connection that reports another peer address.
@@ -18,19 +20,13 @@ func (c connFrom) RemoteAddr() net.Addr { return &net.TCPAddr{IP: net.ParseIP(c.
 
 func TestEnableIfRemote(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 	c, err := net.DialTCP("tcp", nil, l.Addr().(*net.TCPAddr))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Close()
 	file, err := c.File()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer file.Close()
 	fd := int(file.Fd())
 	if err := unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "bbr"); err != nil {
@@ -40,9 +36,7 @@ func TestEnableIfRemote(t *testing.T) {
 		"203.0.113.7": "bbr", "2001:db8::7": "bbr", "100.64.0.7": "bbr",
 		"127.0.0.1": "reno", "192.168.1.7": "reno", "fe80::7": "reno", "fd00::7": "reno",
 	} {
-		if err := unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno"); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, unix.SetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION, "reno"))
 		EnableIfRemote(tls.Server(connFrom{c, ip}, nil))
 		if got, err := unix.GetsockoptString(fd, unix.IPPROTO_TCP, unix.TCP_CONGESTION); got != want {
 			t.Errorf("peer %s: controller = %q, %v; want %q", ip, got, err, want)

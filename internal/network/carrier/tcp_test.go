@@ -23,14 +23,8 @@ import (
 	"github.com/quic-go/quic-go"
 
 	"shoal/internal/network/listen"
+	"shoal/internal/testkit/assert"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 type accepted struct {
 	conn Conn
@@ -42,10 +36,10 @@ func serve(t *testing.T, scheme string) (string, <-chan accepted) {
 	public, key, _ := ed25519.GenerateKey(nil)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, public, key)
-	must(t, err)
+	assert.NoError(t, err)
 	cert := tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 	l, err := listen.ListenTCP(t.Context(), "http", "127.0.0.1:0", 10, listen.NewMetrics(prometheus.NewRegistry()))
-	must(t, err)
+	assert.NoError(t, err)
 	results := make(chan accepted, 1)
 	var running sync.WaitGroup
 	running.Go(func() {
@@ -62,18 +56,18 @@ func serve(t *testing.T, scheme string) (string, <-chan accepted) {
 func connect(t *testing.T, scheme string) (client, server Conn) {
 	u, results := serve(t, scheme)
 	client, err := Dial(t.Context(), []string{u}, &tls.Config{InsecureSkipVerify: true}, Limits{Streams: 4})
-	must(t, err)
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = client.CloseWithError(0, "") })
 	result := <-results
-	must(t, result.err)
+	assert.NoError(t, result.err)
 	return client, result.conn
 }
 
 func openStream(t *testing.T, from, to Conn) (near, far Stream) {
 	near, err := from.Open(t.Context())
-	must(t, err)
+	assert.NoError(t, err)
 	far, err = to.Accept(t.Context())
-	must(t, err)
+	assert.NoError(t, err)
 	return near, far
 }
 
@@ -109,7 +103,7 @@ func TestStreamErrors(t *testing.T) {
 		}
 	}
 	near, far := openStream(t, server, client)
-	must(t, near.SetReadDeadline(time.Now()))
+	assert.NoError(t, near.SetReadDeadline(time.Now()))
 	wantRead(near, os.ErrDeadlineExceeded)
 	near.Reset(7)
 	wantRead(far, &quic.StreamError{Remote: true, ErrorCode: 7})
@@ -118,15 +112,15 @@ func TestStreamErrors(t *testing.T) {
 	writer, reader := openStream(t, server, client)
 	go func() { _, _ = writer.Write(make([]byte, 1<<20)) }()
 	_, err := reader.Read(make([]byte, 1))
-	must(t, err)
-	must(t, writer.Close())
+	assert.NoError(t, err)
+	assert.NoError(t, writer.Close())
 	wantRead(reader, &quic.StreamError{Remote: true})
-	must(t, reader.Close())
+	assert.NoError(t, reader.Close())
 	wantRead(reader, net.ErrClosed)
 
 	near, far = openStream(t, server, client)
-	must(t, server.CloseWithError(3, "revoked"))
-	must(t, near.Close())
+	assert.NoError(t, server.CloseWithError(3, "revoked"))
+	assert.NoError(t, near.Close())
 	wantRead(near, &quic.ApplicationError{ErrorCode: 3})
 	wantRead(far, &quic.ApplicationError{Remote: true, ErrorCode: 3})
 	if cause := context.Cause(client.Context()); !strings.Contains(cause.Error(), "revoked") {
@@ -152,7 +146,7 @@ func TestAcceptRefusesBadInput(t *testing.T) {
 		"exceeds maximum":                    {22, 3, 1, 0, 4, 1, 0xff, 0xff, 0xff}, // a ClientHello of 16 MiB
 	} {
 		ws, _, err := (&websocket.Dialer{WriteBufferSize: 2 * maxMessageSize}).Dial(u, nil)
-		must(t, err)
+		assert.NoError(t, err)
 		_ = ws.WriteMessage(websocket.BinaryMessage, message)
 		if err := (<-results).err; err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("Accept: %v, want %q", err, want)

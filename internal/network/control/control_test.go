@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // fakeNode records its calls.
@@ -72,9 +74,7 @@ func (f *fakeNode) Backup(_ context.Context, w io.Writer, recordings bool) error
 func start(t *testing.T, data string, n Node) *Client {
 	t.Helper()
 	l, err := Listen(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := NewServer(n, slog.New(slog.DiscardHandler))
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(l) }()
@@ -95,9 +95,7 @@ func start(t *testing.T, data string, n Node) *Client {
 func TestAllRequests(t *testing.T) {
 	f := new(fakeNode)
 	data := filepath.Join(t.TempDir(), strings.Repeat("long", 40)) // longer than a socket's address may be
-	if err := os.Mkdir(data, 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Mkdir(data, 0o700))
 	c, ctx := start(t, data, f), t.Context()
 	i, err := os.Stat(filepath.Join(data, SocketName))
 	if err != nil || i.Mode().Perm() != 0o600 {
@@ -153,9 +151,7 @@ func TestNoNode(t *testing.T) {
 		t.Errorf("no socket: %v", err)
 	}
 	l, err := Listen(data)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_ = l.Close() // as a killed process leaves it
 	if _, err := Dial(data).Status(t.Context(), false); !errors.Is(err, ErrNoNode) {
 		t.Errorf("a dead socket: %v", err)

@@ -4,13 +4,13 @@ import (
 	"errors"
 	"net"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestDialer(t *testing.T) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 	_, port, _ := net.SplitHostPort(l.Addr().String())
 	for _, host := range []string{"127.0.0.1", "localhost"} {
@@ -25,8 +25,6 @@ func TestDialer(t *testing.T) {
 		t.Error(err)
 	}
 	c, err := Dialer(true).DialContext(t.Context(), "tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c.Close()
 }

@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) {
@@ -69,9 +71,7 @@ func TestLocalNetworkAddresses(t *testing.T) {
 	var own []net.Addr
 	for _, s := range []string{"127.0.0.1/8", "192.168.1.2/24", "2606:4700:1:2::7/64", "fe80::1/64"} {
 		ip, n, err := net.ParseCIDR(s)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		own = append(own, &net.IPNet{IP: ip, Mask: n.Mask})
 	}
 	for address, want := range map[string]bool{"2606:4700:1:2::99": true, "2606:4700:1:2::7": true, "2606:4700:1:3::99": false, "2606:4700::1111": false} {
@@ -117,9 +117,7 @@ func TestForbidden(t *testing.T) {
 
 func TestResponses(t *testing.T) {
 	forbidden, err := net.Listen("tcp", "127.0.0.2:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer forbidden.Close()
 	s, roots := serve(t, func(w http.ResponseWriter, r *http.Request) {
 		switch r.URL.Path {

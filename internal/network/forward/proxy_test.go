@@ -18,6 +18,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -50,9 +52,8 @@ func newPair(t *testing.T, handler http.Handler) *pair {
 		return client, nil
 	}
 	var err error
-	if p.proxy, err = New(func(ctx context.Context, node, service string) (net.Conn, error) { return p.open(ctx, node, service) }, prometheus.NewRegistry()); err != nil {
-		t.Fatal(err)
-	}
+	p.proxy, err = New(func(ctx context.Context, node, service string) (net.Conn, error) { return p.open(ctx, node, service) }, prometheus.NewRegistry())
+	assert.NoError(t, err)
 	p.front = httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		err := p.proxy.Pass(w, r, "b")
 		p.errs <- err
@@ -73,16 +74,12 @@ func newPair(t *testing.T, handler http.Handler) *pair {
 func (p *pair) do(method, path string, header map[string]string, body string) *http.Response {
 	p.t.Helper()
 	r, err := http.NewRequestWithContext(p.t.Context(), method, p.front.URL+path, strings.NewReader(body))
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	assert.NoError(p.t, err)
 	for k, v := range header {
 		r.Header.Set(k, v)
 	}
 	resp, err := p.front.Client().Do(r)
-	if err != nil {
-		p.t.Fatal(err)
-	}
+	assert.NoError(p.t, err)
 	p.t.Cleanup(func() { _ = resp.Body.Close() })
 	return resp
 }
@@ -228,9 +225,7 @@ func TestTruncatedResponse(t *testing.T) {
 	p := newPair(t, http.NotFoundHandler())
 	p.open = replyWith("HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf")
 	r, err := http.NewRequestWithContext(t.Context(), "GET", p.front.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	resp, err := p.front.Client().Do(r)
 	if err == nil {
 		_, err = io.ReadAll(resp.Body)
@@ -254,16 +249,11 @@ func TestViewerDisconnect(t *testing.T) {
 	}))
 	ctx, cancel := context.WithCancel(t.Context())
 	r, err := http.NewRequestWithContext(ctx, "GET", p.front.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	resp, err := p.front.Client().Do(r)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := io.ReadFull(resp.Body, make([]byte, 1<<20)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = io.ReadFull(resp.Body, make([]byte, 1<<20))
+	assert.NoError(t, err)
 	cancel()
 	_ = resp.Body.Close()
 	<-ended
@@ -304,9 +294,7 @@ func TestEarlyResponse(t *testing.T) {
 		return failingWriteConn{c}, err
 	}
 	res, err := http.Post(p.front.URL, "", strings.NewReader("a film"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	if text, _ := io.ReadAll(res.Body); res.StatusCode != http.StatusConflict || !strings.Contains(string(text), "elsewhere") {
 		t.Errorf("%d %s", res.StatusCode, text)
@@ -337,19 +325,13 @@ func BenchmarkPass(b *testing.B) {
 		backend.Handle("a", server)
 		return client, nil
 	}, prometheus.NewRegistry())
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	r := httptest.NewRequest("GET", "/", nil)
 	b.SetBytes(int64(len(movie)))
 	b.ReportAllocs()
 	for b.Loop() {
-		if err := p.Pass(httptest.NewRecorder(), r, "b"); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, p.Pass(httptest.NewRecorder(), r, "b"))
 	}
 	stop()
-	if err := <-done; err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, <-done)
 }

@@ -8,6 +8,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestWriteBuffersOverTLS(t *testing.T) {
@@ -23,9 +25,7 @@ func TestWriteBuffersOverTLS(t *testing.T) {
 				received <- all
 			}()
 			conn := tls.Server(&batchConn{Conn: socket}, config)
-			if err := conn.Handshake(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, conn.Handshake())
 			var buffers net.Buffers
 			for i := range pieces {
 				buffers = append(buffers, bytes.Repeat([]byte{byte(i)}, 1000))

@@ -21,6 +21,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/assert"
 )
 
 type countingConn struct {
@@ -123,9 +125,7 @@ func TestWriteBodyStalledStreams(t *testing.T) {
 	withBodyServer(t, "h2", 8000, func(t *testing.T, b *bodyServer) {
 		for range maxBufferedBodies {
 			res, err := b.client.Get("https://example.com/50000")
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer res.Body.Close()
 		}
 		var wg sync.WaitGroup
@@ -146,9 +146,8 @@ func TestBatchConnReportsFailedFlush(t *testing.T) {
 		_, server := net.Pipe()
 		c := &batchConn{Conn: server}
 		c.expect(100)
-		if _, err := c.Write([]byte("held")); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.Write([]byte("held"))
+		assert.NoError(t, err)
 		time.Sleep(2 * batchTimeout) // the flush blocks because nobody reads
 		_ = c.Close()
 		c.expect(100)

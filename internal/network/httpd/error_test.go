@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestWriteError(t *testing.T) {
@@ -34,9 +36,7 @@ func TestWriteError(t *testing.T) {
 				return tc.err
 			}).ServeHTTP(rec, httptest.NewRequest(http.MethodGet, "/", nil))
 			var p problem
-			if err := json.Unmarshal(rec.Body.Bytes(), &p); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, json.Unmarshal(rec.Body.Bytes(), &p))
 			want := problem{"about:blank", http.StatusText(tc.status), tc.status, tc.detail}
 			if rec.Code != tc.status || p != want {
 				t.Errorf("got %d %+v, want %+v", rec.Code, p, want)

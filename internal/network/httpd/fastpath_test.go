@@ -17,6 +17,8 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
+
+	"shoal/internal/testkit/assert"
 )
 
 // echo returns the request's fields in two buffers, after the delay that the query specifies.
@@ -74,13 +76,9 @@ func send(t *testing.T, c net.Conn, text string) {
 func receive(t *testing.T, br *bufio.Reader, method string) (*http.Response, string) {
 	t.Helper()
 	a, err := http.ReadResponse(br, &http.Request{Method: method})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b, err := io.ReadAll(a.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_ = a.Body.Close()
 	return a, string(b)
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestHijackedConnectionOutlivesTheWriteTimeout(t *testing.T) {
@@ -28,8 +30,6 @@ func TestHijackedConnectionOutlivesTheWriteTimeout(t *testing.T) {
 		if got, err := io.ReadAll(c); err != nil || string(got) != "frame" {
 			t.Errorf("read %q, %v", got, err)
 		}
-		if err := stop(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, stop(t.Context()))
 	})
 }

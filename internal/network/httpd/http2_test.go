@@ -18,6 +18,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"go.uber.org/goleak"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -26,9 +27,7 @@ func serveHTTP2(t *testing.T, h http.HandlerFunc) (*http.Client, string) {
 	certSource := httptest.NewTLSServer(nil)
 	certSource.Close()
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := New(Options{Handler: h, MaxBody: 10, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry()})
 	done := make(chan error, 1)
 	go func() {
@@ -47,14 +46,10 @@ func serveHTTP2(t *testing.T, h http.HandlerFunc) (*http.Client, string) {
 func post(t *testing.T, client *http.Client, url string, body io.Reader) string {
 	t.Helper()
 	res, err := client.Post(url, "text/plain", body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	text, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(text)
 }
 

@@ -27,20 +27,18 @@ import (
 	"github.com/quic-go/quic-go/http3"
 	"github.com/quic-go/quic-go/quicvarint"
 	"github.com/quic-go/quic-go/testutils/simnet"
+
+	"shoal/internal/testkit/assert"
 )
 
 // certificate returns a self-signed certificate.
 func certificate(t testing.TB, name string) tls.Certificate {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{SerialNumber: big.NewInt(1), DNSNames: []string{name}, NotAfter: time.Now().Add(time.Hour)}
 	der, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
 }
 
@@ -71,9 +69,7 @@ func newQUICFixture(t *testing.T, h http.Handler, o Options, conf ...*tls.Config
 		w.clients = append(w.clients, &quic.Transport{Conn: w.network.NewEndpoint(at, simnet.NodeBiDiLinkSettings{Latency: linkDelay})})
 	}
 	ln, err := tr.Listen(HTTP3TLS(conf[0]), &quic.Config{MaxIdleTimeout: time.Hour, MaxIncomingStreams: 2 * maxStreams})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	accepted := make(chan struct{})
 	go func() {
 		defer close(accepted)
@@ -108,9 +104,7 @@ type client struct {
 func (w *quicFixture) connect(from int) *client {
 	w.t.Helper()
 	conn, err := w.clients[from].Dial(w.t.Context(), w.server, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, &quic.Config{MaxIdleTimeout: time.Hour})
-	if err != nil {
-		w.t.Fatal(err)
-	}
+	assert.NoError(w.t, err)
 	return &client{(&http3.Transport{}).NewClientConn(conn), conn}
 }
 
@@ -118,9 +112,7 @@ func (w *quicFixture) connect(from int) *client {
 func (c *client) do(t *testing.T, method, path string, body io.Reader) (*http.Response, string, error) {
 	t.Helper()
 	r, err := http.NewRequestWithContext(t.Context(), method, "https://node"+path, body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	res, err := c.RoundTrip(r)
 	if err != nil {
 		return nil, "", err
@@ -151,9 +143,7 @@ func TestHTTP3IdleConnections(t *testing.T) {
 			if err == nil {
 				_, err = s.Write([]byte{1, 30, 0}) // one byte of a 30-byte HEADERS frame
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 		}, headerTimeout - linkDelay, headerTimeout + time.Second},
 		{"after a response", func(t *testing.T, c *client) {
 			if _, body, err := c.do(t, http.MethodGet, "/", nil); body != "part" || err != nil {
@@ -206,9 +196,8 @@ func TestHTTP3Shutdown(t *testing.T) {
 		}), Options{})
 		defer w.stop()
 		idle, held, busy := w.connect(0), w.connect(0), w.connect(1)
-		if _, _, err := idle.do(t, http.MethodGet, "/", nil); err != nil {
-			t.Fatal(err)
-		}
+		_, _, err := idle.do(t, http.MethodGet, "/", nil)
+		assert.NoError(t, err)
 		<-began
 		results := make(chan error, 2)
 		for path, c := range map[string]*client{"/held": held, "/work": busy} {
@@ -260,13 +249,9 @@ func TestHTTP3Goaway(t *testing.T) {
 		w := newQUICFixture(t, http.HandlerFunc(func(http.ResponseWriter, *http.Request) { answered.Add(1) }), Options{})
 		defer w.stop()
 		conn, err := w.clients[0].Dial(t.Context(), w.server, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, &quic.Config{})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		control, err := conn.AcceptUniStream(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		frames := make(chan uint64, 8)
 		go func() {
 			defer close(frames)
@@ -291,9 +276,7 @@ func TestHTTP3Goaway(t *testing.T) {
 			t.Fatalf("the next frame is %d, want GOAWAY", kind)
 		}
 		s, err := conn.OpenStreamSync(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		_, _ = s.Write([]byte{1, 4, 0, 0, 0xd1, 0xd7}) // a header of two fields; it may be reset by now
 		_, err = s.Read(make([]byte, 1))
 		var reset *quic.StreamError
@@ -359,9 +342,7 @@ func TestHTTP3RapidReset(t *testing.T) {
 				break // the connection was closed
 			}
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://node/", nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if err := s.SendRequestHeader(r); err == nil {
 				_ = s.Close()
 				time.Sleep(4 * linkDelay) // let the request arrive
@@ -485,16 +466,10 @@ func TestHTTP3SlowReader(t *testing.T) {
 		defer w.stop()
 		c := w.connect(0)
 		s, err := c.OpenRequestStream(t.Context())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://node/", nil)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := s.SendRequestHeader(r); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, s.SendRequestHeader(r))
 		_ = s.Close()
 		began := time.Now()
 		if err := <-ended; err == nil {
@@ -513,9 +488,7 @@ func TestHTTP3HeaderLimit(t *testing.T) {
 		c := w.connect(0)
 		for size, want := range map[int]int{maxHeaderBytes / 2: http.StatusNoContent, 2 * maxHeaderBytes: http.StatusRequestHeaderFieldsTooLarge} {
 			r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "https://node/", nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			r.Header.Set("X-Long", strings.Repeat("a", size))
 			res, err := c.RoundTrip(r)
 			if err != nil || res.StatusCode != want {
@@ -542,18 +515,14 @@ func TestHTTP3ProtocolErrors(t *testing.T) {
 				defer w.stop()
 				good := w.connect(0)
 				conn, err := w.clients[1].Dial(t.Context(), w.server, &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"h3"}}, &quic.Config{})
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				var s io.WriteCloser
 				if input.uni {
 					s, err = conn.OpenUniStreamSync(t.Context())
 				} else {
 					s, err = conn.OpenStreamSync(t.Context())
 				}
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				_, _ = s.Write(input.text) // the result is checked below
 				_ = s.Close()
 				<-conn.Context().Done()
@@ -586,9 +555,7 @@ func TestAltSvc(t *testing.T) {
 	}{{4433, true, offer}, {4433, false, ""}, {0, true, ""}} {
 		s := New(Options{Handler: hello, Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), HTTP3Port: tc.port})
 		ln, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		done := make(chan error, 1)
 		scheme := "http://"
 		if tc.secure {
@@ -600,9 +567,7 @@ func TestAltSvc(t *testing.T) {
 		client := &http.Client{Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}}
 		for _, path := range []string{"/", "/wrong"} {
 			res, err := client.Get(scheme + ln.Addr().String() + path)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			_ = res.Body.Close()
 			if got := strings.Join(res.Header.Values("Alt-Svc"), "|"); got != tc.want {
 				t.Errorf("%s%s with port %d: %q, want %q", scheme, path, tc.port, got, tc.want)

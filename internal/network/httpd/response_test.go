@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/assert"
 )
 
 // tempFile creates and opens a file of n bytes.
@@ -25,13 +27,9 @@ func tempFile(t *testing.T, n int) (*os.File, []byte) {
 		b[i] = byte(i * i >> 7)
 	}
 	path := filepath.Join(t.TempDir(), "file.mp4")
-	if err := os.WriteFile(path, b, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, b, 0o600))
 	f, err := os.Open(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = f.Close() })
 	return f, b
 }
@@ -50,9 +48,7 @@ func TestFilesOverTCP(t *testing.T) {
 		Log: slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(), Direct: echo{}, DirectPrefix: mediaPrefix,
 	})
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	done := make(chan error, 1)
 	go func() { done <- s.Serve(ln) }()
 	client := &http.Client{Transport: &http.Transport{}}
@@ -68,16 +64,12 @@ func TestFilesOverTCP(t *testing.T) {
 		{mediaPrefix + "a?decline", "bytes=77-600000", 77, 600_001},
 	} {
 		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+ln.Addr().String()+tt.path, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if tt.ranges != "" {
 			req.Header.Set("Range", tt.ranges)
 		}
 		a, err := client.Do(req)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		got, err := io.ReadAll(a.Body)
 		_ = a.Body.Close()
 		if err != nil || !bytes.Equal(got, want[tt.from:tt.to]) {
@@ -122,9 +114,7 @@ func (k *sendfileWriter) ReadFrom(r io.Reader) (int64, error) {
 func newFileRange(t *testing.T, f *os.File, from, size int64) *FileRange {
 	t.Helper()
 	r, err := NewFileRange(f, from, size)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return r
 }
 

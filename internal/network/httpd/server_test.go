@@ -21,6 +21,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -65,9 +67,8 @@ func start(h http.Handler, log *slog.Logger, o Options) (*Server, *pipeListener,
 
 func request(t *testing.T, c net.Conn, path string) {
 	t.Helper()
-	if _, err := fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path); err != nil {
-		t.Fatal(err)
-	}
+	_, err := fmt.Fprintf(c, "GET %s HTTP/1.1\r\nHost: x\r\n\r\n", path)
+	assert.NoError(t, err)
 }
 
 func TestHeldRequestsOutliveTheWriteTimeout(t *testing.T) {
@@ -81,16 +82,12 @@ func TestHeldRequestsOutliveTheWriteTimeout(t *testing.T) {
 		for range 2 {
 			request(t, c, "/")
 			res, err := http.ReadResponse(bufio.NewReader(c), nil)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if body, err := io.ReadAll(res.Body); err != nil || string(body) != "part" {
 				t.Fatalf("%q %v", body, err)
 			}
 		}
-		if err := stop(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, stop(t.Context()))
 	})
 }
 
@@ -115,9 +112,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 				defer c.Close()
 				request(t, c, "/")
 				res, err := http.ReadResponse(bufio.NewReaderSize(c, 1024), nil)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				var got int64
 				for {
 					n, rerr := io.CopyN(io.Discard, res.Body, 64<<10)
@@ -130,9 +125,7 @@ func TestSlowReaderIsCutOff(t *testing.T) {
 				if cut := got < size; cut != tc.cut {
 					t.Errorf("got %d of %d bytes: %v", got, size, err)
 				}
-				if err := stop(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, stop(t.Context()))
 			})
 		})
 	}
@@ -159,9 +152,8 @@ func TestSlowBody(t *testing.T) {
 				c := ln.dial()
 				defer c.Close()
 				go func() { _, _ = io.Copy(io.Discard, c) }()
-				if _, err := fmt.Fprintf(c, "PUT %s HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n", tc.path); err != nil {
-					t.Fatal(err)
-				}
+				_, err := fmt.Fprintf(c, "PUT %s HTTP/1.1\r\nHost: x\r\nContent-Length: 5\r\n\r\n", tc.path)
+				assert.NoError(t, err)
 				for range 5 {
 					if _, err := c.Write([]byte("x")); err != nil {
 						break
@@ -171,9 +163,7 @@ func TestSlowBody(t *testing.T) {
 				if n := <-received; n != tc.want {
 					t.Errorf("received %d pieces, want %d", n, tc.want)
 				}
-				if err := stop(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, stop(t.Context()))
 			})
 		})
 	}
@@ -206,9 +196,7 @@ func TestShutdown(t *testing.T) {
 			if err != nil || res.StatusCode != http.StatusServiceUnavailable {
 				t.Fatalf("%v %v", res, err)
 			}
-			if err := <-stopped; err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, <-stopped)
 			// net/http alone would wait five seconds for the unused connection.
 			if took := time.Since(began); took > time.Second {
 				t.Errorf("stopping took %v", took)
@@ -300,9 +288,7 @@ func TestLimits(t *testing.T) {
 					t.Errorf("after %v, want at most %v", took, tc.after)
 				}
 				c.Close()
-				if err := stop(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, stop(t.Context()))
 			})
 		})
 	}
@@ -399,9 +385,7 @@ func TestHTTP2OverTLS(t *testing.T) {
 	}}
 
 	ln, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s := New(Options{
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.Proto) }),
 		Log:     slog.New(slog.DiscardHandler), Metrics: prometheus.NewRegistry(),
@@ -411,9 +395,7 @@ func TestHTTP2OverTLS(t *testing.T) {
 		done <- s.ServeTLS(ln, &tls.Config{Certificates: []tls.Certificate{cert}, NextProtos: []string{"h2", "http/1.1"}})
 	}()
 	res, err := client.Get("https://" + ln.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	body, err := io.ReadAll(res.Body)
 	res.Body.Close()
 	if err != nil || string(body) != "HTTP/2.0" {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/network/bbr"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/testenv"
 )
@@ -44,9 +45,7 @@ func newAudience(t *testing.T, bitRate int, lineRate int64) *audience {
 	a.network.LimitUplink(a.board, lineRate)
 	var err error
 	a.listener, err = a.board.Listen(443)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a.running.Go(func() { _ = a.Run(a.ctx) })
 	t.Cleanup(func() {
 		a.running.Wait()
@@ -61,13 +60,9 @@ func (a *audience) join(downlink int64) {
 	a.network.Set(host, a.board, testnet.Rule{Delay: 15 * time.Millisecond})
 	a.network.Set(a.board, host, testnet.Rule{Delay: 15 * time.Millisecond, Rate: downlink})
 	client, err := host.Dial(a.ctx, "tcp", fmt.Sprint(a.board.ExternalAddr, ":443"))
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	assert.NoError(a.t, err)
 	server, err := a.listener.Accept()
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	assert.NoError(a.t, err)
 	if a.useBBR {
 		bbr.Enable(server)
 	}

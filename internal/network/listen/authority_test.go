@@ -12,6 +12,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // sharedSecrets returns the secret store that an instance's nodes share.
@@ -42,18 +44,14 @@ func newTestCA(t *testing.T, c *fakeClock, hosts ...string) *localCA {
 func mustLeaf(t *testing.T, c *fakeClock) *x509.Certificate {
 	t.Helper()
 	l, err := newTestCA(t, c).load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return l.cert.Leaf
 }
 
 func trust(t *testing.T, a *localCA) *x509.CertPool {
 	t.Helper()
 	text, err := os.ReadFile(a.path("ca.pem"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	pool := x509.NewCertPool()
 	if !pool.AppendCertsFromPEM(text) {
 		t.Fatal("ca.pem holds no certificate")
@@ -65,9 +63,7 @@ func TestLocalCA(t *testing.T) {
 	c := newFakeClock()
 	a := newTestCA(t, c, "live.example.org", "198.51.100.7", "localhost")
 	l, err := a.load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	roots := trust(t, a)
 	verify := func(leaf *x509.Certificate, name string, at time.Time) error {
 		_, err := leaf.Verify(x509.VerifyOptions{DNSName: name, Roots: roots, CurrentTime: at})
@@ -95,20 +91,14 @@ func TestLocalCA(t *testing.T) {
 
 	t.Run("a stolen key cannot certify other hosts", func(t *testing.T) {
 		ca, _, err := a.loadCA()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, forged := range []altNames{
 			{dns: []string{"bank.example"}}, {ips: []net.IP{net.IPv4(8, 8, 8, 8)}}, {dns: []string{"notlive.example.org"}},
 		} {
 			thief := newTestCA(t, c)
-			if err := os.MkdirAll(thief.dir, 0o700); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, os.MkdirAll(thief.dir, 0o700))
 			leaf, err := thief.issue(ca, forged)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			invalid := x509.CertificateInvalidError{}
 			if err := verify(leaf.Leaf, "", c.now()); !errors.As(err, &invalid) || invalid.Reason != x509.CANotAuthorizedForThisName {
 				t.Errorf("%v: %v; want it refused by the constraints", forged, err)
@@ -142,9 +132,7 @@ func TestLocalCA(t *testing.T) {
 	t.Run("new addresses are added and old ones kept", func(t *testing.T) {
 		a := newTestCA(t, c)
 		l, err := a.load()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		a.addrs = func() ([]net.Addr, error) { return nil, nil }
 		if l.stale() {
 			t.Error("stale when an address went away")
@@ -170,9 +158,7 @@ func TestLocalCAWithoutClock(t *testing.T) {
 	c := &fakeClock{at: time.Unix(100, 0)}
 	a := newTestCA(t, c)
 	l, err := a.load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := l.cert.Leaf.Verify(x509.VerifyOptions{DNSName: "localhost", Roots: trust(t, a), CurrentTime: caNotBefore.AddDate(0, 1, 0)}); err != nil {
 		t.Error(err)
 	}
@@ -185,9 +171,7 @@ func TestLocalCAWithoutClock(t *testing.T) {
 func TestLocalCAAfterClockIsSetBack(t *testing.T) {
 	c := newFakeClock()
 	l, err := newTestCA(t, c).load()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if c.advance(-40 * 24 * time.Hour); !l.stale() {
 		t.Error("a certificate that is not valid yet is still served")
 	}
@@ -212,9 +196,7 @@ func TestLocalCAIsShared(t *testing.T) {
 		a := newTestCA(t, c, tc.hosts...)
 		a.sharedSecret = shared
 		l, err := a.load()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if first == nil {
 			first = trust(t, a)
 		}
@@ -245,12 +227,8 @@ func TestUnusableLocalCA(t *testing.T) {
 	t.Run("the node's own certificate is damaged", func(t *testing.T) {
 		a := newTestCA(t, c)
 		l, err := a.load()
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(a.path("server.pem"), nil, 0o644); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, os.WriteFile(a.path("server.pem"), nil, 0o644))
 		again, err := a.load()
 		if err != nil || again.cert.Leaf.Equal(l.cert.Leaf) {
 			t.Errorf("got %v", err)
@@ -261,13 +239,9 @@ func TestUnusableLocalCA(t *testing.T) {
 func TestHandshakeWithTheLocalCA(t *testing.T) {
 	data := t.TempDir()
 	cfg, err := TLSConfig{LocalCA: true}.ServerTLS(data, sharedSecrets(), slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	l, err := tls.Listen("tcp", "127.0.0.1:0", cfg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 	served := make(chan error, 1)
 	go func() {
@@ -280,9 +254,7 @@ func TestHandshakeWithTheLocalCA(t *testing.T) {
 	}()
 	a := &localCA{dir: filepath.Join(data, "tls")}
 	c, err := tls.Dial("tcp", l.Addr().String(), &tls.Config{RootCAs: trust(t, a), NextProtos: []string{"http/1.1", "h2"}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Close()
 	if s := c.ConnectionState(); s.Version != tls.VersionTLS13 || s.NegotiatedProtocol != "h2" {
 		t.Errorf("negotiated %x, %q", s.Version, s.NegotiatedProtocol)

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/testkit/assert"
 )
 
 type fakeClock struct {
@@ -37,9 +38,7 @@ func (c *fakeClock) advance(d time.Duration) {
 
 func serial(t *testing.T, cert *tls.Certificate, err error) string {
 	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return cert.Leaf.SerialNumber.String()
 }
 
@@ -52,17 +51,11 @@ func TestCertificateFilesAreReloaded(t *testing.T) {
 		t.Helper()
 		a := newTestCA(t, c)
 		l, err := a.load()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for from, to := range map[string]string{"server.pem": f.cert, "server-key.pem": f.key} {
 			text, err := os.ReadFile(a.path(from))
-			if err != nil {
-				t.Fatal(err)
-			}
-			if err := atomicfile.Write(to, text, 0o600); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
+			assert.NoError(t, atomicfile.Write(to, text, 0o600))
 		}
 		return l.cert.Leaf.SerialNumber.String()
 	}
@@ -70,9 +63,7 @@ func TestCertificateFilesAreReloaded(t *testing.T) {
 	var out bytes.Buffer
 	first := put()
 	certs, err := newCertCache(f.load, c.now, slog.New(slog.NewTextHandler(&out, nil)))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	expect := func(what, want string) {
 		t.Helper()
 		cert, err := certs.get(nil)
@@ -87,17 +78,13 @@ func TestCertificateFilesAreReloaded(t *testing.T) {
 	c.advance(reloadInterval)
 	expect("after ten seconds", second)
 
-	if err := os.WriteFile(f.key, []byte("half a fi"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(f.key, []byte("half a fi"), 0o600))
 	c.advance(reloadInterval)
 	expect("with a broken file", second)
 	if !strings.Contains(out.String(), "keeping the current one") {
 		t.Errorf("the failure was not logged: %s", out.String())
 	}
-	if err := os.Remove(f.key); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Remove(f.key))
 	c.advance(reloadInterval)
 	expect("without the file", second)
 
@@ -114,9 +101,7 @@ func TestConcurrentHandshakes(t *testing.T) {
 		loads++
 		return &loadedCert{cert, func() bool { return true }}, nil
 	}, c.now, slog.New(slog.DiscardHandler))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c.advance(reloadInterval)
 	var wg sync.WaitGroup
 	for range 20 {
@@ -135,9 +120,7 @@ func TestConcurrentHandshakes(t *testing.T) {
 func TestUnreadableCertificateFiles(t *testing.T) {
 	dir := t.TempDir()
 	junk := filepath.Join(dir, "junk.pem")
-	if err := os.WriteFile(junk, []byte("junk"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(junk, []byte("junk"), 0o600))
 	for _, f := range []certFiles{{cert: filepath.Join(dir, "none.pem"), key: junk}, {cert: junk, key: junk}} {
 		cfg := TLSConfig{Cert: f.cert, Key: f.key}
 		if _, err := cfg.ServerTLS(dir, nil, slog.New(slog.DiscardHandler)); err == nil || !strings.Contains(err.Error(), f.cert) {

@@ -8,22 +8,20 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestDivert(t *testing.T) {
 	l, err := ListenTCP(t.Context(), "http", "127.0.0.1:0", 10, NewMetrics(prometheus.NewRegistry()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 	send := func(c net.Conn, text string) {
 		_, _ = io.WriteString(c, text)
 		_ = c.Close()
 	}
 	receive := func(c net.Conn, err error) string {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer c.Close()
 		text, _ := io.ReadAll(c)
 		return string(text)

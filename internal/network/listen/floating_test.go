@@ -7,6 +7,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestParseFloatingIP(t *testing.T) {
@@ -44,16 +46,12 @@ func TestAliasesRespectNameConstraints(t *testing.T) {
 func TestReplyConn(t *testing.T) {
 	for _, network := range []string{"udp", "udp4"} {
 		udp, err := net.ListenUDP(network, nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer udp.Close()
 		server := NewReplyConn(udp)
 		secondary := netip.AddrPortFrom(netip.MustParseAddr("127.0.0.9"), udp.LocalAddr().(*net.UDPAddr).AddrPort().Port())
 		client, err := net.DialUDP("udp4", nil, net.UDPAddrFromAddrPort(secondary))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer client.Close()
 		deadline := time.Now().Add(30 * time.Second)
 		_, _ = client.SetDeadline(deadline), server.SetDeadline(deadline)

@@ -5,15 +5,15 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestSortAddrs(t *testing.T) {
 	var addrs []net.Addr
 	for _, s := range []string{"127.0.0.1/8", "::1/128", "fd00::7/64", "172.17.0.1/16", "fe80::1/64", "192.168.1.20/24", "169.254.3.4/16"} {
 		ip, n, err := net.ParseCIDR(s)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		addrs = append(addrs, &net.IPNet{IP: ip, Mask: n.Mask})
 	}
 	addrs = append(addrs, &net.UnixAddr{Name: "no address"})

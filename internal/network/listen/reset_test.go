@@ -13,6 +13,7 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 )
 
@@ -38,9 +39,7 @@ func TestResetStale(t *testing.T) {
 					t.Cleanup(func() { _ = l.Close() })
 					c, err = client.Dial(t.Context(), "tcp", netip.AddrPortFrom(addr, 1935).String())
 				}
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				t.Cleanup(func() { _ = c.Close() })
 				return l, c
 			}
@@ -48,9 +47,7 @@ func TestResetStale(t *testing.T) {
 			lan.Unplug(old)
 			l, current := serve(next)
 			accepted, err := l.Accept()
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer accepted.Close()
 			reset := func(c net.Conn) error {
 				return on(next, func() error { return l.ResetStale(addr, netip.MustParseAddrPort(c.LocalAddr().String())) })
@@ -63,9 +60,7 @@ func TestResetStale(t *testing.T) {
 			_ = stale.(*net.TCPConn).SetKeepAlive(false)
 			err = os.ErrDeadlineExceeded
 			for deadline := time.Now().Add(time.Minute); errors.Is(err, os.ErrDeadlineExceeded) && time.Now().Before(deadline); {
-				if err := reset(stale); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, reset(stale))
 				_ = stale.SetReadDeadline(time.Now().Add(time.Second))
 				_, err = stale.Read(make([]byte, 1))
 			}

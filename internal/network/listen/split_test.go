@@ -7,21 +7,19 @@ import (
 	"testing"
 
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestSplit(t *testing.T) {
 	l, err := ListenTCP(t.Context(), "test", "127.0.0.1:0", 10, NewMetrics(prometheus.NewRegistry()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	l.EvictIdle(2)
 	diverted := make(chan net.Conn)
 	rest := l.Split(func(first []byte) bool { return first[0] == 'b' }, func(c net.Conn) { diverted <- c })
 	send := func(text string) {
 		c, err := net.Dial("tcp", l.Addr().String())
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		t.Cleanup(func() { _ = c.Close() })
 		_, _ = io.WriteString(c, text)
 	}
@@ -39,9 +37,7 @@ func TestSplit(t *testing.T) {
 	for range 3 {
 		send("a1")
 		c, err := rest.Accept()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer c.Close()
 		expect(c, "a1")
 	}

@@ -13,6 +13,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -20,25 +22,19 @@ func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
 func dial(t *testing.T, l net.Listener) net.Conn {
 	t.Helper()
 	c, err := net.Dial("tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { c.Close() })
 	return c
 }
 
 func TestLimit(t *testing.T) {
 	l, err := ListenTCP(t.Context(), "http", "127.0.0.1:0", 1, NewMetrics(prometheus.NewRegistry()))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 
 	dial(t, l)
 	first, err := l.Accept()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	accepted := make(chan net.Conn)
 	go func() {
 		c, err := l.Accept()
@@ -70,9 +66,7 @@ func TestLimit(t *testing.T) {
 func TestListenErrors(t *testing.T) {
 	m := NewMetrics(prometheus.NewRegistry())
 	taken, err := ListenTCP(t.Context(), "rtmp", "127.0.0.1:0", 1, m)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer taken.Close()
 	for _, tc := range []struct {
 		address string
@@ -98,26 +92,19 @@ func TestAddressesFile(t *testing.T) {
 	dir := t.TempDir()
 	addr := func(s string) net.Addr {
 		a, err := net.ResolveTCPAddr("tcp", s)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return a
 	}
 	for range 2 { // the second replaces the first
-		if err := WriteAddresses(dir, map[string]net.Addr{
+		err := WriteAddresses(dir, map[string]net.Addr{
 			"http": addr("[::]:8080"), "https": addr("0.0.0.0:8443"), "rtmp": addr("192.0.2.1:1935"), "api": addr("[::1]:1"),
-		}); err != nil {
-			t.Fatal(err)
-		}
+		})
+		assert.NoError(t, err)
 	}
 	text, err := os.ReadFile(filepath.Join(dir, "addresses.json"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var got map[string]string
-	if err := json.Unmarshal(text, &got); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, json.Unmarshal(text, &got))
 	for name, want := range map[string]string{
 		"http": "127.0.0.1:8080", "https": "127.0.0.1:8443", "rtmp": "192.0.2.1:1935", "api": "[::1]:1",
 	} {
@@ -126,9 +113,7 @@ func TestAddressesFile(t *testing.T) {
 		}
 	}
 	for range 2 { // the second finds none
-		if err := RemoveAddresses(dir); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, RemoveAddresses(dir))
 	}
 	if left, err := os.ReadDir(dir); err != nil || len(left) != 0 {
 		t.Errorf("left behind: %v %v", left, err)

@@ -6,13 +6,13 @@ import (
 	"strings"
 	"syscall"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestListenUDP(t *testing.T) {
 	c, err := ListenUDP(t.Context(), "nodes", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Close()
 	if u := Dialable(c.LocalAddr()); u != c.LocalAddr().String() {
 		t.Errorf("usable is %s", u)

@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -167,8 +169,7 @@ func BenchmarkSoft(b *testing.B) {
 	s := fullState()
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := ParseSoftState(s.Append(nil)); err != nil {
-			b.Fatal(err)
-		}
+		_, err := ParseSoftState(s.Append(nil))
+		assert.NoError(b, err)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"go.uber.org/goleak"
 
 	"shoal/internal/media/amf0"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -32,9 +33,7 @@ type scripted struct {
 func serve(t *testing.T, act func(s *scripted) error) (address string, finish func() *scripted) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	result := make(chan *scripted, 1)
 	go func() {
 		s := &scripted{out: newWriter(Options{ChunkSize: 128, FullHeaders: true})}
@@ -201,9 +200,7 @@ func TestDialGivesUp(t *testing.T) {
 	})
 	t.Run("without a server", func(t *testing.T) {
 		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		_ = l.Close()
 		if _, err := Dial(t.Context(), "rtmp://"+l.Addr().String()+"/live/key", Options{}); !errors.Is(err, syscall.ECONNREFUSED) {
 			t.Errorf("error %v, want ECONNREFUSED", err)
@@ -214,19 +211,13 @@ func TestDialGivesUp(t *testing.T) {
 func TestCleanClose(t *testing.T) {
 	address, finish := serve(t, acceptAll(""))
 	c, err := Dial(t.Context(), address, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Send(Audio, 0, []byte("a")); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, c.Send(Audio, 0, []byte("a")))
 	if c.Err() != nil {
 		t.Errorf("Err() = %v, want nil", c.Err())
 	}
 	for range 2 {
-		if err := c.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.Close())
 	}
 	want := []string{"", "connect", "releaseStream", "FCPublish", "createStream", "publish", "audio", "FCUnpublish", "deleteStream"}
 	s := finish()
@@ -239,12 +230,8 @@ func TestCleanClose(t *testing.T) {
 func TestAbort(t *testing.T) {
 	address, finish := serve(t, acceptAll(""))
 	c, err := Dial(t.Context(), address, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := c.Abort(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, c.Abort())
 	if err := c.Close(); err != nil {
 		t.Errorf("Close after Abort: %v", err)
 	}
@@ -292,9 +279,7 @@ func TestErrorWhilePublishing(t *testing.T) {
 		return acceptAll("")(s)
 	})
 	c, err := Dial(t.Context(), address, Options{})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Abort() //nolint:errcheck // closed by the server's error
 	close(sent)
 	<-c.Done()
@@ -324,9 +309,7 @@ func TestServerThatDoesNotRead(t *testing.T) {
 			})
 			t.Cleanup(func() { close(release) }) // before the server is waited for
 			c, err := Dial(t.Context(), address, tt.opt)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer c.Abort() //nolint:errcheck // already broken
 			if tt.hurry {
 				c.PrepareClose()

@@ -17,6 +17,7 @@ import (
 	"github.com/yutopp/go-rtmp/message"
 
 	"shoal/internal/network/rtmp"
+	"shoal/internal/testkit/assert"
 )
 
 // TestAgainstGoRTMP is like TestAgainstGortmplib for go-rtmp, which drops the connection on
@@ -55,9 +56,7 @@ func TestGoRTMPRefuses(t *testing.T) {
 func serveGoRTMP(t *testing.T, h *goRTMPHandler) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	quiet := logrus.New()
 	quiet.SetOutput(io.Discard)
 	srv := gortmpserver.NewServer(&gortmpserver.ServerConfig{OnConnect: func(conn net.Conn) (io.ReadWriteCloser, *gortmpserver.ConnConfig) {

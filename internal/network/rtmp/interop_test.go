@@ -15,6 +15,7 @@ import (
 	gortmp "github.com/bluenviron/gortmplib/pkg/message"
 
 	"shoal/internal/network/rtmp"
+	"shoal/internal/testkit/assert"
 )
 
 // receivedMessage is a media message as a server received it.
@@ -62,17 +63,13 @@ func (r *record) add(typ rtmp.Type, ms uint32, body []byte) {
 func publish(t *testing.T, address string, opt rtmp.Options, msgs []receivedMessage, bodies [][]byte) {
 	t.Helper()
 	c, err := rtmp.Dial(t.Context(), address, opt)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i, m := range msgs {
 		if err := c.Send(m.typ, m.ms, bodies[i]); err != nil {
 			t.Fatalf("message %d: %v", i, err)
 		}
 	}
-	if err := c.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.Close())
 }
 
 // TestAgainstGortmplib sends every kind of chunk header to gortmplib, which expects repeated
@@ -82,9 +79,7 @@ func TestAgainstGortmplib(t *testing.T) {
 		for _, from := range []uint32{0, 0xffffff - 30, 17_000_000, 1<<32 - 60} {
 			t.Run(fmt.Sprintf("chunk %d full %v from %d", opt.ChunkSize, opt.FullHeaders, from), func(t *testing.T) {
 				l, err := net.Listen("tcp", "127.0.0.1:0")
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				defer l.Close() //nolint:errcheck // nothing to save
 				var got record
 				done := make(chan error, 1)

@@ -7,14 +7,14 @@ import (
 	"io"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func unhex(t *testing.T, s string) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(strings.Join(strings.Fields(s), ""))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 

@@ -7,6 +7,8 @@ import (
 	"github.com/pion/dtls/v3/pkg/protocol"
 	"github.com/pion/dtls/v3/pkg/protocol/recordlayer"
 	"github.com/pion/srtp/v3"
+
+	"shoal/internal/testkit/assert"
 )
 
 // BenchmarkCiphers encrypts packets of 1,200 bytes. Run it with GODEBUG=cpu.all=off to see the cost
@@ -15,14 +17,11 @@ func BenchmarkCiphers(b *testing.B) {
 	const size = 1200
 	run := func(name string, setupErr error, encrypt func() ([]byte, error)) {
 		b.Run(name, func(b *testing.B) {
-			if setupErr != nil {
-				b.Fatal(setupErr)
-			}
+			assert.NoError(b, setupErr)
 			b.SetBytes(size)
 			for b.Loop() {
-				if _, err := encrypt(); err != nil {
-					b.Fatal(err)
-				}
+				_, err := encrypt()
+				assert.NoError(b, err)
 			}
 		})
 	}

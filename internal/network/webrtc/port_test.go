@@ -10,14 +10,13 @@ import (
 	"github.com/pion/stun/v4"
 
 	"shoal/internal/network/listen"
+	"shoal/internal/testkit/assert"
 )
 
 func TestBatchesKeepPacketsAndTheirOrder(t *testing.T) {
 	t.Parallel()
 	conn, err := net.ListenUDP("udp4", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer conn.Close()
 	sizes := []int{40, 1228, 1228, 900, 1200, 1228, 1228, 1200}
 	for range 20 { // more than a batch, and the rest has to wait for the timer
@@ -25,9 +24,7 @@ func TestBatchesKeepPacketsAndTheirOrder(t *testing.T) {
 	}
 	b := newBatcher(listen.NewReplyConn(conn))
 	for i, size := range sizes {
-		if err := b.write(bytes.Repeat([]byte{byte(i)}, size), conn.LocalAddr().(*net.UDPAddr).AddrPort()); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, b.write(bytes.Repeat([]byte{byte(i)}, size), conn.LocalAddr().(*net.UDPAddr).AddrPort()))
 	}
 	_ = conn.SetReadDeadline(time.Now().Add(time.Minute))
 	buf := make([]byte, maxBatchSize)

@@ -14,6 +14,8 @@ import (
 	"github.com/pion/sdp/v3"
 	pion "github.com/pion/webrtc/v4"
 	"github.com/prometheus/client_golang/prometheus"
+
+	"shoal/internal/testkit/assert"
 )
 
 const outsider, neighbor, gateway = "198.51.100.7", "192.168.0.9", "192.168.0.1"
@@ -51,9 +53,7 @@ func answerFor(t *testing.T, e *Endpoint, source string) (*pion.PeerConnection, 
 	t.Cleanup(func() { _, _ = client.Close(), server.Close() })
 	must(client.CreateDataChannel("test", nil))
 	var offer sdp.SessionDescription
-	if err := offer.UnmarshalString(must(client.CreateOffer(nil)).SDP); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, offer.UnmarshalString(must(client.CreateOffer(nil)).SDP))
 	answer, err := e.Answer(requestFrom(source), server, &offer)
 	return server, string(answer), err
 }
@@ -84,9 +84,7 @@ func TestCloseOutsiders(t *testing.T) {
 	e := newEndpoint(t, homeRouter{})
 	far, _, farErr := answerFor(t, e, outsider)
 	near, _, nearErr := answerFor(t, e, neighbor)
-	if err := errors.Join(farErr, nearErr); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(farErr, nearErr))
 	e.CloseOutsiders()
 	closed := []bool{far.SignalingState() == pion.SignalingStateClosed, near.SignalingState() == pion.SignalingStateClosed}
 	if !slices.Equal(closed, []bool{true, false}) {

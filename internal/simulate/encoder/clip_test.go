@@ -10,14 +10,13 @@ import (
 	"time"
 
 	"shoal/internal/media/amf0"
+	"shoal/internal/testkit/assert"
 )
 
 func demo(t testing.TB) *Clip {
 	t.Helper()
 	c, err := Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c
 }
 
@@ -76,13 +75,9 @@ func TestFLVRoundTrip(t *testing.T) {
 	c := demo(t)
 	for _, c := range []*Clip{c, c.Only(Video), c.Only(Audio)} {
 		var file bytes.Buffer
-		if err := c.WriteFLV(&file); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.WriteFLV(&file))
 		again, err := LoadFLV(iotest.HalfReader(&file))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if !reflect.DeepEqual(c, again) {
 			t.Errorf("a clip of %d frames and %v changed in a round trip: %d and %v",
 				len(c.Frames), c.Duration, len(again.Frames), again.Duration)
@@ -102,9 +97,7 @@ func TestOnlyAnnouncesOneTrack(t *testing.T) {
 			t.Errorf("only %d has %d frames", tt.track, len(o.Frames))
 		}
 		values, err := amf0.Decode(o.Head[0].Data)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		meta := values[1].(amf0.Object)
 		if meta.Get(tt.want) == nil || meta.Get(tt.not) != nil {
 			t.Errorf("only %d is announced with %v", tt.track, meta)
@@ -209,9 +202,7 @@ func FuzzLoadFLV(f *testing.F) {
 			t.Fatalf("a loop of %v", c.Duration)
 		}
 		var file bytes.Buffer
-		if err := c.WriteFLV(&file); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.WriteFLV(&file))
 		again, err := LoadFLV(&file)
 		if err != nil || !reflect.DeepEqual(c, again) {
 			t.Fatalf("the clip changed in a round trip: %v", err)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -19,9 +20,7 @@ func TestMarkEveryFrame(t *testing.T) {
 	want := map[stamp.Kind]uint32{}
 	for p := range c.Once() {
 		tag, err := m.mark(p.Tag, sent)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if p.IsHeader() {
 			if !bytes.Equal(tag.Data, p.Data) {
 				t.Error("a header was changed")
@@ -60,9 +59,7 @@ func TestMarksDoNotDisturbDecoders(t *testing.T) {
 	for i, part := range [][]Tag{short.Head, short.Frames} {
 		for _, tag := range part {
 			tag, err := m.mark(tag, time.UnixMicro(1_763_900_000_123_456))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if i == 0 {
 				marked.Head = append(marked.Head, tag)
 			} else {
@@ -72,9 +69,7 @@ func TestMarksDoNotDisturbDecoders(t *testing.T) {
 	}
 	decode := func(c *Clip) string {
 		var file bytes.Buffer
-		if err := c.WriteFLV(&file); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.WriteFLV(&file))
 		cmd := exec.CommandContext(t.Context(), ffmpeg, "-v", "error", "-f", "flv", "-i", "-",
 			"-map", "0:v", "-map", "0:a", "-f", "streamhash", "-hash", "md5", "-")
 		cmd.Stdin = &file
@@ -130,13 +125,10 @@ func TestMarkPlaces(t *testing.T) {
 func TestMarkWithShortLengths(t *testing.T) {
 	m := newMarker()
 	config := Tag{Video, 0, []byte{0x17, 0, 0, 0, 0, 1, 0x64, 0, 0x1f, 0xfd, 0xe1}} // lengthSizeMinusOne 1
-	if _, err := m.mark(config, time.Now()); err != nil {
-		t.Fatal(err)
-	}
+	_, err := m.mark(config, time.Now())
+	assert.NoError(t, err)
 	got, err := m.mark(Tag{Video, 0, []byte{0x17, 1, 0, 0, 0, 0, 2, 0x65, 0x88}}, time.UnixMicro(1))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if want := []byte{0, byte(stamp.SEILen), 6, 5}; !bytes.Equal(got.Data[5:9], want) {
 		t.Errorf("the SEI begins with %x, want %x", got.Data[5:9], want)
 	}

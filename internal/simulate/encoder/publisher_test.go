@@ -16,6 +16,7 @@ import (
 
 	"shoal/internal/network/rtmp"
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -40,9 +41,7 @@ func TestPaceDoesNotDrift(t *testing.T) {
 			}
 			return nil
 		})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if n < 600*75 || worst < 600*time.Millisecond {
 			t.Errorf("%d packets, the latest %v late", n, worst)
 		}
@@ -92,9 +91,7 @@ func TestPaceEnds(t *testing.T) {
 func server(t *testing.T) (address string, messages <-chan message.Message) {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	out := make(chan message.Message, 10_000)
 	go func() {
 		defer close(out)
@@ -134,9 +131,7 @@ func TestRunPublishes(t *testing.T) {
 		Sent:     func(Packet, time.Time) { sent++ },
 	}
 	before := time.Now()
-	if err := p.Run(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, p.Run(t.Context()))
 	var video, audio, data, marks int
 	var closing []string
 	var first, last time.Duration
@@ -216,9 +211,7 @@ func TestRunErrors(t *testing.T) {
 		t.Errorf("error %v, want rtmp.ErrURL", err)
 	}
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close() //nolint:errcheck // nothing to save
 	done := make(chan struct{})
 	go func() { // a server that hangs up after the start of the stream
@@ -251,14 +244,10 @@ func TestDemoLoopsCleanly(t *testing.T) {
 	}
 	cmd := exec.CommandContext(t.Context(), ffmpeg, "-v", "warning", "-xerror", "-f", "flv", "-i", "-", "-f", "null", "-")
 	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var stderr strings.Builder
 	cmd.Stderr = &stderr
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Start())
 	if err := errors.Join(long.WriteFLV(in), in.Close(), cmd.Wait()); err != nil || stderr.Len() > 0 {
 		t.Errorf("ffmpeg: %v\n%s", err, stderr.String())
 	}

@@ -16,6 +16,7 @@ import (
 
 	"shoal/internal/simulate/stamp"
 	"shoal/internal/simulate/viewer/wire"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -118,9 +119,7 @@ func watch(t *testing.T, o *origin, opt Options) *Counters {
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	defer cancel()
 	v, err := New(ctx, opt, c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	v.Run(ctx)
 	if ctx.Err() != nil {
 		t.Fatal("the viewer did not see the end of the stream")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/filename"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -52,18 +53,14 @@ func FuzzZIP(f *testing.F) {
 			t.Fatalf("wrote %d bytes (%v), and announced %d", out.Len(), err, zipSize(files))
 		}
 		z, err := zip.NewReader(bytes.NewReader(out.Bytes()), int64(out.Len()))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		// Java reads a file as a stream only if it is deflated.
 		entry := z.File[1]
 		if entry.Name != files[1].name || !entry.Modified.Equal(modified) || entry.Mode() != 0o644 || entry.Method != zip.Deflate {
 			t.Errorf("header %+v", entry.FileHeader)
 		}
 		r, err := entry.Open()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if got, err := io.ReadAll(r); err != nil || !bytes.Equal(got, contents) {
 			t.Errorf("read %d of %d bytes: %v", len(got), len(contents), err)
 		}
@@ -146,9 +143,7 @@ func (w *sparseWriter) Write(p []byte) (_ int, err error) {
 func TestZIP64(t *testing.T) {
 	unzip, python := testenv.Program(t, "unzip"), testenv.Program(t, "python3")
 	f, err := os.Create(filepath.Join(t.TempDir(), "large.zip"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	files := []file{zeroFile("été", 10), zeroFile("large", 4_300_000_000), zeroFile("last", 20)}
 	out := &sparseWriter{file: f}

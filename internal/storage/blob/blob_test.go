@@ -16,6 +16,8 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.yaml.in/yaml/v3"
+
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -27,9 +29,7 @@ func open(t testing.TB, data string) (*Store, *prometheus.Registry) {
 	t.Helper()
 	reg := prometheus.NewRegistry()
 	s, err := Open(data, DefaultConfig(), slog.New(slog.DiscardHandler), reg)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return s, reg
 }
 
@@ -37,15 +37,9 @@ func open(t testing.TB, data string) (*Store, *prometheus.Registry) {
 func record(t testing.TB, s *Store, session, name string, size int) {
 	t.Helper()
 	dir, err := s.Begin(session)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(dir, 0o750); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(filepath.Join(dir, name), make([]byte, size), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, os.MkdirAll(dir, 0o750))
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, name), make([]byte, size), 0o600))
 }
 
 func TestUsage(t *testing.T) {
@@ -65,13 +59,9 @@ func TestUsage(t *testing.T) {
 			t.Errorf("%d bytes after it grew", n)
 		}
 		record(t, s, session, "audio-1-init0.mp4", 100)
-		if err := s.MarkFinished(session); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.MarkFinished(session))
 		record(t, s, other, "main-1-init0.mp4", 30)
-		if err := s.MarkFinished(other); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.MarkFinished(other))
 		if n := s.Usage(); n != 1630 {
 			t.Errorf("%d bytes when nothing grows", n)
 		}
@@ -83,9 +73,7 @@ func TestUsage(t *testing.T) {
 		if n := again.Usage(); n != 1630 {
 			t.Errorf("%d bytes after a restart", n)
 		}
-		if err := s.EraseRecording(session); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.EraseRecording(session))
 		if n := s.Usage(); n != 30 || s.Size(session) != 0 {
 			t.Errorf("%d bytes after a removal", n)
 		}
@@ -100,21 +88,15 @@ func TestRemove(t *testing.T) {
 	s, _ := open(t, data)
 	record(t, s, session, "main-1-init0.mp4", 1000)
 	r, err := s.Open(session)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if again, err := s.Open(session); err != nil || again != r {
 		t.Errorf("the recording is not cached: %v", err)
 	}
 	f, err := os.Open(filepath.Join(r.Dir(), "main-1-init0.mp4"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	for range 2 { // removal is idempotent
-		if err := s.EraseRecording(session); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.EraseRecording(session))
 	}
 	if n, err := f.Read(make([]byte, 2000)); err != nil || n != 1000 {
 		t.Errorf("a viewer reads %d bytes, %v", n, err)
@@ -127,9 +109,7 @@ func TestRemove(t *testing.T) {
 	}
 	// A crash after the first step.
 	for _, name := range []string{trashPrefix + session + "-1", trashPrefix + "x"} {
-		if err := os.MkdirAll(filepath.Join(data, "recordings", name, "x"), 0o700); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.MkdirAll(filepath.Join(data, "recordings", name, "x"), 0o700))
 	}
 	s, _ = open(t, data)
 	if left, err := os.ReadDir(filepath.Join(data, "recordings")); err != nil || len(left) != 0 || s.Usage() != 0 {
@@ -162,12 +142,10 @@ func TestManyOpen(t *testing.T) {
 	name := func(n int) string { return fmt.Sprintf("7b1f3a52-9c1d-4e0a-8f5e-%012d", n) }
 	for n := range maxCachedRecordings + 10 {
 		record(t, s, name(n), "x", 1)
-		if _, err := s.Open(name(n)); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := s.Open(name(0)); err != nil { // keep it recently used
-			t.Fatal(err)
-		}
+		_, err := s.Open(name(n))
+		assert.NoError(t, err)
+		_, err = s.Open(name(0)) // keep it recently used
+		assert.NoError(t, err)
 	}
 	if s.openCache.Len() != maxCachedRecordings || !s.openCache.Contains(name(0)) || s.openCache.Contains(name(5)) {
 		t.Errorf("%d are kept", s.openCache.Len())
@@ -216,9 +194,7 @@ func TestPosters(t *testing.T) {
 	s, _ := open(t, data)
 	for _, version := range []int64{3, 20, 100} {
 		for _, size := range []PosterSize{Thumbnail, Preview} {
-			if err := s.PutPoster(session, version, size, jpeg); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, s.PutPoster(session, version, size, jpeg))
 		}
 	}
 	for version, exists := range map[int64]bool{3: false, 20: true, 100: true, 101: false, 0: false, -1: false} {
@@ -242,9 +218,7 @@ func TestPosters(t *testing.T) {
 		}
 	}
 	for range 2 {
-		if err := s.RemovePosters(session); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, s.RemovePosters(session))
 	}
 	if _, err := s.Poster(session, 100, Thumbnail); !errors.Is(err, ErrNotFound) {
 		t.Errorf("after the removal: %v", err)
@@ -275,16 +249,13 @@ func TestConfig(t *testing.T) {
 	}
 	reg := prometheus.NewRegistry()
 	data := t.TempDir()
-	if _, err := Open(data, DefaultConfig(), slog.New(slog.DiscardHandler), reg); err != nil {
-		t.Fatal(err)
-	}
+	_, err := Open(data, DefaultConfig(), slog.New(slog.DiscardHandler), reg)
+	assert.NoError(t, err)
 	if _, err := Open(data, DefaultConfig(), slog.New(slog.DiscardHandler), reg); err == nil {
 		t.Error("the metrics were registered twice")
 	}
 	families, err := reg.Gather()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var names []string
 	for _, f := range families {
 		names = append(names, f.GetName())
@@ -300,29 +271,19 @@ func TestStaging(t *testing.T) {
 	data := t.TempDir()
 	s, _ := open(t, data)
 	record(t, s, session, "main-1-init0.mp4", 10)
-	if err := s.MarkFinished(session); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.MarkFinished(session))
 	record(t, s, other, "main-1-init0.mp4", 10) // still being written
 	for _, id := range []string{session, other} {
 		dir, err := s.StagingDir(id)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.MkdirAll(dir, 0o750); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(filepath.Join(dir, "main-2-init0.mp4"), make([]byte, 1000), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, os.MkdirAll(dir, 0o750))
+		assert.NoError(t, os.WriteFile(filepath.Join(dir, "main-2-init0.mp4"), make([]byte, 1000), 0o600))
 	}
 	lists := func() string {
 		sessions, err := s.Sessions()
 		writing, err2 := s.InProgress()
 		pending, err3 := s.StagedSessions()
-		if err := errors.Join(err, err2, err3); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(err, err2, err3))
 		slices.Sort(pending)
 		return fmt.Sprint(sessions, writing, pending)
 	}
@@ -337,9 +298,7 @@ func TestStaging(t *testing.T) {
 		t.Errorf("after a restart %s; want %s", got, want)
 	}
 	for range 2 {
-		if err := errors.Join(s.EraseRecording(session), s.RemoveStaging(other)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, errors.Join(s.EraseRecording(session), s.RemoveStaging(other)))
 	}
 	if got, want := lists(), fmt.Sprintf("[%s] [] []", other); got != want {
 		t.Errorf("at the end %s; want %s", got, want)

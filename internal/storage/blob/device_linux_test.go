@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -37,9 +38,7 @@ func TestIdleDiskIsRarelyRead(t *testing.T) {
 	expect("idle for hours", 1, true)
 	record(t, s, other, "main-1-init0.mp4", 500)
 	expect("recording", checks, true)
-	if err := s.MarkFinished(other); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.MarkFinished(other))
 	disk.Fail()
 	expect("dropped out", 0, false)
 	disk.Plug(s.recordingsDir)
@@ -55,9 +54,7 @@ func TestUnreadableMarkerIsReplacedOnce(t *testing.T) {
 	}
 	s, disk, _ := storeOnDisk(t)
 	original, err := os.Stat(filepath.Join(s.recordingsDir, diskMarker))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	s.readUncached = func(path string) error {
 		if info, _ := os.Stat(path); os.SameFile(info, original) {
 			return syscall.ENODATA

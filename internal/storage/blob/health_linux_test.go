@@ -11,6 +11,7 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
@@ -21,9 +22,8 @@ func storeOnDisk(t *testing.T) (s *Store, disk *smalldisk.Disk, data string) {
 	s, _ = open(t, data)
 	record(t, s, session, "main-1-init0.mp4", 1000)
 	dir, err := os.Open(s.recordingsDir)
-	if err = errors.Join(err, unix.Syncfs(int(dir.Fd())), dir.Close(), s.MarkFinished(session), s.Err()); err != nil {
-		t.Fatal(err)
-	}
+	err = errors.Join(err, unix.Syncfs(int(dir.Fd())), dir.Close(), s.MarkFinished(session), s.Err())
+	assert.NoError(t, err)
 	return s, disk, data
 }
 
@@ -69,9 +69,7 @@ func TestForgetDisk(t *testing.T) {
 		return
 	}
 	s, disk, data := storeOnDisk(t)
-	if err := s.ForgetDisk(); err != nil { // has no effect on a connected disk
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.ForgetDisk()) // has no effect on a connected disk
 	disk.Unplug()
 	record(t, s, other, "main-1-init0.mp4", 500)
 	if files, _ := os.ReadDir(s.recordingsDir); len(files) > 0 {
@@ -80,9 +78,7 @@ func TestForgetDisk(t *testing.T) {
 	if files, _ := fs.Glob(s.FS(), "*/*.mp4"); len(files) != 1 {
 		t.Errorf("a backup would hold %q, want the spooled file", files)
 	}
-	if err := errors.Join(s.MarkFinished(other), s.ForgetDisk(), s.move(t.Context(), other)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(s.MarkFinished(other), s.ForgetDisk(), s.move(t.Context(), other)))
 	if s, _ = open(t, data); s.Err() != nil || s.Usage() != 500 || s.isSpooled(other) {
 		t.Errorf("Err() = %v, Usage() = %d, spooled = %t, want nil, 500, false", s.Err(), s.Usage(), s.isSpooled(other))
 	}
@@ -107,20 +103,15 @@ func TestChecksDoNotWrite(t *testing.T) {
 	}
 	s, _, data := storeOnDisk(t)
 	watch, err := unix.InotifyInit1(unix.IN_NONBLOCK | unix.IN_CLOEXEC)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer unix.Close(watch)
 	for _, dir := range []string{data, s.recordingsDir} {
-		if _, err := unix.InotifyAddWatch(watch, dir, unix.IN_CREATE|unix.IN_MODIFY|unix.IN_ATTRIB|unix.IN_DELETE); err != nil {
-			t.Fatal(err)
-		}
+		_, err := unix.InotifyAddWatch(watch, dir, unix.IN_CREATE|unix.IN_MODIFY|unix.IN_ATTRIB|unix.IN_DELETE)
+		assert.NoError(t, err)
 	}
 	s, _ = open(t, data)
 	s.readMarker()
-	if err := s.Err(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Err())
 	events := make([]byte, 4096)
 	if n, _ := unix.Read(watch, events); n > 0 {
 		t.Errorf("files changed: %q", events[:n])

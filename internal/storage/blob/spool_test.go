@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestFailedMoveIsRetried(t *testing.T) {
@@ -22,9 +24,7 @@ func TestFailedMoveIsRetried(t *testing.T) {
 				s, _ := open(t, t.TempDir())
 				obstacle := filepath.Join(s.recordingsDir, session)
 				err := errors.Join(os.MkdirAll(filepath.Join(s.spoolDir, session), 0o750), os.WriteFile(obstacle, nil, 0o600))
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				go s.runMover(t.Context())
 				synctest.Wait()
 
@@ -33,9 +33,7 @@ func TestFailedMoveIsRetried(t *testing.T) {
 				if tc.newDisk {
 					err = errors.Join(err, os.Rename(s.recordingsDir, s.recordingsDir+"-old"), os.Mkdir(s.recordingsDir, 0o750))
 				}
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				time.Sleep(tc.delay - checkInterval)
 				synctest.Wait()
 				if !s.isSpooled(session) {

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/media/poster"
 	"shoal/internal/storage/blob"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -55,9 +56,7 @@ func (s *fakeCatalog) Clip(context.Context, string) (init, segment []byte, err e
 func newGallery(t *testing.T, s *fakeCatalog) *Gallery {
 	t.Helper()
 	store, err := blob.Open(t.TempDir(), blob.Config{}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defaultAccent := func() (color.RGBA, bool) { return color.RGBA{}, false }
 	return New(s, store, live.NewHub(live.DefaultConfig()), s, defaultAccent, sandbox.New(slog.New(slog.DiscardHandler)), slog.New(slog.DiscardHandler))
 }
@@ -77,13 +76,9 @@ func testClip(t *testing.T) Clip {
 func size(t *testing.T, g *Gallery, v *catalog.Video, preview bool) (width, height int) {
 	t.Helper()
 	b, err := g.Get(v, v.Poster, preview)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	c, err := jpeg.DecodeConfig(bytes.NewReader(b))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return c.Width, c.Height
 }
 
@@ -91,12 +86,8 @@ func TestReplayThumbnail(t *testing.T) {
 	s := &fakeCatalog{video: catalog.Video{UUID: id, Name: "An evening", Recordings: []catalog.Recording{{Session: id}}}, clip: testClip(t)}
 	g := newGallery(t, s)
 	card, err := g.Get(&s.video, 0, true)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := g.generate(t.Context(), id); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, g.generate(t.Context(), id))
 	if s.video.Poster == 0 {
 		t.Fatal("the replay has no thumbnail")
 	}
@@ -119,24 +110,17 @@ func TestUploadedThumbnailIsKept(t *testing.T) {
 	s := &fakeCatalog{video: catalog.Video{UUID: id, Name: "An evening", Recordings: []catalog.Recording{{Session: id}}}, clip: testClip(t)}
 	g := newGallery(t, s)
 	set, err := poster.Card("chosen", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	i, err := jpeg.Decode(bytes.NewReader(set.Preview))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	var sent bytes.Buffer
-	if err := png.Encode(&sent, i); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, png.Encode(&sent, i))
 	// The user uploads a thumbnail while one is being generated.
 	var chosen int64
 	s.beforeStore = func() {
 		s.beforeStore = nil
-		if chosen, err = g.Put(id, &sent); err != nil {
-			t.Fatal(err)
-		}
+		chosen, err = g.Put(id, &sent)
+		assert.NoError(t, err)
 		s.video.Poster = chosen
 	}
 	if err := g.generate(t.Context(), id); err != nil || s.video.Poster != chosen {
@@ -146,9 +130,7 @@ func TestUploadedThumbnailIsKept(t *testing.T) {
 
 func TestDefaultReplacesOnlyAutomaticThumbnail(t *testing.T) {
 	card, err := poster.Card("cover", "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, automatic := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
 			s := &fakeCatalog{video: catalog.Video{UUID: id}}
@@ -158,9 +140,7 @@ func TestDefaultReplacesOnlyAutomaticThumbnail(t *testing.T) {
 				put = g.PutFrame
 			}
 			first, err := put(id, bytes.NewReader(card.Miniature))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			s.video.Poster = first
 			time.Sleep(time.Second) // a version is a time
 			err = g.SetDefault(t.Context(), id, bytes.NewReader(card.Miniature))

@@ -22,6 +22,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 	"go.uber.org/goleak"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -39,9 +40,7 @@ func config(s *s3.Server) Config {
 func open(t *testing.T, c Config) *Bucket {
 	t.Helper()
 	b, err := Open(c, prometheus.NewRegistry())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b.partSize = minS3PartSize
 	t.Cleanup(b.Close)
 	return b
@@ -63,9 +62,7 @@ func TestBucket(t *testing.T) {
 	server := s3.Start(t)
 	b := open(t, config(server))
 	ctx := t.Context()
-	if err := b.Check(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, b.Check(ctx))
 	small, large := noise(1000), noise(2*minS3PartSize+12345)
 	paced := 0
 	err := errors.Join(
@@ -74,9 +71,7 @@ func TestBucket(t *testing.T) {
 		b.Put(ctx, "a/b/large", bytes.NewReader(large), int64(len(large)), func(_ context.Context, n int) error { paced += n; return nil }),
 		b.PutBytes(ctx, "ab/other", small),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if paced != len(large) {
 		t.Errorf("%d of %d bytes were rate-limited", paced, len(large))
 	}
@@ -121,9 +116,7 @@ func listed(t *testing.T, b *Bucket, prefix string) (text string) {
 		text += fmt.Sprintf("%s=%d ", name, size)
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return text
 }
 
@@ -151,9 +144,7 @@ func TestResume(t *testing.T) {
 		t.Errorf("half an object is listed: %s", got)
 	}
 	again := open(t, config(server))
-	if err := again.Put(t.Context(), "large", bytes.NewReader(data), int64(len(data)), nil); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, again.Put(t.Context(), "large", bytes.NewReader(data), int64(len(data)), nil))
 	if n := testutil.ToFloat64(again.sent); n != float64(minS3PartSize+777) {
 		t.Errorf("%v bytes were sent again; want %d", n, minS3PartSize+777)
 	}
@@ -184,17 +175,13 @@ func TestAbortedUpload(t *testing.T) {
 		r := newStallContext(t.Context())
 		defer r.end()
 		all, err := b.listMultipartUploads(r, b.prefix)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return len(all)
 	}
 	if n := uploads(); n != 1 {
 		t.Errorf("%d uploads are open", n)
 	}
-	if err := b.Remove(t.Context(), "x/"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, b.Remove(t.Context(), "x/"))
 	if n := uploads(); n != 0 {
 		t.Errorf("%d uploads are open after everything was removed", n)
 	}
@@ -207,9 +194,7 @@ func TestMisconfiguration(t *testing.T) {
 	t.Parallel()
 	server := s3.Start(t)
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	closedURL := "http://" + l.Addr().String()
 	_ = l.Close()
 	var away *net.OpError
@@ -253,9 +238,7 @@ func TestRedirectIsNotFollowed(t *testing.T) {
 		t.Errorf("%v", err)
 	}
 	r, err := http.NewRequestWithContext(t.Context(), http.MethodGet, other.URL, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := (hostGuard{http.DefaultTransport, "s3.example.org"}).RoundTrip(r); !errors.Is(err, ErrRedirected) { //nolint:bodyclose // there is none
 		t.Errorf("a request to another host: %v", err)
 	}

@@ -12,6 +12,7 @@ import (
 
 	"github.com/minio/minio-go/v7"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -27,14 +28,10 @@ func TestRemoveVersions(t *testing.T) {
 		b.core.RemoveObject(ctx, b.bucket, b.prefix+"a/hidden", minio.RemoveObjectOptions{}),
 		b.PutBytes(ctx, "ab/other", noise(5)),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	versions := func() (keys []string) {
 		for v := range b.core.ListObjectsIter(ctx, b.bucket, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
-			if v.Err != nil {
-				t.Fatal(v.Err)
-			}
+			assert.NoError(t, v.Err)
 			keys = append(keys, v.Key)
 		}
 		return keys
@@ -42,9 +39,7 @@ func TestRemoveVersions(t *testing.T) {
 	if got := versions(); len(got) != 6 {
 		t.Fatalf("got versions %q, want 6", got)
 	}
-	if err := b.Remove(ctx, "a/"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, b.Remove(ctx, "a/"))
 	if got := versions(); len(got) != 1 || got[0] != "shoal/ab/other" {
 		t.Errorf("remaining versions: %q", got)
 	}
@@ -72,9 +67,7 @@ func TestRemoveWhenVersionRequestsFail(t *testing.T) {
 			server.ServeHTTP(w, r)
 		})
 		b := open(t, c)
-		if err := b.PutBytes(t.Context(), "a/x", noise(1)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, b.PutBytes(t.Context(), "a/x", noise(1)))
 		err := b.Remove(t.Context(), "a/")
 		left := listed(t, b, "")
 		if (left == "") != tt.deleted || errors.Is(err, ErrVersionsKept) != tt.kept || (err == nil) != (tt.deleted && !tt.kept) {

@@ -22,6 +22,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/trim"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/peertube"
 )
 
@@ -77,9 +78,9 @@ func newFixture(t *testing.T, kind string, server http.Handler) *fixture {
 	d := &destination{ID: destinationID, User: ownerID, Kind: kind, Username: peertube.Username, Admin: true, Automatic: []int64{ownerID}}
 	var err error
 	d.URL, err = normalizeURL(listener.URL, kind, true)
-	f.must(err)
-	f.must(f.queue.logIn(t.Context(), d, &connectRequest{Password: peertube.Password}))
-	f.must(update(t.Context(), f.queue.Store, set{Destination: d.ID}, func(saved *destination) error {
+	assert.NoError(f, err)
+	assert.NoError(f, f.queue.logIn(t.Context(), d, &connectRequest{Password: peertube.Password}))
+	assert.NoError(f, update(t.Context(), f.queue.Store, set{Destination: d.ID}, func(saved *destination) error {
 		*saved = *d
 		return nil
 	}))
@@ -116,17 +117,10 @@ func (f *fixture) Remove(context.Context, media.LiveID, string) error {
 	return nil
 }
 
-func (f *fixture) must(err error) {
-	f.Helper()
-	if err != nil {
-		f.Fatal(err)
-	}
-}
-
 func (f *fixture) exec(format string, args ...any) {
 	f.Helper()
 	_, err := f.db.Propose(f.Context(), catalogtest.SQLCommand{SQL: fmt.Sprintf(format, args...)})
-	f.must(err)
+	assert.NoError(f, err)
 }
 
 func uuidOf(video int64) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", video) }
@@ -154,7 +148,7 @@ func (f *fixture) delete(video int64) { f.exec(`DELETE FROM video WHERE id = %d`
 
 // free deletes a video as a storage limit does.
 func (f *fixture) free(video int64) {
-	f.must(f.queue.Store.KeepCopies(f.Context(), uuidOf(video)))
+	assert.NoError(f, f.queue.Store.KeepCopies(f.Context(), uuidOf(video)))
 	f.delete(video)
 	f.exec(`DELETE FROM deleted_video`)
 }
@@ -162,15 +156,15 @@ func (f *fixture) free(video int64) {
 func (f *fixture) destination() *destination {
 	f.Helper()
 	d, err := f.queue.Store.destination(f.Context(), destinationID)
-	f.must(err)
+	assert.NoError(f, err)
 	return d
 }
 
 // act is the owner's request about a copy.
 func (f *fixture) act(action string, video int64) {
 	v, err := f.queue.Catalog.Video(f.Context(), uuidOf(video))
-	f.must(err)
-	f.must(f.queue.Store.request(f.Context(), f.destination(), &copiesRequest{Action: action}, []catalog.Video{v}))
+	assert.NoError(f, err)
+	assert.NoError(f, f.queue.Store.request(f.Context(), f.destination(), &copiesRequest{Action: action}, []catalog.Video{v}))
 }
 
 // settle runs the tasks, without waiting after failures, until none of them changes the state.
@@ -179,7 +173,7 @@ func (f *fixture) settle() {
 	for range 100 {
 		before := f.db.Index()
 		tasks, err := f.queue.tasks(f.Context())
-		f.must(err)
+		assert.NoError(f, err)
 		f.queue.progress.retain(tasks)
 		for _, t := range tasks {
 			if f.queue.perform(f.Context(), t); f.db.Index() != before {
@@ -198,7 +192,7 @@ func (f *fixture) expectStatus(video int64, want string) CopyStatus {
 	f.Helper()
 	f.settle()
 	it, err := f.queue.Store.item(f.Context(), destinationID, uuidOf(video))
-	f.must(err)
+	assert.NoError(f, err)
 	s := it.status(it.to.activityOf(it.uuid, f.queue.progress.snapshot()))
 	if got := strings.TrimSpace(s.State + " " + string(s.Reason)); got != want {
 		f.Fatalf("got %q, want %q: %+v", got, want, s)

@@ -14,6 +14,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/network/uplink"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/peertube"
 )
 
@@ -37,12 +38,6 @@ func (l *leader) Propose(ctx context.Context, c state.Command) (any, error) {
 }
 
 func TestLoginLifetime(t *testing.T) {
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	ctx := t.Context()
 	tube := peertube.New(peertube.State{TwoFactor: true})
 	server := httptest.NewServer(tube)
@@ -50,10 +45,10 @@ func TestLoginLifetime(t *testing.T) {
 	node := &leader{db: fsmtest.New(t, register), now: time.Now()}
 	q := New(Options{Store: NewStore(node, node.db), Cluster: Cluster{Node: node}, Uplink: &uplink.Background{Scheduler: &uplink.Scheduler{}}, Log: slog.New(slog.DiscardHandler)})
 	_, err := node.Propose(ctx, catalogtest.User(7, "owner"))
-	must(err)
+	assert.NoError(t, err)
 	d := &destination{ID: "d", User: 7, Kind: kindPeerTube, URL: server.URL, Username: peertube.Email, Admin: true}
-	must(q.logIn(ctx, d, &connectRequest{Password: peertube.Password, Code: peertube.Code}))
-	must(update(ctx, q.Store, set{Destination: d.ID}, func(saved *destination) error {
+	assert.NoError(t, q.logIn(ctx, d, &connectRequest{Password: peertube.Password, Code: peertube.Code}))
+	assert.NoError(t, update(ctx, q.Store, set{Destination: d.ID}, func(saved *destination) error {
 		*saved = *d
 		return nil
 	}))
@@ -61,7 +56,7 @@ func TestLoginLifetime(t *testing.T) {
 		t.Helper()
 		node.now = node.now.Add(days * 24 * time.Hour)
 		tasks, err := q.tasks(ctx)
-		must(err)
+		assert.NoError(t, err)
 		if len(tasks) != wantTasks {
 			t.Fatalf("%d tasks, want %d", len(tasks), wantTasks)
 		}
@@ -69,7 +64,7 @@ func TestLoginLifetime(t *testing.T) {
 			q.perform(ctx, task)
 		}
 		d, err = q.Store.destination(ctx, d.ID)
-		must(err)
+		assert.NoError(t, err)
 	}
 
 	// An unused login is renewed, although the first commit of the new tokens fails.
@@ -102,10 +97,10 @@ func TestLoginLifetime(t *testing.T) {
 		t.Error("the login of a blocked account has not expired")
 	}
 
-	must(q.Store.updateCopy(ctx, d.ID, "video", func(c *videoCopy) { c.Ref.ID = "copy" }))
-	must(q.Store.Disconnect(ctx, d.ID))
+	assert.NoError(t, q.Store.updateCopy(ctx, d.ID, "video", func(c *videoCopy) { c.Ref.ID = "copy" }))
+	assert.NoError(t, q.Store.Disconnect(ctx, d.ID))
 	record, err := state.Get(ctx, node.db, func(q state.Querier) (string, error) { return set{Destination: d.ID}.current(ctx, q) })
-	must(err)
+	assert.NoError(t, err)
 	if record == "" || strings.Contains(record, peertube.SecretPrefix) {
 		t.Errorf("after disconnecting, the record is %q, want one without tokens", record)
 	}

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/peertube"
 )
 
@@ -267,7 +268,7 @@ func TestPartialReplaySaysSo(t *testing.T) {
 	f := newTubeFixture(t, peertube.State{})
 	f.edit(f.addTalk("Keynote"), "description = 'Abstract'")
 	for _, isPartial := range []bool{false, true, false} {
-		f.must(f.queue.Store.partial.Update(t.Context(), 1, func(catalog.Recording) bool { return isPartial }))
+		assert.NoError(f, f.queue.Store.partial.Update(t.Context(), 1, func(catalog.Recording) bool { return isPartial }))
 		if got := *f.fields().Description; strings.HasPrefix(got, "This replay is incomplete") != isPartial {
 			t.Errorf("partial: %v, description: %q", isPartial, got)
 		}
@@ -280,7 +281,7 @@ func TestDeletedChannel(t *testing.T) {
 	talk := f.addTalk("Keynote")
 	f.expectStatus(talk, "waiting channel_gone")
 	f.expectVideos()
-	f.must(f.queue.Store.updateDestination(t.Context(), destinationID, func(d *destination) { d.Channel = d.Channels[1] }))
+	assert.NoError(f, f.queue.Store.updateDestination(t.Context(), destinationID, func(d *destination) { d.Channel = d.Channels[1] }))
 	f.expectStatus(talk, "published")
 	if got := f.fields().ChannelID; got != 3 {
 		t.Errorf("the copy is in channel %d, want the new one", got)
@@ -293,7 +294,7 @@ func (f *fixture) goLive(name, assignments string) int64 {
 	f.exec("%s", catalogtest.Video(f.videos, uuidOf(f.videos), ownerID).SQL)
 	f.edit(f.videos, "is_live = 1, name = '"+name+"'"+assignments)
 	stream := &catalog.Video{UUID: uuidOf(f.videos), Privacy: catalog.Public}
-	f.must(f.queue.Store.updateDestination(f.Context(), destinationID, func(d *destination) { d.assignLive(stream) }))
+	assert.NoError(f, f.queue.Store.updateDestination(f.Context(), destinationID, func(d *destination) { d.assignLive(stream) }))
 	return f.videos
 }
 

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // fakeUploads creates videos that stay in processing until the test finishes them.
@@ -45,7 +46,7 @@ func (f *folderFixture) finishUpload(length time.Duration) catalog.Video {
 	f.settle()
 	last := f.uploads.last
 	v, err := f.queue.Catalog.FinishUpload(f.Context(), last.UUID, catalog.Recording{Session: last.Session, Duration: length})
-	f.must(err)
+	assert.NoError(f, err)
 	if v.Privacy != catalog.Private || v.Channel.ID != ownerID || string(f.uploads.content) != "media of "+uuidOf(f.talk) {
 		f.Fatalf("retrieved %q as %+v", f.uploads.content, v)
 	}

@@ -6,6 +6,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/testkit/assert"
 )
 
 // TestSplitOutdatesCopy checks that only a split by AAC configuration changes a video's media. The
@@ -16,14 +17,11 @@ func TestSplitOutdatesCopy(t *testing.T) {
 	mediaAfter := func(commands ...state.Command) string {
 		t.Helper()
 		for _, c := range commands {
-			if _, err := db.Propose(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := db.Propose(t.Context(), c)
+			assert.NoError(t, err)
 		}
 		it, err := s.item(t.Context(), "d", "v")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return it.source.media
 	}
 	limitTo := func(format string) state.Command {

@@ -12,6 +12,8 @@ import (
 	"testing"
 
 	"golang.org/x/net/webdav"
+
+	"shoal/internal/testkit/assert"
 )
 
 // folderFixture has a WebDAV folder with one published talk.
@@ -53,7 +55,7 @@ func (f *folderFixture) expectFiles(wantVisible, wantHidden int) (visible []stri
 func (f *folderFixture) expectAlerts(want int) {
 	f.Helper()
 	problems, err := f.queue.Store.Problems(f.Context())
-	f.must(err)
+	assert.NoError(f, err)
 	if len(problems.OnlyCopies) != want {
 		f.Fatalf("got %+v, want %d alerts", problems, want)
 	}
@@ -99,7 +101,7 @@ func TestTryAgainDoesNotUndoLaterDeletionInFolder(t *testing.T) {
 	f := newFolderFixture(t)
 	f.act("publish", f.talk)
 	files := f.expectFiles(1, 0)
-	f.must(os.Remove(files[0]))
+	assert.NoError(f, os.Remove(files[0]))
 	f.edit(f.talk, "name = 'Edited'")
 	f.expectFiles(0, 0)
 }
@@ -114,7 +116,7 @@ func TestReplaceInFolder(t *testing.T) {
 	f.refused.Store("")
 	files := f.expectFiles(1, 0)
 
-	f.must(os.Remove(files[0]))
+	assert.NoError(f, os.Remove(files[0]))
 	f.edit(f.talk, "description = 'Edited'")
 	f.expectStatus(f.talk, "published refused")
 	f.act("publish", f.talk)

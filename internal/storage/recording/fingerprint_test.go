@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // download returns the MP4 of a replica that stores the given runs.
@@ -16,13 +17,9 @@ func download(t *testing.T, references int, runs ...[]*media.Segment) *MP4 {
 		write(t, dir, media.Main, run)
 	}
 	r, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m, err := r.mp4(media.Main, references)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return m
 }
 

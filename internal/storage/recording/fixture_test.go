@@ -14,6 +14,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 )
 
 // x264 parameter sets for 320x180 at 30 fps and 640x360 at 59.94 fps.
@@ -62,9 +63,7 @@ type runSpec struct {
 func unhex(t testing.TB, s string) []byte {
 	t.Helper()
 	b, err := hex.DecodeString(s)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }
 
@@ -80,16 +79,12 @@ func (k *runSpec) init(t testing.TB) *media.Init {
 	}
 	if k.avcC != "" {
 		c, err := codec.ParseH264(unhex(t, k.avcC))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		i.Tracks = append(i.Tracks, media.Track{ID: 1, Codec: c, Timescale: 90000, Width: c.Width(), Height: c.Height(), FrameRate: 25})
 	}
 	if k.aac != "" {
 		c, err := codec.ParseAAC(unhex(t, k.aac))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		i.Tracks = append(i.Tracks, media.Track{ID: 2, Codec: c, Timescale: uint32(c.SampleRate()), Channels: c.Channels()})
 	}
 	for _, r := range []media.RenditionID{media.Main, media.AudioOnly} {
@@ -103,9 +98,7 @@ func (k *runSpec) init(t testing.TB) *media.Init {
 			continue
 		}
 		var buf seekablebuffer.Buffer
-		if err := init.Marshal(&buf); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, init.Marshal(&buf))
 		i.Data[r] = bytes.Clone(buf.Bytes())
 	}
 	return i
@@ -215,20 +208,14 @@ func (k *runSpec) cut(t testing.TB) []*media.Segment {
 func write(t testing.TB, dir string, r media.RenditionID, segments []*media.Segment) {
 	t.Helper()
 	w, err := Create(dir, RunOf(r, segments[0]), segments[0].Init.Data[r])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, s := range segments {
 		for _, p := range s.Parts {
 			w.AddPart(p)
 		}
-		if err := w.EndSegment(s); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.EndSegment(s))
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Close())
 }
 
 // record writes a recording of the given runs.
@@ -242,9 +229,7 @@ func record(t testing.TB, specs ...runSpec) (*Recording, [][]*media.Segment) {
 		all = append(all, s)
 	}
 	r, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return r, all
 }
 
@@ -264,8 +249,6 @@ func served(segments ...*media.Segment) []byte {
 func read(t testing.TB, path ...string) []byte {
 	t.Helper()
 	b, err := os.ReadFile(filepath.Join(path...))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }

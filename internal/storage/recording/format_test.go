@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestFormats(t *testing.T) {
@@ -36,17 +37,11 @@ func TestFormats(t *testing.T) {
 		{media.Main: {1, 3}, "180p": {3}},
 	} {
 		view, err := rec.Section(Section{Format: formats[i]})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		dir := tempDir(t)
-		if err := view.CopyTo(dir, t.Context().Err); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, view.CopyTo(dir, t.Context().Err))
 		copied, err := Open(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for id, epochs := range want {
 			var got []uint64
 			for _, run := range copied.Runs(id) {
@@ -83,9 +78,7 @@ func TestAACConfigs(t *testing.T) {
 		got := ""
 		for _, format := range rec.Formats() {
 			view, err := rec.Section(Section{Format: format})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			got += fmt.Sprintf("%v: %d; ", format.AAC, len(view.Runs(media.Main)))
 		}
 		if got != tt.want {
@@ -102,9 +95,7 @@ func TestFormatIsRetimed(t *testing.T) {
 	if err == nil {
 		view, err = view.Retimed()
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if got := view.Shift(&view.Runs(media.Main)[0]); got != time.Minute {
 		t.Errorf("decode times are shifted by %v, want 1m", got)
 	}

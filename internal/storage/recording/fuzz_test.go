@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func FuzzParseName(f *testing.F) {
@@ -29,9 +30,7 @@ func FuzzHeader(f *testing.F) {
 	k := runSpec{epoch: 7, avcC: avcC180, aac: aac48, first: 1, segments: 1}
 	run := RunOf(media.Main, k.cut(f)[0])
 	good, err := appendHeader(nil, &run)
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	f.Add(good[headerPrefixSize : headerPrefixSize+binary.LittleEndian.Uint32(good[8:])])
 	f.Add([]byte("{}"))
 	f.Fuzz(func(t *testing.T, text []byte) {
@@ -148,9 +147,7 @@ func FuzzRepair(f *testing.F) {
 		save(t, filepath.Join(dir, "main-7-init0.idx"), index)
 		readAll := func() error {
 			r, err := Open(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			r.Summary()
 			for _, run := range r.Runs(media.Main) {
 				if _, err := r.Segments(run, 0, 1<<20); err != nil && !errors.Is(err, ErrDamaged) {
@@ -171,9 +168,7 @@ func FuzzRepair(f *testing.F) {
 			t.Errorf("got %v, want ErrDamaged", err)
 		}
 		report, err := Repair(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if len(report.Damaged) == 0 && len(report.Removed) == 0 {
 			if info, err := os.Stat(filepath.Join(dir, "main-7-init0.mp4")); err != nil || info.Size() > int64(len(file)) {
 				t.Errorf("the repair enlarged the file: %v", err)

@@ -7,14 +7,13 @@ import (
 	"testing"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestShrinkHashCacheKeepsTheNewest(t *testing.T) {
 	dir := t.TempDir()
 	path, key, sum := filepath.Join(dir, HashCacheFile), digest{1}, digest{2}
-	if err := os.WriteFile(path, make([]byte, 1<<20), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, make([]byte, 1<<20), 0o600))
 	cacheHash(dir, key, sum)
 	shrinkHashCache(dir)
 	if b, err := os.ReadFile(path); err != nil || len(b) != 1<<19 || parseHashCache(b)[key] != sum {
@@ -30,13 +29,9 @@ func TestPrepareHashesKeepsOnlyTheCurrentTrim(t *testing.T) {
 		if err == nil {
 			err = section.PrepareHashes(t.Context())
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		view, err := section.Retimed()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		b, _ := os.ReadFile(filepath.Join(rec.Dir(), HashCacheFile))
 		if want := segments + 1 - first; len(b) != want*hashRecordSize {
 			t.Errorf("from segment %d: %d records, want %d", first, len(b)/hashRecordSize, want)
@@ -54,9 +49,7 @@ func FuzzHashCache(f *testing.F) {
 	dir, key, sum := f.TempDir(), digest{1}, digest{2}
 	cacheHash(dir, key, sum)
 	record, err := os.ReadFile(filepath.Join(dir, HashCacheFile))
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	f.Add(record[:40])
 	f.Add(make([]byte, 200))
 	f.Fuzz(func(t *testing.T, junk []byte) {

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // backToBack returns a download's tracks without the inserted silence. It fails unless the audio is
@@ -14,9 +15,7 @@ import (
 func backToBack(t *testing.T, rec *Recording) (*MP4, []byte, map[uint32][]sample) {
 	t.Helper()
 	m, err := rec.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b := readDownload(t, m)
 	file, got := samples(t, b)
 	checkSidx(t, b, file, m)
@@ -68,9 +67,7 @@ func TestJoinAfterTrim(t *testing.T) {
 	)
 	backToBack(t, rec)
 	view, err := rec.Section(Section{From: Position{media.Epoch{N: 1}, 2}, To: Position{media.Epoch{N: 2}, 6}})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	backToBack(t, view)
 }
 

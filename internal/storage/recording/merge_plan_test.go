@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // newListing returns a run of 100-byte segments. Torn segments have other sizes, because Repair
@@ -97,9 +98,7 @@ func TestOldPieces(t *testing.T) {
 func listings(t testing.TB, dir string) []Listing {
 	t.Helper()
 	r, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	all, damaged, err := r.Listings()
 	if err != nil || damaged != 0 {
 		t.Fatal(damaged, err)
@@ -120,9 +119,7 @@ func merge(t testing.TB, to, from string) int64 {
 		p := &m.Pieces[i]
 		sum += pull(t, p, to, from, p.Bytes())
 	}
-	if err := m.ApplyCuts(to); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.ApplyCuts(to))
 	return sum
 }
 
@@ -131,26 +128,19 @@ func pull(t testing.TB, p *Piece, to, from string, limit int64) (n int64) {
 	t.Helper()
 	source := read(t, from, p.From+mediaExt)
 	g, err := OpenPieceWriter(to+".part", p)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for g.Received() < p.Bytes() && n < limit {
 		at, available := p.SourceOffset(g.Received())
 		some := min(available, limit-n, 1000)
-		if _, err := g.Write(source[at : at+some]); err != nil {
-			t.Fatal(err)
-		}
+		_, err := g.Write(source[at : at+some])
+		assert.NoError(t, err)
 		n += some
 	}
 	if g.Received() < p.Bytes() {
-		if err := g.Close(); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, g.Close())
 		return n
 	}
-	if err := g.Finish(to); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, g.Finish(to))
 	return n
 }
 
@@ -181,9 +171,7 @@ func TestMergeEnds(t *testing.T) {
 	want := served(all...)
 	whole, _ := record(t, baseRun)
 	movie, err := whole.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	wholeSize := movie.Size()
 	early, late := tempDir(t), tempDir(t)
 	write(t, early, media.Main, all[:9])
@@ -191,9 +179,7 @@ func TestMergeEnds(t *testing.T) {
 	// The early copy's last segment is half written.
 	x := listings(t, early)[0]
 	last := x.entries[8]
-	if err := errors.Join(os.Truncate(filepath.Join(early, x.Run.Name+mediaExt), last.Offset+last.Size/2)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(os.Truncate(filepath.Join(early, x.Run.Name+mediaExt), last.Offset+last.Size/2)))
 	if report, err := Repair(early); err != nil || report.Clean() {
 		t.Fatal(report, err)
 	}
@@ -207,17 +193,13 @@ func TestMergeEnds(t *testing.T) {
 	}
 	for _, dir := range []string{early, late} {
 		r, err := Open(dir)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		next := uint64(1)
 		var got []byte
 		for _, run := range r.Runs(media.Main) {
 			file := read(t, dir, run.Name+mediaExt)
 			segments, err := r.Segments(run, 0, r.Len(run))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			for _, s := range segments {
 				if s.Number != next {
 					t.Errorf("segment %d follows %d", s.Number, next-1)
@@ -278,14 +260,11 @@ func TestMergeRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			to := filepath.Join(tempDir(t), "copy")
 			g, err := OpenPieceWriter(to+".part", p)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			b := bytes.Clone(file)
 			corrupt(b)
-			if _, err := g.Write(b); err != nil {
-				t.Fatal(err)
-			}
+			_, err = g.Write(b)
+			assert.NoError(t, err)
 			if _, err := g.Write([]byte{0}); !errors.Is(err, ErrDamaged) {
 				t.Errorf("a byte too many: %v", err)
 			}
@@ -306,9 +285,7 @@ func FuzzListing(f *testing.F) {
 	r, _ := record(f, baseRun)
 	l := listings(f, r.Dir())[0]
 	text, err := l.Append(nil)
-	if err != nil {
-		f.Fatal(err)
-	}
+	assert.NoError(f, err)
 	if !bytes.Equal(text, read(f, r.Dir(), l.Run.Name+indexExt)) {
 		f.Fatal("the text of a listing is not the index")
 	}
@@ -324,9 +301,7 @@ func FuzzListing(f *testing.F) {
 			return
 		}
 		again, err := l.Append(nil)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if p, err := ParseListing(name, again); err != nil || !slices.Equal(p.entries, l.entries) {
 			t.Errorf("the listing does not round-trip: %v", err)
 		}

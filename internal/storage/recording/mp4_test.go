@@ -17,6 +17,7 @@ import (
 	"github.com/Eyevinn/mp4ff/mp4"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // readDownload reads a whole download.
@@ -25,9 +26,7 @@ func readDownload(t testing.TB, m *MP4) []byte {
 	r := m.Open()
 	defer r.Close()
 	b, err := io.ReadAll(r)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if int64(len(b)) != m.Size() {
 		t.Fatalf("read %d bytes, but Size is %d", len(b), m.Size())
 	}
@@ -45,9 +44,7 @@ type sample struct {
 func samples(t *testing.T, b []byte) (*mp4.File, map[uint32][]sample) {
 	t.Helper()
 	file, err := mp4.DecodeFile(bytes.NewReader(b))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	trex := map[uint32]*mp4.TrexBox{}
 	for _, x := range file.Init.Moov.Mvex.Trexs {
 		trex[x.TrackID] = x
@@ -62,9 +59,7 @@ func samples(t *testing.T, b []byte) (*mp4.File, map[uint32][]sample) {
 			for _, traf := range f.Moof.Trafs {
 				id := traf.Tfhd.TrackID
 				full, err := f.GetFullSamples(trex[id])
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				for _, s := range full {
 					all[id] = append(all[id], sample{int64(s.DecodeTime), int64(s.Dur), s.CompositionTimeOffset, s.Data})
 				}
@@ -146,9 +141,7 @@ func TestMP4(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			r, all := record(t, tt.specs...)
 			m, err := r.MP4(media.Main)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			b := readDownload(t, m)
 			file, got := samples(t, b)
 			total := time.Duration(0)
@@ -288,9 +281,7 @@ func TestReader(t *testing.T) {
 		runSpec{epoch: 4, avcC: avcC360, aac: aac44, first: 7, segments: 1, fallback: true},
 	)
 	m, err := r.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := readDownload(t, m)
 	reader := m.Open()
 	defer reader.Close()
@@ -301,9 +292,8 @@ func TestReader(t *testing.T) {
 	for range 2000 {
 		at := random.Int64N(m.Size())
 		n := 1 + random.IntN(5000)
-		if _, err := reader.Seek(at, io.SeekStart); err != nil {
-			t.Fatal(err)
-		}
+		_, err := reader.Seek(at, io.SeekStart)
+		assert.NoError(t, err)
 		got := make([]byte, n)
 		k, err := io.ReadFull(reader, got)
 		if err != nil && !errors.Is(err, io.ErrUnexpectedEOF) {
@@ -332,13 +322,9 @@ func TestPieces(t *testing.T) {
 	write(t, dir, media.Main, all[:2])
 	write(t, dir, media.Main, all[2:]) // its first segment is not marked as a discontinuity
 	r, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m, err := r.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	file, got := samples(t, readDownload(t, m))
 	for id, list := range got {
 		for n := 1; n < len(list); n++ {
@@ -357,9 +343,7 @@ func TestManySegments(t *testing.T) {
 		runSpec{epoch: 2, avcC: avcC180, aac: aac48, first: 23, segments: 5},
 	)
 	m, err := r.mp4(media.Main, 10)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b := readDownload(t, m)
 	file, got := samples(t, b)
 	if refs := len(file.Sidxs[0].SidxRefs); refs != 6+2 { // of four segments each
@@ -373,9 +357,7 @@ func TestManySegments(t *testing.T) {
 
 func TestMP4Refuses(t *testing.T) {
 	empty, err := Open(t.TempDir())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := empty.MP4(media.Main); !errors.Is(err, ErrEmpty) {
 		t.Errorf("empty recording: %v", err)
 	}
@@ -387,9 +369,7 @@ func TestMP4Refuses(t *testing.T) {
 	} {
 		r, _ := record(t, runSpec{epoch: 1, avcC: avcC180, first: 1, segments: 2})
 		path := filepath.Join(r.Dir(), "main-1-init0.mp4")
-		if err := os.WriteFile(path, damage(read(t, path)), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, damage(read(t, path)), 0o600))
 		m, err := r.MP4(media.Main)
 		if err == nil {
 			reader := m.Open()
@@ -406,19 +386,14 @@ func TestMP4Refuses(t *testing.T) {
 func TestReadAfterDelete(t *testing.T) {
 	r, _ := record(t, runSpec{epoch: 1, avcC: avcC180, aac: aac48, first: 1, segments: 20})
 	m, err := r.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := readDownload(t, m)
 	reader := m.Open()
 	defer reader.Close()
 	first := make([]byte, len(want)/2)
-	if _, err := io.ReadFull(reader, first); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.RemoveAll(r.Dir()); err != nil {
-		t.Fatal(err)
-	}
+	_, err = io.ReadFull(reader, first)
+	assert.NoError(t, err)
+	assert.NoError(t, os.RemoveAll(r.Dir()))
 	rest, err := io.ReadAll(reader)
 	if err != nil || !bytes.Equal(append(first, rest...), want) {
 		t.Errorf("%d bytes after the deletion, %v", len(rest), err)
@@ -432,17 +407,14 @@ func BenchmarkDownload(b *testing.B) {
 		runSpec{epoch: 2, avcC: avcC360, aac: aac48, first: 151, segments: 150},
 	)
 	m, err := r.MP4(media.Main)
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	b.SetBytes(m.Size())
 	b.ReportAllocs()
 	buffer := make([]byte, 32<<10)
 	for b.Loop() {
 		reader := m.Open()
-		if _, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{reader}, buffer); err != nil {
-			b.Fatal(err)
-		}
+		_, err := io.CopyBuffer(struct{ io.Writer }{io.Discard}, struct{ io.Reader }{reader}, buffer)
+		assert.NoError(b, err)
 		reader.Close()
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestNames(t *testing.T) {
@@ -94,9 +95,7 @@ func TestWriteAndRead(t *testing.T) {
 			t.Errorf("%s: segment 1 alone: %+v, %v", run.Name, some, err)
 		}
 		f, err := r.File(run)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if info, err := f.Stat(); err != nil || info.Size() != int64(len(file)) {
 			t.Errorf("%s: %v", run.Name, err)
 		}
@@ -144,32 +143,24 @@ func chunks(s *media.Segment) int {
 func TestReadWhileRecording(t *testing.T) {
 	dir := t.TempDir()
 	r, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if runs := r.Runs(media.Main); len(runs) != 0 {
 		t.Fatalf("runs of an empty recording: %v", runs)
 	}
 	k := runSpec{epoch: 1, avcC: avcC180, aac: aac48, first: 1, segments: 3}
 	segments := k.cut(t)
 	w, err := Create(dir, RunOf(media.Main, segments[0]), segments[0].Init.Data[media.Main])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer w.Close()
 	for n, s := range segments {
 		for _, p := range s.Parts {
 			w.AddPart(p)
-			if err := w.Flush(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, w.Flush())
 			if runs := r.Runs(media.Main); len(runs) != 1 || r.Len(runs[0]) != n {
 				t.Fatalf("in segment %d: %v", n, runs)
 			}
 		}
-		if err := w.EndSegment(s); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, w.EndSegment(s))
 		if _, found, ok := r.Find(media.Main, media.Epoch{N: 1}, s.Number); !ok || found.Size != int64(s.Size) {
 			t.Errorf("segment %d: %+v, %v", n, found, ok)
 		}
@@ -183,12 +174,9 @@ func TestReadWhileRecording(t *testing.T) {
 		t.Fatalf("runs %v", runs)
 	}
 	f, err := os.OpenFile(filepath.Join(dir, "main-1-init0.1.idx"), os.O_APPEND|os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.Write(make([]byte, entrySize)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = f.Write(make([]byte, entrySize))
+	assert.NoError(t, err)
 	f.Close()
 	if n := r.Len(runs[1]); n != 3 {
 		t.Errorf("%d segments, one of which is not written yet", n)
@@ -200,9 +188,7 @@ func TestOrder(t *testing.T) {
 	k := runSpec{epoch: 1, avcC: avcC180, first: 5, segments: 2}
 	segments := k.cut(t)
 	w, err := Create(dir, RunOf(media.Main, segments[0]), segments[0].Init.Data[media.Main])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if err := w.EndSegment(segments[0]); !errors.Is(err, ErrOrder) {
 		t.Errorf("a segment without its parts: %v", err)
 	}
@@ -212,9 +198,7 @@ func TestOrder(t *testing.T) {
 	if err := w.EndSegment(segments[1]); !errors.Is(err, ErrOrder) {
 		t.Errorf("the second segment first: %v", err)
 	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Close())
 	if files, err := os.ReadDir(dir); err != nil || len(files) != 0 {
 		t.Errorf("a run without a segment leaves %v, %v", files, err)
 	}
@@ -226,34 +210,22 @@ func TestDiscardPartialSegment(t *testing.T) {
 	k := runSpec{epoch: 1, avcC: avcC180, first: 5, segments: 2}
 	segments := k.cut(t)
 	w, err := Create(dir, RunOf(media.Main, segments[0]), segments[0].Init.Data[media.Main])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, again := range []bool{true, true, false} {
 		for n, p := range segments[0].Parts {
 			w.AddPart(p)
 			if n == 4 {
-				if err := w.Flush(); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, w.Flush())
 			}
 		}
 		if again {
-			if err := w.Rollback(); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, w.Rollback())
 		}
 	}
-	if err := w.EndSegment(segments[0]); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.EndSegment(segments[0]))
 	w.AddPart(segments[1].Parts[0])
-	if err := w.Flush(); err != nil {
-		t.Fatal(err)
-	}
-	if err := w.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, w.Flush())
+	assert.NoError(t, w.Close())
 	want := append(bytes.Clone(segments[0].Init.Data[media.Main]), served(segments[0])...)
 	if got := read(t, dir, "main-1-init0.mp4"); !bytes.Equal(got, want) {
 		t.Errorf("%d bytes, want %d", len(got), len(want))
@@ -269,9 +241,7 @@ func TestGap(t *testing.T) {
 	segments[1] = &gap
 	write(t, dir, media.Main, segments)
 	r, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	all, err := r.Segments(r.Runs(media.Main)[0], 0, 9)
 	if err != nil || len(all) != 4 || all[1].Size != 0 || all[1].Duration != 2*time.Second || all[2].Offset != all[1].Offset {
 		t.Errorf("%+v, %v", all, err)
@@ -294,9 +264,7 @@ func TestForeignFiles(t *testing.T) {
 		"main-x-init0.idx": index,
 		"notes.txt":        []byte("hello"),
 	} {
-		if err := os.WriteFile(filepath.Join(r.Dir(), name), content, 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.Join(r.Dir(), name), content, 0o600))
 	}
 	again, err := Open(r.Dir())
 	if err != nil || len(again.Runs(media.Main)) != 1 {
@@ -305,9 +273,7 @@ func TestForeignFiles(t *testing.T) {
 	run := again.Runs(media.Main)[0]
 	// An entry with a flipped bit.
 	index[headerSize+20] ^= 4
-	if err := os.WriteFile(filepath.Join(r.Dir(), "main-7-init0.idx"), index, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(r.Dir(), "main-7-init0.idx"), index, 0o600))
 	if _, err := again.Segments(run, 0, 2); !errors.Is(err, ErrDamaged) {
 		t.Errorf("a flipped bit: %v", err)
 	}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -34,17 +35,13 @@ func boundaries(init int, segments []*media.Segment) []int64 {
 func checkRun(t *testing.T, dir, name string) []Segment {
 	t.Helper()
 	r, err := Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	run, ok := r.Run(name)
 	if !ok {
 		return nil
 	}
 	all, err := r.Segments(run, 0, 1<<20)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	at := run.InitSize
 	for n, s := range all {
 		if s.Number != run.First+uint64(n) || s.Offset != at {
@@ -56,9 +53,7 @@ func checkRun(t *testing.T, dir, name string) []Segment {
 		t.Fatalf("the index covers %d of %d bytes", at, size)
 	}
 	m, err := r.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	reader := m.Open()
 	defer reader.Close()
 	if n, err := io.Copy(io.Discard, reader); err != nil || n != m.Size() {
@@ -157,9 +152,7 @@ func segmentEnds(segments []*media.Segment, at int) []int64 {
 
 func save(t testing.TB, path string, content []byte) {
 	t.Helper()
-	if err := os.WriteFile(path, content, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, content, 0o600))
 }
 
 // TestRepairExact checks that the original segments are recovered when only the index's header
@@ -172,12 +165,8 @@ func TestRepairExact(t *testing.T) {
 		r, all := record(t, k)
 		path := filepath.Join(r.Dir(), "main-1-init0.idx")
 		before, err := r.Segments(r.Runs(media.Main)[0], 0, 99)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if err := os.Truncate(path, headerSize); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
+		assert.NoError(t, os.Truncate(path, headerSize))
 		report, err := Repair(r.Dir())
 		if err != nil || report.Segments != len(all[0]) || report.BytesCut != 0 {
 			t.Fatalf("%+v, %v", report, err)
@@ -199,9 +188,7 @@ func TestRepairExact(t *testing.T) {
 // TestRepairAudio repairs an audio-only run, which has no keyframes to mark boundaries.
 func TestRepairAudio(t *testing.T) {
 	r, _ := record(t, runSpec{epoch: 1, aac: aac48, first: 7, segments: 6})
-	if err := os.Truncate(filepath.Join(r.Dir(), "main-1-init0.idx"), headerSize); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Truncate(filepath.Join(r.Dir(), "main-1-init0.idx"), headerSize))
 	if report, err := Repair(r.Dir()); err != nil || report.Segments < 5 || report.BytesCut != 0 {
 		t.Fatalf("%+v, %v", report, err)
 	}

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 // Every section must read exactly like a recording of only its segments.
@@ -15,9 +16,7 @@ func TestSection(t *testing.T) {
 		runSpec{epoch: 1, avcC: avcC180, aac: aac48, first: 1, segments: 3, start: time.Second, audioAhead: 300 * time.Millisecond},
 		runSpec{epoch: 2, avcC: avcC360, aac: aac48, first: 4, segments: 3})
 	remote, err := OpenRemote(rec.Dir(), sectionFiles{parent: rec}) // as if the media were in a bucket
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Run("on disk", func(t *testing.T) { testSections(t, rec, specs) })
 	t.Run("remote", func(t *testing.T) { testSections(t, remote, specs) })
 }
@@ -33,9 +32,7 @@ func testSections(t *testing.T, rec *Recording, specs [][]*media.Segment) {
 	for from := range all {
 		for to := from + 1; to <= len(all); to++ {
 			view, err := rec.Section(Section{From: points[from].Position, To: points[to].Position, Modified: 1})
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			dir := tempDir(t)
 			for _, run := range [][]*media.Segment{all[min(from, 3):min(to, 3)], all[max(from, 3):max(to, 3)]} {
 				if len(run) > 0 {
@@ -43,9 +40,7 @@ func testSections(t *testing.T, rec *Recording, specs [][]*media.Segment) {
 				}
 			}
 			want, err := Open(dir)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if !bytes.Equal(mp4Bytes(t, view), mp4Bytes(t, want)) {
 				t.Errorf("segments %d to %d: wrong download", from, to)
 			}
@@ -71,9 +66,7 @@ func testSections(t *testing.T, rec *Recording, specs [][]*media.Segment) {
 func mp4Bytes(t *testing.T, rec *Recording) []byte {
 	t.Helper()
 	m, err := rec.MP4(media.Main)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return readDownload(t, m)
 }
 
@@ -81,13 +74,9 @@ func mp4Bytes(t *testing.T, rec *Recording) []byte {
 func runBytes(t *testing.T, rec *Recording, run Run) []byte {
 	t.Helper()
 	f, err := rec.Media(run)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	b, err := io.ReadAll(io.NewSectionReader(f, 0, 1<<30))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return b
 }

@@ -12,6 +12,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus/testutil"
 
 	"shoal/internal/storage/objects"
+	"shoal/internal/testkit/assert"
 )
 
 // quotaMessage is how Garage reports a full bucket. The test server has no quotas.
@@ -54,9 +55,7 @@ func (l *limitedBucket) addRecording() string {
 
 func (l *limitedBucket) deleteRecording(session string) {
 	s := must(l.catalog.Session(l.t.Context(), session))(l.t)
-	if err := deleteReplay(l.archiveCluster, l.node, s.Replay, session); err != nil {
-		l.t.Fatal(err)
-	}
+	assert.NoError(l.t, deleteReplay(l.archiveCluster, l.node, s.Replay, session))
 }
 
 // expect lets time pass and checks the gauge every ten minutes.
@@ -111,9 +110,7 @@ func TestRetryKeepsUploadedMedia(t *testing.T) {
 		t.Errorf("media uploaded %d times, want once", n)
 	}
 	// An administrator makes room by deleting the partial upload.
-	if err := l.node.archive.bucket.Remove(t.Context(), recordingPrefix(session)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, l.node.archive.bucket.Remove(t.Context(), recordingPrefix(session)))
 	l.reject.Store(nil)
 	l.expect(1, maxBackoff)
 	l.checkPlayback(l.restart("a", true), session)

@@ -25,6 +25,7 @@ import (
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -83,13 +84,10 @@ func newArchiveCluster(t *testing.T, ids ...string) *archiveCluster {
 func (a *archiveCluster) attachBucket(n *node) {
 	a.t.Helper()
 	bucket, err := objects.Open(a.config, prometheus.NewRegistry())
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	assert.NoError(a.t, err)
 	n.archive = newArchive(Options{Bucket: bucket, IndexCacheDir: filepath.Join(a.folder(), "indexes"), Config: Config{Rate: 1 << 30}, Log: slog.New(&a.logs)})
-	if n.archive.metrics, err = newArchiveMetrics(prometheus.NewRegistry()); err != nil {
-		a.t.Fatal(err)
-	}
+	n.archive.metrics, err = newArchiveMetrics(prometheus.NewRegistry())
+	assert.NoError(a.t, err)
 	n.archive.now = func() time.Time { return a.now }
 	a.t.Cleanup(func() {
 		n.archive.cancel()
@@ -113,9 +111,7 @@ func (a *archiveCluster) restart(id string, empty bool) *node {
 func must[T any](v T, err error) func(testing.TB) T {
 	return func(t testing.TB) T {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return v
 	}
 }
@@ -167,9 +163,7 @@ func (a *archiveCluster) checkPlayback(n *node, session string) (remote bool) {
 	}
 	for _, run := range rec.Runs(media.Main) {
 		f, err := rec.Media(run)
-		if err != nil {
-			a.t.Fatal(err)
-		}
+		assert.NoError(a.t, err)
 		segments, err := rec.Segments(run, 0, rec.Len(run))
 		if err != nil || len(segments) == 0 {
 			a.t.Fatal(len(segments), err)
@@ -185,9 +179,7 @@ func (a *archiveCluster) checkPlayback(n *node, session string) (remote bool) {
 		}
 	}
 	m, err := rec.MP4(media.Main)
-	if err != nil {
-		a.t.Fatal(err)
-	}
+	assert.NoError(a.t, err)
 	r := m.Open()
 	defer r.Close()
 	if n, err := io.Copy(io.Discard, r); err != nil || n != m.Size() {
@@ -241,9 +233,7 @@ func TestArchive(t *testing.T) {
 		t.Error("a recording that is nowhere else is not played from the bucket")
 	}
 	path, err := n.Poster(video, version, blob.Preview)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if got, err := os.ReadFile(path); err != nil || !bytes.Equal(got, jpeg) {
 		t.Errorf("thumbnail = %q, %v", got, err)
 	}
@@ -258,9 +248,7 @@ func TestArchive(t *testing.T) {
 		t.Error("a restored recording is played from the bucket")
 	}
 
-	if err := errors.Join(deleteReplay(a, n, video, b.session)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(deleteReplay(a, n, video, b.session)))
 	a.settle(1)
 	if got := a.stored("recordings") + a.stored("posters"); got != "" {
 		t.Errorf("the bucket still has the deleted files %s", got)
@@ -338,16 +326,12 @@ func TestArchiveGrows(t *testing.T) {
 	holder := a.holders(b.session, [2]uint64{700, 700 + length})
 	n := a.nodes[holder]
 	dir, err := n.store.Recording(b.session)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(os.Remove(filepath.Join(dir, "main-7-init0.704.idx")), os.Remove(filepath.Join(dir, "main-7-init0.704.mp4"))); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	err = errors.Join(os.Remove(filepath.Join(dir, "main-7-init0.704.idx")), os.Remove(filepath.Join(dir, "main-7-init0.704.mp4")))
+	assert.NoError(t, err)
 	n = a.restart(holder, false)
-	if _, err := a.state.Propose(t.Context(), putReplica{b.session, ArchiveNodeID, 1, true}); err != nil {
-		t.Fatal(err)
-	}
+	_, err = a.state.Propose(t.Context(), putReplica{b.session, ArchiveNodeID, 1, true})
+	assert.NoError(t, err)
 	if err := n.uploadRecording(t.Context(), b.session); err == nil {
 		t.Error("the bucket's additional segments were lost")
 	}
@@ -433,9 +417,7 @@ func TestAudit(t *testing.T) {
 		os.Remove(filepath.Join(a.server.Folder(), "recordings", first.session, "main-7-init0.idx")),
 		os.RemoveAll(filepath.Join(a.server.Folder(), "posters", video)),
 	)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	n = a.restart("a", false)
 	a.settle(2)
 	if got := a.stored("recordings/" + first.session); got != "main-7-init0.idx main-7-init0.mp4 manifest.json " {
@@ -446,13 +428,9 @@ func TestAudit(t *testing.T) {
 	}
 
 	s, err := a.catalog.Session(t.Context(), first.session)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	a.server.Kill()
-	if err := deleteReplay(a, n, s.Replay, first.session); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, deleteReplay(a, n, s.Replay, first.session))
 	_ = a.rounds(1)
 	a.server.Restart()
 	a.restart("a", false) // clears the node's memory
@@ -478,29 +456,18 @@ func TestArchiveDamaged(t *testing.T) {
 	a.settle(2)
 	path := filepath.Join(a.server.Folder(), "recordings", b.session, "main-7-init0.mp4")
 	file, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	file[len(file)-100] ^= 1
 	f, err := os.OpenFile(path, os.O_WRONLY, 0)
-	if err != nil {
-		t.Fatal(err)
-	}
-	if _, err := f.Write(file); err != nil {
-		t.Fatal(err)
-	}
-	if err := f.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	_, err = f.Write(file)
+	assert.NoError(t, err)
+	assert.NoError(t, f.Close())
 	n = a.restart("a", true)
 	rec, err := n.Open(b.session)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m, err := rec.Media(rec.Runs(media.Main)[0])
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := m.ReadAt(make([]byte, len(file)), 0); !errors.Is(err, recording.ErrDamaged) {
 		t.Errorf("playback = %v, want ErrDamaged", err)
 	}
@@ -539,9 +506,7 @@ func FuzzManifest(f *testing.F) {
 			}
 		}
 		again, err := encodeManifest(m)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if _, err := parseManifest(session, again); err != nil {
 			t.Errorf("the re-encoded manifest %s does not parse: %v", again, err)
 		}
@@ -556,9 +521,7 @@ func TestArchiveWaitsForMainLine(t *testing.T) {
 	a.end(b, 2*length*time.Second)
 	for _, spare := range []bool{true, false} {
 		n.uplink.HoldReplays(spare)
-		if err := a.rounds(3); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, a.rounds(3))
 		_, err := (&bucketSource{ctx: t.Context(), archive: n.archive}).listings(b.session, nil)
 		if uploaded := err == nil; uploaded == spare {
 			t.Errorf("spare line = %t: reading the bucket's copy returned %v", spare, err)

@@ -11,6 +11,7 @@ import (
 	"github.com/minio/minio-go/v7"
 	"github.com/minio/minio-go/v7/pkg/credentials"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 )
 
@@ -27,14 +28,10 @@ func TestKeptVersionsAreDeletedLater(t *testing.T) {
 	l.attachBucket(l.node)
 	options := &minio.Options{Creds: credentials.NewStaticV4(s3.AccessKey, s3.SecretKey, ""), Region: s3.Region}
 	owner := must(minio.New(strings.TrimPrefix(l.server.URL(), "http://"), options))(t)
-	if err := owner.EnableVersioning(ctx, s3.Bucket); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, owner.EnableVersioning(ctx, s3.Bucket))
 	versions := func(session string) (count int) {
 		for v := range owner.ListObjectsIter(ctx, s3.Bucket, minio.ListObjectsOptions{Recursive: true, WithVersions: true}) {
-			if v.Err != nil {
-				t.Fatal(v.Err)
-			}
+			assert.NoError(t, v.Err)
 			count += strings.Count(v.Key, session)
 		}
 		return count
@@ -46,21 +43,15 @@ func TestKeptVersionsAreDeletedLater(t *testing.T) {
 	locked.Store(true)
 	l.deleteRecording(deleted)
 	l.settle(2)
-	if err := l.node.archive.put(ctx, mediaObject(unknown, "run"), []byte("media")); err != nil {
-		t.Fatal(err)
-	}
-	if err := owner.RemoveObject(ctx, s3.Bucket, mediaObject(unknown, "run"), minio.RemoveObjectOptions{}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, l.node.archive.put(ctx, mediaObject(unknown, "run"), []byte("media")))
+	assert.NoError(t, owner.RemoveObject(ctx, s3.Bucket, mediaObject(unknown, "run"), minio.RemoveObjectOptions{}))
 	if versions(deleted) == 0 {
 		t.Fatal("the lock kept no version")
 	}
 
 	locked.Store(false)
 	l.now = l.now.Add(auditInterval)
-	if err := l.node.audit(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, l.node.audit(ctx))
 	if left, kept := versions(deleted), versions(unknown); left != 0 || kept != 2 {
 		t.Errorf("%d versions of the deleted recording and %d of the unknown one remain, want 0 and 2", left, kept)
 	}

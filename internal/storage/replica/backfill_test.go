@@ -4,6 +4,8 @@ import (
 	"errors"
 	"os"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestBackfill starts a replica in the middle of a broadcast. It must fetch the earlier segments
@@ -16,9 +18,8 @@ func TestBackfill(t *testing.T) {
 	first := uint64(700) + 5
 	grow := func() {
 		for _, n := range []*node{a, b} {
-			if _, err := n.store.Begin(live.session); err != nil {
-				t.Fatal(err)
-			}
+			_, err := n.store.Begin(live.session)
+			assert.NoError(t, err)
 		}
 	}
 	grow()
@@ -44,9 +45,7 @@ func TestBackfill(t *testing.T) {
 	c.cut = 0
 	c.mu.Unlock()
 	for range 2 { // the second time there is nothing to fetch
-		if err := b.Backfill(t.Context(), live.session, "a", first); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, b.Backfill(t.Context(), live.session, "a", first))
 	}
 	got := c.segmentsOn(b, live.session)
 	if len(got) != 2*length-1 || got[0] != 600 || got[len(got)-1] != 700+uint64(length)-2 {
@@ -65,21 +64,16 @@ func TestBackfillGap(t *testing.T) {
 	c.record(b, live.session, 7, 0, 2)
 	c.record(b, live.session, 7, 5, length-1)
 	for _, n := range []*node{a, b} {
-		if _, err := n.store.Begin(live.session); err != nil {
-			t.Fatal(err)
-		}
+		_, err := n.store.Begin(live.session)
+		assert.NoError(t, err)
 	}
 	// The cleanup must leave an unfinished transfer alone, or a long one would never finish.
 	staging, err := b.store.StagingDir(live.session)
-	if err := errors.Join(err, os.MkdirAll(staging, 0o750), b.removeStale(t.Context(), nil)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(err, os.MkdirAll(staging, 0o750), b.removeStale(t.Context(), nil)))
 	if _, err := os.Stat(staging); err != nil {
 		t.Error(err)
 	}
-	if err := b.Backfill(t.Context(), live.session, "a", 700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, b.Backfill(t.Context(), live.session, "a", 700))
 	if got := c.segmentsOn(b, live.session); len(got) != length-1 || got[len(got)-1] != 700+uint64(length)-2 {
 		t.Errorf("segments = %v", got)
 	}

@@ -8,6 +8,7 @@ import (
 
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -44,8 +45,6 @@ func script(t *testing.T, s *fsmtest.State) {
 	propose(putTombstone{[]string{"7b1f3a52-9c1d-4e0a-8f5e-000000000004"}}, nil)
 	propose(putReplica{first, "a", 120, true}, nil) // it is too long ago
 	check, err := s.Machine().CheckCommand(t.Context())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	propose(check, nil)
 }

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/storage/blob"
+	"shoal/internal/testkit/assert"
 )
 
 // TestMediaInfo requests a download's size and a clip from every node, wherever the recording is.
@@ -67,9 +68,7 @@ func TestMediaInfo(t *testing.T) {
 
 func TestJoinClip(t *testing.T) {
 	b, err := joinClip([]byte("init"), []byte("segment"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if init, segment, err := splitClip(b); err != nil || string(init) != "init" || string(segment) != "segment" {
 		t.Errorf("%q, %q, %v", init, segment, err)
 	}
@@ -124,9 +123,7 @@ func TestThumbnailsAreReplicated(t *testing.T) {
 	}
 	for i, where := range []string{"a", "b", "c"} {
 		version := int64(i + 1)
-		if err := c.nodes[where].PutPoster(video, version, blob.Preview, jpeg); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.nodes[where].PutPoster(video, version, blob.Preview, jpeg))
 		if all := have(version); len(all) != 2 {
 			t.Errorf("stored through %s, the holders are %q", where, all)
 		}

@@ -11,6 +11,8 @@ import (
 	"sync/atomic"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // interrupted returns a broadcast that b recorded whole, and a only until it crashed.
@@ -55,9 +57,8 @@ func TestTruncatedAfterFailover(t *testing.T) {
 			c.setUnreachable("a", false)
 		},
 		"the other node is still writing": func(c *cluster, session string) {
-			if _, err := c.nodes["a"].store.Begin(session); err != nil {
-				c.t.Fatal(err)
-			}
+			_, err := c.nodes["a"].store.Begin(session)
+			assert.NoError(c.t, err)
 			c.rounds(1)
 		},
 	} {
@@ -75,9 +76,7 @@ func TestTruncatedAfterFailover(t *testing.T) {
 					}
 				}
 				c.rounds(1)
-				if err := c.nodes["a"].store.MarkFinished(b.session); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, c.nodes["a"].store.MarkFinished(b.session))
 			}
 			if c.nodes["a"].Truncated(b.session) && c.nodes["b"].Truncated(b.session) {
 				t.Error("no node can serve the download")

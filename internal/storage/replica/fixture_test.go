@@ -29,6 +29,7 @@ import (
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -79,9 +80,8 @@ func newClusterOn(t testing.TB, db *fsmtest.State, ids ...string) *cluster {
 	c := &cluster{t: t, state: db, nodes: map[string]*node{}, now: time.Now(), gone: map[string]bool{}}
 	c.catalog = catalog.New(c.state, c.state)
 	t.Cleanup(c.serving.Wait)
-	if _, err := c.catalog.CreateUser(t.Context(), catalog.NewUser{Name: "root", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := c.catalog.CreateUser(t.Context(), catalog.NewUser{Name: "root", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
+	assert.NoError(t, err)
 	for _, id := range ids {
 		c.members = append(c.members, Node{ID: id, Media: true})
 		c.open(id, c.folder())
@@ -129,22 +129,17 @@ func (c *cluster) open(id, data string) *node {
 	log := slog.New(slog.DiscardHandler)
 	n := &node{id: id}
 	var err error
-	if n.store, err = blob.Open(data, blob.Config{}, log, prometheus.NewRegistry()); err != nil {
-		c.t.Fatal(err)
-	}
+	n.store, err = blob.Open(data, blob.Config{}, log, prometheus.NewRegistry())
+	assert.NoError(c.t, err)
 	net := network{c, id}
 	proxy, err := forward.New(net.Open, prometheus.NewRegistry())
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	n.Manager, err = New(Options{
 		Self: id, Config: Config{Copies: 2, Rate: 1 << 30}, Proposer: c.state, State: c.state, Catalog: c.catalog, Store: limited{n.store, n},
 		Nodes: c.Nodes, Network: net, Forwarder: proxy, Log: log, Metrics: prometheus.NewRegistry(),
 		OnFallbackRecovered: func(context.Context, string) error { return n.fallbackErr },
 	})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	n.now = func() time.Time { return c.now }
 	c.nodes[id] = n
 	return n
@@ -271,19 +266,13 @@ func (c *cluster) begin() broadcast {
 	c.sessions++
 	ctx := c.t.Context()
 	channel, err := c.catalog.Channel(ctx, "root_channel")
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	v, err := c.catalog.CreateLive(ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Live", Key: fmt.Sprintf("key-%d", c.sessions), SaveReplay: true})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	s, err := c.catalog.BeginSession(ctx, catalog.NewSession{
 		UUID: fmt.Sprintf("7b1f3a52-9c1d-4e0a-8f5e-%012d", c.sessions), Video: v.UUID, At: c.state.Now(), MaxLives: 99, MaxUser: 99,
 	})
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	return broadcast{s.UUID, v.UUID}
 }
 
@@ -294,9 +283,8 @@ func (c *cluster) end(b broadcast, length time.Duration) {
 	if length > 0 {
 		e.Recording = &catalog.Recording{Duration: length, Bytes: 1000, HasVideo: true}
 	}
-	if _, err := c.catalog.EndSession(c.t.Context(), e); err != nil {
-		c.t.Fatal(err)
-	}
+	_, err := c.catalog.EndSession(c.t.Context(), e)
+	assert.NoError(c.t, err)
 }
 
 // delete deletes a video through a node.
@@ -306,56 +294,40 @@ func (c *cluster) delete(at *node, b broadcast) {
 	if err != nil || !slices.Equal(sessions, []string{b.session}) {
 		c.t.Fatal(sessions, err)
 	}
-	if err := errors.Join(at.Remove(b.session), at.RemovePosters(b.video)); err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, errors.Join(at.Remove(b.session), at.RemovePosters(b.video)))
 }
 
 // record puts some segments of the clip of an epoch into a node's store.
 func (c *cluster) record(n *node, session string, epoch uint64, from, to int) {
 	c.t.Helper()
 	dir, err := n.store.Begin(session)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	all := clip(c.t, epoch)[from:to]
 	w, err := recording.Create(dir, recording.RunOf(media.Main, all[0]), all[0].Init.Data[media.Main])
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	for _, s := range all {
 		for _, p := range s.Parts {
 			w.AddPart(p)
 		}
-		if err := w.EndSegment(s); err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, w.EndSegment(s))
 	}
-	if err := errors.Join(w.Close(), n.store.MarkFinished(session)); err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, errors.Join(w.Close(), n.store.MarkFinished(session)))
 }
 
 // segmentsOn returns the numbers of a node's segments, and checks their contents.
 func (c *cluster) segmentsOn(n *node, session string) (numbers []uint64) {
 	c.t.Helper()
 	dir, err := n.store.Recording(session)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	r, err := recording.Open(dir)
 	if err != nil {
 		return nil
 	}
 	for _, run := range r.Runs(media.Main) {
 		segments, err := r.Segments(run, 0, r.Len(run))
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, err)
 		file, err := os.ReadFile(filepath.Join(dir, run.Name+".mp4"))
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, err)
 		for _, s := range segments {
 			want := served(clip(c.t, run.Epoch.N)[s.Number-run.Epoch.N*100])
 			if !bytes.Equal(file[s.Offset:s.Offset+s.Size], want) {
@@ -389,9 +361,7 @@ func (c *cluster) holders(session string, ranges ...[2]uint64) string {
 func (c *cluster) registeredCopies(session string) (text string) {
 	c.t.Helper()
 	all, err := c.nodes[c.members[0].ID].replicasOf(c.t.Context(), session)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	for _, o := range all {
 		text += o.Node
 		if o.Complete {
@@ -426,13 +396,9 @@ func clip(t testing.TB, epoch uint64) []*media.Segment {
 func makeClip(t testing.TB, epoch uint64) []*media.Segment {
 	t.Helper()
 	raw, err := hex.DecodeString(avcC180)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	h264, err := codec.ParseH264(raw)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	first := epoch * 100
 	init := &media.Init{
 		Epoch: media.Epoch{N: epoch}, Segment: first, Discontinuity: true, Date: time.Unix(int64(epoch)*1000, 0).UTC(), Data: map[media.RenditionID][]byte{},
@@ -443,9 +409,7 @@ func makeClip(t testing.TB, epoch uint64) []*media.Segment {
 	}
 	var buf seekablebuffer.Buffer
 	box := fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 1, TimeScale: 90000, Codec: h264.SampleEntry()}}}
-	if err := box.Marshal(&buf); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, box.Marshal(&buf))
 	init.Data[media.Main] = bytes.Clone(buf.Bytes())
 	var all []*media.Segment
 	for n := range length {
@@ -508,17 +472,12 @@ func (c *cluster) addThumbnail(put interface {
 ) (video string, version int64, jpeg []byte) {
 	c.t.Helper()
 	s, err := c.catalog.Session(c.t.Context(), b.session)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	jpeg, version = append([]byte{0xff, 0xd8, 0xff}, "a picture"...), 3
 	for _, size := range thumbnailSizes {
-		if err := put.PutPoster(s.Replay, version, size, jpeg); err != nil {
-			c.t.Fatal(err)
-		}
+		assert.NoError(c.t, put.PutPoster(s.Replay, version, size, jpeg))
 	}
-	if _, err := c.catalog.UpdateVideo(c.t.Context(), s.Replay, catalog.VideoChange{Poster: &version}); err != nil {
-		c.t.Fatal(err)
-	}
+	_, err = c.catalog.UpdateVideo(c.t.Context(), s.Replay, catalog.VideoChange{Poster: &version})
+	assert.NoError(c.t, err)
 	return s.Replay, version, jpeg
 }

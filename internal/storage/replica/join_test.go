@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"shoal/internal/storage/lifecycle"
+	"shoal/internal/testkit/assert"
 )
 
 // TestJoin merges two recordings of one broadcast.
@@ -13,9 +14,7 @@ func TestJoin(t *testing.T) {
 	n, settled, lone := c.nodes["a"], c.begin(), c.begin()
 	c.record(n, lone.session, 8, 0, 4)
 	c.record(n, settled.session, 7, 0, length)
-	if err := n.Join(t.Context(), lone.session, settled.session); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Join(t.Context(), lone.session, settled.session))
 	if got := c.holders(settled.session, allOf7, [2]uint64{800, 804}); got != "a" {
 		t.Errorf("segments = %v", c.segmentsOn(n, settled.session))
 	}
@@ -34,9 +33,8 @@ func TestJoin(t *testing.T) {
 	}
 	grows := c.begin()
 	c.record(n, lone.session, 8, 0, 4)
-	if _, err := n.store.Begin(grows.session); err != nil {
-		t.Fatal(err)
-	}
+	_, err := n.store.Begin(grows.session)
+	assert.NoError(t, err)
 	if err := n.Join(t.Context(), lone.session, grows.session); !errors.Is(err, lifecycle.ErrInProgress) || len(c.segmentsOn(n, lone.session)) == 0 {
 		t.Errorf("Join into an active recording: %v", err)
 	}

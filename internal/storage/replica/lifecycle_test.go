@@ -15,6 +15,7 @@ import (
 	broadcasts "shoal/internal/live/broadcast"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 func (n *node) enableRecovery() {
@@ -44,9 +45,7 @@ func TestDeletionNeedsDecision(t *testing.T) {
 	check("Purge", n.purge(t.Context(), b.session), nil)
 	check("no copy", deleteDuplicate(), lifecycle.ErrNoCopy)
 	check("one partial copy", deleteDuplicate(onlyFirstRun, whole), lifecycle.ErrNoCopy)
-	if err := os.Truncate(filepath.Join(must(n.store.Recording(b.session))(t), "main-8-init0.idx"), 10); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Truncate(filepath.Join(must(n.store.Recording(b.session))(t), "main-8-init0.idx"), 10))
 	check("unreadable run that the copy lacks", deleteDuplicate(onlyFirstRun), lifecycle.ErrNoCopy)
 	if err := deleteDuplicate(whole); err != nil || len(c.segmentsOn(n, b.session)) > 0 {
 		t.Errorf("with a whole copy: error = %v, want the files deleted", err)
@@ -90,9 +89,7 @@ func TestCorruptTailIsSetAside(t *testing.T) {
 	path := filepath.Join(dir, "main-7-init0.idx")
 	index := must(os.ReadFile(path))(t)
 	index[len(index)-400] ^= 1
-	if err := os.WriteFile(path, index, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, index, 0o600))
 	replay := must(c.catalog.RollOver(ctx, catalog.Rollover{
 		Session: b.session, Next: next.session, Segment: 702, At: c.state.Now(), Recording: catalog.Recording{Duration: 4 * time.Second},
 	}))(t)
@@ -113,12 +110,8 @@ func TestDamagedPartIsDeletedWithReplay(t *testing.T) {
 	c.record(n, part, 8, 0, length)
 	dir := must(n.store.Recording(part))(t)
 	c.record(n, part, 9, 0, length)
-	if err := os.Truncate(filepath.Join(dir, "main-9-init0.idx"), 10); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.Join(t.Context(), part, b.session); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Truncate(filepath.Join(dir, "main-9-init0.idx"), 10))
+	assert.NoError(t, n.Join(t.Context(), part, b.session))
 	expectCopies := func(want int) {
 		t.Helper()
 		err := n.Lifecycle.Sweep(t.Context())
@@ -138,18 +131,14 @@ func TestRecoverFromBucket(t *testing.T) {
 	b := a.begin()
 	a.record(a.nodes["a"], b.session, 7, 0, length)
 	a.end(b, 2*length*time.Second)
-	if err := a.rounds(3); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, a.rounds(3))
 	// A new card, with a catalog from before the broadcast.
 	a.state = fsmtest.New(t, register)
 	a.catalog = catalog.New(a.state, a.state)
 	must(a.catalog.CreateUser(t.Context(), catalog.NewUser{Name: "root"}))(t)
 	n := a.restart("a", true)
 	n.enableRecovery()
-	if err := a.rounds(3); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, a.rounds(3))
 	v := must(a.catalog.VideoOfRecording(t.Context(), b.session))(t)
 	if got := a.segmentsOn(n, b.session); v.Privacy != catalog.Private || len(got) != length {
 		t.Errorf("privacy %v, segments %v; want a private video with %d segments", v.Privacy, got, length)
@@ -229,14 +218,10 @@ func TestRoomDeletedDuringUpgrade(t *testing.T) {
 				must(c.state.Propose(ctx, c.state.Machine().SchemaBehind()[0]))(t)
 			}
 			sweep := func() {
-				if err := errors.Join(n.purge(ctx, room.session), n.Lifecycle.Sweep(ctx)); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, errors.Join(n.purge(ctx, room.session), n.Lifecycle.Sweep(ctx)))
 			}
 			sweep()
-			if err := c.nodes["server"].Remove(deleted.session); err != nil { // its tombstone comes late
-				t.Fatal(err)
-			}
+			assert.NoError(t, c.nodes["server"].Remove(deleted.session)) // its tombstone comes late
 			c.now = c.now.Add(time.Hour)
 			sweep()
 			sweep()
@@ -257,14 +242,8 @@ func TestRecoveryWhenDiskReturns(t *testing.T) {
 	c.record(n, session, 7, 0, length)
 	mountPoint := filepath.Dir(must(n.store.Recording(session))(t))
 	away, marker := mountPoint+"-away", filepath.Join(filepath.Dir(mountPoint), "recordings-disk")
-	if err := errors.Join(os.Rename(mountPoint, away), os.Mkdir(mountPoint, 0o750), os.WriteFile(marker, nil, 0o600)); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.Lifecycle.Sweep(ctx); err != nil {
-		t.Fatal(err)
-	}
-	if err := errors.Join(os.Remove(marker), os.Remove(mountPoint), os.Rename(away, mountPoint), n.Lifecycle.Sweep(ctx)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(os.Rename(mountPoint, away), os.Mkdir(mountPoint, 0o750), os.WriteFile(marker, nil, 0o600)))
+	assert.NoError(t, n.Lifecycle.Sweep(ctx))
+	assert.NoError(t, errors.Join(os.Remove(marker), os.Remove(mountPoint), os.Rename(away, mountPoint), n.Lifecycle.Sweep(ctx)))
 	c.wantPrivateVideo(n, session)
 }

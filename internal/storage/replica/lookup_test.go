@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"shoal/internal/storage/blob"
+	"shoal/internal/testkit/assert"
 )
 
 // TestBestWithUnresponsiveNode checks that a recording counts as missing only if every node has
@@ -12,9 +13,8 @@ import (
 func TestBestWithUnresponsiveNode(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	a, holder, session := c.nodes["a"], c.nodes["c"], c.begin().session
-	if _, err := holder.store.Begin(session); err != nil {
-		t.Fatal(err)
-	}
+	_, err := holder.store.Begin(session)
+	assert.NoError(t, err)
 	if _, _, err := a.Best(t.Context(), session); !errors.Is(err, blob.ErrNotFound) {
 		t.Errorf("before the first frame: error = %v; want ErrNotFound", err)
 	}

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 var allOf7 = [2]uint64{700, 708}
@@ -48,9 +49,7 @@ func TestSecondCopy(t *testing.T) {
 		t.Errorf("received %v bytes", n)
 	}
 	dir, err := c.nodes[second].store.Recording(b.session)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if report, err := recording.Repair(dir); err != nil || !report.Clean() {
 		t.Errorf("the copy is not clean: %+v, %v", report, err)
 	}
@@ -64,9 +63,7 @@ func TestSecondCopy(t *testing.T) {
 		t.Error("an idle cluster writes")
 	}
 	// A replica whose files are lost is unregistered and replaced.
-	if err := c.nodes["a"].store.EraseRecording(b.session); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.nodes["a"].store.EraseRecording(b.session))
 	c.rounds(1)
 	if got := c.registeredCopies(b.session); got != second+"+" {
 		t.Errorf("registered replicas = %q after a lost its copy", got)
@@ -162,16 +159,10 @@ func TestRepairReplicaAfterCrash(t *testing.T) {
 		c.record(c.nodes[id], b.session, 7, 0, length)
 	}
 	dir, err := c.nodes["a"].store.Recording(b.session)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	info, err := os.Stat(filepath.Join(dir, "main-7-init0.mp4"))
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := os.Truncate(filepath.Join(dir, "main-7-init0.mp4"), info.Size()-30_000); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, os.Truncate(filepath.Join(dir, "main-7-init0.mp4"), info.Size()-30_000))
 	c.end(b, 2*length*time.Second)
 	c.rounds(3)
 	c.expect(b, "ab", "a+b+", allOf7)
@@ -212,20 +203,14 @@ func TestCorruptSource(t *testing.T) {
 	c.record(c.nodes["a"], b.session, 7, 0, length)
 	c.record(c.nodes["b"], b.session, 7, 0, length)
 	dir, err := c.nodes["a"].store.Recording(b.session)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	path := filepath.Join(dir, "main-7-init0.mp4")
 	f, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	at := strings.Index(string(f[1000:]), "trun") + 1000
 	f[at+18]++
 	c.nodes["a"].repaired[b.session] = c.nodes["a"].store.Size(b.session) // the damage has gone unnoticed
-	if err := os.WriteFile(path, f, 0o640); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, f, 0o640))
 	c.end(b, 2*length*time.Second)
 	c.rounds(6)
 	if got := c.segmentsOn(c.nodes["c"], b.session); len(got) != length {
@@ -282,9 +267,7 @@ func TestDeletion(t *testing.T) {
 	c.expect(registered, "ab", "a+b+", allOf7)
 	jpeg := []byte("\xff\xd8\xff\xe0 a picture")
 	for _, id := range []string{"a", "b"} {
-		if err := c.nodes[id].PutPoster(registered.video, 1, blob.Preview, jpeg); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, c.nodes[id].PutPoster(registered.video, 1, blob.Preview, jpeg))
 	}
 	c.setUnreachable("b", true)
 	c.end(unregistered, 2*length*time.Second)
@@ -342,28 +325,20 @@ func TestLastCopy(t *testing.T) {
 	}
 	c.end(b, 2*length*time.Second)
 	for _, id := range []string{"a", "b", "c"} {
-		if _, err := c.state.Propose(t.Context(), putReplica{b.session, id, 1, true}); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.state.Propose(t.Context(), putReplica{b.session, id, 1, true})
+		assert.NoError(t, err)
 	}
 	last := (&planInput{session: b.session, nodes: parseStatuses(t, "a b c")}).ranked(func(*nodeStatus) bool { return true })[2]
 	others := strings.Trim(strings.Replace("abc", last, "", 1), " ")
 	// A replica that would be kept has lost its end, but is registered as complete.
 	dir, err := c.nodes[others[:1]].store.Recording(b.session)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	l, _, err := open(t, dir).Listings()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	m := recording.MergePlan{Cuts: []recording.Cut{{Run: l[0].Run, N: 3}}}
-	if err := m.ApplyCuts(dir); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.nodes[last].reconcile(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, m.ApplyCuts(dir))
+	_, err = c.nodes[last].reconcile(t.Context())
+	assert.NoError(t, err)
 	if got := c.segmentsOn(c.nodes[last], b.session); len(got) != length {
 		t.Fatalf("%v are left on %s", got, last)
 	}
@@ -381,9 +356,7 @@ func TestLastCopy(t *testing.T) {
 func open(t testing.TB, dir string) *recording.Recording {
 	t.Helper()
 	r, err := recording.Open(dir)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return r
 }
 
@@ -397,9 +370,7 @@ func TestForget(t *testing.T) {
 	c.rounds(3)
 	c.setUnreachable("b", true)
 	c.members = slices.DeleteFunc(c.members, func(n Node) bool { return n.ID == "b" })
-	if err := c.nodes["a"].Forget(t.Context(), "b"); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.nodes["a"].Forget(t.Context(), "b"))
 	c.rounds(4)
 	c.expect(b, "ac", "a+c+", allOf7)
 }
@@ -425,13 +396,9 @@ func TestThumbnailFetch(t *testing.T) {
 	c := newCluster(t, "a", "b", "c")
 	const video = "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11"
 	jpeg := append([]byte("\xff\xd8\xff\xe0"), make([]byte, 100_000)...)
-	if err := c.nodes["c"].PutPoster(video, 5, blob.Preview, jpeg); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.nodes["c"].PutPoster(video, 5, blob.Preview, jpeg))
 	path, err := c.nodes["a"].Poster(video, 5, blob.Preview)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if got, err := os.ReadFile(path); err != nil || len(got) != len(jpeg) {
 		t.Errorf("%d bytes, %v", len(got), err)
 	}

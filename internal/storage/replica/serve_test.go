@@ -20,6 +20,7 @@ import (
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // serve makes every node respond with its name or a refusal.
@@ -50,9 +51,8 @@ func TestForwardsToSameHolder(t *testing.T) {
 	c.record(c.nodes["c"], b.session, 7, 0, 2)
 	c.end(b, 2*length*time.Second)
 	for _, id := range []string{"a", "b"} {
-		if _, err := c.nodes[id].reconcile(t.Context()); err != nil {
-			t.Fatal(err)
-		}
+		_, err := c.nodes[id].reconcile(t.Context())
+		assert.NoError(t, err)
 	}
 	c.serve()
 	ask := func(id string) (string, bool) {
@@ -120,25 +120,18 @@ func TestHandle(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			local, err := network{c, "b"}.Open(t.Context(), "a", Service)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer local.Close()
-			if err := writeJSONLine(local, tt.ask); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, writeJSONLine(local, tt.ask))
 			var a responseHeader
 			if err := readJSONLine(bufio.NewReaderSize(local, maxLine), &a); err != nil || a.Error != tt.want {
 				t.Errorf("%+v, %v; want %q", a, err, tt.want)
 			}
 		})
 	}
-	if err := c.nodes["a"].store.MarkFinished(b.session); err != nil {
-		t.Fatal(err)
-	}
-	if _, err := c.nodes["a"].store.Begin(b.session); err != nil { // resume recording
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.nodes["a"].store.MarkFinished(b.session))
+	_, err := c.nodes["a"].store.Begin(b.session) // resume recording
+	assert.NoError(t, err)
 	if _, err := c.nodes["b"].queryHolder(t.Context(), b.session, nil, "a"); !errors.Is(err, errGrowing) {
 		t.Errorf("request for an active recording: %v", err)
 	}
@@ -154,9 +147,7 @@ func (c *cluster) busy(t *testing.T) {
 		c.nodes["a"].serveSlots <- struct{}{}
 	}
 	p, err := c.nodes["b"].dial(t.Context(), "a")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer p.close()
 	if _, err := requestJSON[bool](p, request{Type: requestCanStore}, 10); !errors.Is(err, errBusy) {
 		t.Errorf("%v", err)
@@ -173,9 +164,7 @@ func TestPace(t *testing.T) {
 		p := newRateLimiter(1 << 20)
 		began := time.Now()
 		for range 160 {
-			if err := p.wait(t.Context(), 64<<10); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, p.wait(t.Context(), 64<<10))
 		}
 		if took := time.Since(began); took < 10*time.Second-maxBurstDuration || took > 10*time.Second {
 			t.Errorf("10 MiB at 1 MiB/s took %v", took)
@@ -183,9 +172,7 @@ func TestPace(t *testing.T) {
 		time.Sleep(time.Hour)
 		began = time.Now()
 		for range 32 {
-			if err := p.wait(t.Context(), 64<<10); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, p.wait(t.Context(), 64<<10))
 		}
 		if took := time.Since(began); took < 2*time.Second-maxBurstDuration {
 			t.Errorf("after a pause, 2 MiB took %v", took)

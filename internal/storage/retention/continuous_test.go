@@ -14,6 +14,7 @@ import (
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/trim"
+	"shoal/internal/testkit/assert"
 
 	"github.com/google/uuid"
 )
@@ -71,9 +72,7 @@ func TestFreeDisk(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			must := func(_ any, err error) {
 				t.Helper()
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 			}
 			db, ctx := fsmtest.New(t, register), t.Context()
 			c, disk := catalog.New(db, db), smallDisk{map[string]int64{}, tt.fixed}

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/trim"
+	"shoal/internal/testkit/assert"
 )
 
 // splitOff stores what a trim.Splitter stores for one part.
@@ -36,9 +37,7 @@ func (c splitOff) Apply(tx *state.Tx) (any, error) {
 func TestFullDiskDeletesParts(t *testing.T) {
 	must := func(_ any, err error) {
 		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 	}
 	ctx := t.Context()
 	db := fsmtest.New(t, func(reg *state.Registry) {

@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/sys/clock"
+	"shoal/internal/testkit/assert"
 )
 
 var now = time.Date(2030, 5, 1, 12, 0, 0, 0, time.UTC)
@@ -116,9 +117,7 @@ func TestEnforceLimits(t *testing.T) {
 					Recordings: []catalog.Recording{{Session: name, Bytes: 100}},
 				})
 			}
-			if err := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler)).EnforceLimits(t.Context()); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler)).EnforceLimits(t.Context()))
 			if !slices.Equal(s.removed, tc.want) || !slices.Equal(s.thumbnails, tc.want) {
 				t.Errorf("removed %v, thumbnails %v, want %v", s.removed, s.thumbnails, tc.want)
 			}

@@ -20,6 +20,7 @@ import (
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/clock"
+	"shoal/internal/testkit/assert"
 )
 
 // TestFullDiskSparesEpisodes gives a station replays of 400 bytes, one for each letter: m is music,
@@ -38,9 +39,7 @@ func TestFullDiskSparesEpisodes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			must := func(_ any, err error) {
 				t.Helper()
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 			}
 			db, ctx := fsmtest.New(t, register), t.Context()
 			c, radio := catalog.New(db, db), stations.New(db, db)

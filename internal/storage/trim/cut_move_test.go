@@ -23,6 +23,7 @@ import (
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 // room is a site with the replays of two talks, which meet at segment 3. A segment lasts 2 s.
@@ -51,21 +52,21 @@ func newRoom(t *testing.T, segments int, unreachable string) *room {
 	r.sessions = [2]string{showSession, broadcast.NextSession(showSession)}
 	ctx := t.Context()
 	_, err := r.catalog.CreateUser(ctx, catalog.NewUser{Name: "alice", Role: catalog.Admin, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-	r.check(err)
+	assert.NoError(r.t, err)
 	channel, err := r.catalog.Channel(ctx, "alice_channel")
-	r.check(err)
+	assert.NoError(r.t, err)
 	stream, err := r.catalog.CreateLive(ctx, catalog.NewLive{ChannelID: channel.ID, Name: "Hall", Privacy: catalog.Public, SaveReplay: true, Permanent: true})
-	r.check(err)
-	r.check(talks.New(db, db).Save(ctx, stream.ID, 0, []talks.Talk{{ID: "keynote"}}))
+	assert.NoError(r.t, err)
+	assert.NoError(r.t, talks.New(db, db).Save(ctx, stream.ID, 0, []talks.Talk{{ID: "keynote"}}))
 	_, err = r.catalog.BeginSession(ctx, catalog.NewSession{UUID: r.sessions[0], Video: stream.UUID, At: db.Now(), MaxLives: 1, MaxUser: 1})
-	r.check(err)
+	assert.NoError(r.t, err)
 	length := func(segments int) catalog.Recording {
 		return catalog.Recording{Duration: time.Duration(segments) * 2 * time.Second, Bytes: 1, HasAudio: true}
 	}
 	first, err := r.catalog.RollOver(ctx, catalog.Rollover{Session: r.sessions[0], Next: r.sessions[1], Segment: 3, At: db.Now(), Recording: length(3)})
-	r.check(err)
+	assert.NoError(r.t, err)
 	second, err := r.catalog.EndSession(ctx, catalog.EndSession{UUID: r.sessions[1], At: db.Now(), Recording: new(length(segments)), UnreachableNode: unreachable})
-	r.check(err)
+	assert.NoError(r.t, err)
 	r.replays = [2]string{first.UUID, second.UUID}
 	return r
 }
@@ -81,9 +82,9 @@ func (r *room) boot(id, data string, runs ...string) *siteNode {
 	}
 	for i, text := range runs {
 		dir, err := n.Files.Recording(r.sessions[i])
-		r.check(err)
+		assert.NoError(r.t, err)
 		record(r.t, dir, text)
-		r.check(n.Files.MarkFinished(r.sessions[i]))
+		assert.NoError(r.t, n.Files.MarkFinished(r.sessions[i]))
 	}
 	return n
 }
@@ -108,7 +109,7 @@ func (r *room) contents(n *siteNode) string {
 	var replays []string
 	for _, uuid := range r.replays {
 		v, err := r.catalog.Video(r.t.Context(), uuid)
-		r.check(err)
+		assert.NoError(r.t, err)
 		segments := ""
 		if rec, err := n.Files.Open(v.Recordings[0].Session); err == nil {
 			points, _, _ := rec.CutPoints()
@@ -119,7 +120,7 @@ func (r *room) contents(n *siteNode) string {
 		replays = append(replays, segments)
 	}
 	dirs, err := os.ReadDir(filepath.Join(n.data, "recordings"))
-	r.check(err)
+	assert.NoError(r.t, err)
 	return fmt.Sprintf("%s and %d more", strings.Join(replays, " "), len(dirs)-len(replays))
 }
 
@@ -160,9 +161,9 @@ func TestMoveCutWhileBoardIsOff(t *testing.T) {
 			server := r.boot("server", t.TempDir(), "aaa", "...aaa")
 			returning := r.boot("board", t.TempDir(), board...)
 			r.offline = "board"
-			r.check(r.move(t.Context(), server, 2))
+			assert.NoError(r.t, r.move(t.Context(), server, 2))
 			r.settle("01 2345", server)
-			r.check(r.move(t.Context(), server, 5))
+			assert.NoError(r.t, r.move(t.Context(), server, 5))
 			r.settle("01234 5", server)
 
 			r.offline = ""
@@ -194,7 +195,7 @@ func TestMoveCutWaitsForBoard(t *testing.T) {
 			}
 			r.offline = ""
 			r.settle("012 345", server, board)
-			r.check(r.move(t.Context(), server, 2))
+			assert.NoError(r.t, r.move(t.Context(), server, 2))
 			r.settle("01 2345", server, board)
 		})
 	}
@@ -255,7 +256,7 @@ func TestMoveCutAppliedLate(t *testing.T) {
 	if err := r.move(t.Context(), n, 2); !errors.Is(err, state.ErrUnknownOutcome) {
 		t.Fatalf("got %v, want ErrUnknownOutcome", err)
 	}
-	r.check(n.replicas.Lifecycle.Sweep(t.Context()))
+	assert.NoError(r.t, n.replicas.Lifecycle.Sweep(t.Context()))
 	r.settle("012 345", n)
 	r.apply(proposed)
 	n.replicas.Lifecycle.Rescan() // as happens once a minute

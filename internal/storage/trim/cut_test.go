@@ -8,6 +8,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/event/talks"
+	"shoal/internal/testkit/assert"
 )
 
 func registerWithTalks(reg *state.Registry) {
@@ -61,9 +62,7 @@ func changeDuringMove(t *testing.T, db *fsmtest.State, command func(moveCut) sta
 		INSERT INTO talk_session (session, mark, saves, hidden_from, rewind_from) SELECT uuid, 1, 1, NULL, 0 FROM session;
 		INSERT INTO talk_mark VALUES (1, 1, 0, 'talk', '', 0)`}, true)
 	version, err := state.Get(t.Context(), db, func(q state.Querier) (string, error) { return cutVersion(t.Context(), q, a, b) })
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cmd := command(moveCut{
 		Version: version, From: a, To: b,
 		Earlier: movedReplay{Video: a, OldSession: "s1", Trim: setTrim{Session: "n1", Section: "{}", Duration: 80}, Duration: 80},

@@ -17,48 +17,43 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/segments"
 )
 
 // TestHashesArePrepared starts with an MP3 replay as an older release left it, and then trims it.
 func TestHashesArePrepared(t *testing.T) {
 	const uuid = "00000000-0000-4000-8000-000000000001"
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	files, err := blob.Open(t.TempDir(), blob.DefaultConfig(), slog.New(slog.DiscardHandler), prometheus.NewRegistry())
-	check(err)
+	assert.NoError(t, err)
 	dir, err := files.Recording(uuid)
-	check(err)
-	check(os.MkdirAll(dir, 0o750))
+	assert.NoError(t, err)
+	assert.NoError(t, os.MkdirAll(dir, 0o750))
 
 	frame := append([]byte{0xff, 0xfb, 0x14, 0x00}, make([]byte, 92)...)
 	mp3, err := codec.NewMP3(frame)
-	check(err)
+	assert.NoError(t, err)
 	stream := live.NewHub(live.DefaultConfig()).Open(uuid, media.Position{Segment: 1})
 	cutter := segments.NewCutter(uuid, media.Epoch{N: 1}, stream.Position(), stream)
-	check(cutter.Begin(media.Begin{Tracks: []media.Track{{ID: 2, Codec: mp3, Timescale: 48000}}}))
+	assert.NoError(t, cutter.Begin(media.Begin{Tracks: []media.Track{{ID: 2, Codec: mp3, Timescale: 48000}}}))
 	for n := range int64(500) {
-		check(cutter.Unit(media.Unit{Track: 2, DTS: n * 1152, PTS: n * 1152, Duration: 1152, Key: true, Payload: frame}))
+		assert.NoError(t, cutter.Unit(media.Unit{Track: 2, DTS: n * 1152, PTS: n * 1152, Duration: 1152, Key: true, Payload: frame}))
 	}
 	all := stream.Window(media.Main).Retained()[:5]
 	w, err := recording.Create(dir, recording.RunOf(media.Main, all[0]), all[0].Init.Data[media.Main])
-	check(err)
+	assert.NoError(t, err)
 	for _, s := range all {
 		for _, p := range s.Parts {
 			w.AddPart(p)
 		}
-		check(w.EndSegment(s))
+		assert.NoError(t, w.EndSegment(s))
 	}
-	check(w.Close())
+	assert.NoError(t, w.Close())
 	cache := filepath.Join(dir, recording.HashCacheFile)
-	check(os.Remove(cache))
+	assert.NoError(t, os.Remove(cache))
 
 	section, err := json.Marshal(recording.Section{From: recording.Position{Epoch: media.Epoch{N: 1}, Number: 3}})
-	check(err)
+	assert.NoError(t, err)
 	db := fsmtest.New(t, register)
 	s, done := NewStore(db, db), map[string]hashedVersion{}
 	for i, step := range []struct {
@@ -72,17 +67,17 @@ func TestHashesArePrepared(t *testing.T) {
 	} {
 		for _, c := range step.commands {
 			_, err := db.Propose(t.Context(), c)
-			check(err)
+			assert.NoError(t, err)
 		}
-		check(s.hashChanged(t.Context(), files, done))
+		assert.NoError(t, s.hashChanged(t.Context(), files, done))
 		info, err := os.Stat(cache)
-		check(err)
+		assert.NoError(t, err)
 		if got := info.Size() / 68; got != step.hashes { // bytes per record
 			t.Errorf("step %d: %d hashes, want %d", i, got, step.hashes)
 		}
 	}
-	check(os.Remove(cache))
-	check(s.hashChanged(t.Context(), files, done))
+	assert.NoError(t, os.Remove(cache))
+	assert.NoError(t, s.hashChanged(t.Context(), files, done))
 	if _, err := os.Stat(cache); err == nil {
 		t.Error("an unchanged replay was hashed again")
 	}

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 // oneSample is a chunk of track 2 with one byte that lasts 96000 ticks, in the segmenter's layout.
@@ -32,18 +33,12 @@ const sampleDurationOffset = 48
 // the dots.
 func record(t *testing.T, dir, runs string) *recording.Recording {
 	t.Helper()
-	check := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
-	check(err)
+	assert.NoError(t, err)
 	lowAAC, err := codec.ParseAAC([]byte{0x12, 0x10})
-	check(err)
+	assert.NoError(t, err)
 	opus, err := codec.NewOpus(2)
-	check(err)
+	assert.NoError(t, err)
 	for n, kind := range runs {
 		if kind == '.' {
 			continue
@@ -56,7 +51,8 @@ func record(t *testing.T, dir, runs string) *recording.Recording {
 			track.Codec, track.Timescale = lowAAC, 44100
 		}
 		var header seekablebuffer.Buffer
-		check((&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: track.Timescale, Codec: track.Codec.SampleEntry()}}}).Marshal(&header))
+		assert.NoError(t,
+			(&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: track.Timescale, Codec: track.Codec.SampleEntry()}}}).Marshal(&header))
 		init := &media.Init{
 			Epoch: media.Epoch{N: uint64(n + 1)}, Segment: uint64(n), Date: time.Now(), Tracks: []media.Track{track},
 			Data: map[media.RenditionID][]byte{media.Main: bytes.Clone(header.Bytes())}, CountsFillers: unicode.IsLower(kind),
@@ -72,13 +68,13 @@ func record(t *testing.T, dir, runs string) *recording.Recording {
 			Duration: p.Duration, Size: p.Size, Parts: []*media.Part{p},
 		}
 		w, err := recording.Create(dir, recording.RunOf(media.Main, s), init.Data[media.Main])
-		check(err)
+		assert.NoError(t, err)
 		w.AddPart(p)
-		check(w.EndSegment(s))
-		check(w.Close())
+		assert.NoError(t, w.EndSegment(s))
+		assert.NoError(t, w.Close())
 	}
 	rec, err := recording.Open(dir)
-	check(err)
+	assert.NoError(t, err)
 	return rec
 }
 

@@ -25,6 +25,7 @@ import (
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/s3"
 	"shoal/internal/testkit/smalldisk"
 )
@@ -73,17 +74,10 @@ func newSite(t *testing.T, db *fsmtest.State) *site {
 	return s
 }
 
-func (s *site) check(err error) {
-	s.t.Helper()
-	if err != nil {
-		s.t.Fatal(err)
-	}
-}
-
 func (s *site) apply(c state.Command) {
 	s.t.Helper()
 	_, err := s.db.Propose(s.t.Context(), c)
-	s.check(err)
+	assert.NoError(s.t, err)
 }
 
 func (s *site) Propose(ctx context.Context, c state.Command) (any, error) {
@@ -112,7 +106,7 @@ func (s *site) start(id, data string) *siteNode {
 	s.t.Helper()
 	log := slog.New(slog.NewTextHandler(s.t.Output(), nil))
 	files, err := blob.Open(data, blob.Config{}, log, prometheus.NewRegistry())
-	s.check(err)
+	assert.NoError(s.t, err)
 	editor := &Editor{Store: NewStore(s, s.db), Catalog: catalog.New(s.db, s.db), Thumbnails: s}
 	replicas, err := replica.New(replica.Options{
 		Self: id, Config: replica.DefaultConfig(), Proposer: s.db, State: s.db, Catalog: editor.Catalog, Store: files, Sections: editor.Section,
@@ -124,7 +118,7 @@ func (s *site) start(id, data string) *siteNode {
 			return all, nil
 		},
 	})
-	s.check(err)
+	assert.NoError(s.t, err)
 	splitter := &Splitter{Editor: editor, Files: files, Replicas: replicas, Log: log, checked: map[string]checkedVersion{}, failed: map[string]failedCheck{}}
 	s.nodes[id] = &siteNode{splitter, data, replicas}
 	return s.nodes[id]
@@ -134,9 +128,9 @@ func (s *site) start(id, data string) *siteNode {
 func (s *site) record(n *siteNode, runs string) *siteNode {
 	s.t.Helper()
 	dir, err := n.Files.Recording(showSession)
-	s.check(err)
+	assert.NoError(s.t, err)
 	record(s.t, dir, runs)
-	s.check(n.Files.MarkFinished(showSession))
+	assert.NoError(s.t, n.Files.MarkFinished(showSession))
 	return n
 }
 
@@ -144,11 +138,11 @@ func (s *site) record(n *siteNode, runs string) *siteNode {
 func (s *site) videos(n *siteNode) string {
 	s.t.Helper()
 	all, err := n.Catalog.Recordings(s.t.Context(), "", 10) // the replay's session sorts first
-	s.check(err)
+	assert.NoError(s.t, err)
 	var videos []string
 	for _, r := range all {
 		v, err := n.Catalog.VideoOfRecording(s.t.Context(), r.Session)
-		s.check(err)
+		assert.NoError(s.t, err)
 		var played time.Duration
 		if rec, err := n.replicas.OpenTrimmed(r.Session); err == nil {
 			played = rec.Summary().Duration
@@ -165,7 +159,7 @@ func (s *site) expect(n *siteNode, videos string, directories int) {
 	clear(n.failed)
 	n.scan(s.t.Context())
 	found, err := os.ReadDir(filepath.Join(n.data, "recordings"))
-	s.check(err)
+	assert.NoError(s.t, err)
 	if got := s.videos(n); got != videos || len(found) != directories {
 		s.t.Fatalf("got %q and directories %v, want %q and %d", got, found, videos, directories)
 	}
@@ -176,9 +170,9 @@ func TestMissedRollover(t *testing.T) {
 	s := newSite(t, fsmtest.New(t, registerSite))
 	n := s.record(s.start("a", t.TempDir()), "ooa")
 	whole, err := n.replicas.Open(showSession)
-	s.check(err)
+	assert.NoError(s.t, err)
 	points, _, err := whole.CutPoints()
-	s.check(err)
+	assert.NoError(s.t, err)
 	endAt := func(segment uint64) {
 		s.apply(catalogtest.SQLCommand{SQL: fmt.Sprintf(`REPLACE INTO untracked_session (session, end_segment) VALUES ('%s', %d)`, showSession, segment)})
 	}
@@ -240,10 +234,10 @@ func TestSplitKeepsPrivacyAndCaptions(t *testing.T) {
 func (s *site) trim(n *siteNode, start, end time.Duration) {
 	s.t.Helper()
 	v, err := n.Catalog.Video(s.t.Context(), showVideo)
-	s.check(err)
+	assert.NoError(s.t, err)
 	rec, err := n.Files.Open(showSession)
-	s.check(err)
-	s.check(n.Set(s.t.Context(), &v, rec, Request{Start: start * time.Second, End: end * time.Second}))
+	assert.NoError(s.t, err)
+	assert.NoError(s.t, n.Set(s.t.Context(), &v, rec, Request{Start: start * time.Second, End: end * time.Second}))
 }
 
 func TestSplitOfTrimmedReplay(t *testing.T) {
@@ -280,7 +274,7 @@ func TestSplitAgain(t *testing.T) {
 		s.expect(n, "Video: 6s, Video (44.1 kHz): 2s", 2)
 	}
 	parts, err := n.Parts(t.Context())
-	s.check(err)
+	assert.NoError(s.t, err)
 	if len(parts) != 1 || parts[0].Origin != showSession || parts[0].Video == showVideo {
 		t.Fatalf("the parts are %+v", parts)
 	}
@@ -398,10 +392,10 @@ func TestSplitLeavesRoomForBroadcasts(t *testing.T) {
 		s := newSite(t, fsmtest.New(t, registerSite))
 		s.record(s.start("a", data), "oao")
 		room := filepath.Join(data, "room")
-		s.check(os.WriteFile(room, make([]byte, 100<<10), 0o600)) // enough for the part, but half the headroom
+		assert.NoError(s.t, os.WriteFile(room, make([]byte, 100<<10), 0o600)) // enough for the part, but half the headroom
 		freeSpace := smalldisk.Fill(t, data)
 		s.expect(s.start("a", data), unsplit, 1)
-		s.check(os.Remove(room))
+		assert.NoError(s.t, os.Remove(room))
 		n := s.start("a", data)
 		s.expect(n, unsplit, 1)
 		if err := n.FailedSplits()[showVideo]; !errors.Is(err, errNoSpace) {
@@ -422,10 +416,10 @@ func TestSplitCountsTowardLimits(t *testing.T) {
 	s := newSite(t, fsmtest.New(t, registerSite))
 	n := s.record(s.start("a", t.TempDir()), "oao")
 	before, _, err := n.Catalog.ReplayUsage(t.Context())
-	s.check(err)
+	assert.NoError(s.t, err)
 	s.expect(n, twoParts, 2)
 	after, replays, err := n.Catalog.ReplayUsage(t.Context())
-	s.check(err)
+	assert.NoError(s.t, err)
 	part := min(replays[0].Recordings[0].Bytes, replays[1].Recordings[0].Bytes)
 	if part == 0 || after != before+part {
 		t.Errorf("a copy of %d bytes took the usage from %d to %d", part, before, after)
@@ -440,7 +434,7 @@ func TestSplitFromBucket(t *testing.T) {
 		Endpoint: server.URL(), Bucket: s3.Bucket, Region: s3.Region, AccessKey: s3.AccessKey, SecretKey: s3.SecretKey, PathStyle: true,
 	}, prometheus.NewRegistry())
 	s := newSite(t, fsmtest.New(t, registerSite))
-	s.check(err)
+	assert.NoError(s.t, err)
 	defer bucket.Close()
 	s.bucket = bucket
 	n := s.record(s.start("a", t.TempDir()), "oao")
@@ -484,10 +478,10 @@ func TestTrimFailsIfThumbnailsAreUnknown(t *testing.T) {
 	s := newSite(t, fsmtest.New(t, registerSite))
 	n := s.record(s.start("a", t.TempDir()), "ooo")
 	v, err := n.Catalog.Video(t.Context(), showVideo)
-	s.check(err)
+	assert.NoError(s.t, err)
 	v.Recordings[0].HasVideo = true
 	rec, err := n.Files.Open(showSession)
-	s.check(err)
+	assert.NoError(s.t, err)
 	request := Request{Start: 2 * time.Second}
 
 	errRead := errors.New("disk I/O error")
@@ -499,6 +493,6 @@ func TestTrimFailsIfThumbnailsAreUnknown(t *testing.T) {
 	s.expect(n, "Video: 6s", 1)
 
 	// A video without a session, such as an upload, can be trimmed.
-	s.check(n.Set(t.Context(), &v, rec, request))
+	assert.NoError(s.t, n.Set(t.Context(), &v, rec, request))
 	s.expect(n, "Video: 4s", 1)
 }

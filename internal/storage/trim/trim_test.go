@@ -11,6 +11,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -32,9 +33,8 @@ func script(t *testing.T, db *fsmtest.State) {
 	apply := func(commands ...state.Command) {
 		t.Helper()
 		for _, c := range commands {
-			if _, err := db.Propose(t.Context(), c); err != nil {
-				t.Fatal(err)
-			}
+			_, err := db.Propose(t.Context(), c)
+			assert.NoError(t, err)
 		}
 	}
 	check := func(want string) {

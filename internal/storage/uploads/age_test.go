@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 // TestAbandonedAcrossRestarts has a board that runs for ten hours at a time, and whose clock jumps a
@@ -14,9 +15,7 @@ func TestAbandonedAcrossRestarts(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		w := newFixture(t)
 		id, err := w.open(t).Begin(t.Context(), 7, 100, catalog.NewUpload{ChannelID: 7, Name: "A film"})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for boot, kept := range []bool{true, true, false} {
 			w.now = w.now.AddDate(1, 0, 0)
 			u := w.open(t)

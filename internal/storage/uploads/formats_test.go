@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -32,13 +33,10 @@ func ffmpeg(t *testing.T, dir string, stdin io.Reader, args string) []byte {
 func detect(t *testing.T, data []byte) (string, error) {
 	t.Helper()
 	f, err := os.Create(filepath.Join(t.TempDir(), "upload"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
-	if _, err := f.Write(data); err != nil {
-		t.Fatal(err)
-	}
+	_, err = f.Write(data)
+	assert.NoError(t, err)
 	kind, err := detectFileFormat(f)
 	if err != nil {
 		return "", err
@@ -55,9 +53,7 @@ func TestDetection(t *testing.T) {
 		"a.aac a.aiff -c:a mp3 a.caf -c:a mp3 a.asf -movflags empty_moov live.mp4 -c:a flac -live 1 live.mkv -f wav -")
 	read := func(name string) []byte {
 		data, err := os.ReadFile(filepath.Join(dir, name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return data
 	}
 	for _, name := range []string{"a.mp4", "a.mkv", "a.avi", "a.wav", "a.aiff", "a.mp3", "live.mp4", "live.mkv"} {
@@ -93,9 +89,7 @@ func FuzzHeaders(f *testing.F) {
 	f.Fuzz(func(t *testing.T, data []byte) {
 		r := bytes.NewReader(data)
 		head, offset, err := readHead(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, kind := range []string{detectFormat(head), detectMidFrameFormat(head), "mov", "matroska", "wav", "aiff", "mp3"} {
 			if size := declaredSize(r, kind, head, offset); size < 0 {
 				t.Errorf("%s: size %d", kind, size)

@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -57,9 +58,7 @@ func (w *fixture) process(t *testing.T, u *Uploads, file []byte) string {
 	if err == nil {
 		_, err = u.Complete(ctx, 7, id, nil)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return <-w.made
 }
 
@@ -102,17 +101,13 @@ func TestFairness(t *testing.T) {
 		return err
 	}
 	for range maxFilesPerUser {
-		if err := send(7); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, send(7))
 	}
 	if err := send(7); !errors.Is(err, ErrTooMany) {
 		t.Errorf("upload over the per-user limit: %v", err)
 	}
 	w.now = w.now.Add(time.Minute)
-	if err := send(8); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, send(8))
 	if f, _ := u.reserveNext(); f == nil || f.User != 7 {
 		t.Errorf("the first is %+v", f)
 	}
@@ -120,16 +115,14 @@ func TestFairness(t *testing.T) {
 		t.Error("a later user waits for all of an earlier user's files")
 	}
 	w.quota = 1000
-	if _, err := begin(10, 600); err != nil {
-		t.Fatal(err)
-	}
+	_, err := begin(10, 600)
+	assert.NoError(t, err)
 	if _, err := begin(10, 600); !errors.Is(err, catalog.ErrQuota) {
 		t.Errorf("incomplete uploads do not count towards the quota: %v", err)
 	}
 	w.quota, w.free = 1<<30, 1<<30
-	if _, err := begin(9, 500<<20); err != nil {
-		t.Fatal(err)
-	}
+	_, err = begin(9, 500<<20)
+	assert.NoError(t, err)
 	if _, err := begin(8, 500<<20); !errors.Is(err, ErrNoSpace) {
 		t.Errorf("the same space was reserved twice: %v", err)
 	}

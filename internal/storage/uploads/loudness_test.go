@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -52,21 +53,15 @@ func TestLongPauses(t *testing.T) {
 func measureSilence(t *testing.T, amplitude, seconds string) tracks.Silence {
 	f := &file{path: filepath.Join(t.TempDir(), "track")}
 	wav := clips.Encode(t, "-f lavfi -i aevalsrc='("+amplitude+")*sin(6000*t)':s=8000:d="+seconds+" a.wav")
-	if err := os.WriteFile(f.path+fileExt, wav, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(f.path+fileExt, wav, 0o600))
 	input, format, err := f.open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer input.Close()
 	var got tracks.Silence
 	u := newFixture(t).open(t)
 	u.OnLoudness = func(context.Context, string, float64, float64) error { return nil }
 	u.OnSilence = func(_ context.Context, _ string, s tracks.Silence) error { got = s; return nil }
 	err = u.saveLoudness(t.Context(), input, format, &probeResult{Streams: []probedStream{{Kind: "audio", Codec: "pcm_s16le"}}}, "")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return got
 }

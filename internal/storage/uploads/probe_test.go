@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestDetectFormat(t *testing.T) {
@@ -62,9 +64,8 @@ func TestCopyOrTranscode(t *testing.T) {
 		"subtitles only":    {`{"codec_type":"subtitle","codec_name":"subrip"}`, "1", "", "", true},
 	} {
 		var s probeResult
-		if err := json.Unmarshal([]byte(`{"streams":[`+strings.Replace(tc.streams+"]", "]]", "]", 1)+`,"format":{"duration":"`+tc.duration+`"}}`), &s); err != nil {
-			t.Fatal(err)
-		}
+		err := json.Unmarshal([]byte(`{"streams":[`+strings.Replace(tc.streams+"]", "]]", "]", 1)+`,"format":{"duration":"`+tc.duration+`"}}`), &s)
+		assert.NoError(t, err)
 		args, copied, err := s.ffmpegArgs("mov")
 		if known := badFileError(""); errors.As(err, &known) != tc.refused {
 			t.Errorf("%s: %v", name, err)

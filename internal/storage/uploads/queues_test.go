@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -161,9 +162,7 @@ func (w *fixture) upload(t *testing.T, u *Uploads, file []byte) (id string) {
 	if err == nil {
 		_, err = u.Complete(t.Context(), 7, id, nil)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return id
 }
 
@@ -209,9 +208,7 @@ func TestRetry(t *testing.T) {
 		return recording.Summary{}, ctx.Err()
 	}
 	stop = startProcessing(t, u)
-	if err := u.Again(ctx, id); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, u.Again(ctx, id))
 	if err := u.Again(ctx, id); !errors.Is(err, ErrProcessing) {
 		t.Errorf("twice: %v", err)
 	}
@@ -245,9 +242,7 @@ func TestFailedFilesExpire(t *testing.T) {
 	u := w.open(t)
 	fail := func() string {
 		id := w.upload(t, u, fakeMP4(100))
-		if err := u.keepFailed(u.files[id]); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, u.keepFailed(u.files[id]))
 		return id
 	}
 	id := fail()

@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 )
 
 func TestFileIsRemovedOnlyAfterConversionOrDeletion(t *testing.T) {
@@ -26,20 +27,14 @@ func TestFileIsRemovedOnlyAfterConversionOrDeletion(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			t.Parallel()
-			must := func(err error) {
-				t.Helper()
-				if err != nil {
-					t.Fatal(err)
-				}
-			}
 			w := newFixture(t)
 			u := w.open(t)
 			id := w.upload(t, u, song(t))
 			if tt.failed {
-				must(u.keepFailed(u.files[id]))
+				assert.NoError(t, u.keepFailed(u.files[id]))
 			}
 			if tt.damaged {
-				must(os.WriteFile(filepath.Join(u.Folder, id+metadataExt), make([]byte, 512), 0o600))
+				assert.NoError(t, os.WriteFile(filepath.Join(u.Folder, id+metadataExt), make([]byte, 512), 0o600))
 			}
 			if w.restored = tt.restored; tt.restored || tt.deleted {
 				clear(w.videos)
@@ -53,9 +48,9 @@ func TestFileIsRemovedOnlyAfterConversionOrDeletion(t *testing.T) {
 				return record(ctx, flv, dir, at)
 			}
 			u.DiscardAttempt = func(context.Context, string) error { kept = false; return nil }
-			must(u.removeDeleted(t.Context()))
+			assert.NoError(t, u.removeDeleted(t.Context()))
 			for f, l := u.reserveNext(); f != nil; f, l = u.reserveNext() {
-				must(u.process(t.Context(), f, l))
+				assert.NoError(t, u.process(t.Context(), f, l))
 				u.releaseLane(f, l)
 			}
 			if kept == tt.deleted || len(u.files) > 0 {

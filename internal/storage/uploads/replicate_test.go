@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/rpctest"
 )
 
@@ -61,9 +62,7 @@ func TestReplicaTakeover(t *testing.T) {
 			t.Fatalf("after %v: %+v, %+v", wait, second.replicas, second.files)
 		}
 		w.now = w.now.Add(wait)
-		if err := second.takeOverLost(ctx); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, second.takeOverLost(ctx))
 	}
 	before := first.files[id].Video.Session
 	stop := startProcessing(t, second)
@@ -76,9 +75,7 @@ func TestReplicaTakeover(t *testing.T) {
 	}
 	first = w.open(t) // it is back
 	f, l := first.reserveNext()
-	if err := first.process(ctx, f, l); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, first.process(ctx, f, l))
 	if left, err := os.ReadDir(first.Folder); err != nil || len(left) > 0 || !slices.Contains(w.removed, before) {
 		t.Errorf("%d files remain; removed recordings: %q, %v", len(left), w.removed, err)
 	}
@@ -149,9 +146,7 @@ func TestReplicaWireFormat(t *testing.T) {
 	note := f.Metadata
 	note.Of = first.Self
 	text, err := json.Marshal(&note)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	request, reply := string(text)+"\n"+string(data), "go on\nhas it\n"
 	open := rpctest.Peer(t, "upload", request, reply)
 	first.Open = func(ctx context.Context, node string) (net.Conn, error) { return open(ctx, node, Service) }
@@ -184,9 +179,7 @@ func TestReplicaOfFailedUpload(t *testing.T) {
 			w.set(id, catalog.ProcessingFailed, "failed")
 			for _, wait := range []time.Duration{0, nodeLostAfter - time.Millisecond, checkInterval} {
 				w.now = w.now.Add(wait)
-				if err := u.takeOverLost(t.Context()); err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, u.takeOverLost(t.Context()))
 			}
 			if got := w.uploads[id].Node; got != tt.wantNode {
 				t.Errorf("the upload belongs to %q, want %q", got, tt.wantNode)

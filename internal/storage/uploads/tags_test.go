@@ -9,6 +9,7 @@ import (
 	"golang.org/x/text/encoding/charmap"
 
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/testkit/assert"
 )
 
 func TestProbedTags(t *testing.T) {
@@ -81,9 +82,7 @@ func TestCodePages(t *testing.T) {
 		{charmap.Windows1253, "Τρίο - Το φως", false},
 	} {
 		raw, err := tt.page.NewEncoder().String(tt.text)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		artist, title, _ := strings.Cut(raw, " - ")
 		file := id3(3, "TPE1\x00"+artist, "TIT2\x00"+title)
 		if got := tagsOf(file, "track").Name(); got != tt.text && (tt.decoded || got != "") {

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
 
@@ -102,13 +103,9 @@ func TestPeakAfterLongQuietPart(t *testing.T) {
 	wav := "RIFF\xff\xff\xff\xffWAVEfmt \x10\x00\x00\x00\x01\x00\x01\x00\x40\x1f\x00\x00\x40\x1f\x00\x00\x01\x00\x08\x00data\xff\xff\xff\xff" +
 		strings.Repeat("\x80\x84\x80\x7c", 1210*periods) + strings.Repeat("\x80\xff\x80\x01", periods)
 	f := &file{path: filepath.Join(t.TempDir(), "talk")}
-	if err := os.WriteFile(f.path+fileExt, []byte(wav), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(f.path+fileExt, []byte(wav), 0o600))
 	input, format, err := f.open()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer input.Close()
 	u, peak := newFixture(t).open(t), math.Inf(-1)
 	u.OnLoudness = func(_ context.Context, _ string, _, p float64) error { peak = p; return nil }

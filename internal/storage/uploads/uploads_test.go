@@ -20,6 +20,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/storage/recording"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -181,9 +182,7 @@ func (w *fixture) openAs(t *testing.T, node, folder string) *Uploads {
 		IsUntracked: func(context.Context, string) (bool, error) { return w.restored, nil },
 		Now:         func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return u
 }
 
@@ -205,9 +204,7 @@ func TestResume(t *testing.T) {
 	u, ctx := w.open(t), t.Context()
 	file := fakeMP4(3*bufferSize + 5)
 	id, err := u.Begin(ctx, 7, int64(len(file)), catalog.NewUpload{ChannelID: 7, Name: "A film"})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	have, err := u.Write(ctx, 7, id, 0, io.MultiReader(bytes.NewReader(file[:bufferSize+9]), brokenReader{}))
 	if !errors.Is(err, errBroken) || have != bufferSize+9 {
 		t.Fatalf("%d, %v", have, err)
@@ -271,9 +268,7 @@ func TestBounds(t *testing.T) {
 	}
 	w.free, w.diskErr = 1<<30, nil
 	id, err := begin(100)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if _, err := u.Write(ctx, 7, id, 0, strings.NewReader("#EXTM3U\nfile:///etc/passwd\n")); !errors.Is(err, ErrFormat) {
 		t.Errorf("a playlist: %v", err)
 	}
@@ -281,9 +276,8 @@ func TestBounds(t *testing.T) {
 		t.Errorf("the refused upload remains: %v", err)
 	}
 	for range maxIncompletePerUser {
-		if _, err := begin(100); err != nil {
-			t.Fatal(err)
-		}
+		_, err := begin(100)
+		assert.NoError(t, err)
 	}
 	if _, err := begin(100); !errors.Is(err, ErrTooMany) {
 		t.Errorf("one too many: %v", err)
@@ -305,16 +299,12 @@ func TestLostFiles(t *testing.T) {
 	for _, node := range []string{"n1", "n2"} {
 		_, _ = w.CreateUpload(ctx, catalog.NewUpload{UUID: "of " + node, Node: node})
 	}
-	if err := u.failLost(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, u.failLost(ctx))
 	if reason := <-w.made; !strings.Contains(reason, "Upload it again") || w.uploads["of n2"].Error != "" {
 		t.Errorf("%q, %+v", reason, w.uploads)
 	}
 	w.now = w.now.Add(nodeLostAfter)
-	if err := u.failLost(ctx); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, u.failLost(ctx))
 	if reason := <-w.made; !strings.Contains(reason, "(N2) is offline") {
 		t.Errorf("%q", reason)
 	}
@@ -374,9 +364,7 @@ func TestFinishWithoutQuorum(t *testing.T) {
 				return u.process(t.Context(), f, l)
 			}
 			id := w.upload(t, u, song(t))
-			if err := work(); err != nil { // probes the file
-				t.Fatal(err)
-			}
+			assert.NoError(t, work()) // probes the file
 			w.finishErr, w.commitAnyway = state.ErrUnknownOutcome, tt.late
 			if err := work(); !errors.Is(err, state.ErrUnknownOutcome) {
 				t.Fatalf("%v", err)
@@ -417,9 +405,7 @@ func TestProcessing(t *testing.T) {
 	if err == nil {
 		_, err = u.Complete(ctx, 7, id, nil)
 	}
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if reason := <-w.made; !strings.Contains(reason, "corrupt") {
 		t.Errorf("%q", reason)
 	}

@@ -4,15 +4,15 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestWrite(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "state.json")
 	for _, content := range []string{"old and long", "new"} {
-		if err := Write(path, []byte(content), 0o640); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, Write(path, []byte(content), 0o640))
 		got, err := os.ReadFile(path)
 		if err != nil || string(got) != content {
 			t.Errorf("got %q, %v", got, err)
@@ -29,9 +29,7 @@ func TestWrite(t *testing.T) {
 func TestFailureLeavesNothing(t *testing.T) {
 	dir := t.TempDir()
 	path := filepath.Join(dir, "state.json")
-	if err := os.MkdirAll(filepath.Join(path, "in the way"), 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(filepath.Join(path, "in the way"), 0o700))
 	if err := Write(path, []byte("x"), 0o600); err == nil {
 		t.Fatal("a folder was replaced by a file")
 	}

@@ -9,20 +9,17 @@ import (
 	"syscall"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
 )
 
 func TestWriteFileOnFullDisk(t *testing.T) {
 	smalldisk.Run(t, FullSize+1<<20, func(t *testing.T, dir string) {
-		if err := Fill(dir); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, Fill(dir))
 		smalldisk.Fill(t, dir)
 		path := filepath.Join(dir, "small.json")
 		for i := range 100 {
-			if err := WriteFile(path, fmt.Append(nil, i)); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, WriteFile(path, fmt.Append(nil, i)))
 		}
 		if used := FullSize - Size(dir); used == 0 || used > 4*firstStepBytes {
 			t.Errorf("rewriting a small file has used %d bytes of the ballast", used)

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 const day = 24 * time.Hour
@@ -30,18 +32,14 @@ func (b *board) boot() {
 
 func (b *board) run(d time.Duration) {
 	for ; d >= 0; d -= 10 * time.Minute {
-		if err := b.ages.Update(map[string]time.Time{"replay": {}}); err != nil {
-			b.Fatal(err)
-		}
+		assert.NoError(b, b.ages.Update(map[string]time.Time{"replay": {}}))
 		time.Sleep(min(d, 10*time.Minute))
 	}
 }
 
 // off shuts the board down for a while.
 func (b *board) off(d time.Duration) {
-	if err := b.ages.Save(); err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, b.ages.Save())
 	time.Sleep(d)
 }
 
@@ -93,9 +91,7 @@ func TestAges(t *testing.T) {
 			b.boot()
 		}, 3 * time.Hour},
 		"writes nothing while the clock is confirmed": {0, true, func(b *board) {
-			if err := os.Remove(b.path); err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, os.Remove(b.path))
 			b.run(5 * time.Hour)
 			if _, err := os.Stat(b.path); err == nil {
 				b.Error("the ages were saved again")
@@ -107,9 +103,7 @@ func TestAges(t *testing.T) {
 			b.run(time.Hour)
 		}, day + 3*time.Hour},
 		"damaged file": {0, true, func(b *board) {
-			if err := os.WriteFile(b.path, []byte(`{"replay":{"elapsed":1000000000000000},`), 0o600); err != nil {
-				b.Fatal(err)
-			}
+			assert.NoError(b, os.WriteFile(b.path, []byte(`{"replay":{"elapsed":1000000000000000},`), 0o600))
 			if b.boot(); b.ages.IsNew() {
 				b.Error("dates would be trusted again")
 			}
@@ -139,9 +133,7 @@ func TestAgesOfManyItems(t *testing.T) {
 	clock := &Clock{Synchronized: func() *bool { return nil }}
 	ages := OpenAges(path, clock, now)
 	update := func() {
-		if err := ages.Update(dates); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, ages.Update(dates))
 	}
 	update()
 	if allocs := testing.AllocsPerRun(10, update); allocs > 0 {
@@ -149,9 +141,7 @@ func TestAgesOfManyItems(t *testing.T) {
 	}
 	delete(dates, "removed")
 	update()
-	if err := ages.Save(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, ages.Save())
 
 	ages = OpenAges(path, clock, now)
 	for key, date := range dates {

@@ -7,21 +7,16 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-)
 
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
+	"shoal/internal/testkit/assert"
+)
 
 func TestEveryFlippedBitIsDetected(t *testing.T) {
 	for _, content := range []string{`{"port":1935}`, "-----BEGIN KEY-----\nAAAA\n-----END KEY-----\n"} {
 		path := filepath.Join(t.TempDir(), "file")
-		must(t, WriteFile(path, []byte(content)))
+		assert.NoError(t, WriteFile(path, []byte(content)))
 		b, err := os.ReadFile(path)
-		must(t, err)
+		assert.NoError(t, err)
 		if !Intact(b) || !Intact([]byte(content)) {
 			t.Errorf("%q is not intact", content)
 		}
@@ -56,13 +51,13 @@ func TestRepairFile(t *testing.T) {
 			dir := t.TempDir()
 			tt.file.Name = "file.json"
 			path := filepath.Join(dir, tt.file.Name)
-			must(t, WriteFile(path, []byte("[1]")))
+			assert.NoError(t, WriteFile(path, []byte("[1]")))
 			files := map[string]string{path: tt.main, path + SpareSuffix: tt.spare}
 			for path, content := range files {
 				if content == missing {
-					must(t, os.Remove(path))
+					assert.NoError(t, os.Remove(path))
 				} else if content != unchanged {
-					must(t, os.WriteFile(path, []byte(content), 0o600))
+					assert.NoError(t, os.WriteFile(path, []byte(content), 0o600))
 				}
 			}
 			if _, fails := errors.AsType[*Error](tt.file.Repair(dir)); fails != tt.fails {
@@ -89,10 +84,10 @@ func TestKeptFilesAndHistoryAreBounded(t *testing.T) {
 	dir := t.TempDir()
 	keep := func(size int64) (count int) {
 		path := filepath.Join(dir, "file")
-		must(t, errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, size)))
+		assert.NoError(t, errors.Join(os.WriteFile(path, nil, 0o600), os.Truncate(path, size)))
 		kept := Keep(dir, path)
 		_, err := os.Stat(filepath.Join(dir, kept, "file"))
-		must(t, errors.Join(err, os.Remove(path), Record(dir, Repair{Kept: kept})))
+		assert.NoError(t, errors.Join(err, os.Remove(path), Record(dir, Repair{Kept: kept})))
 		entries, _ := os.ReadDir(filepath.Join(dir, keptDir))
 		return len(entries)
 	}

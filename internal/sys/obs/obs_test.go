@@ -13,6 +13,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/sys/obs"
+	"shoal/internal/testkit/assert"
 )
 
 func TestLogger(t *testing.T) {
@@ -38,9 +39,7 @@ func TestLogger(t *testing.T) {
 				}
 				return
 			}
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			log.Info("hello", "port", 1)
 			if got := out.String(); !strings.Contains(got, tc.want) || (tc.want == "") != (got == "") {
 				t.Errorf("wrote %q, want %q in it", got, tc.want)
@@ -66,9 +65,7 @@ func (failingCollector) Collect(ch chan<- prometheus.Metric) {
 func TestMetrics(t *testing.T) {
 	var out bytes.Buffer
 	log, err := obs.NewLogger(&out, obs.DefaultLogConfig())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	reg := obs.NewRegistry("1.2.3")
 	reg.MustRegister(failingCollector{})
 	rec := httptest.NewRecorder()
@@ -96,9 +93,7 @@ func TestHealth(t *testing.T) {
 			t.Errorf("Cache-Control %q", cc)
 		}
 		var r obs.Report
-		if err := json.Unmarshal(rec.Body.Bytes(), &r); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal(rec.Body.Bytes(), &r))
 		return rec.Code, r
 	}
 	if code, _ := probe(h.HandleReady); code != http.StatusOK {

@@ -14,6 +14,8 @@ import (
 	"golang.org/x/sys/unix"
 
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -56,16 +58,10 @@ func TestSamplerSeesDescendants(t *testing.T) {
 		(i=0; while [ $i -lt 100000 ]; do i=$((i+1)); done; echo done; read x <&3) &
 		wait`)
 	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, cmd.Start())
 	s, own := Start(cmd.Process.Pid), Start(os.Getpid(), cmd.Process.Pid)
 	if _, err := out.Read(make([]byte, 16)); err != nil {
 		t.Error(err)

@@ -7,6 +7,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -40,9 +41,7 @@ var examples = map[string]string{
 func TestDates(t *testing.T) {
 	for fields, want := range examples {
 		r, err := parse(fields)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var got []string
 		if m := r.Normalize(); m != nil {
 			got = []string{m.Field}

@@ -17,6 +17,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -42,9 +43,7 @@ func availableProtections(t *testing.T) protection {
 	t.Helper()
 	testenv.Program(t, "ffmpeg")
 	got, err := detectProtections()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if missing := protection(1<<numProtections-1) &^ (got | mountNamespace); missing != 0 {
 		t.Logf("unavailable on this system: %v", missing)
 	}
@@ -64,9 +63,7 @@ var detectProtections = sync.OnceValues(func() (protection, error) {
 func TestNetwork(t *testing.T) {
 	t.Parallel()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 	requests := make(chan struct{}, 8)
 	go func() {
@@ -106,9 +103,7 @@ func TestNetwork(t *testing.T) {
 func publicDir(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
-	if err := os.Chmod(filepath.Dir(dir), 0o755); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Chmod(filepath.Dir(dir), 0o755))
 	return dir
 }
 
@@ -123,9 +118,7 @@ func TestFiles(t *testing.T) {
 		t.Fatal(err)
 	}
 	f, err := os.Open(song)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	reads := func(protections protection, path string) error {
 		var given []*os.File
@@ -146,9 +139,7 @@ func TestFiles(t *testing.T) {
 	} else if reads(have&landlock, song) == nil {
 		t.Error("Landlock allows reading any file")
 	}
-	if err := os.Chmod(song, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Chmod(song, 0o600))
 	if os.Geteuid() != 0 || have&separateUser == 0 {
 		t.Log("no separate user, so only Landlock protects the node's files")
 	} else if reads(have&separateUser, song) == nil {
@@ -164,9 +155,7 @@ func TestLimits(t *testing.T) {
 	t.Parallel()
 	for _, have := range []protection{availableProtections(t), 0} {
 		out, err := runSandboxed(t, have&^(landlock|mountNamespace), nil, "cat", "/proc/self/limits", "/proc/self/status", "/proc/self/stat")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for name, want := range map[string]string{
 			"Max data size": "1073741824", "Max cpu time": "60", "Max core file size": "0", "NoNewPrivs:": "1",
 		} {
@@ -186,35 +175,21 @@ func TestPause(t *testing.T) {
 	defer cancel()
 	cmd := exec.CommandContext(ctx, "/bin/cat")
 	in, err := cmd.StdinPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	out, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	p, err := start(cmd, limits, availableProtections(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	b := make([]byte, 1)
 	for range 2 {
-		if err := p.Pause(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := in.Write(b); err != nil {
-			t.Fatal(err)
-		}
-		if err := p.Resume(); err != nil {
-			t.Fatal(err)
-		}
-		if _, err := out.Read(b); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, p.Pause())
+		_, err := in.Write(b)
+		assert.NoError(t, err)
+		assert.NoError(t, p.Resume())
+		_, err = out.Read(b)
+		assert.NoError(t, err)
 	}
-	if err := p.Pause(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, p.Pause())
 	cancel()
 	if err := p.Wait(); err == nil {
 		t.Error("the program exited normally")
@@ -227,14 +202,10 @@ func TestUnusualPrograms(t *testing.T) {
 	dir := publicDir(t)
 	script := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		if err := os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o755); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\n"+text), 0o755))
 		return path
 	}
-	if err := os.WriteFile(filepath.Join(dir, "table"), nil, 0o644); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, "table"), nil, 0o644))
 	s := New(slog.New(slog.DiscardHandler))
 	got, err := s.Protections(t.Context(), script("needs", ": < "+dir+"/table\n"))
 	if err != nil || got.active != availableProtections(t)&^(landlock|mountNamespace) {

@@ -18,14 +18,13 @@ import (
 
 	"golang.org/x/sys/unix"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
 func check(t *testing.T, errs ...error) {
 	t.Helper()
-	if err := errors.Join(errs...); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(errs...))
 }
 
 // inSubprocess reruns the test in a child process, which it may restrict for good. It returns true

@@ -21,6 +21,7 @@ import (
 	"shoal/firmware/board"
 	"shoal/firmware/helper"
 	"shoal/firmware/provision"
+	"shoal/internal/testkit/assert"
 )
 
 // Journal is the output of the helper's journalctl.
@@ -45,9 +46,7 @@ type Helper struct {
 func Start(tb testing.TB) *Helper {
 	tb.Helper()
 	root, err := os.MkdirTemp("", "board") // tb.TempDir can be too long for a socket path
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	tb.Cleanup(func() { _ = os.RemoveAll(root) })
 	h := &Helper{Socket: filepath.Join(root, "s"), Root: root, tb: tb}
 	for name, content := range map[string]string{
@@ -124,10 +123,6 @@ func (h *Helper) Commands(prefix string) []string {
 func (h *Helper) Write(name, content string) {
 	h.tb.Helper()
 	path := filepath.Join(h.Root, name)
-	if err := os.MkdirAll(filepath.Dir(path), 0o700); err != nil {
-		h.tb.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(content), 0o600); err != nil {
-		h.tb.Fatal(err)
-	}
+	assert.NoError(h.tb, os.MkdirAll(filepath.Dir(path), 0o700))
+	assert.NoError(h.tb, os.WriteFile(path, []byte(content), 0o600))
 }

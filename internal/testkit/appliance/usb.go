@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"shoal/firmware/helper"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -21,12 +22,8 @@ func (h *Helper) DataDir() string { return filepath.Join(h.Root, "var/lib/shoal"
 func (h *Helper) ConnectUSB(device string) {
 	h.tb.Helper()
 	link := filepath.Join(h.Root, device)
-	if err := os.MkdirAll(filepath.Dir(link), 0o700); err != nil {
-		h.tb.Fatal(err)
-	}
-	if err := os.Symlink(device, link); err != nil {
-		h.tb.Fatal(err)
-	}
+	assert.NoError(h.tb, os.MkdirAll(filepath.Dir(link), 0o700))
+	assert.NoError(h.tb, os.Symlink(device, link))
 	programs := map[string]string{}
 	for _, name := range []string{"lsblk", "blkid", "wipefs", "mkfs.ext4", "e2fsck", "mount", "umount"} {
 		programs[name] = testenv.Program(h.tb, name)

@@ -18,6 +18,7 @@ import (
 
 	"github.com/chromedp/chromedp"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -56,9 +57,7 @@ func StartLowCPU(tb testing.TB, flags ...string) *Browser {
 func start(tb testing.TB, path string, flags []string, options ...chromedp.ExecAllocatorOption) *Browser {
 	tb.Helper()
 	b, err := launch(path, flags, options...)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	tb.Cleanup(b.close)
 	return b
 }
@@ -101,9 +100,7 @@ func Shared(tb testing.TB) *Browser {
 	tb.Helper()
 	path := headlessShell(tb)
 	shared.once.Do(func() { shared.browser, shared.err = launch(path, slices.Concat(lightFlags, sharedFlags)) })
-	if shared.err != nil {
-		tb.Fatal(shared.err)
-	}
+	assert.NoError(tb, shared.err)
 	return shared.browser
 }
 

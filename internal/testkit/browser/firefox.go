@@ -15,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -49,9 +50,7 @@ func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
 		name, value, _ := strings.Cut(p, "=")
 		script = fmt.Appendf(script, "user_pref(%q, %s);\n", name, value)
 	}
-	if err := os.WriteFile(filepath.Join(profile, "user.js"), script, 0o600); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(filepath.Join(profile, "user.js"), script, 0o600))
 	cmd := exec.Command(testenv.Program(tb, "firefox-esr"), "--headless", "--no-remote", "--profile", profile, "--remote-debugging-port=0")
 	cmd.Env = append(os.Environ(), "HOME="+profile, "MOZ_HEADLESS_WIDTH=640", "MOZ_HEADLESS_HEIGHT=560")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}

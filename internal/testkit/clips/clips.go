@@ -19,6 +19,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -36,9 +37,7 @@ func Convert(tb testing.TB, input []byte, args string) []byte {
 	tb.Helper()
 	testenv.Program(tb, "ffmpeg", strings.Fields(args)...)
 	data, err := load(input, strings.Fields(args))
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	return data
 }
 
@@ -47,9 +46,7 @@ func File(tb testing.TB, args string) string {
 	tb.Helper()
 	fields := strings.Fields(args)
 	path := filepath.Join(tb.TempDir(), fields[len(fields)-1])
-	if err := os.WriteFile(path, Encode(tb, args), 0o644); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(path, Encode(tb, args), 0o644))
 	return path
 }
 

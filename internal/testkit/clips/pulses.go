@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // pulse is an ffmpeg expression that is 1 for a fifth of each second. It starts on a video frame.
@@ -38,9 +40,7 @@ type Pulses struct {
 func (p Pulses) File(tb testing.TB) string {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), p.fileName())
-	if err := os.WriteFile(path, p.Bytes(tb), 0o644); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(path, p.Bytes(tb), 0o644))
 	return path
 }
 

@@ -23,6 +23,7 @@ import (
 
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 	testnet "shoal/internal/testkit/net"
 )
@@ -43,13 +44,6 @@ type Services struct {
 	records sync.Map // of strings, by recordKey
 }
 
-func check(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
-}
-
 // Start runs the services. Pebble validates every order, and its certificates have the given lifetime.
 func Start(tb testing.TB, host *testnet.Host, lifetime time.Duration) *Services {
 	tb.Helper()
@@ -63,13 +57,13 @@ func Start(tb testing.TB, host *testnet.Host, lifetime time.Duration) *Services 
 		return authority, nil
 	}
 	config, err := listen.TLSConfig{LocalCA: true, Hosts: serviceNames}.ServerTLS(dir, keepFirst, slog.New(slog.DiscardHandler))
-	check(tb, err)
+	assert.NoError(tb, err)
 	https, err := host.Listen(443)
-	check(tb, err)
+	assert.NoError(tb, err)
 	tcp, err := host.Listen(53)
-	check(tb, err)
+	assert.NoError(tb, err)
 	udp, err := host.ListenUDP(53)
-	check(tb, err)
+	assert.NoError(tb, err)
 	api := &http.Server{Handler: s.api(), TLSConfig: config}
 	var serving sync.WaitGroup
 	serving.Go(func() { _ = api.ServeTLS(https, "", "") })
@@ -95,9 +89,9 @@ func (s *Services) startPebble(tb testing.TB, dir string, lifetime time.Duration
 		"tlsPort":                 443,
 		"profiles":                map[string]any{"default": map[string]any{"validityPeriod": int(lifetime.Seconds())}},
 	}})
-	check(tb, err)
+	assert.NoError(tb, err)
 	path := filepath.Join(dir, "pebble.json")
-	check(tb, os.WriteFile(path, config, 0o600))
+	assert.NoError(tb, os.WriteFile(path, config, 0o600))
 	cmd := exec.Command(foreign.Tool(tb, "pebble@v2.10.0"), "-config", path, "-dnsserver", s.Host.Addr.String()+":53")
 	cmd.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"}
 	s.Host.StartDaemon(tb, cmd)
@@ -115,7 +109,7 @@ func (s *Services) startPebble(tb testing.TB, dir string, lifetime time.Duration
 		_ = res.Body.Close()
 		if block, _ := pem.Decode(text); block != nil {
 			s.Issuer, err = x509.ParseCertificate(block.Bytes)
-			check(tb, err)
+			assert.NoError(tb, err)
 			return
 		}
 	}

@@ -5,6 +5,8 @@ import (
 	"net"
 	"net/netip"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestFreeAddress(t *testing.T) {
@@ -19,9 +21,7 @@ func TestFreeAddress(t *testing.T) {
 				t.Errorf("port %d was locked twice", port)
 			}
 			socket, err := listen(address)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			defer socket.Close()
 			if portUnused(port) {
 				t.Errorf("portUnused(%d) = true for a bound port", port)

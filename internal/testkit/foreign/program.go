@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -67,9 +68,7 @@ func Start(tb testing.TB, c *exec.Cmd, ready func() bool, timeout time.Duration)
 			_ = c.Wait() // killed
 		}
 	}()
-	if err := <-started; err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, <-started)
 	p.process = c.Process
 	tb.Cleanup(func() {
 		p.Kill()

@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -80,8 +81,6 @@ rtmp { access_log off; server { listen %s; application live {
 func writeConfig(tb testing.TB, name, text string) string {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), name)
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(path, []byte(text), 0o600))
 	return path
 }

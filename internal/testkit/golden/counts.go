@@ -9,6 +9,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // Exceeded compares counts with the limits in a file in the package's testdata, which has a key and
@@ -42,9 +44,7 @@ func Exceeded(t testing.TB, name string, counts map[string]int) map[string]int {
 func readLimits(t testing.TB, path string) map[string]int {
 	t.Helper()
 	text, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	limits := map[string]int{}
 	for line := range strings.Lines(string(text)) {
 		key, number, _ := strings.Cut(strings.TrimSpace(line), " ")

@@ -4,6 +4,8 @@ import (
 	"maps"
 	"os"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestExceeded(t *testing.T) {
@@ -32,9 +34,7 @@ func TestExceeded(t *testing.T) {
 				t.Errorf("Exceeded = %v, want %v", got, tt.wantExceeded)
 			}
 			got, err := os.ReadFile("testdata/counts.golden")
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if string(got) != tt.wantFile {
 				t.Errorf("file = %q, want %q", got, tt.wantFile)
 			}

@@ -8,6 +8,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "rewrite testdata/*.golden")
@@ -22,9 +24,7 @@ func Lines(t testing.TB, name string, lines []string, advice string) {
 		write(t, path, text)
 	}
 	want, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if string(want) == text {
 		return
 	}
@@ -46,10 +46,6 @@ func Lines(t testing.TB, name string, lines []string, advice string) {
 
 func write(t testing.TB, path, text string) {
 	t.Helper()
-	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.MkdirAll(filepath.Dir(path), 0o755))
+	assert.NoError(t, os.WriteFile(path, []byte(text), 0o644))
 }

@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 )
 
@@ -47,9 +48,7 @@ func Start(tb testing.TB, o Options) *Server {
 	_, port, _ := net.SplitHostPort(s.Host)
 	data := tb.TempDir()
 	configFile := filepath.Join(data, "config.yaml") // this setting has no environment variable
-	if err := os.WriteFile(configFile, []byte("http-client:\n  allow-ips: [127.0.0.1/32]\n"), 0o600); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(configFile, []byte("http-client:\n  allow-ips: [127.0.0.1/32]\n"), 0o600))
 	s.env = append(
 		os.Environ(), "SSL_CERT_FILE="+o.Certificate, "GTS_CONFIG_PATH="+configFile,
 		"GTS_LOG_LEVEL=info", "GTS_HOST="+s.Host, "GTS_BIND_ADDRESS=127.0.0.1",

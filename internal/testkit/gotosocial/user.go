@@ -9,6 +9,8 @@ import (
 	"net/http/cookiejar"
 	"net/url"
 	"os/exec"
+
+	"shoal/internal/testkit/assert"
 )
 
 // User is an account on a Server, controlled through the Mastodon API.
@@ -139,7 +141,5 @@ func (u *User) Call(method, path string, body, reply any) error {
 // MustCall is like Call, but fails the test on error.
 func (u *User) MustCall(method, path string, body, reply any) {
 	u.s.tb.Helper()
-	if err := u.Call(method, path, body, reply); err != nil {
-		u.s.tb.Fatal(err)
-	}
+	assert.NoError(u.s.tb, u.Call(method, path, body, reply))
 }

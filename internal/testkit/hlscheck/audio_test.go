@@ -5,14 +5,13 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 	"shoal/segmenter/cmaf"
 )
 
 func TestAudioGaps(t *testing.T) {
 	must := func(c media.Codec, err error) media.Codec {
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return c
 	}
 	for _, tt := range []struct {
@@ -26,13 +25,9 @@ func TestAudioGaps(t *testing.T) {
 		{must(codec.NewMP3([]byte{0xff, 0xf3, 0x80, 0x00})), 22050, 576},
 	} {
 		data, err := cmaf.Init([]media.Track{{ID: 2, Codec: tt.codec, Timescale: tt.rate, Language: "und"}})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		init, err := parseInit(data)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		var samples []cmaf.Sample
 		for _, extra := range []int64{0, 1, 0, -1, 0} {
 			samples = append(samples, cmaf.Sample{Duration: tt.ticks + extra, Sync: true, Payload: tt.codec.Silence()})

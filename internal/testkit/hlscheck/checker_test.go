@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestShortParts(t *testing.T) {
@@ -20,9 +21,7 @@ func TestShortParts(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			p, err := parsePlaylist(good)
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			short := &p.segments[1].parts[tt.index]
 			short.duration, short.independent = 100*time.Millisecond, tt.independent
 			c := checker{rec: newRecorder(), file: "main.m3u8", rendition: media.Main}

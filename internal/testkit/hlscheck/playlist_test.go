@@ -4,6 +4,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 const good = `#EXTM3U
@@ -32,9 +34,7 @@ main-8-101.mp4
 
 func TestParsePlaylist(t *testing.T) {
 	p, err := parsePlaylist(good)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if p.version != 9 || p.targetSeconds != 2 || p.partTarget != 210*time.Millisecond || p.partHoldBack != 630*time.Millisecond ||
 		p.holdBack != 6*time.Second || p.skipUntil != 12*time.Second || !p.canBlock || p.sequence != 100 || p.discontinuities != 4 ||
 		p.hint != "main-8-102.1.mp4" || p.ended || len(p.reports) != 1 || p.reports[0] != (report{"audio.m3u8", 102, 1}) {
@@ -122,19 +122,13 @@ func TestParsePlaylistRefuses(t *testing.T) {
 
 func TestMerge(t *testing.T) {
 	old, err := parsePlaylist(good)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	head := good[:strings.Index(good, "#EXT-X-MAP")]
 	tail := good[strings.Index(good, "#EXT-X-PROGRAM-DATE-TIME:2026-11-24T11:00:02.523Z"):]
 	delta, err := parsePlaylist(head + "#EXT-X-SKIP:SKIPPED-SEGMENTS=2\n" + tail)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	got, err := merge(old, delta)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	want := *old
 	want.segments = append([]segment(nil), old.segments...)
 	want.segments[1].parts = nil // skipped segments list no parts

@@ -13,6 +13,8 @@ import (
 
 	"github.com/emersion/go-sasl"
 	"github.com/emersion/go-smtp"
+
+	"shoal/internal/testkit/assert"
 )
 
 // Username and Password are the only credentials that the server accepts. The server requires a
@@ -38,9 +40,7 @@ type Server struct {
 func Start(tb testing.TB, config *tls.Config, implicitTLS bool) *Server {
 	tb.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	s := &Server{Port: l.Addr().(*net.TCPAddr).Port, Messages: make(chan *mail.Message, 100)}
 	server := smtp.NewServer(smtp.BackendFunc(func(c *smtp.Conn) (smtp.Session, error) {
 		if c.Hostname() == "localhost" {

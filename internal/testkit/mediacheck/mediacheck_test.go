@@ -9,6 +9,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/testenv"
 )
@@ -64,9 +65,7 @@ func TestParsers(t *testing.T) {
 	}
 	testenv.Program(t, "node")
 	v, err := mediacheck.Parse(t.Context(), all, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for i, tt := range tests {
 		t.Run(tt.name, func(t *testing.T) {
 			checkResult(t, "m3u8-parser", v.M3U8Parser[i], tt.m3u8, tt.want)
@@ -104,9 +103,7 @@ func movie(t *testing.T) mediacheck.FragmentedMP4 {
 		t.Fatalf("ffmpeg: %v\n%s", err, out)
 	}
 	b, err := os.ReadFile(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	at := bytes.Index(b, []byte("moof")) - 4
 	return mediacheck.FragmentedMP4{Name: "movie", Init: b[:at], Media: b[at:]}
 }
@@ -117,9 +114,7 @@ func TestMP4Box(t *testing.T) {
 	twice := mediacheck.FragmentedMP4{Name: "twice", Init: good.Init, Media: append(bytes.Clone(good.Media), good.Media...)}
 	noInit := mediacheck.FragmentedMP4{Name: "no init", Init: good.Init[:24], Media: good.Media}
 	v, err := mediacheck.Parse(t.Context(), nil, []mediacheck.FragmentedMP4{good, twice, noInit})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	f := v.MP4Box[0]
 	if len(f.Errors) > 0 || f.Fragments == 0 || len(f.Tracks) != 2 {
 		t.Fatalf("a good movie: %+v", f)
@@ -143,9 +138,7 @@ func TestFFmpeg(t *testing.T) {
 	m := movie(t)
 	dir := t.TempDir()
 	path := filepath.Join(dir, "good.mp4")
-	if err := os.WriteFile(path, append(bytes.Clone(m.Init), m.Media...), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, append(bytes.Clone(m.Init), m.Media...), 0o600))
 	streams, warnings, err := mediacheck.FFProbe(t.Context(), path)
 	if err != nil || warnings != "" || len(streams) != 2 || streams[0] != (mediacheck.Stream{Codec: "h264", Kind: "video", Width: 160, Height: 90}) || streams[1].SampleRate != "48000" {
 		t.Errorf("ffprobe: %+v, %q, %v", streams, warnings, err)
@@ -159,9 +152,7 @@ func TestFFmpeg(t *testing.T) {
 	for i := mdat + (len(broken)-mdat)/4; i < mdat+(len(broken)-mdat)/3; i++ {
 		broken[i] = 0xff
 	}
-	if err := os.WriteFile(path, broken, 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(path, broken, 0o600))
 	if d, warnings, err := mediacheck.Decode(t.Context(), path, 1); err == nil && warnings == "" {
 		t.Errorf("a corrupt file decoded without a warning: %+v", d)
 	}

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/mediacheck"
 )
@@ -31,9 +32,7 @@ func TestPulses(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			tt.clip.Seconds = seconds
 			p, err := mediacheck.DecodePulses(t.Context(), tt.clip.File(t))
-			if err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, err)
 			if len(p.Flashes) != seconds || len(p.Beeps) != seconds {
 				t.Fatalf("flashes at %v and beeps at %v, want %d of each", p.Flashes, p.Beeps, seconds)
 			}

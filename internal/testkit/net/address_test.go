@@ -5,6 +5,8 @@ package testnet
 import (
 	"net"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestHostHasOnlyItsIPv4Address(t *testing.T) {
@@ -20,7 +22,5 @@ func TestHostHasOnlyItsIPv4Address(t *testing.T) {
 			t.Errorf("Addrs() = %v, %v; want only %s", addrs, err, want)
 		}
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 }

@@ -7,6 +7,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestUseCUBIC(t *testing.T) {
@@ -14,19 +16,13 @@ func TestUseCUBIC(t *testing.T) {
 	client, server := n.Host(t, "client"), n.Host(t, "server")
 	client.UseCUBIC(t)
 	l, err := server.Listen(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer l.Close()
 	c, err := client.Dial(t.Context(), "tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Close()
 	file, err := c.(*net.TCPConn).File()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer file.Close()
 	if got, err := unix.GetsockoptString(int(file.Fd()), unix.IPPROTO_TCP, unix.TCP_CONGESTION); got != "cubic" {
 		t.Errorf("controller = %q, %v; want cubic", got, err)

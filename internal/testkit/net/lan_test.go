@@ -7,6 +7,8 @@ import (
 	"net/netip"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestLAN(t *testing.T) {
@@ -15,9 +17,7 @@ func TestLAN(t *testing.T) {
 	expect := func(step string, want bool) {
 		t.Helper()
 		l, err := b.Listen(0)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer l.Close()
 		timeout := 100 * time.Millisecond
 		if want {

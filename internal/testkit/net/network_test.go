@@ -22,6 +22,7 @@ import (
 
 	"go.uber.org/goleak"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -69,32 +70,15 @@ func waitContext(t *testing.T) context.Context {
 	return ctx
 }
 
-// await polls until a condition is true.
-func await(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	ctx := waitContext(t)
-	ticker := time.NewTicker(time.Millisecond)
-	defer ticker.Stop()
-	for !cond() {
-		select {
-		case <-ticker.C:
-		case <-ctx.Done():
-			t.Fatalf("timed out waiting until %s", what)
-		}
-	}
-}
+var eventually = assert.Poller{Timeout: 20 * time.Second, Interval: time.Millisecond}
 
 // socket opens a UDP socket on a host until the test ends.
 func socket(t *testing.T, h *Host) *net.UDPConn {
 	t.Helper()
 	c, err := h.ListenUDP(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = c.Close() })
-	if err := c.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, c.SetDeadline(time.Now().Add(20*time.Second)))
 	return c
 }
 
@@ -103,18 +87,15 @@ func port16(a net.Addr) uint16 { return netip.MustParseAddrPort(a.String()).Port
 // send sends a datagram to another host's external address.
 func send(t *testing.T, from *net.UDPConn, to *Host, port uint16, content string) {
 	t.Helper()
-	if _, err := from.WriteToUDPAddrPort([]byte(content), netip.AddrPortFrom(to.ExternalAddr, port)); err != nil {
-		t.Fatal(err)
-	}
+	_, err := from.WriteToUDPAddrPort([]byte(content), netip.AddrPortFrom(to.ExternalAddr, port))
+	assert.NoError(t, err)
 }
 
 func receive(t *testing.T, c *net.UDPConn) (content string, from netip.AddrPort) {
 	t.Helper()
 	b := make([]byte, 2048)
 	n, from, err := c.ReadFromUDPAddrPort(b)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(b[:n]), from
 }
 
@@ -162,7 +143,7 @@ func TestOneWayCut(t *testing.T) {
 		t.Errorf("got %q", s)
 	}
 	send(t, cb, a, port16(ca.LocalAddr()), "lost")
-	await(t, "the packet is dropped", func() bool { return n.Traffic(b, a).Lost == 1 })
+	eventually.True(t, "the packet is dropped", func() bool { return n.Traffic(b, a).Lost == 1 })
 	n.Uncut(b, a)
 	send(t, cb, a, port16(ca.LocalAddr()), "mended")
 	if s, _ := receive(t, ca); s != "mended" {
@@ -171,7 +152,7 @@ func TestOneWayCut(t *testing.T) {
 	n.Isolate(a)
 	send(t, ca, b, port16(cb.LocalAddr()), "lost")
 	send(t, cc, a, port16(ca.LocalAddr()), "lost")
-	await(t, "both are lost", func() bool { return n.Traffic(a, b).Lost == 1 && n.Traffic(c, a).Lost == 1 })
+	eventually.True(t, "both are lost", func() bool { return n.Traffic(a, b).Lost == 1 && n.Traffic(c, a).Lost == 1 })
 	send(t, cc, b, port16(cb.LocalAddr()), "the others hear each other")
 	if s, _ := receive(t, cb); !strings.HasPrefix(s, "the others") {
 		t.Errorf("got %q", s)
@@ -193,7 +174,7 @@ func TestLossAndDuplicates(t *testing.T) {
 	for i := range int64(packets) {
 		before := s
 		send(t, ca, b, port16(cb.LocalAddr()), "x")
-		await(t, "the packets are in flight", func() bool { return n.Traffic(a, b).Packets == i+1 })
+		eventually.True(t, "the packets are in flight", func() bool { return n.Traffic(a, b).Packets == i+1 })
 		s = n.Traffic(a, b)
 		for range 1 - (s.Lost - before.Lost) + s.Duplicated - before.Duplicated {
 			receive(t, cb)
@@ -210,9 +191,7 @@ func TestThroughput(t *testing.T) {
 	a, b := n.Host(t, "a"), n.Host(t, "b")
 	n.All(Rule{Delay: 2 * time.Millisecond})
 	l, err := b.Listen(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	const size = 8 << 20
 	done := make(chan error, 1)
 	go func() {
@@ -225,9 +204,7 @@ func TestThroughput(t *testing.T) {
 	}()
 	began := time.Now()
 	c, err := a.Dial(waitContext(t), "tcp", l.Addr().String())
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	got, err := io.Copy(io.Discard, c)
 	if err := errors.Join(err, c.Close(), <-done); err != nil || got != size {
 		t.Fatalf("%d bytes, %v", got, err)
@@ -254,9 +231,7 @@ func TestMulticast(t *testing.T) {
 		t.Fatal(err, derr)
 	}
 	defer listener.Close()
-	if err := listener.SetDeadline(time.Now().Add(20 * time.Second)); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, listener.SetDeadline(time.Now().Add(20*time.Second)))
 	c := socket(t, a)
 	if _, err := c.WriteTo([]byte("who is there"), group); err != nil {
 		t.Fatal(err)
@@ -271,7 +246,7 @@ func TestBehindNAT(t *testing.T) {
 	a, b, c := n.Host(t, "a"), n.NAT(t, "b"), n.Host(t, "c")
 	ca, cb, cc := socket(t, a), socket(t, b), socket(t, c)
 	send(t, ca, b, port16(cb.LocalAddr()), "nobody asked")
-	await(t, "the NAT drops the packet", func() bool { return n.NATDrops() == 1 })
+	eventually.True(t, "the NAT drops the packet", func() bool { return n.NATDrops() == 1 })
 	send(t, cb, a, port16(ca.LocalAddr()), "from inside")
 	s, from := receive(t, ca)
 	if s != "from inside" || from.Addr().Unmap() != b.ExternalAddr || b.ExternalAddr == b.Addr || from.Port() == port16(cb.LocalAddr()) {
@@ -282,7 +257,7 @@ func TestBehindNAT(t *testing.T) {
 		t.Errorf("%q from %v", s, at)
 	}
 	send(t, cc, b, from.Port(), "by a stranger")
-	await(t, "the NAT drops the packet", func() bool { return n.NATDrops() == 2 })
+	eventually.True(t, "the NAT drops the packet", func() bool { return n.NATDrops() == 2 })
 	n.Rebind(b)
 	send(t, cb, a, port16(ca.LocalAddr()), "again")
 	if _, again := receive(t, ca); again.Port() == from.Port() {
@@ -291,9 +266,7 @@ func TestBehindNAT(t *testing.T) {
 
 	// Outbound TCP works, but inbound TCP does not.
 	l, err := a.Listen(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := &http.Server{Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, r.RemoteAddr) })}
 	served := make(chan error, 1)
 	go func() { served <- server.Serve(l) }()
@@ -305,9 +278,7 @@ func TestBehindNAT(t *testing.T) {
 	}
 	<-served
 	inside, err := b.Listen(0)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer inside.Close()
 	before := n.NATDrops()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -316,7 +287,7 @@ func TestBehindNAT(t *testing.T) {
 		_, err := a.Dial(ctx, "tcp", netip.AddrPortFrom(b.ExternalAddr, port16(inside.Addr())).String())
 		dialed <- err
 	}()
-	await(t, "the NAT drops the connection attempt", func() bool { return n.NATDrops() > before })
+	eventually.True(t, "the NAT drops the connection attempt", func() bool { return n.NATDrops() > before })
 	cancel()
 	if err := <-dialed; err == nil {
 		t.Error("an inbound connection succeeded")
@@ -329,18 +300,12 @@ func httpGet(t *testing.T, h *Host, url string) string {
 	client := h.HTTP()
 	defer client.CloseIdleConnections()
 	q, err := http.NewRequestWithContext(waitContext(t), http.MethodGet, url, nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	res, err := client.Do(q)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer res.Body.Close()
 	body, err := io.ReadAll(res.Body)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(body)
 }
 
@@ -350,16 +315,12 @@ func TestPrograms(t *testing.T) {
 	n := New(t, 1)
 	a, b := n.Host(t, "a"), n.Host(t, "b")
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	at := netip.AddrPortFrom(a.Addr, 8080).String()
 	cmd := exec.Command(self, at)
 	cmd.Env = append(os.Environ(), roleEnv+"=server")
-	if err := a.Start(cmd); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "the program listens", func() bool {
+	assert.NoError(t, a.Start(cmd))
+	eventually.True(t, "the program listens", func() bool {
 		c, err := b.Dial(t.Context(), "tcp", at)
 		if err == nil {
 			_ = c.Close()
@@ -375,10 +336,8 @@ func TestPrograms(t *testing.T) {
 	if got := httpGet(t, a, "http://"+at); !strings.HasPrefix(got, a.Addr.String()) {
 		t.Errorf("response = %q", got)
 	}
-	if err := cmd.Process.Signal(syscall.SIGSTOP); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "the program is suspended", func() bool { return processState(cmd.Process.Pid) == "T" })
+	assert.NoError(t, cmd.Process.Signal(syscall.SIGSTOP))
+	eventually.True(t, "the program is suspended", func() bool { return processState(cmd.Process.Pid) == "T" })
 	answer := make(chan string, 1)
 	go func() { answer <- httpGet(t, a, "http://"+at) }()
 	select {
@@ -386,15 +345,11 @@ func TestPrograms(t *testing.T) {
 		t.Errorf("the suspended program responded with %q", got)
 	case <-time.After(50 * time.Millisecond):
 	}
-	if err := cmd.Process.Signal(syscall.SIGCONT); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Process.Signal(syscall.SIGCONT))
 	if got := <-answer; got == "" {
 		t.Error("the program did not resume")
 	}
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, n.Close())
 	if err := cmd.Wait(); err == nil || !strings.Contains(err.Error(), "killed") {
 		t.Errorf("exit error = %v, want killed", err)
 	}
@@ -416,16 +371,12 @@ func processState(pid int) string {
 // TestCloseReleasesNamespaces checks that the process holds only its own namespace after Close.
 func TestCloseReleasesNamespaces(t *testing.T) {
 	own, err := os.Readlink("/proc/self/ns/net")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	n := New(t, 1)
 	a := n.Host(t, "a")
 	holdsOtherNamespace := func() bool {
 		threads, err := os.ReadDir("/proc/self/task")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, f := range threads {
 			in, err := os.Readlink("/proc/self/task/" + f.Name() + "/ns/net")
 			if err == nil && in != own {
@@ -435,9 +386,7 @@ func TestCloseReleasesNamespaces(t *testing.T) {
 			}
 		}
 		files, err := os.ReadDir("/proc/self/fd")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, f := range files {
 			if in, err := os.Readlink("/proc/self/fd/" + f.Name()); err == nil && strings.HasPrefix(in, "net:") {
 				return true
@@ -448,13 +397,9 @@ func TestCloseReleasesNamespaces(t *testing.T) {
 	if !holdsOtherNamespace() {
 		t.Fatal("there is no namespace to look for")
 	}
-	if err := a.Do(func() {}); err != nil {
-		t.Fatal(err)
-	}
-	if err := n.Close(); err != nil {
-		t.Fatal(err)
-	}
-	await(t, "all threads and files of the namespaces are gone", func() bool { return !holdsOtherNamespace() })
+	assert.NoError(t, a.Do(func() {}))
+	assert.NoError(t, n.Close())
+	eventually.True(t, "all threads and files of the namespaces are gone", func() bool { return !holdsOtherNamespace() })
 }
 
 // TestKilledTestLeavesNothing checks that killing a test ends the programs on its hosts, and so
@@ -462,27 +407,19 @@ func TestCloseReleasesNamespaces(t *testing.T) {
 func TestKilledTestLeavesNothing(t *testing.T) {
 	testenv.Root(t, "network namespaces", testenv.TUN)
 	self, err := os.Executable()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	cmd := exec.Command(self)
 	cmd.Env = append(os.Environ(), roleEnv+"=owner")
 	stdout, err := cmd.StdoutPipe()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, cmd.Start())
 	line, err := bufio.NewReader(stdout).ReadString('\n')
 	pid, perr := strconv.Atoi(strings.TrimSpace(line))
 	if err := errors.Join(err, perr); err != nil || processState(pid) == "" {
 		t.Fatalf("output = %q (%v), process state = %q", line, err, processState(pid))
 	}
-	if err := cmd.Process.Kill(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Process.Kill())
 	_ = cmd.Wait() // killed
 	// The new parent may be slow to reap it.
-	await(t, "the program in the host has ended", func() bool { s := processState(pid); return s == "" || s == "Z" || s == "X" })
+	eventually.True(t, "the program in the host has ended", func() bool { s := processState(pid); return s == "" || s == "Z" || s == "X" })
 }

@@ -11,6 +11,8 @@ import (
 	"testing"
 
 	"golang.org/x/sys/unix"
+
+	"shoal/internal/testkit/assert"
 )
 
 // StartDaemon runs a program on the host until it is stopped or the test ends. If the test fails,
@@ -19,9 +21,7 @@ func (h *Host) StartDaemon(tb testing.TB, cmd *exec.Cmd) (stop func()) {
 	tb.Helper()
 	var log strings.Builder
 	cmd.Stdout, cmd.Stderr = &log, &log
-	if err := h.Start(cmd); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, h.Start(cmd))
 	stop = sync.OnceFunc(func() {
 		_ = cmd.Process.Kill()
 		_ = cmd.Wait()
@@ -40,9 +40,7 @@ func (h *Host) StartDaemon(tb testing.TB, cmd *exec.Cmd) (stop func()) {
 func (h *Host) DoWithResolver(tb testing.TB, server string, f func()) {
 	tb.Helper()
 	conf := filepath.Join(tb.TempDir(), "resolv.conf")
-	if err := os.WriteFile(conf, []byte("nameserver "+server+"\noptions timeout:1\n"), 0o644); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(conf, []byte("nameserver "+server+"\noptions timeout:1\n"), 0o644))
 	returned, release := make(chan struct{}), make(chan struct{})
 	tb.Cleanup(func() { close(release) })
 	var err error

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -154,9 +155,7 @@ func (r *Router) StartMiniUPnPd(tb testing.TB, lines ...string) (stop func()) {
 	}
 	config := "ext_ifname=eth0\nlistening_ip=lan0\nipv6_disable=yes\nsecure_mode=yes\n" +
 		"minissdpdsocket=" + filepath.Join(dir, "none") + "\nuuid=5b0f3c1e-0000-4000-8000-000000000001\n" + strings.Join(lines, "\n") + "\n"
-	if err := os.WriteFile(filepath.Join(dir, "conf"), []byte(config), 0o600); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(filepath.Join(dir, "conf"), []byte(config), 0o600))
 	program := testenv.Program(tb, testenv.Path("build/tools/miniupnpd"))
 	cmd := exec.Command(program, "-d", "-f", filepath.Join(dir, "conf"), "-P", filepath.Join(dir, "pid"))
 	return r.StartDaemon(tb, cmd)

@@ -15,6 +15,7 @@ import (
 	"shoal/internal/network/control"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
 )
 
 // Shoal runs a CLI command on the node's data directory and returns its output.
@@ -40,13 +41,10 @@ func (n *Node) ClusterStatus(ctx context.Context) (control.Status, error) {
 func (n *Node) Join(ctx context.Context, other *Node, role string) {
 	n.tb.Helper()
 	token, err := other.Shoal(ctx, "cluster", "token", "--role", role)
-	if err != nil {
-		n.tb.Fatal(err)
-	}
+	assert.NoError(n.tb, err)
 	began := time.Now()
-	if _, err := n.Shoal(ctx, "cluster", "join", strings.TrimSpace(token), other.Cluster); err != nil {
-		n.tb.Fatal(err)
-	}
+	_, err = n.Shoal(ctx, "cluster", "join", strings.TrimSpace(token), other.Cluster)
+	assert.NoError(n.tb, err)
 	n.awaitRestart(began)
 }
 
@@ -54,13 +52,10 @@ func (n *Node) Join(ctx context.Context, other *Node, role string) {
 func (n *Node) Pair(ctx context.Context, member *Node) {
 	n.tb.Helper()
 	code, err := n.Shoal(ctx, "cluster", "pair")
-	if err != nil {
-		n.tb.Fatal(err)
-	}
+	assert.NoError(n.tb, err)
 	began := time.Now()
-	if _, err := member.Shoal(ctx, "cluster", "add", strings.TrimSpace(code), n.Cluster); err != nil {
-		n.tb.Fatal(err)
-	}
+	_, err = member.Shoal(ctx, "cluster", "add", strings.TrimSpace(code), n.Cluster)
+	assert.NoError(n.tb, err)
 	n.awaitRestart(began)
 	member.AwaitVoter(ctx)
 }

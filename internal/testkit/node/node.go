@@ -18,6 +18,7 @@ import (
 
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
+	"shoal/internal/testkit/assert"
 )
 
 const (
@@ -119,9 +120,7 @@ func launch(tb testing.TB, o Options) *Node {
 	n.cmd.Env = append(n.cmd.Env, o.Env...)
 	n.cmd.Stdout, n.cmd.Stderr = n.log, n.log
 	// Remove any stale addresses file of a killed node.
-	if err := listen.RemoveAddresses(n.Data); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, listen.RemoveAddresses(n.Data))
 	n.startedAt = time.Now()
 	if err := n.startProcess(); err != nil {
 		tb.Fatalf("start a node: %v", err)

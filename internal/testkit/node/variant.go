@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -41,18 +42,12 @@ func Variant(tb testing.TB, version string, edits map[string]Edit) string {
 			tb.Fatal(err)
 		}
 		replace[absPath] = filepath.Join(folder, strings.ReplaceAll(path, "/", "-"))
-		if err := os.WriteFile(replace[absPath], []byte(edit(tb, string(source))), 0o600); err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, os.WriteFile(replace[absPath], []byte(edit(tb, string(source))), 0o600))
 	}
 	overlay, err := json.Marshal(map[string]any{"Replace": replace})
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	list := filepath.Join(folder, "overlay.json")
-	if err := os.WriteFile(list, overlay, 0o600); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(list, overlay, 0o600))
 	binary := filepath.Join(folder, "shoal")
 	if err := build(binary, *useRace, "-X main.version="+version, "-overlay", list); err != nil {
 		tb.Fatalf("build version %s of the node: %v", version, err)

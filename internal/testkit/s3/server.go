@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 )
 
@@ -44,9 +45,7 @@ func Start(tb testing.TB) *Server {
 	tb.Helper()
 	s := &Server{tb: tb, program: foreign.Tool(tb, program), folder: tb.TempDir(), address: foreign.FreeAddress(tb)}
 	for _, dir := range []string{s.Folder(), filepath.Join(s.folder, "notes"), filepath.Join(s.folder, "versions")} {
-		if err := os.MkdirAll(dir, 0o750); err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, os.MkdirAll(dir, 0o750))
 	}
 	s.Restart()
 	return s

@@ -9,6 +9,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // Fill uses up all free space on folder's file system. The returned function releases it.
@@ -16,9 +18,7 @@ func Fill(t *testing.T, folder string) (free func()) {
 	t.Helper()
 	path := filepath.Join(folder, "filler")
 	f, err := os.Create(path)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer f.Close()
 	for size := 64 << 10; size > 0; size /= 2 {
 		b := make([]byte, size)

@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // KillChild kills the process with the given name that this process has started. There must be
@@ -33,7 +35,5 @@ func KillChild(tb testing.TB, name string) {
 	if err == nil {
 		err = p.Kill()
 	}
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 }

@@ -11,6 +11,8 @@ import (
 	"strings"
 	"sync"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // Needs skips the test under go test -short, which must work with Go alone. The argument names what
@@ -120,9 +122,7 @@ func checkFFmpeg(tb testing.TB, path string, args []string) {
 	check := func(kind, name string) {
 		tb.Helper()
 		list, err := probe(path, "-hide_banner", "-"+kind+"s")
-		if err != nil {
-			tb.Fatal(err)
-		}
+		assert.NoError(tb, err)
 		if !slices.Contains(strings.Fields(list), name) {
 			Missing(tb, "ffmpeg's %s %s", name, kind)
 		}

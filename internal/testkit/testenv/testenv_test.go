@@ -6,6 +6,8 @@ import (
 	"strconv"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // recorder notes how a test would have ended.
@@ -21,9 +23,7 @@ func (r *recorder) Skip(...any)           { r.outcome = "skip" }
 
 func setShort(t *testing.T, short bool) {
 	set := func(value bool) {
-		if err := flag.Set("test.short", strconv.FormatBool(value)); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, flag.Set("test.short", strconv.FormatBool(value)))
 	}
 	before := testing.Short()
 	t.Cleanup(func() { set(before) })

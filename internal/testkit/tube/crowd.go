@@ -11,6 +11,7 @@ import (
 
 	"shoal/federation/activitypub"
 	"shoal/federation/actors/actorstest"
+	"shoal/internal/testkit/assert"
 )
 
 // Crowd is a set of accounts on several instances, each with its own inbox. The inboxes accept and
@@ -100,9 +101,7 @@ func (c *Crowd) Follow(node, actor string) {
 		// avoid the per-address rate limit
 		r.Header.Set("X-Forwarded-For", fmt.Sprintf("198.51.%d.%d", i/250, i%250))
 		res, err := http.DefaultClient.Do(r)
-		if err != nil {
-			c.tb.Fatal(err)
-		}
+		assert.NoError(c.tb, err)
 		_ = res.Body.Close()
 		if res.StatusCode != http.StatusNoContent {
 			c.tb.Fatalf("%s may not follow: status %d", f.ID, res.StatusCode)

@@ -34,6 +34,7 @@ import (
 	"shoal/federation/httpsig"
 	"shoal/federation/ldsig"
 	"shoal/internal/network/fetch"
+	"shoal/internal/testkit/assert"
 )
 
 // thumbnailPath is the path of every video's thumbnail, and jpegMagic is the JPEG signature.
@@ -83,9 +84,7 @@ type Tube struct {
 func New(tb testing.TB, roots string) *Tube {
 	tb.Helper()
 	text, err := os.ReadFile(roots)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	pool := x509.NewCertPool()
 	pool.AppendCertsFromPEM(text)
 	t := &Tube{
@@ -121,9 +120,7 @@ func Roots(tb testing.TB) string {
 	tb.Helper()
 	path := filepath.Join(tb.TempDir(), "roots.pem")
 	certificate := &pem.Block{Type: "CERTIFICATE", Bytes: actorstest.New(tb).Certificate().Raw}
-	if err := os.WriteFile(path, pem.EncodeToMemory(certificate), 0o600); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(path, pem.EncodeToMemory(certificate), 0o600))
 	return path
 }
 
@@ -240,9 +237,7 @@ func (t *Tube) publish(name string, change func(*activitypub.VideoFacts)) *activ
 	}
 	change(&facts)
 	v, err := t.Video(facts)
-	if err != nil {
-		t.tb.Fatal(err)
-	}
+	assert.NoError(t.tb, err)
 	t.ServeObject(v.ID, v)
 	for _, collectionURL := range []string{v.Likes, v.Dislikes} {
 		t.ServeObject(collectionURL, t.Collection(collectionURL, 0, false))

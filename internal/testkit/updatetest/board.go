@@ -27,6 +27,7 @@ import (
 	"shoal/firmware/helper"
 	"shoal/firmware/provision"
 	"shoal/firmware/update"
+	"shoal/internal/testkit/assert"
 )
 
 // Board is a simulated board with two system slots, A and B. Set its fields before Boot, and call
@@ -74,7 +75,7 @@ type Board struct {
 func (s *Signer) NewBoard(name, version string) *Board {
 	s.tb.Helper()
 	root, err := os.MkdirTemp("", "board") // TempDir can be too long for a socket
-	check(s.tb, err)
+	assert.NoError(s.tb, err)
 	b := &Board{
 		Socket: filepath.Join(root, "helper.sock"), Dir: filepath.Join(root, "data"), TrialTimeout: time.Hour,
 		Reboots: make(chan struct{}, 1), tb: s.tb, name: name, root: root, keyring: s.cert, stop: func() {},
@@ -106,8 +107,8 @@ func (b *Board) BootWithoutHelper() {
 	b.powerOff()
 	b.power, b.cutPower = context.WithCancel(context.Background())
 	cmdline := b.chooseSlot()
-	check(b.tb, os.RemoveAll(filepath.Join(b.root, "run")))
-	check(b.tb, os.Mkdir(filepath.Join(b.root, "run"), 0o700))
+	assert.NoError(b.tb, os.RemoveAll(filepath.Join(b.root, "run")))
+	assert.NoError(b.tb, os.Mkdir(filepath.Join(b.root, "run"), 0o700))
 	write(b.tb, filepath.Join(b.root, "proc/cmdline"), []byte(cmdline+"\n"))
 	write(b.tb, filepath.Join(b.root, "proc/sys/kernel/random/boot_id"), []byte(rand.Text()+"\n"))
 	write(b.tb, filepath.Join(b.root, "etc/os-release"),
@@ -126,7 +127,7 @@ func (b *Board) StartHelper() {
 	if errors.Is(err, update.ErrWrongSlot) {
 		return
 	}
-	check(b.tb, err)
+	assert.NoError(b.tb, err)
 	mux := http.NewServeMux()
 	installer.Register(mux)
 	ctx, cancel := context.WithCancel(context.Background())
@@ -151,14 +152,14 @@ func (b *Board) StopHelper() { b.stop() }
 func (b *Board) Store(bundle []byte) string {
 	b.tb.Helper()
 	stored, err := b.Client().Receive(b.tb.Context(), int64(len(bundle)), bytes.NewReader(bundle))
-	check(b.tb, err)
+	assert.NoError(b.tb, err)
 	return stored.SHA256
 }
 
 // Install installs a bundle, so that the next boot is a trial boot of the new version.
 func (b *Board) Install(bundle []byte) {
 	b.tb.Helper()
-	check(b.tb, b.Client().Install(b.tb.Context(), "test", b.Store(bundle)))
+	assert.NoError(b.tb, b.Client().Install(b.tb.Context(), "test", b.Store(bundle)))
 	b.AwaitState(update.Installed)
 }
 

@@ -15,6 +15,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -30,15 +31,15 @@ func NewSigner(tb testing.TB) *Signer {
 	testenv.Program(tb, "rauc")
 	testenv.Program(tb, "mksquashfs")
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	check(tb, err)
+	assert.NoError(tb, err)
 	template := &x509.Certificate{
 		Subject: pkix.Name{CommonName: "Shoal test"}, IsCA: true, BasicConstraintsValid: true,
 		NotBefore: time.Now().Add(-time.Hour), NotAfter: time.Now().Add(24 * time.Hour),
 	}
 	cert, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
-	check(tb, err)
+	assert.NoError(tb, err)
 	der, err := x509.MarshalPKCS8PrivateKey(key)
-	check(tb, err)
+	assert.NoError(tb, err)
 	dir := tb.TempDir()
 	s := &Signer{tb, filepath.Join(dir, "cert.pem"), filepath.Join(dir, "key.pem")}
 	write(tb, s.cert, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: cert}))
@@ -60,19 +61,12 @@ func (s *Signer) Bundle(board, version string, size int) []byte {
 		s.tb.Fatalf("rauc bundle: %v\n%s", err, out)
 	}
 	bundle, err := os.ReadFile(file)
-	check(s.tb, err)
+	assert.NoError(s.tb, err)
 	return bundle
 }
 
 func write(tb testing.TB, path string, content []byte) {
 	tb.Helper()
-	check(tb, os.MkdirAll(filepath.Dir(path), 0o700))
-	check(tb, os.WriteFile(path, content, 0o600))
-}
-
-func check(tb testing.TB, err error) {
-	tb.Helper()
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.MkdirAll(filepath.Dir(path), 0o700))
+	assert.NoError(tb, os.WriteFile(path, content, 0o600))
 }

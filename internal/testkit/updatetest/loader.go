@@ -12,6 +12,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"shoal/internal/testkit/assert"
 )
 
 // The card's layout, as in firmware/image/disk.sh.
@@ -97,7 +99,7 @@ func (b *Board) writeSlot(slot, version string) {
 
 func (b *Board) readState(offset int) bootState {
 	content, err := os.ReadFile(filepath.Join(b.root, disk))
-	check(b.tb, err)
+	assert.NoError(b.tb, err)
 	if len(content) < offset+512 || binary.LittleEndian.Uint32(content[offset:]) != crc32.ChecksumIEEE(content[offset+4:offset+512]) {
 		return nil
 	}
@@ -121,7 +123,7 @@ func (b *Board) writeState(offset int64, state bootState) {
 
 func (b *Board) writeDisk(offset int64, content []byte) {
 	f, err := os.OpenFile(filepath.Join(b.root, disk), os.O_WRONLY, 0)
-	check(b.tb, err)
+	assert.NoError(b.tb, err)
 	_, err = f.WriteAt(content, offset)
-	check(b.tb, errors.Join(err, f.Close()))
+	assert.NoError(b.tb, errors.Join(err, f.Close()))
 }

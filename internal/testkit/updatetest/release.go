@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -12,7 +13,7 @@ import (
 func (s *Signer) Keyring() []byte {
 	s.tb.Helper()
 	keyring, err := os.ReadFile(s.cert)
-	check(s.tb, err)
+	assert.NoError(s.tb, err)
 	return keyring
 }
 

@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/catalog/withdrawals"
+	"shoal/internal/testkit/assert"
 )
 
 // Scenario describes a site at its backup, and what is withdrawn afterwards.
@@ -22,28 +23,23 @@ type Scenario struct {
 // Restore returns the state of the backup, with the site's last list applied.
 func (s Scenario) Restore(t *testing.T) *fsmtest.State {
 	t.Helper()
-	must := func(err error) {
-		t.Helper()
-		if err != nil {
-			t.Fatal(err)
-		}
-	}
 	site, backup := fsmtest.New(t, s.Register), fsmtest.New(t, s.Register)
-	must(s.Before(backup))
+	assert.NoError(t, s.Before(backup))
 	var lines withdrawals.Lines
 	for _, change := range []func(*fsmtest.State) error{s.Before, s.After} {
-		must(change(site))
+		assert.NoError(t, change(site))
 		var list bytes.Buffer
-		must(site.Read(t.Context(), func(q state.Querier) error {
+		assert.NoError(t, site.Read(t.Context(), func(q state.Querier) error {
 			return withdrawals.Registry(s.Kinds(site)).Write(t.Context(), &list, q, lines)
 		}))
 		lines = withdrawals.Lines{}
 		for line := range bytes.Lines(list.Bytes()) {
 			var head struct{ Kind string }
-			must(json.Unmarshal(line, &head))
+			assert.NoError(t, json.Unmarshal(line, &head))
 			lines[head.Kind] = append(lines[head.Kind], line)
 		}
 	}
-	must(withdrawals.Registry(s.Kinds(backup)).Apply(t.Context(), backup, lines, slog.New(slog.NewTextHandler(t.Output(), nil))))
+	assert.NoError(t,
+		withdrawals.Registry(s.Kinds(backup)).Apply(t.Context(), backup, lines, slog.New(slog.NewTextHandler(t.Output(), nil))))
 	return backup
 }

@@ -8,19 +8,16 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
 func TestNoticesAreCurrent(t *testing.T) {
 	root := testenv.Path(".")
 	want, err := generate(root)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	got, err := os.ReadFile(filepath.Join(root, "THIRD_PARTY_NOTICES.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	if !bytes.Equal(got, want) {
 		t.Error("THIRD_PARTY_NOTICES.md is out of date: run make notices")
 	}
@@ -37,13 +34,9 @@ func TestLicences(t *testing.T) {
 		top + "/LICENSE": "one\r\n", top + "/license.go": "package x", top + "/NOTICE.md": "two", top + "/README": "no",
 		sub + "/COPYING": "\n one \n", sub + "/LICENCE_1_0.txt": "three```",
 	} {
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
-	if err := os.Mkdir(sub+"/licenses", 0o700); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.Mkdir(sub+"/licenses", 0o700))
 	got, err := licences([]string{top, sub})
 	if err != nil || !slices.Equal(got, []string{"one", "two", "three'''"}) {
 		t.Errorf("%q %v", got, err)

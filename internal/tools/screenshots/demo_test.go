@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
@@ -41,23 +42,19 @@ func TestDemo(t *testing.T) {
 // startDemo runs the demo and returns its first link.
 func startDemo(t *testing.T, addr string) (link string) {
 	output, err := os.Create(filepath.Join(t.TempDir(), "output"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer output.Close()
 	cmd := exec.CommandContext(t.Context(), node.Binary(t), "demo", "--http", addr, "--rtmp", "127.0.0.1:0", "--cluster.listen", "127.0.0.1:0")
 	cmd.Env = append(os.Environ(), "TMPDIR="+t.TempDir())
 	cmd.Stdout = output
 	cmd.SysProcAttr = testenv.KillWithParent()
-	if err := cmd.Start(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, cmd.Start())
 	t.Cleanup(func() { _ = cmd.Wait() }) // the context has killed it
 
 	ctx, cancel := context.WithTimeout(t.Context(), timeout)
 	defer cancel()
 	pattern := regexp.MustCompile(`\S+/demo/start#\S+`)
-	err = node.Await(ctx, "the demo prints its links", func() error {
+	err = assert.Await(ctx, "the demo prints its links", func() error {
 		text, _ := os.ReadFile(output.Name())
 		link = pattern.FindString(string(text))
 		if link == "" {
@@ -65,8 +62,6 @@ func startDemo(t *testing.T, addr string) (link string) {
 		}
 		return nil
 	})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return link
 }

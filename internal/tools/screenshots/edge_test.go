@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/testenv"
@@ -61,15 +62,9 @@ func TestEdge(t *testing.T) {
 	root := t.TempDir()
 	lines := browser.Eval[[]string](p.Page, `[...document.querySelectorAll("#origins pre")].map((e) => e.textContent)`)
 	conf := fmt.Appendf(nil, originConf, strings.ReplaceAll(lines[0], "/var/cache", root), origin, lines[1])
-	if err := os.WriteFile(filepath.Join(root, "nginx.conf"), conf, 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := os.MkdirAll(filepath.Dir(root+playlist), 0o755); err != nil {
-		t.Fatal(err)
-	}
-	if err := exec.Command(testenv.Program(t, "ffmpeg"), "-i", demoClip, "-c", "copy", "-hls_list_size", "0", root+playlist).Run(); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(root, "nginx.conf"), conf, 0o600))
+	assert.NoError(t, os.MkdirAll(filepath.Dir(root+playlist), 0o755))
+	assert.NoError(t, exec.Command(testenv.Program(t, "ffmpeg"), "-i", demoClip, "-c", "copy", "-hls_list_size", "0", root+playlist).Run())
 	foreign.Start(t, exec.Command(testenv.Program(t, "nginx"), "-p", root, "-c", "nginx.conf", "-e", "stderr"), foreign.ListeningProbe(origin), timeout)
 
 	// watch downloads the video as a player on the origin does, and checks who served it.

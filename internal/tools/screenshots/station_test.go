@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/node"
@@ -174,13 +175,9 @@ func (p tab) chooseTracks(titles ...string) {
 			"-map", "0", "-map", "1", "-c:v", "mjpeg", "-ac", "2",
 			"-metadata", fmt.Sprint("artist=Sample artist ", i+1), "-metadata", "album=Harbor Sessions",
 			"-b:a", "32k", "-metadata", "title="+title, path).Run()
-		if err != nil {
-			p.t.Fatal(err)
-		}
+		assert.NoError(p.t, err)
 		mp3, err := os.ReadFile(path)
-		if err != nil {
-			p.t.Fatal(err)
-		}
+		assert.NoError(p.t, err)
 		fmt.Fprintf(&files, `files.items.add(new File([Uint8Array.from(atob(%q), c => c.charCodeAt())], "%d.mp3", { type: "audio/mpeg" }));`,
 			base64.StdEncoding.EncodeToString(mp3), i)
 	}
@@ -196,9 +193,7 @@ func (p tab) chooseTracks(titles ...string) {
 func get(t *testing.T, url string) {
 	t.Helper()
 	response, err := http.Get(url)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		t.Fatalf("GET %s: %s", url, response.Status)

@@ -6,6 +6,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -36,9 +37,7 @@ func TestCache(t *testing.T) {
 	files := map[string]string{"p/p_test.go": cachedTest, "p/testdata/clip": "good", "media/deep/clip": "good"}
 	for _, name := range []string{"repository.go", "prerequisites.go"} {
 		source, err := os.ReadFile(testenv.Path("internal/testkit/testenv/" + name))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		files["testenv/"+name] = string(source)
 	}
 	enterModule(t, files)
@@ -55,9 +54,7 @@ func TestCache(t *testing.T) {
 	}
 	write := func(name, text string) {
 		t.Helper()
-		if err := os.WriteFile(filepath.FromSlash(name), []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.WriteFile(filepath.FromSlash(name), []byte(text), 0o600))
 	}
 	expect("first run", ran)
 	expect("no change", cached)

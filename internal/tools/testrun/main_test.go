@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) {
@@ -23,12 +25,8 @@ func enterModule(t *testing.T, files map[string]string) {
 	t.Chdir(t.TempDir())
 	files["go.mod"] = "module example\ngo 1.26\n"
 	for name, text := range files {
-		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
+		assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"
@@ -27,7 +28,7 @@ func TestBrowser(t *testing.T) {
 	}()
 	page := browser.StartLowCPU(t, browser.WithoutMDNS, "allow-loopback-in-peer-connection").Open(t, browser.Emulation{Width: 400, Height: 400})
 	page.Goto(n.URL("/w/stage"))
-	await(t, "the browser drops the liar", func() bool {
+	eventually.True(t, "the browser drops the liar", func() bool {
 		drops, _ := n.Metric(t.Context(), "shoal_mesh_dropped_links_total", "reason", "corrupt")
 		return drops > 0
 	})
@@ -45,7 +46,7 @@ func TestBrowser(t *testing.T) {
 	awaitMore(t, "parts from the browser", &child.fromPeers)
 
 	stop()
-	check(t, n.AwaitState(timeoutContext(t), "stage", "interrupted"))
+	assert.NoError(t, n.AwaitState(timeoutContext(t), "stage", "interrupted"))
 	publish(t, n, "stage", clip)
 	page.Do(`window.playedTo = document.querySelector('video').currentTime`)
 	page.Wait(time.Minute, `document.querySelector('video').currentTime > playedTo + 6`)

@@ -2,7 +2,6 @@ package peer
 
 import (
 	"context"
-	"errors"
 	"net"
 	"net/http"
 	"os"
@@ -16,19 +15,13 @@ import (
 	"github.com/pion/webrtc/v4"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/relay/mesh/scheduler"
 	"shoal/relay/mesh/wire"
 )
 
 func TestMain(m *testing.M) { os.Exit(node.Main(m)) }
-
-func check(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // background runs f until stop is called or the test ends.
 func background(t *testing.T, f func(context.Context) error) (stop func()) {
@@ -53,29 +46,21 @@ func timeoutContext(t *testing.T) context.Context {
 	return ctx
 }
 
-func await(t *testing.T, what string, cond func() bool) {
-	t.Helper()
-	check(t, node.Await(timeoutContext(t), what, func() error {
-		if !cond() {
-			return errors.New("not yet")
-		}
-		return nil
-	}))
-}
+var eventually = assert.Poller{Timeout: time.Minute}
 
 func sharingNode(t *testing.T, streams ...string) *node.Node {
 	n := node.Start(t, node.Options{Lives: streams})
 	root, settings := n.Root(t.Context()), map[string]any{}
-	check(t, root.Call(t.Context(), http.MethodGet, "/api/v1/shoal/settings", nil, &settings))
+	assert.NoError(t, root.Call(t.Context(), http.MethodGet, "/api/v1/shoal/settings", nil, &settings))
 	settings["sharing"] = "on"
-	check(t, root.Call(t.Context(), http.MethodPut, "/api/v1/shoal/settings", settings, nil))
+	assert.NoError(t, root.Call(t.Context(), http.MethodPut, "/api/v1/shoal/settings", settings, nil))
 	return n
 }
 
 func publish(t *testing.T, n *node.Node, stream string, clip *encoder.Clip) (stop func()) {
 	stop = background(t, (&encoder.Publisher{URL: n.PublishURL(stream), Source: clip.Loop(), Mark: true, Abort: true}).Run)
 	_, err := n.AwaitFile(timeoutContext(t), stream, "main.m3u8")
-	check(t, err)
+	assert.NoError(t, err)
 	return stop
 }
 
@@ -101,7 +86,7 @@ type viewer struct {
 
 func watch(t *testing.T, playlist string, upload bool, fault wire.Reason) *viewer {
 	conn, err := net.ListenPacket("udp4", "127.0.0.1:0")
-	check(t, err)
+	assert.NoError(t, err)
 	if fault == wire.Unreachable {
 		conn = blocked{conn}
 	}
@@ -160,7 +145,7 @@ func (v *viewer) Request(r wire.Request) {
 func awaitMore(t *testing.T, what string, count *atomic.Int32) {
 	t.Helper()
 	before := count.Load()
-	await(t, what, func() bool { return count.Load() >= before+3 })
+	eventually.True(t, what, func() bool { return count.Load() >= before+3 })
 }
 
 func TestFaultyParents(t *testing.T) {
@@ -171,7 +156,7 @@ func TestFaultyParents(t *testing.T) {
 	}
 	n := sharingNode(t, streams...)
 	clip, err := encoder.Demo()
-	check(t, err)
+	assert.NoError(t, err)
 	var cases sync.WaitGroup // they mostly wait, so they all run at once
 	defer cases.Wait()
 	for _, stream := range streams {
@@ -181,7 +166,7 @@ func TestFaultyParents(t *testing.T) {
 				playlist, fault := n.HLS(stream, "main.m3u8"), wire.Reason(stream)
 				watch(t, playlist, true, fault)
 				victim := watch(t, playlist, false, "")
-				await(t, "the parent is dropped", func() bool {
+				eventually.True(t, "the parent is dropped", func() bool {
 					_, dropped := victim.drops.Load(fault)
 					return dropped
 				})
@@ -198,10 +183,10 @@ func TestRelayNode(t *testing.T) {
 	ingest, relay := sharingNode(t, "stage"), node.Start(t, node.Options{})
 	relay.Join(timeoutContext(t), ingest, "media")
 	clip, err := encoder.Demo()
-	check(t, err)
+	assert.NoError(t, err)
 	stop := publish(t, ingest, "stage", clip)
 	playlist := strings.Replace(ingest.HLS("stage", "main.m3u8"), ingest.HTTP, relay.HTTP, 1)
-	await(t, "the relay has the stream", func() bool {
+	eventually.True(t, "the relay has the stream", func() bool {
 		status, _, _ := relay.Get(t.Context(), playlist)
 		return status == http.StatusOK
 	})
@@ -209,7 +194,7 @@ func TestRelayNode(t *testing.T) {
 	awaitMore(t, "parts from the parent", &child.fromPeers)
 
 	stop()
-	check(t, ingest.AwaitState(timeoutContext(t), "stage", "interrupted"))
+	assert.NoError(t, ingest.AwaitState(timeoutContext(t), "stage", "interrupted"))
 	publish(t, ingest, "stage", clip)
 	for range 3 { // more than can still be in transit
 		awaitMore(t, "parts from the parent after the reconnect", &child.fromPeers)

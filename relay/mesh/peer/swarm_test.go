@@ -19,6 +19,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/simulate/stamp"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/testenv"
 	"shoal/relay/mesh/scheduler"
@@ -56,14 +57,14 @@ func TestSwarm(t *testing.T) {
 	n := sharingNode(t, "stage")
 	publish(t, n, "stage", swarmClip(t))
 	l, err := server.Listen(80)
-	check(t, err)
+	assert.NoError(t, err)
 	testnet.Forward(t, l, n.HTTP)
 
 	var players []*player
 	join := func() {
 		i, p := len(players), &player{parts: map[uint32]arrival{}}
 		conn, err := hosts[i].ListenUDP(0)
-		check(t, err)
+		assert.NoError(t, err)
 		o := Options{
 			Playlist: strings.Replace(n.HLS("stage", "main.m3u8"), n.HTTP, server.Addr.String(), 1),
 			Upload:   i%5 != 4, OnPart: p.receive, Dial: hosts[i].Dial,
@@ -112,9 +113,9 @@ func TestSwarm(t *testing.T) {
 func swarmClip(t *testing.T) *encoder.Clip {
 	flv, err := exec.Command(testenv.Program(t, "ffmpeg"), strings.Fields("-v error -f lavfi -i testsrc2=size=320x180:rate=25 -t 10 "+
 		"-c:v libx264 -preset ultrafast -tune zerolatency -b:v 400k -maxrate 400k -bufsize 400k -g 50 -f flv -")...).Output()
-	check(t, err)
+	assert.NoError(t, err)
 	clip, err := encoder.LoadFLV(bytes.NewReader(flv))
-	check(t, err)
+	assert.NoError(t, err)
 	return clip
 }
 

@@ -12,6 +12,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/relay/mesh/wire"
 )
 
@@ -85,9 +86,7 @@ func apply(t *testing.T, s *Scheduler, input string) {
 		apply(t, s, fmt.Sprintf("%s routes [%[2]s,%[2]s,%[2]s]", words[0], words[2]))
 	case "routes":
 		var route wire.Route
-		if err := json.Unmarshal([]byte(words[2]), &route); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, json.Unmarshal([]byte(words[2]), &route))
 		s.SetRoute(now, route)
 	case "open":
 		s.Opened(wire.PeerID(a))
@@ -131,9 +130,7 @@ func apply(t *testing.T, s *Scheduler, input string) {
 
 func TestVectors(t *testing.T) {
 	text, err := os.ReadFile("../testdata/scheduler.txt")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	for _, scenario := range strings.Split(strings.TrimSpace(string(text)), "\n\n")[1:] {
 		lines := strings.Split(scenario, "\n")
 		t.Run(lines[0], func(t *testing.T) {

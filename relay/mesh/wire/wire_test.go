@@ -8,6 +8,8 @@ import (
 	"os"
 	"reflect"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestVectors(t *testing.T) {
@@ -24,12 +26,8 @@ func TestVectors(t *testing.T) {
 		}
 	}
 	data, err := os.ReadFile("../testdata/wire.json")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(data, &vectors); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, json.Unmarshal(data, &vectors))
 	for _, v := range vectors.Frames {
 		b := v.Encode()
 		if got, err := ParseFrame(b); err != nil || hex.EncodeToString(b) != v.Hex || !reflect.DeepEqual(got, v.Frame) {

@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"github.com/gorilla/websocket"
+
+	"shoal/internal/testkit/assert"
 )
 
 // parameters allows 5 bytes in all, 3 bytes per stream and one unidirectional stream.
@@ -40,9 +42,7 @@ func connect(t *testing.T, serve func(*Conn)) func(send string, want ...string) 
 	}))
 	t.Cleanup(server.Close)
 	ws, _, err := new(websocket.Dialer).Dial("ws"+server.URL[len("http"):], nil)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() { _ = ws.Close() })
 	_ = ws.SetReadDeadline(time.Now().Add(time.Minute))
 	exchange := func(send string, want ...string) {

@@ -7,6 +7,7 @@ import (
 	"strings"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/relay/mesh/wire"
 )
 
@@ -58,9 +59,8 @@ func TestParseReport(t *testing.T) {
 
 // fuzzMessage checks that a valid message stays valid when it is sent on.
 func fuzzMessage[T any](f *testing.F, parse func([]byte) (T, error), seed string) {
-	if _, err := parse([]byte(seed)); err != nil {
-		f.Fatal(err)
-	}
+	_, err := parse([]byte(seed))
+	assert.NoError(f, err)
 	f.Add([]byte(seed))
 	f.Fuzz(func(t *testing.T, line []byte) {
 		if message, err := parse(line); err == nil {

@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"shoal/internal/network/dyndns"
+	"shoal/internal/testkit/assert"
 )
 
 func TestRestoredBoardIsClosed(t *testing.T) {
@@ -17,9 +18,7 @@ func TestRestoredBoardIsClosed(t *testing.T) {
 		if err == nil {
 			err = Restore(dir, exported)
 		}
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		// Without an address, no name is updated. A node that has a name keeps it.
 		if got, err := readSettings(dir); err != nil || *got != (settings{Account: first, Access: accessClosed}) {
 			t.Errorf("after restoring %s: %+v, %v", account.Name, got, err)

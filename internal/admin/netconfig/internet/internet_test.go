@@ -10,6 +10,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/network/dyndns"
+	"shoal/internal/testkit/assert"
 )
 
 func TestClassifyLine(t *testing.T) {
@@ -70,9 +71,7 @@ func TestOnlyAnotherNameCloses(t *testing.T) {
 
 func TestUnreadableSettingsClose(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, fileName), []byte(`{"access":"open","hall":1}`), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, fileName), []byte(`{"access":"open","hall":1}`), 0o600))
 	if s, err := readSettings(dir); err == nil || s.Access != accessClosed {
 		t.Errorf("settings %+v, error %v", s, err)
 	}

@@ -6,16 +6,13 @@ import (
 	"testing"
 
 	"shoal/internal/sys/damage"
+	"shoal/internal/testkit/assert"
 )
 
 func TestLostSettingsCloseTheNode(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.WriteFile(filepath.Join(dir, fileName), []byte("x"), 0o600); err != nil {
-		t.Fatal(err)
-	}
-	if err := damage.RepairFiles(dir, damage.File{Name: fileName, Expendable: true}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(dir, fileName), []byte("x"), 0o600))
+	assert.NoError(t, damage.RepairFiles(dir, damage.File{Name: fileName, Expendable: true}))
 	s, err := readSettings(dir)
 	if err != nil || s.Access != accessClosed {
 		t.Errorf("got access %q and %v, want a closed node", s.Access, err)

@@ -13,15 +13,14 @@ import (
 	"shoal/internal/network/listen"
 	"shoal/internal/network/portmap"
 	"shoal/internal/network/webrtc"
+	"shoal/internal/testkit/assert"
 )
 
 // openedBy050 returns a service, which is not running, with the settings of a line that 0.5.0 opened.
 func openedBy050(t *testing.T) *Service {
 	cfg := &config.Config{Data: t.TempDir(), TLS: listen.TLSConfig{LocalCA: true}}
 	const stored = `{"account":{"name":"mill.example"},"access":"open","publicRecord":{"address":"11.0.0.1"},"reached":"2026-01-01T00:00:00Z"}`
-	if err := os.WriteFile(filepath.Join(cfg.Data, fileName), []byte(stored), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(filepath.Join(cfg.Data, fileName), []byte(stored), 0o600))
 	return New(Node{Config: cfg, Log: slog.New(slog.DiscardHandler), HTTPS: &listen.TCP{}, WebRTC: &webrtc.Endpoint{}, WebRTCPort: 8189})
 }
 

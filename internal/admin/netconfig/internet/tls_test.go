@@ -22,6 +22,7 @@ import (
 	"shoal/internal/network/acme"
 	"shoal/internal/network/dyndns"
 	"shoal/internal/network/listen"
+	"shoal/internal/testkit/assert"
 )
 
 const testDirectory = "https://acme.example/dir"
@@ -43,9 +44,7 @@ func (c storeFiles) Apply(tx *state.Tx) (any, error) {
 // withCertificate returns a state that holds a self-signed certificate for a host.
 func withCertificate(t *testing.T, host string) *fsmtest.State {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	template := &x509.Certificate{DNSNames: []string{host}, NotBefore: time.Now(), NotAfter: time.Now().Add(time.Hour)}
 	der, certErr := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	keyPEM, keyErr := certmagic.PEMEncodePrivateKey(key)
@@ -59,9 +58,7 @@ func withCertificate(t *testing.T, host string) *fsmtest.State {
 		certmagic.StorageKeys.SitePrivateKey(issuer, host): keyPEM,
 		certmagic.StorageKeys.SiteMeta(issuer, host):       []byte("{}"),
 	}})
-	if err := errors.Join(certErr, keyErr, err); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, errors.Join(certErr, keyErr, err))
 	return db
 }
 

@@ -7,6 +7,7 @@ import (
 	"shoal/ingest/capture"
 	"shoal/ingest/pull"
 	"shoal/internal/catalog"
+	"shoal/internal/testkit/assert"
 )
 
 func TestApplyToSources(t *testing.T) {
@@ -31,26 +32,26 @@ func TestApplyToSources(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			ctx, site := t.Context(), siteWith(t, []account{{role: catalog.Admin}})
 			stream, err := site.Catalog.CreateLive(ctx, catalog.NewLive{ChannelID: 1, Name: "Hall", Privacy: catalog.Public})
-			must(t, err)
+			assert.NoError(t, err)
 			settings := site.Grants.Settings
 			withSource := func(source any) Target {
-				must(t, settings.Delete(ctx, stream.LiveID(), tt.setting))
+				assert.NoError(t, settings.Delete(ctx, stream.LiveID(), tt.setting))
 				if source != nil {
-					must(t, settings.Set(ctx, stream.LiveID(), tt.setting, source, true))
+					assert.NoError(t, settings.Set(ctx, stream.LiveID(), tt.setting, source, true))
 				}
 				return site
 			}
 			list := listAfter(t, withSource, tt.backup, tt.later)
-			must(t, withSource(tt.restored).Apply(ctx, list))
+			assert.NoError(t, withSource(tt.restored).Apply(ctx, list))
 
 			entries, err := settings.List(ctx, tt.setting)
-			must(t, err)
+			assert.NoError(t, err)
 			got := "null"
 			if len(entries) > 0 {
 				got = entries[0].JSON
 			}
 			want, err := json.Marshal(tt.want)
-			must(t, err)
+			assert.NoError(t, err)
 			if got != string(want) {
 				t.Errorf("got %s, want %s", got, want)
 			}

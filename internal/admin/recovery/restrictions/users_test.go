@@ -16,6 +16,7 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/grants/accounts"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/testkit/assert"
 )
 
 type account struct {
@@ -23,13 +24,6 @@ type account struct {
 	blocked   bool
 	hash      string
 	loggedOut bool
-}
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
 }
 
 // siteWith returns a state of one site. Each account has a login whose token is the account's name.
@@ -42,8 +36,8 @@ func siteWith(t *testing.T, users []account) Target {
 	c := catalog.New(db, db)
 	for i, a := range users {
 		user, err := c.CreateUser(ctx, catalog.NewUser{Name: fmt.Sprint("user", i), Role: a.role, PasswordHash: a.hash})
-		must(t, err)
-		must(t, c.Issue(ctx, catalog.NewToken{
+		assert.NoError(t, err)
+		assert.NoError(t, c.Issue(ctx, catalog.NewToken{
 			UserID:         user.ID,
 			AccessHash:     user.Name,
 			RefreshHash:    user.Name,
@@ -52,7 +46,7 @@ func siteWith(t *testing.T, users []account) Target {
 	}
 	for i, a := range users {
 		_, err := c.UpdateUser(ctx, int64(i+1), catalog.UserChange{Blocked: &a.blocked})
-		must(t, err)
+		assert.NoError(t, err)
 	}
 	return Target{
 		Reader:  db,
@@ -73,10 +67,10 @@ func listAfter[T any](t *testing.T, siteIn func(T) Target, history ...T) (list [
 	var stored []byte
 	for _, step := range history {
 		var next bytes.Buffer
-		must(t, siteIn(step).Write(t.Context(), &next, stored))
+		assert.NoError(t, siteIn(step).Write(t.Context(), &next, stored))
 		stored = next.Bytes()
 	}
-	must(t, Read(stored, func(r Restriction) { list = append(list, r) }))
+	assert.NoError(t, Read(stored, func(r Restriction) { list = append(list, r) }))
 	return list
 }
 
@@ -123,11 +117,11 @@ func TestApplyToAccounts(t *testing.T) {
 			restored := siteWith(t, tt.backup)
 			list := listAfter(t, func(a []account) Target { return siteWith(t, a) }, tt.backup, tt.later)
 			for range 2 { // from the disk and from the bucket
-				must(t, restored.Apply(t.Context(), list))
+				assert.NoError(t, restored.Apply(t.Context(), list))
 			}
 			for i, want := range tt.want {
 				u, hash, err := restored.Catalog.UserByName(t.Context(), fmt.Sprint("user", i))
-				must(t, err)
+				assert.NoError(t, err)
 				_, err = restored.Catalog.TokenByAccess(t.Context(), u.Name)
 				got := account{role: u.Role, blocked: u.Blocked, hash: hash, loggedOut: errors.Is(err, catalog.ErrNotFound)}
 				if got != want {

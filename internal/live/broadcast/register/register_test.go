@@ -10,6 +10,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 var at = time.Date(2030, 5, 1, 20, 0, 0, 0, time.UTC)
@@ -34,9 +35,7 @@ func newFixture(t *testing.T) *fixture {
 	h.Register = New(h.cat, noRecordings{}, Options{})
 	var err error
 	h.user, err = h.cat.CreateUser(t.Context(), catalog.NewUser{Name: "alice", PasswordHash: "-", Role: catalog.RegularUser, Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	channels, _, err := h.cat.Channels(t.Context(), catalog.ChannelFilter{Account: "alice", Count: 1})
 	if err != nil || len(channels) != 1 {
 		t.Fatal(channels, err)
@@ -49,39 +48,29 @@ func (h *fixture) live(n catalog.NewLive) catalog.Video {
 	h.Helper()
 	n.ChannelID, n.Name, n.Privacy = h.channel, "An evening", catalog.Public
 	v, err := h.cat.CreateLive(h.Context(), n)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	return v
 }
 
 func (h *fixture) set(change func(*catalog.Settings)) {
 	h.Helper()
 	s, err := h.cat.Settings(h.Context())
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	change(&s)
-	if err := h.cat.UpdateSettings(h.Context(), s); err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, h.cat.UpdateSettings(h.Context(), s))
 }
 
 func (h *fixture) key(v catalog.Video) broadcast.Live {
 	h.Helper()
 	l, err := h.ByKey(h.Context(), v.Live.Key)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	return l
 }
 
 func (h *fixture) begin(l broadcast.Live) broadcast.OpenBroadcast {
 	h.Helper()
 	o, err := h.Begin(h.Context(), &l, uuid.NewString(), at)
-	if err != nil {
-		h.Fatal(err)
-	}
+	assert.NoError(h, err)
 	return o
 }
 
@@ -127,9 +116,7 @@ func TestRefusedKeys(t *testing.T) {
 	}
 	v := h.live(catalog.NewLive{SaveReplay: true})
 	o := h.begin(h.key(v))
-	if err := h.End(t.Context(), o.Session, broadcast.Outcome{At: at.Add(time.Minute)}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.End(t.Context(), o.Session, broadcast.Outcome{At: at.Add(time.Minute)}))
 	if _, err := h.ByKey(t.Context(), v.Live.Key); reason(err) != "ended" && !errors.Is(err, broadcast.ErrUnknownKey) {
 		t.Errorf("ended stream: %v", err)
 	}
@@ -140,9 +127,8 @@ func TestRefusedKeys(t *testing.T) {
 	}
 	h.set(func(s *catalog.Settings) { s.Live.Enabled = true })
 	blocked := true
-	if _, err := h.cat.UpdateUser(t.Context(), h.user.ID, catalog.UserChange{Blocked: &blocked}); err != nil {
-		t.Fatal(err)
-	}
+	_, err := h.cat.UpdateUser(t.Context(), h.user.ID, catalog.UserChange{Blocked: &blocked})
+	assert.NoError(t, err)
 	if _, err := h.ByKey(t.Context(), other.Live.Key); reason(err) != "blocked" {
 		t.Errorf("a blocked owner: %v", err)
 	}
@@ -160,9 +146,7 @@ func TestStreamLimit(t *testing.T) {
 	free.Free = true
 	o := h.begin(free)
 	for _, session := range []string{o.Session, first.Session} {
-		if err := h.End(t.Context(), session, broadcast.Outcome{At: at}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.End(t.Context(), session, broadcast.Outcome{At: at}))
 	}
 	h.begin(h.key(h.live(catalog.NewLive{})))
 }
@@ -183,9 +167,7 @@ func TestBroadcast(t *testing.T) {
 		Duration: time.Minute, Bytes: 1000, Width: 640, Height: 360, FrameRate: 25, Video: true, Audio: true, Lost: 3 * time.Second,
 	}}
 	for range 2 { // the answer to the first may have been lost
-		if err := h.End(t.Context(), o.Session, end); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.End(t.Context(), o.Session, end))
 	}
 	if again, err := h.Begin(t.Context(), &l, o.Session, at); err != nil || again.Session != o.Session || !again.Ended || o.Ended {
 		t.Errorf("begun again after its end: %+v, %v", again, err)
@@ -221,9 +203,8 @@ func TestReplaysDisabled(t *testing.T) {
 		}
 	}
 	for _, o := range left {
-		if err := h.End(t.Context(), o.Session, broadcast.Outcome{At: at, Recorded: &broadcast.Recorded{Duration: time.Minute, Bytes: 1, Video: true}}); err != nil {
-			t.Fatal(err)
-		}
+		err := h.End(t.Context(), o.Session, broadcast.Outcome{At: at, Recorded: &broadcast.Recorded{Duration: time.Minute, Bytes: 1, Video: true}})
+		assert.NoError(t, err)
 		s, err := h.cat.Session(t.Context(), o.Session)
 		if err != nil || (s.Replay != "") != (o.Session == promised.Session) {
 			t.Errorf("session: %+v, %v", s, err)
@@ -238,16 +219,12 @@ func TestRecordingsThatNobodyNeeds(t *testing.T) {
 	unknown := uuid.NewString() // of a stream that was deleted
 	recorded := &broadcast.Recorded{Duration: time.Minute, Bytes: 1000, Video: true}
 	unread := h.begin(h.key(h.live(catalog.NewLive{SaveReplay: true})))
-	if err := h.End(t.Context(), unread.Session, broadcast.Outcome{At: at.Add(time.Minute), Error: "the card has stumbled"}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.End(t.Context(), unread.Session, broadcast.Outcome{At: at.Add(time.Minute), Error: "the card has stumbled"}))
 	for _, o := range []struct {
 		session  string
 		recorded *broadcast.Recorded
 	}{{unwanted.Session, recorded}, {empty.Session, nil}, {unknown, recorded}} {
-		if err := h.End(t.Context(), o.session, broadcast.Outcome{At: at.Add(time.Minute), Recorded: o.recorded}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, h.End(t.Context(), o.session, broadcast.Outcome{At: at.Add(time.Minute), Recorded: o.recorded}))
 	}
 	for session, want := range map[string]catalog.RecordingState{
 		unwanted.Session: catalog.RecordingDiscarded,
@@ -264,9 +241,7 @@ func TestUntrackedSessionIsNoMergeTarget(t *testing.T) {
 	h, ctx := newFixture(t), t.Context()
 	l := h.key(h.live(catalog.NewLive{SaveReplay: true}))
 	found := catalog.FoundRecording{Recording: catalog.Recording{Session: h.begin(l).Session, Duration: time.Minute}}
-	if err := h.cat.EndPromotedSessions(ctx, time.Now(), nil); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.cat.EndPromotedSessions(ctx, time.Now(), nil))
 	if v, err := h.cat.RecoverRecording(ctx, found); v == nil {
 		t.Fatalf("RecoverRecording = nil, %v", err)
 	}

@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 func TestRolloverSize(t *testing.T) {
@@ -26,11 +27,10 @@ func TestRolloverSize(t *testing.T) {
 		"one-time, chosen parts": {false, time.Hour, time.Hour, limit / 4},
 	} {
 		v := h.live(catalog.NewLive{Permanent: tt.permanent, SaveReplay: true})
-		if _, err := h.cat.BeginSession(t.Context(), catalog.NewSession{
+		_, err := h.cat.BeginSession(t.Context(), catalog.NewSession{
 			UUID: uuid.NewString(), Video: v.UUID, At: time.Now().Add(-tt.age), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited,
-		}); err != nil {
-			t.Fatal(err)
-		}
+		})
+		assert.NoError(t, err)
 		r := Rollovers{Register: h.Register, Catalog: h.cat, Length: func(context.Context, media.LiveID) (time.Duration, error) {
 			return tt.chosen, nil
 		}}

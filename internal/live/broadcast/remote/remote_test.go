@@ -15,6 +15,7 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 )
 
 const stream = media.LiveID("6f1c1c0e-5b0a-4c57-9d53-0e1f2a3b4c5d")
@@ -70,9 +71,7 @@ func exchange(t *testing.T, server *Controller, request string) string {
 	defer c.Close()
 	go fmt.Fprintln(c, request)
 	reply, err := io.ReadAll(c)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	return string(reply)
 }
 

@@ -6,6 +6,8 @@ import (
 	"net/http/httptest"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestHTTP2(t *testing.T) {
@@ -27,9 +29,7 @@ func TestHTTP2(t *testing.T) {
 	server.StartTLS()
 	defer server.Close()
 	c, err := DialHTTP2(t.Context(), server.Listener.Addr().String(), server.Client().Transport.(*http.Transport).TLSClientConfig)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer c.Close()
 	for range sessionWindow/len(media) + 1 { // needs a window update
 		if res, err := c.Get("/media", time.Minute, nil); err != nil || res != (Response{200, int64(len(media))}) {

@@ -15,6 +15,8 @@ import (
 	"time"
 
 	"go.uber.org/goleak"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) { goleak.VerifyTestMain(m) }
@@ -39,9 +41,7 @@ func start(t *testing.T, h http.HandlerFunc) (addr string, connections *atomic.I
 func client(t *testing.T, addr string) *Client {
 	t.Helper()
 	c, err := New(t.Context(), addr)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(c.Close)
 	return c
 }
@@ -103,9 +103,7 @@ func TestGet(t *testing.T) {
 func raw(t *testing.T, scripts ...string) string {
 	t.Helper()
 	l, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	done := make(chan struct{})
 	go func() {
 		defer close(done)
@@ -189,9 +187,7 @@ func TestRequestCancellation(t *testing.T) {
 	t.Run("by the context", func(t *testing.T) {
 		ctx, cancel := context.WithCancel(t.Context())
 		c, err := New(ctx, addr)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer c.Close()
 		go func() { <-waiting; cancel() }()
 		if _, err := c.Get("/", long, nil); err == nil {
@@ -244,14 +240,11 @@ func BenchmarkGet(b *testing.B) {
 	s := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write(make([]byte, 2000)) }))
 	defer s.Close()
 	c, err := New(b.Context(), s.Listener.Addr().String())
-	if err != nil {
-		b.Fatal(err)
-	}
+	assert.NoError(b, err)
 	defer c.Close()
 	b.ReportAllocs()
 	for b.Loop() {
-		if _, err := c.Get("/some/path", long, nil); err != nil {
-			b.Fatal(err)
-		}
+		_, err := c.Get("/some/path", long, nil)
+		assert.NoError(b, err)
 	}
 }

@@ -19,15 +19,9 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
 )
-
-func must(t *testing.T, err error) {
-	t.Helper()
-	if err != nil {
-		t.Fatal(err)
-	}
-}
 
 // countedFile adds the bytes that are opened for sending to sent.
 func countedFile(data []byte, sent *atomic.Int64) remote.File {
@@ -44,7 +38,7 @@ const talkFile = "/0001-01-01 Été 100 abc/Été 100.mp4"
 // trust makes the certificate that all test servers share a system root. The roots are read only once.
 func trust(t *testing.T, server *httptest.Server) {
 	name := filepath.Join(t.TempDir(), "root.pem")
-	must(t, os.WriteFile(name, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
+	assert.NoError(t, os.WriteFile(name, pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE", Bytes: server.Certificate().Raw}), 0o600))
 	t.Setenv("SSL_CERT_FILE", name)
 }
 
@@ -83,35 +77,35 @@ func sendHideAndDelete(t *testing.T, c *Client, dir string) {
 			t.Fatalf("%s matches %q, want %d", pattern, found, want)
 		}
 	}
-	must(t, c.Check(ctx))
+	assert.NoError(t, c.Check(ctx))
 	expectFiles("/*", 0)
 	file := countedFile(data, new(atomic.Int64))
 	upload, err := c.Begin(ctx, talk, file)
-	must(t, err)
+	assert.NoError(t, err)
 	ref, err := c.Send(ctx, upload, file)
-	must(t, err)
-	must(t, c.Describe(ctx, ref, talk))
+	assert.NoError(t, err)
+	assert.NoError(t, c.Describe(ctx, ref, talk))
 
 	hidden := c.HidingPlace(ref)
 	for range 2 { // as after a lost reply
-		must(t, c.Move(ctx, ref, hidden))
+		assert.NoError(t, c.Move(ctx, ref, hidden))
 	}
 	expectFiles("/*", 1)
 	expectFiles("/.*/*", 2)
 	size, err := c.Size(ctx, hidden)
-	must(t, err)
-	must(t, c.Download(ctx, hidden, func(content io.Reader) error {
+	assert.NoError(t, err)
+	assert.NoError(t, c.Download(ctx, hidden, func(content io.Reader) error {
 		got, err := io.ReadAll(content)
 		if !bytes.Equal(got, data) || size != file.Size {
 			t.Errorf("downloaded %d of %d bytes, want %d", len(got), size, file.Size)
 		}
 		return err
 	}))
-	must(t, c.Move(ctx, hidden, ref))
+	assert.NoError(t, c.Move(ctx, hidden, ref))
 	if stored, err := os.ReadFile(dir + talkFile); !bytes.Equal(stored, data) {
 		t.Errorf("%d of %d bytes are stored: %v", len(stored), len(data), err)
 	}
-	must(t, c.Delete(ctx, ref))
+	assert.NoError(t, c.Delete(ctx, ref))
 	expectFiles("/*", 0)
 }
 
@@ -140,7 +134,7 @@ func TestRefusedMove(t *testing.T) {
 			var sent atomic.Int64
 			file := countedFile(make([]byte, 1000), &sent)
 			upload, err := c.Begin(ctx, talk, file)
-			must(t, err)
+			assert.NoError(t, err)
 			for range 3 {
 				if _, err := c.Send(ctx, upload, file); remote.StatusOf(err) != status {
 					t.Fatalf("sending returned %v", err)
@@ -148,7 +142,7 @@ func TestRefusedMove(t *testing.T) {
 			}
 			allowsMove.Store(true)
 			_, err = c.Send(ctx, upload, file)
-			must(t, err)
+			assert.NoError(t, err)
 			if sent.Load() != file.Size {
 				t.Errorf("%d bytes were sent for a file of %d", sent.Load(), file.Size)
 			}

@@ -17,6 +17,7 @@ import (
 	"golang.org/x/net/webdav"
 
 	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/testkit/assert"
 )
 
 // nextcloud adds Nextcloud's assembly of chunks to a WebDAV server, and cuts the second chunk.
@@ -30,12 +31,12 @@ type nextcloud struct {
 
 func startNextcloud(t *testing.T, usesS3 bool) (*nextcloud, *Client) {
 	n := &nextcloud{t: t, root: t.TempDir(), usesS3: usesS3}
-	must(t, os.MkdirAll(n.root+"/remote.php/dav/files/user", 0o700))
-	must(t, os.MkdirAll(n.root+"/remote.php/dav/uploads/user", 0o700))
+	assert.NoError(t, os.MkdirAll(n.root+"/remote.php/dav/files/user", 0o700))
+	assert.NoError(t, os.MkdirAll(n.root+"/remote.php/dav/uploads/user", 0o700))
 	server := httptest.NewServer(n)
 	t.Cleanup(server.Close)
 	c := &Client{HTTP: remote.NewClient(&net.Dialer{}), URL: server.URL + "/remote.php/dav/files/user/Talks/"}
-	must(t, c.Check(t.Context()))
+	assert.NoError(t, c.Check(t.Context()))
 	return n, c
 }
 
@@ -79,13 +80,13 @@ func TestNextcloudResumes(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			n, c := startNextcloud(t, usesS3)
 			upload, err := c.Begin(t.Context(), talk, file)
-			must(t, err)
+			assert.NoError(t, err)
 			if _, err := c.Send(t.Context(), upload, file); remote.ReasonOf(err) != remote.Unreachable {
 				t.Fatalf("the cut upload returned %v", err)
 			}
 			for range 2 {
 				_, err = c.Send(t.Context(), upload, file)
-				must(t, err)
+				assert.NoError(t, err)
 			}
 			stored, err := os.ReadFile(n.root + "/remote.php/dav/files/user/Talks" + talkFile)
 			if !bytes.Equal(stored, data) || n.chunks.Load() != 4 {
@@ -99,7 +100,7 @@ func TestNextcloudForgetsUpload(t *testing.T) {
 	n, c := startNextcloud(t, true)
 	file := countedFile([]byte("media"), new(atomic.Int64))
 	upload, err := c.Begin(t.Context(), talk, file)
-	must(t, err)
+	assert.NoError(t, err)
 	n.expired.Store(true)
 	if _, err := c.Send(t.Context(), upload, file); !errors.Is(err, remote.ErrGone) {
 		t.Fatalf("got %v, want ErrGone", err)
@@ -113,17 +114,17 @@ func TestNextcloudHidesOutsideFolder(t *testing.T) {
 	n, c := startNextcloud(t, false)
 	ctx, file := t.Context(), countedFile([]byte("media"), new(atomic.Int64))
 	upload, err := c.Begin(ctx, talk, file)
-	must(t, err)
+	assert.NoError(t, err)
 	ref, err := c.Send(ctx, upload, file)
-	must(t, err)
+	assert.NoError(t, err)
 	hidden := c.HidingPlace(ref)
-	must(t, c.Move(ctx, ref, hidden))
+	assert.NoError(t, c.Move(ctx, ref, hidden))
 	account := n.root + "/remote.php/dav/files/user"
 	shared, _ := os.ReadDir(account + "/Talks")
 	if kept, _ := filepath.Glob(account + "/.*/*.mp4"); len(kept) != 1 || len(shared) != 0 {
 		t.Fatalf("the account has %q, and the folder has %v", kept, shared)
 	}
-	must(t, c.Delete(ctx, hidden))
+	assert.NoError(t, c.Delete(ctx, hidden))
 	if left, _ := os.ReadDir(account); len(left) != 1 {
 		t.Errorf("the account has %v, want only the folder", left)
 	}

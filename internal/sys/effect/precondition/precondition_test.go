@@ -9,6 +9,7 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/cluster/state"
 	"shoal/internal/sys/effect"
+	"shoal/internal/testkit/assert"
 )
 
 var update = flag.Bool("update", false, "record scripts that have no corpus file yet")
@@ -62,9 +63,8 @@ func (r *racer) commit(ctx context.Context, c state.Command) (any, error) {
 }
 
 func (r *racer) other(c put) {
-	if _, err := r.db.Propose(r.Context(), c); err != nil {
-		r.Fatal(err)
-	}
+	_, err := r.db.Propose(r.Context(), c)
+	assert.NoError(r, err)
 }
 
 func (r *racer) expect(ctx context.Context, c put, want error) {

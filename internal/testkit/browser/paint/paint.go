@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/testenv"
 )
@@ -57,9 +58,7 @@ func Clip(tb testing.TB, length time.Duration, rate, keyframeDistance int, optio
 		tb.Fatalf("make a clip (ffmpeg is needed): %v", err)
 	}
 	clip, err := encoder.LoadFLV(&out)
-	if err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, err)
 	return clip
 }
 

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // TestFrameNumbers decodes the numbers in raw frames, as the page does.
@@ -13,9 +15,8 @@ func TestFrameNumbers(t *testing.T) {
 	buf := make([]byte, width*height)
 	seen := map[int]bool{}
 	for n := range 300 {
-		if _, err := io.ReadFull(src, buf); err != nil {
-			t.Fatal(err)
-		}
+		_, err := io.ReadFull(src, buf)
+		assert.NoError(t, err)
 		got := 0
 		for bit := range bits {
 			got <<= 1
