@@ -20,10 +20,9 @@ func (c *testCluster) damage(t *testing.T, i int, h inject) {
 
 func (c *testCluster) awaitRepair(i int) {
 	c.t.Helper()
-	for deadline := time.Now().Add(time.Minute); len(damage.Repairs(c.data[i])) == 0; time.Sleep(100 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.t.Fatalf("node %d was not repaired: %+v", i, c.nodes[i].Status())
-		}
+	repair := assert.Poller{Timeout: time.Minute, Interval: 100 * time.Millisecond}
+	if !repair.Wait(func() bool { return len(damage.Repairs(c.data[i])) > 0 }) {
+		c.t.Fatalf("node %d was not repaired: %+v", i, c.nodes[i].Status())
 	}
 	c.awaitConverged()
 }

@@ -105,7 +105,8 @@ func TestSimulcastMedia(t *testing.T) {
 	engine := &pion.MediaEngine{}
 	h264 := pion.RTPCodecCapability{MimeType: pion.MimeTypeH264, ClockRate: 90000, SDPFmtpLine: "profile-level-id=42e01f;packetization-mode=1"}
 	opus := pion.RTPCodecCapability{MimeType: pion.MimeTypeOpus, ClockRate: 48000, Channels: 2}
-	assert.NoError(f, errors.Join(engine.RegisterCodec(pion.RTPCodecParameters{RTPCodecCapability: h264, PayloadType: 96}, pion.RTPCodecTypeVideo),
+	assert.NoError(f, errors.Join(
+		engine.RegisterCodec(pion.RTPCodecParameters{RTPCodecCapability: h264, PayloadType: 96}, pion.RTPCodecTypeVideo),
 		engine.RegisterCodec(pion.RTPCodecParameters{RTPCodecCapability: opus, PayloadType: 111}, pion.RTPCodecTypeAudio),
 		pion.ConfigureSimulcastExtensionHeaders(engine)))
 	pc := f.newClient(engine, &interceptor.Registry{})

@@ -119,11 +119,10 @@ func (h *homeLine) open(hall bool) {
 	h.change(internet.Change{Name: new(dnshost.Domain), Token: dnshost.Token, Open: new(true), Password: node.RootPassword, Hall: &hall})
 }
 
+// eventually allows for a restart of the node.
 func (h *homeLine) eventually(what string, check func() error) {
 	h.Helper()
-	ctx, cancel := context.WithTimeout(h.Context(), restartPatience)
-	defer cancel()
-	assert.NoError(h.T, assert.Await(ctx, what, check))
+	assert.Poller{Timeout: restartPatience}.NoError(h, what, check)
 }
 
 func (h *homeLine) await(what string, done func(internet.State) bool) {

@@ -14,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -54,6 +55,8 @@ func benchOr(strict, lenient time.Duration) time.Duration {
 
 // waitTimeout bounds operations that should be quick, with a margin for a busy machine.
 const waitTimeout = time.Minute
+
+var eventually = assert.Poller{Timeout: waitTimeout, Interval: 50 * time.Millisecond}
 
 // waitContext returns a context that expires after waitTimeout.
 func waitContext(t *testing.T) context.Context {

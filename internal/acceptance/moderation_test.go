@@ -3,7 +3,6 @@
 package acceptance
 
 import (
-	"errors"
 	"fmt"
 	"net/http"
 	"net/url"
@@ -13,16 +12,12 @@ import (
 	"shoal/internal/testkit/assert"
 )
 
-// waitFor waits until a condition is true.
+// waitFor shows the node's log if the wait times out.
 func (i *instance) waitFor(what string, cond func() bool) {
 	i.Helper()
-	if err := assert.Await(waitContext(i.T), what, func() error {
-		if !cond() {
-			return errors.New("not yet")
-		}
-		return nil
-	}); err != nil {
-		i.Fatalf("%v\n%s", err, i.node.Log())
+	poller := assert.Poller{Timeout: waitTimeout}
+	if !poller.Wait(cond) {
+		i.Fatalf("timed out waiting until %s\n%s", what, i.node.Log())
 	}
 }
 

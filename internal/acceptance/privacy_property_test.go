@@ -161,8 +161,6 @@ func (r *privacyRun) anyNode() *site {
 	return r.at(r.cluster.nodes[r.rand.IntN(len(r.cluster.nodes))])
 }
 
-var eventually = assert.Poller{Timeout: waitTimeout, Interval: 50 * time.Millisecond}
-
 func privacyFields(p privacyLevel) map[string]any {
 	if p == privacyPassword {
 		return map[string]any{"privacy": p, "videoPasswords": []string{streamPassword}}

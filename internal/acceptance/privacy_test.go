@@ -153,7 +153,8 @@ func TestIdle(t *testing.T) {
 	length := testenv.Scale(20*time.Second, 10*time.Minute)
 	parallel(t, length+5*time.Second)
 	h := newSite(t, node.Options{Lives: []string{"stage"}})
-	err := h.Call(t.Context(), http.MethodPost, "/api/v1/shoal/backups", nil, nil) // without this backup, the node would make its first one during the test
+	// Without this backup, the node would make its first one during the test.
+	err := h.Call(t.Context(), http.MethodPost, "/api/v1/shoal/backups", nil, nil)
 	assert.NoError(t, err)
 	before, since := diskWrites(t, h.node)
 	for range 10 { // let the startup writes finish

@@ -131,15 +131,12 @@ func TestWithoutReplay(t *testing.T) {
 	})
 }
 
+// waitFor shows the node's log if the wait times out.
 func (h *site) waitFor(what string, match func() bool) {
 	h.Helper()
-	ctx := longContext(h.T)
-	for !match() {
-		select {
-		case <-time.After(50 * time.Millisecond):
-		case <-ctx.Done():
-			h.Fatalf("timed out waiting until %s\n%s", what, h.node.Log())
-		}
+	patiently := assert.Poller{Timeout: 3 * waitTimeout, Interval: 50 * time.Millisecond}
+	if !patiently.Wait(match) {
+		h.Fatalf("timed out waiting until %s\n%s", what, h.node.Log())
 	}
 }
 

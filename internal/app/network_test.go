@@ -1,7 +1,6 @@
 package app_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -13,12 +12,10 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
-	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/assert"
 )
 
@@ -69,11 +66,23 @@ func (c adminClient) restart(method, path, body string) {
 	var before, after struct{ ID string }
 	c.must("GET", "/boot", "", &before)
 	c.must(method, path, body, nil)
-	for deadline := time.Now().Add(2 * time.Minute); c.call("GET", "/boot", "", &after) != nil || after == before; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.Fatal("the node did not restart")
+	eventually.True(c, "the node has restarted", func() bool {
+		err := c.call("GET", "/boot", "", &after)
+		return err == nil && after != before
+	})
+}
+
+// awaitProblem waits until the overview lists a kind of problem.
+func (c adminClient) awaitProblem(kind string) {
+	c.Helper()
+	eventually.NoError(c, "the overview lists "+kind, func() error {
+		var problems []byte
+		c.must("GET", "/problems", "", &problems)
+		if !strings.Contains(string(problems), strconv.Quote(kind)) {
+			return fmt.Errorf("got %s", problems)
 		}
-	}
+		return nil
+	})
 }
 
 func (c adminClient) network() (s netconfig.State) {
@@ -107,15 +116,7 @@ func TestNetworkSettings(t *testing.T) {
 	if s.PublicURL.Active != "https://kept.example" || s.Undone == nil || !s.HTTPS.Ready || s.Protocols[0].Error != "" || !strings.Contains(s.Protocols[2].Error, port) {
 		t.Errorf("want the URL undone, Icecast failed and the rest kept; got %+v", s)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	var problems []byte
-	for range retry.Poll(ctx, 50*time.Millisecond) {
-		if c.must("GET", "/problems", "", &problems); strings.Contains(string(problems), `"network_error"`) {
-			return
-		}
-	}
-	t.Errorf("the overview does not list Icecast's failure: %s", problems)
+	c.awaitProblem("network_error")
 }
 
 // The overview lists only streams that have an owner.
@@ -129,15 +130,14 @@ func TestOnlyNodeOwnsItsStream(t *testing.T) {
 	var publishing sync.WaitGroup
 	publishing.Go(func() { _ = publisher.Run(t.Context()) })
 	t.Cleanup(publishing.Wait)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	var got struct{ Lives []struct{ Owner string } }
-	for range retry.Poll(ctx, 50*time.Millisecond) {
-		if c.must("GET", "/nodes", "", &got); len(got.Lives) == 1 && got.Lives[0].Owner != "" {
-			return
+	eventually.NoError(t, "one stream has an owner", func() error {
+		var got struct{ Lives []struct{ Owner string } }
+		c.must("GET", "/nodes", "", &got)
+		if len(got.Lives) != 1 || got.Lives[0].Owner == "" {
+			return fmt.Errorf("got %+v", got)
 		}
-	}
-	t.Errorf("want one stream with an owner, got %+v", got)
+		return nil
+	})
 }
 
 func TestRestoreDuringSetup(t *testing.T) {

@@ -12,7 +12,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
@@ -190,12 +189,7 @@ func TestRestoreFromBucket(t *testing.T) {
 	if path := c.restorePath(); !strings.Contains(path, "disk") {
 		t.Errorf("got %s, want a backup on the disk", path)
 	}
-	var problems []byte
-	for deadline := time.Now().Add(2 * time.Minute); !bytes.Contains(problems, []byte(`"backup_failed"`)); time.Sleep(100 * time.Millisecond) {
-		if c.must("GET", "/problems", "", &problems); time.Now().After(deadline) {
-			t.Fatalf("the overview does not list the failed backup: %s", problems)
-		}
-	}
+	c.awaitProblem("backup_failed")
 }
 
 func TestDownloadedBackupCanBeRestored(t *testing.T) {

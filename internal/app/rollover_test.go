@@ -64,11 +64,7 @@ func (s *station) start() {
 
 func (s *station) await(what string, holds func() bool) {
 	s.Helper()
-	for deadline := time.Now().Add(time.Minute); !holds(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			s.Fatalf("timed out waiting for %s", what)
-		}
-	}
+	assert.Poller{Timeout: time.Minute, Interval: time.Millisecond}.True(s, what, holds)
 }
 
 func (s *station) connect() {

@@ -95,7 +95,9 @@ func remoteVideosScript(t *testing.T, s *fsmtest.State) {
 	put(t, c, newRemoteVideo("tube.example", 2, func(v *Video) { v.UUID = "5b0f3c1e-0000-4000-8000-00000000000a" })) // a different video with the same ID
 	wantRefusal(t, "theirs", second(c.DeleteVideo(ctx, newRemoteVideo("tube.example", 1).UUID)), ErrRemote)
 	assert.NoError(t, second(c.DropElsewhere(ctx, newRemoteVideo("tube.example", 1).Remote.URL)))
-	assert.NoError(t, c.Provision(ctx, "n1", []Declared{{UUID: newRemoteVideo("other.example", 2).UUID, Name: "main", Title: "Main stage", Key: "key-1"}}))
+	assert.NoError(t, c.Provision(ctx, "n1", []Declared{
+		{UUID: newRemoteVideo("other.example", 2).UUID, Name: "main", Title: "Main stage", Key: "key-1"},
+	}))
 	assert.NoError(t, second(c.ForgetElsewhere(ctx, "other.example")))
 	put(t, c, newRemoteVideo("third.example", 1), newRemoteVideo("third.example", 2))
 	assert.NoError(t, second(c.ForgetActorElsewhere(ctx, "https://third.example/accounts/alice")))

@@ -103,17 +103,18 @@ func (c client) await(path, field string, want any) (r reply) {
 	return r
 }
 
-// eventually polls until check reports no problem.
+var poller = assert.Poller{Timeout: waitTimeout, Interval: 100 * time.Millisecond}
+
+// eventually waits until check reports no problem.
 func eventually(t testing.TB, check func() (problem string)) {
 	t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(100 * time.Millisecond) {
-		problem := check()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", problem)
-		}
+	var problem string
+	isSolved := func() bool {
+		problem = check()
+		return problem == ""
+	}
+	if !poller.Wait(isSolved) {
+		t.Fatalf("timed out: %s", problem)
 	}
 }
 

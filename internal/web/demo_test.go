@@ -58,7 +58,7 @@ func startDemo(t *testing.T, flags ...string) *runningDemo {
 
 	ctx, cancel := context.WithTimeout(t.Context(), 2*waitTimeout)
 	defer cancel()
-	err = process.Await(ctx, "the demo prints its links", func() error {
+	err = assert.Await(ctx, "the demo prints its links", func() error {
 		text, _ := os.ReadFile(stdout.Name())
 		d.output = string(text)
 		if !strings.Contains(d.output, "Ctrl-C") {

@@ -91,14 +91,14 @@ func awaitNavigation(t *testing.T, p *browser.Page, url string, do func()) {
 	t.Helper()
 	from := len(p.Requests())
 	do()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(10 * time.Millisecond) {
+	isAPI := func(request string) bool { return strings.Contains(request, "/api/") }
+	hasNavigated := func() bool {
 		requests := p.Requests()[from:]
-		if i := slices.Index(requests, url); i >= 0 && slices.ContainsFunc(requests[i:], func(r string) bool { return strings.Contains(r, "/api/") }) {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("no navigation to %s; requests: %q; page errors: %q", url, requests, p.Errors())
-		}
+		i := slices.Index(requests, url)
+		return i >= 0 && slices.ContainsFunc(requests[i:], isAPI)
+	}
+	if !poller.Wait(hasNavigated) {
+		t.Fatalf("no navigation to %s; requests: %q; page errors: %q", url, p.Requests()[from:], p.Errors())
 	}
 }
 
@@ -364,21 +364,15 @@ func TestCrossOrigin(t *testing.T) {
 		return `new Promise(r => { const f = document.createElement('iframe'); f.src = ` + quote(s.URL+path) + `; f.onload = () => r(f); document.body.append(f); })`
 	}
 	p.Do(framed("/w/" + live.uuid))
-	for deadline := time.Now().Add(waitTimeout); !strings.Contains(strings.Join(p.Errors(), "\n"), "frame-ancestors"); {
-		if time.Now().After(deadline) {
-			t.Fatalf("the watch page can be framed: %q", p.Errors())
-		}
-		time.Sleep(20 * time.Millisecond)
+	if !poller.Wait(func() bool { return strings.Contains(strings.Join(p.Errors(), "\n"), "frame-ancestors") }) {
+		t.Fatalf("the watch page can be framed: %q", p.Errors())
 	}
 	if n := s.count(mediaPath); n != 0 {
 		t.Errorf("the watch page plays in a cross-origin frame: %d requests", n)
 	}
 	p.Do(framed("/videos/embed/" + live.uuid + "?autoplay=1&muted=1&start=3"))
-	for deadline := time.Now().Add(waitTimeout); s.count(mediaPath) < 3; {
-		if time.Now().After(deadline) {
-			t.Fatalf("the embedded player does not play: %d requests", s.count(mediaPath))
-		}
-		time.Sleep(20 * time.Millisecond)
+	if !poller.Wait(func() bool { return s.count(mediaPath) >= 3 }) {
+		t.Fatalf("the embedded player does not play: %d requests", s.count(mediaPath))
 	}
 }
 

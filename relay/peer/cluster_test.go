@@ -290,10 +290,8 @@ func (n *node) lists() string {
 // same waits until two nodes list the same segments, and checks that their playlists are identical.
 func same(t testing.TB, a, b *node) {
 	t.Helper()
-	for deadline := time.Now().Add(10 * time.Second); a.lists() != b.lists(); time.Sleep(time.Millisecond) {
-		if time.Now().After(deadline) {
-			t.Fatalf("%s and %s differ:\n%s", a.Self, b.Self, differ(a.lists(), b.lists()))
-		}
+	if !eventually.Wait(func() bool { return a.lists() == b.lists() }) {
+		t.Fatalf("%s and %s differ:\n%s", a.Self, b.Self, differ(a.lists(), b.lists()))
 	}
 	if x, y := a.text(t), b.text(t); x != y {
 		t.Fatalf("%s and %s differ:\n%s", a.Self, b.Self, differ(x, y))

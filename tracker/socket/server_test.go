@@ -164,17 +164,15 @@ func TestViewersMeet(t *testing.T) {
 func (s *testCluster) awaitNoPeers() {
 	s.t.Helper()
 	host := s.nodes[*s.home.Load()]
-	for deadline := time.Now().Add(30 * time.Second); ; time.Sleep(time.Millisecond) {
+	eventually := assert.Poller{Timeout: 30 * time.Second, Interval: time.Millisecond}
+	eventually.NoError(s.t, "the swarms are empty", func() error {
 		host.swarmsMu.Lock()
-		_, peers := host.swarms.Len()
-		host.swarmsMu.Unlock()
-		if peers == 0 {
-			return
+		defer host.swarmsMu.Unlock()
+		if _, peers := host.swarms.Len(); peers > 0 {
+			return fmt.Errorf("%d peers remain after they have stopped", peers)
 		}
-		if time.Now().After(deadline) {
-			s.t.Fatalf("%d peers remain after they have stopped", peers)
-		}
-	}
+		return nil
+	})
 }
 
 func TestSharingPolicy(t *testing.T) {

@@ -154,7 +154,10 @@ func TestConflictsNeverWidenAudience(t *testing.T) {
 		"same setting": {func(v *venue) { v.set(v.remote(), "restream", 3) }, "restream=3"},
 		"more public":  {func(v *venue) { assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Public)) }, "break={} restream=1"},
 		"private":      {func(v *venue) { assert.NoError(v.t, v.setPrivacy(v.majority, catalog.Private)) }, "break={} restream=1"},
-		"blocked":      {func(v *venue) { assert.NoError(v.t, v.updateUser(catalog.UserChange{Blocked: new(true)})) }, "break={} restream=1"},
+		"blocked": {
+			func(v *venue) { assert.NoError(v.t, v.updateUser(catalog.UserChange{Blocked: new(true)})) },
+			"break={} restream=1",
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			v := newVenue(t)

@@ -64,15 +64,14 @@ func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
 	var server struct {
 		Port int `json:"ws_port"`
 	}
-	for deadline := time.Now().Add(2 * startTimeout); ; time.Sleep(100 * time.Millisecond) {
+	eventually := assert.Poller{Timeout: 2 * startTimeout, Interval: 100 * time.Millisecond}
+	eventually.NoError(tb, "Firefox opens its WebDriver port", func() error {
 		data, err := os.ReadFile(filepath.Join(profile, "WebDriverBiDiServer.json"))
-		if err == nil && json.Unmarshal(data, &server) == nil {
-			break
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			tb.Fatalf("Firefox did not open its WebDriver port: %v", err)
-		}
-	}
+		return json.Unmarshal(data, &server)
+	})
 	conn, _, err := new(websocket.Dialer).DialContext(tb.Context(), fmt.Sprintf("ws://127.0.0.1:%d/session", server.Port), nil)
 	if err != nil {
 		tb.Fatalf("connect to Firefox: %v", err)

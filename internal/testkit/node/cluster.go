@@ -3,7 +3,6 @@ package node
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
 	"os"
 	"os/exec"
@@ -14,7 +13,6 @@ import (
 
 	"shoal/internal/network/control"
 	"shoal/internal/network/listen"
-	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/assert"
 )
 
@@ -63,7 +61,7 @@ func (n *Node) Pair(ctx context.Context, member *Node) {
 // AwaitVoter waits until the chosen voter, if there is one, is the only voter.
 func (n *Node) AwaitVoter(ctx context.Context) {
 	n.tb.Helper()
-	if err := Await(ctx, "the vote has moved", func() error {
+	if err := assert.Await(ctx, "the vote has moved", func() error {
 		s, err := control.Dial(n.Data).Status(ctx, false)
 		for _, m := range s.Nodes {
 			if s.ChosenVoter != "" && (!s.Quorum || m.Voter != (m.ID == s.ChosenVoter)) {
@@ -79,28 +77,16 @@ func (n *Node) AwaitVoter(ctx context.Context) {
 // awaitRestart waits until a restarting node listens.
 func (n *Node) awaitRestart(began time.Time) {
 	n.tb.Helper()
-	for time.Since(began) < startTimeout {
-		if file, err := os.Stat(filepath.Join(n.Data, listen.AddressesFile)); err == nil && file.ModTime().After(began) {
-			addrs := n.awaitAddresses(began)
-			n.HTTP, n.RTMP, n.Cluster = addrs["http"], addrs["rtmp"], addrs["cluster"]
-			return
-		}
-		time.Sleep(5 * time.Millisecond) // the addresses file is still the old one
+	hasNewAddresses := func() bool {
+		file, err := os.Stat(filepath.Join(n.Data, listen.AddressesFile))
+		return err == nil && file.ModTime().After(began)
 	}
-	n.tb.Fatalf("the node did not restart\n%s", n.log)
-}
-
-// Await polls the check function until it returns nil or ctx ends.
-func Await(ctx context.Context, what string, check func() error) error {
-	var checkErr error
-	for delay := 20 * time.Millisecond; ; delay = min(delay*3/2, 250*time.Millisecond) {
-		if checkErr = check(); checkErr == nil {
-			return nil
-		}
-		if err := retry.Sleep(ctx, delay); err != nil {
-			return errors.Join(fmt.Errorf("wait until %s: %w", what, err), checkErr)
-		}
+	restart := assert.Poller{Timeout: startTimeout, Interval: 5 * time.Millisecond}
+	if !restart.Wait(hasNewAddresses) {
+		n.tb.Fatalf("the node did not restart\n%s", n.log)
 	}
+	addrs := n.awaitAddresses(began)
+	n.HTTP, n.RTMP, n.Cluster = addrs["http"], addrs["rtmp"], addrs["cluster"]
 }
 
 // PromoteAlone makes the node the only voter, and waits until it listens again.

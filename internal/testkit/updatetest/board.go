@@ -166,15 +166,17 @@ func (b *Board) Install(bundle []byte) {
 // Await returns the helper's first status for which the given function returns true.
 func (b *Board) Await(what string, done func(update.Status) bool) update.Status {
 	b.tb.Helper()
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(5 * time.Millisecond) {
-		s, err := b.Client().Status(b.tb.Context())
-		if err == nil && done(s) {
-			return s
-		}
-		if time.Now().After(deadline) {
-			b.tb.Fatalf("timed out waiting until %s: status %+v, last attempt %+v, error %v", what, s, s.Last, err)
-		}
+	var s update.Status
+	var err error
+	isDone := func() bool {
+		s, err = b.Client().Status(b.tb.Context())
+		return err == nil && done(s)
 	}
+	eventually := assert.Poller{Timeout: time.Minute, Interval: 5 * time.Millisecond}
+	if !eventually.Wait(isDone) {
+		b.tb.Fatalf("timed out waiting until %s: status %+v, last attempt %+v, error %v", what, s, s.Last, err)
+	}
+	return s
 }
 
 // AwaitState waits until the last attempt is in the given state.
