@@ -3,7 +3,6 @@ package app_test
 import (
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -17,6 +16,7 @@ import (
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/node"
 )
 
 // adminClient calls Shoal's API as root, across restarts.
@@ -35,24 +35,21 @@ func logInAsRoot(t *testing.T, n *apptest.Node) adminClient {
 
 // call decodes a successful reply as JSON, unless reply is a *[]byte.
 func (c adminClient) call(method, path, body string, reply any) error {
-	req, _ := http.NewRequestWithContext(c.Context(), method, c.url+"/api/v1/shoal"+path, strings.NewReader(body))
-	req.Header.Set("Origin", c.url)
-	req.Header.Set("Content-Type", "application/json")
-	res, err := c.client.Do(req)
+	res, text, err := node.NewAccount(c.url, c.client).Do(c.Context(), method, "/api/v1/shoal"+path, node.JSON(body))
 	if err != nil {
 		return err
 	}
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
-	switch raw, isRaw := reply.(*[]byte); {
-	case res.StatusCode >= 400:
+	if res.StatusCode >= 400 {
 		return fmt.Errorf("%s %s: %s", method, path, text)
-	case isRaw:
-		*raw = text
-	case reply != nil && err == nil:
-		return json.Unmarshal(text, reply)
 	}
-	return err
+	switch reply := reply.(type) {
+	case nil:
+		return nil
+	case *[]byte:
+		*reply = text
+		return nil
+	}
+	return json.Unmarshal(text, reply)
 }
 
 func (c adminClient) must(method, path, body string, reply any) {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/cookiejar"
@@ -24,6 +23,7 @@ import (
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/updatetest"
 )
 
@@ -96,16 +96,10 @@ func (n *rolloutNode) reboot(broken int) {
 
 // call returns the status and the error code of a request, such as "409 update_busy".
 func (n *rolloutNode) call(method, path, body string, reply any) string {
-	origin := "http://" + n.node.Addr("http").String()
-	req, _ := http.NewRequestWithContext(n.t.Context(), method, origin+path, strings.NewReader(body))
-	req.Header.Set("Origin", origin)
-	req.Header.Set("Content-Type", "application/json")
-	res, err := n.client.Do(req)
+	res, text, err := node.NewAccount(n.url(""), n.client).Do(n.t.Context(), method, path, node.JSON(body))
 	if err != nil {
 		return err.Error()
 	}
-	defer res.Body.Close()
-	text, _ := io.ReadAll(res.Body)
 	var problem struct{ Code string }
 	if res.StatusCode >= 400 {
 		reply = &problem
@@ -117,11 +111,15 @@ func (n *rolloutNode) call(method, path, body string, reply any) string {
 // callOnline repeats a request while it is refused because a node is offline. On a busy machine, a
 // node can miss its heartbeats for a moment.
 func (n *rolloutNode) callOnline(method, path, body string, reply any) string {
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if got := n.call(method, path, body, reply); got != "409 update_node_offline" || time.Now().After(deadline) {
-			return got
+	var got string
+	assert.Poller{Timeout: time.Minute, Interval: 100 * time.Millisecond}.Wait(func() bool {
+		if got != "" {
+			assert.LogRetry(n.t, "a request that needs all nodes", got)
 		}
-	}
+		got = n.call(method, path, body, reply)
+		return got != "409 update_node_offline"
+	})
+	return got
 }
 
 func (n *rolloutNode) expect(want, method, path, body string, reply any) {

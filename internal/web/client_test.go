@@ -1,9 +1,7 @@
 package web_test
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
@@ -11,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/testkit/assert"
+	process "shoal/internal/testkit/node"
 )
 
 type object = map[string]any
@@ -22,6 +21,8 @@ type client struct {
 	cookie string // "" for an anonymous client
 }
 
+var withoutRedirects = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+
 // send makes a request below /api/v1. body is sent as JSON unless it is nil or a []byte. header
 // lists names and values.
 func (c client) send(method, path string, body any, header ...string) (*http.Response, []byte, error) {
@@ -29,21 +30,11 @@ func (c client) send(method, path string, body any, header ...string) (*http.Res
 	if !raw && body != nil {
 		data = []byte(quote(body))
 	}
-	r, err := http.NewRequestWithContext(c.t.Context(), method, c.base+"/api/v1"+path, bytes.NewReader(data))
-	if err != nil {
-		return nil, nil, err
-	}
-	r.Header = http.Header{"Cookie": {c.cookie}, "Origin": {c.base}, "Content-Type": {"application/json"}}
+	account := process.NewAccount(c.base, withoutRedirects).WithHeader("Cookie", c.cookie)
 	for i := 0; i < len(header); i += 2 {
-		r.Header.Set(header[i], header[i+1])
+		account = account.WithHeader(header[i], header[i+1])
 	}
-	res, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer res.Body.Close()
-	data, err = io.ReadAll(res.Body)
-	return res, data, err
+	return account.Do(c.t.Context(), method, "/api/v1"+path, process.JSON(data))
 }
 
 // status returns the status of a request that may be refused.
