@@ -71,20 +71,22 @@ func TestArrivalRequests(t *testing.T) {
 // busy machine may reconnect or fall back, which only adds requests, so a visit may be repeated.
 func arriveWithinBudget(t *testing.T, chromium *browser.Browser, origin, link string) (*recordedPage, pageRequests) {
 	const maxRequests, maxBytes = 12, 110_000
-	for range 5 {
-		guest := openRecorded(t, chromium, origin, link)
+	var guest *recordedPage
+	var requests pageRequests
+	assert.Retry(t, playerAttempts, "arrive within the budget", func() error {
+		guest = openRecorded(t, chromium, origin, link)
 		guest.Wait(waitTimeout, playsAnything)
 		end := time.Since(guest.opened) + arrivalPeriod
 		time.Sleep(arrivalPeriod)
-		requests := slices.DeleteFunc(guest.requests(), func(r pageRequest) bool { return r.delay > end })
+		requests = slices.DeleteFunc(guest.requests(), func(r pageRequest) bool { return r.delay > end })
 		t.Log(requests)
 		if len(requests) <= maxRequests && requests.size() <= maxBytes {
-			return guest, requests
+			return nil
 		}
 		guest.Goto("about:blank")
-	}
-	t.Fatalf("want at most %d requests and %d bytes", maxRequests, maxBytes)
-	return nil, nil
+		return fmt.Errorf("%d requests and %d bytes, want at most %d and %d", len(requests), requests.size(), maxRequests, maxBytes)
+	})
+	return guest, requests
 }
 
 // addShortLink returns the path of a new short link to a video.

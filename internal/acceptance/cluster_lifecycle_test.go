@@ -3,6 +3,7 @@
 package acceptance
 
 import (
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -38,7 +39,7 @@ func TestIdleCluster(t *testing.T) {
 	// On a busy machine a node may still be cleaning up, or briefly lose its leader, so measure
 	// again. Periodic writes show up in every attempt.
 	var rate float64
-	for attempt := 1; ; attempt++ {
+	assert.Retry(t, 3, "idle without writing to disk", func() error {
 		var before [3]int64
 		var since [3]time.Time
 		for i, n := range c.nodes {
@@ -54,14 +55,11 @@ func TestIdleCluster(t *testing.T) {
 				wrote += fmt.Sprintf("in %v n%d wrote %d bytes; the latest modification time advanced by %v\n", length, i, after-before[i], last.Sub(since[i]))
 			}
 		}
-		if wrote == "" {
-			break
+		if wrote != "" {
+			return errors.New(wrote)
 		}
-		t.Log(wrote)
-		if attempt == 3 {
-			t.Fatal("the idle cluster wrote to disk")
-		}
-	}
+		return nil
+	})
 	if rate > 20 {
 		t.Errorf("idle traffic = %.1f KB/s, want at most 20", rate)
 	}

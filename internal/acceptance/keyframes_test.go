@@ -95,12 +95,13 @@ func awaitShown(p *browser.Page, from, to float64) {
 
 // seekAndShow seeks to from, and waits for frames before to. A starved browser may drop all of
 // those and play on, so it gets a second attempt, except in the soak suite, where it runs alone.
-func seekAndShow(p *browser.Page, from, to float64) {
+func seekAndShow(t *testing.T, p *browser.Page, from, to float64) {
 	seek := fmt.Sprintf(`shown.length = 0, v.currentTime = %g, void v.play()`, from)
 	enough := fmt.Sprintf(`shown.filter((t) => t >= %g && t < %g).length >= 2`, from, to)
 	p.Do(seek)
 	p.Wait(waitTimeout, fmt.Sprintf(`%s || v.currentTime > %g`, enough, to))
 	if !testenv.Soak() && !browser.Eval[bool](p, enough) {
+		assert.LogRetry(t, "seek", "the browser dropped the frames")
 		p.Do(seek)
 	}
 	awaitShown(p, from, to)
@@ -137,7 +138,7 @@ func TestSeekingWithDefaultKeyframes(t *testing.T) {
 				p.Goto(page)
 				recordFrames(p)
 				for _, at := range []float64{20, 11.5, 3} {
-					seekAndShow(p, at, at+4.5) // before the next keyframe
+					seekAndShow(t, p, at, at+4.5) // before the next keyframe
 				}
 				p.Do(`v.currentTime = v.duration - 1.5, void v.play()`)
 				ended := `v.ended`

@@ -161,16 +161,20 @@ func TestLinkBecomesLossy(t *testing.T) {
 	logged := func(text string) string { return fmt.Sprintf(`events.some(e => e.includes(%q))`, text) }
 
 	// A busy machine looks like a bad link, so the player may rightly avoid WebTransport for a while.
-	for deadline := time.Now().Add(time.Minute); ; {
-		if time.Now().After(deadline) {
-			t.Fatal("the player never moved from WebTransport without a gap")
+	// The limit is a time, because a visit that avoids it ends at once.
+	patiently := assert.Poller{Timeout: time.Minute}
+	var problem string
+	moves := func() bool {
+		if problem != "" {
+			assert.LogRetry(t, "move from WebTransport without a gap", problem)
 		}
 		s.network.All(cleanViewerLink.rule)
 		p.Goto(s.shoal.page)
 		p.Wait(waitTimeout, playsAnything)
 		if !browser.Eval[bool](p, playsOver("WebTransport")) {
 			t.Log(browser.Eval[[]string](p, `events`))
-			continue
+			problem = "the player avoided WebTransport"
+			return false
 		}
 		awaitFrames(p, linkFrameRate)
 		p.Do(watchFreezes + `console.info('lossy')`)
@@ -178,9 +182,11 @@ func TestLinkBecomesLossy(t *testing.T) {
 		p.Wait(waitTimeout, logged("moved to websocket")+" || "+logged("failed"))
 		awaitProgress(p, 3)
 		t.Log(browser.Eval[[]string](p, `events`))
-		if browser.Eval[bool](p, logged("advice")+" && !"+logged("failed")+` && document.querySelector('video').buffered.length === 1`) {
-			break
-		}
+		problem = "the move failed or left a gap"
+		return browser.Eval[bool](p, logged("advice")+" && !"+logged("failed")+` && document.querySelector('video').buffered.length === 1`)
+	}
+	if !patiently.Wait(moves) {
+		t.Fatal("the player never moved from WebTransport without a gap:", problem)
 	}
 	for _, f := range browser.Eval[[]freeze](p, `freezes`) {
 		testenv.Within(t, "a freeze during the move", time.Duration(f.To-f.From)*time.Millisecond, 0)

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/simulate/encoder"
 	benchviewer "shoal/internal/simulate/viewer"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/node"
@@ -40,18 +41,27 @@ func playsOver(transport string) string {
 	})())`, playsAnything, transport)
 }
 
-// openOver loads a page until it uses a transport. On a busy machine the player may fall back.
+// playerAttempts limits the visits of a test that needs one transport. On a busy machine the player
+// may fall back to another.
+const playerAttempts = 5
+
+// openOver loads a page until it uses a transport.
 func openOver(t *testing.T, p *browser.Page, url, transport string) {
 	t.Helper()
-	for range 10 {
+	openUntil(t, p, url, transport, playsOver(transport))
+}
+
+// openUntil loads a page until usesTransport, a JavaScript condition, is true when playback starts.
+func openUntil(t *testing.T, p *browser.Page, url, transport, usesTransport string) {
+	t.Helper()
+	assert.Retry(t, playerAttempts, "play over "+transport, func() error {
 		p.Goto(url)
 		p.Wait(waitTimeout, playsAnything)
-		if browser.Eval[bool](p, playsOver(transport)) {
-			return
+		if !browser.Eval[bool](p, usesTransport) {
+			return fmt.Errorf("the player fell back; page errors: %q", p.Errors())
 		}
-		t.Log("the player fell back; reloading")
-	}
-	t.Fatalf("the player never used %s: %q", transport, p.Errors())
+		return nil
+	})
 }
 
 func awaitPushViewers(h *site, id string, webTransport, webSocket int) {

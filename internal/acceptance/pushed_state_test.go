@@ -5,6 +5,7 @@
 package acceptance
 
 import (
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -13,6 +14,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/testenv"
@@ -65,10 +67,16 @@ func checkTraffic(h *site, p *browser.Page, when string, limit int) {
 	}
 }
 
-// TestPushedState follows a guest with an access link from the countdown to the end.
-func TestPushedState(t *testing.T) {
-	parallelHeavy(t, 35*time.Second)
-	h := newSite(t, node.Options{Args: withMoQ()})
+// pushedStart is a guest's page whose stream has started after a countdown.
+type pushedStart struct {
+	page  *browser.Page
+	video video
+	talks string // the route of the stream's talks
+}
+
+// startFromCountdown creates a stream, and checks that its guest plays it on the socket of the
+// countdown. It returns an error if the player falls back, as it may on a busy machine.
+func startFromCountdown(h *site, chromium *browser.Browser) (pushedStart, error) {
 	v, in := h.createLive("Main hall", map[string]any{
 		"rehearsal": true, "absenceTimeout": 900, "privacy": 5, "videoPasswords": []string{"sesame"},
 		"schedules": []any{map[string]any{"startAt": time.Now().Add(time.Hour)}},
@@ -77,8 +85,8 @@ func TestPushedState(t *testing.T) {
 	talks := h.saveTalks(v.UUID)
 	var link struct{ Fragment string }
 	h.mustCall(http.MethodGet, route+"/access-link", nil, &link)
-	runPublisher(t, &encoder.Publisher{URL: in.address(), Source: clip(t, "25 small").Loop()})
-	p := browser.StartLowCPU(t, "host-resolver-rules=MAP shoal.test 127.0.0.1").Open(t, browser.Emulation{Width: 390, Height: 700})
+	stop := runPublisher(h.T, &encoder.Publisher{URL: in.address(), Source: clip(h.T, "25 small").Loop()})
+	p := chromium.Open(h.T, browser.Emulation{Width: 390, Height: 700})
 	p.AddInitScript(countSockets)
 	p.AddInitScript(`window.playerLog = []; console.info = (...words) => playerLog.push(words.join(' '))`)
 	p.Goto(insecure(h.node.URL("/w/"+v.UUID)) + link.Fragment)
@@ -92,20 +100,37 @@ func TestPushedState(t *testing.T) {
 	opened := browser.Eval[int](p, `sockets`)
 	// The player opens another socket if a poll overtakes the push, or after a recovery, which also polls.
 	polled := strings.Contains(strings.Join(p.Requests()[earlier:], " "), route+"?")
-	t.Logf("at the start: %d new sockets; status polled: %v; %q", opened, polled, browser.Eval[[]string](p, `playerLog`))
+	h.Logf("at the start: %d new sockets; status polled: %v; %q", opened, polled, browser.Eval[[]string](p, `playerLog`))
 	if !browser.Eval[bool](p, playsOver("WebSocket")) {
-		t.Log("the player fell back, as it may on a busy machine")
-		openOver(t, p, insecure(h.node.URL("/w/"+v.UUID)), "WebSocket")
-	} else if opened > 0 && !polled {
-		t.Error("playback does not use the socket of the countdown")
+		p.Goto("about:blank")
+		stop()
+		return pushedStart{}, errors.New("the player fell back")
 	}
+	if opened > 0 && !polled {
+		h.Error("playback does not use the socket of the countdown")
+	}
+	return pushedStart{page: p, video: v, talks: talks}, nil
+}
+
+// TestPushedState follows a guest with an access link from the countdown to the end.
+func TestPushedState(t *testing.T) {
+	parallelHeavy(t, 35*time.Second)
+	h := newSite(t, node.Options{Args: withMoQ()})
+	chromium := browser.StartLowCPU(t, "host-resolver-rules=MAP shoal.test 127.0.0.1")
+	var start pushedStart
+	assert.Retry(t, playerAttempts, "play on the socket of the countdown", func() (err error) {
+		start, err = startFromCountdown(h, chromium)
+		return err
+	})
+	p, v, talks := start.page, start.video, start.talks
+	route, studio := "/api/v1/shoal/lives/"+v.UUID, "/api/v1/shoal/studio/"+v.UUID
 	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": "one"}, nil)
 	p.Wait(waitTimeout, elementShows(".talk-current", "two")+" && "+elementShows("#viewers", "1"))
 
 	h.mustCall(http.MethodPut, route+"/break", map[string]any{"message": "Back after coffee"}, nil)
 	p.Wait(waitTimeout, playerPhaseIs("interrupted")+" && "+elementShows(".player", "Back after coffee"))
 	if log := browser.Eval[string](p, `playerLog.join()`); strings.Contains(log, "failed") {
-		t.Logf("the player fell back (%s); reloading", log)
+		assert.LogRetry(t, "keep the socket in the break", log)
 		p.Reload()
 		p.Wait(waitTimeout, playerPhaseIs("interrupted"))
 	}

@@ -42,18 +42,10 @@ func runPublisher(t *testing.T, p *encoder.Publisher) (stop func()) {
 	return func() { cancel(); running.Wait() }
 }
 
-// openWHEP loads a page until it plays over WebRTC. On a busy machine the player may fall back.
+// openWHEP loads a page until it plays over WebRTC.
 func openWHEP(t *testing.T, p *browser.Page, url string) {
 	t.Helper()
-	for range 10 {
-		p.Goto(url)
-		p.Wait(waitTimeout, playsAnything)
-		if browser.Eval[bool](p, `!!(`+playsWHEP+`)`) {
-			return
-		}
-		t.Log("the player fell back; reloading")
-	}
-	t.Fatal("the player never used WHEP")
+	openUntil(t, p, url, "WHEP", `!!(`+playsWHEP+`)`)
 }
 
 func awaitFrames(p *browser.Page, n int) {

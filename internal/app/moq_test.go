@@ -183,6 +183,9 @@ func TestMoQSlowViewer(t *testing.T) {
 		if pause > 12*time.Second {
 			t.Fatal("a viewer that stopped reading received every frame")
 		}
+		if pause > 5*time.Second {
+			assert.LogRetry(t, "pause until frames are skipped", "the kernel buffered all frames")
+		}
 		for _, track := range slow {
 			track.Pause.Lock()
 			time.AfterFunc(pause, track.Pause.Unlock)

@@ -52,9 +52,14 @@ func (n *rolloutNode) shows(path, text string) (body string) {
 // lose each other for a moment.
 func (n *rolloutNode) retry(want, method, path, body string, reply any) {
 	n.t.Helper()
+	var err error
 	eventually.NoError(n.t, method+" "+path, func() error {
+		if err != nil {
+			assert.LogRetry(n.t, "an idempotent request", err)
+		}
 		if got := n.call(method, path, body, reply); got != want {
-			return fmt.Errorf("got %s, want %s", got, want)
+			err = fmt.Errorf("%s %s: got %s, want %s", method, path, got, want)
+			return err
 		}
 		return nil
 	})

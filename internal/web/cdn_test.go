@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -126,13 +127,13 @@ func TestCDN(t *testing.T) {
 			}))
 		}
 		// On a busy machine the proxy can be too slow, and the player then rightly avoids it.
-		eventually(t, func() string {
+		assert.Retry(t, 5, "play from the CDN", func() error {
 			p.Goto(s.URL + "/videos/embed/" + live.uuid + "?autoplay=1&muted=1")
 			p.Wait(waitTimeout, playing)
 			if segments(cdn+"/cdn/") == 0 {
-				return "no media came from the CDN"
+				return errors.New("no media came from the CDN")
 			}
-			return ""
+			return nil
 		})
 		awaitPlayback(t, p, 1)
 		nginx.Kill()

@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -45,15 +46,15 @@ func (n node) publish(t *testing.T, key string, pub encoder.Publisher) (stop fun
 // that is paused in a stall continues to poll the stream's status.
 func pauseWhilePlaying(t *testing.T, p *browser.Page) {
 	t.Helper()
-	eventually(t, func() string {
+	assert.Retry(t, 5, "pause while playing", func() error {
 		p.Wait(waitTimeout, playing)
 		p.Press("k")
 		phase := browser.Eval[string](p, `document.querySelector('.player').dataset.phase`)
 		if phase == "playing" {
-			return ""
+			return nil
 		}
 		p.Press("k")
-		return "paused in phase " + phase
+		return errors.New("paused in phase " + phase)
 	})
 }
 

@@ -149,6 +149,24 @@ func TestSummaryRepeatsCauseBeforeLongLogs(t *testing.T) {
 	}
 }
 
+func TestSummaryCountsRetries(t *testing.T) {
+	retry, err := os.ReadFile("../../testkit/assert/retry.go")
+	assert.NoError(t, err)
+	enterModule(t, map[string]string{
+		"assert/retry.go": string(retry),
+		"a_test.go": header + `import ("io"; "example/assert")
+			func TestA(t *testing.T) {
+				results, i := []error{io.EOF, io.EOF, nil}, -1
+				assert.Retry(t, 3, "play", func() error { i++; return results[i] })
+			}`,
+	})
+	var out strings.Builder
+	assert.NoError(t, runTests(&out, "", []string{"."}, []string{"-vet=off"}, false))
+	if want := "   2 retried: example TestA: play\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("the summary is %q, want %q", &out, want)
+	}
+}
+
 func TestRerunReportsBothResults(t *testing.T) {
 	enterModule(t, map[string]string{"a_test.go": header + `
 		var disturbed bool

@@ -54,6 +54,7 @@ type report struct {
 	output   map[string]map[string][]string
 	counts   map[string]int // top-level tests by their final action
 	skips    map[string]int // by reason
+	retries  map[string]int // by package, test and step
 	failures []failure
 	// messages holds the first line of each message of a failed top-level test and its failed
 	// subtests. The keys are the names of failures.
@@ -69,6 +70,7 @@ func newReport(out io.Writer, packages int, verbose bool) *report {
 		output:   map[string]map[string][]string{},
 		counts:   map[string]int{},
 		skips:    map[string]int{},
+		retries:  map[string]int{},
 		messages: map[string][]string{},
 	}
 }
@@ -126,6 +128,9 @@ func (r *report) add(e event) {
 			lines = append(lines, e.Output)
 		}
 		r.output[e.Package][e.Test] = lines
+		if match := retryLine.FindStringSubmatch(e.Output); match != nil {
+			r.retries[e.Package+" "+e.Test+": "+match[1]]++
+		}
 	case "pass", "fail", "skip":
 		if e.Test == "" {
 			r.endPackage(e)
@@ -134,6 +139,9 @@ func (r *report) add(e event) {
 		}
 	}
 }
+
+// retryLine matches the message of assert.LogRetry.
+var retryLine = regexp.MustCompile(`^\s+\S+\.go:\d+: retrying step "(.*?)": `)
 
 func (r *report) endTest(e event) {
 	lines := r.output[e.Package][e.Test]
@@ -230,6 +238,9 @@ func (r *report) summarize() {
 	fmt.Fprintln(r.out)
 	for _, reason := range slices.Sorted(maps.Keys(r.skips)) {
 		fmt.Fprintf(r.out, "%4d skipped: %s\n", r.skips[reason], reason)
+	}
+	for _, step := range slices.Sorted(maps.Keys(r.retries)) {
+		fmt.Fprintf(r.out, "%4d retried: %s\n", r.retries[step], step)
 	}
 	for _, f := range r.failures {
 		fmt.Fprintln(r.out, "FAILED:", f)
