@@ -8,6 +8,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
+	"shoal/internal/testkit/assert"
 )
 
 // upgradingNode is a node whose cluster has the given command set.
@@ -49,12 +50,8 @@ func TestSince(t *testing.T) {
 	echo := func(_ *api.Call, _ *None, in *lamp) (lamp, error) { return *in, nil }
 	s.api.Mount(streamSetting, siteSetting, operationList{api.Handle(flash, echo)})
 	document, err := s.api.server.Document()
-	if err != nil {
-		t.Fatal(err)
-	}
-	if err := json.Unmarshal(document, &s.mounted); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
+	assert.NoError(t, json.Unmarshal(document, &s.mounted))
 
 	streamPath := "/api/v1/shoal/lives/" + s.createStream("alice").UUID + "/lamp"
 	sitePath := "/api/v1/shoal/settings/lamp"

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/admin/limits"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/moqclient"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/whepclient"
@@ -23,9 +24,7 @@ func keepWatching(t *testing.T, n *node.Node, uuid string) {
 		view := map[string]any{"currentTime": 1, "sessionId": "firstguest"}
 		return n.Anonymous().Call(ctx, http.MethodPost, "/api/v1/videos/"+uuid+"/views", view, nil)
 	}
-	if err := report(t.Context()); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, report(t.Context()))
 	var reporting sync.WaitGroup
 	t.Cleanup(reporting.Wait)
 	reporting.Go(func() {
@@ -48,9 +47,7 @@ func (h *site) expectCrewAdmitted(paths ...string) {
 	h.Helper()
 	for _, path := range paths {
 		res, err := h.Account.Send(waitContext(h.T), http.MethodGet, path, nil, nil, 0)
-		if err != nil {
-			h.Fatal(err)
-		}
+		assert.NoError(h, err)
 		res.Body.Close()
 		if res.StatusCode != http.StatusOK {
 			h.Errorf("%s: the crew got status %d", path, res.StatusCode)
@@ -134,9 +131,7 @@ func TestHallLimitsInCluster(t *testing.T) {
 	member.Join(waitContext(t), voter, "media")
 	server := logInAsRoot(t, voter)
 	status, err := voter.ClusterStatus(waitContext(t))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server.mustCall(http.MethodPut, "/api/v1/shoal/cluster/voter", map[string]any{"node": status.Node}, nil)
 	member.AwaitVoter(waitContext(t))
 	board := logInAsRoot(t, member)
@@ -144,9 +139,7 @@ func TestHallLimitsInCluster(t *testing.T) {
 	liftPath := "/api/v1/shoal/studio/" + uuid + "/limits/lift"
 	isAdmitted := func() bool {
 		status, _, err := board.node.Get(t.Context(), member.URL("/static/streaming-playlists/hls/"+uuid+"/master.m3u8"))
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		return status == http.StatusOK
 	}
 	awaitLimits := func(studio *site, want string) (id string) {

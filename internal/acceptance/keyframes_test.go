@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/mediacheck"
 	"shoal/internal/testkit/node"
@@ -76,9 +77,7 @@ func (h *site) reconnectedReplay(tail time.Duration) video {
 // peerTubePage returns the URL of a page that plays v as PeerTube 6.3 does, with hls.js 1.5.14.
 func peerTubePage(t *testing.T, v video) string {
 	pages, err := mediacheck.PlayerHandler()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	server := httptest.NewServer(pages)
 	t.Cleanup(server.Close)
 	list := v.StreamingPlaylists[0]
@@ -96,12 +95,13 @@ func awaitShown(p *browser.Page, from, to float64) {
 
 // seekAndShow seeks to from, and waits for frames before to. A starved browser may drop all of
 // those and play on, so it gets a second attempt, except in the soak suite, where it runs alone.
-func seekAndShow(p *browser.Page, from, to float64) {
+func seekAndShow(t *testing.T, p *browser.Page, from, to float64) {
 	seek := fmt.Sprintf(`shown.length = 0, v.currentTime = %g, void v.play()`, from)
 	enough := fmt.Sprintf(`shown.filter((t) => t >= %g && t < %g).length >= 2`, from, to)
 	p.Do(seek)
 	p.Wait(waitTimeout, fmt.Sprintf(`%s || v.currentTime > %g`, enough, to))
 	if !testenv.Soak() && !browser.Eval[bool](p, enough) {
+		assert.LogRetry(t, "seek", "the browser dropped the frames")
 		p.Do(seek)
 	}
 	awaitShown(p, from, to)
@@ -138,7 +138,7 @@ func TestSeekingWithDefaultKeyframes(t *testing.T) {
 				p.Goto(page)
 				recordFrames(p)
 				for _, at := range []float64{20, 11.5, 3} {
-					seekAndShow(p, at, at+4.5) // before the next keyframe
+					seekAndShow(t, p, at, at+4.5) // before the next keyframe
 				}
 				p.Do(`v.currentTime = v.duration - 1.5, void v.play()`)
 				ended := `v.ended`

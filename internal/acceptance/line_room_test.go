@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/moqclient"
 	testnet "shoal/internal/testkit/net"
@@ -36,7 +37,7 @@ func TestLineWithRoom(t *testing.T) {
 	replay := l.recordReplay(media)
 	v, in := l.createLive("Concert", nil)
 	file, err := clipFile(t, media)
-	fatalIf(t, err)
+	assert.NoError(t, err)
 	l.server.StartDaemon(t, testenv.Command(t, "ffmpeg",
 		"-v", "error", "-nostdin", "-re", "-stream_loop", "-1", "-i", file, "-c", "copy", "-f", "flv", in.address()))
 	l.awaitStream(v.UUID)
@@ -94,11 +95,11 @@ func (l *fillingLine) newLink(bitRate int64) *testnet.Host {
 func (l *fillingLine) recordReplay(media *encoder.Clip) string {
 	v, in := l.createLive("Matinee", nil)
 	file, err := clipFile(l.T, media)
-	fatalIf(l.T, err)
+	assert.NoError(l.T, err)
 	cmd := testenv.Command(l.T, "ffmpeg",
 		"-v", "error", "-nostdin", "-readrate", "8", "-stream_loop", "2", "-i", file, "-c", "copy", "-f", "flv", in.address())
-	fatalIf(l.T, l.server.Start(cmd))
-	fatalIf(l.T, cmd.Wait())
+	assert.NoError(l.T, l.server.Start(cmd))
+	assert.NoError(l.T, cmd.Wait())
 	v, _ = l.awaitVideo(v.UUID, "a replay", isReplay)
 	return v.StreamingPlaylists[0].Files[0].Download
 }

@@ -1,10 +1,8 @@
 package app_test
 
 import (
-	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"net"
 	"net/http"
 	"net/http/cookiejar"
@@ -13,12 +11,12 @@ import (
 	"strings"
 	"sync"
 	"testing"
-	"time"
 
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
-	"shoal/internal/sys/retry"
+	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/node"
 )
 
 // adminClient calls Shoal's API as root, across restarts.
@@ -37,31 +35,26 @@ func logInAsRoot(t *testing.T, n *apptest.Node) adminClient {
 
 // call decodes a successful reply as JSON, unless reply is a *[]byte.
 func (c adminClient) call(method, path, body string, reply any) error {
-	req, _ := http.NewRequestWithContext(c.Context(), method, c.url+"/api/v1/shoal"+path, strings.NewReader(body))
-	req.Header.Set("Origin", c.url)
-	req.Header.Set("Content-Type", "application/json")
-	res, err := c.client.Do(req)
+	res, text, err := node.NewAccount(c.url, c.client).Do(c.Context(), method, "/api/v1/shoal"+path, node.JSON(body))
 	if err != nil {
 		return err
 	}
-	defer res.Body.Close()
-	text, err := io.ReadAll(res.Body)
-	switch raw, isRaw := reply.(*[]byte); {
-	case res.StatusCode >= 400:
+	if res.StatusCode >= 400 {
 		return fmt.Errorf("%s %s: %s", method, path, text)
-	case isRaw:
-		*raw = text
-	case reply != nil && err == nil:
-		return json.Unmarshal(text, reply)
 	}
-	return err
+	switch reply := reply.(type) {
+	case nil:
+		return nil
+	case *[]byte:
+		*reply = text
+		return nil
+	}
+	return json.Unmarshal(text, reply)
 }
 
 func (c adminClient) must(method, path, body string, reply any) {
 	c.Helper()
-	if err := c.call(method, path, body, reply); err != nil {
-		c.Fatal(err)
-	}
+	assert.NoError(c, c.call(method, path, body, reply))
 }
 
 // restart makes a request that restarts the node, and waits until the node is back.
@@ -70,11 +63,23 @@ func (c adminClient) restart(method, path, body string) {
 	var before, after struct{ ID string }
 	c.must("GET", "/boot", "", &before)
 	c.must(method, path, body, nil)
-	for deadline := time.Now().Add(2 * time.Minute); c.call("GET", "/boot", "", &after) != nil || after == before; time.Sleep(20 * time.Millisecond) {
-		if time.Now().After(deadline) {
-			c.Fatal("the node did not restart")
+	eventually.True(c, "the node has restarted", func() bool {
+		err := c.call("GET", "/boot", "", &after)
+		return err == nil && after != before
+	})
+}
+
+// awaitProblem waits until the overview lists a kind of problem.
+func (c adminClient) awaitProblem(kind string) {
+	c.Helper()
+	eventually.NoError(c, "the overview lists "+kind, func() error {
+		var problems []byte
+		c.must("GET", "/problems", "", &problems)
+		if !strings.Contains(string(problems), strconv.Quote(kind)) {
+			return fmt.Errorf("got %s", problems)
 		}
-	}
+		return nil
+	})
 }
 
 func (c adminClient) network() (s netconfig.State) {
@@ -101,24 +106,14 @@ func TestNetworkSettings(t *testing.T) {
 
 	n.Stop() // without a confirmation
 	taken, err := net.Listen("tcp", "127.0.0.1:"+port)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	defer taken.Close()
 	c = logInAsRoot(t, apptest.Start(t, cfg))
 	s := c.network()
 	if s.PublicURL.Active != "https://kept.example" || s.Undone == nil || !s.HTTPS.Ready || s.Protocols[0].Error != "" || !strings.Contains(s.Protocols[2].Error, port) {
 		t.Errorf("want the URL undone, Icecast failed and the rest kept; got %+v", s)
 	}
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	var problems []byte
-	for range retry.Poll(ctx, 50*time.Millisecond) {
-		if c.must("GET", "/problems", "", &problems); strings.Contains(string(problems), `"network_error"`) {
-			return
-		}
-	}
-	t.Errorf("the overview does not list Icecast's failure: %s", problems)
+	c.awaitProblem("network_error")
 }
 
 // The overview lists only streams that have an owner.
@@ -127,22 +122,19 @@ func TestOnlyNodeOwnsItsStream(t *testing.T) {
 	n := apptest.Start(t, apptest.Config(t, "--cluster.listen", "127.0.0.1:0", "--lives", "[{name: hall, key: secret}]"))
 	c := logInAsRoot(t, n)
 	clip, err := encoder.Demo()
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	publisher := encoder.Publisher{URL: "rtmp://" + n.Addr("rtmp").String() + "/live/secret", Source: clip.Loop()}
 	var publishing sync.WaitGroup
 	publishing.Go(func() { _ = publisher.Run(t.Context()) })
 	t.Cleanup(publishing.Wait)
-	ctx, cancel := context.WithTimeout(t.Context(), 2*time.Minute)
-	defer cancel()
-	var got struct{ Lives []struct{ Owner string } }
-	for range retry.Poll(ctx, 50*time.Millisecond) {
-		if c.must("GET", "/nodes", "", &got); len(got.Lives) == 1 && got.Lives[0].Owner != "" {
-			return
+	eventually.NoError(t, "one stream has an owner", func() error {
+		var got struct{ Lives []struct{ Owner string } }
+		c.must("GET", "/nodes", "", &got)
+		if len(got.Lives) != 1 || got.Lives[0].Owner == "" {
+			return fmt.Errorf("got %+v", got)
 		}
-	}
-	t.Errorf("want one stream with an owner, got %+v", got)
+		return nil
+	})
 }
 
 func TestRestoreDuringSetup(t *testing.T) {

@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/http/cookiejar"
@@ -23,6 +22,7 @@ import (
 	"shoal/internal/config"
 	"shoal/internal/network/control"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/updatetest"
 )
@@ -54,27 +54,13 @@ func startRolloutNode(t *testing.T, client *http.Client, name string, board *upd
 	return n
 }
 
-func (n *rolloutNode) must(err error) {
-	n.t.Helper()
-	if err != nil {
-		n.t.Fatal(err)
-	}
-}
-
-func (n *rolloutNode) await(what string, check func() error) {
-	n.t.Helper()
-	ctx, cancel := context.WithTimeout(n.t.Context(), time.Minute)
-	defer cancel()
-	n.must(node.Await(ctx, what, check))
-}
-
 func (n *rolloutNode) start() {
 	log := slog.New(slog.NewTextHandler(n.t.Output(), nil)).With("test_node", n.cfg.Cluster.Name)
 	o := n.options
 	o.Version, o.Log, o.Now = "test", log, n.clock.now
 	o.IsClockCorrect = func() bool { return true }
 	started, err := app.New(n.t.Context(), n.cfg, o)
-	n.must(err)
+	assert.NoError(n.t, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- started.Run(ctx) }()
@@ -89,8 +75,8 @@ func (n *rolloutNode) start() {
 
 func (n *rolloutNode) join(founder *rolloutNode) {
 	token, err := control.Dial(founder.cfg.Data).Token(n.t.Context(), control.TokenRequest{})
-	n.must(err)
-	n.must(control.Dial(n.cfg.Data).Join(n.t.Context(), control.JoinRequest{Token: token.Token, Addresses: token.Addresses}))
+	assert.NoError(n.t, err)
+	assert.NoError(n.t, control.Dial(n.cfg.Data).Join(n.t.Context(), control.JoinRequest{Token: token.Token, Addresses: token.Addresses}))
 	n.stop()
 	n.start()
 }
@@ -110,16 +96,10 @@ func (n *rolloutNode) reboot(broken int) {
 
 // call returns the status and the error code of a request, such as "409 update_busy".
 func (n *rolloutNode) call(method, path, body string, reply any) string {
-	origin := "http://" + n.node.Addr("http").String()
-	req, _ := http.NewRequestWithContext(n.t.Context(), method, origin+path, strings.NewReader(body))
-	req.Header.Set("Origin", origin)
-	req.Header.Set("Content-Type", "application/json")
-	res, err := n.client.Do(req)
+	res, text, err := node.NewAccount(n.url(""), n.client).Do(n.t.Context(), method, path, node.JSON(body))
 	if err != nil {
 		return err.Error()
 	}
-	defer res.Body.Close()
-	text, _ := io.ReadAll(res.Body)
 	var problem struct{ Code string }
 	if res.StatusCode >= 400 {
 		reply = &problem
@@ -131,11 +111,15 @@ func (n *rolloutNode) call(method, path, body string, reply any) string {
 // callOnline repeats a request while it is refused because a node is offline. On a busy machine, a
 // node can miss its heartbeats for a moment.
 func (n *rolloutNode) callOnline(method, path, body string, reply any) string {
-	for deadline := time.Now().Add(time.Minute); ; time.Sleep(100 * time.Millisecond) {
-		if got := n.call(method, path, body, reply); got != "409 update_node_offline" || time.Now().After(deadline) {
-			return got
+	var got string
+	assert.Poller{Timeout: time.Minute, Interval: 100 * time.Millisecond}.Wait(func() bool {
+		if got != "" {
+			assert.LogRetry(n.t, "a request that needs all nodes", got)
 		}
-	}
+		got = n.call(method, path, body, reply)
+		return got != "409 update_node_offline"
+	})
+	return got
 }
 
 func (n *rolloutNode) expect(want, method, path, body string, reply any) {
@@ -148,7 +132,7 @@ func (n *rolloutNode) expect(want, method, path, body string, reply any) {
 // awaitUpdates waits until a summary of the admin page's data contains every part.
 func (n *rolloutNode) awaitUpdates(parts ...string) (u shape.Updates) {
 	n.t.Helper()
-	n.await(strings.Join(parts, " and "), func() error {
+	eventually.NoError(n.t, strings.Join(parts, " and "), func() error {
 		u = shape.Updates{}
 		summary := n.call(http.MethodGet, updatesAPI, "", &u)
 		summary += fmt.Sprintf(" streaming=%t", u.Streaming)
@@ -256,7 +240,7 @@ func TestRollout(t *testing.T) {
 
 	// A stream on another node prevents the start, unless it is forced.
 	clip, err := encoder.Demo()
-	a.must(err)
+	assert.NoError(a.t, err)
 	ctx, stopEncoder := context.WithCancel(t.Context())
 	var publishing sync.WaitGroup
 	defer publishing.Wait()

@@ -11,6 +11,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 // stepRow matches a table row that starts with a package's directory and a list of its functions.
@@ -19,9 +21,7 @@ var stepRow = regexp.MustCompile("(?m)^\\| `([a-z0-9/]+)` \\| ([^|]+) \\|")
 // TestDesignNamesFunctions checks that the functions in DESIGN.md's data flow exist.
 func TestDesignNamesFunctions(t *testing.T) {
 	design, err := os.ReadFile(filepath.Join(root, "DESIGN.md"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	_, section, _ := strings.Cut(string(design), "\n## Data flow\n")
 	section, _, _ = strings.Cut(section, "\n## ")
 	rows := stepRow.FindAllStringSubmatch(section, -1)
@@ -43,18 +43,14 @@ func TestDesignNamesFunctions(t *testing.T) {
 func functionsIn(t *testing.T, dir string) map[string]bool {
 	t.Helper()
 	paths, err := filepath.Glob(filepath.Join(root, dir, "*.go"))
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	declared := map[string]bool{}
 	for _, path := range paths {
 		if strings.HasSuffix(path, "_test.go") {
 			continue
 		}
 		file, err := parser.ParseFile(token.NewFileSet(), path, nil, parser.SkipObjectResolution)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		for _, decl := range file.Decls {
 			if function, ok := decl.(*ast.FuncDecl); ok {
 				declared[receiverPrefix(function)+function.Name.Name] = true

@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"errors"
 	"fmt"
 	"io"
 	"net/http"
@@ -10,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/testenv"
@@ -41,9 +43,7 @@ func TestCDN(t *testing.T) {
 			r.Header.Set("Range", "bytes="+byteRange)
 		}
 		res, err := http.DefaultClient.Do(r)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		defer res.Body.Close()
 		body, _ := io.ReadAll(res.Body)
 		return res, string(body)
@@ -127,13 +127,13 @@ func TestCDN(t *testing.T) {
 			}))
 		}
 		// On a busy machine the proxy can be too slow, and the player then rightly avoids it.
-		eventually(t, func() string {
+		assert.Retry(t, 5, "play from the CDN", func() error {
 			p.Goto(s.URL + "/videos/embed/" + live.uuid + "?autoplay=1&muted=1")
 			p.Wait(waitTimeout, playing)
 			if segments(cdn+"/cdn/") == 0 {
-				return "no media came from the CDN"
+				return errors.New("no media came from the CDN")
 			}
-			return ""
+			return nil
 		})
 		awaitPlayback(t, p, 1)
 		nginx.Kill()

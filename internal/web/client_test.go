@@ -1,14 +1,15 @@
 package web_test
 
 import (
-	"bytes"
 	"encoding/json"
-	"io"
 	"net/http"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
+
+	"shoal/internal/testkit/assert"
+	process "shoal/internal/testkit/node"
 )
 
 type object = map[string]any
@@ -20,6 +21,8 @@ type client struct {
 	cookie string // "" for an anonymous client
 }
 
+var withoutRedirects = &http.Client{CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse }}
+
 // send makes a request below /api/v1. body is sent as JSON unless it is nil or a []byte. header
 // lists names and values.
 func (c client) send(method, path string, body any, header ...string) (*http.Response, []byte, error) {
@@ -27,30 +30,18 @@ func (c client) send(method, path string, body any, header ...string) (*http.Res
 	if !raw && body != nil {
 		data = []byte(quote(body))
 	}
-	r, err := http.NewRequestWithContext(c.t.Context(), method, c.base+"/api/v1"+path, bytes.NewReader(data))
-	if err != nil {
-		return nil, nil, err
-	}
-	r.Header = http.Header{"Cookie": {c.cookie}, "Origin": {c.base}, "Content-Type": {"application/json"}}
+	account := process.NewAccount(c.base, withoutRedirects).WithHeader("Cookie", c.cookie)
 	for i := 0; i < len(header); i += 2 {
-		r.Header.Set(header[i], header[i+1])
+		account = account.WithHeader(header[i], header[i+1])
 	}
-	res, err := http.DefaultTransport.RoundTrip(r)
-	if err != nil {
-		return nil, nil, err
-	}
-	defer res.Body.Close()
-	data, err = io.ReadAll(res.Body)
-	return res, data, err
+	return account.Do(c.t.Context(), method, "/api/v1"+path, process.JSON(data))
 }
 
 // status returns the status of a request that may be refused.
 func (c client) status(method, path string, body any) int {
 	c.t.Helper()
 	res, _, err := c.send(method, path, body)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	return res.StatusCode
 }
 
@@ -58,9 +49,7 @@ func (c client) status(method, path string, body any) int {
 func (c client) call(method, path string, body any, header ...string) reply {
 	c.t.Helper()
 	res, data, err := c.send(method, path, body, header...)
-	if err != nil {
-		c.t.Fatal(err)
-	}
+	assert.NoError(c.t, err)
 	r := reply{t: c.t, response: res}
 	if res.StatusCode >= 300 || len(data) > 0 && json.Unmarshal(data, &r.value) != nil {
 		c.t.Fatalf("%s %s: status %d: %s", method, path, res.StatusCode, data)
@@ -105,17 +94,18 @@ func (c client) await(path, field string, want any) (r reply) {
 	return r
 }
 
-// eventually polls until check reports no problem.
+var poller = assert.Poller{Timeout: waitTimeout, Interval: 100 * time.Millisecond}
+
+// eventually waits until check reports no problem.
 func eventually(t testing.TB, check func() (problem string)) {
 	t.Helper()
-	for deadline := time.Now().Add(waitTimeout); ; time.Sleep(100 * time.Millisecond) {
-		problem := check()
-		if problem == "" {
-			return
-		}
-		if time.Now().After(deadline) {
-			t.Fatalf("timed out: %s", problem)
-		}
+	var problem string
+	isSolved := func() bool {
+		problem = check()
+		return problem == ""
+	}
+	if !poller.Wait(isSolved) {
+		t.Fatalf("timed out: %s", problem)
 	}
 }
 

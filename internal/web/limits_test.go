@@ -10,6 +10,7 @@ import (
 	"os"
 	"testing"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
 
@@ -83,9 +84,7 @@ func TestAudienceLimits(t *testing.T) {
 	t.Run("a budget is offered behind a proxy", func(t *testing.T) {
 		admin.Wait(waitTimeout, `!`+visible("#proxy-advice"))
 		target, err := url.Parse(s.base)
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		front := httptest.NewServer(httputil.NewSingleHostReverseProxy(target))
 		defer front.Close()
 		for range 8 {
@@ -159,16 +158,12 @@ func expectDownload(t *testing.T, p *browser.Page) {
 	p.Click("#download")
 	eventually(t, func() string {
 		names, err := fs.Glob(saved, "*.mp4")
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if len(names) == 0 {
 			return "no video was saved"
 		}
 		data, err := fs.ReadFile(saved, names[0])
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if !bytes.Contains(data, []byte("mdat")) {
 			return "the saved file has no media"
 		}

@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"errors"
 	"os"
 	"path/filepath"
 	"testing"
@@ -8,6 +9,7 @@ import (
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/browser/paint"
 	"shoal/internal/testkit/testenv"
@@ -21,9 +23,7 @@ type node struct{ *apptest.Node }
 func startNode(t *testing.T) node {
 	t.Helper()
 	file := filepath.Join(t.TempDir(), "shoal.yaml")
-	if err := os.WriteFile(file, []byte("lives: [{name: node, key: "+nodeKey+", uuid: "+liveUUID+"}]\n"), 0o600); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, os.WriteFile(file, []byte("lives: [{name: node, key: "+nodeKey+", uuid: "+liveUUID+"}]\n"), 0o600))
 	// These tests cover HLS playback, which push playback would replace.
 	return node{apptest.Start(t, apptest.Config(t, "--config", file, "--moq.max-connections", "0"))}
 }
@@ -46,15 +46,15 @@ func (n node) publish(t *testing.T, key string, pub encoder.Publisher) (stop fun
 // that is paused in a stall continues to poll the stream's status.
 func pauseWhilePlaying(t *testing.T, p *browser.Page) {
 	t.Helper()
-	eventually(t, func() string {
+	assert.Retry(t, 5, "pause while playing", func() error {
 		p.Wait(waitTimeout, playing)
 		p.Press("k")
 		phase := browser.Eval[string](p, `document.querySelector('.player').dataset.phase`)
 		if phase == "playing" {
-			return ""
+			return nil
 		}
 		p.Press("k")
-		return "paused in phase " + phase
+		return errors.New("paused in phase " + phase)
 	})
 }
 
@@ -96,9 +96,7 @@ func TestEncoderLifecycle(t *testing.T) {
 	t.Run("reconnect with another video format", func(t *testing.T) {
 		stop()
 		demo, err := encoder.Demo()
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		stop = n.publish(t, nodeKey, encoder.Publisher{Source: demo.Loop(), Abort: true})
 		p.Wait(waitTimeout, playing+` && `+video+`.videoWidth === 1280`)
 		awaitPlayback(t, p, 1)

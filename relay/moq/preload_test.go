@@ -11,6 +11,7 @@ import (
 	"github.com/gorilla/websocket"
 
 	"shoal/internal/media"
+	"shoal/internal/testkit/assert"
 	"shoal/relay"
 )
 
@@ -51,7 +52,7 @@ func TestPreloadedTracksArriveOnceAndTakeOnePlace(t *testing.T) {
 		}
 
 		const finishVideoRequest = "\x09\x00"
-		n.ok(v.ws.WriteMessage(websocket.BinaryMessage, []byte(finishVideoRequest)))
+		assert.NoError(n, v.ws.WriteMessage(websocket.BinaryMessage, []byte(finishVideoRequest)))
 		synctest.Wait()
 		sent := len(v.frames(n, preloadVideo))
 		n.publish(groupFrames, true)

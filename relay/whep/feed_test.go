@@ -8,6 +8,7 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/segments"
 	"shoal/relay"
 )
@@ -26,9 +27,7 @@ func TestFeedSkipsWithdrawnSegments(t *testing.T) {
 		stream := hub.Open("stream", media.Position{})
 		epoch := media.Epoch{N: 1}
 		track := media.Track{ID: 1, Codec: &codec.Opus{}, Timescale: 48000}
-		if err := stream.Begin(&media.Init{Epoch: epoch, Tracks: []media.Track{track}}); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, stream.Begin(&media.Init{Epoch: epoch, Tracks: []media.Track{track}}))
 		source := &relay.Source{Lives: hub, Gate: cutoffGate{first: 1}}
 		f := newFeed(&Server{ctx: t.Context(), opts: Options{Source: source}}, stream)
 		f.join(&session{kinds: kinds{audio: true}})
@@ -45,9 +44,7 @@ func TestFeedSkipsWithdrawnSegments(t *testing.T) {
 				Independent: true,
 				Data:        segments.Chunk(track.ID, int64(segment)*960, 960, []byte(payload)),
 			}
-			if err := stream.Append(chunk); err != nil {
-				t.Fatal(err)
-			}
+			assert.NoError(t, stream.Append(chunk))
 			synctest.Wait()
 		}
 

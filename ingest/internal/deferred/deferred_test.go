@@ -5,6 +5,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/testkit/assert"
 )
 
 type unwatchedSession struct{}
@@ -21,9 +22,7 @@ func TestIsWatchedIsPassedOn(t *testing.T) {
 	if !ingest.IsWatched(s) {
 		t.Error("a session that waits for its first packet is not watched")
 	}
-	if err := s.Packet(ingest.Packet{}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, s.Packet(ingest.Packet{}))
 	if ingest.IsWatched(s) {
 		t.Error("the session is watched, although the real one is not")
 	}

@@ -20,6 +20,7 @@ import (
 
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/sandbox"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -60,9 +61,7 @@ func (h *hall) broadcasts() []string {
 // dial connects a phone, and returns the error with which its first message fails.
 func (h *hall) dial(url string) (*websocket.Conn, error) {
 	conn, _, err := websocket.DefaultDialer.Dial(url, nil)
-	if err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, err)
 	h.t.Cleanup(func() { _ = conn.Close() })
 	_, _, err = conn.ReadMessage()
 	return conn, err
@@ -77,9 +76,7 @@ func (h *hall) expectRefusal(url string, code int) {
 
 func (h *hall) startWithPhone() *websocket.Conn {
 	conn, err := h.dial(h.url)
-	if err := errors.Join(err, h.start(nil)); err != nil {
-		h.t.Fatal(err)
-	}
+	assert.NoError(h.t, errors.Join(err, h.start(nil)))
 	return conn
 }
 
@@ -101,9 +98,8 @@ func TestRefusals(t *testing.T) {
 	}
 	h.expectRefusal(h.url+"x", closeEnded)
 	for range maxPhones {
-		if _, err := h.dial(h.url); err != nil {
-			t.Fatal(err)
-		}
+		_, err := h.dial(h.url)
+		assert.NoError(t, err)
 	}
 	h.expectRefusal(h.url, closeFull)
 	h.open(author)
@@ -115,9 +111,8 @@ func TestRefusals(t *testing.T) {
 func TestUnnamedPhonesGetNumbers(t *testing.T) {
 	h := newHall(t)
 	for _, name := range []string{"", "%20"} {
-		if _, err := h.dial(strings.Replace(h.url, "Back", name, 1)); err != nil {
-			t.Fatal(err)
-		}
+		_, err := h.dial(strings.Replace(h.url, "Back", name, 1))
+		assert.NoError(t, err)
 	}
 	if spots := h.status(author, 1e6).Spots; spots[0].Name != "#1" || spots[1].Name != "#2" {
 		t.Errorf("got %+v", spots)
@@ -148,9 +143,8 @@ func TestUnconnectedPhones(t *testing.T) {
 	report(h.url, http.StatusNoContent)
 	report(h.url, http.StatusNoContent)
 	expect(UnconnectedPhone{Name: "Back", Browser: browser})
-	if _, err := h.dial(h.url); err != nil {
-		t.Fatal(err)
-	}
+	_, err := h.dial(h.url)
+	assert.NoError(t, err)
 	expect(UnconnectedPhone{Name: "Back", Browser: browser, Recovered: true})
 
 	for i := range 2 * maxPhones {
@@ -206,9 +200,7 @@ func TestBroadcastStopsMeasurement(t *testing.T) {
 
 func TestPhoneCannotClaimMoreThanItGot(t *testing.T) {
 	h := newHall(t)
-	if err := h.startWithPhone().WriteJSON(phoneReport{Received: 1 << 30}); err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, h.startWithPhone().WriteJSON(phoneReport{Received: 1 << 30}))
 	h.awaitFailure(Failure{Reason: "phone_lost", Spot: "Back"})
 }
 
@@ -276,9 +268,7 @@ func TestBudgetOutlastsRestart(t *testing.T) {
 		budget *Budget
 		want   int64
 	}{{&Budget{Phones: 40, BitRate: 1e6}, 40e6}, {nil, 0}} {
-		if err := OpenBudget(dir, discard).set(tt.budget); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, OpenBudget(dir, discard).set(tt.budget))
 		if got := OpenBudget(dir, discard).BitRate(); got != tt.want {
 			t.Errorf("got %d bit/s, want %d", got, tt.want)
 		}

@@ -9,6 +9,8 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/testkit/assert"
 )
 
 // volunteer is a simulated phone behind a link of its own.
@@ -99,9 +101,7 @@ func TestSlowPhonesDoNotDecide(t *testing.T) {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				result, err := measureHall(t.Context(), tt.volunteers)
-				if err != nil {
-					t.Fatal(err)
-				}
+				assert.NoError(t, err)
 				limit := result.Limits(1e6)[0]
 				if limit.Kind != tt.kind || limit.BeforeMargin < 95 || limit.BeforeMargin > 105 {
 					t.Errorf("got %+v, want %s with about 100 before the margin", limit, tt.kind)
@@ -122,9 +122,7 @@ func TestOnlyPhonesMeasureTheNetwork(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		desk := volunteer{spot: "Desk", mbit: 100, onServer: true}
 		result, err := measureHall(t.Context(), []volunteer{desk})
-		if err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, err)
 		if limits := result.Limits(1e6); len(limits) != 1 || limits[0].Kind != "cpu" {
 			t.Errorf("got %+v, want only the CPU's limit", limits)
 		}

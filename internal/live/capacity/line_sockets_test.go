@@ -21,6 +21,7 @@ import (
 
 	"shoal/internal/network/bbr"
 	"shoal/internal/network/linemeter"
+	"shoal/internal/testkit/assert"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/testenv"
 )
@@ -78,9 +79,7 @@ func newSocketNetwork(t *testing.T, site *lineSite, useBBR bool) *socketNetwork 
 	n.board.UseCUBIC(t)
 	var err error
 	n.listener, err = n.board.Listen(443)
-	if err != nil {
-		t.Fatal(err)
-	}
+	assert.NoError(t, err)
 	t.Cleanup(func() {
 		_ = n.listener.Close()
 		n.running.Wait()
@@ -152,9 +151,7 @@ func (n *socketNetwork) watch(link ownLink, p player) client {
 		return c
 	}
 	server, client, err := c.connect(c.ctx)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	assert.NoError(n.t, err)
 	n.running.Go(func() { c.push(server) })
 	n.running.Go(func() { c.receive(client) })
 	return c
@@ -218,9 +215,7 @@ func (r socketResponse) Write(p []byte) (int, error) { return r.conn.Write(p) }
 func (n *socketNetwork) download(link ownLink) client {
 	c := n.newClient(link)
 	server, client, err := c.connect(c.ctx)
-	if err != nil {
-		n.t.Fatal(err)
-	}
+	assert.NoError(n.t, err)
 	n.site.meter.Mark(server.RemoteAddr().(*net.TCPAddr).AddrPort(), linemeter.Bulk)
 	n.running.Go(func() { _, _ = io.Copy(io.Discard, client) })
 	n.running.Go(func() {

@@ -15,6 +15,7 @@ import (
 
 	"github.com/gorilla/websocket"
 
+	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -49,9 +50,7 @@ func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
 		name, value, _ := strings.Cut(p, "=")
 		script = fmt.Appendf(script, "user_pref(%q, %s);\n", name, value)
 	}
-	if err := os.WriteFile(filepath.Join(profile, "user.js"), script, 0o600); err != nil {
-		tb.Fatal(err)
-	}
+	assert.NoError(tb, os.WriteFile(filepath.Join(profile, "user.js"), script, 0o600))
 	cmd := exec.Command(testenv.Program(tb, "firefox-esr"), "--headless", "--no-remote", "--profile", profile, "--remote-debugging-port=0")
 	cmd.Env = append(os.Environ(), "HOME="+profile, "MOZ_HEADLESS_WIDTH=640", "MOZ_HEADLESS_HEIGHT=560")
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
@@ -65,15 +64,14 @@ func startFirefox(tb testing.TB, preferences []string) *websocket.Conn {
 	var server struct {
 		Port int `json:"ws_port"`
 	}
-	for deadline := time.Now().Add(2 * startTimeout); ; time.Sleep(100 * time.Millisecond) {
+	eventually := assert.Poller{Timeout: 2 * startTimeout, Interval: 100 * time.Millisecond}
+	eventually.NoError(tb, "Firefox opens its WebDriver port", func() error {
 		data, err := os.ReadFile(filepath.Join(profile, "WebDriverBiDiServer.json"))
-		if err == nil && json.Unmarshal(data, &server) == nil {
-			break
+		if err != nil {
+			return err
 		}
-		if time.Now().After(deadline) {
-			tb.Fatalf("Firefox did not open its WebDriver port: %v", err)
-		}
-	}
+		return json.Unmarshal(data, &server)
+	})
 	conn, _, err := new(websocket.Dialer).DialContext(tb.Context(), fmt.Sprintf("ws://127.0.0.1:%d/session", server.Port), nil)
 	if err != nil {
 		tb.Fatalf("connect to Firefox: %v", err)

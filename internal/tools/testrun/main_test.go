@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"shoal/internal/testkit/assert"
 )
 
 func TestMain(m *testing.M) {
@@ -23,12 +25,8 @@ func enterModule(t *testing.T, files map[string]string) {
 	t.Chdir(t.TempDir())
 	files["go.mod"] = "module example\ngo 1.26\n"
 	for name, text := range files {
-		if err := os.MkdirAll(filepath.Dir(name), 0o700); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
-			t.Fatal(err)
-		}
+		assert.NoError(t, os.MkdirAll(filepath.Dir(name), 0o700))
+		assert.NoError(t, os.WriteFile(name, []byte(text), 0o600))
 	}
 }
 
@@ -148,6 +146,24 @@ func TestSummaryRepeatsCauseBeforeLongLogs(t *testing.T) {
 	_, summary, _ := strings.Cut(out.String(), "FAILED: example TestA\n")
 	if !strings.Contains(summary, "a_test.go:6: wrong checksum") || strings.Contains(summary, "noise") {
 		t.Errorf("the summary is %q, want the cause without the daemon's log", summary)
+	}
+}
+
+func TestSummaryCountsRetries(t *testing.T) {
+	retry, err := os.ReadFile("../../testkit/assert/retry.go")
+	assert.NoError(t, err)
+	enterModule(t, map[string]string{
+		"assert/retry.go": string(retry),
+		"a_test.go": header + `import ("io"; "example/assert")
+			func TestA(t *testing.T) {
+				results, i := []error{io.EOF, io.EOF, nil}, -1
+				assert.Retry(t, 3, "play", func() error { i++; return results[i] })
+			}`,
+	})
+	var out strings.Builder
+	assert.NoError(t, runTests(&out, "", []string{"."}, []string{"-vet=off"}, false))
+	if want := "   2 retried: example TestA: play\n"; !strings.Contains(out.String(), want) {
+		t.Errorf("the summary is %q, want %q", &out, want)
 	}
 }
 
