@@ -59,7 +59,8 @@ func (c CPU) Measure(ctx context.Context, qualities []int64) (Capacity, error) {
 	if err != nil {
 		return Capacity{}, err
 	}
-	c.Log.Info("measured the CPU for a hall check", "cores", available, "transcoding", used.Cores(), "stream", cost.Stream, "viewer", cost.Viewer)
+	c.Log.Info("measured the CPU for a hall check",
+		"cores", available, "transcoding", used.Cores(), "stream", cost.Stream, "viewer", cost.Viewer)
 	return Capacity{Cores: available - used.Cores(), Cost: cost}, nil
 }
 

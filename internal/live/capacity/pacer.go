@@ -10,6 +10,8 @@ import (
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
 	"golang.org/x/time/rate"
+
+	"shoal/internal/network/httpd"
 )
 
 const (
@@ -128,6 +130,8 @@ type pacedWriter struct {
 	downloads *downloads
 	visitor   netip.Addr // see pacer.enqueue
 }
+
+var _ httpd.ResponseWrapper = (*pacedWriter)(nil)
 
 func (w *pacedWriter) Write(p []byte) (written int, err error) {
 	for written < len(p) {
