@@ -110,7 +110,7 @@ func (m *Meter) WatchConn(c Conn, peer netip.AddrPort) {
 	retry.Wake(m.wake)
 }
 
-// Mark declares the purpose of a peer's connection, until done is called and its data has drained.
+// Mark declares the purpose of a peer's connection, until done is called and its data has arrived.
 // It does nothing if the connection is not watched.
 func (m *Meter) Mark(peer netip.AddrPort, purpose Purpose) (done func()) {
 	m.mu.Lock()
@@ -120,12 +120,12 @@ func (m *Meter) Mark(peer netip.AddrPort, purpose Purpose) (done func()) {
 		return func() {}
 	}
 	s.marked = purpose
-	s.markedCount++
-	s.isNewlyMarked = true
+	s.marks++
+	s.wasMarked = true
 	return func() {
 		m.mu.Lock()
 		defer m.mu.Unlock()
-		s.markedCount--
+		s.marks--
 	}
 }
 

@@ -50,3 +50,29 @@ func TestReportedBytesCountOnce(t *testing.T) {
 		}
 	}
 }
+
+type fakeConn struct{ stats Stats }
+
+func (c *fakeConn) Stats() (Stats, bool) { return c.stats, true }
+func (c *fakeConn) SetMaxRate(int64)     {}
+
+// TestMediaFollowsPage uses one connection that never drains, as HTTP/2 does on a slow link.
+func TestMediaFollowsPage(t *testing.T) {
+	const pageBytes, step = 100_000, 10_000
+	m, conn := New(func(netip.Addr) bool { return true }), new(fakeConn)
+	peer, now := netip.MustParseAddrPort("203.0.113.7:50000"), time.Now()
+	m.WatchConn(conn, peer)
+	done := m.Mark(peer, Bulk)
+	conn.stats.Written = pageBytes
+	done()
+	m.sample(now)
+	for conn.stats.Acked < 3*pageBytes {
+		now = now.Add(minInterval)
+		conn.stats.Written += step
+		conn.stats.Acked += step
+		m.sample(now)
+	}
+	if got := m.Reading(); got.Delivered != 3*pageBytes || got.Sustained != 2*pageBytes {
+		t.Errorf("reading = %+v, want all but the page sustained", got)
+	}
+}

@@ -82,11 +82,7 @@ func (m *Meter) takeInput(now time.Time) (Policy, []*socket) {
 	}
 	clear(m.reported)
 	for _, s := range m.sockets {
-		if s.markedCount == 0 && !s.isNewlyMarked && s.isDrained {
-			s.marked = Media
-		}
-		s.purpose = s.marked
-		s.isNewlyMarked = false
+		s.readMarks()
 	}
 	return m.policy, slices.Collect(maps.Values(m.sockets))
 }

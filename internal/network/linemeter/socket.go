@@ -13,8 +13,8 @@ const (
 	minMediaBytes = 1000
 	// ackBytes is about what one acknowledgment covers.
 	ackBytes = 3000
-	// maxMarks bounds a connection's history. The oldest marks are enough to detect a backlog.
-	maxMarks = 32
+	// maxCheckpoints bounds a connection's history. The oldest ones are enough to detect a backlog.
+	maxCheckpoints = 32
 )
 
 // Stats holds a connection's TCP statistics. The byte counts are totals, except Unsent and Sacked.
@@ -53,8 +53,8 @@ type observation struct {
 	queueDelay time.Duration // how much longer the round trip is than the shortest one
 }
 
-// mark records that a connection had been given a number of bytes by a time.
-type mark struct {
+// checkpoint records that a connection had been given a number of bytes by a time.
+type checkpoint struct {
 	at      time.Time
 	written int64
 }
@@ -64,18 +64,32 @@ type socket struct {
 	peer netip.AddrPort
 
 	// Guarded by Meter.mu.
-	marked        Purpose
-	markedCount   int  // responses that are in progress
-	isNewlyMarked bool // since the last sample
+	marked    Purpose
+	marks     int  // responses that are in progress
+	wasMarked bool // at some time since the last sample
 
 	// Owned by Run.
-	purpose   Purpose
-	maxRate   int64
-	written   int64
-	delivered int64
-	unacked   []mark // oldest first
-	isDrained bool
-	mediaAt   time.Time // when it last delivered more than a status
+	purpose    Purpose
+	isMarked   bool
+	purposeEnd int64 // the value of written at the end of the marked responses
+	maxRate    int64
+	written    int64
+	delivered  int64
+	unacked    []checkpoint // oldest first
+	isDrained  bool
+	mediaAt    time.Time // when it last delivered more than a status
+}
+
+// readMarks applies the calls of Meter.Mark to the next sample. The caller holds Meter.mu.
+func (s *socket) readMarks() {
+	s.isMarked = s.wasMarked
+	s.wasMarked = s.marks > 0
+	switch {
+	case s.isMarked:
+		s.purpose = s.marked
+	case s.delivered >= s.purposeEnd:
+		s.purpose = Media // with HTTP/2, one connection carries both a page and its media
+	}
 }
 
 // observe takes a sample.
@@ -84,12 +98,15 @@ func (s *socket) observe(stats Stats, now time.Time) observation {
 	o := observation{bytes: max(0, arrived-s.delivered)}
 	s.delivered += o.bytes
 	s.written = stats.Written
+	if s.isMarked {
+		s.purposeEnd = stats.Written
+	}
 
 	for len(s.unacked) > 0 && s.unacked[0].written <= stats.Acked {
 		s.unacked = s.unacked[1:]
 	}
-	if stats.Written > stats.Acked && len(s.unacked) < maxMarks {
-		s.unacked = append(s.unacked, mark{at: now, written: stats.Written})
+	if stats.Written > stats.Acked && len(s.unacked) < maxCheckpoints {
+		s.unacked = append(s.unacked, checkpoint{at: now, written: stats.Written})
 	}
 	isWaiting := len(s.unacked) > 0 && now.Sub(s.unacked[0].at) >= stats.MinRTT+minWait
 	o.backlogged = isWaiting || stats.Unsent > 0

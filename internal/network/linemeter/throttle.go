@@ -100,6 +100,9 @@ func (t *throttle) start(a audience, speed float64, bitRate int64, now time.Time
 
 // adjust releases the viewers who have room by now or need less, and finds the rest of the line.
 func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Time) {
+	if speed == 0 {
+		return
+	}
 	surplus, needed := a.surplus(speed, a.reserve(), bitRate)
 	t.viewers = slices.DeleteFunc(t.viewers, func(v *viewer) bool {
 		needsLess := now.Sub(t.since) >= minThrottleTime && v.recent.backlogged == 0
