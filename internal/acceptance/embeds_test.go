@@ -56,7 +56,8 @@ func checkPlaylistEmbed(t *testing.T, h *site, playlist string) {
 	p.Wait(waitTimeout, `document.fullscreenElement && location.search.includes("playlistPosition=3")`)
 
 	var oembed struct{ HTML string }
-	assert.NoError(t, json.Unmarshal(h.mustGet(waitContext(t), h.node.URL("/services/oembed?url="+url.QueryEscape(h.node.URL("/w/p/"+playlist)))), &oembed))
+	oembedURL := h.node.URL("/services/oembed?url=" + url.QueryEscape(h.node.URL("/w/p/"+playlist)))
+	assert.NoError(t, json.Unmarshal(h.mustGet(waitContext(t), oembedURL), &oembed))
 	site := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 		fmt.Fprint(w, `<!doctype html><link rel=icon href="data:,">`, oembed.HTML)
 	}))

@@ -75,7 +75,8 @@ func (h *site) expectCrewPlaysRealtime(uuid string) {
 	}
 	push.Close()
 
-	session, err := whepclient.Dial(waitContext(h.T), h.node.URL("/whep/"+uuid), whepclient.Options{NoAudio: true, Token: h.Account.Token()})
+	options := whepclient.Options{NoAudio: true, Token: h.Token()}
+	session, err := whepclient.Dial(waitContext(h.T), h.node.URL("/whep/"+uuid), options)
 	if err != nil {
 		h.Fatalf("WHEP: %v", err)
 	}
