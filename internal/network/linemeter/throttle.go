@@ -20,28 +20,35 @@ const (
 	minThrottleTime = 2 * recentSpan
 )
 
-// need returns the bit rate that a viewer would use on a free line, given the stream's.
+// need returns the bit rate that a viewer would use on a free line apart from the mesh, given the stream's.
 func (v *viewer) need(bitRate int64) float64 {
+	rate := max(0, v.recent.rate-v.sharedRate)
 	switch {
-	case v.isSharing, v.isVisitor(bitRate):
-		return v.recent.rate
+	case v.needsLittle(bitRate):
+		return rate
+	case v.isSharing:
+		return float64(bitRate) // it keeps its own copy until the mesh has filled its buffer
 	case v.usualRate > 0:
 		return v.usualRate
 	case v.isUndisturbed() && !v.isThrottled:
-		return v.recent.rate
+		return min(rate, allowedFactor*float64(bitRate))
 	}
-	return max(v.recent.rate, float64(bitRate))
+	return float64(bitRate)
 }
 
-// isVisitor reports whether a client has so far only made a few requests, as before playback.
-func (v *viewer) isVisitor(bitRate int64) bool {
-	return !v.hasPlayed && !v.isThrottled && v.recent.backlogged < 0.5 && v.recent.rate < float64(bitRate)/4
+// needsLittle reports whether a client makes only a few requests, as before playback or in the mesh.
+func (v *viewer) needsLittle(bitRate int64) bool {
+	isLow := v.recent.rate-v.sharedRate < float64(bitRate)/4
+	if v.isSharing {
+		return !v.hasOwnCopy || isLow && !v.isThrottled
+	}
+	return isLow && !v.hasPlayed && !v.isThrottled && v.recent.backlogged < 0.5
 }
 
 // byPriority puts those who have played well first. Otherwise it keeps the order of arrival.
 func (a audience) byPriority() audience {
 	rank := func(v *viewer) int {
-		if v.hasPlayed || v.isSharing {
+		if v.hasPlayed {
 			return 0
 		}
 		return 1
@@ -53,15 +60,18 @@ func (a audience) byPriority() audience {
 // bit rate that the others need. The first viewer always has room. Those who have yet to play well
 // must also leave the fraction reserve of the line.
 func (a audience) surplus(speed, reserve float64, bitRate int64) (surplus audience, needed float64) {
+	for _, v := range a {
+		needed += v.sharedRate
+	}
 	for i, v := range a.byPriority() {
-		need := min(v.need(bitRate), allowedFactor*max(v.usualRate, float64(bitRate)))
+		need := v.need(bitRate)
 		share := freeShare
 		if !v.hasPlayed {
 			share -= reserve
 		}
 		later := float64(len(a)-i-1) * minThrottledRate
 		fits := len(surplus) == 0 && needed+need+later <= share*speed
-		if fits || i == 0 || v.isSharing || v.isVisitor(bitRate) {
+		if fits || i == 0 || v.needsLittle(bitRate) {
 			needed += need
 		} else {
 			surplus = append(surplus, v)
@@ -111,7 +121,7 @@ func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Tim
 	})
 	for _, v := range surplus {
 		if !v.isThrottled {
-			needed += v.recent.rate
+			needed += max(0, v.recent.rate-v.sharedRate)
 		}
 	}
 	t.rest = max(0, throttledShare*speed-needed)

@@ -44,10 +44,12 @@ type viewer struct {
 	activeAt  time.Time // when it last had media
 
 	// These describe the latest sample.
-	sockets   []*socket
-	busy      int // sockets that carry media
-	isSharing bool
-	recent    summary // over recentSpan
+	sockets    []*socket
+	busy       int // sockets that carry media
+	isSharing  bool
+	hasOwnCopy bool    // a connection outside the mesh carries media, or has a backlog
+	sharedRate float64 // the part of its rate that is for the mesh, averaged over recentSpan
+	recent     summary // over recentSpan
 
 	// usualRate is the bit rate at which the viewer has played well, and which its own link therefore
 	// carries. It is 0 if there is none.
@@ -67,6 +69,8 @@ func (v *viewer) beginSample(t *timeline) {
 	v.sockets = v.sockets[:0]
 	v.busy = 0
 	v.isSharing = false
+	v.hasOwnCopy = false
+	v.sharedRate *= 1 - min(1, t.durations[t.index(0)].Seconds()/recentSpan.Seconds())
 }
 
 // add includes one of the viewer's connections in the current sample.
@@ -75,11 +79,15 @@ func (v *viewer) add(t *timeline, s *socket, o observation) {
 	if s.purpose == Bulk {
 		return
 	}
+	isBusy := t.now.Sub(s.mediaAt) < recentSpan
+	if isBusy {
+		v.busy++
+	}
 	if s.purpose == Shared {
 		v.isSharing = true
-	}
-	if t.now.Sub(s.mediaAt) < recentSpan {
-		v.busy++
+		v.sharedRate += bitRate(o.bytes, recentSpan)
+	} else if isBusy || o.backlogged {
+		v.hasOwnCopy = true
 	}
 	sum := &v.history[t.index(0)]
 	sum.bytes += o.bytes
