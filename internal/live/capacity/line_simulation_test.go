@@ -143,11 +143,11 @@ func TestFullLinesProtectAndRecover(t *testing.T) {
 			s.setSpeed(copies * s.stream.bitRate)
 			earlier = earlier[:max(1, int(0.8*copies))]
 		}
-		// A player that has frozen once keeps a longer buffer for a while.
-		buffer := max(maxProtectedDelay, s.run(protectionTime, earlier...))
+		// A protected viewer loses no media. One who fell further behind at first has 30 s to catch up.
+		buffer := max(skipDelay, s.run(protectionTime, earlier...))
 		for round := range 10 + random.IntN(10) {
 			if round == 6 {
-				buffer = maxProtectedDelay
+				buffer = skipDelay
 			}
 			s.join(goodLink(), pushPlayer)
 			if worst := s.run(5*time.Second, earlier...); worst > buffer {

@@ -44,7 +44,7 @@ func (a audience) harm(now time.Time) harm {
 		if v.isStarved() {
 			starved = append(starved, v)
 		}
-		if !v.isDelayed(v.recent) {
+		if !v.isDelayed(v.recent) || v.recent.rate > maxBurstFactor*v.usualRate {
 			continue
 		}
 		delayed++

@@ -135,19 +135,19 @@ func viewerOf(peer netip.AddrPort) netip.AddrPort {
 func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 	e := &m.estimator
 	limitsBulk := p.Throttles && e.speed() > 0 && !e.isRetesting
-	backloggedBulk := 0
+	busyBulk := 0
 	for _, s := range sockets {
-		if s.purpose == Bulk && !s.isDrained {
-			backloggedBulk++
+		if s.purpose == Bulk && s.isBusy(m.timeline.now) {
+			busyBulk++
 		}
 	}
-	viewerRate, bulkRate := e.throttle.rates(e.speed(), backloggedBulk)
+	viewerRate, bulkRate := e.throttle.rates(e.speed(), busyBulk)
 	for _, v := range m.viewers {
 		for _, s := range v.sockets {
 			switch {
 			case s.purpose == Media && v.isThrottled:
 				s.setMaxRate(viewerRate)
-			case s.purpose == Bulk && limitsBulk && (!s.isDrained || e.throttle.rest == 0):
+			case s.purpose == Bulk && limitsBulk:
 				s.setMaxRate(bulkRate)
 			default:
 				s.setMaxRate(0)

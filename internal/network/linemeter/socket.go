@@ -76,8 +76,7 @@ type socket struct {
 	written    int64
 	delivered  int64
 	unacked    []checkpoint // oldest first
-	isDrained  bool
-	mediaAt    time.Time // when it last delivered more than a status
+	busyAt     time.Time    // when it last had a backlog, or delivered more than a status
 }
 
 // readMarks applies the calls of Meter.Mark to the next sample. The caller holds Meter.mu.
@@ -110,13 +109,14 @@ func (s *socket) observe(stats Stats, now time.Time) observation {
 	}
 	isWaiting := len(s.unacked) > 0 && now.Sub(s.unacked[0].at) >= stats.MinRTT+minWait
 	o.backlogged = isWaiting || stats.Unsent > 0
-	s.isDrained = !o.backlogged
-	if o.bytes >= minMediaBytes {
-		s.mediaAt = now
+	if o.backlogged || o.bytes >= minMediaBytes {
+		s.busyAt = now
 	}
 	o.queueDelay = stats.RTT - stats.MinRTT
 	return o
 }
+
+func (s *socket) isBusy(now time.Time) bool { return now.Sub(s.busyAt) < recentSpan }
 
 // setMaxRate makes a system call only if the rate has changed.
 func (s *socket) setMaxRate(bitRate int64) {

@@ -79,14 +79,14 @@ func (v *viewer) add(t *timeline, s *socket, o observation) {
 	if s.purpose == Bulk {
 		return
 	}
-	isBusy := t.now.Sub(s.mediaAt) < recentSpan
+	isBusy := s.isBusy(t.now)
 	if isBusy {
 		v.busy++
 	}
 	if s.purpose == Shared {
 		v.isSharing = true
 		v.sharedRate += bitRate(o.bytes, recentSpan)
-	} else if isBusy || o.backlogged {
+	} else if isBusy {
 		v.hasOwnCopy = true
 	}
 	sum := &v.history[t.index(0)]
