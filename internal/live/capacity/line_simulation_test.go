@@ -120,7 +120,7 @@ func TestFullLinesProtectAndRecover(t *testing.T) {
 				return fmt.Errorf("viewer %d of %d was refused on a line for %.1f", len(earlier)+1, count, copies)
 			}
 			earlier = append(earlier, c)
-			s.run(randomDuration(random, 5*time.Second))
+			s.run(time.Second + randomDuration(random, 4*time.Second))
 		}
 		s.run(10 * time.Second)
 
