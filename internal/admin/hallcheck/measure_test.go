@@ -91,7 +91,8 @@ func TestSlowPhonesDoNotDecide(t *testing.T) {
 		{"too slow for one viewer", at(100, 100, 0.1), "wifi", []string{"3 wifi 0"}},
 		{
 			"three slow of twelve", at(90, 90, 90, 90, 90, 90, 90, 90, 90, 21, 6, 2),
-			"wifi", []string{"10 wifi 16", "11 wifi 4", "12 wifi 1"},
+			"wifi",
+			[]string{"10 wifi 16", "11 wifi 4", "12 wifi 1"},
 		},
 		{"one fast of twelve", at(100, 30, 30, 30, 30, 30, 30, 30, 30, 30, 30, 30), "spot", nil},
 		{"overruled", and(volunteer{spot: "back  ROW", mbit: 2}, volunteer{spot: "Back row", mbit: 100}), "wifi", nil},
