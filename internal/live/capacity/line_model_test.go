@@ -110,6 +110,16 @@ func (n *modelNetwork) add(f *modelFlow) (peer netip.AddrPort) {
 	return peer
 }
 
+// keepOnlyRough makes the given clients' links rough, and removes all other clients.
+func (n *modelNetwork) keepOnlyRough(clients []client) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, f := range n.flows {
+		f.link.isRough = true
+		f.isGone = !slices.Contains(clients, client(f))
+	}
+}
+
 func (n *modelNetwork) wait(d time.Duration) {
 	for range d / modelStep {
 		n.mu.Lock()

@@ -155,6 +155,10 @@ func TestFullLinesProtectAndRecover(t *testing.T) {
 			}
 		}
 		s.setSpeed(1000 * s.stream.bitRate)
+		if random.IntN(2) == 0 {
+			// Neither the viewers who stay nor their unsteady links may confirm the old speed.
+			s.lineNetwork.(*modelNetwork).keepOnlyRough(earlier)
+		}
 		if took := s.awaitAdmission(); took > maxRecoveryTime {
 			return fmt.Errorf("after %s, the line was limited for %v after it had recovered", cause, took)
 		}

@@ -16,9 +16,12 @@ const (
 	expiryTimeout = 35 * time.Second
 	// rateSpan is the period over which the line's rate is measured.
 	rateSpan = time.Second
-	// A full line confirms a speed with a rate from minMatch to maxMatch times that speed. A higher rate
-	// refutes it.
-	minMatch, maxMatch = 0.85, 1.25
+	// retestShare is the fraction of the speed that pages and downloads get in addition for that test.
+	retestShare = 0.25
+	// A full line confirms a speed with a rate from minMatch to maxMatch times that speed. A rate above
+	// refuteFactor times that speed refutes it.
+	minMatch, maxMatch = 0.85, 1.12
+	refuteFactor       = 1.25
 	// speedSmoothing is the weight of a sample that corrects the speed.
 	speedSmoothing = 0.1
 	// Throttling has failed if nobody has caught up after trialTime, on a line that is used to less than
@@ -35,6 +38,7 @@ type estimator struct {
 	confirmedAt time.Time // zero while lastSpeed limits nobody
 	concludedAt time.Time
 	congestedAt time.Time
+	canConfirm  bool // lastSpeed was measured with the present audience, and not refuted
 	isTentative bool
 	isRetesting bool
 
@@ -66,16 +70,18 @@ func (e *estimator) update(t *timeline, a audience, p Policy) {
 		for _, v := range a {
 			v.dismiss()
 		}
-		e.expire()
+		e.discard()
 	case e.isCongested:
 		e.conclude(rate, isHarmed, now)
 		e.confirm(a, p, now)
-	case e.lastSpeed > 0 && rate-uncertainty > maxMatch*e.lastSpeed:
+	case e.lastSpeed > 0 && rate-uncertainty > refuteFactor*e.lastSpeed:
 		e.lastSpeed = rate
-		e.expire()
+		e.discard()
 	case e.isFullAgain(t, a):
 		e.confirm(a, p, now)
-	case len(a) == 0, now.Sub(e.confirmedAt) >= expiryTimeout:
+	case len(a) == 0:
+		e.discard()
+	case now.Sub(e.confirmedAt) >= expiryTimeout:
 		e.expire()
 	case now.Sub(e.confirmedAt) >= retestDelay && !e.isRetesting:
 		e.isRetesting = true
@@ -124,6 +130,7 @@ func (e *estimator) conclude(rate float64, isHarmed bool, now time.Time) {
 		e.lastSpeed += (rate - e.lastSpeed) * speedSmoothing
 	}
 	e.congestedAt = now
+	e.canConfirm = true
 }
 
 func (e *estimator) confirm(a audience, p Policy, now time.Time) {
@@ -135,14 +142,17 @@ func (e *estimator) confirm(a audience, p Policy, now time.Time) {
 	e.throttle.start(a, e.lastSpeed, p.ViewerBitRate, now)
 }
 
-// isFullAgain reports whether other traffic delays the witnesses at the speed that was measured before.
+// isFullAgain reports whether the line holds data back at the speed that was measured before, and
+// delays the witnesses with it.
 func (e *estimator) isFullAgain(t *timeline, a audience) bool {
-	if e.lastSpeed == 0 {
+	if !e.canConfirm {
 		return false
 	}
 	w := t.latest(queueSpan)
-	match := w.summarize(&e.total).rate / e.lastSpeed
-	return match >= minMatch && match <= maxMatch && a.sharesQueue(w)
+	total := w.summarize(&e.total)
+	isSameSpeed := total.rate >= minMatch*e.lastSpeed && total.rate <= maxMatch*e.lastSpeed
+	holdsBack := total.backlogged == 1 || len(a.starved()) >= minStarved-1
+	return isSameSpeed && holdsBack && a.sharesQueue(w)
 }
 
 // hasThrottledInVain reports whether the viewers who kept their rate have gained nothing, which shows
@@ -155,6 +165,12 @@ func (e *estimator) hasThrottledInVain(t *timeline, a audience) bool {
 		return false
 	}
 	return !slices.ContainsFunc(a, func(v *viewer) bool { return !v.isThrottled && !v.isBehind() })
+}
+
+// discard is like expire, but only new harm can then bring a speed back.
+func (e *estimator) discard() {
+	e.canConfirm = false
+	e.expire()
 }
 
 func (e *estimator) expire() {

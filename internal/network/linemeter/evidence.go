@@ -31,7 +31,6 @@ const (
 
 func (a audience) harm(now time.Time) harm {
 	var (
-		starved                            audience
 		witnesses, delayed, starvedInQueue int
 		hasStandIn                         bool
 	)
@@ -41,9 +40,6 @@ func (a audience) harm(now time.Time) harm {
 			continue
 		}
 		witnesses++
-		if v.isStarved() {
-			starved = append(starved, v)
-		}
 		if !v.isDelayed(v.recent) || v.recent.rate > maxBurstFactor*v.usualRate {
 			continue
 		}
@@ -56,6 +52,7 @@ func (a audience) harm(now time.Time) harm {
 	}
 	// TCP shares a full queue unevenly, so only some of the witnesses in it may starve.
 	sharesQueue := 4*delayed >= 3*witnesses
+	starved := a.starved()
 	switch {
 	case a.contradicts(starved):
 		return noHarm
@@ -67,6 +64,15 @@ func (a audience) harm(now time.Time) harm {
 		return likelyHarm
 	}
 	return noHarm
+}
+
+func (a audience) starved() (starved audience) {
+	for _, v := range a {
+		if v.isStarved() {
+			starved = append(starved, v)
+		}
+	}
+	return starved
 }
 
 // contradicts reports whether too many viewers are doing well for the victims to be behind a queue

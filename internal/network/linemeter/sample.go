@@ -46,7 +46,7 @@ func sampleInterval(sockets, number int) time.Duration {
 func (m *Meter) sample(now time.Time) int {
 	elapsed := m.timeline.advance(now)
 	policy, sockets := m.takeInput(now)
-	delivered := m.observe(sockets, now)
+	total := m.observe(sockets, now)
 
 	var (
 		watching  audience
@@ -66,10 +66,12 @@ func (m *Meter) sample(now time.Time) int {
 	slices.SortFunc(watching, func(v, w *viewer) int { return cmp.Or(v.arrivedAt.Compare(w.arrivedAt), v.key.Compare(w.key)) })
 
 	unwatched, unwatchedSustained := m.ledger.settle(policy.ViewerBitRate, now)
-	m.estimator.total[m.timeline.index(0)].bytes = delivered + m.ledger.expected(elapsed)
+	delivered := total.bytes + unwatched
+	total.bytes += m.ledger.expected(elapsed)
+	m.estimator.total[m.timeline.index(0)] = total
 	m.estimator.update(&m.timeline, watching, policy)
 	m.applyThrottle(sockets, policy)
-	m.publish(watching, policy, delivered+unwatched, sustained+unwatchedSustained)
+	m.publish(watching, policy, delivered, sustained+unwatchedSustained)
 	return len(sockets)
 }
 
@@ -87,8 +89,9 @@ func (m *Meter) takeInput(now time.Time) (Policy, []*socket) {
 	return m.policy, slices.Collect(maps.Values(m.sockets))
 }
 
-// observe adds a sample of each connection to its viewer's history. It returns the bytes delivered.
-func (m *Meter) observe(sockets []*socket, now time.Time) (delivered int64) {
+// observe adds a sample of each connection to its viewer's history. It returns their sum, which
+// is backlogged only if a connection that tests the line is.
+func (m *Meter) observe(sockets []*socket, now time.Time) (total observation) {
 	for _, v := range m.viewers {
 		v.beginSample(&m.timeline)
 	}
@@ -100,14 +103,27 @@ func (m *Meter) observe(sockets []*socket, now time.Time) (delivered int64) {
 		}
 		m.ledger.add(s.peer.Addr(), s.written-stats.Written, now)
 		o := s.observe(stats, now)
-		delivered += o.bytes
+		total.bytes += o.bytes
 		key := viewerOf(s.peer)
-		if m.viewers[key] == nil {
-			m.viewers[key] = &viewer{key: key}
+		v := m.viewers[key]
+		if v == nil {
+			v = &viewer{key: key}
+			m.viewers[key] = v
 		}
-		m.viewers[key].add(&m.timeline, s, o)
+		v.add(&m.timeline, s, o)
+		if o.backlogged && m.isTest(s, v) {
+			total.backlogged = true
+		}
 	}
-	return delivered
+	return total
+}
+
+// isTest reports whether a connection may take more than the line's speed leaves, and is no witness.
+func (m *Meter) isTest(s *socket, v *viewer) bool {
+	if s.purpose == Bulk {
+		return s.maxRate == 0 || m.estimator.isRetesting
+	}
+	return s.maxRate == 0 && !v.isWitness()
 }
 
 func (m *Meter) forget(s *socket) {
@@ -134,7 +150,7 @@ func viewerOf(peer netip.AddrPort) netip.AddrPort {
 // cannot hold back what they have written already.
 func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 	e := &m.estimator
-	limitsBulk := p.Throttles && e.speed() > 0 && !e.isRetesting
+	limitsBulk := p.Throttles && e.speed() > 0
 	busyBulk := 0
 	for _, s := range sockets {
 		if s.purpose == Bulk && s.isBusy(m.timeline.now) {
@@ -142,6 +158,9 @@ func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 		}
 	}
 	viewerRate, bulkRate := e.throttle.rates(e.speed(), busyBulk)
+	if e.isRetesting {
+		bulkRate += roundRate(retestShare * e.speed() / float64(max(1, busyBulk)))
+	}
 	for _, v := range m.viewers {
 		for _, s := range v.sockets {
 			switch {

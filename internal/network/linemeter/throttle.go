@@ -147,6 +147,7 @@ func roundRate(bitRate float64) int64 {
 func (t *throttle) releaseFirst() {
 	if len(t.viewers) > 0 {
 		t.viewers[0].isThrottled = false
+		t.viewers[0].dismiss() // it is the test, not a witness of it
 		t.viewers = t.viewers[1:]
 	}
 }

@@ -53,13 +53,15 @@ type viewer struct {
 
 	// usualRate is the bit rate at which the viewer has played well, and which its own link therefore
 	// carries. It is 0 if there is none.
-	usualRate                 float64
-	usualDelay                time.Duration // the queue delay that goes with it; a mobile link always has some
-	playsWell                 bool
-	hasPlayed                 bool          // well, at any time since it arrived
-	unsteadyAt                time.Time     // when it arrived, or last had a lasting backlog
-	lag                       time.Duration // how far the viewer has fallen behind its usual rate
-	starvedFor, catchingUpFor time.Duration
+	usualRate  float64
+	usualDelay time.Duration // the queue delay that goes with it; a mobile link always has some
+	playsWell  bool
+	hasPlayed  bool      // well, at any time since it arrived
+	unsteadyAt time.Time // when it arrived, or last had a lasting backlog
+
+	lag           time.Duration // how far the viewer has fallen behind its usual rate
+	starvedFor    time.Duration
+	catchingUpFor time.Duration
 
 	isThrottled bool
 }
@@ -190,10 +192,13 @@ func (v *viewer) review(t *timeline, isLineFull bool) {
 	} else if v.isStarved() && !isLineFull {
 		v.starvedFor += elapsed
 	}
-	if v.isCatchingUp() {
-		v.catchingUpFor += elapsed
-	} else {
+	switch {
+	case !v.isCatchingUp():
 		v.catchingUpFor = 0
+	case v.recent.rate > v.usualRate:
+		v.catchingUpFor += elapsed / 4 // it makes progress
+	default:
+		v.catchingUpFor += elapsed
 	}
 	if v.starvedFor > maxStarvation || v.catchingUpFor > maxCatchUp {
 		v.dismiss()
