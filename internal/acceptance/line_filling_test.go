@@ -5,6 +5,7 @@ package acceptance
 import (
 	"encoding/json"
 	"errors"
+	"io"
 	"net/http"
 	"path"
 	"testing"
@@ -253,5 +254,19 @@ func TestListenersShareWithoutHLS(t *testing.T) {
 		if browser.Eval[bool](p.Page, `performance.getEntriesByType("resource").some((r) => r.decodedBodySize > 300e3 || /\.mp4/.test(r.name) && !r.name.includes("/assets/"))`) {
 			t.Error("a listener has loaded hls.js, or media over HTTP")
 		}
+	}
+
+	// Guests' pages get a tenth of this line, at which these requests would take minutes.
+	const largestScript = `performance.getEntriesByType("resource").filter((r) => r.name.endsWith(".js"))
+		.sort((a, b) => b.encodedBodySize - a.encodedBodySize)[0].name`
+	script, ctx := browser.Eval[string](first.Page, largestScript), waitContext(t)
+	for range 40 {
+		req, err := http.NewRequestWithContext(ctx, http.MethodGet, script, nil)
+		assert.NoError(t, err)
+		req.Header.Set("Authorization", "Bearer "+l.Token())
+		res, err := home.HTTP().Do(req)
+		assert.NoError(t, err)
+		_, err = io.Copy(io.Discard, res.Body)
+		assert.NoError(t, errors.Join(err, res.Body.Close()))
 	}
 }

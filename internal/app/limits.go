@@ -55,14 +55,12 @@ func (n *outputs) bitRateOf(v *catalog.Video) int64 {
 	return n.replays.BitRate(v.UUID)
 }
 
-func (n *streams) isCrew(sender httpd.Sender, video media.LiveID) bool {
-	return limits.Crew{Auth: n.auth, Video: n.library.Video}.Includes(sender, video)
-}
+func (n *streams) exemptCrew() limits.Crew { return limits.Crew{Auth: n.auth, Video: n.library.Video} }
 
 // joinAudience implements relay.Source.OnViewer.
 func (n *streams) joinAudience(r relay.Request) (release func()) {
 	join := n.audience.Join
-	if n.isCrew(r.Sender, r.Stream) {
+	if n.exemptCrew().Includes(r.Sender, r.Stream) {
 		join = n.audience.JoinAsCrew
 	}
 	return join(string(n.languages.Store.Parent(r.Stream)), audience.ParseTransport(r.Transport), r.From)

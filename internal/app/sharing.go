@@ -71,11 +71,19 @@ func (p *linePolicy) sample(ctx context.Context, policy linemeter.Policy) capaci
 
 func (p *linePolicy) isAutomatic() bool { return p.sharingSetting() == sharing.Auto }
 
-// pace makes a handler's responses to outside clients yield to the viewers on the line.
+// pace makes a handler's responses to outside clients yield to the viewers on the line. Administrators
+// are exempt, because they may be on their way to lift a limit.
 func (p *linePolicy) pace(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if from := api.RemoteAddr(r); p.meter.IsOutside(from) {
-			defer p.meter.Mark(peerOf(r), linemeter.Bulk)()
+		from := api.RemoteAddr(r)
+		if !p.meter.IsOutside(from) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		defer p.meter.Mark(peerOf(r), linemeter.Bulk)()
+		if p.exemptCrew().IsAdmin(httpd.SenderOf(r)) {
+			p.meter.Favor(from)
+		} else {
 			w = p.capacity.PaceOnLine(r.Context(), w, from)
 		}
 		next.ServeHTTP(w, r)
@@ -143,7 +151,7 @@ func (p *linePolicy) isListed(id media.LiveID) bool {
 func (p *linePolicy) classify(c relay.Newcomer) capacity.Viewer {
 	v := capacity.Viewer{BitRate: c.BitRate, Outside: p.meter.IsOutside(c.From)}
 	v.From = c.From
-	v.Crew = p.isCrew(c.Sender, c.Video)
+	v.Crew = p.exemptCrew().Includes(c.Sender, c.Video)
 	v.Proxied = c.Sender.Proxied
 	switch {
 	case !v.Outside || !p.isAsking() || !p.isListed(c.Video):
@@ -163,7 +171,13 @@ func canFeedAnother(c mesh.Census) bool {
 }
 
 // admit implements relay.Capacity.ReserveFor.
-func (p *linePolicy) admit(c relay.Newcomer) bool { return p.capacity.AdmitViewer(p.classify(c)) }
+func (p *linePolicy) admit(c relay.Newcomer) bool {
+	v := p.classify(c)
+	if v.Crew {
+		p.meter.Favor(c.From)
+	}
+	return p.capacity.AdmitViewer(v)
+}
 
 // access returns what the line means for the sender of a request. The request has no address if the
 // result is for all of a video's viewers.

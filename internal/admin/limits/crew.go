@@ -23,20 +23,32 @@ type Crew struct {
 // Includes reports whether a request's sender is logged in as someone who may manage a video. It
 // looks nothing up for a sender without a login.
 func (c Crew) Includes(sender httpd.Sender, id media.LiveID) bool {
+	user, ok := c.user(sender)
+	if !ok {
+		return false
+	}
+	video, ok := c.Video(string(id))
+	return ok && auth.CanEdit(user, video)
+}
+
+// IsAdmin reports whether a request's sender is logged in as an administrator.
+func (c Crew) IsAdmin(sender httpd.Sender) bool {
+	user, ok := c.user(sender)
+	return ok && auth.CanAdminister(user)
+}
+
+// user returns false for a sender without a valid login, who may still watch as a guest.
+func (c Crew) user(sender httpd.Sender) (catalog.User, bool) {
 	request := sender.Request()
 	if request == nil {
-		return false
+		return catalog.User{}, false
 	}
 	token := auth.AccessTokenFromRequest(request)
 	if token == "" {
-		return false
+		return catalog.User{}, false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), loginTimeout)
 	defer cancel()
 	user, err := c.Auth.Check(ctx, token)
-	if err != nil {
-		return false // the sender may still watch as a guest
-	}
-	video, ok := c.Video(string(id))
-	return ok && auth.CanEdit(user, video)
+	return user, err == nil
 }

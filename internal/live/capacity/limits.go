@@ -114,9 +114,13 @@ func (l *Limiter) linePlacesLeft(bitRate int64) int64 {
 	const maxPlaces = 1 << 30
 	speed, _ := l.lineUsage()
 	most := min(max(1, speed/bitRate), maxPlaces)
-	return int64(sort.Search(int(most), func(others int) bool {
+	places := int64(sort.Search(int(most), func(others int) bool {
 		return l.lineLimit(Viewer{BitRate: int64(others+1) * bitRate, Outside: true}) != ""
 	}))
+	if l.line.Automatic && l.reservesForMesh() {
+		places -= meshCopies
+	}
+	return places
 }
 
 // placesLeft returns the value of Limit.PlacesLeft. The first guest always has a place.

@@ -17,7 +17,7 @@ const (
 	// It is calm again once push would have needed less than calmPercent for calmDelay.
 	calmPercent = 70
 	calmDelay   = 30 * time.Second
-	// While the line is filling, push viewers must leave meshCopies for the mesh's roots and repairs.
+	// While viewers share a filling line, push viewers must leave meshCopies for the mesh's roots and repairs.
 	meshCopies = 2
 	// A viewer who is fed by others needs 1/fedDivisor of a copy, for signaling and repairs.
 	fedDivisor = 8
@@ -147,11 +147,13 @@ func (l *Limiter) fitsLine(v Viewer) bool {
 		return needed <= speed
 	case measured.Surplus > 0:
 		return false // those who are slowed down come first
-	case v.Sharing == MayShare && l.line.filling:
+	case v.Sharing == MayShare && l.reservesForMesh():
 		needed += meshCopies * v.BitRate
 	}
 	return needed <= speed/100*pushPercent
 }
+
+func (l *Limiter) reservesForMesh() bool { return l.line.filling && l.line.Sharers > 0 }
 
 // sampleLine records a sample, and decides whether the line is filling.
 func (l *Limiter) sampleLine(s LineSample, now time.Time) {

@@ -77,6 +77,14 @@ var lineCases = []lineCase{
 			s.t.Error("a seventh viewer was admitted")
 		}
 	}},
+	{name: "the owner comes last", speed: 9.5, run: func(s *lineSite) {
+		earlier := s.joinAll(100, 100, 100)
+		s.run(settlingTime)
+		s.joinAll(100, 100)
+		owner := s.watch(linkOf(100), pushPlayer)
+		s.meter.Favor(owner.address())
+		s.wantProtection(5*time.Second, append(earlier, owner)...)
+	}},
 	{name: "segment players", speed: 9.5, run: func(s *lineSite) {
 		earlier := s.joinAll(100, 100, 100)
 		s.run(settlingTime)

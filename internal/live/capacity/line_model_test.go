@@ -47,6 +47,7 @@ func newModelNetwork(site *lineSite, random *rand.Rand) *modelNetwork {
 // modelFlow is a client with its connection. Amounts are in bytes.
 type modelFlow struct {
 	network    *modelNetwork
+	addr       netip.Addr
 	link       ownLink
 	player     player
 	isDownload bool
@@ -105,6 +106,7 @@ func (n *modelNetwork) add(f *modelFlow) (peer netip.AddrPort) {
 	n.clients++
 	n.mu.Unlock()
 	peer = netip.AddrPortFrom(netip.AddrFrom4([4]byte{203, 0, byte(n.clients >> 8), byte(n.clients)}), 50000)
+	f.addr = peer.Addr()
 	n.site.meter.WatchConn(f, peer)
 	synctest.Wait()
 	return peer
@@ -325,6 +327,8 @@ func (f *modelFlow) delay() time.Duration {
 	}
 	return f.network.position - f.media[0].at
 }
+
+func (f *modelFlow) address() netip.Addr { return f.addr }
 
 func (f *modelFlow) leave() {
 	f.network.mu.Lock()

@@ -48,6 +48,7 @@ const (
 type client interface {
 	// delay returns how long the oldest media that has not arrived has been available.
 	delay() time.Duration
+	address() netip.Addr
 	leave()
 }
 

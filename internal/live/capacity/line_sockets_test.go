@@ -112,6 +112,7 @@ func (n *socketNetwork) newClient(link ownLink) *socketClient {
 }
 
 func (c *socketClient) delay() time.Duration { return c.position() - time.Duration(c.dueAt.Load()) }
+func (c *socketClient) address() netip.Addr  { return c.host.ExternalAddr }
 func (c *socketClient) leave()               { c.stop() }
 
 // connect returns both ends of a new connection, which lasts until ctx ends.

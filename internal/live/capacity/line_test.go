@@ -83,6 +83,12 @@ func TestLineFillsAndCalms(t *testing.T) {
 		n.carry(4.5, 10)
 		n.wantRoom("with 4.5 copies", map[Viewer]bool{seedViewer: false, fedViewer: true})
 		n.carry(3, 5)
+		n.wantRoom("with three copies and no mesh", map[Viewer]bool{pushViewer: true})
+		n.state.Sharers = 1
+		n.carry(3, 1)
+		if places := n.Limits(mbit)[0].PlacesLeft; *places != 0 {
+			t.Errorf("%d places are shown while guests are refused", *places)
+		}
 		n.wantRoom("with three copies", map[Viewer]bool{pushViewer: false, privateViewer: true, seedViewer: true})
 
 		n.state.Sharers = 50

@@ -151,7 +151,9 @@ func (e *estimator) isFullAgain(t *timeline, a audience) bool {
 	w := t.latest(queueSpan)
 	total := w.summarize(&e.total)
 	isSameSpeed := total.rate >= minMatch*e.lastSpeed && total.rate <= maxMatch*e.lastSpeed
-	holdsBack := total.backlogged == 1 || len(a.starved()) >= minStarved-1
+	// After the speed has expired, only the mesh is so fragile that it cannot wait for harm.
+	mayTest := e.speed() > 0 || slices.ContainsFunc(a, func(v *viewer) bool { return v.isSharing })
+	holdsBack := mayTest && total.backlogged == 1 || len(a.starved()) >= minStarved-1
 	return isSameSpeed && holdsBack && a.sharesQueue(w)
 }
 

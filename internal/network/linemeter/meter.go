@@ -58,7 +58,8 @@ type Meter struct {
 	policy   Policy
 	sockets  map[netip.AddrPort]*socket // by peer
 	reading  Reading
-	reported map[netip.Addr]int64 // bytes since the last sample
+	reported map[netip.Addr]int64    // bytes since the last sample
+	favored  map[netip.AddrPort]bool // viewers, since the last sample
 
 	// Owned by Run.
 	timeline  timeline
@@ -74,6 +75,7 @@ func New(isOutside func(netip.Addr) bool) *Meter {
 		wake:      make(chan struct{}, 1),
 		sockets:   map[netip.AddrPort]*socket{},
 		reported:  map[netip.Addr]int64{},
+		favored:   map[netip.AddrPort]bool{},
 		viewers:   map[netip.AddrPort]*viewer{},
 		ledger:    ledger{accounts: map[netip.Addr]*account{}},
 	}
@@ -127,6 +129,17 @@ func (m *Meter) Mark(peer netip.AddrPort, purpose Purpose) (done func()) {
 		defer m.mu.Unlock()
 		s.marks--
 	}
+}
+
+// Favor exempts a client from throttling for as long as it stays connected. It does nothing for the
+// address of a router that hides its clients.
+func (m *Meter) Favor(client netip.Addr) {
+	if !m.IsOutside(client) {
+		return
+	}
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.favored[viewerOf(unmap(netip.AddrPortFrom(client, 0)))] = true
 }
 
 func unmap(peer netip.AddrPort) netip.AddrPort {

@@ -47,6 +47,7 @@ func (m *Meter) sample(now time.Time) int {
 	elapsed := m.timeline.advance(now)
 	policy, sockets := m.takeInput(now)
 	total := m.observe(sockets, now)
+	m.applyFavors()
 
 	var (
 		watching  audience
@@ -118,6 +119,17 @@ func (m *Meter) observe(sockets []*socket, now time.Time) (total observation) {
 	return total
 }
 
+func (m *Meter) applyFavors() {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	for key := range m.favored {
+		if v := m.viewers[key]; v != nil {
+			v.isFavored = true
+		}
+	}
+	clear(m.favored)
+}
+
 // isTest reports whether a connection may take more than the line's speed leaves, and is no witness.
 func (m *Meter) isTest(s *socket, v *viewer) bool {
 	if s.purpose == Bulk {
@@ -166,7 +178,7 @@ func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 			switch {
 			case s.purpose == Media && v.isThrottled:
 				s.setMaxRate(viewerRate)
-			case s.purpose == Bulk && limitsBulk:
+			case s.purpose == Bulk && limitsBulk && !v.isFavored:
 				s.setMaxRate(bulkRate)
 			default:
 				s.setMaxRate(0)

@@ -45,13 +45,16 @@ func (v *viewer) needsLittle(bitRate int64) bool {
 	return isLow && !v.hasPlayed && !v.isThrottled && v.recent.backlogged < 0.5
 }
 
-// byPriority puts those who have played well first. Otherwise it keeps the order of arrival.
+// byPriority puts the favored first, and then those who have played well. Otherwise it keeps the order of arrival.
 func (a audience) byPriority() audience {
 	rank := func(v *viewer) int {
-		if v.hasPlayed {
+		switch {
+		case v.isFavored:
 			return 0
+		case v.hasPlayed:
+			return 1
 		}
-		return 1
+		return 2
 	}
 	return slices.SortedStableFunc(slices.Values(a), func(v, w *viewer) int { return rank(v) - rank(w) })
 }
@@ -71,7 +74,7 @@ func (a audience) surplus(speed, reserve float64, bitRate int64) (surplus audien
 		}
 		later := float64(len(a)-i-1) * minThrottledRate
 		fits := len(surplus) == 0 && needed+need+later <= share*speed
-		if fits || i == 0 || v.needsLittle(bitRate) {
+		if fits || i == 0 || v.isFavored || v.needsLittle(bitRate) {
 			needed += need
 		} else {
 			surplus = append(surplus, v)

@@ -63,6 +63,7 @@ type viewer struct {
 	starvedFor    time.Duration
 	catchingUpFor time.Duration
 
+	isFavored   bool // see Meter.Favor
 	isThrottled bool
 }
 
