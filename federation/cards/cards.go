@@ -27,6 +27,12 @@ type Avatars interface {
 	All(ctx context.Context) (map[avatars.Slot]avatars.Image, error)
 }
 
+// ShortLinks returns the UUID of a short link's video, or "" if the link is unknown or inactive.
+// *shortlinks.Store implements it.
+type ShortLinks interface {
+	Resolve(ctx context.Context, name string) (uuid string, err error)
+}
+
 // Cards generates link previews, also known as social media cards. It is safe for concurrent use.
 type Cards struct {
 	catalog Catalog
@@ -35,6 +41,8 @@ type Cards struct {
 
 	playlists Playlists // nil unless DescribePlaylists was called
 	owners    Owners
+
+	shortLinks ShortLinks // nil unless UseShortLinks was called
 }
 
 // New returns a Cards. The origin function returns the instance's origin as the client sees it,
@@ -42,6 +50,9 @@ type Cards struct {
 func New(store Catalog, images Avatars, origin func(*http.Request) (string, error)) *Cards {
 	return &Cards{catalog: store, avatars: images, origin: origin}
 }
+
+// UseShortLinks enables oEmbed for short links. It must be called before the first request.
+func (c *Cards) UseShortLinks(s ShortLinks) { c.shortLinks = s }
 
 // isViewable reports whether an anonymous client may see a preview of v. Otherwise even the title
 // must stay hidden. The ref argument is the ID, UUID or alias that the client used in the link. An

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/testkit/assert"
 )
 
@@ -40,7 +41,12 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	s := &fixture{T: t, state: fsmtest.New(t, func(reg *state.Registry) { catalog.Register(reg); avatars.Register(reg); playlists.Register(reg) })}
+	s := &fixture{T: t, state: fsmtest.New(t, func(reg *state.Registry) {
+		catalog.Register(reg)
+		avatars.Register(reg)
+		playlists.Register(reg)
+		shortlinks.Register(reg)
+	})}
 	s.catalog = catalog.New(s.state, s.state)
 	s.cards = New(s.catalog, avatars.New(s.state, s.state), func(r *http.Request) (string, error) {
 		if r.Host == "bad" {
@@ -189,12 +195,12 @@ func TestOEmbed(t *testing.T) {
 	s := newFixture(t)
 	v := s.startStream(injection, catalog.Public)
 	for query, size := range map[string][3]int{
-		"url=" + url.QueryEscape(base+"/w/"+catalog.ShortUUID(v.UUID)):                  {560, 315, 850},
-		"format=json&url=" + base + "/videos/watch/" + v.UUID + "/&maxwidth=1000":       {560, 315, 850},
-		"url=" + base + "/videos/embed/" + v.UUID + "&maxwidth=280&maxheight=500":       {280, 157, 0},
-		"url=" + base + "/videos/embed/" + v.UUID + "&maxwidth=400&maxheight=400":       {400, 225, 0},
-		"url=" + url.QueryEscape("HTTPS://shoal.example/w/"+v.UUID) + "&maxheight=100":  {177, 100, 0},
-		"url=" + url.QueryEscape(base+"/w/"+v.UUID+"?start=5s") + "&maxwidth=1&format=": {1, 1, 0},
+		"url=" + url.QueryEscape(base+"/w/"+catalog.ShortUUID(v.UUID)):                 {560, 315, 850},
+		"format=json&url=" + base + "/videos/watch/" + v.UUID + "/&maxwidth=1000":      {560, 315, 850},
+		"url=" + base + "/videos/embed/" + v.UUID + "&maxwidth=280&maxheight=500":      {280, 157, 0},
+		"url=" + base + "/videos/embed/" + v.UUID + "&maxwidth=400&maxheight=400":      {400, 225, 0},
+		"url=" + url.QueryEscape("HTTPS://shoal.example/w/"+v.UUID) + "&maxheight=100": {177, 100, 0},
+		"url=" + url.QueryEscape(base+"/w/"+v.UUID+"?stop=5s") + "&maxwidth=1&format=": {1, 1, 0},
 	} {
 		w := s.embed(query)
 		var e oEmbed
@@ -229,6 +235,43 @@ func TestOEmbed(t *testing.T) {
 	} {
 		if w := s.embed(query); w.Code != status {
 			t.Errorf("%s: %d %s; want %d", query, w.Code, w.Body, status)
+		}
+	}
+}
+
+func TestOEmbedSharedLinks(t *testing.T) {
+	t.Parallel()
+	s := newFixture(t)
+	store := shortlinks.New(s.state, s.state)
+	s.cards.UseShortLinks(store)
+	v := s.startStream("Concert", catalog.Public)
+	assert.NoError(t, store.Add(t.Context(), &v, shortlinks.Link{Name: "chosen"}))
+	assert.NoError(t, store.Add(t.Context(), &v, shortlinks.Link{Name: "random", AnyPrivacy: true}))
+	for _, tt := range []struct {
+		privacy catalog.Privacy
+		path    string
+		status  int
+		query   string // of the embed's URL
+	}{
+		{catalog.Public, "/s/chosen", 200, ""},
+		{catalog.Public, "/s/Chosen/?start=1m15s&api=1", 200, "?start=1m15s"},
+		{catalog.Public, "/w/" + v.UUID + "?start=75", 200, "?start=75"},
+		{catalog.Public, "/s/chosen?start=%22%3E%26api=1", 200, "?start=%22%3E%26api%3D1"},
+		{catalog.Public, "/s/unknown", 404, ""},
+		{catalog.Unlisted, "/s/random", 200, ""},
+		{catalog.Unlisted, "/s/chosen", 404, ""},
+		{catalog.Private, "/s/random", 401, ""},
+		{catalog.Private, "/s/chosen", 404, ""},
+	} {
+		_, err := s.catalog.UpdateVideo(t.Context(), v.UUID, catalog.VideoChange{Privacy: &tt.privacy})
+		assert.NoError(t, err)
+		w := s.embed("url=" + url.QueryEscape(base+tt.path))
+		body := w.Body.String()
+		hasPlayer := strings.Contains(body, base+"/videos/embed/"+v.UUID+tt.query+`\"`)
+		isRevealed := strings.Contains(body, v.UUID) || strings.Contains(body, v.Name)
+		isOK := tt.status == http.StatusOK
+		if w.Code != tt.status || hasPlayer != isOK || isRevealed != isOK {
+			t.Errorf("%s with privacy %v: got %d %s, want %d", tt.path, tt.privacy, w.Code, body, tt.status)
 		}
 	}
 }

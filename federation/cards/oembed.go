@@ -1,6 +1,7 @@
 package cards
 
 import (
+	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 	"shoal/federation/links"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/displayname"
+	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/network/httpd"
 )
 
@@ -72,14 +74,7 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if err != nil {
 			return err
 		}
-		ref, build := videoRef(origin, q.Get("url")), c.buildOEmbed
-		if playlist := playlistRef(localPath(origin, q.Get("url"))); playlist != "" {
-			ref, build = playlist, c.playlistOEmbed
-		}
-		if ref == "" {
-			return errURL
-		}
-		response, err := build(r, origin, ref)
+		response, err := c.describeLink(r, origin, q.Get("url"))
 		if err != nil {
 			return err
 		}
@@ -93,6 +88,38 @@ func (c *Cards) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		_, _ = w.Write(text) // fails only if the client has gone
 		return nil
 	}).ServeHTTP(w, r)
+}
+
+// describeLink builds the oEmbed response for a link to a video or a playlist. The caller must
+// finish it with scaleToFit.
+func (c *Cards) describeLink(r *http.Request, origin, link string) (*oEmbed, error) {
+	path := localPath(origin, link)
+	if ref := playlistRef(path); ref != "" {
+		return c.playlistOEmbed(r, origin, ref)
+	}
+	ref, err := c.videoRef(r.Context(), path)
+	if err != nil {
+		return nil, err
+	}
+	response, err := c.buildOEmbed(r, origin, ref)
+	if err != nil {
+		return nil, err
+	}
+	response.HTML += startQuery(link)
+	return response, nil
+}
+
+// startQuery returns the query that starts the embedded player at a link's start time, or "".
+func startQuery(link string) string {
+	u, err := url.Parse(link)
+	if err != nil {
+		return ""
+	}
+	start := u.Query().Get("start")
+	if start == "" {
+		return ""
+	}
+	return "?start=" + url.QueryEscape(start)
 }
 
 // parseMaxSize parses maxwidth and maxheight. A result of 0 means no limit.
@@ -124,15 +151,26 @@ func localPath(origin, rawURL string) string {
 	return strings.TrimSuffix(u.Path, "/")
 }
 
-// videoRef returns the video reference in the URL of a local video page, or "".
-func videoRef(origin, rawURL string) string {
-	path := localPath(origin, rawURL)
+// videoRef returns the video that the path of a video page or a short link names. Short links are
+// needed because WordPress sends the pasted link, not the one that the page advertises.
+func (c *Cards) videoRef(ctx context.Context, path string) (string, error) {
 	for _, prefix := range []string{"/w/", "/videos/watch/", "/videos/embed/"} {
-		if ref, ok := strings.CutPrefix(path, prefix); ok && !strings.Contains(ref, "/") {
-			return ref
+		if ref, ok := strings.CutPrefix(path, prefix); ok && ref != "" && !strings.Contains(ref, "/") {
+			return ref, nil
 		}
 	}
-	return ""
+	name, ok := strings.CutPrefix(path, shortlinks.Prefix)
+	if !ok || c.shortLinks == nil {
+		return "", errURL
+	}
+	uuid, err := c.shortLinks.Resolve(ctx, name)
+	if err != nil {
+		return "", err
+	}
+	if uuid == "" {
+		return "", errNotFound
+	}
+	return uuid, nil
 }
 
 // buildOEmbed builds the oEmbed response for a video. The caller must finish it with scaleToFit.

@@ -104,6 +104,7 @@ func TestOrganizer(t *testing.T) {
 	if res, _ := b.visit("/s/Spring-Concert/?start=3"); res.Header.Get("Location") != "/w/"+uuid+"?start=3" {
 		t.Errorf("short link: got %s to %q", res.Status, res.Header.Get("Location"))
 	}
+	b.shows("/services/oembed?url="+b.url("/s/spring-concert"), "/videos/embed/"+uuid)
 	testBrand(t, a, b, uuid)
 
 	b.retry("204", "PUT", "/api/v1/videos/"+uuid, `{"privacy":2}`, nil)

@@ -69,6 +69,7 @@ func newSite(n *features) (*site, error) {
 	pages.UseBrand(content.Brand(n.brand), api.Origin)
 
 	previews := cards.New(n.catalog, n.avatars, api.Origin)
+	previews.UseShortLinks(links)
 	lists := playlists.New(n.cluster, n.cluster)
 	previews.DescribePlaylists(lists, n.catalog)
 	pages.UsePlaylistVideos(lists.SharedVideos)
