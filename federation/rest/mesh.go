@@ -39,12 +39,14 @@ type LineFunc func(*http.Request, *catalog.Video) LineAccess
 // UseLine sets the function that decides about room and sharing. It replaces Options.Full.
 func (a *API) UseLine(f LineFunc) { a.line = f }
 
-// lineAccess returns the caller's LineAccess. There is always room for a caller who manages the video.
+// lineAccess returns the caller's LineAccess. A caller who manages the video always has room, and is
+// not asked to share.
 func (c *call) lineAccess() LineAccess {
 	access := c.guestLineAccess()
 	if c.CanManage(&c.Video) {
 		access.Full = false
 		access.FullForSharers = false
+		access.Ask = false
 	}
 	return access
 }
