@@ -82,3 +82,11 @@ test("no text stands in the source", () => {
     }
   }
 });
+
+test("the studio's tile names the uplink budget, because another limit may apply", () => {
+  for (const lang of ["en", "de", "es", "fr", "it", "pt"]) {
+    const room = read(lang, "room.json");
+    const budget = room["room.limits.uplink"]?.replace(/\s*:.*/, "").toLowerCase();
+    assert.ok(budget && room["room.uplink.unlimited"]?.toLowerCase().includes(budget), lang);
+  }
+});
