@@ -93,6 +93,10 @@ func (c *testCluster) lastModified() (newest time.Time, err error) {
 				return err
 			}
 			i, err := d.Info()
+			if errors.Is(err, fs.ErrNotExist) {
+				newest = time.Now() // a temporary file has just been renamed
+				return nil
+			}
 			if err == nil && i.ModTime().After(newest) {
 				newest = i.ModTime()
 			}
