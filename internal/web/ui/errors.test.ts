@@ -2,9 +2,12 @@ import assert from "node:assert/strict";
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { test } from "node:test";
+import capacity from "./locales/en/capacity.json";
 import en from "./locales/en/errors.json";
 import federation from "./locales/en/federation.json";
+import hallcheck from "./locales/en/hallcheck.json";
 import internet from "./locales/en/internet.json";
+import pluginadmin from "./locales/en/pluginadmin.json";
 import publishing from "./locales/en/publishing.json";
 import updates from "./locales/en/updates.json";
 import upload from "./locales/en/upload.json";
@@ -31,7 +34,8 @@ test("every server error code has an English and a French text", () => {
   codes.push(...findAll(/\bCode\w+ += "([a-z_]+)"/g, readFileSync(join(SHOAL_UI, "../../api/codes.go"), "utf8")));
   const keys = [...new Set(codes)].map((code) => `error.${code}`).sort();
   // Some pages load their own errors. locales.test.ts checks that French has the same keys.
-  const updateKeys = Object.keys({ ...updates, ...internet, ...publishing }).filter((key) => key.startsWith("error."));
+  const pageWords = { ...updates, ...internet, ...publishing, ...capacity, ...hallcheck, ...pluginadmin };
+  const updateKeys = Object.keys(pageWords).filter((key) => key.startsWith("error."));
   assert.deepEqual([...Object.keys(en), ...updateKeys].sort(), keys);
   assert.deepEqual([...Object.keys(fr), ...updateKeys].sort(), keys);
 });
