@@ -35,10 +35,10 @@ func TestMarked(t *testing.T) { t.Error("selected") }
 func TestCache(t *testing.T) {
 	testenv.Needs(t, "grep")
 	files := map[string]string{"p/p_test.go": cachedTest, "p/testdata/clip": "good", "media/deep/clip": "good"}
-	for _, name := range []string{"repository.go", "prerequisites.go"} {
-		source, err := os.ReadFile(testenv.Path("internal/testkit/testenv/" + name))
+	for _, name := range []string{"testenv/repository.go", "testenv/prerequisites.go", "assert/assert.go"} {
+		source, err := os.ReadFile(testenv.Path("internal/testkit/" + name))
 		assert.NoError(t, err)
-		files["testenv/"+name] = string(source)
+		files[name] = strings.ReplaceAll(string(source), "shoal/internal/testkit/", "example/")
 	}
 	enterModule(t, files)
 	t.Setenv("TEST_SUITE", "")
