@@ -1,12 +1,12 @@
 // Runs inline at the top of every page, so it must stay small. It loads the page again if a script or the stylesheet
 // fails, and opens a live stream's socket. Pages must also work without it, since a proxy's policy may block it.
+import { sessionKey } from "./api/session-key.ts";
 import {
   type Early,
   hasMediaSource,
   maxWebTransportRoundTrip,
   reloadEvent,
   responseTime,
-  sessionKey,
   sessionQuery,
   socketProtocol,
 } from "./early.ts";

@@ -4,8 +4,6 @@ export const reloadEvent = "shoal:reload";
 export const socketProtocol = "qmux-01.moq-lite-05";
 /** The page reports its viewer itself, and chooses where its subscriptions start. */
 export const sessionQuery = "heartbeat=1&start=1";
-/** Where it is remembered that somebody is logged in. */
-export const sessionKey = "shoal.session";
 /** Above this, a move from WebTransport to WebSocket would take longer than the smallest buffer lasts. In s. */
 export const maxWebTransportRoundTrip = 0.04;
 

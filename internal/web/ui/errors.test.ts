@@ -24,7 +24,8 @@ function readGo(dir: string): string[] {
 }
 
 const { SHOAL_UI = "" } = process.env;
-const server = readGo(join(SHOAL_UI, "../../..")).join("\n");
+const sources = readGo(join(SHOAL_UI, "../../..")).join("\n");
+const server = sources.replace(/"\s*\+\n\s*"/g, ""); // a long string continues on the next line
 const findAll = (pattern: RegExp, text = server) => [...text.matchAll(pattern)].map((match) => match[1] ?? "");
 
 test("every server error code has an English and a French text", () => {

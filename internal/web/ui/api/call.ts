@@ -1,9 +1,9 @@
 // One way to ask the node: with patience, with the log-in renewed once when it has run out, and with a Failure that says
 // what went wrong.
-import { sessionKey } from "../early.ts";
 import { remembered } from "../i18n.ts";
 import { takeResponse } from "../state.ts";
 import { replaceGeneratedName } from "./names.ts";
+import { sessionKey } from "./session-key.ts";
 
 /** What the node refused, or that it did not answer (status 0). */
 export class Failure extends Error {

@@ -1,9 +1,9 @@
 // Who is logged in. The log-in itself is in cookies that scripts cannot read; what is remembered here is only that there is
 // one, and what to call whom, so that the header need not wait and a page that nobody logged in to asks nothing.
-import { sessionKey } from "../early.ts";
 import { forget, remember, remembered } from "../i18n.ts";
 import { call, failed, loggedIn } from "./call.ts";
 import type { Actor, Named } from "./lives.ts";
+import { sessionKey } from "./session-key.ts";
 import type { Reply } from "./types.ts";
 
 /** PeerTube's numbers. */
