@@ -116,7 +116,7 @@ func (n *Network) ChangeAddress(tb testing.TB, r *Router) {
 	n.byAddr[next.As4()] = r.Host
 	r.Addr, r.ExternalAddr, r.Inside.ExternalAddr = next, next, next
 	n.mu.Unlock()
-	r.ip(tb, fmt.Sprintf("address add %s/24 dev eth0", next), fmt.Sprintf("address del %s/24 dev eth0", old))
+	r.ip(tb, fmt.Sprintf("address add %s dev eth0", subnetOf(next)), fmt.Sprintf("address del %s dev eth0", subnetOf(old)))
 }
 
 // AllowOnlyHTTPS puts a host behind a strict firewall, which passes only DNS and TCP port 443.

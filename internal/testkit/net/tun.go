@@ -54,12 +54,17 @@ func openTUN(a netip.Addr) (_ *os.File, err error) {
 	return os.NewFile(uintptr(fd), device), nil
 }
 
+// subnetOf returns a host's address with the length of its subnet.
+func subnetOf(a netip.Addr) netip.Prefix {
+	if a.IsPrivate() {
+		return netip.PrefixFrom(a, 24)
+	}
+	return netip.PrefixFrom(a, 32) // hosts on the Internet are not each other's neighbors
+}
+
 // configure sets up lo and the TUN device in the thread's namespace (netdevice(7)).
 func configure(a netip.Addr) error {
-	mask := [4]byte{255, 255, 255, 0}
-	if !a.IsPrivate() {
-		mask[3] = 255 // hosts on the Internet are not each other's neighbors
-	}
+	mask := [4]byte(net.CIDRMask(subnetOf(a).Bits(), 32))
 	sock, err := unix.Socket(unix.AF_INET, unix.SOCK_DGRAM|unix.SOCK_CLOEXEC, 0)
 	if err != nil {
 		return err
