@@ -60,6 +60,8 @@ func (a audience) harm(now time.Time) harm {
 		return clearHarm
 	case sharesQueue && starvedInQueue == minStarved-1 && hasStandIn:
 		return likelyHarm
+	case delayed == witnesses && witnesses >= minStarved && starvedInQueue > 0 && hasStandIn:
+		return likelyHarm // BBR may let one connection bear the whole shortage
 	case len(starved) >= minStarved && 3*len(starved) >= 2*witnesses:
 		return likelyHarm
 	}
