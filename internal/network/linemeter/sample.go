@@ -163,9 +163,13 @@ func viewerOf(peer netip.AddrPort) netip.AddrPort {
 func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 	e := &m.estimator
 	limitsBulk := p.Throttles && e.speed() > 0
+	// The other pages are left to the pacer, because it serves them in order instead of evenly.
+	needsLimit := func(s *socket) bool {
+		return s.purpose == Bulk && (s.isBacklogged || e.throttle.rest == 0 && s.isBusy(m.timeline.now))
+	}
 	busyBulk := 0
 	for _, s := range sockets {
-		if s.purpose == Bulk && s.isBusy(m.timeline.now) {
+		if needsLimit(s) {
 			busyBulk++
 		}
 	}
@@ -178,7 +182,7 @@ func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 			switch {
 			case s.purpose == Media && v.isThrottled:
 				s.setMaxRate(viewerRate)
-			case s.purpose == Bulk && limitsBulk && !v.isFavored:
+			case limitsBulk && needsLimit(s) && !v.isFavored:
 				s.setMaxRate(bulkRate)
 			default:
 				s.setMaxRate(0)

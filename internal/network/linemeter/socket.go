@@ -69,14 +69,15 @@ type socket struct {
 	wasMarked bool // at some time since the last sample
 
 	// Owned by Run.
-	purpose    Purpose
-	isMarked   bool
-	purposeEnd int64 // the value of written at the end of the marked responses
-	maxRate    int64
-	written    int64
-	delivered  int64
-	unacked    []checkpoint // oldest first
-	busyAt     time.Time    // when it last had a backlog, or delivered more than a status
+	purpose      Purpose
+	isMarked     bool
+	purposeEnd   int64 // the value of written at the end of the marked responses
+	maxRate      int64
+	written      int64
+	delivered    int64
+	unacked      []checkpoint // oldest first
+	isBacklogged bool
+	busyAt       time.Time // when it last had a backlog, or delivered more than a status
 }
 
 // readMarks applies the calls of Meter.Mark to the next sample. The caller holds Meter.mu.
@@ -109,6 +110,7 @@ func (s *socket) observe(stats Stats, now time.Time) observation {
 	}
 	isWaiting := len(s.unacked) > 0 && now.Sub(s.unacked[0].at) >= stats.MinRTT+minWait
 	o.backlogged = isWaiting || stats.Unsent > 0
+	s.isBacklogged = o.backlogged
 	if o.backlogged || o.bytes >= minMediaBytes {
 		s.busyAt = now
 	}
