@@ -344,13 +344,7 @@ func (h *site) ownReplays() []video {
 func (d *offlineDay) readReplays(h *site) map[string][]frameRange {
 	all := map[string][]frameRange{}
 	for _, v := range h.ownReplays() {
-		resp, err := h.Send(waitContext(d.t), http.MethodGet, "/api/v1/shoal/videos/"+v.UUID+"/trim/original.mp4", nil, nil, 0)
-		assert.NoError(d.t, err)
-		file, err := io.ReadAll(resp.Body)
-		_ = resp.Body.Close()
-		if err != nil || resp.StatusCode != http.StatusOK {
-			d.t.Fatalf("downloading %s: status %d, %v", v.Name, resp.StatusCode, err)
-		}
+		file := d.downloadOriginal(h, v)
 		title, _, _ := strings.Cut(v.Name, " - ") // the time before the first talk has a date
 		all[title] = append(all[title], d.identifyFrames(file)...)
 		if v.Privacy.ID == 3 {
@@ -359,6 +353,27 @@ func (d *offlineDay) readReplays(h *site) map[string][]frameRange {
 	}
 	d.t.Logf("replays: %v", all)
 	return all
+}
+
+// downloadOriginal returns a replay before any trim. Just after an outage, a node may ask its client to
+// try again, because the recording's other copy is not reachable yet.
+func (d *offlineDay) downloadOriginal(h *site, v video) []byte {
+	const maxAttempts = 3
+	for attempt := 1; ; attempt++ {
+		resp, err := h.Send(waitContext(d.t), http.MethodGet, "/api/v1/shoal/videos/"+v.UUID+"/trim/original.mp4", nil, nil, 0)
+		assert.NoError(d.t, err)
+		body, err := io.ReadAll(resp.Body)
+		_ = resp.Body.Close()
+		assert.NoError(d.t, err)
+		if resp.StatusCode == http.StatusOK {
+			return body
+		}
+		if resp.StatusCode != http.StatusServiceUnavailable || attempt == maxAttempts {
+			d.t.Fatalf("downloading %s: status %d: %s", v.Name, resp.StatusCode, body)
+		}
+		assert.LogRetry(d.t, "download a replay after an outage", string(body))
+		time.Sleep(5 * time.Second) // the node's Retry-After
+	}
 }
 
 // identifyFrames returns the ranges of the clip that an MP4 file has, as ffmpeg reads it.
