@@ -11,6 +11,7 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/firmware/machine"
 	"shoal/firmware/update/rollout"
+	"shoal/internal/admin/guesttalks"
 	"shoal/internal/api/appliance"
 	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/catalog"
@@ -81,12 +82,12 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	}
 	api.UseLiveCaptions(n.captions.Languages)
 	api.UseCuts(n.controller.AwaitCut)
-	api.UseTalks(n.newGuestTalks())
+	api.UseTalks(guesttalks.New(n.programs, n.register.Talks, n.queue, n.cluster))
 	api.UsePlans(n.calendar, n.programs)
 	api.UseCollections(collections.New(n.queue))
 	api.UseGrants(n.grants)
 	api.UseUpdateCheck(n.updateCheck.IsAvailable())
-	api.UseLine(n.lineAccess)
+	api.UseLine(n.videoAdmission().Access)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {
 		n.mux.Handle(prefix, n.backups.SyncBeforeReply(api))

@@ -51,6 +51,8 @@ type core struct {
 	servers       []actor // in start order
 	closers       []func()
 
+	later laterParts
+
 	spareLine atomic.Bool // the appliance uses its spare Internet line
 }
 

@@ -13,6 +13,7 @@ import (
 	"shoal/federation/webhooks"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/recovery"
+	"shoal/internal/admin/startup"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/auth"
@@ -53,7 +54,8 @@ type database struct {
 	tracks       *tracks.Store
 	claims       *session.Store  // which node ingests each stream
 	dates        *redate.Watcher // corrects stored dates after the clock jumps
-	setupPending bool            // the configured streams are not committed yet; see finishSetup
+	startup      *startup.State
+	setupPending bool // the configured streams are not committed yet; see startup.State.Finish
 }
 
 // openDatabase opens the replicated state and creates the initial data, such as the root user (see
@@ -114,6 +116,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		MayBindMediaTokens: n.upgradedTo(state.CommandSet030),
 		Log:                n.log, Metrics: n.metrics,
 	})
+	n.startup = n.newStartup()
 	if err := n.reportProgress(n.agent.StartupStatus, func() error { return n.awaitRepair(ctx) }); err != nil {
 		return nil, err
 	}

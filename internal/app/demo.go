@@ -49,7 +49,7 @@ func (n *Node) CreateNamedStreams(ctx context.Context, streams ...catalog.Declar
 	if err := n.catalog.Provision(ctx, "demo", streams); err != nil {
 		return err
 	}
-	return provision(ctx, n.cfg, n.catalog, n.cluster)
+	return n.startup.Provision(ctx)
 }
 
 // IsLeader reports whether the node leads its cluster.

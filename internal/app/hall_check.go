@@ -13,7 +13,7 @@ func (n *streams) attachHallCheck() *hallcheck.Service {
 	cpu := hallcheck.CPU{MeasureCost: n.opts.MeasureCost, Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log}
 	service := hallcheck.New(hallcheck.Options{
 		Broadcasts: n.broadcastNames,
-		IsOutside:  n.line.meter.IsOutside,
+		IsOutside:  n.line.Meter.IsOutside,
 		MeasureCPU: cpu.Measure,
 		Budget:     n.hallBudget,
 		Log:        n.log,

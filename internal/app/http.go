@@ -92,7 +92,7 @@ func (n *outputs) serveHTTP() {
 		Handler: n.internet.Guard(n.handler()), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
 		DirectByPrefix: map[string]httpd.Direct{edge.ProxyPrefix: n.edge},
 		MaxBody:        rest.MaxBody, IsLongRequest: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.TrustedProxies,
-		BytesSent: &n.capacity.Sent, OnSent: n.line.meter.Count,
+		BytesSent: &n.capacity.Sent, OnSent: n.line.Meter.Count,
 	})
 	n.http.server = server
 	shutdown := func(ctx context.Context) error {

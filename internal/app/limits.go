@@ -1,18 +1,48 @@
 package app
 
 import (
-	"net/http"
 	"time"
 
+	"shoal/internal/admin/admission"
 	"shoal/internal/admin/limits"
-	"shoal/internal/api"
-	"shoal/internal/catalog"
-	"shoal/internal/live/audience"
 	"shoal/internal/live/capacity"
 	"shoal/internal/media"
-	"shoal/internal/network/httpd"
-	"shoal/relay"
+	"shoal/internal/network/linemeter"
 )
+
+// newLine measures the node's Internet line.
+func (n *streams) newLine() *admission.Line {
+	line := &admission.Line{
+		Meter:        linemeter.New(n.internet.CrossesLine),
+		Proxies:      n.cfg.Listen.TrustedProxies,
+		EnteredSpeed: capacity.LineSpeed(n.cfg.Limits.Uplink, n.siteConfig),
+		Settings:     n.sharing,
+		Mesh:         &n.later.mesh,
+		Tracker:      &n.later.tracker,
+	}
+	n.http.plain.Observe(line.Watch)
+	if n.http.secure != nil {
+		n.http.secure.Observe(line.Watch)
+	}
+	n.serve(untilCanceled("line meter", line.Meter.Run))
+	return line
+}
+
+func (n *streams) newAdmission() *admission.Policy {
+	return &admission.Policy{
+		Line:         n.line,
+		Limiter:      n.capacity,
+		Crew:         limits.Crew{Auth: n.auth, Video: n.library.Video},
+		Library:      n.library,
+		Internet:     n.internet,
+		WebRTC:       n.webrtc,
+		IsOnInternet: admission.HasPublicIPv4(),
+	}
+}
+
+func (n *outputs) videoAdmission() admission.Videos {
+	return admission.Videos{Policy: n.admission, Hub: n.hub, Replays: n.replays}
+}
 
 // attachLimits lets the studio show and lift the limits on the audience.
 func (n *outputs) attachLimits() {
@@ -22,7 +52,7 @@ func (n *outputs) attachLimits() {
 		UplinkConfigured: n.cfg.Limits.Uplink > 0,
 		Hub:              n.hub,
 		Broadcast:        n.lives.Get,
-		Viewer:           n.viewerOf,
+		Viewers:          n.videoAdmission(),
 		Self:             n.agent.ID(),
 		Peers:            n.agent.OnlinePeers,
 		Open:             n.agent.Open,
@@ -36,34 +66,6 @@ func (n *outputs) attachLimits() {
 	}
 	n.mount(service)
 	n.agent.Handle(limits.PeerService, service.ServePeer)
-}
-
-// viewerOf describes the sender of a request as a newcomer to a video.
-func (n *outputs) viewerOf(r *http.Request, v *catalog.Video) capacity.Viewer {
-	return n.line.classify(relay.Newcomer{
-		Video:   media.LiveID(v.UUID),
-		BitRate: n.bitRateOf(v),
-		From:    api.RemoteAddr(r),
-		Sender:  httpd.SenderOf(r),
-	})
-}
-
-func (n *outputs) bitRateOf(v *catalog.Video) int64 {
-	if stream, ok := n.hub.Stream(v.LiveID()); ok && v.IsLive {
-		return relay.BitRate(stream)
-	}
-	return n.replays.BitRate(v.UUID)
-}
-
-func (n *streams) exemptCrew() limits.Crew { return limits.Crew{Auth: n.auth, Video: n.library.Video} }
-
-// joinAudience implements relay.Source.OnViewer.
-func (n *streams) joinAudience(r relay.Request) (release func()) {
-	join := n.audience.Join
-	if n.exemptCrew().Includes(r.Sender, r.Stream) {
-		join = n.audience.JoinAsCrew
-	}
-	return join(string(n.languages.Store.Parent(r.Stream)), audience.ParseTransport(r.Transport), r.From)
 }
 
 // guestCount implements capacity.Options.Guests.

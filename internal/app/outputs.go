@@ -90,7 +90,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	server.Limit(n.source.Capacity)
 	server.CountPlayers(hlsListeners{stations: n.stations, audience: n.audience})
 	replays.Limit(n.source.Capacity, min(n.cfg.Limits.MemoryBytes()/64, 64<<20))
-	replays.PaceDownloads(n.line.paceDownload)
+	replays.PaceDownloads(n.admission.PaceDownload)
 	n.mux.Handle(hls.Prefix, server)
 	n.mux.Handle(vod.DownloadPrefix, replays)
 	return replays, server, nil

@@ -1,9 +1,6 @@
 package app
 
 import (
-	"context"
-	"time"
-
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/sharing"
 	"shoal/internal/network/rendezvous"
@@ -17,7 +14,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	modes := map[catalog.Sharing]socket.Mode{catalog.SharingLocal: socket.Local, catalog.SharingOn: socket.On, sharing.Auto: socket.Asked}
 	tracker, err := socket.New(socket.Options{
 		Self:    n.agent.ID(),
-		Mode:    func() socket.Mode { return modes[n.sharingSetting()] },
+		Mode:    func() socket.Mode { return modes[n.line.Sharing()] },
 		Home:    n.trackerNode,
 		Network: n.agent,
 		Metrics: n.metrics,
@@ -26,7 +23,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 		return nil, err
 	}
 	n.agent.Handle(socket.Service, tracker.Handle)
-	n.mux.Handle(socket.Path, n.line.guard(tracker))
+	n.mux.Handle(socket.Path, n.admission.Guard(tracker))
 	n.serve(untilCanceled("tracker", tracker.Run))
 
 	scopes := map[catalog.Sharing]mesh.Scope{
@@ -35,22 +32,17 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 		sharing.Auto:         mesh.Asked,
 	}
 	server := mesh.New(mesh.Options{
-		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.sharingSetting()] }, Busy: n.statusBoard.Overloaded,
-		STUN: n.webrtc.STUNURI, SpareRate: n.capacity.SpareLine, OnShortage: n.capacity.YieldLine, IsListed: n.line.isListed,
+		Source: &n.source, Scope: func() mesh.Scope { return scopes[n.line.Sharing()] }, Busy: n.statusBoard.Overloaded,
+		STUN: n.webrtc.STUNURI, SpareRate: n.capacity.SpareLine, OnShortage: n.capacity.YieldLine,
+		IsListed:     n.admission.IsListed,
 		PartHoldBack: n.cfg.HLS.PartHoldBack, Metrics: n.metrics,
 	})
-	n.mux.Handle(mesh.Pattern, n.line.guard(server))
-	n.line.mesh, n.line.tracker = server, tracker
-	n.mount(n.line)
+	n.mux.Handle(mesh.Pattern, n.admission.Guard(server))
+	n.later.mesh.Bind(server)
+	n.later.tracker.Bind(tracker)
+	n.mount(n.admission)
 	n.serve(onStop("mesh", server.Close))
 	return server, nil
-}
-
-// sharingSetting returns the instance's P2P sharing setting, or SharingOff if it cannot be read.
-func (n *database) sharingSetting() catalog.Sharing {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-	defer cancel()
-	return n.sharing.Mode(ctx)
 }
 
 // trackerNode returns the node that runs the P2P tracker for the whole cluster. Nodes that see the

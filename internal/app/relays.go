@@ -86,11 +86,11 @@ func (n *streams) streamsForRelays() (all []link.Stream) {
 }
 
 // relayObstacle returns a code for what prevents the use of relays, or "" if nothing does.
-func (n *database) relayObstacle() string {
+func (n *streams) relayObstacle() string {
 	switch {
 	case n.agent.Standalone():
 		return "standalone"
-	case n.sharingSetting() != catalog.SharingOn && n.sharingSetting() != sharing.Auto:
+	case n.line.Sharing() != catalog.SharingOn && n.line.Sharing() != sharing.Auto:
 		return "sharing"
 	case n.webrtc == nil:
 		return "stun"

@@ -18,6 +18,7 @@ import (
 	"shoal/federation/follows"
 	"shoal/internal/admin/recovery"
 	"shoal/internal/admin/recovery/restrictions"
+	"shoal/internal/admin/startup"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/grants"
@@ -148,7 +149,7 @@ func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, remo
 		}
 	}
 	restored := catalog.New(p, r)
-	if err := keepUnsavedSessions(ctx, restored); err != nil {
+	if err := startup.KeepUnsavedSessions(ctx, restored); err != nil {
 		return err
 	}
 	if err := restored.EndRestoredSessions(ctx); err != nil {
@@ -161,20 +162,4 @@ func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, remo
 		return err
 	}
 	return follows.New(p, r).UnconfirmDomain(ctx)
-}
-
-// keepUnsavedSessions precedes the end of the broadcasts whose real end the state has missed. The session
-// of a Do not record talk saves no replay, but may have gone on to record other talks. Withholding it
-// makes those a private replay, where they would otherwise be erased.
-func keepUnsavedSessions(ctx context.Context, c *catalog.Catalog) error {
-	open, err := c.OpenSessions(ctx)
-	for _, s := range open {
-		if err == nil && !s.SaveReplay {
-			err = c.WithholdReplay(ctx, s.UUID)
-		}
-	}
-	if errors.Is(err, state.ErrNotYet) {
-		return nil // such a state has no talks
-	}
-	return err
 }

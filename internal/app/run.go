@@ -33,7 +33,7 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("replicated state", n.cluster.Run))
 	g.add(untilCanceled("cluster membership", n.agent.Run))
 	if n.setupPending {
-		g.add(task("deferred setup", n.finishSetup))
+		g.add(task("deferred setup", n.startup.Finish))
 	}
 	g.add(actor{"control socket", func() error { return cli.Serve(socket) }, func(ctx context.Context) error {
 		return cli.Close(ctx, n.cfg.Data)

@@ -95,7 +95,7 @@ func newSite(n *features) (*site, error) {
 	if n.firstBoot != nil {
 		root = n.firstBoot.RedirectToWelcome(pages)
 	}
-	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, n.line.pace(root))))
+	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, n.admission.Pace(root))))
 	n.serve(untilCanceled("federation", n.runFederation))
 	s := &site{features: n, api: api}
 	s.attachPushState()

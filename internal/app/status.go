@@ -31,7 +31,7 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 		Alive:       n.agent.Alive,
 		Open:        n.agent.Open,
 		Traffic:     n.trafficWith,
-		Flow:        n.flowTo,
+		Uplink:      n.uplink,
 		OnSpareLine: n.spareLine.Load,
 		Log:         n.log,
 		Reserve: func(id media.LiveID) (delay, reserve time.Duration, ok bool) {
@@ -59,26 +59,6 @@ func (n *database) trafficWith(node string) (sent, received int64) {
 		}
 	}
 	return 0, 0
-}
-
-// flowTo sums up how the uplink's scheduler sends a stream to a node.
-func (n *storage) flowTo(id media.LiveID, node string) *streammon.Flow {
-	for _, line := range n.uplink.Status() {
-		flow, found := streammon.Flow{Capacity: int64(line.Capacity), Stalled: line.Rate == 0}, false
-		for _, f := range line.Flows {
-			switch {
-			case line.Node != node || f.Stream != id:
-			case f.Rendition == media.Main:
-				flow.Withheld, flow.DroppedGroups, flow.Backlog, found = f.Withheld, f.DroppedGroups, f.Backlog, true
-			case !f.Withheld:
-				flow.LowerQuality = true
-			}
-		}
-		if found {
-			return &flow
-		}
-	}
-	return nil
 }
 
 // monitoredStore lets the REST API mark partial replays.

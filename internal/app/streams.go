@@ -16,6 +16,7 @@ import (
 	"shoal/ingest/normalize"
 	"shoal/ingest/pipeline"
 	"shoal/ingest/station"
+	"shoal/internal/admin/admission"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/catalog/library"
 	"shoal/internal/catalog/streamconfig"
@@ -50,7 +51,8 @@ import (
 type streams struct {
 	*storage
 	capacity        *capacity.Limiter
-	line            *linePolicy
+	line            *admission.Line
+	admission       *admission.Policy
 	hallBudget      *hallcheck.BudgetFile
 	audience        *audience.Audience // counts viewers
 	titles          *titles.Store      // current track titles
@@ -114,12 +116,12 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.source = relay.Source{
 		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
 		Capacity: relay.Capacity{
-			ReserveFor: n.line.admit,
+			ReserveFor: n.admission.Admit,
 			Sent:       &n.capacity.Sent,
-			OnSent:     n.line.meter.Count,
+			OnSent:     n.line.Meter.Count,
 			ReserveCPU: n.capacity.ReserveCPU,
 		},
-		OnViewer: n.joinAudience,
+		OnViewer: admission.Counter{Audience: n.audience, Crew: n.admission.Crew, Languages: languageStore}.Join,
 	}
 	if !n.agent.Standalone() {
 		n.source.Lives = n.relay
@@ -164,17 +166,18 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 // buildBroadcasts builds n.lives together with the limiter, the titles and the relay. They are
 // built together because n.lives depends on all three, and each of them calls n.lives at run time.
 func (n *streams) buildBroadcasts(languageStore *languages.Store) {
-	n.line = n.newLinePolicy()
-	n.audience.IsOutside = n.line.meter.IsOutside
+	n.line = n.newLine()
+	n.audience.IsOutside = n.line.Meter.IsOutside
 	n.hallBudget = hallcheck.OpenBudget(n.cfg.Data, n.log)
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
-		Line: n.line.sample,
+		Line: n.line.Sample,
 		Hall: n.hallBudget.BitRate, HallViewers: n.hallViewers,
 		Guests: n.guestCount, IsOnAir: n.isOnAir,
 		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
 		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
 	})
+	n.admission = n.newAdmission()
 	n.playLog = station.NewPlayLog(n.stations, n.catalog, n.broadcastStatus, n.cluster.Now, n.log)
 	shows := station.Shows{
 		Store: n.stations, Catalog: n.catalog, Status: n.broadcastStatus, Now: n.cluster.Now,

@@ -3,28 +3,23 @@ package app
 import (
 	"context"
 	"errors"
-	"io"
 	"net"
-	"net/http"
 
 	"github.com/prometheus/client_golang/prometheus"
 
-	"shoal/internal/network/carrier"
+	"shoal/internal/admin/startup"
 	"shoal/internal/network/control"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
-	"shoal/internal/web"
 )
-
-var errAwaitingRepair = errors.New("this node's database was damaged, and the node is waiting for the other nodes to restore it")
 
 // awaitRepair serves a waiting page until a member whose database was set back has caught up. It
 // returns ErrRestart if the operator forces a promotion instead.
 func (n *database) awaitRepair(ctx context.Context) error {
-	if !n.cluster.Status().Stale || n.agent.Promoted() {
+	if !n.startup.NeedsRepair() {
 		return nil
 	}
-	handler, err := n.waitingHandler()
+	handler, err := startup.WaitingHandler(n.carrierHandler(), n.health.HandleAlive, n.log)
 	if err != nil {
 		return err
 	}
@@ -54,7 +49,7 @@ func (n *database) awaitRepair(ctx context.Context) error {
 			n.requestRestart()
 		}
 		return err
-	}, errAwaitingRepair, n.log)
+	}, startup.ErrAwaitingRepair, n.log)
 	g.add(actor{
 		name: "control socket",
 		run:  func() error { return cli.Serve(socket) },
@@ -76,74 +71,13 @@ func (n *database) awaitRepair(ctx context.Context) error {
 	return errors.Join(err, <-served)
 }
 
-// waitingHandler serves the recovery page, which offers no actions while the node is waiting.
-func (n *database) waitingHandler() (http.Handler, error) {
-	pages, err := web.NewRecovery(n.log)
-	if err != nil {
-		return nil, err
-	}
-	unavailable := httpd.HandlerFunc(func(http.ResponseWriter, *http.Request) error {
-		return &httpd.Error{Status: http.StatusServiceUnavailable, Message: errAwaitingRepair.Error()}
-	})
-	mux := http.NewServeMux()
-	mux.Handle("/", pages)
-	mux.Handle(carrier.Path, n.carrierHandler())
-	mux.Handle("/api/", unavailable)
-	mux.Handle("/readyz", unavailable)
-	mux.HandleFunc("/healthz", n.health.HandleAlive)
-	mux.HandleFunc("GET /api/v1/shoal/recovery", func(w http.ResponseWriter, _ *http.Request) {
-		w.Header().Set("Content-Type", "application/json")
-		w.Header().Set("Cache-Control", "no-store")
-		_, _ = io.WriteString(w, `{"waiting":true}`)
-	})
-	return mux, nil
-}
-
 // borrowListener returns an actor that passes a listener's connections to serve, and leaves the
 // listener open for the node's real server. The caller must shut the server down first.
 func borrowListener(name string, l *listen.TCP, serve func(net.Listener) error) actor {
-	ctx, cancel := context.WithCancel(context.Background())
-	b := &borrowedListener{addr: l.Addr(), conns: make(chan net.Conn), closed: ctx.Done(), cancel: cancel}
+	borrowed := startup.Borrow(l)
 	return actor{
 		name: name,
-		run: func() error {
-			served := make(chan error, 1)
-			go func() { served <- serve(b) }()
-			l.Divert(ctx, b.offer)
-			return <-served
-		},
-		stop: func(context.Context) error { return b.Close() },
+		run:  func() error { return borrowed.Serve(serve) },
+		stop: func(context.Context) error { return borrowed.Close() },
 	}
-}
-
-type borrowedListener struct {
-	addr   net.Addr
-	conns  chan net.Conn
-	closed <-chan struct{}
-	cancel func()
-}
-
-func (b *borrowedListener) offer(c net.Conn, _ []byte) bool {
-	select {
-	case b.conns <- c:
-		return true
-	case <-b.closed:
-		return false
-	}
-}
-
-func (b *borrowedListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-b.conns:
-		return c, nil
-	case <-b.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-func (b *borrowedListener) Addr() net.Addr { return b.addr }
-
-func (b *borrowedListener) Close() error {
-	b.cancel()
-	return nil
 }

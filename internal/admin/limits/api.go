@@ -113,7 +113,7 @@ func (s *Service) removeUplink(c *api.Call, node string, kind capacity.Kind) err
 
 func (s *Service) countWaiting(c *api.Call, _ *api.None, body *waitingBody) (api.None, error) {
 	if c.Video.Remote == nil {
-		s.Limiter.CountWaiting(s.Viewer(c.Request, &c.Video), body.SessionID)
+		s.Limiter.CountWaiting(s.Viewers.Viewer(c.Request, &c.Video), body.SessionID)
 	}
 	return api.None{}, nil
 }

@@ -24,6 +24,11 @@ const PeerService = "limits"
 
 var peerService = rpc.Service{Name: PeerService, Timeout: 2 * time.Second, MaxSize: 16 << 10}
 
+// Viewers describes the sender of a request as a newcomer to a video. admission.Videos implements it.
+type Viewers interface {
+	Viewer(*http.Request, *catalog.Video) capacity.Viewer
+}
+
 // Service serves the studio's routes and the other nodes. All fields are required.
 type Service struct {
 	Limiter          *capacity.Limiter
@@ -32,8 +37,7 @@ type Service struct {
 	Hub              *live.Hub
 	// Broadcast returns the status of a stream on any node.
 	Broadcast func(media.LiveID) (broadcast.Status, bool)
-	// Viewer describes the sender of a request as a newcomer to a video.
-	Viewer func(*http.Request, *catalog.Video) capacity.Viewer
+	Viewers   Viewers
 
 	Self      string
 	Peers     func() []string // the other reachable nodes

@@ -118,7 +118,7 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 
 // flowTo returns the flow of a stream to the server, which may leave from another board.
 func (m *Monitor) flowTo(ctx context.Context, id media.LiveID, server string) *Flow {
-	if f := m.o.Flow(id, server); f != nil {
+	if f := m.localFlow(id, server); f != nil {
 		return f
 	}
 	ctx, cancel := context.WithTimeout(ctx, sampleInterval/2)

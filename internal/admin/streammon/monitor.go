@@ -17,6 +17,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/network/rpc"
+	"shoal/internal/network/uplink"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/retry"
 )
@@ -46,8 +47,8 @@ type Options struct {
 	Open  rpc.Open
 	// Traffic returns the bytes that this node has exchanged with another.
 	Traffic func(node string) (sent, received int64)
-	// Flow describes a stream that this node sends to another. It returns nil if it sends none.
-	Flow func(id media.LiveID, node string) *Flow
+	// Uplink schedules the streams that this node sends to others.
+	Uplink *uplink.Scheduler
 	// Reserve returns a local stream's safety delay, and what is left of it.
 	Reserve     func(media.LiveID) (delay, reserve time.Duration, ok bool)
 	OnSpareLine func() bool

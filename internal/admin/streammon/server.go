@@ -100,7 +100,7 @@ func (m *Monitor) answer(node string, q query) answer {
 	_, received := m.o.Traffic(node)
 	a := answer{Received: counter{Bytes: received, At: time.Since(m.started)}}
 	if q.Stream != "" {
-		a.Flow = m.o.Flow(q.Stream, q.To)
+		a.Flow = m.localFlow(q.Stream, q.To)
 	}
 	if q.Session != "" {
 		a.Stored = m.o.Replicas.Stored(q.Session)

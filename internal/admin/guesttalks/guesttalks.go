@@ -1,45 +1,51 @@
-package app
+// Package guesttalks gives the REST API the talks of rooms and replays, in the API's own types.
+package guesttalks
 
 import (
 	"context"
-	"time"
 
+	"shoal/cluster"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/event/collections"
 	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 	"shoal/internal/sys/memo"
 )
 
-// guestTalks gives the API the talks of rooms and replays. Both are cached until the replicated
-// state changes, because every guest's home page lists them.
-type guestTalks struct {
+// cachedReplays is the number of replays whose talks are kept.
+const cachedReplays = 256
+
+// Source caches its results until the replicated state changes, because every guest's home page lists
+// them.
+type Source struct {
 	programs *program.Routes
 	store    *talks.Store
-	index    func() uint64
-	now      func() time.Time
+	queue    *offline.Queue
+	cluster  *cluster.Node
 	recorded memo.Cache[replayVersion, *shape.RecordedTalk]
 }
 
 // replayVersion includes the description, because the caller may have read it at an earlier index.
 type replayVersion struct{ uuid, description string }
 
-func (n *features) newGuestTalks() guestTalks {
-	const cachedReplays = 256
-	return guestTalks{
-		programs: n.programs,
-		store:    n.register.Talks,
-		index:    n.queue.Index,
-		now:      n.cluster.Now,
+// New returns a Source. The store must read from the queue.
+func New(programs *program.Routes, store *talks.Store, queue *offline.Queue, node *cluster.Node) *Source {
+	return &Source{
+		programs: programs,
+		store:    store,
+		queue:    queue,
+		cluster:  node,
 		recorded: memo.New[replayVersion, *shape.RecordedTalk](cachedReplays),
 	}
 }
 
-func (g guestTalks) RecordedTalk(ctx context.Context, v *catalog.Video) (*shape.RecordedTalk, error) {
+// RecordedTalk returns nil if the video is not the replay of a talk.
+func (s *Source) RecordedTalk(ctx context.Context, v *catalog.Video) (*shape.RecordedTalk, error) {
 	key := replayVersion{uuid: v.UUID, description: v.Description}
-	return memo.Load(g.recorded, g.index(), key, func() (*shape.RecordedTalk, error) {
-		d, err := g.store.Details(ctx, v)
+	return memo.Load(s.recorded, s.queue.Index(), key, func() (*shape.RecordedTalk, error) {
+		d, err := s.store.Details(ctx, v)
 		if err != nil {
 			return nil, err
 		}
@@ -50,15 +56,16 @@ func (g guestTalks) RecordedTalk(ctx context.Context, v *catalog.Video) (*shape.
 	})
 }
 
-func (g guestTalks) Lineup(ctx context.Context, stream int64) (*shape.Lineup, error) {
-	current, err := g.programs.Current(ctx, stream)
+// Lineup returns nil if the stream has no program.
+func (s *Source) Lineup(ctx context.Context, stream int64) (*shape.Lineup, error) {
+	current, err := s.programs.Current(ctx, stream)
 	if err != nil {
 		return nil, err
 	}
 	if current.Count == 0 {
 		return nil, nil
 	}
-	event, err := g.programs.Period(ctx, stream, g.now(), collections.EventGap)
+	event, err := s.programs.Period(ctx, stream, s.cluster.Now(), collections.EventGap)
 	if err != nil {
 		return nil, err
 	}

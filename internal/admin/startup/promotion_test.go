@@ -1,4 +1,4 @@
-package app
+package startup
 
 import (
 	"testing"
@@ -30,13 +30,16 @@ func TestRestoreErasesNoOpenSession(t *testing.T) {
 	talk := talks.Talk{ID: "a", Title: "Closed", Start: db.Now(), End: db.Now().Add(time.Hour), DoNotRecord: true}
 	must(nil, program.Save(ctx, room.ID, 0, []talks.Talk{talk}))
 	must(nil, program.Start(ctx, &room, talk, talks.Position{}))
-	session, err := c.BeginSession(ctx, catalog.NewSession{Video: room.UUID, At: db.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited})
+	session, err := c.BeginSession(ctx, catalog.NewSession{
+		Video: room.UUID, At: db.Now(), MaxLives: catalog.Unlimited, MaxUser: catalog.Unlimited,
+	})
 	must(nil, err)
 
-	must(nil, keepUnsavedSessions(ctx, c))
+	must(nil, KeepUnsavedSessions(ctx, c))
 	must(nil, c.EndRestoredSessions(ctx))
 	v, err := c.RecoverRecording(ctx, catalog.FoundRecording{Recording: catalog.Recording{Session: session.UUID, Duration: time.Minute}})
-	if err != nil || v == nil || v.Privacy != catalog.Private {
-		t.Errorf("the session's media became %+v, %v; want a private replay", v, err)
+	assert.NoError(t, err)
+	if v == nil || v.Privacy != catalog.Private {
+		t.Errorf("the session's media became %+v; want a private replay", v)
 	}
 }

@@ -1,0 +1,50 @@
+package admission
+
+import (
+	"context"
+	"net/http"
+	"net/netip"
+
+	"shoal/internal/api"
+	"shoal/internal/network/httpd"
+	"shoal/internal/network/linemeter"
+	"shoal/relay/vod"
+)
+
+// Pace makes a handler's responses to outside clients yield to the viewers on the line. Administrators
+// are exempt, because they may be on their way to lift a limit.
+func (p *Policy) Pace(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		from := api.RemoteAddr(r)
+		if !p.Line.Meter.IsOutside(from) {
+			next.ServeHTTP(w, r)
+			return
+		}
+		defer p.Line.Meter.Mark(peerOf(r), linemeter.Bulk)()
+		if p.Crew.IsAdmin(httpd.SenderOf(r)) {
+			p.Line.Meter.Favor(from)
+		} else {
+			w = p.Limiter.PaceOnLine(r.Context(), w, from)
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// PaceDownload implements vod.DownloadPacer.
+func (p *Policy) PaceDownload(ctx context.Context, w http.ResponseWriter, bitRate int64) (http.ResponseWriter, func()) {
+	peer := vod.DownloadPeer(ctx)
+	unmark := p.Line.Meter.Mark(peer, linemeter.Bulk)
+	if p.Limiter.Status().UplinkBudget == 0 && p.Line.Meter.IsOutside(peer.Addr()) {
+		return p.Limiter.PaceOnLine(ctx, w, netip.Addr{}), unmark
+	}
+	paced, done := p.Limiter.PaceDownload(ctx, w, bitRate)
+	return paced, func() {
+		done()
+		unmark()
+	}
+}
+
+func peerOf(r *http.Request) netip.AddrPort {
+	peer, _ := netip.ParseAddrPort(r.RemoteAddr) // the zero value matches no connection
+	return peer
+}

@@ -1,0 +1,63 @@
+package admission
+
+import (
+	"net/http"
+
+	"shoal/federation/rest"
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/live"
+	"shoal/internal/live/capacity"
+	"shoal/internal/media"
+	"shoal/internal/network/httpd"
+	"shoal/relay"
+	"shoal/relay/vod"
+)
+
+// Videos applies the Policy to the API's requests, which name a video but not its bit rate.
+type Videos struct {
+	Policy  *Policy
+	Hub     *live.Hub
+	Replays *vod.Server
+}
+
+// Access returns what the line means for the sender of a request. The request has no address if the
+// result is for all of a video's viewers.
+func (d Videos) Access(r *http.Request, v *catalog.Video) rest.LineAccess {
+	p, id := d.Policy, media.LiveID(v.UUID)
+	a := rest.LineAccess{Automatic: p.Line.isAutomatic()}
+	status := p.Limiter.Status()
+	a.StillSharing = p.isStillSharing() && p.IsListed(id)
+	a.MayShare = a.StillSharing && p.Line.Meter.IsOutside(api.RemoteAddr(r))
+	if status.UplinkBudget == 0 && !status.Line.Filling && !status.Full {
+		return a // the video's bit rate is not needed
+	}
+	newcomer := relay.Newcomer{Video: id, BitRate: d.bitRate(v), From: api.RemoteAddr(r)}
+	viewer := p.classify(newcomer)
+	a.Full = p.Limiter.IsFullFor(viewer)
+	a.Filling = p.isAsking() && p.IsListed(id)
+	a.HasPeers = a.Filling && p.Line.Mesh.Get().Census(id).Viewers > 0
+	a.Ask = viewer.Sharing == capacity.MayShare && p.WebRTC.STUNURI(r) != ""
+	if a.Ask {
+		newcomer.Shares = true
+		a.FullForSharers = p.Limiter.IsFullFor(p.classify(newcomer))
+	}
+	return a
+}
+
+// Viewer describes the sender of a request as a newcomer to a video.
+func (d Videos) Viewer(r *http.Request, v *catalog.Video) capacity.Viewer {
+	return d.Policy.classify(relay.Newcomer{
+		Video:   media.LiveID(v.UUID),
+		BitRate: d.bitRate(v),
+		From:    api.RemoteAddr(r),
+		Sender:  httpd.SenderOf(r),
+	})
+}
+
+func (d Videos) bitRate(v *catalog.Video) int64 {
+	if stream, ok := d.Hub.Stream(v.LiveID()); ok && v.IsLive {
+		return relay.BitRate(stream)
+	}
+	return d.Replays.BitRate(v.UUID)
+}

@@ -1,0 +1,71 @@
+package startup
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+
+	"shoal/cluster/state"
+	"shoal/internal/admin/recovery"
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/storage/replica"
+)
+
+// RecordPromotion notes that the state may lack the lost voter's last changes, if this start completes
+// a forced promotion. It must be called before Prepare.
+func (s *State) RecordPromotion() error {
+	if !s.Agent.Promoted() {
+		return nil
+	}
+	node := s.Agent.Node()
+	last := recovery.Position{Generation: node.Generation() - 1, Index: node.Index(), Promoted: true}
+	if err := recovery.MarkBehind(s.Config.Data, last); err != nil {
+		return fmt.Errorf("record the promotion: %w", err)
+	}
+	return nil
+}
+
+// removeLostVoter removes the voter that this node has taken over from, if there is one, and its
+// copies of recordings. The streams in its configuration file are released later, by Provision.
+func (s *State) removeLostVoter(ctx context.Context) error {
+	id, err := s.Agent.RemoveLostVoter(ctx)
+	if id == "" {
+		return err
+	}
+	return replica.Forget(ctx, s.Agent.Node(), id)
+}
+
+func (s *State) endPromotedSessions(ctx context.Context) error {
+	if err := KeepUnsavedSessions(ctx, s.Catalog); err != nil {
+		return err
+	}
+	sessions, err := s.Catalog.OpenSessions(ctx)
+	if err != nil {
+		return err
+	}
+	var open []string
+	for _, session := range sessions {
+		open = append(open, session.UUID)
+	}
+	return broadcast.CommitPendingEnds(filepath.Join(s.Config.Data, "cluster"), open, func(finished []string) error {
+		return s.Catalog.EndPromotedSessions(ctx, s.Agent.Node().Now(), finished)
+	})
+}
+
+// KeepUnsavedSessions precedes the end of the broadcasts whose real end the state has missed. The session
+// of a Do not record talk saves no replay, but may have gone on to record other talks. Withholding it
+// makes those a private replay, where they would otherwise be erased.
+func KeepUnsavedSessions(ctx context.Context, c *catalog.Catalog) error {
+	open, err := c.OpenSessions(ctx)
+	for _, s := range open {
+		if err == nil && !s.SaveReplay {
+			err = c.WithholdReplay(ctx, s.UUID)
+		}
+	}
+	if errors.Is(err, state.ErrNotYet) {
+		return nil // such a state has no talks
+	}
+	return err
+}
