@@ -28,6 +28,8 @@ type rendition struct {
 	window          *Window
 	skipped         *Window // see Stream.Skipped
 
+	recordable time.Duration // see Window.Recordable
+
 	measureFrom uint64 // the first segment that the usage method includes in its bit rate
 
 	peakBitRate      int // bit/s
@@ -251,6 +253,9 @@ func (r *rendition) endAlignedSegment(main *media.Segment) {
 func (r *rendition) retain(s *media.Segment) {
 	r.retained = append(r.retained, s)
 	r.retainedBytes += s.Size
+	if !s.Unrecorded {
+		r.recordable += s.Duration
+	}
 	// In a short segment, the keyframe alone would look like a peak.
 	if s.Duration >= TargetDuration/2 {
 		r.peakBitRate = max(r.peakBitRate, int(float64(s.Size)*8/s.Duration.Seconds()))
@@ -351,7 +356,7 @@ func (r *rendition) publish(version uint64, listedDuration time.Duration, ended,
 	r.firstListed = all[first].Number
 	w := &Window{
 		Rendition: r.id, Version: version, PartTarget: r.partTarget, Ended: ended, Dropped: dropped,
-		Segments: all[first:], Groups: groups, retained: all, changed: make(chan struct{}),
+		Segments: all[first:], Groups: groups, Recordable: r.recordable, retained: all, changed: make(chan struct{}),
 	}
 	w.HintSegment, w.HintPart = r.predictNextPart(all)
 	old := r.window

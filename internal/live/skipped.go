@@ -21,7 +21,7 @@ func (s *Stream) skipSegments() {
 			}
 		}
 		if len(kept) > 0 {
-			r.skipped = &Window{Rendition: r.id, Segments: kept}
+			r.skipped = &Window{Rendition: r.id, Segments: kept, Recordable: r.recordable}
 		}
 		r.dropSegments()
 	}

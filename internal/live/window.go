@@ -29,6 +29,9 @@ type Window struct {
 	HintPart    uint32
 	// Groups cover the segments in memory, oldest first. The last one may still grow.
 	Groups []Group
+	// Recordable is the total duration of the rendition's complete segments so far, in memory or
+	// not, apart from the unrecorded ones.
+	Recordable time.Duration
 
 	retained []*media.Segment // all segments in memory; Segments is a suffix of this slice
 	finished bool             // a break has ended the last group; see Breaks.FinishLastGroup

@@ -1,6 +1,7 @@
 package recorder
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -25,6 +26,14 @@ type Progress struct {
 	HasFallback bool // some of the media is from the stream's fallback
 	// Unrecorded is the duration of the main rendition's segments that were left out on purpose.
 	Unrecorded time.Duration
+
+	// Received is the duration of the main rendition's complete segments that the stream has had for
+	// this recorder. It keeps growing while the disk hangs. Synced is how much of that is safe from a
+	// power failure. Neither counts unrecorded media, breaks or the directory's earlier contents.
+	//
+	// With a healthy disk, Received exceeds Synced + Lost by at most 13 s: the 10 s between two syncs,
+	// one segment and one poll.
+	Received, Synced time.Duration
 }
 
 // Summary describes a finished recording.
@@ -62,6 +71,7 @@ type Recorder struct {
 
 	mu        sync.Mutex
 	progress  Progress
+	seen      time.Duration // the Window.Recordable that progress.Received covers
 	summary   Summary
 	finishErr error
 }
@@ -174,7 +184,10 @@ func (r *Recorder) updateProgress() {
 		Lost:        r.writers[0].lost,
 		HasFallback: r.base.HasFallback || r.writers[0].hasFallback,
 	}
-	p.Unrecorded = r.writers[0].unrecorded
+	main := r.writers[0]
+	window := cmp.Or(main.window, r.stream.Window(media.Main), new(live.Window))
+	p.Unrecorded, p.Synced = main.unrecorded, main.synced
+	p.Received = main.synced + main.unsynced + main.lost + main.unwritten(window)
 	for _, rw := range r.writers {
 		bytes, duration := rw.progress()
 		p.Bytes += bytes
@@ -194,7 +207,7 @@ func (r *Recorder) updateProgress() {
 		r.firstUnwritten.Store(math.MaxUint64)
 	}
 	r.mu.Lock()
-	r.progress = p
+	r.progress, r.seen = p, window.Recordable
 	r.mu.Unlock()
 	previous := r.fault
 	r.fault = fault
@@ -223,11 +236,16 @@ func (r *Recorder) isPastLimit(e media.Epoch) bool {
 // does not count them as lost.
 func (r *Recorder) HandOver(n uint64) { r.handedOver.Store(&n) }
 
-// Progress returns the state of the recording as of the last poll. It does no I/O.
+// Progress returns the state of the recording as of the last poll, apart from Received, which is
+// current. It never waits for the disk.
 func (r *Recorder) Progress() Progress {
 	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.progress
+	p, seen := r.progress, r.seen
+	r.mu.Unlock()
+	if w := r.stream.Window(media.Main); w != nil {
+		p.Received += max(0, w.Recordable-seen)
+	}
+	return p
 }
 
 // Gaps returns how often a rendition has continued after missing segments.
@@ -258,6 +276,8 @@ func (r *Recorder) finish() {
 	defer r.mu.Unlock()
 	r.summary, r.finishErr = s, errors.Join(err, openErr)
 	r.progress = Progress{Bytes: s.Bytes, Duration: s.Duration, Lost: s.Lost, Err: r.finishErr, HasFallback: s.HasFallback}
+	r.progress.Synced = r.writers[0].synced
+	r.progress.Received, r.seen = r.progress.Synced+s.Lost, math.MaxInt64
 }
 
 // Finish records the rest of the stream, syncs it to disk and stops the recorder. Call it after the

@@ -42,6 +42,8 @@ type renditionWriter struct {
 	recordedEnd, seenEnd time.Duration
 	lost                 time.Duration
 	unrecorded           time.Duration // see Progress.Unrecorded
+	// synced and unsynced are the durations of the segments written before and after the last sync.
+	synced, unsynced time.Duration
 
 	fault       error     // why recording is paused; nil while it runs
 	filesFailed bool      // the recorder must reopen the directory before the next attempt
@@ -236,6 +238,7 @@ func (rw *renditionWriter) finishSegment(s *media.Segment) error {
 	rw.timeline, rw.recordedEnd = s.Init, s.Start+s.Duration
 	rw.seenEnd, rw.fault = rw.recordedEnd, nil
 	rw.gaps = rw.runsAfterGap
+	rw.unsynced += s.Duration
 	rw.latest.next, rw.latest.end = rw.nextSegment, rw.recordedEnd
 	return nil
 }
@@ -301,9 +304,23 @@ func (rw *renditionWriter) flushIfDue(now time.Time, final bool) error {
 		if err := rw.w.Sync(); err != nil {
 			return err
 		}
+		rw.markSynced()
 		rw.cfg.Metrics.observeSync(time.Since(start))
 	}
 	return nil
+}
+
+func (rw *renditionWriter) markSynced() { rw.synced, rw.unsynced = rw.synced+rw.unsynced, 0 }
+
+// unwritten returns the duration of the complete segments in w that have yet to be written.
+func (rw *renditionWriter) unwritten(w *live.Window) time.Duration {
+	var total time.Duration
+	for _, s := range w.Retained() {
+		if s.Number >= max(rw.nextSegment, rw.cfg.From) && s.Complete && !s.Unrecorded {
+			total += s.Duration
+		}
+	}
+	return total
 }
 
 // fail pauses recording after an error. Completed segments are kept, and the open segment is
@@ -339,6 +356,9 @@ func (rw *renditionWriter) close() error {
 	rw.latest.unsynced = rw.filesFailed
 	if err != nil {
 		rw.latest.unsynced = true
+	}
+	if !rw.latest.unsynced {
+		rw.markSynced()
 	}
 	if w.Len() > 0 {
 		rw.bytes += w.Bytes()

@@ -140,6 +140,8 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 	if last, _ := rec.Segments(written.run, count-1, count); len(last) == 1 {
 		next, end = last[0].Number+1, last[0].Start+last[0].Duration
 	}
+	// What the disk still holds counts as synced. The rest is written again or counted as lost.
+	rw.synced, rw.unsynced = max(0, rw.synced+rw.unsynced-(written.end-end)), 0
 	if rw.nextSegment > max(written.next, next) {
 		rw.addLost(max(0, written.end-end)) // skip has counted the rest
 		return

@@ -154,10 +154,22 @@ type Progress struct {
 	Fallback bool `json:",omitempty"` // as in Recorded
 	// Unrecorded is the duration of the media that was left out, because it must not be recorded.
 	Unrecorded time.Duration `json:",omitempty"`
+	// Received is the media time that the stream has received for this recording, and Synced is how
+	// much of it is synced to disk. Lost is how much left memory before it could be written. Received
+	// keeps growing while the disk hangs. None of them counts unrecorded media, breaks, or what an
+	// earlier process recorded. Nodes up to 0.6.0 report zeros. See Unsynced.
+	Received time.Duration `json:",omitempty"`
+	Synced   time.Duration `json:",omitempty"`
+	Lost     time.Duration `json:",omitempty"`
 	// Err is the reason why nothing is being written, such as a full disk, or nil. The stream
 	// continues regardless.
 	Err error
 }
+
+// Unsynced returns the media time that is waiting for the disk. In healthy operation it rises to at
+// most 13 s (the 10 s between two syncs, one segment and one poll), plus the time that a slow card takes
+// to sync, and then falls below 3 s. It leaves out Lost, so it returns to that range after a fault.
+func (p Progress) Unsynced() time.Duration { return p.Received - p.Synced - p.Lost }
 
 // covered returns the duration of the stream that the recorder has dealt with.
 func (p Progress) covered() time.Duration { return p.Duration + p.Unrecorded }

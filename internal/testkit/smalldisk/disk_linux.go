@@ -6,6 +6,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
 	"testing"
 
 	"golang.org/x/sys/unix"
@@ -120,6 +121,28 @@ func (d *Disk) Fail() {
 func (d *Disk) SetReadOnly() {
 	d.t.Helper()
 	d.check(unix.Mount("", d.dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
+}
+
+// Freeze makes every write to the disk hang until thaw is called or the test ends. Reads still work.
+// A process cannot exit while one of its writes hangs, so another process thaws the disk, after five
+// minutes at the latest.
+func (d *Disk) Freeze() (thaw func()) {
+	d.t.Helper()
+	fsfreeze := testenv.Program(d.t, "fsfreeze")
+	if d.dir == "" {
+		d.t.Fatal("loop disk: not plugged in")
+	}
+	thawer := exec.Command("sh", "-c", `timeout 300 cat; "$0" --unfreeze "$1"`, fsfreeze, d.dir)
+	hold, err := thawer.StdinPipe()
+	d.check(err)
+	d.check(thawer.Start())
+	thaw = sync.OnceFunc(func() {
+		d.check(hold.Close())
+		d.check(thawer.Wait())
+	})
+	d.t.Cleanup(thaw)
+	d.check(exec.Command(fsfreeze, "--freeze", d.dir).Run())
+	return thaw
 }
 
 // Unplug is like Fail, and also leaves the mount point empty. It does nothing if the disk is not

@@ -38,6 +38,8 @@ type health struct {
 	RecordedDuration  time.Duration
 	RecordingError    string
 	DiskFree          *int64 `json:",omitempty"`
+
+	Received, Synced, Lost time.Duration `json:",omitempty"` // see broadcast.Progress
 }
 
 // Inspect is like Get, but adds information from other nodes. For a live stream, it adds the health
@@ -69,6 +71,7 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 	s.State, s.Since, s.Encoder, s.Protocol, s.Fallback, s.Vitals = h.State, h.Since, h.Encoder, h.Protocol, h.Fallback, h.Vitals
 	s.SourceName, s.Scheduled = h.SourceName, h.Scheduled
 	s.Recording.On, s.Recording.Bytes, s.Recording.Duration = h.Recording, h.RecordedBytes, h.RecordedDuration
+	s.Recording.Received, s.Recording.Synced, s.Recording.Lost = h.Received, h.Synced, h.Lost
 	s.DiskFree = h.DiskFree
 	if h.RecordingError != "" {
 		s.Recording.Err = errors.New(h.RecordingError)
@@ -153,6 +156,9 @@ func (ctl *Controller) localHealth(id media.LiveID) health {
 		RecordedDuration: s.Recording.Duration,
 		DiskFree:         ctl.diskFree(),
 		Scheduled:        s.Scheduled,
+		Received:         s.Recording.Received,
+		Synced:           s.Recording.Synced,
+		Lost:             s.Recording.Lost,
 	}
 	if s.Recording.Err != nil {
 		h.RecordingError = s.Recording.Err.Error()
