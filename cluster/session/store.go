@@ -33,6 +33,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/sys/late"
 	"shoal/internal/sys/retry"
 )
 
@@ -60,6 +61,8 @@ type Options struct {
 	Reader   state.Reader
 	Self     string // this node's ID
 	Log      *slog.Logger
+	// Local is an alternative to SetLocal, for a source that is built after the Store. It may be nil.
+	Local *late.Ref[Local]
 
 	// Peers is nil for a standalone node, in which case the remaining fields are unused.
 	Peers Peers
@@ -79,6 +82,7 @@ type Store struct {
 	peers       Peers
 	readBarrier func(context.Context) error
 	provisional *provisionalFile
+	laterLocal  *late.Ref[Local]
 
 	mu              sync.Mutex
 	held            map[media.LiveID]*heldClaim
@@ -110,6 +114,7 @@ func New(o Options) *Store {
 		peers:           o.Peers,
 		readBarrier:     o.Certain,
 		provisional:     &provisionalFile{dir: o.Folder},
+		laterLocal:      o.Local,
 		held:            map[media.LiveID]*heldClaim{},
 		shadowDownSince: map[media.LiveID]time.Time{},
 		wake:            make(chan struct{}, 1),
@@ -131,7 +136,10 @@ func (s *Store) SetLocal(l Local) {
 func (s *Store) localSource() Local {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.local
+	if s.local != nil {
+		return s.local
+	}
+	return s.laterLocal.Get()
 }
 
 // Reached records the position that a stream has reached. It does not block, because any new

@@ -30,8 +30,7 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
-	n.offline.Calendar = n.calendar
-	n.register.Zone = n.calendar.ReplayZone
+	n.later.bindCalendar(n.calendar)
 	n.mount(n.calendar)
 	return nil
 }

@@ -27,6 +27,7 @@ func (n *streams) attachCaptions() {
 		Delayed: n.delays.IsDelayed,
 		Follow:  func(ctx context.Context, id media.LiveID) { _, _ = n.relay.Follow(ctx, id) },
 	})
+	n.later.captions.Bind(n.captions)
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)
 	n.captions.Mount(n.mux.Handle)
 	n.mount(livecaptions.Routes())

@@ -28,6 +28,7 @@ import (
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/event/talks"
 	"shoal/internal/sys/clock"
 )
 
@@ -51,6 +52,7 @@ type database struct {
 	sharing      *sharing.Store
 	review       *grants.Review
 	stations     *stations.Store
+	talks        *talks.Store
 	tracks       *tracks.Store
 	claims       *session.Store  // which node ingests each stream
 	dates        *redate.Watcher // corrects stored dates after the clock jumps
@@ -99,6 +101,9 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		InVenue:  n.inVenue,
 		Peers:    n.agent.OnlinePeers,
 		Open:     n.agent.Open,
+
+		Broadcasts: &n.later.livesForQueue,
+		Calendar:   &n.later.calendarForQueue,
 	}
 	n.offline, n.queue = offline.OpenWithQueue(queue, filepath.Join(n.cfg.Data, "cluster", "offline.json"), n.log)
 	n.onClose(n.offline.Close)
@@ -107,8 +112,9 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)
 	n.settings, n.siteConfig = streamconfig.New(n.queue, n.queue), siteconfig.New(db, db)
 	n.sharing = sharing.New(n.catalog, n.siteConfig)
-	n.review = new(grants.Review)
+	n.review = grants.NewReview(&n.later.grants)
 	n.stations = stations.New(n.queue, n.queue)
+	n.talks = talks.New(n.queue, n.queue)
 	n.tracks = tracks.New(db, db)
 	n.apiTokens = apitokens.New(db, db, n.offline, db.Now)
 	n.auth = auth.New(auth.Options{
@@ -124,7 +130,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		return nil, err
 	}
 
-	claims := session.Options{Proposer: n.queue, Reader: n.queue, Self: n.agent.ID(), Log: n.log}
+	claims := session.Options{Proposer: n.queue, Reader: n.queue, Self: n.agent.ID(), Local: &n.later.livesForClaims, Log: n.log}
 	if !n.agent.Standalone() {
 		n.addrs["cluster"] = n.agent.Addr()
 		// Certain is a read barrier: it waits until reads include every committed change.

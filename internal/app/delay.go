@@ -21,13 +21,14 @@ func (n *streams) newDelays(ctx context.Context, languageStore *languages.Store)
 		Library:  n.library,
 		Nodes:    n.statusBoard,
 		Parent:   languageStore.Parent,
-		Status:   n.broadcastStatus,
+		Status:   n.later.broadcastStatus,
 		Owner:    n.claims.Owner,
 		Event:    n.offline.Event,
 		Title: func(id media.LiveID) string {
-			title, _ := n.titles.Get(id)
+			title, _ := n.later.titles.Get().Get(id)
 			return title
 		},
+		Relay:        &n.later.relay,
 		ReadRecorded: n.store.ReadSegment,
 	})
 }

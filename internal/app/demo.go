@@ -67,4 +67,4 @@ func (n *Node) OwnStatus() (id string, status *nodes.SoftState) {
 }
 
 // ServeListener serves HTTP on one more listener, until it is closed or the node stops.
-func (n *Node) ServeListener(l net.Listener) error { return n.http.server.Serve(l) }
+func (n *Node) ServeListener(l net.Listener) error { return n.httpServer.Serve(l) }

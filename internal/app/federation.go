@@ -47,7 +47,12 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 	if err != nil {
 		return nil, err
 	}
-	return federation.New(ctx, o)
+	service, err := federation.New(ctx, o)
+	if err != nil {
+		return nil, err
+	}
+	service.Icon, service.Accent = n.brand.Icon, n.brand.Accent
+	return service, nil
 }
 
 // newEdge returns the cache that serves the remote videos that this instance mirrors.

@@ -48,12 +48,16 @@ func (n *services) newGrants() *grants.Registry {
 	}
 }
 
-// grantKinds returns all kinds in the order of revocation; see docs/design/grants.md.
-func (n *services) grantKinds() []*grants.Kind {
+// attachKeyRollover replaces the ACME account keys when a node's access is revoked.
+func (n *database) attachKeyRollover() *acme.Rollover {
 	rollover := acme.NewRollover(acme.Config{Directory: n.cfg.TLS.Directory, Roots: n.cfg.TLS.Roots}, n.cluster, n.cluster, n.log)
 	n.serve(task("account keys", rollover.Run))
+	return rollover
+}
+
+// grantKinds returns all kinds in the order of revocation; see docs/design/grants.md.
+func (n *services) grantKinds() []*grants.Kind {
 	cluster := n.admin()
-	cluster.ReplaceACMEKeys = rollover.Request
 	bucket := &bucketconfig.Service{Catalog: n.catalog, Replicas: n.replicas}
 	return append([]*grants.Kind{
 		cluster.SigningKeys(),

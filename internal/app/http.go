@@ -30,8 +30,6 @@ type httpSockets struct {
 	// quic is the UDP transport that carries HTTP/3 on a standalone node. It is nil on a cluster
 	// node, where HTTP/3 shares the cluster's socket.
 	quic *transport.Transport
-
-	server *httpd.Server // set by serveHTTP
 }
 
 // listenHTTP opens the sockets for HTTP and, if configured, HTTPS and HTTP/3.
@@ -77,7 +75,7 @@ func (s httpSockets) offerHTTP3(o *transport.Options) {
 }
 
 // serveHTTP serves n.mux over HTTP and, if configured, HTTPS and HTTP/3.
-func (n *outputs) serveHTTP() {
+func (n *outputs) serveHTTP() *httpd.Server {
 	n.mux.Handle("/healthz", http.HandlerFunc(n.health.HandleAlive))
 	n.mux.Handle("/readyz", http.HandlerFunc(n.health.HandleReady))
 	n.mux.Handle("/metrics", httpd.RestrictToNetworks(n.cfg.Metrics.Allow, obs.MetricsHandler(n.metrics, n.log)))
@@ -94,7 +92,6 @@ func (n *outputs) serveHTTP() {
 		MaxBody:        rest.MaxBody, IsLongRequest: isUpload, HTTP3Port: n.port("http3"), Proxies: n.cfg.Listen.TrustedProxies,
 		BytesSent: &n.capacity.Sent, OnSent: n.line.Meter.Count,
 	})
-	n.http.server = server
 	shutdown := func(ctx context.Context) error {
 		n.hls.Close() // releases blocked playlist requests
 		return server.Shutdown(ctx)
@@ -109,6 +106,7 @@ func (n *outputs) serveHTTP() {
 	if n.acme != nil {
 		n.serve(untilCanceled("certificates", n.acme.Run))
 	}
+	return server
 }
 
 // httpsListener shares the HTTPS port with WebRTC, for clients whose firewall blocks all others.

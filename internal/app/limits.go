@@ -73,6 +73,6 @@ func (n *streams) guestCount() int { return n.audience.Guests(time.Now()) }
 
 // isOnAir implements capacity.Options.IsOnAir.
 func (n *streams) isOnAir(id media.LiveID) bool {
-	status, ok := n.lives.Get(id)
+	status, ok := n.later.broadcastStatus(id)
 	return ok && status.State.IsOpen()
 }

@@ -11,9 +11,16 @@ import (
 // attachMembership adds the routes with which administrators join a cluster, add nodes and revoke a
 // node's access.
 func (n *services) attachMembership() error {
-	n.revoker = &admin.Revoker{Agent: n.agent, Data: n.cfg.Data, Grants: n.grants, Restart: n.requestRestart, Log: n.log}
-	service := n.admin()
-	n.revoker.Forget, n.revoker.ReplaceSecrets = service.Forget, service.ReplaceSecrets
+	steps := n.admin() // has no Revoker yet, which these two methods do not need
+	n.revoker = &admin.Revoker{
+		Agent:          n.agent,
+		Data:           n.cfg.Data,
+		Forget:         steps.Forget,
+		ReplaceSecrets: steps.ReplaceSecrets,
+		Grants:         n.grants,
+		Restart:        n.requestRestart,
+		Log:            n.log,
+	}
 	n.mount(n.revoker)
 	n.serve(untilCanceled("revocation", n.revoker.Run))
 	n.mount(admin.JoinRoutes{Service: n.admin()})

@@ -12,7 +12,7 @@ import (
 )
 
 // attachNetworkSettings lets administrators change the node's network settings from the browser.
-func (n *site) attachNetworkSettings(store *netconfig.Store) {
+func (n *site) attachNetworkSettings(store *netconfig.Store) *netconfig.Service {
 	node := netconfig.Node{
 		ID: n.agent.ID(), BootID: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
 		FederationSuspended: n.federation.Suspended(), OnConfirmed: n.federation.ConfirmDomain, WasReached: n.internet.WasReached,
@@ -29,14 +29,15 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) {
 		node.Certificate = n.acme.Diagnose
 	}
 	node.LockedBy = n.networkLockedBy()
-	n.network = netconfig.NewService(store, node)
-	n.mount(n.network)
+	service := netconfig.NewService(store, node)
+	n.mount(service)
 	n.mount(n.internet)
 	n.api.UseCertifiedNames(n.internet.Names, n.acme != nil)
 	routes := machine.Forward(n.api, n.proxy, n.agent.ID(), n.agent.MayBeMember)
 	n.mux.Handle(netconfig.Path, routes)
 	n.mux.Handle(netconfig.Path+"/", routes)
 	n.mux.Handle(netconfig.Path+"/internet", n.requireNodeVersion(state.CommandSet050, routes))
+	return service
 }
 
 // networkLockedBy names what locks all network settings, or returns "".

@@ -7,7 +7,8 @@
 //	core, sockets, database, identity, storage, streams, services, outputs, features, site
 //
 // A function that receives one of these structs therefore cannot use the parts of a later step.
-// Within a step, the order is not checked. DESIGN.md explains how two parts can need each other.
+// Within a step, the order is not checked. Where two parts need each other, the earlier one reaches
+// the later one through laterParts.
 //
 // The receiver of every step is named n, for node. Functions named attachX build a feature and
 // register its routes and background work.
@@ -28,6 +29,7 @@ import (
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/admin/updatecheck"
 	"shoal/internal/config"
+	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/damage"
 )
@@ -70,7 +72,11 @@ type Options struct {
 }
 
 // Node is one Shoal node.
-type Node struct{ *site }
+type Node struct {
+	*site
+	httpServer *httpd.Server
+	network    *netconfig.Service
+}
 
 // New opens a node's sockets and data directory and builds its parts. It adds the network settings
 // in the data directory to a copy of cfg. The caller must call Run or Close. If New fails, nothing
@@ -100,10 +106,10 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		core := newCore(settings.Config(), o)
 		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
 		core.networkFailures = settings.Failures()
-		site, err := build(ctx, core, settings)
+		node, err := build(ctx, core, settings)
 		if err == nil {
 			core.closers = slices.Insert(core.closers, 0, unlock)
-			return &Node{site}, nil
+			return node, nil
 		}
 		core.Close()
 		if errors.Is(err, ErrRestart) { // see awaitRepair
@@ -118,7 +124,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 
 // build runs all build steps that follow newCore, in order. If it fails, the caller must call
 // core.Close.
-func build(ctx context.Context, core *core, settings *netconfig.Store) (*site, error) {
+func build(ctx context.Context, core *core, settings *netconfig.Store) (*Node, error) {
 	sockets, err := openSockets(ctx, core)
 	if err != nil {
 		return nil, err
@@ -151,7 +157,7 @@ func build(ctx context.Context, core *core, settings *netconfig.Store) (*site, e
 	if err != nil {
 		return nil, err
 	}
-	site.serveHTTP()
+	httpServer := site.serveHTTP()
 	site.servePush()
 	site.attachStorageSettings()
 	for _, attach := range sockets.attach {
@@ -159,7 +165,7 @@ func build(ctx context.Context, core *core, settings *netconfig.Store) (*site, e
 			return nil, err
 		}
 	}
-	site.attachNetworkSettings(settings)
+	network := site.attachNetworkSettings(settings)
 	site.api.Mount(core.apiRoutes...)
-	return site, nil
+	return &Node{site: site, httpServer: httpServer, network: network}, nil
 }

@@ -66,7 +66,7 @@ func newOutputs(s *services) (_ *outputs, err error) {
 	if n.cfg.Radio.MaxListeners > 0 {
 		n.radio = n.radioFeeds
 	}
-	n.statusBoard.Held = n.heldStreams // the streams in this node's memory
+	n.later.outputs.Bind(n)
 	return n, nil
 }
 
@@ -84,7 +84,6 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	n.replicas.Lifecycle.Rewinding = replays.Rewinding
 	server.Steer(n.pathways)
 	replays.Steer(n.pathways)
 	server.Limit(n.source.Capacity)

@@ -44,7 +44,7 @@ func closeBroadcastsOnStop(n *site) error {
 }
 
 // limiter returns n.publish wrapped in a protocol's connection limits and metrics.
-func (n *streams) limiter(protocol string) *limit.Limiter {
+func (n *features) limiter(protocol string) *limit.Limiter {
 	l := limit.New(protocol, n.cfg.Ingest, n.publish, n.log, n.metrics)
 	l.Mistakes = &n.mistakes
 	return l

@@ -18,8 +18,8 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/grants/access"
 	"shoal/internal/media"
+	"shoal/internal/network/acme"
 	"shoal/internal/network/nodes"
-	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/uploads"
 	"shoal/internal/sys/budget"
 	"shoal/internal/sys/obs"
@@ -40,6 +40,7 @@ type services struct {
 	backups    *recovery.Scheduler
 	firstBoot  *firstboot.Service // nil unless this is an appliance
 
+	keyRollover   *acme.Rollover // replaces the ACME account keys
 	updateCheck   *updatecheck.Service
 	pullsUnlisted <-chan struct{} // see attachPullUnlisting
 }
@@ -55,20 +56,16 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 		return nil, err
 	}
 	n.onClose(n.federation.Close)
-	n.federation.Icon, n.federation.Accent = n.brand.Icon, n.brand.Accent
-	n.statusBoard.RemoteViewers = n.federation.RemoteViewers
 	if n.uploads, err = n.newUploads(); err != nil {
 		return nil, err
 	}
 	n.agent.Handle(uploads.Service, n.uploads.Handle)
-	n.replicas.Lifecycle.Recovery = &lifecycle.Recovery{
-		Ready: n.mayRecover, ReplayName: n.register.ReplayName, OnVideo: n.replaySaved, Provisional: n.queue.ChangesVideos,
-		Uncommitted: func(session string) bool { return n.lives.IsUncommitted(session) || n.uploads.HasFile(session) },
-	}
 	n.attachUpdates()
 	n.hallCheck = n.attachHallCheck()
+	n.keyRollover = n.attachKeyRollover()
 	n.grants = n.newGrants()
-	if err := n.review.Attach(ctx, n.grants); err != nil {
+	n.later.grants.Bind(n.grants)
+	if err := n.review.Load(ctx); err != nil {
 		return nil, err
 	}
 	n.mount(access.Routes{Registry: n.grants})
@@ -88,6 +85,7 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 	}
 	obs.Must(n.metrics).GaugeFunc("shoal_cluster_quorum", "1 if this node is in contact with a quorum.",
 		func() float64 { return obs.OneIf(n.cluster.Quorum()) })
+	n.later.services.Bind(n)
 	return n, n.metrics.Register(metrics.Collector{Root: os.DirFS("/")})
 }
 
@@ -96,14 +94,16 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 func (n *streams) newStatusBoard() *nodes.Board {
 	o := nodes.Options{
 		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),
-		AtVenue: n.agent.AtVenue,
-		Disk:    func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
-		Full:    func() bool { return n.capacity.Status().Full },
-		Viewers: func() int { return n.audience.Total(time.Now()) },
-		Traffic: func() (ingest, sentBytes int64) { return n.lives.IngestBitRate(), n.capacity.Sent.Load() },
+		AtVenue:       n.agent.AtVenue,
+		Disk:          func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
+		Full:          func() bool { return n.capacity.Status().Full },
+		Viewers:       func() int { return n.audience.Total(time.Now()) },
+		Traffic:       func() (ingest, sentBytes int64) { return n.later.lives.Get().IngestBitRate(), n.capacity.Sent.Load() },
+		Held:          func() []nodes.HeldStream { return n.later.outputs.Get().heldStreams() },
+		RemoteViewers: func() []nodes.RemoteViewerCount { return n.later.services.Get().federation.RemoteViewers() },
 		Bandwidth: func() (uplink, ingest int64) {
 			for _, s := range n.hub.Streams() {
-				if info := s.Info(); !info.Ended && n.lives.IsLocal(s.ID()) {
+				if info := s.Info(); !info.Ended && n.later.lives.Get().IsLocal(s.ID()) {
 					ingest += int64(info.Rates[media.Main].Peak)
 				}
 			}
@@ -115,7 +115,7 @@ func (n *streams) newStatusBoard() *nodes.Board {
 	}
 	if !n.agent.Standalone() {
 		o.Claim = func(streamID string) (owner, shadow string, ok bool) {
-			st, ok := n.lives.Get(media.LiveID(streamID))
+			st, ok := n.later.broadcastStatus(media.LiveID(streamID))
 			// Shadow is the standby node. A single node reports no claims.
 			return st.Node, st.Shadow, ok && n.agent.Several()
 		}
@@ -137,5 +137,7 @@ func (n *services) admin() *admin.Service {
 		Music:      n.tracks.Sessions,
 		Settings:   n.exportSettings,
 		FloatingIP: floating.API{Manager: n.floating, Board: n.statusBoard}.ControlStatus,
+
+		ReplaceACMEKeys: n.keyRollover.Request,
 	}
 }

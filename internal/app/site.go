@@ -6,7 +6,6 @@ import (
 
 	"shoal/federation/cards"
 	"shoal/federation/rest"
-	"shoal/internal/admin/netconfig"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/branding"
 	"shoal/internal/catalog/playlists"
@@ -23,8 +22,7 @@ import (
 // parts.
 type site struct {
 	*features
-	api     *rest.API
-	network *netconfig.Service
+	api *rest.API
 }
 
 // newSite serves the web pages, the REST API, link previews and the federation's routes.

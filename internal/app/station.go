@@ -15,10 +15,9 @@ import (
 )
 
 // attachStations sets up radio stations and fallbacks. A fallback plays stored videos while a
-// stream has no source. It puts the stations' rules in front of n.publish, so it must run before any
-// source is set up.
+// stream has no source.
 func (n *services) attachStations() *station.Service {
-	meter, publish := deadair.Meter{Sandbox: n.sandbox}, n.publish
+	meter := deadair.Meter{Sandbox: n.sandbox}
 	s := station.New(station.Options{
 		Store: n.stations, Catalog: n.catalog, Lives: n.lives, Broadcasts: n.controller, PlayLog: n.playLog,
 		Listeners: n.viewerCount, Now: n.cluster.Now, PullMemory: n.pullMemory, SetTrack: n.titles.SetTrack,
@@ -34,19 +33,22 @@ func (n *services) attachStations() *station.Service {
 		Fallback: fallback.Options{
 			Player: fallback.Player{
 				Library: fallback.Library{Catalog: n.catalog, Playlists: playlists.New(n.cluster, n.cluster), Tracks: n.tracks},
-				Publish: publish, Fragments: n.replicas.Fragments, MediaMissing: n.replicas.MediaMissing, Sandbox: n.sandbox, Log: n.log,
+				Publish: n.pipeline, Fragments: n.replicas.Fragments, MediaMissing: n.replicas.MediaMissing,
+				Sandbox: n.sandbox, Log: n.log,
 			},
 			Needed: n.lives.NeedsFallback, MediaDeficit: n.lives.MediaDeficit,
 			Init: func(id media.LiveID) []byte { init, _ := n.recorder.LatestInit(n.lives, id); return init },
 		},
 	})
-	n.publish = func(ctx context.Context, r broadcast.Request) (ingest.Session, error) {
-		return s.Admit(ctx, r, publish)
-	}
 	n.agent.Handle(station.ControlService, s.Serve)
 	n.mount(s.Register(n.jobs))
 	n.mount(s)
 	n.serve(task("presenters", s.Run))
 	n.serve(untilCanceled("play log", func(ctx context.Context) error { return n.playLog.Run(ctx, n.viewerCount) }))
 	return s
+}
+
+// publish is called by a source to start publishing. It applies the stations' rules first.
+func (n *features) publish(ctx context.Context, r broadcast.Request) (ingest.Session, error) {
+	return n.station.Admit(ctx, r, n.pipeline)
 }

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"path/filepath"
+	"slices"
 
 	"shoal/cluster/members"
 	"shoal/ingest/station"
@@ -13,11 +14,13 @@ import (
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/gallery"
+	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/sandbox"
+	"shoal/segmenter/replay"
 )
 
 // storage holds the parts that store, replicate and expire recordings and thumbnails.
@@ -50,7 +53,8 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
 		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
 		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
-		UploadsWait: n.bucketUploadsWait,
+		UploadsWait: n.bucketUploadsWait, IsPublicServer: n.isPublicServer,
+		Running: n.later.recordingNodes, Rewinding: n.later.isRewinding, Recovery: n.recordingRecovery(),
 	}
 	if !n.agent.Standalone() {
 		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {
@@ -72,13 +76,56 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	if n.replicas, err = replica.New(o); err != nil {
 		return nil, err
 	}
-	n.retention = retention.New(retentionCatalog{n.catalog, n.publications()}, n.stations, n.replicas, retention.Clock{
-		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
-	}, n.log)
+	n.retention = n.newRetention()
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
 	n.brand = branding.NewSource(n.catalog, n.siteConfig)
 	n.gallery = gallery.New(n.catalog, n.replicas, n.hub, replica.NewMediaInfo(n.replicas), n.brand.Accent, n.sandbox, n.log)
 	return n, nil
+}
+
+func (n *storage) newRetention() *retention.Enforcer {
+	enforcer := retention.New(retentionCatalog{n.catalog, n.publications()}, n.stations, n.replicas, retention.Clock{
+		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
+	}, n.log)
+	enforcer.TrackRunning(retention.RunningRecordings{
+		Catalog: n.catalog, Store: n.store, Talks: n.talks, Trims: n.trims,
+		KeepsAllReplays: func(ctx context.Context, stream string) (bool, error) {
+			return replay.KeepsAll(n.settings, n.later.lives.Get())(ctx, stream)
+		},
+	})
+	return enforcer
+}
+
+// recordingRecovery connects the recovery of recordings to the broadcasts and the uploads.
+func (n *database) recordingRecovery() *lifecycle.Recovery {
+	later := &n.later.services
+	return &lifecycle.Recovery{
+		Ready: func(ctx context.Context) (bool, error) {
+			if later.Get() == nil {
+				return false, nil
+			}
+			return n.mayRecover(ctx)
+		},
+		Uncommitted: func(session string) bool {
+			return later.Get().lives.IsUncommitted(session) || later.Get().uploads.HasFile(session)
+		},
+		Provisional: n.queue.ChangesVideos,
+		ReplayName:  func(ctx context.Context, session string) string { return later.Get().register.ReplayName(ctx, session) },
+		OnVideo:     func(video string) { later.Get().replaySaved(video) },
+	}
+}
+
+// isPublicServer reports whether another node is at a venue that this node serves. The choice of
+// voter is enough, because it is known before the links have been measured.
+func (n *database) isPublicServer() bool {
+	if !n.agent.Several() {
+		return false
+	}
+	self := n.agent.ID()
+	return slices.ContainsFunc(n.agent.Reachable(), func(other string) bool {
+		outside, _ := n.later.statusBoard.Get().Outside(self, other)
+		return outside || n.agent.AtVenue(other) && !n.agent.AtVenue(self)
+	})
 }
 
 // mayRecover reports whether recordings without a video may be given one. A new node waits, because a

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
-	"slices"
 	"sync"
 
 	"shoal/cluster/agent"
@@ -37,7 +36,6 @@ import (
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/legacytalks"
 	"shoal/internal/storage/replica"
-	"shoal/internal/storage/retention"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/relay"
 	"shoal/relay/lookup"
@@ -77,7 +75,7 @@ type streams struct {
 	converter       *convert.Converter // converts unsupported audio to AAC
 	encoders        *ffmpeg.Encoders
 	ladder          *ladder.Ladder // transcodes to lower qualities
-	publish         ingest.Open    // called by a source to start publishing
+	pipeline        ingest.Open    // publishes a source that the stations have admitted
 	mistakes        limit.Mistakes // encoders with a wrong key or URL
 	source          relay.Source   // where outputs find a stream and check access to it
 }
@@ -90,19 +88,22 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		return nil, err
 	}
 	n := &streams{
-		storage: s, audience: audience.New(audience.DefaultConfig(), s.metrics), library: library.New(s.catalog, s.auth, s.log),
+		storage: s, library: s.newLibrary(),
 		converter: convert.New(s.sandbox), encoders: ffmpeg.NewEncoders(s.sandbox, s.log),
 		recorder: replay.Recorder{
 			Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorderMetrics, Log: s.log,
 		},
 	}
+	n.buildAdmission()
 	n.statusBoard = n.newStatusBoard()
-	n.replicas.IsPublicServer = n.isPublicServer
+	n.later.statusBoard.Bind(n.statusBoard)
 	languageStore := languages.NewStore(n.queue, n.settings, n.library)
+	n.later.languages.Bind(languageStore)
 	n.delays, err = n.newDelays(ctx, languageStore)
 	if err != nil {
 		return nil, err
 	}
+	n.later.delays.Bind(n.delays)
 	n.talkHolds, err = talks.OpenHolds(n.cfg.Data, n.library, n.log)
 	if err != nil {
 		return nil, err
@@ -113,8 +114,12 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.attachCaptions()
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.register.Talks, Lives: n.lives, Holds: n.talkHolds})
+	var playable relay.Lives = n.hub
+	if n.relay != nil {
+		playable = n.relay
+	}
 	n.source = relay.Source{
-		Lives: n.hub, Gate: lookup.Gate{Library: n.library},
+		Lives: playable, Gate: lookup.Gate{Library: n.library},
 		Capacity: relay.Capacity{
 			ReserveFor: n.admission.Admit,
 			Sent:       &n.capacity.Sent,
@@ -124,13 +129,11 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		OnViewer: admission.Counter{Audience: n.audience, Crew: n.admission.Crew, Languages: languageStore}.Join,
 	}
 	if !n.agent.Standalone() {
-		n.source.Lives = n.relay
 		// Register these services before Recover, because other nodes may need them to finish their
 		// own recovery.
 		n.agent.Handle(replica.Service, n.queue.Gated(n.uplink.Handler(n.replicas.Handle)))
 		n.agent.Handle(peer.Service, n.queue.Gated(n.relay.Serve))
 	}
-	n.claims.SetLocal(n.lives) // lets the ownership store query this node's streams
 	n.legacyTalks = n.newLegacyTalks()
 	err = n.legacyTalks.ConvertPostponed(ctx)
 	if err != nil {
@@ -146,7 +149,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	// Only nodes at this site transcode, so that the source does not cross a slow link between
 	// sites.
 	n.ladder = ladder.New(ladder.Options{Worker: worker, Peers: n.agent.SitePeers, Open: n.agent.Open})
-	n.publish = pipeline.New(n.lives, n.ladder, normalize.NewMetrics(n.metrics))
+	n.pipeline = pipeline.New(n.lives, n.ladder, normalize.NewMetrics(n.metrics))
 	n.controller = remote.New(n.lives, remote.Options{
 		Self: n.agent.ID(), Open: n.agent.Open, Draining: n.agent.RefusesEncoders, Peers: n.agent.OnlinePeers,
 		Disk:            func() (int64, bool) { d := n.store.Disk(); return max(0, d.Free-d.Reserve), d.Err == nil },
@@ -163,43 +166,61 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	return n, nil
 }
 
-// buildBroadcasts builds n.lives together with the limiter, the titles and the relay. They are
-// built together because n.lives depends on all three, and each of them calls n.lives at run time.
-func (n *streams) buildBroadcasts(languageStore *languages.Store) {
+// newLibrary returns the library. Its fields are part of the released API of lookup.Gate.
+func (n *database) newLibrary() *library.Library {
+	lib := library.New(n.catalog, n.auth, n.log)
+	lib.Attached = n.later.languageAccessRules
+	lib.Delays = n.later.playsDelayed
+	return lib
+}
+
+// buildAdmission builds the parts that count viewers and decide whether there is room for more.
+func (n *streams) buildAdmission() {
 	n.line = n.newLine()
-	n.audience.IsOutside = n.line.Meter.IsOutside
+	counting := audience.DefaultConfig()
+	counting.Line = n.line.Meter
+	n.audience = audience.New(counting, n.metrics)
 	n.hallBudget = hallcheck.OpenBudget(n.cfg.Data, n.log)
 	n.capacity = capacity.New(capacity.Options{
 		Memory: n.cfg.Limits.MemoryBytes(), Uplink: capacity.UplinkBudget(n.cfg.Limits.Uplink, n.siteConfig),
 		Line: n.line.Sample,
 		Hall: n.hallBudget.BitRate, HallViewers: n.hallViewers,
 		Guests: n.guestCount, IsOnAir: n.isOnAir,
-		Shed: func(id media.LiveID) bool { return n.lives.Shed(id) },
+		Shed: func(id media.LiveID) bool { return n.later.lives.Get().Shed(id) },
 		Hub:  n.hub, Window: n.cfg.Live, Log: n.log, Metrics: n.metrics,
 	})
 	n.admission = n.newAdmission()
-	n.playLog = station.NewPlayLog(n.stations, n.catalog, n.broadcastStatus, n.cluster.Now, n.log)
+}
+
+// buildBroadcasts builds n.lives together with the titles, the register and the relay, which it uses.
+func (n *streams) buildBroadcasts(languageStore *languages.Store) {
+	n.playLog = station.NewPlayLog(n.stations, n.catalog, n.later.broadcastStatus, n.cluster.Now, n.log)
 	shows := station.Shows{
-		Store: n.stations, Catalog: n.catalog, Status: n.broadcastStatus, Now: n.cluster.Now,
+		Store: n.stations, Catalog: n.catalog, Status: n.later.broadcastStatus, Now: n.cluster.Now,
 		CanOmitMusic: n.upgradedTo(state.CommandSet050),
 	}
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
 		Delayed: n.delays.Title, Lag: n.delays.Lag, Program: shows.Program,
-		Paused: func(id media.LiveID) bool { return n.lives.IsPaused(id) },
+		Paused: func(id media.LiveID) bool { return n.later.lives.Get().IsPaused(id) },
 		Owner: func(id media.LiveID) (string, bool) {
-			s, ok := n.lives.Get(id)
+			s, ok := n.later.broadcastStatus(id)
 			return cmp.Or(s.Node, n.agent.ID()), ok && s.State.IsOpen()
 		},
 	})
+	n.later.titles.Bind(n.titles)
 	reg := register.New(n.catalog, n.replicas, register.Options{
 		Now: n.cluster.Now, Presenter: n.stations.Login, Shows: shows, OnReplay: n.replaySaved,
-		Talks: talks.New(n.queue, n.queue), LengthFrom: n.replicas.LengthFrom,
+		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone,
 	})
 	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	n.languages = languages.Register{
-		Rehearsals: rehearsals, Store: languageStore, Open: streamconfig.New(n.cluster, n.cluster), Status: n.broadcastStatus,
+		Rehearsals: rehearsals, Store: languageStore, Open: streamconfig.New(n.cluster, n.cluster), Status: n.later.broadcastStatus,
+	}
+	if !n.agent.Standalone() {
+		n.relay = n.newRelay()
+		n.later.relay.Bind(n.relay)
 	}
 	o := broadcast.Options{
 		Config:           n.cfg.Broadcast,
@@ -241,9 +262,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		Metrics:    n.metrics,
 	}
 	if !n.agent.Standalone() {
-		n.relay, o.Delays = n.newRelay(), n.delays
-		n.delays.Relay = n.relay
-		n.library.Delays = n.delays.PlaysHere
+		o.Delays = n.delays
 		// In a cluster, a stream can be claimed without quorum (Provisional), and has a standby
 		// node (its "shadow").
 		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
@@ -257,11 +276,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		}
 	}
 	n.lives = broadcast.New(o)
-	n.offline.Broadcasts = n.lives
-	n.replicas.Running = n.lives.RecordingNodes
-	n.retention.TrackRunning(retention.RunningRecordings{
-		Catalog: n.catalog, Store: n.store, Talks: reg.Talks, Trims: n.trims, KeepsAllReplays: replay.KeepsAll(n.settings, n.lives),
-	})
+	n.later.bindLives(n.lives)
 	n.closeBroadcasts = sync.OnceFunc(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), stopTimeout)
 		defer cancel()
@@ -270,14 +285,11 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.onClose(n.closeBroadcasts)
 }
 
-// broadcastStatus is n.lives.Get for the parts that are built before n.lives.
-func (n *streams) broadcastStatus(id media.LiveID) (broadcast.Status, bool) { return n.lives.Get(id) }
-
 // replaySaved queues a new replay's thumbnail, captions and list of titles.
 func (n *streams) replaySaved(video string) {
 	n.gallery.Want(video)
 	n.playLog.ReplaySaved(video)
-	n.captions.ReplaySaved()
+	n.later.captions.Get().ReplaySaved()
 }
 
 // newRelay returns the relay that pulls streams from other nodes.
@@ -290,7 +302,7 @@ func (n *streams) newRelay() *peer.Relay {
 		Owners: func() map[media.LiveID]string {
 			owners := map[media.LiveID]string{}
 			shadows = map[media.LiveID]string{}
-			for _, s := range n.lives.RunningWithLanguages() {
+			for _, s := range n.later.lives.Get().RunningWithLanguages() {
 				if s.Node != "" {
 					owners[s.ID], shadows[s.ID] = s.Node, s.Shadow
 				}
@@ -340,17 +352,4 @@ func (c jobCluster) NodeName(id string) string {
 		return m.Name
 	}
 	return ""
-}
-
-// isPublicServer reports whether another node is at a venue that this node serves. The choice of
-// voter is enough, because it is known before the links have been measured.
-func (n *streams) isPublicServer() bool {
-	if !n.agent.Several() {
-		return false
-	}
-	self := n.agent.ID()
-	return slices.ContainsFunc(n.agent.Reachable(), func(other string) bool {
-		outside, _ := n.statusBoard.Outside(self, other)
-		return outside || n.agent.AtVenue(other) && !n.agent.AtVenue(self)
-	})
 }

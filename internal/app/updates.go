@@ -54,7 +54,7 @@ func (n *services) newRollouts() *rollout.Service {
 		},
 		ErrNoService: transport.ErrService,
 		Streaming:    n.isStreaming,
-		MayInstall:   func(ctx context.Context) bool { return n.updateCheck.MayInstall(ctx) },
+		MayInstall:   func(ctx context.Context) bool { return n.later.services.Get().updateCheck.MayInstall(ctx) },
 		Log:          n.log, Metrics: n.metrics,
 	})
 }

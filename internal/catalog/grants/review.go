@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"shoal/internal/catalog/siteconfig"
+	"shoal/internal/sys/late"
 )
 
 // WaitReason is the reason in the status of work that waits for review.
@@ -34,7 +35,7 @@ func RequireReview(ctx context.Context, settings *siteconfig.Store) error {
 // a backup may contain some that were revoked later. A grant that is created or replaced after the restore
 // does not wait. A Review is safe for concurrent use, and a nil or unattached one holds nothing back.
 type Review struct {
-	registry atomic.Pointer[Registry]
+	registry *late.Ref[*Registry]
 	last     atomic.Pointer[reviewSnapshot]
 }
 
@@ -53,16 +54,18 @@ func (w Waiting) Has(kind, subject, item string) bool {
 	})
 }
 
-// Attach sets the registry, and reads what waits. It must succeed before any grant can act.
-func (r *Review) Attach(ctx context.Context, registry *Registry) error {
-	r.registry.Store(registry)
-	_, err := r.refresh(ctx, registry)
+// NewReview returns a Review. The registry is built later, because its kinds use the Review.
+func NewReview(registry *late.Ref[*Registry]) *Review { return &Review{registry: registry} }
+
+// Load reads what waits. It needs the registry, and must succeed before any grant can act.
+func (r *Review) Load(ctx context.Context) error {
+	_, err := r.refresh(ctx, r.registry.Get())
 	return err
 }
 
 // Begin limits the review to the grants that exist now. It does nothing except after a restore.
 func (r *Review) Begin(ctx context.Context) error {
-	stored, err := siteconfig.Get[storedReview](ctx, r.registry.Load().SiteConfig, reviewSetting)
+	stored, err := siteconfig.Get[storedReview](ctx, r.registry.Get().SiteConfig, reviewSetting)
 	if err != nil {
 		return err
 	}
@@ -78,7 +81,7 @@ func (r *Review) Waiting(ctx context.Context) Waiting {
 	if r == nil || r.last.Load() == nil {
 		return nil
 	}
-	registry, last := r.registry.Load(), r.last.Load()
+	registry, last := r.registry.Get(), r.last.Load()
 	if last.index == registry.Reader.Index() {
 		return last.waiting
 	}
@@ -117,7 +120,7 @@ func (r *Registry) heldBy(ctx context.Context, review *storedReview) ([]Grant, e
 // Confirm lets the grants with the given IDs act. It also forgets the grants that are off or gone, so
 // that they work if someone turns them on again. Those of an ended stream wait if the stream continues.
 func (r *Review) Confirm(ctx context.Context, ids ...string) error {
-	registry := r.registry.Load()
+	registry := r.registry.Get()
 	_, err := siteconfig.Update(ctx, registry.SiteConfig, reviewSetting, func(old *storedReview) (next storedReview, err error) {
 		if old.isEmpty() {
 			return next, errNoReview

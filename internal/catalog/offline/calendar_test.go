@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/sys/late"
 	"shoal/internal/sys/recurrence"
 	"shoal/internal/testkit/assert"
 )
@@ -63,7 +64,8 @@ func (r *releaseRecorder) SetReleased(_ context.Context, _ string, released bool
 func TestCalendarKeepsFailedEnd(t *testing.T) {
 	v := newEvent(t, true)
 	calendar := new(releaseRecorder)
-	v.Calendar = calendar
+	v.calendar = new(late.Ref[Calendar])
+	v.calendar.Bind(calendar)
 	assert.NoError(v.t, v.EndFailed(t.Context(), &v.stream, v.user.ID))
 	if calendar.released {
 		t.Error("a failed End stream has pressed Go live")

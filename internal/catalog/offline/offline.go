@@ -18,6 +18,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/late"
 	"shoal/internal/sys/retry"
 )
 
@@ -27,10 +28,9 @@ const commitInterval = 500 * time.Millisecond
 // quorum. It is safe for concurrent use.
 type Store struct {
 	*catalog.Catalog
-	// Broadcasts, if set before first use, reports on this node's broadcasts.
-	Broadcasts Broadcasts
-	// Calendar may be set before first use.
-	Calendar Calendar
+
+	broadcasts *late.Ref[Broadcasts] // may be nil
+	calendar   *late.Ref[Calendar]   // may be nil
 
 	queue *Queue // may be nil
 	files files
@@ -164,9 +164,10 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 		if s.queue != nil {
 			s.files.room(0) // the reserve must exist before the disk fills up
 		}
-		if s.Queues() && s.Broadcasts != nil && s.queue.Node.Isolated() {
+		broadcasts := s.broadcasts.Get()
+		if s.Queues() && broadcasts != nil && s.queue.Node.Isolated() {
 			wasAway = true
-			s.queue.setRunning(s.Broadcasts.LocalBroadcasts())
+			s.queue.setRunning(broadcasts.LocalBroadcasts())
 		}
 		if s.Queues() {
 			s.queue.sendCopies(ctx)

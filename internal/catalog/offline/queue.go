@@ -13,6 +13,7 @@ import (
 	"shoal/internal/catalog/auth"
 	"shoal/internal/network/rpc"
 	"shoal/internal/sys/effect/watch"
+	"shoal/internal/sys/late"
 )
 
 // proposeTimeout is how long a change waits for a bad line before it is queued.
@@ -47,6 +48,9 @@ type Options struct {
 	// Peers lists the other reachable nodes, and Open connects to one.
 	Peers func() []string
 	Open  rpc.Open
+	// Broadcasts and Calendar are built later, because they use the Store. Both may be nil.
+	Broadcasts *late.Ref[Broadcasts]
+	Calendar   *late.Ref[Calendar]
 }
 
 // Queue is a view of the replicated state that accepts changes to streams and replays without quorum.
@@ -68,6 +72,7 @@ func OpenWithQueue(o Options, path string, log *slog.Logger) (*Store, *Queue) {
 	q.sent.sending = make(chan struct{}, 1)
 	q.store = Open(catalog.New(q, q), path, log)
 	q.store.queue = q
+	q.store.broadcasts, q.store.calendar = o.Broadcasts, o.Calendar
 	saved := q.store.pending.Load() // not shared yet
 	saved.Batch.Node, saved.Batch.Running, saved.Batch.Preview = o.Self, nil, true
 	adopt := func(b *batch) {

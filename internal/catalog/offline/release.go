@@ -47,8 +47,8 @@ type Calendar interface {
 // return to rehearsal.
 func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
 	event, err := s.eventWithRelease(ctx, uuid)
-	if err == nil && s.Calendar != nil {
-		err = s.Calendar.Apply(ctx, uuid, &event)
+	if calendar := s.calendar.Get(); err == nil && calendar != nil {
+		err = calendar.Apply(ctx, uuid, &event)
 	}
 	return event, err
 }
@@ -78,10 +78,11 @@ func (s *Store) eventWithBreak(ctx context.Context, uuid string) (catalog.Event,
 	if err != nil {
 		return event, err
 	}
-	if event.LastBreak.Session == "" || s.Broadcasts == nil {
+	broadcasts := s.broadcasts.Get()
+	if event.LastBreak.Session == "" || broadcasts == nil {
 		return event, nil
 	}
-	open, uncommitted := s.Broadcasts.Uncommitted(event.LastBreak.Session)
+	open, uncommitted := broadcasts.Uncommitted(event.LastBreak.Session)
 	if !uncommitted {
 		return s.Catalog.Event(ctx, uuid) // it may have been committed since the first read
 	}
@@ -129,8 +130,8 @@ func (s *Store) applies(ctx context.Context, r release, event catalog.Event) (bo
 // has checked. It does nothing if the stream has rehearsals turned off. Without quorum, it affects
 // encoders on this node only.
 func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, released bool) error {
-	if s.Calendar != nil {
-		scheduled, err := s.Calendar.SetReleased(auth.WithUser(ctx, user), v.UUID, released)
+	if calendar := s.calendar.Get(); calendar != nil {
+		scheduled, err := calendar.SetReleased(auth.WithUser(ctx, user), v.UUID, released)
 		if err != nil {
 			return err
 		}
@@ -163,8 +164,8 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 // EndFailed undoes the return to rehearsal of a broadcast that continues on an unreachable node. A
 // calendar keeps the end instead, and that node carries it out when it returns.
 func (s *Store) EndFailed(ctx context.Context, v *catalog.Video, user int64) error {
-	if s.Calendar != nil {
-		scheduled, err := s.Calendar.Has(ctx, v.UUID)
+	if calendar := s.calendar.Get(); calendar != nil {
+		scheduled, err := calendar.Has(ctx, v.UUID)
 		if err != nil {
 			return err
 		}

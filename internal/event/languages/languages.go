@@ -73,11 +73,9 @@ type snapshot struct {
 	byKey    map[[sha256.Size]byte]language // hashed, so that a lookup's duration reveals nothing
 }
 
-// NewStore returns a Store, and makes the library authorize requests for the languages' streams.
+// NewStore returns a Store. The library must use its AccessRules to authorize requests for languages.
 func NewStore(r state.Reader, settings *streamconfig.Store, lib *library.Library) *Store {
-	s := &Store{reader: r, settings: settings, library: lib}
-	lib.Attached = s.accessRules
-	return s
+	return &Store{reader: r, settings: settings, library: lib}
 }
 
 // onAirID returns the ID of a language's stream while its parent is on the air. It changes whenever
@@ -152,8 +150,8 @@ func (s *Store) Parent(id media.LiveID) media.LiveID {
 	}
 }
 
-// accessRules implements library.Library.Attached.
-func (s *Store) accessRules(ctx context.Context, id media.LiveID) (catalog.Video, error) {
+// AccessRules implements library.Library.Attached.
+func (s *Store) AccessRules(ctx context.Context, id media.LiveID) (catalog.Video, error) {
 	l, ok, err := s.byStream(ctx, id)
 	if err != nil {
 		return catalog.Video{}, err

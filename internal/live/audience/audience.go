@@ -40,11 +40,13 @@ type Heartbeat struct {
 	Crew bool
 }
 
+// Line tells the Internet from the local network. linemeter.Meter implements it.
+type Line interface {
+	IsOutside(netip.Addr) bool
+}
+
 // Audience counts viewers and views. It is safe for concurrent use.
 type Audience struct {
-	// IsOutside reports whether a viewer is on the Internet. If it is nil, none is. Set it before use.
-	IsOutside func(netip.Addr) bool
-
 	cfg     Config
 	seed    maphash.Seed
 	refused prometheus.Counter
@@ -78,7 +80,7 @@ func New(cfg Config, reg prometheus.Registerer) *Audience {
 // to its /64 prefix, because one viewer may control the whole prefix.
 func (a *Audience) Address(ip netip.Addr) Address {
 	var location Address
-	if a.IsOutside != nil && a.IsOutside(ip) {
+	if a.cfg.Line != nil && a.cfg.Line.IsOutside(ip) {
 		location = outsideBit
 	}
 	ip = ip.Unmap().WithZone("")

@@ -34,6 +34,8 @@ type Config struct {
 	// address may send twelve times that many heartbeats per minute. A whole venue or provider may
 	// share an address.
 	MaxPerAddress int
+	// Line recognizes the viewers on the Internet. If it is nil, all viewers are local.
+	Line Line
 }
 
 // DefaultConfig returns limits for a board with 1 GB of memory.

@@ -6,9 +6,14 @@ import (
 	"time"
 )
 
+type homeLine struct{}
+
+func (homeLine) IsOutside(addr netip.Addr) bool { return !addr.IsPrivate() }
+
 func TestLocalViewers(t *testing.T) {
-	a := newAudience(t, DefaultConfig())
-	a.IsOutside = func(addr netip.Addr) bool { return !addr.IsPrivate() }
+	cfg := DefaultConfig()
+	cfg.Line = homeLine{}
+	a := newAudience(t, cfg)
 	for _, step := range []struct {
 		session, from string
 		want          int

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
+	"shoal/internal/sys/late"
 )
 
 // Relay plays the delayed media; peer.Relay implements it and documents its methods.
@@ -42,16 +43,15 @@ type Options struct {
 	Event  func(ctx context.Context, video string) (catalog.Event, error)
 	// Title returns a stream's current track title.
 	Title func(media.LiveID) string
+	// Relay is built later, because it uses the Delays. It stays unbound on a standalone node, which
+	// delays nothing.
+	Relay *late.Ref[Relay]
 	// ReadRecorded is blob.Store.ReadSegment.
 	ReadRecorded func(session string, name m3u8.Name) (data []byte, found bool, err error)
 }
 
 // Delays implements peer.Delays and broadcast.Delays. It is safe for concurrent use.
 type Delays struct {
-	// Relay, which is built with the Delays, must be set before first use. It is nil on a standalone
-	// node, which delays nothing.
-	Relay Relay
-
 	opts      Options
 	settings  settingCache
 	outsideOf sync.Map // by node, the last known result of Board.Outside, for use during an outage
@@ -90,7 +90,7 @@ func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool
 
 // Applies implements broadcast.Delays.
 func (d *Delays) Applies(id media.LiveID, owner string) bool {
-	if _, ok := d.Relay.Playout(id); ok || d.Setting(id) == 0 {
+	if _, ok := d.opts.Relay.Get().Playout(id); ok || d.Setting(id) == 0 {
 		return ok
 	}
 	if outside, known := d.opts.Nodes.Outside(d.opts.Self, owner); known {
@@ -102,10 +102,10 @@ func (d *Delays) Applies(id media.LiveID, owner string) bool {
 
 // InEffect implements broadcast.Delays.
 func (d *Delays) InEffect(id media.LiveID) time.Duration {
-	if d.Relay == nil {
+	if d.opts.Relay.Get() == nil {
 		return 0
 	}
-	length, _, _ := d.Relay.Reserve(id)
+	length, _, _ := d.opts.Relay.Get().Reserve(id)
 	return length
 }
 
@@ -144,15 +144,15 @@ func (d *Delays) Lag(id media.LiveID) time.Duration {
 
 // IsDelayed reports whether a node may delay a stream, now or from its next broadcast.
 func (d *Delays) IsDelayed(id media.LiveID) bool {
-	return d.Relay != nil && (d.Setting(id) > 0 || d.InEffect(id) > 0)
+	return d.opts.Relay.Get() != nil && (d.Setting(id) > 0 || d.InEffect(id) > 0)
 }
 
 // unfilteredPlayout is like Playout, but ignores what viewers are allowed to see.
 func (d *Delays) unfilteredPlayout(id media.LiveID) (live.Playout, bool) {
-	if d.Relay == nil {
+	if d.opts.Relay.Get() == nil {
 		return live.Playout{}, false
 	}
-	if p, ok := d.Relay.Playout(id); ok {
+	if p, ok := d.opts.Relay.Get().Playout(id); ok {
 		return p, true
 	}
 	return d.indirectPlayout(id)
@@ -192,7 +192,9 @@ func (d *Delays) Withholds(id media.LiveID, notes live.Notes) bool {
 }
 
 // Received implements broadcast.Delays.
-func (d *Delays) Received(id media.LiveID) (*live.Stream, bool) { return d.Relay.Received(id) }
+func (d *Delays) Received(id media.LiveID) (*live.Stream, bool) {
+	return d.opts.Relay.Get().Received(id)
+}
 
 // Separates reports whether a delay may put another node's viewers ahead of or behind this node's.
 // Players must not move between the two.

@@ -111,6 +111,11 @@ type Options struct {
 	// Traffic returns the bit/s that this node's sources send now, and the bytes that it has sent to
 	// viewers so far. May be nil.
 	Traffic func() (ingest, sentBytes int64)
+	// Held lists the live streams in this node's memory. May be nil.
+	Held func() []HeldStream
+	// RemoteViewers returns the remote viewer counts, which other instances have reported to this
+	// node. May be nil.
+	RemoteViewers func() []RemoteViewerCount
 
 	// Members lists the nodes of the cluster, including this node. May be nil.
 	Members func(context.Context) ([]Member, error)
@@ -129,12 +134,6 @@ type Options struct {
 // Board is the cluster's status table: it samples this node's status and collects the statuses of
 // the other nodes. It is safe for concurrent use.
 type Board struct {
-	// Held lists the live streams in this node's memory. It may be nil, and must be set before Run.
-	Held func() []HeldStream
-	// RemoteViewers returns the remote viewer counts, which other instances have reported to this
-	// node. It may be nil, and must be set before Run.
-	RemoteViewers func() []RemoteViewerCount
-
 	o      Options
 	system systemStats
 	now    func() time.Time
@@ -212,14 +211,14 @@ func (b *Board) sampleLocal() SoftState {
 		s.Disk.Free, s.Disk.Total, s.DiskLow = b.o.Disk()
 	}
 	s.Full = b.o.Full != nil && b.o.Full()
-	if b.Held != nil {
-		s.Held = b.Held()
+	if b.o.Held != nil {
+		s.Held = b.o.Held()
 	}
 	if b.o.Viewers != nil {
 		s.Viewers = b.o.Viewers()
 	}
-	if b.RemoteViewers != nil {
-		s.RemoteViewers = b.RemoteViewers()
+	if b.o.RemoteViewers != nil {
+		s.RemoteViewers = b.o.RemoteViewers()
 	}
 	s.Traffic = b.sampleTraffic(&s)
 	return s

@@ -82,7 +82,7 @@ func TestSingleNode(t *testing.T) {
 // newBoard returns a board whose node ingests liveA.
 func newBoard(o Options) *Board {
 	b := New(o)
-	b.Held = func() []HeldStream { return []HeldStream{{Live: liveA, Owned: true, Viewers: 3}} }
+	b.o.Held = func() []HeldStream { return []HeldStream{{Live: liveA, Owned: true, Viewers: 3}} }
 	return b
 }
 
@@ -159,7 +159,7 @@ func TestViewerTotals(t *testing.T) {
 	n.set(otherID, &SoftState{Held: []HeldStream{{Live: liveA, Viewers: 5}}, RemoteViewers: []RemoteViewerCount{{liveA, 20, time.Time{}}, {remoteVideo, 70, late}, {few, 2, time.Time{}}}}, true)
 	n.set(thirdID, &SoftState{Held: []HeldStream{{Live: liveA, Viewers: 1000}}, RemoteViewers: []RemoteViewerCount{{liveA, 1000, time.Time{}}}}, false)
 	b := newBoard(threeNodes(n))
-	b.RemoteViewers = func() []RemoteViewerCount {
+	b.o.RemoteViewers = func() []RemoteViewerCount {
 		return []RemoteViewerCount{{liveA, 300, time.Time{}}, {remoteVideo, 50, early}, {few, 1, time.Time{}}}
 	}
 	if n := b.Watching(liveA, 3); n != 3 {

@@ -28,7 +28,7 @@ func TestTrafficCoversOnlyLinksInUse(t *testing.T) {
 				return []Link{{ID: otherID, ReceivedBytes: 300 * second}, {ID: thirdID, ReceivedBytes: second}}
 			},
 		})
-		b.Held = func() []HeldStream { return tc.held }
+		b.o.Held = func() []HeldStream { return tc.held }
 		b.now = func() time.Time { return time.Unix(second, 0) }
 		for second = range 6 {
 			b.refresh(t.Context())

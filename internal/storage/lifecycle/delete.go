@@ -65,7 +65,7 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 
 // hasViewers reports whether a recording that is only for rewind is still being watched.
 func (m *Manager) hasViewers(session string) bool {
-	if m.Rewinding == nil || !m.Rewinding(session) {
+	if m.opts.Rewinding == nil || !m.opts.Rewinding(session) {
 		return false
 	}
 	runs, _ := m.Listings(session) // an unreadable recording is of no use to them

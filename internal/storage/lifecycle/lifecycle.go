@@ -67,6 +67,11 @@ type Options struct {
 	// because its stream was deleted.
 	IsUnexplained func(ctx context.Context, session string) (bool, error)
 	Now           func() time.Time
+	// Recovery may be nil, and then no videos are created.
+	Recovery *Recovery
+	// Rewinding, if set, reports whether viewers are still watching the rewind window of an ended
+	// broadcast. A recording that is only for rewind is kept until then.
+	Rewinding func(session string) bool
 	// OnExtended is called when the local replica of a video's recording has gained media.
 	OnExtended func(ctx context.Context, session string) error
 	// OnFallbackRecovered, if set, is called before a replay is extended, if its
@@ -96,11 +101,8 @@ type Recovery struct {
 // Manager deletes, merges and recovers a node's recordings. It is safe for concurrent use, except
 // that calls to Sweep must not overlap.
 type Manager struct {
-	// Recovery must be set before the first Sweep. Without it, no videos are created.
+	// Recovery is Options.Recovery. Only tests replace it.
 	Recovery *Recovery
-	// Rewinding, if set before first use, reports whether viewers are still watching the rewind
-	// window of an ended broadcast. A recording that is only for rewind is kept until then.
-	Rewinding func(session string) bool
 
 	opts  Options
 	locks sync.Map // by session, a channel that is closed when its files have been changed
@@ -109,7 +111,11 @@ type Manager struct {
 
 // New returns a Manager.
 func New(o Options) *Manager {
-	return &Manager{opts: o, sweep: sweepState{boundaries: map[string]boundary{}, unexplainedSince: map[string]time.Time{}}}
+	return &Manager{
+		Recovery: o.Recovery,
+		opts:     o,
+		sweep:    sweepState{boundaries: map[string]boundary{}, unexplainedSince: map[string]time.Time{}},
+	}
 }
 
 // lockFiles reserves one recording, so that a long merge does not hold up other broadcasts.

@@ -92,8 +92,8 @@ func (m *Manager) Holders(sessions []string) []string {
 		replicas := m.cachedReplicas(session)
 		// A running broadcast has no registered replicas. Treat the replica on the best recording
 		// node as complete, so that it sorts first.
-		if len(replicas) == 0 && m.Running != nil {
-			for i, node := range m.Running(session) {
+		if len(replicas) == 0 && m.recordingNodes != nil {
+			for i, node := range m.recordingNodes(session) {
 				replicas = append(replicas, Replica{Session: session, Node: node, Complete: i == 0})
 			}
 		}

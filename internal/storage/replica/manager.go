@@ -29,7 +29,7 @@ type Node struct {
 	Media    bool // the node stores recordings; false for a witness, which only votes
 	Draining bool // the node is handing over its recordings before it leaves the cluster
 
-	publicServer bool // set only for this node; see Manager.IsPublicServer
+	publicServer bool // set only for this node; see Options.IsPublicServer
 }
 
 // Network connects to the other nodes. The cluster's transport implements it.
@@ -81,7 +81,14 @@ type Options struct {
 	Network   Network
 	Forwarder Forwarder // if nil, requests are not proxied
 	Sections  Sections  // may be nil if nothing is trimmed
-	// ExcludesFallback and OnFallbackRecovered are passed on to lifecycle.Options.
+	// Running, if set, lists the nodes that are recording a live broadcast, best first.
+	Running func(session string) []string
+	// IsPublicServer, if set, reports whether this node must be able to play every recording while the
+	// venue's nodes are off.
+	IsPublicServer func() bool
+	// Recovery, Rewinding, ExcludesFallback and OnFallbackRecovered are passed on to lifecycle.Options.
+	Recovery            *lifecycle.Recovery
+	Rewinding           func(session string) bool
 	ExcludesFallback    func(ctx context.Context, session string) (bool, error)
 	OnFallbackRecovered func(ctx context.Context, session string) error
 	// Uplink, if set, makes uploads to the bucket yield to live media.
@@ -98,16 +105,12 @@ type Options struct {
 
 // Manager maintains this node's share of the replicas. It is safe for concurrent use.
 type Manager struct {
-	// Running lists the nodes that are recording a live broadcast, best first. It is optional, and
-	// must be set before the Manager is used.
-	Running func(session string) []string
-	// IsPublicServer, if set before the Manager is used, reports whether this node must be able to
-	// play every recording while the venue's nodes are off.
-	IsPublicServer func() bool
 	// Lifecycle deletes and recovers the local recordings. Run drives its sweeps.
 	Lifecycle *lifecycle.Manager
 
-	uploadsWait func(context.Context) bool // may be nil
+	uploadsWait    func(context.Context) bool    // may be nil
+	recordingNodes func(session string) []string // may be nil
+	isPublicServer func() bool                   // may be nil
 
 	self      string
 	cfg       Config
@@ -157,6 +160,8 @@ type replicaKey struct{ session, node string }
 func New(o Options) (*Manager, error) {
 	m := &Manager{
 		uploadsWait:          o.UploadsWait,
+		recordingNodes:       o.Running,
+		isPublicServer:       o.IsPublicServer,
 		self:                 o.Self,
 		cfg:                  o.Config,
 		proposer:             o.Proposer,
@@ -185,6 +190,7 @@ func New(o Options) (*Manager, error) {
 	m.Lifecycle = lifecycle.New(lifecycle.Options{
 		Self: o.Self, Catalog: o.Catalog, Store: o.Store, HasTombstone: m.isDeleted, OnExtended: m.markChanged, Log: o.Log,
 		ExcludesFallback: o.ExcludesFallback, OnFallbackRecovered: o.OnFallbackRecovered,
+		Recovery: o.Recovery, Rewinding: o.Rewinding,
 		IsUnexplained: m.isUnexplained, Now: func() time.Time { return m.now() },
 	})
 	m.knownComplete, _ = lru.New[string, struct{}](256) // the size is valid

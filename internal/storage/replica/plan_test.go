@@ -177,7 +177,7 @@ func TestPublicServerGetsEveryRecording(t *testing.T) {
 		}
 	}
 	expect(false)
-	c.nodes[server].IsPublicServer = func() bool { return true }
+	c.nodes[server].isPublicServer = func() bool { return true }
 	expect(true)
 	expect(true) // it ranks last, but does not remove its replica
 }

@@ -138,7 +138,7 @@ func (m *Manager) nodeStatuses(members []Node) ([]nodeStatus, string) {
 		if _, ok := m.lastAlive[n.ID]; alive || !ok {
 			m.lastAlive[n.ID] = now
 		}
-		n.publicServer = n.ID == m.self && m.IsPublicServer != nil && m.IsPublicServer()
+		n.publicServer = n.ID == m.self && m.isPublicServer != nil && m.isPublicServer()
 		nodes[i] = nodeStatus{n, alive, alive || now.Sub(m.lastAlive[n.ID]) < offlineGrace}
 		fmt.Fprintf(&text, "%+v ", nodes[i])
 	}

@@ -85,7 +85,7 @@ func TestForwardsToSameHolder(t *testing.T) {
 		t.Errorf("a recording that nobody has: %s", w.Body)
 	}
 	c.setUnreachable(first, false)
-	c.nodes["d"].Running = func(string) []string { return []string{"c", "d"} }
+	c.nodes["d"].recordingNodes = func(string) []string { return []string{"c", "d"} }
 	running := c.begin()
 	if got := c.nodes["d"].Holders([]string{running.session}); len(got) != 1 || got[0] != "c" {
 		t.Errorf("a running broadcast is on %v", got)
