@@ -25,14 +25,14 @@ func (n *services) attachAttendance() {
 		Log:       n.log,
 	})
 	n.mount(attendance.Routes{Recorder: recorder})
-	n.mount(report.Routes{Talks: n.register.Talks, Attendance: recorder})
+	n.mount(report.Routes{Talks: n.talks, Attendance: recorder})
 	n.serve(untilCanceled("audience history", recorder.Run))
 }
 
 // attachArchive lets owners download their videos.
 func (n *outputs) attachArchive() {
 	n.mount(archive.Routes{
-		Talks: n.register.Talks,
+		Talks: n.talks,
 		Trims: n.trims,
 		Log:   n.log,
 		ServeMP4: func(w http.ResponseWriter, r *http.Request, file archive.MP4) error {
@@ -47,7 +47,7 @@ func (n *streams) downloadTags(ctx context.Context, uuid string) (*recording.Tag
 	if !ok {
 		return nil, vod.ErrUnavailable
 	}
-	talk, err := n.register.Talks.Details(ctx, v)
+	talk, err := n.talks.Details(ctx, v)
 	if talk == nil {
 		return nil, err
 	}

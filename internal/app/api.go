@@ -82,7 +82,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	}
 	api.UseLiveCaptions(n.captions.Languages)
 	api.UseCuts(n.controller.AwaitCut)
-	api.UseTalks(guesttalks.New(n.programs, n.register.Talks, n.queue, n.cluster))
+	api.UseTalks(guesttalks.New(n.programs, n.talks, n.queue, n.cluster))
 	api.UsePlans(n.calendar, n.programs)
 	api.UseCollections(collections.New(n.queue))
 	api.UseGrants(n.grants)

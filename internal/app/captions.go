@@ -22,7 +22,7 @@ const memoryPerCaptionReader = 128 << 10
 func (n *streams) attachCaptions() {
 	n.captions = livecaptions.New(livecaptions.Options{
 		Dir: filepath.Join(n.cfg.Data, "captions"), MaxReaders: int(min(n.cfg.Limits.MemoryBytes()/memoryPerCaptionReader, 1<<20)),
-		Hub: n.hub, Lives: n.lives, Catalog: n.catalog, Library: n.library, Settings: n.settings, Talks: n.register.Talks,
+		Hub: n.hub, Lives: n.lives, Catalog: n.catalog, Library: n.library, Settings: n.settings, Talks: n.talks,
 		Timeline: n.captionTimeline, Peers: n.agent.OnlinePeers, Open: n.queue.GatedOpen(n.agent.Open), Log: n.log,
 		Delayed: n.delays.IsDelayed,
 		Follow:  func(ctx context.Context, id media.LiveID) { _, _ = n.relay.Follow(ctx, id) },

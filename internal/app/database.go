@@ -9,32 +9,22 @@ import (
 	"shoal/cluster/agent"
 	"shoal/cluster/session"
 	"shoal/cluster/state"
-	"shoal/federation/notices"
-	"shoal/federation/webhooks"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/recovery"
 	"shoal/internal/admin/startup"
 	"shoal/internal/catalog"
-	"shoal/internal/catalog/apitokens"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/expiry"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
-	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/redate"
-	"shoal/internal/catalog/sharing"
-	"shoal/internal/catalog/siteconfig"
-	"shoal/internal/catalog/stations"
-	"shoal/internal/catalog/streamconfig"
-	"shoal/internal/catalog/tracks"
-	"shoal/internal/event/talks"
 	"shoal/internal/sys/clock"
 )
 
 // database is the build step that holds the replicated state and the stores that use it.
 type database struct {
 	*sockets
+	stores
 	// updateTrial delays migrations until an update is confirmed. It is nil except on an appliance.
 	updateTrial  *rollout.Trial
 	agent        *agent.Agent
@@ -43,17 +33,7 @@ type database struct {
 	offline      *offline.Store // the catalog, with the changes made without quorum
 	queue        *offline.Queue // the state for stores that work without quorum at a venue
 	auth         *auth.Auth
-	apiTokens    *apitokens.Store
-	avatars      *avatars.Store
-	plugins      *plugins.Store
-	webhooks     *webhooks.Store
-	settings     *streamconfig.Store // per-stream settings
-	siteConfig   *siteconfig.Store   // instance-wide settings
-	sharing      *sharing.Store
 	review       *grants.Review
-	stations     *stations.Store
-	talks        *talks.Store
-	tracks       *tracks.Store
 	claims       *session.Store  // which node ingests each stream
 	dates        *redate.Watcher // corrects stored dates after the clock jumps
 	startup      *startup.State
@@ -109,14 +89,8 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.onClose(n.offline.Close)
 	n.agent.Handle(offline.CopyService, n.queue.ServeCopy)
 	n.cluster, n.catalog = db, n.offline.Catalog
-	n.avatars, n.plugins, n.webhooks = avatars.New(db, db), plugins.New(db, db), webhooks.New(db, db)
-	n.settings, n.siteConfig = streamconfig.New(n.queue, n.queue), siteconfig.New(db, db)
-	n.sharing = sharing.New(n.catalog, n.siteConfig)
+	n.stores = newStores(db, n.queue, n.offline)
 	n.review = grants.NewReview(&n.later.grants)
-	n.stations = stations.New(n.queue, n.queue)
-	n.talks = talks.New(n.queue, n.queue)
-	n.tracks = tracks.New(db, db)
-	n.apiTokens = apitokens.New(db, db, n.offline, db.Now)
 	n.auth = auth.New(auth.Options{
 		Catalog: n.offline, Config: n.cfg.Auth, Now: db.Now, CatchUp: db.CatchUp, OnAPITokenUse: n.apiTokens.RecordUse,
 		MayBindMediaTokens: n.upgradedTo(state.CommandSet030),
@@ -160,11 +134,7 @@ func (n *database) openAges(name string) *clock.Ages {
 
 // expireRecords deletes old notifications and moderation records until ctx ends.
 func (n *database) expireRecords(ctx context.Context) error {
+	// Old records can wait for quorum, so this works on committed state.
 	job := expiry.Job{Proposer: n.cluster, Reader: n.cluster, IsLeader: n.cluster.Leads, Ages: n.openAges("record-ages.json"), Log: n.log}
 	return job.Run(ctx)
-}
-
-// notices returns the store of users' notifications.
-func (n *database) notices() *notices.Notices {
-	return notices.New(n.cluster, n.cluster, n.cluster.Now)
 }

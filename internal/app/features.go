@@ -14,7 +14,6 @@ import (
 	"shoal/ingest/pull"
 	"shoal/ingest/station"
 	"shoal/internal/admin/streammon"
-	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/event/crew"
 	"shoal/internal/event/program"
@@ -58,7 +57,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(n.capture.Register())
 	n.agent.Handle(capture.DevicesService, capture.ServeDevices)
 	n.attachSoundOutput()
-	n.mount(tracks.Routes{Store: n.tracks, Playlists: playlists.New(n.cluster, n.cluster)})
+	n.mount(tracks.Routes{Store: n.tracks, Playlists: n.playlists})
 	n.mount(pull.RegisterOn(&pull.Node{
 		Catalog: n.catalog, Lives: n.lives, Sandbox: n.sandbox, SetTitle: n.titles.Set, StationFormat: n.station.Format,
 		MaxBitRate: n.cfg.Ingest.MaxBitRate, Federated: n.cfg.FederationURL() != "", Memory: n.pullMemory,
@@ -100,7 +99,7 @@ func (n *services) nameInCluster() string {
 // ownerNotifier returns a function that sends one kind of notification to a stream's owner.
 func (n *database) ownerNotifier(kind notices.Kind) func(context.Context, media.LiveID) {
 	return func(ctx context.Context, stream media.LiveID) {
-		err := n.notices().AboutStream(ctx, string(stream), kind)
+		err := n.notices.AboutStream(ctx, string(stream), kind)
 		if err != nil && ctx.Err() == nil {
 			n.log.Warn("failed to notify a stream's owner", "stream", stream, "kind", kind, "error", err)
 		}
@@ -131,7 +130,7 @@ func (n *streams) attachDeadAir(stations *station.Service) *deadair.Monitor {
 		Streams: selector.List, Measure: deadair.Meter{Sandbox: n.sandbox}.Measure, Log: n.log, Metrics: n.metrics,
 		OnSilence: stations.SilenceDetected,
 		Notify: func(ctx context.Context, id media.LiveID, r deadair.Reason) error {
-			return errors.Join(n.notices().AboutStream(ctx, string(id), kinds[r]), n.webhooks.ReportDeadAir(ctx, string(id), string(r)))
+			return errors.Join(n.notices.AboutStream(ctx, string(id), kinds[r]), n.webhooks.ReportDeadAir(ctx, string(id), string(r)))
 		},
 	})
 	n.mount(deadair.Routes)

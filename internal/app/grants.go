@@ -38,7 +38,7 @@ func (n *services) newGrants() *grants.Registry {
 	return &grants.Registry{
 		Kinds:      n.grantKinds(),
 		Reader:     n.queue,
-		Proposer:   n.cluster,
+		Proposer:   n.cluster, // a revocation must reach every node, so it needs quorum
 		Catalog:    n.catalog,
 		Settings:   n.settings,
 		SiteConfig: n.siteConfig,
@@ -50,6 +50,7 @@ func (n *services) newGrants() *grants.Registry {
 
 // attachKeyRollover replaces the ACME account keys when a node's access is revoked.
 func (n *database) attachKeyRollover() *acme.Rollover {
+	// All nodes share the account keys, so they are read from committed state.
 	rollover := acme.NewRollover(acme.Config{Directory: n.cfg.TLS.Directory, Roots: n.cfg.TLS.Roots}, n.cluster, n.cluster, n.log)
 	n.serve(task("account keys", rollover.Run))
 	return rollover

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"shoal/cluster/floating"
-	"shoal/federation/follows"
 	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/network/acme"
 	"shoal/internal/sys/retry"
@@ -40,7 +39,7 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 // does not inherit the domain either, because the node may be a test copy and must not federate as
 // the instance.
 func (n *identity) inheritDomain(ctx context.Context) error {
-	host, unconfirmed, err := follows.New(n.cluster, n.cluster).Domain(ctx)
+	host, unconfirmed, err := n.follows.Domain(ctx)
 	// Several reports whether the cluster has other nodes.
 	inherits := !n.hasOwnDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several())
 	if inherits || n.cfg.IsLegacyDomain(host) {
@@ -52,7 +51,7 @@ func (n *identity) inheritDomain(ctx context.Context) error {
 // warnIfNotFederating is called when this node cannot federate. It logs a warning if federation is
 // enabled and the instance has federated before.
 func (n *identity) warnIfNotFederating(ctx context.Context) error {
-	host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
+	host, _, err := n.follows.Domain(ctx)
 	if host != "" && n.cfg.Federation.Enabled {
 		n.log.Warn("federation is off on this node although the instance has federated before; "+
 			"set public_url, and also federation.private if the domain is on a private network",
@@ -64,7 +63,6 @@ func (n *identity) warnIfNotFederating(ctx context.Context) error {
 // restartOnDomainChange returns ErrRestart when the cluster's domain changes. It runs only on a
 // node that inherits its domain, and it waits until the node has no streams.
 func (n *storage) restartOnDomainChange(ctx context.Context) error {
-	store := follows.New(n.cluster, n.cluster)
 	lastIndex := uint64(0)
 	for range retry.Every(ctx, time.Second) {
 		index := n.cluster.Index()
@@ -72,7 +70,7 @@ func (n *storage) restartOnDomainChange(ctx context.Context) error {
 			continue
 		}
 		lastIndex = index
-		host, unconfirmed, err := store.Domain(ctx)
+		host, unconfirmed, err := n.follows.Domain(ctx)
 		if err == nil && host != "" && !unconfirmed && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
 			n.log.Info("instance domain changed; restarting", "name", host)
 			return ErrRestart

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"shoal/cluster/state"
-	"shoal/federation/follows"
 	"shoal/federation/rest"
 	"shoal/firmware/machine"
 	"shoal/internal/admin/netconfig"
@@ -17,7 +16,7 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) *netconfig.Service 
 		ID: n.agent.ID(), BootID: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
 		FederationSuspended: n.federation.Suspended(), OnConfirmed: n.federation.ConfirmDomain, WasReached: n.internet.WasReached,
 		Domain: func(ctx context.Context) (string, error) {
-			host, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
+			host, _, err := n.follows.Domain(ctx)
 			return host, err
 		},
 		ClientID: func(ctx context.Context) (string, error) {

@@ -44,8 +44,6 @@ func (n *outputs) attachPublishing() {
 	n.serve(untilCanceled("publishing", queue.Run))
 }
 
-func (n *database) publications() *publishing.Store { return publishing.NewStore(n.queue, n.queue) }
-
 func (n *database) otherBoards() []string {
 	return slices.DeleteFunc(n.venueNodes(), func(id string) bool { return id == n.agent.ID() })
 }

@@ -4,11 +4,8 @@ import (
 	"context"
 	"time"
 
-	"shoal/federation/follows"
 	"shoal/federation/notices"
 	"shoal/ingest/pull"
-	"shoal/internal/catalog"
-	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/sys/retry"
 )
 
@@ -24,14 +21,14 @@ func (n *services) attachPullUnlisting(ctx context.Context) (<-chan struct{}, er
 		close(ready)
 		return ready, nil
 	}
-	domain, _, err := follows.New(n.cluster, n.cluster).Domain(ctx)
+	domain, _, err := n.follows.Domain(ctx)
 	if err != nil {
 		return nil, err
 	}
 	// These changes bypass the offline queue, because all nodes must know of them.
 	unlister := pull.Unlister{
-		Catalog:    catalog.New(n.cluster, n.cluster),
-		Settings:   streamconfig.New(n.cluster, n.cluster),
+		Catalog:    n.committedCatalog,
+		Settings:   n.committedSettings,
 		OnUnlisted: n.ownerNotifier(notices.PullUnlisted),
 	}
 	isReady := false

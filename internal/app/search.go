@@ -32,6 +32,7 @@ func (n *services) newSearchIndex() (searchIndex, error) {
 	n.onClose(client.Close)
 	service := search.New(search.Options{
 		Dir: filepath.Join(n.cfg.Data, "search"), Settings: n.siteConfig, Client: client,
+		// Committed state, as in the federation, which has its own moderation store.
 		Blocks:  moderation.New(n.cluster, n.cluster).InstanceBlocks,
 		HasRoom: func() bool { return search.HasRoom(n.store.Disk()) },
 		Self:    n.agent.ID(), Nodes: n.searchNodes, Open: n.agent.Open, Log: n.log,

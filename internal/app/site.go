@@ -8,7 +8,6 @@ import (
 	"shoal/federation/rest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/branding"
-	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/network/nodes"
@@ -57,9 +56,8 @@ func newSite(n *features) (*site, error) {
 	})
 	n.mux.Handle(plugins.FilePattern, http.HandlerFunc(n.plugins.ServeFile))
 
-	links := shortlinks.New(n.queue, n.queue)
-	n.mount(shortlinks.Routes{Store: links})
-	n.mux.Handle(shortlinks.Pattern, links.Handler(n.redirectToHTTPS(pages)))
+	n.mount(shortlinks.Routes{Store: n.shortLinks})
+	n.mux.Handle(shortlinks.Pattern, n.shortLinks.Handler(n.redirectToHTTPS(pages)))
 
 	n.mount(branding.LogoRoutes{Source: n.brand})
 	n.mount(branding.AppearanceRoutes(n.catalog))
@@ -67,10 +65,9 @@ func newSite(n *features) (*site, error) {
 	pages.UseBrand(content.Brand(n.brand), api.Origin)
 
 	previews := cards.New(n.catalog, n.avatars, api.Origin)
-	previews.UseShortLinks(links)
-	lists := playlists.New(n.cluster, n.cluster)
-	previews.DescribePlaylists(lists, n.catalog)
-	pages.UsePlaylistVideos(lists.SharedVideos)
+	previews.UseShortLinks(n.shortLinks)
+	previews.DescribePlaylists(n.playlists, n.catalog)
+	pages.UsePlaylistVideos(n.playlists.SharedVideos)
 	describeVideo := cacheMetadata(previews.Video, n.catalog, api)
 	pages.UseMetadata(func(r *http.Request, kind web.Kind, ref string) string {
 		switch kind {

@@ -8,7 +8,6 @@ import (
 	"shoal/ingest"
 	"shoal/ingest/fallback"
 	"shoal/ingest/station"
-	"shoal/internal/catalog/playlists"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/deadair"
 	"shoal/internal/media"
@@ -32,7 +31,7 @@ func (n *services) attachStations() *station.Service {
 		},
 		Fallback: fallback.Options{
 			Player: fallback.Player{
-				Library: fallback.Library{Catalog: n.catalog, Playlists: playlists.New(n.cluster, n.cluster), Tracks: n.tracks},
+				Library: fallback.Library{Catalog: n.catalog, Playlists: n.playlists, Tracks: n.tracks},
 				Publish: n.pipeline, Fragments: n.replicas.Fragments, MediaMissing: n.replicas.MediaMissing,
 				Sandbox: n.sandbox, Log: n.log,
 			},

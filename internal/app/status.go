@@ -20,7 +20,7 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 		Lives:    n.lives,
 		Catalog:  n.catalog,
 		Replicas: n.replicas,
-		Proposer: n.cluster,
+		Proposer: n.cluster, // reports are not queued without quorum, so committed state has them all
 		Reader:   n.cluster,
 		DataDir:  n.cfg.Data,
 		Audience: func(id media.LiveID) (viewers, freezing int) {

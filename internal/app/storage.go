@@ -18,7 +18,6 @@ import (
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
-	"shoal/internal/storage/trim"
 	"shoal/internal/sys/sandbox"
 	"shoal/segmenter/replay"
 )
@@ -26,9 +25,8 @@ import (
 // storage holds the parts that store, replicate and expire recordings and thumbnails.
 type storage struct {
 	*identity
-	hub       *live.Hub   // the live streams in memory
-	store     *blob.Store // recordings and thumbnails on this node's disk
-	trims     *trim.Store
+	hub       *live.Hub         // the live streams in memory
+	store     *blob.Store       // recordings and thumbnails on this node's disk
 	proxy     *forward.Proxy    // nil on a standalone node
 	uplink    *uplink.Scheduler // orders what is sent to other machines
 	replicas  *replica.Manager
@@ -43,7 +41,7 @@ type storage struct {
 
 // openStorage opens the store of recordings, and builds the parts that manage its files.
 func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
-	n := &storage{identity: id, uplink: new(uplink.Scheduler), hub: live.NewHub(id.cfg.Live), trims: trim.NewStore(id.queue, id.queue)}
+	n := &storage{identity: id, uplink: new(uplink.Scheduler), hub: live.NewHub(id.cfg.Live)}
 	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
 		return nil, err
 	}

@@ -18,7 +18,6 @@ import (
 	"shoal/internal/admin/admission"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/catalog/library"
-	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/calendar"
 	"shoal/internal/event/languages"
 	"shoal/internal/event/livecaptions"
@@ -113,7 +112,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		return nil, err
 	}
 	n.attachCaptions()
-	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.register.Talks, Lives: n.lives, Holds: n.talkHolds})
+	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.talks, Lives: n.lives, Holds: n.talkHolds})
 	var playable relay.Lives = n.hub
 	if n.relay != nil {
 		playable = n.relay
@@ -216,7 +215,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
 	n.languages = languages.Register{
-		Rehearsals: rehearsals, Store: languageStore, Open: streamconfig.New(n.cluster, n.cluster), Status: n.later.broadcastStatus,
+		Rehearsals: rehearsals, Store: languageStore, Open: n.committedSettings, Status: n.later.broadcastStatus,
 	}
 	if !n.agent.Standalone() {
 		n.relay = n.newRelay()

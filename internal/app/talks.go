@@ -13,7 +13,7 @@ import (
 // attachTalks serves the programs of conference rooms.
 func (n *streams) attachTalks() *program.Routes {
 	routes := program.NewRoutes(program.Options{
-		Store: n.register.Talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
+		Store: n.talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
 		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal,
 	})
 	n.mount(routes)
@@ -27,7 +27,7 @@ func (n *streams) newLegacyTalks() *legacytalks.Service {
 	return &legacytalks.Service{
 		DataDir:     n.cfg.Data,
 		Catalog:     n.catalog,
-		Talks:       n.register.Talks,
+		Talks:       n.talks,
 		Store:       n.store,
 		Lifecycle:   n.replicas.Lifecycle,
 		Captions:    n.captions,

@@ -51,6 +51,7 @@ func (n *identity) setUpTLS(ctx context.Context) (err error) {
 // newACMEManager returns a manager that uses the configured certificate authority.
 func (n *identity) newACMEManager(c acme.Config) (*acme.Manager, error) {
 	c.Directory, c.Email, c.Roots = n.cfg.TLS.Directory, n.cfg.TLS.Email, n.cfg.TLS.Roots
+	// All nodes share the account and the certificates, so they are read from committed state.
 	return acme.New(c, n.cluster, n.cluster, n.log)
 }
 

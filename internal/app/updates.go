@@ -9,12 +9,11 @@ import (
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/updatecheck"
 	"shoal/internal/catalog/siteconfig"
-	"shoal/internal/event/talks"
 )
 
 // attachUpdates builds the services that find updates, and install them on the cluster's appliances.
 func (n *services) attachUpdates() {
-	plans := updatecheck.Plans{Catalog: n.catalog, Settings: n.settings, Talks: talks.New(n.cluster, n.cluster)}
+	plans := updatecheck.Plans{Catalog: n.catalog, Settings: n.settings, Talks: n.talks}
 	o := updatecheck.Options{
 		Version:   n.opts.Version,
 		Setting:   siteconfig.Cached[updatecheck.Setting](n.siteConfig, updatecheck.SettingName),

@@ -42,7 +42,7 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 		OnCover: n.gallery.SetDefault, OnTags: n.tracks.SetTags, OnLoudness: n.stations.SetLoudness,
 		OnSilence: n.tracks.SetSilence,
 		OnTrackLost: func(ctx context.Context, video string) error {
-			return n.notices().AboutStream(ctx, video, notices.TrackLeftOut)
+			return n.notices.AboutStream(ctx, video, notices.TrackLeftOut)
 		},
 		OnReady: func(video string) {
 			n.replicas.Wake()
