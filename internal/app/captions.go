@@ -2,16 +2,14 @@ package app
 
 import (
 	"context"
-	"errors"
 	"path/filepath"
-	"time"
 
 	"shoal/federation/links"
 	"shoal/federation/rest/shape"
 	"shoal/internal/catalog"
 	"shoal/internal/event/livecaptions"
 	"shoal/internal/media"
-	"shoal/internal/storage/blob"
+	"shoal/internal/storage/captiontimes"
 	"shoal/relay/vod"
 )
 
@@ -20,10 +18,11 @@ const memoryPerCaptionReader = 128 << 10
 
 // attachCaptions sets up live captions. servePush runs them.
 func (n *streams) attachCaptions() {
+	times := captiontimes.Reader{Catalog: n.catalog, Replicas: n.replicas, Trims: n.trims}
 	n.captions = livecaptions.New(livecaptions.Options{
 		Dir: filepath.Join(n.cfg.Data, "captions"), MaxReaders: int(min(n.cfg.Limits.MemoryBytes()/memoryPerCaptionReader, 1<<20)),
 		Hub: n.hub, Lives: n.lives, Catalog: n.catalog, Library: n.library, Settings: n.settings, Talks: n.talks,
-		Timeline: n.captionTimeline, Peers: n.agent.OnlinePeers, Open: n.queue.GatedOpen(n.agent.Open), Log: n.log,
+		Timeline: times.Timeline, Peers: n.agent.OnlinePeers, Open: n.queue.GatedOpen(n.agent.Open), Log: n.log,
 		Delayed: n.delays.IsDelayed,
 		Follow:  func(ctx context.Context, id media.LiveID) { _, _ = n.relay.Follow(ctx, id) },
 	})
@@ -31,42 +30,6 @@ func (n *streams) attachCaptions() {
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)
 	n.captions.Mount(n.mux.Handle)
 	n.mount(livecaptions.Routes())
-}
-
-// captionTimeline implements livecaptions.Options.Timeline.
-func (n *streams) captionTimeline(ctx context.Context, session string) (*livecaptions.Timeline, error) {
-	partial := n.replicas.IsShort(ctx, session)
-	rec, err := n.replicas.Open(session)
-	if errors.Is(err, blob.ErrNotFound) {
-		return nil, nil
-	} else if err != nil {
-		return nil, err
-	}
-	points, duration, err := rec.CutPoints()
-	if err != nil {
-		return nil, err
-	}
-	status, err := n.catalog.RecordingStatus(ctx, session)
-	if err != nil {
-		return nil, err
-	}
-	trim, err := n.trims.Get(ctx, session)
-	if err != nil {
-		return nil, err
-	}
-	end := status.EndSegment  // this node may have recorded past a rollover
-	if trim.Section.Limited { // the rest is a talk that must not be recorded
-		end = min(end, trim.Section.Limit)
-	}
-	t := &livecaptions.Timeline{Starts: map[livecaptions.SegmentID]time.Duration{}, Duration: duration, Partial: partial}
-	for _, p := range points {
-		if p.Number >= end {
-			t.Duration = p.Time
-			break
-		}
-		t.Starts[livecaptions.SegmentID(p.Position)] = p.Time
-	}
-	return t, nil
 }
 
 // replayCaptions implements vod.CaptionLister.

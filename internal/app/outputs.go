@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/federation/rest"
+	"shoal/internal/admin/admission"
 	"shoal/internal/live/titles"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
@@ -87,7 +88,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	server.Steer(n.pathways)
 	replays.Steer(n.pathways)
 	server.Limit(n.source.Capacity)
-	server.CountPlayers(hlsListeners{stations: n.stations, audience: n.audience})
+	server.CountPlayers(admission.HLSListeners{Stations: n.stations, Audience: n.audience})
 	replays.Limit(n.source.Capacity, min(n.cfg.Limits.MemoryBytes()/64, 64<<20))
 	replays.PaceDownloads(n.admission.PaceDownload)
 	n.mux.Handle(hls.Prefix, server)

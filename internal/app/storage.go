@@ -16,6 +16,7 @@ import (
 	"shoal/internal/storage/gallery"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/objects"
+	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/sandbox"
@@ -82,7 +83,8 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 }
 
 func (n *storage) newRetention() *retention.Enforcer {
-	enforcer := retention.New(retentionCatalog{n.catalog, n.publications()}, n.stations, n.replicas, retention.Clock{
+	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publications()}
+	enforcer := retention.New(keepingCopies, n.stations, n.replicas, retention.Clock{
 		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
 	}, n.log)
 	enforcer.TrackRunning(retention.RunningRecordings{

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"shoal/internal/catalog/grants"
+	"shoal/internal/storage/publishing"
 	"shoal/internal/sys/effect"
 	"shoal/internal/testkit/assert"
 )
@@ -80,7 +81,8 @@ func (n *Node) CheckWithdrawalsSurvive(t *testing.T) {
 
 // FreeReplay deletes a replay as a storage limit does.
 func (n *Node) FreeReplay(ctx context.Context, video string) error {
-	return retentionCatalog{n.catalog, n.publications()}.DropRecording(ctx, video, "the disk was nearly full")
+	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publications()}
+	return keepingCopies.DropRecording(ctx, video, "the disk was nearly full")
 }
 
 // RecordingOf returns the session of a replay.
