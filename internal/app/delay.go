@@ -6,7 +6,6 @@ import (
 
 	"shoal/internal/event/languages"
 	"shoal/internal/live/delay"
-	"shoal/internal/media"
 	"shoal/relay/hls"
 	"shoal/relay/lookup"
 )
@@ -14,20 +13,17 @@ import (
 // newDelays builds the safety delays.
 func (n *streams) newDelays(ctx context.Context, languageStore *languages.Store) (*delay.Delays, error) {
 	return delay.New(ctx, delay.Options{
-		Self:     n.agent.ID(),
-		Memory:   n.cfg.Limits.MemoryBytes(),
-		Settings: n.settings,
-		Hub:      n.hub,
-		Library:  n.library,
-		Nodes:    n.statusBoard,
-		Parent:   languageStore.Parent,
-		Status:   n.later.broadcastStatus,
-		Owner:    n.claims.Owner,
-		Event:    n.offline.Event,
-		Title: func(id media.LiveID) string {
-			title, _ := n.later.titles.Get().Get(id)
-			return title
-		},
+		Self:         n.agent.ID(),
+		Memory:       n.cfg.Limits.MemoryBytes(),
+		Settings:     n.settings,
+		Hub:          n.hub,
+		Library:      n.library,
+		Nodes:        n.statusBoard,
+		Languages:    languageStore,
+		Catalog:      n.offline,
+		Claims:       n.claims,
+		Lives:        &n.later.lives,
+		Titles:       &n.later.titles,
 		Relay:        &n.later.relay,
 		ReadRecorded: n.store.ReadSegment,
 	})

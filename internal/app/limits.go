@@ -32,7 +32,7 @@ func (n *streams) newAdmission() *admission.Policy {
 	return &admission.Policy{
 		Line:         n.line,
 		Limiter:      n.capacity,
-		Crew:         limits.Crew{Auth: n.auth, Video: n.library.Video},
+		Crew:         limits.Crew{Auth: n.auth, Library: n.library},
 		Library:      n.library,
 		Internet:     n.internet,
 		WebRTC:       n.webrtc,
@@ -51,12 +51,12 @@ func (n *outputs) attachLimits() {
 		Hall:             n.hallBudget,
 		UplinkConfigured: n.cfg.Limits.Uplink > 0,
 		Hub:              n.hub,
-		Broadcast:        n.lives.Get,
+		Lives:            n.lives,
 		Viewers:          n.videoAdmission(),
 		Self:             n.agent.ID(),
 		Peers:            n.agent.OnlinePeers,
 		Open:             n.agent.Open,
-		HasQuorum:        n.cluster.Quorum,
+		Cluster:          n.cluster,
 		NameOf: func(node string) string {
 			if !n.agent.Several() {
 				return ""

@@ -64,13 +64,13 @@ func (s *Service) list(c *api.Call, _, _ *api.None) (limitsReply, error) {
 }
 
 func (s *Service) isOnAir(id media.LiveID) bool {
-	status, ok := s.Broadcast(id)
+	status, ok := s.Lives.Get(id)
 	return ok && status.State.IsOpen()
 }
 
 // bitRate returns the bit rate of a stream on any node, or 0 if it is not running.
 func (s *Service) bitRate(id media.LiveID) int64 {
-	status, ok := s.Broadcast(id)
+	status, ok := s.Lives.Get(id)
 	if !ok || !status.State.IsOpen() {
 		return 0
 	}
@@ -105,7 +105,7 @@ func (s *Service) removeUplink(c *api.Call, node string, kind capacity.Kind) err
 		return err
 	case limits.UplinkConfigured:
 		return errConfigured
-	case !s.HasQuorum():
+	case !s.Cluster.Quorum():
 		return state.ErrUnavailable
 	}
 	return capacity.RemoveUplink(c.Context(), c.Server.SiteConfig, kind)

@@ -6,6 +6,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/library"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
 )
@@ -15,9 +16,8 @@ const loginTimeout = 2 * time.Second
 
 // Crew recognizes the viewers whom no limit refuses.
 type Crew struct {
-	Auth *auth.Auth
-	// Video returns the video whose rules apply to a stream, a rehearsal or a language.
-	Video func(uuid string) (*catalog.Video, bool)
+	Auth    *auth.Auth
+	Library *library.Library
 }
 
 // Includes reports whether a request's sender is logged in as someone who may manage a video. It
@@ -27,7 +27,7 @@ func (c Crew) Includes(sender httpd.Sender, id media.LiveID) bool {
 	if !ok {
 		return false
 	}
-	video, ok := c.Video(string(id))
+	video, ok := c.Library.Video(string(id))
 	return ok && auth.CanEdit(user, video)
 }
 

@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/cluster"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/catalog"
 	"shoal/internal/live"
@@ -35,15 +36,14 @@ type Service struct {
 	Hall             *hallcheck.BudgetFile
 	UplinkConfigured bool // the node's configuration overrides the instance's setting
 	Hub              *live.Hub
-	// Broadcast returns the status of a stream on any node.
-	Broadcast func(media.LiveID) (broadcast.Status, bool)
-	Viewers   Viewers
+	Lives            *broadcast.Lives
+	Viewers          Viewers
 
-	Self      string
-	Peers     func() []string // the other reachable nodes
-	Open      rpc.Open
-	NameOf    func(node string) string // returns "" outside a cluster
-	HasQuorum func() bool
+	Self    string
+	Peers   func() []string // the other reachable nodes
+	Open    rpc.Open
+	NameOf  func(node string) string // returns "" outside a cluster
+	Cluster *cluster.Node
 }
 
 // NodeLimits describes the limits of one node.

@@ -22,14 +22,14 @@ func (d *Delays) MaxBytes() int64 {
 
 // Describe implements peer.Delays.
 func (d *Delays) Describe(ctx context.Context, id media.LiveID) (notes live.Notes, recorded bool) {
-	if e, err := d.opts.Event(ctx, string(id)); err == nil {
+	if e, err := d.opts.Catalog.Event(ctx, string(id)); err == nil {
 		notes.OnBreak, notes.BreakMessage = e.Paused, e.BreakMessage
 	}
 	if v, ok := d.opts.Library.Video(string(id)); ok {
 		notes.Privacy = uint8(v.Privacy)
 	}
-	notes.Title = d.opts.Title(id)
-	s, _ := d.opts.Status(id)
+	notes.Title, _ = d.opts.Titles.Get().Get(id)
+	s, _ := d.opts.Lives.Get().Get(id)
 	d.rememberSession(id, s.Session)
 	isRecording := s.Recording.On && s.Recording.Err == nil
 	return notes, isRecording && (s.Keep == 0 || s.Keep >= 2*d.Setting(id))

@@ -12,14 +12,22 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/event/languages"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/m3u8"
+	"shoal/internal/live/titles"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/sys/late"
 )
+
+// Claims knows which node ingests a stream; session.Store implements it.
+type Claims interface {
+	Owner(context.Context, media.LiveID) (broadcast.Owner, error)
+}
 
 // Relay plays the delayed media; peer.Relay implements it and documents its methods.
 type Relay interface {
@@ -30,19 +38,18 @@ type Relay interface {
 
 // Options holds the dependencies of Delays. All fields are required.
 type Options struct {
-	Self     string // this node's ID
-	Memory   int64  // the node's memory budget, in bytes
-	Settings *streamconfig.Store
-	Hub      *live.Hub
-	Library  *library.Library
-	Nodes    *nodes.Board
-	// Parent returns the stream that a language follows, or the stream itself.
-	Parent func(media.LiveID) media.LiveID
-	Status func(media.LiveID) (broadcast.Status, bool)
-	Owner  func(context.Context, media.LiveID) (broadcast.Owner, error)
-	Event  func(ctx context.Context, video string) (catalog.Event, error)
-	// Title returns a stream's current track title.
-	Title func(media.LiveID) string
+	Self      string // this node's ID
+	Memory    int64  // the node's memory budget, in bytes
+	Settings  *streamconfig.Store
+	Hub       *live.Hub
+	Library   *library.Library
+	Nodes     *nodes.Board
+	Languages *languages.Store
+	Catalog   *offline.Store
+	Claims    Claims
+	// Lives and Titles are built later, because they use the Delays.
+	Lives  *late.Ref[*broadcast.Lives]
+	Titles *late.Ref[*titles.Store]
 	// Relay is built later, because it uses the Delays. It stays unbound on a standalone node, which
 	// delays nothing.
 	Relay *late.Ref[Relay]
@@ -75,7 +82,7 @@ func (d *Delays) Setting(id media.LiveID) time.Duration {
 	if !d.settings.hasAny() {
 		return 0
 	}
-	return d.settings.get(d.opts.Parent(id))
+	return d.settings.get(d.opts.Languages.Parent(id))
 }
 
 // Origin implements peer.Delays.
@@ -84,7 +91,7 @@ func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool
 	if outside, known := d.opts.Nodes.Outside(d.opts.Self, source); !outside {
 		return "", known
 	}
-	s, _ := d.opts.Status(id)
+	s, _ := d.opts.Lives.Get().Get(id)
 	return cmp.Or(s.Node, source), true
 }
 
@@ -102,10 +109,11 @@ func (d *Delays) Applies(id media.LiveID, owner string) bool {
 
 // InEffect implements broadcast.Delays.
 func (d *Delays) InEffect(id media.LiveID) time.Duration {
-	if d.opts.Relay.Get() == nil {
+	relay := d.opts.Relay.Get()
+	if relay == nil {
 		return 0
 	}
-	length, _, _ := d.opts.Relay.Get().Reserve(id)
+	length, _, _ := relay.Reserve(id)
 	return length
 }
 
@@ -149,10 +157,11 @@ func (d *Delays) IsDelayed(id media.LiveID) bool {
 
 // unfilteredPlayout is like Playout, but ignores what viewers are allowed to see.
 func (d *Delays) unfilteredPlayout(id media.LiveID) (live.Playout, bool) {
-	if d.opts.Relay.Get() == nil {
+	relay := d.opts.Relay.Get()
+	if relay == nil {
 		return live.Playout{}, false
 	}
-	if p, ok := d.opts.Relay.Get().Playout(id); ok {
+	if p, ok := relay.Playout(id); ok {
 		return p, true
 	}
 	return d.indirectPlayout(id)
@@ -165,7 +174,7 @@ func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
 	if p.Delay == 0 {
 		return p, false
 	}
-	owner, err := d.opts.Owner(context.Background(), id)
+	owner, err := d.opts.Claims.Owner(context.Background(), id)
 	if err != nil {
 		return p, false
 	}
