@@ -9,40 +9,14 @@ import (
 	"shoal/internal/admin/alerts"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/siteconfig"
-	"shoal/internal/live/deadair"
 	"shoal/internal/web"
 )
 
 // attachAlerts sets up the monitor that lists problems for administrators and sends alerts by
 // email.
-func (n *features) attachAlerts(deadAir *deadair.Monitor) {
-	detector := alerts.Detector{
-		Agent:           n.agent,
-		Lives:           n.lives,
-		DeadAir:         deadAir,
-		Library:         n.library,
-		Store:           n.store,
-		Capacity:        n.capacity,
-		NetworkFailures: n.networkFailures,
-		Catalog:         n.catalog,
-		DataDir:         n.cfg.Data,
-		ACME:            n.acme,
-		Internet:        n.internet,
-		Backup:          n.backups.Err,
-		PublicServer:    n.monitor.PublicServer,
-		Retention:       n.retention,
-		Mistakes:        &n.mistakes,
-		Trims:           n.trims,
-		Publishing:      n.publications(),
-		BucketFailing:   n.replicas.BucketFailing,
-		Calendar:        n.calendar,
-		Queue:           n.queue,
-		Review:          n.review,
-		Captions:        n.captions,
-		Updates:         n.updateCheck.Problems,
-	}
+func (n *features) attachAlerts() {
 	o := alerts.Options{
-		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Detect: detector.Detect, Review: n.review, Log: n.log,
+		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Checks: n.checks, Review: n.review, Log: n.log,
 		OnSourceLost: n.ownerNotifier(notices.NoSource),
 		Peers: func() []string {
 			if !n.agent.Several() { // there are no other nodes
@@ -69,6 +43,9 @@ func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 	monitor := alerts.New(o)
 	n.agent.Handle(alerts.PeerService, monitor.Handle)
 	n.mount(monitor)
+	n.checks.Add(monitor.Check())
+	n.metrics.MustRegister(monitor)
 	n.attachHeartbeat(monitor)
+	n.serve(task("stream findings", func(ctx context.Context) { n.monitor.ReportChecks(ctx, monitor) }))
 	n.serve(untilCanceled("alerts", monitor.Run))
 }

@@ -324,7 +324,7 @@ func (s *grantSite) emails(recipient string) func() error {
 		s.mailLock.Lock()
 		defer s.mailLock.Unlock()
 		// A problem stays until its alert has come, which may take longer than one attempt.
-		s.problem.CompareAndSwap(nil, &alerts.Problem{Kind: alerts.DeadAir, Subject: rand.Text(), Name: rand.Text()})
+		s.problem.CompareAndSwap(nil, &alerts.Problem{Subject: rand.Text(), Name: rand.Text()})
 		timeout := time.After(4 * time.Second) // the node looks for problems every 2 s
 		for {
 			select {

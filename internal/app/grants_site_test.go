@@ -18,11 +18,13 @@ import (
 	"time"
 
 	"shoal/internal/admin/alerts"
+	"shoal/internal/admin/streammon"
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/sys/health"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
@@ -151,12 +153,13 @@ func (s *grantSite) start(cfg *config.Config) {
 
 func (s *grantSite) adjustAlerts(o *alerts.Options) {
 	o.EmailInterval = 200 * time.Millisecond
-	o.Detect = func(context.Context) []alerts.Problem {
+	observe := func(context.Context) ([]health.Result, error) {
 		if p := s.problem.Load(); p != nil {
-			return []alerts.Problem{*p}
+			return []health.Result{streammon.DeadAir.Broken(p.Subject, "").Named(p.Name)}, nil
 		}
-		return nil
+		return nil, nil
 	}
+	o.Checks.Add(health.Check{Name: "test", Reasons: []*health.Reason{streammon.DeadAir}, Observe: observe})
 }
 
 func (s *grantSite) logIn() { s.adminClient = logInAsRoot(s.T, s.node) }

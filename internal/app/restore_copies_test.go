@@ -119,7 +119,7 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	eventually.NoError(c, "the alert", func() error {
 		var reply struct{ Problems []alerts.Problem }
 		c.must("GET", "/problems", "", &reply)
-		if !slices.ContainsFunc(reply.Problems, func(p alerts.Problem) bool { return p.Kind == alerts.OnlyCopy && p.Subject == lost }) {
+		if !slices.ContainsFunc(reply.Problems, func(p alerts.Problem) bool { return p.Kind == "only_copy" && p.Subject == lost }) {
 			return fmt.Errorf("got %+v", reply.Problems)
 		}
 		return nil

@@ -26,7 +26,7 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 		Audience: func(id media.LiveID) (viewers, freezing int) {
 			return n.viewerCount(string(id)), n.statusBoard.Delivery(string(id), n.delivery(id)).Freezing
 		},
-		IsSilent:    func(id media.LiveID) bool { return deadAir.Active()[id] == deadair.Silence },
+		DeadAir:     deadAir,
 		Nodes:       n.statusBoard,
 		Alive:       n.agent.Alive,
 		Open:        n.agent.Open,

@@ -36,6 +36,8 @@ import (
 	"shoal/internal/storage/legacytalks"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/ffmpeg"
+	"shoal/internal/sys/health"
+	"shoal/internal/web"
 	"shoal/relay"
 	"shoal/relay/lookup"
 	"shoal/relay/peer"
@@ -59,6 +61,7 @@ type streams struct {
 	delays          *delay.Delays
 	playLog         *station.PlayLog
 	library         *library.Library
+	checks          *health.Monitor
 	languages       languages.Register
 	register        *register.Register // persists streams and broadcasts
 	talkHolds       *talks.Holds
@@ -93,6 +96,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 			Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorderMetrics, Log: s.log,
 		},
 	}
+	n.checks = health.NewMonitor(n.agent, n.library, web.ProblemTexts("en"))
 	n.buildAdmission()
 	n.statusBoard = n.newStatusBoard()
 	n.later.statusBoard.Bind(n.statusBoard)

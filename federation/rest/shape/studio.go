@@ -96,6 +96,7 @@ type Finding struct {
 	Values   map[string]float64 `json:"values"`
 	Text     string             `json:"text" doc:"Description of the problem and its remedy, in English."`
 	Format   string             `json:"format,omitempty" doc:"The codec or pixel format at fault, such as MP3 or 4:4:4."`
+	Items    []string           `json:"items,omitempty" doc:"What the problem is about, such as restream targets or languages."`
 }
 
 // StudioProblem is the latest occurrence of a finding, or of a lost connection (source_lost).

@@ -6,6 +6,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/health"
 )
 
 // Operations implements api.Routes.
@@ -32,6 +33,14 @@ func (m *Monitor) Operations() []api.Operation {
 			Summary: "List the problems that the studio shows. " +
 				"Other users than admins see only unavailable disks, rejected encoders and their streams' recordings.",
 		}, m.listForStudio),
+		api.Handle(api.Operation{
+			ID: "listChecks", Method: "GET", Path: "/studio/{id}/checks", Subject: api.LiveSubject, Access: api.Owner,
+			Summary: "List the state of everything that is turned on for a stream, such as its recording and restreams.",
+		}, m.listChecks),
+		api.Handle(api.Operation{
+			ID: "dismissCheck", Method: "POST", Path: "/studio/{id}/checks/dismiss", Subject: api.LiveSubject, Access: api.Owner,
+			Summary: "Silence one of a stream's problems until it has been solved and recurs.",
+		}, m.dismissCheck),
 		api.Handle(api.Operation{
 			ID: "dismissProblem", Method: "POST", Path: "/problems/dismiss", Access: api.Admin,
 			Summary: "Stop listing an event, such as a repair.",
@@ -70,12 +79,12 @@ type studioProblems struct {
 func (m *Monitor) listForStudio(c *api.Call, _, _ *api.None) (studioProblems, error) {
 	visible := []Problem{}
 	for _, p := range m.collect(c.Context(), query{}).Problems {
-		switch audience := policies[p.Kind].studio; {
-		case audience != nobody && c.User.Role == catalog.Admin:
+		switch audience := m.reason(p).Audience; {
+		case audience != health.Nobody && c.User.Role == catalog.Admin:
 			visible = append(visible, p)
-		case audience == allUsers:
+		case audience == health.AllUsers:
 			visible = append(visible, Problem{Kind: p.Kind, Warning: p.Warning, Seconds: p.Seconds})
-		case audience == owners:
+		case audience == health.Owners:
 			if v, ok := m.opts.Video(p.Subject); ok && c.CanManage(v) {
 				p.Detail = ""
 				visible = append(visible, p)
@@ -92,8 +101,8 @@ type dismissRequest struct {
 }
 
 func (m *Monitor) dismiss(c *api.Call, _ *api.None, in *dismissRequest) (api.None, error) {
-	p := Problem{Kind: Kind(in.Kind), Subject: in.Subject, Event: in.Event}
-	if !policies[p.Kind].isEvent {
+	p := Problem{Kind: in.Kind, Subject: in.Subject, Event: in.Event}
+	if reason := m.reason(p); !reason.IsEvent && !reason.Dismissible {
 		return api.None{}, api.Invalid("kind", "must be the kind of an event; other problems are listed until they are solved")
 	}
 	m.collect(c.Context(), query{Dismiss: p.key()})

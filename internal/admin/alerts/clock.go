@@ -1,11 +1,11 @@
 package alerts
 
 import (
-	"maps"
 	"net/http"
 	"time"
 
 	"shoal/internal/api"
+	"shoal/internal/event/calendar"
 )
 
 type confirmClockRequest struct {
@@ -29,8 +29,6 @@ func (m *Monitor) confirmClock(checked time.Time) bool {
 	if !m.opts.ConfirmClock(checked) {
 		return false
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	maps.DeleteFunc(m.active, func(_ string, p trackedProblem) bool { return p.Kind == ClockUnconfirmed })
+	m.opts.Checks.Clear(calendar.ClockUnconfirmed)
 	return true
 }

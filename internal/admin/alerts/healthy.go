@@ -3,15 +3,21 @@ package alerts
 import (
 	"context"
 	"slices"
+
+	"shoal/internal/sys/health"
 )
 
-// Healthy reports whether no reachable node has a failure that calls for an alert.
+// Healthy reports whether no reachable node has a failure that calls for an alert, or a promise that
+// it cannot check.
 func (m *Monitor) Healthy(ctx context.Context) bool {
-	return !slices.ContainsFunc(m.collect(ctx, query{}).Problems, Problem.isOngoingFailure)
+	return !slices.ContainsFunc(m.collect(ctx, query{}).Problems, m.isOngoingFailure)
 }
 
 // isOngoingFailure excludes warnings, past events, and problems that are too recent to alert about.
-func (p Problem) isOngoingFailure() bool {
-	policy := policies[p.Kind]
-	return !p.Warning && !policy.isEvent && p.age() >= policy.delay
+func (m *Monitor) isOngoingFailure(p Problem) bool {
+	reason := m.reason(p)
+	if reason == health.Unchecked {
+		return true
+	}
+	return !p.Warning && !reason.IsEvent && p.age() >= reason.EmailDelay
 }

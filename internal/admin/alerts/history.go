@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/internal/sys/atomicfile"
+	"shoal/internal/sys/health"
 )
 
 // reminderInterval is how often a lasting problem is sent again.
@@ -20,7 +21,8 @@ const eventReminderInterval = 30 * reminderInterval
 // history remembers when an email about each problem was last sent, by any node. It is saved to a
 // file, so that a board that keeps rebooting does not send an email each time.
 type history struct {
-	file string
+	file   string
+	checks *health.Monitor
 
 	mu     sync.Mutex
 	sentAt map[string]time.Time
@@ -28,8 +30,8 @@ type history struct {
 
 // loadHistory reads the saved history. It treats a missing or damaged file as empty; at worst, an
 // email is then sent twice.
-func loadHistory(file string) *history {
-	h := &history{file: file, sentAt: map[string]time.Time{}}
+func loadHistory(file string, checks *health.Monitor) *history {
+	h := &history{file: file, checks: checks, sentAt: map[string]time.Time{}}
 	var saved map[string]time.Time
 	if text, err := os.ReadFile(file); err == nil && json.Unmarshal(text, &saved) == nil {
 		for key, at := range saved {
@@ -41,13 +43,22 @@ func loadHistory(file string) *history {
 	return h
 }
 
+// keyOf identifies a problem across nodes and over time. Unlike an event, a problem that recurs
+// keeps its key.
+func (h *history) keyOf(p Problem) string {
+	if !h.checks.Reason(p.Kind).IsEvent {
+		p.Event = ""
+	}
+	return p.key() + p.Item
+}
+
 // ages returns the seconds since each problem was sent, and removes the entries that are due for a
 // reminder.
 func (h *history) ages() map[string]int64 {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	maps.DeleteFunc(h.sentAt, func(key string, at time.Time) bool {
-		if kind, _, _ := strings.Cut(key, "/"); policies[Kind(kind)].isEvent {
+		if kind, _, _ := strings.Cut(key, "/"); h.checks.Reason(kind).IsEvent {
 			return time.Since(at) >= eventReminderInterval
 		}
 		return time.Since(at) >= reminderInterval
@@ -76,7 +87,7 @@ func (h *history) mergeAges(ages map[string]int64) {
 func (h *history) record(problems []Problem) error {
 	h.mu.Lock()
 	for _, p := range problems {
-		h.sentAt[p.key()] = time.Now()
+		h.sentAt[h.keyOf(p)] = time.Now()
 	}
 	text, err := json.Marshal(h.sentAt)
 	h.mu.Unlock()

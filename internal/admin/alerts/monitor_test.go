@@ -74,11 +74,11 @@ func (c *cluster) detect(id string) (found []Problem) {
 	c.locked(func() { found = slices.Clone(c.problems[id]) })
 	for _, other := range ids {
 		if other != id && !slices.Contains(peers, other) {
-			found = append(found, Problem{Kind: NodeLost, Subject: other, Name: other})
+			found = append(found, Problem{Kind: "node_lost", Subject: other, Name: other})
 		}
 	}
 	if len(peers) == 0 {
-		found = append(found, Problem{Kind: NoQuorum, Name: id})
+		found = append(found, Problem{Kind: "no_quorum", Name: id})
 	}
 	return found
 }
@@ -95,9 +95,10 @@ func (c *cluster) open(_ context.Context, node, _ string) (net.Conn, error) {
 }
 
 func (c *cluster) start(id string) {
+	checks := newChecks(id, func() []Problem { return c.detect(id) })
 	m := New(Options{
 		Self: id, NodeName: func() string { return id }, Peers: func() []string { return c.peers(id) }, Open: c.open,
-		Detect: func(context.Context) []Problem { return c.detect(id) },
+		Checks: checks,
 		Doctor: func(_ context.Context, thorough bool) []Problem {
 			time.Sleep(time.Second)
 			return []Problem{{Kind: DoctorCheck, Check: map[bool]string{false: "clock", true: "disk"}[thorough], Warning: true}}
@@ -118,6 +119,8 @@ func (c *cluster) start(id string) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var wg sync.WaitGroup
 	c.locked(func() { c.nodes[id] = m })
+	checks.Add(m.Check())
+	wg.Go(func() { _ = checks.Run(ctx) })
 	wg.Go(func() { _ = m.Run(ctx) })
 	c.stops[id] = func() { cancel(); wg.Wait() }
 }
@@ -141,14 +144,14 @@ func (c *cluster) expect(period time.Duration, want ...string) {
 }
 
 var (
-	silence = Problem{Kind: DeadAir, Subject: "1", Name: "Night"}
-	lost    = Problem{Kind: SourceLost, Subject: "1", Name: "Night"}
+	silence = Problem{Kind: "dead_air", Subject: "1", Name: "Night"}
+	lost    = Problem{Kind: "source_lost", Subject: "1", Name: "Night"}
 )
 
 func TestClusterSendsOneEmail(t *testing.T) {
 	withCluster(t, func(c *cluster) {
 		for _, id := range ids {
-			c.set(id, Problem{Kind: DiskLow}, Problem{Kind: NodeFull})
+			c.set(id, Problem{Kind: "disk_low"}, Problem{Kind: "node_full"})
 		}
 		c.expect(2*time.Minute, "a: The disk of a is nearly full (+2)")
 		c.stop("a") // b takes over, and knows what a has sent
@@ -174,7 +177,7 @@ func TestBriefProblems(t *testing.T) {
 		c.expect(30 * time.Second)
 		c.start("c")
 		c.expect(2 * time.Minute)
-		c.set("c", Problem{Kind: Undervoltage})
+		c.set("c", Problem{Kind: "undervoltage"})
 		c.expect(2500 * time.Millisecond)
 		c.set("c")
 		c.expect(time.Minute, "a: The supply voltage of c is too low")
@@ -201,7 +204,7 @@ func TestRepeats(t *testing.T) {
 
 func TestReminder(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m, p := New(Options{HistoryFile: filepath.Join(t.TempDir(), "history")}), silence
+		m, p := New(Options{Checks: newChecks("a", nil), HistoryFile: filepath.Join(t.TempDir(), "history")}), silence
 		assert.NoError(t, m.history.record([]Problem{p}))
 		for _, want := range []int{0, 1} {
 			time.Sleep(13 * time.Hour)
@@ -265,27 +268,10 @@ func TestList(t *testing.T) {
 
 func TestWireFormat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := New(Options{Detect: func(context.Context) []Problem { return []Problem{silence} }})
+		m := New(Options{Checks: runChecks(t, silence)})
 		m.history.mergeAges(map[string]int64{silence.key(): 7})
-		m.detect(t.Context())
 		rpctest.CheckHandler(t, m.Handle, `{"findings":true}`+"\n",
-			`{"problems":[{"kind":"dead_air","warning":false,"subject":"1","name":"Night","seconds":0}],"sent":{"dead_air/1/":7}}`+"\n")
+			`{"problems":[{"kind":"dead_air","warning":false,"subject":"1","name":"Night","page":"/studio/1","seconds":0}],`+
+				`"sent":{"dead_air/1/":7}}`+"\n")
 	})
-}
-
-func TestTexts(t *testing.T) {
-	for kind := range policies {
-		key := "problem." + string(kind)
-		en, fr := web.ProblemTexts("../unknown"), web.ProblemTexts("fr")
-		placeholder := "{name}"
-		switch kind {
-		case VideosRecovered:
-			placeholder = "{n}"
-		case WrongKey:
-			placeholder = "" // a wrong key identifies no stream
-		}
-		if !strings.Contains(en[key+".title"], placeholder) || en[key+".advice"] == "" || fr[key+".title"] == en[key+".title"] {
-			t.Errorf("%s lacks a text", kind)
-		}
-	}
 }

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/sys/health"
 	"shoal/internal/sys/retry"
 )
 
@@ -41,7 +42,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 			continue
 		}
 		covered := m.coveredKindSet(ctx)
-		if covered >= kindSet {
+		if covered >= kindSetOf(health.LatestRelease) {
 			continue
 		}
 		due := m.dueProblems(m.collect(ctx, query{}).Problems, setting, covered)
@@ -60,7 +61,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 	}
 }
 
-// coveredKindSet returns the highest kindSet that another node sends, or -1 if there is none. The
+// coveredKindSet returns the highest kind set that another node sends, or -1 if there is none. The
 // sender of a kind has the lowest ID among the nodes that know it and are able to send email. If no
 // node is able to send, every node keeps trying.
 func (m *Monitor) coveredKindSet(ctx context.Context) int {
@@ -68,7 +69,7 @@ func (m *Monitor) coveredKindSet(ctx context.Context) int {
 	// If this node cannot send, it yields to any node that can, whatever that node's ID.
 	selfCannotSend := m.report(query{}).cannotSend()
 	for _, node := range slices.Sorted(slices.Values(m.opts.Peers())) {
-		if covered >= kindSet || node > m.opts.Self && !selfCannotSend {
+		if covered >= kindSetOf(health.LatestRelease) || node > m.opts.Self && !selfCannotSend {
 			break
 		}
 		if r, ok := m.queryPeer(ctx, node, query{KindSet: true}); ok && !r.cannotSend() {
@@ -83,16 +84,16 @@ func (m *Monitor) coveredKindSet(ctx context.Context) int {
 func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int) []Problem {
 	ages := m.history.ages()
 	return slices.DeleteFunc(problems, func(p Problem) bool {
-		policy := policies[p.Kind]
-		if !policy.sendsEmail || policy.kindSet <= coveredKindSet || p.age() < policy.delay {
+		reason := m.reason(p)
+		if reason.Email == 0 || kindSetOf(reason.Email) <= coveredKindSet || p.age() < reason.EmailDelay {
 			return true
 		}
-		secondsSinceSent, wasSent := ages[p.key()]
+		secondsSinceSent, wasSent := ages[m.history.keyOf(p)]
 		// Omit a problem that was sent too recently, or that has lasted since it was sent. A
 		// lasting problem becomes due again when its history entry expires (see reminderInterval).
 		isTooSoon := secondsSinceSent < s.RepeatMinutes*60
 		hasLasted := p.Seconds >= secondsSinceSent
-		return wasSent && (policy.isEvent || isTooSoon || hasLasted)
+		return wasSent && (reason.IsEvent || isTooSoon || hasLasted)
 	})
 }
 
@@ -118,49 +119,34 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 			m.opts.Log.Warn("failed to save the alert history", "error", err)
 		}
 	}
-	var failureProblem *trackedProblem
 	if err != nil {
 		m.opts.Log.Warn("failed to send alert email", "error", err)
-		problem := Problem{Kind: EmailFailed, Warning: delivered, Detail: err.Error()}
-		failureProblem = &trackedProblem{Problem: m.withDefaultSubject(problem), firstSeen: time.Now()}
+		m.failure.Store(&emailFailure{err: err, isPartial: delivered, setting: s, at: time.Now()})
+	} else {
+		m.failure.Store(nil)
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	m.failure, m.failedSetting = failureProblem, s
 	return delivered
-}
-
-// clearFailure forgets a failed email if the setting has changed since the failure, or if the
-// failure is a day old. It reports whether it cleared a failure.
-func (m *Monitor) clearFailure(current *Setting) bool {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	if m.failure == nil || m.failedSetting == current && time.Since(m.failure.firstSeen) < reminderInterval {
-		return false
-	}
-	m.failure = nil
-	return true
 }
 
 // compose writes the email about problems, or the test email if there are none.
 func (m *Monitor) compose(ctx context.Context, s *Setting, problems []Problem) message {
 	texts, site := m.opts.Texts(s.Language), m.opts.SiteName(ctx)
 	text := func(key string, p Problem) string {
-		return strings.NewReplacer("{name}", p.Name, "{n}", strconv.Itoa(p.Count)).Replace(texts[key])
+		return health.Fill(texts[key], p.Name, p.Item, p.Count)
 	}
 	origin := strings.TrimSuffix(m.opts.PublicURL, "/")
 	subject, paragraphs := texts["email.test.title"], []string{texts["email.test.text"]}
 	if len(problems) > 0 {
-		subject, paragraphs = text("problem."+string(problems[0].Kind)+".title", problems[0]), nil
+		subject, paragraphs = text("problem."+problems[0].Kind+".title", problems[0]), nil
 	}
 	if len(problems) > 1 {
 		subject += " (+" + strconv.Itoa(len(problems)-1) + ")"
 	}
 	for _, p := range problems {
-		key := "problem." + string(p.Kind)
+		key := "problem." + p.Kind
 		paragraph := text(key+".title", p) + "\n" + text(key+".advice", p)
-		if page := policies[p.Kind].page; page != "" && origin != "" {
-			paragraph += "\n" + origin + page
+		if p.Page != "" && origin != "" {
+			paragraph += "\n" + origin + p.Page
 		}
 		if origin != "" {
 			paragraph += "\n" + origin + "/help?topic=" + key

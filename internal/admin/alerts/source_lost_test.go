@@ -2,26 +2,28 @@ package alerts
 
 import (
 	"context"
-	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"shoal/internal/media"
 )
 
 func TestLostSourceIsReportedOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		m := New(Options{Detect: func(context.Context) []Problem {
-			return []Problem{{Kind: SourceLost, Subject: "hall"}, {Kind: DeadAir, Subject: "radio"}}
-		}})
-		var seconds []int
-		for second := range 60 {
-			for range m.detect(t.Context()) {
-				seconds = append(seconds, second)
-			}
-			time.Sleep(time.Second)
+		start := time.Now()
+		reports := make(chan time.Duration, 100)
+		m := New(Options{
+			Checks:       runChecks(t, Problem{Kind: "source_lost", Subject: "hall"}, Problem{Kind: "dead_air", Subject: "radio"}),
+			OnSourceLost: func(context.Context, media.LiveID) { reports <- time.Since(start) },
+		})
+		go m.reportLostSources(t.Context())
+		time.Sleep(time.Minute)
+		if n := len(reports); n != 1 {
+			t.Fatalf("reported %d times, want once", n)
 		}
-		if !slices.Equal(seconds, []int{15}) {
-			t.Errorf("reported after %v seconds, want once after 15", seconds)
+		if after := <-reports; after < 15*time.Second || after > 17*time.Second {
+			t.Errorf("reported after %v, want 15 s", after)
 		}
 	})
 }

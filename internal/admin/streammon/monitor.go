@@ -13,6 +13,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/live/deadair"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
@@ -40,7 +41,7 @@ type Options struct {
 
 	// Audience counts a stream's viewers on all nodes.
 	Audience func(media.LiveID) (viewers, freezing int)
-	IsSilent func(media.LiveID) bool
+	DeadAir  *deadair.Monitor
 
 	Nodes *nodes.Board
 	Alive func(node string) bool
@@ -103,10 +104,7 @@ func (m *Monitor) sample(ctx context.Context) {
 	receptions := map[media.LiveID]*reception{}
 	for i := range open {
 		s := &open[i]
-		d := vitals.Delivery{
-			DeadAir: m.o.IsSilent(s.ID), RecordingStopped: s.Recording.Err != nil && s.Keep == 0, IngestLost: lostNode(s, m.o.Self) != "",
-			QuotaExceeded: m.isOverQuota(ctx, s.Session),
-		}
+		d := vitals.Delivery{DeadAir: m.o.DeadAir.Active()[s.ID] == deadair.Silence, IngestLost: lostNode(s, m.o.Self) != ""}
 		if s.State == broadcast.Running && time.Since(s.Since) > settleTime {
 			d.Viewers, d.Freezing = m.o.Audience(s.ID)
 		}
@@ -121,12 +119,6 @@ func (m *Monitor) sample(ctx context.Context) {
 		m.o.Lives.Observe(s.ID, d)
 	}
 	m.receptions = receptions
-}
-
-// isOverQuota reports whether a session gets no replay because of its owner's quota.
-func (m *Monitor) isOverQuota(ctx context.Context, session string) bool {
-	outcome, err := m.o.Catalog.Outcome(ctx, session)
-	return err == nil && outcome.Fault == catalog.FaultQuota
 }
 
 // lostNode returns the unreachable node for which this one holds a broadcast open, or "".

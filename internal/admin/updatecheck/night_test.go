@@ -15,7 +15,6 @@ import (
 	"shoal/cluster/fsm/fsmtest"
 	"shoal/firmware/update"
 	"shoal/firmware/update/rollout"
-	"shoal/internal/admin/alerts"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/updatetest"
 )
@@ -84,8 +83,8 @@ func TestInstallsAtNight(t *testing.T) {
 	b.AwaitReboot()
 	b.Boot()
 	assert.NoError(t, b.poll(t.Context()))
-	if _, system := b.snapshot(); system.Version != "2.0" || b.Problems(t.Context()) != nil {
-		t.Errorf("the board runs %s, and has the problems %v", system.Version, b.Problems(t.Context()))
+	if _, system := b.snapshot(); system.Version != "2.0" || b.problems(t.Context()) != nil {
+		t.Errorf("the board runs %s, and has the problems %v", system.Version, b.problems(t.Context()))
 	}
 }
 
@@ -120,8 +119,8 @@ func TestRollbackIsFinal(t *testing.T) {
 		failToBoot()
 	}
 	assert.NoError(t, b.poll(t.Context()))
-	problems := b.Problems(t.Context())
-	if !b.lastDownload.IsZero() || len(problems) != 1 || problems[0].Kind != alerts.UpdateFailed {
+	problems := b.problems(t.Context())
+	if !b.lastDownload.IsZero() || len(problems) != 1 || problems[0].Reason != updateFailed.Code {
 		t.Errorf("downloaded at %v, with the problems %v", b.lastDownload, problems)
 	}
 }

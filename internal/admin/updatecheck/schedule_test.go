@@ -40,7 +40,7 @@ func TestChecksDailyWithConsent(t *testing.T) {
 			t.Helper()
 			time.Sleep(wait)
 			synctest.Wait()
-			if got, problems := requests.Swap(0), s.Problems(t.Context()); got != wantRequests || len(problems) != wantProblems {
+			if got, problems := requests.Swap(0), s.problems(t.Context()); got != wantRequests || len(problems) != wantProblems {
 				t.Errorf("%s: %d requests and the problems %v, want %d and %d", when, got, problems, wantRequests, wantProblems)
 			}
 		}

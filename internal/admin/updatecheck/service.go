@@ -11,7 +11,6 @@ import (
 
 	"shoal/firmware/update"
 	"shoal/firmware/update/rollout"
-	"shoal/internal/admin/alerts"
 	"shoal/internal/catalog/grants"
 	"shoal/internal/sys/retry"
 )
@@ -163,19 +162,6 @@ func (s *Service) snapshot() (result, update.Status) {
 		return s.last, update.Status{Version: s.opts.Version}
 	}
 	return s.last, s.system
-}
-
-// Problems reports a newer release, and that this node has failed to install it.
-func (s *Service) Problems(ctx context.Context) []alerts.Problem {
-	last, system := s.snapshot()
-	if last.manifest == nil || !update.IsNewer(last.manifest.Version, system.Version) || s.consent(ctx) == nil {
-		return nil
-	}
-	version, kind := last.manifest.Version, alerts.UpdateAvailable
-	if hasFailed(system, version) {
-		kind = alerts.UpdateFailed
-	}
-	return []alerts.Problem{{Kind: kind, Warning: true, Name: version, Event: version}}
 }
 
 // hasFailed reports whether a board has rolled a version back, or could not write it.

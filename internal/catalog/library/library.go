@@ -86,6 +86,15 @@ func (l *Library) Video(uuid string) (*catalog.Video, bool) {
 	return &e.Video, true
 }
 
+// Title implements health.Videos.
+func (l *Library) Title(uuid string) (string, bool) {
+	v, ok := l.Video(uuid)
+	if !ok {
+		return "", false
+	}
+	return v.Name, true
+}
+
 // Stream returns a stream's video and the latest epoch that it withholds (see catalog.Cutoff).
 func (l *Library) Stream(id media.LiveID) (catalog.Video, media.Epoch, error) {
 	e, err := l.lookup(string(id))

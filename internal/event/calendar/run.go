@@ -205,21 +205,6 @@ func (s *Service) IsIdle(ctx context.Context, id media.LiveID) bool {
 	return !onAir && !v.isDueWithin(wakeLeadTime) && !s.isOpen(id)
 }
 
-// Problems lists the streams that are due soon but have no source, and those that cannot start
-// because this node's clock is unconfirmed.
-func (s *Service) Problems(ctx context.Context) (noSource, noClock []media.LiveID) {
-	for id, v := range s.all(ctx) {
-		switch {
-		case !v.confirmed:
-			noClock = append(noClock, id)
-		case len(v.waiting) > 0: // the review has its own alert
-		case v.isDueWithin(sourceLeadTime) && !s.isOpen(id) && !s.isRehearsing(id): // an open broadcast has its own alerts
-			noSource = append(noSource, id)
-		}
-	}
-	return noSource, noClock
-}
-
 func (s *Service) isOpen(id media.LiveID) bool {
 	status, _ := s.opts.Lives.Get(id)
 	return status.State.IsOpen()

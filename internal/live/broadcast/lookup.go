@@ -103,6 +103,17 @@ func (l *Lives) Observe(id media.LiveID, d vitals.Delivery) {
 	}
 }
 
+// ReportChecks adds the outcome of the checks to the health of a broadcast that is open on this node.
+func (l *Lives) ReportChecks(id media.LiveID, c vitals.Checked) {
+	if a := l.findActor(id); a != nil {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		if a.state.IsOpen() {
+			a.vitals.ReportChecks(c, time.Now())
+		}
+	}
+}
+
 // localStatuses lists the open broadcasts on this node.
 func (l *Lives) localStatuses() []Status {
 	var all []Status

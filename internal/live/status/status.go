@@ -1,5 +1,5 @@
-// Package status reduces a stream's state and findings (package vitals) to the one status that the
-// studio, the lists, the overview and the alerts show.
+// Package status reduces a stream's state and findings to the one status that the studio, the lists and
+// the control links show. The findings (package vitals) include the problems of all of the stream's checks.
 package status
 
 import (
@@ -13,9 +13,10 @@ import (
 
 // StreamStatus is the short answer to how a stream is doing.
 type StreamStatus struct {
-	Phase   string         `json:"phase" enum:"offline,rehearsal,starting,live,unrecorded,fallback,schedule,pausing,break,interrupted,unreachable" doc:"Starting: the source sends no data yet. Unrecorded: live, but the recording has stopped. Unreachable: this node has lost the ingest node."`
-	Level   string         `json:"level" enum:"idle,good,warning,error"`
-	Problem *StreamFinding `json:"problem,omitempty" doc:"The worst finding, if it matters in this phase."`
+	Phase    string         `json:"phase" enum:"offline,rehearsal,starting,live,unrecorded,fallback,schedule,pausing,break,interrupted,unreachable" doc:"Starting: the source sends no data yet. Unrecorded: live, but the recording has stopped. Unreachable: this node has lost the ingest node."`
+	Level    string         `json:"level" enum:"idle,good,warning,error"`
+	Problem  *StreamFinding `json:"problem,omitempty" doc:"The worst finding, if it matters in this phase."`
+	Checking bool           `json:"checking,omitempty" doc:"One of the stream's checks has no result yet, such as a restream that is connecting."`
 }
 
 // StreamFinding is the API's form of a vitals.Finding.
@@ -26,6 +27,7 @@ type StreamFinding struct {
 	Values   map[string]float64 `json:"values"`
 	Text     string             `json:"text" doc:"Description of the problem and its remedy, in English."`
 	Format   string             `json:"format,omitempty" doc:"The codec or pixel format at fault, such as MP3 or 4:4:4."`
+	Items    []string           `json:"items,omitempty" doc:"What the problem is about, such as restream targets or languages."`
 }
 
 // Describe converts a finding to the API's form.
@@ -37,6 +39,7 @@ func Describe(f vitals.Finding) StreamFinding {
 		Values:   f.Values,
 		Text:     vitals.Text(f),
 		Format:   f.Format,
+		Items:    f.Items,
 	}
 }
 
@@ -47,46 +50,62 @@ func Of(s, rehearsal *broadcast.Status, paused bool) StreamStatus {
 	if rehearsal != nil {
 		findings = slices.Concat(rehearsal.Vitals.Findings, findings)
 	}
-	// with adds the worst finding. Each report lists that first.
-	with := func(phase, level string) StreamStatus {
-		i := slices.IndexFunc(findings, func(f vitals.Finding) bool {
-			return f.Severity != vitals.Info && f.Code != vitals.RecordingStopped &&
-				(phase != "offline" || strings.HasPrefix(f.Code, "rejected_")) &&
-				(!s.Fallback || f.Code != vitals.EncoderReconnecting && !strings.HasPrefix(f.Code, "rejected_"))
-		})
-		if i < 0 {
-			return StreamStatus{Phase: phase, Level: level}
-		}
-		if level != "error" {
-			level = string(findings[i].Severity)
-		}
-		return StreamStatus{Phase: phase, Level: level, Problem: new(Describe(findings[i]))}
+	status := phaseOf(s, rehearsal, paused, findings)
+	if status.Phase == "unreachable" {
+		return status
 	}
+	status.Checking = s.Vitals.Pending
+	// Each report lists its worst finding first.
+	worst := slices.IndexFunc(findings, func(f vitals.Finding) bool { return matters(f, status.Phase, s.Fallback) })
+	if worst >= 0 {
+		status.Problem = new(Describe(findings[worst]))
+		if status.Level != "error" {
+			status.Level = status.Problem.Severity
+		}
+	} else if status.Phase == "live" && !isReceiving(s) { // a finding takes several seconds to appear
+		return StreamStatus{Phase: "starting", Level: "warning"}
+	}
+	return status
+}
+
+// phaseOf returns a stream's phase, with the level that it has without findings.
+func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Finding) StreamStatus {
 	isUnknown := slices.ContainsFunc(findings, func(f vitals.Finding) bool { return f.Code == vitals.HealthUnknown })
 	switch {
 	case !s.State.IsOpen() && rehearsal != nil && rehearsal.State == broadcast.Running:
-		return with("rehearsal", "idle")
+		return StreamStatus{Phase: "rehearsal", Level: "idle"}
 	case !s.State.IsOpen():
-		return with("offline", "idle")
+		return StreamStatus{Phase: "offline", Level: "idle"}
 	case paused && s.State == broadcast.Running:
-		return with("pausing", "warning")
+		return StreamStatus{Phase: "pausing", Level: "warning"}
 	case paused:
-		return with("break", "warning")
+		return StreamStatus{Phase: "break", Level: "warning"}
 	case s.State == broadcast.Interrupted && isUnknown:
 		return StreamStatus{Phase: "unreachable", Level: "error"}
 	case s.State == broadcast.Interrupted:
-		return with("interrupted", "error")
+		return StreamStatus{Phase: "interrupted", Level: "error"}
 	case s.Fallback && !s.Scheduled:
-		return with("fallback", "warning")
+		return StreamStatus{Phase: "fallback", Level: "warning"}
 	case s.Recording.Err != nil:
-		return with("unrecorded", "error")
+		return StreamStatus{Phase: "unrecorded", Level: "error"}
 	case s.Fallback:
-		return with("schedule", "good")
+		return StreamStatus{Phase: "schedule", Level: "good"}
 	}
-	if live := with("live", "good"); live.Problem != nil || isReceiving(s) {
-		return live
+	return StreamStatus{Phase: "live", Level: "good"}
+}
+
+// matters reports whether a finding adds to what the phase says.
+func matters(f vitals.Finding, phase string, isFallback bool) bool {
+	isRejection := strings.HasPrefix(f.Code, "rejected_")
+	switch {
+	case f.Severity == vitals.Info:
+		return false
+	case f.Code == vitals.RecordingStopped: // it has its own phase
+		return false
+	case isFallback && (isRejection || f.Code == vitals.EncoderReconnecting): // viewers get no encoder now
+		return false
 	}
-	return StreamStatus{Phase: "starting", Level: "warning"} // a finding takes several seconds to appear
+	return phase != "offline" || isRejection
 }
 
 // isReceiving reports whether the encoder has sent anything in the last two seconds.

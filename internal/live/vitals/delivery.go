@@ -53,8 +53,6 @@ type Delivery struct {
 	Internet          *Internet // nil without a public server; immutable
 	Viewers, Freezing int
 	DeadAir           bool // the decoded audio has been silent for too long
-	RecordingStopped  bool
-	QuotaExceeded     bool // the session gets no replay because of the owner's quota
 	IngestLost        bool // this node holds the broadcast open for an unreachable one
 }
 
@@ -74,6 +72,7 @@ func (m *Monitor) EndDelivery() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.delivery, m.conditions[audioSilent] = Delivery{}, condition{}
+	m.checked, m.checkedAt = Checked{}, time.Time{}
 	clear(m.conditions[firstDeliveryRule:])
 }
 
@@ -87,8 +86,6 @@ func (m *Monitor) checkDelivery() {
 	m.evaluate(spareLine, in.Spare)
 	share := min(100, percent(d.Freezing, d.Viewers))
 	m.evaluate(viewersFreezing, d.Freezing >= minFreezing && share >= minFreezingPercent, float64(d.Freezing), share)
-	m.evaluate(recordingStopped, d.RecordingStopped)
-	m.evaluate(quotaExceeded, d.QuotaExceeded)
 	m.evaluate(ingestLost, d.IngestLost)
 	if !m.connected { // a fallback can be silent too
 		m.evaluate(audioSilent, d.DeadAir, 1)

@@ -72,6 +72,17 @@ type Finding struct {
 	Since    time.Time
 	Values   map[string]float64 // see the codes
 	Format   string             // the codec or pixel format at fault, such as "MP3" or "4:4:4"
+
+	// FromCheck is set if the finding is the problem of a check, and not a Monitor's own measurement.
+	// Such a finding has its own Text, and may name the Items that it is about, such as two languages.
+	FromCheck bool     `json:",omitempty"`
+	Text      string   `json:",omitempty"`
+	Items     []string `json:",omitempty"`
+}
+
+// IsAboutEncoder reports whether a Monitor has found the problem in the encoder's media.
+func (f Finding) IsAboutEncoder() bool {
+	return slices.ContainsFunc(rules[:firstDeliveryRule], func(r rule) bool { return r.code == f.Code })
 }
 
 // rule defines when a finding is raised and cleared.
@@ -125,8 +136,6 @@ const (
 	internetReserve
 	spareLine
 	viewersFreezing
-	recordingStopped
-	quotaExceeded
 	ingestLost
 	ruleCount
 
@@ -231,29 +240,16 @@ var rules = [ruleCount]rule{
 		values:     []string{"count", "percent"},
 		severity:   always(Warning),
 	},
-	recordingStopped: {
-		code:       RecordingStopped,
-		raiseAfter: 1,
-		clearAfter: 1,
-		values:     nil,
-		severity:   always(Error),
-	},
-	quotaExceeded: {
-		code:       QuotaExceeded,
-		raiseAfter: 1,
-		clearAfter: 1,
-		values:     nil,
-		severity:   always(Warning),
-	},
 	ingestLost: {code: IngestLost, raiseAfter: 1, clearAfter: 1, values: nil, severity: always(Error)},
 }
 
-// Codes lists all codes.
+// Codes lists the codes that have their text in this package.
 func Codes() []string {
 	all := make([]string, 0, len(rules))
 	for _, r := range rules {
 		all = append(all, r.code)
 	}
+	all = append(all, RecordingStopped, QuotaExceeded)
 	return append(all, slices.Sorted(maps.Keys(rejectionTexts))...)
 }
 

@@ -32,6 +32,7 @@ func AddProblem(history []Problem, p Problem) []Problem {
 	if p.Severity.rank() > old.Severity.rank() {
 		p.Severity, p.Values = old.Severity, old.Values
 	}
+	p.Items = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Items, p.Items))))
 	if old.Since.After(p.Since) {
 		p.Since = old.Since
 	}

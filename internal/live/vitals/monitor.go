@@ -27,6 +27,9 @@ type Monitor struct {
 	measurements
 	history []Problem
 	cleared []Problem // the history before ClearHistory
+
+	checked   Checked
+	checkedAt time.Time // zero until ReportChecks is called
 }
 
 // measurements is the part of a Monitor that follows an encoder from a rehearsal to its broadcast.

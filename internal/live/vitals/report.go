@@ -19,7 +19,9 @@ type Sample struct {
 // Report describes a stream's health.
 type Report struct {
 	Connected bool      // an encoder is connected
-	Findings  []Finding // sorted by severity, worst first, then by Since
+	Findings  []Finding // sorted by severity, worst first
+	// Pending is set if one of the stream's checks has no result yet.
+	Pending bool `json:",omitempty"`
 	// History lists this broadcast's problems, one per code. It must not be modified.
 	History []Problem `json:",omitempty"`
 	// Cleared is the final History of the previous session. It is not sent to other nodes.
@@ -58,9 +60,9 @@ func (m *Monitor) Report(at time.Time) Report {
 			r.Findings = append(r.Findings, m.finding(ruleIndex(i)))
 		}
 	}
-	slices.SortStableFunc(r.Findings, func(a, b Finding) int {
-		return cmp.Or(cmp.Compare(a.Severity.rank(), b.Severity.rank()), a.Since.Compare(b.Since))
-	})
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return a.Since.Compare(b.Since) })
+	m.addChecked(&r, at) // after the stream's own findings, which may be their cause
+	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) })
 	if !m.connected {
 		return r
 	}

@@ -214,8 +214,8 @@ func formatBitRate(v float64) string {
 	return fmt.Sprintf("%.0f kbit/s", math.Round(v/1e3))
 }
 
-// Text returns an English explanation of a finding and its remedy. For an unknown code it returns
-// the code.
+// Text returns an English explanation of a finding and its remedy. For an unknown code without
+// a Text it returns the code.
 func Text(f Finding) string {
 	switch f.Code {
 	case HealthUnknown:
@@ -225,12 +225,15 @@ func Text(f Finding) string {
 	case NodeRestarted:
 		return "The server restarted during the broadcast. If nobody restarted it, check its power supply."
 	}
-	template := cmp.Or(rejectionTexts[f.Code], f.Code)
+	template := cmp.Or(rejectionTexts[f.Code], f.Text, f.Code)
 	for _, t := range findingTexts {
 		if t.code == f.Code && (t.matches == nil || t.matches(f.Values)) {
 			template = t.text
 			break
 		}
+	}
+	if template == f.Text { // it may quote a user's text, which has no placeholders
+		return template
 	}
 	pairs := []string{"{format}", cmp.Or(f.Format, "unknown")}
 	for name, v := range f.Values {

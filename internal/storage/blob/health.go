@@ -38,8 +38,8 @@ const (
 	stallTimeout = time.Minute
 )
 
-// health is the state of the recordings disk. Store.mu guards it.
-type health struct {
+// diskHealth is the state of the recordings disk. Store.mu guards it.
+type diskHealth struct {
 	err        error       // the last result of Err
 	dir        fs.FileInfo // the recordings directory that the caches describe; nil after a failure
 	generation int         // increases each time that the disk returns

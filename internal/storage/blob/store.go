@@ -66,7 +66,7 @@ type Store struct {
 	trashSeq         int // makes trash names unique
 	disk             Disk
 	diskCheckedAt    time.Time // when disk was last updated
-	health           health
+	health           diskHealth
 	copied           map[string]bool // spooled, growing recordings that are mostly on the disk already
 
 	listing atomic.Pointer[listing]

@@ -2,7 +2,6 @@ package alerts
 
 import (
 	"context"
-	"errors"
 	"log/slog"
 	"net/http"
 	"net/http/httptest"
@@ -47,19 +46,10 @@ func TestDetectRepair(t *testing.T) {
 		damage.FromCopy:    "b may have lost its last change",
 		damage.Recreated:   "b has started without a damaged file",
 	} {
-		d := Detector{DataDir: t.TempDir()}
-		err := damage.Record(d.DataDir, damage.Repair{File: "cluster/state.db", Source: source, Unverified: source == damage.FromCopy})
+		dir := t.TempDir()
+		err := damage.Record(dir, damage.Repair{File: "cluster/state.db", Source: source, Unverified: source == damage.FromCopy})
 		assert.NoError(t, err)
-		expectAlert(t, d.repairs(), subject, "cluster/state.db")
-	}
-}
-
-func TestDetectFailedBackup(t *testing.T) {
-	err := errors.New("back up to the disk: no space left on device")
-	d := Detector{Backup: func() error { return err }}
-	expectAlert(t, d.backupProblems(), "The daily backup of b failed", "no space")
-	if err = nil; len(d.backupProblems()) > 0 {
-		t.Error("the problem remains after a successful backup")
+		expectAlert(t, observe(t, damage.Check(dir)), subject, "cluster/state.db")
 	}
 }
 
@@ -70,19 +60,19 @@ func TestDetectFailedCertificate(t *testing.T) {
 	m, err := acme.New(acme.Config{Directory: authority.URL, Hosts: []string{"live.example.org"}}, db, db, slog.New(slog.DiscardHandler))
 	assert.NoError(t, err)
 	defer m.Close()
-	d := Detector{ACME: m}
-	if found := d.certificateProblems(); len(found) > 0 {
+	check := acme.Check(m)
+	if found := observe(t, check); len(found) > 0 {
 		t.Errorf("before the first attempt: %+v", found)
 	}
 	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 	var wg sync.WaitGroup
 	wg.Go(func() { _ = m.Run(ctx) })
 	for range retry.Poll(ctx, 10*time.Millisecond) {
-		if len(d.certificateProblems()) > 0 {
+		if len(observe(t, check)) > 0 {
 			break
 		}
 	}
 	cancel()
 	wg.Wait()
-	expectAlert(t, d.certificateProblems(), "The HTTPS certificate for live.example.org cannot be issued or renewed", "404")
+	expectAlert(t, observe(t, check), "The HTTPS certificate for live.example.org cannot be issued or renewed", "404")
 }

@@ -1,0 +1,114 @@
+// Package servers checks a node's database, and its connections to the rest of its cluster.
+package servers
+
+import (
+	"context"
+	"time"
+
+	"shoal/cluster/agent"
+	"shoal/internal/admin/streammon"
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/storage/blob"
+	"shoal/internal/sys/health"
+)
+
+var (
+	nodeError = &health.Reason{Code: "node_error", Page: "/admin/nodes?node={subject}#hardware"}
+
+	nodeLost   = lostContact("node_lost", health.Since030)
+	noQuorum   = lostContact("no_quorum", health.Since030)
+	uplinkDown = lostContact("uplink_down", health.Since040)
+	// nodeRejected means that the cluster was restored or promoted without this node, or has removed it.
+	nodeRejected = &health.Reason{
+		Code:       "node_rejected",
+		LocalView:  true,
+		Audience:   health.Admins,
+		Page:       "/setup#join",
+		Email:      health.Since060,
+		EmailDelay: time.Minute,
+	}
+)
+
+func lostContact(code string, email health.Release) *health.Reason {
+	return &health.Reason{Code: code, LocalView: true, Page: "/admin/nodes", Email: email, EmailDelay: time.Minute}
+}
+
+// Cluster holds what the checks observe.
+type Cluster struct {
+	Agent   *agent.Agent
+	Lives   *broadcast.Lives
+	Catalog *catalog.Catalog
+	Streams *streammon.Monitor
+}
+
+// Checks report a failed or full database, unreachable nodes and a lost quorum.
+func (c Cluster) Checks() []health.Check {
+	return []health.Check{
+		{Name: "database", Reasons: []*health.Reason{nodeError, blob.DiskFull}, Observe: c.observeDatabase},
+		{Name: "servers", Reasons: []*health.Reason{nodeLost, uplinkDown, noQuorum, nodeRejected}, Observe: c.observeServers},
+	}
+}
+
+func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
+	status := c.Agent.Node().Status()
+	results := nodeError.IfError(status.Err)
+	if status.DiskFull {
+		results = append(results, blob.DiskFull.Broken("", "").For("space", ""))
+	}
+	if !c.Agent.Several() {
+		return results, nil
+	}
+	// A node that is connected but does not answer must not look healthy.
+	online, _ := c.Agent.MediaNodes()
+	for _, peer := range online {
+		if peer.ID != c.Agent.ID() {
+			results = append(results, health.Expected(peer.ID).Named(peer.Name))
+		}
+	}
+	return results, nil
+}
+
+func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
+	if !c.Agent.Several() { // a single node has no peers or quorum to lose
+		return nil, nil
+	}
+	if c.Agent.Rejected() { // the line works, and waiting will not help
+		return nodeRejected.If(true), nil
+	}
+	members, err := c.Agent.Members(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var results []health.Result
+	for _, m := range members {
+		if !m.Expected { // it has connected at some time
+			results = append(results, c.observePeer(ctx, m.ID).Named(m.Name))
+		}
+	}
+	if !c.Agent.Node().Quorum() {
+		results = append(results, noQuorum.Broken("", "").Named(c.Agent.Name()))
+	}
+	return results, nil
+}
+
+func (c Cluster) observePeer(ctx context.Context, node string) health.Result {
+	switch {
+	case c.Agent.Alive(node):
+		return health.Kept(node)
+	case c.mayBeOff(ctx, node):
+		return health.NotDue(node)
+	case node == c.Streams.PublicServer():
+		return uplinkDown.Broken(node, "")
+	}
+	return nodeLost.Broken(node, "")
+}
+
+// mayBeOff reports whether a node is a venue's board that was not broadcasting when it disappeared.
+func (c Cluster) mayBeOff(ctx context.Context, node string) bool {
+	if !c.Agent.AtVenue(node) || c.Agent.AtVenue(c.Agent.ID()) || c.Lives.Awaits(node) {
+		return false
+	}
+	abandoned, err := c.Catalog.HasAbandoned(ctx, node)
+	return err == nil && !abandoned
+}

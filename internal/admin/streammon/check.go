@@ -1,0 +1,190 @@
+package streammon
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/deadair"
+	"shoal/internal/live/vitals"
+	"shoal/internal/media"
+	"shoal/internal/sys/health"
+)
+
+// mediaTimeout is how long a running broadcast may have no new media.
+const mediaTimeout = 10 * time.Second
+
+// The reasons of a broadcast's checks.
+var (
+	// DeadAir has no delay, because the stream's dead-air setting has its own.
+	DeadAir    = &health.Reason{Code: "dead_air", Page: health.StudioPage, Email: health.Since030}
+	SourceLost = &health.Reason{Code: "source_lost", Page: health.StudioPage, Email: health.Since030, EmailDelay: 15 * time.Second}
+
+	streamFailing = &health.Reason{Code: "stream_failing", Page: health.StudioPage, Email: health.Since040, EmailDelay: time.Minute}
+	uplinkPoor    = &health.Reason{Code: "uplink_poor", Page: health.StudioPage, Email: health.Since040, EmailDelay: time.Minute}
+	quotaExceeded = &health.Reason{Code: vitals.QuotaExceeded, Audience: health.Owners, Page: health.StudioPage, Email: health.Since040}
+)
+
+// Checks report on each broadcast and rehearsal that is open on this node: its source, its way to the
+// public server, its viewers' playback, and the room for its replay.
+func (m *Monitor) Checks() []health.Check {
+	check := func(name string, observe func(context.Context) ([]health.Result, error), reasons ...*health.Reason) health.Check {
+		return health.Check{Name: name, Scope: health.OfBroadcast, Reasons: reasons, Observe: observe}
+	}
+	return []health.Check{
+		check(sourceCheck, m.observeSources, SourceLost, DeadAir, streamFailing),
+		check("internet", m.observeInternet, uplinkPoor),
+		check("playback", m.observePlayback, streamFailing),
+		check("quota", m.observeQuotas, quotaExceeded),
+	}
+}
+
+// sourceCheck is the name of the check that has a result for every open broadcast.
+const sourceCheck = "source"
+
+func (m *Monitor) observeSources(context.Context) ([]health.Result, error) {
+	results := map[media.LiveID]health.Result{}
+	for _, s := range m.o.Lives.Local() {
+		if s.RehearsalOf == "" && !m.o.Lives.IsPaused(s.ID) {
+			results[s.ID] = sourceResult(&s)
+			continue
+		}
+		// Nobody watches a rehearsal or the encoder during a break, so their faults raise no alert.
+		id := cmp.Or(s.RehearsalOf, s.ID)
+		if s.RehearsalOf != "" && s.State == broadcast.Running {
+			r := sourceResult(&s)
+			r.Subject, r.Quiet = string(id), true
+			results[id] = r
+		} else if _, isListed := results[id]; !isListed {
+			results[id] = health.NotDue(string(id))
+		}
+	}
+	return m.withSilentSources(results), nil
+}
+
+// withSilentSources lists the results, and replaces those of the streams that are silent or have lost
+// their source. Such a stream's broadcast may have ended.
+func (m *Monitor) withSilentSources(results map[media.LiveID]health.Result) (all []health.Result) {
+	replace := func(id media.LiveID, reason *health.Reason, finding string) {
+		if !m.o.Lives.IsPaused(id) {
+			r := reason.Broken(string(id), "")
+			r.Finding = finding
+			results[id] = r
+		}
+	}
+	for id, reason := range m.o.DeadAir.Active() {
+		if reason == deadair.NoSource {
+			replace(id, SourceLost, vitals.SourceLost)
+		} else {
+			replace(id, DeadAir, vitals.AudioSilent)
+		}
+	}
+	for _, id := range m.o.Lives.LostSources() {
+		replace(id, SourceLost, vitals.SourceLost)
+	}
+	for _, r := range results {
+		all = append(all, r)
+	}
+	return all
+}
+
+// sourceResult judges a broadcast's source by its frames. Warnings about the encoder, and a source that
+// has stopped cleanly, are left to the stream's owner.
+func sourceResult(s *broadcast.Status) health.Result {
+	id := string(s.ID)
+	if s.State != broadcast.Running || s.Fallback && !s.Scheduled {
+		r := SourceLost.Broken(id, "")
+		r.Finding, r.Warning, r.Quiet = vitals.SourceLost, s.Fallback, true
+		return r
+	}
+	if f, ok := worstFinding(s, vitals.Finding.IsAboutEncoder); ok && !s.Fallback {
+		r := resultOf(id, streamFailing, f)
+		r.Quiet = r.Warning
+		return r
+	}
+	switch {
+	case time.Since(s.Info.Updated) < mediaTimeout:
+		return health.Kept(id)
+	case time.Since(s.Since) < mediaTimeout:
+		return health.Pending(id)
+	}
+	return streamFailing.Broken(id, "The stream has no new media.")
+}
+
+func (m *Monitor) observeInternet(context.Context) ([]health.Result, error) {
+	var results []health.Result
+	for _, s := range m.broadcasts() {
+		in := s.Vitals.Internet
+		if in == nil {
+			continue
+		}
+		r := health.Kept(string(s.ID))
+		r.Idle = in.Viewers == vitals.Idle
+		if f, ok := worstFinding(&s, isAboutLine); ok {
+			r = resultOf(string(s.ID), uplinkPoor, f)
+			r.Quiet = s.State != broadcast.Running || f.Code == vitals.SpareLine
+		}
+		r.Label = in.Server
+		results = append(results, r)
+	}
+	return results, nil
+}
+
+func isAboutLine(f vitals.Finding) bool {
+	return strings.HasPrefix(f.Code, "internet_") || f.Code == vitals.SpareLine
+}
+
+// observePlayback reports the broadcasts that freeze for many of their viewers.
+func (m *Monitor) observePlayback(context.Context) ([]health.Result, error) {
+	var results []health.Result
+	for _, s := range m.broadcasts() {
+		f, ok := worstFinding(&s, func(f vitals.Finding) bool { return f.Code == vitals.ViewersFreezing })
+		if ok {
+			r := resultOf(string(s.ID), streamFailing, f)
+			r.Quiet = true // the cause may be the viewers' own connections
+			results = append(results, r)
+		}
+	}
+	return results, nil
+}
+
+// observeQuotas reports the broadcasts that get no replay because of their owner's quota.
+func (m *Monitor) observeQuotas(ctx context.Context) ([]health.Result, error) {
+	var results []health.Result
+	for _, s := range m.broadcasts() {
+		outcome, err := m.o.Catalog.Outcome(ctx, s.Session)
+		if catalog.IgnoreNotFound(err) != nil {
+			return nil, err
+		}
+		if outcome.Fault == catalog.FaultQuota {
+			results = append(results, quotaExceeded.Broken(string(s.ID), ""))
+		}
+	}
+	return results, nil
+}
+
+// broadcasts lists the broadcasts that are open on this node, without the rehearsals.
+func (m *Monitor) broadcasts() []broadcast.Status {
+	return slices.DeleteFunc(m.o.Lives.Local(), func(s broadcast.Status) bool { return s.RehearsalOf != "" })
+}
+
+// worstFinding returns the worst warning or error among the matching findings that vitals has measured.
+func worstFinding(s *broadcast.Status, matches func(vitals.Finding) bool) (vitals.Finding, bool) {
+	for _, f := range s.Vitals.Findings {
+		if f.Severity != vitals.Info && !f.FromCheck && matches(f) {
+			return f, true
+		}
+	}
+	return vitals.Finding{}, false
+}
+
+// resultOf returns the result for a finding.
+func resultOf(stream string, reason *health.Reason, f vitals.Finding) health.Result {
+	r := reason.Broken(stream, vitals.Text(f))
+	r.Finding, r.Values, r.Warning = f.Code, f.Values, f.Severity != vitals.Error
+	return r
+}

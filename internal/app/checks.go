@@ -1,0 +1,44 @@
+package app
+
+import (
+	"os"
+
+	"shoal/firmware/board"
+	"shoal/internal/admin/netconfig"
+	"shoal/internal/admin/netconfig/internet"
+	"shoal/internal/admin/servers"
+	"shoal/internal/network/acme"
+	"shoal/internal/storage/lifecycle"
+	"shoal/internal/sys/damage"
+)
+
+// attachChecks runs the node's checks; see package health. It adds those of the parts that the earlier
+// steps have built. A feature that is built later adds its own.
+func (n *features) attachChecks() {
+	n.checks.Add(n.monitor.Checks()...)
+	n.checks.Add(n.lives.RecordingCheck())
+	n.checks.Add(n.mistakes.Check())
+	n.checks.Add(n.capacity.Check())
+	n.checks.Add(n.calendar.Check())
+	n.checks.Add(n.captions.SavingCheck())
+
+	n.checks.Add(n.store.Checks()...)
+	n.checks.Add(n.replicas.BucketCheck())
+	n.checks.Add(n.retention.Check())
+	n.checks.Add(n.trims.Check())
+	n.checks.Add(n.publications().Check())
+	n.checks.Add(n.backups.Check())
+	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)
+
+	n.checks.Add(servers.Cluster{Agent: n.agent, Lives: n.lives, Catalog: n.catalog, Streams: n.monitor}.Checks()...)
+	n.checks.Add(n.queue.Checks()...)
+	n.checks.Add(n.review.Check())
+	n.checks.Add(damage.Check(n.cfg.Data))
+	n.checks.Add(board.PowerCheck(os.DirFS("/")))
+	n.checks.Add(netconfig.StartCheck(n.networkFailures))
+	n.checks.Add(acme.Check(n.acme))
+	n.checks.Add(internet.CertificateCheck(n.internet))
+	n.checks.Add(n.updateCheck.Check())
+
+	n.serve(untilCanceled("checks", n.checks.Run))
+}

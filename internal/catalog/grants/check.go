@@ -1,0 +1,21 @@
+package grants
+
+import (
+	"context"
+
+	"shoal/internal/sys/health"
+)
+
+var reviewPending = &health.Reason{Code: "review_pending", Warning: true, Page: "/admin/access"}
+
+// Check reports that grants from a restored backup wait for an administrator.
+func (r *Review) Check() health.Check {
+	return health.Check{Name: "review", Reasons: []*health.Reason{reviewPending}, Observe: r.observe}
+}
+
+func (r *Review) observe(ctx context.Context) ([]health.Result, error) {
+	waiting := len(r.Waiting(ctx))
+	results := reviewPending.If(waiting > 0)
+	results[0].Count = waiting
+	return results, nil
+}

@@ -1,0 +1,64 @@
+package broadcast
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"shoal/internal/sys/health"
+)
+
+// maxUnsynced is how much media may wait for the disk. It leaves a slow card 7 s for a sync; see
+// Progress.Unsynced.
+const maxUnsynced = 20 * time.Second
+
+var (
+	recordingStopped = recordingFault("recording_stopped", health.Since040)
+	// recordingStalled means that the disk has stopped writing without an error.
+	recordingStalled = recordingFault("recording_stalled", health.Since070)
+)
+
+func recordingFault(code string, email health.Release) *health.Reason {
+	return &health.Reason{Code: code, Audience: health.Owners, Page: health.StudioPage, Email: email}
+}
+
+// RecordingCheck compares the media that each local broadcast has synced to disk with what it has
+// received.
+func (l *Lives) RecordingCheck() health.Check {
+	return health.Check{
+		Name:    "recording",
+		Scope:   health.OfBroadcast,
+		Reasons: []*health.Reason{recordingStopped, recordingStalled},
+		Observe: l.observeRecordings,
+	}
+}
+
+func (l *Lives) observeRecordings(context.Context) ([]health.Result, error) {
+	var results []health.Result
+	for _, s := range l.Local() {
+		isForReplay := s.Record && s.Keep == 0 // otherwise it is recorded for rewind at most
+		if isForReplay && s.RehearsalOf == "" {
+			results = append(results, recordingResult(&s))
+		}
+	}
+	return results, nil
+}
+
+func recordingResult(s *Status) health.Result {
+	id, recording := string(s.ID), &s.Recording
+	var r health.Result
+	switch unsynced := recording.Unsynced(); {
+	case recording.Err != nil:
+		r = recordingStopped.Broken(id, recording.Err.Error())
+	case unsynced > maxUnsynced:
+		r = recordingStalled.Broken(id, fmt.Sprintf("The last %.0f s have not reached the disk.", unsynced.Seconds()))
+	case s.State != Running:
+		r = health.NotDue(id)
+	case !recording.On:
+		r = health.Pending(id)
+	default:
+		r = health.Kept(id)
+	}
+	r.Values = map[string]float64{"receivedSeconds": recording.Received.Seconds(), "syncedSeconds": recording.Synced.Seconds()}
+	return r
+}

@@ -1,0 +1,48 @@
+package blob
+
+import (
+	"context"
+	"errors"
+
+	"shoal/internal/sys/health"
+)
+
+// lowDiskBytes is the threshold for the low-disk warning, measured as free space above the reserve.
+// That space is enough for three hours of recording at 2 Mbit/s. On a small disk, the threshold is
+// a tenth of the disk's size instead.
+const lowDiskBytes = 2_700_000_000
+
+// The reasons of the disk's checks.
+var (
+	DiskMissing = &health.Reason{Code: "disk_missing", Audience: health.AllUsers, Email: health.Since040}
+	DiskFailed  = &health.Reason{Code: "disk_failed", Audience: health.AllUsers, Email: health.Since040}
+	DiskFull    = &health.Reason{Code: "disk_full", Page: "/admin/storage", Email: health.Since030}
+	DiskLow     = &health.Reason{Code: "disk_low", Warning: true, Page: "/admin/storage", Email: health.Since030}
+)
+
+// Checks report whether the recordings disk works, and whether it has room.
+func (s *Store) Checks() []health.Check {
+	return []health.Check{
+		{Name: "disk", Reasons: []*health.Reason{DiskMissing, DiskFailed}, Observe: s.observeDisk},
+		{Name: "disk_space", Reasons: []*health.Reason{DiskFull, DiskLow}, Observe: s.observeSpace},
+	}
+}
+
+func (s *Store) observeDisk(context.Context) ([]health.Result, error) {
+	err := s.Err()
+	if errors.Is(err, ErrDiskMissing) {
+		return DiskMissing.If(true), nil
+	}
+	return DiskFailed.IfError(err), nil
+}
+
+func (s *Store) observeSpace(context.Context) ([]health.Result, error) {
+	disk := s.Disk()
+	if disk.Low {
+		return DiskFull.If(true), nil
+	}
+	if disk.Err != nil {
+		return nil, nil // the other check reports the disk
+	}
+	return DiskLow.If(disk.Free-disk.Reserve < min(lowDiskBytes, disk.Total/10)), nil
+}

@@ -1,0 +1,32 @@
+package retention
+
+import (
+	"context"
+
+	"shoal/internal/sys/health"
+)
+
+var episodesAtRisk = &health.Reason{
+	Code:     "episodes_at_risk",
+	Warning:  true,
+	IsEvent:  true,
+	Audience: health.Owners,
+	Page:     "/admin/storage",
+	Email:    health.Since050,
+}
+
+// Check reports the stations whose episodes a limit is about to delete. An administrator who wants
+// that dismisses the alert, which then returns only if a limit is changed.
+func (e *Enforcer) Check() health.Check {
+	return health.Check{Name: "episodes", Scope: health.OfVideo, Reasons: []*health.Reason{episodesAtRisk}, Observe: e.observe}
+}
+
+func (e *Enforcer) observe(context.Context) ([]health.Result, error) {
+	var results []health.Result
+	for _, w := range e.Warnings() {
+		r := episodesAtRisk.Broken(string(w.Stream), "")
+		r.Event = w.Limits
+		results = append(results, r)
+	}
+	return results, nil
+}

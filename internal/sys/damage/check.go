@@ -1,0 +1,69 @@
+package damage
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"time"
+
+	"shoal/internal/sys/health"
+)
+
+var (
+	repaired         = repairEvent("repaired", true, "/admin/storage#backup")
+	repairUnverified = repairEvent("repair_unverified", false, "/admin/storage#backup") // the last change may be lost
+	fileLost         = repairEvent("file_lost", false, "/admin/internet?node={subject}#address")
+)
+
+func repairEvent(code string, isWarning bool, page string) *health.Reason {
+	return &health.Reason{Code: code, Warning: isWarning, IsEvent: true, Audience: health.Admins, Page: page, Email: health.Since040}
+}
+
+// Check reports the latest repair, lost file and unverified repair in a data directory, each with the
+// earlier ones in its detail.
+func Check(dataDir string) health.Check {
+	return health.Check{
+		Name:     "repairs",
+		Reasons:  []*health.Reason{repaired, repairUnverified, fileLost},
+		Interval: 6 * time.Second,
+		Observe:  func(context.Context) ([]health.Result, error) { return resultsOf(Repairs(dataDir)), nil },
+	}
+}
+
+func resultsOf(repairs []Repair) []health.Result {
+	var results []health.Result
+	for _, r := range slices.Backward(repairs) {
+		reason := reasonOf(r)
+		i := slices.IndexFunc(results, func(later health.Result) bool { return later.Reason == reason.Code })
+		if i >= 0 {
+			results[i].Detail += " Before that, " + describe(r)
+			continue
+		}
+		result := reason.Broken("", describe(r))
+		result.Event = strconv.Itoa(r.Number)
+		results = append(results, result)
+	}
+	return results
+}
+
+func reasonOf(r Repair) *health.Reason {
+	switch {
+	case r.Source == Recreated:
+		return fileLost
+	case r.Unverified:
+		return repairUnverified
+	}
+	return repaired
+}
+
+func describe(r Repair) string {
+	outcome := "restored from the " + string(r.Source)
+	if r.Source == Recreated {
+		outcome = "lost"
+	}
+	if r.Kept != "" {
+		outcome += "; the damaged data is in " + r.Kept
+	}
+	return fmt.Sprintf("%s was %s.", r.File, outcome)
+}

@@ -1,0 +1,65 @@
+package health
+
+import (
+	"fmt"
+	"sync"
+	"time"
+)
+
+// Merger combines the results of several nodes. It is safe for concurrent use.
+//
+// A node that stops reporting must not look healthy. The node that knows what is promised therefore
+// returns an Expected result for each promise that another node observes. The Merger drops that result
+// if the other node has reported, and otherwise leaves it Unknown.
+type Merger struct {
+	monitor *Monitor
+
+	mu           sync.Mutex
+	missingSince map[promise]time.Time
+}
+
+// NewMerger returns a Merger that describes problems as the given Monitor does.
+func NewMerger(m *Monitor) *Merger { return &Merger{monitor: m} }
+
+// Merge returns the results of all nodes without the Expected ones that have been reported. If
+// hasOlderNode is true, a missing report is no problem, because that node cannot make it.
+func (g *Merger) Merge(results []Result, hasOlderNode bool) []Result {
+	isListed := map[promise]bool{}
+	for i := range results {
+		if r := &results[i]; !r.Elsewhere {
+			isListed[r.promise()] = true
+		}
+	}
+	now := time.Now()
+	missingSince := map[promise]time.Time{}
+	merged := make([]Result, 0, len(results))
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	for _, r := range results {
+		if !r.Elsewhere {
+			merged = append(merged, r)
+			continue
+		}
+		p := r.promise()
+		if isListed[p] {
+			continue
+		}
+		isListed[p] = true
+		missingSince[p] = orElse(g.missingSince[p], now)
+		r.Quiet = r.Quiet || hasOlderNode
+		merged = append(merged, g.missing(r, min(r.Age(), now.Sub(missingSince[p]))))
+	}
+	g.missingSince = missingSince
+	return merged
+}
+
+// missing describes an Expected result that no node has reported for the given time.
+func (g *Merger) missing(r Result, age time.Duration) Result {
+	r.Seconds = int64(age / time.Second)
+	r.Detail = fmt.Sprintf("The server that runs the check %q has not reported.", r.Check)
+	if age >= patience-StaleAfter { // its last report counted for StaleAfter
+		r.Reason, r.Warning = Unchecked.Code, true
+		g.monitor.describe(&r)
+	}
+	return r
+}
