@@ -43,9 +43,18 @@ type Service struct {
 	Open func(ctx context.Context, node, service string) (net.Conn, error)
 }
 
+// promise is the check that the device can be captured.
+var promise = &jobs.Promise{Check: "capture", Failed: jobs.NewReason("capture_failed", false), Feeds: true}
+
 // Register adds the capture job and returns the setting's routes.
 func (svc *Service) Register() api.Routes {
-	jobs.Register(svc.Jobs, jobs.Spec[Setting]{Name: Name, Node: func(s Setting) string { return s.Node }, Grants: Grants, Run: svc.run})
+	jobs.Register(svc.Jobs, jobs.Spec[Setting]{
+		Name: Name,
+ Promise: promise,
+ Node: func(s Setting) string { return s.Node },
+ Grants: Grants,
+ Run: svc.run,
+})
 	return api.Setting[payload.CaptureSetting, Setting, payload.CaptureSetting]{
 		Name: Name, Summary: "capture devices", Grant: Grants.Name, AdminOnly: true, Save: svc.save,
 		Show: func(s Setting) payload.CaptureSetting {

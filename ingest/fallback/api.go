@@ -51,9 +51,12 @@ type Options struct {
 	Deck func(media.LiveID) *playout.Deck
 }
 
+// promise is the check that the fallback plays when it is needed.
+var promise = &jobs.Promise{Check: "fallback", Failed: jobs.NewReason("fallback_failed", false)}
+
 // Register adds the job that plays a stream's fallback, and returns the setting's routes.
 func Register(s *jobs.Supervisor, o Options) api.Routes {
-	jobs.Register(s, jobs.Spec[Setting]{Name: SettingName, OnIngestNode: true, Run: o.run})
+	jobs.Register(s, jobs.Spec[Setting]{Name: SettingName, OnIngestNode: true, Promise: promise, Run: o.run})
 	return api.Setting[choice, Setting, choice]{
 		Name: SettingName, Summary: "fallback", Grant: Grants.Name, Save: o.save,
 		Show: func(s Setting) choice {

@@ -25,6 +25,10 @@ const (
 
 type setting = payload.LadderSetting
 
+// promise is the check that each lower quality is produced. A rung compares its output with the source,
+// and fails if it falls behind.
+var promise = &jobs.Promise{Check: "qualities", Failed: jobs.NewReason("quality_failed", true)}
+
 // Register adds a job for each of a stream's rungs (lower qualities), and returns the setting's
 // routes. onDropped is called when a rung has fallen behind.
 func (l *Ladder) Register(s *jobs.Supervisor, reg prometheus.Registerer, onDropped func(context.Context, media.LiveID)) api.Routes {
@@ -35,7 +39,8 @@ func (l *Ladder) Register(s *jobs.Supervisor, reg prometheus.Registerer, onDropp
 		Name: "shoal_ladder_rungs", Help: "Renditions that this node is transcoding.",
 	}, func() float64 { return float64(l.opts.Worker.Running()) }))
 	jobs.Register(s, jobs.Spec[setting]{
-		Name: settingName, OnIngestNode: true,
+		Name: settingName, OnIngestNode: true, Promise: promise,
+		Label: func(s setting) string { return fmt.Sprint(s.Sizes[0], "p") },
 		Split: func(s setting) map[string]setting {
 			rungs := map[string]setting{}
 			for _, size := range s.Sizes {

@@ -19,11 +19,21 @@ func Register(s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Con
 	return RegisterOn(nil, s, limiter, converter)
 }
 
+// promise is the check that the camera or URL can be received.
+var promise = &jobs.Promise{
+	Check:    "camera",
+	Failed:   jobs.NewReason("camera_failed", false),
+	Degraded: jobs.NewReason("camera_degraded", true),
+	Feeds:    true,
+}
+
 // RegisterOn is like Register. Unless n is nil, the setting also accepts other servers' streams.
 func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Converter) api.Routes {
 	p := &Puller{node: n, Limiter: limiter, Converter: converter, Enabled: func(id media.LiveID) bool { return !s.Removed(id, Name) }}
 	jobs.Register(s, jobs.Spec[Setting]{
 		Name:   Name,
+		Promise: promise,
+		Label: Setting.Host,
 		Host:   Setting.Host,
 		Node:   Setting.pinnedNode,
 		Split:  Setting.activeParts,

@@ -32,10 +32,13 @@ func HasFallback(store *stations.Store) func(media.LiveID) bool {
 	}
 }
 
+// schedulePromise is the check that a station plays what its schedule says.
+var schedulePromise = &jobs.Promise{Check: "playout", Failed: jobs.NewReason("playout_failed", false)}
+
 // Register adds the jobs that play schedules and fallbacks, and returns the fallback's routes.
 func (s *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 	jobs.Register(supervisor, jobs.Spec[stations.Schedule]{
-		Name: stations.ScheduleSetting, OnIngestNode: true, Grants: ScheduleGrants,
+		Name: stations.ScheduleSetting, OnIngestNode: true, Grants: ScheduleGrants, Promise: schedulePromise,
 		// Give the job a constant, empty setting, and let it read the schedule from the store.
 		// Saving the schedule then does not restart the job and interrupt a track.
 		Split: func(schedule stations.Schedule) map[string]stations.Schedule {

@@ -14,7 +14,7 @@ import (
 
 // attachAlerts sets up the monitor that lists problems for administrators and sends alerts by
 // email.
-func (n *features) attachAlerts() {
+func (n *features) attachAlerts() *alerts.Monitor {
 	o := alerts.Options{
 		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Checks: n.checks, Review: n.review, Log: n.log,
 		OnSourceLost: n.ownerNotifier(notices.NoSource),
@@ -48,4 +48,5 @@ func (n *features) attachAlerts() {
 	n.attachHeartbeat(monitor)
 	n.serve(task("stream findings", func(ctx context.Context) { n.monitor.ReportChecks(ctx, monitor) }))
 	n.serve(untilCanceled("alerts", monitor.Run))
+	return monitor
 }

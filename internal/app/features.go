@@ -13,6 +13,7 @@ import (
 	"shoal/ingest/fallback"
 	"shoal/ingest/pull"
 	"shoal/ingest/station"
+	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/streammon"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/event/crew"
@@ -33,6 +34,7 @@ type features struct {
 	capture  *capture.Service
 	station  *station.Service
 	monitor  *streammon.Monitor
+	alerts *alerts.Monitor
 	programs *program.Routes
 }
 
@@ -70,7 +72,7 @@ func newFeatures(o *outputs) *features {
 	deadAir := n.attachDeadAir(n.station)
 	n.monitor = n.attachStreamMonitor(deadAir)
 	n.attachChecks()
-	n.attachAlerts()
+	n.alerts = n.attachAlerts()
 	n.attachAttendance()
 	n.attachArchive()
 	n.attachDelay()

@@ -125,7 +125,7 @@ type grantSite struct {
 	releases             *receiver // the site with the update manifest
 }
 
-func startGrantSite(t *testing.T, remote remoteSite) *grantSite {
+func startGrantSite(t *testing.T, remote remoteSite, flags ...string) *grantSite {
 	s := &grantSite{restoredSite: &restoredSite{adminClient: adminClient{T: t}}, remote: remote}
 	s.releases = s.newReceiver(http.NotFoundHandler())
 	s.flags = []string{
@@ -133,6 +133,7 @@ func startGrantSite(t *testing.T, remote remoteSite) *grantSite {
 		"--broadcast.grace", "1s", "--federation.private", "[127.0.0.1/32]",
 		"--appliance.update-url", s.releases.URL + "/shoal.raucb",
 	}
+	s.flags = append(s.flags, flags...)
 	s.start(apptest.Config(t, s.flags...))
 	s.must("PUT", "/setup", `{"instanceName":"Old Mill","replays":true}`, nil)
 	s.must("POST", "/backups", "", nil)

@@ -12,6 +12,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/network/uplink"
@@ -63,6 +64,7 @@ func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 	for _, name := range []string{SettingName, accountsSettingName} {
 		jobs.Register(s, jobs.Spec[Setting]{
 			Name: name, OnIngestNode: true, Split: Setting.Split, Grants: Grants, Run: f.Run,
+			Promise: promise, Label: func(s Setting) string { return grants.Host(s.Targets[0].URL) },
 			Local: func(ctx context.Context, s Setting) bool { return s.Targets[0].isLocal(ctx) },
 		})
 	}

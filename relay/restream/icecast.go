@@ -41,7 +41,8 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 	}
 	defer tap.Close()
 	client := icecastClient{url: u, password: t.Key, allowPrivate: t.Admin}
-	conn, err := client.openSource(ctx, tap)
+	delivered := &delivery{job: job}
+	conn, err := client.openSource(ctx, tap, delivered)
 	if err != nil {
 		return err
 	}
@@ -68,7 +69,7 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 		stop(cmp.Or(refusal, jobs.NewError(reasonLost, errors.New("the server closed the connection"))))
 	})
 	tasks.Go(func() { f.sendTitles(sending, job, client, tap) })
-	err = f.sendAudio(sending, conn, tap)
+	err = f.sendAudio(sending, conn, tap, delivered)
 	if jobs.Reason(err) == reasonLost {
 		_ = retry.Sleep(sending, finalStatusTimeout) // a write can fail before the refusal is read
 	}
@@ -79,7 +80,7 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 	return nil
 }
 
-func (f *Forwarder) sendAudio(ctx context.Context, conn net.Conn, tap *icecast.Tap) error {
+func (f *Forwarder) sendAudio(ctx context.Context, conn net.Conn, tap *icecast.Tap, delivered *delivery) error {
 	for {
 		audio, err := tap.Next(ctx)
 		if errors.Is(err, icecast.ErrSlow) {
@@ -95,6 +96,7 @@ func (f *Forwarder) sendAudio(ctx context.Context, conn net.Conn, tap *icecast.T
 		} else if err != nil {
 			return jobs.NewError(reasonLost, err)
 		}
+		delivered.wrote(n)
 	}
 }
 

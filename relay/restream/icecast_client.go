@@ -55,7 +55,8 @@ func (s statusError) refusal() error {
 }
 
 // openSource returns a connection that accepts the audio.
-func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap) (*icecastConn, error) {
+func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap, d *delivery) (*icecastConn, error) {
+	dialer := d.watch(fetch.Dialer(c.allowPrivate))
 	header := http.Header{
 		"Content-Type": {tap.ContentType}, "Ice-Public": {"0"},
 		// Icecast reads at most 4 KiB of headers.
@@ -64,10 +65,10 @@ func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap) (*iceca
 	if tap.BitRate > 0 {
 		header.Set("Ice-Bitrate", strconv.Itoa(tap.BitRate))
 	}
-	conn, err := c.request(ctx, http.MethodPut, c.url.EscapedPath(), header)
+	conn, err := c.request(ctx, dialer, http.MethodPut, c.url.EscapedPath(), header)
 	status, _ := errors.AsType[statusError](err)
 	if status == http.StatusBadRequest || status == http.StatusMethodNotAllowed || status == http.StatusNotImplemented {
-		conn, err = c.request(ctx, "SOURCE", c.url.EscapedPath(), header) // before Icecast 2.4
+		conn, err = c.request(ctx, dialer, "SOURCE", c.url.EscapedPath(), header) // before Icecast 2.4
 		status, _ = errors.AsType[statusError](err)
 	}
 	_, untrusted := errors.AsType[*tls.CertificateVerificationError](err)
@@ -84,7 +85,8 @@ func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap) (*iceca
 
 func (c icecastClient) setTitle(ctx context.Context, title string) error {
 	query := url.Values{"mode": {"updinfo"}, "mount": {c.url.Path}, "charset": {"UTF-8"}, "song": {title}}
-	conn, err := c.request(ctx, http.MethodGet, "/admin/metadata?"+strings.ReplaceAll(query.Encode(), "+", "%20"), http.Header{})
+	uri := "/admin/metadata?" + strings.ReplaceAll(query.Encode(), "+", "%20")
+	conn, err := c.request(ctx, fetch.Dialer(c.allowPrivate), http.MethodGet, uri, http.Header{})
 	if err == nil {
 		_ = conn.Close()
 	}
@@ -92,10 +94,10 @@ func (c icecastClient) setTitle(ctx context.Context, title string) error {
 }
 
 // request opens a connection, sends a request's header and waits for a successful status.
-func (c icecastClient) request(ctx context.Context, method, uri string, header http.Header) (*icecastConn, error) {
+func (c icecastClient) request(ctx context.Context, dialer *net.Dialer, method, uri string, header http.Header) (*icecastConn, error) {
 	ctx, cancel := context.WithTimeout(ctx, icecastTimeout)
 	defer cancel()
-	socket, err := fetch.Dialer(c.allowPrivate).DialContext(ctx, "tcp", hostPort(c.url))
+	socket, err := dialer.DialContext(ctx, "tcp", hostPort(c.url))
 	if err != nil {
 		return nil, fmt.Errorf("connect to Icecast server: %w", err)
 	}

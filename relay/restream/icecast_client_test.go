@@ -27,7 +27,7 @@ func TestStatusAfterContinue(t *testing.T) {
 				}))
 				defer server.Close()
 				client := icecastClient{url: &url.URL{Scheme: "icecast", Host: server.Listener.Addr().String(), Path: "/live"}, allowPrivate: true}
-				conn, err := client.openSource(t.Context(), &icecast.Tap{})
+				conn, err := client.openSource(t.Context(), &icecast.Tap{}, &delivery{})
 				if err == nil {
 					defer conn.Close()
 					fmt.Fprint(conn, "a")

@@ -30,7 +30,7 @@ const (
 	confirmDelay = 3 * time.Second
 	earlyPeriod  = 15 * time.Second
 	// A target is reported as slow for slowPeriod after it has skipped media.
-	slowPeriod = 30 * time.Second
+	slowPeriod = 20 * time.Second
 	// A connection without media checks for a break every breakInterval.
 	breakInterval = time.Second
 	// fillInterval is the time between writes of the still and silence.
@@ -43,10 +43,11 @@ func (f *Forwarder) publishRTMP(ctx context.Context, job *jobs.Job, stream *live
 		return err
 	}
 	target := rtmp.Target{Addr: hostPort(u), App: strings.TrimPrefix(u.Path, "/"), Key: t.Key}
-	c := &connection{Forwarder: f, job: job, keepFrame: t.KeepFrame, privacy: t.Privacy}
+	c := &connection{Forwarder: f, job: job, keepFrame: t.KeepFrame, privacy: t.Privacy, delivery: &delivery{job: job}}
 	c.watch(stream)
 	defer func() { c.viewer.Close() }()
-	client, err := rtmp.DialTarget(ctx, target, rtmp.Options{Dialer: f.opts.Uplink.Watch(fetch.Dialer(t.Admin)), TLS: u.Scheme == "rtmps"})
+	dialer := c.delivery.watch(f.opts.Uplink.Watch(fetch.Dialer(t.Admin)))
+	client, err := rtmp.DialTarget(ctx, target, rtmp.Options{Dialer: dialer, TLS: u.Scheme == "rtmps"})
 	if err != nil {
 		return dialError(err)
 	}
@@ -74,6 +75,7 @@ type connection struct {
 	stream  *live.Stream
 	viewer  *live.Viewer
 	client  *rtmp.Client
+	delivery *delivery
 	mux     muxer
 	privacy catalog.Privacy // see Target.Privacy
 
@@ -99,7 +101,11 @@ func (c *connection) run(ctx context.Context) error {
 	defer cancel()
 	c.mux.send = func(t rtmp.Type, ms uint32, body []byte) error {
 		c.countSent(len(body))
-		return c.client.Send(t, ms, body)
+		if err := c.client.Send(t, ms, body); err != nil {
+			return err
+		}
+		c.delivery.wrote(len(body))
+		return nil
 	}
 	ticker := time.NewTicker(fillInterval)
 	defer ticker.Stop()

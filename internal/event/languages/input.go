@@ -48,10 +48,14 @@ func (a API) checkInput(field string, in, old *languageInput, node string, admin
 	return nil
 }
 
+// inputPromise is the check that an interpreter's sound card can be captured.
+var inputPromise = &jobs.Promise{Check: "language_input", Failed: jobs.NewReason("capture_failed", false), Feeds: true}
+
 // RegisterJobs adds a job for each language that a sound card feeds.
 func (a API) RegisterJobs(supervisor *jobs.Supervisor) {
 	jobs.Register(supervisor, jobs.Spec[setting]{
-		Name: SettingName, Node: setting.node, Grants: InputGrants,
+		Name: SettingName, Node: setting.node, Grants: InputGrants, Promise: inputPromise,
+		Label: func(s setting) string { return s.Languages[0].Code },
 		Split: func(s setting) map[string]setting {
 			parts := map[string]setting{}
 			for _, l := range s.Languages {

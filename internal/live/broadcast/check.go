@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"time"
 
+	"shoal/internal/media"
 	"shoal/internal/sys/health"
 )
 
@@ -61,4 +62,10 @@ func recordingResult(s *Status) health.Result {
 	}
 	r.Values = map[string]float64{"receivedSeconds": recording.Received.Seconds(), "syncedSeconds": recording.Synced.Seconds()}
 	return r
+}
+
+// HasMedia reports whether a stream is running, and this node has received some of it in the last 2 s.
+func (l *Lives) HasMedia(id media.LiveID) bool {
+	s, _ := l.Get(id)
+	return s.State == Running && time.Since(s.Info.Updated) < 2*time.Second
 }

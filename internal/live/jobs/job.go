@@ -16,7 +16,7 @@ import (
 
 const (
 	minRetryDelay = time.Second
-	maxRetryDelay = 30 * time.Second
+	maxRetryDelay = 15 * time.Second
 	// If a job has run for stableAfter before it fails, its retry delay is reset to minRetryDelay.
 	stableAfter = 30 * time.Second
 	// maxErrorLength bounds error texts, which can quote remote servers.
@@ -95,6 +95,13 @@ type Job struct {
 
 	mu     sync.Mutex
 	status Status
+
+	// For the job's check:
+	deliveredAt time.Time
+	late        time.Duration // at deliveredAt
+	mediaSince  time.Time     // since when the check has seen the stream with media
+	drops       [2]time.Time  // when the job last failed after it had worked, latest first
+	dropError   string
 }
 
 // Running reports that the job works, for example that media flows. It clears the last error.
@@ -109,12 +116,16 @@ func (j *Job) Waiting() { j.setStatus(Waiting, nil) }
 func (j *Job) setStatus(state State, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
+	hasDropped := j.status.State == Running && state == Retrying
 	if j.status.State != state {
 		j.status.State, j.status.Since = state, time.Now()
 	}
 	j.status.Reason, j.status.Error = Reason(err), ""
 	if err != nil {
 		j.status.Error = fmt.Sprintf("%.*s", maxErrorLength, strings.ReplaceAll(err.Error(), "\n", ": "))
+	}
+	if hasDropped {
+		j.drops, j.dropError = [2]time.Time{time.Now(), j.drops[0]}, j.status.Error
 	}
 }
 

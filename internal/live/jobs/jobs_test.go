@@ -18,6 +18,7 @@ import (
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
+	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 )
 
@@ -137,7 +138,9 @@ func withCluster(t *testing.T, spec Spec[string], test func(*testCluster)) {
 			s := New(Options{
 				Store:   streamconfig.New(db, &replica{Reader: db, node: testNode{c, id}}),
 				Cluster: testNode{c, id}, Topology: testNode{c, id}, Log: slog.New(slog.DiscardHandler),
+				Checks: health.NewMonitor(nil, nil, nil),
 			})
+			spec.Promise = &Promise{Check: "job", Failed: NewReason("failed", false)}
 			Register(s, spec)
 			c.nodes[id] = s
 			go func() { _ = s.Run(t.Context()) }()

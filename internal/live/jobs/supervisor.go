@@ -18,6 +18,7 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
+	"shoal/internal/sys/health"
 )
 
 const reconcileInterval = 250 * time.Millisecond
@@ -25,6 +26,10 @@ const reconcileInterval = 250 * time.Millisecond
 // Spec describes the jobs for one setting, whose stored type is T.
 type Spec[T any] struct {
 	Name string // name of the setting
+	// Promise declares the job's check. It is required.
+	Promise *Promise
+	// Label, if set, names a part for people. It must not contain secrets.
+	Label func(T) string
 	// By default a job runs on any one node, and moves if that node fails or is drained. With
 	// OnIngestNode, it runs only during a broadcast (including the reconnect grace period), on the
 	// stream's ingest node. If the Node function is set, the job runs only on the node whose ID the
@@ -72,6 +77,8 @@ type Cluster interface {
 type Options struct {
 	Store   *streamconfig.Store
 	Cluster Cluster
+	Checks *health.Monitor
+	Media Media
 	// Topology may be nil. Without it, outbound jobs stay on the ingest node.
 	Topology Topology
 	// VenueNodes, if set, lists the nodes at the cluster's venue, if it has one.
@@ -88,6 +95,8 @@ type Supervisor struct {
 	startedAt  time.Time
 	store      *streamconfig.Store
 	cluster    Cluster
+	checks *health.Monitor
+	media Media
 	topology   Topology
 	venueNodes func() []string
 	dormant    func(ctx context.Context, stream media.LiveID, name string) bool
@@ -115,6 +124,7 @@ type jobID struct {
 // plan is a decoded setting: the jobs that it requires and where they run.
 type plan struct {
 	streamconfig.Entry
+	promise *Promise
 	placement  placement
 	pinnedNode string       // the node's ID if placement is onNamedNode
 	localHost  bool         // see Spec.Host
@@ -124,6 +134,7 @@ type plan struct {
 
 // part is one job of a plan; see Spec.Split.
 type part struct {
+	label string
 	version string
 	run     func(context.Context, *Job) error
 	isLocal func(context.Context) bool // nil unless the job is outbound
@@ -135,14 +146,18 @@ func New(o Options) *Supervisor {
 		store: o.Store, cluster: o.Cluster, topology: o.Topology, venueNodes: o.VenueNodes, dormant: o.Dormant,
 		review: o.Review, log: o.Log, startedAt: time.Now(), routes: map[jobID]route{},
 		decoders: map[string]func(streamconfig.Entry) (plan, error){}, jobs: map[jobID]*Job{},
-		watchedAt: map[jobID]time.Time{},
+		watchedAt: map[jobID]time.Time{}, checks: o.Checks, media: o.Media,
 	}
 }
 
-// Register adds a kind of job.
+// Register adds a kind of job, and its check.
 func Register[T any](s *Supervisor, spec Spec[T]) {
+	if spec.Promise == nil {
+		panic("jobs: " + spec.Name + " has no Promise")
+	}
+	s.addCheck(spec.Promise)
 	s.decoders[spec.Name] = func(e streamconfig.Entry) (plan, error) {
-		p := plan{Entry: e, grants: spec.Grants, parts: map[string]part{}}
+		p := plan{Entry: e, promise: spec.Promise, grants: spec.Grants, parts: map[string]part{}}
 		var setting T
 		if err := e.Decode(&setting); err != nil {
 			return p, err
@@ -165,6 +180,9 @@ func Register[T any](s *Supervisor, spec Spec[T]) {
 				return p, fmt.Errorf("encode %s setting: %w", e.Name, err)
 			}
 			job := part{version: string(version), run: func(ctx context.Context, j *Job) error { return spec.Run(ctx, j, value) }}
+			if spec.Label != nil {
+				job.label = spec.Label(value)
+			}
 			if p.placement == outbound {
 				job.isLocal = func(ctx context.Context) bool { return spec.Local(ctx, value) }
 			}

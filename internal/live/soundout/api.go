@@ -25,11 +25,20 @@ type Setting struct {
 	Mono   bool   `json:"mono" doc:"Play a mix of both channels on each side."`
 }
 
+// promise is the check that the sound card plays the stream.
+var promise = &jobs.Promise{
+	Check:    "sound_output",
+	Failed:   jobs.NewReason("sound_output_failed", false),
+	Degraded: jobs.NewReason("sound_output_degraded", true),
+	Delivers: true,
+}
+
 // Register adds the job and returns the setting's routes. Only an administrator can save it,
 // because the card plays the stream whatever its privacy.
 func (svc *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 	jobs.Register(supervisor, jobs.Spec[Setting]{
 		Name:   settingName,
+		Promise: promise,
 		Node:   func(s Setting) string { return s.Node },
 		Grants: Grants,
 		Run:    svc.run,

@@ -80,6 +80,9 @@ func (svc *Service) play(ctx context.Context, job *jobs.Job, s Setting) error {
 		if err := card.Write(block); err != nil {
 			return err
 		}
+		if hasAudio {
+			job.Delivered(0)
+		}
 		switch {
 		case !hasAudio:
 			job.Waiting()

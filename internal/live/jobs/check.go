@@ -1,0 +1,154 @@
+package jobs
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"shoal/internal/media"
+	"shoal/internal/sys/health"
+)
+
+const (
+	// maxLateness is how far behind its stream a job's delivery may be.
+	maxLateness = 6 * time.Second
+	// A job is unstable if it has failed twice within dropInterval after it had worked. It counts as
+	// working again after dropMemory.
+	dropInterval = time.Minute
+	dropMemory   = 20 * time.Second
+)
+
+// Promise declares the check of a kind of job; see package health. Several kinds may share one.
+type Promise struct {
+	// Check is the check's name.
+	Check string
+	// Failed is the reason of a job that does not work, and Degraded that of one that works with a
+	// problem. If Degraded is nil, such a job has Failed as a warning.
+	Failed, Degraded *health.Reason
+	// Delivers means that the job passes on the stream's media. It must call Job.Delivered whenever the
+	// stream has any.
+	Delivers bool
+	// Feeds means that the job is a source. The check of what it feeds raises the alarm if it fails,
+	// because another source may have taken its place.
+	Feeds bool
+}
+
+// NewReason returns a reason with the policy that suits most jobs: after a few attempts, it is reported
+// in the studio and by email.
+func NewReason(code string, isWarning bool) *health.Reason {
+	return &health.Reason{
+		Code:        code,
+		Warning:     isWarning,
+		Grace:       8 * time.Second,
+		Dismissible: true,
+		Page:        health.StudioPage,
+		Email:       health.Since070,
+	}
+}
+
+// Media says whether streams have media.
+type Media interface {
+	// HasMedia reports whether this node has just received some of a stream's media.
+	HasMedia(media.LiveID) bool
+}
+
+// addCheck adds a promise's check, unless another kind of job has done so.
+func (s *Supervisor) addCheck(p *Promise) {
+	if slices.Contains(s.checks.Names(), p.Check) {
+		return
+	}
+	s.checks.Add(health.Check{
+		Name:    p.Check,
+		Scope:   health.OfBroadcast,
+		Reasons: []*health.Reason{p.Failed, cmp.Or(p.Degraded, p.Failed)},
+		Observe: func(ctx context.Context) ([]health.Result, error) { return s.observe(ctx, p), nil },
+	})
+}
+
+// observe returns the results of a promise's jobs on this node. A stream's ingest node also expects
+// those that other nodes run.
+func (s *Supervisor) observe(ctx context.Context, promise *Promise) (results []health.Result) {
+	s.mu.Lock()
+	plans, jobs := s.plans, maps.Clone(s.jobs)
+	s.mu.Unlock()
+	for _, p := range plans {
+		if p.promise != promise {
+			continue
+		}
+		ingestNode := s.cluster.IngestNode(p.Stream)
+		for _, name := range slices.Sorted(maps.Keys(p.parts)) {
+			var r health.Result
+			job := jobs[jobID{stream: p.Stream, name: p.Name, part: name}]
+			switch {
+			case job != nil && !job.Status().Standby:
+				r = job.result(promise, s.media.HasMedia(p.Stream))
+			case ingestNode == "" && p.placement != onAnyNode && p.placement != onNamedNode:
+				r = health.NotDue(string(p.Stream))
+			case ingestNode != s.cluster.Self():
+				continue
+			case s.awaitsReview(ctx, p, name): // the review has its own check
+				r = promise.Failed.Broken(string(p.Stream), "It waits for an administrator's review.")
+				r.Quiet = true
+			default:
+				r = health.Expected(string(p.Stream))
+			}
+			// Between broadcasts, a camera or a sound card may well be switched off.
+			isDegraded := promise.Degraded != nil && r.Reason == promise.Degraded.Code
+			r.Quiet = r.Quiet || ingestNode == "" || promise.Feeds && !isDegraded
+			results = append(results, r.For(name, p.parts[name].label))
+		}
+	}
+	return results
+}
+
+// result judges a job by its status and its deliveries.
+func (j *Job) result(p *Promise, hasMedia bool) health.Result {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	stream, status := string(j.Stream), j.status
+	if !hasMedia || j.mediaSince.IsZero() {
+		j.mediaSince = time.Now()
+	}
+	// silence is how long the job has delivered nothing although there was media.
+	silence := min(time.Since(j.deliveredAt), time.Since(j.mediaSince))
+	late := j.late + silence
+	switch {
+	case status.State == Retrying || status.State == Offline:
+		return p.Failed.Broken(stream, status.Error)
+	case j.isUnstable():
+		return p.Failed.Broken(stream, "It keeps failing: "+j.dropError)
+	case status.State == Starting:
+		return health.Pending(stream)
+	case p.Delivers && silence > maxLateness:
+		return p.Failed.Broken(stream, fmt.Sprintf("Nothing has been delivered for %.0f s.", silence.Seconds()))
+	case p.Delivers && hasMedia && j.late > maxLateness:
+		return p.Failed.Broken(stream, fmt.Sprintf("The delivery is %.0f s behind.", late.Seconds()))
+	case status.Error != "":
+		r := cmp.Or(p.Degraded, p.Failed).Broken(stream, status.Error)
+		r.Warning = true
+		return r
+	case status.State == Waiting:
+		return health.NotDue(stream)
+	}
+	r := health.Kept(stream)
+	if p.Delivers {
+		r.Values = map[string]float64{"lateSeconds": late.Round(100 * time.Millisecond).Seconds()}
+	}
+	return r
+}
+
+// isUnstable reports whether the job keeps failing after it has worked. The caller must hold j.mu.
+func (j *Job) isUnstable() bool {
+	latest, previous := j.drops[0], j.drops[1]
+	return time.Since(latest) < dropMemory && latest.Sub(previous) < dropInterval
+}
+
+// Delivered reports that the job has passed on media, and by how much its receiver is behind the stream.
+func (j *Job) Delivered(late time.Duration) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.deliveredAt, j.late = time.Now(), late
+}
