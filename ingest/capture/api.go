@@ -49,12 +49,12 @@ var promise = &jobs.Promise{Check: "capture", Failed: jobs.NewReason("capture_fa
 // Register adds the capture job and returns the setting's routes.
 func (svc *Service) Register() api.Routes {
 	jobs.Register(svc.Jobs, jobs.Spec[Setting]{
-		Name: Name,
- Promise: promise,
- Node: func(s Setting) string { return s.Node },
- Grants: Grants,
- Run: svc.run,
-})
+		Name:    Name,
+		Promise: promise,
+		Node:    func(s Setting) string { return s.Node },
+		Grants:  Grants,
+		Run:     svc.run,
+	})
 	return api.Setting[payload.CaptureSetting, Setting, payload.CaptureSetting]{
 		Name: Name, Summary: "capture devices", Grant: Grants.Name, AdminOnly: true, Save: svc.save,
 		Show: func(s Setting) payload.CaptureSetting {

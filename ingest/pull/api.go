@@ -31,14 +31,14 @@ var promise = &jobs.Promise{
 func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Converter) api.Routes {
 	p := &Puller{node: n, Limiter: limiter, Converter: converter, Enabled: func(id media.LiveID) bool { return !s.Removed(id, Name) }}
 	jobs.Register(s, jobs.Spec[Setting]{
-		Name:   Name,
+		Name:    Name,
 		Promise: promise,
-		Label: Setting.Host,
-		Host:   Setting.Host,
-		Node:   Setting.pinnedNode,
-		Split:  Setting.activeParts,
-		Grants: Grants,
-		Run:    p.Run,
+		Label:   Setting.Host,
+		Host:    Setting.Host,
+		Node:    Setting.pinnedNode,
+		Split:   Setting.activeParts,
+		Grants:  Grants,
+		Run:     p.Run,
 	})
 	return api.Setting[Request, Setting, View]{
 		Name: Name, Summary: "camera or source URL", Grant: Grants.Name, Show: Setting.View, Save: p.save, KeepsTarget: Request.KeepsCamera,

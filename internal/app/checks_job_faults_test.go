@@ -8,7 +8,7 @@ import (
 )
 
 var jobFaults = []fault{
-	{check: "restream", name: "target refuses the key", reason: "restream_failed", grants: []string{"restream target"}, arrange: refusedKey},
+	{check: "restream", name: "target refuses the key", reason: "restream_failed", grants: []string{"restream"}, arrange: refusedKey},
 	{check: "restream", name: "target stops reading", reason: "restream_failed", arrange: stalledTarget},
 	{check: "camera", name: "camera is unplugged", reason: "camera_failed", grants: []string{"source"}, arrange: unpluggedCamera},
 }

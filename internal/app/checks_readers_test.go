@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/admin/alerts"
-	"shoal/internal/live/status"
+	streamstatus "shoal/internal/live/status"
 	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 )
@@ -192,7 +192,7 @@ func (s *checkSite) checksOf(stream string) ([]health.Result, error) {
 
 // isHealthy fails unless a stream's status and all of its checks are good.
 func (s *checkSite) isHealthy(stream string) error {
-	var studio struct{ Status status.StreamStatus }
+	var studio struct{ Status streamstatus.StreamStatus }
 	if err := s.call("GET", "/studio/"+stream, "", &studio); err != nil {
 		return err
 	}
@@ -211,7 +211,9 @@ func (s *checkSite) isHealthy(stream string) error {
 // streamReaders returns the readers that show the problems of one stream.
 func (s *checkSite) streamReaders(stream string, f fault, finding string) []reader {
 	link := "/control/" + s.field("key", "PUT", "/lives/"+stream+"/control", `{}`)
-	isTroubled := func(st status.StreamStatus) bool { return st.Level != "good" && (st.Problem != nil || st.Phase != "fallback") }
+	isTroubled := func(st streamstatus.StreamStatus) bool {
+		return st.Level != "good" && (st.Problem != nil || st.Phase != "fallback")
+	}
 	return []reader{
 		{name: "the studio's strip", shows: func() (bool, string, error) {
 			checks, err := s.checksOf(stream)
@@ -221,19 +223,19 @@ func (s *checkSite) streamReaders(stream string, f fault, finding string) []read
 			return shows, fmt.Sprintf("%+v", checks), err
 		}},
 		{name: "the studio's status", shows: func() (bool, string, error) {
-			var studio struct{ Status status.StreamStatus }
+			var studio struct{ Status streamstatus.StreamStatus }
 			err := s.call("GET", "/studio/"+stream, "", &studio)
 			return isTroubled(studio.Status), fmt.Sprintf("%+v with %+v", studio.Status, studio.Status.Problem), err
 		}},
 		{name: "All rooms", shows: func() (bool, string, error) {
 			var rooms struct {
-				Streams map[string]status.StreamStatus
+				Streams map[string]streamstatus.StreamStatus
 			}
 			err := s.call("GET", "/studio", "", &rooms)
 			return isTroubled(rooms.Streams[stream]), fmt.Sprintf("%+v", rooms), err
 		}},
 		{name: "the control link", shows: func() (bool, string, error) {
-			var control status.StreamStatus
+			var control streamstatus.StreamStatus
 			if err := s.guest().call("GET", link, "", &control); err != nil {
 				return false, "", err
 			}
@@ -243,9 +245,9 @@ func (s *checkSite) streamReaders(stream string, f fault, finding string) []read
 			return control.Level != "good", fmt.Sprintf("%+v", control), nil
 		}},
 		{name: "the summary", isHistory: true, shows: func() (bool, string, error) {
-			var summary struct{ Problems []status.StreamFinding }
+			var summary struct{ Problems []streamstatus.StreamFinding }
 			err := s.call("GET", "/videos/"+stream+"/summary", "", &summary)
-			shows := slices.ContainsFunc(summary.Problems, func(p status.StreamFinding) bool { return p.Code == finding })
+			shows := slices.ContainsFunc(summary.Problems, func(p streamstatus.StreamFinding) bool { return p.Code == finding })
 			return shows, fmt.Sprintf("%+v", summary), err
 		}},
 	}

@@ -34,7 +34,7 @@ type features struct {
 	capture  *capture.Service
 	station  *station.Service
 	monitor  *streammon.Monitor
-	alerts *alerts.Monitor
+	alerts   *alerts.Monitor
 	programs *program.Routes
 }
 

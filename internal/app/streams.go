@@ -162,8 +162,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.jobs = jobs.New(jobs.Options{
 		Store: n.settings, Cluster: jobCluster{n.agent, n.lives}, VenueNodes: n.venueNodes, Dormant: n.isJobDormant,
 		Topology: jobTopology{n: n, upgraded: n.upgradedTo(state.CommandSet040)},
-		Checks: n.checks,
-		Media: n.lives,
+		Checks:   n.checks,
+		Media:    n.lives,
 		Review:   n.review,
 		Log:      n.log,
 	})

@@ -71,13 +71,13 @@ var errEnded = errors.New("the broadcast has ended")
 // connection is one publishing session at a target.
 type connection struct {
 	*Forwarder
-	job     *jobs.Job
-	stream  *live.Stream
-	viewer  *live.Viewer
-	client  *rtmp.Client
+	job      *jobs.Job
+	stream   *live.Stream
+	viewer   *live.Viewer
+	client   *rtmp.Client
 	delivery *delivery
-	mux     muxer
-	privacy catalog.Privacy // see Target.Privacy
+	mux      muxer
+	privacy  catalog.Privacy // see Target.Privacy
 
 	openedAt    time.Time
 	init        *media.Init // Init of the latest chunk

@@ -77,8 +77,8 @@ type Cluster interface {
 type Options struct {
 	Store   *streamconfig.Store
 	Cluster Cluster
-	Checks *health.Monitor
-	Media Media
+	Checks  *health.Monitor
+	Media   Media
 	// Topology may be nil. Without it, outbound jobs stay on the ingest node.
 	Topology Topology
 	// VenueNodes, if set, lists the nodes at the cluster's venue, if it has one.
@@ -95,8 +95,8 @@ type Supervisor struct {
 	startedAt  time.Time
 	store      *streamconfig.Store
 	cluster    Cluster
-	checks *health.Monitor
-	media Media
+	checks     *health.Monitor
+	media      Media
 	topology   Topology
 	venueNodes func() []string
 	dormant    func(ctx context.Context, stream media.LiveID, name string) bool
@@ -124,7 +124,7 @@ type jobID struct {
 // plan is a decoded setting: the jobs that it requires and where they run.
 type plan struct {
 	streamconfig.Entry
-	promise *Promise
+	promise    *Promise
 	placement  placement
 	pinnedNode string       // the node's ID if placement is onNamedNode
 	localHost  bool         // see Spec.Host
@@ -134,7 +134,7 @@ type plan struct {
 
 // part is one job of a plan; see Spec.Split.
 type part struct {
-	label string
+	label   string
 	version string
 	run     func(context.Context, *Job) error
 	isLocal func(context.Context) bool // nil unless the job is outbound

@@ -37,11 +37,11 @@ var promise = &jobs.Promise{
 // because the card plays the stream whatever its privacy.
 func (svc *Service) Register(supervisor *jobs.Supervisor) api.Routes {
 	jobs.Register(supervisor, jobs.Spec[Setting]{
-		Name:   settingName,
+		Name:    settingName,
 		Promise: promise,
-		Node:   func(s Setting) string { return s.Node },
-		Grants: Grants,
-		Run:    svc.run,
+		Node:    func(s Setting) string { return s.Node },
+		Grants:  Grants,
+		Run:     svc.run,
 	})
 	return api.Setting[Setting, storedSetting, Setting]{
 		Name: settingName, Summary: "sound card output", Grant: Grants.Name, AdminOnly: true,
