@@ -143,10 +143,9 @@ func (n *database) upgradedTo(commandSet int) func() bool {
 }
 
 // openAges opens a file in the data directory that tracks how old items are, independently of the
-// wall clock. If the file is new, the age of an existing item is measured up to the last change of
-// the replicated state.
+// wall clock.
 func (n *database) openAges(name string) *clock.Ages {
-	return clock.OpenAges(filepath.Join(n.cfg.Data, name), n.clock, n.cluster.LastChangeAtOpen())
+	return clock.OpenAges(filepath.Join(n.cfg.Data, name), n.clock)
 }
 
 // expireRecords deletes old notifications and moderation records until ctx ends.

@@ -107,8 +107,8 @@ func (n *node) start() {
 	p.Handle(replica.Service, p.replicas.Handle)
 	p.Handle(peer.Service, p.relay.Serve)
 	limits := retention.New(p.catalog, stations.New(p, n.db), observedRemover{p.replicas, c.ledger}, retention.Clock{
-		Now: time.Now, Ages: clock.OpenAges(filepath.Join(n.data, "ages"), new(clock.Clock), time.Now()),
-		Warnings: clock.OpenAges(filepath.Join(n.data, "warnings"), new(clock.Clock), time.Now()),
+		Now: time.Now, Ages: clock.OpenAges(filepath.Join(n.data, "ages"), new(clock.Clock)),
+		Warnings: clock.OpenAges(filepath.Join(n.data, "warnings"), new(clock.Clock)),
 	}, log)
 	claims := session.New(session.Options{Proposer: p, Reader: n.db, Self: n.id, Log: log, Peers: p, Certain: p.barrier, Folder: folder})
 	reg := register.New(p.catalog, p.replicas, register.Options{Talks: p.talks, LengthFrom: p.replicas.LengthFrom})

@@ -93,11 +93,11 @@ func (j *Job) expire(ctx context.Context) error {
 		return err
 	}
 	keys := slices.Sorted(maps.Keys(groups))
-	dates := make(map[string]time.Time, len(groups))
-	for key, g := range groups {
-		dates[key] = g.newest
+	existing := make(map[string]bool, len(keys))
+	for _, key := range keys {
+		existing[key] = true
 	}
-	err = j.Ages.Update(dates)
+	err = j.Ages.Update(existing)
 	for _, key := range keys {
 		if g := groups[key]; j.Ages.Age(key) > g.maxAge && j.IsLeader() {
 			if _, err := j.Proposer.Propose(ctx, remove{g.name, g.lastID}); err != nil {

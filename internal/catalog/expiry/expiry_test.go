@@ -48,7 +48,7 @@ func TestExpire(t *testing.T) {
 		s, ctx := fsmtest.New(t, register), t.Context()
 		_, err := s.Propose(ctx, rows)
 		assert.NoError(t, err)
-		ages := clock.OpenAges(filepath.Join(t.TempDir(), "ages"), new(clock.Clock), time.Time{})
+		ages := clock.OpenAges(filepath.Join(t.TempDir(), "ages"), new(clock.Clock))
 		j := &Job{Proposer: s, Reader: s, IsLeader: func() bool { return true }, Ages: ages}
 		for _, tt := range []struct {
 			after time.Duration

@@ -30,11 +30,11 @@ func (e *Enforcer) updateAges(ctx context.Context) ([]replay, error) {
 	if err != nil {
 		return nil, fmt.Errorf("list replays: %w", err)
 	}
-	dates := make(map[string]time.Time, len(all))
+	keys := make(map[string]bool, len(all))
 	for _, r := range all {
-		dates[ageKey(r)] = r.Published
+		keys[ageKey(r)] = true
 	}
-	e.warnUnsaved(e.clock.Ages.Update(dates))
+	e.warnUnsaved(e.clock.Ages.Update(keys))
 	e.agesMeasuredAt = time.Now()
 	replays := make([]replay, len(all))
 	for i, r := range all {

@@ -76,8 +76,8 @@ func upgraded(t *testing.T) Clock {
 	dir := t.TempDir()
 	return Clock{
 		Now:      time.Now,
-		Ages:     clock.OpenAges(filepath.Join(dir, "ages"), new(clock.Clock), now),
-		Warnings: clock.OpenAges(filepath.Join(dir, "warnings"), new(clock.Clock), now),
+		Ages:     clock.OpenAges(filepath.Join(dir, "ages"), new(clock.Clock)),
+		Warnings: clock.OpenAges(filepath.Join(dir, "warnings"), new(clock.Clock)),
 	}
 }
 
@@ -110,17 +110,23 @@ func TestEnforceLimits(t *testing.T) {
 		{"nothing may stay", 0, 0, []string{"a", "b", "c", "d", "e"}},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			s := &fakeStore{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: tc.maxBytes, MaxAge: tc.age}}}
-			for i, name := range []string{"a", "b", "c", "d", "e"} { // five days' replays of 100 bytes
-				s.videos = append(s.videos, catalog.Video{
-					UUID: name, Published: now.Add(time.Duration(i-4) * 24 * time.Hour),
-					Recordings: []catalog.Recording{{Session: name, Bytes: 100}},
-				})
-			}
-			assert.NoError(t, New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler)).EnforceLimits(t.Context()))
-			if !slices.Equal(s.removed, tc.want) || !slices.Equal(s.thumbnails, tc.want) {
-				t.Errorf("removed %v, thumbnails %v, want %v", s.removed, s.thumbnails, tc.want)
-			}
+			synctest.Test(t, func(t *testing.T) {
+				s := &fakeStore{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: catalog.Unlimited}}}
+				e := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
+				for _, name := range []string{"a", "b", "c", "d", "e"} { // five days' replays of 100 bytes
+					time.Sleep(24 * time.Hour)
+					s.videos = append(s.videos, catalog.Video{
+						UUID: name, Published: time.Now(),
+						Recordings: []catalog.Recording{{Session: name, Bytes: 100}},
+					})
+					assert.NoError(t, e.EnforceLimits(t.Context()))
+				}
+				s.settings.Replays = catalog.ReplayLimits{MaxBytes: tc.maxBytes, MaxAge: tc.age}
+				assert.NoError(t, e.EnforceLimits(t.Context()))
+				if !slices.Equal(s.removed, tc.want) || !slices.Equal(s.thumbnails, tc.want) {
+					t.Errorf("removed %v, thumbnails %v, want %v", s.removed, s.thumbnails, tc.want)
+				}
+			})
 		})
 	}
 }
@@ -151,6 +157,32 @@ func TestAgeIsMeasured(t *testing.T) {
 		after(2*time.Hour, "1970", "future")
 		after(23*time.Hour, "1970", "future", "private")
 	})
+}
+
+// TestRestoredReplaysStartAtAgeZero starts without measured ages, but with replays that are dated last year.
+func TestRestoredReplaysStartAtAgeZero(t *testing.T) {
+	const limit = 30 * 24 * time.Hour
+	for name, content := range map[string]stations.Content{"replay": stations.Ordinary, "music": stations.Music, "episode": stations.Episode} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				s := &fakeStore{
+					settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: catalog.Unlimited, MaxAge: limit}},
+					videos:   []catalog.Video{{UUID: name, Published: now.AddDate(-1, 0, 0), Recordings: []catalog.Recording{{Session: name}}}},
+					contents: map[string]stations.Replay{name: {Stream: "radio", Content: content}},
+				}
+				e := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
+				start := time.Now()
+				assert.NoError(t, e.EnforceLimits(t.Context()))
+				for len(s.removed) == 0 && time.Since(start) < 2*limit {
+					time.Sleep(time.Hour)
+					assert.NoError(t, e.EnforceLimits(t.Context()))
+				}
+				if got, want := time.Since(start), limit+time.Hour; got != want {
+					t.Errorf("the replay was kept for %v, want %v", got, want)
+				}
+			})
+		})
+	}
 }
 
 func TestRun(t *testing.T) {

@@ -142,7 +142,7 @@ func TestNoticePeriod(t *testing.T) {
 		file := filepath.Join(t.TempDir(), "warnings")
 		start := func() *Enforcer {
 			clk := upgraded(t)
-			clk.Warnings = clock.OpenAges(file, new(clock.Clock), now)
+			clk.Warnings = clock.OpenAges(file, new(clock.Clock))
 			return New(s, s, s, clk, slog.New(slog.DiscardHandler))
 		}
 		e := start()

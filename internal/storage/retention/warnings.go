@@ -37,11 +37,11 @@ func (e *Enforcer) updateWarnings(atRisk []replay, limits catalog.ReplayLimits) 
 	limitsID := fmt.Sprintf("%d-%d", limits.MaxBytes, limits.MaxAge.Milliseconds())
 	key := func(stream media.LiveID) string { return string(stream) + "+" + limitsID }
 	var warnings []Warning
-	keys := map[string]time.Time{} // without a date, a new warning starts at age 0
+	keys := map[string]bool{}
 	for _, r := range atRisk {
 		stream := r.station.Stream
-		if _, seen := keys[key(stream)]; !seen {
-			keys[key(stream)] = time.Time{}
+		if !keys[key(stream)] {
+			keys[key(stream)] = true
 			warnings = append(warnings, Warning{Stream: stream, Limits: limitsID})
 		}
 	}

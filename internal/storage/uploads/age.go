@@ -3,7 +3,6 @@ package uploads
 import (
 	"errors"
 	"fmt"
-	"time"
 )
 
 // agesFile is the name of the file that stores the ages of unfinished and failed uploads. Ages are
@@ -26,11 +25,11 @@ func (u *Uploads) restoreAge(f *file) {
 
 // measureAges updates the ages, and saves them if a periodic save is due or this is the final call.
 func (u *Uploads) measureAges(isFinal bool) {
-	waiting := map[string]time.Time{}
+	waiting := map[string]bool{}
 	u.mu.Lock()
 	for _, f := range u.files {
 		if !f.Whole || !f.Failed.IsZero() {
-			waiting[f.ageKey()] = f.lastDataAt
+			waiting[f.ageKey()] = true
 		}
 	}
 	u.mu.Unlock()

@@ -137,7 +137,7 @@ func New(o Options) (*Uploads, error) {
 	if err := os.MkdirAll(o.Folder, 0o700); err != nil {
 		return nil, fmt.Errorf("create uploads directory: %w", err)
 	}
-	u.ages = clock.OpenAges(filepath.Join(o.Folder, agesFile), new(clock.Clock), time.Time{})
+	u.ages = clock.OpenAges(filepath.Join(o.Folder, agesFile), new(clock.Clock))
 	all, err := os.ReadDir(o.Folder)
 	if err != nil {
 		return nil, fmt.Errorf("list uploads: %w", err)

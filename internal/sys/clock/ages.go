@@ -25,14 +25,14 @@ const (
 // Ages measures how long items, such as recordings, have existed, so that they can be deleted by
 // age. An age is never too high, whatever the wall clock does. It counts the time that this node
 // has been running. The time that the node was switched off counts only if the clock was confirmed
-// (see Clock.Confirmed) both before and after that period. The ages are stored in a file. If that
-// file is lost, items only appear younger, so nothing is deleted early.
+// (see Clock.Confirmed) both before and after that period. The ages are stored in a file. Without
+// that file, as after a restore, they start at 0. They never come from an item's date, which a wrong
+// clock may have written.
 //
 // Ages is not safe for concurrent use.
 type Ages struct {
 	path         string
 	clock        *Clock
-	trustedUntil time.Time
 	entries      map[string]age
 	isNew        bool // there is no file yet
 	storedCount  int  // entries in the file
@@ -49,11 +49,10 @@ type age struct {
 	Existed int64 `json:"existed,omitempty"`
 }
 
-// OpenAges reads the ages that are stored at path. If the file does not exist yet, the first Update
-// trusts the items' creation dates. Each item then starts with the age that it had at trustedUntil.
-func OpenAges(path string, c *Clock, trustedUntil time.Time) *Ages {
+// OpenAges reads the ages that are stored at path.
+func OpenAges(path string, c *Clock) *Ages {
 	now := time.Now()
-	a := &Ages{path: path, clock: c, trustedUntil: trustedUntil, countedAt: now, savedAt: now, saveInterval: firstSaveInterval}
+	a := &Ages{path: path, clock: c, countedAt: now, savedAt: now, saveInterval: firstSaveInterval}
 	data, err := os.ReadFile(path)
 	a.isNew = errors.Is(err, fs.ErrNotExist)
 	if err != nil {
@@ -69,33 +68,26 @@ func OpenAges(path string, c *Clock, trustedUntil time.Time) *Ages {
 // IsNew reports whether nothing has ever been saved.
 func (a *Ages) IsNew() bool { return a.isNew }
 
-// Update replaces the set of items, and periodically saves the ages. The argument maps each item's
-// key to its creation date. The dates are used only by the first Update of a new file (see
-// OpenAges). After that, a new item starts at age 0.
-func (a *Ages) Update(dates map[string]time.Time) error {
+// Update replaces the set of items, and periodically saves the ages. A new item starts at age 0.
+func (a *Ages) Update(keys map[string]bool) error {
 	a.advance()
 	isFirstUpdate := a.isNew && a.entries == nil
 	if a.entries == nil {
-		a.entries = make(map[string]age, len(dates))
+		a.entries = make(map[string]age, len(keys))
 	}
 	for key := range a.entries {
-		if _, exists := dates[key]; !exists {
+		if !keys[key] {
 			delete(a.entries, key)
 			a.dirty = true
 		}
 	}
-	for key, date := range dates {
-		if _, known := a.entries[key]; known {
-			continue
+	for key := range keys {
+		if _, known := a.entries[key]; !known {
+			a.entries[key], a.dirty = age{}, true
 		}
-		var entry age
-		if isFirstUpdate && Plausible(date) && date.Before(a.trustedUntil) {
-			entry = age{a.trustedUntil.Sub(date), date.Unix() + 1}
-		}
-		a.entries[key], a.dirty = entry, true
 	}
 	if isFirstUpdate {
-		// Write even an empty file, so that the next process does not trust the dates.
+		// Write even an empty file, because releases up to 0.6.0 trust the items' dates without one.
 		return a.write()
 	}
 	if !a.dirty || time.Since(a.savedAt) < a.saveInterval {

@@ -19,7 +19,7 @@ func TestDamagedAgesAreDiscarded(t *testing.T) {
 	assert.NoError(t, err)
 	for digits, want := range map[string]time.Duration{"36": time.Hour, "76": 0} {
 		assert.NoError(t, os.WriteFile(path, bytes.Replace(good, []byte("36"), []byte(digits), 1), 0o600))
-		if got := OpenAges(path, &Clock{}, time.Time{}).Age("replay"); got != want {
+		if got := OpenAges(path, &Clock{}).Age("replay"); got != want {
 			t.Errorf("age = %v, want %v", got, want)
 		}
 	}

@@ -26,13 +26,13 @@ func (b *board) boot() {
 	b.ages = OpenAges(b.path, &Clock{
 		Wall:         func() time.Time { return time.Now().Round(0).AddDate(27, 0, 0).Add(b.offset) },
 		Synchronized: func() *bool { return &b.synchronized },
-	}, time.Time{})
+	})
 	b.run(0)
 }
 
 func (b *board) run(d time.Duration) {
 	for ; d >= 0; d -= 10 * time.Minute {
-		assert.NoError(b, b.ages.Update(map[string]time.Time{"replay": {}}))
+		assert.NoError(b, b.ages.Update(map[string]bool{"replay": true}))
 		time.Sleep(min(d, 10*time.Minute))
 	}
 }
@@ -105,7 +105,7 @@ func TestAges(t *testing.T) {
 		"damaged file": {0, true, func(b *board) {
 			assert.NoError(b, os.WriteFile(b.path, []byte(`{"replay":{"elapsed":1000000000000000},`), 0o600))
 			if b.boot(); b.ages.IsNew() {
-				b.Error("dates would be trusted again")
+				b.Error("the damaged file counts as missing")
 			}
 		}, 0},
 	} {
@@ -125,31 +125,39 @@ func TestAges(t *testing.T) {
 }
 
 func TestAgesOfManyItems(t *testing.T) {
-	path, now := filepath.Join(t.TempDir(), "ages"), time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
-	dates := map[string]time.Time{"quote \" and \x01": now.Add(-day), "removed": now.Add(-day)}
-	for i := range 1000 {
-		dates[strconv.Itoa(i)] = now.Add(-time.Duration(i) * time.Hour)
-	}
-	clock := &Clock{Synchronized: func() *bool { return nil }}
-	ages := OpenAges(path, clock, now)
-	update := func() {
-		assert.NoError(t, ages.Update(dates))
-	}
-	update()
-	if allocs := testing.AllocsPerRun(10, update); allocs > 0 {
-		t.Errorf("updating the same items made %v allocations, want 0", allocs)
-	}
-	delete(dates, "removed")
-	update()
-	assert.NoError(t, ages.Save())
-
-	ages = OpenAges(path, clock, now)
-	for key, date := range dates {
-		if got, want := ages.Age(key).Truncate(time.Hour), now.Sub(date); got != want {
-			t.Fatalf("age of %q is %v after reopening, want %v", key, got, want)
+	synctest.Test(t, func(t *testing.T) {
+		path := filepath.Join(t.TempDir(), "ages")
+		clock := &Clock{Synchronized: func() *bool { return nil }}
+		ages := OpenAges(path, clock)
+		keys, added := map[string]bool{}, map[string]time.Time{}
+		update := func() {
+			assert.NoError(t, ages.Update(keys))
 		}
-	}
-	if got := ages.Age("removed"); got != 0 {
-		t.Errorf("age of the removed item is %v, want 0", got)
-	}
+		add := func(key string) {
+			keys[key], added[key] = true, time.Now()
+			update()
+			time.Sleep(time.Second)
+		}
+		add("quote \" and \x01")
+		add("removed")
+		for i := range 1000 {
+			add(strconv.Itoa(i))
+		}
+		if allocs := testing.AllocsPerRun(10, update); allocs > 0 {
+			t.Errorf("updating the same items made %v allocations, want 0", allocs)
+		}
+		delete(keys, "removed")
+		update()
+		assert.NoError(t, ages.Save())
+
+		ages = OpenAges(path, clock)
+		for key := range keys {
+			if got, want := ages.Age(key), time.Since(added[key]); got != want {
+				t.Fatalf("age of %q is %v after reopening, want %v", key, got, want)
+			}
+		}
+		if got := ages.Age("removed"); got != 0 {
+			t.Errorf("age of the removed item is %v, want 0", got)
+		}
+	})
 }
