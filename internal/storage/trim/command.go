@@ -19,7 +19,7 @@ func Register(reg *state.Registry) {
 
 // tables is the schema. A row is kept when its trim is undone, so that the video's modification
 // time never decreases. The catalog updates a video's duration when a longer replica is found, and
-// the trigger reverts that update for a trimmed video.
+// the trigger reverts that update for a trimmed video, whose duration Splitter.followGrowth corrects.
 const tables = `
 CREATE TABLE trim (
 	session TEXT PRIMARY KEY REFERENCES recording ON DELETE CASCADE,

@@ -95,12 +95,13 @@ func (s *Splitter) Run(ctx context.Context) error {
 	}
 }
 
-// scan checks the local recordings that are new or have grown, and all parts of earlier splits,
-// including those on other nodes.
+// scan checks the local recordings that are new, have grown or have a new trim, and all parts of earlier
+// splits, including those on other nodes.
 func (s *Splitter) scan(ctx context.Context) {
 	sessions, err := s.Files.Sessions()
 	parts, partsErr := s.Parts(ctx)
-	if err = errors.Join(err, partsErr); err != nil && ctx.Err() == nil {
+	modified, modifiedErr := s.modifiedTimes(ctx)
+	if err = errors.Join(err, partsErr, modifiedErr); err != nil && ctx.Err() == nil {
 		s.Log.Warn("failed to list recordings", "error", err)
 	}
 	for _, part := range parts {
@@ -108,17 +109,19 @@ func (s *Splitter) scan(ctx context.Context) {
 	}
 	for _, session := range sessions {
 		seen, ok := s.checked[session]
+		current := checkedVersion{modified: modified[session], size: s.Files.Size(session)}
 		switch {
 		case !ok && s.isPrivateTrack(ctx, session):
-			s.checked[session] = checkedVersion{size: s.Files.Size(session)}
-		case !ok || seen.size != s.Files.Size(session):
+			s.checked[session] = current
+		case !ok || seen != current:
 			s.check(ctx, session)
 		}
 	}
 }
 
-// check splits a recording if it has changed and contains a codec change. If the recording is a
-// lost part of an earlier split, check restores it instead. After a failure it backs off.
+// check splits a recording if it has changed and contains a codec change, and updates its trim if it
+// has grown. If the recording is a lost part of an earlier split, check restores it instead. After a
+// failure it backs off.
 func (s *Splitter) check(ctx context.Context, session string) {
 	if time.Now().Before(s.failed[session].until) {
 		return
@@ -132,7 +135,11 @@ func (s *Splitter) check(ctx context.Context, session string) {
 	case t.Origin != "" && current.size == 0:
 		err = s.restorePart(ctx, session, t)
 	case !ok || seen != current:
-		if err = s.split(ctx, session, t); err == nil {
+		err = s.split(ctx, session, t)
+		if err == nil {
+			err = s.followGrowth(ctx, session)
+		}
+		if err == nil {
 			s.checked[session] = current
 		}
 	}
@@ -146,7 +153,7 @@ func (s *Splitter) check(ctx context.Context, session string) {
 	if errors.Is(err, replica.ErrIncomplete) || errors.Is(err, state.ErrNotYet) || errors.Is(err, errTrimChanged) {
 		s.Log.Info("replay split postponed", "session", session, "retry_in", delay, "reason", err)
 	} else {
-		s.Log.Warn("failed to split replay at codec changes", "session", session, "retry_in", delay, "error", err)
+		s.Log.Warn("failed to split replay at codec changes, or to update its trim", "session", session, "retry_in", delay, "error", err)
 		failure.cause, _ = errors.AsType[*splitError](err)
 	}
 	s.failed[session] = failure
