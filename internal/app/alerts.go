@@ -53,7 +53,7 @@ func (n *features) attachAlerts(deadAir *deadair.Monitor) {
 		Setting: siteconfig.Cached[alerts.Setting](n.siteConfig, alerts.SettingName),
 		Texts:   web.ProblemTexts, PublicURL: n.cfg.PublicURL, HistoryFile: filepath.Join(n.cfg.Data, "alerts.json"),
 		DismissedFile: filepath.Join(n.cfg.Data, "alerts-dismissed.json"), ForgetDisk: n.store.ForgetDisk, Video: n.library.Video,
-		ConfirmClock: n.calendarClock.ConfirmAt,
+		ConfirmClock: n.calendarClock.ConfirmAt, ReadClock: n.calendarClock.Read,
 		SiteName: func(ctx context.Context) string {
 			settings, _ := n.catalog.Settings(ctx)
 			return cmp.Or(settings.Name, catalog.DefaultSettings().Name)

@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"os"
+	"path/filepath"
 	"runtime"
 	"time"
 
@@ -15,7 +16,13 @@ import (
 
 // attachCalendar lets streams go live and end by themselves.
 func (n *streams) attachCalendar(ctx context.Context) (err error) {
-	n.calendarClock = &calendar.Clock{Now: n.clock.Now, IsCorrect: n.isClockCorrect}
+	n.calendarClock = calendar.OpenClock(calendar.ClockOptions{
+		Now:       n.clock.Now,
+		IsCorrect: n.isClockCorrect,
+		Boot:      n.machineBoot,
+		File:      filepath.Join(n.cfg.Data, "clock-confirmed.json"),
+		Log:       n.log,
+	})
 	n.calendar, err = calendar.New(ctx, calendar.Options{
 		Settings: n.settings,
 		Catalog:  n.offline,
@@ -50,6 +57,13 @@ func (n *core) isClockCorrect() bool {
 	}
 	// Other systems do not run on boards that lack a clock.
 	return runtime.GOOS != "linux" || calendar.HardwareClockAgrees(os.DirFS("/"), time.Now())
+}
+
+func (n *core) machineBoot() calendar.Boot {
+	if n.opts.Boot != nil {
+		return n.opts.Boot()
+	}
+	return calendar.ReadBoot(os.DirFS("/"))
 }
 
 // clockSet is called when an administrator has set the clock.

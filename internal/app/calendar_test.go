@@ -267,6 +267,14 @@ func TestCalendarClock(t *testing.T) {
 		s.call("POST", confirm, `{"time": "2027-01-10T10:30:30Z"}`, nil)
 		s.expect(true, "after the time was confirmed")
 		s.expectProblem("clock_unconfirmed", false)
+
+		s.disconnect()
+		s.stop()
+		s.start()
+		s.expect(true, "after a restart of Shoal")
+		s.disconnect()
+		s.powerCut(0)
+		s.expect(false, "after a power cut")
 	})
 }
 

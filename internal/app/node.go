@@ -28,6 +28,7 @@ import (
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/admin/updatecheck"
 	"shoal/internal/config"
+	"shoal/internal/event/calendar"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/damage"
 )
@@ -63,6 +64,8 @@ type Options struct {
 	Now func() time.Time
 	// IsClockCorrect replaces the system's report on that clock in tests.
 	IsClockCorrect func() bool
+	// Boot replaces the machine's boot ID and uptime in tests.
+	Boot func() calendar.Boot
 	// AdjustAlerts lets tests add problems, and shorten the time between emails.
 	AdjustAlerts func(*alerts.Options)
 	// AdjustUpdateCheck lets tests shorten the waits before an automatic update.

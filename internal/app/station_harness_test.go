@@ -29,6 +29,7 @@ import (
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/config"
+	"shoal/internal/event/calendar"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
@@ -72,7 +73,9 @@ func (r *radio) start() {
 	var err error
 	log := slog.New(slog.NewTextHandler(r.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
 	isCorrect := func() bool { return !r.noTimeServer.Load() }
-	r.node, err = app.New(r.Context(), r.cfg, app.Options{Version: "test", Log: log, Now: r.now, IsClockCorrect: isCorrect})
+	data := r.cfg.Data // differs after each power cut
+	boot := func() calendar.Boot { return calendar.Boot{ID: data, Uptime: time.Since(time.Unix(0, 0))} }
+	r.node, err = app.New(r.Context(), r.cfg, app.Options{Version: "test", Log: log, Now: r.now, IsClockCorrect: isCorrect, Boot: boot})
 	assert.NoError(r, err)
 	ctx, cancel := context.WithCancel(context.Background())
 	done, node := make(chan error), r.node

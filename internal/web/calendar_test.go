@@ -58,7 +58,7 @@ func TestCalendarPanel(t *testing.T) {
 	p.Wait(waitTimeout, formResult(editor, "Saved.")+` && `+contains("#panel-when .setting-state", "Every Monday"))
 	me.get(settings).expect(object{"permanentLive": true})
 
-	p.Wait(waitTimeout, contains(".confirm-clock", "Server’s time"))
+	p.Wait(waitTimeout, contains(".confirm-clock", "Server’s time")+` && `+contains(".confirm-clock", "power cut"))
 	auditPage(t, p, "calendar-clock")
 	p.Click(".confirm-clock button")
 	p.Wait(waitTimeout, contains(status, "by itself in")+` && !document.querySelector('.confirm-clock')`)

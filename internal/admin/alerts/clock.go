@@ -3,10 +3,14 @@ package alerts
 import (
 	"maps"
 	"net/http"
+	"slices"
 	"time"
 
 	"shoal/internal/api"
 )
+
+// ClockCheck is the Problem.Check of the doctor's finding that no time server has set the clock.
+const ClockCheck = "clock"
 
 type confirmClockRequest struct {
 	Time time.Time `json:"time" rule:"required" doc:"The correct time."`
@@ -33,4 +37,17 @@ func (m *Monitor) confirmClock(checked time.Time) bool {
 	defer m.mu.Unlock()
 	maps.DeleteFunc(m.active, func(_ string, p trackedProblem) bool { return p.Kind == ClockUnconfirmed })
 	return true
+}
+
+// withoutClockFinding removes the doctor's finding about this node's clock while that clock is
+// confirmed. The doctor knows only about time servers, and its findings may be minutes old.
+func (m *Monitor) withoutClockFinding(problems []Problem) []Problem {
+	i := slices.IndexFunc(problems, func(p Problem) bool { return p.Kind == DoctorCheck && p.Check == ClockCheck })
+	if i < 0 || m.opts.ReadClock == nil {
+		return problems
+	}
+	if _, confirmed := m.opts.ReadClock(); !confirmed {
+		return problems
+	}
+	return slices.Delete(problems, i, i+1)
 }

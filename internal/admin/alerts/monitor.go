@@ -59,6 +59,8 @@ type Options struct {
 	ForgetDisk func() error
 	// ConfirmClock confirms this node's clock if it shows the given time, and reports whether it is confirmed.
 	ConfirmClock func(time.Time) bool
+	// ReadClock, if set, returns the time and whether this node's clock is confirmed.
+	ReadClock func() (time.Time, bool)
 	Video        func(uuid string) (*catalog.Video, bool)
 	Log          *slog.Logger
 }
@@ -240,6 +242,7 @@ func (m *Monitor) report(q query) report {
 		r.Problems, r.Checking = append(r.Problems, m.findings...), m.checking
 	}
 	m.mu.Unlock()
+	r.Problems = m.withoutClockFinding(r.Problems)
 	if startDoctor {
 		m.doctorRequests <- q.Recheck // never blocks, because checking was false
 	}

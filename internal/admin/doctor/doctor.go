@@ -124,7 +124,7 @@ func (c *checker) runAll(ctx context.Context, show func(name string, results ...
 		show("ports", c.checkPorts()...)
 	}
 	show("floating IP", c.checkFloatingIP()...)
-	show("clock", c.checkClock())
+	show(alerts.ClockCheck, c.checkClock())
 	show("DNS", c.checkDNS(ctx)...)
 	show("certificate", c.checkCertificates(ctx)...)
 	if !c.inNode { // not a fault, and on some boards it has no remedy

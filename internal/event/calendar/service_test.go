@@ -46,7 +46,7 @@ func newService(t *testing.T) *Service {
 	assert.NoError(t, err)
 	settings := streamconfig.New(slowCard{Proposer: db}, db)
 	assert.NoError(t, settings.Set(t.Context(), testStream, settingName, twoServices, false))
-	clock := &Clock{Now: func() time.Time { return at(10, 30) }}
+	clock := (&machine{now: at(10, 30), file: filepath.Join(t.TempDir(), "clock")}).start()
 	clock.Confirm()
 	log := slog.New(slog.DiscardHandler)
 	s, err := New(t.Context(), Options{

@@ -19,6 +19,9 @@ export function offerClockConfirmation(place: HTMLElement, stream: string, done:
     });
     await done();
   });
+  const hint = el("span", { id: `confirm-clock-${stream}`, class: "hint" });
+  say(hint, "calendar.clock.lasts");
+  confirm.setAttribute("aria-describedby", hint.id);
 
   async function refresh(): Promise<void> {
     if (!place.isConnected) return;
@@ -26,7 +29,7 @@ export function offerClockConfirmation(place: HTMLElement, stream: string, done:
     const reply = await call<Reply<"getStreamCalendar">>("GET", url).catch(() => undefined); // the page reports outages
     setTimeout(refresh, refreshInterval);
     if (!reply) return;
-    if (!shown) place.append(clock, confirm, result);
+    if (!shown) place.append(clock, confirm, hint, result);
     shown = reply.now;
     const time = new Date(shown).toLocaleString(dateLocale(), { dateStyle: "full", timeStyle: "short" });
     say(clock, "calendar.clock", { time });
