@@ -2,6 +2,7 @@ package web_test
 
 import (
 	"fmt"
+	"net/http"
 	"testing"
 
 	"github.com/chromedp/chromedp/kb"
@@ -10,6 +11,44 @@ import (
 	"shoal/internal/testkit/clips"
 	"shoal/internal/testkit/testenv"
 )
+
+// TestLibraryShowsUnfinishedUploads returns to the library after an upload. The files have no audio, so
+// they never become tracks. Their stages are simulated, because a test cannot keep a node busy.
+func TestLibraryShowsUnfinishedUploads(t *testing.T) {
+	testenv.Needs(t, "ffmpeg")
+	t.Parallel()
+	s := sharedSite(t)
+	me := s.newUser(roleUser)
+	p := s.openAs(me, browser.Emulation{Width: 390, Height: 800, Phone: true})
+	p.Goto(s.URL + "/my/library")
+	p.Wait(waitTimeout, visible("#choose-files"))
+	p.Do(`{
+		const chosen = new DataTransfer(), input = document.querySelector('#upload-file');
+		for (const name of ['Morning.mp3', 'Night.mp3']) chosen.items.add(new File(['ID3' + name.repeat(100)], name));
+		input.files = chosen.files;
+		input.dispatchEvent(new Event('change'));
+	}`)
+	p.Wait(waitTimeout, contains("#batch-status", "Uploaded: 2 of 2.")+" && "+visible("#batch-done"))
+	list := me.get("/shoal/tracks")
+	simulate := func(upload string, progress object) {
+		s.intercept("/api/v1/videos/"+upload+"/transcoding", func(w http.ResponseWriter, _ *http.Request) { writeProgress(w, progress) })
+	}
+	first, second := list.text("unfinished.0.uuid"), list.text("unfinished.1.uuid")
+	simulate(first, object{"stage": "resting"})
+	simulate(second, object{"stage": "waiting"})
+	p.Reload()
+	shows := func(text string) string { return contains("#unfinished", text) }
+	p.Wait(waitTimeout, visible("#unfinished")+" && "+shows("Morning")+" && "+shows("Night"))
+	p.Wait(waitTimeout, shows("the server is busy")+" && "+shows("Queued for processing"))
+
+	simulate(second, object{"stage": "failed", "reason": "The file contains no playable media."})
+	p.Wait(waitTimeout, shows("Processing failed: The file contains no playable media."))
+	auditPage(t, p, "library-unfinished")
+
+	me.call("DELETE", "/videos/"+first, nil)
+	s.restore()
+	p.Wait(waitTimeout, `document.querySelectorAll('#unfinished li').length === 1 && `+shows("Processing failed"))
+}
 
 // TestLibraryPage uploads a folder twice, and then searches, edits, plays and deletes its tracks.
 func TestLibraryPage(t *testing.T) {

@@ -42,6 +42,8 @@ type libraryPage struct {
 	Duration float64        `json:"duration" doc:"Of all matches, in seconds."`
 	Data     []libraryTrack `json:"data"`
 	IDs      []int64        `json:"ids,omitempty"`
+
+	Unfinished []unfinishedUpload `json:"unfinished,omitempty" doc:"Up to 100 of your uploads that wait for processing or have failed, whatever the filter."`
 }
 
 type trackSelection struct {
@@ -83,6 +85,10 @@ func (routes Routes) list(c *api.Call, q *trackQuery, _ *api.None) (page library
 		return page, err
 	}
 	page = libraryPage{Total: len(ids), Duration: duration.Seconds(), Data: []libraryTrack{}}
+	page.Unfinished, err = routes.Store.unfinished(c.Context(), f.account)
+	if err != nil {
+		return page, err
+	}
 	if q.AllIDs {
 		page.IDs = ids
 	}

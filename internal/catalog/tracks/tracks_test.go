@@ -90,6 +90,18 @@ func TestUntaggedTracks(t *testing.T) {
 	}
 }
 
+func TestUnfinishedUploads(t *testing.T) {
+	db := fsmtest.New(t, register)
+	s := seed(t, db)
+	exec(t, db, `UPDATE upload SET made = 0 WHERE video_id IN (3, 4, 6, 7); UPDATE upload SET error = 'corrupt' WHERE video_id = 3`)
+	got, err := s.unfinished(t.Context(), 1)
+	assert.NoError(t, err)
+	want := []unfinishedUpload{{UUID: "v4", Name: "Film"}, {UUID: "v6", Name: "Waiting"}, {UUID: "v3", Name: "01 - Jingle"}}
+	if !slices.Equal(got, want) {
+		t.Errorf("unfinished = %v, want %v", got, want)
+	}
+}
+
 func TestCorpus(t *testing.T) {
 	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "tracks-1", Run: script})
 }

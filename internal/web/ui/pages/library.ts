@@ -16,8 +16,9 @@ const pageSize = 100;
 const typingDelay = 300; // ms
 const sortKeys = ["artist", "title", "album", "duration", "createdAt"] as const;
 
-// The dialogs load in the background, so that they do not delay the list.
+// The dialogs and the unfinished uploads load in the background, so that they do not delay the list.
 const actions = import("../library/actions.ts");
+const unfinished = import("../library/unfinished.ts").then((m) => new m.UnfinishedUploads(() => void load(true)));
 const me = await startMyPage();
 const params = new URLSearchParams(location.search);
 const searchField = find<HTMLInputElement>("#library-search");
@@ -75,18 +76,20 @@ async function load(withPlaylists = false): Promise<void> {
     const lastPage = Math.max(1, Math.ceil(total / pageSize));
     if (page > lastPage) return await navigate("page", String(lastPage));
     table.show(reply.data);
-    showSummary(reply.duration);
+    const uploads = reply.unfinished ?? [];
+    showSummary(reply.duration, uploads.length > 0);
     showPager(find("#pager"), page, pageSize, total);
     showFailure(find("#failure"), undefined);
+    (await unfinished).show(uploads);
   } catch (error) {
     if (request === latestRequest) showFailure(find("#failure"), error, () => void load(true));
   }
 }
 
-function showSummary(duration: number): void {
+function showSummary(duration: number, hasUploads: boolean): void {
   const isEmpty = total === 0 && !params.get("search") && !playlistField.value;
   find("#library").hidden = isEmpty;
-  if (isEmpty && find("#batch").hidden) showUploadForm(true);
+  if (isEmpty && !hasUploads && find("#batch").hidden) showUploadForm(true);
   if (total === 0) say(find("#library-total"), "library.none");
   else say(find("#library-total"), plural("library.total", total), { n: number(total), time: span(duration) });
   const link = find<HTMLAnchorElement>("#open-playlist");

@@ -179,6 +179,7 @@ async function sendOnce(
   if (earlier) row.uuid = earlier.uuid;
   else await row.send(details, stop);
   if (!row.uuid) return;
+  row.element.setAttribute("data-uuid", row.uuid); // the library does not list it again
   if (key) remember(key, row.uuid);
   if (playlist === undefined) return;
   const places = earlier ? await getPlaces(earlier.id) : [];
