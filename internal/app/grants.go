@@ -38,7 +38,7 @@ func (n *services) newGrants() *grants.Registry {
 	return &grants.Registry{
 		Kinds:      n.grantKinds(),
 		Reader:     n.queue,
-		Proposer:   n.cluster,
+		Proposer:   n.cluster, // a revocation must reach every node, so it needs quorum
 		Catalog:    n.catalog,
 		Settings:   n.settings,
 		SiteConfig: n.siteConfig,
@@ -48,12 +48,17 @@ func (n *services) newGrants() *grants.Registry {
 	}
 }
 
-// grantKinds returns all kinds in the order of revocation; see docs/design/grants.md.
-func (n *services) grantKinds() []*grants.Kind {
+// attachKeyRollover replaces the ACME account keys when a node's access is revoked.
+func (n *database) attachKeyRollover() *acme.Rollover {
+	// All nodes share the account keys, so they are read from committed state.
 	rollover := acme.NewRollover(acme.Config{Directory: n.cfg.TLS.Directory, Roots: n.cfg.TLS.Roots}, n.cluster, n.cluster, n.log)
 	n.serve(task("account keys", rollover.Run))
+	return rollover
+}
+
+// grantKinds returns all kinds in the order of revocation; see docs/design/grants.md.
+func (n *services) grantKinds() []*grants.Kind {
 	cluster := n.admin()
-	cluster.ReplaceACMEKeys = rollover.Request
 	bucket := &bucketconfig.Service{Catalog: n.catalog, Replicas: n.replicas}
 	return append([]*grants.Kind{
 		cluster.SigningKeys(),

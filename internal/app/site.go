@@ -6,10 +6,8 @@ import (
 
 	"shoal/federation/cards"
 	"shoal/federation/rest"
-	"shoal/internal/admin/netconfig"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/branding"
-	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/network/nodes"
@@ -23,8 +21,7 @@ import (
 // parts.
 type site struct {
 	*features
-	api     *rest.API
-	network *netconfig.Service
+	api *rest.API
 }
 
 // newSite serves the web pages, the REST API, link previews and the federation's routes.
@@ -59,9 +56,8 @@ func newSite(n *features) (*site, error) {
 	})
 	n.mux.Handle(plugins.FilePattern, http.HandlerFunc(n.plugins.ServeFile))
 
-	links := shortlinks.New(n.queue, n.queue)
-	n.mount(shortlinks.Routes{Store: links})
-	n.mux.Handle(shortlinks.Pattern, links.Handler(n.redirectToHTTPS(pages)))
+	n.mount(shortlinks.Routes{Store: n.shortLinks})
+	n.mux.Handle(shortlinks.Pattern, n.shortLinks.Handler(n.redirectToHTTPS(pages)))
 
 	n.mount(branding.LogoRoutes{Source: n.brand})
 	n.mount(branding.AppearanceRoutes(n.catalog))
@@ -69,10 +65,9 @@ func newSite(n *features) (*site, error) {
 	pages.UseBrand(content.Brand(n.brand), api.Origin)
 
 	previews := cards.New(n.catalog, n.avatars, api.Origin)
-	previews.UseShortLinks(links)
-	lists := playlists.New(n.cluster, n.cluster)
-	previews.DescribePlaylists(lists, n.catalog)
-	pages.UsePlaylistVideos(lists.SharedVideos)
+	previews.UseShortLinks(n.shortLinks)
+	previews.DescribePlaylists(n.playlists, n.catalog)
+	pages.UsePlaylistVideos(n.playlists.SharedVideos)
 	describeVideo := cacheMetadata(previews.Video, n.catalog, api)
 	pages.UseMetadata(func(r *http.Request, kind web.Kind, ref string) string {
 		switch kind {
@@ -95,7 +90,7 @@ func newSite(n *features) (*site, error) {
 	if n.firstBoot != nil {
 		root = n.firstBoot.RedirectToWelcome(pages)
 	}
-	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, n.line.pace(root))))
+	n.mux.Handle("/", n.redirectToHTTPS(n.federation.Mount(&n.mux, api, n.admission.Pace(root))))
 	n.serve(untilCanceled("federation", n.runFederation))
 	s := &site{features: n, api: api}
 	s.attachPushState()

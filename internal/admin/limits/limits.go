@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/cluster"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/catalog"
 	"shoal/internal/live"
@@ -24,22 +25,25 @@ const PeerService = "limits"
 
 var peerService = rpc.Service{Name: PeerService, Timeout: 2 * time.Second, MaxSize: 16 << 10}
 
+// Viewers describes the sender of a request as a newcomer to a video. admission.Videos implements it.
+type Viewers interface {
+	Viewer(*http.Request, *catalog.Video) capacity.Viewer
+}
+
 // Service serves the studio's routes and the other nodes. All fields are required.
 type Service struct {
 	Limiter          *capacity.Limiter
 	Hall             *hallcheck.BudgetFile
 	UplinkConfigured bool // the node's configuration overrides the instance's setting
 	Hub              *live.Hub
-	// Broadcast returns the status of a stream on any node.
-	Broadcast func(media.LiveID) (broadcast.Status, bool)
-	// Viewer describes the sender of a request as a newcomer to a video.
-	Viewer func(*http.Request, *catalog.Video) capacity.Viewer
+	Lives            *broadcast.Lives
+	Viewers          Viewers
 
-	Self      string
-	Peers     func() []string // the other reachable nodes
-	Open      rpc.Open
-	NameOf    func(node string) string // returns "" outside a cluster
-	HasQuorum func() bool
+	Self    string
+	Peers   func() []string // the other reachable nodes
+	Open    rpc.Open
+	NameOf  func(node string) string // returns "" outside a cluster
+	Cluster *cluster.Node
 }
 
 // NodeLimits describes the limits of one node.
