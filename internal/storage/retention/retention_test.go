@@ -162,12 +162,14 @@ func TestAgeIsMeasured(t *testing.T) {
 // TestRestoredReplaysStartAtAgeZero starts without measured ages, but with replays that are dated last year.
 func TestRestoredReplaysStartAtAgeZero(t *testing.T) {
 	const limit = 30 * 24 * time.Hour
-	for name, content := range map[string]stations.Content{"replay": stations.Ordinary, "music": stations.Music, "episode": stations.Episode} {
+	contents := map[string]stations.Content{"replay": stations.Ordinary, "music": stations.Music, "episode": stations.Episode}
+	for name, content := range contents {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
+				v := catalog.Video{UUID: name, Published: now.AddDate(-1, 0, 0), Recordings: []catalog.Recording{{Session: name}}}
 				s := &fakeStore{
 					settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: catalog.Unlimited, MaxAge: limit}},
-					videos:   []catalog.Video{{UUID: name, Published: now.AddDate(-1, 0, 0), Recordings: []catalog.Recording{{Session: name}}}},
+					videos:   []catalog.Video{v},
 					contents: map[string]stations.Replay{name: {Stream: "radio", Content: content}},
 				}
 				e := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
