@@ -1,12 +1,12 @@
 package alerts
 
 import (
-	"maps"
 	"net/http"
 	"slices"
 	"time"
 
 	"shoal/internal/api"
+	"shoal/internal/event/calendar"
 )
 
 // ClockCheck is the Problem.Check of the doctor's finding that no time server has set the clock.
@@ -33,13 +33,11 @@ func (m *Monitor) confirmClock(checked time.Time) bool {
 	if !m.opts.ConfirmClock(checked) {
 		return false
 	}
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	maps.DeleteFunc(m.active, func(_ string, p trackedProblem) bool { return p.Kind == ClockUnconfirmed })
+	m.opts.Checks.Clear(calendar.ClockUnconfirmed)
 	return true
 }
 
-// withoutClockFinding removes the doctor's finding about this node's clock while that clock is
+// withoutClockFinding leaves out the doctor's finding about this node's clock while that clock is
 // confirmed. The doctor knows only about time servers, and its findings may be minutes old.
 func (m *Monitor) withoutClockFinding(problems []Problem) []Problem {
 	i := slices.IndexFunc(problems, func(p Problem) bool { return p.Kind == DoctorCheck && p.Check == ClockCheck })
@@ -49,5 +47,5 @@ func (m *Monitor) withoutClockFinding(problems []Problem) []Problem {
 	if _, confirmed := m.opts.ReadClock(); !confirmed {
 		return problems
 	}
-	return slices.Delete(problems, i, i+1)
+	return slices.Concat(problems[:i], problems[i+1:])
 }
