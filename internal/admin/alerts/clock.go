@@ -2,11 +2,15 @@ package alerts
 
 import (
 	"net/http"
+	"slices"
 	"time"
 
 	"shoal/internal/api"
 	"shoal/internal/event/calendar"
 )
+
+// ClockCheck is the Problem.Check of the doctor's finding that no time server has set the clock.
+const ClockCheck = "clock"
 
 type confirmClockRequest struct {
 	Time time.Time `json:"time" rule:"required" doc:"The correct time."`
@@ -31,4 +35,17 @@ func (m *Monitor) confirmClock(checked time.Time) bool {
 	}
 	m.opts.Checks.Clear(calendar.ClockUnconfirmed)
 	return true
+}
+
+// withoutClockFinding leaves out the doctor's finding about this node's clock while that clock is
+// confirmed. The doctor knows only about time servers, and its findings may be minutes old.
+func (m *Monitor) withoutClockFinding(problems []Problem) []Problem {
+	i := slices.IndexFunc(problems, func(p Problem) bool { return p.Kind == DoctorCheck && p.Check == ClockCheck })
+	if i < 0 || m.opts.ReadClock == nil {
+		return problems
+	}
+	if _, confirmed := m.opts.ReadClock(); !confirmed {
+		return problems
+	}
+	return slices.Concat(problems[:i], problems[i+1:])
 }
