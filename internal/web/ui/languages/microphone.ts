@@ -64,9 +64,12 @@ export class MicrophonePage<Status extends { webrtc: boolean }> {
   // The fragment is not reread, because the page's skip link replaces it.
   private readonly key = keyOf();
   private readonly microphone = find<HTMLSelectElement>("#microphone");
-  private readonly devices = new Devices(() => {
-    this.stop();
-    showProblem("interpreter.unplugged");
+  private readonly devices = new Devices({
+    ended: () => {
+      this.stop();
+      showProblem("interpreter.unplugged");
+    },
+    interruptionChanged: () => this.recover(),
   });
   private status: Status | undefined;
   private publisher: Publisher | undefined;
@@ -115,6 +118,7 @@ export class MicrophonePage<Status extends { webrtc: boolean }> {
   }
 
   private statusKey({ idle, sending }: Description): Key {
+    if (this.devices.interrupted) return "browser.interrupted";
     if (!this.phase) return idle;
     if (this.phase !== "live") return `browser.status.${this.phase}`;
     if (this.devices.muted) return "interpreter.status.muted";
@@ -135,12 +139,14 @@ export class MicrophonePage<Status extends { webrtc: boolean }> {
     const shown = this.statusKey(description);
     refill(find("#status"), shown, () => [text("span", shown)]);
     find("#status").classList.toggle("on-air", shown === this.role.onAir);
+    find("#status").classList.toggle("interrupted", devices.interrupted);
     say(find("#toggle"), publisher ? description.stop : description.start);
     find("#toggle").classList.toggle("strong", !publisher);
     say(find("#mute"), devices.muted ? "browser.unmute" : "browser.mute");
     find("#mute").hidden = !publisher;
     const open = !!devices.track("audio");
-    find("#test").hidden = open;
+    find("#test").hidden = open && !devices.interrupted;
+    say(find("#test"), devices.interrupted ? "browser.reopen" : "interpreter.test");
     find("#level-row").hidden = !open;
     find("#microphone-row").hidden = this.microphone.length === 0;
   }
@@ -148,6 +154,18 @@ export class MicrophonePage<Status extends { webrtc: boolean }> {
   /** Runs the user's actions one at a time. */
   private act(action: () => Promise<void> | void): void {
     showProblem(undefined);
+    this.enqueue(action);
+  }
+
+  private recover(): void {
+    this.draw();
+    this.enqueue(async () => {
+      await this.devices.recover();
+      await this.publisher?.replaceTracks();
+    });
+  }
+
+  private enqueue(action: () => Promise<void> | void): void {
     this.pending = this.pending
       .then(action)
       .catch((error: unknown) => this.fail(error))

@@ -13,14 +13,42 @@ const failures: Record<string, Key> = {
 
 const exactly = (id: string) => (id ? { deviceId: { exact: id } } : {});
 
+/** How long to wait before opening a microphone again that another app still holds, in ms. */
+const retryDelay = 2000;
+/** A new track may be muted for a moment while the device starts, in ms. */
+const startTime = 1000;
+
+export interface DeviceListener {
+  /** A device was unplugged, or screen sharing was stopped. */
+  ended(): void;
+  /** The system has muted or unmuted the microphone. The listener must call recover, and then send the current tracks. */
+  interruptionChanged(): void;
+}
+
 export class Devices {
   readonly stream = new MediaStream();
   private silenced = false;
   private analyser: AnalyserNode | undefined;
   private context: AudioContext | undefined;
+  /** The constraints of the microphone that is in use. */
+  private audio: MediaTrackConstraints | undefined;
+  /** A call mutes an iPhone's track, which can stay silent afterwards (WebKit bugs 208516 and 213853). */
+  private interruption: "active" | "over" | "suspected" | undefined;
 
-  /** ended is called when a device is unplugged or screen sharing is stopped. */
-  constructor(private readonly ended: () => void) {}
+  constructor(private readonly listener: DeviceListener) {
+    document.addEventListener("visibilitychange", () => {
+      // Reopening leaves a gap, so a microphone that is known to work stays open.
+      const works = this.context?.state === "running" && this.peak() > 0;
+      if (document.hidden) return;
+      if (this.interrupted) this.setInterruption("over");
+      else if (!works) this.setInterruption("suspected");
+    });
+  }
+
+  /** Whether the system has silenced the microphone, as opposed to the user. */
+  get interrupted(): boolean {
+    return this.interruption === "active" || this.interruption === "over";
+  }
 
   get muted(): boolean {
     return this.silenced;
@@ -52,35 +80,73 @@ export class Devices {
 
   /** Speech processing removes echo and noise, but damages music. */
   async openAudio(id: string, speech: boolean, channelCount = speech ? 1 : 2): Promise<void> {
-    this.track("audio")?.stop();
-    const audio = {
+    await this.openMicrophone({
       ...exactly(id),
       echoCancellation: speech,
       noiseSuppression: speech,
       autoGainControl: speech,
       channelCount,
-    };
-    const track = await granted(navigator.mediaDevices.getUserMedia({ audio }), "microphone");
-    this.replace("audio", track);
-    this.muted = this.silenced;
-    this.context ??= new AudioContext();
-    this.analyser = this.context.createAnalyser();
-    if (track) this.context.createMediaStreamSource(new MediaStream([track])).connect(this.analyser);
+    });
+  }
+
+  /** Reopens the microphone if an interruption is over. If that fails, it stays interrupted. */
+  async recover(): Promise<void> {
+    if (!this.audio || !this.interruption || this.interruption === "active") return;
+    try {
+      await this.openMicrophone(this.audio);
+    } catch (error) {
+      this.interruption &&= "over";
+      const isBusy = error instanceof Problem && error.key === "browser.error.device";
+      if (isBusy) setTimeout(() => this.listener.interruptionChanged(), retryDelay);
+    }
   }
 
   /** Returns the microphone's peak level, from 0 at -60 dBFS to 1 at full scale. */
   level(): number {
-    const samples = new Float32Array(this.analyser?.fftSize ?? 0);
-    this.analyser?.getFloatTimeDomainData(samples);
-    const peak = samples.reduce((most, sample) => Math.max(most, Math.abs(sample)), 0);
-    return Math.max(0, 1 + Math.log10(peak) / 3);
+    return Math.max(0, 1 + Math.log10(this.peak()) / 3);
   }
 
   close(): void {
     this.replace("audio", undefined);
     this.replace("video", undefined);
     void this.context?.close();
-    this.context = this.analyser = undefined;
+    this.context = this.analyser = this.audio = this.interruption = undefined;
+  }
+
+  private peak(): number {
+    const samples = new Float32Array(this.analyser?.fftSize ?? 0);
+    this.analyser?.getFloatTimeDomainData(samples);
+    return samples.reduce((most, sample) => Math.max(most, Math.abs(sample)), 0);
+  }
+
+  private async openMicrophone(audio: MediaTrackConstraints): Promise<void> {
+    this.track("audio")?.stop();
+    const track = await granted(navigator.mediaDevices.getUserMedia({ audio }), "microphone");
+    if (!track) return;
+    this.watchInterruptions(track);
+    this.replace("audio", track);
+    this.audio = audio;
+    this.muted = this.silenced;
+    this.context ??= new AudioContext();
+    this.analyser = this.context.createAnalyser();
+    this.context.createMediaStreamSource(new MediaStream([track])).connect(this.analyser);
+    void this.context.resume(); // not awaited, because it stays pending during a call
+  }
+
+  private watchInterruptions(track: MediaStreamTrack): void {
+    this.interruption = track.muted ? "active" : undefined;
+    const startedAt = track.muted ? performance.now() + startTime : 0;
+    track.addEventListener("mute", () => this.setInterruption("active"));
+    track.addEventListener("unmute", () => this.setInterruption(performance.now() < startedAt ? undefined : "over"));
+    track.addEventListener("ended", () => {
+      this.audio = this.interruption = undefined; // the user chooses the next device
+    });
+  }
+
+  private setInterruption(interruption: Devices["interruption"]): void {
+    if (!this.audio) return;
+    this.interruption = interruption;
+    this.listener.interruptionChanged();
   }
 
   private replace(kind: string, track: MediaStreamTrack | undefined): void {
@@ -88,7 +154,7 @@ export class Devices {
       old.stop();
       this.stream.removeTrack(old);
     }
-    track?.addEventListener("ended", this.ended);
+    track?.addEventListener("ended", () => this.listener.ended());
     if (track) this.stream.addTrack(track);
   }
 }

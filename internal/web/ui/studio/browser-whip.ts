@@ -98,7 +98,8 @@ export class Publisher {
   /** Sends the stream's current tracks in place of the previous ones. */
   async replaceTracks(): Promise<void> {
     if (this.pc?.signalingState === "closed") return;
-    await Promise.all(this.stream.getTracks().map((track) => this.senders.get(track.kind)?.replaceTrack(track)));
+    const tracks = this.stream.getTracks().filter((track) => track.readyState === "live");
+    await Promise.all(tracks.map((track) => this.senders.get(track.kind)?.replaceTrack(track)));
   }
 
   /** Ends the broadcast. */

@@ -34,6 +34,7 @@ class BrowserPanel {
   private readonly status = el("p", { id: "browser-status", class: "outcome", role: "status" });
   private readonly rate = el("p", { id: "browser-rate", class: "hint" });
   private readonly problem = el("p", { id: "browser-problem", class: "outcome bad", role: "alert" });
+  private readonly interruption = el("p", { id: "browser-interruption", class: "outcome bad", role: "alert" });
   private readonly deviceChoice = el(
     "details",
     { id: "browser-devices", class: "more" },
@@ -49,9 +50,20 @@ class BrowserPanel {
     this.deviceChoice,
     el("div", { class: "form-actions" }, this.start, this.stop, this.preview, this.mute),
   );
-  readonly frame = sourceFrame("browser", "browser.title", this.form, this.problem, this.status, this.rate);
+  readonly frame = sourceFrame(
+    "browser",
+    "browser.title",
+    this.form,
+    this.problem,
+    this.interruption,
+    this.status,
+    this.rate,
+  );
 
-  private readonly devices = new Devices(() => this.fail(new Problem("browser.error.lost")));
+  private readonly devices = new Devices({
+    ended: () => this.fail(new Problem("browser.error.lost")),
+    interruptionChanged: () => this.recover(),
+  });
   private publisher: Publisher | undefined;
   private phase: Phase | undefined;
   private pending = Promise.resolve();
@@ -93,6 +105,18 @@ class BrowserPanel {
   /** Runs the user's actions one after another, because each may wait for a permission prompt. */
   private act(action: () => Promise<void>): void {
     hush(this.problem);
+    this.enqueue(action);
+  }
+
+  private recover(): void {
+    this.draw();
+    this.enqueue(async () => {
+      await this.devices.recover();
+      await this.publisher?.replaceTracks();
+    });
+  }
+
+  private enqueue(action: () => Promise<void>): void {
     this.pending = this.pending.then(action).then(
       () => this.draw(),
       (error) => this.fail(error),
@@ -126,7 +150,7 @@ class BrowserPanel {
     if (source !== "microphone" && usableCodecs().length === 0) throw new Problem("browser.error.codec");
     try {
       if (changed === "video" || !devices.track("video")) await devices.openVideo(source, this.camera.value);
-      if (changed === "audio" || !devices.track("audio")) {
+      if (changed === "audio" || !devices.track("audio") || devices.interrupted) {
         await devices.openAudio(this.microphone.value, this.sound.value === "speech").catch((error: Problem) => {
           if (source === "microphone" || error.key !== "browser.error.missing") throw error;
           say(this.problem, "browser.error.silent");
@@ -232,7 +256,10 @@ class BrowserPanel {
     this.meterRow.hidden = this.mute.hidden = !devices.track("audio");
     this.start.hidden = publishing;
     this.stop.hidden = !capturing;
-    this.preview.hidden = capturing && devices.stream.getTracks().every((track) => track.readyState === "live");
+    const allOpen = devices.stream.getTracks().every((track) => track.readyState === "live");
+    this.preview.hidden = capturing && allOpen && !devices.interrupted;
+    if (devices.interrupted) say(this.interruption, "browser.interrupted");
+    else hush(this.interruption);
     this.stop.classList.toggle("danger", publishing);
     say(
       this.stop,
@@ -244,7 +271,8 @@ class BrowserPanel {
     const shown = phase && this.shown(phase);
     badge.hidden = phase === undefined;
     badge.className = `badge ${shown === "live" ? "live" : ""}`;
-    if (shown) say(badge, shown === "live" && devices.muted ? "browser.badge.muted" : `browser.badge.${shown}`);
+    const silent = devices.muted || devices.interrupted;
+    if (shown) say(badge, shown === "live" && silent ? "browser.badge.muted" : `browser.badge.${shown}`);
     if (focused instanceof HTMLElement && focused.hidden && this.form.contains(focused))
       (publishing ? this.stop : this.start).focus();
   }
