@@ -1,5 +1,6 @@
 // Tells the node that this page is watched, so that it can count viewers. The page's name is random, made anew for each
 // page, and says nothing of who watches.
+import { ignoreFailure } from "./api/call.ts";
 import { tellView, type View } from "./api/lives.ts";
 import type { Player } from "./player/player.ts";
 import { reportWaiting } from "./waiting.ts";
@@ -17,7 +18,7 @@ let lastReport: Parameters<typeof tellView> | undefined;
 export function reportView(uuid: string, view: View, token?: string, origin = ""): void {
   lastReport = [uuid, view, token, origin];
   addEventListener("pagehide", leave);
-  tellView(...lastReport).catch(() => undefined); // the next one will do
+  tellView(...lastReport).catch(ignoreFailure); // the next one will do
 }
 
 /** Without this, a guest who changes rooms would count in both until the last report expires. */
@@ -25,7 +26,7 @@ function leave(): void {
   if (!lastReport) return;
   const [uuid, view, token, origin] = lastReport;
   lastReport = undefined;
-  tellView(uuid, { ...view, viewEvent: "leave" }, token, origin).catch(() => undefined);
+  tellView(uuid, { ...view, viewEvent: "leave" }, token, origin).catch(ignoreFailure);
 }
 
 export function countIn(player: Player): void {

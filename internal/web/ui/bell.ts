@@ -1,4 +1,5 @@
 // The bell in the head of the pages: it leads to the notifications, and says how many are unread.
+import { ignoreFailure } from "./api/call.ts";
 import { countUnread } from "./api/notifications.ts";
 import { el } from "./dom.ts";
 import { label, number, plural, say } from "./i18n.ts";
@@ -21,7 +22,7 @@ export function bell(): Bell {
   const said = el("span", { class: "unseen", role: "status" });
   let known: number | undefined;
   const look = async () => {
-    const n = await countUnread().catch(() => undefined); // what is shown stays
+    const n = await countUnread().catch(ignoreFailure); // what is shown stays
     if (n === undefined) return;
     sum.hidden = n === 0;
     sum.textContent = n > 99 ? "99+" : number(n);

@@ -1,4 +1,5 @@
 // The part of Admin > Reach people at home that shows this node's budgets and sets the uplink budget.
+import { reportOutage } from "./failure-notice.ts";
 import "./words/reach.ts";
 import { summarize } from "./admin/summary.ts";
 import { fromField, mega, toField } from "./amounts.ts";
@@ -26,14 +27,14 @@ export function startCapacity(): void {
     internetOnly.checked = !!uplink.internetOnly;
     show(capacity);
   });
-  showHallLimit().catch(console.warn); // the uplink budget works without it
+  showHallLimit().catch(reportOutage);
   setInterval(() => {
     if (!document.hidden) void refresh();
   }, refreshInterval);
 }
 
 function refresh(): Promise<void> {
-  return getCapacity().then(show, () => undefined); // the next refresh will do
+  return getCapacity().then(show, reportOutage);
 }
 
 async function showHallLimit(): Promise<void> {

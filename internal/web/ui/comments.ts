@@ -1,5 +1,6 @@
 // The comments below a video: to read, and for who is logged in to write, answer, delete and approve. What people wrote is put on
 // the page as text, never as HTML.
+import { ignoreFailure } from "./api/call.ts";
 import { approveComment, deleteComment, getThread, getThreads, say as send, type Author, type Comment, type Spoken, type Tree } from "./api/comments.ts";
 import { pathOf } from "./api/faces.ts";
 import { knownSession, logInUrl } from "./api/session.ts";
@@ -45,7 +46,7 @@ export class Comments {
     this.place.replaceChildren(
       el("section", { class: "comments", "aria-labelledby": this.heading.id }, this.heading, this.writing, this.said, this.failure, this.fresh, this.list, this.more),
     );
-    void this.arrive().catch(() => undefined); // it may be gone
+    void this.arrive().catch(ignoreFailure); // it may be gone
     setInterval(() => void this.look(), every);
   }
 
@@ -68,9 +69,9 @@ export class Comments {
 
   private async look(): Promise<void> {
     if (!this.onAir || document.visibilityState !== "visible") return;
-    const now = await getThreads(this.of, { start: 0, count: 0 }).catch(() => undefined);
+    const now = await getThreads(this.of, { start: 0, count: 0 }).catch(ignoreFailure);
     if (!now || now.totalNotDeletedComments <= this.total) return;
-    if (this.place.hidden) await this.reload().catch(() => undefined);
+    if (this.place.hidden) await this.reload().catch(ignoreFailure);
     else this.fresh.hidden = false;
   }
 

@@ -1,4 +1,5 @@
 // The ratings and comments of the watch page. The comments load only if there are some, or the viewer could write one.
+import { ignoreFailure } from "./api/call.ts";
 import { getTalk } from "./api/comments.ts";
 import type { Comments } from "./comments.ts";
 import { find } from "./dom.ts";
@@ -38,6 +39,6 @@ export function showDiscussion(player: Player, started: Promise<unknown>): void 
 
   let pending = started;
   player.onChange(() => {
-    pending = pending.then(update).catch(() => undefined); // the next change tries again
+    pending = pending.then(update).catch(ignoreFailure); // the next change tries again
   });
 }

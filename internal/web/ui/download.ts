@@ -1,5 +1,5 @@
 // A browser hides why a download fails, so the page first asks the server for one byte.
-import { Failure } from "./api/call.ts";
+import { Failure, ignoreFailure } from "./api/call.ts";
 import { el } from "./dom.ts";
 import { explain } from "./failure.ts";
 import { say } from "./i18n.ts";
@@ -11,9 +11,24 @@ async function requestPlace(url: string): Promise<void> {
     throw new Failure(0, "", "", 0);
   });
   if (response.ok) return response.body?.cancel();
-  const problem: { code?: string } | undefined = await response.json().catch(() => undefined);
-  await import("./words/errors.ts").catch(() => undefined); // without them, the status selects the message
+  const problem: { code?: string } | undefined = await response.json().catch(ignoreFailure);
+  await import("./words/errors.ts").catch(ignoreFailure); // without them, the status selects the message
   throw new Failure(response.status, "", problem?.code ?? "", 0);
+}
+
+/** Starts a download from the API. It throws a Failure if the server refuses it. */
+export async function startDownload(url: string): Promise<void> {
+  await requestPlace(url);
+  el("a", { href: url, download: true }).click();
+}
+
+/** Makes a link to the API report a failed download in the page-wide notice. */
+export function checkDownload(link: HTMLAnchorElement): HTMLAnchorElement {
+  link.addEventListener("click", (event) => {
+    event.preventDefault();
+    void startDownload(link.href);
+  });
+  return link;
 }
 
 /** Makes the download links in an element report a refusal in another. */

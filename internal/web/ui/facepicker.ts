@@ -1,4 +1,5 @@
 // Chooses a picture by which somebody is known: it is shown as it will look before it is sent.
+import { ignoreFailure } from "./api/call.ts";
 import { dropFace, putFace, type Kind } from "./api/faces.ts";
 import { el, find } from "./dom.ts";
 import { banner } from "./face.ts";
@@ -64,7 +65,7 @@ export function facePicker({ id, label, kind, whose, path, none, changed }: Pick
     const picture = file.files?.[0];
     chosen = undefined;
     if (!picture) return show(there);
-    const drawn = await filled(picture, ...sizes[kind]).catch(() => undefined);
+    const drawn = await filled(picture, ...sizes[kind]).catch(ignoreFailure);
     if (file.files?.[0] !== picture) return; // another one was chosen meanwhile
     if (!drawn) {
       show(there);

@@ -1,8 +1,9 @@
 // How it goes with the making of an uploaded video, and another try where nothing came of it. The page has html/making.html.
-import { failed } from "./api/call.ts";
+import { failed, ignoreFailure } from "./api/call.ts";
 import { getMaking, makeAgain, type Making } from "./api/uploads.ts";
 import { translateCause } from "./cause.ts";
 import { find } from "./dom.ts";
+import { reportOutage } from "./failure-notice.ts";
 import { explain } from "./failure.ts";
 import { hush, percent, say, span } from "./i18n.ts";
 import { whileSeen } from "./pages/common.ts";
@@ -26,10 +27,11 @@ export function showMaking(uuid: string, made: () => void, onStage?: (failed: bo
       if (now.stage === "made") find("#making-track").hidden = !(await lostTrack(uuid));
       return now.stage !== "made" && now.stage !== "failed";
     } catch (e) {
+      reportOutage(e);
       return !failed(e, 404) && !failed(e, 403); // what is out of reach comes back
     }
   };
-  document.addEventListener("shoal:language", () => void getMaking(uuid).then(show, () => undefined));
+  document.addEventListener("shoal:language", () => void getMaking(uuid).then(show, ignoreFailure));
   again.onclick = async () => {
     again.disabled = true;
     try {

@@ -1,7 +1,9 @@
 // Whether one likes a video: two buttons for who is logged in, a number for everybody.
+import { fallBackTo } from "./api/call.ts";
 import { getRating, rate, type Rating, type Spoken, type Talk } from "./api/comments.ts";
 import { knownSession } from "./api/session.ts";
 import { el } from "./dom.ts";
+import { reportFailure } from "./failure-notice.ts";
 import { count, label, number } from "./i18n.ts";
 import { icon } from "./icons.ts";
 import "./words/comments.ts";
@@ -21,7 +23,7 @@ export class Rates {
       this.place.replaceChildren(words);
       return;
     }
-    this.mine = await getRating(of).catch(() => "none" as const);
+    this.mine = await getRating(of).catch(fallBackTo("none" as const));
     const buttons = [this.button(of, "like"), this.button(of, "dislike")];
     this.place.replaceChildren(...buttons.map((b) => b.node));
     this.place.hidden = false;
@@ -44,8 +46,9 @@ export class Rates {
       this.change(before === kind ? "none" : kind);
       try {
         await rate(of, this.mine);
-      } catch {
+      } catch (error) {
         this.change(before);
+        reportFailure(error);
       }
     });
     return { node, show };

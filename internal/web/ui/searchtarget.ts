@@ -1,5 +1,5 @@
 // The search page's choice between this instance and the fediverse.
-import { call } from "./api/call.ts";
+import { call, fallBackTo, ignoreFailure } from "./api/call.ts";
 import { getIndexUrl, indexPath } from "./api/searchindex.ts";
 import { words } from "./buttons.ts";
 import { el, find } from "./dom.ts";
@@ -8,7 +8,7 @@ import "./words/searchindex.ts";
 
 export const indexTarget = "search-index";
 
-const indexUrl = getIndexUrl().catch(() => "");
+const indexUrl = getIndexUrl().catch(fallBackTo(""));
 
 /** Offers the choice if the instance has a search index. asked is the page's query. */
 export async function startTarget(asked: URLSearchParams): Promise<void> {
@@ -36,7 +36,7 @@ export async function startTarget(asked: URLSearchParams): Promise<void> {
       }),
     );
   }
-  await fillLanguages(asked.get("languageOneOf") ?? "").catch(() => undefined); // the filter then offers only "Any"
+  await fillLanguages(asked.get("languageOneOf") ?? "").catch(ignoreFailure); // the filter then offers only "Any"
 }
 
 async function fillLanguages(chosen: string): Promise<void> {

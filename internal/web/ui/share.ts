@@ -1,5 +1,6 @@
 // Passing a page on: its link, and a code for a phone's camera.
 import { watchUrl } from "./address.ts";
+import { ignoreFailure } from "./api/call.ts";
 import { getNode } from "./api/lives.ts";
 import { copyButton } from "./clipboard.ts";
 import { el, find } from "./dom.ts";
@@ -10,7 +11,7 @@ import "./words/site.ts";
 /** The address of a video's page for another device; undefined if this page knows none. */
 export async function addressFor(uuid: string): Promise<string | undefined> {
   const here = new URL(location.href);
-  return watchUrl(here, uuid, await getNode().catch(() => undefined));
+  return watchUrl(here, uuid, await getNode().catch(ignoreFailure));
 }
 
 /** Fills a place with the code of a video's page, its address and a button to copy it. */
@@ -29,7 +30,7 @@ function sendButton(url: string): HTMLElement | undefined {
   const words = el("span");
   say(words, "qr.send");
   const button = el("button", { type: "button", class: "button" }, icon("send"), words);
-  button.addEventListener("click", () => navigator.share({ title: document.title, url }).catch(() => undefined)); // cancelled
+  button.addEventListener("click", () => navigator.share({ title: document.title, url }).catch(ignoreFailure)); // cancelled
   return button;
 }
 

@@ -1,4 +1,5 @@
 // Following a channel: a button for who is logged in. Others learn how they can from where they have an account.
+import { ignoreFailure } from "./api/call.ts";
 import { getNode } from "./api/lives.ts";
 import { knownSession, logInUrl } from "./api/session.ts";
 import { followsAll, subscribe, unsubscribe } from "./api/subscriptions.ts";
@@ -45,7 +46,7 @@ function toggle(name: string, channels: string[]): Node[] {
     node.classList.toggle("strong", !on);
   };
   // Until the node has answered, a press follows: that does no harm to who does already, and the answer is an old one then.
-  void followsAll(channels).then((now) => pressed || show(now), () => undefined);
+  void followsAll(channels).then((now) => pressed || show(now), ignoreFailure);
   return [node, said];
 }
 
@@ -53,7 +54,7 @@ let ownHost: Promise<string | undefined> | undefined;
 
 /** Returns the button for a visitor, or undefined if they can neither register nor follow from the fediverse. */
 async function asker(name: string, channels: string[]): Promise<HTMLElement | undefined> {
-  ownHost ??= Promise.resolve(pageState().site ?? getNode()).then((node) => node.host, () => undefined);
+  ownHost ??= Promise.resolve(pageState().site ?? getNode()).then((node) => node.host, ignoreFailure);
   const [host, here] = await Promise.all([ownHost, offersAccount()]);
   const handles = channels.flatMap((c) => (c.includes("@") ? [c] : host ? [`${c}@${host}`] : []));
   if (!here && handles.length === 0) return undefined;

@@ -1,5 +1,5 @@
 // What a visitor who is not logged in can do on this instance.
-import { call } from "./api/call.ts";
+import { call, fallBackTo } from "./api/call.ts";
 import { knownSession } from "./api/session.ts";
 import { pageState } from "./state.ts";
 
@@ -12,7 +12,7 @@ export async function offersAccount(): Promise<boolean> {
   if (site) return site.signup.allowed;
   registrationOpen ??= call<{ signup: { allowed: boolean } }>("GET", "/api/v1/config").then(
     ({ signup }) => signup.allowed,
-    () => false,
+    fallBackTo(false),
   );
   return registrationOpen;
 }

@@ -11,6 +11,7 @@ import {
 } from "../api/network.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { onSubmit, showFilled } from "../form.ts";
 import { t } from "../i18n.ts";
 import { applyNetwork, confirmIfReachable, notListening } from "../network/apply.ts";
@@ -40,7 +41,7 @@ function checkIfOpen(): void {
   checkPublicUrl(node).then((result) => {
     check = result;
     if (filled) form.showStates(filled, check);
-  }, console.warn);
+  }, reportOutage);
 }
 
 function show(settings: NetworkSettings): void {
@@ -159,5 +160,5 @@ find("#network-restored button").addEventListener("click", () => {
 find("#address").addEventListener("toggle", checkIfOpen);
 await showFilled(element, refresh);
 whileSeen(refreshInterval, async () => {
-  if (!applying) await refresh().catch(console.warn); // the node may be restarting
+  if (!applying) await refresh();
 });

@@ -1,6 +1,6 @@
 // The CDN section of Admin > Reach people at home.
 
-import { call, Failure } from "../api/call.ts";
+import { call, Failure, fallBackTo } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { find } from "../dom.ts";
 import { field, Mistake, onSubmit, showFilled } from "../form.ts";
@@ -55,16 +55,11 @@ async function checkFile(url: string): Promise<"works" | "fails" | "uncached" | 
 
 /** Tests whether this browser reaches the node through the CDN, and whether the CDN caches correctly. */
 async function check(origin: string): Promise<void> {
-  const results = await Promise.all(
-    extensions.map(async (extension) => {
-      try {
-        if ((await get(`${origin}/cdn/check`)).status !== 204) return "fails";
-        return await checkFile(`${origin}/cdn/check${extension}?t=${Date.now()}`);
-      } catch {
-        return "fails";
-      }
-    }),
-  );
+  const probe = async (extension: string) => {
+    if ((await get(`${origin}/cdn/check`)).status !== 204) return "fails";
+    return checkFile(`${origin}/cdn/check${extension}?t=${Date.now()}`);
+  };
+  const results = await Promise.all(extensions.map((extension) => probe(extension).catch(fallBackTo("fails"))));
   const result = (["fails", "uncached", "lifetime"] as const).find((problem) => results.includes(problem)) ?? "works";
   const status = find("#cdn-status");
   if (result !== "works") summarize("#cdn", () => [origin, t("summary.problem")], true);

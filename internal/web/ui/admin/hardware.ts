@@ -7,7 +7,9 @@ import { startNetwork } from "../board/network.ts";
 import { button } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
+import { checkDownload } from "../download.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { count, number, plural, say, t, time } from "../i18n.ts";
 import { showNodeTabs } from "./nodetabs.ts";
 import { summarize } from "./summary.ts";
@@ -97,7 +99,7 @@ function powerButton(action: PowerAction): HTMLElement {
   return element;
 }
 
-find<HTMLAnchorElement>("#logs").href = logsUrl(node);
+checkDownload(find("#logs")).href = logsUrl(node);
 find("#logs").after(powerButton("reboot"), powerButton("shutdown"));
 find("#clock-actions").append(
   clockButton(node, find("#clock-result"), () => {
@@ -108,6 +110,6 @@ find("#clock-actions").append(
 document.addEventListener("shoal:language", () => void refresh());
 showNodeTabs(find("#board-nodes"), node).then(
   (name) => (nodeName = name),
-  () => undefined, // the selected board works without the list
+  reportOutage, // the selected board works without the list
 );
 whileSeen(refreshInterval, refresh);

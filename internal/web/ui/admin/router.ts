@@ -13,6 +13,7 @@ import {
 import { button, outcome, words } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { onSubmit, showFilled } from "../form.ts";
 import { type Key, say, t } from "../i18n.ts";
 import { applyNetwork, notListening } from "../network/apply.ts";
@@ -263,6 +264,6 @@ onStep("#hall-form", async (pressed) => {
   find("#hall-toggle").focus();
 });
 
-showNodeTabs(find("#internet-nodes"), node).catch(console.warn); // the selected node works without the list
+showNodeTabs(find("#internet-nodes"), node).catch(reportOutage);
 await showFilled(find("#internet-steps"), fill);
-whileSeen(refreshInterval, () => refresh().catch(console.warn)); // the node may be restarting
+whileSeen(refreshInterval, refresh);

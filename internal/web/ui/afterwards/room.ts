@@ -4,8 +4,10 @@ import { privacyWords } from "../choices.ts";
 import { copyButton } from "../clipboard.ts";
 import { openDialog } from "../dialog.ts";
 import { el, refill } from "../dom.ts";
+import { checkDownload } from "../download.ts";
 import { figures } from "../duration.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, number, t, time } from "../i18n.ts";
 import { addressFor } from "../share.ts";
 import { text } from "../studio/text.ts";
@@ -65,7 +67,7 @@ export async function showAired(place: HTMLElement, room: string, version = ""):
 
 async function load(room: string, previous: Promise<void> | undefined): Promise<void> {
   await previous;
-  const report = await getReport({ room }).catch(() => undefined); // the studio reports connection problems
+  const report = await getReport({ room }).catch(reportOutage);
   talks = report?.talks.filter((talk) => !talk.running || talk.replays.length > 0) ?? talks;
   if (talks.length > 0) origin ??= new URL((await addressFor(room)) ?? location.href).origin;
   nextPoll = performance.now() + pollInterval;
@@ -137,7 +139,7 @@ function actions(replay: AiredReplay, isTalk: boolean): HTMLElement {
     replay.hasCut && button("cut", "after.cut", async () => (await import("../talks/cut.ts")).editCut(replay)),
     isTalk && button("trim", "after.trim", () => editTrim(replay)),
     isTalk && copyButton(() => `${origin}/w/${uuid}`, "copy.link"),
-    isTalk && link("download", "after.download", downloadUrl(uuid)),
+    isTalk && checkDownload(link("download", "after.download", downloadUrl(uuid))),
     link("details", "after.edit", `/my/videos/${uuid}`),
   );
 }

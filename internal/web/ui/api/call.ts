@@ -17,6 +17,8 @@ export class Failure extends Error {
     readonly retryAfter: number,
     /** The request's fields that the node rejected. */
     readonly fields: string[] = [],
+    /** The method and the path, without the query. */
+    readonly request = "",
   ) {
     super(detail || `status ${status}`);
   }
@@ -26,6 +28,17 @@ export class Failure extends Error {
 export function failed(error: unknown, status: number): boolean {
   return error instanceof Failure && error.status === status;
 }
+
+/** Drops a failure that is expected, that is shown elsewhere, or that concerns something optional: `.catch(ignoreFailure)`. */
+export function ignoreFailure(): undefined {}
+
+/** Is like ignoreFailure, but continues with a value. */
+export function fallBackTo<T>(value: T): () => T {
+  return () => value;
+}
+
+/** Has an event for each call that succeeds. Its type is what a Failure would have as its request. */
+export const successes = new EventTarget();
 
 export interface Asking {
   /** Sent as JSON. */
@@ -55,15 +68,20 @@ export function loggedIn(): void {
 
 /** Calls the node and reads its answer; undefined where that has no content. Throws a Failure. */
 export async function call<T>(method: string, path: string, asking: Asking = {}): Promise<T> {
-  let answer = await send(method, path, asking);
-  if (answer.status === 401 && !asking.bare && renewable && (await renewed())) answer = await send(method, path, asking);
-  if (!answer.ok) throw await failureOf(answer);
-  if (answer.status === 204) return undefined as T;
-  const text = await answer.text().catch(noAnswer);
+  const request = `${method} ${path.split("?")[0]}`;
+  const noAnswer = (): never => {
+    throw new Failure(0, "", "", 0, [], request);
+  };
+  let answer = await send(method, path, asking).catch(noAnswer);
+  if (answer.status === 401 && !asking.bare && renewable && (await renewed().catch(noAnswer))) answer = await send(method, path, asking).catch(noAnswer);
+  if (!answer.ok) throw await failureOf(answer, request);
+  const text = answer.status === 204 ? "" : await answer.text().catch(noAnswer);
   try {
-    return (text === "" ? undefined : JSON.parse(text, replaceGeneratedName)) as T;
+    const reply = (text === "" ? undefined : JSON.parse(text, replaceGeneratedName)) as T;
+    successes.dispatchEvent(new Event(request));
+    return reply;
   } catch {
-    throw new Failure(answer.status, "The response is not valid JSON.", "", 0);
+    throw new Failure(answer.status, "The response is not valid JSON.", "", 0, [], request);
   }
 }
 
@@ -80,15 +98,9 @@ async function send(method: string, path: string, { json, body, headers = {}, pa
   }
   try {
     return await (takeResponse(path, !renewable) ?? fetch(path, init));
-  } catch {
-    return noAnswer();
   } finally {
     clearTimeout(timer);
   }
-}
-
-function noAnswer(): never {
-  throw new Failure(0, "", "", 0);
 }
 
 /**
@@ -108,12 +120,12 @@ async function renewed(): Promise<boolean> {
   return renewing;
 }
 
-async function failureOf(answer: Response): Promise<Failure> {
-  const body = (await answer.json().catch(() => undefined)) as { title?: string; detail?: string; code?: string; reason?: string; type?: string; "invalid-params"?: object } | undefined;
+async function failureOf(answer: Response, request: string): Promise<Failure> {
+  const body = (await answer.json().catch(ignoreFailure)) as { title?: string; detail?: string; code?: string; reason?: string; type?: string; "invalid-params"?: object } | undefined;
   const code = body?.reason ?? body?.code ?? body?.type?.split("/").at(-1) ?? "";
   // Error texts load on demand to keep pages small. Without them, the status selects the message.
-  if (body?.code && answer.status !== 401) await import("../words/errors.ts").catch(() => undefined);
-  return new Failure(answer.status, body?.detail || body?.title || "", code === "about:blank" ? "" : code, Number(answer.headers.get("Retry-After")) || 0, Object.keys(body?.["invalid-params"] ?? {}));
+  if (body?.code && answer.status !== 401) await import("../words/errors.ts").catch(ignoreFailure);
+  return new Failure(answer.status, body?.detail || body?.title || "", code === "about:blank" ? "" : code, Number(answer.headers.get("Retry-After")) || 0, Object.keys(body?.["invalid-params"] ?? {}), request);
 }
 
 /** A path with its values escaped: path`/api/v1/videos/${uuid}`. */

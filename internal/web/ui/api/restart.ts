@@ -1,5 +1,5 @@
 // Waiting for a node that restarts in place to apply a change.
-import { call, Failure } from "./call.ts";
+import { call, Failure, ignoreFailure } from "./call.ts";
 import type { Reply } from "./types.ts";
 
 const pollInterval = 700; // ms
@@ -11,7 +11,7 @@ const getBoot = () => call<Reply<"getBoot">>("GET", "/api/v1/shoal/boot", { bare
 export async function pollUntil<T>(get: () => Promise<T>, done: (value: T) => boolean): Promise<T> {
   for (const deadline = performance.now() + restartTimeout; performance.now() < deadline; ) {
     await new Promise((resolve) => setTimeout(resolve, pollInterval));
-    const value = await get().catch(() => undefined);
+    const value = await get().catch(ignoreFailure);
     if (value !== undefined && done(value)) return value;
   }
   throw new Failure(0, "", "", 0);

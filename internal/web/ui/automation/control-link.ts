@@ -1,4 +1,5 @@
 // The studio's panel for the link with which buttons and scripts run the stream.
+import { ignoreFailure } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
 import type { SettingOf } from "../api/types.ts";
 import { el, refill } from "../dom.ts";
@@ -21,7 +22,7 @@ const actions: [Key, string][] = [
 /** Scripts reject the server's own certificate, so they get plain HTTP wherever guests do. */
 async function scriptOrigin(): Promise<string> {
   if (location.protocol !== "https:") return location.origin;
-  const node = await getNode().catch(() => undefined);
+  const node = await getNode().catch(ignoreFailure);
   return node?.shareOrigin?.startsWith("http:") ? node.shareOrigin : location.origin;
 }
 

@@ -4,6 +4,7 @@ import { getNetwork, type Network, type NetworkChange, setNetwork } from "../api
 import { Failure } from "../api/call.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { addReveal, entries, field, Mistake, onSubmit, showFilled } from "../form.ts";
 import { known, say } from "../i18n.ts";
 import { networkFigures, showFigures } from "./figures.ts";
@@ -100,6 +101,5 @@ export async function startNetwork(node: string): Promise<() => Promise<void>> {
   onSubmit(form, { send });
   find("#network").hidden = false;
   await showFilled(form, async () => fill(await getNetwork(node)));
-  // The page's own request reports an unreachable board.
-  return () => getNetwork(node).then(showState, () => undefined);
+  return () => getNetwork(node).then(showState, reportOutage);
 }

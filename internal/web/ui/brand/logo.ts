@@ -1,5 +1,5 @@
 // Admin > Branding: the logo.
-import { call } from "../api/call.ts";
+import { call, ignoreFailure } from "../api/call.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
@@ -49,7 +49,7 @@ export function startLogo(): void {
   onSubmit(form, {
     send: async () => {
       const file = input.files?.[0];
-      const body = file && file.size <= 20 << 20 && (await toPng(file).catch(() => undefined));
+      const body = file && file.size <= 20 << 20 && (await toPng(file).catch(ignoreFailure));
       if (!body) throw new Mistake(input, "brand.logo.wrong");
       await call("PUT", logoPath, { body, patience: 60_000 });
       form.reset();

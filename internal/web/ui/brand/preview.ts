@@ -1,3 +1,4 @@
+import { fallBackTo } from "../api/call.ts";
 import { el, find } from "../dom.ts";
 import { say } from "../i18n.ts";
 import { panelState } from "../parts/panel.ts";
@@ -5,7 +6,7 @@ import { panelState } from "../parts/panel.ts";
 async function fetchPage(url: string): Promise<Document | undefined> {
   const html = await fetch(url, { cache: "no-store" })
     .then((answer) => (answer.ok ? answer.text() : ""))
-    .catch(() => "");
+    .catch(fallBackTo(""));
   return html ? new DOMParser().parseFromString(html, "text/html") : undefined;
 }
 

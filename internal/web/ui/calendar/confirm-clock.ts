@@ -3,6 +3,7 @@ import { call, path } from "../api/call.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { button, outcome } from "../buttons.ts";
 import { el } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { dateLocale, say } from "../i18n.ts";
 import "../words/calendar.ts";
 
@@ -23,7 +24,7 @@ export function offerClockConfirmation(place: HTMLElement, stream: string, done:
   async function refresh(): Promise<void> {
     if (!place.isConnected) return;
     const url = path`/api/v1/shoal/lives/${stream}/calendar`;
-    const reply = await call<Reply<"getStreamCalendar">>("GET", url).catch(() => undefined); // the page reports outages
+    const reply = await call<Reply<"getStreamCalendar">>("GET", url).catch(reportOutage);
     setTimeout(refresh, refreshInterval);
     if (!reply) return;
     if (!shown) place.append(clock, confirm, result);

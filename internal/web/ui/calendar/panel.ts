@@ -4,6 +4,7 @@ import { getStudio, type Studio } from "../api/studio.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { changeLive } from "../api/videos.ts";
 import { el, find } from "../dom.ts";
+import { reportFailure, reportOutage } from "../failure-notice.ts";
 import { onSubmit } from "../form.ts";
 import { language, t, time } from "../i18n.ts";
 import { more, panel } from "../parts/panel.ts";
@@ -69,8 +70,7 @@ class WhenPanel implements Panel {
 
   private async poll(): Promise<void> {
     const before = this.calendar;
-    // The page's own poll reports an unreachable server.
-    const calendar = await getCalendar(this.url, this.studio).catch(() => undefined);
+    const calendar = await getCalendar(this.url, this.studio).catch(reportOutage);
     if (calendar && this.calendar === before) this.draw(calendar);
   }
 
@@ -101,7 +101,7 @@ class WhenPanel implements Panel {
     if (this.zoneReported || isKnown || !permanent || !streamKey || browserZone === "UTC") return;
     this.zoneReported = true;
     const json: Body<"putStreamTimeZone"> = { timeZone: browserZone };
-    call("PUT", `${this.url}/zone`, { json }).catch(console.warn);
+    call("PUT", `${this.url}/zone`, { json }).catch(reportFailure);
   }
 
   private async save(plan: Plan): Promise<void> {

@@ -1,5 +1,5 @@
 // The watch page's one control for the audio language and the captions.
-import { path } from "../api/call.ts";
+import { ignoreFailure, path } from "../api/call.ts";
 import { el, find, refill } from "../dom.ts";
 import { language, t } from "../i18n.ts";
 import { icon } from "../icons.ts";
@@ -38,7 +38,7 @@ export function offerLanguageControl(player: Player, subtitles: Subtitles): void
     const { live } = player;
     const hasAudio = !!live?.languages;
     const hasCaptions = subtitles.options.length > 1;
-    if (hasAudio && !chooserRequested) void loadChooser().catch(() => undefined);
+    if (hasAudio && !chooserRequested) void loadChooser().catch(ignoreFailure);
     const over = live?.state === "ended" && !live.scheduledAt && !isBetweenBroadcasts(live);
     button.hidden = over || (!hasAudio && !hasCaptions);
     if (button.hidden) setOpen(false);

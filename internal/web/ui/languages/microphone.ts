@@ -1,5 +1,5 @@
 // The page behind a secret link on which an interpreter or a radio presenter speaks. It needs no account.
-import { call, failed } from "../api/call.ts";
+import { call, failed, ignoreFailure } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
 import { el, find, refill } from "../dom.ts";
 import { addWords, hush, type Key, say } from "../i18n.ts";
@@ -54,7 +54,7 @@ async function offerHTTPS(link: string): Promise<void> {
     return trusted;
   });
   if (await withProbeTimeout(probe)) return;
-  const origin = (await getNode().catch(() => undefined))?.secureOrigin;
+  const origin = (await getNode().catch(ignoreFailure))?.secureOrigin;
   showProblem(origin ? "interpreter.insecure" : "interpreter.noWebRTC");
   find("#secure").hidden = !origin;
   find<HTMLAnchorElement>("#secure-link").href = `${origin}${link}`;
@@ -215,7 +215,7 @@ export class MicrophonePage<Status extends { webrtc: boolean }> {
   /** A phone may stop its microphone when its screen turns off. */
   private keepAwake(): void {
     if (this.publisher && !document.hidden && "wakeLock" in navigator)
-      navigator.wakeLock.request("screen").catch(() => undefined);
+      navigator.wakeLock.request("screen").catch(ignoreFailure);
   }
 
   private async poll(): Promise<void> {

@@ -1,4 +1,5 @@
 // Gives uploaded tracks the cover image of their folder.
+import { ignoreFailure } from "../api/call.ts";
 import { putPoster } from "../api/videos.ts";
 import { poster } from "../picture.ts";
 import { coverFinder } from "./folder.ts";
@@ -14,6 +15,6 @@ export function coverSender(chosen: File[]): (track: File, uuid: string) => Prom
     const cover = findCover(track);
     if (!cover) return;
     if (latest?.cover !== cover) latest = { cover, jpeg: poster(cover) };
-    await latest.jpeg.then((jpeg) => putPoster(uuid, jpeg, true)).catch(() => undefined);
+    await latest.jpeg.then((jpeg) => putPoster(uuid, jpeg, true)).catch(ignoreFailure);
   };
 }

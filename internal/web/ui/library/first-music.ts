@@ -8,6 +8,7 @@ import { getMaking } from "../api/uploads.ts";
 import { defaultZone } from "../calendar/zone.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { say } from "../i18n.ts";
 import "../words/library.ts";
 
@@ -60,7 +61,7 @@ export class FirstMusic {
   async startWhenReady(name: string, uploads: Iterable<string | undefined>, stop: AbortSignal): Promise<void> {
     for (const uuid of uploads) {
       while (uuid && this.wanted && !stop.aborted) {
-        const progress = await getMaking(uuid).catch(() => undefined);
+        const progress = await getMaking(uuid).catch(reportOutage);
         if (!progress || progress.stage === "made" || progress.stage === "failed") break;
         await new Promise((resolve) => setTimeout(resolve, pollInterval));
       }

@@ -1,4 +1,5 @@
 // One page of tracks, and the selection, which can span pages.
+import { ignoreFailure } from "../api/call.ts";
 import { audioUrl, type Track } from "../api/tracks.ts";
 import { el, find } from "../dom.ts";
 import { figures } from "../duration.ts";
@@ -106,7 +107,7 @@ export class TrackTable {
     } else if (!this.audio.paused) {
       return this.audio.pause();
     }
-    await this.audio.play().catch(() => undefined); // the error event reports a failure
+    await this.audio.play().catch(ignoreFailure); // the error event reports a failure
   }
 
   private showPlaying(): void {

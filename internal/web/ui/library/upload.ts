@@ -3,6 +3,7 @@ import { privacy } from "../api/lives.ts";
 import type { Me } from "../api/session.ts";
 import { find } from "../dom.ts";
 import { explain } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { hush, say, t } from "../i18n.ts";
 import { playlistNamed, uploadAll } from "../upload/batch.ts";
 import "../words/library.ts";
@@ -25,7 +26,7 @@ async function offerFirstMusic(me: Me): Promise<FirstMusic | undefined> {
 
 /** Calls onReady whenever more tracks can be played. */
 export async function startUploads(me: Me, onReady: () => void): Promise<void> {
-  const firstMusic = await offerFirstMusic(me).catch(() => undefined); // the schedule can also start a station
+  const firstMusic = await offerFirstMusic(me).catch(reportOutage);
   const toggle = find<HTMLButtonElement>("#upload-toggle");
   const outcome = find("#upload-outcome");
   let sending = false;

@@ -1,4 +1,5 @@
 // The manual's navigation and search field, at /help and on the static site.
+import { ignoreFailure } from "../api/call.ts";
 import { el, find } from "../dom.ts";
 import { excerpt, type Section, search } from "./search.ts";
 
@@ -51,7 +52,7 @@ function showResults(sections: Section[]): void {
 
 input.addEventListener("input", async () => {
   loading ??= loadSections();
-  const sections = await loading.catch(() => undefined);
+  const sections = await loading.catch(ignoreFailure);
   find("#manual-failed").hidden = sections !== undefined;
   if (sections) showResults(sections);
   else loading = undefined;

@@ -1,5 +1,6 @@
 // Downloading, restricting and deleting several videos at once.
 import { offerArchive } from "../afterwards/download.ts";
+import { ignoreFailure } from "../api/call.ts";
 import { type Privacy, privacy } from "../api/lives.ts";
 import { getMe } from "../api/session.ts";
 import { changeVideo, deleteVideo, type Video } from "../api/videos.ts";
@@ -86,7 +87,7 @@ async function applyToEach(videos: Video[], change: (uuid: string) => Promise<vo
       result.append(el("p", { class: "notice" }, el("strong", {}, video.name), text("span", key, {}, args)));
     }
   }
-  const me = await getMe().catch(() => undefined);
+  const me = await getMe().catch(ignoreFailure);
   if (done > 0 && me?.noQuorum && me.queuesChanges)
     result.append(text("p", "video.saved.noUplink", { class: "notice" }));
 }

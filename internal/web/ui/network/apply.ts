@@ -1,5 +1,5 @@
 // Changes a node's network settings from any page: warns of an interruption, and waits for the restart.
-import { Failure } from "../api/call.ts";
+import { Failure, ignoreFailure } from "../api/call.ts";
 import {
   confirmNetworkSettings,
   getNetworkSettings,
@@ -66,7 +66,9 @@ export async function confirmIfReachable(settings: NetworkSettings): Promise<Net
   // Pages on the public host redirect to HTTPS only once there is a certificate.
   const onPublicHost = publicUrl.active !== "" && new URL(publicUrl.active).hostname === location.hostname;
   if (onPublicHost && https.mode === "public" && !https.ready) return settings;
-  const page = await fetch(location.href, { method: "HEAD", redirect: "manual", cache: "no-store" }).catch(() => {});
+  const page = await fetch(location.href, { method: "HEAD", redirect: "manual", cache: "no-store" }).catch(
+    ignoreFailure,
+  );
   if (!page?.ok) return settings;
   await confirmNetworkSettings(node);
   return { ...settings, confirmWithin: 0 };

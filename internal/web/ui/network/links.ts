@@ -1,5 +1,5 @@
 // Chooses the origins of links for presenters, interpreters and buttons, on a line that is open to the Internet.
-import { call } from "../api/call.ts";
+import { call, fallBackTo } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 
 export interface LinkOrigin {
@@ -10,7 +10,9 @@ export interface LinkOrigin {
 
 /** Treats a failure like a closed line, because the page's own origin still works for most. */
 function ask(): Promise<Reply<"getLinkOrigins">> {
-  return call<Reply<"getLinkOrigins">>("GET", "/api/v1/shoal/link-origins").catch(() => ({ outside: "", hall: "" }));
+  return call<Reply<"getLinkOrigins">>("GET", "/api/v1/shoal/link-origins").catch(
+    fallBackTo({ outside: "", hall: "" }),
+  );
 }
 
 /** @param own the origin to use for those who are on the same network as this page */

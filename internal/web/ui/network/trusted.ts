@@ -1,4 +1,5 @@
 // Finds HTTPS without a certificate warning, from a page that was opened by the server's address.
+import { ignoreFailure } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 
 const probeTimeout = 3000; // ms
@@ -10,14 +11,10 @@ async function ask(origin: string): Promise<Reply<"getTrustedOrigin">> {
 
 /** Returns an origin that this browser trusts and that leads to the same node. A failed navigation could not go back. */
 export async function findTrustedOrigin(): Promise<string | undefined> {
-  try {
-    const here = await ask("");
-    if (!here.origin) return undefined;
-    const there = await ask(here.origin);
-    return there.boot === here.boot ? here.origin : undefined;
-  } catch {
-    return undefined; // the name does not resolve here, or its certificate has expired
-  }
+  const here = await ask("").catch(ignoreFailure);
+  if (!here?.origin) return undefined;
+  const there = await ask(here.origin).catch(ignoreFailure); // the name may not resolve here, or its certificate has expired
+  return there && there.boot === here.boot ? here.origin : undefined;
 }
 
 /** Stops waiting for findTrustedOrigin. Without the Internet, a name can take very long to fail. */

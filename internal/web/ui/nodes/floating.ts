@@ -10,6 +10,7 @@ import {
 } from "../api/floating.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
 import { hush, say, t } from "../i18n.ts";
 import "../words/floating.ts";
@@ -35,7 +36,7 @@ onSubmit(form, {
       throw e;
     }
     // The nodes need about two seconds to agree. The page's next poll reports any failure.
-    for (const delay of [500, 2500]) setTimeout(() => void showStatus().catch(() => {}), delay);
+    for (const delay of [500, 2500]) setTimeout(() => void showStatus().catch(reportOutage), delay);
     return "form.saved";
   },
 });

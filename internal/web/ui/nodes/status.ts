@@ -3,12 +3,13 @@ import { summarize } from "../admin/summary.ts";
 import { getStatus } from "../api/admin.ts";
 import { words } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, number, say, span, t } from "../i18n.ts";
 import "../words/admin.ts";
 
 export async function showStatus(): Promise<void> {
-  const s = await getStatus().catch(() => undefined);
-  if (!s) return; // the list of nodes reports the failure
+  const s = await getStatus().catch(reportOutage);
+  if (!s) return;
   const trouble = find("#node-trouble");
   trouble.hidden = !s.diskFull && !s.error;
   const hasProblem = s.diskFull || Boolean(s.error) || !s.leader;

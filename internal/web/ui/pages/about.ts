@@ -1,8 +1,10 @@
 // What this is, whose it is, what its admins say about it, and where its source is.
+import { ignoreFailure } from "../api/call.ts";
 import { pathOf } from "../api/faces.ts";
 import { getAbout, getNode } from "../api/lives.ts";
 import { find } from "../dom.ts";
 import { banner, face } from "../face.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { say } from "../i18n.ts";
 import { probeIfAsked } from "../network/probe.ts";
 import { render } from "../text.ts";
@@ -10,8 +12,8 @@ import "../words/about.ts";
 import { startPage } from "./common.ts";
 
 startPage();
-probeIfAsked().catch(console.warn);
-const [node, about] = await Promise.all([getNode().catch(() => undefined), getAbout().catch(() => undefined)]);
+probeIfAsked().catch(ignoreFailure);
+const [node, about] = await Promise.all([getNode().catch(reportOutage), getAbout().catch(reportOutage)]);
 if (node) {
   say(find("#version"), "about.version", { version: node.version });
   find("#version").hidden = false;

@@ -1,5 +1,5 @@
 // The page on which a captioner types (/captioner#KEY). The key takes the place of a login.
-import { call, failed } from "../api/call.ts";
+import { call, failed, ignoreFailure } from "../api/call.ts";
 import { el, find } from "../dom.ts";
 import { say } from "../i18n.ts";
 import { Transcript } from "../livecaptions/transcript.ts";
@@ -31,9 +31,7 @@ function showState(state: State): void {
 async function post(body: string): Promise<State> {
   const stop = new AbortController();
   setTimeout(() => stop.abort(), attemptTimeout);
-  const response = await fetch(`${url}&seq=${seq}`, { method: "POST", body, signal: stop.signal }).catch(
-    () => undefined,
-  );
+  const response = await fetch(`${url}&seq=${seq}`, { method: "POST", body, signal: stop.signal }).catch(ignoreFailure);
   if (response?.status === 403) return "revoked";
   return (response?.headers.get("Caption-State") as State | null) ?? "offline";
 }

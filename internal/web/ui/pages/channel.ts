@@ -1,4 +1,5 @@
 // The page of a channel (/c/NAME) or of an account (/a/NAME): its lives and its videos.
+import { fallBackTo } from "../api/call.ts";
 import { getUpcoming } from "../api/events.ts";
 import { pathOf } from "../api/faces.ts";
 import { getLives, privacy, type Live } from "../api/lives.ts";
@@ -9,6 +10,7 @@ import { el, find } from "../dom.ts";
 import { type Collection, collectionPath, describeCollection, getCollections } from "../event/collections.ts";
 import { summarizeEvent } from "../event/summary.ts";
 import { banner, face } from "../face.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { showFailure } from "../failure.ts";
 import { count, number, say } from "../i18n.ts";
 import { pageOf, showPager } from "../pager.ts";
@@ -41,7 +43,7 @@ async function look(): Promise<void> {
   try {
     const [who, list, lives] = await Promise.all([owner ?? getOwner(kind, name), getVideosOf(kind, name, { start: (page - 1) * size, count: size }), getLives()]);
     if (page === 1) {
-      const waiting = await getUpcoming(kind === "c" ? { channel: name } : { account: name }).catch(() => upcoming);
+      const waiting = await getUpcoming(kind === "c" ? { channel: name } : { account: name }).catch(fallBackTo(upcoming));
       upcoming = groupByState(waiting).upcoming;
       if (kind === "c") streams = [...waiting, ...lives.filter((l) => l.channel?.name === name)];
     }
@@ -51,6 +53,7 @@ async function look(): Promise<void> {
     showFailure(find("#failure"), undefined);
   } catch (e) {
     if (!owner) showFailure(find("#failure"), e, () => void look());
+    else reportOutage(e);
   }
 }
 
@@ -73,11 +76,11 @@ async function showOwner(who: Owner): Promise<void> {
   followers.hidden = !who.followersCount;
   count(followers, "channel.followers", who.followersCount ?? 0);
   showSubscribe(find("#subscribe-place"), who.displayName, kind === "c" ? [name] : []);
-  void showPlaylists().catch(() => undefined); // the page is as good without them
-  if (kind === "c" && !host) void loadCollections().catch(console.warn);
+  void showPlaylists().catch(reportOutage);
+  if (kind === "c" && !host) void loadCollections().catch(reportOutage);
   if (kind !== "a") return;
   if (!host) say(above, "channel.account");
-  const channels = await getChannelsOf(name).catch((): List<Owner> => ({ total: 0, data: [] }));
+  const channels = (await getChannelsOf(name).catch(reportOutage)) ?? { data: [] };
   find("#owner-channels").replaceChildren(...channels.data.map((c) => el("li", {}, el("a", { class: "button slim", href: `/c/${encodeURIComponent(c.name + host)}` }, face({ ...c, avatar: pathOf(c.avatars) }), c.displayName))));
   find("#owner-channels").hidden = channels.data.length === 0;
   showSubscribe(find("#subscribe-place"), who.displayName, channels.data.map((c) => c.name + host));

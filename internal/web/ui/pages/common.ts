@@ -1,10 +1,11 @@
 // What every page does: its language and the switch for it, who is logged in and the way out.
-import { failed } from "../api/call.ts";
+import { failed, ignoreFailure } from "../api/call.ts";
 import { getMe, knownSession, logInUrl, logOut, role, type Known, type Me } from "../api/session.ts";
 import { bell } from "../bell.ts";
 import { el, find } from "../dom.ts";
 import { seconds } from "../duration.ts";
 import { face } from "../face.ts";
+import { reportOutage, reportUncaughtFailures } from "../failure-notice.ts";
 import { goLogIn, showFailure } from "../failure.ts";
 import { chooseLanguage, language, languages, say, startLanguage, t, type Key } from "../i18n.ts";
 import { helpLink } from "../manual/link.ts";
@@ -19,6 +20,7 @@ export function startPage(): void {
   startLanguage();
   const choice = document.querySelector<HTMLSelectElement>("#language");
   if (!choice) return; // an embedded player has none
+  reportUncaughtFailures();
   // A narrow screen has room for "FR" only.
   const narrow = matchMedia("(max-width: 26rem)");
   const notice = el("span", { id: "translation-notice" });
@@ -79,7 +81,7 @@ export async function startMyPage(allowed: (me: Me) => boolean = () => true): Pr
       if (me.noQuorum) showCutOff();
       if (me.reviewPending) showReviewPending(me);
       const time = me.unsynchronizedTime;
-      if (time) import("../board/clock.ts").then((clock) => clock.offerClock(new Date(time)), console.error);
+      if (time) import("../board/clock.ts").then((clock) => clock.offerClock(new Date(time)), reportOutage);
       return me;
     } catch (e) {
       await new Promise<void>((again) => showFailure(place, e, again));
@@ -102,7 +104,7 @@ export function showCutOff(): void {
   if (!notice?.hidden) return;
   notice.hidden = false;
   whileSeen(5000, async () => {
-    const me = await getMe().catch(() => undefined);
+    const me = await getMe().catch(ignoreFailure);
     if (me && !me.noQuorum) notice.hidden = true;
     return !notice.hidden;
   });
@@ -125,7 +127,7 @@ function startSession(): void {
   show();
   startBell(place);
   const mine = document.querySelector("#content") !== null; // such a page asks by itself
-  if (knownSession() && !mine) void getMe().catch(() => undefined); // what is remembered stays until the node answers
+  if (knownSession() && !mine) void getMe().catch(ignoreFailure); // what is remembered stays until the node answers
 }
 
 /** How often it is looked for new notifications, in ms. */
@@ -232,10 +234,10 @@ export function part(n: number): string {
   }
 }
 
-/** Calls again and again, while somebody sees the page, until false comes. The pause is in ms, and varied: not all pages ask at once. */
+/** Calls again and again, while somebody sees the page, until false comes. A failure is reported, and the calls go on. The pause is in ms, and varied: not all pages ask at once. */
 export function whileSeen(every: number, look: () => Promise<boolean | void>): void {
   const turn = async () => {
-    if ((await look()) === false) return;
+    if ((await look().catch(reportOutage)) === false) return;
     setTimeout(next, every * (0.85 + 0.3 * Math.random()));
   };
   const next = () => {

@@ -1,6 +1,6 @@
 // The player alone, for a frame in another page: of a video, or of a playlist (/video-playlists/embed/UUID), one video after another. Of
 // PeerTube's parameters, autoplay, muted, start, stop, loop, playlistPosition, api and scope are taken; all others are let pass.
-import { failed } from "../api/call.ts";
+import { failed, ignoreFailure } from "../api/call.ts";
 import { countIn } from "../audience.ts";
 import { creditLine } from "../credit.ts";
 import { el, find } from "../dom.ts";
@@ -43,7 +43,7 @@ async function requirePlaylist() {
 /** Opens the playlist of /videos/embed/UUID?playlist=UUID&at=POSITION. The video also plays without it. */
 async function optionalPlaylist() {
   const here = asked();
-  const opened = here && (await openPlaylist(here.ref, String(here.at)).catch(() => undefined));
+  const opened = here && (await openPlaylist(here.ref, String(here.at)).catch(ignoreFailure));
   return opened?.entry.video.uuid === part(3) ? opened : undefined;
 }
 

@@ -3,6 +3,7 @@ import { offerArchive, replaysOf } from "../afterwards/download.ts";
 import { highestPeak, minutes, roomOptions, totals } from "../afterwards/figures.ts";
 import { type AiredTalk, getReport, type ReportFilter, reportCsvUrl } from "../api/afterwards.ts";
 import { el, find } from "../dom.ts";
+import { checkDownload } from "../download.ts";
 import { showFailure } from "../failure.ts";
 import { number, time } from "../i18n.ts";
 import { startMyPage } from "./common.ts";
@@ -19,6 +20,8 @@ function readFilter(): ReportFilter {
   return { room: rooms.value, from: value("#report-from"), to: value("#report-to"), timeZone };
 }
 
+const csv = checkDownload(find("#report-csv"));
+
 async function load(): Promise<void> {
   const request = ++requests;
   const filter = readFilter();
@@ -28,7 +31,6 @@ async function load(): Promise<void> {
     talks = report.talks.filter((talk) => talk.talk);
     if (rooms.length === 1) rooms.append(...roomOptions(talks));
     find("#report-truncated").hidden = !report.truncated;
-    const csv = find<HTMLAnchorElement>("#report-csv");
     csv.href = reportCsvUrl(filter);
     csv.hidden = report.truncated || talks.length === 0;
     showFailure(find("#failure"), undefined);

@@ -1,4 +1,5 @@
 // The home page: what is on in each room, the program, and the replays.
+import { fallBackTo, ignoreFailure } from "../api/call.ts";
 import { getUpcoming } from "../api/events.ts";
 import { getLives, getNode, type Live, type NodeInfo } from "../api/lives.ts";
 import { knownSession } from "../api/session.ts";
@@ -131,12 +132,12 @@ async function look(): Promise<void> {
 /** Asks for our replays, and for what other instances have: lives first, and nothing sensitive, for nobody here has chosen it. */
 async function lookReplays(): Promise<void> {
   const remote = (isLive: boolean) =>
-    getVideos({ start: 0, count: latest, isLive, isLocal: false, sort: "-publishedAt", nsfw: false }).catch(() => undefined);
+    getVideos({ start: 0, count: latest, isLive, isLocal: false, sort: "-publishedAt", nsfw: false }).catch(ignoreFailure);
   const [upcoming, lives, videos] = await Promise.all([
-    getUpcoming().catch(() => waiting),
+    getUpcoming().catch(fallBackTo(waiting)),
     node?.host ? remote(true) : undefined,
     node?.host ? remote(false) : undefined,
-    loadReplays().catch(() => undefined), // the previous ones stay
+    loadReplays().catch(ignoreFailure), // the previous ones stay
   ]);
   waiting = upcoming;
   if (lives && videos) elsewhere = [...lives.data, ...videos.data].slice(0, latest);

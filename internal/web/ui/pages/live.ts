@@ -3,6 +3,7 @@ import { role } from "../api/session.ts";
 import type { Studio } from "../api/studio.ts";
 import { getProgram } from "../api/talks.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { Actions } from "../studio/actions.ts";
 import { Dock } from "../studio/dock.ts";
 import { Header } from "../studio/header.ts";
@@ -68,7 +69,7 @@ function show(change: Change): void {
 
 /** A stream is "ended" only for minutes, but a room lists its talks until it has more to come. */
 async function summarizeIfProgramIsOver(): Promise<void> {
-  const program = await getProgram(ref).catch(() => undefined);
+  const program = await getProgram(ref).catch(reportOutage);
   if (!program || program.now || !program.replays.some((replay) => replay.talk)) return;
   const hasMore = program.next && Date.parse(program.next.end) > Date.now();
   if (hasMore || view !== "before" || !last) return;

@@ -1,5 +1,5 @@
 // Logging in, and going on to where the person wanted to be.
-import { failed } from "../api/call.ts";
+import { failed, ignoreFailure } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
 import { getSignup } from "../api/moderation.ts";
 import { safeNext } from "../api/next.ts";
@@ -19,14 +19,14 @@ addReveal(password);
 const next = new URLSearchParams(location.search).get("next");
 (inUse ?? (next === "/setup" ? password : name)).focus();
 find("#login-forgot-command").textContent = "shoal password root";
-const node = getNode().catch(() => undefined);
+const node = getNode().catch(ignoreFailure);
 void node.then((n) => (find("#login-first").hidden = n?.setUp !== false));
 void getSignup().then(
   (signup) => {
     find("#login-account").hidden = signup !== undefined;
     find("#login-register").hidden = !signup;
   },
-  () => undefined, // whoever logs in does not need it
+  ignoreFailure, // whoever logs in does not need it
 );
 
 async function onward(me: Me): Promise<string> {

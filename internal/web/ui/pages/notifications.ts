@@ -1,4 +1,5 @@
 // What has happened that concerns who is logged in.
+import { ignoreFailure } from "../api/call.ts";
 import { getNotifications, getWanted, happened, markAllRead, markRead, putWanted, type Notification } from "../api/notifications.ts";
 import { standing, type Who } from "../api/moderation.ts";
 import { role } from "../api/session.ts";
@@ -126,7 +127,7 @@ function row(n: Notification): HTMLElement {
   read.append(icon("check"));
   label(read, "notifications.read");
   read.setAttribute("aria-describedby", text.id);
-  if (!n.read && told.href) text.addEventListener("click", () => void seen().catch(() => undefined)); // it stays new, then
+  if (!n.read && told.href) text.addEventListener("click", () => void seen().catch(ignoreFailure)); // it stays new, then
   const actions = el("div", { class: "actions" }, !n.read && read, said);
   const { video } = n;
   if (video) void import("../studio/ended.ts").then((m) => m.offerToContinue(actions, video.uuid));

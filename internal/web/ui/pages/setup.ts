@@ -1,7 +1,9 @@
 // The first set-up: what the admin is asked once.
+import { ignoreFailure } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
 import { getNetworkSettings } from "../api/network.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { addReveal, field, onSubmit } from "../form.ts";
 import { applyNetwork } from "../network/apply.ts";
 import { startChooser } from "../setup/chooser.ts";
@@ -22,12 +24,12 @@ password.disabled = !me.mustChange;
 
 const instanceName = field(form, "instanceName");
 form.hidden = true; // until onSubmit handles it, Enter would reload the page
-const node = await getNode().catch(() => undefined);
+const node = await getNode().catch(ignoreFailure);
 find("#setup-again").hidden = node?.setUp !== true;
 form.hidden = node?.setUp === true;
 if (node && node.name !== "Shoal") instanceName.value = node.name;
 const purpose = form.hidden ? undefined : startChooser(me, form);
-if (purpose) offerStoredBackup().catch(console.error);
+if (purpose) offerStoredBackup().catch(reportOutage);
 // A node that its cluster rejects is set up, but must join again.
 if (form.hidden && location.hash === "#join") {
   const { rejoinForm } = await import("../setup/join.ts");
@@ -56,11 +58,11 @@ onSubmit(form, {
       replays: true,
       events: purpose?.()?.id === "event",
     });
-    await import("../brand/offer.ts").then((m) => m.scheduleBrandingOffer(), console.warn);
+    await import("../brand/offer.ts").then((m) => m.scheduleBrandingOffer(), ignoreFailure);
     const { protocols = [], next = "/studio" } = purpose?.() ?? {};
     // The setup is complete by now, and the studio offers a protocol that is still off.
-    await openProtocols(protocols).catch(console.error);
-    const station = purpose?.()?.id === "radio" && (await createFirstStation(name).catch(console.warn));
+    await openProtocols(protocols).catch(ignoreFailure);
+    const station = purpose?.()?.id === "radio" && (await createFirstStation(name).catch(ignoreFailure));
     location.assign(station || next);
   },
 });

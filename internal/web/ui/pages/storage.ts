@@ -9,6 +9,7 @@ import { query } from "../api/call.ts";
 import { deleteVideo } from "../api/videos.ts";
 import { confirmed } from "../confirm.ts";
 import { el, find, refill, svg } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { explain, showFailure } from "../failure.ts";
 import { bytes, day, hush, label, say, type Key, number, span, t } from "../i18n.ts";
 import { startBucket } from "../storage/bucket.ts";
@@ -124,4 +125,4 @@ settingsForm("#replays-form", (s) => s.replays, { allowed: null, maxBytes: [giga
 whileSeen(every, look);
 startUsb(nodeQuery);
 startBucket(nodeQuery);
-showNodeTabs(find("#storage-nodes"), selectedNode).catch(() => undefined);
+showNodeTabs(find("#storage-nodes"), selectedNode).catch(reportOutage);

@@ -1,10 +1,12 @@
 // The studio: one's lives, and a new one.
 import { getSettings } from "../api/admin.ts";
+import { ignoreFailure } from "../api/call.ts";
 import { privacy } from "../api/lives.ts";
 import { role } from "../api/session.ts";
 import { getMyVideos, isReplayMorePublic, type Video } from "../api/videos.ts";
 import { fillChannels, LiveSettings, PrivacyChoice } from "../choices.ts";
 import { el, find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { showFailure } from "../failure.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
@@ -27,7 +29,7 @@ void import("../studio/ended.ts").then((m) => m.listEndedStreams(find("#ended-st
 if (me.crews) void import("../crew/invitations.ts").then((m) => m.showInvitations(me));
 void import("../studio/alerts.ts").then((m) => whileSeen(m.alertsInterval, () => m.refreshAlerts(me.role === role.admin)));
 for (const { uuid, name } of me.stations ?? []) void import("../station/music-warning.ts").then((m) => find("#alerts").before(m.musicWarning(uuid, name)));
-if (me.role === role.admin) await import("../brand/offer.ts").then((m) => m.offerBranding(find("#content")), console.warn);
+if (me.role === role.admin) await import("../brand/offer.ts").then((m) => m.offerBranding(find("#content")), ignoreFailure);
 const page = pageOf(location.search);
 
 let statuses: Statuses = {};
@@ -48,7 +50,7 @@ const show = keyed<Video>(find("#lives"), (v) => v.uuid, (v) => {
 });
 
 async function warnAboutReplay(uuid: string, place: HTMLElement): Promise<void> {
-  if (!(await isReplayMorePublic(uuid).catch(() => false))) return;
+  if (!(await isReplayMorePublic(uuid).catch(reportOutage))) return;
   const warning = el("p", { class: "outcome bad" });
   say(warning, "live.replay.warning.short");
   place.append(warning);
@@ -122,7 +124,7 @@ if (me.role === role.admin) {
       find("#create-none").hidden = s.live.enabled;
       if (!s.replays.allowed) settings.withoutReplays();
     })
-    .catch(() => undefined);
+    .catch(reportOutage);
 }
 
 onSubmit(form, {

@@ -15,6 +15,7 @@ import { button } from "../buttons.ts";
 import { confirmed, type Question } from "../confirm.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { bytes, t } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import { nodeCard } from "../updates/card.ts";
@@ -51,7 +52,7 @@ async function refresh(): Promise<void> {
   show();
   if (rolloutBefore === "running" && updates.rollout?.state !== "running") {
     // The next refresh reports a server that does not respond.
-    await reloadRelease?.().catch(() => undefined);
+    await reloadRelease?.().catch(reportOutage);
   }
 }
 

@@ -3,6 +3,7 @@ import { privacy } from "../api/lives.ts";
 import type { VideoChange } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { explain } from "../failure.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
 import { bytes, hush, say, span } from "../i18n.ts";
@@ -36,7 +37,7 @@ function showFields(): void {
   find("#upload-music-row").hidden = !music.checked && !chosenFiles().some((file) => file.type.startsWith("audio/"));
   find("#upload-name-row").hidden = isBatch();
   find("#upload-playlist-row").hidden = !isBatch();
-  if (isBatch()) void loadBatch().then((b) => b.offerPlaylists(me.username)).catch(() => undefined); // a name can still be typed
+  if (isBatch()) void loadBatch().then((b) => b.offerPlaylists(me.username)).catch(reportOutage);
 }
 
 showFields();

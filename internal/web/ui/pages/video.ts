@@ -1,4 +1,5 @@
 // One of my videos: what is said of it, who may see it, its poster, and its end.
+import { ignoreFailure } from "../api/call.ts";
 import { getLive } from "../api/lives.ts";
 import { privacy } from "../api/lives.ts";
 import { getMe } from "../api/session.ts";
@@ -7,6 +8,7 @@ import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
 import { explainRefusal } from "../download.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { explain, showFailure } from "../failure.ts";
 import { entries, field, Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
@@ -101,14 +103,14 @@ function tags(): string[] {
 explainRefusal(find("#download"), find("#download-failure"));
 
 async function showDownload({ uuid }: Video): Promise<void> {
-  const { downloadUrl = "" } = (await getLive(uuid).catch(() => undefined)) ?? {};
+  const { downloadUrl = "" } = (await getLive(uuid).catch(reportOutage)) ?? {};
   find("#download").hidden = downloadUrl === "";
   if (downloadUrl) find<HTMLAnchorElement>("#download").href = downloadUrl;
 }
 
 /** Reports whether changes stay on this board for now, because its public server is unreachable. */
 async function waitsForUplink(): Promise<boolean> {
-  const now = await getMe().catch(() => undefined);
+  const now = await getMe().catch(ignoreFailure);
   return Boolean(now?.noQuorum && now.queuesChanges);
 }
 

@@ -1,9 +1,11 @@
 // My videos: lives and replays, to be found, watched and edited.
+import { ignoreFailure } from "../api/call.ts";
 import { getMe } from "../api/session.ts";
 import { getTracks } from "../api/tracks.ts";
 import { getMaking } from "../api/uploads.ts";
 import { stateOf } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { showFailure } from "../failure.ts";
 import { bytes, percent, say } from "../i18n.ts";
 import { startBulkActions } from "../myvideos/actions.ts";
@@ -25,11 +27,11 @@ const filter = new VideoFilter(() => {
   void look();
 });
 const bulk = startBulkActions(filter, async () => {
-  me = (await getMe().catch(() => undefined)) ?? me;
+  me = (await getMe().catch(ignoreFailure)) ?? me;
   showQuota();
   await look();
 });
-import("../publishing/list.ts").then((list) => list.startPublishing(bulk)).catch(() => undefined); // the rest of the page works without it
+import("../publishing/list.ts").then((list) => list.startPublishing(bulk)).catch(reportOutage);
 
 /** The videos on this page that are in the making. */
 let making: string[] = [];
@@ -73,7 +75,7 @@ async function look(): Promise<void> {
 async function follow(): Promise<boolean> {
   let ended = false;
   for (const uuid of making) {
-    const now = await getMaking(uuid).catch(() => undefined);
+    const now = await getMaking(uuid).catch(reportOutage);
     ended ||= now?.stage === "made" || now?.stage === "failed";
     const place = document.querySelector(`[data-uuid="${uuid}"] .done`);
     if (place && now && now.percent > 0) place.textContent = percent(now.percent);

@@ -1,4 +1,5 @@
 // The page of one live, and later of its replay: player, facts, and ways to pass it on.
+import { ignoreFailure } from "../api/call.ts";
 import type { Live, TalkSummary } from "../api/lives.ts";
 import { knownSession } from "../api/session.ts";
 import { countIn } from "../audience.ts";
@@ -90,7 +91,7 @@ function offerToContinue({ uuid, state }: Live): void {
   const ended = state === "ended" || state === "replay" ? state : "";
   if (ended === endedAs || !knownSession()) return;
   endedAs = ended;
-  void import("../studio/ended.ts").then((m) => m.offerToContinue(find("#main-actions"), uuid));
+  void import("../studio/ended.ts").then((m) => m.offerToContinue(find("#main-actions"), uuid)).catch(ignoreFailure);
 }
 
 let programOffered = false;
@@ -100,7 +101,7 @@ function offerProgram(): void {
   const { live } = player;
   if (programOffered || !live?.permanent || live.host || !(isRadio(player) ?? live.state === "waiting")) return;
   programOffered = true;
-  void import("../radio/program.ts").then((p) => p.showProgram(find("#program"), live.uuid, player)).catch(() => undefined);
+  void import("../radio/program.ts").then((p) => p.showProgram(find("#program"), live.uuid, player)).catch(ignoreFailure);
 }
 
 let talksOffered = false;
@@ -177,7 +178,7 @@ player.onChange(show);
 document.addEventListener("shoal:language", show);
 
 // What few need comes later: the video is what they came for.
-if (new URLSearchParams(location.search).has("playlist")) void import("../queue.ts").then((q) => q.showQueue(find("#queue"), video)).catch(() => undefined);
+if (new URLSearchParams(location.search).has("playlist")) void import("../queue.ts").then((q) => q.showQueue(find("#queue"), video)).catch(ignoreFailure);
 
 const uuid = () => player.live?.uuid ?? id;
 const seen = () => (player.live?.state === "replay" ? video.currentTime : undefined);

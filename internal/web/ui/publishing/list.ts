@@ -4,6 +4,7 @@ import type { Video } from "../api/videos.ts";
 import { button, outcome } from "../buttons.ts";
 import { openDialog } from "../dialog.ts";
 import { el, find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import type { BulkActions } from "../myvideos/bulk.ts";
 import { whileSeen } from "../pages/common.ts";
 import { text } from "../studio/text.ts";
@@ -24,7 +25,7 @@ function drawStates(): void {
 
 /** Resolves to false if there is nothing to follow. */
 async function reload(): Promise<boolean> {
-  const loaded = await getDestinations().catch(() => undefined); // the list reports a lost connection
+  const loaded = await getDestinations().catch(reportOutage);
   destinations = loaded ?? destinations;
   drawStates();
   return loaded?.length !== 0;

@@ -4,6 +4,7 @@ import { type Destination, getDestinations, switchLive } from "../api/publishing
 import { button, outcome } from "../buttons.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { say } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import { type Context, describeJob, frame, jobState, type Panel, row, showState, text } from "../studio/panel.ts";
@@ -79,7 +80,7 @@ export default function goLiveThere({ uuid }: Context): Panel {
   async function reload(): Promise<void> {
     const request = ++latestRequest;
     nextPoll = Infinity;
-    const destinations = await getDestinations(uuid).catch(() => undefined); // the studio reports a lost connection
+    const destinations = await getDestinations(uuid).catch(reportOutage);
     if (request !== latestRequest) return;
     const states = destinations?.flatMap(({ lives }) => lives.map(stateOf));
     if (states?.length !== 0) nextPoll = performance.now() + pollInterval;

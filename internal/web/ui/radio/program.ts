@@ -1,5 +1,5 @@
 // A station's schedule for the coming week, on its page.
-import { call, path, query } from "../api/call.ts";
+import { call, fallBackTo, path, query } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { el, refill } from "../dom.ts";
 import { dateLocale, language, say } from "../i18n.ts";
@@ -22,7 +22,7 @@ export async function showProgram(root: HTMLElement, uuid: string, player: Playe
   document.addEventListener("shoal:language", draw);
   do {
     const url = path`/api/v1/shoal/lives/${uuid}/program` + query({ videoFileToken: player.pass.token || undefined });
-    program = await call<Program>("GET", url).catch(() => program);
+    program = await call<Program>("GET", url).catch(fallBackTo(program));
     draw();
     const first = program?.airings[0];
     if (!program || !first) return;

@@ -1,5 +1,5 @@
 // The radio view: artwork and the current title in place of the video.
-import { call } from "../api/call.ts";
+import { call, fallBackTo, ignoreFailure } from "../api/call.ts";
 import { pathOf } from "../api/faces.ts";
 import { isPoster, type Live } from "../api/lives.ts";
 import { getOwner } from "../api/videos.ts";
@@ -70,7 +70,7 @@ export class Radio {
     this.polling = true;
     // After a failure, the last title stays until the next poll.
     const url = this.player.servers.url(listenUrl(live, ".json").href);
-    this.titles = await call<Titles>("GET", url, { bare: true }).catch(() => this.titles);
+    this.titles = await call<Titles>("GET", url, { bare: true }).catch(fallBackTo(this.titles));
     this.polling = false;
     this.show();
   }
@@ -132,7 +132,7 @@ export class Radio {
           this.avatars.set(small, pathOf(owner.avatars, artworkWidth) || small);
           this.show();
         })
-        .catch(() => undefined);
+        .catch(ignoreFailure);
     }
     return this.avatars.get(small);
   }

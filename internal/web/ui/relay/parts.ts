@@ -1,4 +1,5 @@
 // What the relay's page, its setup form and the admin's panel share.
+import { ignoreFailure } from "../api/call.ts";
 import type { Reachability, RelaySettings } from "../api/relays.ts";
 import { checkbox, worded } from "../controls.ts";
 import { el, refill } from "../dom.ts";
@@ -100,11 +101,7 @@ export function settingsForm(
 export async function openWhen(ready: () => Promise<unknown>, page: string): Promise<void> {
   for (;;) {
     await new Promise((resolve) => setTimeout(resolve, 1000));
-    try {
-      await ready();
-      return location.assign(page);
-    } catch {
-      // The server is still restarting.
-    }
+    const hasRestarted = await ready().then(() => true, ignoreFailure);
+    if (hasRestarted) return location.assign(page);
   }
 }

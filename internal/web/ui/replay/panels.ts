@@ -2,6 +2,7 @@
 import { offerCut } from "../afterwards/cut-offer.ts";
 import { cardOf, getVideo, type VideoDetails } from "../api/videos.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { number, say } from "../i18n.ts";
 import { panelState } from "../parts/panel.ts";
 import { publishingPanel } from "../publishing/video.ts";
@@ -35,8 +36,8 @@ export class EditorPanels {
     find("#trim-editor").after(this.thumbnail.element);
     this.showThumbnail(video);
     this.sharing = addSharePanel(find("#distribution"), uuid);
-    // The page works without these two.
-    void Promise.allSettled([showAudiencePanel(uuid), offerToContinue(find(".head-row .actions"), uuid)]);
+    showAudiencePanel(uuid).catch(reportOutage);
+    offerToContinue(find(".head-row .actions"), uuid).catch(reportOutage);
     if (video.isLive) return;
     startCaptions(uuid, video.language?.id ?? "");
     if (isOwner) find("#distribution").append(publishingPanel(uuid));
@@ -46,7 +47,8 @@ export class EditorPanels {
   showPlayer(): void {
     if (this.video.isLive) return;
     this.preview.load();
-    void Promise.allSettled([this.reload(), offerCut(find("#trim"), this.video.uuid, () => this.preview.load())]);
+    this.reload().catch(reportOutage);
+    offerCut(find("#trim"), this.video.uuid, () => this.preview.load()).catch(reportOutage);
   }
 
   private async reload(): Promise<void> {

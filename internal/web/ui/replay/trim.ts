@@ -1,4 +1,5 @@
 // The trim editor. It previews the original, which only the owner can load.
+import { ignoreFailure } from "../api/call.ts";
 import { getTrim, originalUrl, putTrim, type Trim } from "../api/sharing.ts";
 import { button, checkbox, worded } from "../controls.ts";
 import { el } from "../dom.ts";
@@ -110,7 +111,7 @@ export function showTrim(
   const play = (from: number) => {
     video.currentTime = from / 1000;
     stopAt = end.value / 1000;
-    video.play().catch(() => undefined); // the error event reports it
+    video.play().catch(ignoreFailure); // the error event reports it
   };
   playStart.addEventListener("click", () => play(start.value));
   playEnd.addEventListener("click", () => play(Math.max(start.value, end.value - lead * 1000)));

@@ -3,6 +3,7 @@ import { call, path } from "../api/call.ts";
 import type { MyChannel } from "../api/session.ts";
 import type { Reply } from "../api/types.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { number } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import "../words/crew.ts";
@@ -12,7 +13,7 @@ export function warnOfLimit(choice: HTMLSelectElement, channels: MyChannel[], ad
   async function check(): Promise<void> {
     const index = choice.selectedIndex;
     const url = path`/api/v1/shoal/video-channels/${channels[index]?.name ?? ""}/stream-limit`;
-    const reply = await call<Reply<"getStreamLimit">>("GET", url).catch(() => undefined);
+    const reply = await call<Reply<"getStreamLimit">>("GET", url).catch(reportOutage);
     if (index !== choice.selectedIndex) return;
     notice.hidden = !reply || reply.streams < reply.limit;
     if (!reply) return;

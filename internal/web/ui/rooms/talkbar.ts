@@ -2,6 +2,7 @@
 import { getCurrentTalk, type Program, startTalk } from "../api/talks.ts";
 import { el, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { language, say, t } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import { describeTalk, nowAndNext } from "../talks/view.ts";
@@ -32,7 +33,7 @@ export class TalkBar {
     if (performance.now() < this.nextPoll) return;
     this.nextPoll = Infinity;
     const { changes } = this;
-    const current = await getCurrentTalk(this.uuid).catch(() => undefined); // the page reports outages
+    const current = await getCurrentTalk(this.uuid).catch(reportOutage);
     this.nextPoll = current?.count === 0 ? performance.now() + idleInterval : 0;
     if (!current || changes !== this.changes) return;
     this.root.hidden = current.count === 0;

@@ -1,4 +1,5 @@
 // The setup page's form for joining a cluster: by approval there, or with a token.
+import { fallBackTo } from "../api/call.ts";
 import { findInstances, getPairing, hasJoined, joinCluster } from "../api/join.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { copyField } from "../clipboard.ts";
@@ -58,7 +59,7 @@ async function approvalSection(): Promise<HTMLElement> {
   });
   const timer = setInterval(async () => {
     if (!list.isConnected) clearInterval(timer);
-    else if (!list.closest("[hidden]")) pairing = await getPairing().catch(() => pairing);
+    else if (!list.closest("[hidden]")) pairing = await getPairing().catch(fallBackTo(pairing));
     show();
   }, codeInterval);
   show();
@@ -124,7 +125,7 @@ function tokenForm(): HTMLElement {
 /** Waits until the node has restarted as a member. The cluster's accounts have then replaced its own. */
 async function awaitJoin(root: HTMLElement): Promise<void> {
   do await new Promise((resolve) => setTimeout(resolve, pollInterval));
-  while (!(await hasJoined().catch(() => false)));
+  while (!(await hasJoined().catch(fallBackTo(false))));
   const heading = el("h2", { id: "join-done", tabindex: "-1" });
   say(heading, "join.done");
   const link = el("a", { class: "button strong", href: "/login?next=/admin/nodes" });

@@ -1,6 +1,6 @@
 // Gives a new site, its channel and its administrator's account one name.
 
-import { call, Failure, path } from "../api/call.ts";
+import { call, Failure, ignoreFailure, path } from "../api/call.ts";
 import { privacy } from "../api/lives.ts";
 import { siteName } from "../api/names.ts";
 import { getMe, type Me, type SetUp, setUp } from "../api/session.ts";
@@ -44,7 +44,7 @@ export async function setUpSite(me: Me, site: Omit<SetUp, "channel">): Promise<v
   }
   const created = await setUpWithNewChannel(site);
   // The setup cannot be repeated, so a failure here must not keep the user on its page.
-  if (generated && generated.name !== created) await deleteChannel(generated.name).catch(console.error);
+  if (generated && generated.name !== created) await deleteChannel(generated.name).catch(ignoreFailure);
 }
 
 /** Creates a station whose player is the site's front page. Returns the path of its On air page. */

@@ -4,6 +4,7 @@ import { listBackups, type StoredBackups } from "../api/backups.ts";
 import { failed } from "../api/call.ts";
 import { button, worded } from "../controls.ts";
 import { el, find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { bytes, dateLocale, say } from "../i18n.ts";
 import "../words/login.ts";
 import "../words/recovery.ts";
@@ -24,7 +25,7 @@ export async function offerStoredBackup(): Promise<void> {
   const list = await listBackups().catch((error: unknown) => {
     if (!failed(error, 0)) throw error;
     // The disk or the network is slow, or the page is being left.
-    setTimeout(() => offerStoredBackup().catch(console.error), 3000);
+    setTimeout(() => offerStoredBackup().catch(reportOutage), 3000);
   });
   const newest = list?.backups[0];
   if (!newest) return;

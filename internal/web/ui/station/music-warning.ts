@@ -2,6 +2,7 @@
 import { call, path } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { el } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { number, say } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import "../words/station.ts";
@@ -44,6 +45,6 @@ export function musicWarning(uuid: string, name: string): HTMLElement {
     notice.hidden = false;
   }
 
-  check().catch(() => undefined); // the page reports an unreachable server
+  check().catch(reportOutage);
   return notice;
 }

@@ -1,6 +1,7 @@
 // The card that shows how much of a station's music is still recorded.
 import { call } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { number } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import { card } from "./parts.ts";
@@ -22,6 +23,6 @@ export function recordingsCard(api: string): HTMLElement {
     element.hidden = false;
   }
 
-  load().catch(() => undefined); // the page reports an unreachable server
+  load().catch(reportOutage);
   return element;
 }

@@ -2,6 +2,7 @@
 import { call, query } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { el } from "../dom.ts";
+import { startDownload } from "../download.ts";
 import { figures } from "../duration.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { number, t, time } from "../i18n.ts";
@@ -54,7 +55,7 @@ export async function showReports({ api }: Station): Promise<Node[]> {
   async function download(file: string): Promise<void> {
     reports = await load(); // also renews an expired login, which the download cannot
     draw();
-    el("a", { href: `${api}/${file}`, download: true }).click();
+    await startDownload(`${api}/${file}`);
   }
 
   onSubmit(form, {

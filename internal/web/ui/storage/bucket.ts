@@ -128,6 +128,6 @@ export function startBucket(nodeQuery: string): void {
   void showFilled(form, async () => {
     fill(form, await getState());
     // The page's own poll reports an unreachable node.
-    whileSeen(pollInterval, () => getState().then(showState, () => undefined));
+    whileSeen(pollInterval, () => getState().then(showState));
   });
 }

@@ -3,6 +3,7 @@ import { problemItem, problemsUrl } from "../admin/problem-item.ts";
 import { call } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 
 const streamKinds = [
   "recording_stopped",
@@ -20,8 +21,7 @@ export const alertsInterval = 5000;
 
 /** @param stream the UUID of the stream that the page is about, if it is about one */
 export async function refreshAlerts(admin: boolean, stream?: string): Promise<void> {
-  // The page's own poll reports an unreachable server.
-  const reply = await call<Reply<"listStudioProblems">>("GET", `${problemsUrl}/studio`).catch(() => undefined);
+  const reply = await call<Reply<"listStudioProblems">>("GET", `${problemsUrl}/studio`).catch(reportOutage);
   if (!reply) return;
   const problems = reply.problems
     // A stream's page has its own notice for a stopped recording.

@@ -5,6 +5,7 @@ import type { Studio } from "../api/studio.ts";
 import { changeVideo } from "../api/videos.ts";
 import { PrivacyChoice, privacyWords } from "../choices.ts";
 import { find } from "../dom.ts";
+import { reportFailure } from "../failure-notice.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
@@ -64,7 +65,7 @@ export class Basics {
       ...(earlierPart === "open" && { openEarlierPart: true }),
     });
     this.who.saved();
-    if (changesAccess && who === privacy.public) await addDefaultLink(live.uuid, name, who).catch(console.warn);
+    if (changesAccess && who === privacy.public) await addDefaultLink(live.uuid, name, who).catch(reportFailure);
     return true;
   }
 }

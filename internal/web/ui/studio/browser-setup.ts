@@ -1,4 +1,5 @@
 // The one step that prepares a server and this page for going live from the browser, which needs WebRTC and HTTPS.
+import { ignoreFailure } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
 import { button, outcome, words } from "../buttons.ts";
 import { el } from "../dom.ts";
@@ -42,7 +43,7 @@ export function browserSetup({ admin, webrtc, rehearsing }: Situation): HTMLElem
   }
 
   async function draw(): Promise<void> {
-    const origin = await cameraOrigin().catch(() => undefined);
+    const origin = await cameraOrigin().catch(ignoreFailure);
     const needsChange = !webrtc || !origin;
     if (needsChange && !admin) {
       root.append(words("p", "network.browser.ask"));

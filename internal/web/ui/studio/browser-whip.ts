@@ -1,5 +1,6 @@
 // Publisher sends the browser's tracks to the WHIP endpoint (RFC 9725), and reconnects when the
 // connection drops.
+import { ignoreFailure } from "../api/call.ts";
 import type { Key } from "../i18n.ts";
 
 export type Phase = "connecting" | "live" | "reconnecting";
@@ -106,7 +107,7 @@ export class Publisher {
   stop(): void {
     this.stopped = true;
     this.pc?.close();
-    if (this.session) this.request("DELETE", this.session).catch(() => undefined); // otherwise it ends after the grace period
+    if (this.session) this.request("DELETE", this.session).catch(ignoreFailure); // otherwise it ends after the grace period
   }
 
   private request(method: string, url: URL | string, sdp?: string): Promise<Response> {
@@ -169,7 +170,7 @@ export class Publisher {
     const sender = this.senders.get("video");
     await sender
       ?.setParameters({ ...sender.getParameters(), degradationPreference: "maintain-resolution" })
-      .catch(() => undefined);
+      .catch(ignoreFailure);
   }
 
   /** Reports the bit rate until the connection is lost or closed. */
@@ -182,7 +183,7 @@ export class Publisher {
       performance.now() - connectedAt < disconnectTimeout
     ) {
       const now = { at: performance.now(), bytes: 0 };
-      (await pc.getStats().catch(() => undefined))?.forEach((stats: RTCOutboundRtpStreamStats) => {
+      (await pc.getStats().catch(ignoreFailure))?.forEach((stats: RTCOutboundRtpStreamStats) => {
         if (stats.type === "outbound-rtp") now.bytes += stats.bytesSent ?? 0;
       });
       // Four seconds span two keyframes.
@@ -198,7 +199,7 @@ export class Publisher {
 
   /** Reconnecting would undo "End broadcast", or take the stream back from another encoder. */
   private async wasExpelled(): Promise<boolean> {
-    const response = this.session && (await this.request("GET", this.session).catch(() => undefined));
+    const response = this.session && (await this.request("GET", this.session).catch(ignoreFailure));
     return response?.status === 410 && !(await this.options.mayReturn?.());
   }
 }

@@ -1,4 +1,5 @@
 // The panel "Go live from this browser".
+import { ignoreFailure } from "../api/call.ts";
 import type { Studio } from "../api/studio.ts";
 import { el } from "../dom.ts";
 import { addWords, bitRate, hush, type Key, label, say } from "../i18n.ts";
@@ -216,7 +217,7 @@ class BrowserPanel {
   /** A phone stops its camera when its screen turns off. The lock is lost whenever the page is hidden. */
   private async keepAwake(): Promise<void> {
     if (this.publisher && !document.hidden && "wakeLock" in navigator)
-      this.wakeLock = await navigator.wakeLock.request("screen").catch(() => undefined);
+      this.wakeLock = await navigator.wakeLock.request("screen").catch(ignoreFailure);
   }
 
   private showReport({ phase, bitRate: measured }: Report): void {

@@ -1,7 +1,8 @@
 // Creates streams and stations, each with an address that can be typed from a poster.
-import { call, path } from "../api/call.ts";
+import { call, ignoreFailure, path } from "../api/call.ts";
 import { createLive, deleteVideo, type NewLive } from "../api/videos.ts";
 import type { Plan } from "../calendar/plan.ts";
+import { reportFailure } from "../failure-notice.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
 
 /** The same values as in the form for a new stream, for streams that are created without that form. */
@@ -14,11 +15,11 @@ export async function createStream(stream: NewLive, calendar: Plan["calendar"] =
     if (calendar) await call("PUT", path`/api/v1/shoal/lives/${uuid}/calendar`, { json: calendar });
   } catch (failure) {
     // The corrected form would create a second stream.
-    await deleteVideo(uuid).catch(console.error);
+    await deleteVideo(uuid).catch(reportFailure);
     throw failure;
   }
   // The stream works without the link, and Share can add one.
-  await addDefaultLink(uuid, stream.name, stream.privacy).catch(console.warn);
+  await addDefaultLink(uuid, stream.name, stream.privacy).catch(ignoreFailure);
   return uuid;
 }
 
@@ -30,7 +31,7 @@ export async function createStation(stream: NewLive): Promise<string> {
     await makeStation(uuid, stream.name);
   } catch (failure) {
     // An ordinary stream would publish the music.
-    await deleteVideo(uuid).catch(console.error);
+    await deleteVideo(uuid).catch(reportFailure);
     throw failure;
   }
   return `/station/on-air?station=${uuid}`;

@@ -1,5 +1,5 @@
 // The panel for the safety delay.
-import { call, path } from "../api/call.ts";
+import { call, fallBackTo, path } from "../api/call.ts";
 import type { Reply, SettingOf } from "../api/types.ts";
 import { el } from "../dom.ts";
 import "../words/delay.ts";
@@ -8,7 +8,7 @@ import { type MakePanel, row, settingPanel } from "./panel.ts";
 const make: MakePanel = async (context) => {
   const hasPublicServer = await call<Reply<"getLine">>("GET", path`/api/v1/shoal/studio/${context.uuid}/line`).then(
     ({ server }) => server !== "",
-    () => true,
+    fallBackTo(true),
   );
   const seconds = el("input", { name: "seconds", type: "number", min: "30", max: "120", required: true });
   return settingPanel<SettingOf<"getDelaySetting">>(context, {

@@ -1,5 +1,5 @@
 // Links back to the studio of a one-time stream that has ended, for as long as it can continue.
-import { call, path } from "../api/call.ts";
+import { call, fallBackTo, path } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { el } from "../dom.ts";
 import "../words/room.ts";
@@ -12,7 +12,7 @@ let pending: Promise<Ended> | undefined;
 /** The rows of a list share one request. */
 async function endedStreams(): Promise<Ended["streams"]> {
   // Every page works without these links.
-  pending ??= call<Ended>("GET", "/api/v1/shoal/ended-streams").catch(() => ({ streams: [] }));
+  pending ??= call<Ended>("GET", "/api/v1/shoal/ended-streams").catch(fallBackTo({ streams: [] }));
   const { streams } = await pending;
   pending = undefined;
   return streams;

@@ -6,6 +6,7 @@ import { getTracks } from "../api/tracks.ts";
 import type { SettingOf } from "../api/types.ts";
 import { getMyVideos } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { say, t } from "../i18n.ts";
 import "../words/unattended.ts";
 import { describeJob, type MakePanel, row, settingPanel, text } from "./panel.ts";
@@ -92,7 +93,7 @@ const make: MakePanel = (context) => {
   });
   panel.element.addEventListener("toggle", async () => {
     if (!panel.element.hasAttribute("open")) return;
-    const groups = await choices().catch(() => undefined); // opening the panel again retries
+    const groups = await choices().catch(reportOutage);
     if (!groups) return;
     const chosen = select.value;
     for (const group of select.querySelectorAll("optgroup")) group.remove();

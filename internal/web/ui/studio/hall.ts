@@ -2,6 +2,7 @@
 import { call, path, query } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { getBudget } from "../hallcheck/api.ts";
 import { number, say } from "../i18n.ts";
 
@@ -18,7 +19,7 @@ export class HallAdvice {
     find("#hall-advice").hidden = !offered;
     if (!offered || performance.now() < this.nextPoll) return;
     this.nextPoll = performance.now() + pollInterval;
-    this.refresh().catch(() => undefined); // the status line reports an unreachable server
+    this.refresh().catch(reportOutage);
   }
 
   private async refresh(): Promise<void> {

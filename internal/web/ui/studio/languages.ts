@@ -6,6 +6,7 @@ import { button, outcome } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { el, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { hush, label, language, say, t } from "../i18n.ts";
 import { channelName, roomCode } from "../languages/channels.ts";
@@ -103,7 +104,7 @@ class LanguagesPanel {
     if (performance.now() < this.nextPoll || (this.nextPoll > 0 && !this.frame.element.open)) return;
     const { saves } = this;
     this.nextPoll = Infinity;
-    const setting = await call<Setting<Languages>>("GET", this.url).catch(() => undefined); // the page reports outages
+    const setting = await call<Setting<Languages>>("GET", this.url).catch(reportOutage);
     if (setting && saves === this.saves) this.draw(setting);
     this.nextPoll = performance.now() + pollInterval;
   }

@@ -1,4 +1,5 @@
 // A stereo peak meter for the audio that the preview plays, even while that is muted.
+import { ignoreFailure } from "../api/call.ts";
 import { el } from "../dom.ts";
 import { label, number, say } from "../i18n.ts";
 import { icon } from "../icons.ts";
@@ -71,7 +72,7 @@ export class LevelMeter {
         element.connect(context.destination);
       }
     }
-    if (this.context.state !== "running") this.context.resume().catch(() => undefined); // the next click retries
+    if (this.context.state !== "running") this.context.resume().catch(ignoreFailure); // the next click retries
   }
 
   /** Follows the audio track, which changes whenever the player loads a source. */

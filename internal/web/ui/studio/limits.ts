@@ -1,6 +1,6 @@
 // The studio's list of the limits on the audience, on every server, and its offer of a budget behind a proxy.
 import { fromField, mega } from "../amounts.ts";
-import { call, path } from "../api/call.ts";
+import { call, ignoreFailure, path } from "../api/call.ts";
 import { putUplink } from "../api/capacity.ts";
 import type { Studio } from "../api/studio.ts";
 import type { Reply } from "../api/types.ts";
@@ -51,7 +51,7 @@ export class Limits {
 
   private async refresh(): Promise<void> {
     this.nextRefresh = Infinity;
-    const reply = await call<Reply<"listAudienceLimits">>("GET", this.url).catch(() => undefined);
+    const reply = await call<Reply<"listAudienceLimits">>("GET", this.url).catch(ignoreFailure);
     this.nextRefresh = performance.now() + refreshInterval;
     this.isStale = !reply;
     this.reply = reply ?? this.reply;

@@ -3,6 +3,7 @@ import { call } from "../api/call.ts";
 import type { Studio } from "../api/studio.ts";
 import type { Reply } from "../api/types.ts";
 import { find } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { bitRate, hush, type Key, number, say } from "../i18n.ts";
 
 type LineUse = Reply<"getLineUse">;
@@ -24,7 +25,7 @@ export class LineUseTile {
     if (find("#console").hidden || performance.now() < this.nextRefresh) return;
     this.nextRefresh = performance.now() + refreshInterval;
     // After a failure, the last figures stay until the next refresh.
-    call<LineUse>("GET", `/api/v1/shoal/studio/${live.uuid}/line-use`).then(draw, () => undefined);
+    call<LineUse>("GET", `/api/v1/shoal/studio/${live.uuid}/line-use`).then(draw, reportOutage);
   }
 }
 

@@ -1,8 +1,9 @@
 // What a radio stream has on the air, in place of the video.
-import { call, path } from "../api/call.ts";
+import { call, ignoreFailure, path } from "../api/call.ts";
 import type { Studio } from "../api/studio.ts";
 import type { Reply } from "../api/types.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { hush, language, say, time } from "../i18n.ts";
 import { listenUrl, type Titles } from "../radio/listen.ts";
 import { text } from "./text.ts";
@@ -60,12 +61,11 @@ export class OnAir {
   private async poll({ live, state }: Studio): Promise<void> {
     this.nextPoll = Infinity;
     const before = this.reply;
-    this.reply = await call<Reply<"getOnAir">>("GET", path`/api/v1/shoal/lives/${live.uuid}/on-air`).catch(
-      () => before,
-    );
+    const url = path`/api/v1/shoal/lives/${live.uuid}/on-air`;
+    this.reply = (await call<Reply<"getOnAir">>("GET", url).catch(reportOutage)) ?? before;
     if (state !== "live") this.titles = undefined;
     else if (this.reply?.title && (!this.titles || this.reply.title !== before?.title))
-      this.titles = await call<Titles>("GET", listenUrl(live, ".json").href, { bare: true }).catch(() => undefined);
+      this.titles = await call<Titles>("GET", listenUrl(live, ".json").href, { bare: true }).catch(ignoreFailure);
     this.nextPoll = performance.now() + pollInterval;
     this.changed();
   }

@@ -2,6 +2,7 @@
 import { call, path } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { findingItem } from "../findings.ts";
 import { hush, language, number, percent, say, span, time } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
@@ -27,7 +28,7 @@ export class Outcome {
     const generation = ++this.generation;
     let remaining = extraPolls;
     whileSeen(pollInterval, async () => {
-      const report = await call<Report>("GET", path`/api/v1/shoal/videos/${video}/summary`).catch(() => undefined);
+      const report = await call<Report>("GET", path`/api/v1/shoal/videos/${video}/summary`).catch(reportOutage);
       if (generation !== this.generation) return false;
       if (!report) return true;
       this.report = report;

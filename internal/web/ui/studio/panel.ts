@@ -5,6 +5,7 @@ import { call, Failure, path } from "../api/call.ts";
 import type { Studio } from "../api/studio.ts";
 import { el, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { hush, type Key, known, say, t } from "../i18n.ts";
 import { panel } from "../parts/panel.ts";
@@ -195,7 +196,8 @@ export function settingPanel<Value>({ uuid, studio }: Context, spec: SettingForm
       if (!current) showFailure(failure, undefined);
       if (saves === before) draw(setting, !current);
     } catch (error) {
-      if (!current) showFailure(failure, error);
+      if (current) reportOutage(error);
+      else showFailure(failure, error);
     }
     nextPoll = performance.now() + pollInterval;
   }

@@ -1,6 +1,7 @@
 // The studio's feature panels. Each is loaded on demand, and except for When only for users who hold the stream key.
 import type { Studio } from "../api/studio.ts";
 import { find } from "../dom.ts";
+import { reportFailure } from "../failure-notice.ts";
 import type { Dock } from "./dock.ts";
 import type { Context, MakePanel, Panel } from "./panel.ts";
 import type { Source, Sources } from "./sources.ts";
@@ -38,7 +39,7 @@ const groups: Record<string, Load[]> = {
 function make(load: Load, context: Context): Promise<Panel | undefined> {
   return load()
     .then((module) => module.default(context))
-    .catch((error) => void console.error(error));
+    .catch(reportFailure);
 }
 
 export class Panels {

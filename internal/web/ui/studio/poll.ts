@@ -1,5 +1,5 @@
 // Loads a stream's state for the studio, and follows it to its replay.
-import { failed } from "../api/call.ts";
+import { failed, ignoreFailure } from "../api/call.ts";
 import { getLive, type Live } from "../api/lives.ts";
 import { getStudio, type Studio } from "../api/studio.ts";
 import { find } from "../dom.ts";
@@ -36,7 +36,7 @@ export function pollStudio(
     if (isOpen(next)) replayTries = replayPolls;
     else if (studio?.live.nextRef) next.live.nextRef = studio.live.nextRef;
     else if (next.permanent && next.saveReplay && replayTries-- > 0) {
-      const found = await getLive(ref).catch(() => undefined);
+      const found = await getLive(ref).catch(ignoreFailure);
       if (found?.nextRef) next.live.nextRef = found.nextRef;
     }
   }

@@ -1,9 +1,11 @@
 // The studio's view after a broadcast: duration, audience, problems, and the replay or the room's talks.
+import { fallBackTo } from "../api/call.ts";
 import type { Live } from "../api/lives.ts";
 import type { Studio } from "../api/studio.ts";
 import { copyField } from "../clipboard.ts";
 import { el, find, refill } from "../dom.ts";
 import { figures } from "../duration.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { number } from "../i18n.ts";
 import { Outcome } from "./outcome.ts";
 import { isFromBrowser, isOpen } from "./status.ts";
@@ -33,7 +35,7 @@ export class Summary {
 
   private async showEnded(s: Studio): Promise<void> {
     const { uuid, nextRef } = s.live;
-    const isRoom = s.permanent && (await showTalks(uuid, nextRef).catch(() => false));
+    const isRoom = s.permanent && (await showTalks(uuid, nextRef).catch(reportOutage)) === true;
     if (s !== this.latest) return;
     find("#summary").classList.toggle("has-talks", isRoom);
     if (!isRoom) {
@@ -68,7 +70,7 @@ export class Summary {
     this.loaded = video;
     find("#trim-place").replaceChildren();
     if (replay) {
-      import("../replay/trim.ts").then((m) => m.showTrim(find("#trim-place"), replay, async () => {}), console.error);
+      import("../replay/trim.ts").then((m) => m.showTrim(find("#trim-place"), replay, async () => {}), reportOutage);
     }
   }
 
@@ -87,8 +89,8 @@ export class Summary {
     try {
       const { showAudience } = await import("../replay/audience.ts");
       find("#summary-peak").textContent = number(await showAudience(find("#audience"), video));
-    } catch {
-      // The rest of the summary works without it.
+    } catch (error) {
+      reportOutage(error);
     }
   }
 }
@@ -109,7 +111,7 @@ function replayLinks(uuid: string): Node[] {
   void import("../sharing/links.ts")
     .then((m) => m.loadShareable(uuid))
     .then(({ origin, path }) => (origin ?? location.origin) + path)
-    .catch(() => watch.href)
+    .catch(fallBackTo(watch.href))
     .then((url) => place.append(copyField("room.replay.link", url)));
   return [place, el("div", { class: "form-actions" }, watch, edit)];
 }

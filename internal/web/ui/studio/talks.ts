@@ -3,6 +3,7 @@ import { showAired } from "../afterwards/room.ts";
 import { getProgram, type Program, saveProgram, startTalk, type Talk } from "../api/talks.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, t } from "../i18n.ts";
 import { editTalk } from "../talks/edit.ts";
 import { importTalks } from "../talks/import.ts";
@@ -103,7 +104,7 @@ const make: MakePanel = ({ uuid, studio }) => {
   async function poll(): Promise<void> {
     const before = changes;
     nextPoll = Infinity;
-    const result = await getProgram(uuid).catch(() => undefined); // the studio reports connection problems
+    const result = await getProgram(uuid).catch(reportOutage);
     if (result && changes === before) draw(result);
     nextPoll = performance.now() + pollInterval;
   }

@@ -1,4 +1,5 @@
 // Uploads a frame of the preview as the stream's thumbnail, for nodes that cannot capture one.
+import { ignoreFailure } from "../api/call.ts";
 import { isPoster, type Live, privacy } from "../api/lives.ts";
 import { putPoster } from "../api/videos.ts";
 import { el } from "../dom.ts";
@@ -41,7 +42,7 @@ export class Thumbnailer {
     if (isBlank(frame)) return;
     this.triesLeft = 0;
     const jpeg = await new Promise<Blob | null>((done) => frame.toBlob(done, "image/jpeg", 0.85));
-    if (jpeg) await putPoster(live.uuid, jpeg, true).catch(() => undefined); // the generated card stays
+    if (jpeg) await putPoster(live.uuid, jpeg, true).catch(ignoreFailure); // the generated card stays
   }
 }
 

@@ -1,4 +1,5 @@
 // The next talk on the watch page, with the whole program on request.
+import { ignoreFailure } from "../api/call.ts";
 import { getCurrentTalk, getProgram, type Talk } from "../api/talks.ts";
 import { el, refill } from "../dom.ts";
 import { language } from "../i18n.ts";
@@ -55,7 +56,7 @@ export function showTalks(
   }
 
   async function poll(): Promise<void> {
-    if (!document.hidden) await load().catch(() => undefined); // the player reports connection problems
+    if (!document.hidden) await load().catch(ignoreFailure); // the player reports connection problems
     clearTimeout(timer);
     timer = setTimeout(poll, interval);
   }

@@ -5,6 +5,7 @@ import { getProgram, maxTalks, type Program, saveProgram } from "../api/talks.ts
 import { getMyVideos, stateOf, type Video } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { el } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { Mistake } from "../form.ts";
 import { number, plural, say, t } from "../i18n.ts";
 import { createStream, streamDefaults } from "../studio/create.ts";
@@ -103,11 +104,7 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
 
   async function showTalks(room: Choice): Promise<void> {
     const uuid = streamOf(room);
-    if (uuid && !programs.has(uuid))
-      programs.set(
-        uuid,
-        getProgram(uuid).catch(() => undefined),
-      );
+    if (uuid && !programs.has(uuid)) programs.set(uuid, getProgram(uuid).catch(reportOutage));
     const existing = await programs.get(uuid ?? "");
     if (uuid !== streamOf(room)) return;
     room.preview.replaceChildren(...room.breakChoices.draw(mergeTalks(existing ?? { talks: [], breaks: [] }, room)));

@@ -2,6 +2,7 @@
 import type { Live } from "../api/lives.ts";
 import { getProgram, type Program } from "../api/talks.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { dateLocale, language } from "../i18n.ts";
 import { DayGrid, type Entry } from "./day-grid.ts";
 
@@ -48,8 +49,9 @@ export class Timetable {
     this.requested.set(uuid, version);
     try {
       this.programs.set(uuid, await getProgram(uuid));
-    } catch {
-      this.requested.delete(uuid); // the page reports outages, and its next update tries again
+    } catch (error) {
+      reportOutage(error);
+      this.requested.delete(uuid); // the next update tries again
     }
   }
 

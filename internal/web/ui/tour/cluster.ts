@@ -1,4 +1,5 @@
 // Draws the demo's servers, with buttons that stop and start them.
+import { ignoreFailure } from "../api/call.ts";
 import { el, find } from "../dom.ts";
 import { label, say, t } from "../i18n.ts";
 import type { Kept } from "../keyed.ts";
@@ -59,7 +60,7 @@ export function showCluster(player: Player): void {
   let servers: DemoServer[] = [];
   let failures = 0;
   whileSeen(refreshInterval, async () => {
-    const nodes = await getNodes().catch(() => undefined);
+    const nodes = await getNodes().catch(ignoreFailure);
     failures = nodes ? 0 : failures + 1;
     if (nodes) {
       const alone = nodes.length === 1;

@@ -6,6 +6,7 @@ import { getMaking, type UploadDetails } from "../api/uploads.ts";
 import { translateCause } from "../cause.ts";
 import { el, find } from "../dom.ts";
 import { explain } from "../failure.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { type Args, bytes, type Key, label, number, remember, say } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
 import "../words/upload.ts";
@@ -77,7 +78,8 @@ class Row {
       this.outcome = "ready";
       this.say(isIncomplete ? "making.track" : "upload.batch.ready");
     } catch (error) {
-      if (failed(error, 404)) this.fail(explain(error)); // anything else is retried
+      if (failed(error, 404)) this.fail(explain(error));
+      else reportOutage(error); // the next poll tries again
     }
   }
 }

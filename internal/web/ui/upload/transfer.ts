@@ -1,7 +1,8 @@
 // Sends one file in pieces, over as many connections as it takes.
-import { Failure, failed } from "../api/call.ts";
+import { Failure, failed, ignoreFailure } from "../api/call.ts";
 import { askUpload, beginUpload, cancelUpload, type Sent, sendPiece, type UploadDetails } from "../api/uploads.ts";
 import { changeVideo, deleteVideo } from "../api/videos.ts";
+import { reportFailure } from "../failure-notice.ts";
 import { forget, remember, remembered } from "../i18n.ts";
 
 const retryDelay = 3000; // ms
@@ -40,7 +41,7 @@ export class Transfer {
   static async begin(file: File, details: UploadDetails): Promise<Transfer> {
     const key = `shoal.upload.${file.name}.${file.size}.${file.lastModified}`;
     const earlier = remembered(key);
-    const sent = earlier ? await askUpload(earlier, file).catch(() => undefined) : undefined;
+    const sent = earlier ? await askUpload(earlier, file).catch(ignoreFailure) : undefined;
     if (earlier && sent) return new Transfer(file, key, earlier, sent, details);
     const url = await beginUpload(file, details);
     remember(key, url);
@@ -64,7 +65,7 @@ export class Transfer {
         lost = false;
       } catch (error) {
         if (stop.aborted) {
-          await this.cancel().catch(() => undefined);
+          await this.cancel().catch(reportFailure);
           return undefined;
         }
         if (!isTemporary(error)) throw error;
@@ -77,7 +78,7 @@ export class Transfer {
     forget(this.key);
     if (this.newDetails) {
       const { name, ...unnamed } = this.newDetails;
-      await changeVideo(this.sent.uuid, unnamed.nameFromTags ? unnamed : this.newDetails).catch(() => undefined);
+      await changeVideo(this.sent.uuid, unnamed.nameFromTags ? unnamed : this.newDetails).catch(reportFailure);
     }
     return this.sent.uuid;
   }

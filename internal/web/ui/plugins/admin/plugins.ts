@@ -1,6 +1,6 @@
 // Installs, configures and removes plugins and themes.
 
-import { Failure } from "../../api/call.ts";
+import { Failure, ignoreFailure } from "../../api/call.ts";
 import {
   configurePlugin,
   enablePlugin,
@@ -16,6 +16,7 @@ import {
 import { button, outcome, words } from "../../buttons.ts";
 import { confirmed } from "../../confirm.ts";
 import { el, find, refill } from "../../dom.ts";
+import { reportOutage } from "../../failure-notice.ts";
 import { field, Mistake, onSubmit, showFilled } from "../../form.ts";
 import { language, say } from "../../i18n.ts";
 import { type Kept, keyed } from "../../keyed.ts";
@@ -156,12 +157,12 @@ function startUpload(): void {
 export function startPlugins(): void {
   const result = outcome();
   const installBundled = button("plugins.install", "", result, async () => {
-    const response = await fetch("/plugins/annotations.zip").catch(() => undefined);
+    const response = await fetch("/plugins/annotations.zip").catch(ignoreFailure);
     if (!response?.ok) throw new Failure(response?.status ?? 0, "", "", 0);
     await install(await response.blob());
   });
   find("#bundled .form-actions").append(installBundled, result);
   startUpload();
-  document.addEventListener("shoal:language", () => void refresh().catch(console.warn));
+  document.addEventListener("shoal:language", () => void refresh().catch(reportOutage));
   void showFilled(find("#plugin-section"), refresh);
 }

@@ -164,6 +164,6 @@ export function startWebhooks(): void {
   find("#new-webhook").append(form);
   void showFilled(find("#webhook-section"), refresh);
   whileSeen(pollInterval, async () => {
-    if (find("#webhooks").childElementCount > 0) await refresh().catch(console.warn);
+    if (find("#webhooks").childElementCount > 0) await refresh();
   });
 }
