@@ -33,8 +33,8 @@ func TestFailedRequestsAreShown(t *testing.T) {
 	// A rating is taken back, and the page says why.
 	p.Goto(s.URL + "/w/" + replay)
 	s.fail("/api/v1/videos/"+replay+"/rate", http.StatusInsufficientStorage)
-	p.Wait(waitTimeout, visible("#like"))
-	p.Click("#like")
+	p.Wait(waitTimeout, visible("#rate-like"))
+	p.Click("#rate-like")
 	p.Wait(waitTimeout, contains(failureNotice, "disk is full"))
 	p.Click(failureNotice + " button")
 	p.Wait(waitTimeout, noFailureNotice)

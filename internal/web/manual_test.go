@@ -17,8 +17,9 @@ import (
 
 var (
 	// alertKey matches the key of an alert's or a finding's title, and captures its topic.
-	alertKey   = regexp.MustCompile(`^((?:problem|finding)\.\w+)\.title$|^(check\.\w+)\.advice$`)
-	manualLink = regexp.MustCompile(`(?:href|src)="(/help[^"]*|/assets/[^"]+|#[^"]+)"`)
+	alertKey    = regexp.MustCompile(`^((?:problem|finding)\.\w+)\.title$|^(check\.\w+)\.advice$`)
+	manualLink  = regexp.MustCompile(`(?:href|src)="(/help[^"]*|/assets/[^"]+|#[^"]+)"`)
+	nextHeading = regexp.MustCompile(`<h[1-6]`)
 	// settingsLink matches a link to a page of Admin, a station or the moderators.
 	settingsLink = regexp.MustCompile(`href="(/(?:admin|station|moderation)/[\w-]+)`)
 )
@@ -97,6 +98,34 @@ func TestHelpLinks(t *testing.T) {
 	}
 }
 
+// TestHelpAnswers checks that the sections of the most common problems name the remedy.
+//
+//shoal:test quick
+func TestHelpAnswers(t *testing.T) {
+	base := sharedServer.get(t).base
+	for topic, remedy := range map[string]string{
+		"finding.audio_silent":   "unmute the microphone",
+		"problem.dead_air":       "unmute the microphone",
+		"finding.b_frames":       "B-frames",
+		"finding.clock_slow":     "faster preset",
+		"check.udp":              "rmem_max",
+		"check.dns":              "DNS record",
+		"check.temperature":      "heat sink",
+		"problem.undervoltage":   "official power supply",
+		"problem.disk_failed":    "plug it in again",
+		"problem.quota_exceeded": "raise the quota",
+		"problem.node_rejected":  "Do not erase",
+		"status.source_lost":     "start it again",
+	} {
+		url := get(t, base+"/help?topic="+topic).Header.Get("Location")
+		path, fragment, _ := strings.Cut(url, "#")
+		_, rest, _ := strings.Cut(body(t, get(t, base+path)), `id="`+fragment+`"`)
+		if section := nextHeading.Split(rest, 2)[0]; !strings.Contains(section, remedy) {
+			t.Errorf("the help for %s is %s, which does not say %q", topic, url, remedy)
+		}
+	}
+}
+
 // linksInManual returns the local links and images of the page at path.
 func linksInManual(path, page string) []string {
 	if !strings.HasPrefix(path, "/help") {
@@ -144,6 +173,9 @@ func readManual(t *testing.T, p *browser.Page, origin, name string) {
 	auditPage(t, p, name)
 
 	p.Click("#manual-search")
+	p.Press("no sound")
+	p.Wait(waitTimeout, contains("#manual-results a", "No sound"))
+	p.Do(`document.querySelector('#manual-search').value = ''`)
 	p.Press("factory reset")
 	p.Wait(waitTimeout, contains("#manual-results a", "Factory reset"))
 	auditPage(t, p, name+"-search")

@@ -14,6 +14,12 @@ test("titles come before texts, and guides before design notes", () => {
   assert.deepEqual(urls("WIFI"), ["appliance", "venue", "design"]);
 });
 
+test("a title with the whole query comes first", () => {
+  const card = { url: "card", title: "Notes on sound cards", text: "No, no sound. Sound is not a note.", guide: true };
+  const silence = { url: "silence", title: "Troubleshooting: No sound", text: "Unmute the mixer.", guide: true };
+  assert.equal(search([card, silence], "no sound")[0], silence);
+});
+
 test("every word must match, and punctuation is ignored", () => {
   assert.deepEqual(urls("“wi-fi” (guest?"), ["venue"]);
   assert.deepEqual(urls("wifi camera"), []);

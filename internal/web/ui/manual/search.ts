@@ -17,9 +17,9 @@ const fold = (text: string): string => text.toLowerCase().replaceAll("-", "");
 
 const wordsOf = (query: string): string[] => fold(query).match(/[\p{L}\p{N}_]+/gu) ?? [];
 
-/** Returns 0 if a word is missing. A word counts most in the title, and then by its frequency. */
+/** Returns 0 if a word is missing. The whole query in the title counts most, then a word there, and then its frequency. */
 function score(section: Section, words: string[]): number {
-  let total = 0;
+  let total = words.length > 1 && fold(section.title).includes(words.join(" ")) ? 20 : 0;
   for (const word of words) {
     const inTitle = fold(section.title).includes(word);
     const occurrences = fold(section.text).split(word).length - 1;
