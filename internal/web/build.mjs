@@ -11,6 +11,7 @@ import { dirname, join, relative } from "node:path";
 import { fileURLToPath } from "node:url";
 import { adminNavigation, adminPages } from "./admin.mjs";
 import { placeholder, readArchive, writeArchive } from "./archive.mjs";
+import { commonCore } from "./common.mjs";
 import { fillManual, renderManual } from "./manual.mjs";
 import { playerCore } from "./player.mjs";
 import { buildPlugins } from "./plugins.mjs";
@@ -64,7 +65,11 @@ async function bundle() {
   const result = await build({
     absWorkingDir: here,
     entryPoints: [...pages.map(entryOf), "ui/style/style.css", "ui/style/event.css", "ui/style/poster.css", "ui/style/station-pages.css", "ui/style/calendar.css", "ui/style/tour.css", "ui/style/system.css", "ui/style/afterwards.css", "ui/style/editor.css", "ui/style/manual.css", "ui/style/hallcheck.css"],
-    plugins: [await playerCore(here, entryOf("watch"), { whole: true }), await playerCore(here, entryOf("embed"), { whole: false })],
+    plugins: [
+      await playerCore(here, entryOf("watch"), { whole: true }),
+      await playerCore(here, entryOf("embed"), { whole: false }),
+      await commonCore(here, pages.map(entryOf), entryOf("common")),
+    ],
     outdir: "dist/assets",
     entryNames: "[name]-[hash]",
     chunkNames: "shared-[hash]",
