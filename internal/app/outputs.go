@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"shoal/federation/rest"
+	"shoal/internal/admin/admission"
 	"shoal/internal/live/titles"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
@@ -66,7 +67,7 @@ func newOutputs(s *services) (_ *outputs, err error) {
 	if n.cfg.Radio.MaxListeners > 0 {
 		n.radio = n.radioFeeds
 	}
-	n.statusBoard.Held = n.heldStreams // the streams in this node's memory
+	n.later.outputs.Bind(n)
 	return n, nil
 }
 
@@ -84,13 +85,12 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	if err != nil {
 		return nil, nil, err
 	}
-	n.replicas.Lifecycle.Rewinding = replays.Rewinding
 	server.Steer(n.pathways)
 	replays.Steer(n.pathways)
 	server.Limit(n.source.Capacity)
-	server.CountPlayers(hlsListeners{stations: n.stations, audience: n.audience})
+	server.CountPlayers(admission.HLSListeners{Stations: n.stations, Audience: n.audience})
 	replays.Limit(n.source.Capacity, min(n.cfg.Limits.MemoryBytes()/64, 64<<20))
-	replays.PaceDownloads(n.line.paceDownload)
+	replays.PaceDownloads(n.admission.PaceDownload)
 	n.mux.Handle(hls.Prefix, server)
 	n.mux.Handle(vod.DownloadPrefix, replays)
 	return replays, server, nil
