@@ -216,6 +216,7 @@ func TestStudio(t *testing.T) {
 	t.Run("interrupted", func(t *testing.T) {
 		stop()
 		p.Wait(waitTimeout, announced(`/^The encoder has stopped/`)+` && document.querySelector('#event').dataset.tone === 'error'`)
+		p.Wait(waitTimeout, visible("#source-help"))
 		p.Wait(waitTimeout, contains("#state", "Interrupted"))
 	})
 	t.Run("end", func(t *testing.T) {
