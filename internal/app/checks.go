@@ -4,6 +4,7 @@ import (
 	"os"
 
 	"shoal/firmware/board"
+	"shoal/internal/admin/admission"
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/admin/servers"
@@ -19,6 +20,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.lives.RecordingCheck())
 	n.checks.Add(n.mistakes.Check())
 	n.checks.Add(n.capacity.Check())
+	n.checks.Add(admission.Viewers{Limiter: n.capacity, Lives: n.lives}.Check())
 	n.checks.Add(n.calendar.Check())
 	n.checks.Add(n.captions.SavingCheck())
 
@@ -30,7 +32,15 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.backups.Check())
 	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)
 
-	n.checks.Add(servers.Cluster{Agent: n.agent, Lives: n.lives, Catalog: n.catalog, Streams: n.monitor}.Checks()...)
+	cluster := servers.Cluster{
+		Agent:      n.agent,
+		Lives:      n.lives,
+		Catalog:    n.catalog,
+		Streams:    n.monitor,
+		Controller: n.controller,
+		Relay:      n.relay,
+	}
+	n.checks.Add(cluster.Checks()...)
 	n.checks.Add(n.queue.Checks()...)
 	n.checks.Add(n.review.Check())
 	n.checks.Add(damage.Check(n.cfg.Data))

@@ -33,6 +33,7 @@ func (n *services) attachRelays(meshServer *mesh.Server) {
 	}
 	relays := pool.New(o)
 	n.mount(relays)
+	n.checks.Add(relays.Check(n.lives))
 	n.mount(n.relayStore())
 	if !n.agent.Standalone() {
 		n.agent.Transport().HandleGuests(link.ALPN, relays.TLS, relays.Serve)

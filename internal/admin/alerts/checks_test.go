@@ -33,7 +33,8 @@ func newChecks(node string, problems func() []Problem) *health.Monitor {
 		new(blob.Store).Checks(),
 		servers.Cluster{}.Checks(),
 		lifecycle.Outcomes{}.Checks(),
-		[]health.Check{damage.Check(""), acme.Check(nil), board.PowerCheck(nil), new(capacity.Limiter).Check(), new(limit.Mistakes).Check()},
+		[]health.Check{damage.Check(""), acme.Check(nil), board.PowerCheck(nil)},
+		[]health.Check{new(capacity.Limiter).Check(), new(limit.Mistakes).Check()},
 	)
 	check := health.Check{Name: "test"}
 	for _, feature := range features {

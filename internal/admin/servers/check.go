@@ -9,8 +9,10 @@ import (
 	"shoal/internal/admin/streammon"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
+	"shoal/internal/live/broadcast/remote"
 	"shoal/internal/storage/blob"
 	"shoal/internal/sys/health"
+	"shoal/relay/peer"
 )
 
 var (
@@ -36,17 +38,21 @@ func lostContact(code string, email health.Release) *health.Reason {
 
 // Cluster holds what the checks observe.
 type Cluster struct {
-	Agent   *agent.Agent
-	Lives   *broadcast.Lives
-	Catalog *catalog.Catalog
-	Streams *streammon.Monitor
+	Agent      *agent.Agent
+	Lives      *broadcast.Lives
+	Catalog    *catalog.Catalog
+	Streams    *streammon.Monitor
+	Controller *remote.Controller
+	Relay      *peer.Relay // nil on a standalone node
 }
 
-// Checks report a failed or full database, unreachable nodes and a lost quorum.
+// Checks report a failed or full database, unreachable nodes, a lost quorum, and nodes that do not receive
+// a broadcast.
 func (c Cluster) Checks() []health.Check {
 	return []health.Check{
 		{Name: "database", Reasons: []*health.Reason{nodeError, blob.DiskFull}, Observe: c.observeDatabase},
 		{Name: "servers", Reasons: []*health.Reason{nodeLost, uplinkDown, noQuorum, nodeRejected}, Observe: c.observeServers},
+		{Name: "delivery", Scope: health.OfBroadcast, Reasons: []*health.Reason{deliveryFailed}, Observe: c.observeDelivery},
 	}
 }
 
@@ -61,9 +67,9 @@ func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 	}
 	// A node that is connected but does not answer must not look healthy.
 	online, _ := c.Agent.MediaNodes()
-	for _, peer := range online {
-		if peer.ID != c.Agent.ID() {
-			results = append(results, health.Expected(peer.ID).Named(peer.Name))
+	for _, node := range online {
+		if node.ID != c.Agent.ID() {
+			results = append(results, health.Expected(node.ID).Named(node.Name))
 		}
 	}
 	return results, nil

@@ -32,6 +32,9 @@ const (
 	past   = "past"
 )
 
+// IsActive reports whether the limit applies now.
+func (l Limit) IsActive() bool { return l.State == active }
+
 // Limits lists the limits that apply, with the places left for a stream of the given bit rate. The
 // bit rate is 0 if it is unknown.
 func (l *Limiter) Limits(bitRate int64) []Limit {

@@ -24,6 +24,7 @@ type refusals struct {
 
 	mu     sync.Mutex
 	latest simplelru.LRUCache[refusal, time.Time]
+	lastAt map[Kind]time.Time // when each limit last refused anyone
 }
 
 type refusal struct {
@@ -34,7 +35,7 @@ type refusal struct {
 
 func newRefusals() *refusals {
 	latest, _ := simplelru.NewLRU[refusal, time.Time](maxRefusals, nil) // the size is valid
-	return &refusals{seed: maphash.MakeSeed(), latest: latest}
+	return &refusals{seed: maphash.MakeSeed(), latest: latest, lastAt: map[Kind]time.Time{}}
 }
 
 // add records a refusal. The page's ID is empty for a request for media.
@@ -45,7 +46,9 @@ func (r *refusals) add(kind Kind, from netip.Addr, page string) {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.latest.Add(key, time.Now())
+	now := time.Now()
+	r.latest.Add(key, now)
+	r.lastAt[kind] = now
 }
 
 // expire forgets the refusals that are older than refusalWindow.
@@ -84,6 +87,13 @@ func (r *refusals) count() map[Kind]int {
 		counts[key.kind]++
 	}
 	return counts
+}
+
+// HasRefused reports whether a limit has refused anyone within the given time.
+func (l *Limiter) HasRefused(kind Kind, within time.Duration) bool {
+	l.refusals.mu.Lock()
+	defer l.refusals.mu.Unlock()
+	return time.Since(l.refusals.lastAt[kind]) < within
 }
 
 // CountWaiting counts a guest whose page shows that the node is full, and who therefore requests no

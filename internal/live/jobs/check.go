@@ -14,7 +14,7 @@ import (
 
 const (
 	// maxLateness is how far behind its stream a job's delivery may be.
-	maxLateness = 6 * time.Second
+	maxLateness = 5 * time.Second
 	// A job is unstable if it has failed twice within dropInterval after it had worked. It counts as
 	// working again after dropMemory.
 	dropInterval = time.Minute
@@ -42,7 +42,7 @@ func NewReason(code string, isWarning bool) *health.Reason {
 	return &health.Reason{
 		Code:        code,
 		Warning:     isWarning,
-		Grace:       8 * time.Second,
+		Grace:       6 * time.Second,
 		Dismissible: true,
 		Page:        health.StudioPage,
 		Email:       health.Since070,

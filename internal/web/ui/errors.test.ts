@@ -31,6 +31,7 @@ const findAll = (pattern: RegExp, text = server) => [...text.matchAll(pattern)].
 test("every server error code has an English and a French text", () => {
   const codes = findAll(
     /(?:\bCode: +|\bcode[A-Z]\w* += |\bCode[A-Z]\w* += (?="update_)|CodeErrorf\([^,]*, )"([a-z_]+)"/g,
+    server.replace(/\bReason\{\s*Code:/g, ""), // a check's reasons have their texts in problems.json
   );
   codes.push(...findAll(/\bCode\w+ += "([a-z_]+)"/g, readFileSync(join(SHOAL_UI, "../../api/codes.go"), "utf8")));
   const keys = [...new Set(codes)].map((code) => `error.${code}`).sort();
