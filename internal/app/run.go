@@ -87,6 +87,7 @@ func (n *Node) Run(ctx context.Context) error {
 	}
 	g.add(task("calendar", n.calendar.Run))
 	g.add(untilCanceled("stream jobs", n.jobs.Run))
+	g.add(onStop("state of sources", n.lives.PrepareStop)) // added after all sources, so it stops before them
 	if n.helper != nil && !n.agent.Standalone() {
 		g.add(task("spare line", n.chooseLine))
 	}

@@ -208,6 +208,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		HasFallback:      station.HasFallback(n.stations),
 		BreakTimeout:     n.languages.BreakTimeout,
 		PausedBroadcast:  breaks.PausedBroadcast(n.settings),
+		Restarts:         broadcastRestarts{n},
 		NewCutter:        n.newCutter,
 		InUnrecordedTalk: n.library.InUnrecordedTalk,
 		TalkHolds:        n.talkHolds,

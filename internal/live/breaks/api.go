@@ -47,6 +47,11 @@ func Routes(lives *broadcast.Lives) api.Routes {
 	}
 }
 
+// Start pauses the broadcast whose UUID is session, without a message.
+func Start(ctx context.Context, settings *streamconfig.Store, id media.LiveID, session string) error {
+	return settings.Set(ctx, id, settingName, stored{Session: session}, false)
+}
+
 // Message returns the message of a stream's latest break, or "" if it cannot be read.
 func Message(ctx context.Context, settings *streamconfig.Store, id media.LiveID) string {
 	if s, _ := streamconfig.Get[stored](ctx, settings, id, settingName); s != nil {

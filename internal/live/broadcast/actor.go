@@ -64,6 +64,9 @@ type actor struct {
 	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
 	decidedEpoch   media.Epoch   // of the last ended session, whose unrecorded flags this node has set
 
+	departure DisconnectReason // how the last source left; 0 if none has
+	restart   *restart         // set while a broadcast of the previous process may be an earlier event
+
 	wasShed atomic.Bool // the last source was disconnected for lack of memory
 
 	checkingRollover atomic.Bool // a goroutine is checking for a rollover
@@ -338,7 +341,7 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	a.decidedEpoch = s.epoch
 	a.delivered.extend(s.delivered)
 	a.vitals.Disconnected(now, departure != Lost)
-	a.sourceLost = departure == Lost
+	a.sourceLost, a.departure = departure == Lost, departure
 	a.playedShow = s.request.Show
 	a.lives.Log.Info("encoder disconnected", "live", a.settings.Name, "epoch", s.epoch.String(), "departure", departure.String(),
 		"lasted", now.Sub(a.stateChangedAt).Round(time.Second))
@@ -419,6 +422,7 @@ func (a *actor) awaitEncoder(o *OpenBroadcast) {
 
 func (a *actor) setState(s State) {
 	a.state, a.stateChangedAt = s, time.Now()
+	a.lives.sourceLog.wake()
 	if !s.IsOpen() {
 		a.vitals.EndDelivery()
 	}

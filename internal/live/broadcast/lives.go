@@ -51,6 +51,9 @@ type Options struct {
 	// must not block. May be nil.
 	OnAir func(Status)
 
+	// Restarts tells a short outage from a long one. If it is nil, every outage counts as short.
+	Restarts Restarts
+
 	// StateIndex returns a number that grows with each change to the Register. Without it and Cluster,
 	// a source stays connected after its key was revoked.
 	StateIndex func() uint64
@@ -104,6 +107,7 @@ type Lives struct {
 	orphans      map[media.LiveID]time.Time
 
 	openCache openCache
+	sourceLog *sourceLog
 
 	journal    *journal
 	commitLock chan struct{} // lock for committing journaled broadcasts
@@ -136,7 +140,8 @@ func New(o Options) *Lives {
 		broadcastEnds: f.CounterVec("shoal_broadcast_ends_total", "Ended broadcasts, by reason.", "reason"),
 		rolloverCount: f.Counter("shoal_broadcast_rollovers_total",
 			"Recordings that rolled over into a replay while their broadcast continued."),
-		journal: newJournal(o.Folder), commitLock: make(chan struct{}, 1), mergeLock: make(chan struct{}, 1),
+		sourceLog: newSourceLog(),
+		journal:   newJournal(o.Folder), commitLock: make(chan struct{}, 1), mergeLock: make(chan struct{}, 1),
 		actors: map[media.LiveID]*actor{}, shadowStates: map[media.LiveID]*shadowState{}, orphans: map[media.LiveID]time.Time{},
 	}
 	l.workCtx, l.cancelWork = context.WithCancel(context.Background())
@@ -146,8 +151,9 @@ func New(o Options) *Lives {
 }
 
 // Recover resumes the broadcasts that a previous process left open. Each broadcast waits for its
-// encoder as if the encoder had just been lost. In a cluster, Recover resumes only the broadcasts
-// for which this node is responsible. Recover must be called once, before Publish.
+// encoder as if the encoder had just been lost, unless package absence decides otherwise. In a
+// cluster, Recover resumes only the broadcasts for which this node is responsible. Recover must be
+// called once, before Publish.
 func (l *Lives) Recover(ctx context.Context) error {
 	open, err := l.Register.ListOpen(ctx)
 	if err != nil {
@@ -209,6 +215,7 @@ func (l *Lives) Recover(ctx context.Context) error {
 		}
 		a.resumeUncommitted(&entry)
 	}
+	l.watchRestarts()
 	return nil
 }
 
@@ -269,6 +276,13 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 			return nil, errDraining
 		case r.previous != nil && settings.ID == r.previous.StreamID():
 			return nil, errWithdrawn
+		}
+		changed, err := l.judgeBeforeSource(ctx, settings.ID)
+		if err != nil {
+			return nil, err
+		}
+		if changed {
+			continue
 		}
 		winsBySetting := settings.NewestWins && !r.Yield
 		winsByRequest := r.Replace && r.previous == nil
@@ -376,6 +390,7 @@ func (l *Lives) Expel(ctx context.Context, id media.LiveID) error {
 // for broadcasts that are already ending, but only until ctx is done. Running broadcasts are
 // interrupted, not ended, and resume after a restart.
 func (l *Lives) Close(ctx context.Context) {
+	l.PrepareStop()
 	l.mu.Lock()
 	l.closed = true
 	actors := make([]*actor, 0, len(l.actors))

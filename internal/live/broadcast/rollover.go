@@ -250,6 +250,7 @@ func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	}
 	a.mu.Lock()
 	a.broadcastUUID, a.recording = open.Session, r.Recording
+	a.lives.sourceLog.wake()
 	a.vitals.ClearHistory()
 	a.settings.Record, a.settings.Keep = open.Live.Record, open.Live.Keep
 	a.mu.Unlock()
