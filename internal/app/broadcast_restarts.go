@@ -7,9 +7,11 @@ import (
 	"time"
 
 	"shoal/ingest/station"
+	"shoal/internal/catalog/auth"
 	"shoal/internal/live/breaks"
 	"shoal/internal/live/broadcast/absence"
 	"shoal/internal/media"
+	"shoal/internal/sys/clock"
 )
 
 // broadcastRestarts implements broadcast.Restarts.
@@ -20,12 +22,13 @@ func (r broadcastRestarts) File() string { return filepath.Join(r.n.cfg.Data, "s
 func (r broadcastRestarts) Now() absence.Moment {
 	var now absence.Moment
 	now.Wall, now.Confirmed = r.n.calendarClock.Read()
+	// A test that changes the clock simulates another machine, whose boot is unknown.
+	isSimulated := r.n.opts.IsClockCorrect != nil || time.Since(now.Wall).Abs() > clock.Tolerance
+	if !isSimulated {
+		now.Boot, now.Uptime = absence.ReadBoot(os.DirFS("/"))
+	}
 	if !now.Confirmed {
 		now.Wall = r.n.cluster.Now().Round(0) // another node may know better
-	}
-	// A test that replaces the clock simulates a machine of its own.
-	if r.n.opts.Now == nil && r.n.opts.IsClockCorrect == nil {
-		now.Boot, now.Uptime = absence.ReadBoot(os.DirFS("/"))
 	}
 	return now
 }
@@ -62,6 +65,11 @@ func (r broadcastRestarts) Policy(ctx context.Context, id media.LiveID) (absence
 }
 
 func (r broadcastRestarts) Pause(ctx context.Context, id media.LiveID, session string) error {
+	v, err := r.n.catalog.Video(ctx, string(id))
+	if err != nil {
+		return err
+	}
+	ctx = auth.WithUser(ctx, v.Channel.Account.UserID) // without quorum, only a user's change is queued
 	return breaks.Start(ctx, r.n.settings, id, session)
 }
 

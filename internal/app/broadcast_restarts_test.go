@@ -255,8 +255,26 @@ func TestOpenBroadcastAtStart(t *testing.T) {
 	}
 }
 
-// TestOpenBroadcastWithoutUplink boots a hall's node a week later, while its voter is unreachable.
+// TestOpenBroadcastWithoutUplink boots a hall's node while its voter is unreachable.
 func TestOpenBroadcastWithoutUplink(t *testing.T) {
+	t.Parallel()
+	for name, tt := range map[string]uplinkCase{
+		"next week":                         {settings: weeklyStream, step: 7 * day, replays: 1},
+		"next week with a public server":    {settings: weeklyStream, step: 7 * day, replays: 1, hasPublicServer: true},
+		"one-time stream and a wrong clock": {settings: concertStream, step: -time.Hour, hasPublicServer: true},
+	} {
+		t.Run(name, tt.run)
+	}
+}
+
+type uplinkCase struct {
+	settings        string
+	hasPublicServer bool
+	step            time.Duration // of the hall's clock while it is off
+	replays         int
+}
+
+func (tt uplinkCase) run(t *testing.T) {
 	t.Parallel()
 	const logIn = `{"username":"root","password":"` + apptest.RootPassword + `"}`
 	jar, _ := cookiejar.New(nil)
@@ -266,11 +284,14 @@ func TestOpenBroadcastWithoutUplink(t *testing.T) {
 	cloud.expect("200", "POST", "/api/v1/shoal/session", logIn, nil)
 	var created struct{ Video struct{ UUID string } }
 	cloud.expect("200", "POST", "/api/v1/videos/live", `{"name": "Weekly", "channelId": 1, "privacy": 1, "saveReplay": true,
-		"replaySettings": {"privacy": 1}, "absenceTimeout": 900, `+weeklyStream+`}`, &created)
+		"replaySettings": {"privacy": 1}, "absenceTimeout": 900, `+tt.settings+`}`, &created)
 	studio := "/api/v1/shoal/studio/" + created.Video.UUID
 	cloud.expect("204", "POST", studio+"/release", "", nil)
 	hall := startRolloutNode(t, client, "hall", nil)
 	hall.join(cloud)
+	if tt.hasPublicServer {
+		cloud.retry("204", "PUT", "/api/v1/shoal/cluster/voter", fmt.Sprintf(`{"node": %q}`, cloud.node.ClusterID()), nil)
+	}
 	awaitStudio := func(what string, holds func(*shape.Studio) bool) (s shape.Studio) {
 		t.Helper()
 		eventually.NoError(t, what, func() error {
@@ -299,20 +320,21 @@ func TestOpenBroadcastWithoutUplink(t *testing.T) {
 	hall.stop()
 	cloud.stop()
 
-	hall.clock.set(7 * day)
-	cloud.clock.set(7 * day)
+	hall.clock.set(tt.step)
+	cloud.clock.set(max(tt.step, 0))
 	hall.start()
 	hall.expect("200", "POST", "/api/v1/shoal/session", logIn, nil)
 	publish()
-	awaitStudio("the rehearsal", func(s *shape.Studio) bool { return s.Rehearsing && s.RehearsalRunning })
+	isPrivate := func(s *shape.Studio) bool { return s.RehearsalRunning && s.State != "live" }
+	awaitStudio("the rehearsal", isPrivate)
 
 	cloud.start()
 	eventually.NoError(t, "the replay", func() error {
 		var replays struct{ Total int }
-		if got := cloud.call("GET", "/api/v1/users/me/videos?isLive=false", "", &replays); got != "200" || replays.Total != 1 {
+		if got := cloud.call("GET", "/api/v1/users/me/videos?isLive=false", "", &replays); got != "200" || replays.Total != tt.replays {
 			return fmt.Errorf("got %s: %d replays", got, replays.Total)
 		}
 		return nil
 	})
-	awaitStudio("the rehearsal to continue", func(s *shape.Studio) bool { return s.Rehearsing && s.RehearsalRunning && !s.NoQuorum })
+	awaitStudio("the rehearsal to continue", func(s *shape.Studio) bool { return isPrivate(s) && !s.NoQuorum })
 }
