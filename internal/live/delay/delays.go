@@ -12,13 +12,22 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/library"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/event/languages"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/m3u8"
+	"shoal/internal/live/titles"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
+	"shoal/internal/sys/late"
 )
+
+// Claims knows which node ingests a stream; session.Store implements it.
+type Claims interface {
+	Owner(context.Context, media.LiveID) (broadcast.Owner, error)
+}
 
 // Relay plays the delayed media; peer.Relay implements it and documents its methods.
 type Relay interface {
@@ -29,29 +38,27 @@ type Relay interface {
 
 // Options holds the dependencies of Delays. All fields are required.
 type Options struct {
-	Self     string // this node's ID
-	Memory   int64  // the node's memory budget, in bytes
-	Settings *streamconfig.Store
-	Hub      *live.Hub
-	Library  *library.Library
-	Nodes    *nodes.Board
-	// Parent returns the stream that a language follows, or the stream itself.
-	Parent func(media.LiveID) media.LiveID
-	Status func(media.LiveID) (broadcast.Status, bool)
-	Owner  func(context.Context, media.LiveID) (broadcast.Owner, error)
-	Event  func(ctx context.Context, video string) (catalog.Event, error)
-	// Title returns a stream's current track title.
-	Title func(media.LiveID) string
+	Self      string // this node's ID
+	Memory    int64  // the node's memory budget, in bytes
+	Settings  *streamconfig.Store
+	Hub       *live.Hub
+	Library   *library.Library
+	Nodes     *nodes.Board
+	Languages *languages.Store
+	Catalog   *offline.Store
+	Claims    Claims
+	// Lives and Titles are built later, because they use the Delays.
+	Lives  *late.Ref[*broadcast.Lives]
+	Titles *late.Ref[*titles.Store]
+	// Relay is built later, because it uses the Delays. It stays unbound on a standalone node, which
+	// delays nothing.
+	Relay *late.Ref[Relay]
 	// ReadRecorded is blob.Store.ReadSegment.
 	ReadRecorded func(session string, name m3u8.Name) (data []byte, found bool, err error)
 }
 
 // Delays implements peer.Delays and broadcast.Delays. It is safe for concurrent use.
 type Delays struct {
-	// Relay, which is built with the Delays, must be set before first use. It is nil on a standalone
-	// node, which delays nothing.
-	Relay Relay
-
 	opts      Options
 	settings  settingCache
 	outsideOf sync.Map // by node, the last known result of Board.Outside, for use during an outage
@@ -75,7 +82,7 @@ func (d *Delays) Setting(id media.LiveID) time.Duration {
 	if !d.settings.hasAny() {
 		return 0
 	}
-	return d.settings.get(d.opts.Parent(id))
+	return d.settings.get(d.opts.Languages.Parent(id))
 }
 
 // Origin implements peer.Delays.
@@ -84,13 +91,13 @@ func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool
 	if outside, known := d.opts.Nodes.Outside(d.opts.Self, source); !outside {
 		return "", known
 	}
-	s, _ := d.opts.Status(id)
+	s, _ := d.opts.Lives.Get().Get(id)
 	return cmp.Or(s.Node, source), true
 }
 
 // Applies implements broadcast.Delays.
 func (d *Delays) Applies(id media.LiveID, owner string) bool {
-	if _, ok := d.Relay.Playout(id); ok || d.Setting(id) == 0 {
+	if _, ok := d.opts.Relay.Get().Playout(id); ok || d.Setting(id) == 0 {
 		return ok
 	}
 	if outside, known := d.opts.Nodes.Outside(d.opts.Self, owner); known {
@@ -102,10 +109,11 @@ func (d *Delays) Applies(id media.LiveID, owner string) bool {
 
 // InEffect implements broadcast.Delays.
 func (d *Delays) InEffect(id media.LiveID) time.Duration {
-	if d.Relay == nil {
+	relay := d.opts.Relay.Get()
+	if relay == nil {
 		return 0
 	}
-	length, _, _ := d.Relay.Reserve(id)
+	length, _, _ := relay.Reserve(id)
 	return length
 }
 
@@ -144,15 +152,16 @@ func (d *Delays) Lag(id media.LiveID) time.Duration {
 
 // IsDelayed reports whether a node may delay a stream, now or from its next broadcast.
 func (d *Delays) IsDelayed(id media.LiveID) bool {
-	return d.Relay != nil && (d.Setting(id) > 0 || d.InEffect(id) > 0)
+	return d.opts.Relay.Get() != nil && (d.Setting(id) > 0 || d.InEffect(id) > 0)
 }
 
 // unfilteredPlayout is like Playout, but ignores what viewers are allowed to see.
 func (d *Delays) unfilteredPlayout(id media.LiveID) (live.Playout, bool) {
-	if d.Relay == nil {
+	relay := d.opts.Relay.Get()
+	if relay == nil {
 		return live.Playout{}, false
 	}
-	if p, ok := d.Relay.Playout(id); ok {
+	if p, ok := relay.Playout(id); ok {
 		return p, true
 	}
 	return d.indirectPlayout(id)
@@ -165,7 +174,7 @@ func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
 	if p.Delay == 0 {
 		return p, false
 	}
-	owner, err := d.opts.Owner(context.Background(), id)
+	owner, err := d.opts.Claims.Owner(context.Background(), id)
 	if err != nil {
 		return p, false
 	}
@@ -192,7 +201,9 @@ func (d *Delays) Withholds(id media.LiveID, notes live.Notes) bool {
 }
 
 // Received implements broadcast.Delays.
-func (d *Delays) Received(id media.LiveID) (*live.Stream, bool) { return d.Relay.Received(id) }
+func (d *Delays) Received(id media.LiveID) (*live.Stream, bool) {
+	return d.opts.Relay.Get().Received(id)
+}
 
 // Separates reports whether a delay may put another node's viewers ahead of or behind this node's.
 // Players must not move between the two.
