@@ -153,6 +153,12 @@ func TestOpenBroadcastAtStart(t *testing.T) {
 			r.powerCut(7 * day)
 			r.expectContinued("public[old] public[new]")
 		}},
+		{"next week, unattended", weeklyStream, func(r restartRoom) {
+			settings := r.node.RecordingParts().Settings
+			assert.NoError(r, settings.Set(r.Context(), media.LiveID(r.uuid), "deadair", map[string]bool{"always": true}, true))
+			r.powerCut(7 * day)
+			r.expectContinued("public[old] public[new]")
+		}},
 		{"next week without a record", weeklyStream, func(r restartRoom) {
 			r.stopEncoder(broadcast.CleanStop)
 			r.stop()

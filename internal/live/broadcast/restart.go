@@ -149,7 +149,8 @@ func (r *restart) watch(ctx context.Context) {
 			l.Log.Warn("failed to check a broadcast from before the restart; retrying", "live", r.actor.liveName(), "error", err)
 		}
 		delay = restartPollInterval
-		if err != nil || time.Since(r.began) > lateEndWindow {
+		isUrgent := err == nil && time.Since(r.began) <= lateEndWindow
+		if !isUrgent {
 			delay = backoff.Next()
 		}
 	}

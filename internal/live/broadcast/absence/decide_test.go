@@ -70,7 +70,14 @@ func TestDecide(t *testing.T) {
 		{"station", station, Stopped, minute, certain(week), 0, false, Continue, Continue},
 	}
 	for _, tt := range tests {
-		s := Situation{Policy: tt.policy, Source: tt.source, Absent: tt.absent, Downtime: tt.downtime, Waited: tt.waited, OnBreak: tt.onBreak}
+		s := Situation{
+			Policy:   tt.policy,
+			Source:   tt.source,
+			Absent:   tt.absent,
+			Downtime: tt.downtime,
+			Waited:   tt.waited,
+			OnBreak:  tt.onBreak,
+		}
 		if got := Decide(s); got != tt.waiting {
 			t.Errorf("%s: got %s without a source, want %s", tt.name, got, tt.waiting)
 		}
