@@ -52,5 +52,5 @@ func (m *Monitor) doctorFindings(recheck bool) (findings []Problem, isRunning bo
 	if starts {
 		d.requests <- recheck // never blocks, because the doctor was not running
 	}
-	return findings, isRunning
+	return m.withoutClockFinding(findings), isRunning
 }

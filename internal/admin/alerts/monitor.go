@@ -51,8 +51,10 @@ type Options struct {
 	ForgetDisk func() error
 	// ConfirmClock confirms this node's clock if it shows the given time, and reports whether it is confirmed.
 	ConfirmClock func(time.Time) bool
-	Video        func(uuid string) (*catalog.Video, bool)
-	Log          *slog.Logger
+	// ReadClock, if set, returns the time and whether this node's clock is confirmed.
+	ReadClock func() (time.Time, bool)
+	Video     func(uuid string) (*catalog.Video, bool)
+	Log       *slog.Logger
 }
 
 // Monitor collects the cluster's results, and sends alerts.
