@@ -14,6 +14,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/rpctest"
 	"shoal/internal/web"
@@ -29,8 +30,9 @@ type cluster struct {
 	nodes    map[string]*Monitor // the running ones
 	stops    map[string]func()
 	problems map[string][]Problem
-	isolated string // a node that reaches no other
-	offline  string // the nodes that cannot reach the mail server
+	results  map[string][]health.Result // about broadcasts
+	isolated string                     // a node that reaches no other
+	offline  string                     // the nodes that cannot reach the mail server
 	attempts int
 	sent     []string // "node: subject"
 }
@@ -43,6 +45,7 @@ func withCluster(t *testing.T, test func(*cluster)) {
 		c := &cluster{
 			t: t, dir: dir, setting: &Setting{EmailSettings: EmailSettings{To: []string{"ada@example.org"}, RepeatMinutes: 10}},
 			nodes: map[string]*Monitor{}, stops: map[string]func(){}, problems: map[string][]Problem{},
+			results: map[string][]health.Result{},
 		}
 		for _, id := range ids {
 			c.start(id)
@@ -119,7 +122,12 @@ func (c *cluster) start(id string) {
 	ctx, cancel := context.WithCancel(c.t.Context())
 	var wg sync.WaitGroup
 	c.locked(func() { c.nodes[id] = m })
+	observe := func(context.Context) (results []health.Result, _ error) {
+		c.locked(func() { results = c.results[id] })
+		return results, nil
+	}
 	checks.Add(m.Check())
+	checks.Add(health.Check{Name: "stream", Scope: health.OfBroadcast, Reasons: []*health.Reason{interpreterLost}, Observe: observe})
 	wg.Go(func() { _ = checks.Run(ctx) })
 	wg.Go(func() { _ = m.Run(ctx) })
 	c.stops[id] = func() { cancel(); wg.Wait() }
@@ -131,6 +139,10 @@ func (c *cluster) stop(id string) {
 }
 
 func (c *cluster) set(id string, problems ...Problem) { c.locked(func() { c.problems[id] = problems }) }
+
+func (c *cluster) observe(id string, results ...health.Result) {
+	c.locked(func() { c.results[id] = results })
+}
 
 // expect checks the emails of the next period.
 func (c *cluster) expect(period time.Duration, want ...string) {

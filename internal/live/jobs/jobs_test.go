@@ -176,8 +176,8 @@ func TestBackoffOnNamedNode(t *testing.T) {
 			c.Errorf("status: %+v", s)
 		}
 		c.change(func() {
-			if c.starts != 6 { // after 0, 1, 3, 7, 15 and 31 s
-				c.Errorf("%d attempts in a minute, want 6", c.starts)
+			if c.starts != 7 { // after 0, 1, 3, 7, 15, 30 and 45 s
+				c.Errorf("%d attempts in a minute, want 7", c.starts)
 			}
 		})
 		c.set("x")

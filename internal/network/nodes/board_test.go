@@ -179,7 +179,10 @@ func TestRoutes(t *testing.T) {
 	b := newBoard(threeNodes(n))
 	b.refresh(t.Context())
 	want := []Route{
-		{Node: selfID, Self: true, RTMP: []string{"rtmp://hall.example:1935"}, Alive: true, Short: "0b8e52f0", Viewers: 4, Held: b.o.Held()},
+		{
+			Node: selfID, Self: true, RTMP: []string{"rtmp://hall.example:1935"}, Alive: true, Short: "0b8e52f0",
+			Viewers: 4, Held: b.o.Held(),
+		},
 		{Node: otherID, Site: "pier", URL: "https://stage.example", RTMP: []string{"rtmp://stage.example:1935", "rtmp://10.0.0.2:1936"}, Alive: true, Draining: true, Load: 0.5, Short: "1c9f63a1", OtherVersion: true},
 	}
 	got := b.Routes()

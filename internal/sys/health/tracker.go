@@ -51,7 +51,8 @@ func newTracker(c Check) *tracker { return &tracker{Check: c, validUntil: time.N
 func (t *tracker) begin(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	isDue := t.err != nil || now.Sub(t.startedAt) > t.Interval-roundInterval/2
+	hasFailed := t.err != nil
+	isDue := hasFailed || now.Sub(t.startedAt) > t.Interval-roundInterval/2
 	if t.isRunning || !isDue {
 		return false
 	}
