@@ -29,7 +29,8 @@ type budget struct {
 }
 
 // charge deducts n bytes from a budget of bitRate bits per second. It returns false, and deducts
-// nothing, if the budget is exhausted. A bitRate of 0 means no limit.
+// nothing, if the budget is exhausted, so an n of 0 only checks the budget. A bitRate of 0 means no
+// limit. If a sync with the other nodes is due, charge also starts one in the background.
 func (p *Proxy) charge(bitRate, n int64) bool {
 	if bitRate == 0 {
 		return true
@@ -37,7 +38,8 @@ func (p *Proxy) charge(bitRate, n int64) bool {
 	b, rate := &p.budget, float64(bitRate)/8
 	b.mu.Lock()
 	now := time.Now()
-	b.usedBytes, b.updatedAt = max(0, b.usedBytes-rate*now.Sub(b.updatedAt).Seconds()), now
+	drained := rate * now.Sub(b.updatedAt).Seconds()
+	b.usedBytes, b.updatedAt = max(0, b.usedBytes-drained), now
 	ok := b.usedBytes < rate*budgetBurst.Seconds()
 	if ok {
 		b.usedBytes += float64(n)
@@ -46,6 +48,7 @@ func (p *Proxy) charge(bitRate, n int64) bool {
 	b.syncing = b.syncing || syncDue
 	b.mu.Unlock()
 	if syncDue {
+		// Close cancels p.ctx while it holds p.mu, so no task can start once Close is waiting.
 		p.mu.Lock()
 		defer p.mu.Unlock()
 		if p.ctx.Err() == nil {

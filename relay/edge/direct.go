@@ -23,6 +23,7 @@ func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawRes
 		return false
 	}
 	t, f := p.resolve(ctx, h.Path)
+	// Charging 0 bytes only checks that the bandwidth budget is not exhausted.
 	if f != nil || t.paused || !p.charge(t.budgetBitRate, 0) {
 		return false
 	}
@@ -38,7 +39,8 @@ func (p *Proxy) AnswerDirect(ctx context.Context, h *httpd.Head, r *httpd.RawRes
 		body = e.gzipped
 	}
 	size := t.setHeaders(e, gzipped, set)
-	if size != int64(len(body)) || !p.charge(t.budgetBitRate, size) {
+	isWholeFile := size == int64(len(body))
+	if !isWholeFile || !p.charge(t.budgetBitRate, size) {
 		e.release()
 		return false
 	}

@@ -73,16 +73,19 @@ func (c *diskCache) status(ctx context.Context) diskState {
 	if setting != nil && setting.DiskCache != nil {
 		limit = *setting.DiskCache
 	}
-	switch s.dir = disk.Dir; {
+	s.dir = disk.Dir
+	allowedBySpace := (disk.Spare + s.Used) / 2
+	switch {
 	case s.dir == "":
 	case disk.SDCard:
 		s.State = "sd_card"
 	case limit < minDiskCache:
 		s.State = "off"
-	case (disk.Spare+s.Used)/2 < minDiskCache:
+	case allowedBySpace < minDiskCache:
 		s.State = "full"
 	default:
-		s.Limit = min(limit, (disk.Spare+s.Used)/2)
+		s.Limit = min(limit, allowedBySpace)
+		// The state stays "unavailable" for a minute after a failed write.
 		if !isWithin(c.failedAt.Load(), time.Minute) {
 			s.State = diskOn
 		}
@@ -121,13 +124,19 @@ func (c *diskCache) load(ctx context.Context, u *upstream, b block, fetch func()
 	}
 	obj := fetch()
 	if obj.Failure == nil {
-		if growth := int64(len(obj.data) + crc32.Size - len(data)); c.used.Add(growth) > limit || !c.write(path, obj) {
+		// Reserve the space first, and give it back if the block does not fit or cannot be written.
+		// The new file replaces data, which is a damaged copy or empty.
+		growth := int64(len(obj.data) + crc32.Size - len(data))
+		if c.used.Add(growth) > limit || !c.write(path, obj) {
 			c.used.Add(-growth)
 		}
 	}
 	return obj
 }
 
+// write stores a block followed by its checksum, and reports whether that succeeded. It logs a
+// failure unless another one occurred in the last minute. A missing directory does not count as a
+// failure of the disk, because trim may have just removed it.
 func (c *diskCache) write(path string, obj object) bool {
 	err := os.MkdirAll(filepath.Dir(path), 0o700)
 	if err == nil {

@@ -158,7 +158,8 @@ func (e *Edge) video(uuid string) (*video, *failure) {
 			return nil, errNotFound
 		}
 		playlistURL.RawQuery, playlistURL.Fragment = "", ""
-		if e.drop(uuid); len(e.videos) >= maxVideos && !e.dropOldest() {
+		e.drop(uuid) // anything cached under this UUID is from an earlier broadcast or URL
+		if len(e.videos) >= maxVideos && !e.dropOldest() {
 			return nil, errOverloaded
 		}
 		v = &video{Video: current, playlistURL: playlistURL, files: fileSet{}}
@@ -203,7 +204,7 @@ func (e *Edge) dropUnused() {
 }
 
 // acquireSlot reserves a slot for a waiting request. If it succeeds, the caller must call
-// releaseSlot.
+// releaseSlot. If it fails, Path sends the video's new viewers to the origin for redirectPeriod.
 func (e *Edge) acquireSlot(v *video) bool {
 	e.mu.Lock()
 	defer e.mu.Unlock()

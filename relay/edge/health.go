@@ -16,13 +16,15 @@ const (
 	checkedWaitTimeout = 4 * time.Second
 	// originBackoff is how long the check fails after the origin could not be reached.
 	originBackoff = 4 * time.Second
-	// outdatedPeriod is how long a request without checkedQuery marks the origin's lines as outdated.
+	// outdatedPeriod is how long a request without checkedQuery marks the origin's nginx
+	// configuration as outdated.
 	outdatedPeriod = 10 * time.Minute
 )
 
 // serveCheck tells an origin's nginx whether to redirect files with the given extension. A refusal
 // is a 403, because nginx logs other statuses as errors.
 func (p *Proxy) serveCheck(w http.ResponseWriter, r *http.Request, dir, extension string) {
+	// The check is not about a particular file, so resolve a made-up name with that extension.
 	t, f := p.resolve(r.Context(), dir+"file"+extension)
 	if f == nil {
 		t.checked.Store(true)
@@ -47,7 +49,8 @@ func (p *Proxy) serveCheck(w http.ResponseWriter, r *http.Request, dir, extensio
 	http.Error(w, refusal, http.StatusForbidden)
 }
 
-// noteRequest records whether a request that was served came through the current nginx lines.
+// noteRequest records whether the origin ran the health check before it redirected a request that
+// was served. If it did not, Status reports the origin's nginx configuration as outdated.
 func (u *upstream) noteRequest(query string) {
 	if query == checkedQuery {
 		u.checked.Store(true)

@@ -49,7 +49,7 @@ func (p *Proxy) get(ctx context.Context, u *upstream, b block, timeout time.Dura
 	return e, f
 }
 
-// getWithin is like get, but reports no problem.
+// getWithin is like get, but does not record a failure for the origin's health check or status.
 func (p *Proxy) getWithin(ctx context.Context, u *upstream, b block, timeout time.Duration) (*entry, *failure) {
 	e, f := p.acquire(u, b, func() string { return p.owner(u, b) })
 	if f != nil {
@@ -73,7 +73,9 @@ func (p *Proxy) fetchBlock(u *upstream, b block, expired object, owner string) o
 	return obj
 }
 
-// load reads an entry's block from disk, or fetches it.
+// load reads an entry's block from disk, or fetches it. It also compresses playlists and hash lists,
+// expires the cached files that the result makes stale, and ends the pending fetch that acquire
+// counted. expired is the previously cached copy, or the zero value.
 func (p *Proxy) load(u *upstream, e *entry, expired object, owner string) object {
 	b := e.key.block
 	p.mu.Lock()

@@ -85,7 +85,7 @@ func (r request) mediaPlaylists() ([]string, *failure) {
 // TTL limits how often they are fetched from the origin.
 func (r request) awaitListing(name string) *failure {
 	for !r.isListed(name) {
-		// A recording's playlists do not grow.
+		// A recording's playlists do not grow, so once they are loaded there is nothing to wait for.
 		complete := r.refreshPlaylists() == nil && !r.video.Live
 		if r.isListed(name) {
 			break
@@ -142,6 +142,8 @@ func (r request) awaitBlock(b block) (*entry, *failure) {
 // sleep sleeps for the duration d. It fails if the request times out or is canceled first.
 func (r request) sleep(d time.Duration) *failure {
 	remaining := time.Until(r.deadline)
+	// A nil channel is never closed, so wait returns errTimeout after a full sleep. That is a failure
+	// only if the sleep lasted until the request's deadline.
 	if f := r.wait(r.viewerCtx, nil, min(d, remaining)); f != errTimeout || remaining <= d {
 		return f
 	}
@@ -217,7 +219,8 @@ func (e *Edge) loadMedia(v *video, b block) object {
 	return object{Version: version{Size: size}, TTL: blockTTL, data: resp.Body}
 }
 
-// fetch requests a file from the video's directory on the origin.
+// fetch requests a file from the video's directory on the origin. After a failure other than a
+// missing file, Path sends the video's new viewers to the origin for redirectPeriod.
 func (e *Edge) fetch(v *video, r fetch.Request, name string) (*fetch.Response, error) {
 	r.URL, r.Timeout, r.NoRedirects = v.playlistURL.JoinPath("..", name).String(), fetchTimeout, true
 	resp, err := fetchResuming(e.ctx, e.opts.Client, r)

@@ -16,8 +16,8 @@ import (
 	"time"
 )
 
-// bucketPrefix is the path under which PeerTube's nginx stands in for a bucket. The bucket's host
-// follows it.
+// bucketPrefix is the path under which PeerTube's nginx answers requests for the files in an object
+// storage bucket. The bucket's host follows it.
 const bucketPrefix = "/shoal-bucket/"
 
 // Templates of the nginx configuration, which docs/design/federation.md explains.
@@ -43,7 +43,8 @@ func (o Origin) lines(public *url.URL, servers []string) NginxLines {
 	if o.Bucket {
 		server, base = server+bucketTemplate, bucketPrefix+o.host()
 	} else if o.Path == peerTubePath {
-		// This adds to the list in PeerTube's server block. Elsewhere it could hide an inherited list.
+		// Make nginx compress playlists. PeerTube's server block has a gzip_types list, which this
+		// line extends. In another server's block, the line could override an inherited list.
 		server += "gzip_types " + playlistType + ";\n"
 	}
 	r := strings.NewReplacer(
@@ -69,7 +70,8 @@ func (p *Proxy) checkServers(ctx context.Context, public *url.URL) (servers []st
 		addrs, _ = p.opts.LookupIP(ctx, "ip", public.Hostname()) // the name is the fallback
 	}
 	for _, addr := range addrs {
-		// A machine often resolves its own name to an address that only it can use.
+		// Keep only public addresses. A machine often resolves its own name to a loopback or private
+		// address, which the origin could not reach.
 		addr = addr.Unmap()
 		if addr.IsGlobalUnicast() && !addr.IsPrivate() {
 			servers = append(servers, net.JoinHostPort(addr.String(), port))

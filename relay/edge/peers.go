@@ -85,7 +85,7 @@ func (p *Proxy) fetchFromPeer(node string, u *upstream, b block, expired object)
 	case reply.Length > 0:
 		reply.Object.data = make([]byte, reply.Length)
 		_, err = io.ReadFull(c, reply.Object.data)
-	case reply.Object.Failure == nil:
+	case reply.Object.Failure == nil: // the reply has no data because the expired copy is still current
 		reply.Object.data = expired.data
 	}
 	return reply.Object, err
@@ -130,6 +130,7 @@ func (p *Proxy) ServePeer(_ string, stream net.Conn) {
 	if f != nil || t.name != request.Block.Name {
 		return
 	}
+	// The requesting node considers this node the owner, so fetch from the origin (owner "").
 	e, f := p.acquire(t.upstream, request.Block, func() string { return "" })
 	if f != nil {
 		return

@@ -116,6 +116,8 @@ func (p *Proxy) resolve(ctx context.Context, urlPath string) (t target, f *failu
 	if s == nil {
 		return t, errNotServed
 	}
+	// Choose the matching origin with the longest path. If none matches, t.name stays empty, and
+	// contentType refuses that name.
 	var best Origin
 	for _, o := range s.Origins {
 		if name, ok := strings.CutPrefix(urlPath, o.route()); ok && len(o.Path) > len(best.Path) {
@@ -143,7 +145,8 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if f == nil {
 			t.noteRequest(r.URL.RawQuery)
 		} else if f != errLoop && r.URL.RawQuery == checkedQuery {
-			f = errDeclined // the viewer may succeed where this node failed
+			// Redirect the viewer back to the origin, where the request may still succeed.
+			f = errDeclined
 		}
 	}
 	if f == nil || r.Context().Err() != nil {
@@ -157,7 +160,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(f.Status)
 		return
 	}
-	// httpd.WriteError would log an origin's failure once per viewer.
+	// Write the error by hand, because httpd.WriteError would log an origin's failure once per viewer.
 	h.Set("Content-Type", "application/problem+json")
 	w.WriteHeader(f.Status)
 	_, _ = w.Write(httpd.Problem(f.Status, f.Message))
@@ -180,6 +183,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 		return f
 	}
 	// A live stream with byte ranges appends to its file, so the cached size may be out of date.
+	// If the range ends beyond that size, errReplaced redirects the viewer back to the origin.
 	_, last, _ := strings.Cut(r.Header.Get("Range"), "-")
 	if n, err := strconv.ParseInt(last, 10, 64); err == nil && n >= firstBlock.Version.Size && r.URL.RawQuery == checkedQuery {
 		firstBlock.release()

@@ -87,13 +87,16 @@ func (p *Proxy) Status(ctx context.Context, publicURL string) (Status, error) {
 				s.Problem = t.Problem
 			}
 		}
-		s.Saved, s.Outdated = max(0, s.Sent-s.Fetched), s.Outdated || s.Sent > 0 && !checked
+		s.Saved = max(0, s.Sent-s.Fetched)
+		// An origin that has sent viewers here without ever using the health check is outdated too.
+		s.Outdated = s.Outdated || s.Sent > 0 && !checked
 		status.Origins = append(status.Origins, s)
 	}
 	return status, nil
 }
 
-// reportProblem records a failure as the origin's latest problem.
+// reportProblem records a failure as the origin's latest problem, and logs the first one of each
+// minute. It ignores failures without a Reason, for which the origin is not at fault.
 func (p *Proxy) reportProblem(u *upstream, name string, f *failure) {
 	if f.Reason == "" {
 		return

@@ -94,6 +94,8 @@ func (t *transfer) ReadFrom(r io.Reader) (sent int64, err error) {
 
 // sendBlock sends up to length bytes from the block that contains offset.
 func (t *transfer) sendBlock(b block, offset, length int64) (int, error) {
+	// Block 0 may hold the whole file, so it is used for as long as it contains offset. A later block
+	// has already been sent by the previous call, and is always replaced.
 	if t.current.key.Number > 0 || offset >= int64(len(t.current.data)) {
 		t.release() // release first, so that a full cache has room for the next block
 		b.Number, offset = offset/t.blockSize, offset%t.blockSize

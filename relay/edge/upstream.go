@@ -102,7 +102,8 @@ func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, 
 	} else if b.Version.Validator != 0 {
 		ttl = blockTTL
 	}
-	if expired.Version.Validator != 0 && (!isText || len(expired.data) > smallTextSize) && u.isUnchanged(ctx, b.Name, expired.Version) {
+	shouldRevalidate := expired.Version.Validator != 0 && (!isText || len(expired.data) > smallTextSize)
+	if shouldRevalidate && u.isUnchanged(ctx, b.Name, expired.Version) {
 		expired.TTL = min(ttl, expired.maxTTL(b))
 		return expired, nil
 	}

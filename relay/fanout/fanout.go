@@ -61,6 +61,7 @@ func Plan(members []Member, rtt RTT) (parents []int) { return plan(members, rtt,
 // its own copy from the root while it switches parents. If the root would exceed its slots, Replan
 // moves members anyway. It first tries moving only the members that have no slots.
 func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
+	// uploaderParents keeps the previous parents of only those members that can feed others.
 	uploaderParents := slices.Clone(previous)
 	for i, m := range members {
 		if m.Slots == 0 {

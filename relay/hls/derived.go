@@ -25,6 +25,8 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 	if _, ok := find(t.name); !ok || t.derived.Filler > 0 && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
 		return archiveFallback(notOnNode, t)
 	}
+	// A filler repeats a keyframe from before the break, so none is built from media that must not
+	// be recorded.
 	if t.derived.Filler > 0 && w.Segment(t.name.Number).Unrecorded {
 		return notOnNode.answer(t.kind)
 	}

@@ -130,7 +130,8 @@ func (d *Deriver) derive(scope string, name m3u8.DerivedName, find OriginalLooku
 		return nil, err
 	}
 	// Each rendition is offered in one container only, so reject a name with the other extension.
-	if name.TS != (len(tracks) == 1 && m3u8.UsesTS(name.Rendition, tracks[0].Codec.RFC6381())) {
+	offeredAsTS := len(tracks) == 1 && m3u8.UsesTS(name.Rendition, tracks[0].Codec.RFC6381())
+	if name.TS != offeredAsTS {
 		return nil, fs.ErrNotExist
 	}
 	if name.Filler == 0 {

@@ -15,6 +15,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		AcceptEncoding: headerValue(r.Header, "Accept-Encoding"), Secure: r.TLS != nil, From: from.Addr(),
 		Sender: httpd.SenderOf(r),
 	}
+	// Responses have no validators, so an If-Range condition never matches and Range is ignored.
 	if len(r.Header["If-Range"]) == 0 {
 		req.Range = headerValue(r.Header, "Range")
 	}

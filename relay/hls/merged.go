@@ -57,8 +57,8 @@ func appendMergedHashes(missing []missingSegment, b []byte, w *live.Window) ([]m
 		if g.Count == 1 || m == nil || m.Size == 0 || m.Dropped() {
 			continue
 		}
-		// The last group is included as soon as it can be merged, because another node may already
-		// list it.
+		// The last group may still grow. A known hash of it is included anyway, because another node
+		// may already list the group. An unknown one counts as missing only once the stream has ended.
 		name := m3u8.SegmentName(w.Rendition, g.Epoch, g.First, g.Count)
 		if sum, ok := m.SHA256(); ok {
 			b = AppendHash(b, name, &sum)

@@ -201,7 +201,9 @@ func appendRenditionReports(dst []m3u8.RenditionReport, s *live.Stream, w *live.
 		last := otherWindow.Last()
 		report := m3u8.RenditionReport{URI: variantURI(init, r), Segment: last.Number, Part: len(last.Parts) - 1}
 		if partsTooLong(init, r) {
-			if report.Part = -1; !last.Complete {
+			// This rendition is listed without parts, so report its last complete segment.
+			report.Part = -1
+			if !last.Complete {
 				report.Segment--
 			}
 		}

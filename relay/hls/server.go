@@ -78,7 +78,8 @@ func (s *Server) Answer(ctx context.Context, req *Request) Answer {
 	if s.refusesNewViewer(req, &a) {
 		a = serverFull.answer(masterKind)
 	}
-	if a.tryArchive = a.tryArchive && s.archive != nil; !a.tryArchive {
+	a.tryArchive = a.tryArchive && s.archive != nil
+	if !a.tryArchive {
 		s.metrics.count(&a)
 	}
 	return a
@@ -309,7 +310,8 @@ func (s *Server) segment(t *target, w *live.Window) (_ Answer, wait bool) {
 // archive.
 func notLocal(t *target, seg *media.Segment, w *live.Window) Answer {
 	a := archiveFallback(holderUnreachable, t)
-	// The archive would forward the request over the line that had no room for the media.
+	// A dropped segment did not fit through the link between the nodes. Do not try the archive for it,
+	// because the archive would forward the request over that same link.
 	a.tryArchive = a.tryArchive && !seg.Dropped()
 	a.onOtherNode, a.audioOnly = true, fieldsFor(seg.Init, w.Rendition) == &audioFields
 	return a

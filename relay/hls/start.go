@@ -28,7 +28,8 @@ type PublishedGate interface {
 // whether it waited. The wait is needed because the API advertises a stream's playlist as soon as
 // the encoder connects, which can be seconds before the first media.
 func (s *Server) awaitStart(ctx context.Context, t *target) bool {
-	if t.kind != masterKind && t.kind != classicKind && t.form != noPartsForm || !s.isStarting(t) {
+	mayWait := t.kind == masterKind || t.kind == classicKind || t.form == noPartsForm
+	if !mayWait || !s.isStarting(t) {
 		return false
 	}
 	defer s.heldRequests.Add(-1)
@@ -71,7 +72,7 @@ func (s *Server) isStarting(t *target) bool {
 			return t.kind == masterKind && stream.AlternatesStarting()
 		}
 		if init := stream.Info().Init; init != nil && init.Data[t.rendition] == nil {
-			return false
+			return false // the stream has started without this rendition
 		}
 	}
 	gate, ok := s.gate.(PublishedGate)

@@ -107,7 +107,8 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 		if valid && (u.Scheme == "http" || u.Scheme == "https") {
 			urlCount++
 		}
-		if hasSelf = hasSelf || p.Own; p.Own || valid && u.Scheme == scheme {
+		hasSelf = hasSelf || p.Own
+		if p.Own || valid && u.Scheme == scheme {
 			candidates = append(candidates, candidate{p, show.Holds != nil && show.Holds(&p)})
 		}
 	}
@@ -217,7 +218,8 @@ func (st *Steering) manifest(show *SteeringInput, pathway string) ([]byte, bool)
 	order := st.rank(candidates, pathway)
 	reload := show.File
 	if best := &order[0]; !candidates[0].Up && !best.Own {
-		// Move manifest reloads off this node too.
+		// This node (candidates[0]) is being drained, so the player should also reload the manifest
+		// from the best other node.
 		reload = strings.TrimRight(best.URL, "/") + Prefix + string(show.ID) + "/" + show.File
 	}
 	if show.Token != "" {

@@ -83,6 +83,7 @@ func (f *feed) run() {
 	}
 	if errors.Is(err, errConversion) && s.ctx.Err() == nil {
 		s.opts.Log.Warn("cannot convert audio for radio listeners", "live", f.stream, "error", err)
+		// Keep the failed feed for a while, so that reconnecting clients do not restart ffmpeg at once.
 		_ = retry.Sleep(s.ctx, idleTimeout)
 	}
 }
@@ -155,7 +156,8 @@ func (f *feed) updateConverter(c audioChunk) error {
 	if err == nil {
 		f.converter, err = startConverter(f.server, c.codec, f.format)
 	}
-	// Most decoders can handle a new sample rate without conversion.
+	// If no converter could start but the codec is the same, the frames pass through unchanged. Most
+	// decoders can handle a new sample rate.
 	if err != nil && source.Codec != f.format.Codec {
 		return fmt.Errorf("%w, but %w", errNoConverter, err)
 	}

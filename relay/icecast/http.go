@@ -53,8 +53,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
-	// Players and directories append "/;" or "/;stream.mp3", which makes SHOUTcast servers
-	// send audio.
+	// Ignore everything from the first ";". Players and directories append "/;" or "/;stream.mp3",
+	// which makes SHOUTcast servers send audio.
 	file, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), ";")
 	file, cover := splitCover(file)
 	name, audioFormat, documentFormat := stations.SplitMount(file)
@@ -73,7 +73,8 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	// Cloning the query lets the rest of the request line be freed.
 	request := relay.Request{Stream: id, Query: strings.Clone(r.URL.RawQuery), Transport: Transport, From: from.Addr()}
 	request.Sender = httpd.SenderOf(r)
-	// Shoal's player is counted by its requests to the REST API, and a relay is not a listener.
+	// An empty Transport keeps a request out of the listener count. Shoal's player is already counted
+	// by its requests to the REST API, and a relay is not a listener.
 	if r.URL.Query().Has("heartbeat") || audience.IsRelay(r.UserAgent()) {
 		request.Transport = ""
 	}
