@@ -45,8 +45,10 @@ type listener struct {
 // not started the response.
 func (s *Server) serveAudio(w http.ResponseWriter, r *http.Request, request relay.Request, mp3Only bool) error {
 	// Apple's players first ask for two bytes, and then keep loading that response beside the real
-	// one. It still gets status 200, because after a 206 they stop asking for titles.
-	l, err := s.admit(r.Context(), request, mp3Only, r.Header.Get("Range") == "bytes=0-1")
+	// one. The response to such a probe therefore ends after one block. It still gets status 200,
+	// because after a 206 those players stop asking for titles.
+	isProbe := r.Header.Get("Range") == "bytes=0-1"
+	l, err := s.admit(r.Context(), request, mp3Only, isProbe)
 	if err != nil {
 		return err
 	}
@@ -74,7 +76,8 @@ func (s *Server) serveAudio(w http.ResponseWriter, r *http.Request, request rela
 	}
 	rc := http.NewResponseController(w)
 	if conn, _, err := rc.Hijack(); err == nil {
-		// Returning frees net/http's buffers and this goroutine's large stack.
+		// Continue in a new goroutine, because returning from the handler frees net/http's buffers
+		// and this goroutine's large stack.
 		go l.serveConn(unwrapConn(conn), responseHead(h))
 		return nil
 	}

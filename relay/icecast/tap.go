@@ -39,6 +39,7 @@ func (t *Tap) Next(ctx context.Context) (audio []byte, _ error) {
 	for {
 		blocks, changed, err := t.feed.ring.read(t.position)
 		t.position += uint64(len(blocks))
+		// Use a temporary listener to leave out the blocks that no listener may receive any more.
 		l := listener{server: t.feed.server, request: relay.Request{Stream: t.feed.stream}}
 		for _, data := range l.appendBlocks(nil, blocks) {
 			audio = append(audio, data...)

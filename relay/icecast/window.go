@@ -99,7 +99,9 @@ func (r *windowReader) unreadChunks(w *live.Window) (chunks []audioChunk) {
 				if track == nil || c.Track != track.ID {
 					continue
 				}
-				if r.last == nil && duration >= burstDuration || r.last != nil && !isAfter(c, r.last) {
+				burstIsFull := r.last == nil && duration >= burstDuration
+				alreadyReturned := r.last != nil && !isAfter(c, r.last)
+				if burstIsFull || alreadyReturned {
 					return chunks
 				}
 				chunks, duration = append(chunks, audioChunk{c, track.Codec}), duration+c.Length()

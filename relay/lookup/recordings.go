@@ -42,8 +42,10 @@ func (rs Recordings) Video(uuid string) (vod.Video, bool) {
 // Live implements vod.Library.
 func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 	status, ok := rs.Lives.Get(media.LiveID(uuid))
+	// Viewers with a safety delay may still be watching the end of the previous broadcast. They must
+	// not rewind into the new one, so report the stream as not live, as after any other end.
 	if status.PlaysPrevious() {
-		return vod.Live{}, false // its viewers rewind as they would after any end
+		return vod.Live{}, false
 	}
 	// The ingest node does the recording, and it may be another node.
 	isRemote := ok && status.Node != "" && status.Node != rs.Self
@@ -52,7 +54,8 @@ func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
-	// On an error, rewinding stops at the last rollover.
+	// A long broadcast rolls over into new sessions, and viewers may rewind into the earlier ones.
+	// The error is ignored, because it only limits rewinding to the current session.
 	continuation, _ := rs.Catalog.Continuation(ctx, status.Session)
 	l := vod.Live{Session: status.Session, Previous: continuation.Previous, Delayed: status.Playout != nil}
 	if settings, err := rs.Catalog.Settings(ctx); err == nil {

@@ -6,7 +6,8 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
-// maxLeafDelay is about how long a part takes to reach a leaf, which therefore loses no time.
+// maxLeafDelay limits how long an update is withheld from a leaf, a peer that forwards the newest
+// part to nobody. The part itself takes about this long to reach a leaf, so the leaf loses no time.
 const maxLeafDelay = 250 * time.Millisecond
 
 // announcement is an encoded update of the feed.
@@ -31,17 +32,18 @@ type deferredUpdate struct {
 	due     <-chan time.Time
 }
 
-// announce sends an update to all peers. On a short line, its copies would fill the router's queue
-// just when the roots fetch the part, so the peers who forward nothing get theirs later.
+// announce sends an update to all peers. In the scope Asked, which is meant for a node with a slow
+// uplink, the leaves get the update later. Sending every copy at once would fill the router's queue
+// just when the roots (the peers without a parent) fetch the new part from the node.
 func (sw *swarm) announce(update wire.Update) {
 	message := announcement{withPlaylist: encode(update)}
 	if len(update.Parts) > 0 {
 		message.partsOnly = encode(wire.Update{Parts: sw.feed.withInits})
 	}
-	newest := (sw.feed.seq - 1) % wire.Trees
+	newestPartTree := (sw.feed.seq - 1) % wire.Trees
 	var leaves []*client
 	for _, c := range sw.clients {
-		position := c.route[newest]
+		position := c.route[newestPartTree]
 		if sw.scope == Asked && position.Parent != 0 && len(position.Children) == 0 {
 			leaves = append(leaves, c)
 		} else {
@@ -54,7 +56,8 @@ func (sw *swarm) announce(update wire.Update) {
 	}
 }
 
-// announceToLeaves must be called before the next update, which builds on the deferred one.
+// announceToLeaves sends the deferred update, if there is one. It must be called before the next
+// update is sent, because each update builds on the previous one.
 func (sw *swarm) announceToLeaves() {
 	for _, c := range sw.deferred.leaves {
 		sw.deferred.message.sendTo(c)

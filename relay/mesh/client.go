@@ -101,7 +101,8 @@ func (c *client) measureRTT(conn *websocket.Conn) {
 func (c *client) readLoop() error {
 	limiter, parse := rate.NewLimiter(requestRate, requestBurst), wire.ParseRequest
 	if c.isRelay {
-		// A relay may lose all of its links at once.
+		// A relay may lose all of its links at once and report each, so its burst allows for one
+		// more request per peer.
 		limiter, parse = rate.NewLimiter(requestRate*relayScale, requestBurst*relayScale+defaultMaxPeers), wire.ParseRelayRequest
 	}
 	for {

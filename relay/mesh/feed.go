@@ -20,9 +20,9 @@ type feed struct {
 	announcedBytes int64  // total size of all announced parts
 
 	announced []*media.Part // the parts announced in the latest update
-	// init belongs to the last announced part, and withInits has the latest update's parts for peers
-	// without a playlist.
-	init      *media.Init
+	init      *media.Init   // the Init of the last announced part
+	// withInits holds the latest update's parts for peers that get no playlist. A part at which the
+	// init segment changes carries the new one.
 	withInits []wire.Part
 }
 

@@ -15,19 +15,22 @@ import (
 const (
 	// fetchPeriod is how long after its announcement a part can be fetched over the socket.
 	fetchPeriod = 3 * time.Second
-	// excusePeriod is how long after a shortage links may still time out because of it.
+	// excusePeriod is how long after a shortage of uplink bandwidth a timeout between two peers is
+	// blamed on the node instead of the peers.
 	excusePeriod = 10 * time.Second
-	// minRationPercent of the stream's bit rate is always sent, so that the roots never starve.
+	// minRationPercent is the lowest limit for sending parts, in percent of the stream's bit rate. It
+	// ensures that the roots (the peers without a parent) always get the stream.
 	minRationPercent = 130
 )
 
-// fetcher answers a swarm's Fetch requests as fast as the line allows. The swarm's goroutine owns it.
+// fetcher answers a swarm's Fetch requests as fast as the line (the node's uplink) allows. The
+// swarm's goroutine owns it.
 type fetcher struct {
 	parts   []recentPart // consecutive, oldest first
 	queue   ration.Queue
 	due     <-chan time.Time // fires when more requests can be served
 	shortAt time.Time        // when several requests last had to wait
-	rate    int64            // bit/s
+	rate    int64            // the ration: the limit for sending parts, in bit/s
 	// sent has the bytes of each plan interval in the last rateInterval, newest first.
 	sent [rateInterval / tree.PlanInterval]int64
 }
@@ -70,6 +73,8 @@ func (sw *swarm) fetch(c *client, seq uint32) {
 	sw.serveFetches()
 }
 
+// serveFetches sends the requested parts that the rate limit allows now, and sets a timer for the
+// rest. It also records and reports a shortage if several requests have to wait.
 func (sw *swarm) serveFetches() {
 	f, now := &sw.fetcher, time.Since(sw.started)
 	served, next := f.queue.Take(now, f.rate)
@@ -98,8 +103,8 @@ func (f *fetcher) wasShort() bool { return time.Since(f.shortAt) < excusePeriod 
 
 func isTimeout(reason wire.Reason) bool { return reason == wire.Stalled || reason == wire.Unreachable }
 
-// adjustRation lets the swarm send what it has sent lately, and its share of the rest of the line.
-// It must be called every plan interval.
+// adjustRation sets the swarm's rate limit from the rate at which it has sent lately, and from its
+// share of the unused uplink. It must be called every plan interval.
 func (sw *swarm) adjustRation() {
 	f := &sw.fetcher
 	var sent int64

@@ -92,7 +92,8 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	case scope != SameNetwork:
 		loc.nearbyNetwork = network
 	case loc.onLAN:
-		// Viewers with the same private address may be unrelated clients behind a proxy.
+		// Viewers with the same private address may be unrelated clients behind a proxy, so the
+		// exclusion key keeps them from being linked to each other.
 		loc.network, loc.exclusionKey = "lan", addr.String()
 	default:
 		loc.network = network

@@ -83,6 +83,7 @@ func (violation) Unwrap() error   { return ErrViolation }
 
 // reviewRelays disconnects idle relays, and records whether the swarm needs another relay.
 func (sw *swarm) reviewRelays() {
+	// Relays join only swarms that span networks. All peers of such a swarm have the network "".
 	planner, unserved := sw.planners[""], 0
 	if planner != nil {
 		unserved = planner.CopiesFromNode()

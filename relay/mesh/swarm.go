@@ -18,7 +18,8 @@ const (
 	rateInterval = 4 * time.Second
 	// reportTimeout is how long a viewer's slots stay valid. Peers report every two seconds.
 	reportTimeout = 5 * time.Second
-	// peersPerMove lets a larger swarm, whose line is faster, improve its trees sooner.
+	// Each plan may move one more peer to a better parent for every peersPerMove peers; see maxMoves.
+	// A larger swarm implies a faster uplink, which can carry the signaling of more moves.
 	peersPerMove = 100
 )
 
@@ -111,12 +112,12 @@ func (sw *swarm) refresh() {
 }
 
 // expireSlots takes the children from viewers who have stopped reporting. Such a viewer has probably
-// lost its line, and each new child would wait for it in vain until its socket times out.
+// lost its connection, and each new child would wait for it in vain until its socket times out.
 func (sw *swarm) expireSlots() {
 	now := time.Now()
 	for _, c := range sw.clients {
 		if !c.isRelay && now.Sub(c.reportedAt) > reportTimeout {
-			sw.planners[c.network].Report(c.id, wire.Report{})
+			sw.planners[c.network].Report(c.id, wire.Report{}) // an empty report offers no slots
 		}
 	}
 }
@@ -126,6 +127,8 @@ func (sw *swarm) sendRoutes() {
 	for _, planner := range sw.planners {
 		for _, change := range planner.PlanLimited(time.Since(sw.started), sw.maxMoves()) {
 			c, maySignal := sw.clients[change.Peer], map[wire.PeerID]bool{}
+			// A peer may send one session description to each new neighbor. A neighbor that it
+			// already had keeps its state, so a new route does not allow a second description.
 			for _, id := range change.Route.Neighbors() {
 				allowed, known := c.maySignal[id]
 				maySignal[id] = allowed || !known
@@ -138,7 +141,8 @@ func (sw *swarm) sendRoutes() {
 }
 
 // maxMoves returns how many peers may change to a better parent in one plan. A peer that moves has no
-// parent until the new link opens, so its subtree needs repairs if the line delays the signaling.
+// parent until the new link opens, so its subtree misses parts if the node's uplink delays the
+// signaling. Moves are limited only in the scope Asked, which is meant for a slow uplink.
 func (sw *swarm) maxMoves() int {
 	switch {
 	case sw.scope != Asked:
@@ -209,6 +213,7 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 		sw.fetch(c, r.Fetch.Seq)
 	case r.Drop != nil:
 		drop := planner.Drop
+		// While the node's own uplink is overloaded, a timeout counts against neither peer.
 		if isTimeout(r.Drop.Reason) && sw.fetcher.wasShort() {
 			drop = planner.Excuse
 		}

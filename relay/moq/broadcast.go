@@ -184,7 +184,8 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 				b.server.opts.Log.Warn("failed to build moq-lite catalog", "live", b.stream.ID(), "error", err)
 				return
 			}
-			if listed = tracks; !bytes.Equal(catalog, previous) {
+			listed = tracks
+			if !bytes.Equal(catalog, previous) {
 				f := newFrame(0, catalog)
 				f.startsGroup, f.endsGroup, previous = true, true, catalog
 				t.add(f)
@@ -223,7 +224,8 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 			if source == nil || trackName(source, t.key.rendition) != t.key.name {
 				return
 			}
-			if inGroup = false; isAlternate(t.key.rendition) {
+			inGroup = false
+			if isAlternate(t.key.rendition) {
 				offset, onTimeline = b.timeline.alternateOffset(ctx, item.Init)
 			}
 		}
@@ -243,6 +245,8 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 		f.startsGroup, f.chunk, f.timestamp, previousMicros = startsGroup, c, timestamp, timestamp
 		t.add(f)
 		switch {
+		// With few viewers, each frame is sent at once. Otherwise it waits for the pacer's next tick,
+		// which the end of an audio frame can trigger.
 		case !b.server.isCrowded():
 			b.pacer.notifyAll()
 		case source.Kind() == media.Audio:

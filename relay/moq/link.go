@@ -32,7 +32,8 @@ type linkMonitor struct {
 	sent, lost, seconds  float64 // recent, weighted by age
 }
 
-// keepsUp takes a sample of a connection's statistics.
+// keepsUp records a sample of a connection's statistics, and reports whether Reno can still carry
+// the stream at the measured round-trip time and loss rate. sent and lost are packet totals.
 func (m *linkMonitor) keepsUp(now time.Time, roundTrip time.Duration, sent, lost uint64) bool {
 	elapsed := now.Sub(m.sampledAt).Seconds()
 	weight := math.Exp(-elapsed / linkMemory.Seconds())

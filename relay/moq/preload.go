@@ -103,7 +103,8 @@ func (s *session) dropUnclaimed() {
 	s.notify()
 }
 
-// claim answers a SUBSCRIBE request with a preloaded subscription. Each then ends with the other.
+// claim answers a SUBSCRIBE request with a preloaded subscription. From then on, the end of the
+// request ends the subscription, and the reverse.
 func (s *session) claim(stream Stream, name string, sub *subscription) error {
 	if name != sub.track.key.name {
 		s.fail(errPreloadMismatch) // the viewer would decode one track's frames as another's

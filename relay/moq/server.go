@@ -160,6 +160,7 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 	viewer := relay.Request{Stream: id, Query: r.URL.RawQuery, From: from.Addr(), Sender: httpd.SenderOf(r)}
 	query := r.URL.Query()
 	// Shoal's player is already counted by the heartbeats that it sends to the REST API.
+	// Its Transport stays empty, which keeps it from being counted twice.
 	if !query.Has("heartbeat") {
 		viewer.Transport = transport
 	}

@@ -177,7 +177,9 @@ func (s *session) authorize() {
 // checkAccess ends the session unless it may receive f and the frames after it.
 func (s *session) checkAccess(f *frame) {
 	switch {
-	case f.chunk == nil: // broadcast.public is current only while media flows
+	case f.chunk == nil:
+		// A catalog or state frame always needs a check, because broadcast.public is current only
+		// while media flows.
 		s.authorize()
 	case !s.broadcast.admits(f.chunk):
 		s.fail(relay.ErrNotLive)

@@ -202,12 +202,14 @@ func (f *stateFeed) publish(state State) {
 		if changed || s.waiting.Load() {
 			s.notify()
 		} else {
-			s.broadcast.pacer.deferFrame(0) // figures are not worth a write of their own
+			// Figures are not worth a write of their own, so they go out with the next batch.
+			s.broadcast.pacer.deferFrame(0)
 		}
 	}
 }
 
-// checkWaiting does for waiting sessions what a broadcast does for its own.
+// checkWaiting checks the sessions that still wait for the stream for stalls and lost access. Once
+// a session has joined a broadcast, broadcast.runTimers does that.
 func (f *stateFeed) checkWaiting() {
 	if f.server.waitingSessions() == 0 {
 		return
@@ -239,7 +241,9 @@ func (s *session) subscribeState(ctx context.Context, stream Stream, id uint64) 
 		release: func() {
 			feed.leave(s)
 			if s.waiting.Load() {
-				s.fail(errNoState) // nothing would check this session any more
+				// Only the feed checks a waiting session for stalls and lost access, so the session
+				// must not outlive its subscription.
+				s.fail(errNoState)
 			}
 		},
 	})

@@ -136,6 +136,8 @@ func (t *track) read(c *cursor, limit int) (b batch) {
 	c.next += uint64(n)
 	b.frames, b.hasMore, b.isLast = rest[:n], n < len(rest), t.ended && n == len(rest)
 	if c.opensGroup && n > 0 {
+		// Frames are shared, so change a copy. The first frame of a group carries its whole timestamp
+		// instead of the difference to the previous frame.
 		first := *rest[0]
 		first.header, first.shortHeader = frameHeader(first.timestamp, len(first.data))
 		first.startsGroup, c.opensGroup = true, false

@@ -8,12 +8,13 @@ import (
 )
 
 // acceptWaiting opens a session for a stream that need not be live. Until its first request for
-// media, the session counts against a limit of its own, so that the guests of a later stream cannot
-// take the places of viewers.
+// media, the session counts against a limit of its own, so that people who wait for a stream to start
+// cannot take the connection slots of viewers.
 func (s *Server) acceptWaiting(r *http.Request, viewer relay.Request, upgrade func() (Conn, error)) error {
 	if err := s.opts.Source.Authorize(viewer); err != nil {
 		return err
 	}
+	// A waiting session receives no media, so ask for a bit rate of 0. A full node still refuses it.
 	if err := s.opts.Source.Capacity.Admit("", 0); err != nil {
 		return err
 	}

@@ -151,6 +151,7 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 		}
 	}()
 	req, feed := alternateRequest{live: mainStream.ID(), rendition: id}, feeder{followedStream: a.followed}
+	// This method value copies req now, so it encodes a request without the position set below.
 	fromLiveEdge := req.append
 	if alternate != nil {
 		if position, ok := alternate.Cursor(); ok {

@@ -61,7 +61,9 @@ func (f *followedStream) relayWithDelay(source string) (received bool, err error
 	if origin != "" {
 		received, err = f.relayBacklog(origin, source)
 	}
-	// The delay ends when its reserve is used up, and the ingest node has changed or has no backlog.
+	// Keep the delay if the stream is or may be configured for one, or if the playout can continue.
+	// Otherwise relay without a delay: the reserve (the media not yet played) is used up, and the
+	// ingest node has changed or has no backlog.
 	unreachable := origin == source && !errors.Is(err, errNotFound)
 	keepsPlaying := f.playout != nil && (f.playout.status().Reserve > 0 || unreachable)
 	if configured || received || keepsPlaying {
@@ -86,7 +88,8 @@ func (f *followedStream) setPlayout(p *playout) {
 	}
 }
 
-// play applies an entry that is due.
+// play applies an entry that is due to the stream that this node's viewers watch. It skips media
+// that was broadcast for a smaller audience than the stream has now (see Delays.Withholds).
 func (f *followedStream) play(p *playout, e *live.BacklogEntry) {
 	r := f.relay
 	if before, after := p.surroundingNotes(); e.Condition == nil && (r.Delays.Withholds(f.id, before) || r.Delays.Withholds(f.id, after)) {

@@ -67,7 +67,8 @@ func (p *playout) status() live.Playout {
 func (p *playout) add(e live.BacklogEntry, age time.Duration, size int) {
 	now := time.Now()
 	silence := now.Sub(p.lastArrival)
-	// The fastest delivery gives the best estimate of the source's clock.
+	// Estimate the local time at which the backlog's clock started. Network delay makes an estimate
+	// too late, so keep the earliest one, but let it advance by as much as the clocks may have drifted.
 	start := now.Add(-e.At - age)
 	if drifted := p.clockStart.Add(silence / driftDivisor); !p.clockStart.IsZero() && drifted.Before(start) {
 		start = drifted
@@ -135,8 +136,8 @@ func (p *playout) run(ctx context.Context, play func(*live.BacklogEntry)) {
 	}
 }
 
-// surroundingNotes returns the notes before and after the entry that is being played, as far as its
-// broadcast has any.
+// surroundingNotes returns the broadcast's notes (its title, privacy and break status) as recorded
+// before and after the entry that is being played. Either is zero if the broadcast has none there.
 func (p *playout) surroundingNotes() (before, after live.Notes) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

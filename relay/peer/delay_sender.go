@@ -86,8 +86,12 @@ func (snd *backlogSender) drain(ctx context.Context) error {
 			snd.w.pad(snd.flow)
 			return nil
 		}
+		// If the backlog no longer has the entries that the follower needs next, skip all media up to
+		// the main rendition's next checkpoint. Entries with the broadcast's condition are still sent.
+		hasGap := e.Index != snd.next
 		canStart := e.Checkpoint != nil && e.Rendition == media.Main
-		snd.next, snd.skipping = e.Index+1, (snd.skipping || e.Index != snd.next) && !canStart
+		snd.next = e.Index + 1
+		snd.skipping = (snd.skipping || hasGap) && !canStart
 		if snd.skipping && e.Condition == nil {
 			continue
 		}

@@ -60,7 +60,8 @@ func (r *Relay) StartDelay(id media.LiveID) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if old := r.backlogs[id]; old != nil {
-		// A follower may still lack the end of the previous broadcast.
+		// A follower may still lack the end of the previous broadcast. If the delay is unchanged, the
+		// new broadcast then continues in the old backlog, so that the follower gets that end.
 		followsEnding := old.Delay == delay && old.HasPendingMedia()
 		if old.Stream == s && (!s.Info().Ended || followsEnding) {
 			return
@@ -130,6 +131,7 @@ func (r *Relay) serveBacklog(node string, c net.Conn, br *bufio.Reader, w *write
 	if b == nil {
 		return false
 	}
+	// If the follower's position refers to another backlog, start at the beginning of this one.
 	if h.backlog != b.ID {
 		h = backlogHeader{live: h.live, backlog: b.ID, delay: b.Delay}
 	}

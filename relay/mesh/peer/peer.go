@@ -40,8 +40,8 @@ type Options struct {
 	Playlist string
 	// Upload allows sending parts to other peers.
 	Upload bool
-	// SpareNode is for a node with a short line. The peer skips the parts that are announced before
-	// its parents can supply them, and lets the node ration the parts that it fetches.
+	// SpareNode is for a node with a slow uplink. The peer skips the parts that are announced before
+	// its parents can supply them, and lets the node limit the rate of the parts that it fetches.
 	SpareNode bool
 	// IsListener is for a stream without video. The peer asks for no playlist, and offers more slots
 	// from the start.
@@ -220,7 +220,8 @@ func (p *peer) Request(r wire.Request) {
 	}
 }
 
-// Deliver implements scheduler.Host.
+// Deliver implements scheduler.Host. If the part came from a peer after it was also requested from
+// the node, Deliver cancels that request.
 func (p *peer) Deliver(part wire.Part, data []byte, from wire.PeerID) {
 	if from != 0 && slices.Contains(p.fetching, part.Seq) {
 		p.Request(wire.Request{Fetch: &wire.Fetch{Seq: part.Seq, Cancel: true}})

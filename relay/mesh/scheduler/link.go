@@ -132,11 +132,15 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 			s.sendControl(l, wire.Miss, f.Seq)
 		}
 	case wire.Miss:
+		// A Miss has two meanings. From the parent, it says that the part is late but will still be
+		// pushed. From a neighbor that was sent a Pull, it refuses that Pull.
 		if p != nil && p.parent == l && !p.promised {
 			p.promise()
 			return true
 		}
-		if p == nil && !t.isLate { // a full line delays some peers' announcements
+		// If the node's uplink is full, the parent's Miss can arrive before the part's announcement.
+		// Remember it for Announce.
+		if p == nil && !t.isLate {
 			t.isLate = true
 			return true
 		}

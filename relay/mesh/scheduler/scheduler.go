@@ -32,8 +32,9 @@ const (
 	pullLead   = 400 * time.Millisecond
 	pushGrace  = 300 * time.Millisecond // a parent may push this long after the fetch time
 	maxStrikes = 3                      // consecutive parts that a parent may fail to push
-	// maxExcusedStrikes applies on a short line, if the parent has reported the part as late. The
-	// line is then the likely cause, and negotiating a new link would load it further.
+	// maxExcusedStrikes replaces maxStrikes if the node's uplink is slow and the parent has reported
+	// the part as late. That uplink is then the likely cause, and negotiating a new link would load
+	// it further.
 	maxExcusedStrikes = 12
 
 	retentionPeriod = 4 * time.Second
@@ -74,7 +75,7 @@ type Scheduler struct {
 	route         wire.Route
 	hasRoute      bool
 	joiningUntil  time.Duration // see AwaitParents
-	isLineShort   bool          // see AwaitParents
+	isLineShort   bool          // the node's uplink is slow; see AwaitParents
 	banned        map[wire.PeerID]wire.Reason
 	upload        upload
 	receivedBytes int
@@ -260,8 +261,9 @@ func (s *Scheduler) report(now time.Duration) {
 			s.drop(l, wire.Unreachable)
 		}
 		for i := range l.transfers {
-			// A child that has fallen silent has probably lost its line, which says nothing
-			// about this peer's uplink.
+			// Count an unacknowledged transfer as late only if the child was still heard from after
+			// the timeout. A child that has fallen silent has probably lost its own connection, which
+			// says nothing about this peer's uplink.
 			t := &l.transfers[i]
 			if l.heardAt-t.sentAt > s.upload.ackTimeout() {
 				s.upload.sample(now, t)
@@ -304,7 +306,8 @@ func (s *Scheduler) repair(now time.Duration, p *part) {
 			s.sendControl(l, wire.Pull, p.Seq)
 			return
 		}
-		// No neighbor has the part, so the failure is near the root and the subtree is large.
+		// No neighbor has the part, so the failure is near the root and the subtree is large. Fetch
+		// the part at once, unless the parent has promised it or has begun to send it.
 		if p.refused && !p.promised && (p.parent == nil || p.parent.transfer(p.Seq).size == 0) {
 			s.Hurry(p.Seq)
 		}

@@ -95,6 +95,7 @@ func (u *upload) adjust(now time.Duration, usedSlots int) int {
 		u.samples, u.lateSamples = 0, 0
 	}
 	if now >= u.probeAt {
+		// Offer at least one slot again. Without a child, there would be no transfers to measure.
 		u.slots = max(u.slots, min(1, u.maxSlots))
 	}
 	return u.slots
@@ -120,7 +121,9 @@ func (u *upload) grow(now time.Duration, usedSlots int) {
 
 // shrink gives up a third of the slots after a late report interval.
 func (u *upload) shrink(now time.Duration, usedSlots int) {
-	if u.lateIntervals++; u.isRelay && u.probeDelay == 0 && u.lateIntervals <= relayPatience {
+	u.lateIntervals++
+	wasCutRecently := u.probeDelay != 0
+	if u.isRelay && !wasCutRecently && u.lateIntervals <= relayPatience {
 		return
 	}
 	if !u.isRelay || now >= u.probeAt { // for a relay, one long delay counts as one failure

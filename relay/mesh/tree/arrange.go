@@ -162,7 +162,7 @@ func (vs *vacancies) improve(now time.Duration, v *vertex) {
 	}
 	var parent *vertex
 	switch {
-	case v.isolated, v.isRelay:
+	case v.isolated, v.isRelay: // these peers get no new parent
 	case v.seeksLocal && v.hasLocalParent():
 		parent = v.network.vacancies.find(v, maxDepth)
 	case v.seeksLocal:

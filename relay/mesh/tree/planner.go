@@ -153,7 +153,8 @@ func (p *Planner) Excuse(now time.Duration, reporter, other wire.PeerID) bool {
 func (p *Planner) Plan(now time.Duration) []Change { return p.PlanLimited(now, math.MaxInt) }
 
 // PlanLimited is like Plan, but moves at most maxMoves peers that have a parent. After a departure
-// near a root, Plan replaces dozens of links at once, which a short line cannot signal in time.
+// near a root, Plan replaces dozens of links at once, and a node with a slow uplink cannot relay
+// their signaling in time.
 func (p *Planner) PlanLimited(now time.Duration, maxMoves int) []Change {
 	p.members = slices.DeleteFunc(p.members, func(m *member) bool { return m.hasLeft })
 	for _, m := range p.members {

@@ -22,7 +22,7 @@ const (
 	Data Kind = iota + 1 // a fragment of a part
 	Ack                  // the whole part has arrived
 	Pull                 // requests a part
-	Miss                 // refuses a Pull
+	Miss                 // refuses a Pull, or tells a child that the part is late
 )
 
 // Frame is one data channel message.

@@ -119,7 +119,7 @@ type Request struct {
 	Fetch  *Fetch  `json:"fetch,omitempty"`
 }
 
-// Fetch asks the node to send an announced part over the WebSocket. If its line is full, the node
+// Fetch asks the node to send an announced part over the WebSocket. If its uplink is full, the node
 // serves more important requests first, and may never answer.
 type Fetch struct {
 	Seq uint32 `json:"seq"`
@@ -175,6 +175,7 @@ func parseRequest(data []byte, maxSlots int) (Request, error) {
 	if json.Unmarshal(data, &r) != nil {
 		return Request{}, errors.New("message is not a valid JSON request")
 	}
+	// A case such as Request{Report: r.Report} matches if that field is the only one that is set.
 	switch r {
 	case Request{}:
 		return Request{}, errors.New("message has no report, drop or signal")

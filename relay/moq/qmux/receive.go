@@ -83,6 +83,7 @@ func (c *Conn) setParameters(b []byte) error {
 
 // openUpTo opens a client's stream and all streams with lower numbers (RFC 9000, section 3.2).
 func (c *Conn) openUpTo(id uint64) error {
+	// The low two bits of a stream ID are the stream's type, and the other bits are its number.
 	if id&3 != clientBidi {
 		return nil
 	}

@@ -1,5 +1,5 @@
-// Package ration limits the parts that a node sends to a swarm over a short line. It has no I/O or
-// clock.
+// Package ration limits the parts that a node sends to a swarm of viewers when the node's line (its
+// uplink) is too slow for all requests. It has no I/O or clock.
 //
 // Without a limit, an overload feeds itself: the roots' parts arrive late, their subtrees fetch
 // from the node too, and nobody plays. A Queue serves first the peers who feed the most viewers, so
@@ -73,8 +73,10 @@ func (q *Queue) Take(now time.Duration, rate int64) (served []Request, next time
 	return served, q.dueAt(q.waiting[0])
 }
 
-// dueAt returns when a request may be served. At a low rate, one repair takes nearly as long as a part
-// of audio plays. A root that waited for it would make its whole tree ask for repairs.
+// dueAt returns when a request may be served. That is normally when the line is free, but the first
+// copy of a part waits at most burstTime after the previous send. At a low rate, one repair (a part
+// for a peer that has missed it) takes nearly as long as a part of audio plays. A root that waited
+// for the repair would make its whole tree ask for repairs.
 func (q *Queue) dueAt(r Request) time.Duration {
 	if q.isFirstCopy(r) {
 		return min(q.freeAt, q.sentAt+burstTime)
@@ -82,4 +84,6 @@ func (q *Queue) dueAt(r Request) time.Duration {
 	return q.freeAt
 }
 
+// isFirstCopy reports whether r comes from a peer that feeds others, and is for a part that no such
+// peer has been sent yet. The signed difference allows for sequence numbers that wrap around.
 func (q *Queue) isFirstCopy(r Request) bool { return r.Audience > 1 && int32(r.Seq-q.nextSeq) >= 0 }
