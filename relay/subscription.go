@@ -178,7 +178,9 @@ func (s *Subscription) Poll() (live.Item, bool, error) {
 			return item, false, err
 		}
 		// A delayed stream may still be playing a replay that its owner has withdrawn.
-		if first, _ := FirstSegment(s.source.Gate, s.Stream.ID()); item.Chunk.Segment >= first && (!s.skipping || item.Keyframe) {
+		// Skip the chunks before the first allowed segment, and then restart at a keyframe.
+		first, _ := FirstSegment(s.source.Gate, s.Stream.ID())
+		if item.Chunk.Segment >= first && (!s.skipping || item.Keyframe) {
 			item.Restart, s.skipping = item.Restart || s.skipping, false
 			return item, true, nil
 		}

@@ -14,7 +14,7 @@ func (s *Server) acceptWaiting(r *http.Request, viewer relay.Request, upgrade fu
 	if err := s.opts.Source.Authorize(viewer); err != nil {
 		return err
 	}
-	// A waiting session receives no media, so ask for a bit rate of 0. A full node still refuses it.
+	// A waiting session receives no media, so ask for a bit rate of 0.
 	if err := s.opts.Source.Capacity.Admit("", 0); err != nil {
 		return err
 	}

@@ -99,7 +99,7 @@ func (r *Relay) Fetch(ctx context.Context, id media.LiveID, name m3u8.Name) ([]b
 // returns the chunks by part number. A part that could not be fetched has no chunks.
 func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media.Chunk {
 	if s, ok := r.Hub.Stream(req.live); ok && s.Withheld(req.rendition) {
-		return nil // the line has no room for this rendition
+		return nil // the link from the source has no room for this rendition
 	}
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
@@ -195,6 +195,7 @@ func (r *Relay) fetchFromAny(ctx context.Context, nodes []string, s *live.Stream
 			wg.Go(func() {
 				err := r.request(ctx, node, s, &remaining, arrivals)
 				if errors.Is(err, errSuperseded) {
+					// A better connection to the same node has become available, so ask once more.
 					err = r.request(ctx, node, s, &remaining, arrivals)
 				}
 				r.recordResult(req, node, err)

@@ -144,7 +144,8 @@ func (f *followedStream) removeIfDone() bool {
 	idle := !f.held && len(f.followers) == 0 && now.Sub(f.lastUsed) > idleTimeout
 	// Keep f unless it is idle, or it is a relayed stream that is not held and has either expired
 	// or never started.
-	if !idle && !(!f.held && (expired || neverStarted) && !f.isIngest) {
+	abandoned := !f.held && (expired || neverStarted) && !f.isIngest
+	if !idle && !abandoned {
 		return false
 	}
 	f.remove(!f.isIngest)
@@ -233,7 +234,8 @@ func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelC
 		case preferred != lastPreferred && !f.isCandidate(source):
 			cancel(errMoved)
 		case preferred != lastPreferred || time.Since(lastProbe) > preferredProbeInterval:
-			if lastPreferred, lastProbe = preferred, time.Now(); f.canSupply(ctx, preferred) {
+			lastPreferred, lastProbe = preferred, time.Now()
+			if f.canSupply(ctx, preferred) {
 				cancel(errMoved)
 			}
 		}

@@ -99,7 +99,9 @@ func (g *guest) restrict(id string, req *streamRequest) {
 	if g == nil {
 		return
 	}
-	req.path = []string{id} // this node would refuse to follow any node that the guest lists
+	// This node refuses to get the stream from any node in the path, so a guest could cut it off from
+	// its sources by listing them. The path may therefore name only the guest itself.
+	req.path = []string{id}
 	req.from = g.resumeFrom(req.live, req.from)
 }
 

@@ -200,7 +200,8 @@ func (d *digestResolver) next() (kind byte, body []byte, err error) {
 	if current, ok := d.parents.Parent(d.live); ok && current.ID == feed.id && !d.allowFault(feed.id) {
 		d.parents.Failed(feed.id, err)
 	}
-	// The error is not wrapped, because the source has not timed out.
+	// The error is not wrapped, because trySources would mistake the parent's timeout for a timeout
+	// of the source, and would then try that source last.
 	return 0, nil, fmt.Errorf("parent %s: %s", feed.id, err.Error())
 }
 
@@ -222,7 +223,8 @@ func (d *digestResolver) readParents(dial func(id string) (*upstreamConn, error)
 			d.feed.Store(feed)
 			err = feed.collect(d.ctx, conn)
 		}
-		if feed.fail(err); feed.isProven() || d.ctx.Err() != nil {
+		feed.fail(err)
+		if feed.isProven() || d.ctx.Err() != nil {
 			return // digestResolver.next reports the error if a chunk is missing
 		}
 		d.feed.Store(nil)

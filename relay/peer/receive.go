@@ -23,8 +23,9 @@ const (
 	openTimeout = time.Second
 	// readTimeout is the read timeout, a little over three heartbeats. Any byte received resets it.
 	readTimeout = 900 * time.Millisecond
-	// maxReadTimeouts is how many timeouts in a row a patient connection tolerates. A lossy line can
-	// stall for that long, and reconnecting would send the media in flight a second time.
+	// maxReadTimeouts is how many timeouts in a row end a connection for which upstreamConn.patient
+	// returns true. A lossy link can stall for that long, and reconnecting would send the media in
+	// flight a second time.
 	maxReadTimeouts = 4
 	// pauseGrace is an extra wait after a parent's deadline has passed. The delay may have been a
 	// stall on this machine, in which case the data is already waiting in the socket.
@@ -165,6 +166,7 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })()
+	// Wait out a stalled connection only if no other node could supply the stream.
 	conn.patient = func() bool {
 		nodes, _ := f.relay.sources(f.id)
 		return slices.Equal(nodes, []string{source})

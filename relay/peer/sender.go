@@ -55,6 +55,8 @@ func (snd *sender) readAcks(br *bufio.Reader) {
 		if snd.guest.check(rd.end("count")) != nil {
 			return
 		}
+		// This connection is about to be replaced with a faster one, so the scheduler must not take its
+		// lag for a slow uplink.
 		if c, ok := snd.conn.(carrier.Switcher); ok && c.Switching() {
 			snd.flow.Excuse()
 		}
@@ -78,7 +80,8 @@ func (snd *sender) pump() {
 		if err != nil {
 			return
 		}
-		// A follower acknowledges only when a frame arrives, so a blocked sender prompts it sooner.
+		// A follower acknowledges only when a frame arrives, so a blocked sender moves its next
+		// heartbeat forward to get an acknowledgement sooner.
 		if blocked && !prompting && snd.w.sentBytes-promptedAt > uplink.MinWindow {
 			prompting, promptedAt = true, snd.w.sentBytes
 			tick.Reset(ackInterval)
@@ -130,7 +133,7 @@ func (snd *sender) drain() (blocked bool, err error) {
 	return true, snd.flush()
 }
 
-// admit returns an event's chunk, without its data if the line has no room for it.
+// admit returns an event's chunk, without its data if the uplink has no room for it.
 func (r *Relay) admit(flow *uplink.Flow, rendition media.RenditionID, e *live.Event) *media.Chunk {
 	send, dropsGroup := flow.Admit(rendition, e.Chunk, e.IsVideo, e.At)
 	if dropsGroup {
@@ -142,7 +145,7 @@ func (r *Relay) admit(flow *uplink.Flow, rendition media.RenditionID, e *live.Ev
 	return e.Chunk
 }
 
-// pad writes the padding with which the scheduler probes the line. Followers of all releases ignore
+// pad writes the padding with which the scheduler probes the uplink. Followers of all releases ignore
 // a heartbeat that is filled with zeros. Flush reports any error.
 func (w *writer) pad(flow *uplink.Flow) {
 	if n := flow.Padding(); n > 0 {

@@ -118,7 +118,9 @@ func (g graph) privateNetwork(index int, behindNAT []bool) string {
 	for i, v := range g {
 		outbound, linked := g[index].Neighbor(v.ID)
 		inbound, _ := v.Neighbor(g[index].ID)
-		if behindNAT[i] && linked && !outbound.BehindNAT && !inbound.BehindNAT && max(outbound.RTT, inbound.RTT) <= maxLocalRTT {
+		// Two nodes share a LAN if they reach each other quickly and without NAT in between.
+		onSameLAN := linked && !outbound.BehindNAT && !inbound.BehindNAT && max(outbound.RTT, inbound.RTT) <= maxLocalRTT
+		if behindNAT[i] && onSameLAN {
 			site, id = max(site, v.Site), min(id, v.ID)
 		}
 	}

@@ -37,7 +37,8 @@ func (a *Accounts) Set(ctx context.Context, stream media.LiveID, id, address, ke
 	if !strings.HasPrefix(u.Scheme, "rtmp") {
 		return errors.New("the server has named no valid RTMP URL")
 	}
-	// A break's message would change the encoding, which not every server can follow.
+	// KeepFrame shows the last keyframe during a break. Showing the break's message instead would
+	// change the encoding, which not every server can follow.
 	return a.replace(ctx, stream, id, Target{ID: id, URL: u.String(), Key: key, Admin: admin, Privacy: privacy, KeepFrame: true})
 }
 
@@ -46,6 +47,8 @@ func (a *Accounts) Remove(ctx context.Context, stream media.LiveID, id string) e
 	return a.replace(ctx, stream, id)
 }
 
+// replace removes the target with the given ID, and adds the targets in with. If no target remains,
+// it deletes the setting.
 func (a *Accounts) replace(ctx context.Context, stream media.LiveID, id string, with ...Target) error {
 	return streamconfig.Modify(ctx, a.settings, stream, accountsSettingName, func(setting *Setting, _ bool) (*Setting, bool, error) {
 		old := cmp.Or(setting, &Setting{}).Targets

@@ -73,6 +73,7 @@ func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 		Save: func(_ context.Context, r api.SettingRequest, in Request, old *Setting) (Setting, error) {
 			old = cmp.Or(old, &Setting{})
 			setting, err := in.Apply(*old, r.Video.Live.Key, r.Admin)
+			// If Apply has failed, setting has no targets, so the next steps do nothing and err is returned.
 			setting.attribute(old, r.User.ID)
 			if slices.ContainsFunc(setting.Targets, o.needsUpgrade) {
 				return Setting{}, state.ErrNotYet

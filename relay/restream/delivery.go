@@ -27,7 +27,8 @@ var promise = &jobs.Promise{
 type delivery struct {
 	job *jobs.Job
 
-	// A dialer tries several addresses at once. All sockets but one are then closed.
+	// A dialer tries several addresses at once, so sockets holds every socket that it has opened. All
+	// but one are then closed, and a closed socket counts as having no unacknowledged bytes.
 	mu      sync.Mutex
 	sockets []syscall.RawConn
 
@@ -59,7 +60,8 @@ func (d *delivery) watch(dialer *net.Dialer) *net.Dialer {
 	return &watched
 }
 
-// wrote counts a successful write.
+// wrote counts a successful write. At most once per deliveryInterval, it also reports to the job how
+// long ago the oldest unacknowledged bytes were written.
 func (d *delivery) wrote(bytes int) {
 	d.written += int64(bytes)
 	now := time.Now()

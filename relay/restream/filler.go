@@ -62,7 +62,7 @@ func withParameterSets(c media.Codec, keyframe []byte) (unit []byte) {
 }
 
 // fill continues the stream with silence and a still until the given time after the last real media.
-// The still is the card, or the last keyframe if card is nil.
+// The still is the card (a picture of the break's message), or the last keyframe if card is nil.
 func (m *muxer) fill(gap time.Duration, card *still) error {
 	if !m.filling {
 		m.filling, m.gapStart = true, m.end
@@ -88,7 +88,8 @@ func (m *muxer) advance(end time.Duration) error {
 			return err
 		}
 	}
-	// The ingest node fills only H.264's own pauses, so a gap in another codec may be a slideshow.
+	// Only a gap in H.264 counts as missing video. The ingest node fills the encoder's own pauses for
+	// that codec only, so a gap in another codec may just be a slideshow.
 	lacksVideo := m.end-m.videoEnd > fillDelay && m.video != nil && m.video.Codec.Name() == "H.264"
 	if m.shown != nil || lacksVideo {
 		return m.writeStill(m.end-stillLag, nil)
@@ -108,7 +109,8 @@ func (m *muxer) stillFrameCount() int {
 	return int(stillKeyframeInterval.Round(interval) / interval)
 }
 
-// writeStill continues the video with the frames that end by the given time.
+// writeStill continues the video with the frames that end by the given time. They show s, or the
+// last real keyframe if s is nil.
 func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
 	if m.keyframe == nil {
 		return nil

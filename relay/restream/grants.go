@@ -8,7 +8,8 @@ import (
 	"shoal/internal/catalog/streamconfig"
 )
 
-// Grants declares the targets, including those of Accounts.
+// Grants declares restream targets as a kind of grant (an address that receives data), so that they
+// can be listed, suspended and revoked. It includes the targets that Accounts has set up.
 var Grants = &grants.Kind{
 	Name:         "restream",
 	ActsByItself: true,
@@ -41,7 +42,8 @@ func listTargets(s grants.Stored[Setting]) (all []grants.Grant) {
 	return all
 }
 
-// stopTarget pauses a target. That of a connected account cannot be resumed, so it is removed.
+// stopTarget pauses a target that a user has entered. A target that is not in the stream's own list
+// belongs to a connected account. Such a target could not be resumed, so it is removed instead.
 func stopTarget(ctx context.Context, r grants.Revocation) error {
 	g := r.Grant
 	paused, err := streamconfig.Update(ctx, r.Settings, g.Stream, SettingName, func(s *Setting, _ bool) bool {

@@ -35,7 +35,8 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 	if track == nil || f.opts.Radio == nil {
 		return jobs.NewError(reasonAudio, errors.New("the stream has no audio"))
 	}
-	tap, err := f.opts.Radio.Tap(job.Stream, track.Codec, strings.HasSuffix(strings.ToLower(u.Path), ".mp3"))
+	mp3Only := strings.HasSuffix(strings.ToLower(u.Path), ".mp3")
+	tap, err := f.opts.Radio.Tap(job.Stream, track.Codec, mp3Only)
 	if err != nil {
 		return jobs.NewError(reasonAudio, err)
 	}
@@ -51,6 +52,8 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
+	// Sending does not end directly with ctx. The first task below stops it, after drainDelay if the
+	// broadcast has ended.
 	sending, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	defer stop(nil)
 	tasks.Go(func() {
@@ -71,7 +74,9 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 	tasks.Go(func() { f.sendTitles(sending, job, client, tap) })
 	err = f.sendAudio(sending, conn, tap, delivered)
 	if jobs.Reason(err) == reasonLost {
-		_ = retry.Sleep(sending, finalStatusTimeout) // a write can fail before the refusal is read
+		// A write can fail before the server's refusal is read. Wait for the refusal, which explains
+		// the failure better.
+		_ = retry.Sleep(sending, finalStatusTimeout)
 	}
 	stop(err)
 	if err := context.Cause(sending); !errors.Is(err, relay.ErrNotLive) {

@@ -22,13 +22,15 @@ func (t Target) isLocal(ctx context.Context) bool {
 	if err != nil {
 		return false
 	}
+	// Only a target that an administrator has entered may have a private address.
 	if !t.Admin {
 		return false
 	}
 	ctx, cancel := context.WithTimeout(ctx, lookupTimeout)
 	defer cancel()
 	addrs, err := net.DefaultResolver.LookupNetIP(ctx, "ip", u.Hostname())
-	if err != nil { // a local machine may have no address while it is off
+	if err != nil {
+		// A local machine may have no address while it is off, so judge by its name.
 		return listen.IsLocalName(u.Hostname())
 	}
 	return slices.ContainsFunc(addrs, func(ip netip.Addr) bool {

@@ -93,7 +93,9 @@ func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream 
 			if p, ok := f.streams.(relay.Preloader); ok {
 				p.Preload(ctx, stream)
 			}
-			if _, ok := lastKeyframe(stream); ok && f.isPaused(ctx, job.Stream) || hasNewMedia(ctx, stream) {
+			_, hasKeyframe := lastKeyframe(stream)
+			canShowBreak := hasKeyframe && f.isPaused(ctx, job.Stream)
+			if canShowBreak || hasNewMedia(ctx, stream) {
 				return stream
 			}
 		}
@@ -108,6 +110,7 @@ func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream 
 func hasNewMedia(ctx context.Context, stream *live.Stream) bool {
 	viewer := stream.Watch(live.ViewerOptions{})
 	defer viewer.Close()
+	// Discard the chunks that are already buffered.
 	for ok := true; ok; {
 		_, ok, _ = viewer.Next()
 	}

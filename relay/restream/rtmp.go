@@ -85,7 +85,7 @@ type connection struct {
 	skipCount   int // the viewer's skip count at the last check
 	lastSkipAt  time.Time
 
-	keepFrame      bool // never show a card
+	keepFrame      bool // never show a card, which is a picture of the break's message
 	paused         bool
 	breakCheckedAt time.Time
 	shownCard      encodedCard

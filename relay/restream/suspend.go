@@ -14,7 +14,7 @@ func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.Liv
 		for i := range s.Targets {
 			t := &s.Targets[i]
 			if t.Suspend(filter, t.Admin) {
-				t.Paused = true // which older nodes obey too
+				t.Paused = true // older nodes ignore the suspension, but obey Paused
 				changed = true
 			}
 		}

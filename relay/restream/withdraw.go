@@ -6,8 +6,9 @@ import (
 	"shoal/internal/catalog/streamconfig"
 )
 
-// Withdrawals implements streamconfig.Withdrawer. A target that was turned off, removed or given
-// another address is turned off.
+// Withdrawals implements streamconfig.Withdrawer. It compares the new setting s with the stored one.
+// For each active target that s pauses, removes or gives another URL or key, it returns a withdrawal
+// that pauses the stored target.
 func (s Setting) Withdrawals(stored streamconfig.Entry) (all []streamconfig.Withdrawal, err error) {
 	var old Setting
 	if err := stored.Decode(&old); err != nil {

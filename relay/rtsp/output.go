@@ -63,6 +63,8 @@ func New(cfg Config, source *relay.Source, unlock Unlock, reg prometheus.Registe
 // Open admits the player that sent r, or returns the response that refuses it.
 func (o *Output) Open(ctx context.Context, server *gortsplib.Server, r *base.Request, viewer relay.Request) (*Playback, *base.Response) {
 	viewer.Transport = Transport
+	// A player without a valid token may send the stream's password, which is exchanged for a token.
+	// If that fails, Admit refuses the player below.
 	if errors.Is(o.source.Authorize(viewer), relay.ErrForbidden) {
 		var auth headers.Authorization
 		if auth.Unmarshal(r.Header["Authorization"]) == nil && auth.BasicPass != "" {

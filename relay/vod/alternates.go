@@ -73,7 +73,8 @@ func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, rewind Live
 		return first
 	}
 	last := w.Last().Number
-	latestStart := max(oldestSegment(media.Main, w), last-min(last, uint64(rewind.Back/live.TargetDuration))) + lateStartSegments
+	rewindLimit := last - min(last, uint64(rewind.Back/live.TargetDuration))
+	latestStart := max(oldestSegment(media.Main, w), rewindLimit) + lateStartSegments
 	for _, r := range alternates {
 		if window := stream.Window(r); window != nil && oldestSegment(r, window) > latestStart {
 			variants = slices.DeleteFunc(variants, func(v m3u8.Variant) bool { return v.URI == rewindPlaylistFile(r) })

@@ -61,7 +61,8 @@ func (s *Server) classicText(
 // fetchText gets the requested playlist or hash list from the node that records a session. It
 // removes the viewer's token from the result, so that the result can be shared with other viewers.
 func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok bool) {
-	defer func() { // Pass aborts the handler if the response breaks off
+	// Pass panics with http.ErrAbortHandler if the response breaks off. Treat that as a failed fetch.
+	defer func() {
 		if p := recover(); p != nil {
 			if err, _ := p.(error); !errors.Is(err, http.ErrAbortHandler) {
 				panic(p)
@@ -86,7 +87,8 @@ func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok
 	if !s.cluster.Pass(w, r.WithContext(ctx), []string{session}) || w.status != http.StatusOK {
 		return nil, false
 	}
-	if plain = w.body; w.header.Get("Content-Encoding") == "gzip" {
+	plain = w.body
+	if w.header.Get("Content-Encoding") == "gzip" {
 		z, err := gzip.NewReader(bytes.NewReader(w.body))
 		if err == nil {
 			plain, err = io.ReadAll(io.LimitReader(z, maxFetchedSize))

@@ -41,6 +41,7 @@ func (s *Server) serveFile(ex *exchange, res *resource) error {
 	for _, rec := range recs {
 		run, ok := rec.Run(res.run)
 		if !ok {
+			// The name may belong to the retimed view, in which a trimmed recording starts at time 0.
 			views, err := retimed(rec)
 			if err != nil {
 				return err
@@ -49,7 +50,7 @@ func (s *Server) serveFile(ex *exchange, res *resource) error {
 			run, ok = rec.Run(res.run)
 		}
 		if ok {
-			return ex.serveRun(rec, run, "", 0, -1)
+			return ex.serveRun(rec, run, "", 0, -1) // the whole file
 		}
 	}
 	return errNoFile
@@ -130,7 +131,8 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 		if res.name.Filler == 0 || s.hasFiller(res) {
 			return s.serveDerived(ex, res, rec)
 		}
-		// The ingest node may know of the break.
+		// This node does not know the break that the filler covers. The ingest node may, so try to
+		// forward the request.
 		remoteSessions = append(remoteSessions, source.session)
 	}
 	if len(sources) == 0 && !withheld {
@@ -185,6 +187,7 @@ func (ex *exchange) serveMerged(rec *sessionRecording, m recording.Merged, name 
 	}
 	f := rec.OpenMerged(m)
 	defer f.Close()
+	// Read one byte first, because an error cannot be reported once the response has started.
 	if _, err := f.ReadAt(make([]byte, 1), 0); err != nil {
 		return errors.Join(errUnavailable, fmt.Errorf("read %s of session %s: %w", name, rec.session, err))
 	}
@@ -298,7 +301,8 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	}
 	mp4, err := plan(rendition)
 	if errors.Is(err, recording.ErrNotMP3) {
-		// A feed has to guess the codec of a recording that it cannot read.
+		// A podcast feed has to guess the codec of a recording that it cannot read, so it may link to
+		// an MP3 file that does not exist. Redirect to the audio in its MP4 form.
 		target := url.URL{Path: res.uuid + "-" + episodeFile, RawQuery: ex.r.URL.RawQuery}
 		ex.w.Header().Set("Cache-Control", "no-store")
 		http.Redirect(ex.w, ex.r, target.String(), http.StatusFound)

@@ -30,6 +30,7 @@ func (s *Server) servePlaylist(ex *exchange, res *resource) error {
 		sources = append(sources, media.Main)
 	}
 	suffix, forceMP4 := ex.tsSuffix(), ex.r.URL.Query().Get(formatKey) == mp4Format
+	// Each form of the playlist needs its own name in the cache.
 	name := string(res.rendition) + suffix
 	if forceMP4 {
 		name += "?" + mp4Format

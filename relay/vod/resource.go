@@ -190,6 +190,7 @@ func (res *resource) parseVideoFile(s string) bool {
 		res.kind, res.height = downloadKind, int(n)
 		return true
 	}
+	// What remains is the name of a recorded file. Put back the "init" that runFile has removed.
 	at := strings.LastIndexByte(s, '-') + 1
 	name, ok := recording.ParseName(s[:at] + initName + s[at:])
 	if !ok {
@@ -204,7 +205,9 @@ func (res *resource) parseRetimed(s string) bool {
 	shift, file, _ := strings.Cut(s, "ms-")
 	millis, ok := m3u8.ParseNumber(shift, math.MaxInt64/uint64(time.Millisecond))
 	name, valid := m3u8.ParseDerivedName(file)
-	if !ok || millis == 0 || !valid || name.Filler > 0 || !name.TS && name.Sort != m3u8.MergedFile {
+	// A replay lists a segment as a separate file only if it is MPEG-TS or merged; see locate.
+	isSeparateFile := name.TS || name.Sort == m3u8.MergedFile
+	if !ok || millis == 0 || !valid || name.Filler > 0 || !isSeparateFile {
 		return false
 	}
 	res.kind, res.name, res.rendition, res.shift = segmentKind, name, name.Rendition, time.Duration(millis)*time.Millisecond

@@ -40,8 +40,9 @@ func (h *retainingHub) Stream(id media.LiveID) (*live.Stream, bool) {
 	return nil, false
 }
 
-// retain notes that a viewer is reading a stream's recording. Requests cannot prolong access beyond
-// the time that it takes to watch the whole rewind window.
+// retain keeps a stream for another maxRewindPause, because a viewer is reading its recording. It
+// does nothing if the stream ended longer ago than it takes to watch the whole rewind window, so that
+// requests cannot prolong access forever.
 func (h *retainingHub) retain(s *live.Stream, rewind Live) {
 	if info := s.Info(); info.Ended && time.Since(info.Updated) > rewind.Back {
 		return

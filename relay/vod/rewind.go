@@ -31,6 +31,7 @@ func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live
 	if w.Rendition != media.Main {
 		renditionSegments = s.earlierSegments(stream, w.Rendition, rewind, oldest.Segment, span)
 	}
+	// From here on, merged is ordered newest first, so that older groups can be appended.
 	slices.Reverse(merged)
 	for _, g := range slices.Backward(regroup(mainSegments)) {
 		m := g.Merge(renditionSegments)
@@ -91,7 +92,8 @@ func (s *Server) earlierSegments(
 		if rec, err = s.open(session); err == nil {
 			err = b.read(rec, r)
 		}
-		// A delayed stream reaches a rollover after the catalog does.
+		// A stream with a safety delay reaches a rollover after the catalog does, so the newest session
+		// may have no recording here yet. In that case, continue with the previous session.
 		isPending := rewind.Delayed && errors.Is(err, fs.ErrNotExist)
 		failed := err != nil && !isPending
 		if failed || b.remaining <= 0 {

@@ -32,8 +32,8 @@ func (t *cachedText) send(w io.Writer, token string, compress bool) error {
 	case !compress:
 		return copyWithToken(w, plain, token)
 	}
-	// A stateful compressor would hold a megabyte of memory until a slow client had finished
-	// reading.
+	// Compress without state, because a stateful compressor would hold a megabyte of memory until a
+	// slow client had finished reading.
 	z, _ := gzip.NewWriterLevel(w, gzip.StatelessCompression) // the level is valid
 	return errors.Join(copyWithToken(z, plain, token), z.Close())
 }

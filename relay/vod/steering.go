@@ -75,6 +75,7 @@ func (s *Server) serveRemoteMaster(ex *exchange, steering *hls.SteeringInput, se
 	}
 	r := ex.r.Clone(ex.r.Context())
 	r.Method = http.MethodGet
+	// This node edits the playlist, so it needs the whole text, uncompressed and unconditionally.
 	dropped := []string{"Accept-Encoding", "If-None-Match", "If-Modified-Since", "If-Match", "If-Unmodified-Since", "If-Range", "Range"}
 	for _, name := range dropped {
 		r.Header.Del(name)

@@ -108,7 +108,8 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 		w.Header().Set("Content-Disposition", filename.Attachment(video.Name, ".torrent"))
 	}
 	file := fileVersion{recs[0].session + "-" + string(rendition), mp4.Size()}
-	t.writeTorrent(ex, &res, mp4, file, !video.Download || !t.opts.Public(res.uuid))
+	private := !video.Download || !t.opts.Public(res.uuid)
+	t.writeTorrent(ex, &res, mp4, file, private)
 	return nil
 }
 

@@ -68,6 +68,7 @@ func (h *pieceHasher) extend(ctx context.Context, f fileVersion, sums string, op
 	case resume = <-h.pauseEnd:
 	}
 	defer func() { h.pauseEnd <- resume }()
+	// Another request may have hashed the next piece while this one waited for its turn.
 	if cached, _ := h.sums.Get(f); len(cached) > len(sums) {
 		return cached, nil
 	}

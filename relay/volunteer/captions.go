@@ -10,8 +10,8 @@ import (
 )
 
 // captionSource returns the node that supplies a stream's captions, or nil. It is the preferred source
-// of the media, so both have the same safety delay. Older nodes, which would reject the request, list
-// no captions.
+// of the media, so both have the same safety delay. A node that lists no captions for the stream is
+// skipped. That includes older nodes, which would reject the request.
 func (r *Relay) captionSource(id media.LiveID) *node {
 	for _, source := range r.sources(id) {
 		if n := r.node(source); n != nil {
@@ -36,8 +36,8 @@ func (r *Relay) declareCaptions(streams []link.Stream) {
 	for _, s := range streams {
 		current, _ := r.stream(s.ID)
 		r.Streams.Hub.ExpectClosedCaptions(s.ID, current.EmbeddedLanguage)
-		if held, ok := r.Streams.Hub.Stream(s.ID); ok {
-			held.SetCaptionLanguage(current.EmbeddedLanguage)
+		if inMemory, ok := r.Streams.Hub.Stream(s.ID); ok {
+			inMemory.SetCaptionLanguage(current.EmbeddedLanguage)
 		}
 	}
 }

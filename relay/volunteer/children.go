@@ -80,7 +80,8 @@ func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 	if !gate.isAssigned() && (retry.Sleep(ctx, admissionDelay) != nil || !gate.isAssigned()) {
 		return
 	}
-	conn.Context().Value(admittedKey{}).(func())()
+	markAdmitted := conn.Context().Value(admittedKey{}).(func())
+	markAdmitted()
 	if previous, ok := r.children.Swap(gate.id, conn); ok {
 		previous.(link.Conn).Close(link.CodeReplaced, "")
 	}

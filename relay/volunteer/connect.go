@@ -98,7 +98,7 @@ func (r *Relay) allAddresses(known []link.Peer) []string {
 }
 
 // noteProblem records why a connection failed or ended. It logs the error if it is new and no node
-// is connected.
+// is connected. It also drops the streams that the relay may no longer serve, as after a revocation.
 func (r *Relay) noteProblem(ctx context.Context, err error) {
 	if err == nil || ctx.Err() != nil {
 		return
@@ -184,7 +184,9 @@ func (r *Relay) readDirectives(n *node, config *tls.Config) error {
 		r.mu.Lock()
 		n.directive, r.knownNodes = d, d.Nodes
 		r.mu.Unlock()
-		r.declareCaptions(listed) // forgets those that are no longer listed
+		// Go through the previous directive's streams again, which clears the caption language of those
+		// that are no longer listed. The next iteration covers the new directive's streams.
+		r.declareCaptions(listed)
 		if d.Lossy {
 			useTCP.Do(func() { r.tasks.Go(func() { r.maintainMedia(n, config, d.Nodes) }) })
 		}

@@ -61,7 +61,7 @@ func (r *Relay) Status() Status {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, n := range r.nodes[:min(1, len(r.nodes))] {
+	for _, n := range r.nodes[:min(1, len(r.nodes))] { // only the primary node, if there is one
 		for _, stream := range n.directive.Streams {
 			if !stream.Unlisted && stream.State != "ended" {
 				s.Streams = append(s.Streams, link.Stream{ID: stream.ID, Title: stream.Title, State: stream.State})

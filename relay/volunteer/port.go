@@ -88,7 +88,8 @@ func (p *viewerPort) candidates(ctx context.Context, n *node, stunURI string) (a
 			all = append(all, netip.AddrPortFrom(seen.Addr(), port))
 		}
 	}
-	// This one works even if the node is on the relay's own network, or has no STUN server.
+	// The address that the router has granted works even if the node is on the relay's own network, or
+	// has no STUN server.
 	if granted := p.granted(); nodes.IsPublic(granted.Addr()) && !slices.Contains(all, granted) {
 		all = append(all, granted)
 	}

@@ -28,7 +28,8 @@ func (r *Relay) dial(ctx context.Context, config *tls.Config, target link.Peer) 
 	if err != nil {
 		return conn, fmt.Errorf("%w; over TCP: %w", udpErr, err)
 	}
-	// The node may have just started. Only a relay on QUIC can take part in the tree of relays.
+	// TCP works, but try QUIC once more: it may have failed only because the node was still starting,
+	// and only a relay on QUIC can take part in the tree of relays.
 	ctx, cancel := context.WithTimeout(ctx, quicRetryTimeout)
 	defer cancel()
 	if conn, err = link.Dial(ctx, r.transport, config, target.ID, target.Addresses); err != nil {

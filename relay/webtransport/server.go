@@ -162,7 +162,8 @@ func (s *Server) serve(ctx context.Context, conn *quic.Conn) {
 
 // checkProtocols returns moq.ErrVersion if the client offers no supported subprotocol. It runs
 // before the upgrade, so that the client can still fall back to WebSocket. Firefox cannot offer
-// subprotocols, so the query may name one instead.
+// subprotocols, so the query may name one instead. checkProtocols then copies that name into the
+// request's header, where the upgrade reads it.
 func checkProtocols(r *http.Request) error {
 	const header = "WT-Available-Protocols"
 	if r.Header.Get(header) == "" {

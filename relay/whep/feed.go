@@ -186,8 +186,8 @@ func (f *feed) stopAudio() {
 	}
 }
 
-// publish queues a frame for each session with video, and once for all others. It disconnects a
-// session whose own queue is full.
+// publish queues a frame for each session with video, and disconnects a session whose queue is full.
+// The sessions without video (listeners) share one queue, which gets each audio frame once.
 func (f *feed) publish(fr *frame) {
 	f.mu.Lock()
 	if fr.kind == media.Video {

@@ -9,12 +9,13 @@ import (
 )
 
 const (
-	// listenerReportInterval is long because a listener has no tracks to synchronize.
+	// listenerReportInterval is the time between RTCP sender reports to a listener, which is a session
+	// without video. It is long because a listener has no tracks to synchronize.
 	listenerReportInterval = 5 * time.Second
 	// minListenersPerWriter is the number of listeners that justifies another goroutine.
 	minListenersPerWriter = 100
-	// minCrowd is the number of listeners from which their packets are joined. A packet costs about
-	// the same whatever its size, but joining adds latency.
+	// minCrowd is the number of listeners from which consecutive Opus packets are joined into one. A
+	// packet costs about the same whatever its size, but joining adds latency.
 	minCrowd = 20
 	// joinTimeout is how long a packet waits to be joined if the source pauses.
 	joinTimeout = 2 * maxJoinDelay

@@ -81,7 +81,9 @@ func (t *transcoder) read(out io.Reader, publish func(*frame)) error {
 			return err
 		}
 		t.converted.Store(int64(at))
-		if caughtUp = caughtUp || time.Duration(t.written.Load())-at <= t.maxLag(); caughtUp {
+		// Drop the output until it has caught up with the input once; see maxAudioLag.
+		caughtUp = caughtUp || time.Duration(t.written.Load())-at <= t.maxLag()
+		if caughtUp {
 			publish(&frame{kind: media.Audio, pts: time.Duration(t.origin.Load()) + at, keyframe: true, payloads: [][]byte{packet}})
 		}
 	}

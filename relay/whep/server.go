@@ -142,6 +142,7 @@ func (s *Server) checkTracks(stream *live.Stream, init *media.Init, wanted kinds
 		}
 	}
 	if wanted.audio && !isOpus(init.Track(media.Audio)) {
+		// Wrap a dummy frame to find out whether the audio can be passed to ffmpeg.
 		if _, err := wrapADTS(init.Track(media.Audio).Codec, []byte{0}); err != nil {
 			return Codec
 		}

@@ -114,7 +114,8 @@ func (sess *session) run() {
 		}
 		return
 	}
-	// The buffered video may have been meant for a smaller audience.
+	// The buffered video may have been meant for a smaller audience, so send it only if the gate still
+	// admits it. Otherwise the video starts at the next keyframe.
 	gate, stream := sess.server.opts.Source.Gate, sess.request.Stream
 	first, _ := relay.FirstSegment(gate, stream)
 	if len(gop) > 0 && gop[0].segment >= first && gate.AdmitEpoch(stream, gop[0].epoch, false) {

@@ -80,7 +80,8 @@ func (t *track) timestamp(at time.Duration) uint32 {
 // write sends a frame with the given presentation time. Frames before the first keyframe are
 // skipped.
 func (t *track) write(f *frame, at time.Duration) {
-	if t.started = t.started || f.keyframe; !t.started {
+	t.started = t.started || f.keyframe
+	if !t.started {
 		return
 	}
 	timestamp := t.timestamp(at)

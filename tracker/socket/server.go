@@ -186,9 +186,11 @@ func (s *Server) Run(ctx context.Context) error {
 		s.swarmsMu.Lock()
 		s.swarms.Expire(time.Now())
 		s.swarmsMu.Unlock()
-		// The viewers of another mode have not been asked.
+		// Disconnect the players when the tracker is turned off, and also on a change to Asked, because
+		// viewers who connected under the previous mode have not agreed to share.
 		mode := s.Mode()
-		if mode == Off || mode == Asked && previous != Asked && previous != Off {
+		changedToAsked := mode == Asked && previous != Asked && previous != Off
+		if mode == Off || changedToAsked {
 			s.closeAll()
 		}
 		previous = mode
@@ -287,7 +289,7 @@ func (s *Server) removeClient(c *client) {
 	s.mu.Unlock()
 	s.leaveSwarms(swarm.Socket{Node: s.Self, Number: c.number})
 	if s.isHostedRemotely() {
-		s.host.enqueue(frame{number: c.number})
+		s.host.enqueue(frame{number: c.number}) // a frame without text reports the disconnect
 	}
 }
 

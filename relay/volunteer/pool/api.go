@@ -134,7 +134,8 @@ func (r *RelayStatus) merge(view RelayStatus) {
 	if nearest == nil || other != nil && other.RTT < nearest.RTT {
 		nearest, other = other, nearest
 	}
-	if r.Connection = nearest; other != nil {
+	r.Connection = nearest
+	if other != nil {
 		nearest.ReceivedBytes += other.ReceivedBytes
 	}
 }

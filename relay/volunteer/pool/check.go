@@ -25,7 +25,7 @@ type Broadcasts interface {
 }
 
 // Check reports the relays that forward this node's broadcasts. A volunteer's machine is often off, so
-// a relay is missed only if it disappears during a broadcast that it was forwarding.
+// a relay is reported as lost only if it disappears during a broadcast that it was forwarding.
 func (p *Pool) Check(local Broadcasts) health.Check {
 	c := &checker{pool: p, local: local}
 	return health.Check{Name: "relays", Scope: health.OfBroadcast, Reasons: []*health.Reason{relayLost}, Observe: c.observe}

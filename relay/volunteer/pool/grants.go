@@ -8,7 +8,9 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// Grants declares the relays' invitations.
+// Grants declares relay invitations as a kind of grant (a key that gives access), so that they can be
+// listed and revoked. Its policy fields say what happens to them when a crew member or an
+// administrator leaves, a node is stolen, or a backup is restored.
 var Grants = &grants.Kind{
 	Name: "relay",
 	List: grants.InSite(settingName, func(s setting) (all []grants.Grant) {

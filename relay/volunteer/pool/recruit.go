@@ -52,9 +52,10 @@ func (p *Pool) recruit(sessions []*session) {
 			}
 			select {
 			case s.joins <- need:
-				s.swarms.Store(join, time.Time{})
+				s.swarms.Store(join, time.Time{}) // the zero time means that the relay is in the swarm
 				p.recruitedAt[join] = now
-				need.Copies -= min(capacity[s], wire.MaxRelaySlots/wire.Trees) // it takes no more at once
+				// A relay adds at most wire.MaxRelaySlots slots at once, however large its capacity is.
+				need.Copies -= min(capacity[s], wire.MaxRelaySlots/wire.Trees)
 			default:
 			}
 		}

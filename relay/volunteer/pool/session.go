@@ -120,7 +120,9 @@ func (s *session) run() {
 	if previous != nil {
 		previous.conn.Close(link.CodeReplaced, "another relay has connected with the same invitation")
 	}
-	carrier.Trust(s.conn.TCP) // not earlier: a relay has one session, but may open many connections
+	// Lift the limits for untrusted TCP connections only now that this is the relay's only session.
+	// Before that, one relay could open many connections.
+	carrier.Trust(s.conn.TCP)
 	var tasks sync.WaitGroup
 	tasks.Go(func() { s.write(control, &tasks) })
 	tasks.Go(func() { s.acceptRequests(s.conn, &tasks) })

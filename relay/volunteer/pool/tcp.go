@@ -38,11 +38,13 @@ func (s *session) serveMedia(conn link.Conn) {
 	tasks.Go(func() { s.acceptRequests(conn, &tasks) })
 	var counted uint64
 	for range retry.Every(conn.Context(), link.ReportInterval) {
-		// A dialer briefly has several connections, so one replaces another only after a while.
+		// A relay that dials several URLs briefly has several connections. A connection therefore
+		// replaces the previous one only after it has lasted for a report interval.
 		if previous := s.media.Swap(&conn); previous != nil && previous != &conn {
 			previous.Close(link.CodeReplaced, "")
 		}
-		carrier.Trust(conn.TCP) // only now is it the relay's only one
+		// Lift the limits for untrusted connections, now that this is the relay's only one for media.
+		carrier.Trust(conn.TCP)
 		sent := conn.ConnectionStats().BytesSent
 		s.mediaBytes.Add(sent - counted)
 		counted = sent
