@@ -32,7 +32,9 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 	if s.addrs, err = activitypub.NewAddresses(opts.BaseURL); err != nil {
 		return err
 	}
-	// Other errors mean that there is no quorum, which must not keep the node from starting.
+	// ErrDomain means that followers know the instance by another domain, so federation is
+	// suspended. Any other error means that there is no quorum. It is ignored, so that the node can
+	// still start.
 	if err := s.recordDomain(ctx, opts.URLIsProvisional); errors.Is(err, follows.ErrDomain) {
 		s.suspendedReason = err.Error()
 		opts.Log.Error("federation is suspended", "error", err)
@@ -187,6 +189,7 @@ func (s *Service) buildInbound() {
 }
 
 // clockIsSet reports whether remote instances would accept signatures dated by the system clock.
+// That is assumed unless the clock is well behind the earliest time that it can really be.
 func (s *Service) clockIsSet() bool { return time.Until(s.o.EarliestTime()) < httpsig.Skew/2 }
 
 // outbox queues activities for delivery, or drops them while federation is suspended.
@@ -207,7 +210,8 @@ type urgentOutbox struct{ outbox }
 func (o urgentOutbox) Post(ctx context.Context, inbox, actor string, body []byte) error {
 	err := o.outbox.Post(ctx, inbox, actor, body)
 	if err == nil {
-		_ = o.s.delivery.Retry(ctx, activitypub.HostOf(inbox)) // the activity is queued in any case
+		// An error is ignored, because the activity is queued and will be sent when the backoff ends.
+		_ = o.s.delivery.Retry(ctx, activitypub.HostOf(inbox))
 	}
 	return err
 }

@@ -34,7 +34,8 @@ func (d Downloads) FileSizes(v *catalog.Video) (main, audio int64) {
 func (d Downloads) IsMP3(v *catalog.Video) bool {
 	return slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool {
 		sizes := d.Movies.Sizes(r.Session)
-		return sizes.MP3 || sizes.Main == 0 && !r.HasVideo
+		isUnreadable := sizes.Main == 0
+		return sizes.MP3 || isUnreadable && !r.HasVideo
 	})
 }
 
@@ -51,8 +52,9 @@ func (d Downloads) Qualities(v *catalog.Video) (all []links.Quality) {
 // MediaMissing reports whether no reachable node or bucket has the media of a replay or upload.
 func (d Downloads) MediaMissing(v *catalog.Video) bool { return d.Movies.MediaMissing(v) }
 
-// awaitsSplit reports whether a replay changes format and has yet to be split. A podcast app would
-// keep its file, which plays wrongly from the change on.
+// awaitsSplit reports whether a replay's recording changes format partway and has not been split at
+// that change yet. Until then, its file plays wrongly from the change on. Feeds leave such a replay
+// out, because a podcast app would keep the faulty file.
 func (d Downloads) awaitsSplit(v *catalog.Video) bool {
 	return len(v.Recordings) == 1 && d.Movies.Sizes(v.Recordings[0].Session).Mixed
 }

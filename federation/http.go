@@ -54,6 +54,7 @@ func (s *Service) ConfigureAPI(apiOptions *rest.Options) {
 // returns a wrapper around the pages handler. The wrapper serves the ActivityPub object when a
 // client requests that format at a page's URL.
 func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler {
+	// Feeds leave out the videos whose media is unreachable or would not play correctly yet.
 	var mediaMissing func(*catalog.Video) bool
 	if d, ok := api.Downloads.(Downloads); ok {
 		mediaMissing = func(v *catalog.Video) bool { return d.MediaMissing(v) || d.awaitsSplit(v) }

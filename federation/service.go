@@ -1,5 +1,15 @@
 // Package federation makes an instance a PeerTube-compatible member of the fediverse. It assembles
 // and runs the components in its subpackages.
+//
+// Exported names in these packages use some older terms:
+//
+//   - At builds this instance's URLs, and a Place is a parsed local URL.
+//   - News is the change log. A Teller renders its entries as activities.
+//   - A letter is an activity for a single inbox, and Letters is the queue for such activities.
+//   - Remarks are comments and ratings, and Faces are avatars and banners.
+//   - Facts is the catalog or the replicated state.
+//   - Elsewhere means remote. World fetches remote objects, and Shelf stores them.
+//   - Take handles an incoming activity, and Sane reports whether the system clock is set.
 package federation
 
 import (

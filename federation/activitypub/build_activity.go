@@ -76,9 +76,11 @@ func (b Builder) Update(actor string, o Object, at time.Time) (*Activity, error)
 // object's audience.
 func (b Builder) wrap(kind, id, actor string, o Object) (*Activity, error) {
 	a := &Activity{Type: kind, ID: id, Actor: actor}
-	// Each case copies the object, so that hoist does not clear the caller's @context.
+	// hoist moves an object's @context to the activity and sets the activity's audience. Each case
+	// below passes it the @context of a copy, so that the caller's object is not changed.
 	hoist := func(context *json.RawMessage, to, cc []string) {
-		a.Context, *context, a.To, a.Cc = *context, nil, to, cc
+		a.Context, *context = *context, nil
+		a.To, a.Cc = to, cc
 	}
 	public, followers := []string{Public}, []string{Followers(actor)}
 	switch o := o.(type) {

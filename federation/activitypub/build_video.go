@@ -68,7 +68,8 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 		for _, t := range live.Schedules {
 			v.Schedules = append(v.Schedules, Schedule{toTime(t)})
 		}
-		if v.State = live.state(); v.State != StatePublished {
+		v.State = live.state()
+		if v.State != StatePublished { // a stream that is waiting or has ended has nothing to play
 			playable = nil
 		}
 	}

@@ -87,8 +87,12 @@ func ParseHandle(s string) (name, host string, ok bool) {
 	name, host, ok = strings.Cut(s, "@")
 	host = strings.ToLower(host)
 	hostname, _, _ := strings.Cut(host, ":")
-	if !ok || len(s) > 400 || !usernamePattern.MatchString(name) || !(Rules{Local: true}).validURL("https://"+host) || hostname == "" ||
-		strings.ContainsAny(host, "/?#") {
+	if !ok || len(s) > 400 || !usernamePattern.MatchString(name) {
+		return "", "", false
+	}
+	// Rules.Local accepts a host without a top-level domain, such as localhost.
+	isValidURL := Rules{Local: true}.validURL("https://" + host)
+	if !isValidURL || hostname == "" || strings.ContainsAny(host, "/?#") {
 		return "", "", false
 	}
 	return name, host, true

@@ -75,6 +75,7 @@ func (r Rules) normalize(o *Video) {
 	if o.State < 1 || o.State > lastState {
 		o.State = StatePublished
 	}
+	// If the comment policy is missing or unknown, derive it from the commentsEnabled flag.
 	if o.CommentsPolicy < CommentsOn || o.CommentsPolicy > CommentsApproval {
 		o.CommentsPolicy = CommentsOff
 		if o.CommentsEnabled != nil && *o.CommentsEnabled {

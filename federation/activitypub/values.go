@@ -92,7 +92,7 @@ type Link struct {
 // audio-only files by height 0 and cannot store a video whose file has no height
 // (object-to-model-attributes.ts).
 func (l Link) MarshalJSON() ([]byte, error) {
-	type plain Link
+	type plain Link // has no MarshalJSON method, so encoding it does not recurse
 	if !l.IsFile() {
 		return Encode(plain(l))
 	}

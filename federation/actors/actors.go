@@ -74,7 +74,9 @@ func (a *Actors) get(ctx context.Context, id string, refresh bool) (actor, error
 	id, _, _ = strings.Cut(id, "#")
 	return a.actors.get(ctx, id, refresh, func(ctx context.Context) (actor, int, error) {
 		cached, sizeBytes, err := a.fetch(ctx, id)
-		if err == nil && cached.ID != id { // id was a key's URL
+		// If the fetched actor has another ID, then id was the URL of its key. Cache the actor
+		// under its own ID too, so that a lookup by that ID needs no second fetch.
+		if err == nil && cached.ID != id {
 			a.actors.put(cached.ID, cached, sizeBytes)
 		}
 		return cached, sizeBytes, err
@@ -132,6 +134,8 @@ func keyError(err error) error {
 func (a *Actors) Near(name string, refresh bool) bool {
 	if strings.HasPrefix(name, "acct:") {
 		id, ok := a.byHandle.getCached(name, refresh)
+		// An empty ID means that a failed lookup of the handle is cached. Key would return that
+		// error without a fetch.
 		if !ok || id == "" {
 			return ok
 		}

@@ -54,6 +54,7 @@ type entry[V any] struct {
 func newCache[V any](now func() time.Time) *cache[V] {
 	c := &cache[V]{now: now, inFlight: map[string]chan struct{}{}}
 	// NewLRU fails only if the size is not positive.
+	// The callback keeps totalBytes correct whenever an entry leaves the recent LRU.
 	c.recent, _ = simplelru.NewLRU(maxNames, func(_ string, e *entry[V]) { c.totalBytes -= e.size() })
 	c.failed, _ = simplelru.NewLRU[string, *entry[V]](maxFailed, nil)
 	return c
@@ -158,7 +159,9 @@ func (c *cache[V]) store(name string, value V, sizeBytes int, err error) {
 	now := c.now()
 	e.attemptedAt, e.err = now, err
 	if err == nil || !fetch.Temporary(err) {
-		e.value, e.hasValue, e.valueBytes, e.storedAt, e.stale = value, err == nil, sizeBytes, now, false
+		// A success replaces the previous value, and a permanent error removes it.
+		e.value, e.valueBytes, e.hasValue = value, sizeBytes, err == nil
+		e.storedAt, e.stale = now, false
 	}
 	c.lruFor(e).Add(name, e)
 	if e.hasValue {

@@ -59,6 +59,7 @@ func (a *Actors) doConfirming404(ctx context.Context, host string, r fetch.Reque
 	if linksErr != nil {
 		return nil, inconclusive
 	}
+	// The missing object is the instance actor, which NodeInfo still lists.
 	if links.Link(activitypub.RelApplication) == r.URL {
 		return nil, inconclusive
 	}

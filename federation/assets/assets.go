@@ -184,6 +184,9 @@ func (a *Assets) findOrAdd(key cacheKey) (file *cachedFile, isFetcher bool) {
 
 // fetch downloads and validates file.url, stores the result in file and evicts old entries.
 func (a *Assets) fetch(ctx context.Context, file *cachedFile) {
+	// A failure is cached too, with an empty content type. The lifetime depends on how far the
+	// fetch gets: busyTTL without a slot, failureTTL without a valid file, and otherwise the
+	// lifetime of the file's class.
 	data, contentType, ttl := []byte(nil), "", busyTTL
 	if release, ok := a.acquire(file.url); ok {
 		defer release()

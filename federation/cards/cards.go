@@ -83,8 +83,8 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 	if !ok {
 		return ""
 	}
-	// Use the large thumbnail.
-	page, embed, thumbnail := h.origin+links.Page(&v), h.origin+links.Embed(&v), h.origin+links.Thumbnail(&v, true)
+	page, embed := h.origin+links.Page(&v), h.origin+links.Embed(&v)
+	thumbnail := h.origin + links.Thumbnail(&v, true) // true selects the large size, 850x480
 	if v.Privacy == catalog.Unlisted {
 		h.meta("name", "robots", "noindex")
 	}

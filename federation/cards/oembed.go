@@ -105,7 +105,7 @@ func (c *Cards) describeLink(r *http.Request, origin, link string) (*oEmbed, err
 	if err != nil {
 		return nil, err
 	}
-	response.HTML += startQuery(link)
+	response.HTML += startQuery(link) // HTML holds only the player's URL until scaleToFit runs
 	return response, nil
 }
 

@@ -76,5 +76,5 @@ func (r Routes) postRetry(c *api.Call, _ *api.None, _ *api.None) (api.None, erro
 	if !ok {
 		return api.None{}, api.ErrNotFederated
 	}
-	return api.None{}, d.Retry(c.Context(), "")
+	return api.None{}, d.Retry(c.Context(), "") // "" selects all failing hosts
 }

@@ -37,13 +37,16 @@ type failureState struct {
 func (f *failureState) recordFailure(now time.Time, reason string, minDelay time.Duration, jitter float64) (lost bool) {
 	f.retryRequested, f.lastAttempt, f.retryAfter = false, now, now.Add(minDelay)
 	if f.isExtraAttempt(now) {
+		// Keep the scheduled attempt, unless minDelay requires a later one.
 		f.nextAt, f.error, f.dirty = now.Add(max(f.nextAt.Sub(now), minDelay)), reason, true
 		return false
 	}
 	if f.failures == 0 {
 		f.failingSince = now
 	} else if lateness := now.Sub(f.nextAt); lateness > maxLateness && !f.lost {
-		f.failingSince = f.failingSince.Add(lateness) // see maxLateness
+		// Nothing was tried while the attempt was overdue, so that time must not count towards
+		// lostAfter. Moving the start of the failure forward excludes it.
+		f.failingSince = f.failingSince.Add(lateness)
 	}
 	backoff := maxBackoff
 	if f.failures < 13 { // a larger shift exceeds maxBackoff and eventually overflows
@@ -51,10 +54,11 @@ func (f *failureState) recordFailure(now time.Time, reason string, minDelay time
 	}
 	f.failures++
 	wasLost := f.lost
-	if f.lost = now.Sub(f.failingSince) >= lostAfter; f.lost {
+	f.lost = now.Sub(f.failingSince) >= lostAfter
+	if f.lost {
 		backoff = lostRetryInterval
 	}
-	backoff = min(backoff+time.Duration(jitter*float64(backoff)/4), maxBackoff)
+	backoff = min(backoff+time.Duration(jitter*float64(backoff)/4), maxBackoff) // jitter adds up to 25%
 	f.nextAt, f.error, f.dirty = now.Add(max(backoff, minDelay)), reason, true
 	return f.lost && !wasLost
 }

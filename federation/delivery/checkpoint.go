@@ -16,11 +16,15 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	var cp checkpoint
-	cp.Left, s.removedInboxes = s.removedInboxes, nil // see the checkpoint type for the fields
+	// Move the pending deletions into the checkpoint: the cursors of removed inboxes (Left),
+	// finished direct activities (Letters) and obsolete failure records (Well).
+	cp.Left, s.removedInboxes = s.removedInboxes, nil
 	cp.Letters, s.finishedDirect = s.finishedDirect, nil
 	cp.Well, s.recovered = s.recovered, nil
 	hasMore := false
 	for _, h := range s.hosts {
+		// A host or inbox is urgent if it has not been told of a running stream. It is then retried
+		// sooner, which the stored time of its next attempt must reflect.
 		urgent := false
 		for _, in := range h.inboxes {
 			urgent = urgent || s.missesStream(in)
@@ -81,6 +85,7 @@ func (s *scheduler) finishCheckpoint(cp *checkpoint, committed bool, now time.Ti
 		case !committed:
 			in.dirty = true
 		case !in.committed:
+			// The inbox's first cursor is now stored, so deliveries to its host can start.
 			in.committed = true
 			s.uncommittedInboxes--
 			s.enqueueIfDue(in.host, now)
@@ -104,8 +109,8 @@ func (s *scheduler) finishCheckpoint(cp *checkpoint, committed bool, now time.Ti
 	s.markDirty(now)
 }
 
-// markUncommitted marks the failure record of a host or inbox as uncommitted, even if it was
-// cleared.
+// markUncommitted makes the next checkpoint include the failure state of a host or inbox again. If
+// the scheduler no longer has that host or inbox, the checkpoint deletes its stored record.
 func (s *scheduler) markUncommitted(subject string) {
 	if failure := s.failureOf(subject); failure != nil {
 		failure.dirty = true

@@ -23,6 +23,10 @@ var (
 )
 
 // Register adds the tables and commands of delivery.
+//
+// The delivery_inbox table holds each inbox's position in the change log (see cursor). The
+// delivery_letter table queues direct activities, each of which goes to a single inbox. The
+// delivery_trouble table holds the failing hosts and inboxes (see failureRecord).
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "delivery", Steps: []string{
 		`CREATE TABLE delivery_inbox (

@@ -38,7 +38,7 @@ type leader struct {
 	*Delivery
 	scheduler *scheduler
 	renderer  *renderer
-	secrets   *catalog.Catalog
+	secrets   *catalog.Catalog // holds the retired signing keys
 	tasks     sync.WaitGroup
 	wake      chan struct{} // signaled when a worker or a checkpoint finishes
 
@@ -99,6 +99,8 @@ func (d *Delivery) lead(ctx context.Context) {
 		l.maybeCheckpoint(ctx)
 		l.startWorkers(ctx)
 		ticked = false
+		// While idle, stop polling and wait for a state change instead. The stateChanges channel is
+		// nil if the state cannot report changes, and polling then never stops.
 		var nextPoll <-chan time.Time
 		var resume <-chan struct{}
 		if stateChanges != nil && l.isIdle() {
@@ -127,9 +129,11 @@ func (l *leader) isIdle() bool {
 
 // poll polls the state, queues the hosts that have work and updates the metrics.
 func (l *leader) poll(ctx context.Context) {
+	err := errors.Join(l.refresh(ctx), l.findStreams(ctx))
 	// Log only the first of several consecutive failures.
-	if err := errors.Join(l.refresh(ctx), l.findStreams(ctx)); err != nil != l.pollFailed && ctx.Err() == nil {
-		if l.pollFailed = err != nil; l.pollFailed {
+	if failed := err != nil; failed != l.pollFailed && ctx.Err() == nil {
+		l.pollFailed = failed
+		if failed {
 			l.o.Log.Warn("failed to read the delivery queue; retrying", "error", err)
 		}
 	}
@@ -173,6 +177,7 @@ func (l *leader) refresh(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
+		// MaxInt64 selects all failure records, whenever they are due.
 		failures, err := readFailures(ctx, q, math.MaxInt64)
 		if err == nil {
 			l.scheduler.load(cursors, direct, failures, now)
@@ -217,7 +222,8 @@ func (l *leader) startWorkers(ctx context.Context) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for l.workerCount < l.o.Hosts {
-		h, unhealthy := l.scheduler.acquireHost(l.unhealthyWorkers < max(l.o.Hosts/2, 1))
+		allowUnhealthy := l.unhealthyWorkers < max(l.o.Hosts/2, 1)
+		h, unhealthy := l.scheduler.acquireHost(allowUnhealthy)
 		if h == nil {
 			return
 		}
@@ -265,6 +271,8 @@ func (l *leader) deliverToHost(ctx context.Context, h *host) {
 
 // removeFollowers removes all followers that use a deleted inbox.
 func (l *leader) removeFollowers(ctx context.Context, inbox string) error {
+	// Removed followers drop out of the list, so each page starts after the followers that were
+	// kept because they use another inbox on the same host.
 	for skipped := 0; ; {
 		page, _, err := l.o.Follows.Followers(ctx, follows.Filter{Host: activitypub.HostOf(inbox), Start: skipped, Count: 100, Old: true})
 		if err != nil {

@@ -29,6 +29,7 @@ func scanEach(ctx context.Context, q state.Querier, onRow func(), dst []any, que
 	}, query, args...)
 }
 
+// readCursors returns each inbox's stored position in the change log.
 func readCursors(ctx context.Context, q state.Querier) (all []cursor, err error) {
 	var c cursor
 	query := `SELECT url, seen, even FROM delivery_inbox ORDER BY url`
@@ -52,6 +53,7 @@ func readFailures(ctx context.Context, q state.Querier, dueByMillis int64) (map[
 }
 
 // readDirect returns the queued direct activities whose ID is greater than the given ID, in order.
+// The schema calls a direct activity, which goes to a single inbox, a letter.
 func readDirect(ctx context.Context, q state.Querier, after int64) (all []directActivity, err error) {
 	var activity directActivity
 	query := `SELECT id, inbox FROM delivery_letter WHERE id > ? ORDER BY id`
@@ -83,7 +85,8 @@ type Inbox struct {
 	Lost     bool      // the inbox has failed for a week and is retried daily
 }
 
-// Health lists the committed status of all inboxes, which may lag by 2 s.
+// Health lists the committed status of all inboxes, which may lag by 2 s. If an inbox and its host
+// are both failing, the host's failure is reported.
 func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 	found := map[string]*Inbox{}
 	inboxFor := func(url string) *Inbox {

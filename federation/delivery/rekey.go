@@ -51,6 +51,8 @@ func (l *leader) rekey(ctx context.Context, work *item) (r result, done bool) {
 	if err != nil {
 		return l.localFailure(ctx, err), false
 	}
+	// A retired key's Seq is the change log entry of its replacement. An inbox whose cursor has
+	// reached that entry has already been sent the replacement, so ignore such keys.
 	retired = slices.DeleteFunc(retired, func(k catalog.RetiredKey) bool { return k.Seq <= work.cursor })
 	if len(retired) == 0 {
 		return r, true
@@ -88,6 +90,8 @@ func (l *leader) offerKey(ctx context.Context, work *item, retired []catalog.Ret
 			}
 		}
 	}
+	// Nothing has failed. This outcome only pauses the host, so that it can apply the Updates
+	// before confirmKey tests the new key.
 	return result{outcome: outcomeLocalError, minRetryDelay: keyUpdateDelay}
 }
 
@@ -112,6 +116,8 @@ func (l *leader) confirmKey(ctx context.Context, work *item) (refusal result, do
 	}
 	progress.offered = 0
 	progress.failedRounds++
+	// A 401 or 403 rejects the key itself. Any other refusal may have another cause, so it is
+	// retried for more rounds.
 	if progress.failedRounds < maxKeyRejections || !refusal.unauthorized && progress.failedRounds < maxRefusals {
 		return refusal, false
 	}
@@ -149,6 +155,8 @@ func (l *leader) knownActors(ctx context.Context, follows []string) ([]string, e
 	err := l.o.Facts.Read(ctx, func(q state.Querier) error {
 		var account, channel string
 		var hasCommented bool
+		// Select each local account (its name has no @) once per channel. An account without a
+		// channel repeats its own name as the channel. The remark table holds comments.
 		query := `SELECT a.name, coalesce(c.name, a.name), EXISTS (SELECT 1 FROM remark WHERE who = a.name)
 			FROM account a LEFT JOIN channel c ON c.account_id = a.id WHERE instr(a.name, '@') = 0`
 		return scanEach(ctx, q, func() {
@@ -179,6 +187,8 @@ func (l *leader) runKeyCleanup(ctx context.Context) {
 	}
 }
 
+// deleteUnusedKeys deletes the retired keys whose replacement every inbox has passed in the change
+// log. If there are no inboxes, it deletes all retired keys.
 func (l *leader) deleteUnusedKeys(ctx context.Context) error {
 	retired, err := l.secrets.RetiredKeys(ctx)
 	if err != nil {

@@ -94,14 +94,15 @@ func (r *renderer) render(ctx context.Context, change catalog.News, isNewToInbox
 	r.cache[key] = entry
 	r.mu.Unlock()
 
-	// Tell only compares the cursor with the entry's Since, so these two values stand in for all
-	// inboxes.
+	// Tell treats the subject as new to an inbox if the inbox's cursor is below change.Since. It
+	// uses the cursor for nothing else, so Since and Since-1 produce the messages for every inbox.
 	cursor := change.Since
 	if isNewToInbox {
 		cursor--
 	}
 	entry.messages, entry.err = r.builder.Tell(ctx, change, cursor)
 	if errors.Is(entry.err, publish.ErrStarting) {
+		// The stream has too few segments to be announced. Cache that only until the next poll.
 		entry.err = errNotReady
 		r.mu.Lock()
 		entry.lifetime = pollInterval

@@ -27,7 +27,8 @@ const (
 
 // pausedCondition selects the failure records of host ?1 and its inboxes that are not due at time
 // ?2. An empty host selects the records of all hosts. The range comparisons match the URLs below
-// the host, because '0' is the character after '/'.
+// the host, because '0' is the character after '/'. The "subject" column holds a host name or an
+// inbox URL, and "next" is the time of the next attempt.
 const pausedCondition = `next > ?2 AND (?1 IN ('', subject)
 	OR subject > 'https://' || ?1 || '/' AND subject < 'https://' || ?1 || '0'
 	OR subject > 'http://' || ?1 || '/' AND subject < 'http://' || ?1 || '0')`
@@ -127,7 +128,8 @@ func (l *leader) findStreams(ctx context.Context) error {
 			var changes []catalog.News
 			changes, err = l.o.Catalog.News(ctx, after, pageSize)
 			for _, n := range changes {
-				if after = n.Seq; slices.ContainsFunc(streams, func(v catalog.Video) bool { return v.UUID == n.Video }) {
+				after = n.Seq // the next page starts after this entry
+				if slices.ContainsFunc(streams, func(v catalog.Video) bool { return v.UUID == n.Video }) {
 					unannounced = append(unannounced, n)
 				}
 			}

@@ -91,7 +91,8 @@ type item struct {
 	rekeying      *rekeying
 }
 
-// refusalIndex returns the item's index in inbox.refusals.
+// refusalIndex returns the item's index in inbox.refusals: 0 for a change log entry, and 1 for a
+// direct activity.
 func (i *item) refusalIndex() int { return int(min(i.directID, 1)) }
 
 func newScheduler(now time.Time, random func() float64) *scheduler {
@@ -118,6 +119,7 @@ func (s *scheduler) load(cursors []cursor, direct []directActivity, failures map
 		case in != nil:
 			in.failure = failure
 		default:
+			// The host or inbox is no longer used, so the next checkpoint deletes its record.
 			s.recovered = append(s.recovered, subject)
 			s.markDirty(now)
 		}
@@ -163,7 +165,9 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 		in := s.ensureInbox(r.Inbox)
 		in.follows = r.Locals
 		if !in.subscribed {
-			in.subscribed, in.seen, in.caughtUpSeq, in.committed, in.dirty = true, logEnd, logEnd, false, true
+			in.subscribed = true
+			in.seen, in.caughtUpSeq = logEnd, logEnd
+			in.committed, in.dirty = false, true
 			s.uncommittedInboxes++
 			s.markDirty(now)
 		}
@@ -336,6 +340,8 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 	if res.responded {
 		s.recordResponse(now)
 	}
+	// A forwarded activity may be slow because the recipient contacts a third party, so it does not
+	// mark the host as slow. The inbox is spared forwarded activities for a while instead.
 	if res.elapsed > 0 && !res.forwarded {
 		h.slow = res.elapsed > slowThreshold
 	}
@@ -355,13 +361,13 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 		}
 		s.advance(in, work, res, now)
 	case outcomeGone:
-		s.recordSuccess(&h.failure, now)
+		s.recordSuccess(&h.failure, now) // the host has responded; only the inbox has failed
 		// The inbox counts as deleted only if the previous failure was a 410 too.
 		deleted = !isExtraAttempt && in.failure.failures > 0 && in.failure.error == res.error
 		lost = in.failure.recordFailure(now, res.error, lostRetryInterval, s.random())
 		s.dropDirect(in, now)
 	case outcomeRefused:
-		s.recordSuccess(&h.failure, now)
+		s.recordSuccess(&h.failure, now) // the host has responded; only the inbox has failed
 		lost = in.failure.recordFailure(now, res.error, res.minRetryDelay, s.random())
 		if !isExtraAttempt {
 			in.refusals[work.refusalIndex()]++

@@ -80,20 +80,25 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 	if len(changes) == 0 {
 		return result{seen: work.logPosition, caughtUp: true}
 	}
+	// The entry marks a replacement of the signing key that is newer than this item, so the call of
+	// rekey above may have missed it. Retry later instead of moving the cursor past it.
 	if changes[0].Video == catalog.KeyChange && changes[0].Seq > work.logPosition {
-		return l.localFailure(ctx, errNotReady) // rekey may not have seen this replacement
+		return l.localFailure(ctx, errNotReady)
 	}
 	all, err := l.messages(ctx, work, changes[0])
 	if err != nil {
 		return l.localFailure(ctx, err)
 	}
+	// The entry for a key replacement has no messages, because rekey has sent them. If the inbox
+	// accepted the new key, count that as a response, which ends any earlier failure.
 	r := result{responded: changes[0].Video == catalog.KeyChange && work.rekeying.accepted}
 	for _, m := range all {
 		// Except is set only on a forwarded activity, which is never sent back to its origin host.
-		if followsAny(m.Locals, work.follows) && (m.Except == "" || m.Except != activitypub.HostOf(work.inbox) && !work.skipForwarded) {
+		isSkippedForward := m.Except != "" && (m.Except == activitypub.HostOf(work.inbox) || work.skipForwarded)
+		if followsAny(m.Locals, work.follows) && !isSkippedForward {
 			elapsed := r.elapsed
 			r = l.send(ctx, work.inbox, m)
-			r.elapsed = max(r.elapsed, elapsed)
+			r.elapsed = max(r.elapsed, elapsed) // report the slowest of the messages
 		}
 		if r.outcome != outcomeDone {
 			break
@@ -110,17 +115,18 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 // certainly knows the subject, it gets both the creation and the later changes, without duplicates.
 // A deletion is always sent.
 func (l *leader) messages(ctx context.Context, work *item, change catalog.News) (all []publish.Message, err error) {
+	// The subject became public after the inbox was last caught up, so the inbox may not know it.
 	if change.Since > work.caughtUpSeq && !change.Gone {
-		// If the entry's Seq equals its First, the subject has not changed since its first
-		// publication.
-		all, err = l.renderer.render(ctx, change, true)
+		all, err = l.renderer.render(ctx, change, true) // for an inbox that does not know the subject
 		if err != nil {
 			return all, err
 		}
+		// The subject has not changed since its first publication, so there are no updates to add.
 		if change.Seq == change.First {
 			return all, nil
 		}
 	}
+	// Add the messages for an inbox that already knows the subject.
 	updates, err := l.renderer.render(ctx, change, false)
 	all = slices.Clip(all) // the slice is shared with the cache
 	for _, m := range updates {

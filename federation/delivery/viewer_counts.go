@@ -75,6 +75,8 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 		switch {
 		case viewers == 0: // the next loop sends the zero, if it is needed
 		case time.Since(last.sentAt) < countInterval-countPollInterval/2:
+			// The last count is recent. Half a poll interval of tolerance keeps a tick that comes
+			// slightly early from delaying the next count by a whole poll.
 			current[v.UUID] = last
 		default:
 			current[v.UUID] = countedStream{
@@ -86,6 +88,7 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 			posts = append(posts, l.viewerCountSenders(ctx, v.UUID, current[v.UUID], viewers)...)
 		}
 	}
+	// Send a zero for each stream that has ended or has lost its last viewer.
 	for uuid, v := range sent {
 		if _, ok := current[uuid]; !ok {
 			posts = append(posts, l.viewerCountSenders(ctx, uuid, v, 0)...)

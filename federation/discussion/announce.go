@@ -15,7 +15,9 @@ import (
 // comment is remote or deleted, if it awaits approval on a local video, or if the video is not
 // federated.
 func (d *Discussion) buildNote(ctx context.Context, v *catalog.Video, c *comments.Comment) (*activitypub.Note, error) {
-	if c.URL != "" || c.State != comments.Visible && v.Remote == nil || c.State == comments.Deleted || !isFederated(v) {
+	isRemote := c.URL != ""
+	isHiddenOnLocalVideo := c.State != comments.Visible && v.Remote == nil
+	if isRemote || isHiddenOnLocalVideo || c.State == comments.Deleted || !isFederated(v) {
 		return nil, catalog.ErrNotFound
 	}
 	video, owner := d.videoIDs(v)
@@ -30,7 +32,8 @@ func (d *Discussion) buildNote(ctx context.Context, v *catalog.Video, c *comment
 		if err != nil {
 			return nil, err
 		}
-		if input.InReplyTo = d.commentID(&repliedTo); repliedTo.Author.URL != "" {
+		input.InReplyTo = d.commentID(&repliedTo)
+		if repliedTo.Author.URL != "" { // only a remote author has a URL
 			remoteParent = &repliedTo
 			input.To = append(input.To, repliedTo.Author.URL)
 		}
@@ -70,7 +73,8 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	}
 	// Skip the deletion of a comment that the inbox never received, and any comment that is not
 	// visible.
-	if change.Gone && change.Since > cursor || !change.Gone && c.State != comments.Visible {
+	neverReceived := change.Since > cursor
+	if change.Gone && neverReceived || !change.Gone && c.State != comments.Visible {
 		return nil, nil
 	}
 	v, err := d.o.Videos.Video(ctx, uuid)
@@ -105,8 +109,10 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	return []publish.Message{message}, err
 }
 
-// buildDeletes builds the Deletes of a comment. Mastodon accepts one only from the author. PeerTube also
-// accepts it from the account that it knows as the video's owner, and it may have missed a move.
+// buildDeletes builds the Deletes of a comment. A local author sends the Delete, because Mastodon
+// accepts it from nobody else. If the author is remote or was deleted, the video's owner sends it,
+// which PeerTube accepts. PeerTube may have missed a change of owner, so every account that has
+// owned the video sends one.
 func (d *Discussion) buildDeletes(
 	ctx context.Context,
 	change *catalog.News,

@@ -45,7 +45,7 @@ func (d *Discussion) Put(ctx context.Context, newComment comments.NewComment) (c
 	if err != nil {
 		return c, err
 	}
-	if inbox != "" {
+	if inbox != "" { // the video is remote, so send the comment to its origin
 		a, err := d.buildCreate(ctx, &v, &c)
 		if err == nil {
 			err = d.signAndQueue(ctx, inbox, a)
@@ -107,8 +107,8 @@ func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (co
 	return c, nil
 }
 
-// notifyDecision notifies a remote author that a held comment was approved or rejected. The build
-// function is Builder.ApproveReply or Builder.RejectReply.
+// notifyDecision notifies a remote author that a comment awaiting approval was approved or
+// rejected. The build function is Builder.ApproveReply or Builder.RejectReply.
 func (d *Discussion) notifyDecision(
 	ctx context.Context,
 	v *catalog.Video,

@@ -84,7 +84,8 @@ func (d *Discussion) resolveTarget(ctx context.Context, id string) (v catalog.Vi
 		return v, 0, err
 	}
 	p, ok := d.o.At.Place(id)
-	if !ok || p.Kind != activitypub.VideoPlace || len(p.Below) != 0 && (len(p.Below) != 2 || p.At(0) != "posts") {
+	isVideoOrPost := len(p.Below) == 0 || len(p.Below) == 2 && p.At(0) == "posts"
+	if !ok || p.Kind != activitypub.VideoPlace || !isVideoOrPost {
 		return v, 0, catalog.ErrNotFound
 	}
 	v, err = d.o.Videos.Video(ctx, p.Name)
@@ -152,8 +153,9 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 	// A comment on a local video is forwarded to followers only if its author signed it. It is
 	// forwarded again when it is edited or carries the approval. Storing the raw activity causes
 	// the forwarding.
-	isNew := isUnknown || note.ReplyApproval != "" || existing.Text != text
-	if isNew && a.Creator != "" && v.Remote == nil && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
+	isNewOrChanged := isUnknown || note.ReplyApproval != "" || existing.Text != text
+	isSigned := a.Creator != ""
+	if isNewOrChanged && isSigned && v.Remote == nil && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
 		c.Activity = a.Text
 	}
 	if err := d.writeLimiter.allow(activitypub.HostOf(sender), d.o.Now()); err != nil {
@@ -192,7 +194,8 @@ func authorOf(a *activitypub.Actor) comments.Author {
 }
 
 // recordEarlyRemoval remembers the removal of an unknown comment or rating, which may still be in
-// transit. It ignores local IDs, the actor's own ID and the IDs of stored videos.
+// transit, so that it has no effect if it arrives later. It ignores local IDs, the actor's own ID
+// and the IDs of stored videos, because none of them names a remote comment or rating.
 func (d *Discussion) recordEarlyRemoval(ctx context.Context, sender, actor, id string) error {
 	if id == actor || d.o.At.Owns(id) {
 		return nil
@@ -335,6 +338,7 @@ func (d *Discussion) removeRating(ctx context.Context, sender string, a *activit
 		value = comments.Dislike
 	}
 	current, err := d.RatingOf(ctx, v.UUID, author)
+	// The actor has no rating to undo, so the Undo may have overtaken the rating in transit.
 	if err == nil && current.Value == comments.NoRating && undone.ID != "" {
 		return d.recordEarlyRemoval(ctx, sender, a.Actor, undone.ID)
 	}

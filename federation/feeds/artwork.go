@@ -30,6 +30,8 @@ func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path strin
 	avatar = images[avatars.Slot{OwnerType: avatars.Channel, Owner: c.ID, Kind: avatars.Avatar}]
 	version := avatar.Name
 	if version == "" {
+		// Without an avatar, the artwork is drawn from the channel's name and the accent colour.
+		// Hash both, so that the URL changes when either does.
 		shown := []byte(c.DisplayName)
 		if accent, ok := h.Accent(); ok {
 			shown = append(shown, 0, accent.R, accent.G, accent.B)
@@ -99,6 +101,7 @@ func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar 
 	if !errors.Is(err, avatars.ErrNotFound) {
 		return body, err
 	}
+	// The avatar was not stored at artwork size, so enlarge its largest regular size.
 	if body, err = h.FaceFile(ctx, avatar.Name, avatars.Avatar, avatars.Avatar.Sizes()[0].Width); err != nil {
 		return nil, err
 	}

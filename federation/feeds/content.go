@@ -84,6 +84,7 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 	if err := restrict(ctx, f, &filter, q); err != nil {
 		return nil, err
 	}
+	// A podcast query always names a channel, so restrictToOwner has set f.channel.
 	if q.podcast && h.PodcastExclusions != nil {
 		if filter.Except, err = h.PodcastExclusions(ctx, f.channel.ID); err != nil {
 			return nil, err
@@ -146,7 +147,7 @@ func (h *Handler) restrictToOwner(ctx context.Context, f *feed, filter *catalog.
 	if channel == nil {
 		return nil
 	}
-	if q.podcast && strings.Contains(channel.Name, "@") {
+	if q.podcast && strings.Contains(channel.Name, "@") { // only remote names contain an @
 		return errChannel // only the origin publishes a channel's podcast
 	}
 	filter.Channel = channel.Name

@@ -23,6 +23,8 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 	// Use the channel as the author. Podcast directories show the author below the title, where an
 	// account name such as "root" would mean nothing.
 	f.imageURL, f.author, f.authorURL = f.origin+path, f.channel.DisplayName, f.pageURL
+	// An audio-only podcast offers each episode's audio as the main file, and its video as the
+	// alternate.
 	for n := range f.items {
 		if i := &f.items[n]; f.podcast.AudioOnly && i.alternate.url != "" {
 			i.media, i.alternate = i.alternate, i.media
@@ -37,6 +39,7 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 	size, audioSize := h.Sizes(v)
 	mp3Size, unreadable := h.MP3Size(v), size == 0
 	if unreadable {
+		// The file's size is unknown, so estimate it from the sizes of the recordings.
 		for _, r := range v.Recordings {
 			size += links.ShownBytes(v, r)
 		}
@@ -44,8 +47,9 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 	hasVideo := slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return r.HasVideo })
 	if !hasVideo {
 		audioSize = size
-		// An older episode that is only in a bucket probably has the codec of the newer ones. If it
-		// does not, its URL redirects.
+		// The codec of an unreadable episode, such as one that is stored only in a bucket, is
+		// unknown. Assume MP3 if the previous item in the channel's feed, the next newer episode,
+		// is MP3. If that guess is wrong, the episode's URL redirects.
 		if n := len(f.items); unreadable && f.channel != nil && n > 0 && f.items[n-1].media.contentType == typeMP3 {
 			mp3Size = size
 		}

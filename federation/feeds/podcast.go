@@ -16,6 +16,7 @@ var podcastNamespace = uuid.MustParse("ead4c236-bf58-58c6-a2c6-a6b28d128cb6")
 // (https://github.com/Podcastindex-org/podcast-namespace). Streams are written as liveItem
 // elements, so that apps can notify listeners when a stream starts.
 func writePodcast(f *feed) ([]byte, error) {
+	// The podcast's GUID is derived from the feed's URL without its scheme and trailing slashes.
 	_, address, _ := strings.Cut(f.selfURL, "://")
 	channel := newElement("channel", "").withChildren(f.channelElements()...).withChildren(
 		newElement("podcast:guid", uuid.NewSHA1(podcastNamespace, []byte(strings.TrimRight(address, "/"))).String()),

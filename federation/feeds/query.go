@@ -40,11 +40,13 @@ func parseQuery(v url.Values, kind feedKind) (q query, err error) {
 		if q.channel == "" && q.channelID == 0 {
 			return q, errChannel
 		}
+		// A podcast lists the local videos of one channel and ignores all other parameters.
 		return query{channel: q.channel, channelID: q.channelID, podcast: true, local: "true"}, nil
 	}
 	q.sort = v.Get("sort")
 	q.local, q.nsfw = boolOrEmpty(v.Get("isLocal")), boolOrEmpty(v.Get("nsfw"))
 	if kind == subscriptionsFeed {
+		// A subscriptions feed is selected only by the account's ID and the token.
 		q.account, q.channel, q.channelID, q.token = "", "", 0, v.Get("token")
 		if q.token == "" || q.accountID == 0 {
 			return q, errNoToken

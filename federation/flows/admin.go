@@ -119,6 +119,7 @@ func (f *Flows) parseHost(text string) (string, error) {
 		name = u.Hostname()
 	}
 	_, ipErr := netip.ParseAddr(name)
+	isIP := ipErr == nil
 	labels := strings.Split(name, ".")
 	tld := labels[len(labels)-1]
 	switch {
@@ -126,12 +127,12 @@ func (f *Flows) parseHost(text string) (string, error) {
 		return "", hostError("Enter the hostname of an instance, such as peertube.example.org.")
 	case host == f.o.At.Host():
 		return "", hostError("%s is this instance. Enter the hostname of a remote instance.", host)
-	case !valid && ipErr != nil:
+	case !valid && !isIP:
 		return "", hostError("%.100q is not a valid hostname. "+
 			"Enter a name such as peertube.example.org, using Punycode (xn--...) for international names.", text)
 	case f.o.Rules.Local: // private networks are allowed
 		return host, nil
-	case ipErr == nil:
+	case isIP:
 		return "", hostError("%s is an IP address. Enter the instance's hostname, such as peertube.example.org.", host)
 	case len(labels) < 2 || strings.Trim(tld, "0123456789") == "" || slices.Contains(privateTLDs, tld):
 		return "", hostError("%s is a private network hostname. Only public instances can be followed.", host)

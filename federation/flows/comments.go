@@ -26,7 +26,9 @@ func (f *Flows) handleComment(ctx context.Context, sender string, a *activitypub
 		return false, err
 	}
 	if blocked {
-		return false, nil // the other handlers check the block too
+		// Report the activity as unhandled. Flows.Take then offers it to the other handlers, which
+		// apply the block themselves, for example by rejecting a Follow.
+		return false, nil
 	}
 	blocked, err = f.onBlocklist(ctx, activitypub.HostOf(sender))
 	if err != nil {

@@ -61,7 +61,7 @@ func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity
 				return f.handleView(ctx, sender, a)
 			}
 		} else if sender != a.Actor {
-			return nil
+			return nil // a forwarded activity
 		}
 		if handler == nil {
 			return nil
@@ -110,7 +110,9 @@ func (f *Flows) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, e
 	}
 	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
 	if err != nil {
-		return false, nil // a handler that needs the actor gets the same error
+		// Without the actor's name, its account cannot be checked, so treat it as not blocked. A
+		// handler that needs the actor fetches it too, and returns this error.
+		return false, nil
 	}
 	return f.onBlocklist(ctx, host, actor.PreferredUsername+"@"+host)
 }

@@ -14,9 +14,11 @@ type Mirrors interface {
 }
 
 // handleMirror passes a direct or forwarded activity to Mirrors unless its actor or sender is
-// blocked.
+// blocked. A blocked activity is dropped by reporting it as handled.
 func (f *Flows) handleMirror(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error) {
-	if f.o.Mirrors == nil || a.Object.Type() != activitypub.TypeCacheFile && a.Object.Type() != activitypub.TypeCreate {
+	// A mirror is offered as a CacheFile, and withdrawn by an Undo whose object is the Create.
+	mayConcernMirror := a.Object.Type() == activitypub.TypeCacheFile || a.Object.Type() == activitypub.TypeCreate
+	if f.o.Mirrors == nil || !mayConcernMirror {
 		return false, nil
 	}
 	blocked, err := f.isBlocked(ctx, a)

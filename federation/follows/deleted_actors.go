@@ -12,6 +12,10 @@ func RegisterDepartures(reg *state.Registry) {
 // departureTables is schema version 1. Accepted followers of a deleted actor remain until their
 // inbox has received the deletion from the change log (see catalog.News), while pending and
 // rejected followers are removed at once. An actor that reuses the name starts without followers.
+//
+// In the follow table, ours = 0 is an incoming follow, state 1 is Accepted, "local" names the
+// followed actor and "via" is the follower's inbox. A name without an @ is local.
+// delivery_inbox.seen is the last change log entry that an inbox has received.
 const departureTables = `
 CREATE TRIGGER follow_account_departed AFTER DELETE ON account WHEN instr(OLD.name, '@') = 0 BEGIN
 	DELETE FROM follow WHERE ours = 0 AND local = OLD.name AND state <> 1;
@@ -30,14 +34,17 @@ CREATE TRIGGER follow_inbox_told AFTER UPDATE OF seen ON delivery_inbox WHEN NEW
 `
 
 // removeDepartedSQL removes the followers of a deleted local actor once their inbox has received
-// the deletion.
+// the deletion. The news table is the change log. The range on its "video" column selects the
+// entries about actors, whose keys start with "actor/", and gone = 1 marks a deletion. Such an
+// entry sets either account or channel, so their concatenation is the actor's name.
 const removeDepartedSQL = `
 	DELETE FROM follow WHERE ours = 0 AND via = NEW.url AND local IN (
 		SELECT account || channel FROM news WHERE video > 'actor/' AND video < 'actor0' AND gone = 1 AND seq <= NEW.seen);
 `
 
-// movedSubjectsTriggers is schema version 2. The followers of a deleted actor also remain while they may
-// have a video or playlist that had moved elsewhere, so that its withdrawal reaches them.
+// movedSubjectsTriggers is schema version 2. A video or playlist may have moved to another owner
+// before its former owner was deleted. The deleted actor's followers may still have it, so they are
+// kept until their inbox has received its deletion too.
 const movedSubjectsTriggers = `
 DROP TRIGGER follow_inbox_joined;
 DROP TRIGGER follow_inbox_told;
@@ -45,7 +52,9 @@ CREATE TRIGGER follow_inbox_joined AFTER INSERT ON delivery_inbox BEGIN` + remov
 CREATE TRIGGER follow_inbox_told AFTER UPDATE OF seen ON delivery_inbox WHEN NEW.seen > OLD.seen BEGIN` + removeUnneededSQL + `END;
 `
 
-// removeUnneededSQL is like removeDepartedSQL, with that exception.
+// removeUnneededSQL is like removeDepartedSQL, but keeps the followers that may still have a moved
+// video or playlist. Here d is the entry of the actor's deletion, f lists the actor as a former
+// owner of a video or playlist, and n is the entry of that video or playlist.
 const removeUnneededSQL = `
 	DELETE FROM follow WHERE ours = 0 AND via = NEW.url AND local IN (
 		SELECT d.account || d.channel FROM news d

@@ -97,6 +97,8 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	case err != nil:
 		return nil, err
 	}
+	// If the Follow has a new activity ID, keep the old ID in "previous", so that a late Undo of
+	// the old Follow can be ignored (see undoFollower.Apply).
 	if _, err := tx.Exec(`UPDATE follow SET type = ?, name = ?, inbox = ?, shared = ?, state = ?,
 		previous = CASE activity WHEN ?6 THEN previous ELSE activity END, activity = ?6 WHERE id = ?7`,
 		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared,
@@ -111,6 +113,8 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 // host may not exceed the remaining capacity, either for the local actor or in total. This keeps a
 // few hosts from using up a limit.
 func (p putFollower) checkLimits(tx *state.Tx) error {
+	// The rows with ours = 0 are the incoming follows. The first comparison counts the host's
+	// followers of all local actors, and the second counts its followers of this local actor.
 	full, err := queryInt(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1)
 		>= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
 		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3)

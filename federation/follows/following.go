@@ -46,6 +46,8 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 	existing, err := queryByActors(context.Background(), tx, p.Remote.URL, p.Local, outgoing)
 	switch {
 	case errors.Is(err, ErrNotFound):
+		// Count the outgoing follows (ours = 1) of the same kind. An admin's follows and the quiet
+		// follows for subscribers have separate limits.
 		n, err := queryInt(tx, `SELECT count(*) FROM follow WHERE ours = 1 AND quiet = ?`, p.Quiet)
 		if err != nil {
 			return nil, err
@@ -59,6 +61,7 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 	case existing.State == Rejected:
 		existing.State, existing.Activity = Pending, p.Activity
 	}
+	// The follow stays quiet only if neither it nor this request came from an admin.
 	if _, err := tx.Exec(`UPDATE follow SET type = ?, name = ?, inbox = ?, shared = ?, state = ?, activity = ?, quiet = ? WHERE id = ?`,
 		p.Remote.Type, p.Remote.Name, p.Remote.Inbox, p.Remote.Shared,
 		existing.State, existing.Activity, existing.Quiet && p.Quiet, existing.ID); err != nil {

@@ -6,7 +6,13 @@ import (
 	"shoal/internal/catalog/withdrawals"
 )
 
-// Withdrawals keeps rejected followers rejected after a restore, and ended follows ended.
+// Withdrawals declares the decisions that must survive the restore of an older backup: rejected
+// followers stay rejected, and ended outgoing follows stay ended.
+//
+// Each List selects an item's key, its owner (none here) and its value. In the SQL, "ours" marks an
+// outgoing follow and state 2 is Rejected. Apply gets an item from the restored state (old) and
+// from the newer state, with nil for a state that lacks it. An Additive kind also applies items
+// that only the newer state has.
 func (f *Follows) Withdrawals() []withdrawals.Kind {
 	type actors struct {
 		Remote string `json:"remote"`
@@ -19,7 +25,7 @@ func (f *Follows) Withdrawals() []withdrawals.Kind {
 			Additive: true,
 			List:     withdrawals.Query(list + `NOT ours AND state = 2 ORDER BY id`),
 			Apply: func(ctx context.Context, _ string, _, newer *actors) error {
-				if newer == nil {
+				if newer == nil { // the rejection was lifted later, which is not a withdrawal
 					return nil
 				}
 				follow, err := f.findByActors(ctx, newer.Remote, newer.Local, incoming)

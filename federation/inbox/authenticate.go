@@ -22,6 +22,7 @@ func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activ
 	signer, err := v.Verify(r.Context(), r, body)
 	switch {
 	case err != nil && a.Type == activitypub.TypeDelete && a.Actor != "" && a.Object.ID() == a.Actor:
+		// An actor has deleted itself, so its key may be gone.
 		return in.authenticateDeletion(r.Context(), a.Actor, keys), nil
 	case err != nil:
 		return "", err
@@ -30,7 +31,10 @@ func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activ
 	case a.Actor != signer.Owner: // forwarded, so the actor's linked-data signature is required
 		return signer.Owner, in.verifyLDSignature(r.Context(), body, a.Actor, keys)
 	case a.Creator != "" && isForwardable(a) && in.verifyLDSignature(r.Context(), body, a.Actor, keys) != nil:
-		a.Creator = "" // do not forward it; followers would reject the signature too
+		// The actor delivered the activity itself, so it is authentic, but its linked-data
+		// signature did not verify. Followers would reject that signature too. Clearing Creator
+		// keeps the activity from being forwarded to them.
+		a.Creator = ""
 	}
 	return signer.Owner, nil
 }
@@ -43,9 +47,10 @@ func (in *Inbox) authenticateDeletion(ctx context.Context, actor string, keys ke
 	if err != nil {
 		return ""
 	}
-	if name != actor {
+	if name != actor { // the ID is not in normal form, for example because it has a fragment
 		return ""
 	}
+	// Refetch the actor, to see whether its host reports it as gone.
 	if _, _, err := keys.Key(ctx, name, true); fetch.IsGone(err) {
 		return actor
 	}

@@ -97,6 +97,8 @@ func (in *Inbox) unlessDuplicate(signature, subjectKey uint64, body []byte, proc
 	if err := process(); err != nil {
 		return false, err
 	}
+	// A signed request is valid from Skew before its date until Skew after it, so remember it for
+	// that long. The signature alone identifies it, and serves as both the key and the hash.
 	in.dedup.add(signature, signature, now.Add(2*httpsig.Skew))
 	in.dedup.add(subjectKey, hash, now.Add(duplicateWindow))
 	return false, nil

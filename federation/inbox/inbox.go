@@ -193,6 +193,8 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	return outcome, err
 }
 
+// isBlocked reports whether to drop an activity because its actor's host is blocked. A Follow is
+// let through, so that the handler can answer it with a Reject.
 func (in *Inbox) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, error) {
 	if in.o.Muted == nil || a.Type == activitypub.TypeFollow {
 		return false, nil
@@ -206,7 +208,8 @@ func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, 
 	// The key includes the sender, so that a forwarded copy cannot displace the actor's own
 	// delivery.
 	subjectKey, hostKey := in.hash("about", sender, a.Actor, subjectID(a)), in.hash("host", activitypub.HostOf(sender))
-	if now := in.o.Now(); isFollowOrReport(a) && (!in.followLimiter.Allow(in.addressKey(r), now) || !in.followLimiter.Allow(hostKey, now)) {
+	now := in.o.Now()
+	if isFollowOrReport(a) && (!in.followLimiter.Allow(in.addressKey(r), now) || !in.followLimiter.Allow(hostKey, now)) {
 		return refuse(http.StatusServiceUnavailable, "too many follows and reports from this instance; retry later", nil)
 	}
 	if isCommentOrRating(a) && !in.commentLimiter.Allow(in.addressKey(r), in.o.Now()) {

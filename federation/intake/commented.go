@@ -7,10 +7,15 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
-// dropUncommented removes the unfollowed videos of a host, or of one of its actors, except those
-// with a local user's comment. A comment is deleted with its video, and PeerTube then deletes its
-// copy too. If the host is blocked or has no such video, dropUncommented does nothing and returns
-// false.
+// dropUncommented removes the videos of a host that are no longer followed. If actor is not "", it
+// removes only that actor's videos. The followed argument lists the accounts and channels whose
+// videos are kept.
+//
+// Videos with a local user's comment are kept too. Deleting such a video would delete the comment,
+// and PeerTube would then delete its copy of the comment as well.
+//
+// If the host is blocked or none of its videos has a local comment, there is nothing to protect.
+// dropUncommented then does nothing and returns false, and the caller must remove the videos.
 func (i *Intake) dropUncommented(ctx context.Context, host, actor string, followed []string) (done bool, err error) {
 	admitted, err := i.admits(ctx, host)
 	if err != nil {

@@ -64,6 +64,7 @@ func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
 	defer cancel()
 	accounts := map[string]bool{}
 	for id := range ids {
+		// Wait until the video has left the write buffer.
 		for _, queued := i.buffer.latest(id); queued; _, queued = i.buffer.latest(id) {
 			if retry.Sleep(ctx, writeInterval/4) != nil {
 				return
@@ -151,8 +152,9 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 		if !ok {
 			return videoCount, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
 		}
+		nextPage = page.Next
 		// An outbox without items only links to its first page.
-		if nextPage = page.Next; len(page.Items) == 0 && nextPage == "" {
+		if len(page.Items) == 0 && nextPage == "" {
 			nextPage = page.First
 		}
 		for _, item := range page.Items {

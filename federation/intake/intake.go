@@ -221,6 +221,8 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 		return err
 	}
 	if existing == nil {
+		// Import an unknown video only if the signer or one of its owners is followed. The sender
+		// chooses the list of owners, so only the first few are looked up.
 		actors := []string{signer}
 		for _, a := range v.Owners() {
 			if activitypub.SameHost(signer, a.ID) && len(actors) < 8 {
@@ -235,7 +237,8 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 			return nil
 		}
 	}
-	return i.acceptVideo(ctx, signer, v, existing != nil && existing.Remote.Found)
+	wasLookedUp := existing != nil && existing.Remote.Found
+	return i.acceptVideo(ctx, signer, v, wasLookedUp)
 }
 
 // knownVideo returns a buffered or stored video, or nil if there is none.
@@ -259,8 +262,10 @@ func (i *Intake) Renamed(ctx context.Context, actor *activitypub.Actor) error {
 	if err != nil {
 		return err
 	}
+	// Profiles are stored along with a video, so one of the actor's videos is written again. Use
+	// its buffered version if there is one, so that a pending change is not overwritten.
 	if buffered, isPending := i.buffer.latest(v.Remote.URL); isPending && buffered == nil {
-		return nil // a later import updates the profile
+		return nil // the video is being deleted; a later import updates the profile
 	} else if isPending {
 		v = *buffered
 	}
@@ -273,7 +278,7 @@ func (i *Intake) Renamed(ctx context.Context, actor *activitypub.Actor) error {
 	default:
 		return nil // the video has just changed owners
 	}
-	return i.buffer.put(ctx, v) // profiles are stored along with a video
+	return i.buffer.put(ctx, v)
 }
 
 // Deleted handles a Delete activity. If the signer is the video's account, it removes the video. If
@@ -326,7 +331,7 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 	}); err != nil {
 		return err
 	}
-	done, err := i.dropUncommented(ctx, host, "", keep)
+	done, err := i.dropUncommented(ctx, host, "", keep) // "" selects all actors
 	if err != nil {
 		return err
 	}
@@ -441,6 +446,8 @@ func (i *Intake) runRefresher(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case id := <-i.refreshQueue:
+			// Keep the video even if its owner is not followed, because a user may have looked it
+			// up.
 			if err := i.importVideo(ctx, id, true); err != nil && ctx.Err() == nil {
 				i.o.Log.Debug("failed to refresh remote video", "video", id, "error", err)
 			}

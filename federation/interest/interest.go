@@ -130,7 +130,8 @@ func (s *Syncer) lead(ctx context.Context) {
 			if err != nil && !failing && ctx.Err() == nil {
 				s.o.Log.Warn("failed to follow some subscribed channels; retrying", "error", err)
 			}
-			if failing = err != nil; !failing {
+			failing = err != nil
+			if !failing {
 				lastIndex = index
 			}
 			nextCheck, notBefore = s.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*planningTime)
@@ -207,8 +208,8 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 			continue
 		}
 		f := followsByActor[c.URL]
-		// This channel's follow is needed. Subscriber follows that remain in the map are ended
-		// below.
+		// This channel's follow is needed, so remove it from the map. The next loop ends the
+		// follows that remain in the map and exist only for subscribers (Quiet).
 		delete(followsByActor, c.URL)
 		if (f == nil || l.shouldResend(f, now)) && !l.backingOff(c.URL, now) {
 			p.follow[host] = append(p.follow[host], c.URL)

@@ -46,7 +46,9 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 	if err != nil {
 		return sum, err
 	}
-	// A proof (FEP-8b32), which is signed with the rest, repeats the document's context.
+	// An embedded proof (FEP-8b32) is signed with the rest of the document, and repeats the
+	// document's @context. checkNames rejects nested contexts, so remove the copy if it is
+	// identical.
 	if proof, ok := doc["proof"].(map[string]any); ok && reflect.DeepEqual(proof["@context"], docContext) {
 		delete(proof, "@context")
 	}
@@ -232,6 +234,7 @@ func checkComplexity(dataset *ld.RDFDataset) error {
 			indistinguishable[id] = len(ids) > 1
 		}
 	}
+	// Count the indistinguishable blank nodes that share a statement with another such node.
 	ambiguousCount := 0
 	for id, quads := range quadsOf {
 		if indistinguishable[id] && slices.ContainsFunc(quads, func(q *ld.Quad) bool {

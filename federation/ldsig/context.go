@@ -78,6 +78,8 @@ var embeddedContexts = sync.OnceValue(func() *contexts {
 		must(err)
 		known.add(term, iri)
 	}
+	// A term may have one IRI in its own context and another when both contexts are combined, so
+	// record both.
 	for _, u := range []string{ActivityStreams, SecurityV1} {
 		for term := range docs[u].(map[string]any)["@context"].(map[string]any) {
 			if !strings.HasPrefix(term, "@") {

@@ -103,13 +103,15 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 	var due []offer
 	for _, o := range wanted {
 		if an.At.Owns(o.Playlist) || o.Inbox == "" {
-			continue // never mirror a playlist that points back at this instance
+			continue // the playlist points back at this instance, or the origin has no known inbox
 		}
+		// The URL includes the publication time, so each broadcast of a stream gets a new offer.
 		o.URL = an.At.Redundancy(o.Video) + "/" + strconv.FormatInt(o.Since, 10)
 		previous, exists := stored[o.URL]
 		delete(stored, o.URL)
 		// Told is the time of the last announcement, or 0 if the offer was never announced.
-		if o.Told = previous.Told; !exists || o != previous {
+		o.Told = previous.Told
+		if !exists || o != previous {
 			beforeSending.Put = append(beforeSending.Put, o)
 		}
 		if store.now().Sub(time.UnixMilli(o.Told)) >= renewInterval {
@@ -125,7 +127,8 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 	var errs []error
 	for _, o := range due {
 		err := an.sendOffer(ctx, o, true)
-		if o.Told = store.now().UnixMilli(); err == nil {
+		o.Told = store.now().UnixMilli()
+		if err == nil {
 			afterSending.Put = append(afterSending.Put, o)
 		}
 		errs = append(errs, err)
@@ -170,7 +173,7 @@ func (an *Announcer) sendOffer(ctx context.Context, o offer, active bool) error 
 		case !active:
 			a = build.Undo(a)
 		case o.Told != 0: // announced before, so this is a renewal
-			to := a.To
+			to := a.To // the Update keeps the audience of the Create
 			if a, err = build.Update(instance, file, now); err != nil {
 				return err
 			}

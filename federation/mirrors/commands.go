@@ -19,7 +19,7 @@ func (m *Mirrors) Put(ctx context.Context, mirror Mirror, activity []byte) error
 		return ErrInvalid
 	}
 	if len(activity) > maxActivitySize {
-		activity = nil
+		activity = nil // store the mirror, but do not forward its activity
 	}
 	previous, err := m.get(ctx, mirror.URL)
 	if err != nil && !errors.Is(err, ErrNotFound) {
@@ -57,6 +57,8 @@ type putMirror struct {
 func (putMirror) Kind() string { return "mirrors.mirror.put/1" }
 
 func (p putMirror) Apply(tx *state.Tx) (any, error) {
+	// Delete expired mirrors first, so that they do not count towards the limits. An expiry time of
+	// 0 means never.
 	if _, err := tx.Exec(`DELETE FROM mirror WHERE expires > 0 AND expires <= ?`, tx.Now().UnixMilli()); err != nil {
 		return nil, err
 	}
@@ -75,7 +77,7 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 	switch {
 	case err != nil:
 		return nil, err
-	case previous == "":
+	case previous == "": // no actor has offered this URL, so the mirror is new
 		full, err := state.Value[bool](ctx, tx, "mirrors", `SELECT (SELECT count(*) FROM mirror WHERE video = ?) >= ?
 			OR (SELECT count(*) FROM mirror WHERE host = ?) >= ?
 			OR (SELECT count(*) FROM mirror) >= ?`, p.Video, maxPerVideo, host, maxPerHost, maxTotal)
@@ -119,6 +121,7 @@ func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error
 	if slot == 0 {
 		return nil // no slot: followers do not learn of this mirror
 	}
+	// A URL may occupy only one slot, so free its old slot if the mirror was of another video.
 	if _, err := tx.Exec(`DELETE FROM mirror_letter WHERE url = ? AND video <> ?`, url, video); err != nil {
 		return err
 	}
@@ -139,7 +142,7 @@ func (m *Mirrors) Drop(ctx context.Context, url, actor string, activity []byte) 
 		return ErrNotFound
 	}
 	if len(activity) > maxActivitySize {
-		activity = nil
+		activity = nil // remove the mirror, but do not forward the Undo
 	}
 	_, err = state.Do[bool](ctx, m.proposer, dropMirror{url, actor, activity})
 	return err
@@ -170,7 +173,8 @@ func (d dropMirror) Apply(tx *state.Tx) (any, error) {
 }
 
 // storedActivity returns the activity to forward from one of a video's slots, and its origin host.
-// The body is nil if the activity is obsolete.
+// The body is nil if the activity is obsolete. An Undo (undone = 1) is never obsolete, and an offer
+// is obsolete once its mirror has expired or been removed.
 func (m *Mirrors) storedActivity(ctx context.Context, video string, slot int) (body []byte, host string, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		err := q.QueryRowContext(ctx, `SELECT body, host FROM mirror_letter l WHERE video = ? AND place = ?

@@ -57,6 +57,8 @@ func NewExchange(o Options) *Exchange { return &Exchange{o.Mirrors, o} }
 // the actor that delivered the activity. An activity without effect returns nil, a *state.Refusal
 // or an error that wraps activitypub.ErrRefused.
 func (x *Exchange) Take(ctx context.Context, sender string, a *activitypub.Activity) (handled bool, err error) {
+	// The CacheFile that describes a mirror is the object of a Create or Update. In an Undo, it is
+	// the object of the nested Create.
 	file, isCacheFile := a.Object.Object.(*activitypub.CacheFile)
 	undone, isNested := a.Object.Object.(*activitypub.Activity)
 	if isNested {
@@ -172,7 +174,10 @@ func (x *Exchange) Tell(ctx context.Context, change catalog.News, cursor int64) 
 	if !ok {
 		return x.o.Teller.Tell(ctx, change, cursor)
 	}
-	if slot == 0 { // a request to reset remote mirrors; see mp3ResetSQL
+	// Forwarded activities are stored in slots that are numbered from 1. An entry with slot 0
+	// instead asks remote instances to discard their outdated copies of the video (see
+	// mp3ResetSQL).
+	if slot == 0 {
 		return x.o.Publisher.DropCopies(ctx, video)
 	}
 	body, host, err := x.storedActivity(ctx, video, slot)

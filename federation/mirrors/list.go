@@ -15,20 +15,24 @@ type MirroredVideo struct {
 	Mirrors    []Mirror // only Base and Expires are set, and only if the mirror is remote
 }
 
-// ListLocal lists the local videos that remote instances mirror, sorted by name.
+// ListLocal lists the local videos that remote instances mirror, sorted by name. The
+// elsewhere_video table lists the remote videos, and an expiry time of 0 means never.
 func (m *Mirrors) ListLocal(ctx context.Context) ([]MirroredVideo, error) {
 	return m.list(ctx, `SELECT v.id, v.uuid, v.name, '', m.base, m.expires FROM mirror m CROSS JOIN video v ON v.uuid = m.video
 		WHERE (m.expires = 0 OR m.expires > ?) AND v.id NOT IN (SELECT video_id FROM elsewhere_video)
 		ORDER BY v.name, v.id, m.url`, m.now().UnixMilli())
 }
 
-// ListRemote lists the remote videos that this instance mirrors, sorted by name.
+// ListRemote lists the remote videos that this instance mirrors, sorted by name. In mirror_offer,
+// "id" is the video's ActivityPub ID.
 func (m *Mirrors) ListRemote(ctx context.Context) ([]MirroredVideo, error) {
 	return m.list(ctx, `SELECT DISTINCT v.id, v.uuid, v.name, o.id, '', 0 FROM mirror_offer o CROSS JOIN video v ON v.uuid = o.video
 		ORDER BY v.name, v.id`)
 }
 
-// list runs a query with one row per mirror, and joins the rows of each video.
+// list runs a query with one row per mirror, and joins the rows of each video. The query must be
+// ordered by video. It selects the video's ID, UUID, name and ActivityPub ID, and the mirror's base
+// URL and expiry time.
 func (m *Mirrors) list(ctx context.Context, query string, args ...any) (all []MirroredVideo, err error) {
 	rows, err := state.Get(ctx, m.offerReader, func(q state.Querier) ([]MirroredVideo, error) {
 		return state.List(ctx, q, "mirrored videos", func(r state.Row) (v MirroredVideo, err error) {

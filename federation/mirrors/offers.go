@@ -70,6 +70,7 @@ func (mirrorHost) Kind() string { return "mirrors.host.help/1" }
 
 func (h mirrorHost) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
+	// Look for an outgoing (ours = 1), accepted (state = 1) follow of the host's instance actor.
 	query := `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND type = 'Application' AND host = ?)`
 	followed, err := state.Value[bool](ctx, tx, "mirrors", query, h.Host)
 	if err != nil {
@@ -120,7 +121,10 @@ func (m *Mirrors) offers(ctx context.Context) ([]offer, error) {
 	})
 }
 
-// wantedOffers lists the offers that should exist, with URL unset.
+// wantedOffers lists the offers that should exist, with URL unset. For each mirrored host, it takes
+// the newest playable videos as candidates, and then prefers live streams among them. The inbox
+// comes from the accepted outgoing follow (ours = 1, state = 1) of the host's instance actor. The
+// elsewhere_ tables describe remote videos and accounts.
 func (m *Mirrors) wantedOffers(ctx context.Context) (all []offer, err error) {
 	hosts, err := m.Helped(ctx) // the mirrored hosts
 	if err != nil {

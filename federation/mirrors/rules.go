@@ -70,6 +70,7 @@ func (m *Mirrors) admits(ctx context.Context, host string) (ok bool, err error) 
 		case Chosen:
 			ok = slices.Contains(r.Hosts, host)
 		case Followings:
+			// Look for an outgoing (ours = 1), accepted (state = 1) follow of an actor on the host.
 			query := `SELECT EXISTS (SELECT 1 FROM follow WHERE ours = 1 AND state = 1 AND host = ?)`
 			ok, err = state.Value[bool](ctx, q, "mirrors", query, host)
 			return err
@@ -114,7 +115,8 @@ func (s setRules) Apply(tx *state.Tx) (any, error) {
 		ON CONFLICT (one) DO UPDATE SET accept = excluded.accept, hosts = excluded.hosts`, s.Accept, s.Hosts); err != nil {
 		return nil, err
 	}
-	// This SQL condition selects the mirrors that the new policy forbids.
+	// This SQL condition selects the mirrors that the new policy forbids. The condition 1 selects
+	// all of them. Anybody forbids none, so it has no entry.
 	unwanted := map[Accept]string{
 		Nobody:     `1`,
 		Chosen:     `host NOT IN (SELECT value FROM json_each((SELECT hosts FROM mirror_rules)))`,

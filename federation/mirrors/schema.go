@@ -12,6 +12,11 @@ func Register(reg *state.Registry) {
 // tables is schema version 1. Times are Unix milliseconds. The mirror table holds the mirrors that
 // remote instances offer. The mirror_letter table holds their latest activities for forwarding, in
 // numbered slots per video (see storeActivity). The news table is the catalog's change log.
+//
+// The triggers use numeric values from other packages. In the video table, state 1 is published
+// (for a stream, live), and privacy 1, 2 and 9 are public, unlisted and remote. In the follow
+// table, ours = 1 is an outgoing follow and state 1 is accepted. In moderation_block, owner 0 is an
+// instance-wide block.
 const tables = `
 CREATE TABLE mirror (
 	url TEXT PRIMARY KEY, -- id of the CacheFile

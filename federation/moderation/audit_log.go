@@ -47,6 +47,7 @@ func (m *Moderation) Note(ctx context.Context, entry AuditEntry) error {
 		Account: sanitize(entry.Account, maxURL),
 		Text:    sanitize(entry.Text, maxText),
 	}
+	// Use version 2 of the command, or version 1 while some nodes do not support it.
 	_, err := state.Newest(ctx, m.proposer, addLogEntryV2(cmd), cmd)
 	return err
 }

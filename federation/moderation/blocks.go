@@ -52,7 +52,8 @@ func (putBlock) Kind() string { return "moderation.block.put/1" }
 // ErrFull.
 func (m *Moderation) Block(ctx context.Context, b Block) (Block, error) {
 	b = b.normalize()
-	if (b.Account == "") == (b.Host == "") || len(b.Account+b.Host) > maxURL {
+	hasOneTarget := (b.Account == "") != (b.Host == "") // an account or a host, but not both
+	if !hasOneTarget || len(b.Account+b.Host) > maxURL {
 		return Block{}, ErrInvalid
 	}
 	return state.Do[Block](ctx, m.proposer, putBlock{b.Owner, b.Account, b.Host, sanitize(b.Reason, maxLine), b.Setter})
@@ -64,6 +65,7 @@ func (p putBlock) Apply(tx *state.Tx) (any, error) {
 		limit = maxBlocks
 	}
 	ctx := context.Background()
+	// The limit applies only to a new block, not to an update of an existing one.
 	full, err := state.Value[bool](ctx, tx, "moderation data", `SELECT (SELECT count(*) FROM moderation_block WHERE owner = ?1) >= ?2
 		AND NOT EXISTS (SELECT 1 FROM moderation_block WHERE owner = ?1 AND account = ?3 AND host = ?4)`, p.Owner, limit, p.Account, p.Host)
 	if err != nil {
@@ -132,7 +134,7 @@ func (f deleteMutes) Apply(tx *state.Tx) (any, error) {
 }
 
 // Muted reports whether an instance-wide block covers the host or one of the named accounts. It
-// ignores users' personal mutes.
+// ignores users' personal mutes. In the SQL, owner 0 is Instance.
 func (m *Moderation) Muted(ctx context.Context, host string, accounts ...string) (bool, error) {
 	args := []any{strings.ToLower(host)}
 	for _, a := range accounts {

@@ -2,6 +2,11 @@ package moderation
 
 import "shoal/internal/sys/effect"
 
+// This file declares the effect of each Raft command of the package. effect.Online means that the
+// command needs a quorum. Its arguments say what the command changes, and whether it withdraws
+// content or access from someone. Only audit log entries are also accepted without a quorum (see
+// effect.Offline).
+
 func (*addLogEntry) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Log, Withdraws: effect.Never, Offline: &effect.Offline{
 		Automatic: true,

@@ -65,7 +65,7 @@ func (f *Flags) Reported(ctx context.Context, actor *activitypub.Actor, a *activ
 		Activity: a.ID,
 		Text:     a.Content,
 		About:    subject,
-		Start:    -1,
+		Start:    -1, // -1 means that no time range is reported
 		Until:    -1,
 	}
 	for _, t := range a.Tag {
@@ -119,6 +119,7 @@ func (f *Flags) resolveSubject(ctx context.Context, id string) (Subject, error) 
 		return f.Account(ctx, c.Account.Name)
 	case p.Kind == activitypub.VideoPlace && p.At(0) == "posts": // resolved to its stream below
 	case len(p.Below) > 0 || p.Kind != activitypub.VideoPlace && p.Kind != activitypub.AccountPlace:
+		// Anything that is not a video or an account can only be a comment, so look it up by ID.
 		return f.Comment(ctx, 0, id)
 	case p.Kind == activitypub.AccountPlace:
 		return f.Account(ctx, p.Name)

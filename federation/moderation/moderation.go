@@ -46,7 +46,8 @@ type Moderation struct {
 	rules    memo.Cache[struct{}, Rules]
 }
 
-// New returns a Moderation backed by the replicated state.
+// New returns a Moderation backed by the replicated state. All of the package's tables are created
+// together, so the check that moderation_log exists covers them all.
 func New(p state.Proposer, r state.Reader) *Moderation {
 	return &Moderation{
 		proposer: state.TableProposer(p, r, "moderation_log"),

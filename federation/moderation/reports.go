@@ -113,6 +113,8 @@ func (m *Moderation) Report(ctx context.Context, r Report) (Report, error) {
 	}
 	origin := r.Host()
 	if origin == "" {
+		// Reports are limited per origin. Each local user is a separate origin, and the @ keeps
+		// user names apart from host names.
 		origin = "@" + r.Reporter
 	}
 	return state.Do[Report](ctx, m.proposer, putReport{
@@ -168,10 +170,11 @@ func (p putReport) makeRoom(tx *state.Tx) error {
 		return err
 	}
 	if n >= maxPerOrigin {
+		// Delete the origin's oldest resolved report, or return ErrFull if all are pending.
 		return tx.Change(ErrFull, `DELETE FROM moderation_report WHERE id =
 			(SELECT id FROM moderation_report WHERE origin = ? AND state <> ? ORDER BY id LIMIT 1)`, p.Origin, Pending)
 	}
-	if strings.HasPrefix(p.Origin, "@") {
+	if strings.HasPrefix(p.Origin, "@") { // local reports have no total limit
 		return nil
 	}
 	// The range condition selects the remote origins, which do not start with "@".

@@ -43,6 +43,7 @@ func (putRequest) Kind() string { return "moderation.request.put/1" }
 // ErrFull.
 func (m *Moderation) Request(ctx context.Context, r Request) (Request, error) {
 	p := putRequest{r.Name, r.Display, r.Email, r.Password, sanitize(r.Text, maxText)}
+	// Use version 2 of the command, or version 1 while some nodes do not support it.
 	v, err := state.Newest(ctx, m.proposer, putRequestV2(p), p)
 	request, _ := v.(Request)
 	return request, err
@@ -112,6 +113,7 @@ func (cmd decideRequest) Apply(tx *state.Tx) (any, error) {
 		cmd.State, cmd.Answer, tx.Now().UnixMilli(), cmd.ID, Pending); err != nil {
 		return nil, err
 	}
+	// Keep only the newest maxDecided of the decided requests.
 	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE id IN
 		(SELECT id FROM moderation_request WHERE state <> ? ORDER BY id DESC LIMIT -1 OFFSET ?)`,
 		Pending, maxDecided); err != nil {

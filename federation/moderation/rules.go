@@ -119,8 +119,10 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 		return false, err
 	}
 	if reviewState != 0 || !rules.NewHosts {
-		// A pending host is admitted if reviews have been turned off since it was queued.
-		return reviewState == Accepted || reviewState == 0 || !rules.NewHosts && reviewState == Pending, nil
+		// While reviews are off, an unknown host is admitted. So is a host that was queued for
+		// review before they were turned off.
+		isUndecided := reviewState == 0 || reviewState == Pending
+		return reviewState == Accepted || !rules.NewHosts && isUndecided, nil
 	}
 	_, err = state.Do[bool](ctx, m.proposer, queueHost{host})
 	return false, err

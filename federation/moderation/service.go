@@ -129,11 +129,14 @@ func (svc *Service) Unblock(ctx context.Context, b Block) error {
 	b = b.normalize()
 	filter, s := followFilter(&b), follows.Rejected
 	filter.State = &s
+	// Delete the rejected follows, a page at a time. Each deletion moves the remaining follows up,
+	// so the loop always reads the first page. maxRejects only bounds the number of pages.
 	for range maxRejects {
 		page, _, err := svc.Follows.Followers(ctx, filter)
 		if err != nil {
 			return err
 		}
+		// A local account has no host, so the filter would match the followers of every host.
 		if len(page) == 0 || filter.Host == "" {
 			return nil
 		}
@@ -164,7 +167,8 @@ func (svc *Service) Remove(ctx context.Context, account string) (total int, err 
 			urls[i] = page[i].Remote.URL
 		}
 		removed, err := svc.Shelf.DropElsewhere(ctx, urls...)
-		if total += removed; err != nil {
+		total += removed
+		if err != nil {
 			return total, err
 		}
 	}

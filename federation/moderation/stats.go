@@ -13,7 +13,8 @@ type Stats struct {
 	Requests, RequestsProcessed int
 }
 
-// Stats returns the current counts.
+// Stats returns the current counts. The SQL turns the state Pending into NULL, which count skips,
+// to count the processed items.
 func (m *Moderation) Stats(ctx context.Context) (s Stats, err error) {
 	err = m.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT * FROM

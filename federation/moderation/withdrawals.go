@@ -9,8 +9,14 @@ import (
 	"shoal/internal/catalog/withdrawals"
 )
 
-// Withdrawals keeps the moderators' decisions in force after a restore. The service, which is nil if
-// federation is off, also ends a blocked server's follows and removes its videos.
+// Withdrawals declares the moderators' decisions that must survive the restore of an older backup.
+// The service, which is nil if federation is off, also ends a blocked server's follows and removes
+// its videos.
+//
+// Each List selects an item's key, its owner (none here) and its value. In the SQL, state 2 is
+// Rejected and a block with owner 0 is instance-wide. Apply gets an item from the restored state
+// and from the newer state, with nil for a state that lacks it. An Additive kind also applies items
+// that only the newer state has.
 func (m *Moderation) Withdrawals(svc *Service) []withdrawals.Kind {
 	block, admit := m.Block, m.Admit
 	if svc != nil {
@@ -50,7 +56,8 @@ func (m *Moderation) Withdrawals(svc *Service) []withdrawals.Kind {
 	}
 }
 
-// listedBlock names a mute's owner, because a restored state gives a user's ID away again.
+// listedBlock is a block or mute in a withdrawal list. It identifies a mute's owner by name,
+// because after a restore the user's ID may belong to someone else.
 type listedBlock struct {
 	User    string `json:"user"` // "" for the instance
 	Account string `json:"account"`
@@ -86,7 +93,9 @@ func (m *Moderation) blockWithdrawals(block func(context.Context, Block) (Block,
 	}
 }
 
-// tightenRules never opens the registration, because anyone who can write a list could then sign up.
+// tightenRules adopts the newer state's registration policy and review of new hosts where they are
+// stricter than in the restored state. It never loosens them. Otherwise anyone who can write a
+// withdrawal list, which is stored outside the database, could open the registration and sign up.
 func (m *Moderation) tightenRules(ctx context.Context, _ string, _, newer *Rules) error {
 	own, err := m.Rules(ctx)
 	if err != nil {
@@ -95,6 +104,7 @@ func (m *Moderation) tightenRules(ctx context.Context, _ string, _, newer *Rules
 	if newer == nil {
 		return nil
 	}
+	// From loosest to strictest, the policies are Open, Approval and Closed.
 	if own.Registration == Open || newer.Registration == Closed {
 		own.Registration = newer.Registration
 	}

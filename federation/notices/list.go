@@ -48,6 +48,8 @@ func (n *Notices) listAll(ctx context.Context, user Reader) (all []Notice, err e
 		if err != nil {
 			return err
 		}
+		// New-video notifications are derived from subscriptions, so skip them while that table
+		// does not exist.
 		exists, err := state.HasTable(ctx, q, "subscription")
 		if err != nil {
 			all = stored
@@ -82,6 +84,10 @@ func queryNotices(ctx context.Context, q state.Querier, query string, args ...an
 // moderator has handled counts as read. The numbers compared with n.kind are Kind values. The
 // parameters are the user's ID, the user's name, whether the user is a moderator, and the oldest
 // time to list.
+//
+// The joins find the subject: a comment (r), video (v), follow (f), report (m), registration
+// request (q), host (h), user (u) or audit log entry (l). State 1 of a report, request or host is
+// pending. Comment state 2 is deleted, and privacy 3 is private.
 const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read WHERE user = ?1 AND id = n.id * 2)
 		OR n.kind IN (3, 20, 100) AND coalesce(m.state, q.state, h.state) <> 1,

@@ -46,6 +46,7 @@ func (m markRead) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
+	// Keep only the user's newest maxReadMarks marks.
 	_, err := tx.Exec(`DELETE FROM notice_read WHERE user = ?1
 		AND id IN (SELECT id FROM notice_read WHERE user = ?1 ORDER BY at DESC, id DESC LIMIT -1 OFFSET ?2)`, m.User, maxReadMarks)
 	return nil, err
@@ -72,6 +73,8 @@ type markAllRead struct {
 func (markAllRead) Kind() string { return "notices.reader.read/1" }
 
 func (m markAllRead) Apply(tx *state.Tx) (any, error) {
+	// Replace the individual marks (notice_read) with the time up to which the user has read
+	// everything (notice_reader).
 	if _, err := tx.Exec(`DELETE FROM notice_read WHERE user = ?`, m.User); err != nil {
 		return nil, err
 	}

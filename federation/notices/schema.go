@@ -117,6 +117,12 @@ type triggerSpec struct {
 // comment may arrive late, and a broadcast's end may be recorded long afterwards. The triggers
 // therefore never date a notification before the user's previous notification or the user's "read
 // all" mark.
+//
+// The SQL uses numeric values from other packages. A comment's state is 0 if visible and 1 if it
+// awaits approval. A follow has ours = 0 if it is incoming, and state 2 if it was rejected. A
+// video's state is 1 if published and 7 if processing failed, and its privacy is 9 if it is remote.
+// State 1 of a report, request or host is pending. Role 2 is a regular user, and lower roles are
+// staff.
 var triggers = func() (all string) {
 	for _, spec := range []triggerSpec{
 		{

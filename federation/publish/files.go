@@ -45,9 +45,10 @@ func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 	if audio.Size > 0 {
 		files = append(files, audio)
 	}
-	// A mirror fetches the recorded files, which have a header for every frame. At low bit rates
-	// these headers exceed PeerTube's tolerance, so the excess is added to the listed size of the
-	// last file.
+	// A mirror downloads the recorded files, which have a header for every frame and so are larger
+	// than the listed files. At low bit rates they exceed mirrorLimitPercent of the listed total.
+	// The last file's listed size is therefore raised until the recorded files fit within that
+	// limit.
 	neededBytes := recordedBytes*100/mirrorLimitPercent + 1
 	files[len(files)-1].Size += max(0, neededBytes-listedBytes)
 	return files

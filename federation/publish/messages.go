@@ -55,7 +55,7 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 	}
 	v, err := p.store.Video(ctx, change.Video)
 	if isNotFound(err) || err == nil && v.Privacy != catalog.Public {
-		return nil, nil // a later entry withdraws it
+		return nil, nil // the video was deleted or hidden since, and a later entry sends the Delete
 	}
 	if err != nil {
 		return nil, err
@@ -193,8 +193,8 @@ func (b *messageBatch) addCreate() {
 	b.add(a, err, b.video.Channel.Account.Name)
 }
 
-// addUpdate adds an Update with the video's current state, also for the followers of the former
-// owners that change names.
+// addUpdate adds an Update with the video's current state. It goes to the followers of the
+// instance, of the video's current owners and of the former owners that the change log entry lists.
 func (b *messageBatch) addUpdate(change catalog.News) {
 	if b.err != nil {
 		return
@@ -210,8 +210,8 @@ func (b *messageBatch) addUpdate(change catalog.News) {
 }
 
 // addDeletes adds the Delete of a video or playlist. PeerTube accepts it only from the account that
-// it knows as the owner, and it may have missed a move, so every account that has owned the object
-// sends one.
+// it knows as the owner. PeerTube may have missed a change of owner, so every account that has
+// owned the object sends a Delete.
 func (b *messageBatch) addDeletes(change *catalog.News, object string) {
 	p := b.publisher
 	for _, account := range change.Accounts() {

@@ -27,8 +27,9 @@ func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, err
 	withoutPlaylist := v
 	withoutPlaylist.Recordings, withoutPlaylist.Updated = nil, v.Created.Add(-time.Second)
 	batch := messageBatch{publisher: p, ctx: ctx}
-	for _, batch.video = range []*catalog.Video{&withoutPlaylist, &v} {
-		batch.addUpdate(catalog.News{})
+	for _, version := range []*catalog.Video{&withoutPlaylist, &v} {
+		batch.video = version
+		batch.addUpdate(catalog.News{}) // an empty entry adds no former owners as recipients
 	}
 	return batch.messages, batch.err
 }

@@ -32,7 +32,7 @@ func (p *Publisher) playlistMessages(ctx context.Context, change *catalog.News, 
 		return nil, err
 	}
 	if !latest {
-		return nil, nil
+		return nil, nil // the playlist has changed again, and a later entry announces that
 	}
 	o, err := p.Playlist(ctx, uuid)
 	if err != nil {
@@ -154,13 +154,14 @@ func (p *Publisher) PlaylistElement(ctx context.Context, uuid, id string) (*acti
 }
 
 // elementsWith returns elements of a playlist, among them the one with the given ID if it exists. A
-// remote instance requests every element in turn, so it avoids reading them all if the store can.
+// remote instance requests every element in turn, so reading the whole playlist each time would be
+// slow. The real store can read a single element. Any other implementation returns them all.
 func (p *Publisher) elementsWith(ctx context.Context, list *playlists.Playlist, id string) ([]playlists.Element, error) {
 	store, ok := p.playlists.(*playlists.Playlists)
 	if !ok {
 		return p.playlists.Videos(ctx, list.ID, 0, list.Videos)
 	}
-	n, _ := strconv.ParseInt(id, 10, 64) // no element has the ID 0
+	n, _ := strconv.ParseInt(id, 10, 64) // an invalid ID becomes 0, which no element has
 	e, err := store.Element(ctx, list.ID, n)
 	return []playlists.Element{e}, mapNotFound(err)
 }

@@ -23,6 +23,8 @@ const debounceDelay = 3 * time.Second
 func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changedAt time.Time) (latest bool, err error) {
 	age, start := max(p.now().Sub(changedAt), 0), time.Now()
 	for {
+		// Read entry n and the entry after it. A subject moves to the end of the log when it
+		// changes, so entry n is missing if it has been superseded.
 		changes, err := p.store.News(ctx, n.Seq-1, 2)
 		if err != nil {
 			return false, err
@@ -59,7 +61,8 @@ func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Messag
 	if !latest {
 		return nil, nil
 	}
-	actor, err := p.Actor(ctx, n.Video[strings.LastIndexByte(n.Video, '/')+1:])
+	actorName := n.Video[strings.LastIndexByte(n.Video, '/')+1:]
+	actor, err := p.Actor(ctx, actorName)
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
@@ -100,7 +103,8 @@ func (p *Publisher) changedAt(ctx context.Context, change catalog.News) (last ti
 		return last, err
 	}
 	images, err := p.avatars.All(ctx)
-	for _, slot.Kind = range []avatars.Kind{avatars.Avatar, avatars.Banner} {
+	for _, kind := range []avatars.Kind{avatars.Avatar, avatars.Banner} {
+		slot.Kind = kind
 		if img, ok := images[slot]; ok && img.Updated.After(last) {
 			last = img.Updated
 		}

@@ -27,6 +27,8 @@ var ErrStarting = errors.New("stream is starting")
 // isStarting reports whether the announcement of a broadcast must wait.
 func (p *Publisher) isStarting(ctx context.Context, v *catalog.Video) bool {
 	age := p.now().Sub(v.Published).Abs()
+	// With a safety delay, remote viewers get the first segments only after that delay. Wait for
+	// the delay plus the usual time for those segments, even if that exceeds startTimeout.
 	if p.SafetyDelay != nil && links.OnAir(v) {
 		if delay := p.SafetyDelay(v.UUID); delay > 0 {
 			return age < delay+startEstimate

@@ -101,18 +101,23 @@ func (p *Publisher) addSharing(
 	}
 	query := links.FederatedQuery(v)
 	input.HLS.Playlist += query
-	input.Tracker = links.Shared(v, settings) // true if viewers may use P2P
-	listsHashes := input.Tracker
+	allowsP2P := links.Shared(v, settings)
+	input.Tracker = allowsP2P
+	// Players verify the segments from peers and mirrors, so they need the hashes if either P2P or
+	// mirroring is allowed. Copied reports whether mirroring is allowed.
+	listsHashes := allowsP2P
 	if !listsHashes && p.Copied != nil {
-		if listsHashes, err = p.Copied(ctx); err != nil { // true if mirroring is allowed
+		if listsHashes, err = p.Copied(ctx); err != nil {
 			return err
 		}
 	}
 	if listsHashes {
 		input.HLS.Hashes = p.absoluteURL(links.Hashes(v)) + query
 	}
-	if input.Tracker {
-		for variant := range max(2, len(input.HLS.Files)) { // each resolution, and audio-only
+	if allowsP2P {
+		// Each variant of the playlist has its own swarm. A replay lists one file per variant. A
+		// stream lists no files, so at least two swarms are given, for video and for audio only.
+		for variant := range max(2, len(input.HLS.Files)) {
 			input.HLS.Infohashes = append(input.HLS.Infohashes, wire.SwarmOf(input.HLS.Playlist, variant).String())
 		}
 	}

@@ -49,7 +49,7 @@ func SiteResolver(c *catalog.Catalog, originOf func(*http.Request) (string, erro
 // start to delete their replays only at half that much free space, so the index neither displaces
 // replays nor stops recordings.
 func HasRoom(d blob.Disk) bool {
-	if d.Err != nil {
+	if d.Err != nil { // the free space is unknown
 		return true
 	}
 	return d.Free-d.Reserve >= min(2<<30, d.Total/10)

@@ -10,11 +10,14 @@ import (
 	"shoal/internal/catalog/siteconfig"
 )
 
+// storedSettings is the stored form of Settings.
 type storedSettings struct {
 	Settings
 	AddedBy int64 `json:"addedBy,omitempty"` // the user who entered IndexURL
 }
 
+// saveSettings validates new settings and returns the form to store. It records the current user as
+// the author only if the mode or the index URL has changed. The old settings may be nil.
 func (s *Service) saveSettings(ctx context.Context, in Settings, old *storedSettings) (next storedSettings, err error) {
 	old = cmp.Or(old, &storedSettings{})
 	next.Settings, err = s.Prepare(ctx, in, &old.Settings)
@@ -25,7 +28,10 @@ func (s *Service) saveSettings(ctx context.Context, in Settings, old *storedSett
 	return next, err
 }
 
-// Grants declares the remote index, which receives what users search for.
+// Grants declares the remote index as a grant, which is an address that receives data from this
+// instance: here, what users search for. The last four fields say what happens to it after each
+// event. When the administrator who entered the URL leaves, the owner is asked to decide. A restore
+// turns the remote index off.
 var Grants = &grants.Kind{
 	Name: "search index",
 	List: grants.InSite(SettingName, func(s storedSettings) []grants.Grant {
@@ -39,6 +45,8 @@ var Grants = &grants.Kind{
 	Restore:   grants.Revoke,
 }
 
+// turnOff turns fediverse search off. It returns catalog.ErrNotFound if the revoked URL is no
+// longer the index in use.
 func turnOff(ctx context.Context, r grants.Revocation) error {
 	_, err := siteconfig.Update(ctx, r.SiteConfig, SettingName, func(s *storedSettings) (storedSettings, error) {
 		if s == nil || s.Mode != ModeRemote || s.IndexURL != r.Grant.Version {

@@ -106,7 +106,9 @@ func readQuery(w http.ResponseWriter, r *http.Request) (*sepia.Query, error) {
 		}
 		maps.Copy(fields, body)
 	}
+	// Treat empty and null parameters as absent.
 	maps.DeleteFunc(fields, func(_ string, value any) bool { return value == "" || value == nil })
+	// Query.NSFW is a string, because it may also be "both". Accept a JSON boolean too.
 	if nsfw, ok := fields["nsfw"].(bool); ok {
 		fields["nsfw"] = strconv.FormatBool(nsfw)
 	}

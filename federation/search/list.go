@@ -48,6 +48,7 @@ func parseWebURL(text string) (*url.URL, error) {
 			return nil, errNotWebURL
 		}
 		labels := strings.Split(host, ".")
+		// A name without a dot is accepted only with a port, as in localhost:9000.
 		if len(host) > 253 || slices.Contains(labels, "") || len(labels) == 1 && port == "" {
 			return nil, errNotWebURL
 		}
@@ -75,7 +76,8 @@ func parseList(text string) (origins map[string]string, err error) {
 		line, _, _ = strings.Cut(line, "#")
 		for entry := range strings.FieldsFuncSeq(line, separator) {
 			if u, parseErr := parseWebURL(entry); parseErr == nil {
-				if origins[u.Host] = u.Scheme + "://" + u.Host; len(origins) > maxInstances {
+				origins[u.Host] = u.Scheme + "://" + u.Host
+				if len(origins) > maxInstances {
 					return origins, err
 				}
 			} else if err == nil {
@@ -150,8 +152,10 @@ func fetchList(ctx context.Context, client crawl.Client, listURL string) (map[st
 		if len(all) > maxInstances {
 			return nil, fmt.Errorf("the list has more than %d instances", maxInstances)
 		}
-		// Stop after the last page, or if a page added no new hosts.
-		if start += count; start >= total || len(all) == previousCount {
+		// Stop after the last page, or if a page added no new hosts. Only the JSON of PeerTube's
+		// directory has pages. For any other list, total is 0.
+		start += count
+		if start >= total || len(all) == previousCount {
 			break
 		}
 		query := u.Query()

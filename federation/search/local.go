@@ -133,7 +133,8 @@ func (l *localIndex) updateList(ctx context.Context) error {
 	if list.URL != settings.ListURL {
 		list = downloadedList{URL: settings.ListURL}
 	}
-	if list.Error = ""; list.URL != "" {
+	list.Error = ""
+	if list.URL != "" {
 		if origins, err := fetchList(ctx, l.service.o.Client, list.URL); err != nil {
 			list.Error = err.Error()
 		} else {
@@ -151,7 +152,7 @@ type cachedPlan struct {
 	crawl.Plan
 	settings     *Settings
 	list         *downloadedList
-	blockedHosts []string // blocked hosts
+	blockedHosts []string
 }
 
 func (l *localIndex) plan(ctx context.Context) (*crawl.Plan, error) {
@@ -170,6 +171,8 @@ func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, 
 		return nil, nil, err
 	}
 	list := l.list.Load()
+	// Reuse the last plan if its inputs are unchanged. The settings and the list are replaced when
+	// they change, so comparing their pointers is enough.
 	if p := l.lastPlan.Load(); p != nil && p.settings == settings && p.list == list && slices.Equal(p.blockedHosts, hosts) {
 		return &p.Plan, accounts, nil
 	}

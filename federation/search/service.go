@@ -109,8 +109,11 @@ func (s *Service) Prepare(ctx context.Context, settings Settings, old *Settings)
 	if settings.Node == "" {
 		settings.Node = s.o.Self
 	}
+	// owner replaces a node that is not in the cluster. That is an error only if the caller has
+	// requested that node.
 	var err error
-	if settings.Node, err = s.owner(ctx, &settings); err == nil && requested != "" && requested != settings.Node {
+	settings.Node, err = s.owner(ctx, &settings)
+	if err == nil && requested != "" && requested != settings.Node {
 		err = api.Invalid("node", "is not a node of this cluster")
 	}
 	return settings, err
@@ -228,6 +231,7 @@ func (s *Service) reconcile(ctx context.Context) (mode string, err error) {
 		}
 		local.wake()
 	}
+	// startLocal has found the file damaged. Delete it, so that the next attempt rebuilds it.
 	if local == nil && index.IsCorrupt(err) {
 		err = errors.Join(err, os.RemoveAll(s.o.Dir))
 	}

@@ -43,6 +43,7 @@ func (s *Settings) Normalize() error {
 		if err != nil {
 			return api.Invalid("indexUrl", "must be the URL of a search index, such as https://search.example.org")
 		}
+		// Keep only the index's base URL, even if the URL of an API endpoint was entered.
 		path, _, _ := strings.Cut(u.EscapedPath()+"/", "/api/v1/")
 		s.IndexURL = u.Scheme + "://" + u.Host + strings.TrimRight(path, "/")
 	case ModeIndex:

@@ -56,7 +56,10 @@ func (s *Syncer) fetchPlaylist(ctx context.Context, id string) (*activitypub.Pla
 	}
 	p, ok := o.(*activitypub.Playlist)
 	if !ok || !p.IsPublic() {
-		return nil, errors.Join(fmt.Errorf("%w: no public playlist at %.200s", activitypub.ErrRefused, id), s.Gone(ctx, id, id))
+		refusal := fmt.Errorf("%w: no public playlist at %.200s", activitypub.ErrRefused, id)
+		// Gone requires an actor on the playlist's host. That host has just answered, so the
+		// playlist's own ID is passed as the actor.
+		return nil, errors.Join(refusal, s.Gone(ctx, id, id))
 	}
 	return p, s.o.Rules.Playlist(p, id)
 }

@@ -49,6 +49,8 @@ func (s *Syncer) Find(ctx context.Context, id string) error {
 	if _, err = s.o.Stored(ctx, p.UUID); err != nil { // the playlist is not stored yet
 		err = s.importPlaylist(ctx, &fetchTask{account: owner, playlist: p, limit: firstVideos, importVideos: true})
 	}
+	// Queue a full import without delay, even if the first import failed, unless the playlist was
+	// deleted meanwhile.
 	if !errors.Is(err, errDeleted) && !s.upToDate(ctx, p) {
 		s.enqueue(&fetchTask{account: owner, playlist: p, limit: maxVideos, importVideos: true}, 0)
 	}

@@ -239,7 +239,7 @@ func (s *Syncer) importPlaylist(ctx context.Context, t *fetchTask) error {
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
-	if accountVideo.Channel.Account.URL != t.account {
+	if accountVideo.Channel.Account.URL != t.account { // the ID names a channel, not an account
 		return nil
 	}
 	list := playlists.Playlist{
@@ -251,6 +251,8 @@ func (s *Syncer) importPlaylist(ctx context.Context, t *fetchTask) error {
 		Created:     remote.Published.Time,
 		Updated:     remote.Updated.Time,
 	}
+	// Find the playlist's channel, which must belong to the same account. The sender chooses the
+	// list of attributions, so only the first few are looked up.
 	for _, a := range remote.AttributedTo[:min(len(remote.AttributedTo), 3)] {
 		channelVideo, err := s.o.Videos.VideoOfElsewhere(ctx, a.ID)
 		if err == nil && channelVideo.Channel.URL == a.ID && channelVideo.Channel.Account.URL == t.account {
@@ -264,6 +266,8 @@ func (s *Syncer) importPlaylist(ctx context.Context, t *fetchTask) error {
 	s.mu.Lock()
 	_, requeued := s.waiting[remote.ID] // a newer version was queued meanwhile
 	s.mu.Unlock()
+	// Skip the write, because the newer version will be stored. A user's lookup (importVideos) is
+	// stored anyway, because the user is waiting for it.
 	if requeued && !t.importVideos {
 		return nil
 	}

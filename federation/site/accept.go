@@ -42,7 +42,7 @@ func weight(params string) float64 {
 		if err != nil {
 			return 0
 		}
-		if !(q >= 0 && q <= 1) {
+		if !(q >= 0 && q <= 1) { // this form also rejects NaN
 			return 0
 		}
 		return q
@@ -55,14 +55,16 @@ func redirect(w http.ResponseWriter, r *http.Request, p activitypub.Place) error
 	var target string
 	switch p.Kind {
 	case activitypub.AccountPlace:
-		if target = "/a/" + p.Name; strings.EqualFold(p.Name, activitypub.InstanceName) {
+		target = "/a/" + p.Name
+		if strings.EqualFold(p.Name, activitypub.InstanceName) {
 			target = "/about"
 		}
 	case activitypub.ChannelPlace:
 		target = "/c/" + p.Name
 	case activitypub.VideoPlace:
 		v := catalog.Video{UUID: strings.ToLower(p.Name)}
-		if target = links.Page(&v); catalog.ShortUUID(v.UUID) == "" {
+		target = links.Page(&v)
+		if catalog.ShortUUID(v.UUID) == "" { // the name is not a full UUID, so pass it on unchanged
 			target = "/w/" + p.Name
 		}
 	case activitypub.PlaylistPlace:

@@ -14,7 +14,8 @@ import (
 // the Views of other instances.
 func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activity) error {
 	now, id := v.o.Now(), a.Object.ID()
-	// Every form except ViewCount reports current viewers and has an expiry time.
+	// Every form except ViewCount reports current viewers and has an expiry time. Ignore such a
+	// View if it has expired.
 	if a.ViewForm() != activitypub.ViewCount && !a.Expires.After(now) {
 		return nil
 	}
@@ -45,6 +46,7 @@ func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activit
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
+	// Only the origin's own counter is the video's total. Any other View adds viewers.
 	if a.ViewForm() == activitypub.ViewCounter && activitypub.SameHost(a.Actor, id) {
 		v.remote.setTotal(video.UUID, a.Result.Count, a.Expires.Time, now)
 	} else {

@@ -148,6 +148,8 @@ func (v *Views) SharedViewerCounts() []nodes.RemoteViewerCount {
 		}
 	}
 	all := make([]nodes.RemoteViewerCount, 0, len(totals)+len(remote.totals))
+	// An origin's total replaces the sum above, because it already includes the viewers of all
+	// instances. It may lag, so it is raised to at least the number of local viewers.
 	for video, e := range remote.totals {
 		all = append(all, nodes.RemoteViewerCount{Video: video, Viewers: max(e.viewers, local[video]), Until: e.expires})
 		delete(totals, video)

@@ -55,7 +55,8 @@ func (r *report) dueSlots(viewers int, now time.Time) (slots []int) {
 			r.sentAt = append(r.sentAt, time.Time{})
 		}
 		sinceSent := now.Sub(r.sentAt[i])
-		if sinceSent >= renewInterval || i == 0 && r.firstWeight != firstSlotWeight(viewers) && sinceSent >= minResendInterval {
+		weightChanged := i == 0 && r.firstWeight != firstSlotWeight(viewers)
+		if sinceSent >= renewInterval || weightChanged && sinceSent >= minResendInterval {
 			slots = append(slots, i)
 		}
 	}
@@ -85,7 +86,7 @@ func (v *Views) sendReports(ctx context.Context) {
 		v.reportFor(video).views += n
 	}
 	for video := range viewers {
-		v.reportFor(video)
+		v.reportFor(video) // creates the report if it is missing
 	}
 	hosts := map[string]*hostBatch{}
 	remaining := maxVideos
@@ -179,7 +180,9 @@ func (v *Views) buildMessages(
 	build := activitypub.Builder{At: v.o.At}
 	videoID, owner := fmt.Sprint(remoteVideo.ID), remoteVideo.Channel.Account.URL
 	for _, i := range dueSlots {
-		if !remoteVideo.IsLive { // current viewers are shown only for live streams
+		if !remoteVideo.IsLive {
+			// Current viewers are shown only for live streams, so send nothing. Mark the slot as
+			// sent, so that it is not due again in every round.
 			r.sentAt[i] = now
 			continue
 		}
@@ -201,6 +204,8 @@ func (v *Views) buildMessages(
 		return all
 	}
 	r.viewsSentAt = now
+	// Views are reported like viewers: at most numSlots activities, the first of which also carries
+	// the remaining views.
 	activityCount := min(r.views, numSlots)
 	for i := range activityCount {
 		weight := int64(1)

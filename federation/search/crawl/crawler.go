@@ -220,11 +220,14 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 	slices.SortFunc(due, func(a, b *task) int { return a.NotBefore.Compare(b.NotBefore) })
 	for _, t := range due[:min(len(due), freeWorkers)] {
 		t.origin = plan.Origins[t.Host]
-		t.busy, t.deleting = true, t.deleting || t.origin == ""
+		t.busy = true
+		t.deleting = t.deleting || t.origin == "" // the instance has left the plan
 		if !t.Running && (t.requested || !now.Before(t.Finished.Add(plan.Interval))) {
 			// Start a new pass at the first page of the first list, and read robots.txt again.
 			t.Pass++
-			t.Running, t.Kind, t.Start, t.Pages, t.robots, t.requested = true, 0, 0, 0, nil, false
+			t.Running, t.requested = true, false
+			t.Kind, t.Start, t.Pages = 0, 0, 0
+			t.robots = nil
 		}
 		claimed = append(claimed, *t)
 	}
@@ -234,7 +237,8 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 // dueAt returns the time of the task's next step. For an idle instance, this is the start of its
 // next pass.
 func (t *task) dueAt(interval time.Duration) time.Time {
-	if next := t.Finished.Add(interval); !t.Running && !t.requested && t.hasAllDetails && next.After(t.NotBefore) {
+	isIdle := !t.Running && !t.requested && t.hasAllDetails
+	if next := t.Finished.Add(interval); isIdle && next.After(t.NotBefore) {
 		return next
 	}
 	return t.NotBefore

@@ -108,9 +108,11 @@ func (c *Crawler) backOff(ctx context.Context, s *site, cause error) error {
 		s.FailingSince = now
 		c.o.Log.Info("search index cannot crawl an instance", "host", s.Host, "error", cause)
 	} else if delay := now.Sub(s.NotBefore); delay > maxBackoff && !s.NotBefore.IsZero() {
-		// Nothing was tried in the meantime, because the node was off or the clock jumped.
+		// The retry is long overdue, because the node was off or the clock jumped. Nothing was
+		// tried in that time, so it must not count towards maxFailureAge.
 		s.FailingSince = s.FailingSince.Add(delay)
 	}
+	// The wait doubles with each failure. Ten doublings exceed maxBackoff, and more could overflow.
 	wait := max(min(minBackoff<<min(s.Failures, 10), maxBackoff), s.delay())
 	if status, ok := errors.AsType[*fetch.StatusError](cause); ok {
 		wait = max(wait, status.RetryAfter)
@@ -136,6 +138,7 @@ func statusOf(err error) int {
 // file forbids everything until it can be fetched.
 func (c *Crawler) readRobots(ctx context.Context, s *site) error {
 	res, err := c.o.Client.Do(ctx, fetch.Request{URL: s.origin + "/robots.txt", Accept: "text/plain", Timeout: requestTimeout})
+	// A 4xx status other than 429 means that the file is missing.
 	if status := statusOf(err); err != nil && (status/100 != 4 || status == http.StatusTooManyRequests) {
 		return remoteError{fmt.Errorf("read robots.txt: %w", err)}
 	}
@@ -274,6 +277,7 @@ func (c *Crawler) readDetails(ctx context.Context, s *site, v *sepia.Video) erro
 			v.Tags, v.Description = details.Tags, details.Description
 		}
 	case errors.Is(fetchErr, errDisallowed):
+		// robots.txt forbids fetching details, so stop trying until the next pass has finished.
 		s.hasAllDetails = true
 		return nil
 	case fetch.IsGone(fetchErr), status == http.StatusUnauthorized, status == http.StatusForbidden:
@@ -281,7 +285,8 @@ func (c *Crawler) readDetails(ctx context.Context, s *site, v *sepia.Video) erro
 	case fetch.Temporary(fetchErr) && status != http.StatusInternalServerError:
 		return fetchErr
 	}
-	// Any other failure may be peculiar to this video, and must not hold up the rest.
+	// Store the video as complete, even after a failure that was not handled above. That failure
+	// may be peculiar to this video, and retrying it would hold up the instance's other videos.
 	if err := c.o.Index.Put(ctx, s.ID, sepia.Videos, s.Pass, []index.Entry{{Item: v}}); err != nil {
 		return err
 	}

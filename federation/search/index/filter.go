@@ -19,7 +19,8 @@ type Scope struct {
 	Hidden  []int64          // all other instances that may still have items
 }
 
-// filter is a query's conditions other than its words.
+// filter is a query's conditions other than its words. Most conditions are facets, which are search
+// terms that encode an attribute such as the language.
 type filter struct {
 	required [][]string // an item must have at least one term from each group
 	excluded []string   // an item must have none of these terms
@@ -41,9 +42,12 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 		}
 		f.require(numberFacet("instance", id))
 	} else if len(hidden) > 0 {
+		// The full-text row ID is the item's ID. Extract the instance from it, and skip hidden
+		// ones.
 		f.where = fmt.Sprintf(` AND (text.rowid >> %d) & %d NOT IN (%s)`, instanceShift, maxInstanceID, joinNumbers(hidden))
 	}
 	for _, handle := range q.BlockedAccounts {
+		// An account on an instance that is not visible needs no term, because it cannot match.
 		if _, host, _ := strings.Cut(handle, "@"); scope.Visible[strings.ToLower(host)] != 0 {
 			f.excluded = append(f.excluded, facet("account", handle))
 		}
@@ -58,7 +62,8 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 		f.addVideoFilters(q)
 		oldest, newest = *cmp.Or(q.StartDate, &oldest), *cmp.Or(q.EndDate, &newest)
 	}
-	// Item IDs encode the kind and the age, so one range of IDs filters by both.
+	// Item IDs encode the kind and the age, so one range of IDs filters by both. Newer items have
+	// lower IDs. Setting all bits below the age gives the highest ID of the oldest second.
 	f.where += fmt.Sprintf(` AND text.rowid BETWEEN %d AND %d`, firstID(kind, newest), firstID(kind, oldest)|(1<<ageShift-1))
 	return f, true
 }

@@ -76,11 +76,14 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 	}
 	terms := splitWords(q.Search, false)
 	f, ok := newFilter(kind, q, scope)
-	if !ok || len(terms) == 0 && strings.TrimSpace(q.Search) != "" {
+	hasOnlyPunctuation := len(terms) == 0 && strings.TrimSpace(q.Search) != ""
+	if !ok || hasOnlyPunctuation {
 		return page, nil
 	}
 	field, descending := strings.CutPrefix(cmp.Or(q.Sort, "-match"), "-")
 	if len(terms) == 0 {
+		// A full-text query needs at least one term, so use the term that every item of this kind
+		// has. There are no words to rank by, so sort by date instead of relevance.
 		f.require(numberFacet("kind", int64(kind)))
 		if field == "match" {
 			field, descending = "publishedAt", true

@@ -58,6 +58,8 @@ func indexOrEnd(s string, f func(rune) bool) int {
 
 // isUnspacedScript reports whether r belongs to a script that has no spaces between words.
 func isUnspacedScript(r rune) bool {
+	// Thai, at U+0E00, is the first of these scripts, so most text skips the table lookups. The
+	// Japanese long vowel mark belongs to no single script in Unicode.
 	return r >= 0xe00 && (r == 'ー' ||
 		unicode.In(r, unicode.Han, unicode.Hiragana, unicode.Katakana, unicode.Thai, unicode.Lao, unicode.Khmer, unicode.Myanmar))
 }

@@ -139,6 +139,7 @@ func (b *batch) put(e Entry, pass int64) {
 	row := sourceRow{oldRow.item, oldRow.document, int64(hash(string(data))), int64(hash(rec.terms))}
 	switch {
 	case !exists:
+		// Take the ID after the highest one in the range, or minID if the range is empty.
 		row.item = minID
 		b.scanRow(`SELECT id + 1 FROM item WHERE id BETWEEN ? AND ? ORDER BY id DESC LIMIT 1`, []any{minID, maxID}, &row.item)
 		if row.item > maxID { // the range is full: the instance has 16,384 items in one second
