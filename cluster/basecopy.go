@@ -13,8 +13,9 @@ import (
 )
 
 // The base copy is a compressed copy of the database that covers the entries deleted from the log.
-// The only voter keeps one, because no leader could send it the state. Its name holds the index
-// that it covers.
+// Together with the log, it can rebuild a damaged database. A node keeps one only if it is the
+// cluster's only voter, because any other node can get the state from the leader. The file's name
+// holds the last log index that the copy covers.
 const (
 	baseCopyFormat  = "snapshot-%d.zst"
 	baseCopyScratch = "snapshot.new"
@@ -59,6 +60,7 @@ func (n *Node) writeBaseCopy(index uint64) error {
 	if err != nil {
 		return err
 	}
+	// The copy is first written uncompressed, so allow for two copies besides the disk reserve.
 	if err := n.requireSpace(n.reserve+2*info.Size(), 0); err != nil {
 		return err
 	}
@@ -78,7 +80,7 @@ func (n *Node) writeBaseCopy(index uint64) error {
 }
 
 // checkBaseCopy replaces a base copy that is damaged, or that is missing or outdated after an
-// upgrade, a restore or a repair.
+// upgrade, a restore or a repair. It deletes the copy if this node is no longer the only voter.
 func (n *Node) checkBaseCopy() {
 	var report damage.Repair
 	n.baseCopyMu.Lock()
@@ -101,6 +103,8 @@ func (n *Node) checkBaseCopy() {
 	if err != nil {
 		return
 	}
+	// The copy must cover everything before the log's first entry. report.File is set only if a
+	// damaged copy was removed above.
 	if wrote, _ := n.coverWithBaseCopy(span.first - 1); wrote && report.File != "" {
 		n.recordRepair(report)
 	}

@@ -17,9 +17,10 @@ type stateClock struct {
 // first saw it.
 type clockSample struct{ stateTime, seenAt time.Time }
 
-// now returns the system time, unless the system time is earlier than the last change to the
-// replicated state. In that case it returns the time of that change plus the time elapsed since
-// this node first saw the change.
+// now returns the system time, unless the system clock is behind. In that case it returns the
+// extrapolated time: the time of the last change to the replicated state plus the time elapsed
+// since this node first saw the change. The system clock counts as behind if it is earlier than
+// that change, or more than clock.Tolerance earlier than the extrapolated time.
 func (c *stateClock) now(systemTime, stateTime time.Time) time.Time {
 	s := c.sample.Load()
 	if s == nil || !s.stateTime.Equal(stateTime) {

@@ -33,7 +33,8 @@ func (n *Node) proposeToLeader(ctx context.Context, data []byte) (any, error) {
 		if !errors.Is(err, state.ErrUnavailable) || n.closing() || n.checkAvailable() != nil {
 			return v, err
 		}
-		if n.waitBeforeRetry(ctx); ctx.Err() != nil {
+		n.waitBeforeRetry(ctx)
+		if ctx.Err() != nil {
 			return nil, err
 		}
 	}
@@ -100,6 +101,8 @@ func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, entry 
 	case errors.Is(err, state.ErrUnavailable):
 		return err
 	}
+	// The outcome is unknown, so wait until it is certain. If the entry was applied, its result has
+	// been delivered by then. Otherwise the entry can never be applied, and is safe to resend.
 	if n.awaitLaterTerm(ctx, leader, s.term) {
 		return unavailable(errNotAccepted)
 	}
@@ -136,8 +139,12 @@ func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) b
 	for ctx.Err() == nil && !n.closing() && n.Err() == nil {
 		if leader := n.Leader(); leader != sentTo || n.raft.CurrentTerm() > term {
 			resp, err := n.requestReadIndex(ctx, leader)
-			if err == nil && (resp.term == term && leader != sentTo || resp.term > term && n.awaitApplied(ctx, resp.index) == nil) {
-				return true
+			if err == nil {
+				sentToNonLeader := resp.term == term && leader != sentTo
+				caughtUpInLaterTerm := resp.term > term && n.awaitApplied(ctx, resp.index) == nil
+				if sentToNonLeader || caughtUpInLaterTerm {
+					return true
+				}
 			}
 		}
 		n.waitBeforeRetry(ctx)

@@ -17,8 +17,9 @@ import (
 
 const (
 	identityVersion = 1
-	// resyncVersion replaces identityVersion while the node abstains. An earlier release then
-	// refuses to start, instead of voting or creating a new cluster with the incomplete log.
+	// resyncVersion replaces identityVersion while the node abstains, which means that it does not
+	// vote until the leader has refilled its damaged log. An earlier release then refuses to start,
+	// instead of voting or creating a new cluster with the incomplete log.
 	resyncVersion = 2
 	identityFile  = "node.json"
 )
@@ -131,7 +132,8 @@ func (n *Node) updateRecord(change func(*identityRecord)) error {
 // recordMembers stores Raft's configuration in node.json if it has changed. It ignores the old
 // configurations that an abstaining node receives again.
 func (n *Node) recordMembers(m membership) error {
-	if old := n.record.Load().Members; slices.Equal(old.Servers, m.Servers) || n.abstains() && m.Index < old.Index {
+	old := n.record.Load().Members
+	if slices.Equal(old.Servers, m.Servers) || n.abstains() && m.Index < old.Index {
 		return nil
 	}
 	return n.updateRecord(func(r *identityRecord) { r.Members = m })

@@ -23,12 +23,13 @@ func (n *Node) updateIsolation() {
 		return
 	}
 	// No other node could replace the only voter, so it waits for its disk.
-	stalled, logFailed := n.watchdog.stalled() && n.started.Load() && !n.isOnlyVoter(), n.Err() != nil
-	if sever := stalled || logFailed; sever == n.severed.Load() {
+	stalled := n.watchdog.stalled() && n.started.Load() && !n.isOnlyVoter()
+	failed := n.Err() != nil
+	if sever := stalled || failed; sever == n.severed.Load() {
 		return
 	}
 	switch {
-	case logFailed:
+	case failed:
 		n.severed.Store(true)
 		n.log.Error("unrecoverable error; disconnecting from Raft so that another node can lead; live streams continue", "error", n.Err())
 		n.link.Sever()
@@ -55,7 +56,10 @@ func (n *Node) yieldLeadership(reason error) {
 		return
 	}
 	lastAttempt, now := n.lastYieldNanos.Load(), int64(time.Since(n.openedAt))
-	if lastAttempt != 0 && now-lastAttempt < int64(yieldInterval) || !n.lastYieldNanos.CompareAndSwap(lastAttempt, max(now, 1)) {
+	triedRecently := lastAttempt != 0 && now-lastAttempt < int64(yieldInterval)
+	// Of several concurrent callers, only one wins the swap. The stored time is at least 1, because
+	// 0 means that there has been no attempt.
+	if triedRecently || !n.lastYieldNanos.CompareAndSwap(lastAttempt, max(now, 1)) {
 		return
 	}
 	n.goTracked(func() {

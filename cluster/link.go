@@ -113,8 +113,10 @@ func (t *raftTransport) AppendEntries(
 	req *raft.AppendEntriesRequest,
 	resp *raft.AppendEntriesResponse,
 ) error {
-	if len(req.Entries) == 0 && req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0 {
+	isHeartbeat := len(req.Entries) == 0 && req.PrevLogEntry == 0 && req.LeaderCommitIndex == 0
+	if isHeartbeat {
 		if previous, ok := t.heartbeats.Load(id); ok {
+			// With the highest possible index, new log entries do not end the wait early.
 			t.pacer.wait(previous.(time.Time), beatInterval, math.MaxUint64)
 		}
 		t.heartbeats.Store(id, time.Now())

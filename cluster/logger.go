@@ -28,7 +28,8 @@ type raftSink struct {
 }
 
 // Accept logs Raft's errors as warnings and everything else at debug level. It repeats a warning
-// only every ten minutes, because a venue's board fails every heartbeat while it is off.
+// only every ten minutes, because Raft reports every failed heartbeat, and a node at an event venue
+// may be switched off most of the time.
 func (s *raftSink) Accept(_ string, level hclog.Level, message string, args ...any) {
 	slogLevel := slog.LevelDebug
 	if level >= hclog.Error {

@@ -83,7 +83,8 @@ func (g *guardedLog) StoreLog(l *raft.Log) error { return g.StoreLogs([]*raft.Lo
 // re-elects itself. A leader with other voters does not wait for disk space, because another voter
 // may have free space.
 func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
-	err := g.recordFailure(g.retryWhileFull(func() error {
+	err := g.retryWhileFull(func() error {
+		// Copy the batch's last configuration to node.json, where it survives the loss of the log.
 		for _, l := range slices.Backward(logs) {
 			if l.Type == raft.LogConfiguration {
 				if err := g.n.recordMembers(membership{Index: l.Index, Servers: raft.DecodeConfiguration(l.Data).Servers}); err != nil {
@@ -93,7 +94,9 @@ func (g *guardedLog) StoreLogs(logs []*raft.Log) error {
 			}
 		}
 		return g.Store.StoreLogs(logs)
-	}), false)
+	})
+	const raftWouldPanic = false
+	err = g.recordFailure(err, raftWouldPanic)
 	if err == nil && len(logs) > 0 {
 		g.n.pacer.stored(logs[len(logs)-1].Index)
 	}
@@ -111,7 +114,9 @@ func (g *guardedLog) GetLog(index uint64, l *raft.Log) error {
 
 // DeleteRange implements raft.LogStore. After a failure, Raft retries at the next snapshot.
 func (g *guardedLog) DeleteRange(low, high uint64) error {
-	// The only voter deletes entries only after a snapshot, on a goroutine that blocks no proposal.
+	// Before the entries are deleted, make sure that the base copy (see basecopy.go) contains them.
+	// That can be slow, but it blocks no proposal: the only voter deletes entries only after a
+	// snapshot, on a separate goroutine.
 	if _, err := g.n.coverWithBaseCopy(high); errors.Is(err, fsm.ErrDamaged) {
 		return err // the next start rebuilds the database from these entries
 	}
@@ -167,7 +172,8 @@ func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
 	}
 	// Report progress up to the end of the batch, unless some entry was not applied.
 	appliedIndex := logs[len(logs)-1].Index
-	if isUnapplied := func(l *raft.Log) bool { return !isVoid(l) && l.Index > w.Applied() }; slices.ContainsFunc(logs, isUnapplied) {
+	isUnapplied := func(l *raft.Log) bool { return !isVoid(l) && l.Index > w.Applied() }
+	if slices.ContainsFunc(logs, isUnapplied) {
 		appliedIndex = w.Applied() // the state machine has stopped or is closed
 	}
 	w.pending.deliver(appliedIndex, logs, results)

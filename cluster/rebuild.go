@@ -19,12 +19,14 @@ const (
 	walSuffix   = "-wal"
 	// replayBatch is the number of entries that are replayed in one transaction.
 	replayBatch = 64
-	// rebuiltLogGap is the number of indexes that a rebuilt log skips. A standby may hold lost
-	// entries that are not commands, one for each election, and their indexes must not be reused.
+	// rebuiltLogGap is the number of indexes that a rebuilt log skips. The damaged log may have
+	// ended with entries that are not commands, because Raft appends one after each election. A
+	// standby may still hold those entries, so their indexes must not be reused.
 	rebuiltLogGap = 100_000
 )
 
-// useOtherMeta replaces a damaged meta page of the log, unless that is known to drop an entry.
+// useOtherMeta repairs a log that has one damaged bbolt meta page, by deriving that page from the
+// other one. It returns errUnrepairable if that fails or is known to drop an entry.
 func (r *repairer) useOtherMeta() error {
 	if r.abstains() || logstore.CopyWithOtherMeta(r.path(logFile), r.path(scratchName)) != nil {
 		return errUnrepairable
@@ -46,7 +48,8 @@ func (r *repairer) useOtherMeta() error {
 	return r.install(logFile)
 }
 
-// databaseMayLag reports whether the log may have had the only copy of the latest commands.
+// databaseMayLag reports whether the database may lack the latest commands, because it was not
+// closed cleanly or is empty. The log may then have had the only copy of those commands.
 func (r *repairer) databaseMayLag() bool { return r.db.HasWAL || r.db.Applied == 0 }
 
 // lastSalvaged returns the highest index that the damaged log is known to have reached.
@@ -61,6 +64,7 @@ func (r *repairer) lastSalvaged() uint64 {
 // rebuildLog replaces the log with a snapshot of the database. After a power failure the database
 // can lack the latest commands, so these must be among the salvaged entries.
 func (r *repairer) rebuildLog() error {
+	// Collect the salvaged entries that follow the database's last command without a gap.
 	var tail []*raft.Log
 	reached := r.db.Applied
 	for _, l := range r.salvaged.Entries {
@@ -101,6 +105,7 @@ func (r *repairer) rebuildLog() error {
 	if !r.abstains() {
 		return nil
 	}
+	// The node was waiting for the leader to refill its log. It now has a usable log and may vote.
 	return r.updateRecord(func(record *identityRecord) { record.Resync = nil })
 }
 
@@ -114,6 +119,7 @@ func (r *repairer) rebuildDatabase() error {
 	if span.first > baseIndex+1 || span.durable > span.last || span.installing {
 		return fmt.Errorf("%w: the log starts at index %d, and there is no copy of the earlier state", errUnrepairable, span.first)
 	}
+	// Replay only entries that are known to be committed. Raft applies the rest later.
 	committed := max(span.snapshot, span.durable)
 	if r.decidesAlone() {
 		committed = span.last
@@ -164,8 +170,9 @@ func (r *repairer) replay(m *fsm.Machine, first, last uint64) error {
 	return nil
 }
 
-// openForReplay opens a database for apply. A machine waits for disk space until it is closed, but
-// nothing frees space during a repair.
+// openForReplay opens a database for r.apply. On a full disk, a machine blocks until there is space
+// or it is closed. Nothing frees space during a repair, so the Full callback closes the machine. It
+// does so on another goroutine, because the callback must not call the machine itself.
 func (r *repairer) openForReplay(name string) (m *fsm.Machine, err error) {
 	m, err = fsm.Open(r.path(name), r.reg, fsm.Options{Log: r.log, SkipVerify: true, Full: func(error) {
 		r.diskFull = true

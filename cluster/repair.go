@@ -24,7 +24,8 @@ var errUnrepairable = errors.New("it cannot be repaired without losing changes")
 // repair repairs the damage in d, or prepares its repair by the cluster (see resync). It returns a
 // *damage.Error if neither is possible. A repair that is interrupted starts again at the next Open.
 func (n *Node) repair(d diagnosis) error {
-	// A forced promotion gives up on the cluster, so the database is all that there is.
+	// An abstaining node's log is incomplete until the leader has refilled it. After a forced
+	// promotion no leader ever will, so treat the log as damaged and rebuild it from the database.
 	if n.promote && n.abstains() && d.logErr == nil {
 		d.logErr = fmt.Errorf("%w: %s has not been restored from the cluster", logstore.ErrDamaged, n.path(logFile))
 	}
@@ -46,26 +47,29 @@ func (n *Node) repair(d diagnosis) error {
 	if err := errors.Join(r.explain(cause, r.run()), r.removeDatabase(scratchName)); err != nil {
 		return err
 	}
+	// If the node still has to catch up with the cluster, resync records the repair when it is
+	// done.
 	if n.record.Load().Resync == nil {
 		n.recordRepair(r.report)
 	}
 	return nil
 }
 
-// explain converts the result of a repair to a *damage.Error if a restart alone would not help. The
-// scratch file must still exist, because SQLite's errors do not always reveal a full disk.
+// explain converts the error of a repair to a *damage.Error if a restart alone would not help.
+// SQLite's errors do not always reveal a full disk, so explain also checks the free space. It must
+// therefore be called before the scratch file is deleted, which would free space.
 func (r *repairer) explain(cause, err error) error {
 	if err == nil {
 		return nil
 	}
 	e := &damage.Error{Part: r.report.Part, File: filepath.Join(r.dataDir(), r.report.File), Member: r.hasPeers()}
 	isDamage := errors.Is(err, fsm.ErrDamaged) || errors.Is(err, logstore.ErrDamaged) || damage.IsUnreadable(err)
-	final := errors.Is(err, errUnrepairable) || isDamage
+	isPermanent := errors.Is(err, errUnrepairable) || isDamage
 	advice := "Restore a backup; if the disk is failing, replace it first"
 	switch {
-	case logstore.IsFull(err), !final && errors.Is(r.requireSpace(1<<20, 0), ErrDiskFull):
+	case logstore.IsFull(err), !isPermanent && errors.Is(r.requireSpace(1<<20, 0), ErrDiskFull):
 		e.DiskFull, advice = true, "The repair needs more disk space. Free up space in "+r.dataDir()+" and restart the node"
-	case !final:
+	case !isPermanent:
 		return fmt.Errorf("repair %s: %w", r.report.File, err)
 	case e.Member:
 		advice = "Other nodes have the data, so do not restore a backup. "
@@ -100,12 +104,14 @@ type repairer struct {
 
 // salvage reads what is left of the log.
 func (r *repairer) salvage() {
+	// To save memory, Salvage omits the data of the commands up to this index: by default, of all.
 	skipUpTo := ^uint64(0)
 	if r.logErr != nil && r.dbErr == nil { // only rebuildLog needs the commands
 		skipUpTo = r.db.Applied
 	}
 	r.salvaged, r.members = logstore.Salvage(r.path(logFile), skipUpTo), r.record.Load().Members
-	// Earlier releases change the membership without updating node.json.
+	// Prefer a newer configuration from the log to the one in node.json, because earlier releases
+	// change the membership without updating node.json.
 	consider := func(index uint64, c raft.Configuration) {
 		if index >= r.members.Index {
 			r.members = membership{Index: index, Servers: c.Servers}
@@ -132,7 +138,8 @@ func (r *repairer) hasPeers() bool {
 		slices.ContainsFunc(r.members.Servers, func(s raft.Server) bool { return string(s.ID) != r.id })
 }
 
-// decidesAlone reports whether every entry in this node's log is, or will be, committed.
+// decidesAlone reports whether this node is the only voter or is being promoted to that. Every
+// entry in its log then is, or will be, committed.
 func (r *repairer) decidesAlone() bool { return r.promote || isOnlyVoter(r.members.Servers, r.id) }
 
 // run tries the possible repairs, starting with the one that discards the least.
@@ -158,8 +165,10 @@ func (r *repairer) run() error {
 	return err
 }
 
-// begin must be called before files are replaced. It keeps them and, if the node depends on a
-// leader, records what the node must not do until it has caught up.
+// begin must be called before the named files are replaced. It preserves the damaged files (see
+// damage.Keep). If the node depends on a leader, begin also records two restrictions in node.json,
+// which last until the node has caught up: a node that replaces its log must not vote (Abstain),
+// and a database that has lost changes must not be served without quorum (Stale).
 func (r *repairer) begin(source damage.Source, names ...string) error {
 	var paths []string
 	for _, name := range names {

@@ -35,18 +35,21 @@ type resyncState struct {
 	Repair  damage.Repair `json:"repair"`  // recorded on completion
 }
 
+// abstains reports whether the node stays out of elections until the leader has refilled its log.
 func (n *Node) abstains() bool {
 	s := n.record.Load().Resync
 	return s != nil && s.Abstain
 }
 
+// isStale reports whether the database has lost changes that it has not received again yet.
 func (n *Node) isStale() bool {
 	s := n.record.Load().Resync
 	return s != nil && s.Stale
 }
 
-// rpcFilter keeps an abstaining node out of elections. It also rejects entries until the current
-// term is known, because the node may have helped to replace the leader that sends them.
+// rpcFilter keeps an abstaining node out of elections. It also rejects entries until a majority has
+// confirmed the current leader. Before the damage, the node may have voted for a newer leader, and
+// it must not accept entries from the leader that this vote replaced.
 type rpcFilter struct {
 	active  atomic.Bool
 	minTerm atomic.Uint64 // 0 until a leader has been confirmed
@@ -86,7 +89,8 @@ func (n *Node) startResync(normal raft.ReloadableConfig) {
 	})
 	n.observers.Go(func() {
 		n.log.Warn("restoring damaged state from the cluster", "voting", !n.abstains())
-		// Outlast any election that could still count a vote from before the damage.
+		// Wait before the first attempt, until any election that could still count this node's vote
+		// from before the damage has ended.
 		for delay := 2 * normal.ElectionTimeout; retry.Sleep(ctx, delay) == nil; delay = resyncRetryDelay {
 			err := n.resync(ctx, normal)
 			if err == nil {
@@ -104,7 +108,8 @@ func (n *Node) resync(ctx context.Context, normal raft.ReloadableConfig) error {
 		if err := n.awaitWholeLog(ctx); err != nil {
 			return err
 		}
-		// The node may have voted in this term already, so use up its vote.
+		// The node may have voted in this term before the damage. Record a vote for itself, so that
+		// it cannot vote a second time.
 		candidateErr := n.store.Set(keyVoteCandidate, []byte(n.id))
 		termErr := n.store.SetUint64(keyVoteTerm, n.raft.CurrentTerm())
 		if err := errors.Join(candidateErr, termErr); err != nil {
@@ -126,17 +131,22 @@ func (n *Node) resync(ctx context.Context, normal raft.ReloadableConfig) error {
 	return nil
 }
 
-// awaitWholeLog returns nil once the node has every entry that it can have acknowledged before.
+// awaitWholeLog returns nil once the node again has every entry that it may have acknowledged
+// before the damage.
 func (n *Node) awaitWholeLog(ctx context.Context) error {
 	leader, _ := n.filter.sender.Load().(string)
-	// A read index is confirmed by a majority. The first one cannot include this node.
+	// Verify that the sender really leads: it returns a read index only after a majority has
+	// confirmed that. Until minTerm is set, this node rejects all heartbeats, so that majority
+	// consists of others.
 	confirmed, err := n.requestReadIndex(ctx, leader)
 	if err != nil {
 		return err
 	}
 	n.filter.minTerm.CompareAndSwap(0, confirmed.term)
-	// The leader may still count this node's lost copies of uncommitted entries, so its commit index
-	// is not enough. Raft rejects a request of term 0, but reports its last index.
+	// The node must catch up to the leader's last index, not just its commit index, because the
+	// leader may still count on this node's lost copies of uncommitted entries. To learn the last
+	// index, send an AppendEntries request with term 0. Raft rejects it, but the response contains
+	// that index.
 	var probe raft.AppendEntriesResponse
 	header := raft.RPCHeader{ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(n.id)}
 	req := &raft.AppendEntriesRequest{RPCHeader: header}

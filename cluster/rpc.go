@@ -81,7 +81,9 @@ func receive(c io.Reader, limit int) ([]byte, error) {
 func (n *Node) request(ctx context.Context, node string, parts ...[]byte) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	// An abstaining node confirms a leader before its own Raft instance may hear of that leader.
+	// Cancel a proposal or a read index request as soon as the node is no longer the leader. An
+	// abstaining node's read index request is exempt: it is sent to confirm a leader that the local
+	// Raft instance does not know yet (see awaitWholeLog), so it would be canceled at once.
 	if kind := parts[0][0]; kind == requestPropose || kind == requestIndex && !n.abstains() {
 		watchDone := make(chan struct{})
 		defer func() { cancel(); <-watchDone }()

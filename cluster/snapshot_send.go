@@ -280,7 +280,10 @@ func (s snapshotStore) resumeInstall() error {
 		return err
 	}
 	// The database can be ahead of the log only if the copy has replaced it, or the log was lost.
-	if applied := s.n.machine.Applied(); applied > last && !s.n.abstains() || applied >= snap.Meta.Index {
+	// A node that has lost its log abstains, which tells the two cases apart.
+	applied := s.n.machine.Applied()
+	wasInstalled := applied > last && !s.n.abstains() || applied >= snap.Meta.Index
+	if wasInstalled {
 		return s.adoptIncoming()
 	}
 	return s.dropIncoming()

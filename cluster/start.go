@@ -15,6 +15,7 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	if err := snapshots.resumeInstall(); err != nil {
 		return err
 	}
+	// There are no results to deliver yet. This only tells awaitApplied how far the database is.
 	n.pending.deliver(n.machine.Applied(), nil, nil)
 	log := &guardedLog{Store: n.store, n: n, canDefer: func() bool { return n.started.Load() && n.isOnlyMember() }}
 	n.filter.active.Store(n.abstains())
@@ -35,6 +36,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	}
 	c := n.raftConfig()
 	configure(c)
+	// A node that abstains after losing its log must not start elections, so it gets endless
+	// timeouts. startResync restores the normal settings once the leader has refilled the log.
 	normal := raft.ReloadableConfig{
 		TrailingLogs: c.TrailingLogs, SnapshotInterval: c.SnapshotInterval, SnapshotThreshold: c.SnapshotThreshold,
 		HeartbeatTimeout: c.HeartbeatTimeout, ElectionTimeout: c.ElectionTimeout,
@@ -58,7 +61,7 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	}
 	n.started.Store(true)
 	servers := n.servers()
-	isMember := slices.ContainsFunc(servers, func(snapshots raft.Server) bool { return string(snapshots.ID) == n.id })
+	isMember := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == n.id })
 	if n.link == nil && len(servers) > 0 && !isMember {
 		mismatch := identityError(n.path(identityFile), fmt.Errorf("the Raft log does not belong to node %s", n.id))
 		return errors.Join(mismatch, n.raft.Shutdown().Error())

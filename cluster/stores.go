@@ -59,7 +59,8 @@ func (n *Node) openStores() error {
 	// votes and entries.
 	return n.updateRecord(func(r *identityRecord) {
 		r.Begun = true
-		if isNew && !n.joined { // saves a write in bootstrap
+		if isNew && !n.joined {
+			// Store the configuration that bootstrap will create, so that node.json is written only once.
 			r.Members = membership{Index: 1, Servers: singleVoter(n.id)}
 		}
 	})
@@ -96,6 +97,8 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 			return d, err
 		}
 	}
+	// A gap in the database's write-ahead log (WAL) is normal after a power failure. It counts as
+	// damage only if the Raft log is damaged too, or if a lost command is too old for that cause.
 	if d.db.WALHasGap {
 		if d.logErr != nil {
 			d.db.WALDamaged = true
@@ -109,6 +112,7 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 	}
 	switch {
 	case d.dbErr != nil:
+	// The database is intact, but has lost changes that were durable when the snapshot was taken.
 	case d.db.Applied < span.durable:
 		d.dbErr = fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d",
 			fsm.ErrBehind, n.path(stateName), d.db.Applied, span.durable)
@@ -130,8 +134,8 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 // write them to the disk after about 30 seconds.
 const maxWritebackDelay = 5 * time.Minute
 
-// lacksOldCommand reports whether the database lacks a command that is too much older than the last
-// entry for a power failure to be the cause.
+// lacksOldCommand reports whether the first command that the database lacks is more than
+// maxWritebackDelay older than the log's last entry. A power failure cannot explain such a loss.
 func (n *Node) lacksOldCommand(applied, last uint64) bool {
 	var l, newest raft.Log
 	for index := applied + 1; index < last && n.store.GetLog(index, &l) == nil; index++ {

@@ -60,13 +60,11 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 	if ctx.Err() != nil && n.Isolated() { // the caller's own deadline came first
 		cause = fmt.Errorf("%w: %w", state.ErrNoQuorum, ctx.Err())
 	}
-	switch {
-	// If the request was aborted here or lacks a quorum, the next switch puts that cause into its
-	// error. Any other result is returned unchanged.
-	case errors.Is(cause, state.ErrNoQuorum):
-	case cause == nil, ctx.Err() != nil, !errors.Is(err, context.Canceled):
+	abortedByTimer := cause != nil && ctx.Err() == nil && errors.Is(err, context.Canceled)
+	if !abortedByTimer && !errors.Is(cause, state.ErrNoQuorum) {
 		return err
 	}
+	// Report the cause instead of a bare cancellation, and keep the kind of error.
 	switch {
 	case errors.Is(err, state.ErrUnavailable):
 		return unavailable(cause)

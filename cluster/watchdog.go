@@ -35,6 +35,8 @@ func (w *watchdog) stalled() bool { return w.stalledWrites.Load() > 0 }
 // when the write returns.
 func (w *watchdog) watch(target string) (done func()) {
 	start := time.Now()
+	// Both the stall timer and done try to set stalled, and only the first succeeds. If the timer
+	// was first, it has counted the write in stalledWrites, and done must take it out again.
 	var slow, finished, stalled atomic.Bool
 	warn := time.AfterFunc(slowWriteThreshold, func() {
 		if w.isSlowExpected(target) || finished.Load() {

@@ -44,14 +44,17 @@ func (s *Service) BackupState(ctx context.Context, w io.Writer) error {
 	return s.writeBackup(ctx, w, backup.Source{})
 }
 
-// backUpWithMusic leaves out the music whose disk or node is offline, because a backup of the state
-// matters most then.
+// backUpWithMusic writes the default backup: the state and the recordings that Service.Music
+// selects. If a disk or node with some of that music is offline, it leaves that music out instead
+// of failing, because a backup of the state matters most during such an outage.
 func (s *Service) backUpWithMusic(ctx context.Context, w io.Writer) error {
 	if s.Music == nil || s.Store.Err() != nil {
 		return s.BackupState(ctx, w)
 	}
 	music, err := s.Music(ctx)
-	if err != nil { // the copy of the database reports its damage
+	if err != nil {
+		// The database may be damaged. Try to copy it anyway, because copying verifies it and
+		// returns an error that names the damage.
 		return errors.Join(s.BackupState(ctx, w), err)
 	}
 	if len(music) == 0 {
@@ -64,7 +67,8 @@ func (s *Service) backUpWithMusic(ctx context.Context, w io.Writer) error {
 	return s.writeBackup(ctx, w, backup.Source{Selected: music, Remote: remote})
 }
 
-// writeBackup completes a source that selects the media, and writes it.
+// writeBackup writes a backup. The caller sets the fields of src that select the recordings, and
+// writeBackup fills in the rest.
 func (s *Service) writeBackup(ctx context.Context, w io.Writer, src backup.Source) error {
 	src.Generation, src.State = s.Node().Generation(), s.Node().WriteCopy
 	src.Program, src.Now = s.Version, time.Now()

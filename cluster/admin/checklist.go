@@ -35,7 +35,8 @@ func (r *Revoker) checklist(ctx context.Context, keptStreamKeys bool) (items []c
 	return items
 }
 
-// These entries apply to every instance. The last ones are about what is outside the replicated state.
+// These entries apply to every instance. The checklist shows firstAdvice before the entries about
+// grants, and lastAdvice after them. lastAdvice covers secrets outside the replicated state.
 var (
 	firstAdvice = []grants.Advice{
 		{Item: "passwords", Text: "Change all passwords, the administrators' first. The node held their hashes."},

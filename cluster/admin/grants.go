@@ -10,16 +10,19 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
+// A grant is anything that gives access, such as a key or a token. This file declares the cluster's
+// kinds of grant. Each grants.Kind says what happens to its grants when a crew member or an
+// administrator leaves, when a node is stolen, and when a backup is restored.
+
 // ReplaceSecrets revokes the grants that a stolen node has exposed. It implements Revoker.ReplaceSecrets.
 func (s *Service) ReplaceSecrets(ctx context.Context, keepStreamKeys bool) error {
 	_, err := s.Grants.Run(ctx, grants.Event{Type: grants.Theft, KeepStreamKeys: keepStreamKeys})
 	return err
 }
 
-var isUnreadable = grants.Keep("only a node or a backup reveals them")
-
-// SigningKeys declares the instance's own keys as one grant. Revoking it also ends all logins, so it
-// must come first: a stolen login could otherwise read the other new secrets.
+// SigningKeys declares the instance's own keys as one grant. Revoking this grant also ends all
+// logins. It must therefore be the first kind in the registry, because a thief with a stolen login
+// could otherwise read the new secrets of the other kinds.
 func (s *Service) SigningKeys() *grants.Kind {
 	return &grants.Kind{
 		Name:   "signing keys",
@@ -27,13 +30,15 @@ func (s *Service) SigningKeys() *grants.Kind {
 		Revoke: s.replaceSigningKeys,
 
 		CrewLeft:  grants.NotForCrew,
-		AdminLeft: isUnreadable,
+		AdminLeft: grants.Keep("only a node or a backup reveals them"),
 		Theft:     grants.Revoke,
 		Restore:   grants.Revoke,
 	}
 }
 
-// listSigningKeys uses the key of media tokens as the version, because it changes only with all others.
+// listSigningKeys returns the single grant that stands for all signing keys. A grant's Version must
+// change when the grant is replaced. The key that signs media tokens serves as the Version, because
+// that key is only ever replaced together with all the other keys.
 func listSigningKeys(ctx context.Context, v grants.View) ([]grants.Grant, error) {
 	scan := func(row state.Row) (g grants.Grant, err error) {
 		var hasLocalCA, federates bool
@@ -58,14 +63,18 @@ func listSigningKeys(ctx context.Context, v grants.View) ([]grants.Grant, error)
 		EXISTS (SELECT 1 FROM secret WHERE name GLOB 'tls.ca*'), EXISTS (SELECT 1 FROM secret WHERE name GLOB 'federation.*')`)
 }
 
+// replaceSigningKeys replaces the instance's secrets and ACME account keys, and ends all logins.
 func (s *Service) replaceSigningKeys(ctx context.Context, _ grants.Revocation) error {
-	// This comes first, because a repeated restore would no longer find the grant.
+	// Start with the ACME keys. ResetSecrets changes the grant's Version, after which a retried
+	// restore would consider the grant revoked and would not call this function again. If the ACME
+	// step came later and failed, it would never be repeated.
 	if s.ReplaceACMEKeys != nil {
 		if err := s.ReplaceACMEKeys(ctx); err != nil {
 			return err
 		}
 	}
-	// Configured streams derive their UUIDs from the namespace, and the OAuth client's credentials are public.
+	// Delete all secrets except the three named here. Configured streams derive their UUIDs from
+	// the namespace, so it must not change, and the OAuth client's credentials are public anyway.
 	if err := s.Catalog.ResetSecrets(ctx, "lives.namespace", "oauth.id", "oauth.secret"); err != nil {
 		return err
 	}

@@ -18,6 +18,7 @@ import (
 // Join implements control.Node.
 func (s *Service) Join(ctx context.Context, req control.JoinRequest) error {
 	hasData, err := s.hasData(ctx)
+	// An unreadable catalog does not prevent a join that discards the catalog anyway.
 	if err != nil && !req.Discard {
 		return err
 	}
@@ -46,8 +47,9 @@ func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, erro
 	}, s.Restart)
 }
 
-// checkDiscard refuses to discard a catalog whose recordings cannot be set aside with it. The new
-// cluster would recover them when their disk returns.
+// checkDiscard returns an error if a join would discard this node's catalog while the recordings
+// disk is unavailable. The recordings could then not be moved aside with the catalog, and the new
+// cluster would import them as videos when the disk returns.
 func (s *Service) checkDiscard(discards bool) error {
 	if err := s.Store.Err(); err != nil && discards {
 		return fmt.Errorf("cannot set this node's recordings aside: %w", err)
@@ -187,7 +189,8 @@ func (r JoinRoutes) getNearby(c *api.Call, _, _ *api.None) (nearbyReply, error) 
 }
 
 func (r JoinRoutes) postPairing(c *api.Call, _, _ *api.None) (pairingReply, error) {
-	p, err := r.Pair(c.Context(), false)
+	const discardData = false
+	p, err := r.Pair(c.Context(), discardData)
 	return pairingReply{p.Code, p.Expires, api.EmptyIfNil(p.Addresses)}, joinError(err)
 }
 

@@ -123,7 +123,9 @@ func (r *Revoker) plan(ctx context.Context, req control.RevokeRequest) (*revocat
 			if r.Agent.MayBeMember(ctx, id) { // still a member
 				stolen = append(stolen, id)
 			} else {
-				job.Drop, job.Result.Removed = append(job.Drop, id), append(job.Result.Removed, r.last.Result.Removed[i])
+				// The node is already removed, but its recordings and streams may not be released yet.
+				job.Drop = append(job.Drop, id)
+				job.Result.Removed = append(job.Result.Removed, r.last.Result.Removed[i])
 			}
 		}
 	}
@@ -239,7 +241,7 @@ func (r *Revoker) attempt(ctx context.Context, job *revocation) error {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.last != job {
-		return nil
+		return nil // a newer revocation has replaced job, and its record must not be overwritten
 	}
 	done := *job
 	done.Result.Pending = false

@@ -2,6 +2,9 @@ package admin
 
 import "shoal/internal/api"
 
+// A voter is a node that votes in Raft. These handlers let an administrator make one node the only
+// voter, and let another node take over if that voter is lost. See JoinRoutes.Operations.
+
 type voterChoice struct {
 	Node string `json:"node" rule:"line,max=36" doc:"ID of the only voter. Empty if the voters are chosen automatically."`
 }

@@ -104,6 +104,8 @@ type Agent struct {
 func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 	a := &Agent{opts: opts, log: opts.Log}
 	defer func() {
+		// If a file is damaged but the node has peers, mark the error, so that the operator is told
+		// to rejoin the cluster instead of restoring a backup.
 		if e, ok := errors.AsType[*damage.Error](err); ok && len(a.savedPeers.Peers) > 0 {
 			e.Member = true
 		}
@@ -134,6 +136,8 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 			return nil, fmt.Errorf("complete forced promotion: %w", err)
 		}
 	}
+	// promotedFile exists until the set-up after a forced promotion has succeeded. It holds the ID
+	// of the lost voter that this node replaces, if there is one.
 	marker, markerErr := os.ReadFile(filepath.Join(opts.Data, promotedFile))
 	a.promoted = !errors.Is(markerErr, fs.ErrNotExist)
 	a.lostVoter = string(marker)

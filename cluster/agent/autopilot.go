@@ -61,8 +61,12 @@ func (c autopilotCluster) Members(ctx context.Context) ([]autopilot.Member, erro
 	all := make([]autopilot.Member, 0, len(nodes))
 	for _, n := range nodes {
 		m := autopilot.Member{ID: n.ID, Name: n.Name, Witness: n.Role == members.Witness, Draining: n.Draining}
-		m.Chosen = n.ID == chosen && !n.Expected // a node announces itself once it has the state
+		// An Expected node has not announced itself, so it may not have the state yet and must not
+		// become the only voter.
+		m.Chosen = n.ID == chosen && !n.Expected
 		if l := links[n.ID]; l.Alive {
+			// Healthy is how long the node has been reachable. Use at least 1 ns, because 0 means
+			// unreachable.
 			m.Healthy = max(time.Since(l.Since), 1)
 		}
 		if n.ID == c.id {

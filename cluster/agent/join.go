@@ -58,7 +58,7 @@ func (a *Agent) Join(ctx context.Context, j control.JoinRequest, hasData bool) e
 		return err
 	}
 	if a.rejoins(token) {
-		hasData = false
+		hasData = false // the data belongs to the cluster being joined, so nothing is discarded
 	} else if err := a.checkCanJoin(ctx); err != nil {
 		return err
 	}
@@ -118,6 +118,7 @@ func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.Priv
 	if !a.joining.CompareAndSwap(false, true) {
 		return errors.New("this node is already joining a cluster")
 	}
+	// After a success the flag stays set, which blocks other joins until the restart.
 	defer func() { a.joining.Store(err == nil) }()
 	staging := filepath.Join(a.opts.Data, joiningDir)
 	// A retry with the same token reuses the ID and key, in case the first response was lost.
@@ -303,8 +304,9 @@ func completeJoin(dataDir string) (promote bool, err error) {
 	return promote, os.RemoveAll(filepath.Join(dataDir, joiningDir))
 }
 
-// keepOfflineChanges moves a board's uncommitted changes to its new state. They hold the titles and the
-// withdrawals of the recordings that it keeps.
+// keepOfflineChanges moves the changes that the node made without quorum (the offline.* files) to
+// its new cluster directory. The node keeps its recordings, and these changes hold their titles and
+// any decisions to delete them or make them private.
 func keepOfflineChanges(oldDir, newDir string) error {
 	entries, err := os.ReadDir(oldDir)
 	if errors.Is(err, fs.ErrNotExist) {

@@ -56,7 +56,9 @@ type pairingOffer struct {
 // when the member dials. The onJoined callback runs after a successful join. It must restart the
 // node because, as with Join, the node becomes a member only at the next Open.
 func (a *Agent) AwaitPairing(ctx context.Context, check func(context.Context) error, onJoined func()) (control.Pairing, error) {
-	if !a.Rejected() { // otherwise it depends on the cluster that answers; see rejoins
+	// A node that its own cluster rejects may rejoin that cluster and keep its data (see rejoins).
+	// For such a node, the checks wait until servePairing knows which cluster has dialed.
+	if !a.Rejected() {
 		if err := a.checkCanJoin(ctx); err != nil {
 			return control.Pairing{}, err
 		}
@@ -107,7 +109,9 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 	keepsRecordings := a.rejoins(pairing.Token)
 	if !keepsRecordings {
 		err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx))
-		keepsRecordings, _ = catalog.New(a.node, a.node).IsPristine(ctx) // if in doubt, set them aside
+		// If the catalog is unused, the new cluster may import the recordings. Otherwise, or if the
+		// check fails, they are moved aside together with the catalog.
+		keepsRecordings, _ = catalog.New(a.node, a.node).IsPristine(ctx)
 	}
 	if err == nil {
 		err = a.stageJoin(pairing.Token, !keepsRecordings, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
@@ -118,7 +122,7 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 				reachedAt = ""
 			}
 			self.Addresses = prependAddress(reachedAt, self.Addresses)
-			pairing.Report(nil)
+			pairing.Report(nil) // tell the member that the join request follows
 			creds, err := join.Ask(ctx, c, pairing.Token, key, self)
 			creds.Address = reachedAt
 			return creds, err

@@ -65,8 +65,10 @@ func isMissing(path string) bool {
 	return errors.Is(err, fs.ErrNotExist)
 }
 
-// newestPeers returns the saved peers if they are newer than the given ones, which were read at or
-// after index. Otherwise it leaves the given ones for savePeers. The caller must hold a.peersMu.
+// newestPeers chooses between the saved peer list and peers, which was read from the database at or
+// after index. The saved list wins if it is newer, which happens when the database has lost
+// changes. Otherwise newestPeers returns peers and, if they differ from the saved list, queues them
+// for savePeers. The caller must hold a.peersMu.
 func (a *Agent) newestPeers(index uint64, peers []join.Peer) []join.Peer {
 	if index < a.savedPeers.Index {
 		return a.savedPeers.Peers

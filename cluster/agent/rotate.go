@@ -64,7 +64,8 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 	for _, n := range records {
 		switch {
 		case !slices.Contains(survivorIDs, n.ID):
-			if drop = append(drop, n); !slices.Contains(stolen, n.ID) {
+			drop = append(drop, n)
+			if !slices.Contains(stolen, n.ID) {
 				offlineNames = append(offlineNames, n.Name)
 			}
 		case n.ID != a.id && n.SupportedVersions().Commands < rotationCommandSet:
@@ -114,6 +115,8 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 	if len(records) == 0 { // without members there is no CA
 		return nil
 	}
+	// Read the latest members, unless this node remains alone and without a majority. It may then
+	// have no quorum, which catchUp needs.
 	if len(keep) > 1 || a.isMajority(keep) {
 		if err := a.catchUp(ctx); err != nil {
 			return err

@@ -36,6 +36,7 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	if ready {
 		err = setUp(ctx)
 	}
+	// The set-up after a forced promotion has succeeded, so the next start need not repeat it.
 	if err == nil && a.promoted {
 		marker := filepath.Join(a.opts.Data, promotedFile)
 		return false, errors.Join(os.Remove(marker), atomicfile.Sync(filepath.Dir(marker)))
@@ -57,7 +58,8 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 }
 
 // hasLocalState reports whether the node is a cluster member that may serve its copy of the state
-// without quorum. A copy that damage has set back could show videos that are private by now.
+// without quorum. A stale copy, which has lost changes to disk damage, does not qualify, because it
+// could show videos that have since been made private.
 func (a *Agent) hasLocalState() bool {
 	return a.Several() && !a.promoted && a.node.Index() > 0 && !a.node.Status().Stale
 }

@@ -86,8 +86,9 @@ func (a *Agent) removeChosenVoter(ctx context.Context, id string) error {
 	return a.ChooseVoter(ctx, "")
 }
 
-// AtVenue reports whether a node is expected to keep working while it is cut off, as a venue's board
-// does. That applies to every node but the chosen voter, if there is one. It does no I/O.
+// AtVenue reports whether a node is expected to keep working while it is cut off from the cluster,
+// like a computer at an event venue. If an administrator has chosen a voter, that is true of every
+// node except the voter. Otherwise it is true of none. AtVenue does no I/O.
 func (a *Agent) AtVenue(id string) bool {
 	voter := a.cachedVoter.Load()
 	return voter != nil && *voter != id && a.votes(*voter)

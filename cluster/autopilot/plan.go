@@ -62,6 +62,8 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 	byID := map[string]Member{}
 	for _, m := range members {
 		if m.ID == self {
+			// The leader always counts as healthy for long enough. The 1 covers a replaceAfter of
+			// 0, because a Healthy of 0 means unreachable.
 			m.Healthy = max(m.Healthy, replaceAfter, 1)
 		}
 		byID[m.ID] = m
@@ -102,6 +104,8 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 			return Step{Remove, id}
 		}
 	}
+	// If an administrator has chosen a reachable node as the only voter, the rules below do not
+	// apply.
 	if i := slices.IndexFunc(members, func(m Member) bool { return m.Chosen && byID[m.ID].Healthy > 0 }); i >= 0 {
 		return handOver(self, members[i].ID, voters, deadVoters)
 	}

@@ -107,6 +107,8 @@ func (p *Pilot) step(ctx context.Context, checkedIndex uint64) uint64 {
 	}
 	applied := p.cluster.Applied()
 	switch {
+	// Start counting entries from here if this is the first step, or if there is no other node to
+	// compare with.
 	case checkedIndex == 0 || len(members) < 2:
 		return applied
 	case applied-checkedIndex < entriesPerCheck:

@@ -74,7 +74,8 @@ func Complete(t Target) error {
 		err = syncFileSystem(t.Data)
 	}
 	if err == nil {
-		_, err = os.RemoveAll(media), os.RemoveAll(prepared)
+		_ = os.RemoveAll(media) // leftover media is harmless
+		err = os.RemoveAll(prepared)
 	}
 	if err != nil {
 		return fmt.Errorf("complete restore: %w", err)

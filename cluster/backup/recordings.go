@@ -28,8 +28,10 @@ func (t Target) addRecordings(unpacked, recordings string) error {
 				return err
 			}
 		default:
-			// One damaged recording must not keep the node from starting.
-			err := recording.MergeDir(context.Background(), from, to, filepath.Join(unpacked, "."+e.Name()), math.MaxInt64)
+			const noSizeLimit = math.MaxInt64
+			staging := filepath.Join(unpacked, "."+e.Name())
+			err := recording.MergeDir(context.Background(), from, to, staging, noSizeLimit)
+			// A failure is only logged, so that one damaged recording cannot keep the node from starting.
 			if err != nil && t.Log != nil {
 				t.Log.Warn("failed to complete a recording from the backup; keeping the disk's copy", "recording", e.Name(), "error", err)
 			}

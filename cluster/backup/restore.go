@@ -238,6 +238,7 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 	if err := node.Migrate(ctx); err != nil {
 		return nil, err
 	}
+	// Pass 1970 as the current time, so that the list includes expired tokens.
 	tokens, err := membership.Tokens(ctx, time.Unix(0, 0))
 	if err != nil {
 		return nil, err

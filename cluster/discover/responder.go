@@ -84,8 +84,9 @@ func (z *zone) reply(query *dns.Msg, from, group *net.UDPAddr) (reply *dns.Msg, 
 	for _, q := range query.Question {
 		records := z.Records(q)
 		isForHost := len(records) > 0 && !isOurQuery(q.Name)
-		// Each socket receives the queries of all interfaces. A node tries every address that it
-		// finds, but a browser takes the first answer.
+		// Each socket also receives the queries that arrive on other interfaces. Answer a query for
+		// the host name only if the client is on this interface, because a browser uses the first
+		// address that it gets. Service queries need no such check: a node tries every address.
 		if isForHost && !z.isOnLink(from) {
 			continue
 		}

@@ -35,9 +35,13 @@ type reports map[string]report
 func (all reports) best(match func(id string, r report) bool) (best string) {
 	for id, r := range all {
 		b := all[best]
-		if match(id, r) && (best == "" || cmp.Or(
-			cmp.Compare(r.Streams, b.Streams), compareBool(r.Healthy, b.Healthy), compareBool(r.Viewers, b.Viewers), cmp.Compare(best, id),
-		) > 0) {
+		outranksBest := cmp.Or(
+			cmp.Compare(r.Streams, b.Streams),
+			compareBool(r.Healthy, b.Healthy),
+			compareBool(r.Viewers, b.Viewers),
+			cmp.Compare(best, id), // reversed, so that the lower ID wins
+		) > 0
+		if match(id, r) && (best == "" || outranksBest) {
 			best = id
 		}
 	}

@@ -94,6 +94,8 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	if err != nil {
 		return
 	}
+	// Comparing the pointers is enough, because loadStored returns the same pointer until the
+	// setting changes.
 	if current != value {
 		return // the stored list has changed; the next step handles it
 	}

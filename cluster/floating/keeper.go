@@ -118,7 +118,8 @@ func (k *Keeper) Run(ctx context.Context) error {
 		} else if s.Name != k.currentSetting.Name {
 			k.stopResponder()
 		}
-		if k.currentSetting = s; s.Address.IsValid() {
+		k.currentSetting = s
+		if s.Address.IsValid() {
 			tick, peersChanged = time.After(renewInterval), k.opts.PeersChanged()
 			k.step(ctx)
 		}
@@ -153,7 +154,8 @@ func (k *Keeper) step(ctx context.Context) {
 	}
 	// Update the local report. Record first whether this node holds the address, because all.holder
 	// reads that entry.
-	if local.Holder = ""; k.holding {
+	local.Holder = ""
+	if k.holding {
 		local.Holder = self
 	}
 	all[self] = local
@@ -220,12 +222,15 @@ func (k *Keeper) acquire() {
 // the transport has reconnected.
 func (k *Keeper) checkConflicts(all reports) {
 	now, contested := time.Now(), all.hasOtherHolder(k.opts.Self)
+	// Extend the announcements if a node has just appeared, or while another node holds the
+	// address.
 	for id := range all {
 		if _, known := k.peers[id]; !known || contested {
 			k.announceUntil = now.Add(announcePeriod)
 		}
 	}
-	if contested || now.After(k.announceUntil) && now.Before(k.probeAfter) {
+	nothingDue := now.After(k.announceUntil) && now.Before(k.probeAfter)
+	if contested || nothingDue {
 		return
 	}
 	k.problem, k.probeAfter = problemOf(k.device.do(opProbe, k.currentSetting.Address)), now.Add(conflictInterval)
@@ -234,6 +239,7 @@ func (k *Keeper) checkConflicts(all reports) {
 		// An idle holder gives up the address.
 		k.release()
 	case k.problem.Code == InUse:
+		// A busy holder keeps the address, and announces it once the conflict has ended.
 		k.announceUntil = now.Add(announcePeriod)
 	case now.Before(k.announceUntil):
 		// The error is ignored, because the next renewal reports a broken interface.

@@ -92,6 +92,8 @@ func (k *kernelDevice) close() {
 // marked as deprecated from the start. As a result, neither the kernel nor the node treats it as
 // one of the machine's own addresses.
 func (k *kernelDevice) sendNetlink(kind netlink.HeaderType, flags netlink.HeaderFlags) error {
+	// The header is a struct ifaddrmsg: family, prefix length, flags and scope (one byte each), and
+	// then the interface index.
 	header := make([]byte, unix.SizeofIfAddrmsg)
 	header[0], header[1] = unix.AF_INET, byte(k.addr.BitLen())
 	if k.addr.Is6() {
@@ -99,6 +101,7 @@ func (k *kernelDevice) sendNetlink(kind netlink.HeaderType, flags netlink.Header
 		header[0], header[2] = unix.AF_INET6, unix.IFA_F_NODAD
 	}
 	binary.NativeEndian.PutUint32(header[4:], uint32(k.iface.Index))
+	// The first field, the preferred lifetime, stays 0. That marks the address as deprecated.
 	lifetimes := make([]byte, unix.SizeofIfaCacheinfo)
 	binary.NativeEndian.PutUint32(lifetimes[4:], uint32(addressLifetime/time.Second)) // ifa_valid
 	attributes, err := netlink.MarshalAttributes([]netlink.Attribute{

@@ -215,6 +215,7 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 		return Result{}, fmt.Errorf("begin entry %d: %w", e.index, err)
 	}
 	layout, versions := b.w.layout, b.versions
+	// The cluster's clock follows the proposer's clock, but advances by at least 1 ms per entry.
 	next := checkpoint{applied: e.index, time: max(b.time+1, e.time.UnixMilli())}
 	tx := state.NewTx(b.tx, e.index, time.UnixMilli(next.time).UTC(), b.versions)
 	value, err := b.execute(e, tx)

@@ -12,11 +12,14 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// Each write ends the preview, and applying a long command again takes many seconds on a board. A
-// slow preview is therefore frozen first: it is copied to a file, which serves reads meanwhile.
+// A preview is an open transaction that shows the effect of an uncommitted command (see
+// Machine.Preview). Each write rolls the preview back, and applying a long command again takes many
+// seconds on a small computer. Before a write, a slow preview is therefore "frozen": it is copied to
+// a file, which serves reads until the preview has been rebuilt.
 
 const (
-	// minFrozenCost is how long readers may wait for a preview to be applied again.
+	// minFrozenCost is the time to apply a preview below which it is not frozen. Readers simply
+	// wait for such a preview to be applied again.
 	minFrozenCost = 100 * time.Millisecond
 	// freezeRate estimates how many bytes of a database are copied in a second.
 	freezeRate = 50 << 20
@@ -33,9 +36,10 @@ type frozenPreview struct {
 	db      *sql.DB
 }
 
-// ReadPreview is like Preview, for the command that latest returns when it is the caller's turn. While
-// RefreshPreviews runs, it does not wait for a slow command to be applied again, or for the writes that
-// have made that necessary. Instead, f sees the command's effect on the state before those writes.
+// ReadPreview is like Preview, but gets the command by calling latest once it holds the lock. While
+// RefreshPreviews runs, ReadPreview uses a frozen preview instead of waiting for writes and for a
+// slow command to be applied again. In that case f sees the command's effect on the state as it was
+// before those writes.
 func (m *Machine) ReadPreview(latest func() state.Command, now time.Time, f func(state.Querier) error) error {
 	if done, err := m.readAvailable(latest, now, f); done {
 		return err
@@ -70,6 +74,7 @@ func (m *Machine) readAvailable(latest func() state.Command, now time.Time, f fu
 	return true, f(state.NewTx(tx, frozen.summary.applied, now, frozen.summary.versions))
 }
 
+// isEquivalent reports whether c does exactly what the earlier command does.
 func isEquivalent(c, earlier state.Command) bool {
 	rest, ok := remainder(c, earlier)
 	return ok && rest == nil
@@ -86,7 +91,8 @@ func (m *Machine) RefreshPreviews(ctx context.Context, latest func() state.Comma
 		case <-ctx.Done():
 			return
 		case cost := <-onFrozen:
-			// The command is often committed meanwhile, and a preview would only delay that.
+			// Wait for as long as the preview took to apply. The command is often committed during
+			// that time, and rebuilding the preview would only delay the commit.
 			if retry.Sleep(ctx, cost) != nil {
 				return
 			}
@@ -119,8 +125,8 @@ func (m *Machine) freezePreview() {
 	if err != nil {
 		return
 	}
-	isSlower := float64(size)/freezeRate > m.previewCost.Seconds()
-	if isSlower || freeSpace(m.path) < size+freezeMargin {
+	copyingIsSlower := float64(size)/freezeRate > m.previewCost.Seconds()
+	if copyingIsSlower || freeSpace(m.path) < size+freezeMargin {
 		return
 	}
 	path := m.path + frozenSuffix

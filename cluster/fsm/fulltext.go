@@ -13,7 +13,8 @@ import (
 // lists, and searches would then miss rows. Only contentless-delete indexes are checked, because
 // the other kinds rely on their triggers to keep the two numbers equal.
 func checkFullText(ctx context.Context, q state.Querier, path string) error {
-	// See sqlite.org/fts5.html for the shadow tables and for fts5vocab.
+	// List the %_docsize shadow tables (t) that have a column (c) named origin, which only
+	// contentless-delete indexes have. See sqlite.org/fts5.html for these tables and for fts5vocab.
 	tables, err := state.List(ctx, q, "full-text indexes", state.ScanColumn[string], `SELECT t.name FROM pragma_table_list AS t,
 		pragma_table_info(t.name) AS c WHERE t.type = 'shadow' AND t.name GLOB '*_docsize' AND c.name = 'origin'`)
 	if err != nil {

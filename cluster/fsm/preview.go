@@ -115,6 +115,7 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 		return nil, false
 	}
 	rest, ok := remainder(c, p.command)
+	// If the previewed command failed, it changed nothing, so a remainder cannot build on it.
 	if !ok || p.command != c && p.result.Err != nil {
 		return nil, false
 	}
@@ -138,7 +139,8 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 	return earlier, true
 }
 
-// finishRemainder keeps or undoes what the preview has applied since it was earlier.
+// finishRemainder keeps or undoes the remainder that reusePreview has applied. The earlier
+// parameter is the preview as it was before that remainder.
 func (m *Machine) finishRemainder(earlier *preview, keep bool) {
 	var err error
 	if !keep {
@@ -189,11 +191,13 @@ func (p *preview) applyCommand(c state.Command, now time.Time) error {
 func (m *Machine) endPreview() {
 	if p := m.preview; p != nil {
 		_ = p.tx.Rollback() // if it stays open, the next write fails to begin its transaction
-		m.w.layout, m.w.rowSum, m.w.err, m.preview = p.layoutBefore, m.current.Load().rowSum, nil, nil
+		m.w.layout, m.w.rowSum, m.w.err = p.layoutBefore, m.current.Load().rowSum, nil
+		m.preview = nil
 	}
 }
 
-// lockWriter locks m.writeMu and makes the writer available.
+// lockWriter locks m.writeMu and ends any preview, because a preview occupies the writer's
+// connection. A slow preview is copied first (see freezePreview).
 func (m *Machine) lockWriter() {
 	m.writeMu.Lock()
 	m.previewMu.Lock()

@@ -30,6 +30,8 @@ func inspectWAL(wal io.Reader) (damaged, hasGap bool) {
 	if header[3]&1 == 1 {
 		order = be
 	}
+	// The checksum is cumulative over the header and all frames. Each call of matches adds the
+	// given bytes to it, and reports whether it then equals the stored checksum.
 	var s0, s1 uint32
 	matches := func(stored []byte, parts ...[]byte) bool {
 		for _, b := range parts {
@@ -40,11 +42,15 @@ func inspectWAL(wal io.Reader) (damaged, hasGap bool) {
 		}
 		return s0 == be.Uint32(stored) && s1 == be.Uint32(stored[4:])
 	}
+	// Header offsets: 0 magic, 8 page size, 16 salt, 24 checksum.
 	pageSize := be.Uint32(header[8:])
 	if be.Uint32(header)&^1 != walMagic || pageSize > maxPageSize || !matches(header[24:], header[:24]) {
-		_, err := r.Peek(1) // frames are written only after the header has been synced
+		// SQLite syncs the header before it writes any frame. An invalid header is therefore damage
+		// if data follows it, and otherwise only an interrupted write.
+		_, err := r.Peek(1)
 		return err == nil, false
 	}
+	// Frame offsets: 4 database size (nonzero only in a commit), 8 salt, 16 checksum, 24 page.
 	frame := make([]byte, walFrameHeaderSize+pageSize)
 	for valid := true; ; {
 		if _, err := io.ReadFull(r, frame); err != nil {

@@ -15,8 +15,9 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// lastCommandKey is the stable store key of the last command's index. It tells Salvage what a
-// destroyed tail held. The stable store shares the root page, which every change writes anyway.
+// lastCommandKey is the stable store key of the last command's index. If the end of the log is
+// destroyed, Salvage learns from this value whether any commands were lost. Updating it costs no
+// extra page, because the stable store is inside the root page, which every change writes anyway.
 var lastCommandKey = []byte("LastCommand")
 
 // Salvaged is what could be read from a damaged log. All of it matched its checksum.
@@ -72,6 +73,7 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 			}
 		}
 	}
+	// Free pages hold outdated values of lastCommandKey, so use the highest.
 	var recorded uint64
 	for _, v := range s.Values[string(lastCommandKey)] {
 		if index, err := entryIndex(v); err == nil {
@@ -81,7 +83,8 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 	if t, err := openTree(r, size); err == nil {
 		s.TailKnown = t.rootProvesTail() || t.hasAllLeaves()
 	} else {
-		// Without the meta pages, the newest root is the one with the highest record.
+		// Without the meta pages, the current root is unknown. Trust the highest value of
+		// lastCommandKey if it is not 0 and no salvaged command comes after it.
 		s.TailKnown = damageEndsAtMeta(r, size) && recorded >= max(s.LastCommand, 1)
 	}
 	s.LastCommand = max(s.LastCommand, recorded)
@@ -162,6 +165,9 @@ func CopyWithOtherMeta(from, to string) error {
 	if ok1 {
 		valid, m = page1, m1
 	}
+	// Start with two copies of the valid page, and turn one into the meta page of the previous
+	// transaction: set its page ID, its transaction ID (offset 48) and its checksum. Transaction n
+	// uses meta page n%2.
 	head := slices.Concat(valid, valid)
 	id := (m.txID - 1) % 2
 	derived, le, h := head[id*pageSize:], binary.LittleEndian, fnv.New64a()

@@ -108,8 +108,8 @@ func verifyFile(path string) (checkResult, error) {
 	return c, nil
 }
 
-// options returns bbolt's settings. The page size is fixed, so that a card can move to another
-// board. The freelist is written with every change, at the cost of one page. Otherwise bbolt would
+// options returns bbolt's settings. The page size is fixed, so that an SD card can move to another
+// machine. The freelist is written with every change, at the cost of one page. Otherwise bbolt would
 // walk the tree after each failed change, on a goroutine that catchPanic cannot protect.
 func (s *Store) options() *bbolt.Options {
 	return &bbolt.Options{
@@ -214,9 +214,10 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 	return s.catchPanic(func() error {
 		committing := false
 		err := s.db.Update(func(tx *bbolt.Tx) error {
+			sizeWithMargin := tx.Size() + 2*int64(size) + allocationStep/4
 			// A change that adds nothing can usually reuse pages, so it is attempted even on a full
 			// disk.
-			if err := s.allocate(tx.Size() + 2*int64(size) + allocationStep/4); err != nil && (size > 0 || !IsFull(err)) {
+			if err := s.allocate(sizeWithMargin); err != nil && (size > 0 || !IsFull(err)) {
 				return fmt.Errorf("allocate space for raft log: %w", err)
 			}
 			if err := renewRecord(tx); err != nil {

@@ -15,14 +15,17 @@ import (
 // the root and of the last leaf, so only pages that are in use count as evidence.
 
 // recordTxKey is the stable store key of the last transaction in which lastCommandKey was correct.
-// After a rollback, an earlier release appends commands without updating either.
+// It reveals an outdated lastCommandKey: after a downgrade, an earlier release appends commands
+// without updating either key.
 var recordTxKey = []byte("LastCommandTx")
 
+// recordLastCommand stores the index of the log's last command, and the ID of this transaction.
 func recordLastCommand(tx *bbolt.Tx, index uint64) error {
 	return errors.Join(put(tx, lastCommandKey, entryKey(index)), put(tx, recordTxKey, entryKey(uint64(tx.ID()))))
 }
 
-// renewRecord marks the record as correct in tx if it was correct in the previous transaction.
+// renewRecord advances recordTxKey to tx, provided that lastCommandKey was correct in the previous
+// transaction.
 func renewRecord(tx *bbolt.Tx) error {
 	id := uint64(tx.ID())
 	if !bytes.Equal(tx.Bucket(stableBucket).Get(recordTxKey), encodeStable(recordTxKey, entryKey(id-1))) {
@@ -31,8 +34,11 @@ func renewRecord(tx *bbolt.Tx) error {
 	return put(tx, recordTxKey, entryKey(id))
 }
 
-// rootProvesTail reports whether the current root records the last command or leads to it.
+// rootProvesTail reports whether the current root page identifies the log's last command. It does
+// if it holds an up-to-date lastCommandKey, if all entries below it are intact, or if the last leaf
+// is intact and holds a command.
 func (t *pageTree) rootProvesTail() bool {
+	// The root has two buckets: the log entries (0) and the stable store (1).
 	_, buckets, err := t.readElements(t.meta.root)
 	if err != nil {
 		return false
@@ -67,8 +73,9 @@ func (t *pageTree) lastLeafHasCommand(id uint64) (found bool) {
 	return found
 }
 
-// hasAllLeaves reports whether the entries are outside the root, and all other pages in use are
-// intact.
+// hasAllLeaves reports whether no entry can be lost even if the root page is damaged. That is so if
+// all other pages in use are intact and some of them hold entries. A small log does not qualify,
+// because bbolt stores it inside the root page.
 func (t *pageTree) hasAllLeaves() (hasEntries bool) {
 	clear(t.used)
 	if t.markFreelist() != nil {
@@ -92,7 +99,7 @@ func (t *pageTree) hasAllLeaves() (hasEntries bool) {
 			if _, err := decodeStable(e.key, e.value); err != nil { // entries have the same checksum
 				return false
 			}
-			hasEntries = hasEntries || e.key[0] == 0
+			hasEntries = hasEntries || e.key[0] == 0 // an index; stable keys are text
 		}
 	}
 	return hasEntries
@@ -106,8 +113,9 @@ func (t *pageTree) readElements(id uint64) (kind uint16, elements []element, err
 	return parseElements(b)
 }
 
-// damageEndsAtMeta reports whether the file has its full length, and page 2 its header. Damage that
-// continues past the meta pages can erase every trace of the last write.
+// damageEndsAtMeta reports whether the damage seems limited to the meta pages (0 and 1): the file
+// is not truncated, and page 2 starts with its own ID. Damage that continues past the meta pages
+// can erase every trace of the last write.
 func damageEndsAtMeta(r io.ReaderAt, size int64) bool {
 	for id := range 2 {
 		if _, m, ok := readMeta(r, id); ok && m.pageCount > uint64(size/pageSize) {
@@ -119,8 +127,10 @@ func damageEndsAtMeta(r io.ReaderAt, size int64) bool {
 	return err == nil && binary.LittleEndian.Uint64(id[:]) == 2
 }
 
-// mayHideWrite reports whether the last transaction is unknown, given the salvaged values of
-// recordTxKey. The meta pages alternate, so at most one transaction can follow that of a valid page.
+// mayHideWrite reports whether a damaged meta page may belong to a transaction that left no trace.
+// The transactions parameter holds the salvaged values of recordTxKey. The two meta pages are
+// written in turn, so at most one transaction can follow that of the valid page. If that
+// transaction is among the salvaged values, nothing is hidden.
 func mayHideWrite(r io.ReaderAt, transactions [][]byte) bool {
 	_, m, ok0 := readMeta(r, 0)
 	_, m1, ok1 := readMeta(r, 1)

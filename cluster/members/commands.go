@@ -120,8 +120,13 @@ func (n nodeInfo) valid() bool {
 // if its range of wire or command versions does not overlap with the range of every member. Two
 // such nodes could not communicate or apply each other's commands.
 func (n nodeInfo) checkCompatible(tx *state.Tx) error {
-	if v := tx.Versions(); max(n.Command[1], 1) < v.Commands || n.Schemas != nil && !n.supported().Covers(v) {
-		return tooOldError(v.Program)
+	// Wire and Command are ranges: [0] is the lowest supported version, and [1] the highest. An older
+	// node may announce no command set, which means set 1, and no schemas, which are then not checked.
+	active := tx.Versions()
+	lacksCommands := max(n.Command[1], 1) < active.Commands
+	lacksSchemas := n.Schemas != nil && !n.supported().Covers(active)
+	if lacksCommands || lacksSchemas {
+		return tooOldError(active.Program)
 	}
 	members, err := state.List(context.Background(), tx, "node versions", scanNodeInfo, `SELECT facts FROM member ORDER BY id`)
 	for _, other := range members {

@@ -39,7 +39,7 @@ func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.
 	if s.Alone() && terms.Last == nil {
 		c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
 		s.mu.Lock()
-		if h := s.held[live]; h != nil {
+		if h := s.held[live]; h != nil { // this process has claimed the stream before
 			cursor := newMark("", h.epoch.N, h.position)
 			// A provisional epoch (P > 0) may have used sequence numbers above the reservation. Its
 			// position is included but is not marked as exact, because other nodes may have
@@ -203,6 +203,7 @@ func (s *Store) propose(ctx context.Context, c claimCommand) (media.Epoch, media
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held := s.heldClaimFor(c.Live)
+	// Adopt the new epoch, unless a concurrent claim on this node has already stored a later one.
 	if e := (media.Epoch{N: start.Epoch}); held.epoch.Compare(e) < 0 {
 		held.epoch, held.reservedBelow, held.nonce = e, start.Segment+reservationSize, ""
 	}

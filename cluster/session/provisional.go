@@ -78,6 +78,8 @@ func (s *Store) adoptLateClaim(live media.LiveID, row *claimRow) (media.Epoch, m
 	if held == nil || held.nonce == "" || held.nonce != row.nonce || held.epoch.Compare(epoch) >= 0 {
 		return media.Epoch{}, media.Position{}, false
 	}
+	// row.Segment is the end of the claim's reservation. The stream continues where the epoch
+	// starts.
 	reserved := row.Segment
 	row.Segment, row.Discontinuities = row.startSegment, row.startDiscontinuities
 	pos = maxPosition(pos, row.position())
@@ -133,6 +135,7 @@ func (s *Store) tryCommitClaim(
 		held = *current
 	}
 	s.mu.Unlock()
+	// An epoch's N counts the committed claims, and its P the provisional claims since then.
 	if held.epoch.P == 0 {
 		return media.Epoch{}, media.Position{}, errSettled
 	}

@@ -100,7 +100,7 @@ type heldClaim struct {
 	// or the provisional file.
 	reservedBelow uint64
 	nonce         string    // identifies a claim that may not be committed yet; otherwise ""
-	leadCheckedAt time.Time // when isPeerAhead last asked the other nodes
+	leadCheckedAt time.Time // when IsPeerAhead last asked the other nodes
 }
 
 // New returns a Store with no claims. The registry behind o.Proposer must include the commands of

@@ -28,7 +28,7 @@ func Get[T any](ctx context.Context, r Reader, f func(Querier) (T, error)) (T, e
 func Find[T any](ctx context.Context, r Reader, errMissing error, f func(Querier) (T, error)) (T, error) {
 	var v, zero T
 	if err := r.Read(ctx, func(q Querier) (err error) {
-		errMissing = nil
+		errMissing = nil // r has called f, so "not found" does not apply
 		v, err = f(q)
 		return err
 	}); err != nil {

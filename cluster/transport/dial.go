@@ -75,8 +75,9 @@ func (p *peer) establishLink(ctx context.Context, conn carrier.Conn, k linkKind)
 	if err == nil {
 		err = l.exchangeHellos(ctx)
 	} else if p.t.isUnknownMember(conn) {
-		// A restored server has the old one's address and a new ID. Only it can tell whether this node is
-		// still a member.
+		// Another node of this cluster has answered. It may be a server that was restored from a
+		// backup, which has the old server's address but a new ID. Exchange hellos anyway, because
+		// only that node's rejection can tell this node that it is no longer a member.
 		if answer := l.exchangeHellos(ctx); isRejection(answer) {
 			err = answer
 		}
@@ -88,7 +89,8 @@ func (p *peer) establishLink(ctx context.Context, conn carrier.Conn, k linkKind)
 	return l, nil
 }
 
-// isUnknownMember reports whether a connection leads to a node of this cluster that is no peer.
+// isUnknownMember reports whether the other end has a certificate of this cluster, but is not in
+// this node's list of peers.
 func (t *Transport) isUnknownMember(conn carrier.Conn) bool {
 	node, err := t.verifyPeer(conn.ConnectionState().TLS)
 	return err == nil && node != t.opts.ID && t.peer(node) == nil

@@ -9,8 +9,8 @@ import (
 )
 
 // A lane is a TCP connection for one class of media: live streams or bulk transfers. Lanes exist
-// while UDP is blocked or the line is lossy. Otherwise media shares the peer connection, on which
-// QUIC interleaves the streams.
+// while UDP is blocked or the line (the network path to the peer) is lossy. Otherwise media shares
+// the peer connection, which carries the heartbeats and on which QUIC interleaves the streams.
 
 // lossyFor is how long a line still counts as lossy after its lanes were last used.
 const lossyFor = 10 * time.Minute
@@ -88,8 +88,10 @@ func (p *peer) markLossy() {
 // dialBackDelay is how long the side that accepted the peer connection waits for lanes.
 const dialBackDelay = 2 * time.Second
 
-// mayDialBack reports whether the side that accepted the peer connection may dial a link of kind k.
-// UDP may work both ways although only one side has an open web port. The caller must hold p.mu.
+// mayDialBack reports whether this node may dial a link of kind k although it accepted the peer
+// connection. Normally the other side dials the lanes, but that fails if this node's web port is
+// closed. After dialBackDelay, this node therefore tries the opposite direction. The caller must
+// hold p.mu.
 func (p *peer) mayDialBack(k linkKind) bool {
 	return k.isLane() && !p.onTCP() && time.Since(p.lossySince) >= dialBackDelay
 }
@@ -102,13 +104,14 @@ func (p *peer) inUse(k linkKind) bool {
 	return p.active[k] != nil && p.active[k].openStreams.Load() > 0
 }
 
-// reviewLanes returns the lanes that this node has dialed and no longer needs. The caller must hold
-// p.mu.
+// reviewLanes returns the lanes that this node has dialed and no longer needs. It also extends
+// p.lossyUntil while a lane is in use. The caller must hold p.mu.
 func (p *peer) reviewLanes(now time.Time) (unneeded []*link) {
 	for _, k := range []linkKind{kindLive, kindBulk} {
 		switch l := p.active[k]; {
 		case p.inUse(k):
-			if now.Before(p.lossyUntil) { // QUIC carries no media now, so it cannot tell
+			// QUIC carries no media now, so it cannot measure the loss. Assume that the loss continues.
+			if now.Before(p.lossyUntil) {
 				p.lossyUntil = now.Add(lossyFor)
 			}
 		case l != nil && l.isDialer && p.alive && !p.needsLanes(now):

@@ -12,8 +12,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// For a while after a distant peer is lost, it is dialed without backoff, because viewers may be
-// waiting for a venue's line to return.
+// For outageDuration after a distant peer is lost, it is dialed without backoff, because viewers may
+// be waiting for a venue's Internet connection to return. A peer is distant if its round-trip time
+// is at least minLineRTT.
 const (
 	outageDuration = 15 * time.Minute
 	minLineRTT     = 5 * time.Millisecond
@@ -151,7 +152,9 @@ func (p *peer) dialOnce(ctx context.Context, k linkKind, targets []string) (*lin
 		return p.dialTCP(ctx, k)
 	}
 	timeout := dialTimeout
-	if p.inOutage(k) && rand.N(5) > 0 { // a very slow line needs the full time
+	// During an outage, four attempts in five use the shorter timeout. The fifth keeps the full
+	// timeout, which a very slow network needs.
+	if p.inOutage(k) && rand.N(5) > 0 {
 		timeout = outageDialTimeout
 	}
 	ctx, cancel := context.WithTimeout(ctx, timeout)

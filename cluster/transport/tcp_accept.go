@@ -13,6 +13,9 @@ import (
 	"shoal/internal/network/listen"
 )
 
+// The TCP carrier is the fallback for networks on which QUIC is blocked or too slow. It carries the
+// same streams through the node's web port; see package carrier.
+
 // Limits of the TCP carrier.
 const (
 	maxHandshakesPerAddr = 16
@@ -113,12 +116,16 @@ func (t *Transport) serveTCP(ctx context.Context, conn carrier.Conn) {
 	closeConn := func() { _ = conn.CloseWithError(codeBye, "") }
 	defer closeConn()
 	defer context.AfterFunc(ctx, closeConn)()
-	if p, ok := t.tcpGuests.Load(conn.ConnectionState().TLS.NegotiatedProtocol); !ok {
+	protocol, isGuestProtocol := t.tcpGuests.Load(conn.ConnectionState().TLS.NegotiatedProtocol)
+	if !isGuestProtocol {
 		t.serveCluster(ctx, conn)
-	} else if release, ok := t.guestSlots.Take(conn.RemoteAddr()); ok {
-		defer release()
-		p.(tcpGuestProtocol).serve(conn)
-	} else {
-		t.metrics.refused.WithLabelValues("busy").Inc()
+		return
 	}
+	release, ok := t.guestSlots.Take(conn.RemoteAddr())
+	if !ok {
+		t.metrics.refused.WithLabelValues("busy").Inc()
+		return
+	}
+	defer release()
+	protocol.(tcpGuestProtocol).serve(conn)
 }

@@ -21,6 +21,8 @@ const (
 // fallBackToTCP dials the peer connection over TCP whenever QUIC fails to provide one. It runs
 // beside keepConnected, so that it never delays an attempt over QUIC.
 func (p *peer) fallBackToTCP(ctx context.Context) {
+	// Reconnect calls restartTCP when this machine's address changes, which starts the next
+	// iteration. Every iteration but the first therefore follows a move to a new address.
 	for moved := false; ctx.Err() == nil; moved = true {
 		attempts, cancel := context.WithCancel(ctx)
 		p.mu.Lock()
@@ -38,7 +40,9 @@ func (p *peer) keepDialingTCP(ctx context.Context, moved bool, run func(*link)) 
 	for ctx.Err() == nil {
 		if l, changed := p.activeLink(kindPeer); l != nil {
 			backoff.Reset()
-			moved = moved && l.conn.Context().Err() != nil // a link from the old address is closing
+			// A closed link is left over from the old address, so keep the flag for the next attempt.
+			// A working link means that the move is complete.
+			moved = moved && l.conn.Context().Err() != nil
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -99,7 +103,8 @@ func (p *peer) dialTCP(ctx context.Context, k linkKind) (*link, error) {
 }
 
 // retryQUIC starts a new attempt over QUIC, and reports whether the peer is connected soon after.
-// When an outage ends, TCP may merely have been the first to notice.
+// It is called after a TCP handshake has succeeded. That success need not mean that UDP is blocked:
+// an outage may just have ended, with TCP being the first to notice.
 func (p *peer) retryQUIC(ctx context.Context) bool {
 	p.mu.Lock()
 	if p.cancelDial != nil && !p.alive {
