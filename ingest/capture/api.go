@@ -70,6 +70,7 @@ func (svc *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	return svc.publish(ctx, job, job.Key, s)
 }
 
+// publish captures the devices into the stream with the given key, until ctx ends or capture fails.
 func (svc *Service) publish(ctx context.Context, job *jobs.Job, key string, s Setting) error {
 	if job.Status().Reason == "not_connected" {
 		Wait(ctx, s) // polling detects a reconnected device sooner than the job's retries
@@ -79,6 +80,8 @@ func (svc *Service) publish(ctx context.Context, job *jobs.Job, key string, s Se
 	var peer *limit.Peer
 	err := svc.Capturer.Run(ctx, s, Target{
 		Open: func(ctx context.Context) (_ ingest.Session, err error) {
+			// A device has no network address. The limiter calls the function to end a capture that
+			// has stopped sending media.
 			if peer, err = svc.Limiter.Admit(netip.AddrPort{}, func() { cancel(ErrStalled) }); err != nil {
 				return nil, err
 			}

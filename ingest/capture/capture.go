@@ -111,6 +111,8 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 	if started || ctx.Err() != nil || errors.Is(err, ffmpeg.ErrNotInstalled) || errors.Is(err, errClockStep) {
 		return err
 	}
+	// ffmpeg produced no media, so retry with basic settings. The warning is logged from Open,
+	// which is called only if the retry does produce media.
 	plan.basic, plan.encoder = true, ffmpeg.Software()
 	open := target.Open
 	target.Open = func(ctx context.Context) (ingest.Session, error) {
@@ -223,6 +225,7 @@ func (r *captureRun) publish(ctx context.Context, t encoder.Tag) error {
 		return nil
 	}
 	if r.session == nil {
+		// From the first packet on, stallTimeout applies to both tracks instead of startTimeout.
 		r.lastPacket[media.Audio], r.lastPacket[media.Video] = now, now
 		session, err := r.target.Open(ctx)
 		if err != nil {
@@ -243,7 +246,9 @@ func (r *captureRun) publish(ctx context.Context, t encoder.Tag) error {
 func (r *captureRun) checkStalled(now time.Time) error {
 	for kind, d := range map[media.Kind]*Device{media.Audio: r.audio, media.Video: r.video} {
 		last, started := r.lastPacket[kind]
-		if d != nil && (started && now.Sub(last) > stallTimeout || !started && now.Sub(r.origin) > startTimeout) {
+		hasStalled := started && now.Sub(last) > stallTimeout
+		neverStarted := !started && now.Sub(r.origin) > startTimeout
+		if d != nil && (hasStalled || neverStarted) {
 			return fmt.Errorf("%s: %w", d.Name, ErrStalled)
 		}
 	}

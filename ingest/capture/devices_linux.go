@@ -140,6 +140,7 @@ func describeCamera(path string) (Device, error) {
 	return d, nil
 }
 
+// listModes returns the frame sizes that a camera offers in one pixel format.
 func listModes(fd int, fourCC [4]byte, format string) (modes []cameraMode) {
 	add := func(width, height uint32) {
 		modes = append(modes, cameraMode{format, int(width), int(height), maxFrameRate(fd, fourCC, width, height)})
@@ -153,6 +154,8 @@ func listModes(fd int, fourCC [4]byte, format string) (modes []cameraMode) {
 			add(s.size[0], s.size[1])
 			continue
 		}
+		// The camera reports one range of sizes instead of a list. Offer the common 16:9 sizes,
+		// each clamped to that range.
 		for _, height := range []uint32{180, 360, 720, 1080} {
 			add(min(max(height*16/9, s.size[0]), s.size[1]), min(max(height, s.size[3]), s.size[4]))
 		}

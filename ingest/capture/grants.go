@@ -6,7 +6,9 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-var isLocalDevice = grants.Keep("the devices are connected to a node, and give nobody access")
+// keepDevices is the action that leaves the setting in place when a crew member or an administrator
+// leaves, or credentials are stolen.
+var keepDevices = grants.Keep("the devices are connected to a node, and give nobody access")
 
 // Grants declares the capture devices that feed streams.
 var Grants = &grants.Kind{
@@ -21,8 +23,8 @@ var Grants = &grants.Kind{
 	}),
 	Revoke: grants.DeleteStreamSetting(Name),
 
-	CrewLeft:  isLocalDevice,
-	AdminLeft: isLocalDevice,
-	Theft:     isLocalDevice,
+	CrewLeft:  keepDevices,
+	AdminLeft: keepDevices,
+	Theft:     keepDevices,
 	Restore:   grants.Revoke,
 }

@@ -36,12 +36,14 @@ func (l listener) Packet(p ingest.Packet) error {
 	return nil
 }
 
-// timestampZero returns the system time from which an ffmpeg that started at origin counts.
+// timestampZero returns the system time that is timestamp 0 for an ffmpeg that started at origin.
+// inputArgs passes it to ffmpeg as the input offset.
 func timestampZero(origin time.Time) time.Time { return time.Unix(origin.Unix()-1, 0) }
 
 // ageOf returns how long before its arrival a packet was recorded.
 func ageOf(p ingest.Packet, origin time.Time) time.Duration {
 	const wrap = 1 << 31 * time.Millisecond // of ffmpeg's FLV timestamps, after 25 days
 	age := p.Arrival.Sub(timestampZero(origin)) - time.Duration(p.Time)*time.Millisecond
+	// Each time that the timestamp wraps, age grows by wrap. Remove those multiples.
 	return age - age.Round(wrap)
 }

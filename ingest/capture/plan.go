@@ -61,6 +61,8 @@ func (p commandPlan) alsaName() string {
 	}
 	// ffmpeg asks for the shortest period that a card allows, which means thousands of packets per
 	// second. dsnoop is the only ALSA plugin that can set a longer period.
+	// dsnoop needs a shared-memory key that is unique for each input, so the card and device
+	// numbers are added to this base.
 	const ipcKey = 0x53480000
 	return fmt.Sprintf("plug:{SLAVE={type dsnoop ipc_key %d slave {pcm {type hw card %d device %d} "+
 		"rate 48000 period_time 20000 buffer_time 2000000}}}", ipcKey+card<<8+pcm, card, pcm)

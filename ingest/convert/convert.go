@@ -152,7 +152,7 @@ func (s *Stream) Codec() media.Codec { return s.codec }
 
 func (s *Stream) startFFmpeg() {
 	size := inputQueueLength
-	if len(s.clock.silence) > 0 {
+	if len(s.clock.silence) > 0 { // only raw formats have a silent sample
 		size = rawQueueLength
 	}
 	s.input, s.output, s.primed = make(chan []byte, size), make(chan []byte, outputQueueLength), false
@@ -247,6 +247,7 @@ func (s *Stream) WriteSamples(pts int64, samples []byte) error {
 	if gap := s.clock.gap(pts); gap > s.clock.sampleCount(maxJitter) {
 		sampleCount += gap // align queues this much silence with the samples
 	}
+	// Limit the queue to as many packets of this length as fit into rawQueueDuration.
 	maxPackets := s.clock.sampleCount(rawQueueDuration) / max(sampleCount, 1)
 	limit := int(min(max(maxPackets, inputQueueLength), int64(cap(s.input))))
 	return s.enqueue(pts, limit, func() []byte { return s.clock.align(pts, samples) })

@@ -85,7 +85,8 @@ func Configured(settings *streamconfig.Store) func(media.LiveID) bool {
 func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
 	scheduled := func() bool { return o.HasSchedule != nil && o.HasSchedule(ctx, job.Stream) }
 	needed := o.Needed
-	o.Player.Setting, o.Needed = s, func(id media.LiveID) bool { return needed(id) && !scheduled() }
+	o.Player.Setting = s
+	o.Needed = func(id media.LiveID) bool { return needed(id) && !scheduled() }
 	return o.Play(ctx, job, func(context.Context) ([]Program, error) {
 		if scheduled() {
 			return nil, nil
@@ -134,6 +135,8 @@ func (o Options) save(ctx context.Context, r api.SettingRequest, in choice, _ *S
 	}
 	choose := o.Player.Library.Choose
 	if o.Station != nil {
+		// Only a radio station has a fixed format. The gain is not needed, so no video ID is
+		// passed.
 		if format, _ := o.Station(ctx, r.Video.LiveID(), 0); format.Codec != 0 {
 			choose = o.Player.Library.ChooseForStation
 		}

@@ -174,7 +174,8 @@ func readFragments(r io.Reader, yield func(recording.Fragment, error) bool) erro
 		case "moov":
 			f.Init, boxes = boxes.Bytes(), bytes.Buffer{}
 		case "mdat":
-			if f.Data, boxes = boxes.Bytes(), (bytes.Buffer{}); !yield(f, nil) {
+			f.Data, boxes = boxes.Bytes(), bytes.Buffer{}
+			if !yield(f, nil) {
 				return errStopped
 			}
 			f.StartsRun = false

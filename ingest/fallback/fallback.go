@@ -112,6 +112,7 @@ func (p *Player) playSession(ctx context.Context) error {
 	init := p.Init()
 	out.format, out.audioOnly = formatOf(init)
 	out.resampler = newResampler(p.Sandbox, init)
+	// An empty program has no relay, so this disconnects any relay when the session ends.
 	defer p.tune(ctx, &Program{})
 	defer out.close()
 	for ctx.Err() == nil {
@@ -131,6 +132,7 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 			out.format, out.audioOnly, out.gain = stationFormat(f), true, gain
 		}
 	}
+	// The item can be interrupted only after some of its media has been sent.
 	before := out.end
 	mustStop := func() bool { return out.end > before && interrupted() }
 	announce := func() {
@@ -214,7 +216,9 @@ func (p *Player) readFragments(ctx context.Context, item *item, s span, renditio
 				}
 				// The first segment is always marked as the start of a run, so that the caller
 				// reads its init segment.
-				if f.StartsRun, started = f.StartsRun || !started, true; !yield(f, nil) {
+				f.StartsRun = f.StartsRun || !started
+				started = true
+				if !yield(f, nil) {
 					return
 				}
 			}

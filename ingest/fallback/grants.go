@@ -2,7 +2,8 @@ package fallback
 
 import "shoal/internal/catalog/grants"
 
-// PlaysOwnVideos is the action for settings that only choose among the instance's videos.
+// PlaysOwnVideos is the action that leaves a setting in place when its author leaves or credentials
+// are stolen. It suits settings that only choose among the instance's videos.
 var PlaysOwnVideos = grants.Keep("it plays only videos that are public, or that their owner has agreed to broadcast")
 
 // Grants declares the fallbacks.

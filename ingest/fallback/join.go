@@ -18,6 +18,7 @@ var encoderDelays = map[string]int{mp3Encoder: 1105, aacEncoder: 1024}
 // dropLeadIn removes the first frame of an audio track. It holds the encoder's delay, which would be
 // heard as a gap between two tracks.
 func (s *sender) dropLeadIn(parts fmp4.Parts) {
+	// Find the track's first chunk and at least two frames, which may be in different chunks.
 	var first *fmp4.PartTrack
 	var frames []*fmp4.Sample
 	for _, part := range parts {
@@ -34,8 +35,10 @@ func (s *sender) dropLeadIn(parts fmp4.Parts) {
 		return
 	}
 	switch s.tracks[first.ID].codec.(type) {
-	case *codec.AAC:
+	case *codec.AAC: // the second frame needs no change
 	case *codec.MP3:
+		// The second frame's data may begin in the first frame. Make it self-contained, or else
+		// keep both frames.
 		second, ok := mpegaudio.Detach(frames[0].Payload, frames[1].Payload)
 		if !ok {
 			return
@@ -64,7 +67,8 @@ type markedFragment struct {
 	last bool
 }
 
-// markLast reads one fragment ahead.
+// markLast yields the same fragments and flags the final one. To do so, it reads one fragment
+// ahead.
 func markLast(in fragments) iter.Seq2[markedFragment, error] {
 	return func(yield func(markedFragment, error) bool) {
 		var held *recording.Fragment

@@ -111,6 +111,8 @@ func (l Library) choose(
 	} else if hasConsent && isOwner && isStation && playlist.Account == account {
 		return l.chooseWhole(ctx, stream, playlist)
 	} else {
+		// To reject the choice, it is enough to find one video that is not public. Consent must
+		// list all of them, which a limit of -1 requests.
 		limit := 1
 		if hasConsent && isOwner {
 			limit = -1
@@ -124,7 +126,7 @@ func (l Library) choose(
 		return Setting{}, err
 	case len(restricted) == 0 && !hasPublic:
 		return Setting{}, ErrNothingToPlay
-	case len(restricted) == 0:
+	case len(restricted) == 0: // all videos are public, so no consent is needed
 	case hasConsent && !isOwner:
 		return Setting{}, ErrNotOwner
 	case hasConsent:
@@ -143,6 +145,8 @@ func (l Library) chooseWhole(ctx context.Context, stream *catalog.Video, playlis
 	}
 	listed, err := l.Tracks.Find(ctx, playlist.ID, playlist.Account, tracks.NotPrivate, maxListed)
 	consent := &Consent{Videos: listed, Stream: stream.Privacy, Replay: stream.Live.ReplayPrivacy, Playlists: []string{playlist.UUID}}
+	// If the list may have been cut off at maxListed, also record all videos that are not private
+	// in NotPrivate, which is more compact.
 	var all []tracks.Entry
 	if err == nil && playlist.Videos > maxListed && len(listed) > 0 {
 		all, err = l.Tracks.Playlist(ctx, playlist.ID)

@@ -49,12 +49,14 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 	found := false
 	err = p.Library.Plan(ctx, p.Stream, func(plan func([]Program) rotation.Plan) {
 		for i, source := range plan(programs) {
+			// Sample a long playlist evenly, so that at most maxAttempts tracks are looked up.
 			for at := 0; !found && source.Jingles == nil && at < source.List().Len(); at += 1 + source.List().Len()/maxAttempts {
 				it := &item{setting: programs[i].Setting}
 				it.Choice.Track = source.List().At(at)
 				err := p.lookUp(ctx, it)
-				// A whole playlist is missing after a restore without recordings, so report one video.
 				found = err == nil
+				// Report only the first video. After a restore without recordings, every video of
+				// the playlist would fail.
 				if at == 0 {
 					p.reportUnreadable(it, err)
 				}
@@ -125,7 +127,7 @@ func (p *Player) playOne(ctx context.Context, out *sender, programs []Program, p
 		if err == nil {
 			started, err = p.play(ctx, it, out, p.interrupter(ctx, programs[0], it))
 		} else if errors.Is(err, ErrNotFound) {
-			p.deck.Lists.Clear() // they are out of date
+			p.deck.Lists.Clear() // the cached playlists list a video that is gone or not allowed
 		}
 		interrupted := ctx.Err() != nil || errors.Is(err, errStopped)
 		if out.err != nil {
@@ -145,7 +147,9 @@ func (p *Player) playOne(ctx context.Context, out *sender, programs []Program, p
 		}
 		p.deck.Update(func(h *rotation.History) { h.Omit(it.Choice) })
 		if i := it.Choice.Source; i >= 0 {
-			// A shuffle may need the rest of one round and all of the next to try every track.
+			// Give up on a program by replacing its list with an empty one. That takes up to twice
+			// its length in failures, because a shuffle may need the rest of one round and all of
+			// the next to try every track.
 			failures[i]++
 			if failures[i] >= min(attempts, 2*plan[i].List().Len()) {
 				plan[i].List = func() *rotation.List { return new(rotation.List) }
@@ -171,7 +175,9 @@ func (p *Player) choose(programs []Program, plan rotation.Plan, failed bool) *it
 		it.Program = programs[c.Program].Name
 	}
 	if c.Kind == rotation.Requested {
-		_ = json.Unmarshal([]byte(history.Queue[0].Permission), &it.setting) // or only a public video plays
+		// A request carries the Setting that allows its video. If decoding fails, the setting has
+		// no consent, so the video plays only if it is public.
+		_ = json.Unmarshal([]byte(history.Queue[0].Permission), &it.setting)
 	} else {
 		it.setting, it.show = programs[c.Source].Setting, programs[c.Source].Show
 	}

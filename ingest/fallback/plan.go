@@ -62,6 +62,8 @@ func (l Library) list(ctx context.Context, stream *catalog.Video, s Setting) (*r
 	}
 	// A schedule and a fallback may have the same playlist, one with consent and one without.
 	key, version := fmt.Sprint(s.Playlist, s.Consent.covers(stream)), []any{playlist, s.Consent}
+	// Use the cached list if the playlist and the consent are unchanged. A list that lacks some of
+	// the videos also expires; see recheckPerTrack.
 	if c := l.Cache.Get(key); c != nil && reflect.DeepEqual(c.Version, version) &&
 		(c.Len() == playlist.Videos || time.Since(c.Loaded) < time.Duration(c.Len())*recheckPerTrack) {
 		return c.List, nil
@@ -75,6 +77,7 @@ func (l Library) list(ctx context.Context, stream *catalog.Video, s Setting) (*r
 	return list, nil
 }
 
+// filter returns the entries that s allows, as tracks with their silence trimmed.
 func (s *Setting) filter(stream *catalog.Video, entries []tracks.Entry) *rotation.List {
 	allowed := make([]rotation.Track, 0, len(entries))
 	for _, e := range entries {

@@ -78,6 +78,7 @@ func (p *Player) reportProblem(subject string, err error) {
 // reportStarted reports what has started from the given playlist or relay, and any problem that
 // remains.
 func (p *Player) reportStarted(playing playout.Playing, source string) {
+	// Forget the problem if its video or playlist now plays, or if the problem has expired.
 	if s := p.problem.subject; s == playing.Track.UUID || s == source || time.Since(p.problem.at) > problemLifetime {
 		p.problem = problem{}
 	}

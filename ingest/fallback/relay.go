@@ -18,7 +18,8 @@ import (
 const (
 	// relayStallTimeout is short enough for the music to start before listeners hear silence.
 	relayStallTimeout = 3 * time.Second
-	// A relay that has stalled or was silent rests, so that it does not alternate with the music.
+	// A relay that has stalled or was silent reconnects only after a delay, so that it does not
+	// alternate with the music.
 	stalledRelayDelay, silentRelayDelay = 10 * time.Second, 5 * time.Minute
 )
 
@@ -67,7 +68,7 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 		titleStart = out.end
 	}
 	defer endTitle()
-	rest := func(cause error, delay time.Duration) error {
+	reconnectAfter := func(cause error, delay time.Duration) error {
 		p.relay.Close()
 		p.relay = playout.StartRelay(ctx, *program.Relay, cause, delay)
 		return nil
@@ -91,9 +92,9 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 			case !p.isTunedTo(&programs[0]) || programs[0].Name != program.Name:
 				return nil
 			case p.deck.Skipped():
-				return rest(errRelaySilent, silentRelayDelay)
+				return reconnectAfter(errRelaySilent, silentRelayDelay)
 			case !p.relay.Ready() && time.Since(lastFrameAt) >= relayStallTimeout:
-				return rest(errRelayStalled, stalledRelayDelay)
+				return reconnectAfter(errRelayStalled, stalledRelayDelay)
 			}
 		case <-out.session.Done():
 			return broadcast.ErrExpelled
@@ -118,7 +119,9 @@ func (s *sender) forward(f playout.Frame, newCodec bool) error {
 	}
 	dts := ticks(s.end, t.timescale)
 	s.end = media.TicksToDuration(dts+int64(h.Samples), t.timescale)
-	if ahead := time.Until(s.startTime.Add(s.end)); ahead > 0 { // the next track must not wait for that
+	// The origin may send faster than real time. Move the session's clock along, so that the track
+	// after the relay does not wait for the clock to catch up.
+	if ahead := time.Until(s.startTime.Add(s.end)); ahead > 0 {
 		s.startTime = s.startTime.Add(-ahead)
 	}
 	return s.session.Packet(ingest.Packet{Kind: media.Audio, Timescale: t.timescale, DTS: dts, PTS: dts, Data: f.Data, Arrival: time.Now()})

@@ -107,6 +107,8 @@ func (s *sender) connect(announcement ingest.Announcement) error {
 	}
 	s.inShow, s.startTime = s.show, time.Now().Add(-s.end)
 	if s.audioOnly && s.deficit != nil {
+		// Start the clock in the past, so that the audio that listeners have missed is sent at
+		// once.
 		s.startTime = s.startTime.Add(-s.deficit())
 	}
 	s.session.Announce(announcement)

@@ -83,13 +83,15 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 			return nil
 		}
 		err = normalizer.Packet(p)
+		// The normalizer starts a second run at a timestamp jump or a change of codec parameters.
 		uneven = normalizer.Stats().Runs > 1
 		return err
 	})
 	if err == nil {
 		err = normalizer.Drain()
 	}
-	if videoStalled := normalizer.Stats().Video.Units > 0 && audioTime-videoTime > maxVideoGap; err == nil && (uneven || videoStalled) {
+	videoStalled := normalizer.Stats().Video.Units > 0 && audioTime-videoTime > maxVideoGap
+	if err == nil && (uneven || videoStalled) {
 		err = &UnevenError{End: max(videoTime, audioTime)}
 	}
 	return err

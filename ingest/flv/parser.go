@@ -121,7 +121,8 @@ func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_
 			}
 			t.offset, t.data = int24(t.data), t.data[3:]
 		}
-		if p.Offset = t.offset; len(t.data) == 0 {
+		p.Offset = t.offset
+		if len(t.data) == 0 {
 			return packets, nil
 		}
 		if t.data, err = widenNALLengths(t.data, cmp.Or(tr.nalLengthSize, 4)); err != nil {
@@ -129,7 +130,8 @@ func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_
 		}
 		return tr.appendFrame(packets, p, t.data), nil
 	case exSequenceEnd:
-		if p.End = p.Track > 0; p.End { // track 0 lasts until the encoder disconnects
+		p.End = p.Track > 0 // track 0 lasts until the encoder disconnects
+		if p.End {
 			tr.codec = nil
 			packets = append(packets, p)
 		}
@@ -239,6 +241,8 @@ func (tr *track) parseAudioHeader(config []byte) error {
 	clone := bytes.Clone(config)
 	format, _ := codec.Lookup(string(tr.format[:]))
 	c, err := format.Parse(clone)
+	// If the header holds ADTS instead of an AudioSpecificConfig, discard the result above and read
+	// the parameters from the ADTS header.
 	if tr.format == fourCCAAC && codec.IsADTS(clone) {
 		c, err = codec.ADTSParameters(clone, nil)
 	}

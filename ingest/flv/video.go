@@ -36,7 +36,7 @@ func readVideo(tags []tag, b []byte) ([]tag, error) {
 	if len(b) < 1 {
 		return nil, malformed("empty video tag")
 	}
-	if b[0]&0x80 != 0 {
+	if b[0]&0x80 != 0 { // an enhanced tag (E-RTMP, IsExVideoHeader)
 		kind, rest, err := skipModEx(b[0]&0x0f, b[1:])
 		if err != nil {
 			return tags, err
@@ -61,12 +61,13 @@ func readVideo(tags []tag, b []byte) ([]tag, error) {
 		return nil, malformed("truncated AVC tag header")
 	}
 	// AVCPacketType has the values of the first three enhanced packet types.
-	if t.packetType, t.offset, t.data = b[1], int24(b[2:]), b[5:]; t.packetType > exSequenceEnd {
+	t.packetType, t.offset, t.data = b[1], int24(b[2:]), b[5:]
+	if t.packetType > exSequenceEnd {
 		return nil, malformed("unknown AVC packet type")
 	}
 	switch t.packetType {
 	case exCodedFrames:
-		t.packetType = exFramesX
+		t.packetType = exFramesX // the composition time is already in t.offset, not in t.data
 	case exSequenceEnd:
 		return tags, nil
 	}

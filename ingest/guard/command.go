@@ -118,6 +118,8 @@ const (
 func (c *Conn) queueForLibrary(stream uint32, values ...any) {
 	if !c.chunkSizeSent {
 		c.chunkSizeSent = true
+		// Before the first command, send Set Chunk Size, so that every command fits in one chunk.
+		// The header has chunk stream 2, timestamp 0, length 4, the type and message stream 0.
 		c.out = append(c.out, 2, 0, 0, 0, 0, 0, 4, typeSetChunkSize, 0, 0, 0, 0)
 		c.out = binary.BigEndian.AppendUint32(c.out, libraryChunkSize)
 	}
@@ -127,5 +129,6 @@ func (c *Conn) queueForLibrary(stream uint32, values ...any) {
 	bodyStart := len(c.out)
 	c.out = amf0.Append(c.out, values...)
 	size := len(c.out) - bodyStart
+	// Fill in the header's 24-bit message length, which was left at 0 above.
 	c.out[headerStart+4], c.out[headerStart+5], c.out[headerStart+6] = byte(size>>16), byte(size>>8), byte(size)
 }

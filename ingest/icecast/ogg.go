@@ -106,6 +106,7 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 func (c *oggChain) readPage(page ogg.Page) error {
 	isHeader := c.packetCount < vorbisHeaders
 	packets := c.packets.Packets(page)
+	// isHeader assumes the three headers of Vorbis. In an Opus link, audio follows the second.
 	isAudio := !isHeader || c.packetCount == opusHeaders && bytes.Equal(c.commentSignature, opusTags)
 	if isAudio && c.skip != nil && c.skip(page) {
 		return nil
@@ -128,6 +129,7 @@ func (c *oggChain) readPage(page ogg.Page) error {
 		if _, err := c.vorbis.Write(page); err != nil {
 			return conversionFailed(err)
 		}
+		// Keep the header pages, which ffmpeg must read again if it is restarted.
 		if isHeader && len(c.vorbis.Header) < maxHeaderSize {
 			c.vorbis.Header = append(c.vorbis.Header, page...)
 		}

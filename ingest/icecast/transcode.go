@@ -66,12 +66,15 @@ func (d *demuxer) startTranscoder(ctx context.Context, inputFormat string) {
 				}
 			},
 		})
-		if t.err = emitErr; emitErr == nil {
+		t.err = emitErr
+		if emitErr == nil {
 			t.err = conversionFailed(errors.Join(errors.New("convert to the station's format"), err))
 		}
 	}()
 }
 
+// write queues input for ffmpeg. It first checks whether ffmpeg has exited, because the second
+// select could choose the queue even then.
 func (t *transcoder) write(data []byte) error {
 	select {
 	case <-t.done:
@@ -86,6 +89,8 @@ func (t *transcoder) write(data []byte) error {
 	}
 }
 
+// stopTranscoder ends any transcoder's input, and waits up to flushTimeout for its remaining
+// output.
 func (d *demuxer) stopTranscoder() {
 	t := d.transcoder
 	if t == nil {

@@ -40,14 +40,15 @@ func (l *Ladder) assignWorker(ctx context.Context, r request) (offer, error) {
 		wg.Go(func() { offers[i] = l.requestOffer(ctx, node) })
 	}
 	wg.Wait()
-	err := offers[0].err
+	err := offers[0].err // this node's error is reported if no node makes an offer
 	offers = slices.DeleteFunc(offers, func(o offer) bool { return o.err != nil })
 	for i, o := range offers {
 		if l.failedRecently(o.node) {
-			offers[i].load += 1000
+			offers[i].load += 1000 // above any real load, so that the node sorts last
 		}
 	}
 	slices.SortStableFunc(offers, func(a, b offer) int { return cmp.Compare(a.load, b.load) })
+	// Submit the request to each node in turn until one accepts. Close all other connections.
 	var chosen offer
 	for _, o := range offers {
 		if chosen.conn == nil {

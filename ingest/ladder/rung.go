@@ -52,7 +52,8 @@ func newRequest(source *videoRun, size int) request {
 		Width: even(t.Width), Height: even(t.Height), BitRate: ffmpeg.BitRate(size, frameRate),
 		Parallel: shortSide >= 720 && frameRate >= 20,
 	}
-	// A rung is useful only if its bit rate is clearly below the source's.
+	// A rung is useful only if its bit rate is clearly below the source's. Cap it at the source's
+	// rate, scaled down for the smaller frame, but keep at least a quarter of the usual rate.
 	if rate, _ := source.bitRate(); rate > 0 {
 		r.BitRate = min(r.BitRate, max(int(float64(rate)*math.Pow(scale, 1.5)), r.BitRate/4))
 	}
@@ -125,7 +126,7 @@ func (r *rung) send(ctx context.Context) error {
 			}}})
 		case <-r.source.ending:
 			if len(r.queue.units) == 0 {
-				_ = writeMessage(r.conn, msgInput)
+				_ = writeMessage(r.conn, msgInput) // an empty message ends the input
 				return nil
 			}
 		case <-ctx.Done():
@@ -153,6 +154,7 @@ func (r *rung) receive(ctx context.Context, status Status) error {
 			continue
 		}
 		_, lastSourceDTS := r.source.progress(r.queue)
+		// Remove ptsBias, and convert FLV's milliseconds to ticks of the source's track.
 		pts := unwrapFLVTime(p.Time-ptsBias*1000, lastSourceDTS*1000/int64(timescale)) * int64(timescale) / 1000
 		p.Track, p.Timescale, p.DTS, p.PTS = r.trackID, timescale, r.source.origin+pts, r.source.origin+pts
 		if p.Codec == nil {

@@ -93,7 +93,8 @@ func (t *Tap) Unit(u media.Unit) {
 
 // enqueue queues a frame. It returns false if the queue overflowed.
 func (q *frameQueue) enqueue(u media.Unit) bool {
-	if q.started = q.started || u.Independent(); !q.started {
+	q.started = q.started || u.Independent()
+	if !q.started {
 		return true
 	}
 	select {

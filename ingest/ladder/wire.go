@@ -66,7 +66,9 @@ func readMessage(r io.Reader, want byte) ([]byte, error) {
 		return nil, err
 	}
 	kind, size := header[0], binary.BigEndian.Uint32(header[1:])
-	if kind != want && kind != msgError || size > maxMessageSize || kind == msgFrame && size < 4 {
+	wrongKind := kind != want && kind != msgError
+	lacksTimestamp := kind == msgFrame && size < 4
+	if wrongKind || size > maxMessageSize || lacksTimestamp {
 		return nil, fmt.Errorf("unexpected message %q of %d bytes", kind, size)
 	}
 	body := make([]byte, size)

@@ -119,6 +119,8 @@ func (w *Worker) serve(c net.Conn) error {
 	if err := r.validate(); err != nil {
 		return err
 	}
+	// Check the limit again, because other clients may have started rungs while this one was
+	// choosing.
 	defer w.running.Add(-1)
 	if int(w.running.Add(1)) > limit {
 		return errFull

@@ -7,7 +7,7 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// Anyone can send a wrong key, so it is not emailed.
+// wrongKey is the problem that Check reports. Anyone can send a wrong key, so it causes no email.
 var wrongKey = &health.Reason{Code: "wrong_key", Warning: true, Audience: health.AllUsers}
 
 // Check reports the last encoder that was rejected for a wrong key or URL.

@@ -168,7 +168,7 @@ func (p *Peer) Authenticated() {
 // Release frees the connection's slot. It may be called more than once.
 func (p *Peer) Release() {
 	p.releaseOnce.Do(func() {
-		p.Authenticated()
+		p.Authenticated() // here, only to stop the timeout and leave the pending list
 		l := p.limiter
 		l.Metrics.Connections.Dec()
 		l.mu.Lock()

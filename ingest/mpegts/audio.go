@@ -137,12 +137,16 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 		if err := a.writeFrame(info, data[:info.size:info.size]); err != nil {
 			return err
 		}
-		// That frame began in the previous payload, so pts applies to the next frame.
-		if data = data[info.size:]; continuesFrame {
+		data = data[info.size:]
+		if continuesFrame {
+			// That frame began in the previous payload, so pts applies to the next frame.
 			continuesFrame, a.nextPTS = false, pts
 		}
 	}
-	if a.partial = data; continuesFrame || len(data) > maxAudioFrameSize {
+	// Keep the rest for the next payload, unless it is too long for a frame or two payloads together
+	// have not completed one.
+	a.partial = data
+	if continuesFrame || len(data) > maxAudioFrameSize {
 		a.partial = nil
 	}
 	return a.out.err
@@ -198,6 +202,8 @@ func (a *audioTrack) writeOpus(pts int64, data []byte) error {
 		return reject(vitals.RejectedAudioConfig, err)
 	}
 	for a.nextPTS = pts; len(data) > 2 && data[0] == 0x7f && data[1] >= 0xe0; {
+		// The size follows the two header bytes. It is the sum of n bytes of 255 and one smaller
+		// byte.
 		n := slices.IndexFunc(data[2:], func(b byte) bool { return b != 255 })
 		if n < 0 {
 			break

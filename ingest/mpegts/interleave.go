@@ -61,11 +61,13 @@ func (il *interleaver) writeVideo(p ingest.Packet) error {
 
 func (il *interleaver) writeAudio(p ingest.Packet) {
 	firstAfterCodecChange := il.codecDeclared
-	if il.codecDeclared = p.Codec != nil; il.codecDeclared {
+	il.codecDeclared = p.Codec != nil
+	if il.codecDeclared {
 		il.send(p)
 		return
 	}
-	il.hasAudioTime, il.audioMillis, il.maxLagMillis = true, decodeMillis(p), min(il.maxLagMillis, maxConversionLagMillis)
+	il.hasAudioTime, il.audioMillis = true, decodeMillis(p)
+	il.maxLagMillis = min(il.maxLagMillis, maxConversionLagMillis) // ends the allowance for ffmpeg's start
 	// The session switches to a new audio codec at the next keyframe. The first audio frame with
 	// that codec must therefore be sent before the held video.
 	if firstAfterCodecChange && il.videoStarted {
@@ -96,7 +98,8 @@ func (il *interleaver) flush() {
 
 func (il *interleaver) send(p ingest.Packet) {
 	if il.err == nil {
-		p.Arrival, il.videoStarted = time.Now(), il.videoStarted || p.Kind == media.Video && p.Codec == nil
+		p.Arrival = time.Now()
+		il.videoStarted = il.videoStarted || p.Kind == media.Video && p.Codec == nil
 		il.err = il.sink.Packet(p)
 	}
 }

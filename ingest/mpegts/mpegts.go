@@ -119,7 +119,8 @@ func (d *demuxer) followTables() (err error) {
 		currentNumber = d.program.number
 	}
 	chosen := d.tables.chooseProgram(currentNumber)
-	if d.tablesComplete = chosen != nil; !d.tablesComplete {
+	d.tablesComplete = chosen != nil
+	if !d.tablesComplete {
 		return nil
 	}
 	if d.program == nil || !slices.Equal(chosen.tracks, d.program.tracks) {
@@ -147,10 +148,13 @@ func (d *demuxer) selectTracks(p *program) error {
 	case video.pid == 0 && p.find(mpeg4Track).pid != 0:
 		return unsupported(vitals.RejectedVideoCodec, "MPEG-4 Part 2")
 	}
+	// While video or audio is missing (PID 0), also read tracks of unknown type, which
+	// handlePayload may identify. A track that has not changed keeps its stream.
 	streams := map[uint16]*pesStream{}
 	for _, t := range p.tracks {
 		if t == video || t == audio || t.kind == unknownTrack && (video.pid == 0 || audio.pid == 0) {
-			if streams[t.pid] = d.streams[t.pid]; streams[t.pid] == nil || streams[t.pid].track != t {
+			streams[t.pid] = d.streams[t.pid]
+			if streams[t.pid] == nil || streams[t.pid].track != t {
 				streams[t.pid] = &pesStream{track: t}
 			}
 		}
@@ -188,7 +192,8 @@ func (d *demuxer) announce() {
 func (d *demuxer) handlePayload(s *pesStream, pts, dts int64, data []byte) error {
 	if s.kind == unknownTrack && s != d.audio.stream {
 		_, framed := parseFrame(data)
-		switch id := s.pes[3]; { // ITU-T H.222.0, table 2-22
+		// Stream IDs 0xe0 to 0xef are video, and 0xc0 to 0xdf are audio (ITU-T H.222.0, table 2-22).
+		switch id := s.pes[3]; {
 		case id&0xf0 == 0xe0 && d.video.stream == nil:
 			return unsupported(vitals.RejectedVideoCodec, "")
 		case framed && d.audio.stream == nil:
@@ -199,7 +204,7 @@ func (d *demuxer) handlePayload(s *pesStream, pts, dts int64, data []byte) error
 		}
 	}
 	if !d.clock.started && (s == d.video.stream || s == d.audio.stream) {
-		d.clock.extend(dts)
+		d.clock.extend(dts) // the first timestamp becomes time 0
 		if sink, ok := d.out.sink.(OriginSink); ok {
 			sink.SetOrigin(dts)
 		}

@@ -117,6 +117,8 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 	if d.unfinishedBytes += len(payload); d.unfinishedBytes > maxUnfinishedBytes {
 		return reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
 	}
+	// A PES packet that declares its length ends there. With a length of 0, it ends at the next
+	// one.
 	if len(s.pes) >= pesPrefixSize {
 		if size := pesPrefixSize + int(binary.BigEndian.Uint16(s.pes[4:])); size > pesPrefixSize && len(s.pes) >= size {
 			return d.finishPES(s, true)
@@ -131,7 +133,8 @@ func (d *demuxer) finishPES(s *pesStream, complete bool) (err error) {
 		err = d.handlePayload(s, pts, dts, payload)
 	}
 	d.unfinishedBytes -= len(s.pes)
-	if s.pes = s.pes[:0]; s != d.video.stream {
+	s.pes = s.pes[:0]
+	if s != d.video.stream {
 		// Only the video buffer is reused: writeVideo copies its data, but audio keeps the buffer.
 		s.pes = nil
 	}
@@ -147,6 +150,7 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 	if size := int(binary.BigEndian.Uint16(pes[4:])); size > fixedHeaderSize && len(pes)-pesPrefixSize-size < packetSize {
 		pes, _ = splitAt(pes, pesPrefixSize+size) // some muxers fill the last packet's payload
 	}
+	// pes[8] is the size of the optional fields. In pes[7], 0x80 flags a PTS and 0x40 a DTS.
 	if len(pes) <= fixedHeaderSize+int(pes[8]) || pes[7]&0x80 == 0 || pes[8] < stampSize {
 		return 0, 0, nil, false
 	}

@@ -28,8 +28,9 @@ type videoTrack struct {
 
 func (v *videoTrack) setStream(s *pesStream) {
 	if s != nil && s != v.stream {
-		// After a switch of streams, wait for a keyframe.
-		v.isH265, s.lost = s.kind == h265Track, v.stream != nil
+		// Treat a switch of streams as a packet loss, so that writeVideo waits for a keyframe.
+		s.lost = v.stream != nil
+		v.isH265 = s.kind == h265Track
 	}
 	v.stream = s
 }
@@ -39,9 +40,9 @@ func (v *videoTrack) setStream(s *pesStream) {
 func (v *videoTrack) detectCodec(data []byte) {
 	switch _, unit, _ := bytes.Cut(data, []byte{0, 0, 1}); {
 	case len(unit) < 2:
-	case unit[1] == 1 && (unit[0] == 0x46 || unit[0] == 0x40):
+	case unit[1] == 1 && (unit[0] == 0x46 || unit[0] == 0x40): // an H.265 delimiter or VPS
 		v.isH265 = true
-	case unit[0] == 0x09, unit[0]&0x9f == 0x07:
+	case unit[0] == 0x09, unit[0]&0x9f == 0x07: // an H.264 delimiter or SPS
 		v.isH265 = false
 	}
 }
@@ -53,12 +54,15 @@ func (d *demuxer) writeVideo(pts, dts int64, data []byte) (err error) {
 	if s.lost {
 		s.lost, v.awaitingKeyframe, v.lossDTS = false, true, dts
 	}
-	// Browsers stop at a frame whose references are missing.
-	if v.awaitingKeyframe = v.awaitingKeyframe && dts-v.lossDTS < keyframeTimeout && !v.startsSequence(data); v.awaitingKeyframe {
+	// After a loss, drop frames until a keyframe, because browsers stop at a frame whose references
+	// are missing.
+	v.awaitingKeyframe = v.awaitingKeyframe && dts-v.lossDTS < keyframeTimeout && !v.startsSequence(data)
+	if v.awaitingKeyframe {
 		return nil
 	}
 	p := ingest.Packet{Kind: media.Video, Timescale: clockRate, DTS: dts, PTS: pts}
-	// The session assumes H.264, and detects changes within a codec by itself.
+	// Only a switch between H.264 and H.265 must be declared, at a frame with parameter sets. The
+	// session assumes H.264 at first, and detects changes within a codec by itself.
 	if v.isH265 != v.declaredH265 {
 		if !v.startsSequence(data) {
 			return nil

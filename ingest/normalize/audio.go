@@ -133,7 +133,7 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	}
 	overlapLimitMillis := int64(-maxJitterMillis)
 	if a.inSilence {
-		overlapLimitMillis = -a.frameTicks * 500 / int64(n.run.audioRate)
+		overlapLimitMillis = -a.frameTicks * 500 / int64(n.run.audioRate) // half a frame
 	}
 	if a.started && aheadMillis >= overlapLimitMillis && aheadMillis <= jumpThresholdMillis {
 		return audioNext // regardless of video, which may have stopped

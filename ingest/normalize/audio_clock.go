@@ -64,6 +64,7 @@ func (c *audioClock) observe(lead, duration float64) {
 	c.span += duration
 	c.mean += (lead - c.mean) * duration / min(c.span, meanMillis)
 
+	// Move the correction toward the mean in steps of 1 ms, no faster than maxDrift allows.
 	c.allowance = min(c.allowance, 1) + maxDrift*duration
 	for c.allowance >= 1 && math.Abs(c.syncError()) > driftToleranceMillis {
 		c.allowance--
@@ -101,13 +102,15 @@ func (c *audioClock) confirms(step, later float64) bool {
 	return later-c.mean > margin
 }
 
-// isCatchingUp reports whether a late frame and the next one come from an encoder that was held up.
-// It stamps its backlog late, but each frame less so.
+// isCatchingUp reports whether a late frame and the next one come from an encoder that was stalled.
+// Such an encoder gives its queued frames late timestamps, each less late than the one before, so
+// the lead falls again and there is no gap to fill.
 func (c *audioClock) isCatchingUp(step, next, duration float64) bool {
 	return step > c.mean && step-next > min(c.jitter.spread(), duration/2)+roundingMillis
 }
 
-// confirmations returns how many frames must confirm a step. With jitter, a few may by chance.
+// confirmations returns how many frames must confirm a step. If there may be jitter, it takes
+// several, because one or two could agree with the step by chance.
 func (c *audioClock) confirmations() int {
 	if !c.isWarmingUp() && c.jitter.spread() == 0 {
 		return 1

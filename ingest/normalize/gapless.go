@@ -70,6 +70,8 @@ func (n *Normalizer) timingOf(frames []sample, final bool) audioTiming {
 	case !a.clock.isStep(lead, duration):
 		return timingContiguous
 	}
+	// The first frame's lead (see audioClock) has changed abruptly. That is a gap or an overlap
+	// only if the later frames keep the new lead.
 	elapsed := duration
 	for i := 1; i < len(frames); i++ {
 		later := n.lead(&frames[i]) - elapsed
@@ -90,6 +92,7 @@ func (n *Normalizer) timingOf(frames []sample, final bool) audioTiming {
 	return timingOverlap
 }
 
+// placeAudio appends or drops a frame whose timing has been decided, and fills any gap before it.
 func (n *Normalizer) placeAudio(s *sample, timing audioTiming) error {
 	a := &n.audio
 	gap := n.audioTicks(n.lead(s) - a.clock.mean)

@@ -13,7 +13,9 @@ const (
 // jitterMeter estimates the range within which the leads of audio frames vary (see audioClock). It
 // looks only at how far the lead falls, so that gaps, which raise it, never count.
 type jitterMeter struct {
-	falls    [jitterFrames]float64 // ring; each is the total of a frame's and the directly preceding falls
+	// falls is a ring with an element for each frame: how far the lead has fallen without a break, up
+	// to that frame. The element is 0 if the lead did not fall at that frame.
+	falls    [jitterFrames]float64
 	frames   int64
 	lastLead float64
 	fall     float64 // the newest element of falls

@@ -180,6 +180,8 @@ func (n *Normalizer) unwrapTime(p ingest.Packet) int64 {
 // setCodec activates codec parameters. Unchanged parameters have no effect, which matters because
 // GStreamer resends them with every tag change.
 func (n *Normalizer) setCodec(c media.Codec) {
+	// If the parameters return to those of the open run, the run's codec value is reused. Frames
+	// are compared with it by identity, so an equal copy would start a new run.
 	switch c.Kind() {
 	case media.Video:
 		if sameCodec(c, n.video.codec) {

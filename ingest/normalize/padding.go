@@ -24,6 +24,8 @@ func (n *Normalizer) Flush() error {
 	// starts the next run at the end of the decode timeline, whereas 1.7 starts it at the end of
 	// the presentation timeline. Repeat frames until both timelines end together.
 	end, step := v.dts+v.duration, v.repeatDuration()
+	// extend moves end forward by whole repeated frames, to the nearest frame boundary at the given
+	// time.
 	extend := func(to int64) { end += max(0, to-end+step/2) / step * step }
 	if fill.reorderDelay > 0 {
 		extend(fill.lastPTS + v.duration + runOverlapMargin)

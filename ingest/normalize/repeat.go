@@ -124,6 +124,8 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 		return nil
 	}
 	expectedVideoTime := s.time - fill.lag
+	// Video counts as paused once it is jumpThresholdMillis overdue. That wait is skipped while
+	// frames are already being repeated, or if the last real frame ended a pause.
 	if !fill.sparse && !fill.repeated && expectedVideoTime-fill.realTime-v.duration/ticksPerMilli <= jumpThresholdMillis {
 		return nil
 	}
@@ -163,6 +165,8 @@ func (n *Normalizer) repeatUntil(until, duration int64, arrival time.Time) error
 		if u.Payload == nil {
 			return nil
 		}
+		// Present the repeat after all earlier frames, unless that would delay it by a second or
+		// more.
 		if u.PTS <= fill.lastPTS && fill.lastPTS-u.PTS < videoTimescale {
 			u.PTS = fill.lastPTS + 1
 		}

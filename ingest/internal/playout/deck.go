@@ -43,7 +43,7 @@ type Deck struct {
 	history      rotation.History
 	version      int64 // counts the changes to history
 	savedVersion int64
-	savedTurn    uint32
+	savedTurn    uint32 // history.Turn, the number of tracks chosen, as of savedVersion
 	playing      *Playing
 	skipped      bool
 }

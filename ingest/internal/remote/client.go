@@ -106,7 +106,8 @@ func (c *client) get(ctx context.Context, u *url.URL, header http.Header) (*http
 		return nil, fail(reasonFormat, "the server refers to a URL that is not HTTP or HTTPS")
 	}
 	r.Header = header
-	// The nginx lines of edge mode do not redirect an agent whose name starts with "Shoal/".
+	// The name must start with "Shoal/". The nginx configuration for edge mode exempts such agents
+	// from its redirects.
 	r.Header.Set("User-Agent", "Shoal/pull")
 	c.authorize(r)
 	response, err := c.http.Do(r)
@@ -199,7 +200,7 @@ func (c *conn) Read(p []byte) (int, error) {
 // maxCookies, because cookiejar has no limit.
 type jar struct {
 	mu      sync.Mutex
-	names   map[[4]string]bool
+	names   map[[4]string]bool // host, domain, path and name of each cookie, for counting them
 	cookies *cookiejar.Jar
 }
 

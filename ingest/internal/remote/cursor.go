@@ -9,8 +9,9 @@ import (
 const (
 	// maxBacklog is how much media is caught up on after an outage. More is skipped.
 	maxBacklog = 30 * time.Second
-	// A playlist with other numbers is requested every recheckInterval for recheckTimeout, in case
-	// it came from a second server behind a load balancer.
+	// If the sequence numbers of a playlist do not continue those that were read, it may have come
+	// from a second server behind a load balancer. It is then requested again every
+	// recheckInterval, for recheckTimeout.
 	recheckInterval, recheckTimeout = 200 * time.Millisecond, time.Second
 	// maxVariantOffset is how many segments two variants with the same numbering may be apart.
 	maxVariantOffset = 2
@@ -26,8 +27,8 @@ type cursor struct {
 	received   int64     // the number of the last segment that did not fail
 	receivedAt time.Time // about when it was first listed
 
-	renumberedAt time.Time // when other numbers first appeared after last
-	balanced     bool      // the old numbers have come back before
+	renumberedAt time.Time // when a playlist first failed to continue last, or zero
+	balanced     bool      // the old numbering has returned before, which suggests a load balancer
 }
 
 // sameSegment compares two entries, except for their queries, which often hold changing tokens.
@@ -51,6 +52,8 @@ func (f *follower) unread(ctx context.Context) ([]segment, error) {
 		return f.join(), nil
 	}
 	all := f.list.segments
+	// i is the index of the last segment that was read, or -1 if the playlist starts right after
+	// it. If the playlist ends before that segment, i is the index of its final entry.
 	i := min(f.last.sequence, f.list.tail().sequence) - all[0].sequence
 	continues := i == -1 || i >= 0 && sameSegment(all[i], f.last)
 	if continues && !f.renumberedAt.IsZero() {
@@ -127,11 +130,12 @@ func (f *follower) limitBacklog(segments []segment) []segment {
 	return segments
 }
 
-// liveEdge returns the last segments that fit into the lead.
+// liveEdge skips ahead, and returns the newest segments that fit into the playback delay (see
+// lead).
 func (f *follower) liveEdge() []segment {
 	f.interrupted = true
 	all, span := f.list.segments, f.lead()+f.list.target/4
-	if f.index > 0 && len(f.seen.hashes) == 0 {
+	if f.index > 0 && len(f.seen.hashes) == 0 { // the first read of a separate audio playlist
 		span += f.list.target // separate audio must not start later than the video
 	}
 	i := len(all) - 1

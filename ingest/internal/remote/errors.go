@@ -50,6 +50,7 @@ var (
 	errClosed    = fail(reasonUnreachable, "the server closed the connection")
 )
 
+// fail returns an error with a reason, which is the code that jobs.Reason reports.
 func fail(reason, format string, args ...any) error {
 	return jobs.NewError(reason, fmt.Errorf(format, args...))
 }
@@ -67,6 +68,7 @@ func isDenied(err error) bool {
 // isRetryable reports whether an HLS request is worth repeating, if need be with a new token.
 func isRetryable(err error) bool { return isTemporary(err) || isDenied(err) }
 
+// namesPart reports whether err already says which part of the stream failed; see partError.
 func namesPart(err error) bool { return hasReason(err, reasonPlaylist, reasonSegments, reasonAudio) }
 
 func hasReason(err error, reasons ...string) bool { return slices.Contains(reasons, jobs.Reason(err)) }

@@ -53,6 +53,7 @@ func (f *follower) lead() time.Duration { return 2*f.list.target + 2*time.Second
 // next waits for the next segment, whose data is valid until the next call.
 func (f *follower) next(ctx context.Context) (*download, error) {
 	for start := time.Now(); ; {
+		// If the selector has chosen another variant, switch to it and load its playlist at once.
 		if current, _ := f.selector.state(); current != f.choice {
 			if len(current.playlists) != f.count {
 				return nil, errNewLayout
@@ -69,6 +70,7 @@ func (f *follower) next(ctx context.Context) (*download, error) {
 		if err == ErrEnded {
 			f.selector.report(f.choice, f.index, progress{ended: true})
 		}
+		// Try again only if the wait ended without a segment because another variant was selected.
 		if d != nil || ctx.Err() != nil || f.choice.ctx.Err() == nil {
 			return d, err
 		}
@@ -195,6 +197,9 @@ func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	}
 	if err != nil {
 		f.attempts++
+		// The segment stays unread, so that it is requested again after a reload. It is skipped
+		// only if a retryable failure has recurred maxSegmentAttempts times and a later segment is
+		// listed.
 		if !isRetryable(err) || ctx.Err() != nil || f.attempts < maxSegmentAttempts || len(f.pending) == 1 {
 			f.reloadAfter(retryDelay)
 			return nil, err
@@ -208,6 +213,8 @@ func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 		return nil, err
 	}
 	f.received, f.receivedAt = d.sequence, f.loadedAt.Add(-totalDuration(f.pending))
+	// Skip a segment that is marked as a gap. After an interruption, also skip segments whose
+	// content has been read before.
 	f.interrupted = d.gap || f.interrupted && f.seen.contains(d.data)
 	if f.interrupted {
 		return nil, nil

@@ -34,7 +34,7 @@ type hlsState struct {
 func (s *hlsState) unwrap(stamp int64) int64 {
 	s.mpegClock.CompareAndSwap(0, stamp)
 	near := s.mpegClock.Load()
-	return near + (stamp-near)<<31>>31
+	return near + (stamp-near)<<31>>31 // the shifts sign-extend the 33-bit difference
 }
 
 // hlsReader turns each segment of a media playlist into a batch of packets.
@@ -116,8 +116,9 @@ func (r *hlsReader) advance(ctx context.Context) {
 func (r *hlsReader) readTS(ctx context.Context) error {
 	r.initData = nil
 	rest, done := r.current.media, false
-	var prefix []byte                                  // to be read before rest
-	if bytes.HasPrefix(r.current.initData, rest[:1]) { // the program tables
+	var prefix []byte // to be read before rest
+	// An init segment that starts with the same sync byte is MPEG-TS too, and holds the program tables.
+	if bytes.HasPrefix(r.current.initData, rest[:1]) {
 		prefix = r.current.initData
 	}
 	return mpegts.Demux(ctx, readerFunc(func(p []byte) (int, error) {
@@ -142,6 +143,8 @@ func (r *hlsReader) readTS(ctx context.Context) error {
 		}
 		n := copy(p, rest)
 		rest = rest[n:]
+		// Slow down for the audio converter (see Packet), in proportion to the share of the segment
+		// that was just read.
 		if r.readTime > 0 {
 			_ = retry.Sleep(ctx, time.Duration(r.readTime*float64(r.current.duration)*float64(n)/float64(len(r.current.data))))
 		}
@@ -163,6 +166,7 @@ func (r *hlsReader) readPackedAudio(ctx context.Context) error {
 	audioBytes := 0
 	err := icecast.Demux(ctx, bytes.NewReader(r.current.media), icecast.DemuxOptions{
 		Packet: r.Packet, SetTitle: func(string) {}, Converter: r.follower.source.opts.Converter,
+		// This skips nothing. It only counts the audio, for the checks below.
 		Skip: func(frame []byte) bool {
 			audioBytes += len(frame)
 			return false
@@ -171,7 +175,8 @@ func (r *hlsReader) readPackedAudio(ctx context.Context) error {
 	if err != nil && audioBytes > 0 {
 		return err
 	}
-	if audioBytes <= len(r.current.media)/2 { // other containers can hold some audio frames too
+	// Other containers can hold some audio frames too, so most of the segment must be audio.
+	if audioBytes <= len(r.current.media)/2 {
 		return fail(reasonFormat, "a segment is not MPEG-TS, fragmented MP4, AAC or MP3")
 	}
 	r.origin += r.current.duration.Microseconds() * mpegClockRate / 1e6 // in case the next has no timestamp
@@ -215,7 +220,8 @@ func (r *hlsReader) Announce(a ingest.Announcement) {
 
 // Packet implements mpegts.Sink.
 func (r *hlsReader) Packet(p ingest.Packet) error {
-	// The demuxer's audio converter drops what comes in a burst, so it sets the speed of reading.
+	// The demuxer's audio converter drops what comes in a burst, so readTS must slow down for it: to
+	// half of real time while the converter starts or lags, and otherwise to twice real time.
 	switch {
 	case p.Kind != media.Audio:
 	case p.Timescale == mpegClockRate: // not converted

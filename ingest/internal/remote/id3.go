@@ -35,12 +35,14 @@ func findID3(d *download) (tags []byte) {
 	}
 	const privateStream, pesHeaderSize = "\x00\x00\x01\xbd", 9
 	tags = bytes.Clone(d.data[:len(d.data)-len(skipID3(d.data))])
+	// Collect the payloads of the MPEG-TS stream (PID) whose private PES packets start with a tag.
 	tagPID := -1
 	for p := range slices.Chunk(d.media[:len(d.media)-len(d.media)%tsPacketSize], tsPacketSize) {
 		pid, payload := int(binary.BigEndian.Uint16(p[1:])&0x1fff), p[4:]
 		if p[3]&0x20 != 0 { // an adaptation field
 			payload = payload[min(1+int(p[4]), len(payload)):]
 		}
+		// If a private PES packet starts here, skip its header.
 		if p[1]&0x40 != 0 && len(payload) > pesHeaderSize && string(payload[:4]) == privateStream {
 			payload = payload[min(pesHeaderSize+int(payload[8]), len(payload)):]
 			if bytes.HasPrefix(payload, []byte("ID3")) {
@@ -98,6 +100,7 @@ func cutID3(data []byte, size uint32) (content, rest []byte) {
 	return data[id3HeaderSize:end], data[end:]
 }
 
+// syncSafe reads an ID3 size: four bytes that hold seven bits each.
 func syncSafe(b []byte) uint32 {
 	return uint32(b[0])<<21 | uint32(b[1])<<14 | uint32(b[2])<<7 | uint32(b[3])
 }

@@ -99,6 +99,7 @@ func (r *reservation) release() {
 func (r *reservation) read(kind fileKind, body io.Reader, size int64, buf []byte) ([]byte, error) {
 	for buf = buf[:0]; size <= kind.maxSize; {
 		if int64(cap(buf)) <= max(size, 0) {
+			// Allow one byte more than the limit, so that a file that is too large is noticed.
 			capacity := min(size+int64(len(buf)/2)+minBufferSize, kind.maxSize+1)
 			if err := r.grow(kind, capacity); err != nil {
 				return nil, err

@@ -25,6 +25,7 @@ type mp4Track struct {
 
 // parseInit returns the first video and audio track of an init segment, by ID.
 func parseInit(data []byte) (map[uint32]*mp4Track, error) {
+	// An encrypted track has a protection scheme box (sinf) that names its original format (frma).
 	if bytes.Contains(data, []byte("sinf")) && bytes.Contains(data, []byte("frma")) {
 		return nil, errEncrypted
 	}
@@ -32,6 +33,7 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 	if err := init.Unmarshal(bytes.NewReader(data)); err != nil {
 		return nil, fmt.Errorf("parse init segment: %w", err)
 	}
+	// found has the key true once there is a video track, and false once there is an audio track.
 	tracks, found := map[uint32]*mp4Track{}, map[bool]bool{}
 	for _, t := range init.Tracks {
 		if t.Codec == nil || t.TimeScale == 0 || found[t.Codec.IsVideo()] {
@@ -58,7 +60,9 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 // parseFragments emits copies of a segment's samples (ISO/IEC 14496-12, section 8.8). The parser in
 // mediacommon ignores the init segment's defaults, and does not bound a segment's samples.
 func parseFragments(data []byte, tracks map[uint32]*mp4Track, emit func(ingest.Packet) error) error {
-	unused, frames := int64(len(data)), 0 // samples that overlap must not multiply the data
+	// unused limits the total size of the samples to that of the segment. Otherwise, samples that
+	// all point to the same bytes could make the copies far larger than the input.
+	unused, frames := int64(len(data)), 0
 	for start, moof := range boxes(data, "moof") {
 		for _, traf := range boxes(moof, "traf") {
 			tfhd := newFields(firstBox(traf, "tfhd"))
@@ -78,12 +82,14 @@ func parseFragments(data []byte, tracks map[uint32]*mp4Track, emit func(ingest.P
 			for _, box := range boxes(traf, "trun") {
 				trun := newFields(box)
 				count := trun.next()
+				// at is the position of the next sample. Without a data_offset, it stays after the
+				// previous run.
 				at = start + int64(int32(trun.optional(0x1, uint32(at-start))))
 				trun.optional(0x4, 0) // first_sample_flags
 				for range count {
 					duration, size := trun.optional(0x100, defaultDuration), int64(trun.optional(0x200, defaultSize))
-					trun.optional(0x400, 0) // sample_flags
-					pts := t.nextDTS + int64(int32(trun.optional(0x800, 0)))
+					trun.optional(0x400, 0)                                  // sample_flags
+					pts := t.nextDTS + int64(int32(trun.optional(0x800, 0))) // sample_composition_time_offset
 					unused -= size
 					if trun.truncated || at < 0 || at+size > int64(len(data)) || unused < 0 {
 						return errFragment

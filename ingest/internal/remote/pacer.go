@@ -71,6 +71,7 @@ type queue struct {
 
 func newQueue(length int) *queue {
 	q := &queue{batches: make(chan batch, length), space: semaphore.NewWeighted(maxQueuedBytes)}
+	// A semaphore cannot be resized, so take all of it now and let grow release the usable share.
 	q.space.TryAcquire(maxQueuedBytes)
 	q.grow(minQueuedBytes)
 	return q
@@ -175,8 +176,11 @@ func (p *pacer) peek(in *input) *event {
 // choose returns the input with the next frame, or nil at the end.
 func (p *pacer) choose() (*input, error) {
 	main, audio := p.inputs[0], p.inputs[len(p.inputs)-1]
+	// a and b are the next frames of the two inputs. Without separate audio, they are the same
+	// frame.
 	a, b := p.peek(main), p.peek(audio)
-	for p.due.IsZero() && a != nil && b != nil && b.millis < a.millis { // start with the video
+	// Before anything has been sent, drop the audio that precedes the first video frame.
+	for p.due.IsZero() && a != nil && b != nil && b.millis < a.millis {
 		if a.millis-audio.pop().millis > maxSkewMillis {
 			return nil, errSkew
 		}
@@ -199,6 +203,8 @@ func (p *pacer) choose() (*input, error) {
 	return main, nil
 }
 
+// jumps reports whether a frame starts a new clock, because it is the first frame or its timestamp
+// is too far from the previous ones.
 func (p *pacer) jumps(e *event) bool {
 	last, ok := p.last[e.packet.Kind]
 	jumpsBack := ok && e.millis < last-maxStepBackMillis
@@ -219,9 +225,13 @@ func (p *pacer) advanceClock(in *input, e *event) {
 		p.millis, p.due = e.millis, p.due.Add(step+p.slewSign*step/slewDivisor)
 	}
 	p.last[e.packet.Kind], in.lastMillis = e.millis, p.millis
+	// Restart from the batch's schedule if playback is too late to catch up, or if a jump would
+	// make it too early.
 	if now := time.Now(); now.Sub(p.due) > maxLateness || jumped && in.due.Sub(p.due) > in.early {
 		p.due = now.Add(max(0, in.due.Sub(now)))
 	}
+	// At the start of each batch of the main input, adjust the speed to stay near the batch's
+	// schedule.
 	if in.fresh && in == p.inputs[0] {
 		switch offset := p.due.Sub(in.due); {
 		case offset < -in.early:

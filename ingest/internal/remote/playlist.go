@@ -97,6 +97,8 @@ func parsePlaylist(text string) (p playlist, err error) {
 			if line[0] == '#' || !hasDuration {
 				continue
 			}
+			// This line is the URI of a segment. To bound memory, drop the older half of a long
+			// list.
 			if len(p.segments) == 2*keptSegments {
 				p.segments = slices.Delete(p.segments, 0, keptSegments)
 			}

@@ -45,6 +45,7 @@ func (s *selector) probe(ctx context.Context, v *variant) verdict {
 		limited, cancel := context.WithTimeout(ctx, timeout)
 		var result verdict
 		result, v.err = s.probePlaylist(limited, v, i)
+		// Only a timeout of the short probe counts, so that short and long probes alternate.
 		v.observed[i].timedOut = limited.Err() != nil && timeout == probeTimeout
 		cancel()
 		worst = min(worst, result)
@@ -91,6 +92,8 @@ func (s *selector) isAhead(v *variant, index int, list playlist) bool {
 	return slices.Equal(v.rank, current.rank) && last > 0 && ahead > 0 && ahead <= 2*maxVariantOffset
 }
 
+// update records a newly loaded playlist, and judges whether it is live. A new last segment counts
+// as an advance only if the previous probe was recent.
 func (o *observation) update(list playlist) verdict {
 	now := time.Now()
 	isRecent := now.Sub(o.probedAt) < list.overdueAfter()+idleTimeout

@@ -74,7 +74,8 @@ func (r *radioReader) readStream(ctx context.Context, stream *audioStream) error
 	o.SetTitle = func(title string) {
 		_ = r.put(ctx, event{title: new(cleanTitle(title))})
 	}
-	// A server starts each connection with its last few seconds of audio.
+	// A server starts each connection with its last few seconds of audio. After a reconnect, skip
+	// those frames until the first one that has not been read before.
 	began, repeating := time.Now(), true
 	o.Skip = func(data []byte) bool {
 		repeating = repeating && time.Since(began) < burstTimeout && r.source.frames.contains(data)
@@ -83,6 +84,8 @@ func (r *radioReader) readStream(ctx context.Context, stream *audioStream) error
 		}
 		return repeating
 	}
+	// Each connection's timestamps start at 0. Convert them to microseconds, and shift them to
+	// follow the last frame of the previous connection.
 	start := r.lastMicros + r.frameMicros
 	o.Packet = func(p ingest.Packet) error {
 		rate := int64(p.Timescale)

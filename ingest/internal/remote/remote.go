@@ -108,7 +108,9 @@ func (s *Source) Run(ctx context.Context, sink Sink) error {
 	s.variants = found.variants
 	shared := new(hlsState)
 	if found.video != nil {
-		defer func() { s.variants = nil }() // only the API can tell that the video is still public
+		// Keep a later Run from resuming these variants. It must ask the API again, because only the
+		// API can tell whether the video is still public.
+		defer func() { s.variants = nil }()
 		wg.Go(func() { stop(s.monitor(ctx, found.video, &shared.title)) })
 	}
 	if found.audio != nil {
@@ -128,6 +130,8 @@ func (s *Source) resume(ctx context.Context, entryErr error) (target, error) {
 		if list, _ := parsePlaylist(text); len(list.segments) > 0 && !list.ended {
 			return target{variants: s.variants}, nil
 		}
+		// The entered URL's refusal may only mean that its token has expired. Report the
+		// unreachable playlist instead, which is a temporary error.
 		if hasReason(err, reasonUnreachable) && isDenied(entryErr) {
 			entryErr = partError(reasonPlaylist, "the media playlist", err)
 		}

@@ -44,6 +44,7 @@ type audioStream struct {
 func (s *Source) resolve(ctx context.Context) (target, error) {
 	r := resolver{Source: s}
 	t, err := r.follow(ctx, s.opts.URL)
+	// Radio servers answer with status 403 when they are full. This one has allowed access before.
 	if err == errForbidden && s.isRadio() {
 		err = errFull
 	}
@@ -144,6 +145,7 @@ func (r *resolver) open(ctx context.Context, u *url.URL) (audio *audioStream, te
 	return stream, "", final, nil
 }
 
+// mayBeFile reports whether a response has a length and none of the headers of a radio server.
 func mayBeFile(r *http.Response) bool {
 	return r.ContentLength >= 0 && r.Header.Get("Icy-Name") == "" && r.Header.Get("Icy-Metaint") == ""
 }

@@ -46,6 +46,7 @@ func (d *download) findMedia() {
 	}
 	d.isTS = true
 	d.head, d.media = d.media[:start], d.media[start:]
+	// Split off an incomplete last packet, unless the packets have lost their alignment by then.
 	if end := len(d.media) - len(d.media)%tsPacketSize; d.media[end-tsPacketSize] == tsSyncByte {
 		d.media, d.tail = d.media[:end], d.media[end:]
 	}

@@ -142,7 +142,9 @@ func (s *selector) failOver(ctx context.Context) error {
 		return ErrEnded
 	case err == ErrEnded, err == ErrNotPublic:
 		return err
-	case isDenied(err) && isDenied(current.err): // an expired entry token alone does no harm
+	case isDenied(err) && isDenied(current.err):
+		// Both the entered URL and the current variant deny access. The first alone may only mean
+		// that its token has expired, which does not affect a running session.
 		return err
 	}
 	return nil

@@ -63,6 +63,8 @@ func (g *keyframeGate) Announce(a ingest.Announcement) {
 	g.Sink.Announce(a)
 }
 
+// Packet drops packets while the gate is closed. It keeps the audio's codec declaration, and sends
+// it first when the gate opens.
 func (g *keyframeGate) Packet(p ingest.Packet) error {
 	startsVideo := !g.open && p.Kind == media.Video && (p.Codec != nil || hasH264Parameters(p.Data))
 	g.open = g.open || time.Since(g.since) > keyframeTimeout || startsVideo

@@ -39,6 +39,7 @@ func removeFields(title string) string {
 		fields[strings.ToLower(name[1])] = strings.ReplaceAll(value, `\"`, `"`)
 	}
 	song := cmp.Or(fields["title"], fields["text"])
+	// Without a song field, a single match may be a part of the real title, so leave it unchanged.
 	if song == "" && len(fields) < 2 {
 		return title
 	}

@@ -77,6 +77,7 @@ func (s *Source) listVariants(ctx context.Context, text string, at location, par
 			err = cmp.Or(err, urlErr)
 			continue
 		}
+		// A nested variant without separate audio inherits its parent's audio playlist.
 		if len(playlists) < len(parent.playlists) {
 			playlists = append(playlists, parent.playlists[1])
 		}
@@ -135,6 +136,8 @@ func (v streamInfo) exceeds(maxHeight, maxBitRate int) bool {
 // rank orders variants: those with video first, then those that every browser plays, and then the
 // best within the limits, or else the smallest.
 func (v streamInfo) rank(maxHeight, maxBitRate int) []int {
+	// The elements are compared in order, and higher is better: has video, is H.264, has no Dolby
+	// audio, is within the limits, height, bit rate.
 	rank := []int{0, 0, 0, 1, v.height, v.bitRate}
 	if v.hasVideo() {
 		rank[0] = 2

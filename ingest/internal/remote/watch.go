@@ -88,7 +88,8 @@ func (r *resolver) followVideo(ctx context.Context, api *url.URL) (target, error
 	if err != nil {
 		return target{}, err
 	}
-	// Another instance's copy may be out of date.
+	// This server may have only a federated copy, which can be out of date. Follow the video's URL
+	// to the instance that hosts it.
 	if home, err := url.Parse(v.URL); err == nil && !v.IsLocal && home.Host != api.Host && IsWatchLink(home) {
 		return r.follow(ctx, home)
 	}
@@ -104,7 +105,9 @@ func (r *resolver) followVideo(ctx context.Context, api *url.URL) (target, error
 	if err != nil {
 		return target{}, fail(reasonFormat, "the URL of the video's playlist is invalid")
 	}
-	if v.Shoal != nil { // every node serves the stream, and the public URL may be out of reach
+	// Every Shoal node serves the stream. Use the host that has just answered, because the public
+	// host in the playlist's URL may be unreachable from here.
+	if v.Shoal != nil {
 		playlist.Scheme, playlist.Host = api.Scheme, api.Host
 	}
 	t, err := r.follow(ctx, playlist)

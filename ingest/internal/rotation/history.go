@@ -16,6 +16,7 @@ const (
 
 // History is what a station remembers of its past. Its methods never change shared memory, so a
 // copy is a snapshot. It is stored as JSON, together with the result of TurnsAfter.
+// A turn is the sequence number of a chosen track, counted from 1.
 type History struct {
 	Turn        uint32    // how many tracks have been chosen
 	At          time.Time // when the last one started
@@ -117,6 +118,7 @@ func (h *History) SetTurns(byVideo map[int64]uint32) {
 	maps.Copy(next, h.turns)
 	for video, turn := range byVideo {
 		n := video / pageSize
+		// Copies of the History share pages, so copy a page before its first change.
 		if page := next[n]; page == nil {
 			next[n] = new([pageSize]uint32)
 		} else if page == h.turns[n] {

@@ -62,11 +62,13 @@ func (l *List) moveTo(c Cursor, i int) Cursor {
 	return c
 }
 
-// remainder describes the tracks that a round has yet to play.
+// remainder describes the tracks that a round has yet to play. A round is one shuffled pass through
+// the list, and a turn is the sequence number under which a track was last played.
 type remainder struct {
 	count int
-	// rested is the last turn of the older half, so that the end of one round does not come back at
-	// the start of the next.
+	// rested is the midpoint of the turns in which the tracks were last played. Tracks that were
+	// played after it get a penalty, so that the end of one round does not return at the start of
+	// the next.
 	rested uint32
 	// majority is an artist who has most of the tracks, and so needs every second turn, or 0.
 	majority uint32
@@ -86,6 +88,7 @@ func (l *List) remainder(h *History, round uint32) (r remainder) {
 		}
 	}
 	r.rested = uint32((uint64(oldest) + uint64(newest)) / 2)
+	// With this many tracks left, no artist can have more than half of them.
 	if r.count >= 2*l.maxPerArtist {
 		return r
 	}
@@ -119,6 +122,8 @@ func (l *List) shuffle(h *History, c Cursor, nextRound uint32) (_ Cursor, ok boo
 	for gcd(stride, n) != 1 { // or it would not visit every track
 		stride++
 	}
+	// Visit the tracks in that random order, and take the first unplayed one with the lowest
+	// penalty.
 	turns, best, least := turnReader{turns: h.turns}, 0, math.MaxInt
 	for left := n; left > 0 && least > 0; left, i = left-1, (i+stride)%n {
 		if turn := turns.of(l.tracks[i].Video); turn <= c.Round {

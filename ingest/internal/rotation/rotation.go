@@ -125,6 +125,8 @@ func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 		return c, ok
 	}
 	i := list.after(a.Cursor)
+	// If the previous track has not finished, it was interrupted. Go back to it, and skip the time
+	// that has passed since it began, which may cover further tracks.
 	if !a.Began.IsZero() && i > 0 && list.tracks[i-1].Video == a.Cursor.Video {
 		i, c.Offset = i-1, max(now.Sub(a.Began), 0)
 		for ; i < list.Len() && c.Offset > 0 && c.Offset+minRemainder > list.tracks[i].Length; i++ {
