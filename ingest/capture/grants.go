@@ -16,6 +16,8 @@ var Grants = &grants.Kind{
 	StoredAs:     "source",
 	ActsByItself: true,
 	List: grants.InStreams(Name, func(s grants.Stored[Setting]) []grants.Grant {
+		// Cameras and devices are both stored as "source", with a version of URL, audio device and
+		// video device. A device has no URL.
 		g := s.Grant(Name, grants.Tuple(nil, s.Value.Audio, s.Value.Video))
 		g.Label = cmp.Or(s.Value.Video, s.Value.Audio)
 		g.Author = s.Value.AddedBy

@@ -47,7 +47,8 @@ func newResampler(box *sandbox.Sandbox, initSegment []byte) resampler {
 	return r
 }
 
-// isLowComplexity tells AAC-LC from HE-AAC, whose decoder outputs a higher rate than the coded one.
+// isLowComplexity tells AAC-LC from HE-AAC by the sample rate. HE-AAC decodes to a higher rate than
+// it is coded at.
 func isLowComplexity(aac *codec.AAC) bool { return aac.OutputRate() == aac.SampleRate() }
 
 // inputFor returns the description of audio that must be converted, or else the zero value.

@@ -120,6 +120,7 @@ func (n *Normalizer) handleVideo(s sample) error {
 // parameters. It waits for a random access point, but no longer than keyframeWait.
 func (n *Normalizer) restartOnCodecChange(s *sample) error {
 	reason := ""
+	// In the first case the video's parameters have changed. In the second, the audio's have.
 	switch {
 	case n.run.video != s.codec && n.mayStart(s):
 		reason = changeReason(n.run.video)

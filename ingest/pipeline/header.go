@@ -17,7 +17,9 @@ func newSpareHeader(previous media.Codec) *spareHeader {
 	return &spareHeader{aac: aac}
 }
 
-// before returns a packet with the parameters, if p is the first frame that lacks and fits them.
+// before returns a packet with the previous connection's parameters, which the caller must send
+// before p. It does so at most once: for the first audio frame that has no parameters of its own
+// and matches those.
 func (h *spareHeader) before(p ingest.Packet) (header ingest.Packet, ok bool) {
 	if h.aac == nil || p.Kind != media.Audio || p.Track != 0 {
 		return header, false

@@ -40,7 +40,8 @@ var (
 	_ ingest.WatchReporter = session{}
 )
 
-// Announce passes on the encoder's metadata.
+// Announce passes on the encoder's metadata. A language stream carries only an interpreter's audio,
+// so both Announce and Packet leave out its video.
 func (s session) Announce(a ingest.Announcement) {
 	a.Video = a.Video && !s.IsLanguage()
 	s.Normalizer.Announce(a)

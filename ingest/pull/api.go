@@ -45,8 +45,11 @@ func RegisterOn(n *Node, s *jobs.Supervisor, limiter *limit.Limiter, converter *
 	}
 }
 
+// save validates a request and converts it to the stored Setting. For a new URL of another server,
+// it also restricts the stream itself; see Node.restrict.
 func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old *Setting) (Setting, error) {
 	s, err := in.Apply(old)
+	// Whoever enters a new URL or resumes a suspended one becomes its author.
 	if old == nil || old.Suspended || old.URL != s.URL {
 		s.Authorship = streamconfig.Authorship{AddedBy: r.User.ID}
 	} else {
@@ -62,12 +65,14 @@ func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old
 		return s, err
 	}
 	switch {
-	case s.isCamera():
+	case s.isCamera(): // the other cases apply to the streams of other servers
 	case p.node == nil:
 		err = api.Invalid("url", "must be an rtsp:// or rtsps:// URL")
 	case !p.node.Upgraded(): // an older node would take the URL for a camera's
 		err = state.ErrNotYet
 	case !s.KeepSettings && (old == nil || old.KeepSettings || old.URL != s.URL):
+		// The URL is new, or KeepSettings was just turned off. If the instance does not federate
+		// yet, Unlister makes the stream unlisted once it does.
 		err = p.node.restrict(ctx, r.Video)
 		s.UnlistPending = !p.node.Federated
 	case old != nil:

@@ -74,7 +74,8 @@ type cameraConn struct {
 
 func newCameraConn(conn net.Conn, u *url.URL, fingerprint string) *cameraConn {
 	c := &cameraConn{batch: &rtsp.BatchConn{Conn: conn}}
-	if c.Conn = c.batch; u.Scheme == "rtsps" {
+	c.Conn = c.batch
+	if u.Scheme == "rtsps" {
 		c.Conn = tls.Client(c.batch, tlsConfig(u.Hostname(), fingerprint))
 	}
 	c.in = rtsp.NewReader(c.Conn)
@@ -219,6 +220,7 @@ func (c *camera) onResponse(r *base.Response) {
 		*session.Timeout = min(*session.Timeout, maxSessionTimeoutSeconds)
 		r.Header["Session"] = session.Marshal()
 	}
+	// Hide a redirect from the library, so that describeWithRedirects can check and follow it.
 	if location := r.Header["Location"]; r.StatusCode/100 == 3 && len(location) > 0 {
 		c.redirect = location[0]
 		delete(r.Header, "Location")

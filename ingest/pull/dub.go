@@ -78,6 +78,8 @@ func (d *dubber) Packet(p ingest.Packet) error {
 		d.clock.observe(media.TicksToDuration(p.DTS, p.Timescale), p.Arrival.Sub(d.origin))
 	}
 	d.video = append(d.video, p)
+	// A negative offset pairs each frame with audio that is recorded later, so the video waits
+	// longer.
 	return d.release(p.Arrival, audioTimeout+max(-d.offset, 0))
 }
 
@@ -98,6 +100,8 @@ func (d *dubber) release(now time.Time, timeout time.Duration) error {
 				return err
 			}
 		}
+		// A nextAudio that is set lies beyond this frame, which shows that all of its audio has
+		// been sent.
 		canWait := now.Sub(p.Arrival) < timeout && len(d.video) < maxQueued
 		if d.nextAudio == nil && canWait {
 			return nil

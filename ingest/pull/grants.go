@@ -12,6 +12,7 @@ var Grants = &grants.Kind{
 	Name:         "source",
 	ActsByItself: true,
 	List: grants.InStreams(Name, func(s grants.Stored[Setting]) []grants.Grant {
+		// The two nil values are the audio and video devices, which only capture.Grants has.
 		return []grants.Grant{sourceGrant(s, Name, grants.Tuple(s.Value.URL, nil, nil))}
 	}),
 	Revoke: grants.DeleteStreamSetting(Name),
@@ -28,7 +29,9 @@ var Grants = &grants.Kind{
 	AdviceIfKept: grants.CameraPasswords,
 }
 
-var followsSource = grants.Keep("it ends with its source")
+// keepWithSource is the action that leaves a source's audio unchanged, because the action of Grants
+// already decides about the whole source.
+var keepWithSource = grants.Keep("it ends with its source")
 
 // AudioGrants declares the audio of each source, which can be muted by itself.
 var AudioGrants = &grants.Kind{
@@ -36,9 +39,9 @@ var AudioGrants = &grants.Kind{
 	List:   grants.InStreams(Name, listAudio),
 	Revoke: mute,
 
-	CrewLeft:  followsSource,
-	AdminLeft: followsSource,
-	Theft:     followsSource,
+	CrewLeft:  keepWithSource,
+	AdminLeft: keepWithSource,
+	Theft:     keepWithSource,
 	Restore:   grants.Revoke,
 }
 

@@ -35,6 +35,7 @@ type Node struct {
 	SoundCards *SoundCards
 }
 
+// isOwn reports whether a stream belongs to this instance.
 func (n *Node) isOwn(ctx context.Context, id media.LiveID) bool {
 	v, err := n.Catalog.Video(ctx, string(id))
 	return err == nil && v.Remote == nil
@@ -64,8 +65,9 @@ func (n *Node) restrict(ctx context.Context, v *catalog.Video) (err error) {
 	return err
 }
 
-// endBroadcast ends a broadcast, because viewers could rewind it during a break. It spares one that
-// continues with another source or a fallback.
+// endBroadcast ends the broadcast with the given session, once its origin is no longer public. If
+// it stayed open, viewers could still rewind it. A broadcast that continues with another source or
+// a fallback is left running.
 func (n *Node) endBroadcast(ctx context.Context, id media.LiveID, session string) {
 	status, _ := n.Lives.Get(id)
 	isRunning := status.State.IsOpen() && status.Session == session

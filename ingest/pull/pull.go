@@ -124,7 +124,7 @@ type attempt struct {
 func (a *attempt) run() (err error) {
 	kinds := []media.Kind{media.Video, media.Audio}
 	if a.setting.Mute || a.setting.usesSoundCard() {
-		kinds = kinds[:1]
+		kinds = kinds[:1] // video only
 	}
 	if a.tracks, err = rtp.Select(a.camera.description, kinds...); err == nil && len(a.tracks) == 0 {
 		err = rtsp.ErrNoTracks

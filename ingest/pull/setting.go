@@ -176,7 +176,8 @@ func parseURL(text string) (s Setting, err error) {
 	if !slices.Contains([]string{"rtsp", "rtsps", "http", "https", "srt"}, scheme) {
 		return s, errURL
 	}
-	// An @ after a full host name belongs to the path or query.
+	// Look for credentials unless the text starts with a full host: a name with a dot, or an IP
+	// address. An @ after such a host belongs to the path or query. m[1] is the host, m[2] the port.
 	if m := hostPrefix.FindStringSubmatch(rest); m == nil || !strings.ContainsAny(m[1], ".[") {
 		if at := userInfoEnd(rest); at >= 0 {
 			name, password, _ := strings.Cut(rest[:at], ":")
@@ -201,6 +202,7 @@ func parseURL(text string) (s Setting, err error) {
 			return s, errURL
 		}
 	}
+	// Escape each % that does not start a valid escape, which url.Parse would reject.
 	rest = percentEscape.ReplaceAllStringFunc(rest, func(escape string) string {
 		if escape == "%" {
 			return "%25"

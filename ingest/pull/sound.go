@@ -79,7 +79,7 @@ func (a *attempt) listen() {
 		reason := "sound_failed"
 		if jobs.Reason(err) == "not_connected" {
 			reason = "sound_not_connected"
-			backoff.Reset() // looking for the card starts no process
+			backoff.Reset() // retry soon, because looking for a sound card is cheap
 		}
 		a.job.Degraded(jobs.NewError(reason, fmt.Errorf("sound card: %w", err)))
 		if backoff.Wait(a.ctx) != nil {

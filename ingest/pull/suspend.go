@@ -19,7 +19,7 @@ func Suspend(ctx context.Context, settings *streamconfig.Store, stream media.Liv
 	})
 }
 
-// activeParts implements jobs.Spec.Split.
+// activeParts implements jobs.Spec.Split. A setting runs one job, or none while it is suspended.
 func (s Setting) activeParts() map[string]Setting {
 	if s.Suspended {
 		return nil

@@ -2,8 +2,10 @@ package pull
 
 import "shoal/internal/catalog/streamconfig"
 
-// Withdrawals implements streamconfig.Withdrawer. A source that was replaced or suspended is
-// suspended, and one that was muted is muted.
+// Withdrawals implements streamconfig.Withdrawer. It returns what s takes away from the stored
+// setting, which applies even if s was saved offline and loses a conflict. If s replaces or
+// suspends the source, the withdrawal suspends the old URL. If s mutes the source, it mutes that
+// URL.
 func (s Setting) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
 	var old Setting
 	if err := stored.Decode(&old); err != nil {

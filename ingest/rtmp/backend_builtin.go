@@ -80,6 +80,8 @@ func (b *builtinConn) handshake() error {
 
 // serveCommand reads a command and answers it.
 func (b *builtinConn) serveCommand() error {
+	// A full chunk header has the length in bytes 4 to 6, the type in byte 7 and then the stream
+	// ID.
 	var head [12]byte
 	if _, err := io.ReadFull(b.rw, head[:]); err != nil {
 		return err

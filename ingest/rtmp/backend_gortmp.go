@@ -87,6 +87,7 @@ type waitingConn struct {
 // Write replaces the library's reply to connect, which has no room for Enhanced RTMP properties.
 // The library writes one chunk per call.
 func (w waitingConn) Write(p []byte) (int, error) {
+	// A chunk's first byte holds its header format in the top two bits, and its chunk stream below.
 	const firstChunk, continuationChunk = commandChunkStream, 3<<6 | commandChunkStream
 	switch {
 	case len(p) > 0 && p[0] == firstChunk && w.adapter.connectReplyDue.CompareAndSwap(true, false):

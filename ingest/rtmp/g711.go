@@ -39,6 +39,7 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 	} else if in != conversion.input {
 		return true, c.handleParseError(flv.ErrMalformed)
 	}
+	// Extend the 32-bit timestamp to 64 bits by adding its signed difference from the last one.
 	conversion.time += int64(int32(m.Timestamp - uint32(conversion.time)))
 	c.malformedCount = 0
 	if err := errors.Join(conversion.stream.WriteSamples(conversion.time*flv.G711Rate/1000, samples), conversion.err); err != nil {

@@ -38,6 +38,8 @@ type audioDepacketizer struct {
 }
 
 func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
+	// A new timestamp shows that the held packet ended its frame, unless a packet between them was
+	// lost.
 	if err := a.flush(pts != a.unmarkedPTS && !lost); err != nil {
 		return err
 	}
@@ -52,7 +54,8 @@ func (a *audioDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 // that packet ends a frame.
 func (a *audioDepacketizer) flush(complete bool) error {
 	held := a.unmarked
-	if a.unmarked.packet = nil; held.packet == nil {
+	a.unmarked.packet = nil
+	if held.packet == nil {
 		return nil
 	}
 	held.packet.Marker = complete
@@ -151,6 +154,7 @@ func newLATM(f *format.MPEG4AudioLATM) (audioSyntax, error) {
 // not consult the SDP's framing fields, because GStreamer fills them with stray bits.
 func splitLATM(data []byte) (frames [][]byte, err error) {
 	for len(data) > 0 {
+		// The length is the sum of n bytes of 255 and one smaller byte.
 		n := slices.IndexFunc(data, func(b byte) bool { return b != 255 })
 		if n < 0 {
 			return nil, ErrMalformed
@@ -182,6 +186,8 @@ func newMP3() audioSyntax {
 		if len(p.Payload) < 4 {
 			return nil, nil, ErrMalformed
 		}
+		// The 4-byte header ends with the offset of this fragment within its frame. It must be 0,
+		// or continue the partial frame.
 		switch offset := int(binary.BigEndian.Uint16(p.Payload[2:])); offset {
 		case 0:
 			data = p.Payload[4:]

@@ -92,11 +92,13 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 		stepDuration > elapsed+maxJump,
 		stepDuration > elapsed+jumpThreshold && arrivedEarly:
 		c.hasReport, c.startStamp = false, nil
-		if step = max(c.step, 1); elapsed > media.TicksToDuration(step, c.rate)+jumpJitter {
+		step = max(c.step, 1)
+		if elapsed > media.TicksToDuration(step, c.rate)+jumpJitter {
 			step = toTicks(elapsed, c.rate)
 		}
 	case step > 0:
-		c.step, c.longestStep = step, max(stepDuration, c.longestStep-c.longestStep/8)
+		c.step = step
+		c.longestStep = max(stepDuration, c.longestStep-c.longestStep/8) // an old maximum decays
 	}
 	c.stamp, c.ticks, c.lastArrival = stamp, c.ticks+step, at
 	return c.ticks

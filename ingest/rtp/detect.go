@@ -105,7 +105,8 @@ func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 			// If the ignored packet shares the track's sequence numbers, keep it as padding, so
 			// that it does not look like a lost packet.
 			sharesSequence := !d.lastMatchAt.IsZero() && p.SSRC == d.ssrc && p.SequenceNumber == d.sequence+1
-			if p.Payload = nil; sharesSequence {
+			p.Payload = nil
+			if sharesSequence {
 				d.sequence++
 			}
 			return sharesSequence, t.countIgnored(p.PayloadType, at)
@@ -117,6 +118,7 @@ func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 	if p.SSRC != d.ssrc { // a new source starts its sequence numbers anywhere
 		t.reorder = reorderer{delay: t.reorder.delay}
 	}
+	// The audio is usable again, so clear the mismatch that countIgnored has reported.
 	if d.ignoredPackets >= maxIgnoredPackets && t.kind == media.Audio {
 		t.receiver.announce(vitals.Mismatch{})
 	}
@@ -170,11 +172,13 @@ func (t *Track) countIgnored(payloadType uint8, at time.Time) error {
 	if at.Sub(d.lastMatchAt) < typeTimeout || payloadType == comfortNoiseType {
 		return nil
 	}
-	switch d.ignoredPackets = min(d.ignoredPackets, maxIgnoredPackets) + 1; {
+	// The count stops just above the limit, so that the problem is reported only once.
+	d.ignoredPackets = min(d.ignoredPackets, maxIgnoredPackets) + 1
+	switch {
 	case d.ignoredPackets != maxIgnoredPackets:
 	case t.kind == media.Audio && r.sync.video != nil:
 		r.announce(vitals.Mismatch{Format: nameOf(d.declared), PayloadType: int(payloadType)})
-	case d.lastMatchAt.IsZero():
+	case d.lastMatchAt.IsZero(): // the track has never had a usable packet
 		return &UnsupportedError{t.kind, fmt.Sprintf("RTP payload type %d instead of %s", payloadType, nameOf(d.declared))}
 	}
 	return nil
@@ -225,6 +229,8 @@ func (t *Track) measureRate(at time.Time) error {
 	if !steady || max(speed, 1/speed) < minRateError {
 		return nil
 	}
+	// Find the common rate that is nearest to the measured one, and switch to it if the previous
+	// window found the same.
 	measured := speed * float64(t.clock.rate)
 	for _, rate := range commonRates {
 		if r := float64(rate); withinTolerance(measured, r) && math.Abs(measured-r) < math.Abs(measured-float64(d.suspectedRate)) {

@@ -29,12 +29,15 @@ func (d *dtsExtractor) settling() bool { return d.depth > 0 && d.frameCount <= m
 
 // extract returns the decode time of the next frame, given its presentation time.
 func (d *dtsExtractor) extract(pts int64) int64 {
+	// The first frames have no predecessors to take decode times from, so invent one for each level
+	// of reordering.
 	if d.frameCount == 0 {
 		for n := d.depth; n > 0; n-- {
 			d.pending = append(d.pending, pts-int64(n)*assumedFrameTicks)
 		}
 		d.lastDTS = pts - int64(d.depth+1)*assumedFrameTicks
 	}
+	// Raise the depth if more of the earlier frames are presented after this one than it allows.
 	reorderedFrames := 0
 	for _, earlier := range d.recent[:min(d.frameCount, maxReorderDepth)] {
 		if earlier > pts {
@@ -47,7 +50,7 @@ func (d *dtsExtractor) extract(pts int64) int64 {
 
 	i, _ := slices.BinarySearch(d.pending, pts)
 	d.pending = slices.Insert(d.pending, i, pts)
-	d.lastDTS++
+	d.lastDTS++ // decode times must always increase
 	if len(d.pending) > d.depth {
 		d.lastDTS = max(d.lastDTS, d.pending[0])
 		d.pending = slices.Delete(d.pending, 0, 1)

@@ -154,6 +154,7 @@ func (t *Track) setRate(rate int) {
 // Close sends the media that is still held and stops audio conversion.
 func (r *Receiver) Close() {
 	for _, t := range r.Tracks {
+		// A time in the future ends every wait for a missing packet.
 		_ = t.drain(time.Now().Add(r.opts.ReorderDelay)) // the session ends either way
 		t.depacketizer.close()
 	}
@@ -174,6 +175,8 @@ func (t *Track) WriteRTP(p *rtp.Packet, at time.Time) error {
 		}
 	}
 	t.reorder.push(receivedPacket{p, at})
+	// The receiver has no timers, so every packet also ends the other tracks' waits that have
+	// expired.
 	for _, t := range t.receiver.Tracks {
 		if err := t.drain(at); err != nil {
 			return err
@@ -203,7 +206,8 @@ func (t *Track) drain(now time.Time) error {
 		if onLoss := t.receiver.opts.OnLoss; lost > 0 && onLoss != nil {
 			onLoss(lost)
 		}
-		if t.lost = t.lost || lost > 0; len(received.packet.Payload) == 0 {
+		t.lost = t.lost || lost > 0
+		if len(received.packet.Payload) == 0 {
 			continue // padding
 		}
 		if t.detector != nil {
@@ -215,7 +219,8 @@ func (t *Track) drain(now time.Time) error {
 		if err := t.depacketizer.write(received.packet, pts, t.lost, received.at); err != nil {
 			return err
 		}
-		if t.lost = false; t.malformedCount > maxMalformed[t.kind] {
+		t.lost = false
+		if t.malformedCount > maxMalformed[t.kind] {
 			return ErrMalformed
 		}
 	}

@@ -36,6 +36,7 @@ type reorderer struct {
 
 func (r *reorderer) push(received receivedPacket) {
 	seq := received.packet.SequenceNumber
+	// Without a delay, packets arrive in order, so a past sequence number means a restart at once.
 	if !r.started || r.delay == 0 && int16(seq-r.next) < 0 {
 		r.started, r.next = true, seq
 	}
@@ -43,7 +44,8 @@ func (r *reorderer) push(received receivedPacket) {
 		if r.staleCount++; r.staleCount < maxStalePackets && ahead > -maxMisorder {
 			return
 		}
-		r.next, r.waiting = seq-1, nil // reported as one lost packet
+		// The sender has restarted. Expecting the previous number makes pop report one lost packet.
+		r.next, r.waiting = seq-1, nil
 	}
 	r.staleCount = 0
 	i, duplicate := slices.BinarySearchFunc(r.waiting, seq-r.next, func(w receivedPacket, ahead uint16) int {

@@ -194,6 +194,7 @@ func (s *synchronizer) updateOffset(t *Track, dts time.Duration) {
 	}
 	isFirstFrame, maxCorrection := !t.hasOffset, max(dts-t.lastDTS, 0)/slewDivisor
 	t.hasOffset, t.lastDTS = true, dts
+	// With no other track to align to, the first frame is placed by its arrival time.
 	if reference == nil || !reference.hasOffset {
 		if zero := t.clock.arrivalZero(); isFirstFrame && zero != unknownTime {
 			t.offset = zero

@@ -108,9 +108,12 @@ func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 		if v.syntax.isContinuationSlice(u) {
 			// If the frame has no picture yet, its first slices are gone.
 			v.markerBetweenSlices, v.damaged = true, v.damaged || !v.hasPicture
-		} else if v.marked = false; v.hasPicture { // two pictures with one timestamp
-			if err := v.endFrame(at); err != nil {
-				return err
+		} else {
+			v.marked = false
+			if v.hasPicture { // two pictures with one timestamp
+				if err := v.endFrame(at); err != nil {
+					return err
+				}
 			}
 		}
 	}
@@ -169,7 +172,8 @@ func (v *videoDepacketizer) declare(at time.Time) error {
 		return nil
 	}
 	first := v.codec == nil
-	if v.codec = c; !first || v.track.layer != nil { // see emitLayer
+	v.codec = c
+	if !first || v.track.layer != nil { // emitLayer declares the codec of a simulcast layer
 		return nil
 	}
 	return v.track.send(ingest.Packet{Codec: c, Timescale: videoClockRate, DTS: v.pts, PTS: v.pts, Arrival: at})

@@ -122,7 +122,8 @@ func newH265(f *format.H265) (videoSyntax, error) {
 }
 
 func (s *h265Syntax) decode(p *rtp.Packet) ([][]byte, error) {
-	// RFC 7798 forbids a fragment that is both first and last, but cameras send them.
+	// RFC 7798 forbids a fragment that is both first and last, but cameras send them. Turn such a
+	// fragment into a plain NAL unit, whose type comes from the fragment header in b[2].
 	if b := p.Payload; len(b) > 3 && h265.NALUType(b[0]>>1) == h265.NALUType_FragmentationUnit && b[2] >= 0xc0 {
 		p.Payload = append([]byte{b[0]&1 | b[2]&0x3f<<1, b[1]}, b[3:]...)
 	}

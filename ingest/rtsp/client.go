@@ -99,7 +99,7 @@ func (handler) OnRequest(conn *gortsplib.ServerConn, r *base.Request) {
 		if r.Body, err = RepairSDP(r.Body); err != nil { // the library then answers 400
 			clientOf(conn).peer.Refuse("malformed", err)
 		}
-		// A publisher has no back channel.
+		// The library takes "sendonly" for an ONVIF back channel, which a publisher never has.
 		r.Body = bytes.ReplaceAll(r.Body, []byte("a=sendonly\r\n"), nil)
 	case base.Teardown:
 		clientOf(conn).tornDown.Store(true)
@@ -137,6 +137,7 @@ func (handler) OnDescribe(r *gortsplib.ServerHandlerOnDescribeCtx) (*base.Respon
 
 func (handler) OnSetup(r *gortsplib.ServerHandlerOnSetupCtx) (*base.Response, *gortsplib.ServerStream, error) {
 	c := clientOf(r.Conn)
+	// Only a publisher's session is in the PreRecord state. Any other SETUP comes from a player.
 	if r.Session.State() != gortsplib.ServerSessionStatePreRecord {
 		if r.Transport == gortsplib.TransportUDP && !c.repliesFromContactedAddress() {
 			// After this status, players retry over TCP.

@@ -45,6 +45,7 @@ type CallOptions struct {
 func Call(ctx context.Context, udp *net.UDPConn, o CallOptions) (io.ReadCloser, error) {
 	defer udp.Close()
 	defer context.AfterFunc(ctx, func() { _ = udp.Close() })()
+	// A private Server with this one connection provides the socket loop.
 	s := &Server{opts: Options{Passphrase: o.Passphrase}, conns: map[uint32]*conn{}}
 	id, remote, start := s.newID(), limit.AddrPort(udp.RemoteAddr()), time.Now()
 	response, keys, err := callHandshake(udp, id, s.newID(), o)
@@ -57,7 +58,7 @@ func Call(ctx context.Context, udp *net.UDPConn, o CallOptions) (io.ReadCloser, 
 	s.socket.connected = true
 	c := newConn(s, id, caller{addr: remote, id: response.SRTSocketId}, route{remote: remote}, response, start)
 	c.keys, c.lastPacketAt, s.conns[id] = keys, time.Now(), c
-	c.response.Store(new([]byte))
+	c.response.Store(new([]byte)) // any response marks the connection as established
 	running, stop := context.WithCancel(ctx)
 	c.cancel = stop
 	r := &callReader{conn: c, done: make(chan struct{})}
@@ -90,6 +91,7 @@ func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (respon
 	hs.HasSID, hs.StreamId = true, o.StreamID
 	if o.Passphrase != "" {
 		hs.HasKM, hs.SRTKM = true, &packet.CIFKeyMaterialExtension{}
+		// The listener advertises its key length in units of 8 bytes. Without one, use AES-128.
 		keys, err = crypto.New(max(16, 8*int(response.EncryptionField)))
 		if err == nil {
 			err = keys.MarshalKM(hs.SRTKM, o.Passphrase, packet.EvenKeyEncrypted)

@@ -124,7 +124,7 @@ func (c *conn) tick(now time.Time) error {
 	switch {
 	case c.disconnected.Load():
 		return errDisconnected
-	case c.response.Load() == nil:
+	case c.response.Load() == nil: // the timeout does not run while the encoder is being authorized
 		c.lastPacketAt = now
 		return nil
 	case now.Sub(c.lastPacketAt) > peerTimeout:

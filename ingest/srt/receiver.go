@@ -111,7 +111,9 @@ func (r *receiver) drain() []byte { return r.tick(r.now + r.latency) }
 // acknowledge sends an ACK for all packets before the given sequence number. It sends nothing if
 // the sender has already confirmed that ACK.
 func (r *receiver) acknowledge(next circular.Number, _ bool) {
-	if next.Equals(r.ackedSequence) && r.ackConfirmed || r.now-r.lastACKAt < ackInterval && r.hasRTT {
+	isConfirmed := next.Equals(r.ackedSequence) && r.ackConfirmed
+	isTooSoon := r.now-r.lastACKAt < ackInterval && r.hasRTT // the first round trip is measured at once
+	if isConfirmed || isTooSoon {
 		return
 	}
 	r.ackNumber = r.ackNumber%packet.MAX_SEQUENCENUMBER + 1
@@ -128,6 +130,7 @@ func (r *receiver) acknowledge(next circular.Number, _ bool) {
 // handleACKACK handles an ACKACK, which measures the round-trip time.
 func (r *receiver) handleACKACK(number uint32, now time.Duration) {
 	sentAt := &r.ackTimes[number%uint32(len(r.ackTimes))]
+	// Ignore the answer to an ACK that is too old to be in ackTimes, or that was already answered.
 	if r.ackNumber-number >= uint32(len(r.ackTimes)) || *sentAt == 0 {
 		return
 	}
@@ -137,6 +140,7 @@ func (r *receiver) handleACKACK(number uint32, now time.Duration) {
 	if !r.hasRTT {
 		r.hasRTT, r.rtt, r.rttVariance = true, sample, sample/2
 	}
+	// Smooth the measurements as TCP does (RFC 6298, section 2).
 	r.rttVariance += ((r.rtt - sample).Abs() - r.rttVariance) / 4
 	r.rtt += (sample - r.rtt) / 8
 	r.queue.SetNAKInterval(microseconds(max(minNAKInterval, (r.rtt+4*r.rttVariance)/2)))

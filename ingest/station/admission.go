@@ -36,6 +36,9 @@ func (s *Service) Admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	return s.convertWebRTC(ctx, r, session), nil
 }
 
+// admit decides whether a source may go on the air, and opens its session. A source is identified
+// by its presenter's name, which is "" for the stream key. A source that was taken off the air is
+// blocked for a while, so that its automatic reconnects do not undo that; see refusals.
 func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Open) (ingest.Session, error) {
 	live, err := s.opts.Lives.Register.ByKey(ctx, r.Key)
 	if err != nil {
@@ -61,12 +64,15 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 		// The stream key may be a permanent link to a studio, which must return after the show.
 		returnsAfterShow := name == "" && block.Reason == reasonOverrun
 		mayReturn := presents(airing, name) || returnsAfterShow
+		// The block holds during the show in which it began. In another, some sources may return.
 		if block.show == show || !mayReturn {
 			return nil, errBlocked
 		}
 	}
 
 	current, _ := s.opts.Broadcasts.Inspect(ctx, id)
+	// contested means that another source is on the air. If the new source is accepted, the other
+	// one is blocked with outcome as the reason.
 	contested, outcome := isLive(sourceOf(&current)) && current.SourceName != name, reasonReplaced
 	switch {
 	case !isLive(sourceOf(&current)):
@@ -78,6 +84,7 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 		st.refusals.add(refusal{Name: name, At: s.opts.Now(), Reason: reasonReserved}, show)
 		return nil, errReserved
 	case contested && block.Reason == reasonReplaced:
+		// This source was itself replaced, and must not take the air back by reconnecting.
 		return nil, broadcast.ErrKeyInUse
 	case !contested && live.NewestWins:
 		// Two encoders may share this password. After one has replaced the other, only a stalled
@@ -97,7 +104,7 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	}
 	st.show = show
 	select {
-	case s.admitted <- struct{}{}:
+	case s.admitted <- struct{}{}: // wakes Run, which watches the new source
 	default:
 	}
 	return session, nil

@@ -197,9 +197,12 @@ func (s *Service) newRequest(ctx context.Context, stream *catalog.Video, user in
 	if err != nil {
 		return r, err
 	}
-	setting, err := library.Choose(ctx, stream, user, v.UUID, "", true)
+	const noPlaylist, withConsent = "", true
+	setting, err := library.Choose(ctx, stream, user, v.UUID, noPlaylist, withConsent)
+	// Someone other than the owner may queue a non-public video if the owner has already agreed to
+	// its being played. The choice is then made in the owner's name.
 	if errors.Is(err, fallback.ErrNotOwner) && s.isPlanned(ctx, id, v.ID) {
-		setting, err = library.Choose(ctx, stream, stream.Channel.Account.UserID, v.UUID, "", true)
+		setting, err = library.Choose(ctx, stream, stream.Channel.Account.UserID, v.UUID, noPlaylist, withConsent)
 	}
 	if err != nil {
 		return r, err
@@ -210,7 +213,7 @@ func (s *Service) newRequest(ctx context.Context, stream *catalog.Video, user in
 	return r, errors.Join(trackErr, err)
 }
 
-// isPlanned reports whether the station may play a video now anyway.
+// isPlanned reports whether a video is in one of the playlists that the station may play now.
 func (s *Service) isPlanned(ctx context.Context, id media.LiveID, video int64) (found bool) {
 	stream, _ := s.opts.Store.Get(ctx, id)
 	// Bypass the cache, whose videos may have been withdrawn since.

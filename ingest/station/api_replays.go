@@ -11,7 +11,7 @@ import (
 )
 
 // maxWithdrawalTime bounds one call of publishOnlyShows. A year of replays takes minutes on a
-// slow card.
+// slow SD card.
 const maxWithdrawalTime = 5 * time.Second
 
 type musicReplays struct {
@@ -34,7 +34,8 @@ func (s *Service) countMusicReplays(c *api.Call, _, _ *api.None) (musicSummary, 
 
 func checkConfigure(c *api.Call, _ *api.None) error { return c.CheckConfigure() }
 
-// publishOnlyShows changes the station's setting, and applies it to the earlier replays.
+// publishOnlyShows changes the station's setting, and makes its earlier replays of music private.
+// It stops after maxWithdrawalTime, and returns how many are left for the next call.
 func (s *Service) publishOnlyShows(c *api.Call, _, _ *api.None) (musicReplays, error) {
 	ctx, id, start := c.Context(), c.Video.LiveID(), time.Now()
 	if err := s.opts.Store.PublishOnlyShows(ctx, id); errors.Is(err, catalog.ErrNotFound) {

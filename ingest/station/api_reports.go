@@ -91,14 +91,16 @@ func (s *Service) exportListenerHours(c *api.Call) error {
 
 // listeningIn returns the audience of a local month, which is given as its first day in UTC.
 func (s *Service) listeningIn(c *api.Call, month time.Time, zone *time.Location) ([]stations.Listened, error) {
+	// Rows are stored by UTC hour. Read an extra day at each end, and keep the rows of the local
+	// month.
 	rows, err := s.opts.Store.Listening(c.Context(), c.Video.ID, month.AddDate(0, 0, -1), month.AddDate(0, 1, 1))
 	return slices.DeleteFunc(rows, func(row stations.Listened) bool {
 		return localHour(row, zone).Month() != month.Month()
 	}), err
 }
 
-// localHour returns a time in the local hour that a row counts for. In a zone such as India's, that
-// is the hour in which the row ends.
+// localHour returns a time in the local hour that a row counts for. A row covers one UTC hour,
+// which spans two local hours in a zone such as India's. It counts for the one in which it ends.
 func localHour(row stations.Listened, zone *time.Location) time.Time {
 	return row.Hour.Add(time.Hour - time.Second).In(zone)
 }

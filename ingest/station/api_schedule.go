@@ -156,6 +156,7 @@ func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, r a
 
 // choosePlaylists checks each of a schedule's playlists once.
 func (s *Service) choosePlaylists(ctx context.Context, r api.SettingRequest, schedule *stations.Schedule, includePrivate bool) error {
+	// uuids maps the references that have been checked to their UUIDs. "" means no playlist.
 	uuids := map[string]string{"": ""}
 	choose := func(playlist *string, field, name string) error {
 		if uuid, ok := uuids[*playlist]; ok {

@@ -38,9 +38,10 @@ var (
 )
 
 func (s *Service) audition(ctx context.Context, st *streamState, name string, r broadcast.Request, open ingest.Open) *audition {
-	ctx = context.WithoutCancel(ctx) // it ends when the source has been answered
+	// The request's context ends once the source has its reply, but the audition lasts longer.
+	ctx = context.WithoutCancel(ctx)
 	st.auditioning.Store(name, true)
-	r.AwaitsMedia = false
+	r.AwaitsMedia = false // media will have arrived by the time the request is repeated
 	admit := func() (ingest.Session, error) {
 		ctx, cancel := context.WithTimeout(ctx, auditionTimeout)
 		defer cancel()
@@ -51,7 +52,7 @@ func (s *Service) audition(ctx context.Context, st *streamState, name string, r 
 		Session: deferred.New(admit),
 		codecs:  map[media.Kind]media.Codec{}, measuredAt: time.Now(), interval: minAuditionInterval,
 		audible: func(frames []byte) bool {
-			st.refusals.renew(name)
+			st.refusals.renew(name) // the source stays blocked while it is silent
 			return s.opts.Audible == nil || s.opts.Audible(ctx, frames)
 		},
 	}

@@ -46,7 +46,7 @@ type request struct {
 }
 
 type response struct {
-	Done     bool          `json:"done,omitempty"` // or the answer is yes
+	Done     bool          `json:"done,omitempty"` // the request took effect; for opSilent, the source is silent
 	Refusals []refusal     `json:"refusals,omitempty"`
 	Relay    bool          `json:"relay,omitempty"`
 	Track    *currentTrack `json:"track,omitempty"`
@@ -119,6 +119,8 @@ func (s *Service) handle(ctx context.Context, r request) (reply response, err er
 			return reply, err
 		}
 		st.deck.Update(func(h *rotation.History) {
+			// Both operations remove the video first, so that queueing it again moves it to the
+			// end.
 			h.Dequeue(r.Track.Video)
 			reply.Done = len(h.Queue) < maxQueued
 			if reply.Done && r.Op == opEnqueue {

@@ -103,6 +103,8 @@ func (l *PlayLog) sourceEvent(id media.LiveID, title string, connected bool) {
 			return
 		}
 		added := l.add(id, s, play, at)
+		// Save at once unless a save is already scheduled. A live source that takes over from a
+		// stored track is always saved at once.
 		if added && (l.saveTimer == nil || followsTrack) {
 			l.save(ctx)
 		}
@@ -247,7 +249,8 @@ func (l *PlayLog) add(id media.LiveID, s *streamLog, play stations.Play, at time
 		}
 	}
 	s.last, s.lastSince = play, at
-	s.unsaved = append(s.unsaved[max(len(s.unsaved)-maxUnsavedEntries+1, 0):], play)
+	excess := max(len(s.unsaved)-maxUnsavedEntries+1, 0) // the oldest entries make room
+	s.unsaved = append(s.unsaved[excess:], play)
 	return true
 }
 

@@ -85,6 +85,8 @@ func (s *Service) lineup(
 			return nil, nil
 		}
 		now, waiting := s.opts.Now().Truncate(time.Minute), unconfirmed(ctx)
+		// Rebuild the programs if the schedule, the minute or the number of grants that wait for
+		// review has changed.
 		if stream.Schedule != schedule || !now.Equal(minute) || len(waiting) != waitingCount {
 			schedule, minute, waitingCount = stream.Schedule, now, len(waiting)
 			confirmed := suspendWaiting(schedule, id, waiting)

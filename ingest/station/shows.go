@@ -49,14 +49,18 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 		return false, false, nil
 	}
 	status, _ := s.Status(id)
+	// name is the show that the recording is assigned to, and scheduledName the one that should be
+	// recorded now. Both are "" for music. known is false until the recording has been assigned.
 	name, known, err := s.Store.Episode(ctx, status.Session)
 	scheduledName, showsOnly := stream.Schedule.At(s.Now()).EpisodeName(), stream.Station.ShowsOnly()
 	switch {
 	case !showsOnly:
-	case status.Filler:
+	case status.Filler: // music is filling in, whatever the schedule says
 		scheduledName = ""
 	case name != "" && name == stream.Schedule.At(s.Now().Add(-live.TargetDuration)).EpisodeName():
-		scheduledName = name // a rollover reaches one segment back, and would cut off the show's end
+		// Treat the show as running for one more segment. A rollover cuts one segment in the past,
+		// and would otherwise cut off the show's end.
+		scheduledName = name
 	}
 	hasMusic := showsOnly && status.Recording.Fallback
 	if err == nil && !known && stream.Schedule != nil {
@@ -67,7 +71,9 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 			return false, false, nil
 		}
 	}
-	return name != "", name != scheduledName || name != "" && hasMusic, err
+	isShow = name != ""
+	showChanged = name != scheduledName || isShow && hasMusic // music in an episode ends it too
+	return isShow, showChanged, err
 }
 
 // ReplayName returns the name of the show that a session has recorded, or "".
@@ -76,20 +82,23 @@ func (s Shows) ReplayName(ctx context.Context, session string) string {
 	return name
 }
 
-// SeparatesFallback implements broadcast.SourceCuts.
+// SeparatesFallback implements broadcast.SourceCuts. It reports whether a station publishes only
+// its shows, so that its music must be recorded apart from them.
 func (s Shows) SeparatesFallback(ctx context.Context, id media.LiveID) bool {
 	stream, _ := s.Store.Get(ctx, id) // without a cut, Finish withholds the episode
 	return stream.Station.ShowsOnly()
 }
 
-// ShowEnded implements broadcast.SourceCuts.
+// ShowEnded implements broadcast.SourceCuts. It reports whether the schedule has moved on from what
+// a session is recording.
 func (s Shows) ShowEnded(ctx context.Context, id media.LiveID, session string) bool {
 	stream, err := s.Store.Get(ctx, id)
 	name, known := s.recordedShow(ctx, stream.Schedule, session)
 	return err == nil && known && name != stream.Schedule.At(s.Now()).EpisodeName()
 }
 
-// AwaitsSource implements broadcast.SourceCuts.
+// AwaitsSource implements broadcast.SourceCuts. It reports whether a session's show is still
+// scheduled, so that its recording can leave out the music until the presenter returns.
 func (s Shows) AwaitsSource(ctx context.Context, id media.LiveID, session string) bool {
 	stream, _ := s.Store.Get(ctx, id) // after any error, the episode ends
 	name, _ := s.recordedShow(ctx, stream.Schedule, session)
@@ -137,6 +146,7 @@ func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Re
 	if withheld || name == "" {
 		return true, nil
 	}
+	// Withhold an episode that continued for more than maxOverrun after its show's scheduled end.
 	for _, airing := range stream.Schedule.Between(entry.Start, entry.Start.Add(maxNewRecordingDuration)) {
 		if airing.EpisodeName() == name {
 			return entry.Start.Add(recorded.Duration).Sub(airing.End) > maxOverrun, nil

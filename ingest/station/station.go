@@ -124,7 +124,9 @@ func (s *Service) StreamByPassword(ctx context.Context, password string) (media.
 	case keyErr != nil:
 		return "", errors.Join(keyErr, err)
 	case presenter != "" && s.presenterStream(ctx, v.LiveID(), presenter) == "":
-		// An Icecast source looks its stream up once, just after it was accepted.
+		// A presenter who is being checked for silence (see audition) is not on the air yet. An
+		// Icecast source looks its stream up only once, just after it was accepted, so that one
+		// lookup must still succeed.
 		if _, ok := s.state(v.LiveID()).auditioning.LoadAndDelete(presenter); !ok {
 			return "", nil
 		}

@@ -129,12 +129,12 @@ func nextStart(schedule *stations.Schedule, kind rotation.Kind, start time.Time,
 	for _, a := range schedule.Between(start, end) {
 		switch running := !a.Start.After(start); {
 		case running && kind == rotation.Show && a.End.Before(end):
-			end = a.End
+			end = a.End // a show cuts off its own last track
 		case running, a.Start.After(end):
 		case a.URL != "":
-			return a.End
+			return a.End // a relayed URL takes over, and tracks resume after it
 		case a.Show && a.Playlist != "":
-			return a.Start
+			return a.Start // a show interrupts the track
 		}
 	}
 	return end

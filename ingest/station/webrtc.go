@@ -55,7 +55,8 @@ func (s *Service) convertWebRTC(ctx context.Context, r broadcast.Request, sessio
 	if format.Codec == 0 || ffmpeg.Check() != nil {
 		return session
 	}
-	ctx = context.WithoutCancel(ctx) // it ends when the source has been answered
+	// The request's context ends once the source has its reply, but the conversion lasts longer.
+	ctx = context.WithoutCancel(ctx)
 	return &webrtcSession{Session: session, demux: func(pages io.Reader) error {
 		return icecast.Demux(ctx, pages, icecast.DemuxOptions{
 			Packet:   session.Packet,
@@ -88,7 +89,8 @@ func (w *webrtcSession) Packet(p ingest.Packet) error {
 		pages = w.framer.Header
 		w.next = at
 	}
-	// The conversion counts samples, so lost packets would slowly empty the listeners' buffers.
+	// Replace lost packets with silence. The conversion derives time by counting samples, so each
+	// loss would otherwise shorten the audio and slowly empty the listeners' buffers.
 	step := opus.PacketDuration2(opusSilence)
 	for gap := min(at-w.next, maxFilledGap); gap > step/2; gap -= step {
 		pages = w.framer.Append(pages, opusSilence)

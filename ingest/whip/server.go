@@ -138,6 +138,7 @@ func (s *Server) createSession(w http.ResponseWriter, r *http.Request) error {
 func clientName(userAgent string) string {
 	products := strings.FieldsFunc(userAgent, func(r rune) bool { return strings.ContainsRune(" ();", r) })
 	name := userAgent
+	// The last match wins, because Chrome also lists Safari, and Edge lists both.
 	for _, prefix := range []string{"Safari/", "Chrome/", "HeadlessChrome/", "Edg/", "Firefox/", "OBS-Studio/"} {
 		if i := slices.IndexFunc(products, func(p string) bool { return strings.HasPrefix(p, prefix) }); i >= 0 {
 			name = products[i]
@@ -213,7 +214,7 @@ func openError(err error) error {
 		status = http.StatusUnauthorized
 	case errors.Is(err, broadcast.ErrKeyInUse):
 		status = http.StatusConflict
-	case refused && label != "draining" && label != "memory":
+	case refused && label != "draining" && label != "memory": // those two are temporary, and get 503
 		status = http.StatusForbidden
 	}
 	return httpError(status, text)

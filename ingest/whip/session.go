@@ -177,7 +177,8 @@ func (sess *session) readTrack(remote *pion.TrackRemote, receiver *pion.RTPRecei
 	reports.Go(func() {
 		for failures := 0; failures < maxReadFailures; {
 			packets, _, err := readRTCP()
-			if failures++; err == nil {
+			failures++
+			if err == nil {
 				failures = 0
 			}
 			for _, packet := range packets {
@@ -298,7 +299,9 @@ func (sess *session) requestKeyframe() {
 // close releases whatever admit and start have set up.
 func (sess *session) close(d broadcast.DisconnectReason) {
 	// Record the outcome first, so that it is known by the time the client notices the disconnect.
-	sess.server.removeSession(sess, d == broadcast.Expelled && sess.server.ctx.Err() == nil)
+	// A client that is disconnected by a shutdown may reconnect, so that is no termination.
+	terminated := d == broadcast.Expelled && sess.server.ctx.Err() == nil
+	sess.server.removeSession(sess, terminated)
 	sess.cancel(errLost)
 	if sess.receiver != nil {
 		sess.receiver.Close()

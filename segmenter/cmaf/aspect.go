@@ -31,11 +31,13 @@ func withAspectRatio(boxes []byte, c anamorphic) (out []byte) {
 		case "moov", "trak", "mdia", "minf", "stbl":
 			body = withAspectRatio(body, c)
 		case "stsd":
+			// The entries follow 8 bytes of version, flags and count.
 			body = append(body[:8], withAspectRatio(body[8:], c)...)
 		case "avc1", "hvc1":
 			w, h := c.SampleAspectRatio()
 			body = appendUint32s(appendBoxHeader(body, boxHeader+8, "pasp"), uint32(w), uint32(h))
 		case "tkhd":
+			// The box ends with the width and the height, as 16.16 fixed-point numbers.
 			if width := body[len(body)-8:]; binary.BigEndian.Uint32(width) != 0 { // 0 for audio
 				binary.BigEndian.PutUint32(width, uint32(c.DisplayWidth())<<16)
 			}

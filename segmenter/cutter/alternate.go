@@ -116,6 +116,7 @@ func (c *Cutter) Alternate(t *media.Track, u media.Unit) {
 		i, c.alternates = len(c.alternates), append(c.alternates, &alternate{track: t})
 	}
 	a := c.alternates[i]
+	// Start the alternate afresh if its parameters have changed or its queue is full.
 	if a.track != t || len(a.queue) >= maxQueuedFrames || a.queuedBytes+len(u.Payload) > maxQueuedBytes {
 		c.dropAlternate(a)
 		*a = alternate{track: t}
@@ -200,11 +201,13 @@ func (c *Cutter) closeHistoryPart(endsSegment bool) {
 // advanceAlternate emits the parts for which an alternate has all frames.
 func (c *Cutter) advanceAlternate(a *alternate) {
 	h := &c.history
+	// An alternate whose next part has left the history is too far behind.
 	if a.nextPartIndex < h.firstIndex {
 		c.dropAlternate(a)
 	}
 	for (a.id != "" || c.startAlternate(a)) && a.nextPartIndex < h.nextIndex() {
 		p := &h.parts[a.nextPartIndex-h.firstIndex]
+		// Realign the alternate with the main rendition at each keyframe that they have in common.
 		if p.startsGroup() {
 			if k := a.alignedKey(p); k >= 0 {
 				a.discard(k)
@@ -215,7 +218,8 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 		if !complete && !c.closed {
 			return
 		}
-		if a.emptyParts++; n > 0 || p.start == p.end {
+		a.emptyParts++
+		if n > 0 || p.start == p.end {
 			a.emptyParts = 0
 		}
 		if !complete && n == 0 {
@@ -344,6 +348,8 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 	video, dts := p.init.Track(media.Video), p.start
 	for i := range frames {
 		u, nextDTS := &frames[i], p.end
+		// A frame lasts until the next one, but gets at least one tick and leaves one for each
+		// later frame.
 		if framesLeft := int64(len(frames) - 1 - i); framesLeft > 0 {
 			nextDTS = min(max(frames[i+1].DTS+a.dtsShift+p.clockOffset, dts+1), p.end-framesLeft)
 		}

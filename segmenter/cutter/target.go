@@ -25,7 +25,7 @@ func adjustTarget(target, frame time.Duration) time.Duration {
 	case !isLongEnough(n*frame, target):
 		target = (n + 1) * frame
 	}
-	whole := (target + time.Millisecond - 1).Truncate(time.Millisecond)
+	whole := (target + time.Millisecond - 1).Truncate(time.Millisecond) // rounded up
 	return min(whole, maxTarget)
 }
 

@@ -73,7 +73,7 @@ func (t *track) recordArrival(u *media.Unit) {
 	if u.Duration > 0 {
 		t.frameTicks = u.Duration
 	} else if t.frameTicks <= 0 {
-		t.frameTicks = max(1, int64(t.Timescale)/25)
+		t.frameTicks = max(1, int64(t.Timescale)/25) // assume 25 frames per second
 	}
 	t.reordered = t.reordered || u.PTS != u.DTS
 }

@@ -117,6 +117,8 @@ func (r *Recorder) run(release func()) {
 			pollOnChange, wasIdle = wasIdle || newMedia == 0 || newMedia >= fastPollThreshold, newMedia == 0
 			measuredSince, newMedia = now, 0
 		}
+		// A nil channel leaves only the timer. Fast polling is useless while nothing can be
+		// written.
 		if r.openErr != nil {
 			changed = nil
 		}
@@ -131,6 +133,7 @@ func (r *Recorder) run(release func()) {
 			r.finish()
 			return
 		}
+		// The select above picks at random among ready cases, so give stop priority.
 		select {
 		case <-r.stop:
 			r.finish()
@@ -165,6 +168,7 @@ func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
 
 // pollWindow records one window of a rendition, and returns the duration of its new media.
 func (r *Recorder) pollWindow(rw *renditionWriter, w *live.Window, now time.Time, final bool) time.Duration {
+	// Ignore a window from beyond LimitEpoch, and keep using the previous one.
 	if w != nil && r.isPastLimit(w.Last().Init.Epoch) {
 		w = rw.window
 	}
@@ -200,10 +204,12 @@ func (r *Recorder) updateProgress() {
 		}
 	}
 	r.gaps.Store(int32(gaps))
-	if p.Err = fault; fault == nil {
+	p.Err = fault
+	// The stream keeps the segments from firstUnwritten on in memory for this recorder.
+	if fault == nil {
 		r.firstUnwritten.Store(max(r.writers[0].nextSegment, r.cfg.From))
 	} else {
-		// A full or failed disk must not tie up scarce memory.
+		// Ask for none, because a full or failed disk must not tie up scarce memory.
 		r.firstUnwritten.Store(math.MaxUint64)
 	}
 	r.mu.Lock()
@@ -277,7 +283,8 @@ func (r *Recorder) finish() {
 	r.summary, r.finishErr = s, errors.Join(err, openErr)
 	r.progress = Progress{Bytes: s.Bytes, Duration: s.Duration, Lost: s.Lost, Err: r.finishErr, HasFallback: s.HasFallback}
 	r.progress.Synced = r.writers[0].synced
-	r.progress.Received, r.seen = r.progress.Synced+s.Lost, math.MaxInt64
+	r.progress.Received = r.progress.Synced + s.Lost
+	r.seen = math.MaxInt64 // keeps Progress from adding later media to Received
 }
 
 // Finish records the rest of the stream, syncs it to disk and stops the recorder. Call it after the

@@ -90,6 +90,8 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 	if !rw.started && newest.Number < rw.cfg.From {
 		return
 	}
+	// Older segments may still be in memory before the first one that the window lists. Go back to
+	// the oldest that has yet to be recorded.
 	oldest := w.First()
 	for {
 		previous := w.Segment(oldest.Number - 1)
@@ -107,6 +109,8 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 	case oldest.Number > rw.nextSegment:
 		rw.skip(oldest)
 	}
+	// Note how far the current timeline has come, so that skip can count what is lost of it. If a
+	// new init segment has begun, that is the end of the segment before it.
 	s := newest
 	if s.Init != rw.timeline {
 		s = w.Segment(s.Init.Segment - 1)
@@ -119,6 +123,8 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 // skip continues recording at s, and counts the unwritten media before it as lost.
 func (rw *renditionWriter) skip(s *media.Segment) {
 	lost := max(0, s.Start-rw.recordedEnd)
+	// Times cannot be compared across init segments. Add the unwritten end of the old timeline and
+	// the start of the new one up to s.
 	if rw.timeline != s.Init {
 		lost = max(0, rw.seenEnd-rw.recordedEnd)
 		if s.Number > s.Init.Segment {
@@ -183,8 +189,8 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 	return newMedia, nil
 }
 
-// omit leaves an unrecorded segment out, without counting it as lost. Closing the run removes the
-// segment's parts from before the talk, if any were written.
+// omit leaves out a segment that must not be recorded, without counting it as lost. A segment can
+// get that mark after its first parts were written. Closing the run removes those parts.
 func (rw *renditionWriter) omit(s *media.Segment) error {
 	rw.partsWritten = 0
 	if rw.w != nil {

@@ -135,6 +135,8 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 		return
 	}
 	written.unsynced = false
+	// Find where the latest run ends on the disk, which may be before the end of what was written
+	// to it.
 	next, end := written.run.First, written.start
 	count := rec.Len(written.run)
 	if last, _ := rec.Segments(written.run, count-1, count); len(last) == 1 {
@@ -142,6 +144,7 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 	}
 	// What the disk still holds counts as synced. The rest is written again or counted as lost.
 	rw.synced, rw.unsynced = max(0, rw.synced+rw.unsynced-(written.end-end)), 0
+	// If the writer has skipped past this run since, the missing end is not written again.
 	if rw.nextSegment > max(written.next, next) {
 		rw.addLost(max(0, written.end-end)) // skip has counted the rest
 		return

@@ -93,10 +93,8 @@ func (r Recorder) logFaults(streamName string) func(error) {
 	}
 }
 
-// undoRollover reverts a rollover that the catalog never committed. A rollover splits a long
-// recording by starting a new session. An untracked session may have committed its rollover, and a
-// deleted one would take the next recording with it, so package lifecycle recovers that as a private
-// video instead.
+// undoRollover reverts a rollover that the catalog never committed, by joining the next session's
+// recording back to this one. A rollover splits a long recording by starting a new session.
 func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	next := broadcast.NextSession(session)
 	dir, err := r.Store.Recording(next)
@@ -113,6 +111,9 @@ func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	if err != nil {
 		return err
 	}
+	// Do not join in two cases. An untracked session may have rolled over without the catalog's
+	// knowledge. A discarded session would take the joined media with it when it is deleted.
+	// Package lifecycle recovers the next recording as a private video instead.
 	if status.Untracked || status.State == catalog.RecordingDiscarded {
 		return nil
 	}

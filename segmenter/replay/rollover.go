@@ -42,8 +42,9 @@ func Length(settings *streamconfig.Store) func(context.Context, media.LiveID) (t
 func KeepsAll(settings *streamconfig.Store, lives *broadcast.Lives) func(context.Context, string) (bool, error) {
 	return func(ctx context.Context, id string) (bool, error) {
 		s, err := streamconfig.Get[setting](ctx, settings, media.LiveID(id), settingName)
-		// Deleting a replay removes it from every node, so a full disk on a backup node must not
-		// trigger the deletion.
+		// On any node but the stream's ingest node, the answer is always true. Deleting a replay
+		// removes it from every node, so a full disk on a backup node must not trigger the
+		// deletion.
 		return s != nil && s.KeepAll || !lives.IsLocal(media.LiveID(id)), err
 	}
 }

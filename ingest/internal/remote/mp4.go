@@ -88,8 +88,9 @@ func parseFragments(data []byte, tracks map[uint32]*mp4Track, emit func(ingest.P
 				trun.optional(0x4, 0) // first_sample_flags
 				for range count {
 					duration, size := trun.optional(0x100, defaultDuration), int64(trun.optional(0x200, defaultSize))
-					trun.optional(0x400, 0)                                  // sample_flags
-					pts := t.nextDTS + int64(int32(trun.optional(0x800, 0))) // sample_composition_time_offset
+					trun.optional(0x400, 0) // sample_flags
+					// The last field is sample_composition_time_offset.
+					pts := t.nextDTS + int64(int32(trun.optional(0x800, 0)))
 					unused -= size
 					if trun.truncated || at < 0 || at+size > int64(len(data)) || unused < 0 {
 						return errFragment
