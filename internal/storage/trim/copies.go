@@ -11,6 +11,12 @@ import (
 
 var errNoSpace = errors.New("not enough free disk space")
 
+// spaceError is an errNoSpace with the size that did not fit, or 0 if the space ran out during a copy.
+type spaceError struct{ bytes int64 }
+
+func (spaceError) Error() string { return errNoSpace.Error() }
+func (spaceError) Unwrap() error { return errNoSpace }
+
 // newRecording is a recording that the Splitter copies from others.
 type newRecording struct {
 	session string
@@ -66,7 +72,7 @@ func (s *Splitter) propose(ctx context.Context, cmd state.Command, session strin
 func (s *Splitter) checkSpace(ctx context.Context, bytes int64) error {
 	disk := s.Files.Disk()
 	if disk.Err == nil && disk.Spare() < bytes {
-		return errNoSpace
+		return spaceError{bytes}
 	}
 	return ctx.Err()
 }

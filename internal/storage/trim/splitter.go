@@ -55,6 +55,8 @@ type failedCheck struct {
 	until time.Time
 	delay time.Duration
 	cause *splitError // nil if the split only has to wait, or may not be needed
+	// neededBytes is the room that the disk lacked, or 0.
+	neededBytes int64
 }
 
 // splitError is a failure to split a replay that does have a codec change.
@@ -123,7 +125,7 @@ func (s *Splitter) scan(ctx context.Context) {
 // has grown. If the recording is a lost part of an earlier split, check restores it instead. After a
 // failure it backs off.
 func (s *Splitter) check(ctx context.Context, session string) {
-	if time.Now().Before(s.failed[session].until) {
+	if s.isBackingOff(session) {
 		return
 	}
 	defer s.publishFailures()
@@ -156,7 +158,23 @@ func (s *Splitter) check(ctx context.Context, session string) {
 		s.Log.Warn("failed to split replay at codec changes, or to update its trim", "session", session, "retry_in", delay, "error", err)
 		failure.cause, _ = errors.AsType[*splitError](err)
 	}
+	if noSpace, ok := errors.AsType[spaceError](err); ok {
+		failure.neededBytes = noSpace.bytes
+	}
 	s.failed[session] = failure
+}
+
+// isBackingOff reports whether a failed check must wait. One that lacked room waits only until there is
+// enough, so that its problem clears when an administrator has freed space.
+func (s *Splitter) isBackingOff(session string) bool {
+	failure := s.failed[session]
+	if failure.neededBytes > 0 {
+		disk := s.Files.Disk()
+		if disk.Err == nil && disk.Spare() >= failure.neededBytes {
+			return false
+		}
+	}
+	return time.Now().Before(failure.until)
 }
 
 // publishFailures updates Store.FailedSplits.

@@ -411,6 +411,25 @@ func TestSplitLeavesRoomForBroadcasts(t *testing.T) {
 	})
 }
 
+func TestSplitIsRetriedOnceThereIsRoom(t *testing.T) {
+	smalldisk.Run(t, 4<<20, func(t *testing.T, data string) {
+		s := newSite(t, fsmtest.New(t, registerSite))
+		s.record(s.start("a", data), "oao")
+		freeSpace := smalldisk.Fill(t, data)
+		n := s.start("a", data)
+		s.expect(n, unsplit, 1)
+		for session, failure := range n.failed {
+			failure.until = time.Now().Add(maxRetryDelay) // the disk has been full for hours
+			n.failed[session] = failure
+		}
+		freeSpace()
+		assert.Poller{Timeout: 10 * time.Second}.True(t, "the replay is split", func() bool {
+			n.scan(t.Context())
+			return s.videos(n) == twoParts
+		})
+	})
+}
+
 func TestSplitCountsTowardLimits(t *testing.T) {
 	t.Parallel()
 	s := newSite(t, fsmtest.New(t, registerSite))
