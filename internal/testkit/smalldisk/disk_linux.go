@@ -27,7 +27,20 @@ const loopControl = "/dev/loop-control"
 func Isolate(t *testing.T) bool {
 	t.Helper()
 	testenv.Root(t, "a disk", testenv.LoopDevices)
-	return inChild(t)
+	return inChild(t, unix.CLONE_NEWNS)
+}
+
+// IsolateOffline is like Isolate, but the child also has its own network, with only a loopback interface.
+func IsolateOffline(t *testing.T) bool {
+	t.Helper()
+	testenv.Root(t, "a disk and a network", testenv.LoopDevices)
+	if !inChild(t, unix.CLONE_NEWNS|unix.CLONE_NEWNET) {
+		return false
+	}
+	if out, err := testenv.Command(t, "ip", "link", "set", "lo", "up").CombinedOutput(); err != nil {
+		t.Fatalf("enable the loopback interface: %v\n%s", err, out)
+	}
+	return true
 }
 
 // Disk is a removable disk: an ext4 file system on a loop device.

@@ -25,7 +25,7 @@ const childEnv = "TEST_SMALL_DISK"
 func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	t.Helper()
 	testenv.Needs(t, "a mount namespace")
-	if inChild(t) {
+	if inChild(t, syscall.CLONE_NEWNS) {
 		folder := t.TempDir()
 		if err := unix.Mount("shoal-test", folder, "tmpfs", 0, fmt.Sprintf("size=%d,mode=0700", bytes)); err != nil {
 			t.Fatalf("mount a small disk: %v", err)
@@ -35,8 +35,9 @@ func Run(t *testing.T, bytes int64, test func(t *testing.T, folder string)) {
 	}
 }
 
-// inChild reports whether this is the test's child process. If not, it runs that process.
-func inChild(t *testing.T) bool {
+// inChild reports whether this is the test's child process. If not, it runs that process in new
+// namespaces of the given kinds.
+func inChild(t *testing.T, namespaces uintptr) bool {
 	t.Helper()
 	if os.Getenv(childEnv) == t.Name() {
 		return true
@@ -48,7 +49,7 @@ func inChild(t *testing.T) bool {
 		}
 	})
 	c.Env = append(os.Environ(), childEnv+"="+t.Name())
-	c.SysProcAttr = &syscall.SysProcAttr{Unshareflags: syscall.CLONE_NEWNS, Pdeathsig: syscall.SIGKILL}
+	c.SysProcAttr = &syscall.SysProcAttr{Unshareflags: namespaces, Pdeathsig: syscall.SIGKILL}
 	if os.Geteuid() != 0 {
 		c.SysProcAttr.Cloneflags = syscall.CLONE_NEWUSER
 		c.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}
