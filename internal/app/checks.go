@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"os"
 
 	"shoal/firmware/board"
@@ -44,7 +45,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.queue.Checks()...)
 	n.checks.Add(n.review.Check())
 	n.checks.Add(damage.Check(n.cfg.Data))
-	n.checks.Add(board.PowerCheck(os.DirFS("/")))
+	n.checks.Add(board.PowerCheck(cmp.Or(n.opts.Sensors, os.DirFS("/"))))
 	n.checks.Add(netconfig.StartCheck(n.networkFailures))
 	n.checks.Add(acme.Check(n.acme))
 	n.checks.Add(internet.CertificateCheck(n.internet))

@@ -37,13 +37,13 @@ func (s *checkSite) try(f fault) {
 		assert.Poller{Timeout: time.Minute}.NoError(s, "a healthy stream", func() error { return s.isHealthy(scene.stream) })
 	}
 	scene.breakIt()
-	s.expect("after the fault", readers, true, noticeTime)
+	s.expect("after the fault", readers, true, scene.delay+noticeTime)
 	if scene.repair != nil {
 		scene.repair()
 	} else {
 		s.dismiss(f.reason)
 	}
-	s.expect("after the repair", readers, false, noticeTime)
+	s.expect("after the repair", readers, false, scene.delay+noticeTime)
 }
 
 // expect waits until each reader has shown the problem, or has not.

@@ -5,6 +5,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"shoal/internal/app/apptest"
 	"shoal/internal/web"
@@ -33,21 +34,29 @@ type scene struct {
 	alarm string
 	// isQuiet means that the fault is shown only in the stream's studio.
 	isQuiet bool
+	// delay is added to the readers' time, if the feature itself acts only at long intervals.
+	delay time.Duration
 
 	breakIt func()
 	// repair is nil for an event, which the test dismisses instead.
 	repair func()
 }
 
-// faults lists every fault. Each area has its own file.
-func faults() []fault {
-	return slices.Concat(streamFaults, jobFaults, peopleFaults, viewerFaults, outgoingFaults, storageFaults, siteFaults)
+// faults lists every fault.
+func faults() []fault { return slices.Concat(ordinaryFaults(), rootFaults) }
+
+// ordinaryFaults lists the faults that do not need root. Each area has its own file.
+func ordinaryFaults() []fault {
+	return slices.Concat(streamFaults, jobFaults, deviceFaults, peopleFaults, viewerFaults, outgoingFaults, storageFaults, siteFaults)
 }
 
 // TestEverythingIsChecked fails for a check that no test breaks, and for a grant that acts by itself
 // without a check. A job cannot be registered without one.
 func TestEverythingIsChecked(t *testing.T) {
 	t.Parallel()
+	if len(rootFaults) == 0 {
+		t.Skip("some faults need Linux")
+	}
 	n := apptest.Start(t, apptest.Config(t))
 	for _, check := range n.Checks().Names() {
 		if !slices.ContainsFunc(faults(), func(f fault) bool { return f.check == check }) {
@@ -87,10 +96,13 @@ const concurrentFaults = 12
 //
 //shoal:test e2e norace
 func TestEveryCheck(t *testing.T) {
-	remote := startRemoteSite(t)
+	tryFaults(t, startRemoteSite(t), ordinaryFaults())
+}
+
+func tryFaults(t *testing.T, remote remoteSite, faults []fault) {
 	slots := make(chan struct{}, concurrentFaults)
 	var wg sync.WaitGroup
-	for _, f := range faults() {
+	for _, f := range faults {
 		slots <- struct{}{}
 		wg.Go(func() {
 			defer func() { <-slots }()

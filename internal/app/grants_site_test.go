@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"net/http"
 	"net/http/cookiejar"
 	"net/http/httptest"
@@ -111,10 +112,11 @@ func (c adminClient) isLive(stream string) error {
 // grantSite is a node with grants of every kind. Its client is that of root, who owns the streams.
 type grantSite struct {
 	*restoredSite
-	flags  []string
-	cfg    *config.Config
-	remote remoteSite
-	author grantUser // an administrator
+	flags   []string
+	cfg     *config.Config
+	remote  remoteSite
+	sensors fs.FS     // nil for those of the machine
+	author  grantUser // an administrator
 
 	replay   func() string // a public video
 	mail     func() *mailserver.Server
@@ -147,7 +149,7 @@ func startGrantSite(t *testing.T, remote remoteSite, flags ...string) *grantSite
 func (s *grantSite) start(cfg *config.Config) {
 	s.cfg, s.disk = cfg, filepath.Join(cfg.Data, "recordings")
 	s.node = apptest.StartWithOptions(s.T, cfg, app.Options{
-		IsClockCorrect: func() bool { return true }, AdjustAlerts: s.adjustAlerts, UpdateKeyring: anyKeyring(),
+		IsClockCorrect: func() bool { return true }, AdjustAlerts: s.adjustAlerts, UpdateKeyring: anyKeyring(), Sensors: s.sensors,
 	})
 	s.logIn()
 }

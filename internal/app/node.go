@@ -17,6 +17,7 @@ package app
 import (
 	"context"
 	"errors"
+	"io/fs"
 	"log/slog"
 	"maps"
 	"net"
@@ -68,6 +69,8 @@ type Options struct {
 	IsClockCorrect func() bool
 	// Boot replaces the machine's boot ID and uptime in tests.
 	Boot func() calendar.Boot
+	// Sensors replaces the machine's root file system in tests, for the check of the power supply.
+	Sensors fs.FS
 	// AdjustAlerts lets tests add problems, and shorten the time between emails.
 	AdjustAlerts func(*alerts.Options)
 	// AdjustUpdateCheck lets tests shorten the waits before an automatic update.
