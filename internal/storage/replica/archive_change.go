@@ -2,8 +2,6 @@ package replica
 
 import (
 	"context"
-	"errors"
-	"slices"
 
 	"shoal/internal/catalog"
 )
@@ -45,8 +43,7 @@ func (m *Manager) BucketFailing() bool {
 
 // BucketChange describes what would happen if another bucket replaced the current one.
 type BucketChange struct {
-	// Stranded lists the sessions of which neither a reachable node nor the new bucket has a
-	// complete replica, while the current bucket has one.
+	// Stranded lists the current bucket's only copies (see OnlyCopies) that the new bucket lacks.
 	Stranded []string
 	// Unknown counts the new bucket's recordings that the catalog has never known.
 	Unknown int
@@ -69,47 +66,14 @@ func (m *Manager) PlanBucketChange(ctx context.Context, next Bucket) (change Buc
 			change.Unknown++
 		}
 	}
-	var leftBehind []string
-	err = m.eachReplica(ctx, func(r Replica) {
-		if !stored.has(r.Session, r.Bytes) {
-			leftBehind = append(leftBehind, r.Session)
-		}
-	}, `WHERE node = ? ORDER BY session`, ArchiveNodeID)
+	onlyCopies, err := m.OnlyCopies(ctx, ArchiveNodeID)
 	if err != nil {
 		return change, err
 	}
-	for _, session := range leftBehind {
-		needed, err := m.needsBucket(ctx, session)
-		if err != nil {
-			return change, err
-		}
-		if needed {
-			change.Stranded = append(change.Stranded, session)
+	for _, only := range onlyCopies {
+		if !stored.has(only.Session, replicaOn(m.cachedReplicas(only.Session), ArchiveNodeID).Bytes) {
+			change.Stranded = append(change.Stranded, only.Session)
 		}
 	}
-	return change, ctx.Err()
-}
-
-// needsBucket reports whether a video uses a recording that no node can supply in full.
-func (m *Manager) needsBucket(ctx context.Context, session string) (bool, error) {
-	_, err := m.catalog.Recording(ctx, session)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	replicas, err := m.replicasOf(ctx, session)
-	// A replica stays registered while its disk is missing, so look for the files too.
-	isHere := func(r Replica) bool {
-		return r.Complete && r.Node == m.self && m.store.Err() == nil && m.hasFiles(session)
-	}
-	isOnPeer := func(r Replica) bool {
-		if !r.Complete || r.Node == m.self || r.Node == ArchiveNodeID || !m.network.Alive(r.Node) {
-			return false
-		}
-		summary, err := m.summary(ctx, r.Node, session)
-		return err == nil && summary.Duration > 0
-	}
-	return !slices.ContainsFunc(replicas, isHere) && !slices.ContainsFunc(replicas, isOnPeer), err
+	return change, nil
 }

@@ -8,9 +8,7 @@ import (
 	"slices"
 	"time"
 
-	"shoal/internal/catalog"
 	"shoal/internal/network/rendezvous"
-	"shoal/internal/storage/recording"
 	"shoal/internal/sys/retry"
 )
 
@@ -36,11 +34,11 @@ type Remaining struct {
 // Drain waits for recordings that are being written, but ignores finished recordings that belong to
 // no video. It returns ErrNoOtherNode if no node can take over, or the context's error.
 func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
-	replicated, offered := map[string]bool{}, map[thumbnail]bool{}
+	offered := map[thumbnail]bool{}
 	var remaining Remaining
 	for range retry.Poll(ctx, drainPollInterval) {
 		var err error
-		if remaining, err = m.countRemaining(ctx, replicated, offered); err != nil {
+		if remaining, err = m.countRemaining(ctx, offered); err != nil {
 			return fmt.Errorf("drain: %w", err)
 		}
 		if progress != nil {
@@ -54,13 +52,9 @@ func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 		remaining.Recordings, remaining.Thumbnails, ctx.Err())
 }
 
-// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. The two
-// maps remember, across calls, which recordings and thumbnails are already stored elsewhere.
-func (m *Manager) countRemaining(
-	ctx context.Context,
-	replicated map[string]bool,
-	offered map[thumbnail]bool,
-) (remaining Remaining, err error) {
+// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. The map
+// remembers, across calls, which thumbnails are already stored elsewhere.
+func (m *Manager) countRemaining(ctx context.Context, offered map[thumbnail]bool) (remaining Remaining, err error) {
 	members, err := m.nodes(ctx)
 	if err != nil {
 		return remaining, fmt.Errorf("list cluster members: %w", err)
@@ -71,21 +65,23 @@ func (m *Manager) countRemaining(
 			targets[member.ID] = true
 		}
 	}
-	sessions, err := m.localSizes(ctx)
+	onlyCopies, err := m.OnlyCopies(ctx, m.self)
 	if err != nil {
 		return remaining, err
 	}
-	for session, bytes := range sessions {
-		if replicated[session] {
-			continue
-		}
-		if len(targets) == 0 {
-			return remaining, ErrNoOtherNode
-		}
-		if replicated[session] = m.storedElsewhere(ctx, session, targets); !replicated[session] {
+	growing, err := m.store.InProgress()
+	if err != nil {
+		return remaining, err
+	}
+	remaining.Recordings = len(growing)
+	for _, only := range onlyCopies {
+		if only.Seen && !only.Growing {
 			remaining.Recordings++
-			remaining.Bytes += bytes
+			remaining.Bytes += only.Bytes
 		}
+	}
+	if remaining.Recordings > 0 && len(targets) == 0 {
+		return remaining, ErrNoOtherNode
 	}
 	remaining.Thumbnails, err = m.handOverThumbnails(ctx, targets, offered)
 	return remaining, err
@@ -116,57 +112,4 @@ func (m *Manager) handOverThumbnails(ctx context.Context, targets map[string]boo
 		}
 	}
 	return remaining, nil
-}
-
-// localSizes returns the sizes of the local recordings that belong to a video or are being written.
-func (m *Manager) localSizes(ctx context.Context) (map[string]int64, error) {
-	found := map[string]int64{}
-	local, err := m.store.Sessions()
-	if err != nil {
-		return nil, err
-	}
-	for _, session := range local {
-		r, err := m.catalog.Recording(ctx, session)
-		if errors.Is(err, catalog.ErrNotFound) {
-			continue
-		}
-		if err != nil {
-			return nil, err
-		}
-		found[session] = r.Bytes
-	}
-	growing, err := m.store.InProgress()
-	if err != nil {
-		return nil, err
-	}
-	for _, session := range growing {
-		found[session] = 0
-	}
-	return found, nil
-}
-
-// storedElsewhere reports whether one of the targets, or the bucket, has every local segment of a
-// recording.
-func (m *Manager) storedElsewhere(ctx context.Context, session string, targets map[string]bool) bool {
-	if m.store.IsGrowing(session) {
-		return false
-	}
-	for _, replica := range m.cachedReplicas(session) {
-		isBucket := replica.Node == ArchiveNodeID && m.archive != nil
-		if !replica.Complete || !isBucket && (!targets[replica.Node] || !m.network.Alive(replica.Node)) {
-			continue
-		}
-		local, err := m.listings(session)
-		if err != nil {
-			return false
-		}
-		remote, err := m.queryHolder(ctx, session, local, replica.Node)
-		if err != nil {
-			continue
-		}
-		if merge := recording.PlanMerge(remote, local); merge.Empty() {
-			return true
-		}
-	}
-	return false
 }

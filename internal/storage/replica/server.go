@@ -116,6 +116,8 @@ func (m *Manager) buildResponse(r *request) ([]byte, error) {
 	switch r.Type {
 	case requestCanStore:
 		return json.Marshal(m.canStore(r.Session, r.Size))
+	case requestInventory:
+		return json.Marshal(m.localInventory())
 	case requestThumbnail:
 		path, err := m.store.Poster(r.Video, r.Version, blob.PosterSize(r.PosterSize))
 		if err != nil {

@@ -18,16 +18,17 @@ import (
 // of Size bytes in blocks. Each block has a length and a CRC-32C (32 bits each, big-endian) and
 // then its bytes. A stream carries requests sequentially.
 const (
-	requestOutline        = "outline" // a runOutline for each of a session's runs, as JSON
-	requestIndex          = "index"   // a run's Listing
-	requestBytes          = "bytes"   // Size bytes of a run's media file, from Offset
-	requestSummary        = "summary" // a session's Summary, as JSON, even while it is recorded
-	requestCanStore       = "able"    // whether the node could store a session's recording
-	requestThumbnail      = "picture" // a video's thumbnail
-	requestFetchThumbnail = "take"    // makes the node fetch a video's thumbnail
-	requestDownloadSize   = "movie"   // the size of a session's MP4 download, as JSON
-	requestSizes          = "sizes"   // a session's FileSizes, as JSON
-	requestClip           = "clip"    // a segment from which to capture a thumbnail
+	requestOutline        = "outline"   // a runOutline for each of a session's runs, as JSON
+	requestIndex          = "index"     // a run's Listing
+	requestBytes          = "bytes"     // Size bytes of a run's media file, from Offset
+	requestSummary        = "summary"   // a session's Summary, as JSON, even while it is recorded
+	requestCanStore       = "able"      // whether the node could store a session's recording
+	requestThumbnail      = "picture"   // a video's thumbnail
+	requestFetchThumbnail = "take"      // makes the node fetch a video's thumbnail
+	requestDownloadSize   = "movie"     // the size of a session's MP4 download, as JSON
+	requestSizes          = "sizes"     // a session's FileSizes, as JSON
+	requestClip           = "clip"      // a segment from which to capture a thumbnail
+	requestInventory      = "inventory" // the node's inventory, as JSON; since Shoal 0.7.0
 )
 
 const (
