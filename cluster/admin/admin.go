@@ -75,8 +75,16 @@ func (s *Service) PromoteAlone(context.Context) error {
 	return nil
 }
 
-// Remove implements control.Node.
+// Remove implements control.Node. It refuses to give up the only copy of a recording.
 func (s *Service) Remove(ctx context.Context, id string) error {
+	if err := s.checkOnlyCopies(ctx, id); err != nil {
+		return err
+	}
+	return s.ForceRemove(ctx, id)
+}
+
+// ForceRemove implements control.Node.
+func (s *Service) ForceRemove(ctx context.Context, id string) error {
 	remaining, err := s.Agent.Remove(ctx, id)
 	if err != nil {
 		return err
@@ -158,4 +166,9 @@ func (a API) Drain(ctx context.Context, id string, draining bool) error {
 // Remove implements Manager.
 func (a API) Remove(ctx context.Context, id string) error {
 	return asRefusal(a.Service.Remove(ctx, id))
+}
+
+// ForceRemove implements ForceRemover.
+func (a API) ForceRemove(ctx context.Context, id string) error {
+	return asRefusal(a.Service.ForceRemove(ctx, id))
 }

@@ -12,6 +12,7 @@ import (
 	"shoal/cluster/join"
 	"shoal/cluster/state"
 	"shoal/internal/api"
+	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/network/control"
 )
 
@@ -90,7 +91,7 @@ type (
 )
 
 // JoinRoutes describes the routes that join this node to a cluster, add another node to this
-// node's cluster, and choose or replace its voter.
+// node's cluster, choose or replace its voter, and show what only one node stores.
 type JoinRoutes struct{ *Service }
 
 // Operations implements api.Routes.
@@ -132,6 +133,14 @@ func (r JoinRoutes) Operations() []api.Operation {
 			Access:  api.Admin,
 			Summary: "Add the node that shows a pairing code.",
 		}, r.postNode),
+		api.Handle(api.Operation{
+			ID:      "listOnlyCopies",
+			Method:  "GET",
+			Path:    "/nodes/{id}/only-copies",
+			Subject: clusterapi.NodeSubject,
+			Access:  api.Admin,
+			Summary: "Count the videos that would be lost without a node.",
+		}, r.getOnlyCopies),
 		api.Handle(api.Operation{
 			ID:      "getVoter",
 			Method:  "GET",

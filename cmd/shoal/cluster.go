@@ -243,7 +243,11 @@ func clusterUndrain(ctx context.Context, c *invocation) error {
 }
 
 func clusterRemove(ctx context.Context, c *invocation) error {
-	return c.runOnNamedNode(ctx, c.node.Remove, "removed from the cluster")
+	remove := c.node.Remove
+	if c.opts["force"] == "true" {
+		remove = c.node.ForceRemove
+	}
+	return c.runOnNamedNode(ctx, remove, "removed from the cluster")
 }
 
 // clusterRevoke removes stolen nodes, replaces the cluster's secrets, and prints a checklist of the

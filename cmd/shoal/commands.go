@@ -128,13 +128,15 @@ var clusterCommand = command{
 	}, {
 		name: "shoal cluster remove", args: "NODE", run: clusterRemove,
 		summary: "Remove a node from the cluster",
-		details: "Drain the node first, or recordings stored only there are lost.\n" + nodeArgument,
+		details: "Drain the node first. The command refuses while a video is stored only there.\n" + nodeArgument,
 		example: "shoal cluster remove stage-left",
+		flags:   []option{{"force", "", "remove the node even if videos are lost"}},
 	}, {
 		name: "shoal cluster revoke", args: "[NODE...]", run: clusterRevoke,
 		summary: "Remove a stolen node and replace the secrets that it held",
 		details: "Replaces the cluster CA, join tokens, signing secrets, stream keys and secret links.\n" +
-			"Revokes all relays and logs everyone out.\nWithout NODE, it removes no node. " + nodeArgument,
+			"Revokes all relays and logs everyone out. Videos stored only on NODE are lost.\n" +
+			"Without NODE, it removes no node. " + nodeArgument,
 		example: "shoal cluster revoke stage-left",
 		flags: []option{
 			{"force", "", "also remove the nodes that cannot get new credentials now"},

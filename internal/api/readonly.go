@@ -24,7 +24,7 @@ var readOnlyOperations = []string{
 	// Moderation.
 	"listAbuses", "listComments", "listRegistrations", "listUsers", "getUser",
 	// Monitoring.
-	"getStatus", "getStorage", "getBoard", "getCapacity", "listNodes", "listProblems",
+	"getStatus", "getStorage", "getBoard", "getCapacity", "listNodes", "listOnlyCopies", "listProblems",
 }
 
 // checkScope rejects an operation that the caller's token does not cover. An operation that a

@@ -47,5 +47,5 @@ ssh_key:
 usb_disk:
 
 # "yes" ERASES all accounts, videos and settings on the card, and the backups on its USB disk.
-# It then applies the values above.
+# It then applies the values above. In a cluster, drain and remove the board first.
 factory_reset:

@@ -33,8 +33,15 @@ type Manager interface {
 	Promote(ctx context.Context, node string) error
 	// Drain starts or stops draining a node.
 	Drain(ctx context.Context, node string, on bool) error
-	// Remove permanently removes a node from the cluster.
+	// Remove permanently removes a node from the cluster. It is refused with the code "only_copies"
+	// if a recording would be lost.
 	Remove(ctx context.Context, node string) error
+}
+
+// ForceRemover is a Manager that can remove a node even if recordings are lost. The method is not in
+// Manager, because that interface is released.
+type ForceRemover interface {
+	ForceRemove(ctx context.Context, node string) error
 }
 
 // NodeSubject and TokenSubject describe the {id} parameter of the routes. They have no Load
@@ -91,8 +98,8 @@ func (r Routes) Operations() []api.Operation {
 			Path:    "/nodes/{id}",
 			Subject: NodeSubject,
 			Access:  api.Admin,
-			Summary: "Permanently remove a node from the cluster.",
-		}, r.manage(r.removeNode)),
+			Summary: "Permanently remove a node from the cluster. Refused with only_copies if a video would be lost.",
+		}, r.removeNode),
 		api.Handle(api.Operation{
 			ID:      "createJoinToken",
 			Method:  "POST",
@@ -268,10 +275,21 @@ func drain(on bool) func(Manager, context.Context, string) error {
 	return func(m Manager, ctx context.Context, id string) error { return m.Drain(ctx, id, on) }
 }
 
-func (r Routes) removeNode(m Manager, ctx context.Context, id string) error {
+type removeQuery struct {
+	Force bool `json:"force" doc:"Remove the node even if it has the only copy of a video."`
+}
+
+func (r Routes) removeNode(c *api.Call, q *removeQuery, _ *api.None) (api.None, error) {
+	if r.Manager == nil {
+		return api.None{}, errClusterDisabled
+	}
+	id := c.Request.PathValue("id")
 	if id == r.Node() {
-		return api.CodeErrorf(http.StatusConflict, "remove_own_node",
+		return api.None{}, api.CodeErrorf(http.StatusConflict, "remove_own_node",
 			"A node cannot remove itself. Remove it from another node's admin page.")
 	}
-	return m.Remove(ctx, id)
+	if remover, ok := r.Manager.(ForceRemover); ok && q.Force {
+		return api.None{}, remover.ForceRemove(c.Context(), id)
+	}
+	return api.None{}, r.Manager.Remove(c.Context(), id)
 }

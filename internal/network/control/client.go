@@ -137,6 +137,11 @@ func (c *Client) Remove(ctx context.Context, node string) error {
 	return c.nodeAction(ctx, node, "remove")
 }
 
+// ForceRemove implements Node.
+func (c *Client) ForceRemove(ctx context.Context, node string) error {
+	return c.nodeAction(ctx, node, "force-remove")
+}
+
 // Revoke implements Node.
 func (c *Client) Revoke(ctx context.Context, request RevokeRequest) (r RevokeResult, err error) {
 	return r, c.call(ctx, http.MethodPost, "/revoke", request, &r)

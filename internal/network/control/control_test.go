@@ -35,10 +35,11 @@ func (f *fakeNode) Token(_ context.Context, q TokenRequest) (Token, error) {
 	return Token{Token: "T-" + q.Role, Expires: time.Unix(int64(q.TTL/time.Second), 0).UTC()}, f.record("token")
 }
 
-func (f *fakeNode) Join(_ context.Context, j JoinRequest) error { return f.record("join " + j.Token) }
-func (f *fakeNode) Promote(_ context.Context, n string) error   { return f.record("promote " + n) }
-func (f *fakeNode) PromoteAlone(context.Context) error          { return f.record("alone") }
-func (f *fakeNode) Remove(_ context.Context, n string) error    { return f.record("remove " + n) }
+func (f *fakeNode) Join(_ context.Context, j JoinRequest) error   { return f.record("join " + j.Token) }
+func (f *fakeNode) Promote(_ context.Context, n string) error     { return f.record("promote " + n) }
+func (f *fakeNode) PromoteAlone(context.Context) error            { return f.record("alone") }
+func (f *fakeNode) ForceRemove(_ context.Context, n string) error { return f.record("force " + n) }
+func (f *fakeNode) Remove(_ context.Context, n string) error      { return f.record("remove " + n) }
 func (f *fakeNode) Drain(_ context.Context, n string, on bool) error {
 	if on {
 		return f.record("drain " + n)
@@ -122,6 +123,7 @@ func TestAllRequests(t *testing.T) {
 	for _, err := range []error{
 		c.Join(ctx, JoinRequest{Token: "T"}), c.Add(ctx, AddRequest{Code: "C"}),
 		c.Promote(ctx, "b/c"), c.Remove(ctx, "b"), c.Drain(ctx, "b", true), c.Drain(ctx, "b", false), c.PromoteAlone(ctx),
+		c.ForceRemove(ctx, "b"),
 	} {
 		if err != nil {
 			t.Error(err)
@@ -134,7 +136,7 @@ func TestAllRequests(t *testing.T) {
 	if err := c.Backup(ctx, &b, true); err == nil || !strings.Contains(err.Error(), "cannot be restored") {
 		t.Errorf("truncated backup: %v", err)
 	}
-	if got, want := strings.Join(f.calls, ", "), "status, token, password of root, join T, add C, promote b/c, remove b, drain b, undrain b, alone, backup"; got != want {
+	if got, want := strings.Join(f.calls, ", "), "status, token, password of root, join T, add C, promote b/c, remove b, drain b, undrain b, alone, force b, backup"; got != want {
 		t.Errorf("calls = %s, want %s", got, want)
 	}
 	f.err = errors.New("not today, try tomorrow")

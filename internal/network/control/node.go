@@ -26,8 +26,10 @@ type Node interface {
 	// PromoteAlone makes this node the only voter in a new generation of the cluster, and restarts
 	// it. It is for a non-voting node after the cluster's voter has been permanently lost.
 	PromoteAlone(context.Context) error
-	// Remove permanently removes a node from the cluster.
+	// Remove permanently removes a node from the cluster, unless it has the only copy of a video.
 	Remove(ctx context.Context, node string) error
+	// ForceRemove is like Remove, but gives up those copies.
+	ForceRemove(ctx context.Context, node string) error
 	// Revoke removes stolen nodes and replaces the secrets that they held.
 	Revoke(context.Context, RevokeRequest) (RevokeResult, error)
 	// Drain moves all streams and recordings off a node and returns when the node is empty. Passing

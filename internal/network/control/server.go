@@ -173,6 +173,8 @@ func (s *Server) nodeAction(w http.ResponseWriter, r *http.Request) {
 		err = s.node.Promote(r.Context(), node)
 	case "remove":
 		err = s.node.Remove(r.Context(), node)
+	case "force-remove":
+		err = s.node.ForceRemove(r.Context(), node)
 	case "drain":
 		err = s.node.Drain(r.Context(), node, true)
 	case "undrain":
