@@ -10,23 +10,26 @@ export interface Question {
   yes: Key;
   /** Agreeing deletes and interrupts nothing. */
   harmless?: boolean;
+  /** Shown below the text. */
+  details?: HTMLElement;
 }
 
 /** Resolves to true if the person agrees. Escape and a click beside the dialog are a no. */
-export function confirmed({ title, text, args, yes, harmless }: Question): Promise<boolean> {
+export function confirmed({ title, text, args, yes, harmless, details }: Question): Promise<boolean> {
   const heading = el("h2", { id: "confirm-heading" });
   say(heading, title, args);
   const words = el("p", { id: "confirm-text" });
   say(words, text, args);
+  const description = el("div", { id: "confirm-description" }, words, details);
   const no = el("button", { type: "button", class: "button", id: "confirm-no" });
   say(no, "form.cancel");
   const agree = el("button", { type: "button", class: harmless ? "button strong" : "button danger", id: "confirm-yes" });
   say(agree, yes);
   const dialog = el(
     "dialog",
-    { class: "confirm", role: "alertdialog", "aria-labelledby": heading.id, "aria-describedby": words.id },
+    { class: "confirm", role: "alertdialog", "aria-labelledby": heading.id, "aria-describedby": description.id },
     heading,
-    words,
+    description,
     el("div", { class: "form-actions" }, no, agree),
   );
   document.body.append(dialog);

@@ -76,10 +76,15 @@ async function dismiss({ kind, subject, event = "" }: Problem): Promise<boolean>
 }
 
 async function forgetDisk({ subject: node, name }: Problem): Promise<boolean> {
-  if (
-    !(await confirmed({ title: "problem.forget", text: "problem.forget.text", args: { name }, yes: "problem.forget" }))
-  )
-    return false;
+  const { onlyCopiesNotice } = await import("../nodes/only-copies.ts");
+  const isConfirmed = await confirmed({
+    title: "problem.forget",
+    text: "problem.forget.text",
+    args: { name },
+    yes: "problem.forget",
+    details: onlyCopiesNotice(node, true),
+  });
+  if (!isConfirmed) return false;
   await call("POST", `${problemsUrl}/forget-disk`, { json: { node } satisfies Body<"forgetDisk"> });
   return true;
 }

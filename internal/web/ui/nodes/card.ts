@@ -46,10 +46,19 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
     const promote = button("nodes.promote", "", { title: "nodes.promote.title", text: "nodes.promote.text" }, promoteNode, "nodes.promoted");
     const drain = button("nodes.drain", "", { title: "nodes.drain.title", text: "nodes.drain.text" }, drainNode, "nodes.drained");
     const undrain = button("nodes.undrain", "", undefined, undrainNode, "nodes.undrained");
-    const remove = button("nodes.remove", "danger", { title: "nodes.remove.title", text: "nodes.remove.text" }, removeNode, "nodes.removed");
+    const remove = el("button", { type: "button", class: "button slim danger", "data-action": "remove" });
+    say(remove, "nodes.remove");
+    remove.addEventListener("click", async () => {
+      const { id } = now;
+      const args = { name: name() };
+      const { confirmRemoval } = await import("./only-copies.ts");
+      const answer = await confirmRemoval(id, args.name);
+      if (answer !== "cancel") await context().act(() => removeNode(id, answer === "force"), "nodes.removed", args);
+    });
+    const remaining = el("div", { class: "only-copies" });
     const stolen = revokeButton(first.id, name);
     const actions = el("div", { class: "actions", role: "group" }, promote, drain, undrain, remove, stolen);
-    const node = el("li", { class: "sheet node-card", "data-node": first.id }, heading, badges, low, figures, actions);
+    const node = el("li", { class: "sheet node-card", "data-node": first.id }, heading, badges, low, remaining, figures, actions);
 
     return {
       node,
@@ -59,6 +68,9 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
         node.classList.toggle("dead", !n.alive);
         refill(badges, badgesOf(n, context()), () => badgesOf(n, context()).map(([words, kind]) => badge(words, kind)));
         low.hidden = !n.load?.diskLow;
+        remaining.hidden = n.alive && !n.draining;
+        if (remaining.hidden) refill(remaining, null, () => []); // an old result must not reappear
+        else void import("./only-copies.ts").then((m) => m.showRemaining(remaining, n.id, n.alive));
         const list = figuresOf(n, context().self);
         refill(figures, [list, language()], () =>
           list.map(([words, value, kind]) => {

@@ -12,7 +12,10 @@ import "../words/revoke.ts";
 export function revokeButton(id: string, name: () => string): HTMLButtonElement {
   const node = el("button", { type: "button", class: "button slim danger", "data-action": "revoke" });
   say(node, "revoke.stolen");
-  node.addEventListener("click", () => ask([id], name()));
+  node.addEventListener("click", async () => {
+    const { onlyCopiesNotice } = await import("./only-copies.ts");
+    ask([id], name(), onlyCopiesNotice(id));
+  });
   return node;
 }
 
@@ -28,7 +31,7 @@ function checkbox(name: string, key: Key): HTMLElement {
   return el("div", { class: "check" }, el("input", { type: "checkbox", id, name }), label);
 }
 
-function ask(nodes: string[], name: string): void {
+function ask(nodes: string[], name: string, ...notices: HTMLElement[]): void {
   const removes = nodes.length > 0;
   const force = checkbox("force", "revoke.force");
   force.hidden = true;
@@ -39,6 +42,7 @@ function ask(nodes: string[], name: string): void {
     "form",
     { class: "form" },
     words("p", "revoke.text"),
+    ...notices,
     checkbox("keys", "revoke.keepKeys"),
     force,
     el("div", { class: "form-actions" }, send),

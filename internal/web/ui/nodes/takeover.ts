@@ -8,6 +8,7 @@ import { el, find } from "../dom.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
 import { dateLocale, hush, say } from "../i18n.ts";
 import { nameOf } from "./card.ts";
+import { onlyCopiesNotice } from "./only-copies.ts";
 
 /** Offers the takeover while there is an unreachable voter, whose ID is otherwise "". */
 export function showTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): void {
@@ -22,6 +23,7 @@ function consequences(cluster: Nodes, voter: string): HTMLElement[] {
   const paragraphs = [
     words("p", "takeover.kept"),
     words("p", "takeover.lost", { name }),
+    onlyCopiesNotice(voter),
     words("p", "takeover.restart"),
     words("p", "takeover.final", { name }),
   ];
