@@ -63,6 +63,7 @@ func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 
 // Open implements vod.Library.
 func (rs Recordings) Open(session string) (*recording.Recording, error) {
+	rs.Replicas.Played(session)
 	r, err := rs.Replicas.OpenTrimmed(session)
 	switch {
 	case errors.Is(err, blob.ErrNotFound):

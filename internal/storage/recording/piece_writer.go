@@ -5,6 +5,7 @@ import (
 	"crypto/sha256"
 	"errors"
 	"fmt"
+	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -167,7 +168,7 @@ func (w *Writer) verifyEntry(s *scanner, e *entry) error {
 }
 
 // checkInit verifies that f starts with an init segment of the given size.
-func checkInit(f *os.File, size int64) error {
+func checkInit(f io.ReaderAt, size int64) error {
 	b, err := readRange(f, 0, size)
 	if err != nil {
 		return err

@@ -220,6 +220,7 @@ func (m *Manager) fetchPiece(
 			if _, err := pw.Write(b); err != nil {
 				return err
 			}
+			m.survey.noteTransfer(session, m.now(), nil)
 			return m.limiter.wait(ctx, len(b))
 		})
 	}

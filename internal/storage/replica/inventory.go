@@ -2,6 +2,7 @@ package replica
 
 import (
 	"context"
+	"errors"
 	"slices"
 	"sync"
 	"time"
@@ -28,6 +29,7 @@ type storedFiles struct {
 	Bytes   int64 `json:"bytes"`
 	Staged  int64 `json:"staged,omitempty"` // bytes of an unfinished transfer
 	Growing bool  `json:"growing,omitempty"`
+	Damaged bool  `json:"damaged,omitempty"`
 }
 
 // localInventory measures this node's recordings. It reads directories, but no files.
@@ -43,6 +45,7 @@ func (m *Manager) localInventory() *inventory {
 		inv.Recordings[session] = storedFiles{
 			Bytes:   directorySize(m.store.Recording(session)),
 			Growing: m.store.IsGrowing(session),
+			Damaged: errors.Is(m.verifier.result(session).damage, recording.ErrDamaged),
 		}
 	}
 	for _, session := range staged {

@@ -125,6 +125,8 @@ type Manager struct {
 	now       func() time.Time
 	limiter   *rateLimiter
 	archive   *archive // nil without a bucket
+	verifier  *verifier
+	survey    *survey
 
 	wake       chan struct{} // wakes Run
 	serveSlots chan struct{} // semaphore for requests being served
@@ -137,9 +139,10 @@ type Manager struct {
 	// underReplicatedSince holds the time since which each recording has had too few replicas.
 	underReplicatedSince map[string]time.Time
 	// compared holds the Replica.At of each remote replica that was already compared.
-	compared map[replicaKey]time.Time
-	repaired map[string]int64 // the size of each recording when it was last repaired
-	failing  bool             // the last pass failed and was logged
+	compared    map[replicaKey]time.Time
+	repaired    map[string]int64      // the size of each recording when it was last repaired
+	healRetries map[string]retryState // backoff, by damaged session
+	failing     bool                  // the last pass failed and was logged
 
 	knownComplete *lru.Cache[string, struct{}] // cached negative results of lacksSegments
 
@@ -171,6 +174,8 @@ func New(o Options) (*Manager, error) {
 		log:                  o.Log,
 		now:                  time.Now,
 		limiter:              newRateLimiter(o.Config.Rate),
+		verifier:             newVerifier(),
+		survey:               &survey{stalls: map[string]stall{}},
 		wake:                 make(chan struct{}, 1),
 		serveSlots:           make(chan struct{}, maxConcurrentRequests),
 		fetchSlots:           make(chan struct{}, maxThumbnailFetches),

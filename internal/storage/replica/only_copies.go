@@ -170,7 +170,7 @@ func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replica
 		only.Copied = max(only.Copied, min(files.Bytes+files.Staged, r.Bytes))
 		registered := replicaOn(replicas, other)
 		switch {
-		case files.Bytes == 0 || files.Growing || files.Bytes < registered.Bytes:
+		case files.Bytes == 0 || files.Growing || files.Damaged || files.Bytes < registered.Bytes:
 			// It has no copy yet, or has lost some of its files.
 		case files.Bytes == own.Bytes && (isReported || other == ArchiveNodeID && registered.Complete):
 			return only, false

@@ -8,6 +8,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"shoal/cluster/state"
@@ -59,8 +60,12 @@ type passInputs struct {
 
 // Run reconciles this node's replicas until ctx ends.
 func (m *Manager) Run(ctx context.Context) error {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { m.runVerifier(ctx) })
 	tick := retry.NewTicker(pollInterval)
 	for {
+		m.inspect(ctx)
 		more, err := m.reconcile(ctx)
 		if ctx.Err() != nil {
 			return nil
@@ -79,6 +84,12 @@ func (m *Manager) Run(ctx context.Context) error {
 		case <-tick.Next():
 		}
 	}
+}
+
+// inspect repairs the damage that the verifier has found, and updates the survey.
+func (m *Manager) inspect(ctx context.Context) {
+	m.healDamaged(ctx)
+	m.updateSurvey(ctx)
 }
 
 // reconcile checks all recordings and takes the necessary steps, but stops when a fetch has run for
@@ -343,6 +354,7 @@ func (m *Manager) runSteps(ctx context.Context, steps []plannedStep) (runAgain b
 			return false, ctx.Err()
 		}
 		m.recordAttempt(planned.planInput.session, err)
+		m.updateSurvey(ctx) // a pass over many recordings takes long
 		runAgain = runAgain || err == nil
 	}
 	return runAgain, nil
@@ -402,7 +414,11 @@ func (m *Manager) recordAttempt(session string, err error) {
 	}
 	m.mu.Unlock()
 	if err == nil || isOffline {
+		m.survey.noteTransfer(session, m.now(), nil)
 		return
+	}
+	if !errors.Is(err, errBusy) {
+		m.survey.noteTransfer(session, m.now(), err)
 	}
 	m.metrics.failed.Inc()
 	if backoffState.delay == minBackoff {

@@ -1,0 +1,177 @@
+package replica
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"shoal/internal/catalog"
+)
+
+const (
+	// minSurveyInterval limits the surveys between the steps of a long pass.
+	minSurveyInterval = time.Second
+	// stallGrace is how long the copying of a recording may fail without any progress.
+	stallGrace = time.Minute
+	// maxCopyTime is how long a replica may be lacking although no transfer fails. Replays yield to
+	// live media on a venue's line, so they may have to wait for a whole day.
+	maxCopyTime = 48 * time.Hour
+)
+
+// shortfall is a recording that has fewer replicas than it should.
+type shortfall struct {
+	session      string
+	copies, want int           // copies is 0 if the recording cannot be played
+	since        time.Time     // when a survey first found it
+	grace        time.Duration // how long it is no cause for alarm
+}
+
+// stall is a transfer that has failed, and has received nothing since.
+type stall struct {
+	since time.Time
+	err   error
+}
+
+// survey compares the videos with their replicas. It reads only the replicated state and the list of
+// local recordings. Run writes it, and the health check reads it.
+type survey struct {
+	mu         sync.Mutex
+	at         time.Time // when the shortfalls were last known to be current
+	shortfalls map[string]shortfall
+	stalls     map[string]stall
+
+	// Only Run's goroutine uses this field.
+	inputs passInputs
+}
+
+// noteTransfer records whether the last attempt to fetch a recording has made progress.
+func (s *survey) noteTransfer(session string, now time.Time, err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if err == nil {
+		delete(s.stalls, session)
+		return
+	}
+	if earlier, ok := s.stalls[session]; ok {
+		now = earlier.since
+	}
+	s.stalls[session] = stall{since: now, err: err}
+}
+
+// updateSurvey repeats the survey if anything that it depends on has changed. After an error, the
+// survey becomes stale, which makes the health check unknown.
+func (m *Manager) updateSurvey(ctx context.Context) {
+	if err := m.trySurvey(ctx); err != nil {
+		m.log.Debug("failed to survey the recordings", "error", err)
+	}
+}
+
+func (m *Manager) trySurvey(ctx context.Context) error {
+	s, now := m.survey, m.now()
+	s.mu.Lock()
+	previous, previousAt := s.shortfalls, s.at
+	s.mu.Unlock()
+	if now.Sub(previousAt) < minSurveyInterval {
+		return nil
+	}
+	members, err := m.members(ctx)
+	if err != nil {
+		return err
+	}
+	nodes, nodesText := m.nodeStatuses(members)
+	if err := m.store.Err(); err != nil {
+		return err // the disk has a check of its own, and its recordings may return with it
+	}
+	local, err := m.store.Sessions()
+	if err != nil {
+		return err
+	}
+	inputs := passInputs{index: m.state.Index(), nodes: nodesText, local: strings.Join(local, " "), at: now}
+	// Most changes of the state concern no recording, and a music library takes a while to read.
+	isStateDue := inputs.index != s.inputs.index && (len(previous) > 0 || now.Sub(s.inputs.at) >= fullPassInterval)
+	found := previous
+	if isStateDue || inputs.nodes != s.inputs.nodes || inputs.local != s.inputs.local || previous == nil {
+		if found, err = m.findShortfalls(ctx, nodes, local, previous); err != nil {
+			return err
+		}
+		s.inputs = inputs
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.shortfalls, s.at = found, now
+	for session := range s.stalls {
+		if _, ok := found[session]; !ok {
+			delete(s.stalls, session)
+		}
+	}
+	return nil
+}
+
+func (m *Manager) findShortfalls(
+	ctx context.Context,
+	nodes []nodeStatus,
+	local []string,
+	previous map[string]shortfall,
+) (map[string]shortfall, error) {
+	found := map[string]shortfall{}
+	err := m.eachRecording(ctx, func(r *catalog.Recording, replicas []Replica) {
+		_, isLocal := slices.BinarySearch(local, r.Session)
+		s, ok := m.shortfallOf(r.Session, nodes, replicas, isLocal || m.store.IsGrowing(r.Session))
+		if !ok || s.copies == 0 && m.hasFiles(r.Session) { // the files may be newer than the list
+			return
+		}
+		s.since = m.now()
+		if earlier, ok := previous[r.Session]; ok && (earlier.copies == 0) == (s.copies == 0) {
+			s.since, s.grace = earlier.since, min(s.grace, earlier.grace)
+		}
+		found[r.Session] = s
+	})
+	return found, err
+}
+
+// shortfallOf reports whether a recording is unreachable, or lacks a replica that could be made now.
+// A node that is off keeps its replica but is owed none, because a venue's board is usually off.
+func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Replica, isLocal bool) (shortfall, bool) {
+	s := shortfall{session: session}
+	var largest int64
+	for _, r := range replicas {
+		largest = max(largest, r.Bytes)
+	}
+	isReachable, hasSource := isLocal, false
+	count := func(holder string, isAlive, isOwed bool) {
+		r := replicaOn(replicas, holder)
+		if holder == m.self && !isLocal {
+			r = Replica{}
+		}
+		// Replicas differ in size by the headers of their runs.
+		isWhole := r.Complete && r.Bytes+sizeTolerance+largest/100 >= largest
+		isReachable = isReachable || isAlive && r.Bytes > 0
+		hasSource = hasSource || isAlive && isWhole
+		if isWhole {
+			s.copies++
+		}
+		if isWhole || isOwed {
+			s.want++
+		}
+	}
+	for _, n := range nodes {
+		if n.Media {
+			count(n.ID, n.alive, n.alive && !n.Draining)
+		}
+	}
+	if m.archive != nil {
+		count(ArchiveNodeID, true, false) // failing uploads have a problem of their own
+	}
+	if !isReachable {
+		s.copies = 0
+		isLostHere := len(replicas) == 1 && replicas[0].Node == m.self
+		if len(nodes) > 1 && !isLostHere {
+			s.grace = registrationGrace // which also outlasts a restart
+		}
+		return s, true
+	}
+	s.want, s.grace = min(s.want, m.cfg.Copies), maxCopyTime
+	return s, hasSource && s.copies < s.want
+}
