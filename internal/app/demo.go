@@ -49,7 +49,7 @@ func (n *Node) CreateNamedStreams(ctx context.Context, streams ...catalog.Declar
 	if err := n.catalog.Provision(ctx, "demo", streams); err != nil {
 		return err
 	}
-	return provision(ctx, n.cfg, n.catalog, n.cluster)
+	return n.startup.Provision(ctx)
 }
 
 // IsLeader reports whether the node leads its cluster.
@@ -67,4 +67,4 @@ func (n *Node) OwnStatus() (id string, status *nodes.SoftState) {
 }
 
 // ServeListener serves HTTP on one more listener, until it is closed or the node stops.
-func (n *Node) ServeListener(l net.Listener) error { return n.http.server.Serve(l) }
+func (n *Node) ServeListener(l net.Listener) error { return n.httpServer.Serve(l) }
