@@ -60,6 +60,7 @@ var errorMap = api.ErrorMap{Statuses: refusalStatuses, Codes: peertubeCodes}
 var refusalStatuses = map[string]int{
 	catalog.ErrNotFound.Code:              http.StatusNotFound,
 	"member_unknown":                      http.StatusNotFound,
+	"only_copies":                         http.StatusConflict,
 	"token_unknown":                       http.StatusNotFound,
 	catalog.ErrAlreadyCrew.Code:           http.StatusConflict,
 	catalog.ErrLimitCrew.Code:             http.StatusBadRequest,

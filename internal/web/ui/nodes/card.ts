@@ -52,7 +52,7 @@ export function nodeCard(context: () => Acting): (first: NodeState) => Kept<Node
       const { id } = now;
       const args = { name: name() };
       const { confirmRemoval } = await import("./only-copies.ts");
-      const answer = await confirmRemoval(id, args.name);
+      const answer = await confirmRemoval(id, args.name, "nodes.remove");
       if (answer !== "cancel") await context().act(() => removeNode(id, answer === "force"), "nodes.removed", args);
     });
     const remaining = el("div", { class: "only-copies" });

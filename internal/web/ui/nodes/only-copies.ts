@@ -4,7 +4,7 @@ import type { Reply } from "../api/types.ts";
 import { words } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { el, refill } from "../dom.ts";
-import { bytes, language, number, plural } from "../i18n.ts";
+import { bytes, type Key, language, number, plural } from "../i18n.ts";
 import "../words/only-copies.ts";
 
 type OnlyCopies = Reply<"listOnlyCopies">;
@@ -37,7 +37,7 @@ export function onlyCopiesNotice(id: string, missingDisk?: true): HTMLElement {
 }
 
 /** Asks whether to remove a server. The answer is "force" only if the dialog has named what is lost. */
-export async function confirmRemoval(id: string, name: string): Promise<"cancel" | "remove" | "force"> {
+export async function confirmRemoval(id: string, name: string, yes: Key): Promise<"cancel" | "remove" | "force"> {
   const only = await getOnlyCopies(id);
   if (document.querySelector("dialog.confirm")) return "cancel"; // clicked twice while waiting
   const loses = only !== undefined && only.count > 0;
@@ -45,7 +45,7 @@ export async function confirmRemoval(id: string, name: string): Promise<"cancel"
     title: "nodes.remove.title",
     text: loses ? "nodes.remove.loses" : "nodes.remove.text",
     args: { name },
-    yes: loses ? "nodes.remove.force" : "nodes.remove",
+    yes: loses ? "nodes.remove.force" : yes,
     details: el("div", { class: "only-copies" }, ...describe(only)),
   });
   if (!isConfirmed) return "cancel";

@@ -8,7 +8,6 @@ import { el, find } from "../dom.ts";
 import { field, Mistake, onSubmit } from "../form.ts";
 import { dateLocale, hush, say } from "../i18n.ts";
 import { nameOf } from "./card.ts";
-import { onlyCopiesNotice } from "./only-copies.ts";
 
 /** Offers the takeover while there is an unreachable voter, whose ID is otherwise "". */
 export function showTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): void {
@@ -18,7 +17,8 @@ export function showTakeover(cluster: Nodes, voter: string, changed: () => Promi
   find("#takeover-open").onclick = () => confirmTakeover(cluster, voter, changed);
 }
 
-function consequences(cluster: Nodes, voter: string): HTMLElement[] {
+async function consequences(cluster: Nodes, voter: string): Promise<HTMLElement[]> {
+  const { onlyCopiesNotice } = await import("./only-copies.ts");
   const name = nameOf(cluster.nodes, voter);
   const paragraphs = [
     words("p", "takeover.kept"),
@@ -40,7 +40,7 @@ function consequences(cluster: Nodes, voter: string): HTMLElement[] {
   return paragraphs;
 }
 
-function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): void {
+async function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): Promise<void> {
   const name = nameOf(cluster.nodes, voter);
   const label = words("label", "takeover.sure", { name });
   label.htmlFor = "takeover-sure";
@@ -50,7 +50,7 @@ function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<v
   const form = el(
     "form",
     { class: "form" },
-    ...consequences(cluster, voter),
+    ...(await consequences(cluster, voter)),
     el("div", { class: "check" }, el("input", { type: "checkbox", id: "takeover-sure", name: "sure" }), label),
     el("div", { class: "form-actions" }, submit),
     progress,
