@@ -23,6 +23,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.captions.SavingCheck())
 
 	n.checks.Add(n.store.Checks()...)
+	n.checks.Add(n.replicas.Check())
 	n.checks.Add(n.replicas.BucketCheck())
 	n.checks.Add(n.retention.Check())
 	n.checks.Add(n.trims.Check())

@@ -14,6 +14,9 @@
 // a manifest of block checksums. If no node has a recording, any node reads it from the bucket
 // block by block. Once a day, one node compares the bucket with the state.
 //
+// Local files are verified while they are played, and repaired from another holder. Manager.Check
+// reports that damage and missing replicas, and Manager.OnlyCopies what depends on a single holder.
+//
 // The caller starts Manager.Run and Manager.RunArchive in separate goroutines, and the cluster's
 // transport calls Manager.Handle for each incoming QUIC stream. Package lifecycle decides which
 // recordings may be deleted.

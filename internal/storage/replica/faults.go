@@ -5,40 +5,39 @@ import (
 	"fmt"
 	"slices"
 	"time"
-)
 
-// faultKind says what is wrong with a recording. The worst kind comes first.
-type faultKind int
-
-const (
-	faultMissing      faultKind = iota // no reachable holder has it
-	faultDamaged                       // this node's files are damaged or short
-	faultTooFewCopies                  // it should have been copied by now
+	"shoal/internal/sys/health"
 )
 
 // fault is something that is wrong with a video's recording.
 type fault struct {
-	kind    faultKind
+	reason  *health.Reason
 	session string
 	detail  string // in English
 }
 
-// faults returns what the verifier and the survey have found, worst first, and when the survey was
-// last current. It reads only memory.
-func (m *Manager) faults() (all []fault, surveyedAt time.Time) {
+// faults returns what the verifier and the survey have found, warnings last. It reads only memory.
+func (m *Manager) faults() []fault {
+	all := m.survey.overdue(m.now())
 	for session, found := range m.verifier.allDamaged() {
-		all = append(all, fault{kind: faultDamaged, session: session, detail: found.damage.Error()})
+		all = append(all, fault{reason: replayDamaged, session: session, detail: found.damage.Error()})
 	}
-	s, now := m.survey, m.now()
+	rank := map[*health.Reason]int{replayMissing: 0, replayDamaged: 1, copiesMissing: 2}
+	slices.SortFunc(all, func(a, b fault) int { return cmp.Or(rank[a.reason]-rank[b.reason], cmp.Compare(a.session, b.session)) })
+	return all
+}
+
+// overdue returns the shortfalls that have lasted too long.
+func (s *survey) overdue(now time.Time) (all []fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for session, short := range s.shortfalls {
 		isOverdue := now.Sub(short.since) >= short.grace
 		stalled, isStalled := s.stalls[session]
-		f := fault{kind: faultTooFewCopies, session: session, detail: fmt.Sprintf("%d of %d copies", short.copies, short.want)}
+		f := fault{reason: copiesMissing, session: session, detail: fmt.Sprintf("%d of %d copies", short.copies, short.want)}
 		switch {
 		case short.copies == 0 && isOverdue:
-			f.kind, f.detail = faultMissing, "no reachable server has its files"
+			f.reason, f.detail = replayMissing, "no reachable server has its files"
 		case short.copies > 0 && isStalled && now.Sub(stalled.since) >= stallGrace:
 			f.detail += ": " + stalled.err.Error()
 		case !isOverdue:
@@ -46,6 +45,5 @@ func (m *Manager) faults() (all []fault, surveyedAt time.Time) {
 		}
 		all = append(all, f)
 	}
-	slices.SortFunc(all, func(a, b fault) int { return cmp.Or(cmp.Compare(a.kind, b.kind), cmp.Compare(a.session, b.session)) })
-	return all, s.at
+	return all
 }

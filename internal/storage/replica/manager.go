@@ -48,6 +48,7 @@ type Catalog interface {
 	Recording(ctx context.Context, session string) (catalog.Recording, error)
 	Recordings(ctx context.Context, after string, limit int) ([]catalog.Recording, error)
 	Video(ctx context.Context, ref string) (catalog.Video, error)
+	VideoOfRecording(ctx context.Context, session string) (catalog.Video, error)
 }
 
 // Store holds this node's files; blob.Store implements it and documents its methods. A "poster" is

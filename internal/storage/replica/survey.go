@@ -39,11 +39,18 @@ type stall struct {
 type survey struct {
 	mu         sync.Mutex
 	at         time.Time // when the shortfalls were last known to be current
+	isDiskAway bool      // the recordings disk is missing or has failed, so there is no survey
 	shortfalls map[string]shortfall
 	stalls     map[string]stall
 
 	// Only Run's goroutine uses this field.
 	inputs passInputs
+}
+
+func (s *survey) status() (at time.Time, isDiskAway bool) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.at, s.isDiskAway
 }
 
 // noteTransfer records whether the last attempt to fetch a recording has made progress.
@@ -70,10 +77,12 @@ func (m *Manager) updateSurvey(ctx context.Context) {
 
 func (m *Manager) trySurvey(ctx context.Context) error {
 	s, now := m.survey, m.now()
+	isDiskAway := m.store.Err() != nil
 	s.mu.Lock()
+	s.isDiskAway = isDiskAway
 	previous, previousAt := s.shortfalls, s.at
 	s.mu.Unlock()
-	if now.Sub(previousAt) < minSurveyInterval {
+	if isDiskAway || now.Sub(previousAt) < minSurveyInterval {
 		return nil
 	}
 	members, err := m.members(ctx)
@@ -81,9 +90,6 @@ func (m *Manager) trySurvey(ctx context.Context) error {
 		return err
 	}
 	nodes, nodesText := m.nodeStatuses(members)
-	if err := m.store.Err(); err != nil {
-		return err // the disk has a check of its own, and its recordings may return with it
-	}
 	local, err := m.store.Sessions()
 	if err != nil {
 		return err

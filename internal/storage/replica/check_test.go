@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 )
 
@@ -37,11 +38,16 @@ func (c *cluster) watch(d time.Duration) {
 	}
 }
 
-func (c *cluster) expectFaults(node string, want ...faultKind) {
+// expectFaults compares the problems that a node's check reports. Without any, the check must be good.
+func (c *cluster) expectFaults(node string, want ...*health.Reason) {
 	c.t.Helper()
-	all, _ := c.nodes[node].faults()
-	if !slices.EqualFunc(all, want, func(f fault, kind faultKind) bool { return f.kind == kind }) {
-		c.t.Fatalf("faults on %s = %+v, want kinds %v", node, all, want)
+	results, err := c.nodes[node].Check().Observe(c.t.Context())
+	assert.NoError(c.t, err)
+	if len(want) == 0 && len(results) == 1 && results[0].State == health.Good {
+		return
+	}
+	if len(want) == 0 || !slices.EqualFunc(results, want, func(r health.Result, w *health.Reason) bool { return r.Reason == w.Code }) {
+		c.t.Fatalf("results on %s = %+v, want %+v", node, results, want)
 	}
 }
 
@@ -72,7 +78,7 @@ func TestDamageIsRepairedFromAnotherNode(t *testing.T) {
 			assert.NoError(t, err)
 			assert.NoError(t, damage(path, content))
 			c.nodes["a"].verify(t.Context(), b.session)
-			c.expectFaults("a", faultDamaged)
+			c.expectFaults("a", replayDamaged)
 			only, err := c.nodes["b"].OnlyCopies(t.Context(), "b")
 			assert.NoError(t, err)
 			if len(only) != 1 {
@@ -100,11 +106,11 @@ func TestDamageOnSingleNode(t *testing.T) {
 			assert.NoError(t, damage(path, content))
 			c.nodes["a"].Played(b.session)
 			c.watch(time.Minute)
-			c.expectFaults("a", faultDamaged)
+			c.expectFaults("a", replayDamaged)
 
 			assert.NoError(t, os.RemoveAll(dir))
 			c.watch(pollInterval)
-			c.expectFaults("a", faultMissing)
+			c.expectFaults("a", replayMissing)
 
 			assert.NoError(t, os.CopyFS(dir, os.DirFS(saved)))
 			c.watch(pollInterval)
@@ -120,7 +126,7 @@ func TestTooFewCopies(t *testing.T) {
 	c.watch(stallGrace)
 	c.expectFaults("b")
 	c.watch(stallGrace)
-	c.expectFaults("b", faultTooFewCopies)
+	c.expectFaults("b", copiesMissing)
 	c.nodes["b"].full = false
 	c.watch(2 * time.Minute)
 	c.expectFaults("b")
@@ -129,11 +135,11 @@ func TestTooFewCopies(t *testing.T) {
 func TestBoardIsOff(t *testing.T) {
 	for name, tt := range map[string]struct {
 		onServer int // segments
-		want     []faultKind
+		want     []*health.Reason
 	}{
 		"after the upload":  {onServer: length},
 		"during the upload": {onServer: 3},
-		"before the upload": {want: []faultKind{faultMissing}},
+		"before the upload": {want: []*health.Reason{replayMissing}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			c := newCluster(t, "a", "b")
