@@ -14,7 +14,7 @@ import (
 
 // attachAlerts sets up the monitor that lists problems for administrators and sends alerts by
 // email.
-func (n *features) attachAlerts() {
+func (n *features) attachAlerts() *alerts.Monitor {
 	o := alerts.Options{
 		Self: n.agent.ID(), NodeName: n.agent.Name, Open: n.agent.Open, Checks: n.checks, Review: n.review, Log: n.log,
 		OnSourceLost: n.ownerNotifier(notices.NoSource),
@@ -27,7 +27,7 @@ func (n *features) attachAlerts() {
 		Setting: siteconfig.Cached[alerts.Setting](n.siteConfig, alerts.SettingName),
 		Texts:   web.ProblemTexts, PublicURL: n.cfg.PublicURL, HistoryFile: filepath.Join(n.cfg.Data, "alerts.json"),
 		DismissedFile: filepath.Join(n.cfg.Data, "alerts-dismissed.json"), ForgetDisk: n.store.ForgetDisk, Video: n.library.Video,
-		ConfirmClock: n.calendarClock.ConfirmAt,
+		ConfirmClock: n.calendarClock.ConfirmAt, ReadClock: n.calendarClock.Read,
 		SiteName: func(ctx context.Context) string {
 			settings, _ := n.catalog.Settings(ctx)
 			return cmp.Or(settings.Name, catalog.DefaultSettings().Name)
@@ -48,4 +48,5 @@ func (n *features) attachAlerts() {
 	n.attachHeartbeat(monitor)
 	n.serve(task("stream findings", func(ctx context.Context) { n.monitor.ReportChecks(ctx, monitor) }))
 	n.serve(untilCanceled("alerts", monitor.Run))
+	return monitor
 }
