@@ -41,7 +41,7 @@ type scene struct {
 
 // faults lists every fault. Each area has its own file.
 func faults() []fault {
-	return slices.Concat(streamFaults, jobFaults, peopleFaults, viewerFaults, outgoingFaults, storageFaults, siteFaults)
+	return slices.Concat(streamFaults, jobFaults, peopleFaults, viewerFaults, outgoingFaults, storageFaults, replayFaults, siteFaults)
 }
 
 // TestEverythingIsChecked fails for a check that no test breaks, and for a grant that acts by itself

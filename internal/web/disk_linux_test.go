@@ -148,7 +148,9 @@ func TestDiskOfAnotherNode(t *testing.T) {
 	p.Goto(s.URL + "/studio")
 	p.Wait(waitTimeout, alertOf("disk_missing")+` && `+alertOf("repaired"))
 	auditPage(t, p, "studio-alerts")
-	clickAndConfirm(p, "[data-problem=disk_missing] button")
+	p.Click("[data-problem=disk_missing] button")
+	p.Wait(waitTimeout, `document.querySelector('dialog.confirm .only-copies')?.textContent === ''`) // the disk had no video
+	p.Click("#confirm-yes")
 	p.Wait(waitTimeout, `!`+alertOf("disk_missing"))
 	p.Do(alertOf("repaired") + `.querySelector('button').click()`)
 	p.Wait(waitTimeout, `!document.querySelector('#alerts li')`)

@@ -96,7 +96,8 @@ func (m *Manager) trySurvey(ctx context.Context) error {
 	}
 	inputs := passInputs{index: m.state.Index(), nodes: nodesText, local: strings.Join(local, " "), at: now}
 	// Most changes of the state concern no recording, and a music library takes a while to read.
-	isStateDue := inputs.index != s.inputs.index && (len(previous) > 0 || now.Sub(s.inputs.at) >= fullPassInterval)
+	mayWait := len(local) > batchSize && len(previous) == 0 && now.Sub(s.inputs.at) < fullPassInterval
+	isStateDue := inputs.index != s.inputs.index && !mayWait
 	found := previous
 	if isStateDue || inputs.nodes != s.inputs.nodes || inputs.local != s.inputs.local || previous == nil {
 		if found, err = m.findShortfalls(ctx, nodes, local, previous); err != nil {

@@ -2,7 +2,6 @@
 import { call, path, query } from "../api/call.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { button, words } from "../buttons.ts";
-import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
 import { known, number, say } from "../i18n.ts";
 import { icon } from "../icons.ts";
@@ -76,6 +75,7 @@ async function dismiss({ kind, subject, event = "" }: Problem): Promise<boolean>
 }
 
 async function forgetDisk({ subject: node, name }: Problem): Promise<boolean> {
+  const { confirmed } = await import("../confirm.ts");
   const { onlyCopiesNotice } = await import("../nodes/only-copies.ts");
   const isConfirmed = await confirmed({
     title: "problem.forget",

@@ -1,5 +1,5 @@
 // The videos that would be lost without a server: on its card, and in each dialog that gives it up.
-import { call, path, query } from "../api/call.ts";
+import { call, ignoreFailure, path, query } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { words } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
@@ -18,7 +18,7 @@ const loading = new Set<string>();
 /** Resolves to undefined if the request fails, which the callers show. */
 function getOnlyCopies(id: string, missingDisk?: true): Promise<OnlyCopies | undefined> {
   const url = path`/api/v1/shoal/nodes/${id}/only-copies` + query({ missingDisk });
-  return call<OnlyCopies>("GET", url, { patience }).catch(() => undefined);
+  return call<OnlyCopies>("GET", url, { patience }).catch(ignoreFailure);
 }
 
 function describe(only: OnlyCopies | undefined): HTMLElement[] {
