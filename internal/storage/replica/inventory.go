@@ -38,7 +38,7 @@ func (m *Manager) localInventory() *inventory {
 	growing, growingErr := m.store.InProgress()
 	staged, _ := m.store.StagedSessions() // they only show progress
 	inv := &inventory{
-		DiskFailed: finishedErr != nil || growingErr != nil || m.store.Err() != nil,
+		DiskFailed: errors.Join(finishedErr, growingErr, m.store.Err()) != nil,
 		Recordings: map[string]storedFiles{},
 	}
 	for _, session := range slices.Concat(finished, growing) {
