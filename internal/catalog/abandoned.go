@@ -57,6 +57,7 @@ func (a abandonSession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The session has already ended, so there is no stream left to save.
 	if !s.End.IsZero() {
 		return a.loadReplay(tx, s.Replay)
 	}
@@ -88,6 +89,8 @@ const savedStreamSQL = `json_object('privacy', v.privacy, 'key', l.key,
 	`FROM stream_config c WHERE c.video_id = v.id))
 	FROM video v JOIN live l ON l.video_id = v.id`
 
+// saveStream reads what a one-time stream is about to lose. It returns the zero value for a
+// permanent stream, which keeps its key and settings.
 func saveStream(tx *state.Tx, video string) (s savedStream, err error) {
 	v, err := liveByUUID(tx, video)
 	if err != nil {
@@ -147,7 +150,8 @@ func ResumeAbandoned(tx *state.Tx, node string, running []string) (resumed []str
 	return resumed, err
 }
 
-// resume does nothing if the video's audience has changed or another broadcast has followed.
+// resume makes the stream of an abandoned session wait for its encoder again, and reports whether
+// it did. It does nothing if the video's audience has changed or another broadcast has followed.
 func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	ctx := context.Background()
 	s, err := sessionBy(ctx, tx, `s.video_id = (SELECT video_id FROM session WHERE uuid = ?) ORDER BY s.id DESC LIMIT 1`, session)
@@ -164,6 +168,7 @@ func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	if v.Access != saved.Access {
 		return false, nil
 	}
+	// Without live settings, the video is a one-time stream that has become its replay.
 	if v.Live == nil {
 		taken, err := keyTaken(tx, saved.Key, 0)
 		if err != nil {
@@ -183,10 +188,12 @@ func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	if err := writeVideo(tx, &v); err != nil {
 		return false, err
 	}
+	// The broadcast is still running, so the stream must not wait for Go live (see Event.Released).
 	_, err = tx.Exec(`UPDATE live_event SET released = 1 WHERE video_id = ?`, v.ID)
 	return true, err
 }
 
+// breakOfSession holds the FROM and WHERE clauses that find the break setting of a session.
 const breakOfSession = ` FROM stream_config WHERE name = 'break' AND value->>'session' = ?`
 
 // RehearseAfterBreak is a step of a Raft command that continues a stream after the given session. A
@@ -205,7 +212,9 @@ func detachReplay(tx *state.Tx, v Video, s Session) error {
 	if err != nil {
 		return err
 	}
-	// Every node must derive the same UUID, and media is served only for those of version 4.
+	// The copy starts without an ID, alias, views or thumbnail. Its UUID is a hash of the
+	// session's, so that every node derives the same one. It is marked as version 4, because media
+	// is served only for such UUIDs.
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, uuid.NewHash(sha256.New(), uuid.Nil, []byte(s.UUID), 4).String(), "", 0, 0, 0
 	v.Name, v.Created = datedName(v.Name, s.Start), tx.Now()
 	if err := writeVideo(tx, &v); err != nil {

@@ -22,11 +22,12 @@ CREATE TABLE audience_mark (
 ) STRICT;
 CREATE INDEX audience_mark_video ON audience_mark (video_id);`
 
-// marksOfBroadcast joins session s to the marks m of its broadcast.
+// marksOfBroadcast joins session s to the marks m of its broadcast. If s follows a rollover, row k
+// has the broadcast's first session and the segment at which s begins. Otherwise k is NULL.
 const marksOfBroadcast = ` FROM session s LEFT JOIN session_continuation k ON k.session = s.uuid
 	CROSS JOIN audience_mark m ON m.video_id = s.video_id AND m.broadcast = coalesce(k.first, s.uuid)`
 
-// marksAfterStart selects the marks that session ?1 has begun before.
+// marksAfterStart selects the marks that come after the start of session ?1.
 const marksAfterStart = marksOfBroadcast + ` WHERE s.uuid = ?1 AND m.segment > coalesce(k.segment, 0)`
 
 // RegisterAudienceMarks adds the table and the command for CloseEarlierPart. Register must be called
@@ -111,7 +112,8 @@ func earlierAudiences(ctx context.Context, q state.Querier, session string) ([]a
 	return list(ctx, q, "earlier audiences", scan, `SELECT m.privacy, m.passwords`+marksAfterStart+` ORDER BY m.segment, m.rowid`, session)
 }
 
-// IsEarlierPart reports whether a session has media that CloseEarlierPart has closed.
+// IsEarlierPart reports whether a session has media from before a mark, which must keep the
+// audience that the stream had then (see CloseEarlierPart).
 func IsEarlierPart(ctx context.Context, q state.Querier, session string) (bool, error) {
 	earlier, err := earlierAudiences(ctx, q, session)
 	return len(earlier) > 0, err
@@ -125,6 +127,7 @@ func (a audience) within(limit audience) audience {
 		return audience{privacy: Private}
 	case !a.privacy.MorePublicThan(limit.privacy):
 		return a
+	// Each admits viewers that the other excludes, so only Private is within both.
 	case limit.privacy.MorePublicThan(a.privacy):
 		return audience{privacy: Private}
 	}

@@ -7,9 +7,12 @@ import (
 	"shoal/cluster/state"
 )
 
-// watchAwaited covers a deletion during a rolling upgrade, when no trigger records it. The returned
-// function lists the sessions that were waiting for their replay and have been deleted since. Unless
-// the caller removes their media, the upgraded cluster recovers it.
+// watchAwaited must be called before a deletion. The returned function lists the sessions that were
+// waiting for their replay and have been deleted since. The caller must remove their media, or the
+// cluster would later recover it as a private video.
+//
+// This is needed only during a rolling upgrade. Afterwards, a trigger records such sessions in the
+// table deleted_recording, and the list is empty.
 func (c *Catalog) watchAwaited(ctx context.Context) (deleted func() []string) {
 	// After a read error, the media is kept and becomes a private video.
 	awaited, _ := state.Get(ctx, c.reader, func(q state.Querier) ([]string, error) {
@@ -24,6 +27,7 @@ func (c *Catalog) watchAwaited(ctx context.Context) (deleted func() []string) {
 			`SELECT uuid FROM session WHERE end_at <> 0 AND save_replay AND replay = ''`)
 	})
 	return func() []string {
+		// Keep only the sessions that the catalog is certain not to know any more.
 		return slices.DeleteFunc(awaited, func(session string) bool {
 			status, err := c.RecordingStatus(ctx, session)
 			if err != nil {

@@ -148,7 +148,9 @@ func (c *Catalog) PutReplayCaption(ctx context.Context, uuid, session, language 
 }
 
 func (p putReplayCaption) Apply(tx *state.Tx) (any, error) {
-	// A recovered recording has no session, and a replay whose cut was moved has another recording.
+	// Look for the replay by its recording and then by its session, because either row can be
+	// missing: a recovered recording has no session, and a replay whose cut was moved has another
+	// recording.
 	replay, err := state.Value[string](context.Background(), tx, "the replay", `SELECT coalesce(
 		(SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?1),
 		(SELECT replay FROM session WHERE uuid = ?1), '')`, p.Session)

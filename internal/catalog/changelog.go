@@ -7,9 +7,9 @@ import (
 )
 
 // changeLogTables is schema version 2. The news table is the change log from which federation
-// notifies remote instances. It has one row for each video that is or was public. The fields of
-// News describe the columns. Later schema versions and other packages add rows for actors, comments
-// and playlists.
+// notifies remote instances. It has one row for each video that is or was public (privacy 1). The
+// fields of News describe the columns. Later schema versions and other packages add rows for
+// actors, comments and playlists.
 //
 // Triggers maintain the table, so every command that changes a video is covered, including future
 // ones. The row with the highest sequence number is never deleted, so a number is never reused. A

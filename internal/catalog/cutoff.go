@@ -87,6 +87,7 @@ func (c Cutoff) Allows(epoch media.Epoch, ended bool) bool {
 	if ended && c.withholdEnded {
 		return false
 	}
+	// lastWithheld is stored without a node, so the node must not decide the comparison.
 	epoch.Node = ""
 	return c.lastWithheld == media.Epoch{} || epoch.Compare(c.lastWithheld) > 0
 }
@@ -136,6 +137,8 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		default:
 			cut.lastWithheld = end.previous
 		}
+		// With a safety delay, the last ended broadcast stays available while the next one runs,
+		// unless the audience has changed or its replay was withdrawn.
 		cut.lastWithheldDelayed = cut.lastWithheld
 		if v.OnAir() && v.Access == end.accessVersion && previousReplayIntact(replays) {
 			cut.lastWithheldDelayed = end.previous
@@ -169,8 +172,9 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 		coalesce((SELECT rewind_from FROM talk_session WHERE session = (
 			SELECT uuid FROM session WHERE id = (SELECT max(id) FROM session WHERE video_id = ?1))), 0)`, stream.ID)
 	err = row.Scan(&inUnrecordedTalk, &first)
-	// Only the mark decides this. The last session may have ended in such a talk, and been followed
-	// by a broadcast that began without quorum.
+	// Only the current talk (talk_current) decides whether nothing may be kept. The last session
+	// cannot tell: it may have ended in an unrecorded talk, and been followed by a broadcast that
+	// began without quorum.
 	if inUnrecordedTalk {
 		first = math.MaxUint64
 	}
@@ -236,6 +240,8 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || passwordsChanged
 		return r, err
 	}
+	// In the query, s is a session, r is its separate replay, and k is its rollover to the next
+	// session.
 	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '',
 			`+trimmedSQL+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
 		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid

@@ -15,6 +15,7 @@ import (
 // It also records the last 20 broadcasts of a stream that is deleted or stops being public. Each of
 // those broadcasts was announced to followers with an ActivityPub post, and the post must be
 // deleted too.
+// In the SQL, privacy 1 is Public, and a name without "@" is local.
 const deletedActorTables = `
 CREATE TABLE withdrawn_broadcast (
 	video TEXT NOT NULL, -- UUID, as the other

@@ -6,8 +6,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// deletionTables tells a person's deletion from one that only frees space, and keeps the deletion of
-// a stream from erasing its other broadcasts. Like those of deleted_recording, rows never expire.
+// deletionTables records why a video is gone. deleted_video lists the local videos that a person
+// has deleted (privacy 9 is remote), and freed_recording lists the replays that were deleted only
+// to free space. spared_session keeps the deletion of a stream from erasing broadcasts that still
+// await their replay. Like those of deleted_recording, the rows never expire.
 const deletionTables = `
 CREATE TABLE deleted_video (uuid TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 CREATE TRIGGER video_deleted AFTER DELETE ON video WHEN OLD.privacy <> 9 BEGIN
@@ -75,6 +77,7 @@ func (cmd dropRecordingV2) Apply(tx *state.Tx) (any, error) {
 	if _, err := cmd.dropRecording.Apply(tx); err != nil {
 		return nil, err
 	}
+	// The trigger video_deleted has just recorded the replay as deleted by a person. Undo that.
 	_, err = tx.Exec(`DELETE FROM deleted_video WHERE uuid = ?1 AND uuid IN (SELECT video FROM freed_recording WHERE video = ?1)`, cmd.UUID)
 	return nil, err
 }

@@ -108,7 +108,9 @@ func (c *updateVideoV3) Declare() effect.Declaration {
 	return d
 }
 
-// findWithdrawal recognizes a command that only makes a private video private.
+// findWithdrawal handles a command that does nothing but make a video private. That is a
+// withdrawal, or the repeat of one if the video is already private. For other updates, the offline
+// queue notices a narrower audience by itself.
 func (c *updateVideo) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	isPrivate := c.Privacy != nil && *c.Privacy == Private
 	if !isPrivate || *c != (updateVideo{UUID: c.UUID, Privacy: c.Privacy, Passwords: c.Passwords}) {

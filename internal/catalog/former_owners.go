@@ -39,6 +39,7 @@ func formerOwnersColumns(ctx context.Context, q state.Querier) (string, error) {
 	if !migrated {
 		return `'', ''`, nil
 	}
+	// The first 36 characters of an entry's key (news.video) are the video's UUID.
 	const rows = ` FROM (SELECT account, channel FROM news_former WHERE video IN (news.video, substr(news.video, 1, 36))
 		UNION ALL SELECT account, channel FROM news parent WHERE parent.video = substr(news.video, 1, 36)) f)`
 	return `(SELECT coalesce(group_concat(f.account, ' '), '')` + rows + `, (SELECT coalesce(group_concat(f.channel, ' '), '')` + rows, nil

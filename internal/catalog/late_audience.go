@@ -30,6 +30,8 @@ type Audience struct {
 func ReadAudience(ctx context.Context, q state.Querier, video, session string) (Audience, error) {
 	var err error
 	if session != "" {
+		// Take the first that exists: the video that has the session's recording, the replay that
+		// the session names, or the given video, unless it is a stream or another session's replay.
 		video, err = state.Value[string](ctx, q, "the replay of a session", `SELECT coalesce(
 			(SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?1),
 			(SELECT nullif(replay, '') FROM session WHERE uuid = ?1),
@@ -109,6 +111,7 @@ func (a Audience) WiderThan(limit Audience) bool {
 	return a.Privacy.MorePublicThan(limit.Privacy) || a.replayExceeds(limit)
 }
 
+// exceeds is like WiderThan, but a replaced password counts too.
 func (a Audience) exceeds(limit Audience) bool {
 	return a.WiderThan(limit) || a.hasOtherPasswords(limit)
 }
@@ -122,8 +125,9 @@ func (a Audience) hasOtherPasswords(limit Audience) bool {
 	return bothProtected && !slices.Equal(a.Passwords, limit.Passwords)
 }
 
-// Enforce is a step of a Raft command. It restricts or deletes the subject of a until nobody can get
-// it whom a excludes, and reports whether that was necessary. It never widens an audience.
+// Enforce is a step of a Raft command. It restricts or deletes the video or session that a
+// describes, until its audience is no wider than a. It reports whether that was necessary, and
+// never widens an audience.
 func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 	current, err := ReadAudience(context.Background(), tx, a.Video, a.Session)
 	switch {
@@ -141,7 +145,8 @@ func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 		if !state.IsRefusal(err) {
 			return true, err
 		}
-		// Another node is broadcasting the stream.
+		// The deletion was refused, as when another node is broadcasting the stream. Make the
+		// stream and its replays private instead.
 		a = Audience{Privacy: Private, Download: true, SaveReplay: true, ReplayPrivacy: Private}
 	}
 	return true, a.enforceOnVideo(tx, current)
@@ -165,6 +170,8 @@ func (a Audience) enforceOnSession(tx *state.Tx, current Audience) (changed bool
 	return true, WithholdReplayTx(tx, a.Session)
 }
 
+// enforceOnVideo narrows a video's privacy and downloads to a, and then the privacy of its next
+// replay.
 func (a Audience) enforceOnVideo(tx *state.Tx, current Audience) error {
 	update := updateVideo{UUID: current.Video, Download: new(current.Download && a.Download)}
 	switch {

@@ -91,9 +91,11 @@ func (l *lister) omitTracks(extra *conditions) error {
 	track := `SELECT 1 FROM upload u CROSS JOIN recording r ON r.video_id = u.video_id
 		WHERE u.video_id = v.id AND r.account_id = v.account_id AND r.has_video = 0`
 	migrated, err := state.HasTable(l.ctx, l.q, "untracked_session")
+	// A recovered recording has a row in untracked_session.
 	if migrated {
 		track += ` AND u.session NOT IN (SELECT session FROM untracked_session)`
 	}
+	// v.class / 256 is the video's privacy (see tables).
 	extra.where += ` AND NOT (v.class / 256 = ? AND EXISTS (` + track + `))`
 	extra.args = append(extra.args, Private)
 	return err

@@ -255,6 +255,7 @@ func keyTaken(tx *state.Tx, key string, exceptID int64) (taken bool, err error) 
 
 // tooManyWaiting reports whether an account has reached maxWaitingStreams.
 func tooManyWaiting(tx *state.Tx, account int64) (full bool, err error) {
+	// The table tally counts videos by class, and class / 4 % 64 is their state (see tables).
 	err = tx.QueryRow(`SELECT COALESCE(SUM(n), 0) >= ? FROM tally WHERE kind = ? AND of = ? AND class / 4 % 64 = ?`,
 		maxWaitingStreams, tallyAccount, account, WaitingForLive).Scan(&full)
 	if err != nil {

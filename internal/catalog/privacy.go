@@ -47,6 +47,8 @@ func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	if l == nil || !l.ReplayExplicit || !v.Privacy.MorePublicThan(next) || !l.ReplayPrivacy.MorePublicThan(next) {
 		return updateLive{}, false
 	}
+	// A Public replay follows the stream from now on. If the replay and the stream each admit
+	// viewers that the other excludes, only Private is within both.
 	setting := next
 	switch {
 	case l.ReplayPrivacy == Public:

@@ -140,7 +140,7 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 		status.State = RecordingDiscarded
 	case status.UploadNode != "":
 		status.State = RecordingUploading
-	case isNotFound(err):
+	case isNotFound(err): // the state stays RecordingUnknown
 	case err != nil:
 		return status, err
 	case s.End.IsZero():

@@ -62,6 +62,8 @@ func (cmd recoverRecording) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// List the video for the administrator (see RecoveredVideos), unless pending_replay has
+	// recorded which audience it was meant for.
 	v, err := videoOfRecording(ctx, tx, cmd.Session)
 	if err == nil {
 		_, err = tx.Exec(`INSERT INTO recovered_video SELECT ? WHERE ? NOT IN (SELECT session FROM pending_replay)`, v.ID, cmd.Session)
@@ -89,6 +91,7 @@ func (cmd recoverRecording) createReplay(tx *state.Tx) error {
 	}
 	end := endSession{At: state.Millis(s.End), Recording: &cmd.Recording, ReplayUUID: cmd.Video, ReplayName: cmd.ReplayName}
 	create := end.createReplay
+	// A one-time stream that ended with this session becomes its own replay.
 	if stream.Live != nil && !stream.Live.Permanent && stream.State == LiveEnded && latest.ID == s.ID {
 		end.ReplayUUID, create = stream.UUID, end.convertToReplay
 	}

@@ -225,6 +225,7 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 		if !hasRemote {
 			return Video{}, ErrNotFound
 		}
+		// This only borrows the command's query, and deletes nothing.
 		ids, err := pruneRemote{Actor: actor, Most: 1}.selectIDs(ctx, q)
 		if err != nil {
 			return Video{}, err
@@ -239,6 +240,8 @@ func (c *Catalog) VideoOfElsewhere(ctx context.Context, actor string) (Video, er
 // hasRemoteVideos reports whether there are any remote videos. If there are none, the remote tables
 // may not exist yet, so callers check this before they query those tables.
 func hasRemoteVideos(ctx context.Context, q state.Querier) (exists bool, err error) {
+	// The rows of tally with kind 0 count all videos by class. A class starts at privacy * 256 (see
+	// tables), and RemotePublic is the highest privacy.
 	return queryOne(ctx, q, "video IDs", state.ScanColumn[bool],
 		`SELECT EXISTS (SELECT 1 FROM tally WHERE kind = 0 AND of = 0 AND class >= ?)`, RemotePublic*256)
 }

@@ -76,7 +76,8 @@ func (c *Catalog) DropElsewhere(ctx context.Context, urls ...string) (deleted in
 	}
 	for batch := range slices.Chunk(stored, deleteBatchSize) {
 		removed, err := state.Do[int](ctx, c.proposer, dropRemote{batch})
-		if deleted += removed; err != nil {
+		deleted += removed
+		if err != nil {
 			return deleted, err
 		}
 	}
@@ -165,7 +166,8 @@ func (c *Catalog) prune(ctx context.Context, cmd pruneRemote) (deleted int, err 
 			return deleted, nil
 		}
 		removed, err := state.Do[int](ctx, c.proposer, cmd)
-		if deleted += removed; err != nil {
+		deleted += removed
+		if err != nil {
 			return deleted, err
 		}
 	}

@@ -23,6 +23,8 @@ func (l remoteLimits) evictableSQL() string {
 	if !l.keepCommented {
 		return `TRUE`
 	}
+	// A comment ("remark") is local if its host is empty, and deleted if its author ("who") is
+	// empty.
 	return `NOT EXISTS (SELECT 1 FROM video v CROSS JOIN remark r ON r.video = v.uuid
 		WHERE v.id = video_id AND r.host = '' AND r.who <> '')`
 }

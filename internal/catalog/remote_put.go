@@ -133,6 +133,7 @@ func encodeRemote(v *Video) remoteVideoData {
 	// The thumbnail's version is a hash of its URLs, which change when the image does.
 	hash := fnv.New32a()
 	_, _ = hash.Write([]byte(r.Thumbnail + " " + r.Preview)) // never fails
+	// Add 1, because version 0 would mean no thumbnail.
 	data.Poster = int64(hash.Sum32()) + 1
 	return data
 }
@@ -188,7 +189,8 @@ func (c *Catalog) PutElsewhere(ctx context.Context, videos []Video) (skipped []s
 	for i := range videos {
 		data := encodeRemote(&videos[i])
 		var check checker
-		if check.remoteVideo(&data); check.err() != nil {
+		check.remoteVideo(&data)
+		if check.err() != nil {
 			skipped = append(skipped, data.URL)
 			continue
 		}

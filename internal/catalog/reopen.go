@@ -12,8 +12,9 @@ import (
 // reopenWindow is how long after its end a one-time stream can continue.
 const reopenWindow = 24 * time.Hour
 
-// The trigger saves a one-time stream as it becomes its replay, whichever command causes that. It
-// also forgets the streams that ended more than reopenWindow before.
+// endedStreamTable keeps what Reopen restores. Its trigger saves a one-time stream as it becomes
+// its replay, whichever command causes that. It also forgets the streams that ended more than
+// reopenWindow (86400000 ms) earlier.
 const endedStreamTable = `
 CREATE TABLE ended_stream (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -46,7 +47,8 @@ type endedStream struct {
 	saved savedStream // only if video is a replay
 }
 
-// readEndedStream returns ErrCannotReopen for any other video.
+// readEndedStream reads a one-time stream that ended within reopenWindow. It returns
+// ErrCannotReopen for any other video.
 func readEndedStream(ctx context.Context, q state.Querier, uuid string, now time.Time) (e endedStream, err error) {
 	if e.video, err = videoByUUID(ctx, q, uuid); err != nil {
 		return e, err
@@ -156,16 +158,20 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	if taken {
 		return ErrKeyTaken
 	}
+	// changed is true if the replay's access version differs from the one at the end of the
+	// broadcast. limit is the replay's current privacy.
 	changed, err := state.Value[bool](context.Background(), tx, "access version",
 		`SELECT NOT EXISTS (SELECT 1 FROM broadcast_end WHERE video_id = ? AND access = ?)`, v.ID, v.Access)
 	if err != nil {
 		return err
 	}
-	// A trim also counts as a change of access, but leaves the privacy as it was planned.
+	// A trim also raises the access version, but leaves the privacy as planned, and so sets no
+	// limit.
 	limited := changed && limit != e.last.ReplayPrivacy
 	if limited && e.saved.Privacy.MorePublicThan(limit) {
 		e.saved.Privacy, e.saved.Passwords = narrowTo(e.saved.Privacy, limit), nil
 	}
+	// The replay's passwords may be newer than the saved ones, so the stream takes them.
 	if changed && e.saved.Privacy == limit {
 		if e.saved.Passwords, err = replayPasswords(tx, v, v.ID); err != nil {
 			return err

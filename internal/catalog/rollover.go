@@ -160,6 +160,7 @@ func (r rollOver) Apply(tx *state.Tx) (any, error) {
 	if s.SaveReplay {
 		replay = r.End.ReplayUUID
 	}
+	// The end time is at least 1, because 0 marks an open session.
 	if _, err := tx.Exec(`UPDATE session SET end_at = ?, replay = ?, error = CASE WHEN ?3 <> '' THEN ?3 ELSE error END WHERE id = ?4`,
 		max(r.End.At, 1), replay, r.End.Error, s.ID); err != nil {
 		return nil, err

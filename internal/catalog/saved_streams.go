@@ -6,8 +6,12 @@ import (
 	"shoal/cluster/state"
 )
 
-// WithSavedStreams returns a WITH clause for what Reopen or ResumeAbandoned could restore. It defines
-// saved_stream (video_id, channel_id, key, settings) and saved_setting (video_id, channel_id, name, value, admin).
+// WithSavedStreams returns a WITH clause for the keys and settings of ended one-time streams, which
+// Reopen or ResumeAbandoned could restore. It defines saved_stream (video_id, channel_id, key,
+// settings) and saved_setting (video_id, channel_id, name, value, admin).
+//
+// In both source tables, the column "stream" is a savedStream as JSON. An access version of -1
+// marks a stream that cannot resume (see ForgetEndedStreams).
 func WithSavedStreams(ctx context.Context, q state.Querier) (string, error) {
 	sources := []struct{ table, query string }{
 		{table: "ended_stream", query: `SELECT video_id, stream FROM ended_stream`},
@@ -17,6 +21,7 @@ func WithSavedStreams(ctx context.Context, q state.Querier) (string, error) {
 				WHERE a.stream ->> 'access' >= 0`,
 		},
 	}
+	// This row names the columns even if neither table exists. The join with video drops it.
 	union := `SELECT NULL AS video_id, NULL AS stream`
 	for _, source := range sources {
 		exists, err := state.HasTable(ctx, q, source.table)

@@ -13,7 +13,7 @@ import (
 // start of a description is indexed, because the rest of a long one is usually credits, links and
 // terms, and every node stores the index. The column named "whose" marks a video as local or
 // remote, which lets a local search skip the many remote videos. The index is contentless, since
-// the video table has the text.
+// the video table has the text. Privacy 9 is RemotePublic.
 var textTables = `
 DROP TRIGGER video_read;
 DROP TRIGGER video_forgotten;

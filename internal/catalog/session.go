@@ -219,6 +219,7 @@ func (e endSession) Apply(tx *state.Tx) (any, error) {
 			replayUUID = e.ReplayUUID
 		}
 	}
+	// The end time is at least 1, because 0 marks an open session.
 	if _, err := tx.Exec(`UPDATE session SET end_at = ?, replay = ?, error = CASE WHEN ?3 <> '' THEN ?3 ELSE error END WHERE id = ?4`,
 		max(e.At, 1), replayUUID, e.Error, s.ID); err != nil {
 		return nil, err
@@ -321,6 +322,7 @@ func (e endSession) publishReplay(tx *state.Tx, v *Video, privacy Privacy) {
 	v.IsLive, v.Live, v.State, v.Privacy = false, nil, Published, privacy
 	v.Duration = time.Duration(e.Recording.Duration)
 	v.Published, v.Updated = state.Time(e.At), tx.Now()
+	// Aspect is width / height times 10,000, rounded.
 	if e.Recording.Height > 0 {
 		v.Aspect = (int64(e.Recording.Width)*10000 + int64(e.Recording.Height)/2) / int64(e.Recording.Height)
 	}

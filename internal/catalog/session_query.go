@@ -7,6 +7,7 @@ import (
 )
 
 const (
+	// sessionColumns are scanned by scanSession. A replay privacy of 0 is InheritPrivacy.
 	sessionColumns = `s.id, s.uuid, v.uuid, s.start_at, s.end_at, s.save_replay,
 		CASE s.replay_privacy WHEN 0 THEN v.privacy ELSE s.replay_privacy END,
 		s.replay, s.error`

@@ -116,6 +116,8 @@ func (c *Catalog) Stats(ctx context.Context) (Stats, error) {
 		return s, err
 	}
 	return readCached(ctx, c, c.stats, struct{}{}, func(q state.Querier) (Stats, error) {
+		// The rows of tally with kind 0 count all videos by class. class >> 8 is a video's privacy,
+		// and (class >> 2) & 63 is its state (see tables).
 		return queryOne(ctx, q, "instance statistics", scan, `SELECT
 			(SELECT count(*) FROM user), (SELECT count(*) FROM user WHERE role = ?), (SELECT count(*) FROM user WHERE role = ?),
 			(SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND class >> 8 = ? AND (class >> 2) & 63 = ?),

@@ -38,7 +38,8 @@ func (c *Catalog) EndPromotedSessions(ctx context.Context, now time.Time, finish
 			At:      now,
 			Outcome: Outcome{Reason: EndPromotion, Fault: FaultUntracked},
 			Error:   promotedSessionError,
-			Empty:   !slices.Contains(finished, s.UUID),
+			// Ending a session as empty makes its stream wait for an encoder again.
+			Empty: !slices.Contains(finished, s.UUID),
 		}
 		if now.Before(s.Start) {
 			end.At = s.Start

@@ -14,7 +14,8 @@ import (
 // The column "made" is the time at which processing finished. An upload's row is kept after
 // processing, because it marks the video as exempt from the replay limits. Remote instances are
 // notified of an upload only once it is playable, so this version recreates the change log's
-// triggers (see changeLogTables).
+// triggers (see changeLogTables). In them, privacy 1 is Public, and states 2 and 7 are Processing and
+// ProcessingFailed.
 //
 // Captions are in the replicated state because they are small (about 30 KB per hour, compressed),
 // are written once, and are part of the video's metadata, like its description. They are thus on

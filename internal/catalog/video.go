@@ -263,8 +263,9 @@ func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 // and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
 // ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
-	// During an upgrade, broadcasts may still await recovery. Deleting a replay or a permanent stream
-	// keeps them, because the user has not seen them.
+	// During an upgrade, the deletion can remove sessions that still await their replay (see
+	// watchAwaited). Their media is deleted only with a one-time stream. After the deletion of a
+	// replay or a permanent stream it is kept, because the user has not seen those broadcasts.
 	v, readErr := c.Video(ctx, uuid)
 	deleted := c.watchAwaited(ctx)
 	recordings, err = state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})

@@ -116,7 +116,9 @@ type textEdit struct {
 
 func (e textEdit) shortens() bool { return e.text != nil && len(*e.text) < len(e.old) }
 
-// undoesRemoval reports whether the edited text may have words that were removed from the current one.
+// undoesRemoval reports whether applying the edit could bring back words that someone else has
+// removed. That is possible if the current text no longer contains all of the text on which the
+// edit was based.
 func (e textEdit) undoesRemoval(current string) bool {
 	if e.text == nil || *e.text == "" || *e.text == current {
 		return false

@@ -69,7 +69,9 @@ type createdToken struct {
 
 func (s *Store) serveCreate(c *api.Call, _ *api.None, in *tokenRequest) (createdToken, error) {
 	login := auth.AccessTokenFromRequest(c.Request)
-	if auth.IsAPIToken(login) { // the new token would outlast the revocation of a leaked one
+	// Otherwise someone with a leaked token could create another, and keep access after the leaked
+	// one is revoked.
+	if auth.IsAPIToken(login) {
 		return createdToken{}, api.Errorf(http.StatusForbidden, "An API token cannot create another. Log in with your password.")
 	}
 	name := strings.TrimSpace(in.Name)
@@ -81,7 +83,8 @@ func (s *Store) serveCreate(c *api.Call, _ *api.None, in *tokenRequest) (created
 }
 
 func (s *Store) serveRevoke(c *api.Call, _, _ *api.None) (api.None, error) {
-	id, _ := strconv.ParseInt(c.Request.PathValue("id"), 10, 64) // no token has the ID 0
+	// A malformed ID parses as 0, which no token has, so the reply is "not found".
+	id, _ := strconv.ParseInt(c.Request.PathValue("id"), 10, 64)
 	err := s.revoke(c.Context(), c.User.ID, id)
 	return api.None{}, api.ConvertNotFound(err, "API token not found")
 }

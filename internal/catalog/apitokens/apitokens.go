@@ -72,6 +72,7 @@ func (s *Store) list(ctx context.Context, user int64) ([]token, error) {
 		return state.List(ctx, q, "API tokens", s.scan, `SELECT id, access, name, read_only, created, last_used
 			FROM token JOIN api_token USING (id) WHERE user_id = ? ORDER BY id DESC`, user)
 	})
+	// A token that was revoked without quorum still has its row, but s.logins no longer finds it.
 	revokedOffline := func(t token) bool {
 		_, err := s.logins.TokenByAccess(ctx, t.hash)
 		return errors.Is(err, catalog.ErrNotFound)

@@ -8,7 +8,8 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-var actsAsUser = grants.Keep("it has only the rights that its user has now, and ends with a block")
+// keepToken is the action that leaves API tokens valid.
+var keepToken = grants.Keep("it has only the rights that its user has now, and ends with a block")
 
 // Grants declares the API tokens.
 var Grants = &grants.Kind{
@@ -19,8 +20,8 @@ var Grants = &grants.Kind{
 	},
 	Revoke: func(ctx context.Context, r grants.Revocation) error { return r.Catalog.Revoke(ctx, r.Grant.Item) },
 
-	CrewLeft:  actsAsUser,
-	AdminLeft: actsAsUser,
+	CrewLeft:  keepToken,
+	AdminLeft: keepToken,
 	Theft:     grants.Revoke,
 	Restore:   grants.Revoke,
 }

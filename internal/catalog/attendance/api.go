@@ -41,7 +41,8 @@ func (routes Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 		return reply, err
 	}
 	if session.UUID == "" && len(c.Video.Recordings) > 0 {
-		// The replay's stream and sessions were deleted.
+		// The replay's stream and sessions were deleted. The counts are still stored under the
+		// session's UUID, which the recording has too.
 		session.UUID = c.Video.Recordings[0].Session
 	}
 	counts, err := routes.Recorder.Counts(c.Context(), session.UUID)
@@ -63,7 +64,8 @@ func (routes Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 	reply.Viewers = make([]int, (lastMinute-firstMinute)/stepMinutes+1)
 	for _, minute := range minutes {
 		i, n := (minute-firstMinute)/stepMinutes, counts[minute]
-		if reply.Viewers[i] = max(reply.Viewers[i], n); n > reply.Peak {
+		reply.Viewers[i] = max(reply.Viewers[i], n)
+		if n > reply.Peak {
 			reply.Peak, reply.PeakAt = n, api.OptionalTime(time.Unix(minute*60, 0).UTC())
 		}
 	}

@@ -168,8 +168,8 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	}
 }
 
-// followStep moves the unsaved counts after a step of the clock. It delays saving them, so that
-// package redate can move the saved ones first.
+// followStep moves the unsaved counts after a step (a jump) of the clock. It delays saving them, so
+// that package redate can move the saved ones first.
 func (r *Recorder) followStep(step time.Duration, now time.Time) {
 	offset := int64(step / time.Minute)
 	r.mu.Lock()
@@ -195,21 +195,27 @@ func (r *Recorder) flush(ctx context.Context, now time.Time) {
 		if wait := b.nextSave.Sub(now); wait > 0 && wait <= saveInterval {
 			continue
 		}
+		// While the node is offline, a running broadcast waits until it has over offlineMinutes of
+		// counts.
 		if b.ended || len(b.counts) > offlineMinutes || !r.opts.IsOffline() {
 			r.flushBatch(ctx, session, b, now)
 		}
 	}
 }
 
+// flushBatch saves a batch, drops the counts that are saved or too old, and schedules the next
+// attempt.
 func (r *Recorder) flushBatch(ctx context.Context, session string, b *batch, now time.Time) {
 	due := maps.Clone(b.counts)
 	if !b.ended {
 		delete(due, minuteOf(now)) // its watch time is still growing
 	}
-	lastSaved, err := r.save(ctx, b.video, session, due, b.offline || r.opts.IsLeader())
+	propose := b.offline || r.opts.IsLeader()
+	lastSaved, err := r.save(ctx, b.video, session, due, propose)
 	if err != nil && !errors.Is(err, state.ErrNotYet) {
 		r.opts.Log.Debug("failed to save audience history", "session", session, "error", err)
 	}
+	// Counts older than maxAge are dropped as if they had been saved.
 	lastSaved = max(lastSaved, minuteOf(now.Add(-maxAge)))
 
 	r.mu.Lock()

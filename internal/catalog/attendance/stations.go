@@ -13,7 +13,9 @@ func (r *Recorder) shows(ctx context.Context, video string, sorted []int64, coun
 		return nil, nil
 	}
 	for _, minute := range sorted {
-		scheduled := minute - counts[minute].movedBy // the station has followed the wrong clock
+		// If the clock was corrected, the station chose its show by the old time, so look that time
+		// up.
+		scheduled := minute - counts[minute].movedBy
 		name, isStation, err := r.opts.Show(ctx, video, time.Unix(scheduled*60, 0))
 		if err != nil {
 			return nil, err
@@ -30,6 +32,7 @@ func (r *Recorder) shows(ctx context.Context, video string, sorted []int64, coun
 // is kept only while a node might save it again, so that it never counts twice.
 func (c saveCountsV2) saveListened(tx *state.Tx) error {
 	const keptMinutes = 2 * 24 * 60 // longer than maxAge
+	// Only a station has a show for each count.
 	if len(c.Shows) != len(c.Counts) {
 		return nil
 	}

@@ -99,6 +99,7 @@ func (r *Recorder) Total(ctx context.Context, session string) (total Total, err 
 	if total.Peak > 0 {
 		return total, nil
 	}
+	// Shoal 0.4.0 wrote only the table attendance, which gives a peak but no watch time.
 	older, err := loadCounts(ctx, r.opts.Reader, session, 0)
 	for _, viewers := range older {
 		total.Peak = max(total.Peak, viewers)

@@ -30,7 +30,8 @@ func (a *Auth) LogIn(ctx context.Context, name, password string, clientAddr neti
 	if err != nil {
 		return TokenPair{}, err
 	}
-	// A new password ends only the logins that exist. Nobody gets the tokens of a later one.
+	// A password change ends only the logins that exist at that moment, so it may have missed this
+	// one. Check again, and keep the tokens from the client if the password has changed.
 	if err := a.checkUnchanged(ctx, u.Name, hash); err != nil {
 		return TokenPair{}, err
 	}
@@ -154,6 +155,7 @@ func (a *Auth) ChangePassword(
 		return catalog.User{}, err
 	}
 	change.PasswordHash, change.MustChange = &hash, new(false)
+	// The login that made the request stays valid, but an API token ends with the old password.
 	if !IsAPIToken(accessToken) {
 		change.KeepToken = TokenHash(accessToken)
 	}

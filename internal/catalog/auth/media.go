@@ -60,7 +60,9 @@ func (a *Auth) issueMediaToken(ctx context.Context, v *catalog.Video, userID int
 		return "", time.Time{}, err
 	}
 	step := int64(mediaExpiryStep / time.Second)
-	t := mediaToken{expires: (a.now().Add(min(ttl, maxMediaTTL)).Unix() + step - 1) / step * step, userID: userID}
+	exactExpiry := a.now().Add(min(ttl, maxMediaTTL)).Unix()
+	roundedUp := (exactExpiry + step - 1) / step * step
+	t := mediaToken{expires: roundedUp, userID: userID}
 	copy(t.mac[:], t.sign(secret, v))
 	return t.encode(), time.Unix(t.expires, 0).UTC(), nil
 }
@@ -150,7 +152,8 @@ func (t *mediaToken) sign(secret []byte, v *catalog.Video) []byte {
 	b = binary.BigEndian.AppendUint64(b, uint64(v.Access))
 	b = binary.BigEndian.AppendUint64(b, uint64(t.expires))
 	if v.Privacy == catalog.RemotePublic {
-		// The remote instance chose the UUID, so it could equal the ID of a local rehearsal.
+		// The remote instance chose the UUID, so it could equal the ID of a local rehearsal. This
+		// suffix keeps a token for the remote video from opening that rehearsal.
 		b = append(b, "remote"...)
 	}
 	if t.userID != 0 {

@@ -33,7 +33,7 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, cl
 	if wait := a.unlocks.delay(v.UUID, clientAddr, a.now()); wait > 0 {
 		return a.recordResult("video", &ThrottledError{wait})
 	}
-	return a.recordResult("video", a.verifiers.get(hashes).check(ctx, password, func(verify func() (bool, error)) error {
+	throttledAttempt := func(verify func() (bool, error)) error {
 		attempt, wait := a.unlocks.begin(v.UUID, clientAddr, a.now())
 		if wait > 0 {
 			return &ThrottledError{wait}
@@ -48,7 +48,10 @@ func (a *Auth) Unlock(ctx context.Context, v *catalog.Video, password string, cl
 			err = ErrVideoPassword
 		}
 		return err
-	}, func() (bool, error) { return a.Verify(ctx, password, hashes...) }))
+	}
+	verifySlowly := func() (bool, error) { return a.Verify(ctx, password, hashes...) }
+	err = a.verifiers.get(hashes).check(ctx, password, throttledAttempt, verifySlowly)
+	return a.recordResult("video", err)
 }
 
 // AccessKey returns a key that Unlock accepts in place of v's passwords until they are changed. The

@@ -104,7 +104,8 @@ func (v *verifier) lookup(digest string) (correct, known bool, changed <-chan st
 	v.mu.Lock()
 	defer v.mu.Unlock()
 	correct = v.verified[digest]
-	return correct, correct || v.passwordCount > 0 && len(v.verified) == v.passwordCount, v.verifiedChanged
+	allVerified := v.passwordCount > 0 && len(v.verified) == v.passwordCount
+	return correct, correct || allVerified, v.verifiedChanged
 }
 
 // addVerified caches the HMAC of a correct password, and wakes the attempts that are waiting in

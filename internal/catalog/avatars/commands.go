@@ -35,6 +35,7 @@ func (p putImage) Apply(tx *state.Tx) (any, error) {
 		return nil, ErrNotFound
 	}
 	if table != "" {
+		// The owner must be local. Only a remote name contains "@".
 		var exists bool
 		if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM `+table+` WHERE id = ? AND instr(name, '@') = 0)`, p.Owner).
 			Scan(&exists); err != nil {

@@ -6,8 +6,8 @@ import (
 	"shoal/internal/catalog/withdrawals"
 )
 
-// Withdrawals keeps removed and replaced pictures away after a restore. The newer picture is not in
-// the backup.
+// Withdrawals deletes an image from a restored backup if it was removed or replaced after the
+// backup. A replacement is not in the backup, so the owner is left without an image.
 func (s *Store) Withdrawals() withdrawals.Kind {
 	return withdrawals.Content[Slot]{
 		Info: withdrawals.Info{Name: "picture", Table: "face", Commands: []string{"faces.drop"}},

@@ -45,7 +45,8 @@ func choosePlate(img *image.NRGBA) string {
 	opaque := func(x, y int) bool { return !image.Pt(x, y).In(img.Rect) || img.NRGBAAt(x, y).A >= 0x80 }
 	for y := range img.Rect.Dy() {
 		for x := range img.Rect.Dx() {
-			if !opaque(x, y) || opaque(x-1, y) && opaque(x+1, y) && opaque(x, y-1) && opaque(x, y+1) {
+			onOutline := opaque(x, y) && (!opaque(x-1, y) || !opaque(x+1, y) || !opaque(x, y-1) || !opaque(x, y+1))
+			if !onOutline {
 				continue
 			}
 			p := img.NRGBAAt(x, y)

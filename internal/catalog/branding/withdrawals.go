@@ -9,8 +9,8 @@ import (
 	"shoal/internal/catalog/withdrawals"
 )
 
-// Withdrawals keeps a removed or replaced logo away after a restore. A checksum stands for the image,
-// which is too large for a list.
+// Withdrawals deletes the logo from a restored backup if it was removed or replaced after the
+// backup. The list of withdrawals holds only a checksum, because the image is too large for it.
 func Withdrawals(s *siteconfig.Store) withdrawals.Kind {
 	stored := withdrawals.Query(`SELECT name, '', value FROM site_config WHERE name = '` + LogoSetting + `'`)
 	return withdrawals.Content[string]{

@@ -205,8 +205,8 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 	if !exists {
 		return ErrVideoNotFound
 	}
-	// The query checks the limits per video and per author. For a remote comment, it also checks
-	// the limits per host and the limit on all remote comments.
+	// The query checks the limits per video and per author. For a remote comment (?5 is its host),
+	// it also checks the limits per host and the limit on all remote comments. State 2 is Deleted.
 	full, err := state.Value[bool](ctx, tx, "comments and ratings",
 		`SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
 		OR (SELECT count(*) FROM remark WHERE who = ?3 AND video = ?1) >= ?4
@@ -273,6 +273,7 @@ func (d deleteComment) Apply(tx *state.Tx) (any, error) {
 // pruneTombstones removes the oldest tombstones beyond maxTombstones, except those that have
 // replies. If a tombstone's parent is also a tombstone, the replies move up to the parent, so that
 // the child tombstone can be removed.
+// A tombstone is a row with state 2 (Deleted).
 func pruneTombstones(tx *state.Tx) error {
 	excessIDs, err := queryRows(context.Background(), tx, state.ScanColumn[int64],
 		`SELECT id FROM remark WHERE state = 2 ORDER BY updated DESC, id DESC LIMIT -1 OFFSET ?`, maxTombstones)
@@ -322,7 +323,8 @@ func (s *Store) ForgetNamed(ctx context.Context, name string) (n int, err error)
 	}
 	for _, author := range authors {
 		count, err := state.Do[int64](ctx, s.proposer, forgetActor{author})
-		if n += int(count); err != nil {
+		n += int(count)
+		if err != nil {
 			return n, err
 		}
 	}

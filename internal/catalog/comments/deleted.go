@@ -7,7 +7,7 @@ import (
 )
 
 // formerAuthorTables is schema version 2. It records which local account wrote each deleted
-// comment.
+// comment. A "remark" is a comment, state 2 is Deleted, and a local comment has an empty host.
 const formerAuthorTables = `
 CREATE TABLE remark_former (
 	remark INTEGER PRIMARY KEY REFERENCES remark ON DELETE CASCADE,

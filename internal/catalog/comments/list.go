@@ -20,6 +20,9 @@ type Viewer struct {
 
 // visibleCondition is the SQL condition that the viewer may see comment r. It takes
 // Viewer.Moderates as ?2 and Viewer.Name as ?3.
+//
+// In this file's SQL, a "remark" is a comment. Its state is 0 (Visible), 1 (Held for approval) or 2
+// (Deleted), and "who" is its author. A video with privacy 9 is remote.
 const visibleCondition = `(r.state = 0 OR r.state = 1 AND (?2 OR r.who = ?3 AND ?3 <> ''))`
 
 const (
@@ -92,6 +95,7 @@ func (s *Store) readThreads(ctx context.Context, t threadsQuery) (page threadsPa
 // after its parent. Tombstones are included so that their replies have a parent. It returns
 // ErrNotFound if the thread does not exist.
 func (s *Store) Thread(ctx context.Context, video string, thread int64, viewer Viewer) (all []Comment, err error) {
+	// Read skips the callback while the table does not exist, and this error then remains.
 	err = ErrNotFound
 	if readErr := s.reader.Read(ctx, func(q state.Querier) error {
 		all, err = queryComments(ctx, q,

@@ -12,7 +12,8 @@ type RemoteVideo struct {
 	HasLocalComment       bool
 }
 
-// hasLocalCommentSQL tests whether a local account has commented on the video v.
+// hasLocalCommentSQL tests whether a local account has commented on the video v. A comment
+// ("remark") is local if its host is empty, and deleted if its author ("who") is empty.
 const hasLocalCommentSQL = `EXISTS (SELECT 1 FROM remark r WHERE r.video = v.uuid AND r.host = '' AND r.who <> '')`
 
 // HasLocalComment reports whether a local account has commented on the remote video with the given

@@ -9,7 +9,8 @@ func Register(reg *state.Registry) {
 }
 
 // tables is schema version 1. Times are Unix milliseconds. A "remark" is a comment, a "letter" is a
-// remote activity kept for forwarding, and "news" is the change log (see catalog.News).
+// remote activity kept for forwarding, and "news" is the change log (see catalog.News). A comment's
+// state is 0 (Visible), 1 (Held for approval) or 2 (Deleted). A video with privacy 1 is public.
 var tables = `
 CREATE TABLE remark (
 	id INTEGER PRIMARY KEY,

@@ -31,7 +31,7 @@ type table struct {
 
 var tables = []table{
 	{"notice", "at", "TRUE", 90 * day},
-	{"moderation_request", "created", "state = 1", 90 * day},
+	{"moderation_request", "created", "state = 1", 90 * day}, // state 1 is an unanswered request
 	{"moderation_log", "at", "TRUE", 5 * 365 * day},
 }
 
@@ -97,6 +97,7 @@ func (j *Job) expire(ctx context.Context) error {
 	for _, key := range keys {
 		existing[key] = true
 	}
+	// An error here does not stop the deletions. It is returned after them.
 	err = j.Ages.Update(existing)
 	for _, key := range keys {
 		if g := groups[key]; j.Ages.Age(key) > g.maxAge && j.IsLeader() {

@@ -16,6 +16,7 @@ func (r *Review) Check() health.Check {
 func (r *Review) observe(ctx context.Context) ([]health.Result, error) {
 	waiting := len(r.Waiting(ctx))
 	results := reviewPending.If(waiting > 0)
+	// Reason.If always returns exactly one result.
 	results[0].Count = waiting
 	return results, nil
 }

@@ -7,7 +7,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// LeaveCrews runs CrewLeft for the channels whose crews a user has joined, out of some memberships.
+// LeaveCrews runs the event CrewLeft for the channel of each membership that the user has accepted.
+// It continues after an error, and returns the first.
 func (r *Registry) LeaveCrews(ctx context.Context, user catalog.User, memberships ...catalog.CrewMember) (total Outcome, err error) {
 	for _, m := range memberships {
 		if !m.Accepted {
@@ -20,8 +21,9 @@ func (r *Registry) LeaveCrews(ctx context.Context, user catalog.User, membership
 	return total, err
 }
 
-// Depart runs the events for a user who is blocked, deleted or given a lower role. The user is as after
-// that change, and counts as blocked if deleted.
+// Depart runs the events for a user who is blocked, deleted or given a lower role. The user
+// argument has the values after that change, with Blocked set for a deleted user. former is the
+// earlier role.
 func (r *Registry) Depart(
 	ctx context.Context,
 	user catalog.User,
@@ -31,7 +33,8 @@ func (r *Registry) Depart(
 	if user.Blocked {
 		total, err = r.LeaveCrews(ctx, user, memberships...)
 	}
-	// This runs for other roles too, because an earlier attempt may have failed after changing the role.
+	// AdminLeft runs even if the user was not an administrator. An earlier attempt may have failed
+	// after changing the role, and the event without users ends the grants that it left behind.
 	event := Event{Type: AdminLeft}
 	if former == catalog.Admin {
 		event.Users = []catalog.User{user}
@@ -41,8 +44,9 @@ func (r *Registry) Depart(
 	return total, cmp.Or(err, runErr)
 }
 
-// Around calls revoke before and after a change that takes access away. If the first call fails, the
-// request can be repeated. The second covers what was read or entered in between.
+// Around calls revoke before and after a change that takes access away. If the first call fails,
+// the change has not been made, so the request can be repeated. The second call covers the secrets
+// that the person has read or entered between the first call and the change.
 func Around(revoke func() (Outcome, error), change func() error) (Outcome, error) {
 	total, err := revoke()
 	if err != nil {

@@ -55,7 +55,7 @@ type Outcome struct {
 
 // Add merges the outcome of a later event into o.
 func (o *Outcome) Add(later Outcome) {
-	// A link that is replaced twice has two IDs.
+	// Grants are not compared by ID, because a link gets a new ID each time it is replaced.
 	isSame := func(a Grant) func(Grant) bool {
 		return func(b Grant) bool {
 			return a.Kind == b.Kind && a.Subject == b.Subject && a.Item == b.Item && a.Label == b.Label
@@ -77,7 +77,8 @@ func (o *Outcome) Add(later Outcome) {
 // Run applies each kind's action for an event. It continues after an error, returns the first, and
 // can be repeated. It needs quorum, because the grants would still work on the other nodes.
 func (r *Registry) Run(ctx context.Context, e Event) (Outcome, error) {
-	ctx = auth.WithUser(ctx, 0)     // only changes that name their user are queued
+	// Without a user, the offline queue does not accept these changes, so they need quorum.
+	ctx = auth.WithUser(ctx, 0)
 	ctx = precondition.Without(ctx) // the event must finish even if the caller loses access
 	run := run{Registry: r, event: e, notices: map[notice]bool{}}
 	var err error
@@ -105,9 +106,10 @@ type notice struct {
 	verdict Verdict
 }
 
+// apply carries out the event for the grants of one kind. It continues after an error.
 func (r *run) apply(ctx context.Context, kind *Kind) error {
 	action := r.event.action(kind)
-	if action.Reason != "" {
+	if action.Reason != "" { // only Keep sets a reason
 		return nil
 	}
 	// Each kind is read only now, because revoking an earlier kind may have changed it.
@@ -141,10 +143,13 @@ func (e Event) concerns(g Grant) bool {
 	return true
 }
 
+// judge returns what the event does to one grant. If several people leave, the strictest verdict
+// wins.
 func (r *run) judge(ctx context.Context, action Action, g Grant) (Verdict, error) {
 	if r.event.Type == Theft || r.event.Type == Restore {
 		return action.Others, nil
 	}
+	// A grant that does not work is left alone, except that SuspendOwn also covers one that is off.
 	if g.Suspended || g.Off && action != SuspendOwn {
 		return Kept, nil
 	}
@@ -152,6 +157,8 @@ func (r *run) judge(ctx context.Context, action Action, g Grant) (Verdict, error
 	for _, u := range r.event.Users {
 		verdict = max(verdict, r.event.verdictFor(u, action, g))
 	}
+	// AdminLeft also ends the grants of authors who have left earlier: those who are deleted or may
+	// no longer manage the grant.
 	endsOwn := action.Own >= Suspended
 	if r.event.Type != AdminLeft || !endsOwn || g.Author == 0 {
 		return verdict, nil
@@ -195,6 +202,7 @@ func mayManage(u catalog.User, g Grant) bool {
 	return auth.CanAdminister(u) || !u.Blocked && g.Channel != 0 && u.Crew.Contains(g.Channel)
 }
 
+// execute carries out a verdict, and records it in the outcome and in the notices to stream owners.
 func (r *run) execute(ctx context.Context, verdict Verdict, g Grant) error {
 	if verdict >= Suspended {
 		err := r.end(ctx, verdict, g)

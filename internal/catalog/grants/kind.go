@@ -102,8 +102,9 @@ type Grant struct {
 	// ID is the grant's fingerprint. It is not secret, is the same on all nodes, and changes with Version.
 	ID string
 
-	// Subject has the grant, and Item tells it from the subject's others. Version changes when the grant
-	// is replaced. Item and Version may be secret, so they must not be shown or logged.
+	// Subject names what the grant belongs to, such as a stream or a user. Item tells it from the
+	// subject's other grants. Version changes when the grant is replaced. Item and Version may be
+	// secret, so they must not be shown or logged.
 	Subject, Item, Version string
 	// Label tells a person which grant this is, such as a name or a host. It may be empty.
 	Label string

@@ -65,6 +65,7 @@ func (g Grant) checkCurrent(ctx context.Context, q state.Querier) (rows []precon
 	if !slices.ContainsFunc(all, func(current Grant) bool { return current.ID == g.ID && current.works() }) {
 		return nil, catalog.ErrNotFound
 	}
+	// The answer depends on the tables that the kind has just read.
 	for table := range view.tables {
 		rows = append(rows, precondition.Rows{Table: table})
 	}
@@ -95,8 +96,9 @@ func list(ctx context.Context, v View, kinds []*Kind) (all []Grant, err error) {
 	return all, nil
 }
 
-// Snapshot returns the IDs that a later restore needs: those that a later snapshot lacks were revoked.
-// It includes the grants of ended streams, because a board that is cut off may still be using them.
+// Snapshot returns the IDs of the grants that a restore can revoke. A grant whose ID is missing
+// from a later snapshot was revoked in between. The result includes the grants of ended streams,
+// because a board that is cut off may still be using them.
 func (r *Registry) Snapshot(ctx context.Context, q state.Querier) (ids []string, err error) {
 	kinds := slices.DeleteFunc(slices.Clone(r.Kinds), func(k *Kind) bool { return k.Restore.Others == Kept })
 	all, err := list(ctx, newView(q), kinds)

@@ -72,11 +72,12 @@ func (r *Review) Begin(ctx context.Context) error {
 	if stored == nil || !stored.All {
 		return nil
 	}
+	// Confirming no IDs replaces All with the IDs of the current grants.
 	return r.Confirm(ctx)
 }
 
-// Waiting returns the grants that would act now. It is cheap while the state is unchanged. If the state
-// cannot be read, it returns its last result.
+// Waiting returns the grants that the review holds back, and that would otherwise act now. It is
+// cheap while the state is unchanged. If the state cannot be read, it returns its last result.
 func (r *Review) Waiting(ctx context.Context) Waiting {
 	if r == nil || r.last.Load() == nil {
 		return nil
@@ -117,8 +118,9 @@ func (r *Registry) heldBy(ctx context.Context, review *storedReview) ([]Grant, e
 	return slices.DeleteFunc(all, func(g Grant) bool { return !review.All && !slices.Contains(review.IDs, g.ID) }), err
 }
 
-// Confirm lets the grants with the given IDs act. It also forgets the grants that are off or gone, so
-// that they work if someone turns them on again. Those of an ended stream wait if the stream continues.
+// Confirm lets the grants with the given IDs act. It also removes the grants that are off,
+// suspended or gone from the review, so that they work if someone turns them on again. The grants
+// of an ended stream stay in the review, in case the stream continues.
 func (r *Review) Confirm(ctx context.Context, ids ...string) error {
 	registry := r.registry.Get()
 	_, err := siteconfig.Update(ctx, registry.SiteConfig, reviewSetting, func(old *storedReview) (next storedReview, err error) {

@@ -17,8 +17,10 @@ type View struct {
 
 func newView(q state.Querier) View { return View{Querier: q, tables: map[string]bool{}} }
 
-// Rows lists the results of a query, or none if its newest table is missing, as during an upgrade.
-// That table must change whenever one of the grants is replaced; see Registry.Revoke.
+// Rows lists the results of a query. The table argument names the newest table that the query
+// reads. If it is missing, as during an upgrade, there are no results. That table must change
+// whenever one of the grants is replaced, because Registry.Revoke watches it to notice a
+// replacement.
 func Rows[T any](ctx context.Context, v View, table string, scan func(state.Row) (T, error), query string, args ...any) ([]T, error) {
 	v.tables[table] = true
 	exists, err := state.HasTable(ctx, v.Querier, table)

@@ -220,7 +220,11 @@ func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) boo
 	if e.attached && ended {
 		return false
 	}
-	return e.cutoff.Allows(epoch, ended) || e.cutoff.Delayed().Allows(epoch, ended) && l.delays(id)
+	if e.cutoff.Allows(epoch, ended) {
+		return true
+	}
+	// With a safety delay, viewers may still finish the previous broadcast.
+	return e.cutoff.Delayed().Allows(epoch, ended) && l.delays(id)
 }
 
 func (l *Library) delays(id media.LiveID) bool { return l.Delays != nil && l.Delays(id) }
@@ -258,7 +262,9 @@ func (l *Library) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 // FirstKept returns the first segment after a stream's last unrecorded talk (see
 // catalog.Cutoff.FirstKept).
 func (l *Library) FirstKept(id media.LiveID) uint64 {
-	if l.isSuspended(id) { // first, because a suspension ends when the catalog has its mark
+	// Check the suspension before the catalog. It ends once the catalog has the talk's start, so
+	// the opposite order could miss both.
+	if l.isSuspended(id) {
 		return math.MaxUint64
 	}
 	e, err := l.lookup(string(id))

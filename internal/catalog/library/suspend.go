@@ -2,8 +2,8 @@ package library
 
 import "shoal/internal/media"
 
-// SuspendRecording treats a stream as being in an unrecorded talk until resume is called. It covers
-// the time until the catalog has that talk's mark.
+// SuspendRecording treats a stream as being in a talk that must not be recorded, until resume is
+// called. It covers the time until the start of that talk is committed to the catalog.
 func (l *Library) SuspendRecording(id media.LiveID) (resume func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

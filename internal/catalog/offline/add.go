@@ -38,14 +38,19 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	if err != nil {
 		return nil, err
 	}
-	// The checks follow readBefore, so the entry's guard was read while they still passed.
+	// The request's preconditions are checked after newAddition has read the entry's guard. If they
+	// pass now, they also held when the guard was read.
 	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a) })
+	// A full queue need not store the repeat of a withdrawal. It writes the queue to the disk
+	// again, because the first attempt may have failed to do so.
 	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
-		return a.value, q.save(withdrawal) // the first attempt may have failed to save it
+		return a.value, q.save(withdrawal)
 	}
 	if err != nil {
 		return nil, err
 	}
+	// Cut the connections that carry media out of the venue. They can reopen once the queue is
+	// committed.
 	if a.restricted {
 		q.gate.resetAll()
 	}
@@ -158,8 +163,9 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 	return a.prepare()
 }
 
-// extend adds an entry to the queue in memory, if its command succeeds and there is room for it.
-// Otherwise the node's preview steps back.
+// extend adds an entry to the queue in memory, if its command succeeds and there is room for it. It
+// tries the command in the preview, which is the committed state with the queue applied. If the
+// entry is refused, the node undoes it there.
 func (q *Queue) extend(ctx context.Context, a *addition) error {
 	next := q.store.pending.Load().Batch
 	if len(next.Commands) == 0 {

@@ -132,7 +132,7 @@ func (b *batch) After(earlier state.Command) (rest state.Command, ok bool) {
 	if n == len(b.Commands) {
 		return nil, true
 	}
-	// Without Preview, the provisional IDs continue.
+	// Preview is left unset, because Apply would reset the counter of provisional IDs.
 	return &batch{Node: b.Node, Queue: b.Queue, Commands: b.Commands[n:], Running: b.Running}, true
 }
 

@@ -14,7 +14,8 @@ import (
 const CalendarSetting = "calendar"
 
 // Overrides is the part of a calendar that records Go live, Extend, Skip and End stream. It is
-// declared here because a Raft command merges it. No field is omitted; see restrictCalendar.
+// declared here because a Raft command merges it. Its JSON omits no field, because restrictCalendar
+// uses it as a patch, in which an omitted field would keep its old value.
 type Overrides struct {
 	// Manual is the period that Go live or Extend has put on the air. It takes precedence.
 	Manual recurrence.Period `json:"manual"`

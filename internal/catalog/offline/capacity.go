@@ -37,7 +37,8 @@ func (r *rule) priority(found effect.Finding) priority {
 	return ordinary
 }
 
-// fitsOnDisk reports whether a record may use the given room in the journal.
+// fitsOnDisk reports whether a record of the given size may be written to a journal with that much
+// room. The lower its priority, the more of the journal's reserve it must leave unused.
 func (p priority) fitsOnDisk(size, room int64) bool {
 	switch p {
 	case withdrawal:

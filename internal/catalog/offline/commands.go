@@ -60,6 +60,8 @@ func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
 		return err
 	}
 	isStream := g.Audience != ""
+	// An entry has no basis while the cluster runs an older release, which queues changes only to
+	// streams.
 	needsStream := r.needsStream() || e.Basis == nil
 	if needsStream && !isStream && !r.Creates {
 		return errNeedsQuorum
@@ -70,6 +72,8 @@ func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
 	if e.Basis == nil {
 		return nil
 	}
+	// Without a label, a refusal is not shown to users. Of the automatic changes, only broadcasts
+	// keep theirs.
 	if user == 0 && r.subject != effect.Session {
 		e.Label = ""
 	}

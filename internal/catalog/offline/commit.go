@@ -19,7 +19,8 @@ func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
 	if q.Node.Isolated() {
 		return errNeedsQuorum
 	}
-	// A slow line must not carry the queue several times at once.
+	// Only one commit runs at a time, so that a slow uplink does not carry the queue several times
+	// at once.
 	select {
 	case q.committing <- struct{}{}:
 		defer func() { <-q.committing }()
@@ -94,6 +95,8 @@ func (q *Queue) setRunning(sessions []string) {
 func (q *Queue) settle(ctx context.Context) error {
 	abandoned, err := q.store.HasAbandoned(ctx, q.Self)
 	if err == nil {
+		// Committing a batch also resumes the abandoned broadcasts, so even an empty one is sent
+		// for them.
 		err = q.commit(ctx, abandoned)
 	}
 	if err == nil {

@@ -60,7 +60,7 @@ func (b *batch) lastVideoChange() int64 {
 }
 
 // copyVersion changes whenever the other boards need a new copy. It ignores entries such as a
-// station's play log, to spare their cards.
+// station's play log, to spare those boards' SD cards the writes.
 func (b *batch) copyVersion() string { return fmt.Sprint(b.Queue, b.lastVideoChange(), b.Running) }
 
 // sendCopies sends the queue to the reachable boards whose copy is out of date. The next call
@@ -148,6 +148,7 @@ func (q *Queue) ServeCopy(node string, c net.Conn) {
 			c.Copies = slices.DeleteFunc(c.Copies, func(other batch) bool { return other.Node == node })
 			c.Copies = append(c.Copies, b)
 		})
+		// The copy may withdraw media, so stop sending media out of the venue until it is committed.
 		q.gate.resetAll()
 		return reply
 	})
@@ -173,7 +174,9 @@ func (q *Queue) commitCopies(ctx context.Context) error {
 		case err != nil:
 		case applied < b.lastVideoChange():
 			err = q.send(ctx, b.forCommit(clock.Read(q.Node.Now)))
-		default: // that board may have lost its line right after the commit
+		// That board has committed its queue, but may have lost its uplink before it could repeat
+		// the withdrawals that the merge refused.
+		default:
 			err = q.repeatLostWithdrawals(ctx, &b)
 		}
 		if err != nil {

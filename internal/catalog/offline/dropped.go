@@ -16,6 +16,7 @@ type Dropped struct {
 
 // recordDropped keeps a refusal in the state, so that users can see it after the node is off again.
 func (b *batch) recordDropped(tx *state.Tx, c entry, reason error) error {
+	// An empty label means that users need not know of the refusal.
 	if c.Basis != nil && c.Label == "" {
 		return nil
 	}

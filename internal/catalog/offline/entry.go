@@ -101,7 +101,8 @@ func (e *entry) sessions() (ended, begun string) {
 	return "", ""
 }
 
-// correctDates notes a step of the clock since the entry was added on this node.
+// correctDates adds to Basis.Shift how far the clock has jumped since the entry was added on this
+// node. It copies the basis, which the queue shares.
 func (e *entry) correctDates(now clock.Reading) {
 	if e.Basis == nil || e.addedAt.Wall.IsZero() {
 		return

@@ -147,6 +147,8 @@ func (f *files) save(current func() *changes, p priority) error {
 	if next.empty() {
 		return f.writeSnapshot(&next)
 	}
+	// Try to save everything without using the reserve. If the disk is too full for that, an urgent
+	// change uses the reserve, but leaves out what can wait.
 	err := f.append(&next, ordinary)
 	if errors.Is(err, errDiskFull) && p != ordinary {
 		next.Copies = f.saved.Copies // the other boards have their own reserves

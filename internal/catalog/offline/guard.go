@@ -41,8 +41,9 @@ func readGuard(q state.Querier, user int64, video, setting string) (guard, error
 	}, err
 }
 
-// checkCrew returns errConflict if a video has moved out of the channels of the crews that gave its user
-// access. A move within one account changes none of the digests.
+// checkCrew returns errConflict if the guard's user had access to a video as a crew member, and the
+// video has since moved to a channel of the same account whose crew the user is not in. The guard's
+// digests do not notice a move within one account.
 func (g *guard) checkCrew(tx *state.Tx, video string) error {
 	if tx.Versions().Commands < state.CommandSet060 {
 		return nil // earlier releases must get the same result
@@ -55,6 +56,8 @@ func (g *guard) checkCrew(tx *state.Tx, video string) error {
 	if crew == "" {
 		return nil
 	}
+	// Users with this role or a higher one (a lower number) need no crew, so a move does not affect
+	// them.
 	leastRole := catalog.Moderator
 	if g.Setting != "" {
 		leastRole = catalog.Admin

@@ -9,6 +9,9 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// A limit is an audience that a queued command has changed or created. The merge enforces it even
+// if it refuses the command. This file finds an entry's limits.
+
 // snapshot is the state of an entry's video before its command.
 type snapshot struct {
 	owner     int64
@@ -71,6 +74,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 	if err != nil {
 		return false, err
 	}
+	// Without quorum, only a video that the cluster does not know may move to another account.
 	if owner != before.owner && owner != 0 && before.owner != 0 && !e.Basis.New {
 		return false, errNeedsQuorum
 	}
@@ -90,6 +94,7 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 			withdrawn = true
 		}
 	}
+	// Without quorum, only a video that the cluster does not know may become more public.
 	if e.Basis.Widens && !e.Basis.New {
 		return false, errNeedsQuorum
 	}
@@ -110,8 +115,9 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 	return withdrawn, nil
 }
 
-// readLimit returns what an audience has become. The deletion of a room only hides a broadcast that
-// awaits its replay, which the cluster may have created meanwhile.
+// readLimit returns what an audience has become. If a stream was deleted while one of its
+// broadcasts awaited a replay (spared_session), the limit for that broadcast is Private instead of
+// Deleted. The cluster may have created the replay meanwhile, and must only hide it.
 func readLimit(q state.Querier, old catalog.Audience) (catalog.Audience, error) {
 	ctx := context.Background()
 	a, err := catalog.ReadAudience(ctx, q, old.Video, old.Session)

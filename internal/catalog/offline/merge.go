@@ -22,7 +22,8 @@ type merge struct {
 	contested map[string]bool // videos that have had a conflict
 }
 
-// begunSession is a session that an entry has begun.
+// begunSession is a session that an entry has begun. If the cluster has widened its audience,
+// protectRunning handles it.
 type begunSession struct {
 	widened bool              // the cluster's settings give it a wider audience than the node's did
 	stream  *catalog.Audience // the stream's audience on the node, if the cluster has widened that
@@ -115,7 +116,8 @@ func (m *merge) restrict(e entry) error {
 	if e.Basis.Trim == "" {
 		return nil
 	}
-	// The part that the node has trimmed away is still there.
+	// The trim was refused, so the replay still has the part that the user cut away. Make it
+	// private.
 	_, err := catalog.Audience{
 		Video:         e.Video,
 		Session:       e.Basis.Session,
@@ -136,6 +138,7 @@ func (m *merge) runInTime(e entry) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+		// The deferred call restores the transaction's time.
 		defer m.tx.SetNow(m.tx.Now())
 		m.tx.SetNow(state.Time(end))
 	}
@@ -228,8 +231,10 @@ func (m *merge) checkOwner(e entry, session string) error {
 	return err
 }
 
-// protectUnknown decides what becomes of a session that could not begin. The node recovers it as a
-// private video or, after a rollover, merges it into the previous session, which must therefore be private.
+// protectUnknown handles a session whose start the cluster has refused, so that the catalog does
+// not know it. The node later recovers its media as a private video. After a rollover, the node
+// merges the media into the previous session instead, whose replay must therefore become private.
+// An id of 0 below means that the stream does not exist in the cluster.
 func (m *merge) protectUnknown(e entry, previous, session string) error {
 	id, err := videoID(m.tx, e.Video)
 	switch {

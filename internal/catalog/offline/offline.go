@@ -162,7 +162,9 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 	isBusy := func() bool { return wasAway || s.Pending() || s.Queues() || len(s.queue.Peers()) > 0 }
 	for range retry.WhileBusy(ctx, commitInterval, isBusy, wake) {
 		if s.queue != nil {
-			s.files.room(0) // the reserve must exist before the disk fills up
+			// Asking for room allocates the journal's reserve, which must exist before the disk
+			// fills up.
+			s.files.room(0)
 		}
 		broadcasts := s.broadcasts.Get()
 		if s.Queues() && broadcasts != nil && s.queue.Node.Isolated() {
@@ -172,7 +174,8 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 		if s.Queues() {
 			s.queue.sendCopies(ctx)
 		}
-		if !s.Pending() && !wasAway || !c.Quorum() {
+		needsCommit := s.Pending() || wasAway
+		if !needsCommit || !c.Quorum() {
 			continue
 		}
 		err := c.Consistent(ctx)

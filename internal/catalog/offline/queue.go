@@ -16,7 +16,7 @@ import (
 	"shoal/internal/sys/late"
 )
 
-// proposeTimeout is how long a change waits for a bad line before it is queued.
+// proposeTimeout is how long a change waits for a bad uplink before it is queued.
 const proposeTimeout = 3 * time.Second
 
 // Node is this node's copy of the replicated state; cluster.Node implements it.
@@ -122,6 +122,7 @@ func (q *Queue) readCurrent(ctx context.Context, f func(state.Querier) error) er
 
 // refreshPreviews keeps reads from waiting for a long queue, until ctx ends.
 func (q *Queue) refreshPreviews(ctx context.Context) {
+	// Publishing an empty change raises Index, so that caches read the refreshed preview.
 	q.Node.RefreshPreviews(ctx, q.latest, func() { q.store.publish(func(*changes) {}) })
 }
 
@@ -171,6 +172,7 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	if usesOlder {
 		r = r.standFor(newer)
 	}
+	// Try the cluster first, and queue the command only if the cluster does not answer.
 	failure := errNeedsQuorum
 	if !q.Node.Isolated() {
 		attempt, cancel := context.WithTimeout(ctx, proposeTimeout)
@@ -183,13 +185,16 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 		failure = err
 	}
 	value, err := q.add(context.WithoutCancel(ctx), c, r, user)
+	// If the queue cannot take the command either, report why the cluster did not. A full queue is
+	// the better explanation, unless the cluster may have applied the command.
 	switch {
 	case errors.Is(err, ErrFull) && !errors.Is(failure, state.ErrUnknownOutcome):
 	case errors.Is(err, errNeedsQuorum):
 		err = failure
 	}
 	if err == nil && user != 0 {
-		q.sendCopies(ctx) // the user may switch this board off next
+		// Give the other boards the change now, because the user may switch this board off next.
+		q.sendCopies(ctx)
 	}
 	return value, err
 }

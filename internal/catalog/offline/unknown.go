@@ -25,7 +25,8 @@ var errKeptPrivate = &state.Refusal{
 		"The recording is kept as a private video in the first administrator's channel.",
 }
 
-// keepUnknown follows the refusal of an entry, and returns the refusal to report.
+// keepUnknown is called after an entry was refused. It keeps the title of the recording that the
+// node will recover, or applies a later change to it. It returns the refusal to show to the user.
 func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 	upgraded, err := state.HasTable(context.Background(), m.tx, stagedTable)
 	if err != nil {
@@ -45,7 +46,8 @@ func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 		}
 	}
 	if ended != "" && begun != "" {
-		// The media of the next session is no part of a session that has no replay.
+		// The entry is a rollover. If the ended session has no replay, mark it as untracked, so
+		// that the next session's media is recovered on its own instead of being discarded with it.
 		_, err = m.tx.Exec(`INSERT INTO untracked_session (session) SELECT ?1 WHERE ?1 IN deleted_recording
 			OR EXISTS (SELECT 1 FROM session WHERE uuid = ?1 AND end_at <> 0 AND NOT save_replay) ON CONFLICT DO NOTHING`, ended)
 	}

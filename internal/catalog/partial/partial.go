@@ -53,6 +53,7 @@ func (c mark) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`UPDATE video SET updated = ? WHERE id = ?`, tx.Now().UnixMilli(), c.Video); err != nil {
 		return nil, err
 	}
+	// A new sequence number in the change log (see catalog.News) makes federation send an update.
 	_, err = tx.Exec(`UPDATE news SET seq = (SELECT max(seq) + 1 FROM news)
 		WHERE video = (SELECT uuid FROM video WHERE id = ?) AND gone = 0`, c.Video)
 	return nil, err
@@ -75,8 +76,8 @@ type replay struct {
 	catalog.Recording
 }
 
-// Update checks the marked replays and a number of the latest recordings, and corrects their marks.
-// The function gets a recording's session and size.
+// Update checks the marked replays and the given number of latest recordings, and corrects their
+// marks. isPartial gets a Recording in which only Session and Bytes are set.
 func (s *Store) Update(ctx context.Context, latest int, isPartial func(catalog.Recording) bool) error {
 	scan := func(row state.Row) (r replay, err error) {
 		err = row.Scan(&r.video, &r.isMarked, &r.Session, &r.Bytes)

@@ -30,6 +30,7 @@ func (a addV2) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The element is already inserted, so no more room is needed. An error rolls it back.
 	return id, checkLength(tx, a.Playlist, 0)
 }
 

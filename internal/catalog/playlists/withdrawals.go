@@ -7,13 +7,15 @@ import (
 	"shoal/internal/catalog/withdrawals"
 )
 
-// limitsQuery lists the playlists that are not public (1) or remote (9), and the deleted ones that were
-// once public, which the table news remembers.
+// limitsQuery lists the playlists that are neither public (1) nor remote (9), except "Watch later".
+// It also lists, as private (3), the deleted ones that were once public, which the change log (the
+// table news) remembers.
 const limitsQuery = `SELECT uuid, '', privacy FROM playlist WHERE privacy NOT IN (1, 9) AND NOT later UNION ALL
 	SELECT substr(video, instr(video, '/') + 1) AS list, '', 3 FROM news
 		WHERE gone AND instr(video, '` + ChangeKeyPrefix + `') = 1 AND list NOT IN (SELECT uuid FROM playlist)`
 
-// Withdrawals keeps playlists restricted after a restore, and removed texts and entries away.
+// Withdrawals repeats on a restored backup what has since happened to playlists: a narrower
+// privacy, a changed name or description, and the removal of entries.
 func (p *Playlists) Withdrawals() []withdrawals.Kind {
 	return []withdrawals.Kind{
 		withdrawals.Audiences{

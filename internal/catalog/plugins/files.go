@@ -59,7 +59,7 @@ func (p *Plugin) customProperties() string {
 		value := p.Values[s.Key]
 		switch s.Type {
 		case "boolean":
-			value = map[any]int{true: 1}[value]
+			value = map[any]int{true: 1}[value] // false is not in the map, and gives 0
 		case "text":
 			value = cssString(fmt.Sprint(value))
 		}

@@ -28,8 +28,12 @@ const (
 		ORDER BY session, minute) FROM watch_time WHERE` + touchedMinutes
 )
 
+// listenerUpdates holds the statements that run between readMinutes and restoreMinutes. The table
+// listened has measured totals by the hour, and listening has estimates, which apply to the hours
+// that listened lacks.
 var listenerUpdates = []string{
-	// An estimate that a measurement has replaced would reappear once that has moved.
+	// Delete the estimates of measured hours. Otherwise they would reappear once the measurements
+	// have moved.
 	`DELETE FROM listening WHERE (video_id, hour) IN (SELECT video_id, hour FROM listened WHERE hour` + touchedHours + `)`,
 
 	// A trigger subtracts the seconds from the totals.
@@ -37,7 +41,8 @@ var listenerUpdates = []string{
 	`DELETE FROM watch_time WHERE` + touchedMinutes,
 	`DELETE FROM listened WHERE seconds = 0 AND hour` + touchedHours,
 
-	// The hour is in the primary key, so the rows are negated first, as those of attendance are.
+	// The hour is in the primary key, so a moved row could collide with one that has not moved yet.
+	// The rows are therefore negated first, and then added to their new hour.
 	`UPDATE listened SET hour = -hour WHERE` + movedHours,
 	`INSERT INTO listened SELECT video_id, ?4 - hour, show, estimated, seconds, peak FROM listened WHERE hour < 0
 		ON CONFLICT DO UPDATE SET seconds = seconds + excluded.seconds, peak = max(peak, excluded.peak)`,

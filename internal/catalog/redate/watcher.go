@@ -107,7 +107,8 @@ func (w *Watcher) check(ctx context.Context) {
 	if step := clusterNow.StepSince(w.lastCluster); step != 0 {
 		w.noteStep(clusterNow, step, wasLeading && w.leading)
 	}
-	// The system clock was set back to a time that is not before the known lower bound.
+	// If the system clock was set back, but not to before the known lower bound, trust it for a
+	// while.
 	if systemNow.StepSince(w.lastSystem) < 0 && systemNow.StepSince(w.earliest) >= 0 {
 		w.rewindUntil = time.Now().Add(rewindWindow)
 	}

@@ -80,7 +80,7 @@ func New(p state.Proposer, r state.Reader) *Store {
 // replaced by a random one. Add returns state.ErrNotYet until all nodes support links.
 func (s *Store) Add(ctx context.Context, v *catalog.Video, l Link) error {
 	if l.Name == "" {
-		l = Link{randomName(), true}
+		l = Link{Name: randomName(), AnyPrivacy: true}
 	}
 	name, ok := Normalize(l.Name)
 	if !ok {

@@ -45,7 +45,8 @@ func (s *Store) ReplaysBetweenShows(ctx context.Context, channel int64) ([]int64
 }
 
 // PublishedMusic returns the UUIDs of a stream's replays that are neither shows, nor renamed, nor
-// private. It includes the parts that a change of codec has split off from such replays.
+// private. It includes the parts that a change of codec has split off from such replays. A part has
+// its replay's channel and publication time, and a label in parentheses after the name.
 func (s *Store) PublishedMusic(ctx context.Context, id media.LiveID) ([]string, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]string, error) {
 		return state.List(ctx, q, "published music", state.ScanColumn[string], `WITH music AS (

@@ -32,8 +32,9 @@ var PresenterGrants = &grants.Kind{
 	},
 }
 
-// replacePassword adds the new password first, so that a failure loses no presenter. It can leave a
-// name twice, until the next call.
+// replacePassword gives a presenter a new password. It adds the new one before it deletes the old
+// one, so that a failure loses no presenter. A failure in between leaves the name with two
+// passwords, and the next call then only deletes the old one.
 func replacePassword(ctx context.Context, r grants.Revocation) error {
 	stream, old := r.Grant.Stream, Presenter{Name: r.Grant.Item, Password: r.Grant.Version}
 	entries, err := r.Settings.ListPrefix(ctx, PresenterPrefix)

@@ -32,6 +32,7 @@ CREATE TRIGGER listened_counted AFTER INSERT ON watch_time WHEN NEW.show IS NOT 
 CREATE TRIGGER listened_recounted AFTER UPDATE ON watch_time WHEN NEW.show IS NOT NULL BEGIN
 	INSERT INTO listened SELECT video_id, NEW.minute / 60, NEW.show, 0, NEW.seconds - OLD.seconds, NEW.viewers` + addListened
 
+// addListened is the shared end of both triggers. It adds the selected row to its hour's totals.
 const addListened = ` FROM session WHERE uuid = NEW.session
 		ON CONFLICT DO UPDATE SET seconds = seconds + excluded.seconds, peak = max(peak, excluded.peak);
 END;`

@@ -10,10 +10,12 @@ func RegisterListening(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "listened", Steps: []string{listenedTable}})
 }
 
-// listeningTable sums up the table attendance by the hour. Those counts are deleted with their
-// replay, which on a small disk happens before the month is over.
+// listeningTable sums up the table attendance, which has the viewers of each minute, by the hour.
+// The sums are stored separately because attendance rows are deleted with their replay, which on a
+// small disk happens before the month is over.
 //
-// The minute of a rollover has a count in both sessions. It is taken from the session that ends.
+// The minute of a rollover has a count in both sessions. It is taken from the session that ends, so
+// the SQL skips the first minute of a session that continues another.
 const listeningTable = `
 CREATE TABLE listening (
 	video_id INTEGER NOT NULL REFERENCES video ON DELETE CASCADE,
@@ -33,6 +35,7 @@ CREATE TRIGGER listening_counted AFTER INSERT ON attendance BEGIN
 CREATE TRIGGER listening_recounted AFTER UPDATE OF viewers ON attendance BEGIN
 	INSERT INTO listening SELECT video_id, NEW.minute / 60, NEW.viewers - OLD.viewers, NEW.viewers` + addListening
 
+// addListening is the shared end of both triggers. It adds the selected row to its hour's totals.
 const addListening = ` FROM session
 		WHERE uuid = NEW.session AND (NEW.minute <> start_at / 60000 OR uuid NOT IN (SELECT session FROM session_continuation))
 		ON CONFLICT DO UPDATE SET minutes = minutes + excluded.minutes, peak = max(peak, excluded.peak);

@@ -83,7 +83,8 @@ func (s *Store) Plays(ctx context.Context, id media.LiveID, from, to time.Time) 
 				return
 			}
 			for _, p := range page {
-				if afterSeq = p.seq; !yield(p, nil) {
+				afterSeq = p.seq
+				if !yield(p, nil) {
 					return
 				}
 			}

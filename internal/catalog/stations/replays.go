@@ -38,6 +38,7 @@ type replayRow struct {
 	betweenShows  bool // false if the stream had no schedule
 }
 
+// content classifies a replay by the radio settings of its stream.
 func (r replayRow) content(stream Stream) Content {
 	switch {
 	case r.isShow:
@@ -46,6 +47,7 @@ func (r replayRow) content(stream Stream) Content {
 		return Ordinary
 	case r.isRenamed:
 		return Episode
+	// Such a station saves its music as private, so any other replay was published by hand.
 	case stream.Station.ShowsOnly() && r.isPrivate:
 		return Music
 	case stream.Station.ShowsOnly():

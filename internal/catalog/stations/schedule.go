@@ -110,6 +110,8 @@ func (s *Schedule) NeedsUpgrade() bool {
 		slices.ContainsFunc(s.Slots, func(slot Slot) bool { return slot.Shuffle || slot.URL != "" || len(slot.Presenters) > 0 })
 }
 
+// checkSlots implements CheckSlots. If showsOverride is false, it applies the rule of version 0.3,
+// under which a show may not overlap any other slot.
 func (s *Schedule) checkSlots(now time.Time, showsOverride bool) error {
 	zone, _ := s.Location()
 	for i := range s.Slots {

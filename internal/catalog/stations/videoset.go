@@ -1,6 +1,7 @@
 package stations
 
 // VideoSet is a sparse bitmap of video IDs. It holds 20,000 consecutive IDs in 11 kB of JSON.
+// Each entry covers 32 IDs: its key is the ID divided by 32, and the remainder selects a bit.
 type VideoSet map[int64]uint32
 
 // Has reports whether the set contains an ID.

@@ -23,6 +23,8 @@ func (c *withdraw) Declare() effect.Declaration {
 // exists. Any other setting withdraws what it has started when it is removed.
 const BreakSetting = "break"
 
+// declare returns the declaration of a command that gives a setting a value, or removes it if the
+// value is empty.
 func declare(stream *string, name, value string) effect.Declaration {
 	takesOffAir := value == ""
 	if name == BreakSetting {

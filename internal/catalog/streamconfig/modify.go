@@ -40,6 +40,7 @@ func Modify[T any](
 			}
 		}
 		value, admin, err := modify(old, e.Admin)
+		// A nil *T would become a non-nil interface value, and would not delete the setting.
 		if value == nil {
 			return nil, admin, err
 		}
@@ -109,7 +110,8 @@ func (s *Store) current(ctx context.Context, stream media.LiveID, name string) (
 	return entries[0], nil
 }
 
-// replaceDuringUpgrade compares on this node, because nodes before 0.5.0 have no command for that.
+// replaceDuringUpgrade is like replace, but checks on this node that the setting is unchanged,
+// because nodes before 0.5.0 have no command that compares it.
 func (s *Store) replaceDuringUpgrade(ctx context.Context, old Entry, value any, admin bool) error {
 	current, err := s.current(ctx, old.Stream, old.Name)
 	switch {

@@ -178,7 +178,9 @@ func (s *Store) replace(ctx context.Context, old Entry, value any, admin bool) e
 	withdrawals, err := withdrawalsOf(old, value)
 	switch {
 	case err != nil:
-	case old.Name == BreakSetting && value != nil: // it starts whatever has happened to the last one
+	// A break must start even if the stored one has changed, so it uses the command that compares
+	// nothing.
+	case old.Name == BreakSetting && value != nil:
 		_, err = s.proposer.Propose(ctx, command.Older())
 	case len(withdrawals) > 0:
 		err = s.withdraw(ctx, old, withdraw{replace: command, Withdrawals: withdrawals})
@@ -188,7 +190,9 @@ func (s *Store) replace(ctx context.Context, old Entry, value any, admin bool) e
 	return err
 }
 
-// withdraw also compares on this node, because the offline queue may use the command's oldest form.
+// withdraw proposes a change that takes something away. It first checks on this node that the
+// setting is unchanged, because the offline queue may use the command's oldest form, which compares
+// nothing.
 func (s *Store) withdraw(ctx context.Context, old Entry, command withdraw) error {
 	current, err := s.current(ctx, old.Stream, old.Name)
 	if err != nil {

@@ -25,7 +25,7 @@ func (s *Subscriptions) FeedToken(ctx context.Context, user int64) (token string
 
 // RenewFeed replaces a user's feed token, which invalidates the old one.
 func (s *Subscriptions) RenewFeed(ctx context.Context, user int64) (token string, err error) {
-	return state.Do[string](ctx, s.proposer, putFeed{user, uuid.NewString(), true})
+	return state.Do[string](ctx, s.proposer, putFeed{User: user, Token: uuid.NewString(), Renew: true})
 }
 
 // FeedOf returns the ID of the user with a feed token, or 0 if the token is unknown.

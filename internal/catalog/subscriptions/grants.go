@@ -7,7 +7,8 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-var listsOwnSubscriptions = grants.Keep("it lists only its user's subscriptions")
+// keepFeed is the action that leaves feed tokens valid.
+var keepFeed = grants.Keep("it lists only its user's subscriptions")
 
 // FeedGrants declares the tokens of the users' subscription feeds.
 var FeedGrants = &grants.Kind{
@@ -21,8 +22,8 @@ var FeedGrants = &grants.Kind{
 		return err
 	},
 
-	CrewLeft:  listsOwnSubscriptions,
-	AdminLeft: listsOwnSubscriptions,
+	CrewLeft:  keepFeed,
+	AdminLeft: keepFeed,
 	Theft:     grants.Revoke,
 	Restore:   grants.Revoke,
 }

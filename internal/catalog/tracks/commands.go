@@ -9,7 +9,8 @@ func Register(reg *state.Registry) {
 }
 
 // tables is schema version 1. A video that is renamed takes its artist and title from the new name,
-// so that the library agrees with what listeners see.
+// so that the library agrees with what listeners see. The trigger does that by clearing those tags
+// (see Tags.orName).
 const tables = `
 CREATE TABLE track (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -57,7 +58,8 @@ func (c setTags) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// rename also marks the owner's playlists with the video as changed, so that stations reread them.
+// rename sets the video's name. It also marks the owner's playlists with the video as changed, so
+// that stations reread them.
 func (t taggedVideo) rename(tx *state.Tx) error {
 	now := tx.Now().UnixMilli()
 	if _, err := tx.Exec(`UPDATE video SET name = ?, updated = ? WHERE uuid = ?`, t.Name, now, t.UUID); err != nil {

@@ -10,7 +10,8 @@ import (
 // Class selects videos by their privacy.
 type Class string
 
-// The classes.
+// The classes. Each is an SQL condition on the video v, in which privacy 1 is catalog.Public and 3
+// is catalog.Private.
 const (
 	Any        Class = `true`
 	Public     Class = `v.privacy = 1`
@@ -18,9 +19,9 @@ const (
 	NotPrivate Class = `v.privacy <> 3`
 )
 
-// Find returns the privacy, by UUID, of a playlist's first videos of a class that have a recording
-// and are public or belong to the account. A limit of -1 means all. If few match, it is much cheaper
-// than Playlist.
+// Find returns the privacy, by UUID, of up to limit videos from the start of a playlist. A limit of
+// -1 means all. It considers only videos of the given class that have a recording, and that are
+// public or belong to the account. If few match, it is much cheaper than Playlist.
 func (s *Store) Find(ctx context.Context, playlist, account int64, class Class, limit int) (map[string]catalog.Privacy, error) {
 	found := map[string]catalog.Privacy{}
 	return found, s.reader.Read(ctx, func(q state.Querier) error {

@@ -34,10 +34,12 @@ type match struct {
 // It scans the library, because folded text must not be stored in replicated rows, and a full-text
 // index would neither match parts of words nor sort.
 func (s *Store) search(ctx context.Context, f filter) (ids []int64, total time.Duration, err error) {
-	words := strings.Fields(state.SearchFold(cmp.Or(parseISRC(f.search), strings.ReplaceAll(f.search, separator, " "))))
+	// The search text is either an ISRC or words, which may have the form "Artist - Title".
+	searchText := cmp.Or(parseISRC(f.search), strings.ReplaceAll(f.search, separator, " "))
+	words := strings.Fields(state.SearchFold(searchText))
 	key, descending := strings.CutPrefix(f.sort, "-")
 	var matches []match
-	var artists, albums folder
+	var artists, albums foldCache
 	var id, duration int64
 	var name string
 	var t Tags
@@ -97,11 +99,11 @@ func (t Tags) lacks(word string) bool {
 	return !strings.Contains(t.Artist, word) && !strings.Contains(t.Title, word) && !strings.Contains(t.Album, word) && t.ISRC != word
 }
 
-// folder remembers the last result of state.SearchFold, because neighboring tracks tend to share
+// foldCache remembers the last result of state.SearchFold, because neighboring tracks tend to share
 // their artist and album.
-type folder struct{ text, folded string }
+type foldCache struct{ text, folded string }
 
-func (f *folder) fold(text string) string {
+func (f *foldCache) fold(text string) string {
 	if text != f.text {
 		f.text, f.folded = text, state.SearchFold(text)
 	}

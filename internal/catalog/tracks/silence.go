@@ -55,8 +55,9 @@ func (s *Store) SetSilence(ctx context.Context, video string, silence Silence) e
 	return err
 }
 
-// isMeasured joins a video v to its silence s unless it is trimmed, which makes it shorter than its
-// recording. The silence of the old ends would cut sound off the new ones.
+// isMeasured is the SQL condition that joins a video v to its silence s. It excludes a trimmed
+// video, which is shorter than its recording: the silence was measured at the original ends, so
+// skipping it would cut audio off the trimmed video.
 const isMeasured = `s.video_id = v.id AND v.duration >= (SELECT sum(duration) FROM recording WHERE video_id = s.video_id)`
 
 // Silence returns the silence of a video.

@@ -17,6 +17,7 @@ type unfinishedUpload struct {
 
 // unfinished returns an account's unfinished uploads in the order of their arrival, with the failed
 // ones last. It includes videos, because only processing shows whether a file is a track.
+// The column upload.made is 0 until processing has finished.
 func (s *Store) unfinished(ctx context.Context, account int64) ([]unfinishedUpload, error) {
 	scan := func(r state.Row) (u unfinishedUpload, err error) {
 		err = r.Scan(&u.UUID, &u.Name)

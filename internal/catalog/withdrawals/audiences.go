@@ -42,6 +42,7 @@ type Audiences struct {
 }
 
 func (a Audiences) write(ctx context.Context, q state.Querier, previous []json.RawMessage, out *json.Encoder) error {
+	// A limit without a UUID is never carried over from a previous list, so "" counts as listed.
 	listed := map[string]bool{"": true}
 	err := a.List(ctx, q, func(l Limit) error {
 		l.Kind = a.Name
@@ -51,6 +52,9 @@ func (a Audiences) write(ctx context.Context, q state.Querier, previous []json.R
 	if err != nil {
 		return err
 	}
+	// Find the subjects of the previous lists that List no longer visits. Those that still exist
+	// have become public and need no line. Freed ones keep their limit, and deleted ones become
+	// private.
 	var missing []Limit
 	var uuids []string
 	for _, l := range decode[Limit](previous) {

@@ -15,7 +15,9 @@ type captionFile struct {
 	Checksum string `json:"checksum"`
 }
 
-// captions are keyed by their recording if they have one, because Reopen moves both to another video.
+// captions returns the kind that deletes restored captions if they were since removed or replaced.
+// They are keyed by their recording if they have one, because Reopen moves the recording and its
+// captions to another video.
 func (c catalogKinds) captions() Kind {
 	return Content[captionFile]{
 		Info: Info{Name: "captions", Table: "caption", Commands: []string{"catalog.caption.drop"}},

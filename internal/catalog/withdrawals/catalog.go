@@ -42,7 +42,9 @@ func (c catalogKinds) heldStreams() Kind {
 			if err != nil {
 				return err
 			}
-			if newer == nil || isOnAir { // the list comes late, and someone has gone live since
+			// A stream that is on the air stays there: someone has gone live since the list was
+			// written.
+			if newer == nil || isOnAir {
 				return nil
 			}
 			return c.catalog.UpdateEvent(ctx, stream, catalog.EventChange{Rehearsal: new(true), Released: new(false)})
@@ -50,7 +52,7 @@ func (c catalogKinds) heldStreams() Kind {
 	}
 }
 
-// texts describes a video, a channel, an account or the site.
+// texts holds the texts of a video, a channel, an account or the site.
 type texts struct {
 	Name        string `json:"name"`
 	Description string `json:"description"`
@@ -65,6 +67,8 @@ type videoDetails struct {
 	Channel  string   `json:"channel"`
 }
 
+// videoDetails gives a restored video its newer texts, tags and channel. In this file's SQL,
+// privacy 9 is a remote video, and a name without "@" is local.
 func (c catalogKinds) videoDetails() Kind {
 	return Content[videoDetails]{
 		Info: Info{Name: "video details", Table: "video", Commands: []string{"catalog.video.update"}},
@@ -113,7 +117,8 @@ func (c catalogKinds) thumbnails() Kind {
 	}
 }
 
-// channelDetails leaves only the handle of a deleted channel.
+// channelDetails gives a restored channel its newer texts. If the channel was since deleted, only
+// its handle remains.
 func (c catalogKinds) channelDetails() Kind {
 	return Content[texts]{
 		Info: Info{Name: "channel details", Table: "channel", Commands: []string{"catalog.channel.update", "catalog.channel.delete"}},
@@ -131,7 +136,8 @@ func (c catalogKinds) channelDetails() Kind {
 	}
 }
 
-// accountDetails leaves only the username of a deleted account.
+// accountDetails gives a restored account its newer texts. If the account was since deleted, only
+// its username remains.
 func (c catalogKinds) accountDetails() Kind {
 	return Content[texts]{
 		Info: Info{

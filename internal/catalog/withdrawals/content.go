@@ -67,13 +67,16 @@ type contentLine struct {
 	Value json.RawMessage `json:"value,omitempty"`
 }
 
-// follow makes an earlier line's versions former ones.
+// follow adds all versions of an earlier line for the same item to l.Former, except l's current
+// one.
 func (l *contentLine) follow(earlier *contentLine) {
 	versions := slices.Concat(l.Former, earlier.Former, []string{earlier.Version})
 	slices.Sort(versions)
 	l.Former = slices.DeleteFunc(slices.Compact(versions), func(v string) bool { return v == "" || v == l.Version })
 }
 
+// write writes a line for each current item, with the versions that the previous lists had for it.
+// It then writes the lines of the items that have disappeared.
 func (c Content[T]) write(ctx context.Context, q state.Querier, previous []json.RawMessage, out *json.Encoder) error {
 	lines := decode[contentLine](previous)
 	unseen := make(map[string]*contentLine, len(lines))
@@ -120,12 +123,15 @@ func writeMissing(ctx context.Context, q state.Querier, missing []*contentLine, 
 		return err
 	}
 	for _, l := range missing {
+		// An item counts as removed only if it has not disappeared together with its owner.
 		if l.Owner == "" || exists[l.Owner] {
 			removed := &contentLine{Kind: l.Kind, Key: l.Key}
 			removed.follow(l)
 			l = removed
 		}
-		if len(l.Former) == 0 && l.Value == nil { // a hidden owner still needs what was added to it
+		// Skip a line that would change nothing. A line with only a value is kept: a restore brings
+		// its owner back as hidden, and must still add the item.
+		if len(l.Former) == 0 && l.Value == nil {
 			continue
 		}
 		if err := out.Encode(l); err != nil {
@@ -135,6 +141,8 @@ func writeMissing(ctx context.Context, q state.Querier, missing []*contentLine, 
 	return nil
 }
 
+// plan replaces each current item whose version the newer state has withdrawn. For an Additive
+// kind, it also adds the items that the current state lacks.
 func (c Content[T]) plan(ctx context.Context, q state.Querier, newer []json.RawMessage) (steps []step, err error) {
 	lines := decode[contentLine](newer)
 	unseen := make(map[string]*contentLine, len(lines))

@@ -131,9 +131,12 @@ func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error
 		SaveReplay:    true,
 		ReplayPrivacy: cmp.Or(limit.ReplayPrivacy, catalog.Public),
 	}
+	// The restored video has a part that was trimmed away later, so it becomes private.
 	if limit.trimsMoreThan(own) {
 		allowed.Privacy = catalog.Private
 	}
+	// WiderThan ignores passwords, so two protected audiences are left to Enforce, which compares
+	// them.
 	bothProtected := current.Privacy == catalog.PasswordProtected && allowed.Privacy == current.Privacy
 	if !current.WiderThan(allowed) && !bothProtected {
 		return nil
@@ -145,7 +148,8 @@ func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error
 	return err
 }
 
-// hideVideo stands in for enforceAudience after a promotion in the middle of an upgrade.
+// hideVideo makes a video and its next replay private. It replaces enforceAudience after a
+// promotion in the middle of an upgrade, when that command is not available yet.
 func (c catalogKinds) hideVideo(ctx context.Context, uuid string) error {
 	v, err := c.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Privacy: new(catalog.Private)})
 	if err == nil && v.ReplayMorePublic() {

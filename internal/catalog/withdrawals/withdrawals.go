@@ -72,7 +72,8 @@ func (r Registry) Apply(ctx context.Context, reader state.Reader, newer Lines, l
 		for _, run := range steps {
 			stepErr := catalog.IgnoreNotFound(run(ctx))
 			if state.IsRefusal(stepErr) && !errors.Is(stepErr, state.ErrNotYet) {
-				log.Error("failed to repeat a withdrawal", "kind", name, "error", stepErr) // so would a retry
+				// A retry would be refused again, so the refusal is only logged.
+				log.Error("failed to repeat a withdrawal", "kind", name, "error", stepErr)
 			} else if stepErr != nil && firstErr == nil {
 				firstErr = fmt.Errorf("withdraw %s: %w", name, stepErr)
 			}

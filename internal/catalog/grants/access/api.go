@@ -87,7 +87,8 @@ func (r Routes) revoke(c *api.Call, _, _ *api.None) (none api.None, err error) {
 		return none, api.ConvertNotFound(err, "The grant has already been revoked or replaced.")
 	}
 	c.Audit(g.Kind.Name, strings.TrimSpace(g.Title+" "+g.Label))
-	// If this fails, the grant waits again when someone turns it back on.
+	// Confirm without IDs removes revoked grants from the review that follows a restore. If that
+	// fails, the grant waits for review again when someone turns it back on.
 	if err := r.Registry.Review.Confirm(ctx); err != nil {
 		c.Server.Log.WarnContext(ctx, "failed to remove a revoked grant from the review", "error", err)
 	}

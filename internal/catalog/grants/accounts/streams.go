@@ -16,7 +16,8 @@ var StreamKeys = &grants.Kind{
 	List:           listStreamKeys,
 	Revoke:         replaceStreamKey,
 
-	// A new key takes an encoder off the air until someone enters it there.
+	// When a person leaves, the owner decides, because a new key takes an encoder off the air until
+	// someone enters the key there.
 	CrewLeft:  grants.AskOwner,
 	AdminLeft: grants.AskOwner,
 	Theft:     grants.Revoke,
@@ -26,6 +27,8 @@ var StreamKeys = &grants.Kind{
 	AdviceIfKept:    grants.Advice{Item: "streamKeys", Text: "Reset each stream key. Until then, the thief can broadcast."},
 }
 
+// listStreamKeys lists the keys of streams, and of ended streams that can continue (saved_stream).
+// The query's columns are those that grants.VideoRows expects; the last one is Place.Ended.
 func listStreamKeys(ctx context.Context, v grants.View) (all []grants.Grant, err error) {
 	keys, err := grants.VideoRows(ctx, v, "live", `SELECT video_id, '', key, 0, 0 FROM live WHERE key <> ''
 		UNION SELECT video_id, '', key, 0, 1 FROM saved_stream WHERE key <> ''`)
@@ -50,7 +53,7 @@ var VideoPasswords = &grants.Kind{
 	List:   listVideoPasswords,
 	Revoke: makePrivate,
 
-	// A new password would shut out the whole audience.
+	// The owner decides, because a new password would shut out the whole audience.
 	CrewLeft:  grants.AskOwner,
 	AdminLeft: grants.AskOwner,
 	Theft:     grants.AskOwner,

@@ -19,28 +19,32 @@ import (
 // disabledPassword is not a valid hash, so no password matches it.
 const disabledPassword = "disabled"
 
-var isPersonal = grants.Keep("it belongs to another person, or is what the event has taken away")
+// keepPersonal is the action that leaves accounts, roles and crews unchanged when a person leaves.
+var keepPersonal = grants.Keep("it belongs to another person, or is what the event has taken away")
 
 // Kinds lists the kinds that belong to people, in the order of revocation. The last administrator
-// stays, so blocks come before demotions, and newer accounts before older ones.
+// cannot be removed, so the order decides who remains: blocks come before demotions, and newer
+// accounts before older ones. In the queries, role 0 is an administrator and role 1 a moderator.
 var Kinds = []*grants.Kind{
 	{
 		Name:      "crew",
 		List:      listCrew,
 		Revoke:    removeFromCrew,
-		CrewLeft:  isPersonal,
-		AdminLeft: isPersonal,
+		CrewLeft:  keepPersonal,
+		AdminLeft: keepPersonal,
 		Theft:     grants.Keep("it needs a login, and all logins end"),
 		Restore:   grants.Revoke,
 	},
 	ofUsers("user", `SELECT name, id, 0 FROM user WHERE NOT blocked ORDER BY id DESC`, block, grants.Keep("it needs a password")),
-	// The thief may have given someone a role.
+	// After a theft, roles are listed for the owner to check, because the thief may have given
+	// someone one.
 	ofUsers("administrator", `SELECT name, id, 0 FROM user WHERE role = 0 ORDER BY id DESC`, demoteTo(catalog.Moderator), grants.AskOwner),
 	ofUsers("moderator", `SELECT name, id, 0 FROM user WHERE role <= 1`, demoteTo(catalog.RegularUser), grants.AskOwner),
 	ofUsers("password", `SELECT name, password, id FROM user`, revokePassword, grants.AskOwner),
 }
 
-// ofUsers declares a kind whose query selects a user's name, the version and the author.
+// ofUsers declares a kind whose query selects Grant.Subject (a user's name), Grant.Version and
+// Grant.Author. The theft argument is the kind's action after a node is stolen.
 func ofUsers(name, query string, revoke func(context.Context, grants.Revocation) error, theft grants.Action) *grants.Kind {
 	scan := func(row state.Row) (g grants.Grant, err error) {
 		err = row.Scan(&g.Subject, &g.Version, &g.Author)
@@ -53,8 +57,8 @@ func ofUsers(name, query string, revoke func(context.Context, grants.Revocation)
 			return grants.Rows(ctx, v, "user", scan, query)
 		},
 		Revoke:    revoke,
-		CrewLeft:  isPersonal,
-		AdminLeft: isPersonal,
+		CrewLeft:  keepPersonal,
+		AdminLeft: keepPersonal,
 		Theft:     theft,
 		Restore:   grants.Revoke,
 	}
@@ -98,8 +102,8 @@ func demoteTo(role catalog.Role) func(context.Context, grants.Revocation) error 
 	}
 }
 
-// restrict blocks or demotes a user, and ends what the user has without a login. It spares the last
-// administrator, whose successor may not be in a restored backup.
+// restrict blocks or demotes a user, and ends the grants that the user could use without a login,
+// such as links. It spares the last administrator, whose successor may not be in a restored backup.
 func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChange) error {
 	former, _, err := r.Catalog.UserByName(ctx, r.Grant.Subject)
 	if err != nil {
@@ -117,7 +121,10 @@ func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChang
 	user.Role = *cmp.Or(change.Role, &former.Role)
 	user.Blocked = *cmp.Or(change.Blocked, &former.Blocked)
 	if r.Event.Type == grants.Restore {
-		// A repeated restore would no longer find the grant, and the person has left even if the account stays.
+		// End the user's other grants before changing the account. If the order were reversed and
+		// Depart failed, a repeated restore would skip this user, who is already blocked or
+		// demoted. This order also covers the last administrator, who has left although the account
+		// stays.
 		if _, err := r.Depart(ctx, user, former.Role, memberships); err != nil {
 			return err
 		}
@@ -137,8 +144,9 @@ func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChang
 	return err
 }
 
-// revokePassword disables a password, and ends its logins. After a promotion, an administrator keeps the
-// password, because a thief may have replaced it.
+// revokePassword disables a password, and ends its logins. With Event.KeepAdmins, which is set
+// after a promotion or a join, an administrator's password stays valid and only the logins end. The
+// newer password may have been set by a thief, who must not lock the owner out.
 func revokePassword(ctx context.Context, r grants.Revocation) error {
 	user, hash, err := r.Catalog.UserByName(ctx, r.Grant.Subject)
 	if err != nil {
