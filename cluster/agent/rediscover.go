@@ -98,6 +98,9 @@ func (a *Agent) IsMember(id string) bool {
 // Rejected reports whether the other nodes reject this node, because it was removed or belongs to
 // an older generation.
 func (a *Agent) Rejected() bool {
+	if a.Standalone() {
+		return false
+	}
 	if a.newerGeneration.Load() != 0 {
 		return true
 	}
