@@ -72,7 +72,7 @@ func TestIndexArrivesBeforeMedia(t *testing.T) {
 					}
 					checkRecorded(t, dir, v)
 				}
-				if s.Err != nil || fill != (s.Lost == 0) {
+				if s.Err != nil || fill != (s.Lost == 0) || s.Unreceived != s.Lost {
 					t.Errorf("%+v", s)
 				}
 			})

@@ -31,15 +31,19 @@ type Progress struct {
 	// this recorder. It keeps growing while the disk hangs. Synced is how much of that is safe from a
 	// power failure. Neither counts unrecorded media, breaks or the directory's earlier contents.
 	//
-	// With a healthy disk, Received exceeds Synced + Lost by at most 13 s: the 10 s between two syncs,
+	// With a healthy disk, Received exceeds Synced by at most 13 s: the 10 s between two syncs,
 	// one segment and one poll.
 	Received, Synced time.Duration
+	// Unreceived is the part of Lost that this node never had in full, so that the disk is not to
+	// blame. The stream came from another node, which records it too. It does not count in Received.
+	Unreceived time.Duration
 }
 
 // Summary describes a finished recording.
 type Summary struct {
 	recording.Summary               // covers the whole directory
 	Lost              time.Duration // main-rendition media that this recorder lost
+	Unreceived        time.Duration // the part of Lost that is not the disk's; see Progress
 	Err               error         // the last fault that may have lost media, or nil
 }
 
@@ -168,6 +172,10 @@ func (r *Recorder) pollWindow(rw *renditionWriter, w *live.Window, now time.Time
 	if w != nil && r.isPastLimit(w.Last().Init.Epoch) {
 		w = rw.window
 	}
+	if w == nil {
+		return 0
+	}
+	defer func() { rw.passed = rw.passedIn(w) }()
 	if r.openErr != nil {
 		rw.follow(w)
 		return 0
@@ -186,8 +194,8 @@ func (r *Recorder) updateProgress() {
 	}
 	main := r.writers[0]
 	window := cmp.Or(main.window, r.stream.Window(media.Main), new(live.Window))
-	p.Unrecorded, p.Synced = main.unrecorded, main.synced
-	p.Received = main.synced + main.unsynced + main.lost + main.unwritten(window)
+	p.Unrecorded, p.Synced, p.Unreceived = main.unrecorded, main.synced, main.unreceived
+	p.Received = main.synced + main.unsynced + main.lost - main.unreceived + main.unwritten(window)
 	for _, rw := range r.writers {
 		bytes, duration := rw.progress()
 		p.Bytes += bytes
@@ -262,7 +270,7 @@ func (r *Recorder) finish() {
 		}
 	}
 	err := errors.Join(errs...)
-	s := Summary{Lost: r.writers[0].lost, Err: r.lastFault}
+	s := Summary{Lost: r.writers[0].lost, Unreceived: r.writers[0].unreceived, Err: r.lastFault}
 	if err != nil {
 		s.Err = err
 	}
@@ -276,8 +284,8 @@ func (r *Recorder) finish() {
 	defer r.mu.Unlock()
 	r.summary, r.finishErr = s, errors.Join(err, openErr)
 	r.progress = Progress{Bytes: s.Bytes, Duration: s.Duration, Lost: s.Lost, Err: r.finishErr, HasFallback: s.HasFallback}
-	r.progress.Synced = r.writers[0].synced
-	r.progress.Received, r.seen = r.progress.Synced+s.Lost, math.MaxInt64
+	r.progress.Synced, r.progress.Unreceived = r.writers[0].synced, s.Unreceived
+	r.progress.Received, r.seen = r.progress.Synced+s.Lost-s.Unreceived, math.MaxInt64
 }
 
 // Finish records the rest of the stream, syncs it to disk and stops the recorder. Call it after the

@@ -44,6 +44,9 @@ type renditionWriter struct {
 	unrecorded           time.Duration // see Progress.Unrecorded
 	// synced and unsynced are the durations of the segments written before and after the last sync.
 	synced, unsynced time.Duration
+	unreceived       time.Duration // see Progress.Unreceived
+	passed           time.Duration // the result of passedIn at the last poll
+	awaitsMedia      bool          // the next segment's bytes are only on another node
 
 	fault       error     // why recording is paused; nil while it runs
 	filesFailed bool      // the recorder must reopen the directory before the next attempt
@@ -105,7 +108,13 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 		s := w.Segment(rw.nextSegment)
 		rw.timeline, rw.recordedEnd, rw.seenEnd = s.Init, s.Start, s.Start
 	case oldest.Number > rw.nextSegment:
-		rw.skip(oldest)
+		lost := rw.skip(oldest)
+		// Only segments that this node held, and could have written, have expired because of the disk.
+		var expired time.Duration
+		if !rw.awaitsMedia {
+			expired = max(0, rw.passedIn(w)-rw.passed)
+		}
+		rw.unreceived += max(0, lost-expired)
 	}
 	s := newest
 	if s.Init != rw.timeline {
@@ -116,8 +125,9 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 	}
 }
 
-// skip continues recording at s, and counts the unwritten media before it as lost.
-func (rw *renditionWriter) skip(s *media.Segment) {
+// skip continues recording at s, and counts the unwritten media before it as lost. It returns that
+// duration.
+func (rw *renditionWriter) skip(s *media.Segment) time.Duration {
 	lost := max(0, s.Start-rw.recordedEnd)
 	if rw.timeline != s.Init {
 		lost = max(0, rw.seenEnd-rw.recordedEnd)
@@ -134,6 +144,7 @@ func (rw *renditionWriter) skip(s *media.Segment) {
 	}
 	rw.partsWritten, rw.hasGap = 0, true
 	rw.addLost(lost)
+	return lost
 }
 
 func (rw *renditionWriter) addLost(d time.Duration) {
@@ -210,7 +221,8 @@ func (rw *renditionWriter) omit(s *media.Segment) error {
 // relaying node, the bytes can arrive after the segment is listed. The final poll cannot wait for
 // them, so localSegment then skips ahead to the first segment that it can return.
 func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final bool) *media.Segment {
-	if !s.Absent() || s.Unrecorded {
+	rw.awaitsMedia = s.Absent() && !s.Unrecorded
+	if !rw.awaitsMedia {
 		return s
 	}
 	if !final {
@@ -218,7 +230,7 @@ func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final 
 	}
 	for s = w.Segment(s.Number + 1); s != nil; s = w.Segment(s.Number + 1) {
 		if !s.Absent() || s.Unrecorded {
-			rw.skip(s)
+			rw.unreceived += rw.skip(s)
 			return s
 		}
 	}
@@ -312,6 +324,9 @@ func (rw *renditionWriter) flushIfDue(now time.Time, final bool) error {
 
 func (rw *renditionWriter) markSynced() { rw.synced, rw.unsynced = rw.synced+rw.unsynced, 0 }
 
+// passedIn returns how much of w.Recordable precedes the next segment.
+func (rw *renditionWriter) passedIn(w *live.Window) time.Duration { return w.Recordable - rw.unwritten(w) }
+
 // unwritten returns the duration of the complete segments in w that have yet to be written.
 func (rw *renditionWriter) unwritten(w *live.Window) time.Duration {
 	var total time.Duration
@@ -371,13 +386,15 @@ func (rw *renditionWriter) close() error {
 // closes the run.
 func (rw *renditionWriter) finish(end *uint64) error {
 	if rw.window != nil && rw.started {
-		var rest time.Duration
 		for s := rw.window.Segment(rw.nextSegment); s != nil && (end == nil || s.Number < *end); s = rw.window.Segment(s.Number + 1) {
-			if !s.Unrecorded {
-				rest += s.Duration
+			if s.Unrecorded {
+				continue
+			}
+			rw.addLost(s.Duration)
+			if !s.Complete || s.Absent() {
+				rw.unreceived += s.Duration
 			}
 		}
-		rw.addLost(rest)
 	}
 	if rw.w == nil {
 		return nil

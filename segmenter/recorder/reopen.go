@@ -146,6 +146,7 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 		rw.addLost(max(0, written.end-end)) // skip has counted the rest
 		return
 	}
+	rw.passed -= written.end - end
 	rw.nextSegment, rw.timeline, rw.recordedEnd = next, written.init, end
 	rw.hasGap = rw.hasGap || count == 0 && written.run.Discontinuity
 	// Repair may have ended the run with the first chunks of a segment.

@@ -31,3 +31,26 @@ func TestSyncedFollowsReceived(t *testing.T) {
 		finish(t, r)
 	})
 }
+
+// TestDiskIsBlamedOnlyForMediaThatItHad covers a node that takes over from another: it finishes its
+// recording in the middle of that node's segment.
+func TestDiskIsBlamedOnlyForMediaThatItHad(t *testing.T) {
+	for name, hasRoom := range map[string]bool{"working disk": true, "full disk": false} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				k := newTestStream(t)
+				k.begin(demoClip(t))
+				r := start(t, k, tempDir(t), Config{Room: func() bool { return hasRoom }}, nil)
+				k.feed(121*time.Second+200*time.Millisecond, true)
+				s := finish(t, r)
+				var wantBlamed time.Duration
+				if !hasRoom {
+					wantBlamed = 120 * time.Second
+				}
+				if s.Unreceived.Round(time.Second) != time.Second || (s.Lost-s.Unreceived).Round(time.Millisecond) != wantBlamed {
+					t.Errorf("lost %v, of which %v unreceived; want the open segment unreceived and %v more lost", s.Lost, s.Unreceived, wantBlamed)
+				}
+			})
+		})
+	}
+}

@@ -231,7 +231,7 @@ func (a *activeRecording) Finish(ctx context.Context) (*broadcast.Recorded, erro
 		r, err = &broadcast.Recorded{}, fault
 	}
 	if r != nil {
-		r.Lost = s.Lost
+		r.Lost = s.Lost - s.Unreceived
 	}
 	return r, err
 }
@@ -245,7 +245,7 @@ func (a *activeRecording) Progress() broadcast.Progress {
 		Unrecorded: p.Unrecorded,
 		Received:   p.Received,
 		Synced:     p.Synced,
-		Lost:       p.Lost,
+		Lost:       p.Lost - p.Unreceived,
 		Gaps:       a.Gaps(),
 		Fallback:   p.HasFallback,
 		Err:        p.Err,
