@@ -19,6 +19,9 @@ type Config struct {
 	// Storage, if set, replaces the directory that is passed to Record. Recording pauses while it
 	// is unavailable.
 	Storage Storage
+	// Watch, if set, is called on the recorder's goroutine before it uses the disk, and its result
+	// afterwards.
+	Watch func() (done func())
 	// Metrics is shared by all recordings, and may be nil.
 	Metrics *Metrics
 }
@@ -38,6 +41,8 @@ const (
 	syncInterval = 10 * time.Second
 	// retryDelay is the delay after a failed write, and the interval between checks of the Storage.
 	retryDelay = 2 * time.Second
+	// openWait is how long Record waits for the Storage.
+	openWait = time.Second
 	// fastPollThreshold is the amount of media per poll interval at which the recorder switches to
 	// polling on every change. The window holds at least 20 s, so an encoder that sends a file at
 	// 80 times real time would otherwise outrun the recorder.

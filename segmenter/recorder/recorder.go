@@ -37,6 +37,8 @@ type Progress struct {
 	// Unreceived is the part of Lost that this node never had in full, so that the disk is not to
 	// blame. The stream came from another node, which records it too. It does not count in Received.
 	Unreceived time.Duration
+	// Writing is how long the recorder has been waiting for the disk, or 0.
+	Writing time.Duration
 }
 
 // Summary describes a finished recording.
@@ -54,12 +56,13 @@ type Recorder struct {
 	cfg     Config
 	onFault func(error)
 
-	stop     chan struct{} // closed by Finish
+	stop     chan struct{} // closed by Stop
 	stopOnce sync.Once
 	done     chan struct{} // closed when the goroutine has ended
 
 	maxEpoch       atomic.Pointer[uint64] // set by LimitEpoch; nil means no limit
 	handedOver     atomic.Pointer[uint64] // see HandOver
+	finalView      atomic.Pointer[view]   // set by Stop
 	firstUnwritten atomic.Uint64          // the first segment that has yet to be written
 
 	// Owned by the run goroutine.
@@ -76,35 +79,74 @@ type Recorder struct {
 	mu        sync.Mutex
 	progress  Progress
 	seen      time.Duration // the Window.Recordable that progress.Received covers
+	busySince time.Time     // when the running use of the disk began, or zero
 	summary   Summary
 	finishErr error
 }
 
 // Record starts recording a stream into dir, on a goroutine that runs until Finish. It creates dir
 // if necessary and keeps its contents. It fails if dir cannot be created or read, unless
-// cfg.Storage is set.
+// cfg.Storage is set. In that case it also returns within a second if the disk hangs.
 //
 // onFault, if not nil, is called with the error when writing starts to fail, and with nil on
 // recovery. During a fault, the stream continues and the recorder retries. onFault runs on the
 // recorder's goroutine and must not block.
 func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*Recorder, error) {
 	r := &Recorder{stream: stream, dir: dir, cfg: cfg, onFault: onFault, stop: make(chan struct{}), done: make(chan struct{})}
-	r.openErr = r.open(false)
-	if r.openErr != nil && cfg.Storage == nil {
-		return nil, r.openErr
+	if cfg.Storage == nil {
+		if err := r.open(false); err != nil {
+			return nil, err
+		}
 	}
-	r.addWriters()
+	r.addWriters(r.view())
+	r.writers[0].passed = r.writers[0].passedIn(cmp.Or(stream.Window(media.Main), new(live.Window)))
 	r.updateProgress()
 	cfg.Metrics.addRunning(1)
-	go r.run(stream.Retain(&r.firstUnwritten))
+	opened := make(chan struct{})
+	go r.run(opened, stream.Retain(&r.firstUnwritten))
+	select {
+	case <-opened:
+	case <-time.After(openWait):
+	}
 	return r, nil
 }
 
-// run polls the stream's windows until Finish is called.
-func (r *Recorder) run(release func()) {
+// openStorage opens cfg.Storage, if it is set.
+func (r *Recorder) openStorage() {
+	if r.cfg.Storage == nil {
+		return
+	}
+	defer r.useDisk()()
+	r.openErr = r.open(false)
+	r.updateProgress()
+}
+
+// useDisk marks the recorder as waiting for the disk, until done is called.
+func (r *Recorder) useDisk() (done func()) {
+	unwatch := func() {}
+	if r.cfg.Watch != nil {
+		unwatch = r.cfg.Watch()
+	}
+	r.setBusySince(time.Now())
+	return func() {
+		r.setBusySince(time.Time{})
+		unwatch()
+	}
+}
+
+func (r *Recorder) setBusySince(t time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.busySince = t
+}
+
+// run closes opened after its first use of the disk, and polls the stream's windows until Stop is called.
+func (r *Recorder) run(opened chan<- struct{}, release func()) {
 	defer close(r.done)
 	defer release()
 	defer r.cfg.Metrics.addRunning(-1)
+	r.openStorage()
+	close(opened)
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	// Start in fast mode, which polls on every change: an encoder may start or resume by sending a
@@ -145,19 +187,21 @@ func (r *Recorder) run(release func()) {
 }
 
 // addWriters adds a renditionWriter for each rendition that has appeared since the last call.
-func (r *Recorder) addWriters() {
-	for _, id := range r.stream.Renditions()[len(r.writers):] {
+func (r *Recorder) addWriters(v view) {
+	for _, rendition := range v[min(len(r.writers), len(v)):] {
+		id := rendition.id
 		r.writers = append(r.writers, &renditionWriter{id: id, dir: r.dir, cfg: &r.cfg, hasGap: slices.Contains(r.resumedRenditions, id)})
 	}
 }
 
 // poll polls every rendition and returns the longest duration of new media in any rendition.
 func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
-	r.addWriters()
+	defer r.useDisk()()
 	r.checkFiles(now, final)
-	for _, rw := range r.writers {
-		// The window is read first, so that it is never newer than the skipped segments.
-		w, skipped := r.stream.Window(rw.id), r.stream.Skipped(rw.id)
+	v := r.view()
+	r.addWriters(v)
+	for i, rendition := range v {
+		rw, w, skipped := r.writers[i], rendition.window, rendition.skipped
 		if skipped != nil && skipped.Last().Number >= rw.nextSegment {
 			r.pollWindow(rw, skipped, now, final)
 		}
@@ -249,6 +293,9 @@ func (r *Recorder) HandOver(n uint64) { r.handedOver.Store(&n) }
 func (r *Recorder) Progress() Progress {
 	r.mu.Lock()
 	p, seen := r.progress, r.seen
+	if !r.busySince.IsZero() {
+		p.Writing = time.Since(r.busySince)
+	}
 	r.mu.Unlock()
 	if w := r.stream.Window(media.Main); w != nil {
 		p.Received += max(0, w.Recordable-seen)
@@ -262,6 +309,7 @@ func (r *Recorder) Gaps() int { return int(r.gaps.Load()) }
 // finish records what remains in the windows and closes the files.
 func (r *Recorder) finish() {
 	r.poll(time.Now(), true)
+	defer r.useDisk()()
 	errs := []error{r.openErr}
 	for _, rw := range r.writers {
 		errs = append(errs, rw.finish(r.handedOver.Load()))
@@ -288,6 +336,14 @@ func (r *Recorder) finish() {
 	r.progress.Received, r.seen = r.progress.Synced+s.Lost-s.Unreceived, math.MaxInt64
 }
 
+// Stop is like Finish, but does not wait. Media that the stream receives afterwards is not recorded.
+func (r *Recorder) Stop() {
+	r.stopOnce.Do(func() {
+		r.finalView.Store(new(viewOf(r.stream)))
+		close(r.stop)
+	})
+}
+
 // Finish records the rest of the stream, syncs it to disk and stops the recorder. Call it after the
 // stream has been ended or interrupted, because an open segment is not recorded.
 //
@@ -295,7 +351,7 @@ func (r *Recorder) finish() {
 // once the disk responds, and Finish may be called again. After any other error, the last seconds
 // of media may be missing, but the summary is still valid.
 func (r *Recorder) Finish(ctx context.Context) (Summary, error) {
-	r.stopOnce.Do(func() { close(r.stop) })
+	r.Stop()
 	select {
 	case <-r.done:
 	case <-ctx.Done():

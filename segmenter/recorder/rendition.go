@@ -107,6 +107,9 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 		rw.nextSegment = max(oldest.Number, rw.cfg.From)
 		s := w.Segment(rw.nextSegment)
 		rw.timeline, rw.recordedEnd, rw.seenEnd = s.Init, s.Start, s.Start
+		if rw.id == media.Main && rw.nextSegment > rw.cfg.From {
+			rw.addLost(max(0, rw.passedIn(w)-rw.passed)) // the disk has hung since the start
+		}
 	case oldest.Number > rw.nextSegment:
 		lost := rw.skip(oldest)
 		// Only segments that this node held, and could have written, have expired because of the disk.
@@ -325,7 +328,9 @@ func (rw *renditionWriter) flushIfDue(now time.Time, final bool) error {
 func (rw *renditionWriter) markSynced() { rw.synced, rw.unsynced = rw.synced+rw.unsynced, 0 }
 
 // passedIn returns how much of w.Recordable precedes the next segment.
-func (rw *renditionWriter) passedIn(w *live.Window) time.Duration { return w.Recordable - rw.unwritten(w) }
+func (rw *renditionWriter) passedIn(w *live.Window) time.Duration {
+	return w.Recordable - rw.unwritten(w)
+}
 
 // unwritten returns the duration of the complete segments in w that have yet to be written.
 func (rw *renditionWriter) unwritten(w *live.Window) time.Duration {

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"os"
 	"slices"
+	"sync"
 	"time"
 
 	"shoal/internal/catalog"
@@ -63,23 +64,47 @@ func (r Recorder) Record(
 	session string,
 	firstSegment uint64,
 ) (broadcast.Recording, error) {
+	dir, err := r.Store.Recording(session)
+	if err != nil {
+		return nil, err
+	}
+	target := r.Store.Target(session)
+	storage := &preparedTarget{Target: target, prepare: sync.OnceValue(func() error { return r.prepare(context.WithoutCancel(ctx), session) })}
+	cfg := recorder.Config{
+		From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics, Storage: storage, Room: target.HasRoom, Watch: target.WatchWrite,
+	}
+	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(liveInfo.Name))
+	if err != nil {
+		return nil, err
+	}
+	return &activeRecording{Recorder: rec, owner: r, session: session, finished: make(chan struct{})}, nil
+}
+
+// preparedTarget prepares a recording's directory on the recorder's goroutine, so that no encoder
+// waits for the disk.
+type preparedTarget struct {
+	*blob.Target
+	prepare func() error // does its work once
+}
+
+// Open implements recorder.Storage.
+func (t *preparedTarget) Open() (dir string, err error) {
+	if err := t.prepare(); err != nil {
+		return "", err
+	}
+	return t.Target.Open()
+}
+
+// prepare repairs what an earlier process has left of a recording, and marks it as growing.
+func (r Recorder) prepare(ctx context.Context, session string) error {
 	if err := r.undoRollover(ctx, session); err != nil {
 		r.Log.Error("failed to restore the end of a recording; its files were kept", "session", session, "error", err)
 	}
 	if _, err := r.Replicas.Lifecycle.Repair(session); err != nil {
 		r.Log.Error("failed to repair recording; continuing in new files", "session", session, "error", err)
 	}
-	dir, err := r.Store.Begin(session)
-	if err != nil {
-		return nil, err
-	}
-	target := r.Store.Target(session)
-	cfg := recorder.Config{From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics, Storage: target, Room: target.HasRoom}
-	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(liveInfo.Name))
-	if err != nil {
-		return nil, errors.Join(err, r.Store.MarkFinished(session))
-	}
-	return &activeRecording{rec, r, session}, nil
+	_, err := r.Store.Begin(session)
+	return err
 }
 
 // logFaults returns a callback that logs when the recording of the named stream fails or recovers.
@@ -209,13 +234,34 @@ type activeRecording struct {
 	*recorder.Recorder
 	owner   Recorder
 	session string
+
+	finishing sync.Once
+	finished  chan struct{}       // closed once the fields below are set
+	recorded  *broadcast.Recorded // may be nil
+	err       error
 }
 
-// Finish implements broadcast.Recording.
+// Finish implements broadcast.Recording. If ctx ends first, the work continues until the disk responds.
 func (a *activeRecording) Finish(ctx context.Context) (*broadcast.Recorded, error) {
-	s, err := a.Recorder.Finish(ctx)
+	a.Stop()
+	a.finishing.Do(func() {
+		go func() {
+			defer close(a.finished)
+			a.recorded, a.err = a.finish()
+		}()
+	})
+	select {
+	case <-a.finished:
+		return a.recorded, a.err
+	case <-ctx.Done():
+		return nil, fmt.Errorf("finish recording: %w", ctx.Err())
+	}
+}
+
+func (a *activeRecording) finish() (*broadcast.Recorded, error) {
+	s, err := a.Recorder.Finish(context.Background())
 	r := toRecorded(s.Summary)
-	if s.Err != nil && ctx.Err() == nil {
+	if s.Err != nil {
 		// The files that were open during the fault may be half written.
 		if repaired, _ := a.owner.localReplica(a.session); repaired != nil {
 			r = repaired
@@ -225,7 +271,7 @@ func (a *activeRecording) Finish(ctx context.Context) (*broadcast.Recorded, erro
 		a.owner.Log.Error("failed to measure recording size", "session", a.session, "error", err)
 	}
 	a.owner.Replicas.Wake()
-	if fault := cmp.Or(s.Err, err, a.owner.Store.Err()); r == nil && fault != nil && ctx.Err() == nil {
+	if fault := cmp.Or(s.Err, err, a.owner.Store.Err()); r == nil && fault != nil {
 		// A result that is not nil stops the caller's retries. Package lifecycle creates the replay if
 		// the media turns up.
 		r, err = &broadcast.Recorded{}, fault
@@ -246,6 +292,7 @@ func (a *activeRecording) Progress() broadcast.Progress {
 		Received:   p.Received,
 		Synced:     p.Synced,
 		Lost:       p.Lost - p.Unreceived,
+		Writing:    p.Writing,
 		Gaps:       a.Gaps(),
 		Fallback:   p.HasFallback,
 		Err:        p.Err,

@@ -120,7 +120,8 @@ type Outcome struct {
 	// Epoch is the last epoch of the broadcast. The journal stores it separately.
 	Epoch media.Epoch `json:"-"`
 
-	notBefore time.Time // when delayed viewers have reached the end; zero without a safety delay
+	notBefore  time.Time // when delayed viewers have reached the end; zero without a safety delay
+	unfinished Recording // is still waiting for its disk, and will replace Recorded and Error; usually nil
 }
 
 // Recorder records broadcasts. It must be safe for concurrent use.
@@ -135,7 +136,7 @@ type Recorder interface {
 // Recording is a recording in progress.
 type Recording interface {
 	// Finish writes the stream's remaining segments and ends the recording. Even on failure, it
-	// returns what was recorded.
+	// returns what was recorded. If the context ends first, it may be called again for the result.
 	Finish(context.Context) (*Recorded, error)
 	// FinishBefore is like Finish, but discards the segments numbered n and later.
 	FinishBefore(ctx context.Context, n uint64) (*Recorded, error)
@@ -161,6 +162,8 @@ type Progress struct {
 	Received time.Duration `json:",omitempty"`
 	Synced   time.Duration `json:",omitempty"`
 	Lost     time.Duration `json:",omitempty"`
+	// Writing is how long the recorder has been waiting for the disk, or 0. Only the ingest node sets it.
+	Writing time.Duration `json:"-"`
 	// Err is the reason why nothing is being written, such as a full disk, or nil. The stream
 	// continues regardless.
 	Err error

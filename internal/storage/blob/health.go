@@ -51,10 +51,20 @@ type health struct {
 }
 
 // Err returns nil if the recordings disk is present and working, ErrDiskMissing if it is not
-// mounted, and another error if it has failed or is read-only. It makes a few system calls that the
-// kernel answers from its cache, except that the first call after the disk's return measures the
+// mounted, and another error if it has failed, hangs or is read-only. It makes a few system calls that
+// the kernel answers from its cache, except that the first call after the disk's return measures the
 // recordings again.
 func (s *Store) Err() error {
+	err := s.checkDisk()
+	if err == nil && s.hasStalledWrite() {
+		return describeFailure(errDiskStalled)
+	}
+	return err
+}
+
+// checkDisk is like Err, but ignores hanging writes. Recorders use it, because they must write what
+// they have buffered as soon as the disk responds, while another's write may still be returning.
+func (s *Store) checkDisk() error {
 	dir, err := s.probe()
 	s.mu.Lock()
 	h := &s.health

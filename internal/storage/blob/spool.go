@@ -131,9 +131,9 @@ func (s *Store) copyToDisk(ctx context.Context, session string) error {
 	return err
 }
 
-// generation is like Err, and also returns a number that changes when the disk returns.
+// generation is like checkDisk, and also returns a number that changes when the disk returns.
 func (s *Store) generation() (int, error) {
-	err := s.Err()
+	err := s.checkDisk()
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.health.generation, err

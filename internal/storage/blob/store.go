@@ -67,7 +67,8 @@ type Store struct {
 	disk             Disk
 	diskCheckedAt    time.Time // when disk was last updated
 	health           health
-	copied           map[string]bool // spooled, growing recordings that are mostly on the disk already
+	writingSince     map[*Target]time.Time // see Target.WatchWrite
+	copied           map[string]bool       // spooled, growing recordings that are mostly on the disk already
 
 	listing atomic.Pointer[listing]
 
@@ -86,6 +87,7 @@ func Open(dataDir string, cfg Config, log *slog.Logger, reg prometheus.Registere
 		spoolDir: filepath.Join(dataDir, SpoolDir), expectedFile: filepath.Join(dataDir, expectedMarker),
 		cfg: cfg, log: log, now: time.Now, statfs: statfs, readUncached: readUncached, deviceList: "/sys/dev/block",
 		sizes: map[string]int64{}, growing: map[string]bool{}, copied: map[string]bool{}, openCache: cache,
+		writingSince: map[*Target]time.Time{},
 	}
 	err := os.MkdirAll(s.postersDir, 0o750)
 	if err == nil {
@@ -248,7 +250,9 @@ func (s *Store) EraseRecording(session string) error {
 	s.mu.Lock()
 	s.trashSeq++
 	trashPath := filepath.Join(filepath.Dir(dir), trashPrefix+session+"-"+strconv.Itoa(s.trashSeq))
-	err = os.Rename(dir, trashPath)
+	s.mu.Unlock()
+	err = os.Rename(dir, trashPath) // without the lock, which every status request needs
+	s.mu.Lock()
 	if err == nil || errors.Is(err, fs.ErrNotExist) {
 		delete(s.sizes, session)
 		delete(s.growing, session)

@@ -1,0 +1,36 @@
+package blob
+
+import "time"
+
+// writeStallTimeout is how long a recorder's write may take. It is shorter than a stream's window, so
+// that the fault is reported before media is lost, and longer than a disk needs to spin up.
+const writeStallTimeout = 20 * time.Second
+
+// WatchWrite tells the store that the recorder uses the disk until it calls done. If that takes too
+// long, Store.Err reports that the disk does not respond.
+func (t *Target) WatchWrite() (done func()) {
+	s := t.store
+	if t.spooled {
+		return func() {}
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.writingSince[t] = s.now()
+	return func() {
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		delete(s.writingSince, t)
+	}
+}
+
+// hasStalledWrite reports whether a write has exceeded writeStallTimeout.
+func (s *Store) hasStalledWrite() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, since := range s.writingSince {
+		if s.now().Sub(since) > writeStallTimeout {
+			return true
+		}
+	}
+	return false
+}

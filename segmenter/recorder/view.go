@@ -1,0 +1,34 @@
+package recorder
+
+import (
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+// view is what a stream holds at one moment, in the order of Stream.Renditions.
+type view []renditionView
+
+type renditionView struct {
+	id              media.RenditionID
+	window, skipped *live.Window // either may be nil
+}
+
+func viewOf(stream *live.Stream) view {
+	var v view
+	for _, id := range stream.Renditions() {
+		// The window is read first, so that it is never newer than the skipped segments.
+		window := stream.Window(id)
+		v = append(v, renditionView{id: id, window: window, skipped: stream.Skipped(id)})
+	}
+	return v
+}
+
+// view returns what there is to record. After Stop, that is what the stream held then: the next
+// broadcast may be running by the time that a hanging disk responds.
+func (r *Recorder) view() view {
+	current := viewOf(r.stream)
+	if final := r.finalView.Load(); final != nil {
+		return *final
+	}
+	return current
+}
