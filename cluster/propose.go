@@ -32,7 +32,7 @@ var (
 
 	errClosing  = errors.New("node is shutting down")
 	errNoLeader = errors.New("cluster has no leader yet")
-	errSevered  = errors.New("node disconnected from the cluster because its disk is not responding")
+	errSevered  = fmt.Errorf("node disconnected from the cluster: %w", errDiskStalled)
 )
 
 // unavailable wraps the error of a command that was definitely not applied.
@@ -140,6 +140,9 @@ func (n *Node) proposeLocally(ctx context.Context, data []byte) (any, error) {
 	}
 	select {
 	case o := <-done:
+		if err := n.Err(); err != nil && o.err != nil {
+			return nil, unknownOutcome(err)
+		}
 		return o.value()
 	case <-ctx.Done():
 		return nil, unknownOutcome(ctx.Err())

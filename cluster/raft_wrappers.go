@@ -13,6 +13,7 @@ import (
 
 	"shoal/cluster/fsm"
 	"shoal/cluster/logstore"
+	"shoal/cluster/state"
 	"shoal/internal/sys/retry"
 )
 
@@ -43,7 +44,7 @@ func (g *guardedLog) recordFailure(err error, raftWouldPanic bool) error {
 	if g.n.closing() {
 		err = errors.Join(errClosing, err)
 	} else {
-		g.n.fail(err)
+		g.n.fail(fmt.Errorf("%w: %w", state.ErrDiskFailed, err))
 	}
 	if raftWouldPanic && g.n.started.Load() {
 		runtime.Goexit()

@@ -18,7 +18,7 @@ const (
 	stallPollInterval = 100 * time.Millisecond
 )
 
-var errDiskStalled = errors.New("disk is not responding")
+var errDiskStalled = fmt.Errorf("%w: disk is not responding", state.ErrDiskFailed)
 
 // noDiskTimeoutKey is the context key that WithoutDiskTimeout sets.
 type noDiskTimeoutKey struct{}
@@ -59,6 +59,9 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 	cause := context.Cause(requestCtx)
 	if ctx.Err() != nil && n.Isolated() { // the caller's own deadline came first
 		cause = fmt.Errorf("%w: %w", state.ErrNoQuorum, ctx.Err())
+	}
+	if errors.Is(err, context.DeadlineExceeded) && n.watchdog.slow() {
+		err = fmt.Errorf("%w: %w", err, errDiskStalled)
 	}
 	switch {
 	// If the request was aborted here or lacks a quorum, the next switch puts that cause into its

@@ -24,6 +24,7 @@ type watchdog struct {
 	timeout time.Duration
 	changed func()
 
+	slowWrites     atomic.Int32  // writes that have exceeded slowWriteThreshold and not returned
 	stalledWrites  atomic.Int32  // stalled writes that have not returned
 	finishedWrites atomic.Uint64 // number of writes that have returned
 }
@@ -31,16 +32,20 @@ type watchdog struct {
 // stalled reports whether a write has been running for longer than timeout.
 func (w *watchdog) stalled() bool { return w.stalledWrites.Load() > 0 }
 
+// slow reports whether a write has been running for longer than slowWriteThreshold.
+func (w *watchdog) slow() bool { return w.slowWrites.Load() > 0 }
+
 // watch starts timing a write to the target, which is "log" or "state". The caller must call done
 // when the write returns.
 func (w *watchdog) watch(target string) (done func()) {
 	start := time.Now()
-	var slow, finished, stalled atomic.Bool
+	// The timer or the end of the write sets each flag, whichever comes first.
+	var slow, stalled atomic.Bool
 	warn := time.AfterFunc(slowWriteThreshold, func() {
-		if w.isSlowExpected(target) || finished.Load() {
+		if w.isSlowExpected(target) || !slow.CompareAndSwap(false, true) {
 			return
 		}
-		slow.Store(true)
+		w.slowWrites.Add(1)
 		w.stalls.WithLabelValues(target).Inc()
 		w.log.Warn("disk is not responding; changes are paused", "writing", target, "since", start)
 	})
@@ -52,7 +57,6 @@ func (w *watchdog) watch(target string) (done func()) {
 		w.changed()
 	})
 	return func() {
-		finished.Store(true)
 		w.finishedWrites.Add(1)
 		warn.Stop()
 		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
@@ -61,7 +65,8 @@ func (w *watchdog) watch(target string) (done func()) {
 			w.stalledWrites.Add(-1)
 			w.changed()
 		}
-		if slow.Load() {
+		if !slow.CompareAndSwap(false, true) {
+			w.slowWrites.Add(-1)
 			w.log.Info("disk is responding again", "writing", target, "after", time.Since(start))
 		}
 	}

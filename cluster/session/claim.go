@@ -47,7 +47,11 @@ func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.
 			c.Cursor, c.Exact = &cursor, h.epoch.P == 0
 		}
 		s.mu.Unlock()
-		return s.propose(ctx, c)
+		epoch, pos, err := s.propose(ctx, c)
+		if errors.Is(err, state.ErrUnknownOutcome) {
+			s.rememberNonce(live, nonce)
+		}
+		return epoch, pos, err
 	}
 	for attempt := 1; ; attempt++ {
 		c, omitted, err := s.prepareClaim(ctx, live, terms)

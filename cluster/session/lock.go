@@ -6,16 +6,24 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"shoal/internal/sys/diskio"
 )
 
 // ErrLocked means that another process is using the data directory. Two processes would issue the
 // same epochs and sequence numbers.
 var ErrLocked = errors.New("data directory is in use by another node")
 
+const lockName = "lock"
+
+// CheckWritable returns an error if the disk of a data directory that was locked before has turned
+// read-only. It writes nothing, and does not wait for a frozen file system.
+func CheckWritable(dir string) error { return diskio.CheckWritable(filepath.Join(dir, lockName)) }
+
 // Lock locks an existing data directory for this process, or returns ErrLocked. The kernel releases
 // the lock when the process ends for any reason.
 func Lock(dir string) (unlock func(), err error) {
-	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory: %w", err)
 	}

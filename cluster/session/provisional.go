@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"sync"
@@ -17,6 +18,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/sys/ballast"
+	"shoal/internal/sys/diskio"
 )
 
 // silenceThreshold is how long an encoder must be silent before it counts as absent.
@@ -26,9 +28,9 @@ const silenceThreshold = 3 * time.Second
 var errSettled = errors.New("epoch is already committed")
 
 // Provisional claims a stream without quorum. The epoch and its reserved sequence numbers are on
-// disk when it returns, so they are not reused after a restart. If an earlier claim with an unknown
-// outcome turns out to have committed, Provisional returns that claim's epoch instead. It
-// implements broadcast.Cluster.
+// disk when it returns, unless the disk fails, so they are not reused after a restart. If an earlier
+// claim with an unknown outcome turns out to have committed, Provisional returns that claim's epoch
+// instead. It implements broadcast.Cluster.
 func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch, media.Position, error) {
 	row, err := s.cachedClaim(ctx, live)
 	if err != nil {
@@ -242,8 +244,12 @@ type provisionalRecord struct {
 // provisionalFile stores provisional claims, which cannot be committed, in a local file. It is safe
 // for concurrent use.
 type provisionalFile struct {
-	dir string
-	mu  sync.Mutex
+	dir   string
+	log   *slog.Logger
+	saver diskio.Saver
+
+	mu      sync.Mutex
+	records map[media.LiveID]provisionalRecord // nil until the file has been read
 }
 
 func (f *provisionalFile) path() string { return filepath.Join(f.dir, "provisional.json") }
@@ -252,45 +258,60 @@ func (f *provisionalFile) path() string { return filepath.Join(f.dir, "provision
 func (f *provisionalFile) read(live media.LiveID) (provisionalRecord, error) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
-	records, err := f.load()
-	return records[live], err
+	err := f.load()
+	return f.records[live], err
 }
 
-// write replaces a stream's record. It never lowers P within an epoch.
+// write replaces a stream's record. It never lowers P within an epoch. If the disk hangs or refuses the
+// write, the record is kept in memory, because reusing a number after a crash is the lesser harm.
 func (f *provisionalFile) write(record provisionalRecord) error {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	records, err := f.load()
-	if err != nil {
+	if err := f.put(record); err != nil {
 		return err
 	}
-	if old := records[record.Live]; old.Epoch == record.Epoch {
-		record.P = max(record.P, old.P)
-	}
-	records[record.Live] = record
-	text, err := json.Marshal(records)
-	if err != nil {
-		return err
-	}
-	if err := ballast.WriteFile(f.path(), text); err != nil {
-		return fmt.Errorf("save provisional claim: %w", err)
+	if err := f.saver.Save(f.save); err != nil {
+		f.log.Warn("failed to save provisional claim; a crash now could reuse sequence numbers", "error", err)
 	}
 	return nil
 }
 
-func (f *provisionalFile) load() (map[media.LiveID]provisionalRecord, error) {
+func (f *provisionalFile) put(record provisionalRecord) error {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if err := f.load(); err != nil {
+		return err
+	}
+	if old := f.records[record.Live]; old.Epoch == record.Epoch {
+		record.P = max(record.P, old.P)
+	}
+	f.records[record.Live] = record
+	return nil
+}
+
+func (f *provisionalFile) save() error {
+	f.mu.Lock()
+	text, err := json.Marshal(f.records)
+	f.mu.Unlock()
+	if err != nil {
+		return err
+	}
+	return ballast.WriteFile(f.path(), text)
+}
+
+// load reads the file, unless it has been read. The caller must hold f.mu.
+func (f *provisionalFile) load() error {
+	if f.records != nil {
+		return nil
+	}
 	records := map[media.LiveID]provisionalRecord{}
 	text, err := os.ReadFile(f.path())
-	if errors.Is(err, fs.ErrNotExist) {
-		return records, nil
-	}
 	if err == nil {
 		err = json.Unmarshal(text, &records)
 	}
-	if err != nil {
-		return nil, fmt.Errorf("read provisional claims: %w", err)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return fmt.Errorf("read provisional claims: %w", err)
 	}
-	return records, nil
+	f.records = records
+	return nil
 }
 
 var _ broadcast.Cluster = (*Store)(nil)

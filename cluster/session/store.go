@@ -61,7 +61,7 @@ type Options struct {
 	Self     string // this node's ID
 	Log      *slog.Logger
 
-	// Peers is nil for a standalone node, in which case the remaining fields are unused.
+	// Peers is nil for a standalone node.
 	Peers Peers
 	// Certain is a read barrier. It returns once Reader reflects every change acknowledged before
 	// the call, like cluster.Node.Consistent.
@@ -109,7 +109,7 @@ func New(o Options) *Store {
 		log:             o.Log,
 		peers:           o.Peers,
 		readBarrier:     o.Certain,
-		provisional:     &provisionalFile{dir: o.Folder},
+		provisional:     &provisionalFile{dir: o.Folder, log: o.Log},
 		held:            map[media.LiveID]*heldClaim{},
 		shadowDownSince: map[media.LiveID]time.Time{},
 		wake:            make(chan struct{}, 1),
@@ -247,6 +247,10 @@ func (s *Store) release(ctx context.Context) error {
 	if err != nil && !s.Alone() {
 		// The other nodes may be stopping too. The next claim then proceeds as after a crash.
 		s.log.Warn("failed to release stream claims: no quorum", "error", err)
+		return nil
+	}
+	if errors.Is(err, state.ErrDiskFailed) {
+		s.log.Warn("failed to release stream claims", "error", err) // as after a crash
 		return nil
 	}
 	if err != nil {

@@ -14,6 +14,9 @@ var (
 	ErrUnavailable = errors.New("node cannot accept changes right now")
 	// ErrDiskFull is wrapped together with ErrUnavailable when the cause is a full disk.
 	ErrDiskFull = errors.New("disk is full")
+	// ErrDiskFailed is wrapped together with ErrUnavailable or ErrUnknownOutcome when the cause is this
+	// node's own disk, which hangs or refuses writes.
+	ErrDiskFailed = errors.New("the disk of this node does not accept writes")
 	// ErrUnknownOutcome means that the command may have been applied, or may be applied later.
 	ErrUnknownOutcome = errors.New("the change may or may not have been applied")
 	// ErrNoQuorum is wrapped together with ErrUnavailable or ErrUnknownOutcome when the node cannot

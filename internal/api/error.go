@@ -120,6 +120,11 @@ func (m ErrorMap) Convert(err error) *Error {
 			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
 			Detail: "The server's disk is full. Delete videos, or ask an administrator to free up space.",
 		}
+	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrDiskFailed):
+		return &Error{
+			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,
+			Detail: "The server's disk does not accept writes, so the change was not saved. An administrator can see what to do in Admin.",
+		}
 	case errors.Is(err, state.ErrUnavailable) && errors.Is(err, state.ErrNoQuorum):
 		return &Error{
 			Status: http.StatusServiceUnavailable, Code: CodeUnavailable, RetryAfter: unavailableRetryAfter, Cause: err,

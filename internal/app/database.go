@@ -121,11 +121,13 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		return nil, err
 	}
 
-	claims := session.Options{Proposer: n.queue, Reader: n.queue, Self: n.agent.ID(), Log: n.log}
+	claims := session.Options{
+		Proposer: n.queue, Reader: n.queue, Self: n.agent.ID(), Log: n.log, Folder: filepath.Join(n.cfg.Data, "cluster"),
+		Certain: db.Consistent, // a read barrier: it waits until reads include every committed change
+	}
 	if !n.agent.Standalone() {
 		n.addrs["cluster"] = n.agent.Addr()
-		// Certain is a read barrier: it waits until reads include every committed change.
-		claims.Peers, claims.Certain, claims.Folder = n.agent, db.Consistent, filepath.Join(n.cfg.Data, "cluster")
+		claims.Peers = n.agent
 	}
 	n.claims = session.New(claims)
 	// The true time cannot be earlier than the last change to the replicated state.

@@ -3,13 +3,14 @@ package app
 import (
 	"context"
 
+	"shoal/cluster/session"
 	"shoal/cluster/state"
 )
 
 // CheckLiveness returns an error if the node needs a restart. It never returns if the node's
 // streams or its database are deadlocked, so the caller must apply a timeout. A lost quorum or a
-// full disk is not an error, because a restart would not help. The check opens no connection, so a
-// node at its connection limit also passes.
+// full or read-only disk is not an error, because a restart would not help. The check opens no
+// connection, so a node at its connection limit also passes.
 func (n *Node) CheckLiveness(ctx context.Context) error {
 	status := n.cluster.Status()
 	if status.Err == nil && !status.DiskFull {
@@ -18,6 +19,9 @@ func (n *Node) CheckLiveness(ctx context.Context) error {
 	n.lives.Running() // blocks if the broadcasts' locks are deadlocked
 	if n.runningStreams() > 0 {
 		return nil // streams survive a failed database, so the restart waits for their end
+	}
+	if session.CheckWritable(n.cfg.Data) != nil {
+		return nil // encoders are accepted now, but not after a restart
 	}
 	return status.Err
 }

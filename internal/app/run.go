@@ -16,6 +16,7 @@ import (
 	"shoal/internal/network/forward"
 	"shoal/internal/network/listen"
 	"shoal/internal/storage/trim"
+	"shoal/internal/sys/diskio"
 	"shoal/internal/sys/obs"
 )
 
@@ -134,6 +135,9 @@ func (n *Node) readinessActor() actor {
 		n.log.Info("listening", attrs...)
 		<-ctx.Done()
 		n.log.Info("stopping")
-		return listen.RemoveAddresses(n.cfg.Data)
+		if err := listen.RemoveAddresses(n.cfg.Data); !diskio.IsReadOnly(err) {
+			return err
+		}
+		return nil
 	})
 }

@@ -233,25 +233,24 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 				n.retention.Wake()
 			},
 		},
-		StateIndex: n.queue.Index,
-		Log:        n.log,
-		Metrics:    n.metrics,
+		// A stream can be claimed without quorum or a working disk.
+		Cluster: n.claims, Provisional: true, Folder: filepath.Join(n.cfg.Data, "cluster"),
+		OnUncommittedEnd: func(ctx context.Context, id media.LiveID, session string) {
+			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
+				n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)
+			}
+		},
+		Log:     n.log,
+		Metrics: n.metrics,
 	}
 	if !n.agent.Standalone() {
 		n.relay, o.Delays = n.newRelay(), n.delays
 		n.delays.Relay = n.relay
 		n.library.Delays = n.delays.PlaysHere
-		// In a cluster, a stream can be claimed without quorum (Provisional), and has a standby
-		// node (its "shadow").
-		o.Cluster, o.Provisional, o.Draining = n.claims, true, n.agent.RefusesEncoders
-		o.Shadows, o.InUse, o.Folder = n.relay, n.relay.Follows, filepath.Join(n.cfg.Data, "cluster")
+		// In a cluster, a stream has a standby node (its "shadow").
+		o.Shadows, o.InUse, o.Draining = n.relay, n.relay.Follows, n.agent.RefusesEncoders
 		o.SupportsFillers = n.upgradedTo(state.CommandSet030)
 		o.AtVenue, o.Queue = n.agent.AtVenue, n.queue
-		o.OnUncommittedEnd = func(ctx context.Context, id media.LiveID, session string) {
-			if err := n.offline.BroadcastEnded(ctx, string(id), session); err != nil {
-				n.log.Warn("failed to return stream to rehearsal", "video", id, "error", err)
-			}
-		}
 	}
 	n.lives = broadcast.New(o)
 	n.offline.Broadcasts = n.lives

@@ -24,13 +24,14 @@ func (c *changes) loginIndex(accessHash string) int {
 	return slices.IndexFunc(c.Logins, func(l login) bool { return l.Token.AccessHash == accessHash })
 }
 
-// Issue is like Catalog.Issue. Without quorum, the session is valid on this node only.
+// Issue is like Catalog.Issue. Without quorum or a working disk, the session is valid on this node only.
 func (s *Store) Issue(ctx context.Context, t catalog.NewToken) error {
 	cred, _, err := s.credentialOf(ctx, t.UserID)
 	if err != nil {
 		return err
 	}
-	if err := s.Catalog.Issue(ctx, t); !errors.Is(err, state.ErrNoQuorum) {
+	keepLocally, err := tryCommit(ctx, func(ctx context.Context) error { return s.Catalog.Issue(ctx, t) })
+	if !keepLocally {
 		return err
 	}
 	s.update(ordinary, func(c *changes) {

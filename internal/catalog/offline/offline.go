@@ -9,6 +9,7 @@ package offline
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -18,10 +19,15 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/diskio"
 	"shoal/internal/sys/retry"
 )
 
-const commitInterval = 500 * time.Millisecond
+const (
+	commitInterval = 500 * time.Millisecond
+	// diskTimeout is how long a login or Go live waits for this node's disk before it is kept locally.
+	diskTimeout = 3 * time.Second
+)
 
 // Store wraps a catalog so that logging in, logging out and pressing Go live also work without
 // quorum. It is safe for concurrent use.
@@ -32,9 +38,10 @@ type Store struct {
 	// Calendar may be set before first use.
 	Calendar Calendar
 
-	queue *Queue // may be nil
-	files files
-	log   *slog.Logger
+	queue  *Queue // may be nil
+	files  files
+	savers [ending + 1]diskio.Saver // for update, by priority
+	log    *slog.Logger
 
 	changeMu sync.Mutex // held while pending is replaced
 	pending  atomic.Pointer[changes]
@@ -99,11 +106,11 @@ func (c *changes) copyOf(node string) batch {
 	return batch{}
 }
 
-// update applies a change and saves it. If the disk has no room for its priority, the change lasts
-// until the next restart.
+// update applies a change and saves it. If the disk fails or has no room for its priority, the change
+// lasts until the next restart.
 func (s *Store) update(p priority, change func(*changes)) {
 	s.publish(change)
-	if err := s.save(p); err != nil {
+	if err := s.savers[p].Save(func() error { return s.save(p) }); err != nil {
 		s.log.Warn("failed to save changes made without quorum", "error", err)
 	}
 }
@@ -134,6 +141,23 @@ func (s *Store) publish(change func(*changes)) {
 	next.preview = next.Batch.oldestForm()
 	s.pending.Store(next)
 	s.updates.Wake()
+}
+
+// tryCommit calls commit, which must be idempotent. It reports whether the change must be kept on this
+// node instead, because it has no quorum or its disk does not accept writes.
+func tryCommit(ctx context.Context, commit func(context.Context) error) (keepLocally bool, err error) {
+	attempt, cancel := context.WithTimeout(ctx, diskTimeout)
+	defer cancel()
+	err = commit(attempt)
+	timedOut := err != nil && attempt.Err() != nil && ctx.Err() == nil
+	if timedOut && !isCutOff(err) {
+		err = commit(ctx) // an election or a slow line gets the usual time
+	}
+	return isCutOff(err), err
+}
+
+func isCutOff(err error) bool {
+	return errors.Is(err, state.ErrNoQuorum) || errors.Is(err, state.ErrDiskFailed)
 }
 
 // Cluster reports on this node's connection to the Raft leader.

@@ -152,7 +152,10 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 	// If a change is already pending, replace it instead of proposing directly. Otherwise the older
 	// change could be committed last.
 	if s.pending.Load().releaseIndex(v.UUID) < 0 {
-		if err := s.UpdateEvent(ctx, v.UUID, catalog.EventChange{Released: &released}); !errors.Is(err, state.ErrNoQuorum) {
+		update := func(ctx context.Context) error {
+			return s.UpdateEvent(ctx, v.UUID, catalog.EventChange{Released: &released})
+		}
+		if keepLocally, err := tryCommit(ctx, update); !keepLocally {
 			return err
 		}
 	}
@@ -216,7 +219,8 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	if err != nil {
 		return err
 	}
-	if r.Released == nil || *r.Released == event.Released {
+	// A return to rehearsal is always proposed, because an earlier Go live may be waiting for the disk.
+	if r.Released == nil || *r.Released && event.Released {
 		return nil
 	}
 	valid, err := s.applies(ctx, r, event)
@@ -228,7 +232,7 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	if valid && err == nil {
 		err = s.UpdateEvent(ctx, r.Video, catalog.EventChange{Released: r.Released})
 	}
-	if state.IsRefusal(err) || !valid && err == nil {
+	if state.IsRefusal(err) || !valid && err == nil && *r.Released != event.Released {
 		s.log.Warn("dropping a change to a rehearsal made without quorum: the stream or the user has changed", "video", r.Video)
 		return nil
 	}

@@ -40,8 +40,9 @@ type actor struct {
 
 	// transition is a lock, with capacity 1, that is held while a broadcast is started or ended. It
 	// is taken before mu.
-	transition chan struct{}
-	cutLimiter windowLimiter // guarded by transition
+	transition  chan struct{}
+	cutLimiter  windowLimiter // guarded by transition
+	interrupter interrupter
 
 	mu             sync.Mutex
 	settings       Live // settings at the time the last encoder connected
@@ -140,7 +141,7 @@ func (a *actor) unlockTransition() { <-a.transition }
 
 // publish claims the stream for an encoder, and opens a broadcast unless one is open.
 func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Session, error) {
-	if err := a.lockTransition(ctx); err != nil {
+	if err := a.lockTransitionForEncoder(ctx); err != nil {
 		return nil, err
 	}
 	s, err := a.startSession(ctx, settings, r)
@@ -193,9 +194,7 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 		return nil, err
 	}
 	if uncommitted {
-		if err := a.journalUncommitted(&open, epoch); err != nil {
-			return nil, err
-		}
+		a.journalUncommitted(&open, epoch)
 	}
 	stream, startPosition := a.openStream(ctx, claimedPosition)
 	if startPosition.Discontinuity && (open.created || stream.Info().Ended) {

@@ -13,8 +13,8 @@ import (
 type Cluster interface {
 	// Self returns this node's ID.
 	Self() string
-	// Alone reports whether there are currently no other nodes. While it returns true, Index is the
-	// only other method that is called.
+	// Alone reports whether there are currently no other nodes. While it returns true, only Index,
+	// Provisional and CommitClaim are called.
 	Alone() bool
 	// Alive reports whether a node is reachable. It is always true for this node.
 	Alive(node string) bool

@@ -61,12 +61,7 @@ func (a *actor) delayEnd(ctx context.Context, session string, o Outcome) bool {
 		return false
 	}
 	o.notBefore = time.Now().Add(delay + delayedEndMargin)
-	if a.journalEnd(o) != nil {
-		return false
-	}
-	if ended := a.lives.OnUncommittedEnd; ended != nil {
-		ended(ctx, a.id, session)
-	}
+	a.postponeEnd(ctx, session, o)
 	return true
 }
 

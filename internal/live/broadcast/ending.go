@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/diskio"
 	"shoal/internal/sys/retry"
 )
 
@@ -131,16 +132,27 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 }
 
 // commitEnd finishes the recording and commits the end to the register, retrying until it succeeds
-// or the node gives up. Without quorum it journals the end instead. It returns ErrSuperseded if the
-// broadcast continues on another node.
+// or the node gives up. Without quorum, or if an encoder is waiting, it journals the end instead. It
+// returns ErrSuperseded if the broadcast continues on another node.
 func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Time, reason EndReason) error {
-	outcome, err := a.finishWithRetry(ctx, broadcastUUID, at)
+	nodeCtx := ctx
+	if a.lives.Provisional {
+		var stop context.CancelFunc
+		ctx, stop = a.interrupter.allow(ctx)
+		defer stop()
+	}
+	outcome, err := a.finishWithRetry(ctx, nodeCtx, broadcastUUID, at)
 	if err != nil {
 		return err
 	}
 	outcome.Reason = reason
 	outcome.Rejection, outcome.Empty = a.vitals.RejectionText(), a.neverStarted(&outcome)
-	if a.delayEnd(ctx, broadcastUUID, outcome) {
+	if a.delayEnd(nodeCtx, broadcastUUID, outcome) {
+		return nil
+	}
+	if outcome.unfinished != nil {
+		a.lives.Log.Warn("disk is not responding; end of broadcast will be committed when it does", "live", a.liveName())
+		a.postponeEnd(nodeCtx, broadcastUUID, outcome)
 		return nil
 	}
 	start := time.Now()
@@ -168,19 +180,18 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 			a.mu.Unlock()
 			err = a.lives.Register.End(ctx, a.currentBroadcast(), outcome)
 		}
-		if err == nil || ctx.Err() != nil {
+		if err == nil || nodeCtx.Err() != nil {
 			return err
 		}
 		noQuorum := errors.Is(err, state.ErrNoQuorum) || isQuorumError(err) && time.Since(start) > minTakeoverWait
-		if noQuorum && a.lives.cluster() != nil && a.journalEnd(outcome) == nil {
-			if ended := a.lives.OnUncommittedEnd; ended != nil {
-				ended(ctx, a.id, broadcastUUID)
-			}
-			a.lives.Log.Warn("no quorum; end of broadcast will be committed when quorum returns", "live", a.liveName())
+		diskFailed := errors.Is(err, state.ErrDiskFailed) && a.lives.Provisional
+		if noQuorum && a.lives.cluster() != nil || diskFailed || ctx.Err() != nil {
+			a.lives.Log.Warn("cannot commit end of broadcast now; will retry in the background", "live", a.liveName(), "error", err)
+			a.postponeEnd(nodeCtx, broadcastUUID, outcome)
 			return nil
 		}
 		a.lives.Log.Warn("failed to commit end of broadcast; retrying", "live", a.liveName(), "error", err)
-		if backoff.Wait(a.lives.workCtx) != nil {
+		if backoff.Wait(ctx) != nil && nodeCtx.Err() != nil {
 			return err
 		}
 	}
@@ -189,14 +200,27 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 // finishWithRetry finishes the recording. It retries for finishRetryTimeout, because an SD card
 // error or a full disk may be temporary. After that it returns an Outcome with the error. The files
 // stay where they are, and become the replay once they can be read.
-func (a *actor) finishWithRetry(ctx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
+//
+// If only patience ends while a running recording waits for its disk, the Outcome is unfinished.
+func (a *actor) finishWithRetry(patience, ctx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
 	outcome := Outcome{At: at}
+	a.mu.Lock()
+	running := a.recording
+	a.mu.Unlock()
+	// Recovery, which also follows a pending rollover, cannot be resumed.
+	if _, isSplit := running.(*splitRecording); running == nil || isSplit {
+		patience = ctx
+	}
 	deadline := time.Now().Add(finishRetryTimeout)
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for {
 		var err error
-		if outcome.Recorded, err = a.finishOrRecover(ctx, broadcastUUID); err == nil {
+		if outcome.Recorded, err = a.finishOrRecover(patience, broadcastUUID); err == nil {
 			return outcome, nil
+		}
+		if patience.Err() != nil && ctx.Err() == nil {
+			// The error is what the journal holds, in case the node restarts first.
+			return Outcome{At: at, Error: finishFailure(diskio.ErrHanging), unfinished: running}, nil
 		}
 		if outcome.Recorded != nil || time.Now().After(deadline) {
 			a.lives.Log.Error("failed to finalize recording; keeping partial recording",
@@ -209,6 +233,22 @@ func (a *actor) finishWithRetry(ctx context.Context, broadcastUUID string, at ti
 			return outcome, err // the broadcast is ended when the node next starts
 		}
 	}
+}
+
+// awaitRecording completes an unfinished Outcome. It fails only if ctx ends first.
+func (o *Outcome) awaitRecording(ctx context.Context) error {
+	if o.unfinished == nil {
+		return nil
+	}
+	recorded, err := o.unfinished.Finish(ctx)
+	if ctx.Err() != nil {
+		return ctx.Err()
+	}
+	o.Recorded, o.Error, o.unfinished = recorded, "", nil
+	if err != nil {
+		o.Error = finishFailure(err)
+	}
+	return nil
 }
 
 // finishFailure returns the Outcome.Error for a recording that could not be finished.

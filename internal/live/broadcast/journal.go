@@ -12,6 +12,7 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/sys/ballast"
+	"shoal/internal/sys/diskio"
 )
 
 // journalEntry is a broadcast whose start or end has not been committed to the register, usually
@@ -32,7 +33,8 @@ type journalEntry struct {
 type journal struct {
 	path string // "" keeps the journal only in memory
 
-	writeMu sync.Mutex // serializes changes, including their disk writes
+	saver diskio.Saver
+
 	mu      sync.Mutex
 	entries []journalEntry
 }
@@ -88,24 +90,27 @@ func (j *journal) drop(session string) error {
 	})
 }
 
-// update replaces the entries with the result of f, on disk first and then in memory.
+// update replaces the entries with the result of f. If the disk fails or hangs, it returns an error,
+// and the change still applies until the next restart.
 func (j *journal) update(f func([]journalEntry) []journalEntry) error {
-	j.writeMu.Lock()
-	defer j.writeMu.Unlock()
-	all := f(j.list())
-	if j.path != "" {
-		text, err := json.Marshal(all)
-		if err == nil {
-			err = ballast.WriteFile(j.path, text)
-		}
-		if err != nil {
-			return fmt.Errorf("write journal of uncommitted broadcasts: %w", err)
-		}
-	}
 	j.mu.Lock()
-	defer j.mu.Unlock()
-	j.entries = all
+	j.entries = f(j.entries)
+	j.mu.Unlock()
+	if j.path == "" {
+		return nil
+	}
+	if err := j.saver.Save(j.save); err != nil {
+		return fmt.Errorf("write journal of uncommitted broadcasts: %w", err)
+	}
 	return nil
+}
+
+func (j *journal) save() error {
+	text, err := json.Marshal(j.list())
+	if err != nil {
+		return err
+	}
+	return ballast.WriteFile(j.path, text)
 }
 
 // list returns a copy of all entries, oldest first.

@@ -3,9 +3,11 @@ package broadcast
 import (
 	"context"
 	"errors"
+	"fmt"
 	"strings"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/media"
 )
 
@@ -83,6 +85,9 @@ func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 // commitEntry commits an ended broadcast. If the broadcast turns out to be part of another
 // broadcast, commitEntry returns the other broadcast's UUID.
 func (l *Lives) commitEntry(ctx context.Context, entry *journalEntry) (mergeTarget string, err error) {
+	if err := entry.Outcome.awaitRecording(ctx); err != nil {
+		return "", err
+	}
 	entry.Outcome.Epoch, entry.Outcome.Rehearsal = entry.Epoch, entry.Live.leavesNoRecord()
 	c := l.cluster()
 	if c != nil {
@@ -266,12 +271,16 @@ func (a *actor) resumeUncommitted(entry *journalEntry) {
 
 // journalUncommitted journals a broadcast whose start is not committed. The caller must hold
 // a.transition.
-func (a *actor) journalUncommitted(o *OpenBroadcast, e media.Epoch) error {
-	return a.lives.journal.put(journalEntry{OpenBroadcast: *o, Epoch: e})
+func (a *actor) journalUncommitted(o *OpenBroadcast, e media.Epoch) {
+	if err := a.lives.journal.put(journalEntry{OpenBroadcast: *o, Epoch: e}); err != nil {
+		a.lives.Log.Warn("failed to save the start of a broadcast; after a restart, its recording becomes a private video",
+			"live", o.Live.Name, "error", err)
+	}
 }
 
 // journalEnd journals the end of the broadcast until there is quorum, so that a new encoder does
-// not have to wait for the commit. The caller must hold a.transition.
+// not have to wait for the commit. After an error, the entry is only in memory. The caller must hold
+// a.transition.
 func (a *actor) journalEnd(o Outcome) error {
 	a.mu.Lock()
 	entry := journalEntry{
@@ -282,12 +291,32 @@ func (a *actor) journalEnd(o Outcome) error {
 		Outcome:       o,
 	}
 	a.mu.Unlock()
-	if err := a.lives.journal.put(entry); err != nil {
-		return err
-	}
+	err := a.lives.journal.put(entry)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.uncommitted = false
+	return err
+}
+
+// postponeEnd journals the end of the broadcast, and leaves its commit to the watcher. The caller must
+// hold a.transition.
+func (a *actor) postponeEnd(ctx context.Context, session string, o Outcome) {
+	if err := a.journalEnd(o); err != nil {
+		a.lives.Log.Error("failed to save the end of a broadcast", "live", a.liveName(), "error", err)
+	}
+	if ended := a.lives.OnUncommittedEnd; ended != nil {
+		ended(ctx, a.id, session)
+	}
+}
+
+// checkEndSaved returns a state.ErrUnknownOutcome if a restart would undo the end of a stream's broadcast.
+func (l *Lives) checkEndSaved(id media.LiveID) error {
+	if !l.EndPending(id) {
+		return nil
+	}
+	if err := l.journal.saver.Wait(minTakeoverWait); err != nil {
+		return fmt.Errorf("save the end of a broadcast: %w: %w", state.ErrUnknownOutcome, err)
+	}
 	return nil
 }
 

@@ -51,13 +51,11 @@ type Options struct {
 	// must not block. May be nil.
 	OnAir func(Status)
 
-	// StateIndex returns a number that grows with each change to the Register. Without it and Cluster,
-	// a source stays connected after its key was revoked.
-	StateIndex func() uint64
-
-	// Cluster is nil on a standalone node.
+	// Cluster is needed on a single node too. If it is nil, Provisional must not be set, and a source
+	// stays connected after its key was revoked.
 	Cluster Cluster
-	// Provisional accepts encoders without quorum. Ownership of their streams is settled later.
+	// Provisional accepts encoders without quorum or a working disk. Ownership of their streams is
+	// settled later.
 	Provisional bool
 	// Folder is an existing directory for the journal of uncommitted broadcasts. If it is empty,
 	// the journal is kept in memory.
@@ -337,7 +335,11 @@ func (l *Lives) end(ctx context.Context, id media.LiveID, reason EndReason) erro
 	done := make(chan error, 1)
 	go func() {
 		defer l.background.Done()
-		done <- a.end(l.workCtx, reason)
+		err := a.end(l.workCtx, reason)
+		if err == nil {
+			err = l.checkEndSaved(id)
+		}
+		done <- err
 	}()
 	select {
 	case err := <-done:

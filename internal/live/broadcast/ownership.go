@@ -10,12 +10,16 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/media"
+	"shoal/internal/sys/diskio"
 )
 
 const (
 	// openTimeout is how long an encoder waits for its broadcast to be committed before it proceeds
 	// without quorum.
 	openTimeout = 1300 * time.Millisecond
+	// diskTimeout replaces openTimeout on a single node, which waits only for its own disk. It is long
+	// enough for a slow card.
+	diskTimeout = 2500 * time.Millisecond
 	// minTakeoverWait is the minimum wait before a node ends the broadcast of an unreachable node.
 	minTakeoverWait = 5 * time.Second
 )
@@ -38,7 +42,7 @@ func (a *actor) reconnectTimeout() time.Duration {
 func (a *actor) claim(ctx context.Context, settings *Live, isFallback bool) (media.Epoch, media.Position, error) {
 	c := a.lives.cluster()
 	if c == nil {
-		return a.lives.Claims.Claim(ctx, a.id)
+		return a.claimAlone(ctx, settings)
 	}
 	if isFallback {
 		return a.claimForFallback(ctx, c)
@@ -51,28 +55,58 @@ func (a *actor) claim(ctx context.Context, settings *Live, isFallback bool) (med
 	return e, at, err
 }
 
-// openBroadcast opens a broadcast. Without quorum, it resumes the stream's open broadcast or starts
-// an uncommitted broadcast.
+// claimAlone claims the stream on a single node. If the disk hangs or refuses writes, it makes a
+// provisional claim if Options.Provisional is set.
+func (a *actor) claimAlone(ctx context.Context, settings *Live) (media.Epoch, media.Position, error) {
+	l := a.lives
+	if !l.Provisional {
+		return l.Claims.Claim(ctx, a.id)
+	}
+	timeoutCtx, cancel := context.WithTimeout(ctx, diskTimeout)
+	defer cancel()
+	e, at, err := l.Claims.Claim(timeoutCtx, a.id)
+	if !isDiskError(err) || ctx.Err() != nil {
+		return e, at, err
+	}
+	l.Log.Warn("disk does not accept writes; accepting stream provisionally", "live", settings.Name, "error", err)
+	return l.Cluster.Provisional(ctx, a.id)
+}
+
+// isDiskError reports whether err means that a single node's disk did not accept a write in time.
+func isDiskError(err error) bool {
+	return errors.Is(err, state.ErrDiskFailed) || errors.Is(err, context.DeadlineExceeded)
+}
+
+// openBroadcast opens a broadcast. Without quorum or a working disk, it resumes the stream's open
+// broadcast or starts an uncommitted broadcast.
 func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time) (open OpenBroadcast, uncommitted bool, err error) {
 	session := uuid.NewString()
 	defer func() { open.created = open.Session == session }()
-	if l.cluster() == nil || !l.Provisional {
-		if err := l.commitJournal(ctx, settings.ID); err != nil {
-			return OpenBroadcast{}, false, err
-		}
-		open, err = l.Register.Begin(ctx, settings, session, now)
+	if !l.Provisional {
+		open, err = l.begin(ctx, *settings, session, now)
 		return open, false, err
 	}
-	timeoutCtx, cancel := context.WithTimeout(ctx, openTimeout)
-	defer cancel()
-	// Commit the previous broadcast's end first, or the register would resume that broadcast.
-	if err = l.commitJournal(timeoutCtx, settings.ID); err == nil {
-		open, err = l.Register.Begin(timeoutCtx, settings, session, now)
+	timeout, mayProceed := openTimeout, isQuorumError
+	if l.cluster() == nil {
+		timeout, mayProceed = diskTimeout, isDiskError
 	}
-	if err == nil || !isQuorumError(err) || ctx.Err() != nil {
+	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
+	defer cancel()
+	copied := *settings
+	open, err = untilDone(timeoutCtx, diskio.Patience, func() (OpenBroadcast, error) { return l.begin(timeoutCtx, copied, session, now) })
+	if !mayProceed(err) || ctx.Err() != nil {
 		return open, false, err
 	}
 	return l.beginWithoutQuorum(ctx, settings, session, now)
+}
+
+// begin opens a broadcast in the register.
+func (l *Lives) begin(ctx context.Context, settings Live, session string, now time.Time) (OpenBroadcast, error) {
+	// Commit the previous broadcast's end first, or the register would resume that broadcast.
+	if err := l.commitJournal(ctx, settings.ID); err != nil {
+		return OpenBroadcast{}, err
+	}
+	return l.Register.Begin(ctx, &settings, session, now)
 }
 
 // checkMayEnd checks that this node may end the broadcast of a lost owner. That is allowed only if

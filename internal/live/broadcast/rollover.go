@@ -132,6 +132,9 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 		}
 	}
 
+	if pending == nil && !diskResponds(ctx, recording) {
+		return nil
+	}
 	if err := a.lockTransition(ctx); err != nil {
 		return err
 	}

@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"time"
 
+	"shoal/internal/sys/diskio"
+
 	"shoal/internal/media"
 )
 
@@ -95,6 +97,9 @@ func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (
 	a.mu.Unlock()
 	if r == nil || uncommitted || settings.Keep > 0 {
 		return nil, nil
+	}
+	if !diskResponds(ctx, r) {
+		return nil, diskio.ErrHanging
 	}
 	recorded, _ := r.Finish(ctx) // the recorder logs its faults
 	if recorded == nil {

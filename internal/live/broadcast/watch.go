@@ -28,30 +28,36 @@ func (l *Lives) cluster() Cluster {
 // Run watches the sources' keys, the claims and the open broadcasts until ctx ends. It must be called
 // once, after Recover.
 func (l *Lives) Run(ctx context.Context) error {
-	stateIndex := l.StateIndex
-	if l.Cluster != nil {
-		stateIndex = l.Cluster.Index
-	}
-	if stateIndex == nil {
+	if l.Cluster == nil {
 		<-ctx.Done()
 		return nil
 	}
 	w := watcher{Lives: l}
 	for delay := time.Duration(0); retry.Sleep(ctx, delay) == nil; {
 		delay = time.Until(time.Now().Truncate(checkInterval).Add(checkInterval)) // wake with the other loops
-		if l.Cluster != nil {
-			w.commitJournalAsync(time.Now())
-		}
+		w.commitJournalAsync(time.Now())
 		if c := l.cluster(); c != nil {
 			delay = w.poll(ctx, c, time.Now())
 		} else {
-			w.index = stateIndex()
+			w.index = l.Cluster.Index()
 			for _, a := range w.openActors() {
 				w.recheckKey(ctx, a)
+				a.confirmIfUnsettled()
 			}
+			w.sweepOrphans()
 		}
 	}
 	return nil
+}
+
+// confirmIfUnsettled commits what a single node could not write when its encoder connected.
+func (a *actor) confirmIfUnsettled() {
+	a.mu.Lock()
+	isUnsettled := a.epoch.P > 0 || a.uncommitted
+	a.mu.Unlock()
+	if isUnsettled && a.trySetBusy() {
+		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, a.lives.Cluster) })
+	}
 }
 
 // watcher holds Run's state between checks.
@@ -356,6 +362,8 @@ func (a *actor) confirmBroadcast(ctx context.Context, c Cluster) {
 	if !a.isOpen() {
 		return
 	}
+	ctx, stop := a.interrupter.allow(ctx)
+	defer stop()
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()
 	err := a.reconcileEpoch(ctx, c)

@@ -123,6 +123,17 @@ func (d *Disk) SetReadOnly() {
 	d.check(unix.Mount("", d.dir, "", unix.MS_REMOUNT|unix.MS_RDONLY, ""))
 }
 
+// Abort does what ext4 does after a write error: the disk stays readable, but refuses writes, also to
+// open files, until it is plugged in again.
+func (d *Disk) Abort() {
+	d.t.Helper()
+	root, err := os.Open(d.dir)
+	d.check(err)
+	defer root.Close()
+	d.check(unix.Syncfs(int(root.Fd())))
+	d.check(unix.Mount("", d.dir, "", unix.MS_REMOUNT|unix.MS_NOATIME, "errors=remount-ro,abort"))
+}
+
 // Freeze makes every write to the disk hang until thaw is called or the test ends. Reads still work.
 // A process cannot exit while one of its writes hangs, so another process thaws the disk, after five
 // minutes at the latest.
