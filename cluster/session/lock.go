@@ -6,8 +6,6 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
-
-	"shoal/internal/sys/diskio"
 )
 
 // ErrLocked means that another process is using the data directory. Two processes would issue the
@@ -16,9 +14,16 @@ var ErrLocked = errors.New("data directory is in use by another node")
 
 const lockName = "lock"
 
-// CheckWritable returns an error if the disk of a data directory that was locked before has turned
-// read-only. It writes nothing, and does not wait for a frozen file system.
-func CheckWritable(dir string) error { return diskio.CheckWritable(filepath.Join(dir, lockName)) }
+// CheckWritable returns an error unless a data directory has been locked before and is still writable.
+// It writes nothing, and does not wait for a frozen file system. It opens a file, because ext4 may
+// still claim that a directory is writable after an error.
+func CheckWritable(dir string) error {
+	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
 
 // Lock locks an existing data directory for this process, or returns ErrLocked. The kernel releases
 // the lock when the process ends for any reason.

@@ -3,8 +3,8 @@ package app
 import (
 	"context"
 
-	"shoal/cluster/session"
 	"shoal/cluster/state"
+	"shoal/internal/admin/startup"
 )
 
 // CheckLiveness returns an error if the node needs a restart. It never returns if the node's
@@ -20,7 +20,7 @@ func (n *Node) CheckLiveness(ctx context.Context) error {
 	if n.runningStreams() > 0 {
 		return nil // streams survive a failed database, so the restart waits for their end
 	}
-	if session.CheckWritable(n.cfg.Data) != nil {
+	if startup.IsReadOnly(n.cfg.Data) {
 		return nil // encoders are accepted now, but not after a restart
 	}
 	return status.Err

@@ -82,6 +82,9 @@ type Node struct {
 // in the data directory to a copy of cfg. The caller must call Run or Close. If New fails, nothing
 // stays open.
 func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
+	if err := awaitWritable(ctx, cfg, o); err != nil {
+		return nil, err
+	}
 	unlock, err := lockData(cfg.Data)
 	if err != nil {
 		return nil, err

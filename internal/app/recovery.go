@@ -51,6 +51,15 @@ func NewRecovery(ctx context.Context, cfg *config.Config, o Options, cause *dama
 	if err != nil {
 		return nil, err
 	}
+	if err := n.serveWithoutState(ctx, handler); err != nil {
+		return nil, err
+	}
+	n.attachSupervision()
+	return n, nil
+}
+
+// serveWithoutState opens the HTTP ports for a page that runs instead of a node.
+func (n *core) serveWithoutState(ctx context.Context, handler http.Handler) error {
 	server := httpd.New(httpd.Options{
 		Handler:       handler,
 		Log:           n.log,
@@ -60,15 +69,14 @@ func NewRecovery(ctx context.Context, cfg *config.Config, o Options, cause *dama
 	})
 	plain, err := n.listenTCP(ctx, "http", n.cfg.HTTP, maxRecoveryConnections)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	plain.EvictIdle(maxRecoveryConnections / 2)
 	n.serve(actor{name: "http", run: func() error { return server.Serve(plain) }, stop: server.Shutdown})
-	if err := n.serveHTTPS(ctx, server); err != nil {
+	if err := n.serveHTTPSWithoutState(ctx, server); err != nil {
 		n.log.Warn("serving the recovery page without HTTPS", "error", err)
 	}
-	n.attachSupervision()
-	return n, nil
+	return nil
 }
 
 // newHandler returns the handler for the page, its API and the health checks.
@@ -109,8 +117,8 @@ func (n *Recovery) newHandler(cause *damage.Error) (http.Handler, error) {
 	return mux, nil
 }
 
-// serveHTTPS serves the page over HTTPS, if that is configured.
-func (n *Recovery) serveHTTPS(ctx context.Context, server *httpd.Server) error {
+// serveHTTPSWithoutState serves the page over HTTPS, if that is configured.
+func (n *core) serveHTTPSWithoutState(ctx context.Context, server *httpd.Server) error {
 	if n.cfg.HTTPS == "" {
 		return nil
 	}

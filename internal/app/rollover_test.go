@@ -81,8 +81,8 @@ func (s *station) status() broadcast.Status {
 	return status
 }
 
-// send sends media, which must fit in the live buffer, and waits until most of it is recorded.
-func (s *station) send(d time.Duration) {
+// feed sends media at once.
+func (s *station) feed(d time.Duration) {
 	now := time.Now()
 	for range int64(d.Seconds() * stationRate / stationFrame) {
 		frame := make([]byte, stationFrameSize)
@@ -92,6 +92,11 @@ func (s *station) send(d time.Duration) {
 			s.session.Packet(ingest.Packet{Kind: media.Audio, Timescale: stationRate, DTS: at, PTS: at, Data: frame, Arrival: now}))
 		s.frames++
 	}
+}
+
+// send sends media, which must fit in the live buffer, and waits until most of it is recorded.
+func (s *station) send(d time.Duration) {
+	s.feed(d)
 	_, position, _ := s.Lives.Seen(s.id)
 	s.await("the recorder", func() bool {
 		session := s.status().Session

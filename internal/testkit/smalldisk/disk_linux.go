@@ -124,7 +124,7 @@ func (d *Disk) SetReadOnly() {
 }
 
 // Abort does what ext4 does after a write error: the disk stays readable, but refuses writes, also to
-// open files, until it is plugged in again.
+// open files, until Remount.
 func (d *Disk) Abort() {
 	d.t.Helper()
 	root, err := os.Open(d.dir)
@@ -132,6 +132,13 @@ func (d *Disk) Abort() {
 	defer root.Close()
 	d.check(unix.Syncfs(int(root.Fd())))
 	d.check(unix.Mount("", d.dir, "", unix.MS_REMOUNT|unix.MS_NOATIME, "errors=remount-ro,abort"))
+}
+
+// Remount repairs the disk after Abort. The mount point is empty for a moment. No file may be open.
+func (d *Disk) Remount() {
+	d.t.Helper()
+	d.check(unix.Unmount(d.dir, 0))
+	d.check(unix.Mount(d.loop.Name(), d.dir, "ext4", unix.MS_NOATIME, "noinit_itable"))
 }
 
 // Freeze makes every write to the disk hang until thaw is called or the test ends. Reads still work.

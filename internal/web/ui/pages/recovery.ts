@@ -1,4 +1,4 @@
-// The only page of a node whose state is damaged beyond repair, or that waits for its cluster to repair it.
+// The only page of a node whose state is damaged beyond repair, or that waits for its cluster or its disk.
 import { backupTimeout } from "../api/backups.ts";
 import { call, failed } from "../api/call.ts";
 import { withRestart } from "../api/restart.ts";
@@ -20,7 +20,7 @@ interface Damage {
   appliance: boolean;
   diskFull: boolean;
 }
-type Status = Damage | { waiting: true };
+type Status = Damage | { waiting: true; readOnly?: true };
 
 startPage();
 const unlock = find<HTMLFormElement>("#unlock-form");
@@ -65,7 +65,7 @@ async function reloadWhenRepaired(): Promise<void> {
 await showFilled(find("#recovery"), async () => {
   const status = await call<Status>("GET", url);
   if ("waiting" in status) {
-    find("#waiting").hidden = false;
+    find(status.readOnly ? "#read-only" : "#waiting").hidden = false;
     find("#intro").hidden = true;
     unlock.hidden = true;
     setTimeout(reloadWhenRepaired, pollInterval);
