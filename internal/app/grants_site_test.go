@@ -18,11 +18,13 @@ import (
 	"time"
 
 	"shoal/internal/admin/alerts"
+	"shoal/internal/admin/streammon"
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/config"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/sys/health"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
@@ -123,7 +125,7 @@ type grantSite struct {
 	releases             *receiver // the site with the update manifest
 }
 
-func startGrantSite(t *testing.T, remote remoteSite) *grantSite {
+func startGrantSite(t *testing.T, remote remoteSite, flags ...string) *grantSite {
 	s := &grantSite{restoredSite: &restoredSite{adminClient: adminClient{T: t}}, remote: remote}
 	s.releases = s.newReceiver(http.NotFoundHandler())
 	s.flags = []string{
@@ -131,6 +133,7 @@ func startGrantSite(t *testing.T, remote remoteSite) *grantSite {
 		"--broadcast.grace", "1s", "--federation.private", "[127.0.0.1/32]",
 		"--appliance.update-url", s.releases.URL + "/shoal.raucb",
 	}
+	s.flags = append(s.flags, flags...)
 	s.start(apptest.Config(t, s.flags...))
 	s.must("PUT", "/setup", `{"instanceName":"Old Mill","replays":true}`, nil)
 	s.must("POST", "/backups", "", nil)
@@ -151,12 +154,13 @@ func (s *grantSite) start(cfg *config.Config) {
 
 func (s *grantSite) adjustAlerts(o *alerts.Options) {
 	o.EmailInterval = 200 * time.Millisecond
-	o.Detect = func(context.Context) []alerts.Problem {
+	observe := func(context.Context) ([]health.Result, error) {
 		if p := s.problem.Load(); p != nil {
-			return []alerts.Problem{*p}
+			return []health.Result{streammon.DeadAir.Broken(p.Subject, "").Named(p.Name)}, nil
 		}
-		return nil
+		return nil, nil
 	}
+	o.Checks.Add(health.Check{Name: "test", Reasons: []*health.Reason{streammon.DeadAir}, Observe: observe})
 }
 
 func (s *grantSite) logIn() { s.adminClient = logInAsRoot(s.T, s.node) }
