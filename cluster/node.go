@@ -206,7 +206,7 @@ func (n *Node) Run(ctx context.Context) error {
 	case <-n.logFailed:
 	case <-n.machine.Failed():
 	}
-	n.log.Error("changes are rejected until the node restarts; running streams continue, but logins and new streams will fail",
+	n.log.Error("changes are rejected until the node restarts; streams continue for as long as the state can be read",
 		"error", n.Err())
 	<-ctx.Done()
 	return nil

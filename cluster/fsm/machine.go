@@ -145,6 +145,9 @@ func (m *Machine) connect() error {
 	m.recent = recentHashes{}
 	m.recent.add(current.checkpoint)
 	m.pool = openPool(maxReaders, newDriver(), dsn(m.path, readerPragmas, exclusiveVFS))
+	if err := fillPool(m.pool, maxReaders); err != nil {
+		m.log.Warn("failed to open the database's readers in advance", "error", err)
+	}
 	m.tables = &tableCache{finalVersions: state.Versions{Schemas: m.reg.Versions().Schemas}}
 	return nil
 }

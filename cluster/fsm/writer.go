@@ -62,6 +62,23 @@ func openPool(n int, d *sqlite.Driver, dsn string) *sql.DB {
 	return db
 }
 
+// fillPool opens n connections and their files. SQLite opens files for writing, which hangs with the
+// disk, so a reader that is opened on demand could keep viewers out.
+func fillPool(db *sql.DB, n int) error {
+	ctx := context.Background()
+	for range n {
+		conn, err := db.Conn(ctx)
+		if err != nil {
+			return err
+		}
+		defer conn.Close() // only at the end, so that each round opens another
+		if _, err := conn.ExecContext(ctx, `PRAGMA schema_version`); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // writer is the only connection that modifies the database. It observes every row change to
 // maintain the checksum. It is guarded by Machine.writeMu.
 type writer struct {

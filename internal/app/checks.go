@@ -30,7 +30,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.backups.Check())
 	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)
 
-	n.checks.Add(servers.Cluster{Agent: n.agent, Lives: n.lives, Catalog: n.catalog, Streams: n.monitor}.Checks()...)
+	n.checks.Add(servers.Cluster{Data: n.cfg.Data, Agent: n.agent, Lives: n.lives, Catalog: n.catalog, Streams: n.monitor}.Checks()...)
 	n.checks.Add(n.queue.Checks()...)
 	n.checks.Add(n.review.Check())
 	n.checks.Add(damage.Check(n.cfg.Data))

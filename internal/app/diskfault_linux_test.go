@@ -52,7 +52,9 @@ func (s *faultyStation) doPromptly(what string, do func()) {
 	s.Helper()
 	start := time.Now()
 	do()
-	s.Logf("%s took %v", what, time.Since(start))
+	if took := time.Since(start); took > time.Second {
+		s.Logf("%s took %v", what, took)
+	}
 	if took := time.Since(start); took > maxFaultWait {
 		s.Errorf("%s took %v", what, took)
 	}
@@ -120,7 +122,7 @@ func (s *faultyStation) expectReplays(sessions ...string) {
 func TestFrozenRecordingsDisk(t *testing.T) { testFrozenDisk(t, "recordings", "disk_failed") }
 
 //shoal:test ci
-func TestFrozenCard(t *testing.T) { testFrozenDisk(t, ".", "disk_failed") }
+func TestFrozenCard(t *testing.T) { testFrozenDisk(t, ".", "data_disk_failed") }
 
 func testFrozenDisk(t *testing.T, path, problem string) {
 	t.Parallel()
@@ -130,6 +132,8 @@ func testFrozenDisk(t *testing.T, path, problem string) {
 	s := startFaultyStation(t, path)
 	first := s.status().Session
 	thaw := s.disk.Freeze()
+	// A request that waits for the disk must fail the test instead of hanging it.
+	defer time.AfterFunc(75*time.Second, thaw).Stop()
 	s.feed(4 * time.Second)
 	s.reconnect(broadcast.Lost)
 	if s.status().Session != first {
@@ -164,7 +168,7 @@ func TestReadOnlyCard(t *testing.T) {
 		t.Fatal("the encoder did not return to its broadcast")
 	}
 	s.logIn()
-	s.awaitProblem("node_error", true)
+	s.awaitProblem("data_disk_failed", true)
 	s.owner.expect("503 unavailable", http.MethodPut, "/api/v1/videos/"+string(s.id), `{"privacy":3}`, nil)
 	s.owner.expect("503 unknown_outcome", http.MethodPost, "/api/v1/shoal/studio/"+string(s.id)+"/end", "", nil)
 	s.reconnect(broadcast.Lost)

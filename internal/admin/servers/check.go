@@ -3,13 +3,16 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"shoal/cluster/agent"
+	"shoal/cluster/session"
 	"shoal/internal/admin/streammon"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/storage/blob"
+	"shoal/internal/sys/diskio"
 	"shoal/internal/sys/health"
 )
 
@@ -36,23 +39,32 @@ func lostContact(code string, email health.Release) *health.Reason {
 
 // Cluster holds what the checks observe.
 type Cluster struct {
+	Data    string // the data directory
 	Agent   *agent.Agent
 	Lives   *broadcast.Lives
 	Catalog *catalog.Catalog
 	Streams *streammon.Monitor
 }
 
-// Checks report a failed or full database, unreachable nodes and a lost quorum.
+// Checks report a database that has failed or cannot be written, unreachable nodes and a lost quorum.
 func (c Cluster) Checks() []health.Check {
 	return []health.Check{
-		{Name: "database", Reasons: []*health.Reason{nodeError, blob.DiskFull}, Observe: c.observeDatabase},
+		{Name: "database", Reasons: []*health.Reason{nodeError, blob.DataDiskFailed, blob.DiskFull}, Observe: c.observeDatabase},
 		{Name: "servers", Reasons: []*health.Reason{nodeLost, uplinkDown, noQuorum, nodeRejected}, Observe: c.observeServers},
 	}
 }
 
 func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 	status := c.Agent.Node().Status()
-	results := nodeError.IfError(status.Err)
+	var results []health.Result
+	switch err := session.CheckWritable(c.Data); {
+	case diskio.IsReadOnly(err): // a restart would end the streams, and repair nothing
+		results = blob.DataDiskFailed.IfError(errors.Unwrap(err))
+	case status.Stalled:
+		results = blob.DataDiskFailed.IfError(diskio.ErrHanging)
+	default:
+		results = nodeError.IfError(status.Err)
+	}
 	if status.DiskFull {
 		results = append(results, blob.DiskFull.Broken("", "").For("space", ""))
 	}

@@ -12,6 +12,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"shoal/internal/sys/diskio"
 )
 
 // SocketName is the socket's name in the data directory.
@@ -110,10 +112,11 @@ func (s *Server) Close(ctx context.Context, dataDir string) error {
 	if err != nil {
 		err = errors.Join(err, s.http.Close())
 	}
-	if removeErr := os.Remove(filepath.Join(dataDir, SocketName)); removeErr != nil && !errors.Is(removeErr, fs.ErrNotExist) {
-		err = errors.Join(err, removeErr)
+	removeErr := os.Remove(filepath.Join(dataDir, SocketName))
+	if errors.Is(removeErr, fs.ErrNotExist) || diskio.IsReadOnly(removeErr) {
+		return err // the next start replaces a leftover
 	}
-	return err
+	return errors.Join(err, removeErr)
 }
 
 // errorResponse is the body of an error response.

@@ -3,7 +3,9 @@ package blob
 import (
 	"context"
 	"errors"
+	"time"
 
+	"shoal/internal/sys/diskio"
 	"shoal/internal/sys/health"
 )
 
@@ -18,12 +20,16 @@ var (
 	DiskFailed  = &health.Reason{Code: "disk_failed", Audience: health.AllUsers, Email: health.Since040}
 	DiskFull    = &health.Reason{Code: "disk_full", Page: "/admin/storage", Email: health.Since030}
 	DiskLow     = &health.Reason{Code: "disk_low", Warning: true, Page: "/admin/storage", Email: health.Since030}
+
+	// DataDiskFailed means that the disk of the data directory hangs or is read-only. Its grace allows
+	// for a slow card.
+	DataDiskFailed = &health.Reason{Code: "data_disk_failed", Grace: 5 * time.Second, Audience: health.Admins, Email: health.Since070}
 )
 
 // Checks report whether the recordings disk works, and whether it has room.
 func (s *Store) Checks() []health.Check {
 	return []health.Check{
-		{Name: "disk", Reasons: []*health.Reason{DiskMissing, DiskFailed}, Observe: s.observeDisk},
+		{Name: "disk", Reasons: []*health.Reason{DiskMissing, DiskFailed, DataDiskFailed}, Observe: s.observeDisk},
 		{Name: "disk_space", Reasons: []*health.Reason{DiskFull, DiskLow}, Observe: s.observeSpace},
 	}
 }
@@ -32,6 +38,10 @@ func (s *Store) observeDisk(context.Context) ([]health.Result, error) {
 	err := s.Err()
 	if errors.Is(err, ErrDiskMissing) {
 		return DiskMissing.If(true), nil
+	}
+	refusesWrites := errors.Is(err, errDiskStalled) || diskio.IsReadOnly(err)
+	if refusesWrites && s.sharesDevice() { // nobody must be told to unplug the system's card
+		return DataDiskFailed.IfError(errors.Unwrap(err)), nil
 	}
 	return DiskFailed.IfError(err), nil
 }
