@@ -54,3 +54,36 @@ func TestDiskIsBlamedOnlyForMediaThatItHad(t *testing.T) {
 		})
 	}
 }
+
+// hangingStorage is a directory that opens only once responds is closed.
+type hangingStorage struct {
+	dir      string
+	responds chan struct{}
+}
+
+func (s hangingStorage) Open() (string, error) {
+	<-s.responds
+	return s.dir, nil
+}
+
+func (hangingStorage) Check() error { return nil }
+
+// TestBroadcastEndsBeforeDiskResponds checks that the recording gets what was still in memory at the
+// end, reports the rest as lost, and has nothing of the next broadcast.
+func TestBroadcastEndsBeforeDiskResponds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k, storage := newTestStream(t), hangingStorage{dir: tempDir(t), responds: make(chan struct{})}
+		r := start(t, k, storage.dir, Config{From: k.stream.Position().Segment, Storage: storage}, nil)
+		k.begin(demoClip(t))
+		k.feed(120*time.Second, true)
+		k.end()
+		r.Stop()
+		k.begin(demoClip(t))
+		k.feed(120*time.Second, true)
+		close(storage.responds)
+		s := finish(t, r)
+		if s.Duration < 20*time.Second || s.Unreceived != 0 || (s.Duration+s.Lost).Round(time.Second) != 120*time.Second {
+			t.Errorf("recorded %v and lost %v (%v unreceived), want the window and 120 s in all", s.Duration, s.Lost, s.Unreceived)
+		}
+	})
+}
