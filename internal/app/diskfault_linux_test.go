@@ -16,6 +16,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
+	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/smalldisk"
@@ -149,6 +150,43 @@ func testFrozenDisk(t *testing.T, path, problem string) {
 	s.awaitProblem(problem, false)
 	s.send(4 * time.Second)
 	s.expectReplays(first, second)
+}
+
+// TestEndStreamOnFailingCard checks that an encoder that returns after End stream only rehearses,
+// although the end is not on the disk.
+//
+//shoal:test ci
+func TestEndStreamOnFailingCard(t *testing.T) {
+	t.Parallel()
+	if !smalldisk.Isolate(t) {
+		return
+	}
+	for name, fail := range map[string]func(*smalldisk.Disk){
+		"read-only": (*smalldisk.Disk).Abort,
+		"frozen":    func(d *smalldisk.Disk) { time.AfterFunc(time.Minute, d.Freeze()) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := startFaultyStation(t, ".")
+			onAir := catalog.EventChange{Rehearsal: new(true), Released: new(true)}
+			assert.NoError(t, s.Catalog.UpdateEvent(t.Context(), string(s.id), onAir))
+			s.logIn()
+			fail(s.disk)
+			s.feed(4 * time.Second)
+			studio, reply := "/api/v1/shoal/studio/"+string(s.id), make(chan string)
+			go func() { reply <- s.owner.call(http.MethodPost, studio+"/end", "", nil) }()
+			s.await("the end", func() bool { return s.status().State == broadcast.Ended })
+			s.session.Close(broadcast.Lost)
+			s.doPromptly("connecting", s.connect)
+			defer s.session.Close(broadcast.Lost)
+			s.feed(4 * time.Second)
+			if status := s.status(); status.State != broadcast.Ended {
+				t.Errorf("the public stream is %v", status.State)
+			}
+			if got := <-reply; got != "503 unknown_outcome" {
+				t.Errorf("End stream: got %s, want 503 unknown_outcome", got)
+			}
+		})
+	}
 }
 
 func TestReadOnlyCard(t *testing.T) {

@@ -48,7 +48,7 @@ func TestDiskIsBlamedOnlyForMediaThatItHad(t *testing.T) {
 					wantBlamed = 120 * time.Second
 				}
 				if s.Unreceived.Round(time.Second) != time.Second || (s.Lost-s.Unreceived).Round(time.Millisecond) != wantBlamed {
-					t.Errorf("lost %v, of which %v unreceived; want the open segment unreceived and %v more lost", s.Lost, s.Unreceived, wantBlamed)
+					t.Errorf("lost %v (%v unreceived), want the open segment unreceived and %v more", s.Lost, s.Unreceived, wantBlamed)
 				}
 			})
 		})

@@ -69,7 +69,8 @@ func (r Recorder) Record(
 		return nil, err
 	}
 	target := r.Store.Target(session)
-	storage := &preparedTarget{Target: target, prepare: sync.OnceValue(func() error { return r.prepare(context.WithoutCancel(ctx), session) })}
+	prepare := func() error { return r.prepare(context.WithoutCancel(ctx), session) }
+	storage := &preparedTarget{Target: target, prepare: sync.OnceValue(prepare)}
 	cfg := recorder.Config{
 		From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics, Storage: storage, Room: target.HasRoom, Watch: target.WatchWrite,
 	}

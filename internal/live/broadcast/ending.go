@@ -17,6 +17,8 @@ const (
 	maxBackoff = 5 * time.Second
 	// finishRetryTimeout is how long finishing a recording is retried.
 	finishRetryTimeout = 30 * time.Second
+	// finishTimeout is how long an end waits for a recorder's disk before it moves to the journal.
+	finishTimeout = 15 * time.Second
 )
 
 // schedule cancels the actor's timer and starts a new timer, which runs f after the delay d unless
@@ -136,7 +138,7 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 // returns ErrSuperseded if the broadcast continues on another node.
 func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Time, reason EndReason) error {
 	nodeCtx := ctx
-	if a.lives.Provisional {
+	if a.mayPostponeEnd(broadcastUUID) {
 		var stop context.CancelFunc
 		ctx, stop = a.interrupter.allow(ctx)
 		defer stop()
@@ -197,18 +199,30 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 	}
 }
 
+// mayPostponeEnd reports whether the end of a broadcast may move to the journal at any point. A node that
+// ends it for another node has to settle what the replay may lack first.
+func (a *actor) mayPostponeEnd(broadcastUUID string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.lives.Provisional && a.endedForOwner != broadcastUUID
+}
+
 // finishWithRetry finishes the recording. It retries for finishRetryTimeout, because an SD card
 // error or a full disk may be temporary. After that it returns an Outcome with the error. The files
 // stay where they are, and become the replay once they can be read.
 //
-// If only patience ends while a running recording waits for its disk, the Outcome is unfinished.
+// If a running recording waits for its disk until patience ends, or for finishTimeout, the Outcome is
+// unfinished.
 func (a *actor) finishWithRetry(patience, ctx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
 	outcome := Outcome{At: at}
 	a.mu.Lock()
 	running := a.recording
 	a.mu.Unlock()
+	patience, cancel := context.WithTimeout(patience, finishTimeout)
+	defer cancel()
 	// Recovery, which also follows a pending rollover, cannot be resumed.
-	if _, isSplit := running.(*splitRecording); running == nil || isSplit {
+	_, isSplit := running.(*splitRecording)
+	if running == nil || isSplit || !a.mayPostponeEnd(broadcastUUID) {
 		patience = ctx
 	}
 	deadline := time.Now().Add(finishRetryTimeout)
