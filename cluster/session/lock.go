@@ -12,10 +12,23 @@ import (
 // same epochs and sequence numbers.
 var ErrLocked = errors.New("data directory is in use by another node")
 
+const lockName = "lock"
+
+// CheckWritable returns an error unless a data directory has been locked before and is still writable.
+// It writes nothing, and does not wait for a frozen file system. It opens a file, because ext4 may
+// still claim that a directory is writable after an error.
+func CheckWritable(dir string) error {
+	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_WRONLY, 0)
+	if err != nil {
+		return err
+	}
+	return f.Close()
+}
+
 // Lock locks an existing data directory for this process, or returns ErrLocked. The kernel releases
 // the lock when the process ends for any reason.
 func Lock(dir string) (unlock func(), err error) {
-	f, err := os.OpenFile(filepath.Join(dir, "lock"), os.O_CREATE|os.O_RDWR, 0o600)
+	f, err := os.OpenFile(filepath.Join(dir, lockName), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, fmt.Errorf("lock data directory: %w", err)
 	}
