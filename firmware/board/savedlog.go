@@ -80,7 +80,8 @@ func (s *SavedLog) Keep(ctx context.Context) error {
 	}
 }
 
-// update reads the new journal entries, and writes the file if one of them is of a new kind.
+// update reads the new journal entries, and writes the file if one of them is of a new kind. If
+// saveRepeats is true, any unsaved line causes a write.
 func (s *SavedLog) update(ctx context.Context, saveRepeats bool) error {
 	ctx, cancel := context.WithTimeout(ctx, journalTimeout)
 	defer cancel()
@@ -94,6 +95,7 @@ func (s *SavedLog) update(ctx context.Context, saveRepeats bool) error {
 	}
 	mustSave := saveRepeats
 	for encoded := range bytes.Lines(out) {
+		// An entry without a priority must not keep the zero value, which is the most severe.
 		entry := journalEntry{Priority: warningPriority + 1}
 		if err := json.Unmarshal(encoded, &entry); err != nil {
 			continue // the message is not text
@@ -138,7 +140,8 @@ func (s *SavedLog) add(line savedLine) (isNewKind bool) {
 	var sameKind []int
 	for i, other := range s.lines {
 		if other.text == line.text {
-			return false // the helper has restarted, and reads the journal again
+			// The line is saved already: after a restart, the helper reads the journal again.
+			return false
 		}
 		if other.kind == line.kind {
 			sameKind = append(sameKind, i)

@@ -80,6 +80,7 @@ func (s Service) logs(ctx context.Context, _ io.Reader, w io.Writer) error {
 	if len(saved) > 0 {
 		saved = fmt.Appendf(nil, "-- Last warnings and errors, including earlier boots --\n%s\n-- This boot --\n", saved)
 	}
+	// Keep the end of the journal, and drop its first line, which the cut has left incomplete.
 	if room := max(0, MaxLogBytes-len(saved)); len(out) > room {
 		_, out, _ = bytes.Cut(out[len(out)-room:], []byte("\n"))
 	}

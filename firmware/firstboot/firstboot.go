@@ -88,7 +88,8 @@ func (s *Service) Run(ctx context.Context) {
 	s.passwordPending.Store(tasks.AdminPassword != "")
 	close(s.fetched)
 	// Restart to complete a new join, or to start running as a relay.
-	if runner.Run(ctx, tasks) && !s.opts.Cluster.Joined() || runner.RunRelayTask(ctx, tasks) {
+	isNewJoin := runner.Run(ctx, tasks) && !s.opts.Cluster.Joined()
+	if isNewJoin || runner.RunRelayTask(ctx, tasks) {
 		s.opts.Restart()
 	} else if ctx.Err() == nil {
 		s.pending.Store(false)
@@ -130,7 +131,8 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 	}
 	if s.inCluster() {
 		if isOwnCluster {
-			// After a power cut, the helper may not have learned that this token was used.
+			// The join has already succeeded. The helper offers the token again if a power cut kept
+			// it from learning that.
 			return nil
 		}
 		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
@@ -142,7 +144,8 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)
 	}
 	if err == nil {
-		err = s.opts.Cluster.Join(ctx, control.JoinRequest{Token: token, Addresses: addresses}, false)
+		const hasData = false
+		err = s.opts.Cluster.Join(ctx, control.JoinRequest{Token: token, Addresses: addresses}, hasData)
 	}
 	if err == nil || s.opts.IsJoinRefused(err) {
 		return err

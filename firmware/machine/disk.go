@@ -15,8 +15,9 @@ type DiskRoutes struct {
 	Helper *helper.Client // nil unless this is an appliance
 	// DiskErr returns an error while the recordings disk is missing or has failed.
 	DiskErr func() error
-	// Processing reports whether an upload is being converted. Unlike a live recording, it could not
-	// follow its files to the disk.
+	// Processing reports whether an upload is being converted. A disk is not set up meanwhile,
+	// because a conversion, unlike a live recording, cannot continue once its files have moved to
+	// the disk.
 	Processing func(context.Context) bool
 }
 

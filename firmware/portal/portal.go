@@ -43,8 +43,10 @@ func Redirect(publicURL string, page func(*http.Request) string, next http.Handl
 			return false
 		}
 		client, err := netip.ParseAddrPort(r.RemoteAddr)
-		return err == nil && apClientSubnet.Contains(client.Addr().Unmap()) &&
-			(publicHost == "" || !strings.EqualFold((&url.URL{Host: r.Host}).Hostname(), publicHost))
+		isFromAccessPoint := err == nil && apClientSubnet.Contains(client.Addr().Unmap())
+		requestedHost := (&url.URL{Host: r.Host}).Hostname()
+		isForPublicHost := publicHost != "" && strings.EqualFold(requestedHost, publicHost)
+		return isFromAccessPoint && !isForPublicHost
 	}
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !shouldIntercept(r) {

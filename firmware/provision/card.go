@@ -97,7 +97,7 @@ func (s *System) reportErrors(err error) error {
 	old, readErr := os.ReadFile(s.path(cardDir, errorsFile))
 	if err == nil {
 		if readErr != nil {
-			return nil
+			return nil // there is no errors file to remove
 		}
 		return os.Remove(s.path(cardDir, errorsFile))
 	}

@@ -56,12 +56,14 @@ func (s *System) MountDisk(ctx context.Context, timeout time.Duration) error {
 		return nil
 	}
 	if err == nil {
-		// A restart of the unit must not format the disk again.
+		// Replace a request to format the disk with a request to use it, so that a restart of the
+		// unit does not format the disk again.
 		err = s.writeOrRemove(diskRequestFile, diskUse, 0o600)
 	}
 	var device string
 	if err == nil && string(request) == diskFormat {
-		// A disk that appears late is still mounted, but it would not be formatted.
+		// Wait longer than usual, because this is the only chance to format. A prepared disk that
+		// appears late is still mounted, by RefreshDisk, but that never formats one.
 		device, err = s.formatDisk(ctx, 4*timeout)
 	} else if err == nil {
 		device, err = s.findDisk(ctx, timeout)
@@ -166,7 +168,8 @@ func (s *System) eraseDisk(ctx context.Context, device string, size int64) error
 
 // mountDisk checks the device's file system, and mounts its recordings directory over the node's.
 func (s *System) mountDisk(ctx context.Context, device string) error {
-	// The bind mount keeps the file system mounted afterwards.
+	// withDisk unmounts diskMount when it returns, but the bind mount keeps the file system
+	// mounted.
 	return s.withDisk(ctx, device, func() error { return s.bindRecordings(ctx) })
 }
 

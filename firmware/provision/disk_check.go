@@ -23,8 +23,9 @@ const (
 // testAndFormat erases a disk, and returns once it is listed as prepared. A disk that fails the test
 // gets no file system, so no recording moves to it.
 func (s *System) testAndFormat(ctx context.Context, disk Disk) error {
-	// lsblk reports what udev has seen, which may be nothing yet. blkid reads the disk itself, and
-	// fails if it is blank.
+	// Check the label again with blkid, which reads the disk itself. The list of disks comes from
+	// lsblk, which reports only what udev has seen so far. The error is ignored, because blkid
+	// fails for a blank disk.
 	label, _ := s.runWithTimeout(ctx, "blkid", "-p", "-o", "value", "-s", "LABEL", disk.Device)
 	if string(bytes.TrimSpace(label)) == diskLabel {
 		return errors.New("the disk may hold recordings, so it was not erased")
@@ -71,6 +72,7 @@ func testDevice(path string, size int64) error {
 	if err := device.Sync(); err != nil {
 		return err
 	}
+	// Drop the cached pages, so that the blocks are read from the device.
 	diskio.Evict(device)
 	block := make([]byte, testBlockBytes)
 	for offset, want := range written {

@@ -9,11 +9,13 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// diskMarkerFile makes package blob report a missing disk, even one that the node has never seen.
+// diskMarkerFile exists while the node must expect a USB disk. Package blob, which stores the
+// recordings, then reports the disk as missing even if the node has never seen it.
 const diskMarkerFile = nodeDataDir + "/recordings-disk"
 
-// markDisk tells the node whether to expect a USB disk. It acts once for each usb_disk request,
-// because the node removes the marker when an administrator continues without the disk.
+// markDisk tells the node whether to expect a USB disk, by creating or removing diskMarkerFile. It
+// acts only once for each usb_disk line in a setup file. The node removes the marker when an
+// administrator continues without the disk, and the next boot must not put it back.
 func (s *System) markDisk() error {
 	st, _ := s.loadState() // Boot reports an unreadable state, which leaves the marker as it is
 	if st.DiskMarked == st.USBDisk {

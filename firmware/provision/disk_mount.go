@@ -22,7 +22,8 @@ func (s *System) RefreshDisk(ctx context.Context, connect bool) error {
 	if _, err := os.Stat(s.path(diskRequestFile)); errors.Is(err, fs.ErrNotExist) {
 		return nil
 	}
-	// The units of the old device and the new one can run at the same time.
+	// systemd runs one unit for the unplugged device and one for the new device, and both call this
+	// function. The lock keeps them from running it at the same time.
 	lock, err := os.Open(s.path(runDir))
 	if err != nil {
 		return err
@@ -38,7 +39,7 @@ func (s *System) RefreshDisk(ctx context.Context, connect bool) error {
 	if mounted || !connect {
 		return nil
 	}
-	device, err := s.findDisk(ctx, 0)
+	device, err := s.findDisk(ctx, 0) // look once, without waiting
 	if err == nil {
 		err = s.mountDisk(ctx, device)
 	}
@@ -56,9 +57,10 @@ func (s *System) releaseLostDisk() (mounted bool, err error) {
 	}
 	switch err := unix.Lstat(s.path(recordingsDir), &disk); {
 	case errors.Is(err, unix.ENOENT), err == nil && disk.Dev == card.Dev:
-		return false, nil
+		return false, nil // nothing is mounted over the recordings directory
 	case err == nil:
-		// The kernel does not reuse a disk's number while the disk is mounted.
+		// The disk is still connected if its device number exists. That cannot be another disk's,
+		// because the kernel does not reuse the number while the disk is mounted.
 		number := fmt.Sprintf("%d:%d", unix.Major(uint64(disk.Dev)), unix.Minor(uint64(disk.Dev)))
 		if _, err := os.Stat(s.path("/sys/dev/block", number)); err == nil {
 			return true, nil
@@ -94,7 +96,8 @@ func (s *System) coverCard(onDisk string) error {
 	if err := bind(onDisk, card); err != nil {
 		return fmt.Errorf("mount the disk at %s: %w", recordingsDir, err)
 	}
-	// The node may have created files in the meantime.
+	// The node may have created recordings on the card between the first move and the mount. The
+	// open directory still refers to the card, so they can be moved too.
 	if err := spoolRecordings(card, spool); err != nil {
 		s.Log.Warn("failed to move a new recording from under the USB disk", "error", err)
 	}

@@ -168,7 +168,8 @@ func (s *Service) setUpDisk(ctx context.Context, r DiskRequest) error {
 	if err == nil {
 		err = s.sys.startDiskUnit(ctx, disk.Device)
 	}
-	// After a cancellation, the unit may still mount the disk.
+	// If the setup has failed, stop expecting the disk, unless one was expected before. Do not undo
+	// it after a cancellation either, because the unit may still mount the disk.
 	if err != nil && !wasExpected && ctx.Err() == nil && !s.sys.diskMounted() {
 		_, undoErr := s.expectDisk(ctx, false)
 		return errors.Join(err, undoErr)
@@ -198,8 +199,8 @@ func (s *Service) expectDisk(ctx context.Context, expected bool) (previous bool,
 // startDiskUnit makes systemd call RefreshDisk, and waits for the result.
 func (s *System) startDiskUnit(ctx context.Context, device string) error {
 	unit := "shoal-usb-hotplug@" + filepath.Base(device) + ".service"
-	// udev may have started the unit. Wait for that attempt, after which the unit stays active
-	// even if it has failed.
+	// udev may have started the unit already, and "start" then only waits for that attempt. The
+	// unit stays active even if the attempt has failed, so a second one needs "restart".
 	for _, verb := range []string{"start", "restart"} {
 		if _, err := s.Run(ctx, "systemctl", verb, unit); err != nil {
 			return err

@@ -36,18 +36,20 @@ func (s *Service) testGateway(ctx context.Context, interfaces []Interface) {
 	var neighbor []byte
 	i := slices.IndexFunc(interfaces, func(i Interface) bool { return i.Connected && slices.Contains(i.Addresses, n.Address) })
 	if i >= 0 {
-		// A failed command proves nothing about the gateway. "use" starts a probe for the next call.
+		// The first command reads the result of the previous probe. The second starts a new probe
+		// ("use"), whose result the next call reads. Their errors are ignored, because a failed
+		// command proves nothing about the gateway.
 		neighbor, _ = s.sys.runWithTimeout(ctx, "ip", "neighbor", "show", n.Gateway, "dev", interfaces[i].Name)
 		_, _ = s.sys.runWithTimeout(ctx, "ip", "neighbor", "replace", n.Gateway, "dev", interfaces[i].Name, "use", "nud", "none")
 	}
 	switch {
 	case bytes.Contains(neighbor, []byte("REACHABLE")):
 		s.gateway = gatewayAccepted
-	case time.Now().Before(s.gatewayDeadline):
+	case time.Now().Before(s.gatewayDeadline): // keep testing
 	case bytes.Contains(neighbor, []byte("FAILED")), bytes.Contains(neighbor, []byte("INCOMPLETE")):
 		s.gateway = gatewaySilent
 		s.sys.logToCard("The gateway %s did not answer. Check that it and the address %s belong to this network.", n.Gateway, n.Address)
-	default:
+	default: // the gateway could not be tested
 		s.gateway = gatewayAccepted
 	}
 }

@@ -50,7 +50,8 @@ func (s *System) applyImagerFiles(st *state) error {
 		doc, err := s.readCardFile(name)
 		next := settings
 		if err == nil {
-			// A power cut between overwriting and removing a file leaves zeros.
+			// Trim zeros, so that a file counts as empty if a power cut came between overwriting it
+			// with zeros and removing it.
 			err = imagerParsers[strings.ToLower(name)](&next, bytes.Trim(doc.raw, "\x00"))
 		}
 		if err != nil {
@@ -62,8 +63,8 @@ func (s *System) applyImagerFiles(st *state) error {
 		sum.Write(doc.raw)
 	}
 	_, onTrial := s.runningSlot()
-	// Apply the settings, unless this boot is an update's trial or the same files have already been
-	// applied.
+	// Apply the settings, unless the same files have already been applied, or this boot is the
+	// trial of an update, which can still be rolled back.
 	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && onTrial {
 		// This is the first boot of an update, so the files were left on the card by an older
 		// release that ignored them. Applying them now would replace newer settings and could
@@ -107,6 +108,7 @@ func (s *System) markImagerErased(st *state) error {
 // settings applied. An invalid setting does not block the others, because the user cannot be
 // expected to edit Imager's files.
 func (s imagerSettings) apply(st state) (_ state, applied []entry, lineErrors []lineError) {
+	// try applies a group of entries together, or none of them if one is invalid.
 	try := func(entries ...entry) {
 		if len(entries) == 0 || entries[0].value == "" {
 			return

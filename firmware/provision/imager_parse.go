@@ -126,7 +126,7 @@ func (s *imagerSettings) parseNetworkConfig(data []byte) error {
 		}
 		name, settings := networks.Content[0].Value, networks.Content[1]
 		// Newer versions write each byte of the name as \xNN, which YAML reads as a Latin-1
-		// character.
+		// character. Encoding the name as Latin-1 restores the original UTF-8 bytes.
 		if raw, err := charmap.ISO8859_1.NewEncoder().String(name); err == nil && utf8.ValidString(raw) {
 			name = raw
 		}

@@ -16,8 +16,10 @@ const (
 	sampleHTTP = ":8080"
 )
 
-// keepListeners adds to a new configuration the site's port and the protocols of the current one,
-// where it does not set them. Their defaults are not the board's. The image's configuration names the
+// keepListeners returns the configuration next, with the site's port and the protocols' addresses
+// copied from the configuration current wherever next does not set them. Without that, they would
+// fall back to the program's defaults, which differ from the board's. The third argument is the
+// configuration that ships in the image, whose installerComment marks show which keys are
 // protocols.
 func keepListeners(next, current, image []byte) ([]byte, error) {
 	document, nextErr := parseConfig(next)
@@ -29,7 +31,9 @@ func keepListeners(next, current, image []byte) ([]byte, error) {
 	if err != nil {
 		old = defaults
 	}
-	// Whoever edits a copy of the sample has not chosen its other values.
+	// A file with more than half as many keys as the image's counts as an edited copy of the sample
+	// configuration. The user has not chosen the values that still equal the sample's, so they are
+	// replaced like missing ones.
 	isSampleCopy := 2*len(document.Content) > len(defaults.Content)
 	for pair := range slices.Chunk(defaults.Content, 2) {
 		key := pair[0].Value
@@ -50,7 +54,8 @@ func keepListeners(next, current, image []byte) ([]byte, error) {
 			*value = kept
 		}
 	}
-	document.Style = 0 // a comment needs a line of its own
+	// Write one key per line even if the user wrote {a: b}, so that each comment stays with its key.
+	document.Style = 0
 	var text bytes.Buffer
 	encoder := yaml.NewEncoder(&text)
 	encoder.SetIndent(2)

@@ -37,9 +37,11 @@ const accessPointAddress = portal.BoardAddress
 // configureHost sets the host name and writes the configuration of the wired interfaces. It
 // reports whether networkd must reload.
 func (s *System) configureHost(n Network) (changed bool, err error) {
-	changed, err = s.writeFile(wiredNetworkFile, []byte(clientNetwork(n, wiredInterfaces, !n.joinsWiFi(), wiredMetric)), 0o644)
+	isWiredPrimary := !n.joinsWiFi()
+	changed, err = s.writeFile(wiredNetworkFile, []byte(clientNetwork(n, wiredInterfaces, isWiredPrimary, wiredMetric)), 0o644)
 	for file, match := range phoneNetworks {
-		// A phone always uses DHCP, and the venue's DNS servers may be unreachable through it.
+		// Pass empty settings, so that a phone gets neither the static address nor the DNS servers.
+		// It always uses DHCP, and the venue's DNS servers may be unreachable through it.
 		_, phoneErr := s.writeFile(file, []byte(clientNetwork(Network{}, match, false, phoneMetric)), 0o644)
 		err = errors.Join(err, phoneErr)
 	}
@@ -51,7 +53,7 @@ func (n Network) joinsWiFi() bool {
 	return n.WiFi.Name != "" && n.accessPointMode() != AccessPointAlways
 }
 
-// accessPointName returns the SSID of the access point.
+// accessPointName returns the SSID of the access point, cut to the 32 bytes that an SSID may have.
 func (n Network) accessPointName() string {
 	name := cmp.Or(n.AccessPoint.Name, n.hostName())
 	return name[:min(len(name), 32)]

@@ -33,6 +33,7 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 		return err
 	}
 	var lines []string
+	// Undo an editor's typographic quotes, which YAML would take as part of a value.
 	for _, line := range doc.lines() {
 		lines = append(lines, strings.NewReplacer("“", `"`, "”", `"`).Replace(charsToString(line)))
 	}
@@ -59,7 +60,8 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 // replaceNodeConfig installs a configuration if the node accepts it. The site keeps its port and its
 // protocols, unless the configuration sets them.
 func (s *System) replaceNodeConfig(ctx context.Context, content []byte) error {
-	// The first check names the lines of the user's own file.
+	// Check the file before keepListeners rewrites it, so that the line numbers in an error are those
+	// of the user's own file.
 	if err := s.checkNodeConfig(ctx, content); err != nil {
 		return err
 	}

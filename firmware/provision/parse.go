@@ -98,8 +98,12 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 			// Any other key ends the section, and starts a new section if it has no value.
 			if nested := canonicalKey(section + "_" + key); indent > sectionIndent && section != "" && isKey(nested) {
 				key = nested
-			} else if section, sectionIndent = "", indent; textComment.ReplaceAllString(strings.TrimSpace(content), "") == "" {
-				section = key
+			} else {
+				section, sectionIndent = "", indent
+				hasValue := textComment.ReplaceAllString(strings.TrimSpace(content), "") != ""
+				if !hasValue {
+					section = key
+				}
 			}
 		}
 		// "wifi:" and "join:" only introduce nested keys, and are not settings themselves.
@@ -173,6 +177,7 @@ func parseValue(key, value string, source []char) (entry, error) {
 		e.value, e.source = plainPunctuation.Replace(e.value), source
 		return e, nil
 	}
+	// Other values are erased only up to their comment, which stays in the file.
 	trimmed := strings.TrimRightFunc(charsToString(source), unicode.IsSpace)
 	e.source = source[:utf8.RuneCountInString(strings.TrimSuffix(trimmed, comment))]
 	return e, nil

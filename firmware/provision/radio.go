@@ -70,14 +70,17 @@ func (r *radio) reconcile(ctx context.Context, n Network, revision int, interfac
 	case n.joinsWiFi():
 		state, want.unit = WiFiConnecting, supplicantUnit
 	}
-	if r.applied == nil && i < 0 || r.applied != nil && *r.applied == want {
+	neverHadRadio := r.applied == nil && i < 0
+	isApplied := r.applied != nil && *r.applied == want
+	if neverHadRadio || isApplied {
 		return state, nil
 	}
 	if err := r.apply(ctx, n, want); err != nil {
 		r.applied = &radioConfig{revision: -1} // matches nothing, so the next step tries again
 		return state, err
 	}
-	if r.applied = &want; want.unit == supplicantUnit {
+	r.applied = &want
+	if want.unit == supplicantUnit {
 		r.lastOnline = time.Now() // the connection timeout starts once wpa_supplicant runs
 	}
 	return state, nil
@@ -92,7 +95,7 @@ func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 		r.fallbackOpen = false
 	case !r.fallbackOpen:
 		r.fallbackOpen, r.retryAt = r.offlineTooLong(), now.Add(r.timing.WiFiRetryInterval)
-	case now.Before(r.busyUntil):
+	case now.Before(r.busyUntil): // a client was connected a moment ago
 	case online || n.joinsWiFi() && !now.Before(r.retryAt):
 		stations, err := r.sys.runWithTimeout(ctx, "iw", "dev", r.iface, "station", "dump")
 		if err == nil && bytes.Contains(stations, []byte("Station ")) {
@@ -119,7 +122,8 @@ func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 		network = accessPointNetwork(want.iface)
 		files[hostapdFile] = hostapdConfig(n, want.iface)
 	}
-	// An unrelated change, such as a new DNS server, must not disconnect anyone.
+	// "start" leaves a running unit alone, so that an unrelated change, such as a new DNS server,
+	// disconnects nobody. The unit is restarted only if its own files have changed.
 	verb := "start"
 	if r.applied != nil && r.applied.revision < 0 {
 		verb = "restart" // the failed attempt may have written the files
@@ -127,7 +131,8 @@ func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 	errs := []error{r.sys.writeOrRemove(wirelessNetworkFile, network, 0o644)}
 	for name, content := range files {
 		changed, err := r.sys.writeFile(name, []byte(content), 0o600)
-		if errs = append(errs, err); changed {
+		errs = append(errs, err)
+		if changed {
 			verb = "restart"
 		}
 	}

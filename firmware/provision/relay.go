@@ -44,7 +44,7 @@ func (s *setup) setRelay(key, value string) error {
 		if err != nil {
 			return invalid
 		}
-		if !(mbit >= 1 && mbit <= 10_000) {
+		if !(mbit >= 1 && mbit <= 10_000) { // also rejects NaN
 			return invalid
 		}
 		task.UploadLimit = int64(mbit * 1e6)

@@ -40,9 +40,12 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 		errs = append(errs, diskErr)
 	}
 	syscall.Sync()
-	// The flag is cleared even after an error. Otherwise the next boot would erase new data.
+	// Resetting is cleared even after an error. Otherwise the next boot would repeat the reset, and
+	// erase the data that was created in the meantime.
 	st.Resetting, st.ResetSlot = false, ""
 	st.DiskMarked = false // the marker was erased with the node's data
+	// If this system is an update that can still be rolled back, note its slot. The previous
+	// release then repeats the reset after a rollback, because it cannot open the new data.
 	if slot, onTrial := s.runningSlot(); onTrial {
 		st.ResetSlot = slot
 	}
@@ -68,7 +71,8 @@ func (s *System) runningSlot() (slot string, onTrial bool) {
 		onTrial = onTrial || arg == "shoal.trial=1"
 	}
 	_, err := os.Stat(s.path(trialCommittedFile))
-	return slot, onTrial && err != nil
+	isCommitted := err == nil
+	return slot, onTrial && !isCommitted
 }
 
 // finishReset finalizes a factory reset that happened during an update's trial, once that trial has

@@ -13,8 +13,9 @@ import (
 const (
 	// diskBackupsDir is where package recovery keeps the automatic backups on the USB disk.
 	diskBackupsDir = "recordings/.backups"
-	// restrictionsSuffix marks the lists of what was withdrawn. They hold no logins or keys, and stay with the
-	// recordings, because a board is reset in order to join a restored server.
+	// restrictionsSuffix marks the lists of withdrawals, such as deleted videos and revoked links.
+	// A reset keeps these files with the recordings. They hold no logins or keys, and they are
+	// still needed if the board is reset in order to join a server that was restored from a backup.
 	restrictionsSuffix = ".restrictions"
 	resetDiskTimeout   = 30 * time.Second
 )
@@ -33,6 +34,8 @@ func (s *System) resetDisk(ctx context.Context) error {
 	return nil
 }
 
+// eraseBackups erases the files in diskBackupsDir of the mounted disk, except the lists of
+// withdrawals.
 func (s *System) eraseBackups() error {
 	// The unprivileged node owns these files, so a symbolic link must not lead off the disk.
 	disk, err := os.OpenRoot(s.path(diskMount))

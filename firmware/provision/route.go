@@ -23,8 +23,9 @@ const (
 	phoneMetric     = 700
 )
 
-// preferInterface copies an interface's default routes with a better metric. The routes of networkd
-// stay, so that the node can still test the other lines.
+// preferInterface copies an interface's default routes with a better metric. The original routes
+// from networkd stay, so that the node can still test the other Internet connections. Only an IPv4
+// route is required.
 func (s *System) preferInterface(ctx context.Context, iface string) (struct{}, error) {
 	found, err := s.preferRoute(ctx, "-4", iface)
 	_, err6 := s.preferRoute(ctx, "-6", iface)
@@ -34,6 +35,8 @@ func (s *System) preferInterface(ctx context.Context, iface string) (struct{}, e
 	return struct{}{}, errors.Join(err, err6)
 }
 
+// preferRoute copies the interface's default route of one address family, "-4" or "-6", and reports
+// whether there was one. If there is none, it deletes any earlier copy.
 func (s *System) preferRoute(ctx context.Context, family, iface string) (found bool, err error) {
 	type route struct {
 		Dev, Gateway string
@@ -47,7 +50,8 @@ func (s *System) preferRoute(ctx context.Context, family, iface string) (found b
 	if err != nil {
 		return false, fmt.Errorf("list default routes: %w", err)
 	}
-	isCopy, metric := func(r route) bool { return r.Metric == preferredMetric }, strconv.Itoa(preferredMetric)
+	isCopy := func(r route) bool { return r.Metric == preferredMetric }
+	metric := strconv.Itoa(preferredMetric)
 	i := slices.IndexFunc(routes, func(r route) bool { return r.Dev == iface && r.Gateway != "" && !isCopy(r) })
 	if i >= 0 {
 		_, err = s.runWithTimeout(ctx, "ip", family, "route", "replace", "default",

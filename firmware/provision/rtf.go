@@ -32,7 +32,7 @@ func decodeRTF(raw []byte) (chars []char) {
 	current, substitutesLeft := group{fallback: 1}, 0
 	for i, end := 0, 0; i < len(raw); i = end {
 		end = i + 1
-		r, isUnicode := rune(-1), false
+		r, isUnicode := rune(-1), false // r stays -1 if the token is not a character
 		switch raw[i] {
 		case '{':
 			outer = append(outer, current)

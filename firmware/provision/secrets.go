@@ -12,9 +12,10 @@ import (
 	"shoal/internal/sys/spelling"
 )
 
-// mask overwrites the secrets in a setup file that has a mistake. The values wait in the stored
-// state until the file is corrected. Spaces would not do: an empty value is valid, so a secret that
-// could not be kept would go unnoticed, and could leave the access point open.
+// mask overwrites the secrets in a setup file that has a mistake. The real values are "held": they
+// wait in state.HeldSecrets until the user has corrected the file. Masking with spaces would be
+// unsafe, because an empty value is valid. A secret that could not be held would then go unnoticed,
+// and could leave the access point without a password.
 const mask = '*'
 
 // maxKeyLength is how many characters of an invalid line are searched for the end of its key.
@@ -86,8 +87,10 @@ func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (expo
 		} else {
 			exposed = append(exposed, trimSpace(e.source)...)
 		}
+		// If two lines give different values for one key, hold neither, because it is unknown which
+		// line the user will keep.
 		if other, repeated := held[e.key]; repeated && other != e.value {
-			e.value = "" // the user may keep either line
+			e.value = ""
 		}
 		held[e.key] = e.value
 	}
@@ -107,7 +110,7 @@ func (s *System) maskFiles(files []*setupFile) error {
 	return errors.Join(errs...)
 }
 
-// forgetSecrets drops the held secrets, so that they cannot stand in for those of another file.
+// forgetSecrets drops the held secrets, so that they cannot replace the asterisks of another file.
 func (s *System) forgetSecrets(st *state) error {
 	if len(st.HeldSecrets) == 0 {
 		return nil

@@ -118,7 +118,8 @@ func (s *Service) Run(ctx context.Context) error {
 			return nil
 		case call := <-s.calls:
 			before := s.revision
-			if call(); s.revision != before {
+			call()
+			if s.revision != before {
 				timer.Reset(applyDelay)
 			}
 		case <-timer.C:
@@ -134,11 +135,13 @@ func (s *Service) reconcile(ctx context.Context) {
 	changed := s.appliedRevision != s.revision
 	err := errors.Join(s.finishReset(), s.applyHost(ctx))
 	interfaces, listErr := s.sys.Interfaces()
-	if err = errors.Join(err, listErr); listErr == nil {
+	err = errors.Join(err, listErr)
+	if listErr == nil {
 		before := s.wifiState
 		var radioErr error
 		s.wifiState, radioErr = s.radio.reconcile(ctx, s.state.Network, s.revision, interfaces)
-		if err = errors.Join(err, radioErr, s.updateDNS(ctx)); s.wifiState != before {
+		err = errors.Join(err, radioErr, s.updateDNS(ctx))
+		if s.wifiState != before {
 			s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
 		}
 		joinFailed := before == WiFiConnecting && s.radio.offlineTooLong()
@@ -146,7 +149,9 @@ func (s *Service) reconcile(ctx context.Context) {
 			s.logJoinFailure()
 		}
 		s.joinFailed = joinFailed
-		if !changed { // otherwise the interfaces were listed under the old settings
+		// Settings that were applied just now are judged in the next call, because the list of
+		// interfaces still reflects the old ones.
+		if !changed {
 			s.testGateway(ctx, interfaces)
 			err = errors.Join(err, s.confirmOrRevert(interfaces))
 		}
@@ -204,7 +209,8 @@ func (s *Service) applyHost(ctx context.Context) error {
 		return nil
 	}
 	changed, err := s.sys.configureHost(s.state.Network)
-	if s.needsReload = s.needsReload || changed; err == nil && s.needsReload {
+	s.needsReload = s.needsReload || changed
+	if err == nil && s.needsReload {
 		_, err = s.sys.runWithTimeout(ctx, "networkctl", "reload")
 	}
 	if err == nil {
@@ -269,6 +275,8 @@ func (s *Service) setNetwork(c NetworkChange) (NetworkStatus, error) {
 	if err := s.storeNetwork(n); err != nil {
 		return NetworkStatus{}, err
 	}
+	// After several unconfirmed changes in a row, a revert returns to the settings before the
+	// first.
 	if s.previousNetwork == nil {
 		s.previousNetwork = &old
 	}

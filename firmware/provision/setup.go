@@ -43,7 +43,8 @@ type setup struct {
 func applyEntries(old state, entries []entry) (setup, []lineError) {
 	values, lines := map[string][]string{}, map[string]int{}
 	for _, e := range entries {
-		values[e.key], lines[e.key] = append(values[e.key], e.value), cmp.Or(lines[e.key], e.line)
+		values[e.key] = append(values[e.key], e.value)
+		lines[e.key] = cmp.Or(lines[e.key], e.line) // the key's first line
 	}
 	var lineErrors []lineError
 	s := setup{state: old}
@@ -152,8 +153,11 @@ func (s *setup) set(key, value string) error {
 		if !slices.Contains([]string{diskUse, diskFormat, "", "off", "no"}, lower) {
 			return errors.New("must be format (erases the disk), use or none")
 		}
-		s.USBDisk, s.formatDisk = lower == diskUse || lower == diskFormat, lower == diskFormat
-		s.DiskMarked = !s.USBDisk // entering the same value again also updates the marker
+		s.USBDisk = lower == diskUse || lower == diskFormat
+		s.formatDisk = lower == diskFormat
+		// markDisk acts only while these two fields differ. Make them differ, so that it tells the
+		// node whether to expect a disk even if the user has entered the same value again.
+		s.DiskMarked = !s.USBDisk
 	}
 	return nil
 }

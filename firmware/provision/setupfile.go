@@ -64,13 +64,18 @@ func (s *System) applySetupFile(old state) (setup, error) {
 	}
 	f.unmask(old.HeldSecrets)
 	next, entries, lineErrors := f.plan(old)
+	// If the file has a mistake, its secrets are not applied. Their characters (exposed) are
+	// overwritten with asterisks below, and their values (held) are stored until the file is
+	// corrected.
 	exposed, held := f.secrets(entries, old.HeldSecrets)
 	if len(entries) == 0 && len(exposed) == 0 {
 		return current, errors.Join(lineErrors, s.markCleared(&current.state, held))
 	}
+	// Skip a file that was applied at an earlier boot, but whose values could not be erased then.
 	if sum := fmt.Sprintf("%x", sha256.Sum256(f.doc.raw)); sum != old.Uncleared {
 		next.Uncleared = sum
-		// After a power cut, the file may still refer to the secrets that were held before.
+		// Keep the previously held secrets too until the file has been rewritten. If the power
+		// fails before that, the asterisks in the file still stand for them.
 		next.HeldSecrets = map[string]string{}
 		maps.Copy(next.HeldSecrets, old.HeldSecrets)
 		maps.Copy(next.HeldSecrets, held)

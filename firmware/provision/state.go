@@ -59,6 +59,8 @@ func (s *System) loadState() (state, error) {
 }
 
 func (s *System) saveState(st state) error {
+	// Keep Resetting set in the file while a rollback would have to repeat the reset; see
+	// ResetSlot.
 	st.Resetting = st.Resetting || st.ResetSlot != ""
 	data, err := json.MarshalIndent(st, "", "\t")
 	if err == nil {

@@ -9,8 +9,9 @@ import (
 	"os"
 )
 
-// sharedMAC is the placeholder in the settings of the Raspberry Pi's Wi-Fi firmware. A Pi 5 uses it
-// unless its device tree has an address, and updates do not replace a card's tree.
+// sharedMAC is the placeholder address in the settings of the Raspberry Pi's Wi-Fi firmware. Every
+// Pi 5 uses this same address unless its device tree supplies one. An update cannot fix that,
+// because it does not replace the device tree on the card, so the address is changed at run time.
 const sharedMAC = "b8:27:eb:74:f2:6c"
 
 // identityFiles tell boards apart. The serial number comes first, because a copied card has the
@@ -38,7 +39,7 @@ func (s *System) boardMAC() (net.HardwareAddr, error) {
 	for _, name := range identityFiles {
 		identity, _ := os.ReadFile(s.path(name))
 		if len(bytes.Trim(identity, "0\x00\n")) == 0 {
-			continue
+			continue // missing, empty or all zeros
 		}
 		checksum := sha256.Sum256(append([]byte("shoal wifi "), identity...))
 		checksum[0] = checksum[0]&^multicastBit | localBit

@@ -114,6 +114,9 @@ func (in *Installer) syncBootState() {
 	var err error
 	switch state, backup := in.readBootState(); {
 	case state == nil:
+		// Without a copy, rebuild the state so that the running slot starts next. A slot on trial
+		// gets one more attempt, with the other slot as its fallback. A confirmed slot gets no
+		// fallback.
 		if backup == nil && in.status().Trial {
 			backup = in.newBootState(in.system.slot, "1", goodSlot)
 		} else if backup == nil {
@@ -129,7 +132,8 @@ func (in *Installer) syncBootState() {
 	}
 }
 
-// markSlot runs "rauc status" with args, such as "mark-good".
+// markSlot runs "rauc status" with args, such as "mark-good". It repairs the boot state first, and
+// refreshes the state's copy afterwards.
 func (in *Installer) markSlot(ctx context.Context, args ...string) error {
 	in.syncBootState()
 	defer in.syncBootState()
@@ -142,7 +146,9 @@ func (in *Installer) markSlot(ctx context.Context, args ...string) error {
 // may then hold an old release, or an update that never passed its trial.
 func (in *Installer) leaveWrongSlot() error {
 	last := in.last
-	if state, backup := in.readBootState(); state != nil || backup != nil || in.system.onTrial || last == nil || last.Slot == "" {
+	state, backup := in.readBootState()
+	scriptGuessed := state == nil && backup == nil
+	if !scriptGuessed || in.system.onTrial || last == nil || last.Slot == "" {
 		return nil
 	}
 	// The slot that ran the last installation is the confirmed slot, unless that update was

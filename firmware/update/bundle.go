@@ -52,7 +52,7 @@ func (in *Installer) checkFile(r checkRequest) error {
 	}
 	freeBytes := int64(fs.Bavail) * int64(fs.Bsize)
 	if old, err := os.Stat(in.bundlePath()); err == nil {
-		freeBytes += old.Size()
+		freeBytes += old.Size() // the new bundle replaces the old one
 	}
 	if needBytes := r.Size + spaceReserve; freeBytes < needBytes {
 		return Errorf(CodeNoSpace, "The update needs %d MiB of free space, but only %d MiB is free. Delete some videos and try again.",

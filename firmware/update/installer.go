@@ -73,8 +73,9 @@ func New(o Options) (*Installer, error) {
 		return nil, err
 	}
 	if r := in.last; r != nil && r.State == Installing && r.Boot == sys.bootID {
-		// Only the helper has restarted. RAUC's service may still be using the bundle and the boot
-		// state.
+		// Only the helper has restarted, not the board. RAUC's service may still be using the
+		// bundle and the boot state, so skip the cleanup below and let endInstall wait for that
+		// service.
 		in.reserved = true
 		in.jobs <- func(ctx context.Context) {
 			in.endInstall(ctx, Interrupted, Errorf(CodeInterrupted,
@@ -198,6 +199,7 @@ func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.
 			in.opts.Log.Error("failed to query RAUC", "error", err)
 		}
 		other := otherSlot(in.system.slot)
+		// RAUC has finished after all if the other slot boots next and is not confirmed yet.
 		if boot, _ := in.readBootState(); boot.nextSlot() == other && boot.attemptsLeft(other) != goodSlot {
 			state, cause = Installed, nil
 		}

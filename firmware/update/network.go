@@ -66,7 +66,7 @@ func (in *Installer) currentConnectivity() connectivity {
 // cannot, because it runs over loopback.
 type networkCheck struct {
 	installer *Installer
-	required  connectivity
+	required  connectivity // what the board had before the update
 }
 
 // problem returns the reason why the slot must not be committed, or "".
@@ -85,15 +85,18 @@ func (c *networkCheck) problem(ctx context.Context) string {
 		return "the board lost the network connection that it had before the update"
 	case current == connectivityLAN || c.required != connectivityUnknown:
 		return ""
-	// Nothing was recorded, but the bundle arrived over some network. An open access point proves
-	// nothing, because it also opens when the LAN is lost. It counts once a device uses it, unless
-	// hardware has disappeared: only the pi image runs on models without Ethernet.
+	// In the remaining cases, the connectivity before the update is unknown and there is no LAN
+	// now. The bundle must have arrived over some network, so the board needs one again. An open
+	// access point proves nothing, because it also opens when the LAN is lost, so another device
+	// must have answered the board. A missing Ethernet port always fails the check, except with the
+	// pi image, which also runs on models without one.
 	case in.system.board != "pi" && !slices.ContainsFunc(interfaces, func(i provision.Interface) bool { return !i.Wireless }):
 		return "the new version did not find the board's Ethernet port"
 	case current == connectivityNone || !in.hasNeighbor(ctx):
 		return "the board had no network connection. If you use its access point or a direct cable, " +
 			"install again, reconnect after the reboot and keep this page open"
 	}
+	// A device has answered. From now on it is enough that this connectivity remains.
 	c.required = current
 	return ""
 }

@@ -28,7 +28,8 @@ func Follow(ctx context.Context, w io.Writer, name string, args ...string) error
 func raucInfo(ctx context.Context, run helper.Runner, path string) (Bundle, error) {
 	out, err := run(ctx, "rauc", "info", "--output-format=json", path)
 	if err != nil {
-		// RAUC has one exit status for all failures, and does not translate its messages.
+		// The cause is read from the message, because RAUC has one exit status for all failures.
+		// That is safe in any locale, because RAUC does not translate its messages.
 		switch text := err.Error(); {
 		case strings.Contains(text, "signature verification failed"):
 			return Bundle{}, Errorf(CodeBadSignature, "The bundle is not signed with the key that this image trusts (%s).",

@@ -54,14 +54,17 @@ func (in *Installer) saveRecord(r record) error {
 	return atomicfile.Write(filepath.Join(in.opts.Dir, recordFile), text, 0o600)
 }
 
-// setState moves the last attempt to a state and ends the reservation. A full disk must not prevent
-// a commit or a rollback, so a failure to store the state is only logged.
+// setState moves the last attempt to a state, and ends the reservation of the bundle file and the
+// slots. A full disk must not prevent a commit or a rollback, so a failure to store the state is
+// only logged.
 func (in *Installer) setState(state State, cause *helper.Error) {
 	r := *in.lastRecord()
 	r.State, r.Error, r.Time, r.Boot = state, cause, time.Now(), in.system.bootID
 	if err := in.saveRecord(r); err != nil {
 		in.opts.Log.Error("failed to record update state", "error", err)
 	}
+	// If this change has confirmed slot B, an old boot script must no longer be able to start slot
+	// A.
 	in.protectSlotB()
 	in.mu.Lock()
 	in.last, in.reserved = &r, false
@@ -100,13 +103,16 @@ func (in *Installer) recoverAttempt() {
 		// A rollback is in progress, and runTrial finishes it.
 	case sys.onTrial:
 		if in.last == nil || last.Slot == sys.slot || !last.State.Active() && last.Version != sys.version {
-			// The slot was installed without the helper, for example with rauc over SSH.
+			// No record describes the installation of the running slot, so it was installed without
+			// the helper, for example with rauc over SSH. Start a record for it.
 			in.last = &record{Attempt: Attempt{Version: sys.version}, EarlierRollbacks: in.last.rollbacks()}
 		}
 		in.setState(Trial, nil)
 	case !last.State.Active(): // the attempt has already ended
 	case last.Slot != sys.slot && (last.Slot != "" || last.Version == sys.version):
-		in.setState(Committed, nil) // power was lost just after the slot was marked good
+		// The new slot is running and is no longer on trial, so the power was lost between marking
+		// it good and recording that. A record without a slot is matched by its version.
+		in.setState(Committed, nil)
 	case last.State == Installing:
 		in.setState(Interrupted, Errorf(CodeInterrupted,
 			"The installation was interrupted by a power cut or a restart. The previous version is unchanged."))

@@ -34,12 +34,13 @@ func readSystem(root string) (system, error) {
 	}
 	lines, args := strings.Split(string(release), "\n"), strings.Fields(string(cmdline))
 	_, err := os.Stat(filepath.Join(root, committedMarker))
+	isCommitted := err == nil
 	return system{
 		board:   strings.TrimPrefix(lookup(lines, "IMAGE_ID"), compatiblePrefix),
 		version: lookup(lines, "IMAGE_VERSION"),
 		slot:    lookup(args, "rauc.slot"),
 		bootID:  strings.TrimSpace(string(boot)),
-		onTrial: slices.Contains(args, "shoal.trial=1") && err != nil,
+		onTrial: slices.Contains(args, "shoal.trial=1") && !isCommitted,
 	}, nil
 }
 

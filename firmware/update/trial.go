@@ -38,7 +38,9 @@ func (g *healthGate) observe(h Health, now time.Time) bool {
 // not happen within TrialTimeout, it marks the slot bad and reboots.
 func (in *Installer) runTrial(ctx context.Context) error {
 	if in.lastRecord().State == RolledBack {
-		return in.rollBack(ctx) // the slot may be marked bad already, so it must not be committed
+		// The helper has restarted during a rollback. Finish that, because the slot may be marked
+		// bad already and must not be committed.
+		return in.rollBack(ctx)
 	}
 	deadline := time.NewTimer(in.opts.TrialTimeout)
 	defer deadline.Stop()
@@ -47,7 +49,8 @@ func (in *Installer) runTrial(ctx context.Context) error {
 	for {
 		select {
 		case h := <-in.health:
-			// A lost network comes first, because it also makes a cluster's node unhealthy.
+			// Report a lost network in preference to the node's own problem, which in a cluster is
+			// often only a consequence of it.
 			h.Problem = cmp.Or(network.problem(ctx), h.Problem)
 			if !gate.observe(h, time.Now()) {
 				continue

@@ -143,8 +143,9 @@ func (d *driver) mustStop(ctx context.Context) bool {
 	return d.plan.Automatic && (d.opts.MayInstall == nil || !d.opts.MayInstall(ctx))
 }
 
-// disableSlot keeps the installed slot from starting after a power cut, perhaps during a broadcast.
-// It comes before cancelPlan, which needs a quorum.
+// disableSlot cancels the installed update in the helper. Otherwise a power cut would start the new
+// slot, perhaps during a broadcast. The plan is canceled only in a later poll, because that needs a
+// quorum and may fail.
 func (d *driver) disableSlot(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
@@ -219,7 +220,8 @@ func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context
 	if latest.revision != d.plan.revision {
 		return nil
 	}
-	// That read may have waited for a new leader, or brought news from other nodes.
+	// Check again, because loadLatestPlan may have waited for a new leader, or applied changes from
+	// other nodes, such as the start of a stream.
 	if d.waitsForStream() || d.mustStop(ctx) {
 		return nil
 	}

@@ -69,7 +69,10 @@ func (p Plan) finishStep(cause *helper.Error) Plan {
 	step := p.currentStep()
 	if cause != nil {
 		step.State, step.Error, p.State = Failed, cause, Failed
-	} else if step.State = Updated; p.currentStep() == nil {
+		return p
+	}
+	step.State = Updated
+	if p.currentStep() == nil {
 		p.State = Succeeded
 	}
 	return p
@@ -98,6 +101,7 @@ type putPlan struct {
 func (putPlan) Kind() string { return "rollout.plan.put/1" }
 
 func (c putPlan) Apply(tx *state.Tx) (any, error) {
+	// The table does not exist until the schema has been migrated.
 	if tx.Versions().Schemas["rollout"] == 0 {
 		return nil, state.ErrNotYet
 	}
@@ -122,7 +126,7 @@ func (s *Service) loadPlan(ctx context.Context) (p Plan, err error) {
 		}
 		return json.Unmarshal(text, &p)
 	})
-	return p, state.RowError(err, "rollout", nil)
+	return p, state.RowError(err, "rollout", nil) // nil: a missing row is not an error
 }
 
 // loadLatestPlan is like loadPlan, but uses a linearizable read. It fails without a quorum.

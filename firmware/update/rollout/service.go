@@ -127,7 +127,8 @@ func New(o Options) *Service {
 		wake:      make(chan struct{}, 1),
 		downloads: make(chan func(context.Context), 1),
 	}
-	if s.metrics = newMetrics(); o.Helper != nil {
+	s.metrics = newMetrics()
+	if o.Helper != nil {
 		o.Metrics.MustRegister(s.metrics.attempt, s.metrics.rollout)
 	}
 	return s
@@ -235,7 +236,8 @@ type Request struct {
 
 // Start starts a rollout on every node whose board matches the bundle.
 func (s *Service) Start(ctx context.Context, req Request) error {
-	// This comes first because, without the other nodes, reading the plan fails without naming them.
+	// Check the nodes before reading the plan. If nodes are offline, that read can fail for lack of
+	// a quorum, with an error that does not tell the admin which nodes they are.
 	nodes, err := s.nodes(ctx)
 	if err != nil {
 		return err

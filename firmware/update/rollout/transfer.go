@@ -184,6 +184,7 @@ func (s *Service) download(ctx context.Context, address string) error {
 	req.Header.Set("User-Agent", "Shoal")
 	req.Header.Set("Accept-Encoding", "identity")
 	res, err := http.DefaultClient.Do(req)
+	// Every error from Do is a *url.Error, so res is valid after this check.
 	if e, ok := errors.AsType[*url.Error](err); ok {
 		return update.Errorf(CodeDownload,
 			"The download failed (%v). Check the board's Internet connection, or upload the bundle instead.", e.Err)

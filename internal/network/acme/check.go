@@ -29,6 +29,7 @@ func (m *Manager) observe(context.Context) ([]health.Result, error) {
 	var results []health.Result
 	for host, err := range m.RenewalErrors() {
 		r := CertificateFailed.Broken(host, err.Error()).Named(host)
+		// A failed renewal is only a warning while the old certificate is still valid.
 		r.Warning = m.HasCertificate(host)
 		results = append(results, r)
 	}

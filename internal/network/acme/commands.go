@@ -38,7 +38,7 @@ func (putFile) Kind() string { return "acme.file.put/1" }
 func (p putFile) Apply(tx *state.Tx) (any, error) {
 	content := p.Content
 	if content == nil {
-		content = []byte{}
+		content = []byte{} // nil would be stored as NULL, which the column forbids
 	}
 	_, err := tx.Exec(`INSERT INTO acme_file (key, content, modified) VALUES (?, ?, ?)
 		ON CONFLICT (key) DO UPDATE SET content = excluded.content, modified = excluded.modified`, p.Key, content, tx.Now().UnixMilli())

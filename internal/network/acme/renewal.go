@@ -37,8 +37,9 @@ func (m *Manager) RenewalErrors() map[string]error {
 		if attempt, ok := stored.(failedAttempt); ok && attempt.current == hash {
 			errs[host] = attempt.err
 		} else if hash != "" && time.Until(notAfter) < notAfter.Sub(notBefore)/6 {
-			// Renewal starts with a third of the lifetime left. certmagic sends no event if it
-			// fails before it reaches the certificate authority, such as without quorum.
+			// No failure was recorded, but only a sixth of the lifetime is left, and renewal starts
+			// at a third. certmagic reports nothing if it fails before it reaches the certificate
+			// authority, for example without a quorum.
 			errs[host] = fmt.Errorf("renewal is overdue: the certificate is valid until %s", notAfter.UTC().Format(time.DateOnly))
 		}
 	}

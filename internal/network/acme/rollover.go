@@ -107,6 +107,7 @@ func (r *Rollover) files(ctx context.Context, folder, suffix string) ([]string, 
 	return slices.DeleteFunc(all, func(name string) bool { return !strings.HasSuffix(name, suffix) }), err
 }
 
+// attempt replaces every account key of this CA that has a pendingSuffix file.
 func (r *Rollover) attempt(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, rolloverTimeout)
 	defer cancel()
@@ -121,7 +122,8 @@ func (r *Rollover) attempt(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	// This comes before the lock, so that a node without Internet access does not keep writing.
+	// Check that the CA is reachable before taking the lock. Locking writes to the replicated
+	// state, which a node without Internet access would otherwise do at every retry.
 	if _, err := client.GetDirectory(ctx); err != nil {
 		return err
 	}
@@ -225,7 +227,8 @@ func (r *Rollover) forgetAccount(ctx context.Context, keyFile string) error {
 	return r.storage.Delete(ctx, path.Dir(keyFile))
 }
 
-// forgetCA removes the CA from a certificate's metadata, so that its renewal does not name it.
+// forgetCA removes the CA from a certificate's metadata, so that the next order does not name that
+// certificate as the one it replaces. The CA would refuse that from a new account.
 func (r *Rollover) forgetCA(ctx context.Context, file string) error {
 	text, err := r.storage.Load(ctx, file)
 	if err != nil {

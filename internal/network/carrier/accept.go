@@ -43,12 +43,15 @@ func Accept(
 	socket := newSocket(ws)
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
+	// The socket is closed when this function returns or the handshake times out, unless keep is
+	// called first.
 	keep := context.AfterFunc(ctx, func() { _ = socket.Close() })
 	secure := tls.Server(socket, config)
 	if err := secure.HandshakeContext(ctx); err != nil {
 		return nil, err
 	}
-	c, err := newTCPConn(ctx, secure, ClientAddr(r), limits(secure.ConnectionState().NegotiatedProtocol), false)
+	const isClient = false
+	c, err := newTCPConn(ctx, secure, ClientAddr(r), limits(secure.ConnectionState().NegotiatedProtocol), isClient)
 	if err != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}

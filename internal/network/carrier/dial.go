@@ -76,6 +76,8 @@ func Dial(ctx context.Context, urls []string, config *tls.Config, limits Limits)
 		}()
 	}
 	var winner Conn
+	// If all attempts fail, report the one that got furthest: a failed TLS handshake with a node,
+	// or else a web server that refused the WebSocket. Other errors are ignored.
 	failure := errors.New("no answer on the web port")
 	for range urls {
 		switch r := <-results; {
@@ -86,7 +88,7 @@ func Dial(ctx context.Context, urls []string, config *tls.Config, limits Limits)
 			winner = r.conn
 			cancel()
 		default:
-			_ = r.conn.CloseWithError(0, "")
+			_ = r.conn.CloseWithError(0, "") // another URL was faster
 		}
 	}
 	if winner == nil {

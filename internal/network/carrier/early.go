@@ -28,6 +28,8 @@ func ServeEarly(ctx context.Context, l *listen.TCP, cert *tls.Certificate, h htt
 	defer server.Close()
 	l.Divert(ctx, func(c net.Conn, first []byte) bool {
 		tracked := c.(netconn.ActivityTracker)
+		// On an HTTPS port, another node shows itself by alpnMarker in its TLS ClientHello. On a
+		// plain port, it does so by requesting Path.
 		if cert != nil && bytes.Contains(first, []byte(alpnMarker)) {
 			c = tls.Server(c, &tls.Config{Certificates: []tls.Certificate{*cert}})
 		} else if cert != nil || !bytes.HasPrefix(first, []byte("GET "+Path+" ")) {

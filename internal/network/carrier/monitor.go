@@ -40,6 +40,8 @@ func (m *Monitor) NeedsTCP(s quic.ConnectionStats, now time.Time) bool {
 		return false
 	}
 	rate := float64(s.BytesSent-previous.BytesSent) / elapsed.Seconds()
+	// The window allows this many bytes per second. The round-trip time is capped, so that delays
+	// alone do not make the capacity look small.
 	capacity := float64(s.CongestionWindow) / min(s.SmoothedRTT, 2*s.MinRTT).Seconds()
 	if rate < minRate || capacity >= headroom*rate {
 		return false

@@ -48,6 +48,7 @@ func (s *quicStream) CloseWrite() error {
 func (s *quicStream) Close() error {
 	s.closeOnce.Do(func() {
 		s.CancelRead(0)
+		// If a Write is in progress, abort it instead of waiting, because Close must not block.
 		if !s.writing.TryLock() {
 			s.CancelWrite(0)
 			return

@@ -39,8 +39,9 @@ type socket struct {
 func newSocket(ws *websocket.Conn) *socket {
 	ws.SetReadLimit(maxMessageSize)
 	conn := ws.NetConn()
+	// Embed the connection below the web port's TLS, because closing a TLS connection can block.
 	if outer, ok := conn.(*tls.Conn); ok {
-		conn = outer.NetConn() // closing a TLS connection can block
+		conn = outer.NetConn()
 	}
 	bbr.Enable(conn)
 	return &socket{Conn: conn, ws: ws, openedAt: time.Now()}

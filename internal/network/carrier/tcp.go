@@ -58,9 +58,10 @@ func (c abruptConn) Close() error { return c.NetConn().Close() }
 func newTCPConn(ctx context.Context, secure *tls.Conn, remote net.Addr, limits Limits, isClient bool) (_ *tcpConn, err error) {
 	config := yamux.DefaultConfig()
 	config.LogOutput, config.ReadBufSize, config.MaxMessageSize = io.Discard, 0, frameSize
-	config.EnableKeepAlive, config.ConnectionWriteTimeout = false, writeTimeout // see ping
-	config.MaxIncomingStreams = limits.Streams + 1
-	config.AcceptBacklog = max(int(config.MaxIncomingStreams), 8) // streams stay there even if reset
+	config.EnableKeepAlive, config.ConnectionWriteTimeout = false, writeTimeout // ping replaces keep-alives
+	config.MaxIncomingStreams = limits.Streams + 1                              // one more for the stream that carries the close reason
+	// A stream stays in the backlog even after it was reset, so a low limit needs some spare room.
+	config.AcceptBacklog = max(int(config.MaxIncomingStreams), 8)
 	config.InitialStreamWindowSize = max(config.InitialStreamWindowSize, limits.Window)
 	config.MaxStreamWindowSize = config.InitialStreamWindowSize
 
@@ -93,6 +94,8 @@ func (c *tcpConn) run(closing *yamux.Stream) {
 		_ = c.session.Close()
 	})
 	<-c.ctx.Done()
+	// If this side has closed the connection, send the reason, and give the peer closeTimeout to
+	// hang up.
 	if reason, ok := errors.AsType[*quic.ApplicationError](context.Cause(c.ctx)); ok && !reason.Remote {
 		defer time.AfterFunc(closeTimeout, func() { _ = c.session.Close() }).Stop()
 		_, _ = closing.Write(appendClose(nil, reason))

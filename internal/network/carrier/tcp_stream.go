@@ -32,7 +32,7 @@ func newTCPStream(c *tcpConn, inner *yamux.Stream) *tcpStream {
 // finish interrupts pending calls and tells the peer that the stream has ended. It has its own
 // goroutine, because yamux blocks while the connection's queue is full.
 func (s *tcpStream) finish() {
-	_ = s.SetDeadline(time.Unix(1, 0))
+	_ = s.SetDeadline(time.Unix(1, 0)) // a deadline in the past
 	cause := context.Cause(s.ctx)
 	if reset, ok := errors.AsType[*quic.StreamError](cause); ok {
 		_ = s.ResetWithError(uint32(reset.ErrorCode))
@@ -79,6 +79,7 @@ func (s *tcpStream) CloseWrite() error {
 }
 
 func (s *tcpStream) Close() error {
+	// If a Write is in progress, abort it instead of waiting, because Close must not block.
 	if !s.writing.TryLock() {
 		s.Reset(0)
 		return nil
@@ -105,7 +106,7 @@ func (c *tcpConn) translate(err error) error {
 	case isReset:
 		return &quic.StreamError{Remote: reset.Remote, ErrorCode: quic.StreamErrorCode(reset.ErrorCode)}
 	case c.session.IsClosed():
-		<-c.ctx.Done()
+		<-c.ctx.Done() // wait until run has recorded why the connection ended
 		return context.Cause(c.ctx)
 	case errors.Is(err, yamux.ErrTimeout):
 		return os.ErrDeadlineExceeded

@@ -64,7 +64,8 @@ func New(a Account) *Client {
 
 // dialIPv4 avoids IPv6, because a service may record the address of the connection.
 func dialIPv4(ctx context.Context, _, address string) (net.Conn, error) {
-	return fetch.Dialer(false).DialContext(ctx, "tcp4", address)
+	const allowPrivate = false
+	return fetch.Dialer(allowPrivate).DialContext(ctx, "tcp4", address)
 }
 
 // IsUpdateURL reports whether text is an HTTPS URL that does not name a private address.
@@ -83,7 +84,8 @@ func IsUpdateURL(text string) bool {
 func (c *Client) Publish(ctx context.Context, host string, addr netip.Addr) error {
 	target := strings.ReplaceAll(c.account.UpdateURL, addressPlaceholder, addr.String())
 	if c.account.Token != "" {
-		// An empty myipv6 deletes the AAAA record, which certificate authorities would prefer.
+		// An empty myipv6 deletes any AAAA record. Certificate authorities would otherwise connect
+		// to that IPv6 address instead of the IPv4 one.
 		target = desecUpdateURL + "?" + url.Values{"hostname": {host}, "myipv4": {addr.String()}, "myipv6": {""}}.Encode()
 	}
 	reply, err := c.send(ctx, http.MethodGet, target, c.account.Token, nil)

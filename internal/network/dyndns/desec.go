@@ -40,7 +40,9 @@ var desecNameServers = []string{"ns1.desec.io", "ns2.desec.org"}
 func (c *Client) ObservedAddress(ctx context.Context) (netip.Addr, error) {
 	reply, err := c.send(ctx, http.MethodGet, desecEchoURL, "", nil)
 	if err != nil {
-		return netip.Addr{}, fmt.Errorf("find the public address: %v", err) // never ErrRejected
+		// The error is not wrapped. This request has no credentials, so its failure must not count
+		// as ErrRejected.
+		return netip.Addr{}, fmt.Errorf("find the public address: %v", err)
 	}
 	addr, _ := netip.ParseAddr(strings.TrimSpace(string(reply)))
 	if !addr.Is4() {
@@ -133,7 +135,8 @@ func (c *Client) awaitRecord(ctx context.Context, isServed func(context.Context,
 	defer cancel()
 	for _, server := range desecNameServers {
 		for range retry.Poll(ctx, propagationInterval) {
-			// The resolver observes only deadlines, so this one also bounds a cancellation.
+			// The resolver obeys a context's deadline, but not its cancellation. This short
+			// deadline therefore also limits how long a canceled call continues.
 			queryCtx, cancel := context.WithTimeout(ctx, propagationInterval)
 			served := isServed(queryCtx, c.resolverAt(server))
 			cancel()

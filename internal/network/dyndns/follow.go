@@ -63,13 +63,16 @@ type follower struct {
 	host    string
 	address func(context.Context) (netip.Addr, error)
 
-	verified  bool   // the credentials
+	verified  bool   // Client.Verify has accepted the credentials
 	last      Record // the last update that is known to have worked
 	confirmed bool   // a look-up has shown the latest update
 	sent      Record // the last update that the service has answered
-	refusal   error  // its ErrRefused, if any
+	refusal   error  // the ErrRefused with which it answered, or nil
 }
 
+// check finds the current address, and sends it to the service unless the name already has it. It
+// does not repeat a recent or refused update of the same address, which could get the account
+// blocked.
 func (f *follower) check(ctx context.Context) error {
 	addr, err := f.address(ctx)
 	if err == nil && !f.verified {
@@ -106,7 +109,8 @@ func (f *follower) update(ctx context.Context, addr netip.Addr) error {
 	if err != nil {
 		return err
 	}
-	// The service may apply this update late, so the previous address would have to be sent again.
+	// Mark the last working update as out of date, even if this one is never confirmed. The service
+	// may apply this one late, so if the previous address comes back, it must be sent again.
 	f.last.Updated, f.confirmed = time.Time{}, false
 	for range retry.Poll(ctx, confirmInterval) {
 		err = f.confirm(ctx, addr)

@@ -51,7 +51,8 @@ func (c *Client) checkName(ctx context.Context, host string, addr netip.Addr) er
 		return nil
 	case len(found) == 0:
 		return fmt.Errorf("%w: %s has no address", ErrMismatch, host)
-	case found[0].IsPrivate(): // a router's own entry for the board
+	case found[0].IsPrivate():
+		// The local router has answered with its own entry for the board, which hides the public one.
 		return errNoAnswer
 	}
 	return fmt.Errorf("%w: %s points to %s instead of %s", ErrMismatch, host, found[0], addr)
@@ -76,7 +77,8 @@ func (c *Client) findNameServers(ctx context.Context, name string) (string, []*n
 	if target, err := c.resolver.LookupCNAME(ctx, name); err == nil && target != "" {
 		name = target
 	}
-	// A top-level domain's servers would only refer to others.
+	// Try the name and then each parent domain. Stop before the top-level domain, whose servers
+	// would only refer to other servers.
 	for zone := name; strings.Count(zone, ".") > 1; _, zone, _ = strings.Cut(zone, ".") {
 		if servers, _ := c.resolver.LookupNS(ctx, zone); len(servers) > 0 {
 			return name, servers

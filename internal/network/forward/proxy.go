@@ -152,7 +152,8 @@ func (s *stream) roundTrip(r *http.Request) (*http.Response, error) {
 	}
 	stripHeaders(out.Header)
 	if out.Header["User-Agent"] == nil {
-		out.Header["User-Agent"] = nil // otherwise net/http adds its default
+		// Add the key without a value. If the key is missing, net/http sends its own User-Agent.
+		out.Header["User-Agent"] = nil
 	}
 	if r.ContentLength == 0 {
 		out.Body = nil
@@ -175,7 +176,7 @@ func (s *stream) roundTrip(r *http.Request) (*http.Response, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read response: %w", err)
 	}
-	head.N = 1<<63 - 1
+	head.N = 1<<63 - 1             // the limit applies only to the header
 	_ = s.SetDeadline(time.Time{}) // from here on, responseBody.Read sets the deadline
 	resp.Body = &responseBody{resp.Body, s}
 	return resp, nil

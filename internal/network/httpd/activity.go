@@ -65,14 +65,16 @@ func (b *trackedBody) Read(p []byte) (int, error) {
 			b.conn.AddBusy(1)
 		})
 	} else {
-		b.conn.AddBusy(0)
+		b.conn.AddBusy(0) // only records the time of this activity
 	}
 	return n, err
 }
 
 // finish is called when the handler has returned.
 func (b *trackedBody) finish() {
-	b.arrived.Do(func() {}) // a proxy's transport may still be reading
+	// Use up the Once, so that a later Read cannot mark the connection busy for good. A proxy's
+	// transport may still be reading the body.
+	b.arrived.Do(func() {})
 	if b.busy {
 		b.conn.AddBusy(-1)
 	}

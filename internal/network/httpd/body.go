@@ -48,12 +48,15 @@ func WriteBody(w http.ResponseWriter, r *http.Request, bufs net.Buffers) (int64,
 		return bufs.WriteTo(w)
 	}
 	buf, sent := batchPool.Get().(*[batchSize]byte), 0
+	// Write everything before the tail, and then the tail separately; see tailSize.
 	for _, end := range [...]int{size - tail, size} {
 		for sent < end {
 			n, _ := bufs.Read(buf[:min(len(buf), end-sent)])
 			n, err := w.Write(buf[:n])
-			if sent += n; err != nil {
-				return int64(sent), err // an aborted write may still refer to buf
+			sent += n
+			if err != nil {
+				// Do not return buf to the pool, because an aborted write may still refer to it.
+				return int64(sent), err
 			}
 		}
 	}

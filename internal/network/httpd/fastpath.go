@@ -216,7 +216,7 @@ func (c *fastConn) serve() (handOver bool) {
 	for {
 		n := c.readHead(timeout)
 		if n <= 0 {
-			return n < 0
+			return n < 0 // a head that is too long for buf goes to net/http
 		}
 		var r plainRequest
 		var plain bool
@@ -325,6 +325,7 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 	h = append(append(append(h, "Date: "...), dateHeader()...), "\r\n\r\n"...)
 
 	c.extendWriteDeadline(raw.Size)
+	// A small body is copied behind the header and sent with a plain write.
 	if len(raw.Body) == 1 && raw.Size <= headBufferSize {
 		h = append(h, raw.Body[0]...)
 		_, err = c.Conn.Write(h)

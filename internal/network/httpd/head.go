@@ -61,7 +61,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			if strings.EqualFold(name, "Expect") {
 				return r, false
 			}
-		case len("Upgrade"):
+		case len("Upgrade"): // Trailer has the same length
 			if strings.EqualFold(name, "Upgrade") || strings.EqualFold(name, "Trailer") {
 				return r, false
 			}
@@ -80,7 +80,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			if strings.EqualFold(name, "Content-Length") {
 				return r, false
 			}
-		case len("Accept-Encoding"):
+		case len("Accept-Encoding"): // X-Forwarded-For has the same length
 			if strings.EqualFold(name, "Accept-Encoding") {
 				field = &r.AcceptEncoding
 			} else if strings.EqualFold(name, "X-Forwarded-For") {
@@ -98,6 +98,8 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			*field = value
 		}
 	}
+	// The fast path does not evaluate If-Range. Ignoring the range, and so sending the whole
+	// response, is always correct.
 	if hasIfRange {
 		r.Range = ""
 	}
@@ -109,6 +111,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 // scanned. A bare line feed also ends a line, because net/http accepts that form. parseHead then
 // rejects such a request, so that it goes to net/http.
 func headLength(b []byte, scanned int) int {
+	// Go back two bytes, because the earlier call may have stopped inside the final "\n\r\n".
 	for i := max(0, scanned-2); ; i++ {
 		n := bytes.IndexByte(b[i:], '\n')
 		if n < 0 {

@@ -32,5 +32,6 @@ func ConnectionLimits(configured, listenerCount int, memoryBytes int64, log *slo
 			limit = maximum
 		}
 	}
-	return limit, int(max(minIdleConnections, min(1<<30, memoryBytes/8/idleConnectionBytes/int64(listenerCount))))
+	fitInMemory := memoryBytes / 8 / idleConnectionBytes / int64(listenerCount)
+	return limit, int(max(minIdleConnections, min(1<<30, fitInMemory))) // 1<<30 fits a 32-bit int
 }

@@ -35,7 +35,8 @@ func RedirectToHTTPS(base string, hasCertificate func(name string) bool, next ht
 			next.ServeHTTP(w, r)
 			return
 		}
-		// Browsers would remember a permanent redirect even after the certificate is gone.
+		// The redirect is temporary, because browsers would remember a permanent one even after the
+		// certificate is gone.
 		http.Redirect(w, r, "https://"+u.Host+r.URL.RequestURI(), http.StatusTemporaryRedirect)
 	})
 }

@@ -32,8 +32,8 @@ func cameThroughProxy(r *http.Request) bool {
 	if r.ProtoAtLeast(1, 1) {
 		return false
 	}
-	// A bare proxy_pass in nginx adds no header, but uses HTTP/1.0. So do old radio receivers, which
-	// do not run on this machine.
+	// A bare proxy_pass in nginx adds no header, but uses HTTP/1.0. Old radio receivers use
+	// HTTP/1.0 too, so such a request counts as proxied only if it comes from this machine.
 	peer, _ := netip.ParseAddrPort(r.RemoteAddr)
 	return peer.Addr().IsLoopback()
 }

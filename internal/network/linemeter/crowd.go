@@ -6,18 +6,22 @@ import (
 )
 
 const (
-	// The history is cut into blocks of blockSamples, and each is compared with the one before.
+	// The history is cut into blocks of blockSamples samples, and each block is compared with the
+	// one before.
 	blockSamples = 4
 	comparisons  = historyLength/blockSamples - 1
-	// Changes cancel out if their sum is at most maxImbalance of their root sum square. On independent
-	// links, that happens in a quarter of the comparisons. A crowd competes if it happens in minBalanced,
-	// which is a chance of less than one in a million.
+	// A comparison is balanced if the viewers' changes of rate cancel out: their sum is at most
+	// maxImbalance of their root sum square. On independent links, that happens in a quarter of the
+	// comparisons. Viewers count as competing if at least minBalanced comparisons are balanced,
+	// which happens by chance less than once in a million.
 	maxImbalance = 0.3
 	minBalanced  = 13
 )
 
-// isCompeting reports whether viewers who are behind take bandwidth from each other. It detects a
-// crowd that arrived together, so that nobody could play well first. The bit rate is the stream's.
+// isCompeting reports whether viewers who are behind take bandwidth from each other, which shows
+// that they share a full line. It detects a crowd that arrived together. The usual test misses
+// that, because it needs viewers who played well before the line filled. The bit rate is the
+// stream's.
 func (a audience) isCompeting(t *timeline, bitRate int64) bool {
 	var (
 		behind audience
@@ -25,7 +29,7 @@ func (a audience) isCompeting(t *timeline, bitRate int64) bool {
 	)
 	for _, v := range a {
 		if v.isThrottled {
-			return false // the rates are not the line's doing
+			return false // the Meter's own throttling distorts the rates
 		}
 		if v.isBehind() {
 			behind = append(behind, v)

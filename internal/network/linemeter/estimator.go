@@ -7,11 +7,13 @@ import (
 )
 
 const (
-	// Likely harm must last for harmDelay. Clear harm counts clearHarmWeight times as much.
+	// Harm is evidence that the line makes viewers fall behind. Likely harm must last for harmDelay
+	// before the line counts as congested. Clear harm counts clearHarmWeight times as much.
 	harmDelay       = 2500 * time.Millisecond
 	clearHarmWeight = 5
-	// A speed is tested again after retestDelay, and expires after expiryTimeout. That leaves a waiting
-	// page 10 s to notice, if a newcomer is to be admitted within 45 s.
+	// A speed is tested again after retestDelay, and expires after expiryTimeout. The aim is to
+	// admit a waiting newcomer within 45 s, and the newcomer's page needs 10 s of those to notice
+	// the expiry.
 	retestDelay   = 25 * time.Second
 	expiryTimeout = 35 * time.Second
 	// rateSpan is the period over which the line's rate is measured.
@@ -30,17 +32,19 @@ const (
 	maxTrialUse = 0.75
 )
 
-// estimator decides whether the line is full, and how fast it is. It does no I/O.
+// estimator decides whether the line is full, and how fast it is. It does no I/O. It takes the rate
+// of a congested line as the line's speed, which expires unless new evidence confirms it. A witness
+// is a viewer who has played well before, so that its trouble is evidence about the line.
 type estimator struct {
 	total history // of all traffic on the line
 
 	lastSpeed   float64   // see Reading.LastSpeed
 	confirmedAt time.Time // zero while lastSpeed limits nobody
-	concludedAt time.Time
-	congestedAt time.Time
-	canConfirm  bool // lastSpeed was measured with the present audience, and not refuted
-	isTentative bool
-	isRetesting bool
+	concludedAt time.Time // when congestion was found while no speed was known
+	congestedAt time.Time // when congestion was last found
+	canConfirm  bool      // lastSpeed was measured with the present audience, and not refuted
+	isTentative bool      // see Reading.Tentative
+	isRetesting bool      // see Reading.Retesting
 
 	harmedFor   time.Duration // weighted; at most harmDelay
 	isCongested bool
@@ -75,7 +79,7 @@ func (e *estimator) update(t *timeline, a audience, p Policy) {
 		e.conclude(rate, isHarmed, now)
 		e.confirm(a, p, now)
 	case e.lastSpeed > 0 && rate-uncertainty > refuteFactor*e.lastSpeed:
-		e.lastSpeed = rate
+		e.lastSpeed = rate // the line is clearly faster than was measured
 		e.discard()
 	case e.isFullAgain(t, a):
 		e.confirm(a, p, now)
@@ -114,7 +118,8 @@ func (e *estimator) weighHarm(h harm, elapsed time.Duration) bool {
 	return e.harmedFor == harmDelay
 }
 
-// conclude takes the rate of a congested line for its speed.
+// conclude takes the rate of a congested line as its speed. The speed is tentative if the only
+// evidence is a competing crowd, in which nobody had played well.
 func (e *estimator) conclude(rate float64, isHarmed bool, now time.Time) {
 	if e.confirmedAt.IsZero() {
 		e.concludedAt = now
@@ -133,6 +138,8 @@ func (e *estimator) conclude(rate float64, isHarmed bool, now time.Time) {
 	e.canConfirm = true
 }
 
+// confirm restarts the speed's expiry, and throttles the viewers for whom it has no room. The speed
+// stops being tentative once it has held with a viewer who arrived after it was measured.
 func (e *estimator) confirm(a audience, p Policy, now time.Time) {
 	e.confirmedAt = now
 	e.isRetesting = false
@@ -151,7 +158,8 @@ func (e *estimator) isFullAgain(t *timeline, a audience) bool {
 	w := t.latest(queueSpan)
 	total := w.summarize(&e.total)
 	isSameSpeed := total.rate >= minMatch*e.lastSpeed && total.rate <= maxMatch*e.lastSpeed
-	// After the speed has expired, only the mesh is so fragile that it cannot wait for harm.
+	// Once the speed has expired, a backlog alone confirms it only while viewers share peer to
+	// peer. Their mesh is too fragile to wait until viewers starve.
 	mayTest := e.speed() > 0 || slices.ContainsFunc(a, func(v *viewer) bool { return v.isSharing })
 	holdsBack := mayTest && total.backlogged == 1 || len(a.starved()) >= minStarved-1
 	return isSameSpeed && holdsBack && a.sharesQueue(w)

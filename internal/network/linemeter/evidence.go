@@ -3,9 +3,11 @@ package linemeter
 import "time"
 
 const (
-	// minStarved is the number of witnesses who must starve at once, because two links often falter
-	// together. One may be replaced with a newcomer who arrived within arrivalSpan and is behind too, or
-	// with a witness who keeps up, but whose data always passes a queue.
+	// A witness is a viewer who has played well before, so that its trouble is evidence about the
+	// line. It starves if it falls behind and receives less than it used to. minStarved is the
+	// number of witnesses who must starve at once, because two links often falter together. The
+	// last of them may be replaced by a weaker sign: a newcomer who arrived within arrivalSpan and
+	// is behind too, or a witness who keeps up although its data always passes a queue.
 	minStarved  = 3
 	arrivalSpan = 10 * time.Second
 
@@ -29,14 +31,15 @@ const (
 	clearHarm
 )
 
+// harm weighs the current state of the viewers. docs/design/limits.md has the rules as a table.
 func (a audience) harm(now time.Time) harm {
 	var (
 		witnesses, delayed, starvedInQueue int
-		hasStandIn                         bool
+		hasWeakerSign                      bool
 	)
 	for _, v := range a {
 		if !v.isWitness() {
-			hasStandIn = hasStandIn || v.isBehind() && now.Sub(v.arrivedAt) < arrivalSpan
+			hasWeakerSign = hasWeakerSign || v.isBehind() && now.Sub(v.arrivedAt) < arrivalSpan
 			continue
 		}
 		witnesses++
@@ -47,7 +50,7 @@ func (a audience) harm(now time.Time) harm {
 		if v.isStarved() {
 			starvedInQueue++
 		} else if !v.isBehind() {
-			hasStandIn = true
+			hasWeakerSign = true
 		}
 	}
 	// TCP shares a full queue unevenly, so only some of the witnesses in it may starve.
@@ -58,9 +61,9 @@ func (a audience) harm(now time.Time) harm {
 		return noHarm
 	case sharesQueue && starvedInQueue >= minStarved:
 		return clearHarm
-	case sharesQueue && starvedInQueue == minStarved-1 && hasStandIn:
+	case sharesQueue && starvedInQueue == minStarved-1 && hasWeakerSign:
 		return likelyHarm
-	case delayed == witnesses && witnesses >= minStarved && starvedInQueue > 0 && hasStandIn:
+	case delayed == witnesses && witnesses >= minStarved && starvedInQueue > 0 && hasWeakerSign:
 		return likelyHarm // BBR may let one connection bear the whole shortage
 	case len(starved) >= minStarved && 3*len(starved) >= 2*witnesses:
 		return likelyHarm

@@ -51,7 +51,7 @@ func (t *timeline) latest(span time.Duration) window {
 // summary describes a history during a window.
 type summary struct {
 	rate float64 // in bit/s
-	// backlogged is a fraction of the samples.
+	// backlogged is the fraction of the samples in which data was waiting, from 0 to 1.
 	backlogged float64
 	// leastDelay and meanDelay describe the queue delay of the samples with traffic.
 	leastDelay, meanDelay time.Duration

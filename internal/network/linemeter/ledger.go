@@ -44,13 +44,16 @@ func (l *ledger) add(addr netip.Addr, bytes int64, now time.Time) {
 	a.usedAt = now
 }
 
-// settle returns the unwatched bytes since the last settlement, at most once per settleInterval.
+// settle returns the unwatched bytes since the last settlement, and the part of them that is steady
+// playback instead of a burst. It returns zeros until settleInterval has passed.
 func (l *ledger) settle(viewerBitRate int64, now time.Time) (total, sustained int64) {
 	elapsed := now.Sub(l.settledAt)
 	if elapsed < settleInterval {
 		return 0, 0
 	}
 	for addr, a := range l.accounts {
+		// A positive balance is unwatched traffic. A negative one is carried over, up to
+		// maxUnreported, because the outputs may yet report those bytes.
 		unwatched := max(a.balance, 0)
 		a.balance = max(a.balance-unwatched, -maxUnreported)
 		total += unwatched

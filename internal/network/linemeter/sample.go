@@ -37,6 +37,7 @@ func (m *Meter) Run(ctx context.Context) error {
 // sampleInterval varies with the number of the sample. At a fixed interval, every sample might fall
 // just after a batch of frames, and find a backlog.
 func sampleInterval(sockets, number int) time.Duration {
+	// Multiples of the golden ratio have fractional parts that spread evenly from 0 to 1.
 	_, phase := math.Modf(float64(number) * math.Phi)
 	interval := min(max(time.Duration(sockets)*intervalPerSocket, minInterval), maxInterval)
 	return interval + time.Duration(phase*float64(minInterval))
@@ -130,7 +131,9 @@ func (m *Meter) applyFavors() {
 	clear(m.favored)
 }
 
-// isTest reports whether a connection may take more than the line's speed leaves, and is no witness.
+// isTest reports whether a backlog on a connection tests the line's speed. That requires that the
+// connection may send more than the known speed leaves for it. The media of witnesses, the viewers
+// who have played well, does not count, because their delay is what the test observes.
 func (m *Meter) isTest(s *socket, v *viewer) bool {
 	if s.purpose == Bulk {
 		return s.maxRate == 0 || m.estimator.isRetesting
@@ -158,12 +161,14 @@ func viewerOf(peer netip.AddrPort) netip.AddrPort {
 	return netip.AddrPortFrom(network.Addr(), 0)
 }
 
-// applyThrottle divides the rest of a full line. Pages and downloads have a pacer of their own, but it
-// cannot hold back what they have written already.
+// applyThrottle limits the sending rates of throttled viewers, pages and downloads to what the
+// other viewers leave of a full line. Pages and downloads also have a pacer outside this package,
+// but that cannot hold back what they have already written to a socket.
 func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 	e := &m.estimator
 	limitsBulk := p.Throttles && e.speed() > 0
-	// The other pages are left to the pacer, because it serves them in order instead of evenly.
+	// Limit a page or download only if it has a backlog, or is busy while nothing is left of the
+	// line. The others are left to their pacer, which serves them in order instead of evenly.
 	needsLimit := func(s *socket) bool {
 		return s.purpose == Bulk && (s.isBacklogged || e.throttle.rest == 0 && s.isBusy(m.timeline.now))
 	}

@@ -77,7 +77,7 @@ type socket struct {
 	delivered    int64
 	unacked      []checkpoint // oldest first
 	isBacklogged bool
-	busyAt       time.Time // when it last had a backlog, or delivered more than a status
+	busyAt       time.Time // when it last had a backlog, or delivered at least minMediaBytes
 }
 
 // readMarks applies the calls of Meter.Mark to the next sample. The caller holds Meter.mu.

@@ -10,7 +10,8 @@ const (
 	// they may use throttledShare.
 	freeShare      = 0.9
 	throttledShare = 0.95
-	// catchUpShare is set aside while witnesses receive media that is overdue.
+	// catchUpShare is set aside while witnesses, the viewers who have played well before, receive
+	// media that is overdue.
 	catchUpShare = 0.2
 	// Pages and downloads always get minBulkShare, so that a newcomer or the owner can load a page.
 	minBulkShare = 0.05
@@ -72,6 +73,7 @@ func (a audience) surplus(speed, reserve float64, bitRate int64) (surplus audien
 		if !v.hasPlayed {
 			share -= reserve
 		}
+		// Each viewer after this one needs at least minThrottledRate.
 		later := float64(len(a)-i-1) * minThrottledRate
 		fits := len(surplus) == 0 && needed+need+later <= share*speed
 		if fits || i == 0 || v.isFavored || v.needsLittle(bitRate) {
@@ -91,7 +93,8 @@ func (a audience) reserve() float64 {
 	return 0
 }
 
-// throttle protects the earlier viewers of a full line, by slowing the latest ones down to the rest.
+// throttle protects the earlier viewers of a full line. It slows the latest viewers down, so that
+// they use only what the earlier ones leave.
 type throttle struct {
 	viewers audience // in the order of their priority
 	since   time.Time
@@ -141,7 +144,8 @@ func (t *throttle) rates(speed float64, bulkConnections int) (viewer, bulk int64
 	return roundRate(share), roundRate(max(share, leastForBulk))
 }
 
-// roundRate spares system calls for small changes.
+// roundRate rounds down to a multiple of minThrottledRate, but not to 0, which would mean no limit.
+// Small changes then cause no system calls.
 func roundRate(bitRate float64) int64 {
 	return max(1, int64(bitRate/minThrottledRate)) * minThrottledRate
 }
@@ -150,7 +154,8 @@ func roundRate(bitRate float64) int64 {
 func (t *throttle) releaseFirst() {
 	if len(t.viewers) > 0 {
 		t.viewers[0].isThrottled = false
-		t.viewers[0].dismiss() // it is the test, not a witness of it
+		// Its own trouble during the test must not count as evidence that the line is full.
+		t.viewers[0].dismiss()
 		t.viewers = t.viewers[1:]
 	}
 }

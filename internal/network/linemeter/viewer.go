@@ -27,8 +27,9 @@ const (
 	minLag = 250 * time.Millisecond
 	// A link that delivers nothing for maxStall has paused, which says nothing about any speed.
 	maxStall = 700 * time.Millisecond
-	// A witness has a slow link of its own if it starves for maxStarvation while the line is not full, or
-	// fails to catch up within maxCatchUp.
+	// A witness is a viewer who has played well before, so that its trouble is evidence about the
+	// line. Its own link is blamed instead if it starves for maxStarvation while the line is not
+	// full, or fails to catch up within maxCatchUp.
 	maxCatchUp    = 30 * time.Second
 	maxStarvation = 8 * time.Second
 	// A client that is silent for leaveTimeout has left. That outlasts the pause between two segments.
@@ -155,7 +156,9 @@ func (v *viewer) updateUsualRate(t *timeline) {
 	w := t.latest(wellSpan)
 	s := w.summarize(&v.history)
 	if v.recent.backlogged == 1 {
-		v.unsteadyAt = t.now // it may be idle later only because it has skipped media
+		// Start the wait for steady playback again. If the backlog ends, that may only mean that the
+		// player has skipped media.
+		v.unsteadyAt = t.now
 	}
 	isSteady := !v.arrivedAt.IsZero() && t.now.Sub(v.unsteadyAt) >= startSpan+w.duration
 	v.playsWell = isSteady && s.rate >= minMediaRate && s.backlogged <= maxWellBacklog && !v.isBehind()
@@ -197,7 +200,7 @@ func (v *viewer) review(t *timeline, isLineFull bool) {
 	case !v.isCatchingUp():
 		v.catchingUpFor = 0
 	case v.recent.rate > v.usualRate:
-		v.catchingUpFor += elapsed / 4 // it makes progress
+		v.catchingUpFor += elapsed / 4 // it gets four times as long while it makes progress
 	default:
 		v.catchingUpFor += elapsed
 	}
@@ -206,7 +209,7 @@ func (v *viewer) review(t *timeline, isLineFull bool) {
 	}
 }
 
-// dismiss makes the viewer no witness, until it has played well again.
+// dismiss ends the viewer's status as a witness, until it has played well again.
 func (v *viewer) dismiss() {
 	v.usualRate = 0
 	v.lag = 0

@@ -44,7 +44,9 @@ func newCertCache(load func() (*loadedCert, error), now func() time.Time, log *s
 func (c *certCache) get(*tls.ClientHelloInfo) (*tls.Certificate, error) {
 	current := c.current.Load()
 	now, last := c.now().UnixNano(), c.lastCheck.Load()
-	if since := time.Duration(now - last); since >= 0 && since < reloadInterval || !c.lastCheck.CompareAndSwap(last, now) {
+	since := time.Duration(now - last) // negative if the clock was set back
+	checkedRecently := since >= 0 && since < reloadInterval
+	if checkedRecently || !c.lastCheck.CompareAndSwap(last, now) {
 		return current.cert, nil
 	}
 	if !current.stale() {

@@ -32,6 +32,8 @@ type ReplyConn struct {
 // NewReplyConn wraps udp. If the socket cannot report packet information (IP_PKTINFO), the kernel
 // chooses the source address as usual.
 func NewReplyConn(udp *net.UDPConn) *ReplyConn {
+	// A wildcard socket must report each packet's destination address. Try the IPv6 option first,
+	// and the IPv4 option if that fails.
 	if HostOf(udp.LocalAddr()).IsUnspecified() && ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true) != nil {
 		_ = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true)
 	}

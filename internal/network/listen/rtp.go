@@ -22,6 +22,8 @@ func ListenRTP(address string) (rtp, rtcp *net.UDPConn, err error) {
 	open := func(name string, port int) (*net.UDPConn, error) {
 		return ListenUDP(context.Background(), name, net.JoinHostPort(host, strconv.Itoa(port)))
 	}
+	// With port 0, the kernel may pick an odd port or one whose successor is taken, so try
+	// repeatedly. A fixed port is tried only once.
 	for range 100 {
 		if rtp, err = open("RTP", port+port%2); err != nil {
 			return nil, nil, err

@@ -54,7 +54,7 @@ func (s *splitListener) route(ctx context.Context, c *conn) {
 	case len(first) == 0:
 		_ = c.Close()
 	case s.match(first):
-		c.AddBusy(1)
+		c.AddBusy(1) // a busy connection is never evicted
 		s.serve(c)
 	default:
 		s.deliver(acceptResult{conn: c})

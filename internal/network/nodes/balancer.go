@@ -79,7 +79,8 @@ func (b *Balancer) Assign(a Assignment) string {
 	penalty := func(route Route) (p int) {
 		drawbacks := []bool{route.Full, route.Draining, overloaded(route), !slices.Contains(a.Holders, route.Node), route.Site != a.Site}
 		for _, bad := range drawbacks {
-			if p *= 2; bad {
+			p *= 2
+			if bad {
 				p++
 			}
 		}
@@ -133,7 +134,8 @@ func swarmOrder(stream string, routes []Route, freeSlots map[string]int) map[str
 	peerCounts := map[string]int{}
 	for _, route := range routes {
 		if freeSlots[route.Node] > 0 {
-			nodesWithRoom, peerCounts[route.Node] = append(nodesWithRoom, route.Node), route.heldStream(stream).Delivery.Mesh
+			nodesWithRoom = append(nodesWithRoom, route.Node)
+			peerCounts[route.Node] = route.heldStream(stream).Delivery.Mesh
 		}
 	}
 	nodesWithRoom = rendezvous.Rank(stream, nodesWithRoom)
@@ -155,6 +157,8 @@ func (b *Balancer) pending(route Route, now time.Time) int {
 		queue = &arrivals{reported: route.Viewers}
 		b.arrivals[route.Node] = queue
 	}
+	// Forget the oldest assignments: those that have timed out, or as many as the node's count has
+	// grown by, whichever are more.
 	expired, _ := slices.BinarySearchFunc(queue.assigned, now.Add(-arrivalTimeout), time.Time.Compare)
 	arrived := min(route.Viewers-queue.reported, len(queue.assigned))
 	queue.assigned, queue.reported = queue.assigned[max(expired, arrived):], route.Viewers

@@ -125,7 +125,8 @@ type Options struct {
 	// Claim returns the IDs of the node that ingests a stream and of its standby node ("" for
 	// none). May be nil.
 	Claim func(live string) (owner, shadow string, ok bool)
-	// AtVenue reports whether the given node has left the vote to a public server. May be nil.
+	// AtVenue reports whether another node, usually a public server, was chosen as the cluster's
+	// only voter, so that the given node is presumably at a venue. May be nil.
 	AtVenue func(node string) bool
 
 	Log *slog.Logger

@@ -47,6 +47,7 @@ func (d *Delivery) fields(field uint64) []*int {
 // deliveries encodes the streams' Delivery counts as one field. It omits the entries that do not
 // fit in the available bytes.
 func (e *encoder) deliveries(field uint64, all []HeldStream, availableBytes int) {
+	// In bytes: the field's number and length, and a stream's index with up to five counts.
 	const header, maxEntry = 3, 2 + 5*binary.MaxVarintLen32
 	e.field = e.field[:0]
 	for i := range all {
@@ -68,7 +69,8 @@ func (d *decoder) deliveries(field uint64, all []HeldStream) {
 	next := func() int { return int(d.number(math.MaxInt32)) }
 	for len(d.rest) > 0 && !d.failed {
 		i := next()
-		if d.failed = d.failed || i >= len(all); !d.failed {
+		d.failed = d.failed || i >= len(all)
+		if !d.failed {
 			for _, n := range all[i].Delivery.fields(field) {
 				*n = next()
 			}

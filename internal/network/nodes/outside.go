@@ -1,7 +1,8 @@
 package nodes
 
-// Outside reports whether a node is outside the private network of another, as a public server is for
-// a venue's board. The second result is false until the node has reported a link to the other.
+// Outside reports whether node is outside the private network of other, as a server on the Internet
+// is for the machine at a venue. The second result is false until node has reported a link to
+// other.
 func (b *Board) Outside(node, other string) (outside, known bool) {
 	if node == other {
 		return false, true
@@ -10,7 +11,9 @@ func (b *Board) Outside(node, other string) (outside, known bool) {
 	far, _ := b.statusOf(other)
 	inbound, known := near.Connectivity.Neighbor(other)
 	outbound, _ := far.Connectivity.Neighbor(node)
-	// A VPN hides the NAT, so the choice of a distant node as the only voter counts too.
+	// A VPN hides the NAT. The node therefore also counts as outside if it was chosen as the
+	// cluster's only voter, and the round-trip time shows that the two are not on one local
+	// network.
 	isPublicServer := b.o.AtVenue != nil && b.o.AtVenue(other) && !b.o.AtVenue(node) && inbound.RTT >= rttStep
 	return (inbound.BehindNAT || isPublicServer) && !outbound.BehindNAT, known
 }

@@ -161,6 +161,7 @@ func (s *SoftState) Append(dst []byte) []byte {
 	}
 	e.numbers(fieldViewers, clamp(float64(s.Viewers), maxViewers))
 	held := e.held(s.Held)
+	// The remaining fields get whatever room is left, in this order.
 	e.connectivity(s.Connectivity, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	e.remoteViewers(s.RemoteViewers, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	e.deliveries(fieldDelivery, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
@@ -391,6 +392,8 @@ func (d *decoder) space() Space {
 	return Space{int64(free) * mib, int64(total) * mib}
 }
 
+// held decodes the streams of fieldHeld. Each has a 16-byte UUID, a byte of flags and a viewer
+// count.
 func (d *decoder) held() []HeldStream {
 	var all []HeldStream
 	for len(d.rest) > 0 && !d.failed {

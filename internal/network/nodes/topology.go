@@ -119,7 +119,8 @@ func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
 		if addr.Is4() && scopeOf(addr) != localScope {
 			return false
 		}
-		private, translated = private || addr.Is4(), translated && addr != source
+		private = private || addr.Is4() // a public IPv4 address has returned above
+		translated = translated && addr != source
 	}
 	if source.Is4() {
 		return private && translated && !source.IsLoopback()
@@ -143,6 +144,7 @@ func (e *encoder) connectivity(c *Connectivity, availableBytes int) {
 	neighbors := c.Neighbors[:min(len(c.Neighbors), maxNeighbors)]
 	e.field = binary.AppendUvarint(e.field, uint64(len(neighbors)))
 	for _, n := range neighbors {
+		// The lowest bit is BehindNAT, and the others are the round-trip time in units of rttStep.
 		value := clamp(float64(n.RTT/rttStep), maxRTTSteps) << 1
 		if n.BehindNAT {
 			value |= 1

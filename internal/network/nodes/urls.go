@@ -109,6 +109,8 @@ func (v Viewer) InSameScope(origin string) bool {
 // so it is not offered over TLS or through a proxy, which may terminate TLS.
 func (v Viewer) URL(route *Route) string {
 	if u, err := url.Parse(route.URL); err == nil && u.Host != "" {
+		// A page that was loaded over TLS cannot use plain HTTP, and a viewer on the Internet
+		// cannot reach a local host.
 		if v.tls && u.Scheme != "https" || v.scope == publicScope && scopeOfHost(u.Hostname()) != publicScope {
 			return ""
 		}

@@ -19,6 +19,7 @@ func ExternalAddress(ctx context.Context) (netip.Addr, error) {
 	}
 	r := &upnpRouter{gateway: gateway}
 	services, err := r.discover(ctx)
+	// The loop sets r.service, which selects the service that externalAddress asks.
 	for _, r.service = range services[:min(len(services), maxServices)] {
 		if addr, _ := r.externalAddress(ctx); addr.IsGlobalUnicast() {
 			return addr, nil

@@ -87,7 +87,9 @@ func request(ctx context.Context, p protocol, last router, internal, external ui
 	}
 	var pmp, upnp router = newPMPRouter(gateway, p), &upnpRouter{protocol: p, gateway: gateway}
 	order := []router{last, pmp, upnp}
-	if p.exact { // NAT-PMP opens another port where UPnP refuses
+	// If only the requested port will do, ask UPnP first and accept its refusal as final. When the
+	// port is taken, UPnP refuses, whereas NAT-PMP opens another port that must be closed again.
+	if p.exact {
 		order = []router{last, upnp, pmp}
 	}
 	errs := map[router]error{}
@@ -154,5 +156,6 @@ func (r pmpRouter) add(ctx context.Context, internal, external uint16) (netip.Ad
 }
 
 func (r pmpRouter) remove(_ context.Context, internal, _ uint16) {
-	_, _ = r.client.AddPortMapping(r.network, int(internal), 0, 0) // otherwise the lease expires
+	// An external port and a lifetime of 0 delete the mapping. If that fails, the lease expires.
+	_, _ = r.client.AddPortMapping(r.network, int(internal), 0, 0)
 }

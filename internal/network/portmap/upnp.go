@@ -45,6 +45,8 @@ func (r *upnpRouter) add(ctx context.Context, internal, external uint16) (grante
 		}
 	}
 	err = errors.New("the router does not offer it")
+	// The loop sets r.service, which selects the service that the calls go to. After a success it
+	// stays set for renewals.
 	for _, r.service = range services[:min(len(services), maxServices)] {
 		// A router may list a service for each kind of line, with an address only on the active one.
 		var addr netip.Addr
@@ -70,6 +72,8 @@ func (r *upnpRouter) externalAddress(ctx context.Context) (netip.Addr, error) {
 	return addr, err
 }
 
+// addMapping forwards a port, and returns the external port that it got. It tries the next port if
+// one is taken, unless r.exact is set.
 func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) (_ uint16, err error) {
 	lease := leaseSeconds
 	for range maxAttempts {
@@ -97,9 +101,9 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 			if r.exact {
 				return 0, err
 			}
-			external = max(external+1, 1024)
+			external = max(external+1, 1024) // skips the privileged ports, also after 65535
 		case codeOnlyPermanent:
-			lease = 0
+			lease = 0 // asks for a permanent mapping
 		default:
 			return 0, err
 		}
@@ -113,7 +117,7 @@ func (r *upnpRouter) remove(ctx context.Context, _, external uint16) {
 		NewExternalPort: strconv.Itoa(int(external)),
 		NewProtocol:     strings.ToUpper(r.network),
 	}
-	_ = r.call(ctx, "DeletePortMapping", &request, nil) // otherwise the lease expires
+	_ = r.call(ctx, "DeletePortMapping", &request, nil) // if this fails, the lease expires
 }
 
 func (r *upnpRouter) call(ctx context.Context, action string, in, out any) error {

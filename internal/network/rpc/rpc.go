@@ -136,6 +136,7 @@ func (c *Conn) Receive(message any) error {
 		if err != nil && limited.N == 0 {
 			return ErrTooLarge
 		}
+		// The decoder may have read beyond the message, so put those bytes back.
 		c.r = bufio.NewReader(io.MultiReader(decoder.Buffered(), c.r))
 		return err
 	}

@@ -90,6 +90,8 @@ func (c *Client) open() error {
 	if c.opt.TLS {
 		scheme = "rtmps://"
 	}
+	// The commands have the transaction IDs 1 to 5, which the replies repeat. All but publish go on
+	// message stream 0.
 	err := c.command(0, "connect", 1, amf0.Object{
 		{Name: "app", Value: c.target.App},
 		{Name: "type", Value: "nonprivate"},
@@ -129,6 +131,7 @@ func (c *Client) handshake() error {
 	const version, size = 3, 1536
 	hello := make([]byte, 1+size)
 	hello[0] = version
+	// After the version come a timestamp and a zero field of four bytes each, and then filler.
 	for i := 9; i < len(hello); i++ { // servers must not depend on these bytes being random
 		hello[i] = byte(i * 7)
 	}
@@ -176,7 +179,7 @@ func (c *Client) awaitPublishStart() error {
 		if err != nil {
 			return fmt.Errorf("publish: %w", err)
 		}
-		if name == "_error" && id == 5 {
+		if name == "_error" && id == 5 { // the transaction ID that open gives publish
 			return refusal("publish", values)
 		}
 		if name != "onStatus" {

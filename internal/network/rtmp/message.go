@@ -69,6 +69,8 @@ func (w *writer) append(b []byte, m message) []byte {
 	format, timestamp := w.header(cs, m)
 	b = append(b, format<<6|cs)
 	shortTimestamp := min(timestamp, extendedTimestamp)
+	// Each lower format adds fields: 2 has the time, 1 also the length and type, and 0 also the
+	// message stream ID.
 	if format < 3 {
 		b = append(b, byte(shortTimestamp>>16), byte(shortTimestamp>>8), byte(shortTimestamp))
 	}

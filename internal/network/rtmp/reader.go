@@ -95,6 +95,8 @@ func (r *reader) readChunk() (*partialMessage, error) {
 		p = &partialMessage{}
 		r.streams[id] = p
 	}
+	// The format selects the header's size. The header has a 3-byte timestamp, then a 3-byte length
+	// and the type, then the message stream ID. Omitted fields keep their previous values.
 	if size := [...]int{11, 7, 3, 0}[format]; size > 0 {
 		if err := r.read(b[:size]); err != nil {
 			return nil, err
@@ -112,6 +114,7 @@ func (r *reader) readChunk() (*partialMessage, error) {
 	if p.length > maxMessage {
 		return nil, fmt.Errorf("%w: message too large (%d bytes)", ErrProtocol, p.length)
 	}
+	// Skip the extended timestamp.
 	if p.extended {
 		if err := r.read(b[:4]); err != nil {
 			return nil, err

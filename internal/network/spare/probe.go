@@ -43,6 +43,7 @@ func probe(ctx context.Context, iface string, addresses []string) bool {
 			}
 		})
 	}
+	// UDP packets can be lost, so each address gets three staggered attempts.
 	for _, address := range addresses {
 		for i := range time.Duration(3) {
 			try(i*probeRetryDelay, answersQUIC, address)
@@ -66,6 +67,8 @@ func answersQUIC(dial dialFunc, address string) bool {
 		return false
 	}
 	id, packet := rand.Text()[:16], make([]byte, 1200)
+	// The bytes are a long header, the reserved version 0x1a2a3a4a and the length of the connection
+	// ID. Servers ignore a first packet of less than 1200 bytes.
 	copy(packet, "\xc0\x1a\x2a\x3a\x4a\x10"+id)
 	if _, err := c.Write(packet); err != nil {
 		return false

@@ -34,6 +34,7 @@ func (r routes) active() line {
 	if len(r.lines) == 0 {
 		return line{}
 	}
+	// Without a preferred line, the index is -1, and the best line is in use.
 	return r.lines[max(slices.IndexFunc(r.lines, func(l line) bool { return l.iface == r.preferred.iface }), 0)]
 }
 
@@ -47,6 +48,7 @@ func parseRoutes(text string) (r routes) {
 	const none = "00000000"
 	for row := range strings.Lines(text) {
 		f := strings.Fields(row)
+		// A default route has a zero mask and a gateway.
 		if len(f) < 8 || f[7] != none || f[2] == none {
 			continue
 		}

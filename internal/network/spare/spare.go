@@ -78,6 +78,8 @@ func (m *monitor) run(ctx context.Context) {
 // choose tests the lines that could replace the active one, and returns the line to use.
 func (m *monitor) choose(ctx context.Context, table routes, addresses []string, connected bool) line {
 	active, candidates := table.active(), table.lines
+	// While the server is connected, or there is no alternative, test only the lines that are
+	// better than the active one.
 	if connected || len(candidates) == 1 {
 		candidates = candidates[:slices.Index(candidates, active)]
 	}
@@ -122,6 +124,7 @@ func (m *monitor) prefer(ctx context.Context, l line) {
 	m.report(m.routes().active())
 }
 
+// report calls OnSpare and OnMoved if the active line has changed in a way that concerns them.
 func (m *monitor) report(active line) {
 	if isSpare := m.countsAsSpare(active); isSpare != m.isSpare {
 		m.isSpare = isSpare

@@ -24,7 +24,8 @@ const (
 // freeBytes is how much of a connection's data is not paced, so that short responses never wait.
 const freeBytes = 16 << 10
 
-// ErrHeld means that a replay cannot be sent because of Scheduler.HoldReplays.
+// ErrHeld means that a replay cannot be sent because of Scheduler.HoldReplays. A spare line is a
+// fallback Internet connection that may be metered, such as a tethered phone.
 var ErrHeld = errors.New("replays are not sent over the spare line")
 
 // HoldReplays sets whether replays are refused to machines outside the local network. Transfers
@@ -67,6 +68,8 @@ type transfer struct {
 	cancel    context.CancelFunc
 }
 
+// isHeld reports whether HoldReplays forbids data of this class on the connection. Only a machine
+// whose round-trip time shows that it is on the local network is exempt.
 func (t *transfer) isHeld(class Class) bool {
 	if class != Replay || !t.scheduler.replaysHeld.Load() {
 		return false

@@ -29,7 +29,8 @@ func (s *Scheduler) Wait(ctx context.Context, size int) error {
 }
 
 // bestRemoteLine returns the busy line with the least backlog among those that leave the local
-// network, or nil. A full uplink delays all of them, whereas one slow follower says nothing about it.
+// network, or nil. That line is the best measure of this node's own uplink: a full uplink delays
+// every line, whereas a backlog on only one may be due to the machine at its other end.
 func (s *Scheduler) bestRemoteLine(now time.Time) (best *line) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

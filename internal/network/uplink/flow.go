@@ -82,7 +82,9 @@ func (f *Flow) CanSend() bool {
 	if f.line.isUrgent(f, now) {
 		allowed += urgentFlightTime - flightTime
 	}
-	if f.catchingUp { // the age alone would let the whole backlog out at once
+	// While a backlog is being sent, also limit the bytes in flight to what was recently delivered.
+	// The age test below would let the whole backlog out at once, because all those writes are new.
+	if f.catchingUp {
 		if delivered, _ := f.deliveredSince(now.Add(-allowed)); float64(f.sent-f.acked) > max(delivered, 4*MinWindow) {
 			return false
 		}
@@ -98,8 +100,8 @@ func (f *Flow) Sent(total uint64) {
 	w, now := f.next, time.Now()
 	w.end, w.size, w.sentAt = total, float64(total-f.sent), cmp.Or(w.sentAt, now)
 	f.sent, f.next, f.unacked = total, write{}, append(f.unacked, w)
-	f.line.probe.owed -= w.size
-	f.settle(now) // the acknowledgement may have come first
+	f.line.probe.owed -= w.size // a running probe needs that much less padding
+	f.settle(now)               // the acknowledgement may have come first
 }
 
 // Acknowledged records the total number of bytes that the follower has received.
@@ -143,7 +145,7 @@ func (f *Flow) settle(now time.Time) {
 		f.history = f.history[1:]
 	}
 	if d.mediaBytes > 0 {
-		lag := max(1, now.Sub(newestChunk.producedAt))
+		lag := max(1, now.Sub(newestChunk.producedAt)) // never 0, which leastLag uses for "none"
 		f.leastLag = min(lag, cmp.Or(f.leastLag, lag))
 		f.line.rtt.add(now.Sub(newestChunk.sentAt), now)
 		f.line.review(f, lag-f.Slack-f.line.rtt.least(), now)

@@ -53,8 +53,9 @@ func (l *line) review(f *Flow, lag time.Duration, now time.Time) {
 		*t = trend{}
 		return
 	}
+	// Every case except the default starts a new measurement, after the switch.
 	switch {
-	case t.since.IsZero(), lag < t.lag-behindLag:
+	case t.since.IsZero(), lag < t.lag-behindLag: // the flow has just fallen behind, or is recovering
 	case now.Sub(t.ackedAt) > outageGap && t.outages < maxOutages:
 		t.outages++
 	case lag >= slowLag && now.After(f.excusedUntil) && l.failsToCatchUp(t, lag, now):
@@ -116,7 +117,9 @@ func (l *line) choose(capacity float64, now time.Time) (chosen []*quality) {
 			chosen, room = append(chosen, q), room-q.cost()
 		}
 	}
-	slices.SortStableFunc(chosen, byCost) // equal sets must have equal sums
+	// Callers compare totalCost of this list and another. The same order makes equal sets round to
+	// the same floating-point sum.
+	slices.SortStableFunc(chosen, byCost)
 	return chosen
 }
 
@@ -176,6 +179,7 @@ func (l *line) isDraining(now time.Time) bool {
 // isUrgent reports whether a flow carries only audio, or only the lowest of several qualities.
 func (l *line) isUrgent(f *Flow, now time.Time) bool {
 	videos := slices.DeleteFunc(l.videos(now), func(q *quality) bool { return q.dropping || q.flow.Stream != f.Stream })
+	// Leave out the stream's lowest quality. The flow is urgent if it carries none of the rest.
 	if len(videos) > 1 {
 		videos = videos[1:]
 	}

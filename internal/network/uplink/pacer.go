@@ -44,6 +44,7 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	p := &l.pacer
+	// Without live media on the line, there is nothing to yield to.
 	if !slices.ContainsFunc(l.flows, func(f *Flow) bool { return now.Sub(f.mediaAt) < idleTimeout }) {
 		return size, 0
 	}
@@ -52,6 +53,7 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 		return size, 0
 	}
 	yieldsToRepair := class == Replay && l.rtt.least() >= localRTT && now.Sub(p.repairedAt) < repairPause
+	// While a probe measures the line or a repair has priority, send only at minPace.
 	if now.Before(l.probe.endsAt) || yieldsToRepair {
 		return min(size, trickle), time.Second * trickle / minPace
 	}
@@ -67,6 +69,7 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 func (p *pacer) take(size int, now time.Time) (int, time.Duration) {
 	const slot = 20 * time.Millisecond
 	size = min(size, max(trickle, int(p.rate*slot.Seconds())))
+	// A negative wait lets a sender that woke up late make up for at most one slot.
 	wait := max(p.freeAt.Sub(now), -slot)
 	p.freeAt = now.Add(wait + time.Duration(float64(size)/p.rate*float64(time.Second)))
 	p.used += float64(size)
@@ -79,6 +82,9 @@ func (p *pacer) speedUp(gainLimit float64) {
 	p.rate = p.rate*p.gain + minPace/2
 }
 
+// adjustPace sets the pacer's rate, at most once per adjustInterval. It starts afresh after an idle
+// period, slows down if live media is being delayed, and speeds up if transfers use more than half
+// of the rate.
 func (l *line) adjustPace(now time.Time) {
 	p := &l.pacer
 	elapsed := now.Sub(p.adjustedAt)

@@ -62,6 +62,8 @@ func (f *Flow) Padding() int {
 	if p.endsAt.IsZero() {
 		return 0
 	}
+	// Add the bytes that the probe's rate has called for since the last call, up to behindLag's
+	// worth.
 	p.owed, p.paddedAt = min(p.owed+p.rate*now.Sub(p.paddedAt).Seconds(), p.rate*behindLag.Seconds()), now
 	// A line that has not improved must be able to deliver what is in flight within behindLag.
 	room := max(l.capacity, l.rate(time.Second, now)) * (l.rtt.least() + behindLag).Seconds()
@@ -72,7 +74,8 @@ func (f *Flow) Padding() int {
 }
 
 func (l *line) startProbe(now time.Time) {
-	p, needed := &l.probe, (l.audioRate(now)+totalCost(l.videos(now)))/usableShare
+	p := &l.probe
+	needed := (l.audioRate(now) + totalCost(l.videos(now))) / usableShare // the capacity for all qualities
 	p.rate, p.owed, p.paddedAt = min(probeGain*l.capacity, probeNoise*needed), 0, now
 	p.endsAt = now.Add(probeDuration + l.rtt.least())
 }

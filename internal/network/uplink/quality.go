@@ -62,14 +62,16 @@ func (f *Flow) Admit(id media.RenditionID, c *media.Chunk, isVideo bool, produce
 	f.next, f.catchingUp, f.mediaAt = write{sentAt: now, producedAt: producedAt}, age > freshAge, now
 	if !isVideo {
 		q.audio.add(c)
-		// A lower quality's audio resumes early, because it may share a part with the keyframe.
+		// The main rendition's audio is always sent. A lower quality's audio is dropped with its
+		// video, but resumes as soon as the quality is no longer withheld. It cannot wait for the
+		// next keyframe, because it may belong to the same part as that keyframe.
 		return id == media.Main || !q.dropping || !q.withheld, false
 	}
 	q.video.add(c)
 	q.videoAt = now
 	tooOld := f.Slack == 0 && age > maxLag
 	switch {
-	case c.Independent:
+	case c.Independent: // a keyframe
 		q.dropping = q.withheld || tooOld
 		dropsGroup = q.dropping
 	case !q.dropping:

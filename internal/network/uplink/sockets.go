@@ -79,7 +79,9 @@ func (b *Background) Dialer(d *net.Dialer) *net.Dialer {
 		if err := watch(network, address, c); err != nil {
 			return err
 		}
-		return c.Control(limitUnsent) // otherwise megabytes would still leave after a stream has begun
+		// Keep the kernel's queue of unsent data short. Otherwise megabytes that were written earlier
+		// would still go out, unpaced, after a stream has begun.
+		return c.Control(limitUnsent)
 	}
 	return d
 }
@@ -109,7 +111,8 @@ func (b *Background) claimSample(now time.Time) bool {
 	return isDue
 }
 
-// record adjusts the rate to a sample. A keyframe causes a queue too, but not for a whole interval.
+// record adjusts the rate to a sample. It slows down only if every sample of an adjustInterval has
+// found a queue, because a keyframe causes a brief queue too.
 func (b *Background) record(isLive, queued bool, now time.Time) {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -38,6 +38,7 @@ type batch struct {
 func newBatcher(conn *listen.ReplyConn) *batcher {
 	b := &batcher{conn: conn, open: map[netip.AddrPort]*batch{}}
 	b.unused.New = func() any { return &batch{data: make([]byte, 0, maxBatchSize)} }
+	// Create the timer stopped. add starts it when a batch opens.
 	b.flusher = time.AfterFunc(time.Hour, b.flush)
 	b.flusher.Stop()
 	return b
@@ -74,6 +75,7 @@ func (b *batcher) add(packet []byte, to netip.AddrPort) (complete *batch, added 
 	if added {
 		current.data = append(current.data, packet...)
 	}
+	// The batch stays open if this packet had the full size and another one would fit.
 	if len(packet) == current.packetSize && len(current.data)+len(packet) <= maxBatchSize {
 		return nil, true
 	}

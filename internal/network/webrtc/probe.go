@@ -70,6 +70,8 @@ func (p *Port) Probe(ctx context.Context, server netip.AddrPort, ports []uint16)
 		}
 	}
 	b, ok := p.query(ctx, []netip.AddrPort{server}, requests...)
+	// An answer from the port that was asked proves nothing, because the request itself opened the
+	// router for it.
 	return ok && b.server != server
 }
 

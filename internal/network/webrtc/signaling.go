@@ -51,6 +51,7 @@ func Patch(w http.ResponseWriter, r *http.Request, pc *pion.PeerConnection) erro
 	if err != nil {
 		return err
 	}
+	// An ICE restart shows as a username fragment (ufrag) that the offer did not have.
 	for line := range strings.Lines(string(fragment)) {
 		if strings.HasPrefix(line, "a=ice-ufrag:") && !strings.Contains(pc.RemoteDescription().SDP, strings.TrimSpace(line)+"\r") {
 			return &httpd.Error{Status: http.StatusUnprocessableEntity, Message: "ICE restarts are not supported; create a new session"}

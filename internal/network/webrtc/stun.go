@@ -62,7 +62,9 @@ func (c *stunConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 		switch response := bindingResponse(b[:n], from); {
 		case response == nil:
 			return n, from, nil
-		case router.HidesClient(source): // the response would name the router's private address
+		case router.HidesClient(source):
+			// Send nothing. The router has replaced the client's address with its own private one,
+			// so the response would tell the client a wrong address.
 		case c.allow(from.Addr(), time.Now()):
 			c.answered.Inc()
 			if to, ok := probeTarget(b[:n], from); ok {
