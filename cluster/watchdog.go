@@ -24,6 +24,7 @@ type watchdog struct {
 	timeout time.Duration
 	changed func()
 
+	slowWrites     atomic.Int32  // writes that have exceeded slowWriteThreshold and not returned
 	stalledWrites  atomic.Int32  // stalled writes that have not returned
 	finishedWrites atomic.Uint64 // number of writes that have returned
 }
@@ -31,18 +32,21 @@ type watchdog struct {
 // stalled reports whether a write has been running for longer than timeout.
 func (w *watchdog) stalled() bool { return w.stalledWrites.Load() > 0 }
 
+// slow reports whether a write has been running for longer than slowWriteThreshold.
+func (w *watchdog) slow() bool { return w.slowWrites.Load() > 0 }
+
 // watch starts timing a write to the target, which is "log" or "state". The caller must call done
 // when the write returns.
 func (w *watchdog) watch(target string) (done func()) {
 	start := time.Now()
-	// Both the stall timer and done try to set stalled, and only the first succeeds. If the timer
-	// was first, it has counted the write in stalledWrites, and done must take it out again.
-	var slow, finished, stalled atomic.Bool
+	// Both a timer and done try to set each flag, and only the first succeeds. If the timer was first,
+	// it has counted the write as slow or stalled, and done must take it out again.
+	var slow, stalled atomic.Bool
 	warn := time.AfterFunc(slowWriteThreshold, func() {
-		if w.isSlowExpected(target) || finished.Load() {
+		if w.isSlowExpected(target) || !slow.CompareAndSwap(false, true) {
 			return
 		}
-		slow.Store(true)
+		w.slowWrites.Add(1)
 		w.stalls.WithLabelValues(target).Inc()
 		w.log.Warn("disk is not responding; changes are paused", "writing", target, "since", start)
 	})
@@ -54,7 +58,6 @@ func (w *watchdog) watch(target string) (done func()) {
 		w.changed()
 	})
 	return func() {
-		finished.Store(true)
 		w.finishedWrites.Add(1)
 		warn.Stop()
 		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
@@ -63,7 +66,8 @@ func (w *watchdog) watch(target string) (done func()) {
 			w.stalledWrites.Add(-1)
 			w.changed()
 		}
-		if slow.Load() {
+		if !slow.CompareAndSwap(false, true) {
+			w.slowWrites.Add(-1)
 			w.log.Info("disk is responding again", "writing", target, "after", time.Since(start))
 		}
 	}

@@ -34,6 +34,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)
 
 	cluster := servers.Cluster{
+		Data:       n.cfg.Data,
 		Agent:      n.agent,
 		Lives:      n.lives,
 		Catalog:    n.catalog,

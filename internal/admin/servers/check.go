@@ -3,14 +3,17 @@ package servers
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"shoal/cluster/agent"
+	"shoal/cluster/session"
 	"shoal/internal/admin/streammon"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/broadcast/remote"
 	"shoal/internal/storage/blob"
+	"shoal/internal/sys/diskio"
 	"shoal/internal/sys/health"
 	"shoal/relay/peer"
 )
@@ -38,6 +41,7 @@ func lostContact(code string, email health.Release) *health.Reason {
 
 // Cluster holds what the checks observe.
 type Cluster struct {
+	Data       string // the data directory
 	Agent      *agent.Agent
 	Lives      *broadcast.Lives
 	Catalog    *catalog.Catalog
@@ -46,11 +50,11 @@ type Cluster struct {
 	Relay      *peer.Relay // nil on a standalone node
 }
 
-// Checks report a failed or full database, unreachable nodes, a lost quorum, and nodes that do not receive
-// a broadcast.
+// Checks report a database that has failed or cannot be written, unreachable nodes, a lost quorum, and
+// nodes that do not receive a broadcast.
 func (c Cluster) Checks() []health.Check {
 	return []health.Check{
-		{Name: "database", Reasons: []*health.Reason{nodeError, blob.DiskFull}, Observe: c.observeDatabase},
+		{Name: "database", Reasons: []*health.Reason{nodeError, blob.DataDiskFailed, blob.DiskFull}, Observe: c.observeDatabase},
 		{Name: "servers", Reasons: []*health.Reason{nodeLost, uplinkDown, noQuorum, nodeRejected}, Observe: c.observeServers},
 		{Name: "delivery", Scope: health.OfBroadcast, Reasons: []*health.Reason{deliveryFailed}, Observe: c.observeDelivery},
 	}
@@ -58,7 +62,15 @@ func (c Cluster) Checks() []health.Check {
 
 func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 	status := c.Agent.Node().Status()
-	results := nodeError.IfError(status.Err)
+	var results []health.Result
+	switch err := session.CheckWritable(c.Data); {
+	case diskio.IsReadOnly(err): // a restart would end the streams, and repair nothing
+		results = blob.DataDiskFailed.IfError(errors.Unwrap(err))
+	case status.Stalled:
+		results = blob.DataDiskFailed.IfError(diskio.ErrHanging)
+	default:
+		results = nodeError.IfError(status.Err)
+	}
 	if status.DiskFull {
 		results = append(results, blob.DiskFull.Broken("", "").For("space", ""))
 	}
