@@ -64,7 +64,7 @@ type Options struct {
 	// Local is an alternative to SetLocal, for a source that is built after the Store. It may be nil.
 	Local *late.Ref[Local]
 
-	// Peers is nil for a standalone node, in which case the remaining fields are unused.
+	// Peers is nil for a standalone node.
 	Peers Peers
 	// Certain is a read barrier. It returns once Reader reflects every change acknowledged before
 	// the call, like cluster.Node.Consistent.
@@ -113,7 +113,7 @@ func New(o Options) *Store {
 		log:             o.Log,
 		peers:           o.Peers,
 		readBarrier:     o.Certain,
-		provisional:     &provisionalFile{dir: o.Folder},
+		provisional:     &provisionalFile{dir: o.Folder, log: o.Log},
 		laterLocal:      o.Local,
 		held:            map[media.LiveID]*heldClaim{},
 		shadowDownSince: map[media.LiveID]time.Time{},
@@ -255,6 +255,10 @@ func (s *Store) release(ctx context.Context) error {
 	if err != nil && !s.Alone() {
 		// The other nodes may be stopping too. The next claim then proceeds as after a crash.
 		s.log.Warn("failed to release stream claims: no quorum", "error", err)
+		return nil
+	}
+	if errors.Is(err, state.ErrDiskFailed) {
+		s.log.Warn("failed to release stream claims", "error", err) // as after a crash
 		return nil
 	}
 	if err != nil {

@@ -47,7 +47,9 @@ func faults() []fault { return slices.Concat(ordinaryFaults(), rootFaults) }
 
 // ordinaryFaults lists the faults that do not need root. Each area has its own file.
 func ordinaryFaults() []fault {
-	return slices.Concat(streamFaults, jobFaults, deviceFaults, peopleFaults, viewerFaults, outgoingFaults, storageFaults, siteFaults)
+	return slices.Concat(
+		streamFaults, jobFaults, deviceFaults, peopleFaults, viewerFaults, outgoingFaults, storageFaults, replayFaults, siteFaults,
+	)
 }
 
 // TestEverythingIsChecked fails for a check that no test breaks, and for a grant that acts by itself

@@ -17,11 +17,13 @@ export function showTakeover(cluster: Nodes, voter: string, changed: () => Promi
   find("#takeover-open").onclick = () => confirmTakeover(cluster, voter, changed);
 }
 
-function consequences(cluster: Nodes, voter: string): HTMLElement[] {
+async function consequences(cluster: Nodes, voter: string): Promise<HTMLElement[]> {
+  const { onlyCopiesNotice } = await import("./only-copies.ts");
   const name = nameOf(cluster.nodes, voter);
   const paragraphs = [
     words("p", "takeover.kept"),
     words("p", "takeover.lost", { name }),
+    onlyCopiesNotice(voter),
     words("p", "takeover.restart"),
     words("p", "takeover.final", { name }),
   ];
@@ -38,7 +40,7 @@ function consequences(cluster: Nodes, voter: string): HTMLElement[] {
   return paragraphs;
 }
 
-function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): void {
+async function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<void>): Promise<void> {
   const name = nameOf(cluster.nodes, voter);
   const label = words("label", "takeover.sure", { name });
   label.htmlFor = "takeover-sure";
@@ -48,7 +50,7 @@ function confirmTakeover(cluster: Nodes, voter: string, changed: () => Promise<v
   const form = el(
     "form",
     { class: "form" },
-    ...consequences(cluster, voter),
+    ...(await consequences(cluster, voter)),
     el("div", { class: "check" }, el("input", { type: "checkbox", id: "takeover-sure", name: "sure" }), label),
     el("div", { class: "form-actions" }, submit),
     progress,
