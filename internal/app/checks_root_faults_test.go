@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"sync"
 	"testing"
 	"time"
 
@@ -33,10 +34,12 @@ var rootFaults = []fault{
 	{check: "recording", name: "disk fails", reason: "recording_stopped", flags: smallReserve, arrange: onRecordedStream(failedDisk)},
 	{check: "recording", name: "disk fills up", reason: "recording_stopped", flags: smallReserve, arrange: onRecordedStream(fullDisk(0))},
 	{check: "disk", name: "disk fails", reason: "disk_failed", flags: smallReserve, arrange: failedDisk},
+	{check: "disk", name: "disk freezes", reason: "disk_failed", flags: smallReserve, arrange: frozenDisk},
 	{check: "disk", name: "disk is unplugged", reason: "disk_missing", flags: smallReserve, arrange: unpluggedDisk},
 	{check: "disk_space", name: "disk is nearly full", reason: "disk_low", flags: smallReserve, arrange: fullDisk(2 * reserveBytes)},
 	{check: "disk_space", name: "disk fills up", reason: "disk_full", flags: smallReserve, arrange: fullDisk(0)},
 	{check: "database", name: "card fills up", reason: "disk_full", flags: smallReserve, arrange: fullCard},
+	{check: "database", name: "card freezes", reason: "data_disk_failed", flags: smallReserve, arrange: frozenCard},
 	{check: "past_recordings", name: "disk is gone at the end", reason: "recording_failed", flags: smallReserve, arrange: lostRecording},
 	{check: "splits", name: "no room for the second replay", reason: "split_failed", flags: smallReserve, arrange: splitWithoutRoom},
 	{check: "internet_names", name: "line is down", reason: "certificate_failed", flags: localHTTPS, arrange: nameWithoutLine},
@@ -95,6 +98,13 @@ func frozenRecording(s *checkSite) scene {
 	return scene{stream: stream, breakIt: func() { thaw = disk.Freeze() }, repair: func() { thaw() }}
 }
 
+// frozenDisk needs a recording, because only a write shows that a disk hangs.
+func frozenDisk(s *checkSite) scene {
+	scene := frozenRecording(s)
+	scene.stream = ""
+	return scene
+}
+
 func failedDisk(s *checkSite) scene {
 	disk := s.plugDisk()
 	return scene{breakIt: disk.Fail, repair: func() { disk.Plug(s.disk) }}
@@ -112,29 +122,46 @@ func fullDisk(leftBytes int64) func(*checkSite) scene {
 	}
 }
 
-// fullCard fills the disk of the data directory, while the recordings disk keeps its room.
-func fullCard(s *checkSite) scene {
-	card, mountPoint := smalldisk.NewDisk(s.T, diskBytes), s.TempDir()
+// moveToCard restarts the node with one disk for its data directory, and another for its recordings.
+func (s *checkSite) moveToCard() (card *smalldisk.Disk, mountPoint string) {
+	card, mountPoint = smalldisk.NewDisk(s.T, diskBytes), s.TempDir()
 	card.Plug(mountPoint)
 	s.node.Stop()
 	data := filepath.Join(mountPoint, "data")
 	assert.NoError(s, os.CopyFS(data, os.DirFS(s.cfg.Data)))
 	smalldisk.NewDisk(s.T, diskBytes).Plug(filepath.Join(data, "recordings"))
 	s.start(apptest.Config(s.T, append(s.flags, "--data", data)...))
+	return card, mountPoint
+}
+
+func fullCard(s *checkSite) scene {
+	_, mountPoint := s.moveToCard()
 	return s.fillScene(mountPoint, 4<<20)
+}
+
+// frozenCard attempts a change, because only a write shows that a disk hangs.
+func frozenCard(s *checkSite) scene {
+	card, _ := s.moveToCard()
+	var thaw func()
+	var changing sync.WaitGroup
+	s.Cleanup(changing.Wait)
+	return scene{
+		breakIt: func() {
+			thaw = card.Freeze()
+			changing.Go(func() { _ = s.call("POST", "/../video-channels", `{"name":"more","displayName":"More"}`, nil) })
+		},
+		repair: func() { thaw() },
+	}
 }
 
 func lostRecording(s *checkSite) scene {
 	disk := s.plugDisk()
 	stream, stop := s.recordedOnAir()
 	s.awaitSynced(stream)
-	return scene{
-		delay: 30 * time.Second, // for so long, the node tries to finish the recording
-		breakIt: func() {
-			disk.Unplug()
-			stop()
-		},
-	}
+	return scene{breakIt: func() {
+		disk.Unplug()
+		stop()
+	}}
 }
 
 // splitWithoutRoom records a broadcast whose encoder returns with another sample rate.
