@@ -13,9 +13,9 @@ import (
 // These faults choose a sound card that is not connected. Only the tests of the appliance's image have
 // a kernel with cards to unplug.
 var deviceFaults = []fault{
-	{check: "capture", name: "card is absent", reason: "capture_failed", grants: []string{"capture"}, arrange: absentInput},
-	{check: "language_input", name: "card is absent", reason: "capture_failed", grants: []string{"interpreter input"}, arrange: absentBooth},
-	{check: "sound_output", name: "card is absent", reason: "sound_output_failed", grants: []string{"sound output"}, arrange: absentOutput},
+	{check: "capture", name: "no card", reason: "capture_failed", grants: []string{"capture"}, arrange: absentInput},
+	{check: "language_input", name: "no card", reason: "capture_failed", grants: []string{"interpreter input"}, arrange: absentBooth},
+	{check: "sound_output", name: "no card", reason: "sound_output_failed", grants: []string{"sound output"}, arrange: absentOutput},
 	{check: "power", name: "voltage is too low", reason: "undervoltage", arrange: weakPowerSupply},
 }
 

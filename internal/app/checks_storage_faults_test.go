@@ -21,7 +21,7 @@ var shortGrace = []string{"--broadcast.grace", "1s"}
 // The faults of disks are among the rootFaults.
 var storageFaults = []fault{
 	{check: "quota", name: "quota is used up", reason: "quota_exceeded", flags: shortGrace, arrange: usedUpQuota},
-	{check: "recovered_videos", name: "disk has an unknown recording", reason: "videos_recovered", flags: shortGrace, arrange: unknownRecording},
+	{check: "recovered_videos", name: "recording is unknown", reason: "videos_recovered", flags: shortGrace, arrange: unknownRecording},
 	{check: "episodes", name: "storage limit is too low", reason: "episodes_at_risk", flags: shortGrace, arrange: episodeOverLimit},
 	{check: "saved_captions", name: "journal is full", reason: "captions_dropped", arrange: fullCaptionJournal},
 }
