@@ -34,5 +34,6 @@ func (n *features) attachHeartbeat(monitor *alerts.Monitor) {
 		},
 	}
 	n.mount(sender)
+	n.checks.Add(sender.Check())
 	n.serve(task("heartbeat", sender.Run))
 }

@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -40,6 +41,19 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 	n.later.bindCalendar(n.calendar)
 	n.mount(n.calendar)
 	return nil
+}
+
+// localRecorder implements calendar.Recorder.
+type localRecorder struct{ node *streams }
+
+func (r localRecorder) IsOnlyNode() bool { return !r.node.agent.Several() }
+
+func (r localRecorder) DiskErr() error {
+	disk := r.node.store.Disk()
+	if disk.Low {
+		return errors.New("the recordings disk is full")
+	}
+	return disk.Err
 }
 
 // isJobDormant stops the sources of a scheduled stream between its broadcasts.

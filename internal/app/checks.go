@@ -21,14 +21,13 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.mistakes.Check())
 	n.checks.Add(n.capacity.Check())
 	n.checks.Add(admission.Viewers{Limiter: n.capacity, Lives: n.lives}.Check())
-	n.checks.Add(n.calendar.Check())
+	n.checks.Add(n.calendar.Check(localRecorder{n.streams}))
 	n.checks.Add(n.captions.SavingCheck())
 
 	n.checks.Add(n.store.Checks()...)
-	n.checks.Add(n.replicas.BucketCheck())
+	n.checks.Add(n.replicas.BucketCheck(n.atVenue))
 	n.checks.Add(n.retention.Check())
 	n.checks.Add(n.trims.Check())
-	n.checks.Add(n.publications().Check())
 	n.checks.Add(n.backups.Check())
 	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)
 
@@ -49,6 +48,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(acme.Check(n.acme))
 	n.checks.Add(internet.CertificateCheck(n.internet))
 	n.checks.Add(n.updateCheck.Check())
+	n.checks.Add(n.webhooks.Check())
 
 	n.serve(untilCanceled("checks", n.checks.Run))
 }

@@ -41,6 +41,7 @@ func (n *outputs) attachPublishing() {
 	})
 	n.agent.Handle(publishing.Service, queue.Serve)
 	n.mount(queue)
+	n.checks.Add(queue.Checks()...)
 	n.serve(untilCanceled("publishing", queue.Run))
 }
 

@@ -138,9 +138,12 @@ func (m *Monitor) sendTestEmail(c *api.Call, _ *api.None, in *Setting) (emailTes
 	if err != nil {
 		return emailTestResult{}, err
 	}
-	if failure, ok := errors.AsType[*sendError](m.send(ctx, &s, m.compose(ctx, &s, nil))); ok {
+	err = m.send(ctx, &s, m.compose(ctx, &s, nil))
+	if ctx.Err() == nil {
+		m.recordTest(&s, old, err)
+	}
+	if failure, ok := errors.AsType[*sendError](err); ok {
 		return emailTestResult{failure.text, failure.field}, nil
 	}
-	m.clearFailure(nil)
 	return emailTestResult{}, nil
 }

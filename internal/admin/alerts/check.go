@@ -2,8 +2,10 @@ package alerts
 
 import (
 	"context"
+	"reflect"
 	"time"
 
+	"shoal/internal/network/outage"
 	"shoal/internal/sys/health"
 )
 
@@ -15,24 +17,48 @@ var emailFailed = &health.Reason{Code: "email_failed", Page: "/admin/automation#
 // emailFailure describes an email that did not reach all of its recipients.
 type emailFailure struct {
 	err       error
-	isPartial bool // some recipients have received it
+	isWarning bool // it was a test, or some recipients have received it
 	setting   *Setting
 	at        time.Time
 }
 
-// Check reports that this node's last alert could not be sent.
+// Check reports whether the mail server has accepted this node's last email.
 func (m *Monitor) Check() health.Check {
 	return health.Check{Name: EmailCheck, Reasons: []*health.Reason{emailFailed}, Observe: m.observeEmail}
 }
 
-func (m *Monitor) observeEmail(context.Context) ([]health.Result, error) {
-	failure := m.failure.Load()
-	if failure == nil {
+func (m *Monitor) observeEmail(ctx context.Context) ([]health.Result, error) {
+	// A failure is reported even if the setting cannot be read, because it makes another node send.
+	if failure := m.failure.Load(); failure != nil {
+		r := emailFailed.Broken("", failure.err.Error())
+		r.Warning = failure.isWarning
+		return []health.Result{r}, nil
+	}
+	setting, err := m.opts.Setting(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if setting == nil {
 		return nil, nil
 	}
-	results := emailFailed.IfError(failure.err)
-	results[0].Warning = failure.isPartial
-	return results, nil
+	if m.working.Load() != setting {
+		return []health.Result{outage.Waiting("", "This server has not sent an email with these settings lately.")}, nil
+	}
+	return []health.Result{health.Kept("")}, nil
+}
+
+// recordTest makes a test email count as an observation, if it has used the saved setting.
+func (m *Monitor) recordTest(tested, saved *Setting, err error) {
+	if !reflect.DeepEqual(tested, saved) {
+		return
+	}
+	if err != nil {
+		m.working.Store(nil)
+		m.failure.CompareAndSwap(nil, &emailFailure{err: err, isWarning: true, setting: saved, at: time.Now()})
+		return
+	}
+	m.working.Store(saved)
+	m.clearFailure(nil)
 }
 
 // clearFailure forgets a failed email if the setting has changed since the failure, or if the

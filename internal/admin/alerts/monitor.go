@@ -67,6 +67,7 @@ type Monitor struct {
 	doctor    doctorState
 	send      func(context.Context, *Setting, message) error
 	failure   atomic.Pointer[emailFailure] // nil unless the last email failed
+	working   atomic.Pointer[Setting]      // the setting of the last email, if that was accepted
 }
 
 // New returns a Monitor.

@@ -121,8 +121,10 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 	}
 	if err != nil {
 		m.opts.Log.Warn("failed to send alert email", "error", err)
-		m.failure.Store(&emailFailure{err: err, isPartial: delivered, setting: s, at: time.Now()})
+		m.failure.Store(&emailFailure{err: err, isWarning: delivered, setting: s, at: time.Now()})
+		m.working.Store(nil)
 	} else {
+		m.working.Store(s)
 		m.failure.Store(nil)
 	}
 	return delivered

@@ -116,6 +116,9 @@ func (s *Service) test(c *api.Call, _ *nodeQuery, next *setting) (testResult, er
 	if err := next.complete(current); err != nil {
 		return testResult{}, err
 	}
+	if next.config() == s.Active {
+		defer s.Replicas.RecheckBucket() // so that the overview agrees with the test
+	}
 	return s.check(c.Context(), locationOf(current), *next)
 }
 

@@ -8,18 +8,23 @@ import (
 	"fmt"
 	"net/http"
 	"net/url"
+	"sync"
 	"sync/atomic"
 	"time"
 
 	"shoal/internal/catalog/grants"
 	"shoal/internal/network/fetch"
+	"shoal/internal/network/outage"
 	"shoal/internal/sys/retry"
 )
 
 const (
 	interval       = time.Minute
 	requestTimeout = 10 * time.Second
+	retryDelay     = 15 * time.Second // after the monitor has refused a request
 )
+
+var errRateLimited = errors.New("HTTP 429 Too Many Requests")
 
 // Sender sends one node's heartbeats. It writes nothing to the disk.
 type Sender struct {
@@ -29,24 +34,51 @@ type Sender struct {
 	Healthy func(context.Context) bool
 	Review  *grants.Review // may be nil
 
-	last atomic.Pointer[attempt]
+	last    atomic.Pointer[attempt]
+	refused retry.Wakers
 }
 
 // attempt is the result of a heartbeat, with the setting to which it applies.
 type attempt struct {
-	setting Setting
-	status  heartbeatStatus
+	setting  Setting
+	status   heartbeatStatus
+	at       time.Time
+	failures outage.Streak // of the requests to setting.URL
 }
 
 // Run sends heartbeats until ctx ends. The first one waits for a whole interval, so that a node that
 // keeps restarting does not appear healthy.
 func (s *Sender) Run(ctx context.Context) {
+	var wg sync.WaitGroup
+	defer wg.Wait()
+	wg.Go(func() { s.retryRefused(ctx) })
 	if retry.Sleep(ctx, interval) != nil {
 		return
 	}
 	for range retry.Every(ctx, interval) {
 		s.beat(ctx)
 	}
+}
+
+// retryRefused repeats a refused heartbeat before the next one is due, until ctx ends.
+func (s *Sender) retryRefused(ctx context.Context) {
+	refused := make(chan struct{}, 1)
+	s.refused.Add(ctx, refused)
+	for {
+		select {
+		case <-ctx.Done():
+			return
+		case <-refused:
+		}
+		if retry.Sleep(ctx, retryDelay) != nil {
+			return
+		}
+		s.beat(ctx)
+	}
+}
+
+func (s *Sender) waitsForReview(ctx context.Context) bool {
+	return s.Review.Waiting(ctx).Has(Grants.Name, "", "")
 }
 
 // beat sends a heartbeat if it is on and all is well, and records the result.
@@ -58,16 +90,29 @@ func (s *Sender) beat(ctx context.Context) {
 	if setting == nil {
 		return
 	}
-	if s.Review.Waiting(ctx).Has(Grants.Name, "", "") {
+	if s.waitsForReview(ctx) {
 		return
 	}
-	status := heartbeatStatus{State: "sent"}
-	if !s.Healthy(ctx) {
-		status.State = "withheld"
-	} else if err := request(ctx, setting.URL); err != nil {
-		status = heartbeatStatus{State: "failed", Error: err.Error()}
+	next := &attempt{setting: *setting, status: heartbeatStatus{State: "withheld"}, at: time.Now()}
+	if last := s.last.Load(); last != nil && last.setting == *setting {
+		next.failures = last.failures
 	}
-	s.last.Store(&attempt{setting: *setting, status: status})
+	if s.Healthy(ctx) {
+		err = request(ctx, setting.URL)
+		next.status = statusOf(err)
+		next.failures = next.failures.After(err)
+	}
+	s.last.Store(next)
+	if err != nil && !outage.Explains(err) && !errors.Is(err, errRateLimited) {
+		s.refused.Wake()
+	}
+}
+
+func statusOf(err error) heartbeatStatus {
+	if err != nil {
+		return heartbeatStatus{State: "failed", Error: err.Error()}
+	}
+	return heartbeatStatus{State: "sent"}
 }
 
 // request sends a GET request. Its error omits the URL, which is a secret.
@@ -95,6 +140,9 @@ func request(ctx context.Context, address string) error {
 		return err
 	}
 	defer response.Body.Close()
+	if response.StatusCode == http.StatusTooManyRequests {
+		return errRateLimited
+	}
 	if response.StatusCode/100 != 2 {
 		return fmt.Errorf("HTTP %d %s", response.StatusCode, http.StatusText(response.StatusCode))
 	}

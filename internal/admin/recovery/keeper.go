@@ -79,6 +79,17 @@ func (k *keeper) run(ctx context.Context) {
 	}
 }
 
+// retryNow ends the rest after a failure, without waiting for the outcome.
+func (k *keeper) retryNow() {
+	if k.lastErr.Load() == nil {
+		return
+	}
+	select {
+	case k.requests <- make(chan struct{}):
+	default: // other requests have ended the rest
+	}
+}
+
 // synchronize applies the other nodes' lists and stores this node's. It returns how long to rest.
 func (k *keeper) synchronize(ctx context.Context, backoff *retry.Backoff) time.Duration {
 	catchUpErr := k.catchUp(ctx)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -43,12 +44,19 @@ type Source struct {
 
 // Scheduler backs up a node when its state has changed. It is safe for concurrent use.
 type Scheduler struct {
-	Store   *Store
-	src     Source
-	saving  chan struct{} // held during a backup; guards jobs
-	jobs    []*job
-	keepers []*keeper
-	lastErr atomic.Pointer[error]
+	Store    *Store
+	src      Source
+	saving   chan struct{} // held during a backup; guards jobs
+	jobs     []*job
+	keepers  []*keeper
+	lastPass atomic.Pointer[pass]
+}
+
+// pass is the outcome of running the jobs that were due.
+type pass struct {
+	endedAt  time.Time
+	failures []error // of each job's latest backup
+	hasSaved bool    // some location has a backup from this run of the node
 }
 
 // job is the schedule of one location.
@@ -63,6 +71,7 @@ type job struct {
 // NewScheduler returns a Scheduler that does nothing until Run is called.
 func NewScheduler(store *Store, src Source) *Scheduler {
 	s := &Scheduler{Store: store, src: src, saving: make(chan struct{}, 1)}
+	s.lastPass.Store(&pass{endedAt: time.Now()})
 	for _, l := range store.locations {
 		s.jobs = append(s.jobs, &job{location: l, interval: firstInterval})
 		s.keepers = append(s.keepers, &keeper{store: store, src: src, location: l, requests: make(chan chan struct{}, maxRequests)})
@@ -90,16 +99,16 @@ func (s *Scheduler) KeepRestrictions(ctx context.Context) {
 }
 
 // Err returns why the latest backup or list of restrictions failed in any location, or nil.
-func (s *Scheduler) Err() error {
-	if err := s.lastErr.Load(); err != nil && *err != nil {
-		return *err
-	}
+func (s *Scheduler) Err() error { return errors.Join(s.failures()...) }
+
+func (s *Scheduler) failures() []error {
+	all := slices.Clone(s.lastPass.Load().failures)
 	for _, k := range s.keepers {
 		if err := k.lastErr.Load(); err != nil {
-			return *err
+			all = append(all, *err)
 		}
 	}
-	return nil
+	return all
 }
 
 var errNew = errors.New("the node is not set up yet")
@@ -114,9 +123,10 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 	}
 	// If the database cannot be read, the backup fails and reports it.
 	if isNew, _ := s.src.IsNew(ctx); isNew {
+		s.lastPass.Store(&pass{endedAt: time.Now()})
 		return errNew
 	}
-	var failures error
+	var outcome pass
 	for _, j := range s.jobs {
 		if _, inBucket := j.location.(bucketLocation); inBucket && s.src.BucketWaits != nil && s.src.BucketWaits(ctx) {
 			continue
@@ -124,10 +134,19 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 		if force || j.saved != s.src.Index() && !time.Now().Before(j.due) {
 			err = errors.Join(err, s.runJob(ctx, j, force))
 		}
-		failures = errors.Join(failures, j.err)
+		if j.err != nil {
+			outcome.failures = append(outcome.failures, j.err)
+		}
+		outcome.hasSaved = outcome.hasSaved || j.saved != 0
 	}
 	if ctx.Err() == nil {
-		s.lastErr.Store(&failures)
+		outcome.endedAt = time.Now()
+		s.lastPass.Store(&outcome)
+	}
+	if force {
+		for _, k := range s.keepers {
+			k.retryNow()
+		}
 	}
 	return err
 }

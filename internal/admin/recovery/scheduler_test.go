@@ -12,14 +12,15 @@ import (
 	"time"
 
 	"shoal/cluster/backup"
+	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 )
 
 // testNode is a source of backups with a state that the test controls.
 type testNode struct {
 	*Scheduler
-	index, writes    atomic.Uint64
-	isNew, corrupted atomic.Bool
+	index, writes           atomic.Uint64
+	isNew, corrupted, hangs atomic.Bool
 }
 
 func startNode(t *testing.T, dir, id string, now func() time.Time) *testNode {
@@ -30,6 +31,9 @@ func startNode(t *testing.T, dir, id string, now func() time.Time) *testNode {
 		DiskErr: func() error { return nil },
 		Write: func(ctx context.Context, w io.Writer) error {
 			n.writes.Add(1)
+			for n.hangs.Load() {
+				time.Sleep(time.Minute)
+			}
 			_, err := backup.Write(ctx, w, backup.Source{Now: now(), State: func(io.Writer) (uint64, error) { return n.index.Load(), nil }})
 			if n.corrupted.Load() {
 				_, err = w.Write([]byte{0})
@@ -118,6 +122,25 @@ func TestFailedVerificationIsReportedAndRetried(t *testing.T) {
 		n.corrupted.Store(false)
 		if time.Sleep(retryInterval); n.Err() != nil || n.stored(t)[0].index != n.index.Load() {
 			t.Errorf("after the retry: got %v and error %v", n.stored(t), n.Err())
+		}
+	})
+}
+
+func TestHungBackupIsOverdue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		n := startNode(t, t.TempDir(), "a", time.Now)
+		if r := n.result(); r.State == health.Good || r.IsProblem() {
+			t.Errorf("before the first backup: got %+v", r)
+		}
+		n.hangs.Store(true)
+		n.changeFor(3)
+		if r := n.result(); r.Reason != backupFailed.Code {
+			t.Errorf("while the backup hangs: got %+v", r)
+		}
+		n.hangs.Store(false)
+		time.Sleep(2 * time.Minute)
+		if r := n.result(); r.State != health.Good {
+			t.Errorf("after the backup: got %+v", r)
 		}
 	})
 }

@@ -82,8 +82,8 @@ func (s *Service) status(c *api.Call, _, _ *api.None) (updateCheck, error) {
 	s.readSystem(ctx)
 	last, _ := s.snapshot()
 	reply := updateCheck{State: "on", Host: s.opts.Host, Checked: last.at}
-	if last.err != nil {
-		reply.Error = last.err.Error()
+	if err := last.failures.Err; err != nil {
+		reply.Error = err.Error()
 	}
 	if last.manifest != nil {
 		reply.Release, err = s.describe(ctx, last.manifest)

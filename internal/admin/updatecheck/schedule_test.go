@@ -12,6 +12,7 @@ import (
 
 	"shoal/firmware/update"
 	"shoal/firmware/update/rollout"
+	"shoal/internal/network/outage"
 )
 
 func TestChecksDailyWithConsent(t *testing.T) {
@@ -49,6 +50,13 @@ func TestChecksDailyWithConsent(t *testing.T) {
 		expect("in three days", 72*time.Hour, 3, 1)
 		isOffline.Store(true)
 		expect("in three hours offline", 3*time.Hour, 3, 1)
+		time.Sleep(outage.Patience)
+		synctest.Wait()
+		requests.Store(0)
+		results, _ := s.observe(t.Context())
+		if len(results) != 2 || results[1].Reason != checkFailed.Code {
+			t.Errorf("after days without a successful check: got %+v", results)
+		}
 		setting.Store(nil)
 		expect("after turning it off", 72*time.Hour, 0, 0)
 	})

@@ -12,6 +12,7 @@ import (
 	"shoal/firmware/update"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/network/outage"
 	"shoal/internal/sys/retry"
 )
 
@@ -70,11 +71,11 @@ type Service struct {
 type result struct {
 	manifest *Manifest // from the last check that succeeded, or nil
 	at       time.Time
-	err      error
+	failures outage.Streak
 }
 
 func (r result) isOutdated() bool {
-	if r.err != nil {
+	if r.failures.Err != nil {
 		return time.Since(r.at) >= retryInterval
 	}
 	return time.Since(r.at) >= checkInterval
@@ -136,7 +137,7 @@ func (s *Service) check(ctx context.Context) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last.at, s.last.err = time.Now(), err
+	s.last.at, s.last.failures = time.Now(), s.last.failures.After(err)
 	if err == nil {
 		s.last.manifest = manifest
 	}

@@ -2,6 +2,7 @@ package calendar
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"shoal/internal/catalog"
@@ -22,37 +23,100 @@ var (
 	ClockUnconfirmed = &health.Reason{Code: "clock_unconfirmed", Audience: health.Owners, Email: health.Since050, EmailDelay: 5 * time.Minute}
 )
 
-// Check reports whether each scheduled stream will start.
-func (s *Service) Check() health.Check {
+// Recorder is the node on which a check runs.
+type Recorder interface {
+	// IsOnlyNode reports whether no other node can receive a stream.
+	IsOnlyNode() bool
+	// DiskErr returns an error while the recordings disk is full, missing or has failed.
+	DiskErr() error
+}
+
+// Check reports whether each scheduled stream will start, and be recorded.
+func (s *Service) Check(recorder Recorder) health.Check {
+	c := &checker{Service: s, recorder: recorder}
 	return health.Check{
 		Name:    "schedule",
 		Scope:   health.OfVideo,
-		Reasons: []*health.Reason{sourceMissing, ClockUnconfirmed},
-		Observe: s.observe,
+		Reasons: []*health.Reason{sourceMissing, ClockUnconfirmed, startDisabled, startOverLimit, startUnrecorded},
+		Observe: c.observe,
 	}
 }
 
-func (s *Service) observe(ctx context.Context) ([]health.Result, error) {
+type checker struct {
+	*Service
+	recorder Recorder
+	facts    facts
+}
+
+func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
+	streams := c.scheduledStreams()
+	if len(streams) == 0 {
+		return nil, nil
+	}
+	if err := c.facts.refresh(ctx, c.opts.Catalog.Catalog); err != nil {
+		return nil, err
+	}
 	var results []health.Result
-	for id, v := range s.all(ctx) {
-		r := health.Kept(string(id))
-		switch {
-		case !v.confirmed:
-			r = ClockUnconfirmed.Broken(string(id), "")
-		case len(v.waiting) > 0: // the review has its own check
-			continue
-		case v.isDueWithin(sourceLeadTime) && !s.isOpen(id) && !s.isRehearsing(id): // an open broadcast has its own checks
-			r = sourceMissing.Broken(string(id), "")
+	active := map[media.LiveID]*view{}
+	for _, id := range streams {
+		v, err := c.loadActive(ctx, id)
+		if err != nil {
+			results = append(results, unreadable(id, err))
+		} else if v != nil {
+			active[id] = v
 		}
-		if r.State == health.Good || !s.hasEnded(ctx, id) {
-			results = append(results, r)
+	}
+	for _, id := range streams {
+		if active[id] != nil {
+			results = append(results, c.resultsOf(ctx, id, active)...)
 		}
 	}
 	return results, nil
 }
 
-// hasEnded reports whether a one-time stream is over, so that its calendar no longer matters.
-func (s *Service) hasEnded(ctx context.Context, id media.LiveID) bool {
-	v, err := s.opts.Catalog.Video(ctx, string(id))
-	return err == nil && v.State == catalog.LiveEnded
+// loadActive is like load, but returns nil for a stream that is deleted, or is a one-time stream that is over.
+func (c *checker) loadActive(ctx context.Context, id media.LiveID) (*view, error) {
+	stream, err := c.facts.stream(ctx, c.opts.Catalog.Catalog, id, time.Time{})
+	if errors.Is(err, catalog.ErrNotFound) {
+		return nil, nil
+	}
+	if err != nil {
+		return nil, err
+	}
+	if stream.State == catalog.LiveEnded {
+		return nil, nil
+	}
+	return c.load(ctx, id)
+}
+
+func (c *checker) resultsOf(ctx context.Context, id media.LiveID, active map[media.LiveID]*view) []health.Result {
+	v, subject := active[id], string(id)
+	switch {
+	case !v.confirmed:
+		return []health.Result{ClockUnconfirmed.Broken(subject, "")}
+	case len(v.waiting) > 0: // the review has its own check
+		return nil
+	case c.isOpen(id): // an open broadcast has its own checks
+		return []health.Result{health.Kept(subject)}
+	case !v.isDueWithin(noticeTime):
+		return []health.Result{health.NotDue(subject)}
+	}
+	start, err := c.nextStart(ctx, id, active)
+	if err != nil {
+		start = unreadable(id, err)
+	}
+	if !v.isDueWithin(sourceLeadTime) || c.isRehearsing(id) {
+		return []health.Result{start}
+	}
+	results := []health.Result{sourceMissing.Broken(subject, "")}
+	if start.State == health.Bad { // it may be why the source is refused
+		results = append(results, start)
+	}
+	return results
+}
+
+func unreadable(id media.LiveID, err error) health.Result {
+	r := health.Pending(string(id))
+	r.Detail = err.Error()
+	return r
 }

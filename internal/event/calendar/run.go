@@ -59,11 +59,15 @@ func (s *Service) setStreams(entries []streamconfig.Entry) {
 	maps.DeleteFunc(s.unsaved, func(id media.LiveID, _ change) bool { return !slices.Contains(s.streams, id) })
 }
 
-// all yields the calendars that can be read.
-func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
+func (s *Service) scheduledStreams() []media.LiveID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	streams := s.streams
+	return s.streams
+}
+
+// all yields the calendars that can be read.
+func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
+	streams := s.scheduledStreams()
 	return func(yield func(media.LiveID, *view) bool) {
 		for _, id := range streams {
 			v, _ := s.load(ctx, id)

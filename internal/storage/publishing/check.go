@@ -2,10 +2,14 @@ package publishing
 
 import (
 	"context"
+	"slices"
 	"time"
 
 	"shoal/internal/sys/health"
 )
+
+// maxReportedCopies keeps a full account with a long queue from flooding the overview.
+const maxReportedCopies = 20
 
 var (
 	loginExpired = &health.Reason{Code: "login_expired", Audience: health.Admins, Page: "/my/publishing", Email: health.Since050}
@@ -19,35 +23,78 @@ var (
 	}
 )
 
-// Check reports the remote accounts to which nothing can be published, and the copies that a
-// withdrawal could not delete.
-func (s *Store) Check() health.Check {
-	c := &checker{store: s}
-	return health.Check{Name: "publishing", Reasons: []*health.Reason{loginExpired, onlyCopy}, Observe: c.observe}
+// Checks report whether each remote account can be used, and whether each video gets there. Only the
+// leader knows of failed attempts.
+func (q *Queue) Checks() []health.Check {
+	accounts, copies := &checker{queue: q}, &checker{queue: q}
+	return []health.Check{
+		{Name: "publishing", Reasons: []*health.Reason{loginExpired, accountUnreachable, onlyCopy}, Observe: accounts.observeAccounts},
+		{Name: "publication", Scope: health.OfVideo, Reasons: []*health.Reason{publicationFailed}, Observe: copies.observeCopies},
+	}
 }
 
 // checker reads the state again only when it has changed.
 type checker struct {
-	store   *Store
-	index   uint64
-	results []health.Result
+	queue    *Queue
+	index    uint64
+	accounts []*destination
+	problems Problems
 }
 
-func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
-	index := c.store.reader.Index()
+func (c *checker) refresh(ctx context.Context) error {
+	store := c.queue.Store
+	index := store.reader.Index()
 	if index == c.index {
-		return c.results, nil
+		return nil
 	}
-	problems, err := c.store.Problems(ctx)
+	accounts, err := store.destinations(ctx, 0)
 	if err != nil {
+		return err
+	}
+	problems, err := store.Problems(ctx)
+	if err != nil {
+		return err
+	}
+	c.index, c.accounts, c.problems = index, accounts, problems
+	return nil
+}
+
+func (c *checker) observeAccounts(ctx context.Context) (results []health.Result, _ error) {
+	if err := c.refresh(ctx); err != nil {
 		return nil, err
 	}
-	c.index, c.results = index, nil
-	for _, login := range problems.ExpiredLogins {
-		c.results = append(c.results, loginExpired.Broken(login.ID, "").Named(login.Name))
+	for _, login := range c.problems.ExpiredLogins {
+		results = append(results, loginExpired.Broken(login.ID, "").Named(login.Name))
 	}
-	for _, kept := range problems.OnlyCopies {
-		c.results = append(c.results, onlyCopy.Broken(kept.Video, kept.Account).Named(kept.Title))
+	for _, kept := range c.problems.OnlyCopies {
+		results = append(results, onlyCopy.Broken(kept.Video, kept.Account).Named(kept.Title))
 	}
-	return c.results, nil
+	for _, d := range c.accounts {
+		if !d.Expired && c.queue.Cluster.Node.Leads() {
+			results = append(results, c.queue.progress.accountResult(d.ID).Named(d.name()))
+		}
+	}
+	return results, nil
+}
+
+func (c *checker) observeCopies(ctx context.Context) ([]health.Result, error) {
+	if !c.queue.Cluster.Node.Leads() {
+		return nil, nil
+	}
+	if err := c.refresh(ctx); err != nil {
+		return nil, err
+	}
+	var broken, others []health.Result
+	for _, r := range c.queue.progress.copyResults() {
+		if r.State == health.Bad {
+			broken = append(broken, r)
+		} else {
+			others = append(others, r)
+		}
+	}
+	for _, refusal := range c.problems.Refusals {
+		broken = append(broken, publicationFailed.Broken(refusal.Video, refusal.Detail).For(refusal.Account.ID, refusal.Account.Name))
+	}
+	results := slices.Concat(broken, others)
+	return results[:min(len(results), maxReportedCopies)], nil
 }

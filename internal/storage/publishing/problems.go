@@ -10,11 +10,19 @@ import (
 // Problems lists what only a person can solve.
 type Problems struct {
 	ExpiredLogins []Login
+	Refusals      []Refusal
 	OnlyCopies    []OnlyCopy
 }
 
 // Login names an account at which a user has logged in.
 type Login struct{ ID, Name string }
+
+// Refusal is a video whose upload a server has rejected. It is not sent again by itself.
+type Refusal struct {
+	Video   string // UUID
+	Account Login
+	Detail  string
+}
 
 // OnlyCopy is a withdrawn video's copy on WebDAV that is not deleted yet, because its recording cannot be read.
 type OnlyCopy struct {
@@ -33,6 +41,11 @@ func (s *Store) Problems(ctx context.Context) (p Problems, err error) {
 		if d.Expired {
 			p.ExpiredLogins = append(p.ExpiredLogins, Login{ID: d.ID, Name: d.name()})
 		}
+		refusals, err := s.refusals(ctx, d)
+		if err != nil {
+			return p, err
+		}
+		p.Refusals = append(p.Refusals, refusals...)
 		videos, err := s.hiddenVideos(ctx, d)
 		if err != nil {
 			return p, err
@@ -45,6 +58,26 @@ func (s *Store) Problems(ctx context.Context) (p Problems, err error) {
 		}
 	}
 	return p, nil
+}
+
+func (s *Store) refusals(ctx context.Context, d *destination) (all []Refusal, err error) {
+	videos, err := state.Get(ctx, s.reader, func(q state.Querier) ([]string, error) {
+		return state.List(ctx, q, "refused copies", state.ScanColumn[string],
+			`SELECT video FROM publishing_copy WHERE destination = ? AND value -> 'refusal' IS NOT NULL`, d.ID)
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, video := range videos {
+		it, err := s.item(ctx, d.ID, video)
+		if err != nil {
+			return nil, err
+		}
+		if it.state(activity{}) == "refused" {
+			all = append(all, Refusal{Video: video, Account: Login{ID: d.ID, Name: d.name()}, Detail: it.Refusal})
+		}
+	}
+	return all, nil
 }
 
 func (s *Store) hiddenVideos(ctx context.Context, d *destination) ([]string, error) {

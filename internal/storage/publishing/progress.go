@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/network/outage"
 	"shoal/internal/storage/publishing/remote"
 	"shoal/internal/sys/retry"
 )
@@ -53,6 +54,7 @@ type attempt struct {
 	furthest int // the highest Percent
 	backoff  retry.Backoff
 	retryAt  time.Time
+	failures outage.Streak // since the last progress
 }
 
 // progress tracks the attempts at tasks. It is safe for concurrent use.
@@ -60,6 +62,7 @@ type progress struct {
 	mu sync.Mutex
 	// entries is indexed by task.key or, for a failure that concerns all its tasks, by destination.
 	entries map[string]*attempt
+	tasks   []task // those that are needed
 }
 
 // entry returns the attempts since the step or the user's request last changed.
@@ -102,6 +105,7 @@ func (p *progress) advance(t task, percent int) {
 		own.furthest = percent
 		own.backoff.Reset()
 		server.backoff.Reset()
+		own.failures, server.failures = outage.Streak{}, outage.Streak{}
 	}
 }
 
@@ -142,6 +146,7 @@ func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 	a.retryAt = time.Now().Add(max(delay, failure.RetryAfter))
 	isNew = a.Reason != failure.Reason
 	a.Reason, a.Detail = failure.Reason, failure.Detail
+	a.failures = a.failures.After(failure)
 	return isNew
 }
 
@@ -153,6 +158,7 @@ func (p *progress) retain(tasks []task) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.tasks = tasks
 	maps.DeleteFunc(p.entries, func(key string, _ *attempt) bool { return !needed[key] })
 }
 

@@ -75,6 +75,7 @@ type task struct {
 	to      *destination
 	subject string // a video's UUID, a remoteLive's ID, "login" or "orphan"
 	step    step
+	title   string // of the video; empty for other subjects
 }
 
 func (t task) key() string { return t.to.ID + "/" + t.subject }
@@ -200,7 +201,7 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 		}
 		for _, it := range items {
 			if next := it.nextStep(); next != stepNone && (!waits || !next.publishes()) {
-				tasks = append(tasks, task{to: d, subject: it.uuid, step: next})
+				tasks = append(tasks, task{to: d, subject: it.uuid, step: next, title: it.title()})
 			}
 		}
 	}

@@ -8,6 +8,7 @@ import (
 	"path"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
@@ -84,11 +85,12 @@ type archive struct {
 	ctx            context.Context
 	cancel         context.CancelFunc
 
+	bucketChecked atomic.Bool // Bucket.Check need not be called again
+
 	// Only RunArchive's goroutine uses these fields.
-	bucketChecked bool      // Bucket.Check has succeeded
-	lastAudit     time.Time // zero while another node handles audits and deletions
-	unregistered  []string  // recordings from the last audit that wait for recovery
-	deletedUpTo   int64     // deletions are done up to this time, in Unix milliseconds
+	lastAudit    time.Time // zero while another node handles audits and deletions
+	unregistered []string  // recordings from the last audit that wait for recovery
+	deletedUpTo  int64     // deletions are done up to this time, in Unix milliseconds
 	// deletedAtCursor holds the finished deletions that a query from deletedUpTo may return again.
 	deletedAtCursor   map[string]bool
 	deletionsIndex    uint64 // the Raft index when deletions were last applied
@@ -100,8 +102,9 @@ type archive struct {
 	uploaded        map[string]runOutline // runs uploaded before their manifest, by object name
 	versionsWarning sync.Once
 
-	mu      sync.Mutex
-	backoff [numOperations]backoff
+	mu          sync.Mutex
+	backoff     [numOperations]backoff
+	hasAnswered bool // a request has succeeded
 	// opened holds the recordings played from the bucket, by session.
 	opened simplelru.LRUCache[string, *bucketRecording]
 	blocks simplelru.LRUCache[blockID, *cachedBlock]

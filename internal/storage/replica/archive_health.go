@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/internal/network/outage"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/objects"
 )
@@ -37,6 +38,7 @@ type backoff struct {
 	delay    time.Duration
 	retryAt  time.Time
 	rejected bool // the server is reachable, but refuses uploads
+	failures outage.Streak
 }
 
 // do runs a request and records its result, or returns errBackingOff if op is backing off. A
@@ -82,6 +84,7 @@ func (a *archive) markWorking(op operation) {
 	a.mu.Lock()
 	failed := a.backoff[op].delay > 0
 	a.backoff[op] = backoff{}
+	a.hasAnswered = true
 	healthy := a.backoff == [numOperations]backoff{}
 	if healthy {
 		a.metrics.working.Set(1)
@@ -104,7 +107,7 @@ func (a *archive) markFailed(op operation, err error) {
 	a.mu.Lock()
 	previous := a.backoff[op]
 	delay := min(max(2*previous.delay, minBackoff), limit)
-	a.backoff[op] = backoff{delay: delay, retryAt: a.now().Add(delay), rejected: rejected}
+	a.backoff[op] = backoff{delay: delay, retryAt: a.now().Add(delay), rejected: rejected, failures: previous.failures.After(err)}
 	a.metrics.working.Set(0)
 	a.mu.Unlock()
 	a.metrics.failed.Inc()

@@ -59,11 +59,11 @@ func (m *Manager) archivePass(ctx context.Context) error {
 		return nil
 	}
 	// Without another request, a single failed read would be reported until the next audit.
-	if !a.bucketChecked || a.hasFailed(opRead) {
+	if !a.bucketChecked.Load() || a.hasFailed(opRead) {
 		if err := a.do(ctx, opRead, a.bucket.Check); err != nil {
 			return err
 		}
-		a.bucketChecked = true
+		a.bucketChecked.Store(true)
 	}
 	nodes, err := m.eligibleNodes(ctx)
 	if err != nil {

@@ -4,13 +4,59 @@ import (
 	"context"
 	"time"
 
+	"shoal/internal/network/outage"
 	"shoal/internal/sys/health"
 )
 
-var bucketFailed = &health.Reason{Code: "bucket_failed", Page: "/admin/storage#bucket", Email: health.Since050, EmailDelay: 10 * time.Minute}
+var bucketFailed = &health.Reason{
+	Code:       "bucket_failed",
+	Page:       "/admin/storage#bucket",
+	Email:      health.Since050,
+	EmailDelay: 10 * time.Minute,
+}
 
-// BucketCheck reports that the S3 bucket is full or unreachable.
-func (m *Manager) BucketCheck() health.Check {
-	observe := func(context.Context) ([]health.Result, error) { return bucketFailed.If(m.BucketFailing()), nil }
+// BucketCheck reports whether the S3 bucket accepts this node's requests. While worksOffline returns
+// true, as on a venue's board, a bucket that only waits for the line is no problem.
+func (m *Manager) BucketCheck(worksOffline func() bool) health.Check {
+	observe := func(context.Context) ([]health.Result, error) {
+		if m.archive == nil {
+			return nil, nil
+		}
+		return []health.Result{m.archive.result(worksOffline())}, nil
+	}
 	return health.Check{Name: "bucket", Reasons: []*health.Reason{bucketFailed}, Observe: observe}
+}
+
+func (a *archive) result(worksOffline bool) health.Result {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	r := outage.Waiting("", "The bucket has not answered yet.")
+	if a.hasAnswered {
+		r = health.Kept("")
+	}
+	for _, b := range a.backoff {
+		if b.failures.Err == nil {
+			continue
+		}
+		if !worksOffline || b.failures.IsProblem(1) {
+			return bucketFailed.Broken("", b.failures.Err.Error())
+		}
+		r = outage.Waiting("", b.failures.Err.Error())
+	}
+	return r
+}
+
+// RecheckBucket makes the node try its bucket now, and repeat the work that waits after a failure.
+func (m *Manager) RecheckBucket() {
+	a := m.archive
+	if a == nil {
+		return
+	}
+	a.mu.Lock()
+	for op := range a.backoff {
+		a.backoff[op].retryAt = time.Time{}
+	}
+	a.mu.Unlock()
+	a.bucketChecked.Store(false)
+	a.wakeUp()
 }

@@ -1,0 +1,91 @@
+package webhooks
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"shoal/internal/network/outage"
+	"shoal/internal/sys/health"
+)
+
+var webhookFailed = &health.Reason{
+	Code:       "webhook_failed",
+	Warning:    true,
+	Page:       "/admin/automation#webhook-list",
+	Email:      health.Since070,
+	EmailDelay: 15 * time.Minute,
+}
+
+// outageReasons lists the results of failureReason that a missing Internet connection can cause.
+var outageReasons = []string{"dns", "timeout", "tls", "connection"}
+
+// attemptsQuery selects a webhook's attempted deliveries, from the newest back to the latest success.
+const attemptsQuery = `SELECT id, event, at, state, attempts, next_at, status, reason FROM webhook_delivery
+	WHERE webhook = ?1 AND attempts > 0 AND reason <> 'disabled' AND id >=
+		coalesce((SELECT id FROM webhook_delivery WHERE webhook = ?1 AND state = 'delivered' ORDER BY id DESC LIMIT 1), 0)
+	ORDER BY id DESC`
+
+// Check reports whether each enabled webhook has received its latest event. The attempts are
+// replicated, so all nodes report the same.
+func (s *Store) Check() health.Check {
+	c := &checker{store: s}
+	return health.Check{Name: "webhooks", Reasons: []*health.Reason{webhookFailed}, Observe: c.observe}
+}
+
+// checker reads the state again only when it has changed.
+type checker struct {
+	store   *Store
+	index   uint64
+	results []health.Result
+}
+
+func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
+	index := c.store.reader.Index()
+	if index == c.index {
+		return c.results, nil
+	}
+	enabled, err := query(ctx, c.store, scanWebhook, `SELECT id, name, url, events, enabled FROM webhook WHERE enabled`)
+	if err != nil {
+		return nil, err
+	}
+	var results []health.Result
+	for _, w := range enabled {
+		attempted, err := query(ctx, c.store, scanDelivery, attemptsQuery, w.ID)
+		if err != nil {
+			return nil, err
+		}
+		results = append(results, resultOf(w.ID, attempted).Named(w.Name))
+	}
+	c.index, c.results = index, results
+	return results, nil
+}
+
+// resultOf judges a webhook by the rows of attemptsQuery.
+func resultOf(id string, attempted []Delivery) health.Result {
+	switch {
+	case len(attempted) == 0:
+		return health.NotDue(id)
+	case attempted[0].State == Delivered:
+		return health.Kept(id)
+	case slices.ContainsFunc(attempted, needsAttention):
+		return webhookFailed.Broken(id, describeFailure(attempted[0]))
+	}
+	return outage.Waiting(id, describeFailure(attempted[0]))
+}
+
+// needsAttention excludes a first failure, and an event that only waits for the Internet.
+func needsAttention(d Delivery) bool {
+	if slices.Contains(outageReasons, d.Reason) {
+		return d.State == Failed && d.Event != Test
+	}
+	return d.State == Failed || d.State == Pending && d.Attempts > 1
+}
+
+func describeFailure(d Delivery) string {
+	if d.Status != 0 {
+		return fmt.Sprintf("%s: HTTP %d", d.Event, d.Status)
+	}
+	return fmt.Sprintf("%s: no response (%s)", d.Event, d.Reason)
+}

@@ -1,0 +1,84 @@
+package publishing
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	"shoal/internal/network/outage"
+	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/sys/health"
+)
+
+// maxFailures is how many attempts in a row must fail before that is a problem. They take about 10 s.
+const maxFailures = 5
+
+// These are warnings, because the queue keeps trying. The email waits for a server that only restarts.
+var (
+	accountUnreachable = &health.Reason{
+		Code:       "account_unreachable",
+		Warning:    true,
+		Page:       "/my/publishing",
+		Email:      health.Since070,
+		EmailDelay: time.Hour,
+	}
+	publicationFailed = &health.Reason{
+		Code:       "publication_failed",
+		Warning:    true,
+		Audience:   health.Owners,
+		Page:       "/my/publishing",
+		Email:      health.Since070,
+		EmailDelay: time.Hour,
+	}
+)
+
+// waitReasons lists the failures that normally end by themselves, or that another check reports. They
+// are a problem only after outage.Patience.
+var waitReasons = []remote.Reason{
+	reasonBoard, reasonSpareLine, reasonMedia, reasonOnlyCopy, remote.Processing, remote.Moderation, remote.RateLimited,
+}
+
+// result judges the attempts since the last progress. It returns false if there is nothing to judge.
+func (a *attempt) result(subject string, reason *health.Reason) (health.Result, bool) {
+	if a == nil {
+		return health.Result{}, false
+	}
+	if a.failures.Err == nil {
+		return health.Kept(subject), a.Sending
+	}
+	isWait := slices.Contains(waitReasons, remote.ReasonOf(a.failures.Err))
+	if isWait && !a.failures.IsOverdue() {
+		return outage.Waiting(subject, a.failures.Err.Error()), true
+	}
+	return a.failures.Result(subject, reason, maxFailures), true
+}
+
+// accountResult reports whether a destination's server answers.
+func (p *progress) accountResult(id string) health.Result {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	server := p.entries[id]
+	if server == nil || server.Reason == "" {
+		return health.NotDue(id)
+	}
+	r, _ := server.result(id, accountUnreachable)
+	return r
+}
+
+// copyResults reports on the copies that are being sent, or whose last attempt has failed.
+func (p *progress) copyResults() (results []health.Result) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	for _, t := range p.tasks {
+		if t.title == "" { // it is not about a copy
+			continue
+		}
+		if r, ok := p.entries[t.key()].result(t.subject, publicationFailed); ok {
+			results = append(results, r.Named(t.title).For(t.to.ID, t.to.name()))
+		}
+	}
+	return results
+}
+
+// title also names a video that has been deleted. It is never empty.
+func (it *item) title() string { return cmp.Or(it.source.name, it.Name, it.uuid) }
