@@ -20,7 +20,12 @@ var (
 		EmailDelay: time.Minute,
 	}
 	// ClockUnconfirmed is the reason of a stream that cannot start, because the time may be wrong.
-	ClockUnconfirmed = &health.Reason{Code: "clock_unconfirmed", Audience: health.Owners, Email: health.Since050, EmailDelay: 5 * time.Minute}
+	ClockUnconfirmed = &health.Reason{
+		Code:       "clock_unconfirmed",
+		Audience:   health.Owners,
+		Email:      health.Since050,
+		EmailDelay: 5 * time.Minute,
+	}
 )
 
 // Recorder is the node on which a check runs.
