@@ -50,6 +50,7 @@ func (b *bench) attack(ctx context.Context) error {
 			return errors.New("no attacker reached the node")
 		}
 		growth := loaded.server.AnonPeak - baseline.server.AnonPeak
+		// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 		return b.report.add(
 			figure{"attack", "growth of RssAnon", mb(growth), "MB", 16, note},
 			figure{
@@ -146,12 +147,14 @@ func sendAMFBomb(_ context.Context, w io.Writer, random *rand.Rand) error {
 	const command = 20
 	body := amf0.Append(nil, "connect", 1.0)
 	if random.IntN(2) == 0 {
+		// In AMF0, 0x0a starts an array, and the next four bytes are its length.
 		body = append(body, 0x0a, 0x7f, 0xff, 0xff, 0xff)
 	} else {
 		for range 10_000 {
 			body = append(body, 0x0a, 0, 0, 0, 1)
 		}
 	}
+	// Set Chunk Size to the maximum, so that the command fits in one chunk.
 	b := append(rtmpHandshake(), rtmpChunk(2, 1, 4, []byte{0x7f, 0xff, 0xff, 0xff})...)
 	_, err := w.Write(append(b, rtmpChunk(3, command, len(body), body)...))
 	return err
@@ -201,6 +204,7 @@ func (g *attackGroup) attacker(ctx context.Context, n *node, i int) {
 // runAttack runs one attack, then waits for the node to end the connection.
 func (g *attackGroup) runAttack(ctx context.Context, conn net.Conn, a attackKind, random *rand.Rand) {
 	defer conn.Close() //nolint:errcheck // nothing to save
+	// When ctx ends, a deadline in the past interrupts any blocked read or write.
 	defer context.AfterFunc(ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })()
 	_ = conn.SetDeadline(time.Now().Add(nodeTimeout))
 	if a.do(ctx, countingWriter{conn, &g.bytes}, random) == nil {

@@ -99,6 +99,7 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 // measureWindow enables the counters for one measurement window, and returns the resource usage of
 // the server and of this process.
 func (b *bench) measureWindow(ctx context.Context, pid int, c *viewer.Counters) (server, load proc.Usage, err error) {
+	// The server is a child of this process, so the load generator's sampler must exclude it.
 	loadSampler, serverSampler := proc.Start(os.Getpid(), pid), proc.Start(pid)
 	c.On()
 	err = sleep(ctx, b.opt.window)

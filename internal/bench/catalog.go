@@ -64,6 +64,7 @@ func (c *testCluster) measureRejoin(ctx context.Context) error {
 	if err := c.promoteAll(ctx); err != nil {
 		return err
 	}
+	// "shelf" is the name of this benchmark in the -sections flag.
 	return c.b.report.add(
 		figure{
 			"shelf", "recovery time of a wiped node", joined.Seconds(), "s", 10,

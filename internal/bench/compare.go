@@ -50,6 +50,7 @@ func (c comparison) verdict() string {
 
 // compare measures the baseline and the current binary alternately and prints their ratios.
 func (b *bench) compare(ctx context.Context, out io.Writer) error {
+	// The baseline is measured by a copy of b that differs only in the binary that it runs.
 	baseline := *b
 	var err error
 	if baseline.bin, err = b.baselineBinary(ctx); err != nil {

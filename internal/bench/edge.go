@@ -51,6 +51,8 @@ func (b *bench) edge(ctx context.Context) error {
 	var shoal, nginx edgeResult
 	var idle proc.Usage
 	var copies float64
+	// The first nginx is the origin, which serves the files that ffmpeg writes. The second is the
+	// proxy cache with which the nodes are compared.
 	err = b.withCluster(ctx, clusterSpec{roles: []string{"media", "media"}, pinned: true}, func(c *testCluster) error {
 		return b.withNginx(ctx, func(_, addr string) (string, error) {
 			lines, err := c.addOrigin(ctx, "http://"+addr)
@@ -82,6 +84,7 @@ func (b *bench) edge(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Subtract the CPU time that the nodes would have used without any viewers.
 	marginal := shoal
 	marginal.CPU -= time.Duration(idle.Cores() * float64(shoal.Wall))
 	return b.report.add(
@@ -188,6 +191,8 @@ func (b *bench) watchHLS(ctx context.Context, addrs []string, pids []int, dir st
 	var received atomic.Int64
 	for i, n := 0, b.viewerCount(500); i < n; i++ {
 		viewers.Go(func() {
+			// The viewers join evenly over one segment duration. The first to fail stops all
+			// others.
 			if sleep(ctx, edgeSegment*time.Duration(i)/time.Duration(n)) == nil {
 				cancel(followHLS(ctx, addrs[i%len(addrs)], dir, &received))
 			}
@@ -210,7 +215,8 @@ func followHLS(ctx context.Context, addr, dir string, received *atomic.Int64) er
 	defer c.Close()
 	get := func(name string, sink func([]byte)) error {
 		res, err := c.Get(dir+name, nodeTimeout, sink)
-		if received.Add(res.Bytes); err == nil && res.Status != http.StatusOK {
+		received.Add(res.Bytes)
+		if err == nil && res.Status != http.StatusOK {
 			err = fmt.Errorf("GET %s: status %d", name, res.Status)
 		}
 		return err
@@ -225,7 +231,8 @@ func followHLS(ctx context.Context, addr, dir string, received *atomic.Int64) er
 		}
 		for name := range strings.FieldsSeq(playlist.String()) {
 			if !strings.HasPrefix(name, "#") && !seen[name] {
-				if seen[name] = true; first {
+				seen[name] = true
+				if first {
 					continue // join at the live edge
 				}
 				if err := get(name, func([]byte) {}); err != nil {
@@ -258,7 +265,8 @@ func originCopies(root, log string) (float64, error) {
 		if !strings.HasSuffix(name, ".ts") {
 			continue
 		}
-		if sent += n; !seen[name] {
+		sent += n
+		if !seen[name] {
 			info, err := os.Stat(filepath.Join(root, name))
 			if err != nil {
 				return 0, err

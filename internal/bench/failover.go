@@ -78,6 +78,7 @@ func (c *testCluster) killLeader(ctx context.Context, clients []*client, round i
 	if err != nil {
 		return 0, err
 	}
+	// The two surviving nodes take turns from round to round.
 	survivor := clients[(i+1+round%2)%len(clients)]
 	start := time.Now()
 	if err := c.nodes[i].kill(); err != nil {
@@ -92,7 +93,8 @@ func (c *testCluster) killLeader(ctx context.Context, clients []*client, round i
 	return elapsed.Seconds() * 1000, c.restart(ctx, i, clients)
 }
 
-// restart restarts a killed node and waits until it has caught up.
+// restart restarts a killed node and waits until it has caught up. The node gets a new port, so
+// restart also updates the node's entry in clients, unless clients is nil.
 func (c *testCluster) restart(ctx context.Context, i int, clients []*client) error {
 	if err := c.b.boot(ctx, c.nodes[i]); err != nil {
 		return err

@@ -42,11 +42,11 @@ func (b *bench) fediverse(ctx context.Context) error {
 		args:        []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
 	}
 	return b.withNode(ctx, s, func(n *node) error {
-		parts := []func(context.Context, *node, *peers) error{
+		steps := []func(context.Context, *node, *peers) error{
 			b.measureRemoteSearch, b.notifyLatency, b.measureVerification, b.measureDelivery,
 		}
-		for _, part := range parts {
-			if err := part(ctx, n, p); err != nil {
+		for _, step := range steps {
+			if err := step(ctx, n, p); err != nil {
 				return err
 			}
 		}
@@ -145,6 +145,8 @@ func (b *bench) measureRemoteSearch(ctx context.Context, n *node, _ *peers) erro
 
 // notifyLatency measures how soon a follower is notified that a stream has started or ended.
 func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
+	// Only the first peer follows for now. It gets one Update when a stream starts, and a second
+	// when the stream ends. The first stream is left for measureDelivery.
 	if err := p.follow(ctx, n, 0, 1); err != nil {
 		return err
 	}

@@ -67,7 +67,11 @@ func serveFloor(configFile string) error {
 		}
 		go func() {
 			defer conn.Close()
-			for _, err := conn.Write(part); err == nil; _, err = conn.Write(part) {
+			for {
+				if _, err := conn.Write(part); err != nil {
+					return
+				}
+				// Wait for the next tick, which wakes all connections together.
 				due.L.Lock()
 				due.Wait()
 				due.L.Unlock()

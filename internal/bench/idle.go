@@ -144,12 +144,13 @@ func sumSamples(text, name string) (sum float64, err error) {
 	found := false
 	for line := range strings.Lines(text) {
 		rest, ok := strings.CutPrefix(line, name)
+		// A space or "{" must follow, or the line belongs to a metric with a longer name.
 		if !ok || rest == "" || !slices.Contains([]byte(" {"), rest[0]) {
 			continue
 		}
 		v, err := strconv.ParseFloat(strings.TrimSpace(rest[strings.LastIndexByte(rest, ' ')+1:]), 64)
-		if line = strings.TrimSpace(line); err != nil {
-			return 0, fmt.Errorf("read the metric %s: %q", name, line)
+		if err != nil {
+			return 0, fmt.Errorf("read the metric %s: %q", name, strings.TrimSpace(line))
 		}
 		sum, found = sum+v, true
 	}

@@ -142,6 +142,8 @@ func sectionNames() string {
 }
 
 func main() {
+	// The push section starts this program again as a minimal server. In that process, runFloor
+	// never returns.
 	runFloor()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
@@ -176,7 +178,9 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 		fmt.Fprintln(errOut, usage)
 		return 2
 	}
-	if o.compare && o.sections+o.json != "" || !o.compare && o.baseline+o.baselineBin != "" {
+	hasSectionFlags := o.sections != "" || o.json != ""
+	hasBaselineFlags := o.baseline != "" || o.baselineBin != ""
+	if o.compare && hasSectionFlags || !o.compare && hasBaselineFlags {
 		fmt.Fprintln(errOut, "bench: a baseline requires -compare, which cannot be combined with -sections or -json")
 		return 2
 	}
@@ -208,6 +212,7 @@ func selectSections(list string) ([]section, error) {
 			delete(wanted, s.name)
 		}
 	}
+	// Any name that is left matches no section.
 	for name := range wanted {
 		return nil, fmt.Errorf("unknown section %q; choose from %s", name, sectionNames())
 	}

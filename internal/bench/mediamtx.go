@@ -51,7 +51,9 @@ func (b *bench) startServer(ctx context.Context, n *node, command []string, file
 		n.cancel()
 		return err
 	}
-	for deadline := time.Now().Add(nodeTimeout); slices.ContainsFunc(addrs, func(addr string) bool { return !acceptsTCP(addr) }); {
+	deadline := time.Now().Add(nodeTimeout)
+	isClosed := func(addr string) bool { return !acceptsTCP(addr) }
+	for slices.ContainsFunc(addrs, isClosed) {
 		if sleep(ctx, 5*time.Millisecond) != nil || time.Now().After(deadline) {
 			return errors.Join(fmt.Errorf("%s is not listening", command[0]), n.stop(), n.logTail())
 		}
@@ -66,6 +68,7 @@ func freeAddresses(addrs ...*string) error {
 		if err != nil {
 			return fmt.Errorf("find a free port: %w", err)
 		}
+		// Each listener stays open until all ports are chosen, so that no port is chosen twice.
 		defer l.Close()
 		*addr = l.Addr().String()
 	}

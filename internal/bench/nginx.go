@@ -77,6 +77,9 @@ func (b *bench) replayWithNginx(
 	if len(responses.turns) == 0 {
 		return nil, errors.New("no viewer fetched anything: there is nothing for nginx to serve")
 	}
+	// A turn is one playlist request and the media requests that follow it. Choose the interval
+	// between turns so that each client makes as many requests per second as a viewer of the node
+	// did.
 	perTurn := float64(responses.count) / float64(len(responses.turns))
 	rate := float64(shoal.counts.Requests.Load()) / shoal.server.Wall.Seconds() / float64(clients)
 	interval := time.Duration(perTurn / rate * float64(time.Second))

@@ -58,6 +58,7 @@ func newPeers(dir string, count int) (*peers, error) {
 	}
 	var listeners []net.Listener
 	var ips []net.IP
+	// The system chooses a port for the first peer, and the others use the same port.
 	port := "0"
 	for i := range count {
 		l, err := net.Listen("tcp", fmt.Sprintf("127.1.%d.%d:%s", i/250, 1+i%250, port))

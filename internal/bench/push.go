@@ -82,7 +82,8 @@ func (b *bench) push(ctx context.Context) (err error) {
 		if b.opt.viewers > 0 {
 			audiences = []int{b.opt.viewers}
 		}
-		for _, r.viewers = range audiences {
+		for _, viewers := range audiences {
+			r.viewers = viewers
 			if err := r.measureCase(ctx, pushCases[i]); err != nil {
 				failures = append(failures, fmt.Errorf("%s, %d viewers: %w", name, r.viewers, err))
 			}
@@ -94,7 +95,8 @@ func (b *bench) push(ctx context.Context) (err error) {
 // measureCase measures one transport with r.viewers viewers, for several rounds, and reports the
 // medians.
 func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
-	if r.clip = r.bench.clip; r.viewers > fullRateViewers {
+	r.clip = r.bench.clip
+	if r.viewers > fullRateViewers {
 		if r.clip, err = r.loadClip(ctx, viewerVideoKbps*fullRateViewers/r.viewers); err != nil {
 			return err
 		}
@@ -153,7 +155,7 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	}
 	memoryTarget := 0.0
 	if r.viewers >= memoryViewers && c.floor != "" {
-		memoryTarget = 40
+		memoryTarget = 40 // KB per viewer
 	}
 	add("CPU of the node", cpu, "% of a core", 0, "; "+conditions)
 	add("CPU of the node before viewers join", idleCPU, "% of a core", 0, "; included above")
@@ -178,10 +180,11 @@ type pushPeer struct {
 // peer returns the server to compare a case with: an earlier release for WebTransport, and MediaMTX
 // for small WebSocket audiences. It returns the zero pushPeer if there is none.
 func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
-	if c.floor == "" {
+	if c.floor == "" { // only the WebTransport case has no floor server
 		if r.opt.bin != "" { // a binary given with -bin may come from another repository
 			return pushPeer{}, nil
 		}
+		// Copy the run and its bench, and make the copies use the earlier release's binary.
 		baselineRun, baseline := *r, *r.bench
 		baselineRun.bench, baseline.opt.baseline = &baseline, pushBaseline
 		var err error

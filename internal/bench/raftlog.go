@@ -84,6 +84,8 @@ func (c streamCost) perDay(duration time.Duration) float64 {
 // measureStreamWrites starts, runs and ends a stream, and measures each phase.
 func (c *testCluster) measureStreamWrites(ctx context.Context, clip *encoder.Clip) (cost streamCost, err error) {
 	var totals writeCost
+	// phase waits for d and returns the cost since its previous call. The first call only records
+	// the starting totals. The last node is the witness.
 	phase := func(d time.Duration) (writeCost, error) {
 		if err := sleep(ctx, d); err != nil {
 			return writeCost{}, err

@@ -8,10 +8,13 @@ import (
 
 var rtspTCP, rtspUDP = rtspProtocol("rtsp", "tcp"), rtspProtocol("rtsp-udp", "udp")
 
+// rtspProtocol describes RTSP ingest over "tcp" or "udp", for the benchmark section with the given
+// name.
 func rtspProtocol(section, transport string) ingestProtocol {
 	return ingestProtocol{
 		section: section, listener: "rtsp",
 		mediaMTX: func(addr string) (string, error) {
+			// Find two free UDP ports. They are closed on return, so that MediaMTX can bind them.
 			rtp, rtcp, err := listen.ListenRTP("127.0.0.1:0")
 			if err != nil {
 				return "", err

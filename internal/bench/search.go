@@ -29,6 +29,8 @@ type queryClass struct {
 	query func(*corpus) string
 }
 
+// In queryClasses, c.query(n, first, last) searches for n words whose frequency ranks are in
+// [first, last). Rank 0 is the most common word.
 var queryClasses = []queryClass{
 	{"one common word", func(c *corpus) string { return c.query(1, 0, 20) }},
 	{"two common words", func(c *corpus) string { return c.query(2, 0, 20) }},

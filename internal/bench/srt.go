@@ -1,5 +1,6 @@
 package main
 
+// srtProtocol describes SRT ingest for the comparison of a node with MediaMTX.
 var srtProtocol = ingestProtocol{
 	section: "srt", listener: "srt",
 	mediaMTX: func(addr string) (string, error) { return "srtAddress: " + addr + "\n", nil },
