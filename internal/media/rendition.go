@@ -59,6 +59,7 @@ func (i *Init) Carries(id RenditionID, track uint32) bool {
 	}
 	switch id {
 	case Main:
+		// Without alternates, Main has every track. With them, it has the first of each kind.
 		return len(i.Alternates) == 0 || isFirst(Video) || isFirst(Audio)
 	case AudioOnly:
 		return isFirst(Audio)

@@ -30,10 +30,12 @@ func (c *Chunk) Samples() iter.Seq[Sample] {
 		dts := c.DTS
 		for range count {
 			duration, size := trun.optional(0x100, defaultDuration), trun.optional(0x200, 0)
-			trun.optional(0x400, 0) // sample_flags
-			offset := int32(trun.optional(0x800, 0))
-			if trun.truncated || size == 0 || int64(size) > int64(len(data)) ||
-				!yield(Sample{DTS: dts, PTS: dts + int64(offset), Payload: data[:size:size]}) {
+			trun.optional(0x400, 0)                  // sample_flags
+			offset := int32(trun.optional(0x800, 0)) // sample_composition_time_offset
+			if trun.truncated || size == 0 || int64(size) > int64(len(data)) {
+				return
+			}
+			if !yield(Sample{DTS: dts, PTS: dts + int64(offset), Payload: data[:size:size]}) {
 				return
 			}
 			dts, data = dts+int64(duration), data[size:]
@@ -54,7 +56,8 @@ func Chunks(segment []byte) iter.Seq[*Chunk] {
 			if tfhd.truncated || tfdt.truncated || mdat == nil || size > len(rest) {
 				return
 			}
-			if c.Data, rest = rest[:size], rest[size:]; !yield(&c) {
+			c.Data, rest = rest[:size], rest[size:]
+			if !yield(&c) {
 				return
 			}
 		}
@@ -83,6 +86,7 @@ type boxReader struct {
 	truncated bool
 }
 
+// fullBox returns a reader for the content of an MP4 box that starts with a version and flags.
 func fullBox(b []byte) boxReader {
 	r := boxReader{rest: b}
 	r.flags = r.next()

@@ -13,7 +13,7 @@ type Part struct {
 	Number      uint32
 	Duration    time.Duration
 	Independent bool     // contains a random access point; always true for audio only
-	Dropped     bool     // absent because the line from the upstream node had no room for it
+	Dropped     bool     // absent because the link from the upstream node was too slow for it
 	Chunks      []*Chunk // in byte order: by start time, audio first on a tie
 	Size        int      // in bytes
 }
@@ -134,7 +134,7 @@ func Merge(segments []*Segment) *Segment {
 	}
 	merged := *segments[0]
 	merged.Parts, merged.Duration, merged.Size = nil, 0, 0
-	var lastDigest *digest // gaps have none
+	var lastDigest *digest // of the last segment that has one; a gap in the stream has none
 	for _, s := range segments {
 		merged.Parts = append(merged.Parts, s.Parts...)
 		merged.Duration += s.Duration

@@ -104,7 +104,7 @@ func (d *decoder) value(depth int) (any, error) {
 		if err != nil {
 			return nil, err
 		}
-		if _, err := d.take(2); err != nil {
+		if _, err := d.take(2); err != nil { // skip the time zone
 			return nil, err
 		}
 		return Date(n), nil
@@ -149,7 +149,7 @@ func (d *decoder) object(depth int) (Object, error) {
 		if err != nil {
 			return nil, err
 		}
-		if name == "" {
+		if name == "" { // an empty name and the end marker close the object
 			end, err := d.take(1)
 			if err != nil {
 				return nil, err

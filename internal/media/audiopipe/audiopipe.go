@@ -77,7 +77,7 @@ func NewFramer(c media.Codec) (*Framer, error) {
 
 // Append appends an MP4 sample to b. It drops a sample that the format cannot carry.
 func (f *Framer) Append(b, sample []byte) []byte {
-	if f.format.Codec != 0 {
+	if f.format.Codec != 0 { // MP3 or AAC; the rest of the function handles Opus
 		return AppendFrame(b, f.format, sample)
 	}
 	if len(sample) > ogg.MaxPagePacket {
@@ -89,9 +89,12 @@ func (f *Framer) Append(b, sample []byte) []byte {
 
 // opusHeader returns the two header pages of Ogg Opus (RFC 7845, section 5).
 func (f *Framer) opusHeader(channels int) []byte {
+	// The identification header holds version 1, the channel count, a pre-skip of 0, the sample
+	// rate, a gain of 0 and channel mapping family 0.
 	head := append([]byte("OpusHead\x01"), byte(channels), 0, 0)
 	head = binary.LittleEndian.AppendUint32(head, 48000)
 	pages := f.appendPage(nil, ogg.First, append(head, 0, 0, 0))
+	// The comment header has an empty vendor string and no comments.
 	return f.appendPage(pages, 0, append([]byte("OpusTags"), make([]byte, 8)...))
 }
 

@@ -41,6 +41,8 @@ func cueText(line string) (lines []string) {
 	}
 	for _, m := range tags {
 		out.WriteString(escape(line[at:m[0]]))
+		// Group 1 or 2 holds the name of a tag, such as "i" or "/b". Both are empty for other
+		// markup, which is therefore replaced with nothing.
 		tag := markup.ExpandString(nil, "$1$2", line, m)
 		out.WriteString(replacements[strings.ToLower(string(tag))])
 		at = m[1]
@@ -57,6 +59,8 @@ func cueText(line string) (lines []string) {
 // escape resolves character references, removes control characters and escapes the result.
 func escape(text string) string {
 	text = entity.ReplaceAllStringFunc(text, func(ref string) string {
+		// A reference that was resolved completely loses its semicolon, unless it stands for a
+		// semicolon.
 		if s := html.UnescapeString(ref); s == ";" || !strings.HasSuffix(s, ";") {
 			return s
 		}

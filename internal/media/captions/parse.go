@@ -46,8 +46,10 @@ func parse(lines []string) (cues []*cue, err error) {
 		inComment bool
 		textSize  int // escaping can make text several times larger
 	)
+	// fail ends the current cue, and records an error for lines[i] unless there is an earlier one.
 	fail := func(i int, reason string) {
-		if current = nil; err == nil {
+		current = nil
+		if err == nil {
 			err = lineError(i+1, reason)
 		}
 	}
@@ -62,8 +64,10 @@ func parse(lines []string) (cues []*cue, err error) {
 		startsBlock := i == 0 || strings.TrimSpace(lines[i-1]) == ""
 		awaitsText := current != nil && len(current.text) == 0
 		isVTT = isVTT || len(cues) == 0 && strings.HasPrefix(line, "WEBVTT")
+		// A line of only spaces does not end a cue that has no text yet, but an empty line does.
+		mayStartMetadata := i == 0 || lines[i-1] == "" || startsBlock && !awaitsText
 		switch {
-		case isVTT && (i == 0 || lines[i-1] == "" || startsBlock && !awaitsText) && metadataBlock.MatchString(line):
+		case isVTT && mayStartMetadata && metadataBlock.MatchString(line):
 			inComment = true
 		case isTiming(line):
 			inComment = false
@@ -77,7 +81,7 @@ func parse(lines []string) (cues []*cue, err error) {
 			default:
 				cues = append(cues, current)
 			}
-		case inComment:
+		case inComment: // skip the rest of a header, note, style or region
 		case isVTT && startsBlock && timingDistance(lines[i:]) == 1: // a cue identifier
 		case cueNumber.MatchString(line) && (startsBlock || numbered):
 			// A line of digits is a SubRip cue number if a timing line follows. Otherwise it may be
@@ -86,7 +90,7 @@ func parse(lines []string) (cues []*cue, err error) {
 			case distance == 1 || distance > 1 && startsBlock:
 				numbered = true
 			case startsBlock && !awaitsText:
-				fail(i+1, badTiming)
+				fail(i+1, badTiming) // the next line should have been a timing line
 			case current != nil:
 				current.text = append(current.text, line)
 			}

@@ -37,7 +37,8 @@ func Remap(vtt []byte, f func(time.Duration) time.Duration) []byte {
 const LiveHeader = "WEBVTT\n\nNOTE live captions"
 
 // DropLiveAcross removes the cues of live captions that span any of the cuts. Such a cue may hold
-// words from both sides, and the owner has never reviewed it. Other files are returned unchanged.
+// words from both sides, including the side that is being cut away, and the owner has never reviewed
+// it. Other files are returned unchanged.
 func DropLiveAcross(vtt []byte, cuts ...time.Duration) []byte {
 	if !bytes.HasPrefix(vtt, []byte(LiveHeader)) {
 		return vtt

@@ -1,7 +1,8 @@
 package cea608
 
-// An alignment gains matchScore for each word that has stayed, and loses 1 for each that was replaced,
-// inserted or removed. Words that are added at the end cost nothing.
+// An alignment gains matchScore for each word that has stayed (is the same in the old and the new
+// text), and loses 1 for each that was replaced, inserted or removed. Words that are added at the
+// end cost nothing.
 const matchScore = 2
 
 // alignment relates the words of a new screen to earlier words.
@@ -10,11 +11,13 @@ type alignment struct {
 	scores    []int
 }
 
+// newAlignment fills in the table of scores by dynamic programming, from the last words backwards.
+// The table has a row for each position in old and a column for each position in next.
 func newAlignment(old, next []word) alignment {
 	a := alignment{old: old, next: next, scores: make([]int, (len(old)+1)*(len(next)+1))}
 	for i := len(old) - 1; i >= 0; i-- {
 		row := a.scores[i*(len(next)+1):]
-		row[len(next)] = i - len(old)
+		row[len(next)] = i - len(old) // next is used up, so all remaining old words were removed
 		for j := len(next) - 1; j >= 0; j-- {
 			row[j] = max(a.paired(i, j), a.score(i+1, j)-1, a.score(i, j+1)-1)
 		}
@@ -36,14 +39,16 @@ func (a alignment) paired(i, j int) int {
 // sources returns the index in old of each word in next, up to the last word that has stayed. The new
 // screen begins at old[start].
 func (a alignment) sources(start int) (all []int) {
+	// Follow the best path through the table. Stop once it scores no better than removing all
+	// remaining old words, because no further word matches usefully.
 	for i := start; a.score(i, len(all)) > i-len(a.old); {
 		switch j := len(all); a.score(i, j) {
-		case a.paired(i, j):
+		case a.paired(i, j): // next[j] keeps or replaces old[i]
 			all = append(all, i)
 			i++
-		case a.score(i+1, j) - 1:
+		case a.score(i+1, j) - 1: // old[i] was removed
 			i++
-		default:
+		default: // next[j] was inserted before old[i]
 			all = append(all, i)
 		}
 	}

@@ -73,11 +73,11 @@ func (d *Decoder) Decode(pairs []byte, at time.Duration) []Piece {
 		d.finishErasing()
 	}
 	for ; len(pairs) >= 2; pairs = pairs[2:] {
-		a, b := pairs[0]&0x7f, pairs[1]&0x7f
+		a, b := pairs[0]&0x7f, pairs[1]&0x7f // without the parity bits
 		previous := d.lastControl
 		d.lastControl = [2]byte{}
 		switch {
-		case a&0x70 != 0x10:
+		case a&0x70 != 0x10: // two characters, not a control code
 			for _, c := range [...]byte{a, b} {
 				if c >= 0x20 && !d.otherChannel {
 					d.write(basic[c-0x20])
@@ -109,13 +109,14 @@ func (d *Decoder) Pause(length time.Duration) []Piece {
 	return d.text.take()
 }
 
+// control handles a two-byte control code of channel CC1.
 func (d *Decoder) control(a, b byte) {
 	isExtended := (a == 0x12 || a == 0x13) && b < 0x40
 	if d.spaced && !isExtended {
 		d.endWord()
 	}
 	switch {
-	case b >= 0x40:
+	case b >= 0x40: // a preamble address code, which moves the cursor
 		isIndented := b&0x10 != 0 && b&0x0e != 0
 		d.moveTo(preambleRows[a&7<<1|b>>5&1], isIndented)
 	case a == 0x11 && b >= 0x30:
@@ -136,7 +137,7 @@ func (d *Decoder) command(code byte) {
 		d.setMode(popOn)
 	case 0x21:
 		d.backspace()
-	case 0x25, 0x26, 0x27:
+	case 0x25, 0x26, 0x27: // roll-up captions with 2, 3 or 4 rows
 		d.setMode(rollUp)
 	case 0x29: // resume direct captioning
 		d.setMode(paintOn)
@@ -182,12 +183,15 @@ func (d *Decoder) moveTo(row int, isIndented bool) {
 	}
 	d.endWord()
 	if d.mode != popOn && !isIndented && hasText(d.rows[row]) {
+		// If this row has been rewritten already, the source is starting on yet another version of
+		// the screen, so output the previous version first.
 		if d.repainted&(1<<row) != 0 {
 			d.finishText()
 		}
 		d.repainted |= 1 << row
 		d.rows[row] = nil
 	}
+	// The caption has all the rows that it may have, so text on a further row starts a new one.
 	if d.mode == paintOn && !hasText(d.rows[row]) && len(d.screen()) >= maxPaintedRows {
 		d.startRow()
 	}
@@ -195,6 +199,7 @@ func (d *Decoder) moveTo(row int, isIndented bool) {
 	d.write(' ')
 }
 
+// write appends a character to the current row.
 func (d *Decoder) write(r rune) {
 	if !d.captioning {
 		return
@@ -203,10 +208,11 @@ func (d *Decoder) write(r rune) {
 		d.endWord()
 	}
 	switch {
-	case d.mode == popOn:
+	case d.mode == popOn: // the row is off the screen, so nothing visible changes
 	case r == ' ':
 		d.spaced = true
 	case d.erased && d.mode == paintOn:
+		// Painting right after an erasure replaces the last screen, instead of clearing it.
 		d.erased = false
 		d.repainted |= 1 << d.row
 	default:

@@ -25,6 +25,7 @@ func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) 
 		return start, true
 	}
 	a := newAlignment(t.words, next)
+	// Try the best-fitting start first, and then the start of the last screen (no scrolling).
 	for _, start := range []int{t.bestStart(a), t.screen} {
 		r := revision{
 			old:      t.words[start:],
@@ -35,6 +36,8 @@ func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) 
 			wasFinal: wasFinal,
 		}
 		r.words, r.letters = a.overlap(start)
+		// A positive growth means that the source behaves like speech recognition, so a looser test
+		// applies too.
 		if r.isLikely() || t.growth > 0 && r.isLikelyFromRecognizer() {
 			return start, true
 		}

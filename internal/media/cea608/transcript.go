@@ -64,6 +64,7 @@ func (t *transcript) take() []Piece {
 // commit makes all text final.
 func (t *transcript) commit() { t.words, t.screen, t.continued = nil, 0, false }
 
+// clear makes all text final, and outputs the empty Piece that clears the screen.
 func (t *transcript) clear() {
 	t.commit()
 	t.lastID++
@@ -79,6 +80,8 @@ func (t *transcript) show(rows []string, wasFinal, wasErased bool) {
 	const maxGrowth = 3
 	next := wordsOf(rows)
 	if slices.EqualFunc(t.words[t.screen:], next, sameText) {
+		// The same text again is normally a retransmission, and is ignored. It counts as a new
+		// caption if the last screen was a separate caption that stayed long or was erased.
 		saidAgain := len(next) > 0 && !t.continued && (wasFinal || wasErased)
 		if !saidAgain {
 			return
@@ -105,7 +108,9 @@ func (t *transcript) replace(start int, next []word) {
 		}
 	}
 	t.words, t.screen = slices.Concat(old[:start], next), start
+	// Line breaks are kept only if no earlier words exist, so that the piece is a whole caption.
 	p := Piece{ID: t.lastID + 1, Text: join(next[len(sources):], len(old) == 0)}
+	// Visit each earlier piece once, and add a correction if its words have changed.
 	for i, w := range old {
 		if i > 0 && old[i-1].piece == w.piece {
 			continue
@@ -121,6 +126,7 @@ func (t *transcript) replace(start int, next []word) {
 	t.forgetOldPieces()
 }
 
+// forgetOldPieces drops the oldest pieces, as long as maxHistory words remain before the screen.
 func (t *transcript) forgetOldPieces() {
 	for len(t.words) > 0 {
 		n := len(inPiece(t.words, t.words[0].piece))

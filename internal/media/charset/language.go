@@ -124,6 +124,7 @@ func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decod
 		}
 		switch invalid, garbled := undecodable.MatchString(text), mojibake.MatchString(text); {
 		case valid && (invalid || garbled):
+			// The line is valid UTF-8 and reads badly in enc, so keep it as it is.
 			text = line
 		case invalid:
 			return nil, 0, false

@@ -60,7 +60,10 @@ var (
 )
 
 // codePageOfLetters returns the code page of text in the Latin script, or nil if it is in doubt.
+// hasQuestion says whether the whole text contains "?". If so, "¿" counts as Spanish punctuation
+// instead of as a misread letter.
 func codePageOfLetters(raw string, hasQuestion bool) *charmap.Charmap {
+	// letters decodes the text with a code page and removes the punctuation beyond ASCII.
 	letters := func(page *charmap.Charmap) string {
 		text := decodeAs(page, raw)
 		if hasQuestion {
@@ -69,15 +72,19 @@ func codePageOfLetters(raw string, hasQuestion bool) *charmap.Charmap {
 		return punctuation.ReplaceAllString(text, " ")
 	}
 	western := letters(charmap.Windows1252)
-	// Turkish has its own letters where Icelandic has these.
+	// Windows-1254 has the Turkish ğ, ı and ş where Windows-1252 has the Icelandic ð, ý and þ.
 	mayBeTurkish := strings.ContainsAny(western, "ðýþÐÝÞ") && isOneLanguage(charmap.Windows1254, letters(charmap.Windows1254))
 	if isOneLanguage(charmap.Windows1252, western) && !mayBeTurkish && !isUnusual(western) {
 		return charmap.Windows1252
 	}
 	return onlyCodePage(raw, func(page *charmap.Charmap) bool {
-		if page == charmap.Windows1252 { // a credit may have names from several countries
-			return !(mayBeTurkish && turkishSpelling.MatchString(western)) &&
-				!slices.ContainsFunc(strings.Fields(western), func(word string) bool { return !isOneLanguage(page, word) })
+		if page == charmap.Windows1252 {
+			// Check each word separately, because a credit may have names from several countries.
+			if mayBeTurkish && turkishSpelling.MatchString(western) {
+				return false
+			}
+			fitsNoLanguage := func(word string) bool { return !isOneLanguage(page, word) }
+			return !slices.ContainsFunc(strings.Fields(western), fitsNoLanguage)
 		}
 		return isOneLanguage(page, letters(page))
 	})

@@ -22,10 +22,14 @@ var (
 // isMacRoman reports whether raw reads better in Mac Roman than as the text that was guessed. Mac Roman
 // has its letters where the Windows code pages have punctuation, so most bytes are valid in both.
 func isMacRoman(raw, guessed string) bool {
-	if utf8.ValidString(raw) && !(strings.Contains(raw, "\xd5") && elision.MatchString(raw)) || !isLatin(sample(raw)) {
+	// Valid UTF-8 is taken as such, unless it has an elision. 0xd5 is Mac Roman's apostrophe.
+	isUTF8 := utf8.ValidString(raw) && !(strings.Contains(raw, "\xd5") && elision.MatchString(raw))
+	if isUTF8 || !isLatin(sample(raw)) {
 		return false
 	}
 	mac, other := countOddWords(decodeAs(charmap.Macintosh, raw)), countOddWords(guessed)
+	// Mac Roman must normally give fewer than half as many odd words. A tie is enough if the lines
+	// end as on classic Mac OS and the guessed text looks doubtful.
 	hasMacLineEndings := strings.Contains(raw, "\r") && !strings.Contains(raw, "\r\n")
 	if hasMacLineEndings && (other > 0 || innerQuote.MatchString(guessed)) {
 		return mac <= other
@@ -37,7 +41,7 @@ func isMacRoman(raw, guessed string) bool {
 func countOddWords(text string) (count int) {
 	size := 0
 	for word := range strings.FieldsFuncSeq(text, isWordSeparator) {
-		if utf8.RuneCountInString(word) == len(word) {
+		if utf8.RuneCountInString(word) == len(word) { // an ASCII word is the same in every code page
 			continue
 		}
 		word = word[:min(len(word), maxSampleSize)]

@@ -32,13 +32,15 @@ func RepairTags(fileName string, tags ...*string) {
 	var samples []string
 	for _, text := range tags {
 		if utf8.ValidString(*text) {
+			// Valid UTF-8 may be the result of misreading other bytes as Latin-1. Encoding the text
+			// as Latin-1 recovers those bytes.
 			raw, err := charmap.ISO8859_1.NewEncoder().String(*text)
 			switch {
 			case strings.ContainsRune(*text, utf8.RuneError):
-				*text = ""
+				*text = "" // an earlier decoder has already lost characters
 			case err != nil: // the text has characters beyond Latin-1, so it was decoded correctly
 			case utf8.ValidString(raw), otherScript.MatchString(*text):
-				*text = raw
+				*text = raw // the bytes are UTF-8 or another script, and are decoded below
 			default:
 				*text = decodeAs(charmap.Windows1252, raw)
 			}

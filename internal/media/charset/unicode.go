@@ -72,6 +72,7 @@ func mostlyUTF8(text string) bool {
 			balance++
 		} else if r == utf8.RuneError {
 			balance--
+			// Skip the remaining bytes of a truncated character, so that it counts only once.
 			for size < len(text) && !utf8.FullRuneInString(text[:size+1]) {
 				size++
 			}

@@ -76,7 +76,7 @@ func (c *AAC) readExtension(asc []byte) {
 		pos += 24 // rate index 15 is followed by an explicit sample rate
 	}
 	if c.asc.DependsOnCoreCoder {
-		pos += 14
+		pos += 14 // coreCoderDelay
 	}
 	read := func(n int) int {
 		v, err := bits.ReadBits(asc, &pos, n)
@@ -151,6 +151,8 @@ func (c *AAC) Access(data []byte) (media.ParsedUnit, error) {
 // Fits reports whether a raw frame starts with the element that the channel configuration calls for.
 // That tells mono from stereo. A frame does not reveal its sample rate.
 func (c *AAC) Fits(frame []byte) bool {
+	// A frame's top three bits are the type of its first element. The silent frame was built for
+	// this channel configuration, so it starts with the expected type.
 	const elementShift = 5
 	return len(frame) > 0 && len(c.silence) > 0 && frame[0]>>elementShift == c.silence[0]>>elementShift
 }

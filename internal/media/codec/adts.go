@@ -19,11 +19,15 @@ func ADTSParameters(data []byte, current *AAC) (*AAC, error) {
 		return nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)
 	}
 	objectType, rateIndex, channels := data[2]>>6+1, data[2]>>2&15, data[2]&1<<2|data[3]>>6
-	if current != nil && int(rateIndex) < len(aacRates) &&
-		(aacRates[rateIndex] == current.SampleRate() || aacRates[rateIndex] == current.OutputRate()) &&
-		(channels == current.asc.ChannelConfig || int(channels) == current.Channels()) {
-		return current, nil
+	if current != nil && int(rateIndex) < len(aacRates) {
+		// For HE-AAC, accept the values of either the AAC-LC core or the decoded output.
+		sameRate := aacRates[rateIndex] == current.SampleRate() || aacRates[rateIndex] == current.OutputRate()
+		sameChannels := channels == current.asc.ChannelConfig || int(channels) == current.Channels()
+		if sameRate && sameChannels {
+			return current, nil
+		}
 	}
+	// Pack the three fields into a two-byte AudioSpecificConfig.
 	return ParseAAC([]byte{objectType<<3 | rateIndex>>1, rateIndex<<7 | channels<<3})
 }
 

@@ -63,6 +63,7 @@ func newAV1(header []byte) (*AV1, error) {
 		return nil, fmt.Errorf("%w: sequence header too large (%d bytes)", ErrAV1Config, len(header))
 	}
 	c := &AV1{header: bytes.Clone(header)}
+	// mediacommon's parser rejects some optional timing fields, so it gets an OBU without them.
 	c.entry.SequenceHeader = append([]byte{obuSequenceHeader << 3}, withoutAV1Timing(header)...)
 	if err := c.info.Unmarshal(c.entry.SequenceHeader); err != nil {
 		return nil, fmt.Errorf("%w: parse sequence header: %w", ErrAV1Config, err)
@@ -75,7 +76,8 @@ func newAV1(header []byte) (*AV1, error) {
 	color, flags := &c.info.ColorConfig, byte(0)
 	flagBits := []bool{c.info.SeqTier[0], color.HighBitDepth, color.TwelveBit, color.MonoChrome, color.SubsamplingX, color.SubsamplingY}
 	for _, set := range flagBits {
-		if flags <<= 1; set {
+		flags <<= 1
+		if set {
 			flags |= 1
 		}
 	}
@@ -93,6 +95,7 @@ func (c *AV1) Name() string { return "AV1" }
 // RFC6381 returns a string such as "av01.0.04M.08" (AV1 ISOBMFF binding, section 5).
 func (c *AV1) RFC6381() string {
 	_, depth := c.PixelFormat()
+	// The top bit of the av1C record's third byte is the tier: M for main, H for high.
 	return fmt.Sprintf("av01.%d.%02d%c.%02d", c.info.SeqProfile, c.info.SeqLevelIdx[0], "MH"[c.config[2]>>7], depth)
 }
 

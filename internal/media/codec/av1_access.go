@@ -38,7 +38,7 @@ func (o obu) appendTo(b []byte) []byte {
 // cutOBU returns the first unit of data, which must not be empty. A unit without a size field
 // extends to the end.
 func cutOBU(data []byte) (o obu, rest []byte, err error) {
-	n := 1 + int(data[0]&obuHasExtension)/obuHasExtension
+	n := 1 + int(data[0]&obuHasExtension)/obuHasExtension // header size: 2 with an extension, else 1
 	if data[0]&0x80 != 0 || len(data) < n {
 		return obu{}, nil, errors.New("invalid OBU header")
 	}
@@ -71,6 +71,8 @@ func (c *AV1) Access(data []byte) (media.ParsedUnit, error) {
 		case obuTemporalDelimiter, obuTileList, obuPadding:
 			continue
 		case obuSequenceHeader:
+			// A changed sequence header replaces the codec. The header is not copied here, because
+			// it is put before each keyframe below.
 			if access.Next == nil && !bytes.Equal(o.payload, c.header) {
 				if active, err = newAV1(o.payload); err != nil {
 					return media.ParsedUnit{}, err
@@ -80,8 +82,10 @@ func (c *AV1) Access(data []byte) (media.ParsedUnit, error) {
 			continue
 		case obuFrame, obuFrameHeader:
 			if !hasFrame && len(o.payload) > 0 {
-				// show_existing_frame = 0, frame_type = KEY_FRAME, show_frame = 1
-				hasFrame, access.Key = true, o.payload[0]>>4 == 1 || active.info.ReducedStillPictureHeader
+				hasFrame = true
+				// A keyframe starts with the bits 0001: show_existing_frame = 0,
+				// frame_type = KEY_FRAME, show_frame = 1. A still picture is always a keyframe.
+				access.Key = o.payload[0]>>4 == 1 || active.info.ReducedStillPictureHeader
 			}
 		}
 		out = o.appendTo(out)

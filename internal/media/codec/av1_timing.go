@@ -26,7 +26,7 @@ func withoutAV1Timing(header []byte) []byte {
 	}
 	delayBits := 0    // bit length of each buffer delay; 0 without a decoder model
 	if read(1) == 1 { // timing_info_present_flag
-		read(64)
+		read(64)          // num_units_in_display_tick and time_scale
 		if read(1) == 1 { // equal_picture_interval, followed by a uvlc
 			zeros := 0
 			for zeros < 32 && read(1) == 0 {
@@ -36,21 +36,21 @@ func withoutAV1Timing(header []byte) []byte {
 		}
 		if read(1) == 1 { // decoder_model_info_present_flag
 			delayBits = read(5) + 1
-			pos += 32 + 5 + 5
+			pos += 32 + 5 + 5 // the rest of decoder_model_info
 		}
 	}
 	hasDisplayDelay := read(1) == 1
-	w.put(0, 2)
+	w.put(0, 2)             // clear timing_info_present_flag and initial_display_delay_present_flag
 	for range keep(5) + 1 { // operating points
-		keep(12)
+		keep(12)         // operating_point_idc
 		if keep(5) > 7 { // seq_level_idx
-			keep(1)
+			keep(1) // seq_tier
 		}
 		if delayBits > 0 && read(1) == 1 {
-			pos += 2*delayBits + 1
+			pos += 2*delayBits + 1 // operating_parameters_info
 		}
 		if hasDisplayDelay && read(1) == 1 {
-			pos += 4
+			pos += 4 // initial_display_delay_minus_1
 		}
 	}
 	for pos < end {

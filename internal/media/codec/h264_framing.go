@@ -40,6 +40,7 @@ func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
 	case !HasStartCode(data):
 		f.sawLengths = f.sawLengths || valid
 	case f.sawLengths && (valid || bytes.HasPrefix(data, startCode)):
+		// The stream has used length prefixes before, so the apparent start code is a length.
 	case f.sawAnnexB || !valid:
 		if out, ok := appendAnnexB(make([]byte, 0, len(data)+16), data, isNAL); ok {
 			f.sawAnnexB = true

@@ -53,6 +53,8 @@ func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 	}
 	if nalType(nal) == nalIDR {
 		in.ue() // idr_pic_id
+		// An IDR frame restarts the order count. With r.codec reset, follows (below) accepts
+		// this frame without comparing it with earlier ones.
 		r.codec = nil
 	}
 	order, orderBits := uint32(0), sps.Log2MaxPicOrderCntLsbMinus4+4
@@ -159,7 +161,7 @@ func (r *H264Repeater) writeSliceHeader(w *syntaxWriter, pps ppsFields, isRefere
 	if pps.cabac {
 		w.ue(2) // cabac_init_idc
 	}
-	w.se(51 - pps.qp) // slice_qp_delta
+	w.se(51 - pps.qp) // slice_qp_delta; skipRanges assumes QP 51 and cabac_init_idc 2
 	if pps.deblocking {
 		w.ue(1) // disable_deblocking_filter_idc
 	}

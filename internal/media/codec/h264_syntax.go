@@ -48,6 +48,8 @@ func (w *syntaxWriter) u(n, v uint32) {
 		if w.used++; w.used < 8 {
 			continue
 		}
+		// After two zero bytes, a byte of 0 to 3 must be preceded by the emulation prevention byte
+		// 3, so that the data never looks like a start code.
 		if end := len(w.data); end >= 2 && w.data[end-2]|w.data[end-1] == 0 && w.pending <= 3 {
 			w.data = append(w.data, 3)
 		}

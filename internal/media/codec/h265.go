@@ -81,6 +81,8 @@ func ParseH265(hvcC []byte) (*H265, error) {
 	}
 	var sets h265Sets
 	rest := hvcC[hvcCHeaderSize:]
+	// The header's last byte is the number of arrays. Each array has a type byte, a two-byte count
+	// and that many NAL units.
 	for range hvcC[hvcCHeaderSize-1] {
 		var nals [][]byte
 		ok := len(rest) >= 3
@@ -104,7 +106,7 @@ func newH265(sets h265Sets) (*H265, error) {
 			return nil, fmt.Errorf("%w: missing VPS, SPS or PPS", ErrH265Config)
 		}
 		for _, nal := range list {
-			total += 5 + len(nal)
+			total += 5 + len(nal) // at most 5 bytes of array header and length in the hvcC record
 		}
 		if len(list) > maxH265Sets || total > maxParameterSets {
 			return nil, fmt.Errorf("%w: parameter sets too many or too large", ErrH265Config)
@@ -129,7 +131,7 @@ func newH265(sets h265Sets) (*H265, error) {
 func (c *H265) encodeHVCC() []byte {
 	// The record starts with the 12 bytes of general profile, tier and level in the SPS.
 	b, sps := []byte{1}, rbspReader{data: c.entry.SPS[2:]}
-	sps.next()
+	sps.next() // skip the byte with the VPS ID and the number of sub-layers
 	for range 12 {
 		v, _ := sps.next()
 		b = append(b, v)
@@ -159,6 +161,8 @@ func (c *H265) Name() string { return "H.265" }
 
 // RFC6381 returns a string such as "hvc1.1.6.L93.B0" (ISO/IEC 14496-15, annex E.3).
 func (c *H265) RFC6381() string {
+	// In the hvcC record, byte 1 holds the profile space, tier and profile, bytes 2 to 5 the
+	// compatibility flags, bytes 6 to 11 the constraint flags, and byte 12 the level.
 	b := c.config
 	var s strings.Builder
 	fmt.Fprintf(&s, "hvc1.%s%d.%X.%c%d", [...]string{"", "A", "B", "C"}[b[1]>>6], b[1]&31,

@@ -53,7 +53,8 @@ func (c *H265) Access(data []byte) (media.ParsedUnit, error) {
 		access.Key = access.Key || t >= h265.NALUType_BLA_W_LP && t <= h265.NALUType_IDR_N_LP
 		access.Recovery = access.Recovery || t == h265.NALUType_CRA_NUT
 		inBand.add(nal)
-		if size += 4 + len(nal); inH265Sample(nal) {
+		size += 4 + len(nal)
+		if inH265Sample(nal) {
 			keptBytes += 4 + len(nal)
 		}
 	}

@@ -34,7 +34,8 @@ func parseMP3Header(data []byte) (mp3Header, error) {
 	if layer := 4 - data[1]>>1&3; layer != 3 {
 		return mp3Header{}, fmt.Errorf("%w: MPEG audio layer %d is not supported; use layer 3", ErrMP3, layer)
 	}
-	// mediacommon does not know MPEG-2.5, which is MPEG-2 at half the sample rate.
+	// mediacommon does not know MPEG-2.5, which is MPEG-2 at half the sample rate. Setting bit 0x10
+	// presents such a header as MPEG-2, and the rate is halved afterwards.
 	var f mpeg1audio.FrameHeader
 	if err := f.Unmarshal([]byte{data[0], data[1] | 0x10, data[2], data[3], 0}); err != nil {
 		return mp3Header{}, fmt.Errorf("%w: %w", ErrMP3, err)
@@ -47,7 +48,8 @@ func parseMP3Header(data []byte) (mp3Header, error) {
 		h.channels = 1
 	}
 	// FrameHeader.FrameLen is right for MPEG-1 only.
-	if h.size = h.samples / 8 * f.Bitrate / h.rate; f.Padding {
+	h.size = h.samples / 8 * f.Bitrate / h.rate
+	if f.Padding {
 		h.size++
 	}
 	return h, nil
@@ -76,9 +78,9 @@ func NewMP3(frame []byte) (*MP3, error) {
 
 // mp3WithRate returns the codec for a sample rate and channel count, by trying all frame headers.
 func mp3WithRate(rate, channels int) (*MP3, error) {
-	for _, version := range []byte{0xfb, 0xf3, 0xe3} {
-		for index := range byte(3) {
-			for _, mode := range []byte{0, 0xc0} {
+	for _, version := range []byte{0xfb, 0xf3, 0xe3} { // MPEG-1, MPEG-2 and MPEG-2.5
+		for index := range byte(3) { // sample rate index
+			for _, mode := range []byte{0, 0xc0} { // stereo and mono
 				header := []byte{0xff, version, 1<<4 | index<<2, mode}
 				if h, _ := parseMP3Header(header); h.rate == rate && h.channels == channels {
 					return NewMP3(header)

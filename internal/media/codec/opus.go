@@ -58,6 +58,8 @@ func ParseOpus(config []byte) (*Opus, error) {
 		return nil, fmt.Errorf("%w: header too short", ErrOpusConfig)
 	}
 	channels, family := int(config[1]), config[10]
+	// A mapping family other than 0 is accepted only if its stream count, in byte 11, is 1. More
+	// than two channels are left for NewOpus to reject.
 	if family != 0 && channels <= 2 && (len(config) < 12 || config[11] != 1) {
 		return nil, fmt.Errorf("%w: multistream packets are not supported; use channel mapping family 0", ErrOpusConfig)
 	}

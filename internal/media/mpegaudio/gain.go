@@ -27,6 +27,7 @@ func sideInfo(frame []byte) (side []byte, granules []int) {
 }
 
 var (
+	// The granules follow 18 bits (mono) or 20 bits (stereo) of fields that they share.
 	monoGranules   = []int{18, 18 + granuleBits}
 	stereoGranules = []int{20, 20 + granuleBits, 20 + 2*granuleBits, 20 + 3*granuleBits}
 )
@@ -42,6 +43,8 @@ func Amplify(frame []byte, db float64) {
 		return
 	}
 	for _, start := range granules {
+		// The 8-bit global_gain is not aligned to a byte, so change it within the two bytes that
+		// contain it.
 		bit := start + gainOffset
 		pair, shift := side[bit/8:], 8-bit%8
 		word := int(pair[0])<<8 | int(pair[1])

@@ -48,13 +48,13 @@ func ParseHeader(b []byte) (Header, bool) {
 	if len(b) < HeaderSize || b[0] != 0xff || b[1]&0xe0 != 0xe0 {
 		return Header{}, false
 	}
-	if b[1]&0xf6 == 0xf0 {
+	if b[1]&0xf6 == 0xf0 { // ADTS has the same sync word, with the layer set to 0
 		return parseADTS(b)
 	}
 	const mpeg25, mpeg2, mpeg1 = 0, 2, 3
 	h := Header{Format: Format{SampleRate: mpeg1SampleRates[b[2]>>2&3], Channels: 2}, Samples: 1152}
 	rates := &layer3Rates
-	switch b[1] >> 1 & 3 {
+	switch b[1] >> 1 & 3 { // the layer field: 1 means Layer III, and 2 means Layer II
 	case 1:
 		h.Codec = MP3
 	case 2:
@@ -79,10 +79,10 @@ func ParseHeader(b []byte) (Header, bool) {
 	if version != mpeg1 && h.Codec == MP3 {
 		h.Samples = 576
 	}
-	if b[3]>>6 == 3 {
+	if b[3]>>6 == 3 { // the channel mode is mono
 		h.Channels = 1
 	}
-	h.Size = h.Samples/8*kbps*1000/h.SampleRate + int(b[2]>>1&1)
+	h.Size = h.Samples/8*kbps*1000/h.SampleRate + int(b[2]>>1&1) // plus the padding byte, if any
 	return h, true
 }
 

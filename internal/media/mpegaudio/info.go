@@ -42,6 +42,7 @@ func (i Info) Frame() []byte {
 	tag = binary.BigEndian.AppendUint32(tag, uint32(size))
 	if i.Offsets != nil {
 		for _, offset := range i.Offsets {
+			// The tag stores each offset in 256ths of the file's size.
 			tag = append(tag, byte(min((256*offset+size/2)/size, 255)))
 		}
 	}
@@ -51,6 +52,7 @@ func (i Info) Frame() []byte {
 
 // emptyFrame returns the frame that has room for a tag and is closest to the file's mean bit rate.
 func (i Info) emptyFrame() (best Header, frame []byte) {
+	// minSize is the header, the largest side information and a tag with offsets.
 	const minSize, layer3WithoutCRC, mono = 4 + 32 + 116, 0xe3, 0xc0
 	head := [HeaderSize]byte{0xff}
 	if i.Channels == 1 {

@@ -24,17 +24,24 @@ func PeakLowerBound(frame []byte) float64 {
 	side, granules := sideInfo(frame)
 	peak := math.Inf(-1)
 	for _, start := range granules {
+		// field reads the given number of bits at a bit offset within this granule's side
+		// information.
 		field := func(offset, bits int) int {
 			at := start + offset
 			pair := int(side[at/8])<<8 | int(side[(at+bits-1)/8])
 			return pair >> (16 - at%8 - bits) & (1<<bits - 1)
 		}
 		bigValues, gain, compress, shortBlocks := field(12, 9), field(gainOffset, 8), field(29, 4), field(33, 1)
-		// The table and the last band are those of region 0.
+		// A granule's frequencies are divided into regions, each with its own Huffman table. The
+		// table and the last band read here are those of region 0, the lowest frequencies.
 		table, lastBand, coarseScale := field(34, 5), field(49, 4), field(57, 1)
+		// Skip a granule if region 0 is empty, is laid out differently (short blocks), or extends
+		// beyond the bands that scaleFactorBits covers.
 		if bigValues == 0 || shortBlocks == 1 || lastBand > lastLowBand {
 			continue
 		}
+		// A decoder raises the quantized value to the power 4/3 and applies the gain, which the
+		// scale factor reduces. Assuming the largest scale factor gives the lowest level.
 		scaleFactor := 1<<scaleFactorBits[compress] - 1
 		steps := gain - unityGain - 2*(1+coarseScale)*scaleFactor
 		peak = max(peak, 20*math.Log10(tablePeaks[table])*4/3+gainStep*float64(steps))

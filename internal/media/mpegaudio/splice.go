@@ -20,7 +20,8 @@ func (s *Splice) Add(frame []byte) {
 	}
 	if mainDataBegin(side) > s.available {
 		clear(side)
-		// Point at the data so far, because a decoder may discard whatever precedes it.
+		// Set main_data_begin, the first nine bits, to cover all the data since the cut. A decoder
+		// may discard whatever precedes that point, and later frames may need it.
 		side[0], side[1] = byte(s.available>>1), byte(s.available<<7)
 		setCRC(frame, side)
 	}

@@ -23,6 +23,7 @@ func (a *Assembler) Packets(p Page) (packets [][]byte) {
 		a.partial = nil
 	}
 	a.next = p.Sequence() + 1
+	// The page's first packet is orphaned if it began on a page that is missing.
 	orphaned := continued && a.partial == nil
 	body := p.Body()
 	for _, n := range p.lacing() {
@@ -30,7 +31,7 @@ func (a *Assembler) Packets(p Page) (packets [][]byte) {
 			a.partial = append(a.partial, body[:n]...)
 		}
 		body = body[n:]
-		if n < 255 {
+		if n < 255 { // a segment shorter than 255 bytes ends its packet
 			if len(a.partial) > 0 {
 				packets = append(packets, a.partial)
 			}
@@ -43,6 +44,7 @@ func (a *Assembler) Packets(p Page) (packets [][]byte) {
 // Comment returns the first value of a field in a Vorbis or Opus comment header, or "". The header
 // is given without its signature (RFC 7845, section 5.2), and may be truncated.
 func Comment(header []byte, field string) string {
+	// next consumes a string with a 32-bit length prefix.
 	next := func() (string, bool) {
 		if len(header) < 4 || int64(binary.LittleEndian.Uint32(header)) > int64(len(header)-4) {
 			return "", false

@@ -59,6 +59,8 @@ func NewPage(flags byte, serial, sequence uint32, granule int64, packet []byte) 
 	p = binary.LittleEndian.AppendUint64(p, uint64(granule))
 	p = binary.LittleEndian.AppendUint32(p, serial)
 	p = binary.LittleEndian.AppendUint32(p, sequence)
+	// Append a placeholder for the checksum, the number of segments, and their sizes: 255 for each
+	// full segment, and then the remainder, which may be 0.
 	p = append(p, 0, 0, 0, 0, byte(len(packet)/255+1))
 	p = append(p, bytes.Repeat([]byte{255}, len(packet)/255)...)
 	p = append(append(p, byte(len(packet)%255)), packet...)
@@ -98,6 +100,8 @@ func (r *Reader) Next() (Page, error) {
 			_, err = r.in.Discard(len(p))
 			return p, err
 		}
+		// Only one byte is skipped, but a false page counts in full, because its whole checksum was
+		// computed.
 		r.junk += 1 + len(p)
 		_, _ = r.in.Discard(1) // cannot fail, because the byte is buffered
 	}

@@ -39,6 +39,7 @@ func ArtworkCardWithAccent(accent color.RGBA, name string) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Only one image is rendered at a time, to bound memory.
 	renderLock <- struct{}{}
 	defer func() { <-renderLock }()
 	dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))

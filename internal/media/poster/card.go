@@ -89,6 +89,7 @@ func (c *card) drawBackground(seed string) {
 	h := fnv.New64a()
 	_, _ = h.Write([]byte(seed)) // never fails
 	hash := h.Sum64()
+	// next takes a pseudo-random number in [0, limit) from the hash.
 	next := func(limit uint64) float64 {
 		v := hash % limit
 		hash /= limit

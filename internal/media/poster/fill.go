@@ -47,7 +47,8 @@ func (f OutputSize) fill(src image.Image) (file []byte, scaled image.Image, err 
 	return file, dst, err
 }
 
-// encodeWithin returns a JPEG of the best quality that needs at most limit bytes.
+// encodeWithin returns a JPEG of the best quality that needs at most limit bytes. If none is small
+// enough, it returns the one of the lowest quality.
 func encodeWithin(i image.Image, limit int) ([]byte, error) {
 	var out bytes.Buffer
 	for _, q := range jpegQualities {

@@ -63,6 +63,7 @@ func withImage[T any](r io.Reader, f func(image.Image) (T, error)) (none T, err 
 
 // decode checks an image's dimensions and then decodes it.
 func decode(b []byte) (image.Image, error) {
+	// A file without one of the other signatures is treated as JPEG.
 	decodeConfig, decodeImage, orient := jpeg.DecodeConfig, jpeg.Decode, orientation(b)
 	switch {
 	case bytes.HasPrefix(b, []byte("\x89PNG")):
@@ -73,6 +74,7 @@ func decode(b []byte) (image.Image, error) {
 	case bytes.HasPrefix(b, []byte("RIFF")):
 		decodeConfig, decodeImage, orient = webpConfig, webp.Decode, upright
 	}
+	// A JPEG starts with ff d8, and each of its scans with ff da.
 	if n := bytes.Count(b, []byte("\xff\xda")); bytes.HasPrefix(b, []byte("\xff\xd8")) && n > maxScans {
 		return nil, fmt.Errorf("%w (%d scans)", ErrFormat, n)
 	}

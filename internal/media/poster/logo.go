@@ -67,6 +67,7 @@ func LogoIcon(logo *image.NRGBA, background color.Color) *image.NRGBA {
 // colour depth is reduced, to no fewer than five bits per channel.
 func LogoPNG(img *image.NRGBA) ([]byte, error) {
 	img = &image.NRGBA{Pix: bytes.Clone(img.Pix), Stride: img.Stride, Rect: img.Rect}
+	// Each round that gives too large a file clears one more low bit of every colour value.
 	for mask := byte(0xfe); ; mask <<= 1 {
 		var out bytes.Buffer
 		if err := png.Encode(&out, img); err != nil {
@@ -76,7 +77,7 @@ func LogoPNG(img *image.NRGBA) ([]byte, error) {
 			return out.Bytes(), nil
 		}
 		for i := range img.Pix {
-			if i%4 != 3 {
+			if i%4 != 3 { // every fourth byte is alpha, which is kept
 				img.Pix[i] &= mask
 			}
 		}

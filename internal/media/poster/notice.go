@@ -19,6 +19,7 @@ func Notice(message string) (*image.RGBA, error) {
 	}
 	img := image.NewRGBA(image.Rect(0, 0, PreviewWidth, PreviewHeight))
 	drawGradient(img, colorAccent)
+	// Use the largest font size at which the message fits. At 24 points, truncate it instead.
 	for points := 64.0; ; points -= 8 {
 		face, err := fonts.face(fonts.bold, points)
 		if err != nil {

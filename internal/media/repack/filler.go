@@ -105,6 +105,7 @@ func (f *Filler) Segment(n uint32, duration time.Duration) ([]byte, error) {
 			continue
 		}
 		if n == 1 {
+			// The first segment starts where the real audio ended, which may differ from f.start.
 			start = t.end
 		}
 		part.Tracks = append(part.Tracks, t.silence(start, end))
@@ -133,6 +134,7 @@ func (t *fillerTrack) still(start, end int64) *fmp4.PartTrack {
 // audio's frames without a gap.
 func (t *fillerTrack) silence(start, end int64) *fmp4.PartTrack {
 	step := max(t.Codec.FrameTicks(t.Timescale), 1)
+	// Round start up to a whole number of frames after the end of the real audio.
 	start = t.end + (start-t.end+step-1)/step*step
 	out := &fmp4.PartTrack{ID: int(t.ID), BaseTime: uint64(start)}
 	frame := &fmp4.Sample{Duration: uint32(step), Payload: t.Codec.Silence()}

@@ -27,10 +27,12 @@ const (
 func MPEGTS(segment []byte, sampleRate uint32) []byte {
 	streamType := byte(0x03) // MPEG-1 audio
 	if sampleRate < 32000 {
-		streamType = 0x04
+		streamType = 0x04 // MPEG-2 audio
 	}
 	w := tsWriter{out: make([]byte, 0, len(segment)+len(segment)/8+4*packetSize)}
+	// The program association table (PAT) says that program 1 is described on pmtPID.
 	w.writeTable(patPID, 0x00, 0, 1, 0xe0|pmtPID>>8, pmtPID&0xff)
+	// The program map table (PMT) names audioPID as both the clock source and the only stream.
 	w.writeTable(pmtPID, 0x02, 0xe0|audioPID>>8, audioPID&0xff, 0xf0, 0, streamType, 0xe0|audioPID>>8, audioPID&0xff, 0xf0, 0)
 
 	var frames []byte
@@ -47,6 +49,7 @@ func MPEGTS(segment []byte, sampleRate uint32) []byte {
 	}
 	for chunk := range media.Chunks(segment) {
 		for s := range chunk.Samples() {
+			// A PES packet has only one timestamp, so a gap in the audio starts a new packet.
 			if s.DTS != next || len(frames) >= pesTarget {
 				flush()
 			}
@@ -90,10 +93,14 @@ func (w *tsWriter) writeTable(pid uint16, tableID byte, body ...byte) {
 // writePES writes a PES packet (section 2.4.3.6). Timestamps wrap at 33 bits.
 func (w *tsWriter) writePES(pts uint64, frames []byte) {
 	length := 8 + len(frames)
+	// The header holds the start code, the audio stream ID 0xc0, the length, two bytes of flags,
+	// and the 5-byte presentation timestamp (PTS).
 	payload := append([]byte{
 		0, 0, 1, 0xc0, byte(length >> 8), byte(length), 0x84, 0x80, 5,
 		0x21 | byte(pts>>29)&0x0e, byte(pts >> 22), byte(pts>>14) | 1, byte(pts >> 7), byte(pts<<1) | 1,
 	}, frames...)
+	// Only the first transport packet gets this adaptation field. Its program clock reference (PCR)
+	// equals the PTS.
 	adaptation := []byte{
 		randomAccessFlag | pcrFlag, byte(pts >> 25), byte(pts >> 17),
 		byte(pts >> 9), byte(pts >> 1), byte(pts<<7) | 0x7e, 0,
