@@ -44,6 +44,7 @@ func (f *flvReader) next() (Tag, error) {
 	}
 	size := int64(h[1])<<16 | int64(h[2])<<8 | int64(h[3])
 	var body bytes.Buffer // grows with the actual data, not the declared size
+	// The body is followed by the 4-byte PreviousTagSize. A file may end without that field.
 	if n, err := io.CopyN(&body, f.r, size+4); err != nil && n < size {
 		return Tag{}, io.ErrUnexpectedEOF
 	}

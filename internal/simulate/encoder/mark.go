@@ -33,6 +33,7 @@ func (m *marker) mark(t Tag, now time.Time) (Tag, error) {
 		if err != nil {
 			return t, fmt.Errorf("timestamp frame: %w", err)
 		}
+		// Insert the mark at that offset as an SEI NAL unit, after a big-endian length prefix.
 		b := append(make([]byte, 0, len(t.Data)+m.lengthSize+stamp.SEILen), t.Data[:at]...)
 		for i := m.lengthSize - 1; i >= 0; i-- {
 			b = append(b, byte(stamp.SEILen>>(8*i)))
@@ -40,6 +41,7 @@ func (m *marker) mark(t Tag, now time.Time) (Tag, error) {
 		b = m.next(t.Type, stamp.Video, now).AppendSEI(b)
 		t.Data = append(b, t.Data[at:]...)
 	case t.isAAC() && t.IsFrame():
+		// Insert the mark between the tag's 2-byte header and the AAC frame.
 		b := append(make([]byte, 0, len(t.Data)+stamp.DSELen), t.Data[:2]...)
 		b = m.next(t.Type, stamp.Audio, now).AppendDSE(b)
 		t.Data = append(b, t.Data[2:]...)
@@ -57,7 +59,7 @@ func (m *marker) next(t Type, kind stamp.Kind, now time.Time) stamp.Mark {
 // not an access unit delimiter, SPS or PPS (ITU-T H.264, 7.4.1.2.3).
 func firstSlice(b []byte, lengthSize int) (int, error) {
 	const sps, delimiter = 7, 9
-	for off := 5; off+lengthSize < len(b); {
+	for off := 5; off+lengthSize < len(b); { // the NAL units follow the tag's 5-byte header
 		var n int64
 		for _, c := range b[off : off+lengthSize] {
 			n = n<<8 | int64(c)

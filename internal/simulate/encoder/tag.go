@@ -45,15 +45,17 @@ func (t Tag) IsHeader() bool {
 		return true
 	case Video:
 		if len(t.Data) > 0 && t.Data[0]>>4&exHeader != 0 {
-			// Check for packet types 0, 4 and 5 (Enhanced RTMP v2).
-			kind := t.enhancedKind(6)
-			return kind == 0 || kind == 4 || kind == 5
+			// These are the video packet types of Enhanced RTMP v2.
+			const sequenceStart, metadata, mpeg2TSSequenceStart, multitrack = 0, 4, 5, 6
+			kind := t.enhancedKind(multitrack)
+			return kind == sequenceStart || kind == metadata || kind == mpeg2TSSequenceStart
 		}
 		return t.isH264() && t.Data[1] == 0
 	case Audio:
-		if len(t.Data) > 0 && t.Data[0]>>4 == exAudio { // packet types 0 and 4
-			kind := t.enhancedKind(5)
-			return kind == 0 || kind == 4
+		if len(t.Data) > 0 && t.Data[0]>>4 == exAudio {
+			const sequenceStart, multichannelConfig, multitrack = 0, 4, 5 // audio packet types
+			kind := t.enhancedKind(multitrack)
+			return kind == sequenceStart || kind == multichannelConfig
 		}
 		return t.isAAC() && t.Data[1] == 0
 	}

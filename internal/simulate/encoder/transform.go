@@ -111,6 +111,7 @@ func ReduceFrameRate(n, m int, interval Interval) Transform {
 				return true
 			}
 			i++
+			// The second test holds for n of every m consecutive frames, evenly spread.
 			return p.IsKeyframe() || i*n%m < n
 		}
 	})

@@ -49,7 +49,8 @@ func (p *playlist) length() (sum time.Duration) {
 	return sum
 }
 
-// parse parses a media playlist. It skips unknown tags and does not validate.
+// parse parses a media playlist. It skips unknown tags and does not validate. To save allocations,
+// it overwrites reuse with the new parts.
 func parse(text string, reuse []part) playlist {
 	p := playlist{parts: reuse[:0]}
 	var duration time.Duration
@@ -62,6 +63,8 @@ func parse(text string, reuse []part) playlist {
 			continue
 		}
 		if line[0] != '#' {
+			// This line is a segment's URI. List the whole segment only if its parts were not
+			// listed.
 			if partCount == 0 {
 				p.parts = append(p.parts, part{p.nextSegment, wholeSegment, line, duration, true})
 			}

@@ -85,6 +85,9 @@ func (p *Push) Run(ctx context.Context) error {
 // subscribe sends the same moq-lite requests as Shoal's player. Each message is shorter than 64
 // bytes, so its length fits in a one-byte varint.
 func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []byte) error {
+	// track subscribes to a track. The message is the stream type 2 (subscribe) and the length of
+	// the body. The body holds the subscription ID, the broadcast "live.hang", the track name and
+	// the options, including the backlog.
 	track := func(id int, name string) error {
 		backlog := quicvarint.Append(nil, uint64(p.Backlog.Milliseconds()))
 		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01%s\x00\x00", id, len(name), name, backlog)
@@ -107,8 +110,9 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 			for i, match := range mainTrack.FindAllSubmatch(text, -1) {
 				err = errors.Join(err, track(1+i, string(match[1])))
 			}
-			// The player measures the round-trip time at the start, and later only during
-			// an outage.
+			// This request for track information (stream type 6) imitates how the player measures
+			// the round-trip time. The player does so at the start, and later only during an
+			// outage.
 			err = errors.Join(err, send([]byte("\x06\x17\x09live.hang\x0ccatalog.json"), true))
 		case <-ctx.Done():
 			err = ctx.Err()
@@ -124,6 +128,8 @@ func (p *Push) Write(data []byte) (int, error) {
 	if p.OnData != nil {
 		p.OnData(data)
 	}
+	// Until the catalog (the list of tracks) is complete, collect all data and search it as text
+	// for the live state and for the end of the catalog.
 	if p.catalogReady != nil {
 		p.catalog = append(p.catalog, data...)
 		if len(p.live) == 0 && bytes.Contains(p.catalog, []byte(`"state":"live"`)) {
@@ -182,7 +188,9 @@ func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) erro
 		return err
 	}
 	context.AfterFunc(ctx, func() { _ = ws.Close() })
-	// These QMux transport parameters grant unlimited credit.
+	// These QMux transport parameters grant unlimited credit. The prefix is the frame type and the
+	// length. IDs 4, 5, 7 and 9 are the limits on data and on the number of streams (RFC 9000,
+	// section 18.2).
 	parameters := []byte("\xffQS0\r\n\r\n\x28")
 	for _, id := range []byte{4, 5, 7, 9} {
 		parameters = quicvarint.Append(append(parameters, id, 8), 1<<50)
@@ -191,7 +199,8 @@ func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) erro
 	var stream uint64
 	subscribe(func(message []byte, fin bool) error {
 		id := quicvarint.Append(nil, stream)
-		stream += 4
+		stream += 4 // the IDs of a client's bidirectional streams are multiples of 4
+		// 0x08 is a STREAM frame, and 0x09 is one that ends the stream.
 		err := ws.WriteMessage(websocket.BinaryMessage, fmt.Appendf(nil, "\x08%s%s", id, message))
 		if err == nil && fin {
 			err = ws.WriteMessage(websocket.BinaryMessage, fmt.Appendf(nil, "\x09%s", id))

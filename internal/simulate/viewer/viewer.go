@@ -153,6 +153,7 @@ func (v *Viewer) join() (playlist, error) {
 	if err := v.fetchInit(p); err != nil {
 		return p, err
 	}
+	// Go back from the live edge by the hold-back, and then further to an independent part.
 	i, remaining := len(p.parts), p.holdBack
 	for i > 0 && remaining > 0 {
 		i--
@@ -200,6 +201,7 @@ func (v *Viewer) catchUp(p playlist) error {
 	for i > 0 && p.parts[i-1].after(v.lastPart) {
 		i--
 	}
+	// Count a skip if segments have left the playlist before this viewer could fetch them.
 	if i == 0 && len(p.parts) > 0 && p.parts[0].segment > v.lastPart.segment+1 && v.counts.enabled.Load() {
 		v.counts.Skips.Add(1)
 	}
@@ -249,6 +251,7 @@ func (v *Viewer) readMarks(isNew bool) {
 	v.marks = v.marks[:0]
 	arrivalIndex, hasVideo := 0, false
 	stamp.Scan(v.body, func(offset int, m stamp.Mark) {
+		// Find the piece of the response with which the mark's last byte arrived.
 		for arrivalIndex+1 < len(v.arrivals) && v.arrivals[arrivalIndex].end < offset+stamp.Len {
 			arrivalIndex++
 		}

@@ -89,6 +89,7 @@ func DialHTTP2(ctx context.Context, addr string, cfg *tls.Config) (*HTTP2, error
 	c.framer = http2.NewFramer(conn, bufio.NewReader(conn))
 	c.framer.ReadMetaHeaders = hpack.NewDecoder(headerTable, nil)
 	c.framer.SetReuseFrames()
+	// A connection's window starts at 65,535 bytes, so the update raises it to sessionWindow.
 	_, err = conn.Write([]byte(http2.ClientPreface))
 	err = errors.Join(err, c.framer.WriteSettings(
 		http2.Setting{ID: http2.SettingHeaderTableSize, Val: headerTable},
@@ -151,6 +152,8 @@ func (c *HTTP2) request(target string, s *stream) error {
 	})
 }
 
+// read handles incoming frames until the connection fails. It also returns flow-control credit for
+// the data that it has received.
 func (c *HTTP2) read() error {
 	credit, creditedAt := uint32(0), time.Now()
 	for {

@@ -101,6 +101,7 @@ func (c *Client) dial(deadline time.Time) error {
 		return fmt.Errorf("connect to server: %w", err)
 	}
 	c.conn = conn
+	// When the context ends, a deadline in the past interrupts any blocked read or write.
 	c.release = context.AfterFunc(c.ctx, func() { _ = conn.SetDeadline(time.Unix(1, 0)) })
 	if c.r == nil {
 		c.r = bufio.NewReaderSize(conn, 16<<10)
@@ -175,7 +176,7 @@ func readHeader(r *bufio.Reader) (responseHeader, error) {
 	if h.status < 100 {
 		return h, fmt.Errorf("%w: invalid status line %.40q", ErrMalformedResponse, line)
 	}
-	h.closing = line[7] == '0'
+	h.closing = line[7] == '0' // HTTP/1.0 closes the connection after each response
 	for {
 		if line, err = r.ReadSlice('\n'); err != nil {
 			return h, err
