@@ -94,6 +94,7 @@ func (l layout) encode(b []byte, frames []Frame) []byte {
 			if channel < len(frame) {
 				sample = frame[channel]
 			}
+			// Widen the 16-bit sample to 24 or 32 bits by adding zeros as its low bytes.
 			for range l.sampleBytes - 2 {
 				b = append(b, 0)
 			}

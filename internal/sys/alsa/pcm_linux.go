@@ -47,6 +47,8 @@ func Open(path string) (Output, error) {
 	return p, nil
 }
 
+// configure sets the first format that the card accepts, preferring stereo and then 48 kHz. The
+// kernel answers EINVAL for a format that the card does not support.
 func (p *pcm) configure() error {
 	for _, channels := range []uint32{2, 1} {
 		for _, rate := range []uint32{48000, 44100} {
@@ -61,8 +63,8 @@ func (p *pcm) configure() error {
 	return ErrFormat
 }
 
-// start fills the card's buffer with silence. The card starts with the first frame that it gets,
-// and would run out again after a short write.
+// start prepares the card and fills its buffer with silence. The card begins to play with the first
+// frame that it gets, so without the silence it would run out of audio right after a short write.
 func (p *pcm) start() error {
 	if err := p.ioctl(ioctlPrepare, nil); err != nil {
 		return err
@@ -95,7 +97,7 @@ func (p *pcm) Write(frames []Frame) error {
 func (p *pcm) writeSome(data []byte) (int, error) {
 	deadline := time.Now().Add(stallTimeout)
 	for {
-		// The write reports any failure of the card.
+		// Poll's result is ignored, because the write below reports any failure of the card.
 		_, _ = unix.Poll([]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLOUT}}, int(stallTimeout.Milliseconds()))
 		n, err := unix.Write(p.fd, data)
 		if !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {

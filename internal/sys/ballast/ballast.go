@@ -71,6 +71,7 @@ func withLock(dir string, flag int, use func(*os.File) error) error {
 // WriteFile is like damage.WriteFile. On a full disk it uses the ballast in the file's directory.
 func WriteFile(path string, content []byte) error {
 	dir := filepath.Dir(path)
+	// Release twice as much after each failure, until the write succeeds or the ballast is empty.
 	for step := int64(firstStepBytes); ; step *= 2 {
 		err := damage.WriteFile(path, content)
 		if !errors.Is(err, syscall.ENOSPC) || Size(dir) == 0 {

@@ -66,7 +66,7 @@ func derive(wordSize int, limits ...memlimit.Provider) int64 {
 	if lowest == 0 {
 		lowest = assumedMemory
 	}
-	budget := min(lowest/4*3, 1<<60)
+	budget := min(lowest/4*3, 1<<60) // the cap keeps the value within an int64
 	if wordSize == 32 {
 		budget = min(budget, max32Bit)
 	}
@@ -78,7 +78,7 @@ func derive(wordSize int, limits ...memlimit.Provider) int64 {
 func (c Config) LimitRuntime() {
 	limit := c.MemoryBytes() / 10 * 9
 	if os.Getenv("GOMEMLIMIT") != "" {
-		limit = min(limit, debug.SetMemoryLimit(-1))
+		limit = min(limit, debug.SetMemoryLimit(-1)) // -1 only reads the current limit
 	}
 	debug.SetMemoryLimit(limit)
 }

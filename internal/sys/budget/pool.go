@@ -14,8 +14,10 @@ type Pool struct {
 // NewPool returns a Pool of the given size in bytes.
 func NewPool(size int64) *Pool { return &Pool{size: size} }
 
-// Grow adds n bytes to the share of a user that already has held bytes, and reports whether they
-// fit. New users must leave a fifth of the pool for the others to grow. The only user always fits.
+// Grow reserves n more bytes for a user, and reports whether they fit. held is the number of bytes
+// that this user has reserved already. A new user (isNew) must leave a fifth of the pool free, so
+// that established users can still grow. If no other user has reserved anything, Grow always
+// succeeds, even beyond the pool's size.
 func (p *Pool) Grow(held, n int64, isNew bool) bool {
 	if p == nil {
 		return true
@@ -26,7 +28,8 @@ func (p *Pool) Grow(held, n int64, isNew bool) bool {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.used > held && p.used+n > limit {
+	hasOtherUsers := p.used > held
+	if hasOtherUsers && p.used+n > limit {
 		return false
 	}
 	p.used += n

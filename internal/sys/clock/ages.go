@@ -103,7 +103,8 @@ func (a *Ages) Age(key string) time.Duration { return a.entries[key].Elapsed }
 // Save stores the ages, unless both the set of items and the file are empty.
 func (a *Ages) Save() error {
 	a.advance()
-	if a.savedAt = time.Now(); len(a.entries) == 0 && a.storedCount == 0 {
+	a.savedAt = time.Now()
+	if len(a.entries) == 0 && a.storedCount == 0 {
 		return nil
 	}
 	return a.write()
@@ -117,9 +118,11 @@ func (a *Ages) advance() {
 	a.countedAt = a.countedAt.Add(elapsed)
 	for key, entry := range a.entries {
 		entry.Elapsed += elapsed
+		// The new age needs no saving if it can be recomputed from Existed and a confirmed clock.
 		a.dirty = a.dirty || !confirmed || entry.Existed == 0
 		switch {
 		case confirmed && entry.Existed == 0:
+			// Round up to the next second, so that an age derived from this time is never too high.
 			entry.Existed = wall.Add(-entry.Elapsed).Unix() + 1
 		case confirmed:
 			entry.Elapsed = max(entry.Elapsed, wall.Sub(time.Unix(entry.Existed, 0)))

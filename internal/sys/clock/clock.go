@@ -70,7 +70,8 @@ type Reading struct {
 	takenAt time.Time
 }
 
-// Read reads a wall clock.
+// Read reads a wall clock. Round(0) strips the monotonic reading from the wall time, because Sub
+// would otherwise use that reading and miss any step.
 func Read(now func() time.Time) Reading { return Reading{now().Round(0), time.Now()} }
 
 // At returns the wall time that r predicts for the moment of another reading, assuming no step.

@@ -11,6 +11,7 @@ import (
 )
 
 var (
+	// These are the reasons that Check reports. Only a verified repair is a mere warning.
 	repaired         = repairEvent("repaired", true, "/admin/storage#backup")
 	repairUnverified = repairEvent("repair_unverified", false, "/admin/storage#backup") // the last change may be lost
 	fileLost         = repairEvent("file_lost", false, "/admin/internet?node={subject}#address")
@@ -31,6 +32,8 @@ func Check(dataDir string) health.Check {
 	}
 }
 
+// resultsOf returns one result per reason, for the latest repair with that reason. Earlier repairs
+// with the same reason are appended to its detail.
 func resultsOf(repairs []Repair) []health.Result {
 	var results []health.Result
 	for _, r := range slices.Backward(repairs) {

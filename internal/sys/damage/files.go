@@ -54,7 +54,8 @@ func Intact(b []byte) bool {
 		end := len(b) - trailerSize
 		return bytes.Equal(b[end:], trailer(crc32.ChecksumIEEE(b[:end])))
 	}
-	var blocks []byte // pem.Decode skips whatever it cannot parse
+	// pem.Decode skips whatever it cannot parse, so encode the blocks again and compare.
+	var blocks []byte
 	for block, rest := pem.Decode(b); block != nil; block, rest = pem.Decode(rest) {
 		blocks = append(blocks, pem.EncodeToMemory(block)...)
 	}
@@ -82,7 +83,9 @@ func writeSpare(path string, content []byte) {
 
 // RemoveFile is os.Remove for a file that WriteFile wrote.
 func RemoveFile(path string) error {
-	_ = os.Remove(path + SpareSuffix) // first, or File.Repair could restore the file
+	// Remove the second copy first. If a crash left only that copy, File.Repair could restore
+	// the file from it.
+	_ = os.Remove(path + SpareSuffix)
 	return os.Remove(path)
 }
 
@@ -116,6 +119,7 @@ func (f File) Repair(dataDir string) error {
 	case missing && spareMissing:
 		return nil
 	case missing && !f.Permanent:
+		// An earlier release deleted the file on purpose, and left the second copy behind.
 		_ = os.Remove(path + SpareSuffix)
 		return nil
 	case err != nil && !missing && !IsUnreadable(err):
@@ -123,7 +127,9 @@ func (f File) Repair(dataDir string) error {
 	case err == nil && Intact(content):
 		switch {
 		case !hasChecksum(content):
-			_ = WriteFile(path, content) // the next start tries again
+			// An earlier release wrote the file, so add the checksum and the second copy. If
+			// that fails, the next start tries again.
+			_ = WriteFile(path, content)
 			return nil
 		case bytes.Equal(content, spare):
 			return nil
@@ -131,6 +137,7 @@ func (f File) Repair(dataDir string) error {
 			writeSpare(path, content)
 			return nil
 		}
+		// The file is intact, but its second copy is damaged.
 		repair.File, repair.Kept = f.Name+SpareSuffix, Keep(dataDir, path+SpareSuffix)
 		writeSpare(path, content)
 	case spareIntact:

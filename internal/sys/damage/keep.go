@@ -19,6 +19,7 @@ const (
 
 // Keep preserves files that are about to be replaced or removed; they must not be changed in place
 // afterwards. It returns their new directory relative to dataDir, or "" if none could be kept.
+// Keep also deletes the oldest kept directories once they exceed maxKept or maxKeptBytes.
 func Keep(dataDir string, paths ...string) string {
 	root := filepath.Join(dataDir, keptDir)
 	entries, _ := os.ReadDir(root)
@@ -39,6 +40,7 @@ func Keep(dataDir string, paths ...string) string {
 	if os.Remove(dir) == nil { // succeeds only if it is empty
 		return ""
 	}
+	// Go from the newest earlier directory to the oldest, and delete those beyond the limits.
 	slices.Sort(numbers)
 	size := dirSize(dir)
 	for i, n := range slices.Backward(numbers) {

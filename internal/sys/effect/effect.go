@@ -37,6 +37,7 @@ func Of(c state.Command) Declaration {
 	if d, ok := c.(Declarer); ok {
 		return d.Declare()
 	}
+	// Declare may have a pointer receiver, so try again with a pointer to a copy of c.
 	pointer := reflect.New(reflect.TypeOf(c))
 	pointer.Elem().Set(reflect.ValueOf(c))
 	if d, ok := pointer.Interface().(Declarer); ok {
@@ -49,6 +50,7 @@ func Of(c state.Command) Declaration {
 func ByKind(reg *state.Registry) map[string]Declaration {
 	all := map[string]Declaration{}
 	for _, kind := range reg.Kinds() {
+		// Decode a log entry with this kind ("k") and an empty command ("c") to get a zero value.
 		c, _, err := reg.Decode(fmt.Appendf(nil, `{"k":%q,"c":{}}`, kind))
 		if err != nil {
 			panic(err) // every command can be decoded from an empty object

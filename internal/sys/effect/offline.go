@@ -2,10 +2,12 @@ package effect
 
 import "shoal/cluster/state"
 
-// Offline says how a command waits for quorum in a board's queue.
+// Offline says how a command waits for quorum in the queue of a board, which is a venue's node. When
+// the board reaches the cluster again, its queued commands are applied there. That is the merge.
 //
 // The command is refused at the merge if the cluster has changed its user or its subject meanwhile.
-// A merge cannot roll back a single command, so none may widen an audience and then be refused.
+// A merge cannot roll back a single command. A command must therefore never be refused after it
+// has already made something visible to more people.
 type Offline struct {
 	Target Target
 	// Label names a refused command to users. It is empty if they need not know.

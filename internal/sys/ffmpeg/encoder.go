@@ -71,6 +71,7 @@ func hardwareEncoders() (all []Encoder) {
 	for _, file := range names {
 		// Drivers call them "bcm2835-codec-encode", "qcom-venus-encoder", "s5p-mfc-enc" and so on.
 		name, _ := os.ReadFile(file)
+		// A name with "image" belongs to an encoder for still images.
 		if bytes.Contains(name, []byte("-enc")) && !bytes.Contains(name, []byte("image")) {
 			device := filepath.Join("/dev", filepath.Base(filepath.Dir(file)))
 			all = append(all, Encoder{Name: "h264_v4l2m2m", Devices: []string{device}, Filter: "format=yuv420p"})

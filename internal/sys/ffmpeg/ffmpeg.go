@@ -71,11 +71,13 @@ func Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
 
 	output := &eofReader{Reader: out}
 	readErr := c.Output(output)
+	// If Output gave up early, ffmpeg would block on its full pipe, so kill it. After EOF, let it
+	// exit by itself, because its own error explains the failure better.
 	if readErr != nil && !output.eof {
 		kill()
 	}
 	exitErr := process.Wait()
-	kill()
+	kill() // ends writeInput
 	writer.Wait()
 	switch {
 	case ctx.Err() != nil:
@@ -86,6 +88,7 @@ func Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
 	return readErr
 }
 
+// writeInput copies input to w, and closes w at the end. With a nil input, it closes w at once.
 func writeInput(ctx context.Context, w io.WriteCloser, input <-chan []byte) {
 	defer w.Close()
 	for input != nil {

@@ -36,6 +36,8 @@ func (r *Restarter) Run(ctx context.Context, box *sandbox.Sandbox, c Command) er
 		}
 	}
 	r.startedAt = time.Now()
+	// Count this run as silent, and reset the count if it produces any output. The LimitedReader
+	// serves only as a byte counter: its N falls with each byte read.
 	r.silentRuns++
 	read := c.Output
 	c.Output = func(output io.Reader) error {

@@ -1,5 +1,6 @@
-// Package late lets two parts that need each other be built one after the other. The earlier part
-// receives a Ref when it is built, and the Ref receives the later part.
+// Package late lets two components that need each other be built one after the other. The component
+// that is built first is given an empty Ref. Once the second component exists, Bind stores it in
+// that Ref. This package calls such a component a part.
 package late
 
 import (

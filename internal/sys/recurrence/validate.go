@@ -73,8 +73,11 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 	start, end := r.offsets()
 	otherStart, otherEnd := other.offsets()
 	_, zoneOffset := now.Zone()
+	// Dates in this package are midnights in UTC, so express the local time as if it were UTC.
 	wall := now.Add(time.Duration(zoneOffset) * time.Second)
 	today := dateOf(now, now.Location())
+	// Search from the first date on which both rules apply. One calendar cycle covers every
+	// combination of dates and weekdays. A rule that runs once needs only the days around its date.
 	first := slices.MaxFunc([]time.Time{today, r.firstDate(), other.firstDate()}, time.Time.Compare)
 	last := first.Add(calendarCycle)
 	if r.Repeat == Once || other.Repeat == Once {
@@ -87,6 +90,8 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 		}
 		overlapEnd := min(end, otherEnd+shift)
 		for _, d := range r.Days {
+			// Visit this weekday in every week, starting in the week of the day before first,
+			// because a period that starts on that day can run past midnight.
 			date := monday(first.Add(-day)).AddDate(0, 0, d-1)
 			if !slices.Contains(other.Days, weekday(date.Add(shift))) {
 				continue

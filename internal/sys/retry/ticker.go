@@ -35,6 +35,9 @@ func NewTicker(interval time.Duration) *Ticker {
 
 // Next returns a channel that receives the next tick. It must be called again for each wait.
 func (t *Ticker) Next() <-chan time.Time {
+	// Stop returns false only if the caller has received the previous tick. The next tick is then
+	// the first one after the start of that wait. If the caller was slow, that tick is already due
+	// and fires at once.
 	if wasReceived := !t.timer.Stop(); wasReceived {
 		t.advance(t.waitedAt)
 	}
@@ -62,6 +65,8 @@ func (t *Ticker) advance(after time.Time) {
 	// Read the wall clock again, because it may have been set.
 	now := time.Now()
 	aligned := now.Add(t.due.Sub(now)).Round(Grid)
+	// Move the tick one Grid earlier if it is not yet on a whole or half second (see alignment).
+	// After a few ticks it is.
 	if !aligned.Equal(aligned.Truncate(alignment(t.interval))) {
 		aligned = aligned.Add(-Grid)
 	}

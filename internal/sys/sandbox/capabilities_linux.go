@@ -13,6 +13,8 @@ func dropInheritedCapabilities() error {
 	_ = unix.Prctl(unix.PR_CAP_AMBIENT, unix.PR_CAP_AMBIENT_CLEAR_ALL, 0, 0, 0)
 	header := unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}
 	var sets [2]unix.CapUserData
+	// There is nothing more to do if the capabilities cannot be read, or include none for the
+	// network.
 	if unix.Capget(&header, &sets[0]) != nil || sets[0].Permitted&networkCapabilities == 0 {
 		return nil
 	}

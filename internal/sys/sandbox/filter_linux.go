@@ -15,6 +15,8 @@ var deniedSyscalls = []struct {
 	arch  uint32
 	calls []uint32
 }{
+	// Each row lists socket, io_uring_setup, ptrace, process_vm_readv and process_vm_writev. The
+	// i386 row has socketcall before them.
 	{unix.AUDIT_ARCH_X86_64, []uint32{41, 425, 101, 310, 311}},
 	{unix.AUDIT_ARCH_I386, []uint32{102, 359, 425, 26, 347, 348}},
 	{unix.AUDIT_ARCH_AARCH64, []uint32{198, 425, 117, 270, 271}},
@@ -36,6 +38,9 @@ func seccompFilter() (p []unix.SockFilter) {
 	const number, architecture = 0, 4 // in struct seccomp_data
 	load(architecture)
 	for _, r := range deniedSyscalls {
+		// Each architecture gets one block. Jt and Jf are the numbers of instructions to skip if a
+		// test is true or false. Another architecture skips to the next block, and an x32 or listed
+		// call skips to the deny at the end of this block.
 		n := uint8(len(r.calls))
 		p = append(p, unix.SockFilter{Code: unix.BPF_JMP | unix.BPF_JEQ | unix.BPF_K, K: r.arch, Jf: n + 4})
 		load(number)

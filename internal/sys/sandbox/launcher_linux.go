@@ -57,6 +57,8 @@ func (l launcher) wrap(cmd *exec.Cmd) error {
 	attr.Cloneflags |= syscall.CLONE_NEWNS
 	attr.Credential = nil // the launcher changes user itself, after mounting
 	if attr.Cloneflags&syscall.CLONE_NEWUSER != 0 {
+		// In the new user namespace, the node's user appears as nobody. The launcher needs these
+		// two capabilities to mount and chroot, and drops them before it executes the program.
 		attr.UidMappings = []syscall.SysProcIDMap{{ContainerID: nobody, HostID: os.Geteuid(), Size: 1}}
 		attr.GidMappings = []syscall.SysProcIDMap{{ContainerID: nobody, HostID: os.Getegid(), Size: 1}}
 		attr.AmbientCaps = []uintptr{unix.CAP_SYS_ADMIN, unix.CAP_SYS_CHROOT}

@@ -44,7 +44,7 @@ func (s *Sandbox) Protections(ctx context.Context, program string) (Report, erro
 	case !r.DataProtected:
 		log.Warn("neither Landlock nor a mount namespace protects the data directory from malicious media files; " +
 			"allow unprivileged user namespaces, and user and mnt in the service's RestrictNamespaces")
-	case r.active|landlock == supported && len(r.Missing) > 0:
+	case r.active|landlock == supported && len(r.Missing) > 0: // only Landlock is missing
 		log.Info("sandbox for untrusted media uses a mount namespace instead of Landlock")
 	case len(r.Missing) > 0:
 		log.Warn("sandbox for untrusted media is incomplete; some isolation features are unavailable on this system")
@@ -69,12 +69,14 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 		active &^= mountNamespace
 	}
 	if s.runVersion(ctx, path, active) != nil {
+		// If the program fails even without any protection, the sandbox is not the cause.
 		if err := s.runVersion(ctx, path, 0); err != nil {
 			return Report{}, fmt.Errorf("start %s: %w", path, errors.Join(ctx.Err(), err))
 		}
 		active = 0
 		for bit := protection(1); bit < 1<<numProtections; bit <<= 1 {
-			if wanted&bit == 0 || bit == mountNamespace && landlockSuffices && active&landlock != 0 {
+			isRedundant := bit == mountNamespace && landlockSuffices && active&landlock != 0
+			if wanted&bit == 0 || isRedundant {
 				continue
 			}
 			if causes[bit] = s.runVersion(ctx, path, active|bit); causes[bit] == nil {
@@ -86,7 +88,9 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 		}
 	}
 	runsAsOtherUser := active&separateUser != 0 && os.Geteuid() == 0
-	r := Report{active: active, DataProtected: active&mountNamespace != 0 || active&landlock != 0 && landlockSuffices || runsAsOtherUser}
+	hasOwnRoot := active&mountNamespace != 0
+	hasSufficientLandlock := active&landlock != 0 && landlockSuffices
+	r := Report{active: active, DataProtected: hasOwnRoot || hasSufficientLandlock || runsAsOtherUser}
 	for bit := protection(1); bit < 1<<numProtections; bit <<= 1 {
 		if active&bit != 0 {
 			r.Active = append(r.Active, bit.String())

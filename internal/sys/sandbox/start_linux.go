@@ -147,6 +147,8 @@ func restrict(cmd *exec.Cmd, l Limits, protections protection) (err error) {
 // withRlimits wraps cmd in a shell that sets the limits and then execs the program. The shell is
 // needed because in most containers, even root cannot set the limits of another user's process.
 func withRlimits(cmd *exec.Cmd, l Limits) {
+	// The script forbids core dumps (-c) and writing to files (-f), and limits CPU seconds (-t),
+	// data in KiB (-d) and processes. The option for processes is -u in bash and -p in dash.
 	script := fmt.Sprintf(`ulimit -c 0 && ulimit -f 0 && ulimit -t %d && ulimit -d %d || exit; `+
 		`{ ulimit -u %d || ulimit -p %[3]d; } 2>/dev/null; exec "$0" "$@"`,
 		capToHardLimit(unix.RLIMIT_CPU, seconds(l.Time)), capToHardLimit(unix.RLIMIT_DATA, uint64(l.Memory))>>10, maxThreads)

@@ -36,8 +36,12 @@ var spreadsheetValue = regexp.MustCompile(`(?i)^\s*(true|false|` +
 func Text(cell string) string {
 	cell = spreadsheetFormula.ReplaceAllString(cell, "$1'$2")
 	_, parseErr := strconv.ParseFloat(cell, 64)
-	if cell != "" && cell[0] != '\'' &&
-		(parseErr == nil || spreadsheetValue.MatchString(cell) || !strings.ContainsFunc(cell, unicode.IsLetter)) {
+	if cell == "" || cell[0] == '\'' {
+		return cell
+	}
+	isNumber := parseErr == nil
+	// Text without letters, such as "1/2" or "10:30", could be read as a date or a time.
+	if isNumber || spreadsheetValue.MatchString(cell) || !strings.ContainsFunc(cell, unicode.IsLetter) {
 		return "'" + cell
 	}
 	return cell

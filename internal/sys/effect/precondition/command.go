@@ -56,6 +56,7 @@ func wrap(reg *state.Registry, c state.Command) (wrapper *conditional, err error
 	if reg.Since(wrapper.Kind()) == 0 {
 		return nil, state.ErrNotYet
 	}
+	// Encode needs a time, but Unpack discards it: the command runs in the wrapper's transaction.
 	wrapper.Command, err = reg.Encode(c, time.UnixMilli(0))
 	return wrapper, err
 }
@@ -94,6 +95,8 @@ func (c *conditional) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Report which conditions the command itself has broken. The proposer stops requiring those, so
+	// that they do not block the later commands of the same request.
 	changed, err = findChanged(ctx, tx, c.Conditions)
 	return result{Value: value, Changed: changed}, err
 }

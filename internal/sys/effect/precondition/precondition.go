@@ -28,8 +28,10 @@ type requirement struct {
 
 type key struct{}
 
-// Require returns a context whose commands need the check to pass, until release is called or one of
-// them changes the check's rows. A user who leaves a crew can thus finish that request.
+// Require returns a context in which a command is applied only if the check passes. The requirement
+// ends when release is called, or when one of those commands changes the rows on which the check
+// relies. Otherwise a request that removes its own user's access, such as leaving a channel's crew,
+// could not propose its remaining commands.
 func Require(ctx context.Context, check Check) (_ context.Context, release func()) {
 	r := &requirement{check: check}
 	all, _ := ctx.Value(key{}).([]*requirement)
@@ -75,6 +77,7 @@ func evaluate(ctx context.Context, r state.Reader, all []*requirement) ([]condit
 	})
 }
 
+// releaseChanged ends each requirement whose rows a command has changed; see Require.
 func releaseChanged(all []*requirement, changed []bool) {
 	for i := range changed {
 		if changed[i] {
@@ -107,6 +110,8 @@ func (p Proposer) Propose(ctx context.Context, c state.Command) (value any, err 
 	case errors.Is(err, errChanged):
 		err = errBusy
 	case errors.Is(err, state.ErrNotYet):
+		// The cluster cannot apply conditional commands yet. Check on this node, and commit the
+		// command without conditions.
 		err = Locally(ctx, p.Reader, c, func() (err error) {
 			value, err = p.Commit(ctx, c)
 			return err
@@ -115,6 +120,8 @@ func (p Proposer) Propose(ctx context.Context, c state.Command) (value any, err 
 	return value, err
 }
 
+// attempt runs the checks and commits c with their conditions. It returns errChanged if the rows
+// changed between those two steps.
 func (p Proposer) attempt(ctx context.Context, c state.Command, all []*requirement) (any, error) {
 	wrapper, err := wrap(p.Registry, c)
 	if err != nil {

@@ -20,7 +20,8 @@ type Rows struct {
 	Value string `json:"value,omitempty"`
 }
 
-// checksum is part of a Raft command, so its result must never change.
+// checksum returns a hash of the selected rows. Every node computes it when it applies a
+// conditional Raft command, so the encoding must stay the same in all releases.
 func checksum(ctx context.Context, q state.Querier, all []Rows) (string, error) {
 	hash := sha256.New()
 	for _, r := range all {

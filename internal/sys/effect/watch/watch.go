@@ -1,4 +1,5 @@
-// Package watch tells the server of a request whether that request may have withdrawn something.
+// Package watch lets an HTTP handler's caller find out whether a request may have withdrawn
+// something, that is, taken content or access away (see package effect).
 package watch
 
 import (
@@ -17,7 +18,8 @@ func Withdrawals(ctx context.Context) (context.Context, *atomic.Bool) {
 	return context.WithValue(ctx, key{}, proposed), proposed
 }
 
-// Note is called by a state.Proposer for each command.
+// Note sets the flag that Withdrawals has put in ctx, if the command can be a withdrawal. A
+// state.Proposer calls it for each command.
 func Note(ctx context.Context, c state.Command) {
 	proposed, ok := ctx.Value(key{}).(*atomic.Bool)
 	if ok && effect.Of(c).Withdraws.Possible() {
