@@ -14,8 +14,9 @@ import (
 )
 
 // The go command reuses a result if the test binary is the same, and so are the inputs that the
-// binary listed in a log. Under -exec it still reads that log, but does not ask for it. If a later
-// go command changes the log's name or format, nothing is cached and TestCache fails.
+// binary listed in a log. Under -exec, the go command still reads that log, but does not tell the
+// binary to write it, so runCached does. If a later go command changes the log's name or format,
+// nothing is cached and TestCache fails.
 const (
 	inputLogName   = "testlog.txt" // beside the test binary
 	inputLogHeader = "# test log\n"
@@ -51,7 +52,8 @@ func runCached(command []string) error {
 		return err
 	}
 	inputs := moduleInputs(dir, entries+unlogged)
-	// The go command would store the result for the new version of such a file.
+	// If an input changed during the run, write no log, so that nothing is cached. The go command
+	// would otherwise store the result for the new version, which was not tested.
 	if slices.ContainsFunc(inputs, func(input string) bool { return changedSince(input, began) }) {
 		return nil
 	}
@@ -70,7 +72,8 @@ func unloggedInputs(dir string) (string, error) {
 	fmt.Fprintln(&log, "getenv TEST_SUITE")
 	fmt.Fprintln(&log, "getenv CI")
 
-	// Marks are comments, so they do not change the binary.
+	// The marks that select tests are comments, so editing them does not change the binary. List
+	// the test files as inputs instead.
 	sources, err := fs.Glob(os.DirFS(dir), "*_test.go")
 	if err != nil {
 		return "", err

@@ -70,7 +70,8 @@ func runTests(out io.Writer, marks string, patterns, flags []string, rerun bool)
 	if err != nil {
 		return err
 	}
-	// Test names repeat across packages, so each test binary needs its own -skip flag.
+	// Test names repeat across packages, so each test binary needs its own -skip flag. go test
+	// therefore starts each binary through this program, which adds the flag in execTestBinary.
 	args := []string{"test", "-json", "-exec", fmt.Sprintf(`"%s" -exec "-marks=%s"`, self, marks)}
 	for _, p := range packages {
 		args = append(args, p.path)
@@ -89,6 +90,7 @@ func runTests(out io.Writer, marks string, patterns, flags []string, rerun bool)
 	err = cmd.Wait()
 	if rerun && len(r.failures) <= maxReruns {
 		for i, f := range r.failures {
+			// Skip failures of a whole package, and tests that did not finish, which have a note.
 			if f.test != "" && f.note == "" {
 				r.failures[i].note = runAlone(out, f, flags)
 			}
@@ -137,6 +139,7 @@ func execTestBinary(marks string, command []string) error {
 			command = slices.Insert(command, 1, skipFlag+pattern)
 		}
 	}
+	// -count turns caching off, so the binary can simply replace this process.
 	if slices.ContainsFunc(command, func(arg string) bool { return strings.HasPrefix(arg, "-test.count=") }) {
 		return syscall.Exec(command[0], command, os.Environ())
 	}

@@ -85,6 +85,7 @@ func parseExpression(text string) (matches func(marks []string) bool, err error)
 	if err != nil {
 		return nil, fmt.Errorf("parse %q: %w", text, err)
 	}
+	// This evaluation only checks the spelling of the marks.
 	expr.Eval(func(mark string) bool { // Eval visits every mark
 		err = cmp.Or(err, checkMark(mark))
 		return false
@@ -121,7 +122,8 @@ func readTests(dir string) ([]test, error) {
 		}
 		isTestFile := strings.HasSuffix(name, "_test.go")
 		for _, decl := range file.Decls {
-			// Any test may call code that is not itself a test.
+			// Any test may call code that is not itself a test. If such code is concurrent, all
+			// tests of the package get the mark.
 			if isConcurrent(decl) && !(isTestFile && isTest(decl)) {
 				packageMarks = append(packageMarks, "concurrent")
 			}
@@ -181,6 +183,7 @@ func fileTests(file *ast.File) ([]test, error) {
 		tests = append(tests, test{f.Name.Name, marks})
 		delete(docMarks, f.Doc)
 	}
+	// The marks of tests were deleted above, so any that remain are misplaced.
 	for _, marks := range docMarks {
 		return nil, fmt.Errorf("mark %q precedes neither a test nor the package clause", marks[0])
 	}

@@ -146,7 +146,8 @@ var retryLine = regexp.MustCompile(`^\s+\S+\.go:\d+: retrying step "(.*?)": `)
 func (r *report) endTest(e event) {
 	lines := r.output[e.Package][e.Test]
 	delete(r.output[e.Package], e.Test)
-	// After a timeout, go test attributes the stacks to the last test that ended, even if it passed.
+	// After a timeout, go test attributes the stacks to the last test that ended, even if it
+	// passed. Move them to the package's output, so that endPackage prints them.
 	if i := slices.IndexFunc(lines, isPanic); i >= 0 && e.Action != "fail" {
 		r.output[e.Package][""] = append(r.output[e.Package][""], lines[i:]...)
 	}
