@@ -34,6 +34,7 @@ func updateService(flags *flag.FlagSet) func(*server) error {
 			Dir: filepath.Join(s.stateDir, "update"), Root: "/", Run: s.run, Follow: update.Follow,
 			TrialTimeout: *timeout, TrialSettle: *settle, Log: s.log,
 		}
+		// With Interfaces set, a trial boot also checks that the board still has its network.
 		if !*offline {
 			o.Interfaces = provision.ListInterfaces
 		}

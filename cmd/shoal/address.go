@@ -20,7 +20,9 @@ func addressHelper(ctx context.Context, c *invocation) error {
 	select {
 	case err := <-done:
 		return err
-	case <-ctx.Done(): // reading cannot be interrupted; the address expires by itself
+	case <-ctx.Done():
+		// A read from standard input cannot be interrupted, so return without waiting for
+		// ServeHelper. The floating IP needs no cleanup, because it expires unless it is renewed.
 		return nil
 	}
 }

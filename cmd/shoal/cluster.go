@@ -192,7 +192,8 @@ func clusterStatus(ctx context.Context, c *invocation) error {
 }
 
 // upgradeStatus describes a pending cluster upgrade and lists the nodes that still run an older
-// release. It returns "" if no upgrade is pending.
+// release. It returns "" if no upgrade is pending. The Commands fields hold versions of the
+// replicated command set: the active version in s, and the highest supported version in each node.
 func upgradeStatus(s control.Status) string {
 	newest, outdatedNodes := s.Commands, []string(nil)
 	for _, m := range s.Nodes {

@@ -94,9 +94,10 @@ func (c *command) execute(ctx context.Context, args, environ []string, stdout, s
 		return 0
 	}
 	// The exit status is 2 if parsing fails, and 1 if the command itself fails.
-	status := 2
+	failureStatus := 2
 	if err == nil {
-		status, err = 1, c.run(ctx, call)
+		failureStatus = 1
+		err = c.run(ctx, call)
 	}
 	switch {
 	case errors.Is(err, errUsage):
@@ -104,7 +105,7 @@ func (c *command) execute(ctx context.Context, args, environ []string, stdout, s
 		return 2
 	case err != nil:
 		fmt.Fprintln(stderr, "shoal:", err)
-		return status
+		return failureStatus
 	}
 	return 0
 }

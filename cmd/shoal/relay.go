@@ -51,6 +51,7 @@ func relay(ctx context.Context, c *invocation) error {
 		if !(mbit >= 0) { // also rejects NaN
 			return invalid
 		}
+		// Convert to bit/s. The cap keeps a huge number from overflowing an int64.
 		settings.UploadLimit = int64(min(mbit, 1e9) * 1e6)
 	}
 	if c.opts["map-port"] == "true" {
@@ -63,6 +64,7 @@ func relay(ctx context.Context, c *invocation) error {
 		if err != nil {
 			return invalid
 		}
+		// Parse checks the range below, but it would accept 0 as "no port given".
 		if settings.Port == 0 {
 			return invalid
 		}
@@ -79,8 +81,9 @@ func relay(ctx context.Context, c *invocation) error {
 	return runRelay(ctx, c, app.RelayOptions{Settings: settings, Log: log}, wd)
 }
 
-// relayGCPercent replaces gcPercent. A relay has a small heap, and pion copies each packet several
-// times, so collecting as often as a node would take a quarter of its CPU time.
+// relayGCPercent is used instead of gcPercent on a relay. A relay has a small heap, and pion (the
+// WebRTC library) copies each packet several times. Collecting garbage as often as a node does
+// would therefore take a quarter of its CPU time.
 const relayGCPercent = 100
 
 // runRelay builds a relay and runs it until ctx ends or it must restart.
@@ -94,6 +97,7 @@ func runRelay(ctx context.Context, c *invocation, o app.RelayOptions, wd *watchd
 	}
 	limitMbit := float64(o.Settings.UploadLimit) / 1e6
 	fmt.Fprintf(c.out, "Relaying at up to %g Mbit/s. Status page: http://%s/\n", limitMbit, displayAddress(r.Addr("http")))
+	// Tell systemd that the relay has started. Its liveness check always passes.
 	wd.Ready(func(context.Context) error { return nil })
 	return r.Run(ctx)
 }

@@ -52,7 +52,8 @@ func displayAddress(addr net.Addr) string {
 	return listen.Dialable(addr)
 }
 
-// serve runs a node until ctx ends.
+// serve runs a node until ctx ends. It runs a volunteer's relay instead if the data directory holds
+// relay settings, and the recovery page if the node's state is damaged beyond repair.
 func serve(ctx context.Context, c *invocation) error {
 	cfg, stdout, stderr := c.cfg, c.out, c.errOut
 	log, err := obs.NewLogger(stderr, cfg.Log)
@@ -65,7 +66,8 @@ func serve(ctx context.Context, c *invocation) error {
 	wd := watchdog.Start(log)
 	defer wd.Stop()
 	if settings, err := (&volunteer.Store{Dir: cfg.Data}).Load(); err != nil {
-		// The node's admin pages can replace the damaged settings.
+		// Start as a node instead of failing, so that the owner can replace the damaged settings in
+		// the admin pages.
 		log.Error("ignoring damaged relay settings; starting as a node", "error", err)
 	} else if settings != nil {
 		return restartIfRequested(log, runRelay(ctx, c, app.RelayOptions{Settings: *settings, UseDataDir: true, Log: log}, wd))
@@ -96,10 +98,11 @@ func runRecovery(ctx context.Context, c *invocation, cause *damage.Error, log *s
 	if err != nil {
 		return errors.Join(cause, err)
 	}
-	// Like the first password, the code stays out of the log.
+	// Print the recovery code instead of logging it, because others may read the log.
 	fmt.Fprintf(c.out, "\nThis node's data is damaged. Recover it at http://%s/\n  recovery code  %s\n\n",
 		displayAddress(r.Addr("http")), r.Code)
-	wd.Ready(func(context.Context) error { return nil }) // a restart by systemd would not help
+	// Always pass the liveness check, because a restart by systemd would not repair the state.
+	wd.Ready(func(context.Context) error { return nil })
 	return r.Run(ctx)
 }
 

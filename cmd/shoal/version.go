@@ -26,7 +26,9 @@ func init() { version = cmp.Or(version, tree.Version()) }
 // the manifest as for bundles.
 func updateKeyring(cfg *config.Config) []byte {
 	if cfg.Appliance.Helper != "" {
-		keyring, _ := os.ReadFile("/etc/rauc/keyring.pem") // without it, the check is not offered
+		// If the file cannot be read, the keyring is empty and the node offers no check for
+		// updates.
+		keyring, _ := os.ReadFile("/etc/rauc/keyring.pem")
 		return keyring
 	}
 	return []byte("-----BEGIN CERTIFICATE-----\n" + updateCertificate + "\n-----END CERTIFICATE-----\n")

@@ -194,6 +194,8 @@ func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape
 		reply.Comment = &shape.AbuseComment{ID: id, Text: report.About.Title, Account: reply.FlaggedAccount}
 		reply.Comment.Video.UUID = report.About.Video
 		if flags := c.api.Moderator.Flags; flags != nil {
+			// Look the comment up only to learn whether it still exists. The empty ActivityPub ID
+			// selects a lookup by number.
 			_, lookupErr := flags.Comment(c.Context(), id, "")
 			reply.Comment.Deleted = errors.Is(lookupErr, catalog.ErrNotFound)
 		}
@@ -246,6 +248,7 @@ func (c *call) accountOrStub(name string) (*shape.Account, error) {
 }
 
 func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.CreatedAbuse, err error) {
+	// Start and Until mark the reported section of a video, in seconds. -1 means not given.
 	report := moderation.Report{Reporter: c.User.Name, Text: b.Reason, Categories: b.PredefinedReasons, Start: -1, Until: -1}
 	switch {
 	case b.Video != nil && b.Comment == nil && b.Account == nil:
@@ -321,6 +324,7 @@ func (a *API) deleteAbuse(c *call, _ *None, _ *None) (None, error) {
 
 func (a *API) getMessages(c *call, _ *None, _ *None) (shape.Page[shape.AbuseMessage], error) {
 	all, err := a.Moderator.Moderation.Messages(c.Context(), c.report.ID)
+	// This list is not paginated. Any Count above 0 makes pageReply return all of its items.
 	reply := pageReply(&page{Count: 1}, false, len(all), all, func(m *moderation.Message) shape.AbuseMessage {
 		account, e := c.accountOrStub(m.Writer)
 		err = errors.Join(err, e)

@@ -52,6 +52,7 @@ func (a *API) adminOperations() []api.Operation {
 
 func (a *API) getSettings(c *call, _ *None, _ *None) (shape.Settings, error) {
 	s, err := a.catalog.Settings(c.Context())
+	// The mode "auto" is stored outside the catalog's settings, so ask the sharing store.
 	s.Sharing = a.sharing.Mode(c.Context())
 	return settingsOf(&s), err
 }
@@ -127,10 +128,13 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 			return None{}, err
 		}
 	}
+	// Keep the current sharing mode unless the request sets one. The mode "auto" is stored outside
+	// the catalog's settings, so it must be read from the sharing store.
 	settings.Sharing = a.sharing.Mode(c.Context())
 	if b.Sharing != nil {
 		settings.Sharing = catalog.Sharing(*b.Sharing)
 	}
+	// An event streams from several rooms at once, so lift the limits on simultaneous streams.
 	if b.Events {
 		settings.Live.MaxLives, settings.Live.MaxUser = catalog.Unlimited, catalog.Unlimited
 	}

@@ -92,6 +92,7 @@ func New(o Options) (*API, error) {
 		a.cdn = cdn.New(o.SiteConfig)
 	}
 	if a.Offline == nil {
+		// Without a file path, the store keeps its changes in memory.
 		a.Offline = offline.Open(o.Catalog, "", o.Log)
 	}
 	if a.Isolated == nil {

@@ -327,7 +327,8 @@ func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string
 		slot.OwnerType = avatars.Channel
 		var ch catalog.Channel
 		ch, err = c.api.catalog.ChannelByID(c.Context(), id)
-		if url = ch.Avatar; imageKind == avatars.Banner {
+		url = ch.Avatar
+		if imageKind == avatars.Banner {
 			url = ch.Banner
 		}
 	} else {

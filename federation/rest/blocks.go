@@ -14,7 +14,7 @@ import (
 
 // blockOperations lists the routes for blocks and mutes. A block is set by a moderator and applies
 // to the whole instance. A mute is a user's personal block. Both share their handlers, whose first
-// argument is true for a mute.
+// argument is true for a mute. The second argument of deleteBlock is true for a host.
 func (a *API) blockOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{

@@ -52,6 +52,8 @@ func buildCalendar(v *catalog.Video, periods []recurrence.Period, pageURL string
 		// existing event.
 		e := cal.AddEvent(fmt.Sprintf("%s-%d", v.UUID, i+1))
 		e.SetDtStampTime(v.Updated)
+		// A calendar accepts a changed event only if its sequence number has grown. The seconds
+		// between the video's creation and its last update grow with each edit.
 		e.SetSequence(int(max(0, v.Updated.Sub(v.Created)/time.Second)))
 		e.SetStartAt(period.Start)
 		e.SetEndAt(period.End)

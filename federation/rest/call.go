@@ -21,7 +21,9 @@ type call struct {
 	report       moderation.Report
 	registration moderation.Request
 
-	shared bool // the reply is for all guests; see SharedStatus
+	// shared is true if one reply is built for all anonymous viewers, so it must contain no token.
+	// See SharedStatus.
+	shared bool
 
 	muted catalog.Muted // the caller's mutes, for listing streams
 

@@ -74,6 +74,7 @@ func (a *API) getCaptions(c *call, _ *None, _ *None) (reply shape.Page[shape.Cap
 		}
 	}
 	query, err := c.tokenQuery(&c.Video)
+	// This list is not paginated. Any Count above 0 makes pageReply return all of its items.
 	return pageReply(&page{Count: 1}, false, len(all), all, func(caption *catalog.Caption) shape.Caption {
 		path := links.Caption(&c.Video, caption.Language) + query
 		return shape.Caption{Language: shape.Spoken(caption.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: caption.Updated}
@@ -95,6 +96,8 @@ func (a *API) putCaption(c *call) error {
 	if err != nil {
 		return err
 	}
+	// The uploaded timestamps refer to the trimmed video, but captions are stored with those of the
+	// whole recording.
 	if vtt, err = c.untrimCaptions(vtt); err != nil {
 		return err
 	}

@@ -72,6 +72,7 @@ func (a *API) getChannels(c *call, q *channelsQuery, _ *None) (shape.Page[shape.
 // listChannels returns a page of one account's channels, or of all channels if the account is "".
 func (c *call) listChannels(q *channelsQuery, account string, locality catalog.Locality) (shape.Page[shape.Channel], error) {
 	f := catalog.ChannelFilter{Locality: locality, Account: account, Search: q.Search, Sort: q.Sort}
+	// The catalog cannot sort channels by relevance, so use its default order.
 	if q.Sort == "match" || q.Sort == "-match" {
 		f.Sort = ""
 	}
@@ -87,6 +88,7 @@ func (a *API) postChannel(c *call, _ *None, b *shape.NewChannel) (reply shape.Cr
 	if err := a.createLimiter.allow(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
+	// Only an administrator may reuse the name of a deleted account or channel.
 	if !auth.CanAdminister(*c.User) {
 		if err := c.checkNameNotDeleted(b.Name); err != nil {
 			return reply, err

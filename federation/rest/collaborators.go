@@ -12,7 +12,8 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// collaboratorOperations lists the routes for a channel's crew. They follow PeerTube 8's
+// collaboratorOperations lists the routes for a channel's crew: the users who may run its streams
+// without owning it. PeerTube calls them collaborators. The routes follow PeerTube 8's
 // server/core/controllers/api/video-channels/video-channel-collaborators.ts.
 func (a *API) collaboratorOperations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
@@ -76,9 +77,10 @@ func (a *API) getCollaborators(c *call, _, _ *None) (collaboratorList, error) {
 	return reply, err
 }
 
-// checkChoosesCrew rejects everyone but the owner and administrators, whose changes are audited.
-// Unlike PeerTube it excludes moderators, who could otherwise get stream keys by inviting themselves.
-func (c *call) checkChoosesCrew(member string) error {
+// checkCanChangeCrew rejects everyone but the channel's owner and, for a local channel,
+// administrators. An administrator's change gets an audit log entry that names the member. Unlike
+// PeerTube, it rejects moderators, who could otherwise get stream keys by inviting themselves.
+func (c *call) checkCanChangeCrew(member string) error {
 	switch {
 	case auth.CanPublish(*c.User, &c.Channel):
 	case auth.CanAdminister(*c.User) && c.Channel.URL == "":
@@ -98,7 +100,7 @@ type invitedCollaborator struct {
 }
 
 func (a *API) inviteCollaborator(c *call, _ *None, b *collaboratorInvitation) (reply invitedCollaborator, err error) {
-	if err := c.checkChoosesCrew(b.AccountHandle); err != nil {
+	if err := c.checkCanChangeCrew(b.AccountHandle); err != nil {
 		return reply, err
 	}
 	account, err := a.catalog.Account(c.Context(), c.LocalName(b.AccountHandle))
@@ -163,8 +165,9 @@ type removalQuery struct {
 
 func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error) {
 	m, err := c.crewMember()
+	// Any member may leave. Removing someone else or resetting the keys needs more rights.
 	if err == nil && (m.Account.UserID != c.User.ID || q.ResetKeys) {
-		err = c.checkChoosesCrew(m.Account.Name)
+		err = c.checkCanChangeCrew(m.Account.Name)
 	}
 	if err != nil {
 		return None{}, err
@@ -175,6 +178,8 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 	if err != nil {
 		return None{}, err
 	}
+	// End the access that the member would keep after leaving, such as through secret links. Around
+	// does so both before and after the removal.
 	revoke := func() (grants.Outcome, error) { return a.grants.LeaveCrews(ctx, user, m) }
 	_, err = grants.Around(revoke, func() error { return a.catalog.RemoveCrew(ctx, m.ID) })
 	if err != nil {
@@ -185,12 +190,13 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 	}
 	rotated, err := a.catalog.RotateKeys(ctx, c.Channel.ID)
 	for _, id := range rotated {
-		a.Lives.Expel(id)
+		a.Lives.Expel(id) // disconnect any encoder that uses the old key
 	}
 	return None{}, err
 }
 
-// eachMembership calls f for the caller's places in crews and invitations to them.
+// eachMembership calls f for each of the caller's crew memberships and pending invitations, with
+// its channel. It skips channels that have been deleted.
 func (c *call) eachMembership(f func(*catalog.CrewMember, *catalog.Channel)) error {
 	all, err := c.api.catalog.Memberships(c.Context(), c.User.ID)
 	for i := range all {

@@ -57,6 +57,7 @@ func (a *API) getCollections(c *call, q *collectionsQuery, _ *None) (collectionL
 	reply.Total = len(all)
 	shown := sliceRange(all, q.Start, q.Count)
 	for _, group := range shown {
+		// The collections on this page share VideoCount equally.
 		videos, err := c.listedVideos(sliceRange(group.Videos, q.VideoStart, q.VideoCount/len(shown)))
 		if err != nil {
 			return reply, err
@@ -94,6 +95,7 @@ func (c *call) listedVideos(uuids []string) ([]shape.Video, error) {
 	return summaries, nil
 }
 
+// sliceRange returns up to count elements, beginning at index start.
 func sliceRange[T any](all []T, start, count int) []T {
 	return all[min(start, len(all)):min(start+count, len(all))]
 }

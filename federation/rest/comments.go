@@ -172,6 +172,7 @@ func (a *API) getThreads(c *call, q *threadsQuery, _ *None) (shape.Threads, erro
 		return reply, err
 	}
 	reply.Total, reply.NotDeleted = total, tallies[c.Video.UUID].Comments
+	// A query with count=0 asks only for the totals.
 	if q.Count > 0 {
 		for i := range all {
 			reply.Data = append(reply.Data, c.commentOf(&all[i], &c.Video))
@@ -229,7 +230,8 @@ func (c *call) mayDelete(comment *comments.Comment, v *catalog.Video) bool {
 	if c.User == nil {
 		return false
 	}
-	return comment.Author.URL == "" && comment.Author.Name == c.User.Account.Name || c.CanManage(v) || auth.CanModerate(*c.User)
+	isAuthor := comment.Author.URL == "" && comment.Author.Name == c.User.Account.Name // only remote authors have a URL
+	return isAuthor || c.CanManage(v) || auth.CanModerate(*c.User)
 }
 
 // auditIfModerating adds an audit log entry if the caller owns neither the comment nor the video.
@@ -358,6 +360,7 @@ func (a *API) postApprove(c *call, _ *None, _ *None) (None, error) {
 		return None{}, nil
 	}
 	c.auditIfModerating(&comment)
+	// The last argument is empty, because no remote activity has approved the comment.
 	_, err = a.Remarks.Approve(c.Context(), comment.ID, "")
 	return None{}, err
 }

@@ -6,8 +6,9 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
-// credit returns the origin of a stream that is relayed from another server, or nil. A stream that
-// is not live has none, because its URL may be a link that was refused for not being public.
+// credit returns the name and page of the server from which c.Video is relayed, or nil. The state
+// argument is the stream's shape.Live.State. A stream that is not live gets no credit: the pull may
+// have been refused because the source's link is not public, and the credit would reveal that link.
 func (c *call) credit(state string) *payload.Credit {
 	onAir := state == broadcast.Running.String() || state == broadcast.Interrupted.String()
 	if !onAir || c.Video.Live == nil || c.Server.Settings == nil {

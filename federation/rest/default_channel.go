@@ -37,6 +37,7 @@ func (c *call) channelsOf(u *catalog.User) ([]catalog.Channel, error) {
 		return channels, nil
 	}
 	id, err := siteconfig.Get[int64](c.Context(), c.api.SiteConfig, setUpChannelSetting)
+	// Move the default channel to the front.
 	if i := slices.IndexFunc(channels, func(ch catalog.Channel) bool { return id != nil && ch.ID == *id }); i > 0 {
 		channels = slices.Concat(channels[i:i+1], channels[:i], channels[i+1:])
 	}

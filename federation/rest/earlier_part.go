@@ -11,15 +11,18 @@ import (
 	"shoal/internal/media"
 )
 
-// A cutFinder returns a segment from which a broadcast has only media that arrived after the call.
+// A cutFinder returns the number of a segment at which a running broadcast can be divided: that
+// segment and all later ones hold only media that arrived after the call. It may wait for a
+// keyframe. isLive is false if the stream has no broadcast.
 type cutFinder func(context.Context, media.LiveID) (segment uint64, isLive bool, err error)
 
-// UseCuts sets the function that finds where a running stream becomes more public, so that its earlier
-// part stays closed. It must be called before the API serves requests.
+// UseCuts sets the function that divides a running broadcast when its stream becomes more public;
+// see protectEarlierPart. It must be called before the API serves requests.
 func (a *API) UseCuts(await cutFinder) { a.awaitCut = await }
 
-// protectEarlierPart keeps what a stream has broadcast so far from the audience that it is about to
-// get, unless the owner has chosen to open that part.
+// protectEarlierPart runs before c.Video's privacy changes. If a stream becomes more public, its
+// "earlier part", which is everything broadcast so far, must stay hidden from the new viewers. The
+// open argument is true if the owner has chosen to show them that part too.
 func (c *call) protectEarlierPart(newPrivacy *catalog.Privacy, open bool) error {
 	v := &c.Video
 	if open || newPrivacy == nil || v.Live == nil || !newPrivacy.MorePublicThan(v.Privacy) {
@@ -34,9 +37,13 @@ func (c *call) protectEarlierPart(newPrivacy *catalog.Privacy, open bool) error 
 	return err
 }
 
+// closeEarlierPart records in the catalog the segment before which new viewers may not watch. It
+// does nothing if the stream is not live.
 func (c *call) closeEarlierPart() error {
 	ctx, v := c.Context(), &c.Video
-	// The owner of a permanent stream considers a broadcast over when its encoder has disconnected.
+	// A broadcast stays open for a while after its encoder has disconnected, but the owner of a
+	// permanent stream considers it over. End it now, so that the new privacy applies only to the
+	// next broadcast.
 	if v.Live.Permanent {
 		if err := c.api.Lives.EndInterrupted(ctx, v.LiveID()); err != nil {
 			return err

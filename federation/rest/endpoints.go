@@ -58,9 +58,12 @@ func (c *call) endpoints() []shape.Endpoint {
 func (c *call) expandTemplate(f Field, listener netip.AddrPort) string {
 	template, origin := f.Value, c.shareOrigin()
 	host, port, key := c.Origin.Hostname(), strconv.Itoa(int(listener.Port())), c.Video.Live.Key
-	if local := c.encoderOrigin(); local != c.Origin && f.Name != "listen" { // listeners may be anywhere
+	// Prefer the node's address on the caller's local network, which is where the encoder is. The
+	// "listen" URL is an exception, because it is for radio listeners, who may be anywhere.
+	if local := c.encoderOrigin(); local != c.Origin && f.Name != "listen" {
 		host, origin = local.Hostname(), local
 	}
+	// The floating IP reaches only a protocol that runs over HTTP or listens on all addresses.
 	if addr, ok := c.preferredFloatingIP(); ok && (!listener.IsValid() || listener.Addr().IsUnspecified()) {
 		host = addr.String()
 	}
@@ -68,6 +71,7 @@ func (c *call) expandTemplate(f Field, listener netip.AddrPort) string {
 	if _, err := netip.ParseAddr(host); err == nil && listener.Addr().Unmap().IsLoopback() {
 		host = listener.Addr().Unmap().String()
 	}
+	// A template with a slash is a URL or a path, so the key must be escaped.
 	if strings.Contains(template, "/") {
 		key = url.PathEscape(key)
 	}

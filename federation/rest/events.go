@@ -189,7 +189,9 @@ type breakReporter interface {
 	Interrupted(*broadcast.Status) bool
 }
 
-// addEventStatus adds why a stream is interrupted, or when it was last on the air and will be next.
+// addEventStatus adds a stream's event details to the reply: whether it is on a break or has lost
+// its source, when its next broadcast starts, and when its last one ended. It may also change
+// reply.State to interrupted.
 func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broadcast.Status) error {
 	if !v.IsLive {
 		return nil
@@ -198,8 +200,12 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 	if err != nil {
 		return err
 	}
+	// Viewers see an interruption as a break if the owner has paused the stream, or if the
+	// broadcast is set to wait for an absent encoder.
 	allowsBreaks := e.Absence > 0 || e.Paused
 	if p := status.Playout; p != nil {
+		// This node plays the broadcast with a safety delay. Describe the moment that its viewers
+		// are watching, instead of the present.
 		e.Paused, e.BreakMessage = p.OnBreak, p.BreakMessage
 		allowsBreaks = p.Interrupted && (e.Absence > 0 || e.Paused)
 	} else if lives, ok := c.api.Lives.(breakReporter); ok && allowsBreaks && lives.Interrupted(status) {
@@ -224,8 +230,9 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 	return err
 }
 
-// isResuming reports whether an interrupted stream's source still feeds the preview of a break. It
-// returns to the broadcast at its next keyframe.
+// isResuming reports whether an interrupted stream's encoder is still connected. During a break,
+// the encoder feeds the private rehearsal. After the break it returns to the broadcast only at its
+// next keyframe, and until then the source must not be reported as lost.
 func (c *call) isResuming(v *catalog.Video) bool {
 	s, ok := c.api.Lives.Get(catalog.RehearsalID(v.LiveID()))
 	return ok && s.State == broadcast.Running
@@ -248,12 +255,15 @@ func (c *call) sessionEnd(uuid string) (*time.Time, error) {
 // off and this node knows of no rehearsal, other nodes are not queried.
 func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
-	if _, known := c.api.Lives.Get(id); !known && !rehearsalsOn || !c.mayRehearse(v) {
+	_, isKnownHere := c.api.Lives.Get(id)
+	if !isKnownHere && !rehearsalsOn || !c.mayRehearse(v) {
 		return broadcast.Status{}, false
 	}
 	s, ok := c.api.inspect(c.Context(), id)
 	if !ok {
-		return s, len(s.Vitals.Findings) > 0 // another node has rejected the encoder
+		// No rehearsal has started. If there are findings, another node has rejected the encoder,
+		// and the caller should show why.
+		return s, len(s.Vitals.Findings) > 0
 	}
 	last, _ := c.api.Lives.Get(v.LiveID())
 	return s, s.State == broadcast.Running || last.Started.IsZero() || s.Since.After(last.Since)
@@ -262,9 +272,12 @@ func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.S
 // addRehearsalHealth adds the health of a rehearsal's encoder. It does not change the stream's
 // state, which still shows what viewers see.
 func (c *call) addRehearsalHealth(studio *shape.Studio, status *broadcast.Status) error {
+	// addBroadcastHealth overwrites these three fields with the rehearsal's values, so save them.
 	since, session, recording := studio.Since, studio.Session, studio.Recording
 	studio.Samples = studio.Samples[:0]
-	if session != nil { // without a broadcast, keep the findings, which explain why none started
+	// Drop the findings of the broadcast, if there is one. Otherwise keep the findings, because they
+	// explain why no broadcast has started.
+	if session != nil {
 		studio.Findings = studio.Findings[:0]
 	}
 	c.addBroadcastHealth(studio, status)
@@ -276,6 +289,8 @@ func (c *call) addRehearsalHealth(studio *shape.Studio, status *broadcast.Status
 	if !studio.RehearsalRunning {
 		return nil
 	}
+	// Copy only the rehearsal's media format. The URLs are discarded, so they need no directory or
+	// token.
 	var format shape.Live
 	err := c.addBroadcastDetails(&format, status, "", "")
 	l := &studio.Live

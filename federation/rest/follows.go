@@ -112,8 +112,8 @@ func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[sha
 	switch {
 	case empty || c.api.Follows == nil:
 	case outgoing:
-		// False omits the private follows that exist only for users' subscriptions.
-		f.Quiet = new(bool)
+		// Omit the "quiet" follows, which are private and exist only for users' subscriptions.
+		f.Quiet = new(false)
 		list, total, err = c.api.Follows.Following(c.Context(), f)
 	default:
 		list, total, err = c.api.Follows.Followers(c.Context(), f)
@@ -230,7 +230,7 @@ func (a *API) deleteFollowing(c *call, _ *None, _ *None) (None, error) {
 		return None{}, api.ErrNotFederated
 	}
 	all, err := c.followsFromPath(func(f follows.Filter) ([]follows.Follow, int, error) {
-		f.Quiet = new(bool)
+		f.Quiet = new(false) // keep the follows that users' subscriptions need
 		return a.Follows.Following(c.Context(), f)
 	})
 	for i := range all {

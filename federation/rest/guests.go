@@ -27,16 +27,17 @@ type Listeners struct {
 // must be called before the first request.
 func (a *API) UseListeners(l Listeners) { a.listeners = l }
 
-// certifiedNames describes a node that has both public certificates and the local authority.
+// certifiedNames holds the host names for which the node has a publicly trusted certificate.
 type certifiedNames struct {
-	get           func() (public, hall string)
+	get           func() (public, hall string) // see UseCertifiedNames
 	localFallback bool
 }
 
-// UseCertifiedNames sets a function that returns the node's names with a public certificate: the one
-// that leads to it from the Internet, and the one of its private address. Either may be "".
-// localFallback means that private addresses use the local authority even without Listeners.LocalCA.
-// It must be called before the first request.
+// UseCertifiedNames sets a function that returns the node's two names with a publicly trusted
+// certificate. The public name leads to the node from the Internet. The hall name resolves to its
+// private address on the venue's network (the "hall"). Either may be "". localFallback means that
+// requests to a private address get a certificate from the cluster's own authority, even without
+// Listeners.LocalCA. UseCertifiedNames must be called before the first request.
 func (a *API) UseCertifiedNames(names func() (public, hall string), localFallback bool) {
 	a.certified = certifiedNames{get: names, localFallback: localFallback}
 }
@@ -60,12 +61,16 @@ func (c *call) usesCertifiedName() (public, hall bool) {
 // address.
 func (c *call) guestOrigin() api.Origin {
 	isPublic, isHall := c.usesCertifiedName()
-	if isPublic { // the caller may be on the Internet, even if the router gave it a private source
+	// A caller who uses the public name may be on the Internet, even if the router has replaced its
+	// source address with a private one. A local address would be of no use there.
+	if isPublic {
 		return c.Origin
 	}
 	origin, listeners := c.shareOrigin(), c.api.listeners
 	if origin == c.Origin {
-		origin = c.encoderOrigin() // the public URL may lead out of the venue
+		// No floating IP applies. Prefer the local address that the caller used, because the public
+		// URL may lead to a server outside the venue.
+		origin = c.encoderOrigin()
 	}
 	name := origin.Hostname()
 	ip, _ := netip.ParseAddr(name)
@@ -80,6 +85,7 @@ func (c *call) guestOrigin() api.Origin {
 	if !failsForGuests || !listeners.HTTP.IsValid() || isProxied {
 		return origin
 	}
+	// Replace a host name with an IP address, which phones need not resolve.
 	if !ip.IsValid() && !isLoopback(name) {
 		if ip = c.addressForGuests(); !ip.IsValid() {
 			return origin
@@ -107,12 +113,15 @@ func (c *call) addressForGuests() netip.Addr {
 	if floating, ok := c.floatingIP(); ok {
 		return floating
 	}
+	// A server that listens on one address is reachable only there.
 	if bound := c.api.listeners.HTTP.Addr().Unmap(); !bound.IsUnspecified() {
 		if bound.IsLoopback() {
 			return netip.Addr{}
 		}
 		return bound
 	}
+	// Prefer the IPv4 address to which the caller connected, and otherwise the node's first
+	// address.
 	if local.Is4() && !local.IsLoopback() || c.api.Hosts == nil {
 		return local
 	}

@@ -49,7 +49,7 @@ func (a *API) getConfig(c *call, _ *None, _ *None) (shape.Config, error) {
 	config.Instance.Avatars, config.Instance.Banners = c.instanceImages()
 	config.Live.Enabled.Enabled = settings.Live.Enabled && a.RTMPPort != 0
 	config.Live.AllowReplay = settings.Replays.Allowed
-	config.Live.MaxDuration = -1
+	config.Live.MaxDuration = -1 // no limit
 	if d := settings.Live.MaxDuration; d > 0 {
 		config.Live.MaxDuration = d.Milliseconds()
 	}

@@ -2,7 +2,8 @@ package rest
 
 import "shoal/internal/catalog/streamconfig"
 
-// hasLanguages reports whether a stream offers interpretation or the room's sound.
+// hasLanguages reports whether c.Video has the stream setting "languages". That setting offers
+// listeners interpreters' audio, or the original audio for listening in the room.
 func (c *call) hasLanguages() bool {
 	if c.Video.Live == nil || c.Server.Settings == nil {
 		return false

@@ -94,6 +94,7 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (details ca
 	if !settings.Live.Enabled {
 		return details, api.CodeErrorf(http.StatusForbidden, codeLiveDisabled, "Live streaming is disabled on this instance.")
 	}
+	// Besides the channel's owner, its crew may create streams.
 	if err := c.checkCanPublish(b.ChannelID); err != nil && !c.User.Crew.Contains(b.ChannelID) {
 		return details, err
 	}
@@ -111,13 +112,18 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (details ca
 	if details.SaveReplay && !settings.Replays.Allowed {
 		return details, api.CodeErrorf(http.StatusForbidden, codeReplaysDisabled, "Replays are disabled on this instance.")
 	}
+	// A new stream has no previous privacy. Passing Public makes a password required if the stream
+	// is to be password protected.
 	details.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, details.Privacy)
 	return details, err
 }
 
 // replayPrivacy returns the requested privacy of the replay, or 0 if the request sets none.
 func replayPrivacy(b *shape.LiveChange, streamPrivacy catalog.Privacy) (catalog.Privacy, error) {
-	if f := b.ReplayFollowsStream; f != nil && *f != (b.ReplaySettings == nil) {
+	// A replay follows its stream's privacy unless it has settings of its own. If the request also
+	// says so explicitly, the two must agree.
+	followsStream := b.ReplaySettings == nil
+	if b.ReplayFollowsStream != nil && *b.ReplayFollowsStream != followsStream {
 		return 0, api.Invalid("replayFollowsStream", "must be false with replaySettings and true without it")
 	}
 	if b.ReplaySettings == nil {
@@ -239,6 +245,8 @@ func (a *API) putLive(c *call, _ *None, b *shape.LiveChange) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
+	// Saving a privacy of 0 (catalog.InheritPrivacy) makes the replay follow its stream, so do that
+	// only if the request asks for it.
 	if privacy != 0 || valueOr(b.ReplayFollowsStream, false) {
 		change.ReplayPrivacy = &privacy
 	}
@@ -260,6 +268,7 @@ type sessionsQuery struct {
 // first.
 func (a *API) getSessions(c *call, q *sessionsQuery, _ *None) (reply shape.Page[shape.LiveSession], err error) {
 	reply.Data = []shape.LiveSession{}
+	// Get the total first, to convert an offset from the oldest into an offset from the newest.
 	_, total, err := a.catalog.Sessions(c.Context(), c.Video.UUID, catalog.Page{Count: 1})
 	if err != nil {
 		return reply, err

@@ -19,24 +19,30 @@ type Mesh interface {
 	STUN(r *http.Request) string
 }
 
-// LineAccess describes what the node's budgets and its Internet line mean for a viewer of a video.
+// LineAccess says whether a node has room for a new viewer of a video, and whether that viewer is
+// asked to share the video peer to peer. The "line" is the node's Internet connection. It is
+// "filling" when viewers outside the local network are about to use it up.
 type LineAccess struct {
-	Full bool // there is no room for the viewer as a newcomer
-	// Automatic is true if viewers share only after they have been asked.
+	Full bool // the node would refuse this viewer
+	// Automatic is true in the sharing mode "auto", in which viewers share only after they have been
+	// asked and have agreed.
 	Automatic bool
-	// Filling is true if the video's outside viewers are asked, and HasPeers if some are sharing.
+	// Filling is true if the video's viewers outside the local network are being asked to share.
+	// HasPeers is true if some of them already do.
 	Filling, HasPeers bool
-	Ask               bool // this viewer is asked
-	FullForSharers    bool // there is no room even if the viewer agrees
-	// StillSharing is true if nobody is asked, but those who agreed earlier continue. MayShare is true if
-	// this viewer may be one of them.
+	Ask               bool // this viewer is asked to share
+	FullForSharers    bool // the node would refuse this viewer even if the viewer agreed to share
+	// StillSharing is true if viewers are no longer asked, but those who agreed earlier continue to
+	// share. MayShare is true if this viewer may be one of them.
 	StillSharing, MayShare bool
 }
 
-// LineFunc returns the LineAccess of a request's sender, who may have no address.
+// LineFunc returns the LineAccess of a request's sender. The request has no remote address if the
+// result is meant for all viewers of the video.
 type LineFunc func(*http.Request, *catalog.Video) LineAccess
 
-// UseLine sets the function that decides about room and sharing. It replaces Options.Full.
+// UseLine sets the function that decides whether a viewer is admitted and asked to share. It
+// replaces Options.Full.
 func (a *API) UseLine(f LineFunc) { a.line = f }
 
 // lineAccess returns the caller's LineAccess. A caller who manages the video always has room, and is
@@ -51,6 +57,7 @@ func (c *call) lineAccess() LineAccess {
 	return access
 }
 
+// guestLineAccess returns the LineAccess of an ordinary viewer. A remote video has no limits.
 func (c *call) guestLineAccess() LineAccess {
 	switch a := c.api; {
 	case c.Video.Remote != nil:
@@ -87,6 +94,7 @@ func (c *call) sharingOffers() (*shape.Mesh, *shape.Swarm) {
 	if path == "" || line.Automatic && !line.Ask && !line.MayShare {
 		return nil, nil
 	}
+	// Sharing that needs the viewer's consent is never the player's default.
 	isOptional := line.Ask || line.MayShare
 	preferred = preferred && !isOptional
 	switch {

@@ -142,14 +142,17 @@ func (c *call) audit() error {
 		}
 	}
 	about, text := c.describeSubject()
-	// A Deed is an audit log entry, and Note appends it to the log.
+	// Deed is the action, and About is its target. Note appends the entry to the log.
 	entry := moderation.AuditEntry{Who: c.User.Name, Deed: c.Op.ID, About: cmp.Or(c.AuditTarget, about), Text: cmp.Or(c.AuditText, text)}
 	if c.Op.Subject == api.VideoSubject || c.Op.Subject == api.LiveSubject {
 		entry.Account = c.Video.Channel.Account.Name
 	}
 	// The action has happened, so log it even if the client has disconnected.
 	err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), entry)
-	if errors.Is(err, offline.ErrFull) { // a withdrawal still succeeds, and must not look as if it had failed
+	// A node that is cut off from its cluster queues its changes. A full queue still accepts actions
+	// that take content or access away, but not their log entries. Report success, so that the
+	// action does not seem to have failed.
+	if errors.Is(err, offline.ErrFull) {
 		c.api.log.Warn("no room for an audit log entry", "user", entry.Who, "action", entry.Deed, "target", entry.About)
 		return nil
 	}
@@ -251,6 +254,7 @@ func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (removed shape.Purged,
 	if err == nil && a.Moderator.Comments != nil {
 		removed.Comments, err = a.Moderator.Comments.RemoveComments(ctx, name)
 	}
+	// An unknown account is an error only if there was nothing to block or remove.
 	if err == nil && !inCatalog && !b.Block && removed.Comments == 0 {
 		err = moderation.ErrNotFound
 	}
@@ -278,6 +282,7 @@ func (a *API) purgeLocalUser(c *call, ctx context.Context, account *catalog.Acco
 		Count:   100,
 	}
 	for {
+		// Deleted videos leave the list, so each query returns the next ones at the same offset.
 		page, _, err := a.catalog.Videos(ctx, f)
 		if err != nil {
 			return deletedCount, err
@@ -353,6 +358,7 @@ func (c *call) acceptFollowedHosts() error {
 
 func (a *API) getWaitingHosts(c *call, _ *None, _ *None) (shape.Page[shape.WaitingHost], error) {
 	all, err := a.Moderator.Moderation.Hosts(c.Context(), moderation.Pending)
+	// This list is not paginated. Any Count above 0 makes pageReply return all of its items.
 	return pageReply(&page{Count: 1}, false, len(all), all, func(h *moderation.Host) shape.WaitingHost {
 		return shape.WaitingHost{Host: h.Host, State: shape.Named(shape.Moderated, int64(h.State)), CreatedAt: h.Created}
 	}), err
@@ -366,7 +372,7 @@ func decideHost(s moderation.State) func(*call, *None, *None) (None, error) {
 			return None{}, api.ErrNotFederated
 		}
 		host := strings.ToLower(c.Request.PathValue("id"))
-		all, err := m.Moderation.Hosts(c.Context(), 0)
+		all, err := m.Moderation.Hosts(c.Context(), 0) // 0 selects all states
 		if err != nil {
 			return None{}, err
 		}

@@ -55,6 +55,7 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 	if o := c.guestOrigin(); o != c.Origin {
 		reply.ShareOrigin = o.String()
 	}
+	// A browser on the node itself needs other addresses for links that other devices can open.
 	if a.Hosts != nil && fromLoopback(c.Request) && !c.usesLoopbackListener() {
 		reply.Hosts = a.Hosts()
 	}
@@ -172,8 +173,9 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	return reply, err
 }
 
-// renderPlayback adds to renderLive what lists leave out, except for the offers that depend on the
-// caller's address.
+// renderPlayback is like renderLive for c.Video, with the details that only the player needs. It
+// leaves out the URLs for peer-to-peer sharing, the CDN and pushed updates, which depend on the
+// caller's address. The preview argument is true if the caller asked for the rehearsal.
 func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 	a := c.api
 	reply, err := c.renderLive(&c.Video)
@@ -198,6 +200,7 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 	if err != nil {
 		return reply, err
 	}
+	// Only a permanent stream that is off the air links to its last replay.
 	if !reply.Permanent || links.OnAir(&c.Video) {
 		return reply, nil
 	}
@@ -239,7 +242,7 @@ func (a *API) postUnlock(c *call, _ *None, b *shape.Unlock) (shape.Token, error)
 		return shape.Token{}, err
 	}
 	// The password grants access, not the caller's account, so the token must not name the user.
-	token, expires, err := c.api.auth.MediaToken(c.Context(), &c.Video, 0)
+	token, expires, err := c.api.auth.MediaToken(c.Context(), &c.Video, 0) // 0 selects the default lifetime
 	return shape.Token{Token: token, Expires: expires}, err
 }
 

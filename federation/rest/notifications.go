@@ -91,6 +91,7 @@ func (a *API) postReadAll(c *call, _ *None, _ *None) (None, error) {
 func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err error) {
 	reply = shape.Notification{ID: n.ID, Type: int64(n.Kind), Read: n.Read, CreatedAt: n.At, UpdatedAt: n.At}
 	var v *shape.NoticedVideo
+	// Look up the notification's video, unless the notification reports that video's deletion.
 	if n.Video != "" && n.Kind != notices.Removed {
 		v, err = c.notificationVideo(n.Video, false)
 		if err != nil {
@@ -135,7 +136,9 @@ func (c *call) notificationVideo(ref string, isReport bool) (*shape.NoticedVideo
 	switch {
 	case err != nil:
 		return nil, catalog.IgnoreNotFound(err)
-	case isReport && !auth.CanModerate(*c.User) && !c.CanList(&v), !isReport && auth.CanWatch(*c.User, &v) == auth.Denied:
+	case isReport && !auth.CanModerate(*c.User) && !c.CanList(&v):
+		return nil, nil
+	case !isReport && auth.CanWatch(*c.User, &v) == auth.Denied:
 		return nil, nil
 	}
 	return &shape.NoticedVideo{

@@ -31,7 +31,8 @@ func (a *API) UsePlans(schedules scheduleSource, programs programSource) {
 	a.programs = programs
 }
 
-// plannedEnd returns when a broadcast ends in a guest's calendar.
+// plannedEnd returns the end time for the calendar entry of a broadcast that begins at start. That
+// is the end of the scheduled period, or else of the day's talks, or else one hour after start.
 func (c *call) plannedEnd(v *catalog.Video, start time.Time) (time.Time, error) {
 	defaultEnd := start.Add(time.Hour)
 	if c.api.schedules == nil || v.Remote != nil {
@@ -47,7 +48,8 @@ func (c *call) plannedEnd(v *catalog.Video, start time.Time) (time.Time, error) 
 	return end, err
 }
 
-// nextStart is like Event.NextStart, but omits the start of a program that was broadcast early.
+// nextStart is like Event.NextStart, but allows for a program of talks that was broadcast ahead of
+// its plan. Once no talk is left, start times before the program's planned end are not announced.
 func (c *call) nextStart(v *catalog.Video, e catalog.Event) (*time.Time, error) {
 	if c.api.programs != nil && e.LastBroadcast != "" && len(e.Schedules) > 0 {
 		until, err := c.api.programs.FinishedUntil(c.Context(), v.ID)
@@ -59,8 +61,9 @@ func (c *call) nextStart(v *catalog.Video, e catalog.Event) (*time.Time, error) 
 	return shape.Time(e.NextStart(c.Now)), nil
 }
 
-// endedAt returns the end of a permanent stream's last broadcast, unless another one is running or
-// announced. PeerTube's state for such a stream is "waiting", which also applies after an error.
+// endedAt returns when a permanent stream's last broadcast ended. It returns nil if another
+// broadcast is running or announced. It also returns nil after an error, in which case clients show
+// the stream as waiting.
 func (c *call) endedAt(v *catalog.Video) *time.Time {
 	if v.Live == nil || !v.Live.Permanent || v.State != catalog.WaitingForLive {
 		return nil

@@ -173,7 +173,7 @@ func (c *call) findPlaylist(ref string) error {
 func (c *call) listPlaylists(q *playlistsQuery, f playlists.Filter) (shape.Page[shape.Playlist], error) {
 	f.Search, f.Sort = q.Search, q.Sort
 	if q.Type != 0 {
-		f.Later = new(q.Type == 2)
+		f.Later = new(q.Type == 2) // 2 is Watch later
 	}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Playlists.List(c.Context(), f)
@@ -234,6 +234,7 @@ func (c *call) playlistOf(p *playlists.Playlist) (reply shape.Playlist, err erro
 		}
 		reply.VideoChannel = new(c.channelActor(&ch))
 	}
+	// The playlist's thumbnail is that of its first video, if the caller may watch that video.
 	v, err := c.api.catalog.Video(c.Context(), strconv.FormatInt(p.First, 10))
 	if err == nil && auth.CanWatch(c.Caller(), &v) == auth.Open {
 		path := links.Thumbnail(&v, false)

@@ -33,6 +33,8 @@ func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 		return addr, false
 	}
 	name := c.Origin.Hostname()
+	// Of IP addresses, keep only a public one, and only if the floating IP is private. Of names,
+	// replace only those that work on the local network alone.
 	if host, err := netip.ParseAddr(name); err == nil {
 		return addr, !host.IsGlobalUnicast() || host.IsPrivate() || !addr.IsPrivate()
 	}
@@ -49,9 +51,10 @@ func (c *call) shareOrigin() api.Origin {
 	return api.Origin{Scheme: c.Origin.Scheme, Host: strings.TrimSuffix(net.JoinHostPort(addr.String(), port), ":")}
 }
 
-// encoderOrigin returns the origin at which an encoder beside the caller reaches this node. That is
-// the request's own if it came over the local network. The public URL may lead to another node, and
-// would then send a venue's stream out and back.
+// encoderOrigin returns the origin at which an encoder on the caller's network reaches this node.
+// If the request came directly over the local network, that is the origin that the request used.
+// Otherwise it is c.Origin. The local origin is preferred because the public URL may lead to a node
+// on the Internet, and a venue's stream would then travel there and back.
 func (c *call) encoderOrigin() api.Origin {
 	r := c.Request
 	local := api.Origin{Scheme: "http", Host: strings.ToLower(r.Host)}
@@ -59,9 +62,9 @@ func (c *call) encoderOrigin() api.Origin {
 		local.Scheme = "https"
 	}
 	name := local.Hostname()
-	_, notIP := netip.ParseAddr(name)
-	_, isHall := c.usesCertifiedName()
-	isDomain := notIP != nil && !listen.IsLocalName(name)
+	_, parseErr := netip.ParseAddr(name)
+	_, isHall := c.usesCertifiedName() // the "hall" name resolves to the node's private address
+	isDomain := parseErr != nil && !listen.IsLocalName(name)
 	isPublicName := name == c.Origin.Hostname() || isDomain && !isHall
 	isProxied := r.Header.Get("X-Forwarded-For") != ""
 	if !httpd.IsHost(r.Host) || isPublicName || isLoopback(name) || isProxied {

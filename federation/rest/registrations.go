@@ -115,6 +115,7 @@ func (c *call) validateSignup(b *shape.Register) (user catalog.NewUser, err erro
 	if err := user.Check(); err != nil {
 		return user, err
 	}
+	// A new user also gets a channel named USERNAME_channel.
 	err = errors.Join(c.checkNameAvailable(user.Name), c.checkNameNotDeleted(user.Name), c.checkNameNotDeleted(user.Name+"_channel"))
 	if err != nil {
 		return user, err

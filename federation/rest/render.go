@@ -123,6 +123,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		b.URL, b.IsLocal = v.Remote.URL, false
 		b.Privacy = shape.Named(shape.Privacies, int64(catalog.Public))
 	}
+	// The catalog stores the aspect ratio multiplied by 10,000.
 	if v.Aspect != 0 {
 		b.AspectRatio = new(float64(v.Aspect) / 10000)
 	}
@@ -230,11 +231,12 @@ func (c *call) addSharing(v *catalog.Video, d *shape.VideoDetails) error {
 	if len(d.StreamingPlaylists) == 0 {
 		return nil
 	}
-	shared := links.Shared(v, &settings)
-	if shared {
+	allowsP2P := links.Shared(v, &settings)
+	if allowsP2P {
+		// The tracker is a WebSocket, so turn http(s) into ws(s).
 		d.TrackerURLs = append(d.TrackerURLs, "ws"+strings.TrimPrefix(c.absolute(links.Tracker), "http"))
 	}
-	if shared || len(d.StreamingPlaylists[0].Redundancies) > 0 {
+	if allowsP2P || len(d.StreamingPlaylists[0].Redundancies) > 0 {
 		d.StreamingPlaylists[0].SegmentsSha256URL = new(c.absolute(links.Hashes(v)))
 	}
 	return nil
@@ -261,7 +263,7 @@ func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 	}
 	p := shape.StreamingPlaylist{
 		ID:           v.ID,
-		Type:         1,
+		Type:         1, // HLS
 		PlaylistURL:  playlistURL,
 		Redundancies: []shape.Redundancy{},
 		Files:        []shape.VideoFile{},

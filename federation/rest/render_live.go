@@ -74,8 +74,11 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 	}
 	if hasStatus {
 		reply.StartedAt = shape.Time(status.Started)
+		// With a safety delay (status.Playout), viewers are behind the encoder. They see the
+		// broadcast start later, and may still be watching the previous broadcast.
 		if status.PlaysPrevious() {
-			reply.StartedAt = nil // the status has only the start of the next broadcast
+			// The start of the broadcast that they are watching is no longer known.
+			reply.StartedAt = nil
 		} else if p := status.Playout; p != nil && p.Started {
 			reply.StartedAt = shape.Time(status.Started.Add(p.Delay))
 		}
@@ -102,6 +105,7 @@ func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, 
 	}
 	reply.Bitrate = status.Info.Rates[media.Main].Average
 	reply.Heights, reply.WithheldHeights = status.Info.Heights, status.Info.WithheldHeights
+	// Media that crosses a venue's uplink may arrive late, unless a safety delay absorbs that.
 	reply.FromVenue = status.Playout == nil && c.api.AtVenue != nil && c.api.AtVenue(status.Node)
 	init := status.Info.Init
 	if init == nil {

@@ -8,11 +8,12 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// UseGrants sets the registry that ends the access that users have without their login: through the
-// secret links that they could read, and the addresses that they entered. It must be called before the
-// first request.
+// UseGrants sets the registry of grants. A grant is access that works without a login, such as a
+// secret link that a user could read, or a restream address that the user entered. The API revokes
+// grants when their user loses access. UseGrants must be called before the first request.
 func (a *API) UseGrants(r *grants.Registry) { a.grants = r }
 
+// crewRevoker exists only for the signature of UseCrewRevoker.
 type crewRevoker interface {
 	RevokeChannel(ctx context.Context, channel int64, members []catalog.User) error
 	RevokeVideo(ctx context.Context, v *catalog.Video, members []catalog.User) error
@@ -25,14 +26,16 @@ type crewRevoker interface {
 // Deprecated: Use [API.UseGrants].
 func (a *API) UseCrewRevoker(crewRevoker) {}
 
-// revokeUser revokes what a user holds in other users' channels, for a block or a deletion.
+// revokeUser revokes the grants of a user who is being blocked or deleted, including those in the
+// channels of the given crew memberships.
 func (a *API) revokeUser(ctx context.Context, user catalog.User, memberships []catalog.CrewMember) (grants.Outcome, error) {
-	user.Blocked = true
+	user.Blocked = true // Depart expects this for a deleted user too
 	return a.grants.Depart(ctx, user, user.Role, memberships)
 }
 
-// moveVideo applies a change of channel, which takes c.Video away from the members who are not in the
-// new channel's crew.
+// moveVideo applies a change that moves c.Video to another channel. Members of the old channel's
+// crew lose access to the video unless they are also in the new crew, so their grants for the video
+// are revoked.
 func (c *call) moveVideo(change catalog.VideoChange) error {
 	ctx, cancel := c.detachedContext()
 	defer cancel()
@@ -47,6 +50,7 @@ func (c *call) moveVideo(change catalog.VideoChange) error {
 		}
 		return c.api.grants.Run(ctx, grants.Event{Type: grants.CrewLeft, Users: members, Stream: c.Video.LiveID()})
 	}
+	// Around revokes both before and after the move, to cover what a member reads in between.
 	_, err = grants.Around(revoke, func() error {
 		_, err := c.api.catalog.UpdateVideo(ctx, c.Video.UUID, change)
 		return err

@@ -9,8 +9,11 @@ import (
 	"shoal/internal/live/broadcast"
 )
 
+// talkSource knows the talks of a conference. A "room" is one of the conference's streams, and its
+// "program" lists the talks.
 type talkSource interface {
-	// Lineup returns nil if the stream has no program. The caller may change the result.
+	// Lineup returns a room's current and next talk, or nil if the stream has no program. The
+	// caller may change the result.
 	Lineup(ctx context.Context, stream int64) (*shape.Lineup, error)
 	// RecordedTalk returns nil if the video is not the replay of a talk.
 	RecordedTalk(context.Context, *catalog.Video) (*shape.RecordedTalk, error)
@@ -20,7 +23,8 @@ type talkSource interface {
 // requests.
 func (a *API) UseTalks(source talkSource) { a.talks = source }
 
-// recordedTalk returns nil after an error too, since the video's description has the same details.
+// recordedTalk describes the talk of which v is the replay, or returns nil. It ignores errors,
+// because the video's description has the same details.
 func (c *call) recordedTalk(v *catalog.Video) *shape.RecordedTalk {
 	if c.api.talks == nil || v.IsLive || v.Remote != nil {
 		return nil
@@ -29,7 +33,7 @@ func (c *call) recordedTalk(v *catalog.Video) *shape.RecordedTalk {
 	return talk
 }
 
-// addRoomDetails adds what lists show about a room.
+// addRoomDetails adds a stream's sort order and, if it has a program, its current and next talk.
 func (c *call) addRoomDetails(reply *shape.Live, v *catalog.Video) error {
 	reply.Order = v.ID
 	if c.api.talks == nil || !reply.Permanent || v.Remote != nil {
@@ -68,8 +72,9 @@ func (c *call) rooms() (rooms []shape.Room, err error) {
 	return rooms, nil
 }
 
-// isReopened reports whether a one-time stream waits again after the broadcast that s describes.
-// The catalog also shows it as waiting if that broadcast ran without quorum.
+// isReopened reports whether a one-time stream is waiting for a new broadcast after the one that s
+// describes. The catalog's state alone cannot tell: it also says "waiting" if that broadcast ran
+// without quorum and was never recorded there. The catalog must therefore have the broadcast's end.
 func (c *call) isReopened(v *catalog.Video, s *broadcast.Status) bool {
 	if v.Live == nil || v.Live.Permanent || v.State != catalog.WaitingForLive {
 		return false

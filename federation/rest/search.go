@@ -157,6 +157,7 @@ func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.P
 	if err := c.loadFollowerCounts(ch); err != nil {
 		return shape.Page[shape.Channel]{}, err
 	}
+	// There is one result, so a page that starts after it is empty.
 	return pageReply(&q.page, false, 1, []catalog.Channel{ch}[min(q.Start, 1):], c.channelOf), nil
 }
 
@@ -189,6 +190,8 @@ func (c *call) findChannel(text string) (catalog.Channel, error) {
 		return ch, err
 	}
 	found, err := c.api.Finder.FindChannel(c.Context(), text)
+	// FindChannel can return the actor together with an error, so only the actor is checked. An
+	// ActivityPub Group is a channel.
 	if found == nil || found.Type != activitypub.TypeGroup {
 		c.api.log.Debug("remote search lookup failed", "channel", text, "error", err)
 		return catalog.Channel{}, catalog.ErrNotFound

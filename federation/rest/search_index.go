@@ -112,12 +112,15 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner,
 		if slices.Contains(hosts, item.Owner().Host) || slices.ContainsFunc(accounts, isOwner) {
 			continue
 		}
-		if v, ok := item.(*sepia.Video); !ok || !v.NSFW || q.NSFW != "false" {
+		video, isVideo := item.(*sepia.Video)
+		isUnwantedNSFW := isVideo && video.NSFW && q.NSFW == "false"
+		if !isUnwantedNSFW {
 			items = append(items, item)
 		}
 	}
 	signer, err = c.imageSigner()
-	return signer, items, page.Total - (len(page.Data) - len(items)), err
+	dropped := len(page.Data) - len(items)
+	return signer, items, page.Total - dropped, err
 }
 
 // searchIndexURL returns the URL of the search index, or "" if fediverse search is off.

@@ -46,7 +46,8 @@ func (c *call) hasSubscriptions() (bool, error) {
 	return len(names) > 0, err
 }
 
-// hasPlaylists ignores an empty "Watch later", which the user did not create.
+// hasPlaylists reports whether the caller has a playlist. It ignores an empty "Watch later", which
+// the user did not create. Reading two playlists is enough, because only one can be "Watch later".
 func (c *call) hasPlaylists() (bool, error) {
 	all, _, err := c.api.Playlists.List(c.Context(), playlists.Filter{Account: c.User.Account.ID, Hidden: true, Count: 2})
 	return slices.ContainsFunc(all, func(p playlists.Playlist) bool { return !p.Later || p.Videos > 0 }), err

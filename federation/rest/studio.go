@@ -85,7 +85,9 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 	if hasStatus || len(status.Vitals.Findings) > 0 {
 		c.addBroadcastHealth(&studio, &status)
 	}
-	if studio.Recording.On { // the recorder also runs during a talk that gets no replay
+	// The recorder also runs during a talk that gets no replay. Report such a recording as being
+	// only for rewind.
+	if studio.Recording.On {
 		if s, err := a.catalog.Session(c.Context(), status.Session); err == nil && !s.SaveReplay {
 			studio.Recording.RewindOnly = true
 		}
@@ -104,6 +106,8 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 			return studio, err
 		}
 	}
+	// No node has a status, but the catalog says that the broadcast is open. Make the summary agree
+	// with studio.State.
 	if !hasStatus && studio.State == broadcast.Interrupted.String() {
 		status.State = broadcast.Interrupted
 	}
@@ -142,6 +146,7 @@ func (c *call) addBroadcastHealth(studio *shape.Studio, status *broadcast.Status
 		Bytes:   status.Recording.Bytes,
 		Seconds: status.Recording.Duration.Seconds(),
 	}
+	// Keep is above 0 if the recorder retains only the most recent media, for rewind.
 	studio.Recording.RewindOnly, studio.Recording.FreeBytes = status.Recording.On && status.Keep > 0, status.DiskFree
 	if status.Recording.Err != nil {
 		studio.Recording.Error = status.Recording.Err.Error()
@@ -175,6 +180,8 @@ func (a *API) postEnd(c *call, _ *None, _ *None) (None, error) {
 		return None{}, api.CodeErrorf(http.StatusConflict, codeLiveNotRunning, "The stream is not live.")
 	}
 	if errors.Is(err, state.ErrNoQuorum) {
+		// The broadcast continues on a node that cannot be reached, so undo the return to
+		// rehearsal.
 		err = errors.Join(err, a.Offline.EndFailed(c.Context(), &c.Video, c.Caller().ID))
 	}
 	return None{}, err

@@ -23,6 +23,8 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), statusListTimeout)
 	defer cancel()
 	reply := streamStatuses{map[string]status.StreamStatus{}}
+	// The keys are all streams with a running broadcast or rehearsal. The value is true if a
+	// rehearsal is running.
 	hasRehearsal := map[media.LiveID]bool{}
 	for _, s := range a.Lives.Running() {
 		if s.RehearsalOf != "" {

@@ -187,6 +187,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 		}
 	}
 	ch, err := c.api.catalog.Channel(c.Context(), handle)
+	// Only a remote channel that is missing from the catalog needs to be fetched.
 	if err == nil || host == "" || !errors.Is(err, catalog.ErrNotFound) {
 		return subscriptions.Channel{Name: ch.Name, URL: ch.URL}, api.ConvertNotFound(err, "Video channel not found")
 	}
@@ -217,6 +218,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 // checkChannelAllowed rejects a channel that is blocked, or whose host is blocked or not approved.
 func (c *call) checkChannelAllowed(host, channel string) error {
 	moderation := c.api.Moderator.Moderation
+	// Despite its name, Muted checks only instance-wide blocks.
 	isBlocked, err := moderation.Muted(c.Context(), host, channel)
 	if err != nil {
 		return err

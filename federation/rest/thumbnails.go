@@ -113,6 +113,9 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	if err != nil {
 		return shape.Poster{}, err
 	}
+	// An automatic frame never replaces a thumbnail (Poster is 0 for none). It must not show a
+	// stream that is not public, or a talk that is not to be recorded, which the cutoff knows
+	// about.
 	acceptsAuto := c.Video.Poster == 0 && c.Video.AllowsFrameCapture() && !cutoff.ForbidsThumbnail()
 	if q.Auto && !acceptsAuto {
 		return shape.Poster{Poster: links.Thumbnail(&c.Video, true)}, nil
@@ -121,7 +124,8 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	// An upload may have got its embedded cover meanwhile.
+	// While the frame was being stored, an upload may have got the cover image in its file as a
+	// thumbnail. Check again, so that an automatic frame does not replace that cover.
 	if v, err := a.catalog.Video(c.Context(), c.Video.UUID); q.Auto && err == nil && v.Poster != 0 {
 		return shape.Poster{Poster: links.Thumbnail(&v, true)}, nil
 	}

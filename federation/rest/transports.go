@@ -22,9 +22,10 @@ func (c *call) addTransports(l *shape.Live, query string) {
 	}
 }
 
-// moqEndpoint returns the caller's URLs for push playback, or nil. A full node recognizes the crew by
-// their login, which browsers do not send over WebTransport. That URL therefore carries the parameter
-// with which a viewer who is already watching is admitted.
+// moqEndpoint returns the caller's moq-lite URLs, or nil. A node that is full still admits users
+// who manage the stream, and recognizes them by their login. Browsers send no login over
+// WebTransport, so for these users that URL gets resume=1. The parameter marks a viewer who is
+// already watching, whom a full node also admits.
 func (c *call) moqEndpoint(id media.LiveID, query string) *shape.MoQ {
 	endpoint := c.api.MoQ(c.Request, id, query)
 	if endpoint == nil || endpoint.WebTransportURL == "" || c.User == nil {

@@ -211,6 +211,8 @@ func (c *call) newUpload(b *shape.NewUpload) (details catalog.NewUpload, err err
 		NoDownload: !valueOr(b.DownloadEnabled, true), Original: b.OriginallyAt.Value,
 		NameFromTags: valueOr(b.NameFromTags, false), AsMP3: valueOr(b.StoreAsMP3, false),
 	}
+	// A new video has no previous privacy. Passing Public makes a password required if the video is
+	// to be password protected.
 	details.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, details.Privacy)
 	return details, err
 }
@@ -256,9 +258,12 @@ func (a *API) putUpload(c *call) error {
 		_, err = a.Uploads.Write(c.Context(), c.User.ID, id, offset, c.Request.Body)
 		isProxied := !c.Request.ProtoAtLeast(1, 1) || c.Request.Header.Get("X-Forwarded-For") != ""
 		if errors.Is(err, uploads.ErrFormat) && isProxied {
-			// nginx replaces the reason with a 502 unless it can finish sending the web UI's piece.
+			// If the node stops reading, nginx sends its own 502 instead of the node's error. Read
+			// and discard the rest of the chunk, which is at most 8 MiB from the web UI.
 			_, _ = io.CopyN(io.Discard, c.Request.Body, 8<<20)
 		}
+		// Two errors are handled below. After a wrong offset, the reply tells the client where to
+		// continue. An upload that is not found may already have become a video.
 		if err != nil && !errors.Is(err, uploads.ErrOffset) && !errors.Is(err, uploads.ErrNotFound) {
 			return c.receiveError(err)
 		}

@@ -114,7 +114,7 @@ func (c *call) fullUser(u *catalog.User) (shape.User, error) {
 		return reply, err
 	}
 	for _, p := range special {
-		reply.SpecialPlaylists = append(reply.SpecialPlaylists, shape.SpecialPlaylist{ID: p.ID, Name: p.Name, Type: 2})
+		reply.SpecialPlaylists = append(reply.SpecialPlaylists, shape.SpecialPlaylist{ID: p.ID, Name: p.Name, Type: 2}) // Watch later
 	}
 	total, today, err := c.api.catalog.UsedBytes(c.Context(), u.ID)
 	reply.VideoQuotaUsed, reply.VideoQuotaUsedDaily = &total, &today
@@ -161,7 +161,9 @@ func (c *call) checkNewRole(role catalog.Role) error {
 	if !auth.CanGrant(*c.User, role) {
 		return api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only administrators can create moderators and administrators.")
 	}
-	if role == catalog.Admin { // who could set the password of the token's owner
+	// An API token may not create an administrator. That account could set the password of the
+	// token's owner, and would keep its access after the token was revoked.
+	if role == catalog.Admin {
 		return c.RequireLogin("create an administrator")
 	}
 	return nil
@@ -198,7 +200,9 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 	if change.Role == nil || updated.Role == catalog.Admin {
 		return None{}, nil
 	}
-	updated.Crew = c.TargetUser.Crew // a command's result does not include it
+	// The user may have lost the administrator role, so revoke the grants that needed it. Depart
+	// wants the user as updated, but UpdateUser's result lacks the crews.
+	updated.Crew = c.TargetUser.Crew
 	_, err = a.grants.Depart(ctx, updated, c.TargetUser.Role, nil)
 	return None{}, err
 }
@@ -214,6 +218,8 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
+	// End the access that would outlast the account, such as through secret links. Around does so
+	// both before and after the deletion.
 	revoke := func() (grants.Outcome, error) { return a.revokeUser(ctx, c.TargetUser, memberships) }
 	_, err = grants.Around(revoke, func() error {
 		removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)
@@ -258,7 +264,7 @@ func (a *API) block(c *call, b *shape.Block) (outcome grants.Outcome, err error)
 	if err == nil {
 		outcome, err = a.revokeUser(ctx, c.TargetUser, memberships)
 	}
-	// The user's own streams end even if that has failed.
+	// End the user's own broadcasts even if revoking the grants has failed.
 	for _, s := range a.Lives.Running() {
 		if s.Owner == c.TargetUser.ID {
 			if err := a.endLive(c.Context(), s.ID); err != nil {

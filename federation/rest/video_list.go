@@ -138,6 +138,7 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 		return shape.Page[shape.Video]{}, err
 	}
 	convert := c.videoSummary
+	// Only moderators may set include, and they also get each video's state.
 	if q.Include != 0 {
 		convert = c.managedVideo
 	}

@@ -190,8 +190,9 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	return None{}, err
 }
 
-// omitUnchanged returns nil for a text that a form has only sent back. In an edit made offline, that
-// text would otherwise return after it had been removed on another node.
+// omitUnchanged returns nil (no change) if a non-empty text equals the current one, because edit
+// forms send all their fields. A node that is cut off from its cluster applies an edit later. The
+// unchanged text would then come back, even if someone had removed it on another node meanwhile.
 func omitUnchanged(text *string, current string) *string {
 	if text != nil && *text != "" && *text == current {
 		return nil
@@ -321,6 +322,7 @@ func (a *API) endAndDelete(ctx context.Context, v *catalog.Video) error {
 }
 
 func (a *API) postVideoToken(c *call, _ *None, b *shape.TokenRequest) (shape.VideoToken, error) {
+	// CheckVideo reads the password from the header, so copy one from the body there.
 	if b.Password != nil && c.Request.Header.Get(api.HeaderVideoPassword) == "" {
 		c.Request.Header.Set(api.HeaderVideoPassword, *b.Password)
 	}

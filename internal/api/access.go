@@ -142,7 +142,8 @@ func (c *Call) CheckVideo(v *catalog.Video, ref string) error {
 	case access == auth.NeedsPassword:
 		err := c.CheckVideoPassword(v, c.Request.Header.Get(HeaderVideoPassword))
 		if err == nil {
-			c.Grant.Token, c.Grant.Expires, err = c.Server.Auth.MediaToken(c.Context(), v, 0)
+			// Issue a media token, which the URLs in the reply carry instead of the password.
+			c.Grant.Token, c.Grant.Expires, err = c.Server.Auth.MediaToken(c.Context(), v, 0) // 0 selects the default lifetime
 		}
 		return err
 	case c.User == nil:

@@ -63,7 +63,7 @@ func (c *Call) readBody(dst any) (done func(), err error) {
 	}
 	limit := c.Op.maxText()
 	if c.Op.Images {
-		limit += 2 * MaxImageBytes
+		limit += 2 * MaxImageBytes // a video's form may have a thumbnail and a preview
 	}
 	// Unlike the limits on single fields, this limit also counts the form parts that are discarded.
 	c.Request.Body = http.MaxBytesReader(c.Writer, c.Request.Body, limit+FormOverhead)

@@ -59,7 +59,8 @@ func (c *Call) Context() context.Context {
 	return auth.WithUser(c.Request.Context(), c.User.ID)
 }
 
-// serve authenticates, authorizes and runs one request. The user is nil except for Call.Invoke.
+// serve authenticates, authorizes and runs one request. The user argument is nil for a request from
+// the network. Call.Invoke sets it to run an operation as that user.
 func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, user *catalog.User) (err error) {
 	c := &Call{Server: s, Op: op, Writer: w, Request: r, Now: s.Now(), User: user}
 	if s.NewState != nil {
@@ -68,6 +69,8 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 	if c.Origin, err = s.Origin(r); err != nil {
 		return err
 	}
+	// A caller may lose access while a change is in progress. readLogin and requireAccess make the
+	// change fail in that case.
 	login, err := c.readLogin()
 	if err != nil {
 		return err

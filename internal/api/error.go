@@ -173,12 +173,14 @@ func (e *Error) Problem() Problem {
 // write sends e as the response.
 func (e *Error) write(w http.ResponseWriter) {
 	h := w.Header()
+	// Remove the headers that a handler may have set for a successful response.
 	for _, name := range []string{"Content-Length", "Etag", "Last-Modified"} {
 		h.Del(name)
 	}
 	h.Set("Content-Type", TypeProblem)
 	h.Set("Cache-Control", "no-store")
 	if e.RetryAfter > 0 {
+		// Round up to whole seconds.
 		h.Set("Retry-After", strconv.FormatInt(int64((e.RetryAfter+time.Second-1)/time.Second), 10))
 	}
 	if e.Status == http.StatusUnauthorized {

@@ -38,7 +38,9 @@ func (c *Call) Invoke(user *catalog.User, operationID string, body, reply any) e
 	if err := s.serve(op, response, r, user); err != nil {
 		return err
 	}
-	if response.status != op.Status { // the handler forwarded the request, which has no credentials
+	// An unexpected status without an error means that the handler forwarded the request to the node
+	// that now has the stream. That fails, because the request built here carries no credentials.
+	if response.status != op.Status {
 		return CodeErrorf(http.StatusServiceUnavailable, CodeUnavailable, "The stream has moved to another server. Try again.")
 	}
 	if reply == nil {

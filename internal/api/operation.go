@@ -125,8 +125,9 @@ func Handle[Q, B, R any](o Operation, handler func(*Call, *Q, *B) (R, error)) Op
 	return HandleChecked(o, nil, handler)
 }
 
-// HandleChecked is like Handle, but first passes the body to check, unless that is nil. An error
-// from check takes precedence over o.Since, so use it for refusals that an upgrade would not end.
+// HandleChecked is like Handle, but first passes the body to check, unless that is nil. check runs
+// before the request can be refused because of o.Since. Use it for errors that would remain after
+// all nodes were upgraded, so that the user does not wait for an upgrade in vain.
 func HandleChecked[Q, B, R any](o Operation, check func(*Call, *B) error, handler func(*Call, *Q, *B) (R, error)) Operation {
 	o.Query, o.Body, o.Reply = TypeOf[Q](), TypeOf[B](), TypeOf[R]()
 	switch o.Body {
@@ -204,6 +205,7 @@ func HandleJSON(o Operation, limit int64, run func(*Call, json.RawMessage) error
 			return err
 		}
 		var compact bytes.Buffer
+		// A leading byte order mark, which some editors write, is ignored.
 		if !utf8.Valid(data) || json.Compact(&compact, bytes.TrimPrefix(data, []byte("\ufeff"))) != nil {
 			return Errorf(http.StatusBadRequest, "The request body is not valid JSON in UTF-8.")
 		}

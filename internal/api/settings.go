@@ -22,7 +22,8 @@ type Setting[In, Stored, Out any] struct {
 	Name      string
 	Summary   string // completes "Get a stream's ...", for the OpenAPI document
 	AdminOnly bool   // only administrators may save it
-	// Grant names the kind of package grants that covers the setting, or is NoGrant. A test requires it.
+	// Grant is the name of the grants.Kind that revokes the setting when someone loses access, or
+	// NoGrant. A test checks that every setting has one of the two.
 	Grant string
 	// Since is the command set that PUT needs; see Operation.Since. GET and DELETE always work.
 	Since int
@@ -87,6 +88,7 @@ func (s Setting[In, Stored, Out]) Operations() []Operation {
 				return None{}, c.Server.Settings.Delete(c.Context(), c.Video.LiveID(), s.Name)
 			}),
 	}
+	// Every operation requires at least Owner access. PUT keeps Admin if it was set above.
 	for i := range ops {
 		ops[i].Subject, ops[i].Access = LiveSubject, max(ops[i].Access, Owner)
 	}
@@ -130,6 +132,8 @@ func (s Setting[In, Stored, Out]) checkPut(c *Call, in *In) error {
 
 func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Out], error) {
 	reply := settingReply[Out]{Status: []JobStatus{}}
+	// byAdmin says whether an administrator saved the old value. The boolean result says the same
+	// of the new value.
 	save := func(old *Stored, byAdmin bool) (*Stored, bool, error) {
 		request := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
 		if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {

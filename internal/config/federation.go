@@ -55,10 +55,13 @@ func (c *Config) FederationURL() string {
 		return ""
 	}
 	name := strings.ToLower(u.Hostname())
-	switch address, err := netip.ParseAddr(name); {
-	case err == nil && !slices.ContainsFunc(c.Federation.PrivateNetworks, func(p netip.Prefix) bool { return p.Contains(address) }):
+	address, err := netip.ParseAddr(name)
+	isIP := err == nil
+	isSingleLabel := !isIP && !strings.Contains(strings.Trim(name, "."), ".")
+	switch {
+	case isIP && !slices.ContainsFunc(c.Federation.PrivateNetworks, func(p netip.Prefix) bool { return p.Contains(address) }):
 		return ""
-	case err != nil && !strings.Contains(strings.Trim(name, "."), ".") && len(c.Federation.PrivateNetworks) == 0:
+	case isSingleLabel && len(c.Federation.PrivateNetworks) == 0:
 		return ""
 	}
 	return "https://" + strings.ToLower(u.Host)

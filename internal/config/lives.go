@@ -1,7 +1,7 @@
 package config
 
 import (
-	"crypto/sha1" // not for safety: it is what UUIDs are derived with
+	"crypto/sha1" // used only to derive UUIDs, not for security
 	"fmt"
 	"regexp"
 	"slices"

@@ -203,6 +203,7 @@ func (ld *loader) parseFile(text []byte, name string, c *Config) {
 		ld.addProblem(name, "", "the file must contain only one YAML document")
 		return
 	}
+	// A document that is only null sets nothing.
 	if root := doc.Content[0]; root.Kind != yaml.ScalarNode || root.ShortTag() != "!!null" {
 		ld.set(root, reflect.ValueOf(c).Elem(), "", sourceOf)
 	}

@@ -25,12 +25,17 @@ const minSampleKeys = 40
 // sample file, therefore lock nothing.
 func (c *Config) LockedBy(path string) string {
 	source := c.origins[path]
-	switch _, installed := c.installed[path]; {
+	_, hasInstallerComment := c.installed[path]
+	switch {
 	case c.InstallerValue(path) != "":
 		return ""
-	case installed, source != "" && (!c.inFile(path) || !c.isSampleCopy()):
+	case hasInstallerComment: // the operator has changed the installer's value
+		return source
+	case source != "" && (!c.inFile(path) || !c.isSampleCopy()):
+		// A flag, an environment variable or a line in a file written from scratch.
 		return source
 	case !reflect.DeepEqual(c.value(path), Default().value(path)):
+		// A changed line in a copy of the sample file, or a value that was set in code.
 		return cmp.Or(source, path)
 	}
 	return ""
@@ -48,6 +53,7 @@ func (c *Config) InstallerValue(path string) string {
 // inFile reports whether the file set a key. The origin of such a key has the form "name:line".
 func (c *Config) inFile(path string) bool { return strings.Contains(c.origins[path], ":") }
 
+// isSampleCopy reports whether the file sets so many keys that it must be a copy of the sample.
 func (c *Config) isSampleCopy() bool {
 	return len(slices.DeleteFunc(c.keys(), func(k key) bool { return !c.inFile(k.path) })) >= minSampleKeys
 }

@@ -107,8 +107,10 @@ func (ld *loader) set(n *yaml.Node, v reflect.Value, path string, source func(li
 	}
 	n = new(*n) // an alias may share the node with another key
 	n.Value = value
+	// Templates put numbers and booleans in quotes, which makes them strings. Clear the tag and the
+	// quoting, so that the decoder infers the type. A quoted null stays a string and is rejected.
 	if v.Kind() != reflect.String && (&yaml.Node{Kind: yaml.ScalarNode, Value: value}).ShortTag() != "!!null" {
-		n.Tag, n.Style = "", 0 // templates put numbers and booleans in quotes
+		n.Tag, n.Style = "", 0
 	}
 	if v.Type() == reflect.TypeFor[Secret]() && n.Value == redacted {
 		ld.addProblem(source(n.Line), path,

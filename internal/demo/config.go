@@ -16,6 +16,8 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 	cfg.Data = filepath.Join(dir, strconv.Itoa(index+1))
 	cfg.RootPassword = config.Secret(d.password)
 
+	// The demo turns on these protocols, which are off by default. Only the first node may use a
+	// configured port, because all nodes share one machine.
 	optional := map[string]*string{
 		"rtsp":         &cfg.RTSP,
 		"webtransport": &cfg.WebTransport,
@@ -48,7 +50,9 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 			cfg.Cluster.Name = fmt.Sprintf("server-%d", index+1)
 		}
 		if !cfg.IsSet("recordings.copies") {
-			cfg.Recordings.Copies = d.opts.Nodes/2 + 1 // one more than the visitor can stop
+			// The visitor can stop any minority of the nodes, so a majority keeps one copy
+			// available.
+			cfg.Recordings.Copies = d.opts.Nodes/2 + 1
 		}
 		if err := advertise(&cfg.Cluster); err != nil {
 			return nil, err
@@ -101,8 +105,9 @@ func probeUDP(address string) (*net.UDPAddr, error) {
 	return conn.LocalAddr().(*net.UDPAddr), nil
 }
 
-// advertise chooses a node's cluster port and lists its addresses, including loopback. A player is
-// offered only the addresses of its own kind, so a page on 127.0.0.1 would otherwise know one node.
+// advertise chooses a node's cluster port and lists its addresses, including loopback. A player
+// that uses loopback is offered only other loopback addresses. Without them, a page on 127.0.0.1
+// could not move to another node.
 func advertise(c *config.Cluster) error {
 	host, _, err := net.SplitHostPort(c.Listen)
 	if err != nil {

@@ -63,6 +63,7 @@ func program(now time.Time) []talks.Talk {
 		Speakers: "The whole crew",
 	}}
 	const length = 30 * time.Minute
+	// The first talk ends, and the second starts, at the last multiple of five minutes.
 	start := now.Truncate(5 * time.Minute).Add(-length)
 	for i := range all {
 		all[i].Start = start

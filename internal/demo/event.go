@@ -35,7 +35,8 @@ func (d *demo) openEvent(ctx context.Context) (*app.Node, error) {
 		return nil, fmt.Errorf("record the opening talk: %w", err)
 	}
 
-	// A restart clears the studio's charts, which the fast broadcast would flatten for minutes.
+	// Restart the node to clear the studio's charts. The opening talk was sent much faster than
+	// real time, and its huge bit rate would dominate their scale for minutes.
 	first.stop()
 	first.start()
 	n, err = first.awaitRunning(ctx)
@@ -46,7 +47,8 @@ func (d *demo) openEvent(ctx context.Context) (*app.Node, error) {
 		return nil, err
 	}
 	api := apiClient(n, session)
-	// A thumbnail is copied to the nodes that are members when it is set.
+	// Set the thumbnails only now that the cluster has formed, because a thumbnail is copied to the
+	// nodes that are members at that moment.
 	err = api.put(ctx,
 		setThumbnail(d.stage.UUID, stageImage),
 		setThumbnail(d.radio.UUID, radioImage),
@@ -87,13 +89,15 @@ func (d *demo) createStreams(ctx context.Context, n *app.Node, api client) error
 	if err := api.call(ctx, http.MethodGet, "/video-channels/"+handle, nil, &event); err != nil {
 		return err
 	}
-	// In the event's channel, the station would be one of the rooms.
+	// Give the radio station its own channel. In the event's channel, it would be listed as one of
+	// the conference's rooms.
 	var station struct{ VideoChannel struct{ ID int64 } }
 	channel := object{"name": "shoal_radio", "displayName": d.radio.Title}
 	if err := api.call(ctx, http.MethodPost, "/video-channels", channel, &station); err != nil {
 		return err
 	}
-	if len(d.opts.Config.Lives) == 0 { // configured streams are in root's generated channel
+	// Delete root's automatically created channel, unless it holds streams from the configuration.
+	if len(d.opts.Config.Lives) == 0 {
 		if err := api.call(ctx, http.MethodDelete, "/video-channels/root_channel", nil, nil); err != nil {
 			return err
 		}

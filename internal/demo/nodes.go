@@ -14,7 +14,8 @@ import (
 	"shoal/internal/network/control"
 )
 
-// maxDowntime is how long a node stays stopped. The printed RTMP URL leads only to the first node.
+// maxDowntime is how long a stopped node waits before it starts again by itself. It must return,
+// because the RTMP URL that the demo prints leads only to the first node.
 const maxDowntime = time.Minute
 
 // node is a node that can be stopped and started again, on the same ports.
@@ -22,7 +23,7 @@ type node struct {
 	cfg      *config.Config
 	current  atomic.Pointer[instance] // nil while the node is not running
 	httpPort atomic.Int32
-	resume   chan struct{}
+	resume   chan struct{} // asks a stopped node to start again
 	// takeOver, if set, serves the HTTP address while the node is stopped.
 	takeOver func(ctx context.Context, address string)
 }
@@ -60,6 +61,8 @@ func (n *node) serve(ctx context.Context, built *app.Node) error {
 	defer stop()
 
 	addr := built.Addr("http").(*net.TCPAddr)
+	// As soon as the node is told to stop, let another node answer at its HTTP address. That ends
+	// when serve returns and cancels ctx.
 	takeover.Go(func() {
 		<-running.Done()
 		if n.takeOver != nil && ctx.Err() == nil {

@@ -28,7 +28,7 @@ type source struct {
 	sendCue func(n *app.Node, text string) error
 
 	clip     *encoder.Clip
-	due      chan string
+	due      chan string   // cues that are waiting to be sent
 	keyframe time.Duration // the last one that was sent, as an offset into the clip
 }
 
@@ -46,8 +46,8 @@ func (d *demo) startSource(ctx context.Context, flv string, s *source) error {
 	})
 	d.workers.Go(func() {
 		for text := range s.due {
-			// The visitor may stop a node or turn captions off, so a cue may be lost. The error
-			// can contain a key.
+			// The visitor may stop a node or turn captions off, so a lost cue is normal and is not
+			// retried. The error is left out of the log, because it can contain a key.
 			n, err := d.anyNode()
 			if err == nil {
 				err = s.sendCue(n, text)
@@ -69,6 +69,7 @@ func (d *demo) keepPublishing(ctx context.Context, s *source) {
 			publisher := encoder.Publisher{URL: rtmpURL(n, s.stream), Source: s.packets}
 			err = publisher.Run(ctx)
 		}
+		// The connection worked for a while, so reset the backoff.
 		if time.Since(began) > time.Second {
 			delay = minReconnectDelay
 		}
@@ -84,6 +85,7 @@ func (d *demo) keepPublishing(ctx context.Context, s *source) {
 func (s *source) packets(yield func(encoder.Packet) bool) {
 	from := s.keyframe
 	cueLength := s.clip.Duration / time.Duration(len(s.cues))
+	// Resume with the cue whose start is nearest to that keyframe.
 	nextCue := int((from + cueLength/2) / cueLength)
 	for p := range s.clip.Loop() {
 		position := p.Due

@@ -12,8 +12,9 @@ import (
 //go:embed ui/admin/sections.json
 var adminSections []byte
 
-// mountAdmin serves each admin page at /admin/NAME, and at the released URLs of the pages that it
-// replaces, where ui/admin/page.ts corrects the address. /admin redirects to the first.
+// mountAdmin serves each admin page at /admin/NAME. It also serves the page at the URLs of the
+// pages from earlier releases that it replaces, so that old links work. ui/admin/page.ts then
+// corrects the browser's address. /admin redirects to the first page.
 func (h *Handler) mountAdmin() error {
 	var sections []struct {
 		Pages []struct {

@@ -18,7 +18,8 @@ const (
 
 // arrivals lets new viewers load the player one after another while the CPU is busy. Each page is
 // followed by several requests. Goroutines have no priorities, so the requests of a crowd would
-// otherwise delay the media of those who are already watching. It must have a capacity of one.
+// otherwise delay the media of those who are already watching. The channel must have a capacity of
+// one. It is full during a viewer's turn, which lasts until the CPU is free or maxTurn has passed.
 type arrivals chan struct{}
 
 // wait returns when it is a viewer's turn, or ctx has ended.

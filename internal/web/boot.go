@@ -16,9 +16,11 @@ const bootTag = `<script id="boot"`
 // now. Call UsePush before the first request.
 func (h *Handler) UsePush(path func(ctx context.Context, ref string) string) { h.pushPath = path }
 
-// mayPreload reports whether a player with this status will start on this node's WebSocket, with
-// the main quality and its usual buffer. Only then may the page ask for media before its scripts
-// run, because that takes the viewer's place on the node. ui/boot.ts checks the browser's side.
+// mayPreload reports whether a page may request media before its scripts have loaded. The status
+// argument is the stream's playback details (shape.Live). The early request uses up a place for a
+// viewer on this node. It is therefore allowed only if the player is sure to choose the same way to
+// play: this node's WebSocket, the main quality and the usual buffer. ui/boot.ts checks the
+// conditions that depend on the browser.
 func mayPreload(status json.RawMessage) bool {
 	const automaticLatency = 1
 	var live struct {
@@ -27,7 +29,7 @@ func mayPreload(status json.RawMessage) bool {
 		LatencyMode int
 		FromVenue   bool
 		Full        bool
-		Line        string // set while the line is filling
+		Line        string // set while the node's uplink is so busy that viewers share, or are asked to
 		Node        string // in a cluster, the player may be sent to another node
 		CDN         string
 		Mesh        *struct{}

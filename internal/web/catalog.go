@@ -42,6 +42,8 @@ func (c Catalog) Brand(source *branding.Source) func(context.Context) Brand {
 	return func(ctx context.Context) Brand {
 		b := source.Brand(ctx)
 		out := Brand{Logo: b.LogoPath, Icon: b.IconPath, Stylesheet: b.StylePath, FrontPage: b.FrontPage(ctx, c.Catalog)}
+		// Leave the name empty, so that pages keep Shoal's own, until the owner has set a name, a
+		// logo or a tagline.
 		if b.Custom || b.Tagline != "" {
 			out.Name, out.Tagline = b.Name, b.Tagline
 		}

@@ -9,7 +9,8 @@ import (
 )
 
 const (
-	// A crowd is crowdSize more viewers than arrive at usualArrivalRate a second.
+	// Arrivals are counted with a token bucket that refills at usualArrivalRate viewers a second
+	// and holds crowdSize tokens. An empty bucket means that a crowd is arriving.
 	usualArrivalRate = 2
 	crowdSize        = 10
 	// crowdGCPercent lets garbage pile up for longer. The runtime's memory limit still applies.
@@ -32,7 +33,8 @@ func newCrowdDetector(setGCPercent func(int) int) *crowdDetector {
 	return &crowdDetector{usual: rate.NewLimiter(usualArrivalRate, crowdSize), setGCPercent: setGCPercent}
 }
 
-// count records an arrival.
+// count records a viewer's arrival. If a crowd is arriving, it makes garbage collection less
+// frequent for crowdDuration, unless that has already been done.
 func (d *crowdDetector) count() {
 	if d.usual.Allow() || d.relaxed.Swap(true) {
 		return

@@ -14,7 +14,8 @@ func (h *Handler) UseMetadata(head func(r *http.Request, kind Kind, ref string) 
 	h.describeHead = head
 }
 
-// sendCustomized sends a page with the customization c and, unless it is nil, a visitor's state.
+// sendCustomized sends a page with the customization c. The state argument, unless it is nil, is an
+// HTML element with API replies for this visitor (see stateSource), which is added to the page.
 func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file, c customization, state []byte, status int) {
 	page, err := h.files.render(f, c)
 	if err != nil {
@@ -24,7 +25,8 @@ func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file
 	header := w.Header()
 	header.Add("Vary", "Accept-Encoding")
 	if state != nil {
-		// With no-cache, the Back button would still show the old state.
+		// Use no-store, because with no-cache the browser's Back button would still show the old
+		// state.
 		header.Set("Cache-Control", "private, no-store")
 	} else if status == http.StatusOK {
 		// The ETag depends on the policy, because a browser keeps its old policy after a 304.

@@ -14,6 +14,7 @@ import (
 // inline content except the boot script, but allows media from and connections to the given origins
 // (see AllowMediaFrom). It allows blob: for the player's MediaSource.
 func (h *Handler) contentSecurityPolicy(origins []string, sockets ...string) string {
+	// The empty first element gives each origin a leading space.
 	originList := strings.Join(append([]string{""}, origins...), " ")
 	rules := []string{
 		"default-src 'self'",
@@ -71,7 +72,9 @@ func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 		mediaURLs = append(mediaURLs, text)
 		sockets = append(sockets, strings.Replace(u.Scheme, "http", "ws", 1)+"://"+u.Host)
 		if webTransport != "" && !strings.Contains(u.Hostname(), ":") {
-			sockets = append(sockets, "https://"+u.Hostname()+":*") // only that node knows its port
+			// Allow any port for WebTransport, because only that node knows which one it uses. A
+			// policy cannot name an IPv6 address.
+			sockets = append(sockets, "https://"+u.Hostname()+":*")
 		}
 	}
 	if h.mediaOrigins != nil {

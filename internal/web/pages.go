@@ -18,6 +18,8 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			h.allowFraming(w.Header(), r)
 		}
 		if name == "watch" || name == "embed" {
+			// These pages start a player. Protect current viewers from a burst of new ones: reduce
+			// garbage collection, and delay the page while the CPU is busy.
 			crowd.count()
 			h.arrivals.wait(r.Context(), cpuBusy)
 		}
@@ -25,9 +27,12 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			h.servePage(w, r, "notfound", http.StatusNotFound)
 			return
 		}
+		// The page "live" is a stream's studio, which can broadcast from the browser's camera.
 		if name == "live" {
 			allowCapture(w.Header())
 		}
+		// Collect what is added to the static page: metadata for its head, the path of the media
+		// connection, and the API's replies (state), which include the playback details (status).
 		var head, pushPath string
 		var state, status []byte
 		if name == "watch" || name == "embed" {

@@ -32,6 +32,7 @@ func (h *Handler) playlistPage(name string) http.HandlerFunc {
 		if name == "embed" && h.playlistVideos != nil {
 			// A missing or invalid position means the start.
 			position, _ := strconv.Atoi(r.URL.Query().Get("playlistPosition"))
+			// Positions count from 1. Find the index at which the position's block begins.
 			start := (max(position, 1) - 1) / playlistBlock * playlistBlock
 			h.allowMedia(w, r, h.playlistVideos(r.Context(), ref, start, playlistBlock)...)
 		}

@@ -37,6 +37,7 @@ type renderedPage struct {
 
 // render applies a customization to a page, unless the result is cached.
 func (b *bundle) render(f *file, c customization) (*renderedPage, error) {
+	// The cache's version argument is always 0, because the key covers everything that can change.
 	return memo.Load(b.rendered, 0, pageKey{file: f, customization: c}, func() (*renderedPage, error) {
 		page, err := f.plain()
 		if err != nil {
@@ -68,17 +69,21 @@ func newRenderedPage(page []byte) (*renderedPage, error) {
 // plain returns the page with a visitor's state.
 func (p *renderedPage) plain(state []byte) net.Buffers { return net.Buffers{p.start, state, p.end} }
 
-// gzipped is like plain, but returns a gzip file. The state is in stored blocks (RFC 1951, section
-// 3.2.4), because browsers do not read a second gzip member.
+// gzipped is like plain, but returns a gzip file. It finishes the cached, compressed start of the
+// page by appending the state and the end as uncompressed ("stored") blocks (RFC 1951, section
+// 3.2.4). Appending a second gzip member would be simpler, but browsers do not read one.
 func (p *renderedPage) gzipped(state []byte) net.Buffers {
 	const emptyFinalBlock = "\x01\x00\x00\xff\xff"
 	rest := slices.Concat(state, p.end)
 	parts := net.Buffers{p.compressed}
 	for block := range slices.Chunk(rest, math.MaxUint16) {
+		// A block starts with a zero byte (stored, not final), its length, and the length's
+		// complement.
 		header := binary.LittleEndian.AppendUint16([]byte{0}, uint16(len(block)))
 		header = binary.LittleEndian.AppendUint16(header, ^uint16(len(block)))
 		parts = append(parts, header, block)
 	}
+	// A gzip file ends with the CRC and the length of all its uncompressed data.
 	trailer := binary.LittleEndian.AppendUint32([]byte(emptyFinalBlock), crc32.Update(p.crc, crc32.IEEETable, rest))
 	trailer = binary.LittleEndian.AppendUint32(trailer, uint32(len(p.start)+len(rest)))
 	return append(parts, trailer)

@@ -20,10 +20,11 @@ func (h *Handler) UseAPI(handler http.Handler, index func() uint64, origin func(
 	h.state = &stateSource{api: handler, index: index, origin: origin, sites: memo.New[string, *siteState](cachedOrigins)}
 }
 
-// Hall describes a guest's other ways to a venue's board.
+// Hall tells a watch page about other ways in which its viewer can reach the node at a venue (the
+// "board"), such as over the venue's local network (the "hall").
 type Hall struct {
-	Origin  string `json:"origin,omitempty"`  // of the board, on its public server's pages
-	Near    bool   `json:"near,omitempty"`    // the guest shares the board's Internet line
+	Origin  string `json:"origin,omitempty"`  // the board's origin; set on the pages of its server on the Internet
+	Near    bool   `json:"near,omitempty"`    // the viewer uses the same Internet connection as the board
 	Trusted bool   `json:"trusted,omitempty"` // this node also has a name with a public certificate
 }
 
@@ -90,6 +91,7 @@ func (s *stateSource) site(r *http.Request) (*siteState, error) {
 			if err != nil {
 				return nil, err
 			}
+			// Each of the two replies fills in its own fields of site.
 			if err := json.Unmarshal(reply, site); err != nil {
 				return nil, err
 			}

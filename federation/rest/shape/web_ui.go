@@ -137,7 +137,8 @@ type Discussion struct {
 	CommentsEnabled bool `json:"commentsEnabled"`
 }
 
-// Push describes the moq-lite endpoint whose track state.json carries a stream's playback details.
+// Push describes the moq-lite (Media over QUIC) endpoint over which the node sends changes to a
+// stream's playback details, in the track state.json. A player that uses it need not poll.
 type Push struct {
 	MoQ     MoQ  `json:"moq"`
 	Partial bool `json:"partial,omitempty" doc:"The caller is logged in, and may see more than the track, which is for guests."`

@@ -140,9 +140,11 @@ func (r BoardRoutes) getBoard(c *api.Call, q *boardQuery, _ *api.None) (Board, e
 }
 
 // power returns the handler for a reboot or shutdown. Unless the request sets force, it refuses
-// while a stream is running on the node. A board that stays off must also have finished its uploads.
+// while a stream is running on the node. staysOff is true for a shutdown, which is also refused
+// until the board has sent all its broadcasts to its public server.
 func (r BoardRoutes) power(action func(BoardControl, context.Context) error, staysOff bool) func(*api.Call, *BoardPower) (api.None, error) {
 	return func(c *api.Call, b *BoardPower) (api.None, error) {
+		// With force, the status stays zero, so both checks below pass.
 		var board Board
 		if !b.Force {
 			board = r.Board.Status(c.Context())

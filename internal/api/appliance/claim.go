@@ -57,6 +57,7 @@ func (r ClaimRoutes) getClaim(c *api.Call, _ *api.None, _ *api.None) (api.None, 
 }
 
 func (r ClaimRoutes) postClaim(c *api.Call, _ *api.None, b *Claim) (api.None, error) {
+	// Apply the same checks as GET: the board is unclaimed and the client is local.
 	if _, err := r.getClaim(c, nil, nil); err != nil {
 		return api.None{}, err
 	}

@@ -2,12 +2,14 @@ package cdn
 
 import "shoal/internal/catalog/grants"
 
+// storedSetting is the Setting as it is stored, with the ID of the user who saved it.
 type storedSetting struct {
 	Setting
 	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
 }
 
-// Grants declares the proxy, which sees its viewers' addresses and decides what they get.
+// Grants registers the proxy as a grant: an outside party that is trusted with data or access. The
+// proxy sees its viewers' addresses and decides what they receive.
 var Grants = &grants.Kind{
 	Name: "cdn",
 	List: grants.InSite(settingName, func(s storedSetting) []grants.Grant {
@@ -15,8 +17,12 @@ var Grants = &grants.Kind{
 	}),
 	Revoke: grants.DeleteSiteSetting,
 
-	CrewLeft:  grants.NotForCrew,
-	AdminLeft: grants.AskAboutOwn, // the nodes alone may not be able to serve the audience
+	// These fields say what happens to the setting when a crew member or an administrator leaves, a
+	// node is stolen, or a backup is restored.
+	CrewLeft: grants.NotForCrew,
+	// Ask before removing a proxy that the departing administrator entered, because the nodes alone
+	// may not be able to serve the audience.
+	AdminLeft: grants.AskAboutOwn,
 	Theft:     grants.Keep("it holds no secret"),
 	Restore:   grants.Revoke,
 }

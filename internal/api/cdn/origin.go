@@ -53,7 +53,9 @@ func (c *CDN) OriginHandler(hls http.Handler, hlsPrefix string, isPublic func(uu
 			query := r.URL.Query()
 			query.Del("videoFileToken")
 			query.Set("resume", "1")
-			query.Set("captions", "no") // their files are outside Prefix
+			// Leave captions out of the playlists, because the proxy cannot fetch their files,
+			// which are outside Prefix.
+			query.Set("captions", "no")
 			inner := r.Clone(r.Context())
 			inner.URL.Path, inner.URL.RawPath, inner.URL.RawQuery = hlsPrefix+file, "", query.Encode()
 			inner.RequestURI = inner.URL.RequestURI()

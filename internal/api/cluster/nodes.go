@@ -240,7 +240,8 @@ func (r Routes) postJoinToken(c *api.Call, _ *api.None, b *NewJoinToken) (Create
 	if r.Manager == nil {
 		return CreatedJoinToken{}, errClusterDisabled
 	}
-	t, err := r.Manager.CreateToken(c.Context(), b.Role, time.Duration(b.TTL)*time.Second, int(*cmp.Or(b.Uses, new(int64(1)))))
+	uses := *cmp.Or(b.Uses, new(int64(1))) // 1 if the request omits it
+	t, err := r.Manager.CreateToken(c.Context(), b.Role, time.Duration(b.TTL)*time.Second, int(uses))
 	if err != nil {
 		return CreatedJoinToken{}, err
 	}

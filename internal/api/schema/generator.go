@@ -108,6 +108,7 @@ func nullable(s Object) Object {
 		s["type"] = []any{name, "null"}
 		return s
 	}
+	// An empty schema accepts anything, and only this function creates anyOf, with null in it.
 	if len(s) == 0 || s["anyOf"] != nil {
 		return s
 	}

@@ -210,6 +210,7 @@ func (n *formNode) list() (any, bool) {
 	}
 	// Sorting by length and then by text puts decimal numbers in numeric order.
 	slices.SortFunc(steps, func(x, y string) int { return cmp.Or(cmp.Compare(len(x), len(y)), cmp.Compare(x, y)) })
+	// The empty index ("a[]") sorts first. Move it to the end.
 	if steps[0] == "" {
 		steps = append(steps[1:], "")
 	}
