@@ -267,7 +267,7 @@ func (a *API) block(c *call, b *shape.Block) (outcome grants.Outcome, err error)
 	// End the user's own broadcasts even if revoking the grants has failed.
 	for _, s := range a.Lives.Running() {
 		if s.Owner == c.TargetUser.ID {
-			if err := a.endLive(c.Context(), s.ID); err != nil {
+			if err := a.endLive(ctx, s.ID); err != nil {
 				return outcome, err
 			}
 		}
