@@ -62,6 +62,7 @@ func (s *Stream) Variants(init *media.Init) []Variant {
 	slices.SortStableFunc(alternates, func(a, b Variant) int {
 		return cmp.Compare(b.Init.TrackOf(b.ID, media.Video).Height, a.Init.TrackOf(a.ID, media.Video).Height)
 	})
+	// Index 1 is directly after Main.
 	return slices.Insert(all, 1, alternates...)
 }
 
@@ -108,9 +109,9 @@ func (s *Stream) BeginAlternate(init *media.Init) error {
 		previousSeq--
 	}
 	child := s.activeChild(id)
-	// Start a new child stream, unless the init directly continues the existing child.
-	if child == nil || child.position.Segment != init.Segment || child.position.DiscontinuitySequence != previousSeq ||
-		child.main.awaitingSegment {
+	continuesChild := child != nil && child.position.Segment == init.Segment &&
+		child.position.DiscontinuitySequence == previousSeq && !child.main.awaitingSegment
+	if !continuesChild {
 		child = s.newChild(id, media.Position{Segment: init.Segment, DiscontinuitySequence: previousSeq})
 		if err := s.attach(child); err != nil {
 			return err
@@ -261,6 +262,7 @@ func (s *Stream) drop() {
 		return
 	}
 	s.alt.dropped = true
+	// An empty entry tells the nodes that read the backlog that the alternate was dropped.
 	s.addToBacklog(BacklogEntry{})
 	for _, r := range s.renditions {
 		r.dirty = true
@@ -299,6 +301,7 @@ func (s *Stream) pruneChildren() {
 				child.publish()
 			}
 		case w != nil && s.main.segmentByNumber(w.Last().Number) == nil:
+			// Replace the child with an empty one, which frees its media but keeps its ID known.
 			s.children[i] = s.newChild(child.alt.id, media.Position{})
 			s.children[i].alt.dropped = true
 		}
@@ -322,6 +325,8 @@ func (s *Stream) isTooFarBehind(w *Window, relayed bool) bool {
 	if mainSegment == nil || mainSegment.Init.Epoch != last.Init.Epoch || w.Ended && last.Init.Epoch != s.epoch {
 		return true
 	}
+	// The lag is the main rendition's media from that segment on, minus what the alternate has of
+	// it.
 	lag := -last.Duration
 	for segment := mainSegment; segment != nil; segment = s.main.segmentByNumber(segment.Number + 1) {
 		lag += segment.Duration

@@ -65,8 +65,9 @@ type BacklogEntry struct {
 }
 
 // Backlog is the ordered history of a stream and its alternates over the length of a safety delay.
-// Unlike a Reader, it skips nothing when its consumer is slow or absent. It is safe for concurrent
-// use.
+// That is the time by which viewers outside a venue are kept behind, so that they do not notice a
+// short outage of its uplink. Unlike a Reader, a Backlog skips nothing when its consumer is slow or
+// absent. It is safe for concurrent use.
 type Backlog struct {
 	ID     uint64 // random; indexes and times of different backlogs are unrelated
 	Delay  time.Duration
@@ -149,16 +150,21 @@ func (b *Backlog) Read(index uint64) (BacklogEntry, bool) {
 	return b.entries[sort.Search(len(b.entries)-1, func(i int) bool { return b.entries[i].At >= from })], true
 }
 
+// add numbers and appends an entry. It then frees the oldest bytes beyond maxBytes, and removes the
+// entries that have expired.
 func (b *Backlog) add(e BacklogEntry) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	switch {
 	case b.next == 0 && e.Checkpoint == nil:
-		return // it may describe the previous broadcast
+		// A backlog starts with a checkpoint. An earlier entry may describe the previous broadcast,
+		// so it is ignored.
+		return
 	case e.Chunk != nil:
 		b.heldBytes += int64(len(e.Chunk.Data))
 		if n := e.Chunk.Segment; e.Chunk.Unrecorded {
-			// The cuts around the talk may also discard the segments next to it.
+			// The chunk belongs to a talk that must not be recorded. The cuts around that talk may
+			// also discard the neighboring segments, so their bytes must stay in memory too.
 			for _, nearby := range [...]uint64{n - 1, n, n + 1, n + 2} {
 				b.unrecorded[nearby] = true
 			}

@@ -81,6 +81,7 @@ func (s *Stream) breaksAt(now time.Time) Breaks {
 	if !s.runClosed || s.ended || len(s.main.retained) == 0 {
 		return b
 	}
+	// Once the encoder has been silent for listingDelay, the last group is final and may be listed.
 	away := s.breaks.silence(now) - listingDelay
 	if away >= 0 {
 		b.finalBelow = s.position.Segment
@@ -186,6 +187,8 @@ func (b *Breaks) raiseFillerCount(first, total uint64) {
 		return
 	}
 	n := sort.Search(len(b.fillerCounts), func(i int) bool { return b.fillerCounts[i].firstSegment >= first })
+	// Keep the newest entries before the segment, up to maxBreaks in all. The limited capacity
+	// forces a copy, because earlier Breaks values share the array.
 	b.fillerCounts = append(b.fillerCounts[max(0, n+1-maxBreaks):n:n], fillerCount{first, total})
 }
 
@@ -245,6 +248,7 @@ func (b *Breaks) InsertFillers(segments []MergedSegment, ended bool, maxDuration
 	var all []MergedSegment
 	var listedDuration time.Duration
 	hasFillers := false
+	// The list is built from newest to oldest. add returns false once it is long enough.
 	add := func(m MergedSegment) bool {
 		hasFillers = hasFillers || m.Filler > 0
 		if hasFillers && listedDuration >= max(maxDuration, listedTargets*m.Target) {

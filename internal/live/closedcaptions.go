@@ -65,6 +65,7 @@ func (cc *closedCaptions) observe(init *media.Init, c *media.Chunk) {
 
 // captionPairs returns the byte pairs in an H.264 or H.265 sample, and whether it has any cc_data.
 func captionPairs(codec interface{ Name() string }, sample []byte) (pairs []byte, found bool) {
+	// A sample is a sequence of NAL units, each with a 4-byte length.
 	for codec != nil && len(sample) > 4 {
 		size := int64(binary.BigEndian.Uint32(sample))
 		if size > int64(len(sample)-4) {
@@ -75,7 +76,7 @@ func captionPairs(codec interface{ Name() string }, sample []byte) (pairs []byte
 		switch {
 		case len(nal) < len(a53Header):
 			continue
-		case nal[0]&0x1f == 6 && codec.Name() == "H.264":
+		case nal[0]&0x1f == 6 && codec.Name() == "H.264": // type 6 is SEI
 			nal = nal[1:]
 		case (nal[0]>>1 == prefixSEI || nal[0]>>1 == suffixSEI) && codec.Name() == "H.265":
 			nal = nal[2:]
@@ -92,6 +93,7 @@ func captionPairs(codec interface{ Name() string }, sample []byte) (pairs []byte
 			if length > int64(len(rest)) {
 				break
 			}
+			// Message type 4 is user data that is registered under ITU-T T.35.
 			if data, ok := bytes.CutPrefix(rest[:length], a53Header); ok && kind == 4 && len(data) >= 2 {
 				pairs, found = appendField1(pairs, data), true
 			}
@@ -112,6 +114,9 @@ func cutSEINumber(b []byte) (n int64, rest []byte) {
 	return n, nil
 }
 
+// appendField1 appends the CEA-608 byte pairs of field 1 in a cc_data structure, except padding.
+// The structure has a count, a reserved byte, and then three bytes for each pair: flags and the
+// pair.
 func appendField1(pairs, ccData []byte) []byte {
 	const validField1 = 0b100
 	for count, b := ccData[0]&0x1f, ccData[2:]; count > 0 && len(b) >= 3; count, b = count-1, b[3:] {

@@ -121,7 +121,8 @@ func (w *Window) Merged() []MergedSegment {
 	var all []MergedSegment
 	for i, g := range slices.Backward(w.Groups) {
 		// Skip the groups that this rendition has not reached, and those that may still grow.
-		if g.First > w.Last().Number || !w.Ended && !w.finished && (i == len(w.Groups)-1 || g.End() > w.Last().Number) {
+		mayGrow := !w.Ended && !w.finished && (i == len(w.Groups)-1 || g.End() > w.Last().Number)
+		if g.First > w.Last().Number || mayGrow {
 			continue
 		}
 		s := g.Merge(w.Retained())
@@ -141,12 +142,13 @@ func (w *Window) Classic() []MergedSegment {
 	var durationAfter time.Duration
 	for i, m := range slices.Backward(all) {
 		// The count of omitted discontinuities restarts if a new ingest node could not obtain it
-		// from the other nodes.
+		// from the other nodes. The playlist then starts after that point.
 		recounted := i+1 < len(all) && all[i+1].Omitted < m.Omitted
 		if recounted || m.End() <= w.First().Number && durationAfter >= listedTargets*m.Target {
 			return all[i+1:]
 		}
 		durationAfter += m.Duration
+		// Hide the seamless discontinuities, in a copy because the segment is shared.
 		if m.Omitted > 0 {
 			s := *m.Segment
 			s.Discontinuity = s.Discontinuity && !m.Seamless

@@ -34,7 +34,7 @@ type rendition struct {
 
 	peakBitRate      int // bit/s
 	measuredBytes    int64
-	measuredDuration time.Duration // total duration of the media counted in bytes
+	measuredDuration time.Duration // total duration of the media counted in measuredBytes
 }
 
 // begin sets the rendition's current init.

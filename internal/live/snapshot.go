@@ -122,6 +122,7 @@ func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 	}
 	now := time.Now()
 	for _, c := range chunks {
+		// Backdate each event by its distance from the newest chunk, up to maxResumeLag.
 		r.push(Event{Chunk: c}, now.Add(-max(0, min(chunks[len(chunks)-1].Start()-c.Start(), maxResumeLag))))
 	}
 	switch {
@@ -159,6 +160,7 @@ func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
 		}
 	}
 	collect(s.main.chunks)
+	// A lower count means that some chunks are no longer in memory.
 	if uint64(len(all)) != s.nextChunkSeq-cursor.Chunk || len(all) > maxReaderEvents/2 {
 		return nil, false
 	}

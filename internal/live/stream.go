@@ -220,6 +220,8 @@ func (s *Stream) begin(init *media.Init) error {
 		s.publish()
 	}
 	s.endBreak(init)
+	// The init reuses segment numbers. A new epoch may do that, but those numbers are not listed
+	// again.
 	if init.Segment < s.position.Segment {
 		if epochOrder == 0 {
 			return fmt.Errorf("init for segment %d when %d is next: %w", init.Segment, s.position.Segment, ErrOutOfOrder)

@@ -154,6 +154,8 @@ func (s *Stream) sinceKeyframe(id media.RenditionID, backlog time.Duration) (sin
 	isKey := func(c *media.Chunk) bool { return startsPlayback(s.init, id, c) }
 	var edge time.Duration
 	suffices := func(c *media.Chunk) bool { return isKey(c) && edge-c.Start() >= backlog }
+	// Collect segments backwards until one has a keyframe that is at least backlog before the live
+	// edge.
 	for n := s.position.Segment - 1; ; n-- {
 		found := false
 		for _, r := range s.renditions {
@@ -171,6 +173,7 @@ func (s *Stream) sinceKeyframe(id media.RenditionID, backlog time.Duration) (sin
 	}
 	slices.SortFunc(chunks, func(a, b *media.Chunk) int { return cmp.Compare(a.Seq, b.Seq) })
 	chunks = slices.CompactFunc(chunks, func(a, b *media.Chunk) bool { return a.Seq == b.Seq })
+	// Start at the latest usable keyframe, and move to earlier ones while the backlog is too short.
 	for i, c := range slices.Backward(chunks) {
 		// The count of chunks shows whether any chunk after the keyframe is missing.
 		if !isKey(c) || uint64(len(chunks)-i) != s.nextChunkSeq-c.Seq {

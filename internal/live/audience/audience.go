@@ -36,7 +36,8 @@ type Heartbeat struct {
 	Counted bool
 	// Freezing is true if playback has frozen since the previous heartbeat.
 	Freezing bool
-	// Crew is true for a viewer who manages the video, and so takes no guest's place.
+	// Crew is true for a viewer who manages the video. All other viewers are called guests, and only
+	// they count against the limits on a venue's audience.
 	Crew bool
 }
 
@@ -88,6 +89,7 @@ func (a *Audience) Address(ip netip.Addr) Address {
 		p, _ := ip.Prefix(64) // cannot fail
 		ip = p.Addr()
 	}
+	// The hash's lowest bit is replaced with the location.
 	return Address(maphash.Comparable(a.seed, ip))&^outsideBit | location
 }
 

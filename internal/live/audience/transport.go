@@ -68,6 +68,8 @@ type videoTransport struct {
 	transport Transport
 }
 
+// countPlayback adds a viewer to the counts by transport, location, role and freezing if delta is
+// 1, and removes the viewer from them if delta is -1.
 func (l *viewerList) countPlayback(v *viewer, delta int) {
 	key := videoTransport{v.video, v.transport}
 	if l.perTransport[key] += delta; l.perTransport[key] == 0 {
@@ -87,6 +89,8 @@ func (l *viewerList) countPlayback(v *viewer, delta int) {
 	}
 }
 
+// setPlayback updates a viewer's transport, location and freezing from a heartbeat, together with
+// the counts.
 func (l *viewerList) setPlayback(v *viewer, h Heartbeat) {
 	isLocal := h.From.isLocal() && !v.crew
 	if v.transport != h.Transport || v.freezing != h.Freezing || v.local != isLocal {

@@ -49,7 +49,8 @@ func Routes(lives *broadcast.Lives) api.Routes {
 
 // Start pauses the broadcast whose UUID is session, without a message.
 func Start(ctx context.Context, settings *streamconfig.Store, id media.LiveID, session string) error {
-	return settings.Set(ctx, id, settingName, stored{Session: session}, false)
+	const savedByAdmin = false
+	return settings.Set(ctx, id, settingName, stored{Session: session}, savedByAdmin)
 }
 
 // Message returns the message of a stream's latest break, or "" if it cannot be read.

@@ -63,7 +63,7 @@ type actor struct {
 	playedShow     bool          // the last source was a fallback that played a show
 	pausedAt       time.Time     // when the broadcast was last seen paused
 	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
-	decidedEpoch   media.Epoch   // of the last ended session, whose unrecorded flags this node has set
+	decidedEpoch   media.Epoch   // epoch of the last session that ended here; see initTalkFlag
 
 	departure DisconnectReason // how the last source left; 0 if none has
 	restart   *restart         // set while a broadcast of the previous process may be an earlier event
@@ -161,6 +161,8 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 	if err := a.checkStillOnAir(ctx, settings, r.Key); err != nil {
 		return nil, err
 	}
+	// A source that cannot send media yet must not displace the current one. r.previous is set only
+	// if the encoder is already sending, and moves between the stream and its rehearsal.
 	if r.AwaitsMedia && r.previous == nil {
 		if err := a.deferTakeover(ctx, settings); err != nil {
 			return nil, err
@@ -200,6 +202,8 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 		a.journalUncommitted(&open, epoch)
 	}
 	stream, startPosition := a.openStream(ctx, claimedPosition)
+	// Discontinuity means that the stream has carried media before. If that media belongs to an
+	// earlier broadcast, viewers of this one must not get it.
 	if startPosition.Discontinuity && (open.created || stream.Info().Ended) {
 		startPosition = a.dropPreviousBroadcast(ctx, stream, startPosition)
 	}
@@ -306,7 +310,8 @@ func (a *actor) dropPreviousBroadcast(ctx context.Context, stream *live.Stream, 
 func (a *actor) startRecording(ctx context.Context, open *OpenBroadcast, stream *live.Stream) {
 	a.mu.Lock()
 	isRecording := a.recording != nil
-	// Remove the limit, because the ingest node ends its own recording.
+	// A recording that began as a backup of another node's stream accepts only that node's epochs.
+	// This node is now the ingest node and ends the recording itself, so remove that limit.
 	limitEpoch(a.recording, math.MaxUint64)
 	a.mu.Unlock()
 	if isRecording || !open.Live.Record || a.lives.Recorder == nil {
@@ -350,6 +355,7 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 		a.pausedAt = a.stateChangedAt
 	}
 	switch {
+	// The end is left to the next process, or to the node that has taken over.
 	case a.stopped, a.takenOver:
 	case a.settings.RehearsalOf != "":
 		a.scheduleEnd(0, ReasonCleanStop)
@@ -373,6 +379,7 @@ func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
 	case a.lives.cluster() != nil: // the node that is responsible for the stream ends the broadcast
 	case open.Session != "":
 		a.awaitEncoder(open)
+	// Unlike a refusal, any other error leaves open whether the write was applied.
 	case !errors.As(reason, &refusal):
 		a.schedule(unknownOutcomeWait, a.resolveUnknownOpen)
 	}

@@ -31,9 +31,10 @@ var _ AlternateOutput = output{}
 func (s *Session) Alternate(t *media.Track, u media.Unit) {
 	c, ok := s.cutter.(AlternateCutter)
 	switch {
-	case !ok, s.refusesMedia(), !s.skippingSince.IsZero():
+	case !ok, s.refusesMedia(), !s.skippingSince.IsZero(): // drop the frame
 	case s.alternateLimiter.allow(int64(len(u.Payload))*8, time.Now()):
-		if c.Alternate(t, u); c.Misaligned(t.ID) {
+		c.Alternate(t, u)
+		if c.Misaligned(t.ID) {
 			s.actor.vitals.Misaligned(time.Now())
 		}
 	default:

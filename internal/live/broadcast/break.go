@@ -54,6 +54,7 @@ func (a *actor) extendBreak(reason EndReason) bool {
 	if isPaused {
 		a.pausedAt = time.Now()
 	}
+	// wasPaused is true if the broadcast has been paused at any time since the encoder left.
 	wasPaused := !a.pausedAt.Before(a.stateChangedAt)
 	if !wasPaused && a.hadNoMedia && a.stream != nil && a.stream.Info().Init == nil {
 		return false // nothing was broadcast, so this does not count as a break
@@ -64,7 +65,8 @@ func (a *actor) extendBreak(reason EndReason) bool {
 		remaining = max(timeout, resumeTimeout) - time.Since(a.pausedAt)
 	}
 	if err != nil {
-		// Check again later, because ending a broadcast cannot be undone.
+		// The timeout could not be read. Check again later, because ending a broadcast cannot be
+		// undone.
 		remaining = absencePollInterval
 	}
 	if limit := a.settings.Limits.Duration; limit > 0 {

@@ -9,8 +9,8 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// maxUnsynced is how much media may wait for the disk. It leaves a slow card 7 s for a sync; see
-// Progress.Unsynced.
+// maxUnsynced is how much media may wait for the disk. Up to 13 s is normal (see
+// Progress.Unsynced), which leaves a slow SD card 7 s for a sync.
 const maxUnsynced = 20 * time.Second
 
 var (

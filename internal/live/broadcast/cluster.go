@@ -55,7 +55,7 @@ type Cluster interface {
 	IsPeerAhead(context.Context, media.LiveID) bool
 }
 
-// ClaimConditions must hold for Cluster.Take to claim a stream.
+// ClaimConditions must hold for Cluster.ClaimIf to claim a stream.
 type ClaimConditions struct {
 	// Last, if set, is the epoch that the caller expects the latest claim to have. If the latest
 	// claim has another epoch, the new claim fails with ErrSuperseded.

@@ -14,7 +14,9 @@ type Cut struct {
 	Discarded bool   // the next recording gets no replay, so it needs no keyframe
 }
 
-// rolloverPolicy returns the policy for a session whose recording has the given length.
+// rolloverPolicy returns when the recording of a session, which has the given length, must roll
+// over: end as a replay, and continue in a new recording. A pending Cut takes precedence over the
+// stream's policy.
 func (a *actor) rolloverPolicy(ctx context.Context, session string, length time.Duration) (RolloverPolicy, error) {
 	cut, err := a.lives.Rollovers.PendingCut(ctx, session)
 	if err != nil {
@@ -37,7 +39,9 @@ func (c *Cut) splitPoint(w *live.Window, p Progress) (segment uint64, due bool) 
 		buffered += s.Duration
 	}
 	if p.covered() < buffered+live.TargetDuration {
-		candidates = candidates[1:] // the recording may start there, and must not be left empty
+		// The recording is so short that it may start with the oldest segment in memory. A cut
+		// there would leave it empty, so skip that segment.
+		candidates = candidates[1:]
 	}
 	canStart := func(s *media.Segment) bool { return s.Complete && (s.Independent || c.Discarded) }
 	for _, s := range candidates {

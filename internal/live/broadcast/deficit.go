@@ -39,6 +39,7 @@ func (t *mediaTally) extend(next mediaTally) {
 	default:
 		t.lastAt, t.mediaDuration = next.lastAt, t.mediaDuration+next.mediaDuration
 	}
+	// Keep the accumulated deficit or surplus within maxDeficit.
 	elapsed := t.lastAt.Sub(t.firstAt)
 	t.mediaDuration = min(max(t.mediaDuration, elapsed-maxDeficit), elapsed+maxDeficit)
 }

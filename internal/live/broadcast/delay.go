@@ -42,6 +42,7 @@ func (s *Status) ViewerState() State {
 		return Waiting
 	case p.Ended:
 		return Ended
+	// Viewers are also interrupted when the delayed media has run out and nothing new arrives.
 	case p.Interrupted, p.Reserve == 0 && time.Since(s.Info.Updated) > time.Second:
 		return Interrupted
 	}
@@ -82,8 +83,8 @@ func (l *Lives) CommitDelayedEnd(ctx context.Context, id media.LiveID) error {
 	return l.commitJournal(ctx, id)
 }
 
-// hasReserve reports whether this node can still play a stream without its ingest node. It does not
-// take over the broadcast until then.
+// hasReserve reports whether this node has delayed media left, and so can still play a stream
+// without its ingest node. The node does not take over the broadcast until that media has run out.
 func (l *Lives) hasReserve(id media.LiveID) bool {
 	p, _ := l.Delays.Playout(id)
 	return p.Reserve > 0
@@ -106,7 +107,8 @@ func (l *Lives) takeOverEarly(ctx context.Context, id media.LiveID) error {
 	open, err := l.cachedOpen(ctx, c)
 	if i := slices.IndexFunc(open, func(o OpenBroadcast) bool { return o.Live.ID == id }); i >= 0 {
 		if a, ok := l.ensureActor(&open[i].Live); ok {
-			a.takeOver(&open[i], owner, owner.Node != c.Self())
+			standingIn := owner.Node != c.Self()
+			a.takeOver(&open[i], owner, standingIn)
 		}
 	}
 	return err

@@ -170,8 +170,8 @@ type Progress struct {
 }
 
 // Unsynced returns the media time that is waiting for the disk. In healthy operation it rises to at
-// most 13 s (the 10 s between two syncs, one segment and one poll), plus the time that a slow card takes
-// to sync, and then falls below 3 s. It leaves out Lost, so it returns to that range after a fault.
+// most 13 s (the 10 s between two syncs, one segment and one poll), plus the time that a slow SD card
+// takes to sync, and then falls below 3 s. It leaves out Lost, so it returns to that range after a fault.
 func (p Progress) Unsynced() time.Duration { return p.Received - p.Synced - p.Lost }
 
 // covered returns the duration of the stream that the recorder has dealt with.

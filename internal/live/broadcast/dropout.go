@@ -19,7 +19,7 @@ func (a *actor) startsDropout(ctx context.Context, s *Session) bool {
 	a.mu.Lock()
 	recording, session := a.recording, a.broadcastUUID
 	savesReplay := a.settings.Keep == 0 && !a.uncommitted
-	ranOut := a.playedShow
+	ranOut := a.playedShow // a stored show has reached its end, so no source was lost
 	a.mu.Unlock()
 	if !s.request.isFiller() || recording == nil || !savesReplay || ranOut {
 		return false
@@ -41,14 +41,17 @@ func (a *actor) endDropoutIfDue(ctx context.Context, s *Session, session string)
 	defer a.unlockTransition()
 	a.mu.Lock()
 	isPlaying := a.session == s && !a.stopped && !a.takenOver
-	hasClaim := a.epoch.P == 0
+	isClaimCommitted := a.epoch.P == 0
 	a.mu.Unlock()
 	if !isPlaying || a.isPaused() {
 		return nil
 	}
-	defer s.inDropout.Store(false) // only after the cut, or the show would end with the fallback
+	// Record the fallback only after the cut. Otherwise its first frames would end up in the show's
+	// replay.
+	defer s.inDropout.Store(false)
 	at := cutPoint{segment: s.stream.Position().Segment, time: time.Now()}
-	return a.cut(ctx, s, at, hasClaim || a.isQueued())
+	canCommit := isClaimCommitted || a.acceptsWithoutQuorum()
+	return a.cut(ctx, s, at, canCommit)
 }
 
 // isDropout reports whether an unrecorded segment belongs to a dropout instead of a talk.

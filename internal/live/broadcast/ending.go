@@ -137,6 +137,8 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 // or the node gives up. Without quorum, or if an encoder is waiting, it journals the end instead. It
 // returns ErrSuperseded if the broadcast continues on another node.
 func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Time, reason EndReason) error {
+	// From here on, a waiting encoder may cancel ctx. nodeCtx keeps the original context, which
+	// ends only if the node gives up.
 	nodeCtx := ctx
 	if a.mayPostponeEnd(broadcastUUID) {
 		var stop context.CancelFunc
@@ -199,8 +201,9 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 	}
 }
 
-// mayPostponeEnd reports whether the end of a broadcast may move to the journal at any point. A node that
-// ends it for another node has to settle what the replay may lack first.
+// mayPostponeEnd reports whether the end of a broadcast may move to the journal at any point. That
+// is not allowed if this node ends the broadcast for an unreachable node, because it must first
+// settle what the replay may lack.
 func (a *actor) mayPostponeEnd(broadcastUUID string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -211,29 +214,33 @@ func (a *actor) mayPostponeEnd(broadcastUUID string) bool {
 // error or a full disk may be temporary. After that it returns an Outcome with the error. The files
 // stay where they are, and become the replay once they can be read.
 //
-// If a running recording waits for its disk until patience ends, or for finishTimeout, the Outcome is
+// If a running recording waits for its disk until waitCtx ends, or for finishTimeout, the Outcome is
 // unfinished.
-func (a *actor) finishWithRetry(patience, ctx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
+func (a *actor) finishWithRetry(waitCtx, ctx context.Context, broadcastUUID string, at time.Time) (Outcome, error) {
 	outcome := Outcome{At: at}
 	a.mu.Lock()
 	running := a.recording
 	a.mu.Unlock()
-	patience, cancel := context.WithTimeout(patience, finishTimeout)
+	waitCtx, cancel := context.WithTimeout(waitCtx, finishTimeout)
 	defer cancel()
-	// Recovery, which also follows a pending rollover, cannot be resumed.
+	// Only the Finish of an ordinary running recording can be interrupted and called again later.
+	// Recorder.Recover cannot, and it is used if no recording is running or a rollover is pending.
+	// In those cases, wait for as long as ctx allows.
 	_, isSplit := running.(*splitRecording)
 	if running == nil || isSplit || !a.mayPostponeEnd(broadcastUUID) {
-		patience = ctx
+		waitCtx = ctx
 	}
 	deadline := time.Now().Add(finishRetryTimeout)
 	backoff := retry.Backoff{Min: minBackoff, Max: maxBackoff}
 	for {
 		var err error
-		if outcome.Recorded, err = a.finishOrRecover(patience, broadcastUUID); err == nil {
+		outcome.Recorded, err = a.finishOrRecover(waitCtx, broadcastUUID)
+		if err == nil {
 			return outcome, nil
 		}
-		if patience.Err() != nil && ctx.Err() == nil {
-			// The error is what the journal holds, in case the node restarts first.
+		if waitCtx.Err() != nil && ctx.Err() == nil {
+			// The disk hangs. awaitRecording replaces this error with the real result. The error
+			// stays in the journal only if the node restarts before that.
 			return Outcome{At: at, Error: finishFailure(diskio.ErrHanging), unfinished: running}, nil
 		}
 		if outcome.Recorded != nil || time.Now().After(deadline) {

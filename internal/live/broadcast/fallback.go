@@ -74,6 +74,7 @@ func (l *Lives) NeedsFallback(id media.LiveID) bool {
 	if err != nil {
 		return false
 	}
+	// While a venue's node is only cut off, a fallback here would take the stream from its encoder.
 	if a.outageRemaining() != 0 {
 		return false
 	}
@@ -117,6 +118,8 @@ func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, m
 	a.mu.Lock()
 	lastEpoch, standingIn, owner := a.epoch, a.standingIn, a.owner
 	a.mu.Unlock()
+	// This node holds the broadcast open for an owner that it cannot reach. If another node can
+	// reach the owner, its encoder may still be sending.
 	if standingIn && owner != "" && !c.Dead(ctx, owner) {
 		return media.Epoch{}, media.Position{}, ErrFallbackNotNeeded
 	}

@@ -74,6 +74,8 @@ func (l *Lives) Connect(ctx context.Context, r Request) (*Feed, error) {
 // move. An error means that the encoder must be disconnected.
 func (f *Feed) Split(canStart bool) (bool, error) {
 	current, now := f.session.Load(), time.Now()
+	// The server has ended the session, so the feed no longer moves. A session that is draining
+	// still accepts frames, but those of a paused broadcast must not go on the air.
 	if current.closedErr() != nil {
 		if current.actor.isPaused() {
 			return false, ErrExpelled // even if the session is draining
@@ -85,6 +87,8 @@ func (f *Feed) Split(canStart bool) (bool, error) {
 	}
 	if f.mayMove(canStart, now) {
 		err := f.openNext(current)
+		// A break starts at once, even between keyframes. The rehearsal then drops the media until
+		// the next keyframe.
 		if f.next != nil && !canStart && !f.rehearsing {
 			f.next.skippingSince = now
 		}
@@ -137,6 +141,8 @@ func (f *Feed) completeMove() {
 		return
 	}
 	current := f.session.Load()
+	// A feed leaves a public stream only for a break, in which it feeds the rehearsal. A language
+	// has no rehearsal.
 	current.paused = !f.rehearsing && !f.isLanguage
 	current.Close(CleanStop)
 	f.session.Store(f.next)
@@ -170,6 +176,7 @@ func (f *Feed) pollIfDue(current *Session, now time.Time) error {
 func (f *Feed) shouldMove(current *Session) (bool, error) {
 	if !f.rehearsing && !f.isLanguage {
 		isPaused := current.actor.isPaused()
+		// A fallback does not move to the rehearsal. It stops, and viewers see the break's message.
 		if isPaused && f.request.Fallback {
 			return false, ErrExpelled
 		}

@@ -94,8 +94,10 @@ func (l *Lives) commitEntry(ctx context.Context, entry *journalEntry) (mergeTarg
 		timeoutCtx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 		defer cancel()
 		err := c.ReadBarrier(timeoutCtx)
-		isQueued := entry.Opened && l.queues(&entry.Live) // an end that was waiting for a safety delay
-		if err != nil && !isQueued {
+		// Without quorum the barrier fails. Continue anyway if the register can queue the end, as
+		// for an end that was in the journal only because of a safety delay.
+		canQueue := entry.Opened && l.acceptsWithoutQuorum(&entry.Live)
+		if err != nil && !canQueue {
 			return "", err
 		}
 	}
@@ -133,7 +135,7 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 		return "", err
 	}
 	if conflict {
-		return "", nil
+		return "", nil // the broadcast must stay out of the register; see Register.ReplayConflicts
 	}
 	settings := entry.Live
 	opened, err := l.Register.Begin(ctx, &settings, entry.Session, entry.Start)
@@ -211,15 +213,16 @@ func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 // the journal.
 func (l *Lives) mergeRecording(ctx context.Context, entry *journalEntry) error {
 	// The broadcast may have been committed by an attempt that seemed to fail. A merge would then
-	// take the recording away from its own replay.
-	kept, err := l.Register.KeepsRecording(ctx, entry.Session)
-	if err == nil && !kept {
-		kept, err = l.Register.ReplayConflicts(ctx, &entry.Live, entry.Into)
+	// take the recording away from its own replay. Recordings with conflicting replay settings
+	// stay apart too.
+	keepApart, err := l.Register.KeepsRecording(ctx, entry.Session)
+	if err == nil && !keepApart {
+		keepApart, err = l.Register.ReplayConflicts(ctx, &entry.Live, entry.Into)
 	}
 	if err != nil {
 		return err
 	}
-	if joiner, ok := l.Recorder.(Joiner); ok && !kept {
+	if joiner, ok := l.Recorder.(Joiner); ok && !keepApart {
 		if err := joiner.Join(ctx, entry.Session, entry.Into); err != nil {
 			return err
 		}

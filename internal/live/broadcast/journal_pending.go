@@ -17,8 +17,9 @@ func CommitPendingEnds(folder string, open []string, end func(sessions []string)
 	if err := j.load(); err != nil {
 		return err
 	}
-	// Neither damage to that file nor a full disk may stop the node. Without the file, a finished
-	// stream waits for its encoder again. The watcher drops any entry that remains in the journal.
+	// Errors from the ".ending" file and from journal writes are ignored, because neither a damaged
+	// file nor a full disk may stop the node. Without the file, a finished stream merely waits for
+	// its encoder again. The watcher drops any entry that remains in the journal.
 	_ = moved.load()
 	var sessions []string
 	for _, entry := range append(moved.list(), j.listEnded("")...) {

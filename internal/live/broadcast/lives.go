@@ -185,11 +185,14 @@ func (l *Lives) Recover(ctx context.Context) error {
 		case !ok:
 			return ErrStopping
 		case c != nil:
-			a.takeOver(&open[i], owner, owner.Node != c.Self())
+			standingIn := owner.Node != c.Self()
+			a.takeOver(&open[i], owner, standingIn)
 		default:
 			a.resumeAfterRestart(&open[i])
 		}
-		if owner.Node == "" || owner.Node == c.Self() { // a clean shutdown releases the claim
+		// Report the restart if the broadcast ran on this node. It has no owner after a clean
+		// shutdown, which releases the claim.
+		if owner.Node == "" || owner.Node == c.Self() {
 			a.vitals.Restarted(time.Now())
 		}
 	}
@@ -280,7 +283,7 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 			return nil, err
 		}
 		if changed {
-			continue
+			continue // the broadcast may have been ended or paused, so look up the key again
 		}
 		winsBySetting := settings.NewestWins && !r.Yield
 		winsByRequest := r.Replace && r.previous == nil
@@ -294,6 +297,7 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		isNewStream := !a.isOpen() && settings.LanguageOf == ""
 		needsMemory := r.previous == nil && (isNewStream || a.wasShed.Load())
 		lacksMemory := needsMemory && l.HasMemory != nil && !l.HasMemory(settings.ID)
+		// A broadcast that is open on another node is accepted despite the lack of memory.
 		if lacksMemory && l.responsibleNode(ctx, settings.ID) == "" {
 			a.vitals.Reject(vitals.Rejection{Code: vitals.RejectedMemory}, time.Now())
 			return nil, errNoMemory
@@ -408,7 +412,7 @@ func (l *Lives) Close(ctx context.Context) {
 		for _, a := range actors {
 			a.finishRecording(ctx)
 		}
-		l.pruneShadows(ctx, nil)
+		l.pruneShadows(ctx, nil) // stop shadowing all streams
 		l.background.Wait()
 		close(done)
 	}()

@@ -48,8 +48,9 @@ func (l *Lives) Get(id media.LiveID) (Status, bool) {
 	return l.withNodes(a.status()), true
 }
 
-// ownerIsBack reports whether the actor stands in for a node that is reachable again. Waiting viewers
-// must not have to wait for the watcher's next check.
+// ownerIsBack reports whether the actor holds the broadcast open for a node that is reachable
+// again. Get then returns that node's status at once, so that waiting viewers need not wait until
+// the watcher releases the actor.
 func (a *actor) ownerIsBack() bool {
 	a.mu.Lock()
 	owner := a.owner
@@ -162,6 +163,8 @@ func (l *Lives) remoteStatuses() []Status {
 		if err != nil {
 			continue
 		}
+		// Skip this node's own broadcasts, and those that it has ended for an owner that is still
+		// unreachable.
 		if owner.Node == c.Self() || l.journal.ended(open[i].Session) && !c.Alive(owner.Node) {
 			continue
 		}

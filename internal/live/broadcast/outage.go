@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// outageGraces is the number of grace periods for which a node waits for a venue's unreachable
-// board. The board has probably only lost its uplink, and is still serving the hall.
+// outageGraces is the number of grace periods (Config.Grace) for which a node waits for an
+// unreachable board, which is the node at a venue. The board has probably only lost its uplink, and
+// is still serving the viewers in the hall.
 const outageGraces = 10
 
 // awaitsVenue reports whether this node holds the broadcast open for a venue's unreachable board.

@@ -18,7 +18,7 @@ const (
 	// without quorum.
 	openTimeout = 1300 * time.Millisecond
 	// diskTimeout replaces openTimeout on a single node, which waits only for its own disk. It is long
-	// enough for a slow card.
+	// enough for a slow SD card.
 	diskTimeout = 2500 * time.Millisecond
 	// minTakeoverWait is the minimum wait before a node ends the broadcast of an unreachable node.
 	minTakeoverWait = 5 * time.Second
@@ -81,6 +81,7 @@ func isDiskError(err error) bool {
 // broadcast or starts an uncommitted broadcast.
 func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time) (open OpenBroadcast, uncommitted bool, err error) {
 	session := uuid.NewString()
+	// The broadcast is new if it got the UUID that was proposed. Otherwise an open one was resumed.
 	defer func() { open.created = open.Session == session }()
 	if !l.Provisional {
 		open, err = l.begin(ctx, *settings, session, now)
@@ -92,6 +93,7 @@ func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time
 	}
 	timeoutCtx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	// The write may outlive this call (see untilDone), so it gets its own copy of the settings.
 	copied := *settings
 	open, err = untilDone(timeoutCtx, diskio.Patience, func() (OpenBroadcast, error) { return l.begin(timeoutCtx, copied, session, now) })
 	if !mayProceed(err) || ctx.Err() != nil {
@@ -111,7 +113,8 @@ func (l *Lives) begin(ctx context.Context, settings Live, session string, now ti
 
 // checkMayEnd checks that this node may end the broadcast of a lost owner. That is allowed only if
 // no node can reach the owner, no node has an encoder for the stream, and this node wins the claim.
-// The caller must hold a.transition.
+// On success this node owns the stream. On failure, checkMayEnd schedules another attempt or
+// releases the stream. The caller must hold a.transition.
 func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 	c := a.lives.cluster()
 	a.mu.Lock()
@@ -120,6 +123,7 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 	if c == nil || !standingIn {
 		return nil
 	}
+	// The end is refused with errOwnerAlive, unless the owner is gone and a claim is attempted.
 	err := errOwnerAlive
 	if owner == "" || c.Dead(ctx, owner) {
 		epoch, _, err = c.ClaimIf(ctx, a.id, ClaimConditions{Last: &epoch, May: requireNoEncoders})
@@ -203,7 +207,7 @@ func (a *actor) checkOwnership(ctx context.Context) error {
 	default:
 		err = a.confirmOwnership(ctx, c, epoch)
 	}
-	if isQuorumError(err) && ctx.Err() == nil && a.isQueued() {
+	if isQuorumError(err) && ctx.Err() == nil && a.acceptsWithoutQuorum() {
 		err = nil
 	}
 	if err != nil {
@@ -235,7 +239,8 @@ func (a *actor) commitEpoch(ctx context.Context, c Cluster) error {
 	a.mu.Unlock()
 	e, at, err := c.CommitClaim(ctx, a.id, func(others []Encoder) error {
 		for _, o := range others {
-			if o.Epoch.P == 0 && o.Silent < a.lives.Config.Takeover && (!settings.NewestWins || !hasEncoder) {
+			isCommittedAndActive := o.Epoch.P == 0 && o.Silent < a.lives.Config.Takeover
+			if isCommittedAndActive && (!settings.NewestWins || !hasEncoder) {
 				return ErrSuperseded
 			}
 		}

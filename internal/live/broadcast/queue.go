@@ -6,9 +6,9 @@ import (
 	"shoal/internal/media"
 )
 
-// Queue describes a register that accepts writes without quorum, as on a venue's board. Such a register
-// checks who owns the stream when it commits them, and its broadcasts need no journal. The methods
-// must answer from memory.
+// Queue describes a register that accepts writes without quorum, as on the node at a venue. Such a
+// register keeps the writes until there is quorum, and checks who owns the stream when it commits
+// them. Its broadcasts therefore need no journal. The methods must answer from memory.
 type Queue interface {
 	// AcceptsSessions reports whether broadcasts can begin, roll over and end without quorum.
 	AcceptsSessions() bool
@@ -26,24 +26,25 @@ func (l *Lives) AwaitsCommit(session string) bool {
 	return l.IsUncommitted(session) || l.Queue.HasSession(session)
 }
 
-// queues reports whether the register accepts a stream's sessions without quorum.
-func (l *Lives) queues(settings *Live) bool {
+// acceptsWithoutQuorum reports whether the register accepts a stream's sessions without quorum.
+func (l *Lives) acceptsWithoutQuorum(settings *Live) bool {
 	return l.Queue.AcceptsSessions() && !settings.leavesNoRecord()
 }
 
-// isQueued is like Lives.queues for the actor's stream. The caller must not hold a.mu.
-func (a *actor) isQueued() bool {
+// acceptsWithoutQuorum is like Lives.acceptsWithoutQuorum for the actor's stream. The caller must
+// not hold a.mu.
+func (a *actor) acceptsWithoutQuorum() bool {
 	a.mu.Lock()
 	settings := a.settings
 	a.mu.Unlock()
-	return a.lives.queues(&settings)
+	return a.lives.acceptsWithoutQuorum(&settings)
 }
 
 // claimAfterRestart makes a provisional claim in order to end a broadcast that ran here before a
 // restart. It returns the given quorum error for a broadcast that may be running on another node.
 func (a *actor) claimAfterRestart(ctx context.Context, c Cluster, owner string, quorumErr error) (media.Epoch, error) {
 	ranHere := owner == "" || a.lives.Queue.HasSession(a.currentBroadcast())
-	if !ranHere || !a.isQueued() {
+	if !ranHere || !a.acceptsWithoutQuorum() {
 		return media.Epoch{}, quorumErr
 	}
 	epoch, _, err := c.Provisional(ctx, a.id)

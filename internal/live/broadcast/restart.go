@@ -40,7 +40,9 @@ type Restarts interface {
 	Withhold(ctx context.Context, session string) error
 }
 
-// restart is the open question whether a recovered broadcast is still the same event.
+// restart tracks a broadcast that was open when the process started. The node may have been off for
+// so long that a returning source belongs to a new event. The broadcast is "judged" with
+// absence.Decide until that question is settled.
 type restart struct {
 	actor     *actor
 	session   string
@@ -120,7 +122,8 @@ func (l *Lives) judgeBeforeSource(ctx context.Context, id media.LiveID) (changed
 	if r == nil || r.isRejoined() {
 		return false, nil
 	}
-	settled, err := r.judge(ctx, true)
+	const connecting = true
+	settled, err := r.judge(ctx, connecting)
 	if err != nil {
 		return false, fmt.Errorf("check the broadcast from before the restart: %w", err)
 	}
@@ -137,11 +140,12 @@ func (r *restart) watch(ctx context.Context) {
 	backoff := retry.Backoff{Min: restartPollInterval, Max: maxRestartPollInterval}
 	for {
 		select {
-		case <-l.sourceLog.frozen:
+		case <-l.sourceLog.frozen: // the node is stopping
 			return
 		case <-time.After(delay):
 		}
-		settled, err := r.judge(ctx, false)
+		const connecting = false
+		settled, err := r.judge(ctx, connecting)
 		if settled {
 			return
 		}
@@ -210,7 +214,9 @@ func (r *restart) decideAndAct(ctx context.Context, connecting bool) (settled bo
 	return true, r.apply(ctx, s, action)
 }
 
-// admit acts while a source waits. A lack of quorum must not keep that source out for a whole event.
+// admit applies the action while a source is waiting to join. A lack of quorum must not keep that
+// source out for a whole event. Without quorum, an end is therefore made under a provisional claim,
+// and any other action is replaced by making the replay private later.
 func (r *restart) admit(ctx context.Context, s absence.Situation, action absence.Action) (settled bool, err error) {
 	if action != absence.Continue {
 		err := r.apply(ctx, s, action)
@@ -267,6 +273,7 @@ func (r *restart) situation(ctx context.Context, connecting bool) (absence.Situa
 	policy.Permanent, policy.Wait = r.permanent, max(policy.Wait, l.Config.Grace)
 	waited := time.Since(r.began)
 	downtime := l.Restarts.Now().Since(r.record.At)
+	// The time since this process started is not downtime.
 	downtime.Duration = max(downtime.Duration-waited, 0)
 	if at := r.rejoinedAt.Load(); at != nil {
 		waited = at.Sub(r.began)

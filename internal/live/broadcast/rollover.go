@@ -162,9 +162,10 @@ func (a *actor) canRollOver(recording Recording) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	isRunning := a.recording == recording && a.state == Running && !a.stopped && !a.takenOver
-	hasClaim := a.epoch.P == 0 || a.lives.queues(&a.settings)
+	isClaimCommitted := a.epoch.P == 0
+	canCommit := isClaimCommitted || a.lives.acceptsWithoutQuorum(&a.settings)
 	inDropout := a.session != nil && a.session.inDropout.Load()
-	return isRunning && hasClaim && !a.uncommitted && !inDropout
+	return isRunning && canCommit && !a.uncommitted && !inDropout
 }
 
 // splitPoint returns the segment that starts the next recording, and whether the rollover is due.
@@ -179,12 +180,14 @@ func splitPoint(stream *live.Stream, p Progress, policy RolloverPolicy) (segment
 	if w == nil || policy.Length <= 0 {
 		return 0, false
 	}
+	// tail is the media from the chosen segment on, which will belong to the next recording.
 	var tail, total time.Duration
 	for _, s := range slices.Backward(w.Retained()) {
 		if !s.Complete {
 			continue
 		}
-		if total += s.Duration; tail == 0 || s.Independent {
+		total += s.Duration
+		if tail == 0 || s.Independent {
 			segment, tail = s.Number, total
 		}
 		if s.Independent {
@@ -213,6 +216,7 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 	awaitFirstSegment(ctx, next)
 	pending := &splitRecording{next, Split{Session: session, Segment: segment, At: time.Now()}, a.lives.Recorder}
 	progress := r.Progress()
+	// This estimate remains only if FinishBefore fails without a result.
 	pending.split.Recorded = Recorded{Duration: progress.Duration, Bytes: progress.Bytes, Fallback: progress.Fallback}
 	a.mu.Lock()
 	a.recording = pending

@@ -107,6 +107,7 @@ func newSession(a *actor, stream *live.Stream, epoch media.Epoch, r Request, lim
 		disconnectOnce: new(sync.Once),
 	}
 	if previous != nil {
+		// The encoder has moved here from another session, and still waits on that Done channel.
 		s.done, s.disconnectOnce = previous.done, previous.disconnectOnce
 	}
 	s.alternateLimiter = s.bitRateLimiter
@@ -142,6 +143,7 @@ func (s *Session) Begin(b media.Begin) error {
 			return err
 		}
 	}
+	// The stream already has media, and the new timestamps must not overlap it.
 	if s.resumed || pending != nil {
 		b.NotBefore = timelineEnd(s.stream)
 	}
@@ -159,6 +161,8 @@ func (s *Session) Unit(u media.Unit) error {
 	now := time.Now()
 	s.lastUnitNanos.Store(int64(now.Sub(s.openedAt)))
 	s.countReceived(&u)
+	// Final padding and a backlog that is drained arrive faster than real time, so they count
+	// neither for the health report nor against the bit rate limit.
 	isMetered := !s.flushing && !s.draining.Load()
 	if isMetered {
 		s.actor.vitals.Unit(&u, now)

@@ -46,7 +46,8 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 		return
 	}
 	l.mu.Lock()
-	previous, isRecording := *shadow, shadow.recording != nil && shadow.session == open.Session && shadow.stream == stream
+	previous := *shadow
+	isRecording := shadow.recording != nil && shadow.session == open.Session && shadow.stream == stream
 	if isRecording && epoch > 0 {
 		// Set the limit under the lock, so that it cannot be set after a handover.
 		limitEpoch(shadow.recording, epoch)
@@ -56,6 +57,7 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 		l.backfill(shadow, open.Session, owner, previous.recording.Progress().Gaps)
 		return
 	}
+	// Do not start a second recording while the stream's actor on this node may still have one.
 	if a := l.findActor(open.Live.ID); a != nil && a.hasRecording() {
 		return
 	}
@@ -237,7 +239,8 @@ func (l *Lives) sweepOrphans() {
 			continue
 		}
 		l.mu.Lock()
-		if delete(l.orphans, id); l.actors[id] == nil && l.shadowStates[id] == nil {
+		delete(l.orphans, id)
+		if l.actors[id] == nil && l.shadowStates[id] == nil {
 			l.Hub.Remove(id)
 		}
 		l.mu.Unlock()

@@ -21,7 +21,7 @@ const (
 // SourceCuts is the part of Rollovers that keeps a stream's fallback in replays of its own. Such a
 // rollover happens between two sources, so no frame of one is in the other's replay.
 type SourceCuts interface {
-	// SeparatesFallback reports whether that applies to a stream.
+	// SeparatesFallback reports whether a stream's fallback gets replays of its own.
 	SeparatesFallback(context.Context, media.LiveID) bool
 	// ShowEnded reports whether a session's show is over, so that no new source may continue it.
 	ShowEnded(ctx context.Context, id media.LiveID, session string) bool
@@ -38,7 +38,9 @@ type cutPoint struct {
 // cutAndUnlock rolls the recording over before a new session's first segment, if that is necessary,
 // and then releases a.transition.
 func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
-	done, canCommit := make(chan struct{}), s.epoch.P == 0 || a.isQueued()
+	done := make(chan struct{})
+	isClaimCommitted := s.epoch.P == 0
+	canCommit := isClaimCommitted || a.acceptsWithoutQuorum()
 	ctx = context.WithoutCancel(ctx)
 	cuts := a.lives.Rollovers
 	mayNeedCut := cuts != nil && s.continues && cuts.SeparatesFallback(ctx, a.id)
@@ -118,10 +120,13 @@ func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (
 		}
 		session = NextSession(session)
 	}
-	if r, err = a.lives.Recorder.Record(ctx, s.stream, &settings, session, at.segment); err != nil {
+	r, err = a.lives.Recorder.Record(ctx, s.stream, &settings, session, at.segment)
+	if err != nil {
 		r, pending, err = nil, nil, fmt.Errorf("start recording: %w", err)
 	} else if pending != nil {
-		pending.Recording, r = r, pending
+		// Until the rollover is committed, the actor holds the new recording inside pending.
+		pending.Recording = r
+		r = pending
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -129,6 +134,9 @@ func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (
 	return pending, err
 }
 
+// needsCut reports whether the new source s needs a new recording, given what has been recorded. It
+// does if the source changes between the fallback and a live source, or if the show has ended. A
+// live source gets at most maxSourceCuts cuts after the fallback.
 func (a *actor) needsCut(ctx context.Context, s *Session, session string, recorded *Recorded) bool {
 	switch {
 	case recorded == nil || recorded.Duration == 0:

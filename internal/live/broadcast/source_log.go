@@ -109,11 +109,13 @@ func (a *actor) sourceRecord() (session string, record absence.Record, ok bool) 
 	case a.settings.leavesNoRecord():
 		return "", absence.Record{}, false
 	case a.restart != nil && a.restart.session == a.broadcastUUID && !a.restart.isRejoined():
-		record = a.restart.record // another restart must not begin the wait again
-	case isPaused:
+		// The source has not returned since the last restart. Keep the old record, so that another
+		// restart does not begin the wait again.
+		record = a.restart.record
+	case isPaused: // a break does not count as an absence
 	case a.session != nil && a.session.stalled():
 		record.Source, record.Absent = absence.Lost, a.session.silence()
-	case a.session != nil:
+	case a.session != nil: // the source is sending
 	case a.standingIn || a.departure == 0: // this process has not seen the source leave
 		record.Absent = time.Since(left)
 	case a.departure == CleanStop:

@@ -50,15 +50,16 @@ func (a *actor) replaceableSession(ctx context.Context, settings *Live) (*Sessio
 }
 
 // claimFromEncoders claims the stream, or returns ErrKeyInUse if it has an encoder on another node
-// that must not be replaced. If cancel is not nil, it returns that error instead of making the claim.
-func (a *actor) claimFromEncoders(ctx context.Context, c Cluster, settings *Live, cancel error) (media.Epoch, media.Position, error) {
+// that must not be replaced. If abortErr is not nil, it only checks that, and returns abortErr
+// instead of making the claim.
+func (a *actor) claimFromEncoders(ctx context.Context, c Cluster, settings *Live, abortErr error) (media.Epoch, media.Position, error) {
 	veto := func(others []Encoder) error {
 		for _, e := range others {
 			if !settings.NewestWins && e.Silent < a.lives.Config.Takeover {
 				return ErrKeyInUse
 			}
 		}
-		return cancel
+		return abortErr
 	}
 	// ClaimIf makes the claim. It calls veto first, with the stream's encoders on other nodes.
 	e, at, err := c.ClaimIf(ctx, a.id, ClaimConditions{May: veto})

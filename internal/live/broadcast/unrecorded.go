@@ -10,8 +10,8 @@ import (
 	"shoal/internal/media"
 )
 
-// lastWordsMargin is how long frames stay unrecorded after the end of such a talk, because its last
-// words may still be in the encoder.
+// lastWordsMargin is how long frames stay unrecorded after the end of a talk that must not be
+// recorded, because the talk's last words may still be in the encoder.
 const lastWordsMargin = time.Second
 
 var errUnknownTalk = errors.New("a talk that must not be recorded may still be running: start the current talk under Talks")
@@ -31,7 +31,9 @@ type talkFlag struct {
 	until  time.Time    // end of the margin after the last unrecorded talk
 }
 
-// initTalkFlag must be called before the session's first frame.
+// initTalkFlag sets up s.talk, and must be called before the session's first frame. If the session
+// resumes a broadcast whose latest segments another node has flagged as unrecorded, that talk may
+// still be running. initTalkFlag then passes it to TalkHolds, so that recording stays suspended.
 func (s *Session) initTalkFlag(ctx context.Context, settings *Live) {
 	s.talk.room = cmp.Or(settings.LanguageOf, settings.ID)
 	w := s.stream.Window(media.Main)

@@ -53,7 +53,8 @@ func (l *Lives) Run(ctx context.Context) error {
 // confirmIfUnsettled commits what a single node could not write when its encoder connected.
 func (a *actor) confirmIfUnsettled() {
 	a.mu.Lock()
-	isUnsettled := a.epoch.P > 0 || a.uncommitted
+	isProvisional := a.epoch.P > 0
+	isUnsettled := isProvisional || a.uncommitted
 	a.mu.Unlock()
 	if isUnsettled && a.trySetBusy() {
 		a.lives.goBackground(func(ctx context.Context) { a.confirmBroadcast(ctx, a.lives.Cluster) })
@@ -82,9 +83,12 @@ func (w *watcher) poll(ctx context.Context, c Cluster, now time.Time) time.Durat
 		if timerFired {
 			w.lastCheck = now
 		}
+		err := w.checkAll(ctx, c, actors, timerFired)
+		failed := err != nil
 		// Log only the first of several consecutive failures.
-		if err := w.checkAll(ctx, c, actors, timerFired); err != nil != w.failing && ctx.Err() == nil {
-			if w.failing = err != nil; w.failing {
+		if failed != w.failing && ctx.Err() == nil {
+			w.failing = failed
+			if failed {
 				w.Log.Error("failed to monitor streams on other nodes; retrying", "error", err)
 			}
 		}
@@ -200,7 +204,9 @@ func (w *watcher) recheckKey(ctx context.Context, a *actor) {
 	a.mu.Lock()
 	s, name := a.session, a.settings.Name
 	a.mu.Unlock()
-	// The index is the session's, because its key may have been revoked while it was connecting.
+	// Each session remembers the state index at which its key was checked. A new session is
+	// therefore checked even if the state has not changed since, because its key may have been
+	// revoked while it was connecting.
 	if s == nil || s.keyCheckedIndex == w.index {
 		return
 	}
@@ -227,8 +233,11 @@ func (w *watcher) updateResponsibility(open *OpenBroadcast, owner Owner, c Clust
 	case !responsibleHere, a != nil && a.isOpen(), w.hasReserve(open.Live.ID):
 	default:
 		if a, ok := w.ensureActor(&open.Live); ok {
-			a.takeOver(open, owner, owner.Node != c.Self())
-			// The owner has released its claim at shutdown, unless the first claim is still on its way.
+			standingIn := owner.Node != c.Self()
+			a.takeOver(open, owner, standingIn)
+			// A broadcast without an owner means that its node released the claim when it shut
+			// down, so report a restart. A new broadcast is exempt, because its first claim may
+			// still be on its way.
 			if owner.Node == "" && a.isStandingIn() && time.Since(open.Start) > unknownOutcomeWait {
 				a.vitals.Restarted(time.Now())
 			}
@@ -263,7 +272,8 @@ func (a *actor) isStandingIn() bool {
 	return a.standingIn && a.session == nil
 }
 
-// takeOver takes over a broadcast as if its encoder had just been lost.
+// takeOver takes over a broadcast as if its encoder had just been lost. standingIn is true if this
+// node does not hold the claim, and only keeps the broadcast open.
 func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 	select {
 	case a.transition <- struct{}{}:

@@ -45,7 +45,8 @@ func UplinkBudget(configured int64, settings *siteconfig.Store) func(context.Con
 	}
 }
 
-// LineSpeed is like UplinkBudget, for LineSample.Entered.
+// LineSpeed returns a function for LineSample.Entered: the speed of the Internet line that the
+// owner has entered, or 0. A positive budget from the node's configuration overrides that setting.
 func LineSpeed(configured int64, settings *siteconfig.Store) func(context.Context) int64 {
 	stored := siteconfig.Cached[Uplink](settings, uplinkSetting)
 	return func(ctx context.Context) int64 {

@@ -8,7 +8,7 @@ const recentArrivals = 16
 // arrivals describes how the latest guests reached the node.
 type arrivals struct {
 	count           int    // at most recentArrivals
-	proxied         uint16 // one bit for each, with the latest in the lowest
+	proxied         uint16 // one bit per guest, set if it came through a proxy; bit 0 is the latest
 	isLatestOutside bool
 }
 
@@ -24,9 +24,10 @@ func (a *arrivals) add(v Viewer) {
 	a.isLatestOutside = v.Outside
 }
 
-// NeedsBudget reports whether nothing keeps the audience from overfilling the line, because it
-// arrives through a proxy, which hides the line, and there is no budget. A few such guests prove
-// nothing, because the proxy may be their own.
+// NeedsBudget reports whether the owner should set an uplink budget. That is the case if at least
+// half of the latest guests came through a proxy and no budget applies: the node cannot measure its
+// Internet line behind a proxy, so nothing keeps the audience from overfilling it. Fewer such
+// guests prove nothing, because the proxy may be their own.
 func (l *Limiter) NeedsBudget() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -2,6 +2,9 @@
 // refuses new viewers and streams. It never interrupts viewers, but disconnects the newest encoders
 // if their measured bit rates do not fit. It also limits WHEP and WebTransport to a share of the
 // CPU. A live window is the recent media of a rendition that the node holds in memory.
+//
+// The line is the node's Internet connection, and the hall is its local network. Crew are the
+// viewers who run the stream or the site, and guests are all other viewers.
 package capacity
 
 import (
@@ -136,6 +139,7 @@ func (l *Limiter) sample(ctx context.Context) {
 	window := l.fitWindow(streams)
 	overBudget := streams.totalBytes > l.o.Memory/100*streamsPercent
 	if !overBudget {
+		// While memory allows, shrink gradually; see windowStep.
 		window = max(window, l.Status().Window-windowStep)
 	}
 	l.shrinkUnused(overBudget)
@@ -189,8 +193,9 @@ func (l *Limiter) Status() Status {
 	return s
 }
 
-// IsFullFor reports whether a newcomer should wait instead of calling AdmitViewer. The line is not
-// full before it is filling, because only a refusal shows that more viewers want to watch.
+// IsFullFor reports whether a newcomer should wait instead of calling AdmitViewer. The first
+// newcomer who does not fit the line is not told to wait: the refusal by AdmitViewer is what shows
+// that more viewers want to watch, and marks the line as filling.
 func (l *Limiter) IsFullFor(v Viewer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -58,6 +58,7 @@ func (b *cpuBudget) sample(used time.Duration, now time.Time) {
 		b.load = max(load, (b.load+load)/2) // rises at once, and falls gradually
 	}
 	b.cpuTime, b.sampledAt = used, now
+	// The slots fall from rampSessions per core on an idle node to zero at spareLoad.
 	b.freeSlots = int(math.Ceil(float64(rampSessions*b.cores) * (1 - b.load/spareLoad)))
 }
 

@@ -35,6 +35,7 @@ func (l *Limiter) committedRate() int64 {
 // The caller holds mu.
 func (l *Limiter) downloadBudget() int64 {
 	uplink, hall := l.status.UplinkBudget, l.o.Hall()
+	// The minimum is 0 if a budget is missing, and cmp.Or then picks the other one.
 	return cmp.Or(min(uplink, hall), uplink, hall)
 }
 

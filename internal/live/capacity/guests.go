@@ -32,9 +32,12 @@ func (g *guests) sample(watching int, rate int64, now time.Time) {
 	g.arriving = slices.DeleteFunc(g.arriving, func(admitted time.Time) bool {
 		return now.Sub(admitted) > arrivalTimeout
 	})
+	// A guest who was admitted but never reported is probably using a player that does not report.
 	if len(g.arriving) < expected {
 		g.hasUncounted = true
 	}
+	// The uncounted guests have left once the traffic is within half a viewer's bit rate of its
+	// level without guests.
 	g.otherRate = min(g.otherRate, rate)
 	if rate < g.otherRate+g.bitRate/2 {
 		g.hasUncounted = false

@@ -1,7 +1,8 @@
 package capacity
 
-// hall limits the number of local guests. Their traffic alone would not, because it is low during a
-// still slide, and each phone costs CPU and airtime at any bit rate.
+// hall limits the number of guests on the local network. A limit on their traffic alone would not
+// be enough, because traffic is low during a still slide, while each phone costs CPU and Wi-Fi
+// airtime at any bit rate.
 type hall struct {
 	guests
 	limit int // 0 for none

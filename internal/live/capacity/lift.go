@@ -47,7 +47,8 @@ func (l *Limiter) expireLifts() {
 	}
 }
 
-// unlessLifted returns a setting's bit rate, or 0 while it is lifted. The caller holds mu.
+// unlessLifted returns a setting's bit rate, or 0 while it is lifted. If the setting has changed
+// since it was lifted, unlessLifted also ends the lift. The caller holds mu.
 func (l *Limiter) unlessLifted(kind Kind, bitRate int64) int64 {
 	if l.lifts[kind].bitRate == bitRate {
 		return 0

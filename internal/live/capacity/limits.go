@@ -117,6 +117,7 @@ func (l *Limiter) linePlacesLeft(bitRate int64) int64 {
 	const maxPlaces = 1 << 30
 	speed, _ := l.lineUsage()
 	most := min(max(1, speed/bitRate), maxPlaces)
+	// Find the most viewers that fit, by testing one viewer with their combined bit rate.
 	places := int64(sort.Search(int(most), func(others int) bool {
 		return l.lineLimit(Viewer{BitRate: int64(others+1) * bitRate, Outside: true}) != ""
 	}))
@@ -140,7 +141,9 @@ func (l *Limiter) refusingLimit(v Viewer) Kind {
 		return ""
 	}
 	kind := l.exhaustedLimit(v)
-	if kind != MeasuredLine && l.isUnwatched() { // a measurement shows that others are watching
+	// The first guest is always admitted. The exception is a line that was measured to be full,
+	// which shows that others are already watching.
+	if kind != MeasuredLine && l.isUnwatched() {
 		return ""
 	}
 	return kind

@@ -7,6 +7,11 @@ import (
 	"shoal/internal/network/linemeter"
 )
 
+// The line is the node's Internet connection. Push viewers get their own copy of the stream from
+// the node. Viewers who share pass it on to each other in a peer-to-peer mesh, whose roots get a
+// copy from the node. A repair is media that the node sends because the mesh did not deliver it.
+// The line is "filling" while it is too slow to send each viewer a copy.
+
 const (
 	// lineSamples is shorter than meterSamples, so that the room that sharing makes is used soon.
 	lineSamples = 4
@@ -143,7 +148,7 @@ func (l *Limiter) fitsLine(v Viewer) bool {
 	switch {
 	case speed == 0, isIdle, measured.Tentative:
 		return true
-	case v.Sharing >= Seeds:
+	case v.Sharing >= Seeds: // has agreed to share, and may use the whole line
 		return needed <= speed
 	case measured.Surplus > 0:
 		return false // those who are slowed down come first
@@ -167,7 +172,8 @@ func (l *Limiter) sampleLine(s LineSample, now time.Time) {
 	if speed == 0 || committed <= speed/100*pushPercent || l.line.roomAt.IsZero() {
 		l.line.roomAt = now
 	}
-	// When a speed expires, those who share must not all return to the line at once.
+	// A measured speed expires after a while. Keep using the last one while viewers share, or they
+	// would all stop sharing and return to the line at once.
 	lastSpeed := speed
 	if speed == 0 && s.Sharers >= minSharers {
 		lastSpeed = s.LastSpeed

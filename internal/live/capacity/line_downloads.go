@@ -7,6 +7,10 @@ import (
 	"time"
 )
 
+// The line is the node's Internet connection. Pages and downloads that cross it are paced, so that
+// they use only what viewers leave. A repair is media that the node sends to a viewer because the
+// peer-to-peer mesh did not deliver it.
+
 const (
 	// usablePercent of the line is handed out. The rest is for keyframes and for a wrong estimate.
 	usablePercent = 90
@@ -47,12 +51,13 @@ func (l *Limiter) updateLineDownloadRate() {
 	}
 	bitRate := status.Speed / minDownloadDivisor
 	switch {
-	case time.Since(l.line.yieldedAt) < yieldPeriod:
+	case time.Since(l.line.yieldedAt) < yieldPeriod: // stay at the minimum; see YieldLine
 	case l.measurement().Retesting:
 		bitRate = max(bitRate, l.spareLine(status)+status.Speed/100*(retestPercent-usablePercent))
 	default:
 		// Viewers who were just admitted do not show in the meters yet.
 		reserved := l.line.sustained.expectedRate() - l.line.sustained.rate
+		// Paced responses get two thirds of what viewers leave.
 		bitRate = max(bitRate, (l.spareLine(status)-reserved)/3*2)
 	}
 	pacer.setBitRate(bitRate)

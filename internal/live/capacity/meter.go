@@ -26,6 +26,7 @@ type sample struct {
 
 // sample updates the rate from the total number of bytes sent.
 func (m *rateMeter) sample(bytes int64, now time.Time) {
+	// On the first call, fill the history with samples without traffic.
 	if m.samples[0].at.IsZero() {
 		for i := range m.samples {
 			m.samples[i] = sample{bytes, now.Add(-time.Duration(i+1) * sampleInterval)}

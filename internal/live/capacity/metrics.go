@@ -21,6 +21,7 @@ func (l *Limiter) registerMetrics() {
 		func(s Status) float64 { return obs.OneIf(s.Full) })
 	l.refused = f.CounterVec("shoal_capacity_refused_total",
 		"Viewers and streams refused, by the budget that was exhausted.", "what", "budget")
+	// Create these series now, so that they are exported as 0 before the first refusal.
 	for _, labels := range [][]string{{"viewer", "memory"}, {"viewer", "uplink"}, {"viewer", "line"}, {"stream", "memory"}} {
 		l.refused.WithLabelValues(labels...)
 	}

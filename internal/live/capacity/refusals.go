@@ -70,6 +70,8 @@ func (r *refusals) count() map[Kind]int {
 	all := r.latest.Keys()
 	r.mu.Unlock()
 
+	// First count each address that requested media. Then replace such an address with its pages,
+	// if it has any, so that nobody is counted twice.
 	people := map[refusal]bool{}
 	for _, key := range all {
 		if key.page == 0 {

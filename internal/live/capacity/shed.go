@@ -32,7 +32,8 @@ type shedStream struct {
 }
 
 // shedStreamsOverBudget disconnects the newest encoders whose streams do not fit even with the
-// shortest windows. The oldest stream always stays.
+// shortest windows. The oldest stream always stays. It removes the disconnected streams from
+// usage.running.
 func (l *Limiter) shedStreamsOverBudget(usage hubUsage) {
 	now := time.Now()
 	maps.DeleteFunc(l.firstSeen, func(id media.LiveID, _ time.Time) bool {
@@ -50,16 +51,18 @@ func (l *Limiter) shedStreamsOverBudget(usage hubUsage) {
 	}) {
 		u, percent := usage.running[id], int64(streamsPercent)
 		if u == assumedUsage {
-			continue
+			continue // its bit rate has not been measured yet
 		}
 		if now.Sub(l.firstSeen[id]) > trialPeriod {
 			percent = establishedPercent
 		}
 		neededBytes := l.streamSize(u, 0)
-		if totalBytes == 0 || totalBytes+neededBytes <= l.o.Memory/100*percent || !l.shedOne(id, u) {
-			totalBytes += neededBytes
-		} else {
+		isOldest := totalBytes == 0
+		fits := totalBytes+neededBytes <= l.o.Memory/100*percent
+		if !isOldest && !fits && l.shedOne(id, u) {
 			delete(usage.running, id)
+		} else {
+			totalBytes += neededBytes
 		}
 	}
 }

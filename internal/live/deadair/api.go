@@ -102,7 +102,9 @@ func (sel *Selector) refresh(ctx context.Context) error {
 	for _, e := range entries {
 		s := setting{Seconds: defaultSeconds}
 		_, known := configs[e.Stream]
-		if e.Name == settingName && e.Decode(&s) == nil || e.Name == sel.ImpliedBy && !known {
+		isExplicit := e.Name == settingName && e.Decode(&s) == nil
+		isImplied := e.Name == sel.ImpliedBy && !known // it must not replace an explicit setting
+		if isExplicit || isImplied {
 			configs[e.Stream] = s
 		}
 	}

@@ -129,7 +129,8 @@ func (m *Monitor) check(ctx context.Context, streams []Stream) {
 		}
 		states[s.ID] = st
 		m.report(ctx, s.ID, st, m.diagnose(ctx, s, st))
-		if counts[st.reason]++; st.reason != "" {
+		counts[st.reason]++
+		if st.reason != "" {
 			reasons[s.ID] = st.reason
 		}
 	}
@@ -180,6 +181,7 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 	silentSince := st.silentSince
 	st.silentSince, st.silentFor = time.Time{}, 0
 	interval := min(s.Threshold, maxSampleInterval)
+	// Loud MP3 is recognized without decoding. The next sample is then due one interval after it.
 	if sinceLoud, ok := sinceLoudMP3(newestSegments(s.Window, interval)); ok && sinceLoud < interval {
 		st.nextSample = now.Add(interval - sinceLoud)
 		return nil
@@ -201,6 +203,7 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 			break
 		}
 	}
+	// The silence began within this sample, unless all of it is silent and so was the previous one.
 	if level.Audible || silentSince.IsZero() {
 		silentSince = now.Add(-level.TrailingSilence)
 	}
@@ -243,7 +246,8 @@ func (m *Monitor) report(ctx context.Context, id media.LiveID, st *streamState, 
 		m.total.WithLabelValues(string(reason)).Inc()
 		st.nextNotify = now
 	}
-	if st.reason = reason; st.nextNotify.IsZero() || now.Before(st.nextNotify) {
+	st.reason = reason
+	if st.nextNotify.IsZero() || now.Before(st.nextNotify) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, notifyTimeout)

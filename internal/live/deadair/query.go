@@ -24,6 +24,7 @@ func (m Meter) Silent(ctx context.Context, hub *live.Hub, id media.LiveID, span 
 // Audible reports whether MP3 or ADTS frames contain sound, or cannot be measured.
 func (m Meter) Audible(ctx context.Context, frames []byte) bool {
 	format := "mp3"
+	// Detect the format, and skip decoding if an MP3 frame is clearly loud.
 	for r := mpegaudio.NewReader(bytes.NewReader(frames)); ; {
 		h, frame, err := r.Next()
 		if err != nil {

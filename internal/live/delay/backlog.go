@@ -20,7 +20,9 @@ func (d *Delays) MaxBytes() int64 {
 	return d.opts.Memory / 3 / int64(max(1, len(delayed)))
 }
 
-// Describe implements peer.Delays.
+// Describe implements peer.Delays. It returns a local broadcast's notes, and whether its recording
+// covers the delay. It also remembers the broadcast's session, so that ReadSegment can find that
+// recording.
 func (d *Delays) Describe(ctx context.Context, id media.LiveID) (notes live.Notes, recorded bool) {
 	if e, err := d.opts.Catalog.Event(ctx, string(id)); err == nil {
 		notes.OnBreak, notes.BreakMessage = e.Paused, e.BreakMessage
@@ -32,6 +34,7 @@ func (d *Delays) Describe(ctx context.Context, id media.LiveID) (notes live.Note
 	s, _ := d.opts.Lives.Get().Get(id)
 	d.rememberSession(id, s.Session)
 	isRecording := s.Recording.On && s.Recording.Err == nil
+	// A recording that is only for rewind (Keep > 0) must keep at least twice the delay.
 	return notes, isRecording && (s.Keep == 0 || s.Keep >= 2*d.Setting(id))
 }
 

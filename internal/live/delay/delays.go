@@ -85,7 +85,8 @@ func (d *Delays) Setting(id media.LiveID) time.Duration {
 	return d.settings.get(d.opts.Languages.Parent(id))
 }
 
-// Origin implements peer.Delays.
+// Origin implements peer.Delays. It returns the ingest node if this node must delay what it would
+// get from the given source, and otherwise "".
 func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool) {
 	// A source that is outside the venue too has delayed the stream already.
 	if outside, known := d.opts.Nodes.Outside(d.opts.Self, source); !outside {
@@ -95,7 +96,8 @@ func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool
 	return cmp.Or(s.Node, source), true
 }
 
-// Applies implements broadcast.Delays.
+// Applies implements broadcast.Delays. It reports whether this node delays a stream already, or
+// will because the stream has a delay and this node is outside the venue of its ingest node.
 func (d *Delays) Applies(id media.LiveID, owner string) bool {
 	if _, ok := d.opts.Relay.Get().Playout(id); ok || d.Setting(id) == 0 {
 		return ok
@@ -126,7 +128,8 @@ func (d *Delays) Title(id media.LiveID) (string, bool) {
 // Playout implements broadcast.Delays.
 func (d *Delays) Playout(id media.LiveID) (live.Playout, bool) {
 	p, ok := d.unfilteredPlayout(id)
-	if p.Started && !d.opts.Library.AdmitEpoch(id, p.Epoch, p.Ended) { // it is playing a withheld broadcast
+	// If viewers may no longer see the broadcast that is playing, report that nothing has started.
+	if p.Started && !d.opts.Library.AdmitEpoch(id, p.Epoch, p.Ended) {
 		p.Started, p.Condition = false, live.Condition{}
 	}
 	p.Previous = p.Started && d.opts.Library.IsPreviousBroadcast(id, p.Epoch)
@@ -190,14 +193,15 @@ func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
 	return p, true
 }
 
-// Withholds implements peer.Delays.
+// Withholds implements peer.Delays. It reports whether delayed media with the given notes was meant
+// for a smaller audience than the stream has now.
 func (d *Delays) Withholds(id media.LiveID, notes live.Notes) bool {
-	then := catalog.Privacy(notes.Privacy)
-	if then == 0 || then == catalog.Public || then == catalog.Unlisted {
+	privacyThen := catalog.Privacy(notes.Privacy)
+	if privacyThen == 0 || privacyThen == catalog.Public || privacyThen == catalog.Unlisted {
 		return false
 	}
 	v, ok := d.opts.Library.Video(string(id))
-	return !ok || v.Privacy.MorePublicThan(then)
+	return !ok || v.Privacy.MorePublicThan(privacyThen)
 }
 
 // Received implements broadcast.Delays.

@@ -25,7 +25,8 @@ func Routes(lives *broadcast.Lives) api.Routes {
 		Name: settingName, Summary: "safety delay, which applies from the next broadcast", Grant: api.NoGrant,
 		Since: state.CommandSet040,
 		Save: func(_ context.Context, r api.SettingRequest, in setting, old *setting) (setting, error) {
-			// Viewers would have to wait for the whole delay.
+			// If the delay were turned on during a broadcast, viewers would have to wait for all of
+			// it.
 			if s, _ := lives.Get(r.Video.LiveID()); s.State.IsOpen() && old == nil {
 				return in, api.CodeErrorf(http.StatusConflict, "delay_while_live",
 					"A safety delay cannot be turned on during a broadcast. End the stream first.")

@@ -53,7 +53,8 @@ func AppendPartless(dst []byte, p *PartlessPlaylist) []byte {
 		} else if !s.Independent {
 			allIndependent = false
 		}
-		if target = max(target, s.Target); s.Count > 1 {
+		target = max(target, s.Target)
+		if s.Count > 1 {
 			target = max(target, s.Duration.Round(time.Second))
 		}
 	}
@@ -66,14 +67,18 @@ func AppendPartless(dst []byte, p *PartlessPlaylist) []byte {
 	var init *media.Init
 	for _, s := range p.Segments {
 		name := ClassicName(p.Rendition, s)
-		if name.TS = name.TS && !p.MP4Only; name.TS {
-			dst = appendTSSegmentTags(dst, name, s.Segment, init != nil)
+		name.TS = name.TS && !p.MP4Only
+		if name.TS {
+			afterMP4 := init != nil
+			dst = appendTSSegmentTags(dst, name, s.Segment, afterMP4)
 			init = nil
 		} else {
 			dst = appendSegmentTags(dst, p.Rendition, s.Segment, init, s.InitEpoch, s.InitIndex)
 			init = s.Init
 		}
-		dst = append(name.Append(appendExtinf(appendDropped(dst, s.Segment), s.Duration)), '\n')
+		dst = appendDropped(dst, s.Segment)
+		dst = appendExtinf(dst, s.Duration)
+		dst = append(name.Append(dst), '\n')
 	}
 	if p.Ended {
 		dst = append(dst, "#EXT-X-ENDLIST\n"...)

@@ -68,8 +68,10 @@ func AppendPathways(dst, playlist []byte, serverURI string, pathways []Pathway) 
 	}
 	for rest := variants; len(rest) > 0; {
 		var attributes, uri []byte
-		if attributes, uri, rest, ok = cutVariant(rest); !ok || !bytes.HasPrefix(attributes, []byte(streamInf)) ||
-			bytes.Contains(attributes, []byte("PATHWAY-ID=")) || len(uri) == 0 || uri[0] == '#' || bytes.ContainsAny(uri, "/:") {
+		attributes, uri, rest, ok = cutVariant(rest)
+		isPlainVariant := bytes.HasPrefix(attributes, []byte(streamInf)) && !bytes.Contains(attributes, []byte("PATHWAY-ID="))
+		isFileName := len(uri) > 0 && uri[0] != '#' && !bytes.ContainsAny(uri, "/:")
+		if !ok || !isPlainVariant || !isFileName {
 			return dst, false
 		}
 	}

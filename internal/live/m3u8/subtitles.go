@@ -12,8 +12,8 @@ type Subtitles struct {
 	URI      string // of the media playlist
 }
 
-// append appends the rendition's tag. Web players add the same text as a track of their own, so a
-// device that selected this one automatically would show it twice.
+// append appends the rendition's tag. It sets AUTOSELECT=NO, because web players add the same text
+// as a track of their own, and a device that also selected this rendition would show it twice.
 func (s Subtitles) append(dst []byte) []byte {
 	const format = mediaTag + `TYPE=SUBTITLES,GROUP-ID="subtitles",NAME="%s",LANGUAGE="%s",DEFAULT=NO,AUTOSELECT=NO,URI="%s"` + "\n"
 	return fmt.Appendf(dst, format, s.Name, s.Language, s.URI)

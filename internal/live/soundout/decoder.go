@@ -79,6 +79,7 @@ func (d *decoder) write(chunk *media.Chunk) error {
 // close waits until the queued audio is decoded.
 func (d *decoder) close() {
 	defer d.kill()
+	// Kill ffmpeg if it takes too long. The timer starts now, and only Stop is deferred.
 	defer time.AfterFunc(flushTimeout, d.kill).Stop()
 	close(d.input)
 	<-d.done

@@ -48,14 +48,15 @@ func (f *feed) follow(ctx context.Context, stream *live.Stream, justStarted bool
 	viewer := stream.Watch(live.ViewerOptions{MaxLag: maxLag})
 	defer viewer.Close()
 	// A viewer starts at the latest keyframe, which in a running broadcast may precede a long break.
-	for old := !justStarted; old; {
-		_, old, _ = viewer.Next()
+	// Discard that old audio, unless the broadcast has just started.
+	for hasOld := !justStarted; hasOld; {
+		_, hasOld, _ = viewer.Next()
 	}
 	lookup := time.NewTicker(lookupInterval)
 	defer lookup.Stop()
 	for {
 		item, ok, ended := viewer.Next()
-		if ended != nil {
+		if ended != nil { // io.EOF, after the broadcast's last item
 			return nil
 		}
 		if ok {

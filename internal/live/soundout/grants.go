@@ -7,7 +7,9 @@ type storedSetting struct {
 	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
 }
 
-// Grants declares the sound cards that play streams.
+// Grants declares the sound cards that play streams. A grant is anything that gives access or
+// receives data. The last four fields say what happens to it when a crew member or an administrator
+// leaves, after a theft, and after a backup is restored.
 var Grants = &grants.Kind{
 	Name:         "sound output",
 	ActsByItself: true,

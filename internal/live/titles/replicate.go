@@ -63,6 +63,7 @@ func (s *Store) sweep() (updates []update) {
 		}
 		s.mu.Lock()
 		// A new history may arrive before this node learns that its stream is live.
+		// It is therefore kept until it is resendInterval old. Version is a time in nanoseconds.
 		if !live && s.streams[id].Version == h.Version && time.Since(time.Unix(0, h.Version)) > resendInterval {
 			delete(s.streams, id)
 		}

@@ -21,7 +21,7 @@ import (
 const (
 	// MaxLength is the maximum length of a title in characters. Longer titles are truncated.
 	MaxLength = 250
-	// maxRecent is how many titles a stream keeps, not counting as many jingles.
+	// maxRecent is how many titles a stream keeps. It also keeps up to that many jingles.
 	maxRecent = 10
 )
 
@@ -156,7 +156,9 @@ func (s *Store) Get(id media.LiveID) (current string, recent []Title) {
 		return h.Current, h.Recent
 	}
 	if title, ok := s.opts.Delayed(id); ok {
-		h.Recent = h.Recent[max(0, slices.IndexFunc(h.Recent, func(t Title) bool { return t.Text == title })):]
+		// Hide the titles that are newer than the one that this node's listeners hear.
+		playing := slices.IndexFunc(h.Recent, func(t Title) bool { return t.Text == title })
+		h.Recent = h.Recent[max(0, playing):]
 		h = h.withCurrent(title, Track{})
 	} else if s.opts.Lag != nil {
 		h = h.before(s.opts.Lag(id))
@@ -212,7 +214,7 @@ func (h history) withCurrent(text string, track Track) history {
 		return h
 	}
 	all := append([]Title{{Text: text, At: time.Now().UTC(), Track: track}}, h.Recent...)
-	counts := map[bool]int{}
+	counts := map[bool]int{} // jingles and other titles are limited separately
 	h.Recent = slices.DeleteFunc(all, func(t Title) bool {
 		counts[t.Track.Jingle]++
 		return counts[t.Track.Jingle] > maxRecent

@@ -130,6 +130,7 @@ func (m *Monitor) checkTracks() {
 	m.evaluate(noAudio, audioAbsent && !badAudio && !mismatch && !announcedAudioAbsent, boolToFloat(hasAudio))
 	silent := recent.audioFrames > 0 && recent.audioBytes < int64(silentFrameBytes*recent.audioFrames)
 	c := &m.conditions[audioSilent]
+	// The silence began quietSpan seconds before the condition first held.
 	isLong := m.delivery.DeadAir || c.active && m.secondEnd()-c.since >= longSilence-quietSpan*time.Second
 	m.evaluate(audioSilent, !audioAbsent && (silent || m.delivery.DeadAir), boolToFloat(isLong))
 }

@@ -88,7 +88,7 @@ func (m *Monitor) checkDelivery() {
 	m.evaluate(viewersFreezing, d.Freezing >= minFreezing && share >= minFreezingPercent, float64(d.Freezing), share)
 	m.evaluate(ingestLost, d.IngestLost)
 	if !m.connected { // a fallback can be silent too
-		m.evaluate(audioSilent, d.DeadAir, 1)
+		m.evaluate(audioSilent, d.DeadAir, 1) // 1: too long for a pause
 	}
 }
 

@@ -22,6 +22,7 @@ func (s *secondRing) drift(runStart int64) (ms, percent float64, ok bool) {
 		return 0, 0, false
 	}
 	from := s.currentSecond - n + 1
+	// A second's lead is how far media time was ahead of elapsed time, in milliseconds.
 	head, middle, tail := s.maxLead(from, driftEdge), s.maxLead(from+(n-driftEdge)/2, driftEdge), s.maxLead(from+n-driftEdge, driftEdge)
 	if head == noLead || middle == noLead || tail == noLead {
 		return 0, 0, false
@@ -32,5 +33,6 @@ func (s *secondRing) drift(runStart int64) (ms, percent float64, ok bool) {
 	if ratio := firstHalfDrift / totalDrift; totalDrift == 0 || ratio < 0.25 || ratio > 0.75 {
 		return 0, 0, true
 	}
+	// Milliseconds per second, divided by 10, are percent.
 	return totalDrift, totalDrift / 10 / float64(n-driftEdge), true
 }

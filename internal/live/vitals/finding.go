@@ -143,6 +143,8 @@ const (
 	firstDeliveryRule = internetDown
 )
 
+// rules defines every finding. The unnamed fields are code, raiseAfter, clearAfter, values and
+// severity. In a severity function, v[i] is the value that values[i] names.
 var rules = [ruleCount]rule{
 	// Each keyframe clears the condition for up to 4 s, so clearAfter bridges keyframes that are
 	// 10 s apart.

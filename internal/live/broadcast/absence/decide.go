@@ -77,6 +77,9 @@ func Decide(s Situation) Action {
 }
 
 // isOverdue reports whether the source has been away for too long, if Downtime is right.
+//
+// After a clean stop, the stream's own wait applies. After an unplanned loss or during a break, at
+// least maxOutage applies, and the time since the restart does not count.
 func (s Situation) isOverdue() bool {
 	away := s.Absent + s.Downtime.Duration
 	if s.Source == Stopped && !s.OnBreak {

@@ -38,7 +38,8 @@ func (m Moment) Since(earlier Moment) Estimate {
 	case wentBack:
 		return Estimate{}
 	}
-	// A clock that was behind makes the time look longer, so a short time is at most that long.
+	// The earlier clock may have been behind, which makes the time look longer than it was. If the
+	// current clock is right and the time still looks short, it certainly was short.
 	return Estimate{Duration: wall, Certain: m.Confirmed && wall <= promptReturn}
 }
 

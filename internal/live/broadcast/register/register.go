@@ -101,6 +101,7 @@ var (
 func (r *Register) ByKey(ctx context.Context, key string) (broadcast.Live, error) {
 	v, err := r.catalog.LiveByKey(ctx, key)
 	presenter := ""
+	// The key may be a radio presenter's password instead, which leads to the station's real key.
 	if errors.Is(err, catalog.ErrNotFound) && r.Presenter != nil {
 		if presenter, key, err = r.Presenter(ctx, key); err == nil {
 			v, err = r.catalog.LiveByKey(ctx, key)
@@ -188,7 +189,9 @@ func (r *Register) Begin(ctx context.Context, l *broadcast.Live, session string,
 	}
 	s, err := r.catalog.BeginSession(ctx, request)
 	if err == nil && s.UUID == session && markID(mark) != l.TalkMark {
-		// The broadcast began without quorum and has run past a mark, but it gets the last talk.
+		// The broadcast began without quorum, and the crew has started or finished a talk since.
+		// The session is assigned to the latest talk although it also has earlier media, so its
+		// replay must be private.
 		err = r.catalog.WithholdReplay(ctx, session)
 	}
 	var refused *state.Refusal
@@ -218,6 +221,7 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 	request := catalog.EndSession{UUID: session, At: r.clusterTime(outcome.At), ReplayUUID: uuid.NewString(), Epoch: outcome.Epoch}
 	request.Outcome.Reason = endReason(&outcome)
 	request.Outcome.Fault, request.Error = replayFault(&outcome)
+	// known is what the broadcast has certainly recorded. It stays zero if that is uncertain.
 	var known broadcast.Recorded
 	if recorded := outcome.Recorded; recorded != nil && recorded.Duration > 0 {
 		known = *recorded
@@ -229,7 +233,9 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 	request.Empty = outcome.Empty
 	request.UnreachableNode = outcome.UnreachableNode
 	if outcome.UnreachableNode != "" {
-		known = broadcast.Recorded{} // that node may have recorded on, into music or an unrecorded talk
+		// The unreachable node may have continued to record, including music or a talk that must
+		// not be recorded.
+		known = broadcast.Recorded{}
 	}
 	var replay *catalog.Video
 	err := r.withholdReplay(ctx, session, known, outcome.Partial)
@@ -270,9 +276,9 @@ func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, sessi
 	if err != nil {
 		return false, catalog.IgnoreNotFound(err)
 	}
-	saved := l.Record && l.Keep == 0
-	widens := saves && privacy.MorePublicThan(catalog.Privacy(l.ReplayPrivacy))
-	return saves != saved || widens, nil
+	wasToBeSaved := l.Record && l.Keep == 0
+	isMorePublic := saves && privacy.MorePublicThan(catalog.Privacy(l.ReplayPrivacy))
+	return saves != wasToBeSaved || isMorePublic, nil
 }
 
 // savesReplay reports whether a session saves a replay. An empty session stands for the stream's
@@ -328,6 +334,7 @@ func (r *Register) FindOverlapping(ctx context.Context, l *broadcast.Live, from,
 		case errors.Is(err, catalog.ErrNotFound): // the replay was deleted
 		case err != nil:
 			return "", fmt.Errorf("look up a replay: %w", err)
+		// Nothing may be merged into an untracked session, whose real end the catalog has missed.
 		case !status.Untracked:
 			return s.UUID, nil
 		}

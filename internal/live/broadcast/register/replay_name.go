@@ -20,8 +20,9 @@ func (r *Register) ReplayName(ctx context.Context, session string) string {
 	return r.localName(ctx, session)
 }
 
-// localName dates a permanent stream's replay. A Raft command cannot do that in local time, because
-// nodes may have different time zone databases.
+// localName returns the name of a permanent stream followed by the session's start in local time,
+// or "". The catalog's default name cannot use local time: it is computed in a Raft command, which
+// must give the same result on nodes with different time zone databases.
 func (r *Register) localName(ctx context.Context, session string) string {
 	if r.Zone == nil {
 		return ""

@@ -127,7 +127,8 @@ func (r *Rollovers) RollOver(ctx context.Context, l *broadcast.Live, split *broa
 	if err != nil {
 		return broadcast.OpenBroadcast{}, fmt.Errorf("read settings: %w", err)
 	}
-	if err := r.Register.withholdReplay(ctx, split.Session, split.Recorded, false); err != nil {
+	const partial = false // the ingest node itself rolls over, so no node has recorded more
+	if err := r.Register.withholdReplay(ctx, split.Session, split.Recorded, partial); err != nil {
 		return broadcast.OpenBroadcast{}, err
 	}
 	recorded := &split.Recorded

@@ -19,7 +19,8 @@ func (r *Register) talk(ctx context.Context, session string) (*talks.Session, er
 	return r.Talks.Session(ctx, session)
 }
 
-// talkRecording describes a session's media for talks.Store.Withheld.
+// talkRecording describes a session's media for talks.Store.Withheld. partial is true if another
+// node may have recorded more than this one.
 func (r *Register) talkRecording(session string, length time.Duration, partial bool) talks.Recording {
 	lengthFrom := func(segment uint64) time.Duration {
 		rest, err := r.LengthFrom(session, segment)
@@ -34,7 +35,8 @@ func (r *Register) talkRecording(session string, length time.Duration, partial b
 	return talks.Recording{Length: length, LengthFrom: lengthFrom}
 }
 
-// currentMark returns a stream's last mark, or the zero Mark if it has none.
+// currentMark returns a stream's last mark, or the zero Mark if it has none. A mark records that
+// the crew has started or finished a talk.
 func (r *Register) currentMark(ctx context.Context, id media.LiveID) (talks.Mark, error) {
 	if r.Talks == nil {
 		return talks.Mark{}, nil
@@ -54,8 +56,10 @@ func markID(m talks.Mark) string {
 	return fmt.Sprintf("%d:%s", m.Number, m.Talk)
 }
 
-// joinsOtherTalk is the part of ReplayConflicts that concerns talks. Marks do not follow media into
-// another session. A new session gets the current talk, and may be deleted if that is unrecorded.
+// joinsOtherTalk is the part of ReplayConflicts that concerns talks. l's media cannot join an
+// existing session that has a talk, because its own marks would not move with it. A new session
+// (session is "") gets the current talk. That is a conflict if it is a different talk that must not
+// be recorded, because the media could then be deleted.
 func (r *Register) joinsOtherTalk(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
 	if session != "" {
 		talk, err := r.talk(ctx, session)

@@ -18,8 +18,8 @@ func (r *Register) clusterTime(t time.Time) time.Time {
 	switch {
 	case date.Sub(now) > clock.Tolerance, !clock.Plausible(date) && clock.Plausible(now):
 		return now // an earlier process recorded t while its clock was wrong
-	case date.Sub(t.Round(0)).Abs() <= clock.Tolerance:
-		return t
+	case date.Sub(t.Round(0)).Abs() <= clock.Tolerance: // Round(0) strips the monotonic reading
+		return t // this node's clock agrees with the cluster's
 	}
 	return date
 }
@@ -34,5 +34,6 @@ func (r *Register) monotonicTime(date time.Time) time.Time {
 	if now := r.Now().Round(0); now.Sub(local).Abs() > clock.Tolerance {
 		return local.Add(date.Sub(now))
 	}
+	// The clocks agree. This is the same instant as date, but with a monotonic reading.
 	return local.Add(date.Sub(local))
 }

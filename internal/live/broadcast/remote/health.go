@@ -48,7 +48,7 @@ type health struct {
 // finding.
 func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.Status, bool) {
 	s, known := ctl.Get(id)
-	s.Playout = nil // the studio shows the present
+	s.Playout = nil // the studio shows the stream as it is now, without the safety delay
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
 	if !known || s.State != broadcast.Running && s.State != broadcast.Interrupted {

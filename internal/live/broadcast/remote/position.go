@@ -16,8 +16,8 @@ const (
 	// transitTime is how long media can take from the microphone to a stream's window.
 	transitTime = time.Second
 	// keyframeTimeout covers a keyframe interval of 10 s and the segments around it.
-	keyframeTimeout  = 14 * time.Second
-	keyframeInterval = 200 * time.Millisecond
+	keyframeTimeout      = 14 * time.Second
+	keyframePollInterval = 200 * time.Millisecond
 )
 
 // AwaitCut returns a segment from which a broadcast has only media that arrived after the call. While
@@ -26,6 +26,8 @@ const (
 // broadcast.ErrUnconfirmed if the ingest node cannot be asked.
 func (ctl *Controller) AwaitCut(ctx context.Context, id media.LiveID) (segment uint64, isLive bool, err error) {
 	start, err := ctl.position(ctx, id)
+	// Current < Next means that media is arriving. Wait for what is still on its way from the
+	// encoder, because it also predates the call.
 	if err == nil && start.Current < start.Next {
 		err = retry.Sleep(ctx, transitTime)
 		if err == nil {
@@ -40,7 +42,7 @@ func (ctl *Controller) AwaitCut(ctx context.Context, id media.LiveID) (segment u
 	}
 	deadline := time.Now().Add(keyframeTimeout)
 	for at := start; at.Current < at.Next && time.Now().Before(deadline); {
-		if err := retry.Sleep(ctx, keyframeInterval); err != nil {
+		if err := retry.Sleep(ctx, keyframePollInterval); err != nil {
 			return 0, false, err
 		}
 		at, err = ctl.position(ctx, id)

@@ -114,8 +114,9 @@ func (ctl *Controller) EndInterrupted(ctx context.Context, id media.LiveID) erro
 	return broadcast.ErrUnconfirmed
 }
 
-// isOverOrHasEncoder does not trust this node's view of another node's encoder, which outlasts a
-// disconnection by several seconds.
+// isOverOrHasEncoder reports whether a stream has no broadcast, or one with a connected encoder. It
+// asks the ingest node, because this node sees another node's encoder as connected for several
+// seconds after it has left.
 func (ctl *Controller) isOverOrHasEncoder(ctx context.Context, id media.LiveID) bool {
 	s, ok := ctl.Get(id)
 	if !ok || !s.State.IsOpen() {
@@ -149,7 +150,8 @@ func (ctl *Controller) endUnlessRunning(ctx context.Context, id media.LiveID, en
 	if err := end(ctx, id); err != nil && !errors.Is(err, broadcast.ErrNotRunning) {
 		return err
 	}
-	// The caller is about to change who may watch, which must not apply to this broadcast.
+	// The caller is about to change who may watch. That change must not apply to the ended
+	// broadcast, so commit its end now instead of after the safety delay.
 	if l, ok := ctl.Lives.(delayedEnder); ok {
 		return l.CommitDelayedEnd(ctx, id)
 	}
