@@ -32,6 +32,7 @@ const (
 // evaluateSecond runs all checks on the second that has just ended.
 func (m *Monitor) evaluateSecond() {
 	s := &m.seconds
+	// Read the longest time without a keyframe first, because countIrregular resets it.
 	longest := m.timing.toDuration(m.timing.maxSinceKeyframe)
 	if m.timing.countIrregular(s.current()) {
 		// The frame rate has changed, so the counts of the last few seconds are wrong.

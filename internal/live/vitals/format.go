@@ -109,5 +109,6 @@ func (m *Monitor) checkFormat() {
 	// current interval, indicate a low frame rate.
 	waiting := m.secondEnd() - m.run.lastVideoAt
 	sparse := f.intervals[0] > sparseInterval && max(f.intervals[1], waiting) > sparseInterval
+	// A wait of three intervals or more means that the video has stopped, rather than being slow.
 	m.evaluate(frameRateLow, sparse && waiting < 3*f.intervals[0], f.intervals[0].Seconds())
 }

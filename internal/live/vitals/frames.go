@@ -77,8 +77,9 @@ func (t *frameTiming) add(dts int64, independent bool, second int64) {
 	t.hasKeyframe, t.sinceKeyframe = true, 0
 }
 
-// countIrregular counts the second's missing and irregular frames in s. It reports whether the
-// frame rate has changed, in which case the recent counts are wrong.
+// countIrregular ends a second: it updates the usual interval, resets maxSinceKeyframe, and counts
+// the second's missing and irregular frames in s. It reports whether the frame rate has changed, in
+// which case the recent counts are wrong.
 func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 	t.maxSinceKeyframe = t.sinceKeyframe
 	pending := t.pendingCount
@@ -96,6 +97,7 @@ func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 			continue
 		}
 		addSaturating(&s.irregular, 1)
+		// An interval of about n times the usual one means that n-1 frames are missing.
 		multiple := (interval + usual/2) / usual
 		deviation, tolerance := interval-multiple*usual, max(usual/4, t.tolerance())
 		if multiple >= 2 && deviation <= tolerance && deviation >= -tolerance {

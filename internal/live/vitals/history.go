@@ -29,7 +29,7 @@ func AddProblem(history []Problem, p Problem) []Problem {
 		return append(all, p)
 	}
 	old := all[i]
-	if p.Severity.rank() > old.Severity.rank() {
+	if p.Severity.rank() > old.Severity.rank() { // a higher rank is less severe
 		p.Severity, p.Values = old.Severity, old.Values
 	}
 	p.Items = slices.Compact(slices.Sorted(slices.Values(slices.Concat(old.Items, p.Items))))
@@ -63,12 +63,14 @@ func (m *Monitor) addEvent(code string, at time.Time) {
 func (m *Monitor) updateHistory() {
 	for i := range ruleCount {
 		c := &m.conditions[i]
-		// Each lost connection is an event of its own.
+		// An active condition with a streak no longer holds, and is about to be cleared. Reconnects
+		// are skipped because Disconnected already adds each lost connection to the history.
 		if !c.active || c.streak > 0 || i == encoderReconnecting || rules[i].severity(c.values) == Info {
 			continue
 		}
 		p := Problem{Finding: m.finding(i), Seconds: 1}
 		if !c.counted {
+			// A new occurrence also includes the seconds before the finding was raised.
 			p.Count, c.counted = 1, true
 			p.Seconds += int((m.secondEnd() - c.since) / time.Second)
 		}

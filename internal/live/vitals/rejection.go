@@ -57,6 +57,7 @@ func (m *Monitor) Reject(r Rejection, at time.Time) {
 		f.Severity = Warning // the first encoder is unaffected
 	case RejectedBitRate:
 		m.advance(at)
+		// Report the encoder's average bit rate over the last limitSpan seconds.
 		from := max(m.connectedAt, (m.now - limitSpan*time.Second).Truncate(time.Second))
 		bytes := m.seconds.sum(m.seconds.currentSecond - int64(from/time.Second) + 1).bytes
 		f.Values["actual"] = float64(bytes*8) / max(m.now-from, time.Second).Seconds()
@@ -76,6 +77,8 @@ func (m *Monitor) RejectionText() string {
 	return Text(m.rejection)
 }
 
+// rejections returns the last rejection as a finding, if it still applies. A second encoder's
+// attempt is reported only for keyInUseSpan, and only while the first encoder is connected.
 func (m *Monitor) rejections(at time.Time) []Finding {
 	f := m.rejection
 	if f.Code == "" || f.Code == RejectedKeyInUse && (!m.connected || at.Sub(f.Since) > keyInUseSpan) {

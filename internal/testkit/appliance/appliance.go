@@ -90,6 +90,7 @@ func (h *Helper) serve() {
 		}
 	})
 	h.tb.Cleanup(h.Stop)
+	// Wait until the helper responds.
 	for ctx.Err() == nil && helper.NewClient(h.Socket).Call(ctx, board.CallReport, nil, nil) != nil {
 		time.Sleep(time.Millisecond)
 	}

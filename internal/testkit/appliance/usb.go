@@ -36,7 +36,8 @@ type usbDisk struct {
 	programs map[string]string // paths by name
 }
 
-// list runs lsblk. It reads the label with blkid, because lsblk would need udev for that.
+// list runs lsblk. It reads the label with blkid, because lsblk would need udev for that. It
+// also changes the output to report the loop device as a USB disk.
 func (d *usbDisk) list(ctx context.Context, args []string) ([]byte, error) {
 	out, err := helper.Run(ctx, d.programs["lsblk"], append(args, d.device)...)
 	label, _ := helper.Run(ctx, d.programs["blkid"], "-p", "-o", "value", "-s", "LABEL", d.device) // fails on a blank disk

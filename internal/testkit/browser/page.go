@@ -246,7 +246,7 @@ func (p *Page) Reveal(selector string) {
 	p.tb.Helper()
 	element := `document.querySelector(` + strconv.Quote(selector) + `)`
 	p.Wait(time.Minute, element)
-	// This returns a selector for the summary of the outermost one.
+	// findClosed returns a selector for the summary of the outermost closed details element.
 	findClosed := `(() => {
 		let summary;
 		for (let e = ` + element + `; e; e = e.parentElement) {
@@ -299,7 +299,8 @@ func (p *Page) click(selector string) {
 		if err != nil {
 			p.tb.Fatalf("click %s: %v", selector, err)
 		}
-		// If the click navigated, window.struck is undefined.
+		// If the click navigated, window.struck is undefined or the evaluation fails. Both count
+		// as a hit.
 		missed, err := chromedp.Run(ctx, chromedp.Evaluate[bool](`window.struck === false`))
 		if err != nil {
 			return

@@ -52,7 +52,8 @@ func (p Pulses) Bytes(tb testing.TB) []byte {
 	}
 	half := p.Seconds / 2
 	first := Encode(tb, p.args(half, ""))
-	// The AAC encoder adds a frame before each half, and rounds its end up to a whole frame.
+	// The AAC encoder adds a frame before each half, and rounds its end up to a whole frame. A frame
+	// has 1024 samples. The second half must start after that padding.
 	start := float64(half)*p.stretch() + 2*1024/48000.0 + 1024/float64(p.SecondRate)
 	second := Encode(tb, p.args(p.Seconds-half, fmt.Sprintf("-ar %d -output_ts_offset %f", p.SecondRate, start)))
 	return append(first, second[flvHeaderSize:]...)

@@ -19,8 +19,10 @@ const (
 	Token  = "the-token-of-the-mill"
 )
 
+// minimumTTL is the lowest TTL, in seconds, that this imitation of the DNS provider deSEC accepts.
 const minimumTTL = 3600
 
+// serviceNames are the host names that resolve to the Services themselves.
 var serviceNames = []string{"desec.io", "update.dedyn.io", "checkipv4.dedyn.io", "ns1.desec.io", "ns2.desec.org", "acme.example"}
 
 type recordKey struct{ name, kind string }

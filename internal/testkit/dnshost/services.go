@@ -50,6 +50,7 @@ func Start(tb testing.TB, host *testnet.Host, lifetime time.Duration) *Services 
 	dir := tb.TempDir()
 	s := &Services{Host: host, RootsFile: filepath.Join(dir, listen.CAFile)}
 	authority := ""
+	// The callback chooses the certificate authority. Always use the first one that was created.
 	keepFirst := func(_, created string) (string, error) {
 		if authority == "" {
 			authority = created
@@ -79,6 +80,7 @@ func Start(tb testing.TB, host *testnet.Host, lifetime time.Duration) *Services 
 	return s
 }
 
+// startPebble starts Pebble, a test ACME server, waits until it responds, and sets s.Issuer.
 func (s *Services) startPebble(tb testing.TB, dir string, lifetime time.Duration) {
 	config, err := json.Marshal(map[string]any{"pebble": map[string]any{
 		"listenAddress":           ":14000",

@@ -84,6 +84,8 @@ func (u *User) authorize(app, mail string) string {
 		{"/auth/sign_in", url.Values{"username": {mail}, "password": {password}}},
 		{"/oauth/authorize", url.Values{}},
 	} {
+		// Each step loads its page and, if it has a form, then submits it. Only the last response
+		// is checked.
 		r, err := browser.Get(base + step.path)
 		if step.form != nil {
 			if err == nil {

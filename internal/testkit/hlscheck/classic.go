@@ -89,7 +89,8 @@ func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 		c.recordViolation(ruleParse, "", "%v", err)
 		return nil
 	}
-	cl.checkPlaylistHeaders(res, false, false, true)
+	const blocking, ended, usedGzip = false, false, true
+	cl.checkPlaylistHeaders(res, blocking, ended, usedGzip)
 	c.checkPlaylist(p)
 	if c.latest != nil {
 		c.checkUpdate(c.latest, p)
@@ -135,12 +136,16 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		if c.independent[s.number] && !s.gap && !first.startsWithKeyframe() {
 			c.recordViolation(ruleClassic, segmentLabel(&s), "is declared independent, but does not start with a keyframe")
 		}
+		// A segment may start without a keyframe only if the previous one was full or lacked one
+		// too.
 		if previous, ok := c.segments[s.number-1]; ok && !f.opts.AllowStalls && !s.discontinuity && !first.startsWithKeyframe() {
 			if names := previous.split(); len(names) < live.MaxGroupSegments && byURI[names[0].String()].startsWithKeyframe() {
 				c.recordViolation(ruleClassic, segmentLabel(&s), "does not start with a keyframe")
 			}
 		}
 	}
+	// The playlists must share a segment once there is enough media for two classic segments. If
+	// keyframes are rare, those may have the maximum length.
 	if slices.ContainsFunc(main.fetcher.segments, func(t fetchedSegment) bool { return !t.startsWithKeyframe() }) {
 		longest = live.MaxGroupSegments
 	}

@@ -51,7 +51,8 @@ func (sess *session) checkSameControl(ctx context.Context) {
 			continue
 		}
 		got := string(serverControl.Find(res.body))
-		if first = cmp.Or(first, got); got != first {
+		first = cmp.Or(first, got)
+		if got != first {
 			sess.rec.recordViolation(ruleControl, v.listed, "got %q, but the first variant has %q", got, first)
 		}
 	}
@@ -83,6 +84,8 @@ func (sess *session) checkRenditionReports(f *follower) {
 			}
 			continue
 		}
+		// seen[n] is the first part at or after the reported one that the other rendition's
+		// follower saw.
 		n := sort.Search(len(seen), func(n int) bool {
 			return seen[n].segment > r.segment || seen[n].segment == r.segment && seen[n].part >= r.part
 		})

@@ -170,6 +170,8 @@ func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {
 			if idr, recovery, err = scanAccessUnit(s.Data); err != nil {
 				return c, fmt.Errorf("sample %d: %w", i, err)
 			}
+			// An IDR picture must be a sync sample, and a sync sample must be an IDR picture or a
+			// recovery point.
 			if idr && !key || key && !idr && !recovery {
 				return c, fmt.Errorf("sample %d: IDR picture %v, recovery point %v, sync sample %v", i, idr, recovery, key)
 			}
@@ -193,9 +195,9 @@ func scanAccessUnit(b []byte) (idr, recovery bool, err error) {
 			return false, false, fmt.Errorf("a NAL unit of %d bytes in %d", n, len(b)-4)
 		}
 		switch nal := b[4 : 4+n]; nal[0] & 0x1f {
-		case 5:
+		case 5: // IDR slice
 			idr = true
-		case 6:
+		case 6: // SEI
 			recovery = recovery || hasRecoveryPoint(nal[1:])
 		}
 		b = b[4+n:]
@@ -203,9 +205,12 @@ func scanAccessUnit(b []byte) (idr, recovery bool, err error) {
 	return idr, recovery, nil
 }
 
+// hasRecoveryPoint reports whether an SEI payload has a recovery point message (type 6). Each
+// message starts with its type and its size, in which every 0xff byte adds 255. 0x80 ends the
+// payload.
 func hasRecoveryPoint(sei []byte) bool {
 	for len(sei) > 1 && sei[0] != 0x80 {
-		var field [2]int
+		var field [2]int // type and size
 		for i := range field {
 			for len(sei) > 0 && sei[0] == 0xff {
 				field[i] += 255

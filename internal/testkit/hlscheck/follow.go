@@ -94,13 +94,14 @@ func (sess *session) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	var followers sync.WaitGroup
-	errs := make([]error, len(sess.followers)+2)
+	errs := make([]error, len(sess.followers)+2) // the last two are for followClassic and probe
 	for i, f := range sess.followers {
 		followers.Go(func() {
 			if i > 0 {
 				sess.awaitPlaylist(ctx, f)
 			}
-			if errs[i] = f.run(ctx, deadline); errs[i] != nil {
+			errs[i] = f.run(ctx, deadline)
+			if errs[i] != nil {
 				cancel() // stop the other followers
 			}
 		})
@@ -153,7 +154,8 @@ func (sess *session) loadMaster(ctx context.Context, u string) ([]variant, error
 	if res.status != http.StatusOK {
 		return nil, fmt.Errorf("%s returned status %d: %s", fileName(u), res.status, res.body)
 	}
-	sess.client.checkPlaylistHeaders(res, false, false, true)
+	const blocking, ended, usedGzip = false, false, true
+	sess.client.checkPlaylistHeaders(res, blocking, ended, usedGzip)
 	all, err := parseMaster(string(res.body))
 	if err != nil {
 		sess.rec.recordViolation(ruleMaster, fileName(u), "%v", err)

@@ -232,7 +232,7 @@ func (f *follower) checkTimeout(res *response) {
 // load fetches the playlist and merges any delta update. The playlist is nil unless the status is
 // 200.
 func (f *follower) load(ctx context.Context, query string, blocking bool) (*playlist, *response, error) {
-	useGzip := f.requestCount%3 != 0
+	useGzip := f.requestCount%3 != 0 // test both encodings
 	res, err := f.client.get(ctx, f.url+query, useGzip)
 	if err != nil {
 		return nil, res, err
@@ -318,6 +318,7 @@ func (f *follower) accept(p *playlist, res *response) {
 			f.parts[s.number] = len(s.parts)
 		}
 		for n := range s.parts {
+			// Record each part once, when it first appears.
 			if k := len(f.seen); k == 0 || f.seen[k-1].segment < s.number || f.seen[k-1].segment == s.number && f.seen[k-1].part < n {
 				f.seen = append(f.seen, partSighting{s.number, n, res.answered})
 			}
@@ -353,7 +354,8 @@ func (f *follower) checkReportList(p *playlist) {
 func (f *follower) checkEnded(ctx context.Context) {
 	segment, _ := f.latest.next()
 	for _, query := range []string{"", "?_HLS_skip=YES", "?_HLS_msn=" + strconv.FormatUint(segment, 10) + "&_HLS_part=0"} {
-		p, res, err := f.load(ctx, query, query != "" && query != "?_HLS_skip=YES")
+		blocking := query != "" && query != "?_HLS_skip=YES"
+		p, res, err := f.load(ctx, query, blocking)
 		switch {
 		case err != nil:
 			f.recordViolation(ruleEnd, query, "%v", err)

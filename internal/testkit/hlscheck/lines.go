@@ -53,6 +53,7 @@ func cutAttribute(s string) (name, value, rest string, ok bool) {
 		end = i
 	}
 	rest, comma := strings.CutPrefix(s[end:], ",")
+	// The value must not be empty, and a comma must follow exactly if another attribute does.
 	return name, s[:end], rest, end > 0 && comma == (rest != "")
 }
 

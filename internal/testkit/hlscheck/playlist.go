@@ -392,6 +392,8 @@ func merge(old, delta *playlist) (*playlist, error) {
 		whole.segments = append(whole.segments, kept)
 	}
 	whole.segments = append(whole.segments, delta.segments...)
+	// The delta omits the skipped segments' tags, so recompute each segment's init and
+	// discontinuity sequence number.
 	discs, init := delta.discontinuities, ""
 	for i := range whole.segments {
 		s := &whole.segments[i]

@@ -110,12 +110,13 @@ func newRecorder() *recorder {
 func (r *recorder) recordViolation(rule, where, format string, args ...any) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if key := [2]string{rule, where}; r.seen[key] {
+	key := [2]string{rule, where}
+	if r.seen[key] {
 		return
-	} else {
-		r.seen[key] = true
 	}
-	if r.countByRule[rule]++; r.countByRule[rule] <= maxPerRule {
+	r.seen[key] = true
+	r.countByRule[rule]++
+	if r.countByRule[rule] <= maxPerRule {
 		r.recorded = append(r.recorded, Violation{rule, where, fmt.Sprintf(format, args...)})
 	}
 }

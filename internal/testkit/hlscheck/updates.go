@@ -10,10 +10,10 @@ func (c *checker) checkUpdate(before, after *playlist) {
 	if after.discontinuities < before.discontinuities {
 		c.recordViolation(ruleDiscontinue, "", "DISCONTINUITY-SEQUENCE went from %d to %d", before.discontinuities, after.discontinuities)
 	}
-	if an, ap := before.position(); !after.hasReached(an, ap) {
-		bn, bp := after.position()
+	if oldSegment, oldPart := before.position(); !after.hasReached(oldSegment, oldPart) {
+		newSegment, newPart := after.position()
 		c.recordViolation(ruleBackwards, "the end",
-			"the playlist ended with segment %d part %d, then with segment %d part %d", an, ap, bn, bp)
+			"the playlist ended with segment %d part %d, then with segment %d part %d", oldSegment, oldPart, newSegment, newPart)
 	}
 	mayChangeTarget := c.classic && (before.hasMergedSegments() || after.hasMergedSegments())
 	if before.targetSeconds != after.targetSeconds && !mayChangeTarget || before.partTarget != after.partTarget {

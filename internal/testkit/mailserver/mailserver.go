@@ -81,7 +81,8 @@ func (s *session) Next(response []byte) (prompt []byte, done bool, err error) {
 	if prompts := []string{"User Name\x00", "Password\x00"}; len(s.answers) < len(prompts) {
 		return []byte(prompts[len(s.answers)]), false, nil
 	}
-	if s.loggedIn = s.answers[0] == Username && s.answers[1] == Password; !s.loggedIn {
+	s.loggedIn = s.answers[0] == Username && s.answers[1] == Password
+	if !s.loggedIn {
 		return nil, true, smtp.ErrAuthFailed
 	}
 	return nil, true, nil
@@ -95,7 +96,8 @@ func (s *session) Auth(mechanism string) (sasl.Server, error) {
 		return s, nil
 	}
 	return sasl.NewPlainServer(func(_, username, password string) error {
-		if s.loggedIn = username == Username && password == Password; !s.loggedIn {
+		s.loggedIn = username == Username && password == Password
+		if !s.loggedIn {
 			// Imitate a careless server that echoes the password. Shoal must keep this reply out of
 			// its log.
 			return &smtp.SMTPError{Code: 535, Message: "wrong password " + password}
@@ -108,7 +110,7 @@ func (s *session) Mail(from string, _ *smtp.MailOptions) error {
 	if !s.loggedIn {
 		return smtp.ErrAuthRequired
 	}
-	return s.Rcpt(from, nil)
+	return s.Rcpt(from, nil) // senders get the same check as recipients
 }
 
 func (*session) Rcpt(address string, _ *smtp.RcptOptions) error {

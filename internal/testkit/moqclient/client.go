@@ -58,9 +58,13 @@ func Dial(ctx context.Context, url string) (*Client, error) {
 // Subscribe requests a track whose name is shorter than 40 bytes.
 func (c *Client) Subscribe(track string) {
 	c.mu.Lock()
+	// A SUBSCRIBE message has the subscription ID, the broadcast's name and the track's name, each
+	// name with its length, and five options that are left at zero. Numbers below 64 are one-byte
+	// varints.
 	body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x00\x00\x00\x00", len(c.tracks), len(track), track)
 	c.tracks = append(c.tracks, track)
 	c.mu.Unlock()
+	// The message follows the stream type 2 (subscribe) and its own length.
 	c.Request(fmt.Appendf(nil, "\x02%c%s", len(body), body))
 }
 
@@ -70,6 +74,8 @@ func (c *Client) Groups(track string) (groups [][][]byte) {
 	defer c.mu.Unlock()
 	for _, id := range slices.Sorted(maps.Keys(c.streams)) {
 		r := bytes.NewBuffer(c.streams[id])
+		// A stream starts with its type (0 for a group), the header's length, the subscription ID
+		// and the group's number. Each frame then starts with a timestamp and a size.
 		kind, _, subscription, _ := readVarint(r), readVarint(r), readVarint(r), readVarint(r)
 		if kind != 0 || c.tracks[subscription] != track {
 			continue

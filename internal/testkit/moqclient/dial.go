@@ -59,13 +59,17 @@ func (c *Client) dialWebSocket(ctx context.Context, url string) (*http.Response,
 	if err != nil {
 		return res, err
 	}
+	// The first frame has the transport parameters. Its type is followed by their length, 24 bytes.
+	// IDs 4, 5, 7 and 9 are the limits on data and streams (RFC 9000, section 18.2), each set to
+	// 2^30-1.
 	parameters := []byte("\xffQS0\r\n\r\n\x18")
 	for _, id := range []byte{4, 5, 7, 9} {
 		parameters = append(parameters, id, 4, 0xbf, 0xff, 0xff, 0xff)
 	}
-	next := uint64(0)
+	next := uint64(0) // the client's bidirectional streams have the IDs 0, 4, 8 and so on
 	c.Close = func() { _ = ws.Close() }
 	c.Request = func(b []byte) {
+		// 0x08 is a STREAM frame without an offset or a length.
 		_ = ws.WriteMessage(websocket.BinaryMessage, append(quicvarint.Append([]byte{0x08}, next), b...))
 		next += 4
 	}
@@ -83,11 +87,12 @@ func (c *Client) readWebSocket(ws *websocket.Conn) error {
 			return err
 		}
 		switch r := bytes.NewBuffer(message); readVarint(r) {
-		case 0x0e:
+		case 0x0e: // STREAM, with an ID, an offset and a length
+			// The low bits of the ID are 3 for the server's unidirectional streams.
 			if id, _, size := readVarint(r), readVarint(r), readVarint(r); id&3 == 3 {
 				c.record(id, r.Next(int(size)))
 			}
-		case 0x1d:
+		case 0x1d: // CONNECTION_CLOSE, with a code, the reason's length and the reason
 			code, _ := readVarint(r), readVarint(r)
 			return fmt.Errorf("code %d: %s", code, r)
 		}

@@ -119,6 +119,7 @@ func (h *Host) Do(f func()) error {
 			done <- fmt.Errorf("enter %s: %w", h.Name, err)
 			return
 		}
+		// This is deferred so that Do also returns if f ends its goroutine, as Fatal does.
 		defer func() { done <- nil }()
 		f()
 	})

@@ -54,6 +54,7 @@ func (h *Host) setSysctl(tb testing.TB, name, value string) {
 func (n *Network) sendIPv6(from *Host, p []byte, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	// In the IPv6 header, byte 6 is the protocol and the destination address starts at byte 24.
 	protocol, destination := p[6], netip.AddrFrom16([16]byte(p[24:]))
 	i := slices.IndexFunc(n.hosts, func(h *Host) bool { return h.IPv6 == destination })
 	isAllowed := protocol == tcp || protocol == udp && !from.noUDP

@@ -5,6 +5,11 @@ import (
 	"time"
 )
 
+// The code reads these bytes of an IPv4 header (RFC 791): 0 has the header's length in 32-bit
+// words, 6-7 the fragment offset, 9 the protocol, 10-11 the checksum, 12-15 the source address and
+// 16-19 the destination address. TCP and UDP headers start with the source port and the destination
+// port.
+
 // IP protocol numbers.
 const (
 	tcp = 6
@@ -92,6 +97,7 @@ func (n *nat) translateOut(p []byte, now time.Time) bool {
 		if m != nil {
 			delete(n.byOutside, port{p[9], m.outside})
 		}
+		// External ports count up from 40000, and start there again after 65535.
 		n.lastPort = max(n.lastPort+1, 40000)
 		m = &mapping{inside: from.number, outside: n.lastPort, contacted: map[peer]bool{}}
 		n.byInside[from], n.byOutside[port{p[9], m.outside}] = m, m
@@ -142,6 +148,7 @@ func rewrite(p []byte, headerOffset, addrOffset, portOffset int, to [4]byte, num
 	}
 	change(addrOffset, to[:])
 	change(portOffset, binary.BigEndian.AppendUint16(nil, number))
+	// A UDP checksum that works out to zero is sent as all ones.
 	if p[9] == udp && !noChecksum && p[checksumOffset] == 0 && p[checksumOffset+1] == 0 {
 		p[checksumOffset], p[checksumOffset+1] = 0xff, 0xff
 	}

@@ -236,6 +236,7 @@ func (n *Network) read(h *Host) {
 		if err != nil {
 			return
 		}
+		// The first four bits are the IP version. An IPv4 header has at least 20 bytes.
 		if size >= 20 && b[0]>>4 == 4 {
 			n.send(h, append([]byte(nil), b[:size]...), time.Now())
 		} else if size >= ipv6HeaderSize+4 && b[0]>>4 == 6 {
@@ -244,7 +245,8 @@ func (n *Network) read(h *Host) {
 	}
 }
 
-// send routes a packet to its destination.
+// send routes an IPv4 packet to its destination. Byte 9 of its header is the protocol, and bytes 16
+// to 19 are the destination address.
 func (n *Network) send(from *Host, p []byte, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

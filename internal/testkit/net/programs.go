@@ -44,6 +44,7 @@ func (h *Host) DoWithResolver(tb testing.TB, server string, f func()) {
 	returned, release := make(chan struct{}), make(chan struct{})
 	tb.Cleanup(func() { close(release) })
 	var err error
+	// completed stays false if f ends its goroutine, as Fatal does.
 	completed := false
 	onThread(func() {
 		defer func() { <-release }()

@@ -31,7 +31,8 @@ func (n *Node) Shoal(ctx context.Context, args ...string) (string, error) {
 // ClusterStatus returns what "shoal cluster status --json --hash" prints. Tests poll it, so it uses
 // the control socket instead of starting a process.
 func (n *Node) ClusterStatus(ctx context.Context) (control.Status, error) {
-	return control.Dial(n.Data).Status(ctx, true)
+	const withHash = true
+	return control.Dial(n.Data).Status(ctx, withHash)
 }
 
 // Join makes the node join the other node's cluster through the CLI, and waits until the node
@@ -64,7 +65,8 @@ func (n *Node) AwaitVoter(ctx context.Context) {
 	if err := assert.Await(ctx, "the vote has moved", func() error {
 		s, err := control.Dial(n.Data).Status(ctx, false)
 		for _, m := range s.Nodes {
-			if s.ChosenVoter != "" && (!s.Quorum || m.Voter != (m.ID == s.ChosenVoter)) {
+			shouldVote := m.ID == s.ChosenVoter
+			if s.ChosenVoter != "" && (!s.Quorum || m.Voter != shouldVote) {
 				return fmt.Errorf("%+v", s)
 			}
 		}

@@ -112,6 +112,7 @@ func (d *Disk) Fill() {
 		d.tb.Fatalf("fill the disk: %v", err)
 	}
 	defer func() { _ = f.Close() }()
+	// Allocate until the disk is full, then repeat with smaller steps to use up the rest.
 	for step := int64(64 << 20); step >= 4<<10; step /= 2 {
 		for err = nil; err == nil; {
 			at, _ := f.Seek(0, io.SeekEnd)

@@ -27,7 +27,7 @@ func (s *State) Entries(p *Playlist) (names []string) {
 		switch v := s.videoByID(e.Video); {
 		case v == nil:
 			names = append(names, "(deleted)")
-		case v.Privacy > 2:
+		case v.Privacy > 2: // neither public (1) nor unlisted (2)
 			names = append(names, "(private)")
 		default:
 			names = append(names, v.Name)
@@ -72,6 +72,7 @@ func (s *Server) listPlaylists(x *exchange) (int, any) {
 func (s *Server) createPlaylist(x *exchange) (int, any) {
 	p := &Playlist{uuid: uuid.NewString()}
 	switch {
+	// A public playlist (privacy 1) must belong to a channel.
 	case json.Unmarshal(x.body, p) != nil, !hasLength(p.DisplayName, 1, 120), p.Privacy == 1 && p.VideoChannelID == 0:
 		return problem(400, "")
 	case !s.hasChannel(p.VideoChannelID):
@@ -94,6 +95,7 @@ func renamePlaylist(x *exchange) (int, any) {
 func (s *Server) listElements(x *exchange) (int, any) {
 	all := []object{}
 	for i, e := range x.playlist.Videos {
+		// Type 0 is a regular element, and type 1 is one whose video was deleted.
 		reply := object{"id": e.ID, "position": i + 1, "type": 1, "video": nil}
 		if v := s.state.videoByID(e.Video); v != nil {
 			reply["type"], reply["video"] = 0, v.reply()
@@ -132,6 +134,7 @@ func reorder(x *exchange) (int, any) {
 	if err != nil {
 		return problem(400, "")
 	}
+	// Positions count from 1. Removing the element shifts the later ones down by one.
 	all, from, to := x.playlist.Videos, body.StartPosition-1, body.InsertAfterPosition
 	if from < 0 || to < 0 || from >= len(all) || to > len(all) {
 		return problem(400, "")

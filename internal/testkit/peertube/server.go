@@ -64,7 +64,7 @@ type Server struct {
 	lastID      int
 	windowStart time.Time
 	requests    int
-	grants      []time.Time
+	grants      []time.Time // when tokens were requested
 }
 
 type object = map[string]any
@@ -128,6 +128,8 @@ func (s *Server) Do(f func(*State)) {
 
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) { s.mux.ServeHTTP(w, r) }
 
+// faultOf counts a request and chooses its fault. The rate limits come first: 50 requests per
+// RateWindow, and 15 token requests in 5 minutes.
 func (s *Server) faultOf(r *http.Request) Fault {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -203,6 +205,7 @@ func (s *Server) config(*exchange) (int, any) {
 	}
 }
 
+// apply checks the login, looks up the video or playlist in the path, and calls the handler.
 func (s *Server) apply(x *exchange, h handler) (int, any) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -223,6 +226,7 @@ func problem(status int, code string) (int, any) {
 	return status, object{"status": status, "code": code, "detail": fmt.Sprint(http.StatusText(status), " ", code)}
 }
 
+// grant issues OAuth tokens for a password or a refresh token.
 func (s *Server) grant(x *exchange) (int, any) {
 	s.grants = append(s.grants, time.Now())
 	x.rewind()

@@ -37,7 +37,9 @@ func (c *chunk) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-// readChunk accepts overlaps and gaps. A gap shows only in the checksum.
+// readChunk reads the data of an upload request, and continues the upload's checksum with the bytes
+// that are not stored yet. It accepts overlaps and gaps. A gap shows only in the checksum. If
+// damage is set, it corrupts the first byte.
 func (s *Server) readChunk(r *http.Request, damage bool) (c chunk, err error) {
 	var first, last, stored int64
 	if n, _ := fmt.Sscanf(r.Header.Get("Content-Range"), "bytes %d-%d/", &first, &last); n < 2 {
@@ -62,6 +64,7 @@ func (s *Server) readChunk(r *http.Request, damage bool) (c chunk, err error) {
 		digest, want = md5.New(), r.Header.Get("Content-MD5")
 	}
 	body = io.TeeReader(body, digest)
+	// Skip the bytes that overlap the stored data.
 	if _, err := io.CopyN(io.Discard, body, min(max(stored-first, 0), r.ContentLength)); err != nil {
 		return c, err
 	}

@@ -22,7 +22,7 @@ type Fields struct {
 	Language              string
 	Licence, Category     int
 	CommentsPolicy        int
-	Privacy               int
+	Privacy               int // 1 public, 2 unlisted, 3 private, 4 internal, 5 password protected
 	VideoPasswords        []string
 	ChannelID             int
 	OriginallyPublishedAt time.Time
@@ -63,6 +63,7 @@ func newVideo() *Video {
 
 var variationSelector = regexp.MustCompile("[\ufe0e\ufe0f]")
 
+// hasLength checks a text's length in characters, not counting emoji variation selectors.
 func hasLength(text string, least, most int) bool {
 	n := utf8.RuneCountInString(variationSelector.ReplaceAllString(text, ""))
 	return least <= n && n <= most
@@ -191,6 +192,8 @@ func (s *Server) updateVideo(x *exchange) (int, any) {
 	if !s.hasChannel(changed.ChannelID) {
 		return problem(404, "")
 	}
+	// PeerTube moves a video's files when it changes between public or unlisted and a more private
+	// level. That makes a running transcoding fail.
 	movesFile := (changed.Privacy <= 2) != (x.video.Privacy <= 2)
 	if movesFile && x.video.State == Transcoding {
 		x.video.State = TranscodingFailed

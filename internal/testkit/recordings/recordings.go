@@ -45,6 +45,7 @@ func writeFLV(w io.Writer, packets iter.Seq[encoder.Packet]) error {
 		if err := clip.WriteFLV(&buffer); err != nil {
 			return err
 		}
+		// WriteFLV starts each packet with the file header. Keep only the first of those headers.
 		buffer.Next(skip)
 		skip = flvHeaderBytes
 		if _, err := buffer.WriteTo(w); err != nil {

@@ -44,7 +44,8 @@ func Peer(t testing.TB, service, request, reply string) func(ctx context.Context
 func CheckHandler(t testing.TB, handler func(node string, c net.Conn), request, reply string) {
 	t.Helper()
 	s := &stream{in: strings.NewReader(request)}
-	if handler("old", s); s.out.String() != reply {
+	handler("old", s)
+	if s.out.String() != reply {
 		t.Errorf("replied %q to %q, want %q", s.out.String(), request, reply)
 	}
 }

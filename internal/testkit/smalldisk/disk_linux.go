@@ -101,6 +101,7 @@ func (d *Disk) Plug(dir string) {
 // uses the device, and answers from its cache until then.
 func (d *Disk) FailSilently() {
 	d.t.Helper()
+	// Shrink the device to one sector, so that nearly every access is beyond its end.
 	d.check(unix.IoctlLoopSetStatus64(int(d.loop.Fd()), &unix.LoopInfo64{Sizelimit: 512, Flags: unix.LO_FLAGS_AUTOCLEAR}))
 }
 

@@ -20,6 +20,7 @@ func Fill(t *testing.T, folder string) (free func()) {
 	f, err := os.Create(path)
 	assert.NoError(t, err)
 	defer f.Close()
+	// Write until the disk is full, then repeat with smaller writes to use up the rest.
 	for size := 64 << 10; size > 0; size /= 2 {
 		b := make([]byte, size)
 		for err = nil; err == nil; {

@@ -26,7 +26,8 @@ func Needs(tb testing.TB, what string) {
 }
 
 // trackMachine makes the user, the kernel and the installed programs inputs of the test's cached
-// result. The Makefile puts their checksum in this variable.
+// result. The Makefile puts their checksum in TEST_MACHINE, and Go's test cache depends on every
+// environment variable that a test reads.
 func trackMachine() { _ = os.Getenv("TEST_MACHINE") }
 
 // Missing ends a test whose prerequisite is unavailable. The test fails if CI=true, except with

@@ -42,8 +42,8 @@ type Board struct {
 	// Intercept, if set, runs before each command, such as "rauc status mark-good" or "rauc
 	// install". It can block the command or make it fail.
 	Intercept func(ctx context.Context, command string) error
-	// NoBootStateCopy makes the boot loader keep no copy of its state, as on cards of release
-	// 9f09750f.
+	// NoBootStateCopy makes the boot loader keep no copy of its state, as on SD cards of
+	// release 9f09750f.
 	NoBootStateCopy bool
 	// Interfaces is passed to update.Options. If it is nil, the helper neither records nor checks
 	// the network, like that of release 0.3.0.
@@ -82,6 +82,7 @@ func (s *Signer) NewBoard(name, version string) *Board {
 		versions: map[string]string{}, cutPower: func() {},
 	}
 	write(s.tb, filepath.Join(root, disk), nil)
+	// 9 remaining boot attempts mark a slot as good, 2 as newly installed, and 0 as bad.
 	b.writeState(stateOffset, bootState{"BOOT_ORDER": "A", "BOOT_A_LEFT": "9", "BOOT_B_LEFT": "0"})
 	b.writeSlot("A", version)
 	s.tb.Cleanup(func() {

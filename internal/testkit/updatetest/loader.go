@@ -16,7 +16,7 @@ import (
 	"shoal/internal/testkit/assert"
 )
 
-// The card's layout, as in firmware/image/disk.sh.
+// The SD card's layout, as in firmware/image/disk.sh.
 const (
 	disk        = "dev/shoal-disk"
 	stateOffset = 0x800 * 512
@@ -46,6 +46,7 @@ func (b *Board) DamageBootState(andCopy bool) {
 func (b *Board) chooseSlot() string {
 	b.tb.Helper()
 	state := b.readState(stateOffset)
+	// Save a copy of a valid state, or restore a damaged state from that copy.
 	if !b.NoBootStateCopy && state != nil {
 		b.writeState(copyOffset, state)
 	} else if state == nil && !b.NoBootStateCopy {
@@ -62,7 +63,8 @@ func (b *Board) chooseSlot() string {
 		if content, _ := os.ReadFile(filepath.Join(b.root, partitions[slot])); left == 0 || !bytes.Equal(content, superblock) {
 			continue
 		}
-		if b.booted = slot; left == 9 {
+		b.booted = slot
+		if left == 9 { // known to be good, so the attempt is not counted
 			return "ro rauc.slot=" + slot
 		}
 		state[key] = strconv.Itoa(left - 1)
@@ -82,7 +84,8 @@ func (b *Board) mark(slot, left string) error {
 		return errors.New("fw_setenv: cannot read environment")
 	}
 	rest := strings.TrimSpace(strings.ReplaceAll(state["BOOT_ORDER"], slot, ""))
-	switch state["BOOT_"+slot+"_LEFT"] = left; left {
+	state["BOOT_"+slot+"_LEFT"] = left
+	switch left {
 	case "0":
 		state["BOOT_ORDER"] = rest
 	case "2":
@@ -97,6 +100,8 @@ func (b *Board) writeSlot(slot, version string) {
 	b.versions[slot] = version
 }
 
+// readState returns the boot state at an offset, or nil if it is damaged. The state is one sector
+// of 512 bytes: a CRC-32, followed by NUL-terminated assignments.
 func (b *Board) readState(offset int) bootState {
 	content, err := os.ReadFile(filepath.Join(b.root, disk))
 	assert.NoError(b.tb, err)

@@ -206,7 +206,8 @@ func (t *Track) H264() []byte {
 	complete := 0
 	for _, p := range t.Packets() {
 		nals, _ := depacketizer.Unmarshal(p.Payload) // a decoder reports what is missing
-		if stream = append(stream, nals...); p.Marker {
+		stream = append(stream, nals...)
+		if p.Marker { // the frame's last packet
 			complete = len(stream)
 		}
 	}

@@ -1,4 +1,6 @@
-// Package withdrawalstest tests a feature's kinds of withdrawals without a node.
+// Package withdrawalstest tests a feature's kinds of withdrawals without a node. A withdrawal is a
+// change that takes content or access away, such as a deletion. A site keeps a list of them, so
+// that restoring an older backup does not undo them.
 package withdrawalstest
 
 import (
@@ -20,7 +22,9 @@ type Scenario struct {
 	Before, After func(*fsmtest.State) error
 }
 
-// Restore returns the state of the backup, with the site's last list applied.
+// Restore simulates restoring a backup that was made after Before. It runs Before and After on the
+// site, writes the site's list of withdrawals after each, and returns the backup's state with the
+// last list applied.
 func (s Scenario) Restore(t *testing.T) *fsmtest.State {
 	t.Helper()
 	site, backup := fsmtest.New(t, s.Register), fsmtest.New(t, s.Register)

@@ -85,6 +85,7 @@ func (p *frameSource) Read(b []byte) (int, error) {
 
 // draw paints the number, and a bar that moves so that frames are not all alike.
 func (p *frameSource) draw(n int) {
+	// The background is a horizontal gradient. 16 and 235 are black and white in video.
 	for i := range p.buf {
 		p.buf[i] = byte(60 + (i%width)/8)
 	}
