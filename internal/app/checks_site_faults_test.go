@@ -129,12 +129,13 @@ func fillingQueue(s *checkSite) scene {
 		breakIt: func() {
 			s.loseServer(server)
 			text := strings.Repeat("&", 9990) // JSON needs six bytes for each of these characters
-			for i := range 200 {
-				if err := s.call("PUT", "/../videos/"+stream, fmt.Sprintf(`{"description":"%d%s"}`, i, text), nil); err != nil {
-					s.Logf("edit %d was refused: %v", i, err)
-					return
-				}
-			}
+			edits := 0
+			// The rate limit may turn an edit away, and the next one takes its place.
+			eventually.True(s, "the queue is full", func() bool {
+				edits++
+				err := s.call("PUT", "/../videos/"+stream, fmt.Sprintf(`{"description":"%d%s"}`, edits, text), nil)
+				return err != nil && strings.Contains(err.Error(), "no_quorum")
+			})
 		},
 		repair: func() { server.start(server.cfg) },
 	}
