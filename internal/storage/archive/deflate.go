@@ -54,6 +54,8 @@ func (b *blockWriter) Write(p []byte) (written int, err error) {
 	return written, nil
 }
 
+// startBlock writes the header of the next block: a byte that marks the final block, the length,
+// and the complement of the length.
 func (b *blockWriter) startBlock() error {
 	var final uint8
 	if b.remaining <= maxBlockSize {

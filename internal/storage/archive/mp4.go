@@ -19,6 +19,7 @@ type MP4 struct {
 	Token  string // a media token, unless the video is public
 }
 
+// heightOf returns the height in pixels of a video's largest recording, or 0 for audio only.
 func heightOf(v *catalog.Video) (height int) {
 	for _, r := range v.Recordings {
 		height = max(height, r.Height)

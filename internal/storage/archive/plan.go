@@ -60,6 +60,8 @@ func (r Routes) plan(c *api.Call, q *archiveQuery) (*plan, error) {
 	return p, p.addText("videos.csv", c.Now, func() ([]byte, error) { return index.Bytes(), nil })
 }
 
+// addVideo adds a video, its captions and its row of the index. An unavailable video is listed in
+// p.missing instead, which is no error.
 func (p *plan) addVideo(v *catalog.Video) error {
 	ctx := p.call.Context()
 	f, err := p.mp4File(v.UUID)
@@ -113,6 +115,7 @@ func (p *plan) addCaptions(v *catalog.Video, stem string, date time.Time) error 
 	return nil
 }
 
+// readCaptions returns a WebVTT track whose times match the video as it is trimmed now.
 func (p *plan) readCaptions(v *catalog.Video, language string) ([]byte, error) {
 	ctx := p.call.Context()
 	packed, err := p.call.Server.Catalog.Caption(ctx, v.UUID, language)

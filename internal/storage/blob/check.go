@@ -39,8 +39,10 @@ func (s *Store) observeDisk(context.Context) ([]health.Result, error) {
 	if errors.Is(err, ErrDiskMissing) {
 		return DiskMissing.If(true), nil
 	}
+	// If the recordings share the data directory's disk, which may be the system's SD card, the
+	// fault has its own reason, so that nobody is advised to unplug that disk.
 	refusesWrites := errors.Is(err, errDiskStalled) || diskio.IsReadOnly(err)
-	if refusesWrites && s.sharesDevice() { // nobody must be told to unplug the system's card
+	if refusesWrites && s.sharesDevice() {
 		return DataDiskFailed.IfError(errors.Unwrap(err)), nil
 	}
 	return DiskFailed.IfError(err), nil

@@ -10,8 +10,9 @@ import (
 // backups omit it.
 const damagedDir = ".damaged"
 
-// SetAside removes an unreadable recording from the store, but keeps its files as a damaged part of
-// the session owner. It returns their new directory.
+// SetAside removes an unreadable recording from the store, but keeps its files in damagedDir. The
+// argument owner is not a user, but the session to whose replay the media belongs. SetAside
+// returns the new directory.
 func (s *Store) SetAside(session, owner string) (string, error) {
 	dir, err := s.Recording(session)
 	if err := errors.Join(err, checkUUID(owner)); err != nil {
@@ -21,7 +22,9 @@ func (s *Store) SetAside(session, owner string) (string, error) {
 	if err := os.MkdirAll(parent, 0o750); err != nil {
 		return "", err
 	}
-	kept, err := os.MkdirTemp(parent, "") // a retried rollover uses the same session again
+	// Each call gets a directory of its own, because a rollover that is retried uses the same
+	// session again, which may then be set aside twice.
+	kept, err := os.MkdirTemp(parent, "")
 	if err != nil {
 		return "", err
 	}

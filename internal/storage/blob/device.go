@@ -24,7 +24,8 @@ func isSDCard(device string) bool {
 
 // checkDevice reads from the disk if it is in use or suspect, and otherwise lets it spin down.
 func (s *Store) checkDevice() {
-	// Older kernels keep answering from the cache after a mounted disk is unplugged.
+	// Check whether the kernel still lists the device. Older kernels keep answering from the cache
+	// after a mounted disk is unplugged, so a change in that list forces a real read.
 	listed := exists(devicePath(s.deviceList, s.recordingsDir))
 	s.mu.Lock()
 	h := &s.health
@@ -39,8 +40,9 @@ func (s *Store) checkDevice() {
 	}
 }
 
-// readMarker reads from the device itself. The kernel does not notice that an idle disk has died.
-// At the first error it replaces the marker, so that one bad sector does not disable the disk.
+// readMarker reads the file diskMarker past the page cache and records the result in s.health,
+// because the kernel does not notice that an idle disk has died. At the first error it replaces
+// the marker, so that one bad sector does not disable the disk.
 func (s *Store) readMarker() {
 	s.mu.Lock()
 	s.health.readSince = s.now()

@@ -62,8 +62,10 @@ func (s *Store) Err() error {
 	return err
 }
 
-// checkDisk is like Err, but ignores hanging writes. Recorders use it, because they must write what
-// they have buffered as soon as the disk responds, while another's write may still be returning.
+// checkDisk is like Err, but ignores hanging writes. Recorders use it, because they must write
+// what they have buffered as soon as the disk responds, even if another recorder's write has not
+// returned yet. It also updates s.health, starts to use a disk that has returned, and logs each
+// change.
 func (s *Store) checkDisk() error {
 	dir, err := s.probe()
 	s.mu.Lock()
@@ -74,11 +76,14 @@ func (s *Store) checkDisk() error {
 	if err == nil && !h.readSince.IsZero() && s.now().Sub(h.readSince) > stallTimeout {
 		err = errDiskStalled
 	}
+	// Nothing has to be updated if the directory is the known one, or another call is attaching
+	// it.
 	if err == nil && (h.attaching || os.SameFile(dir, h.dir)) {
 		defer s.mu.Unlock()
 		return h.err
 	}
 	if err == nil {
+		// The directory is new, or has returned after a failure.
 		h.attaching = true
 		s.mu.Unlock()
 		err = s.attach(dir)
@@ -94,6 +99,7 @@ func (s *Store) checkDisk() error {
 	}
 	previous := h.err
 	h.dir, h.err = dir, err
+	// The disk has just been attached or has just failed, so the caches are stale.
 	if err == nil || previous == nil {
 		s.openCache.Purge()
 		s.diskCheckedAt = time.Time{}
@@ -126,6 +132,7 @@ func (s *Store) probe() (fs.FileInfo, error) {
 		return nil, err
 	}
 	// After an error, ext4 refuses to open files for writing, but may still claim to be writable.
+	// Opening the marker for writing therefore detects more than checkWritable does.
 	marker, err := os.OpenFile(filepath.Join(s.recordingsDir, diskMarker), os.O_WRONLY, 0)
 	switch {
 	case err == nil:
@@ -133,19 +140,22 @@ func (s *Store) probe() (fs.FileInfo, error) {
 	case !errors.Is(err, fs.ErrNotExist):
 		return nil, err
 	case sameDevice(dir, s.dataInfo) && exists(s.expectedFile):
+		// A separate disk is expected, but the directory is only its empty mount point.
 		return nil, ErrDiskMissing
 	}
 	return dir, checkWritable(s.recordingsDir)
 }
 
-// attach starts to use the recordings directory that dir describes.
+// attach starts to use the recordings directory that dir describes, and measures its recordings.
+// If the directory is on a separate disk, attach creates both marker files.
 func (s *Store) attach(dir fs.FileInfo) error {
 	if !sameDevice(dir, s.dataInfo) {
 		for _, path := range []string{s.expectedFile, filepath.Join(s.recordingsDir, diskMarker)} {
 			if exists(path) {
 				continue
 			}
-			// A full disk must stay usable, so that recordings can be deleted from it.
+			// A failure is only logged, because a full disk must stay usable, so that recordings
+			// can be deleted from it.
 			if err := atomicfile.Write(path, []byte(markerText), 0o640); err != nil {
 				s.log.Warn("failed to mark the recordings disk", "error", err)
 			}

@@ -25,7 +25,8 @@ type listing struct {
 	listedAt  time.Time
 }
 
-// listDisk is like listIDs for the recordings directory.
+// listDisk is like listIDs for the recordings directory. Without a prefix, it reuses a long list
+// while the directory's modification time is unchanged.
 func (s *Store) listDisk(prefix string) ([]string, error) {
 	info, err := os.Stat(s.recordingsDir)
 	if err != nil {
@@ -37,6 +38,8 @@ func (s *Store) listDisk(prefix string) ([]string, error) {
 	now, last := s.now(), s.listing.Load()
 	next := &listing{dir: info, changedAt: now, listedAt: now}
 	if last != nil && os.SameFile(last.dir, info) && last.dir.ModTime().Equal(info.ModTime()) {
+		// A list that was made right after a change may have missed a second change with the same
+		// modification time, so it is not reused.
 		isSettled := last.listedAt.Sub(last.changedAt) > modTimeResolution
 		isFresh := now.Sub(last.listedAt) < listingTTL
 		if len(last.sessions) >= minCachedListing && isSettled && isFresh {

@@ -48,7 +48,8 @@ func (s *Store) runMover(ctx context.Context) {
 		if err != nil {
 			continue
 		}
-		// A disk can arrive during a move and make it fail, without ever having been missing.
+		// The generation changes when a disk is attached. Retry the failed moves at once then,
+		// because the arrival of the disk may itself have made a move fail.
 		if generation != lastGeneration {
 			lastGeneration = generation
 			clear(retryAt)
@@ -146,6 +147,8 @@ func (s *Store) finishMove(ctx context.Context, session string) error {
 		return err
 	}
 	src := filepath.Join(s.spoolDir, session)
+	// Renaming fails if the disk is another file system, or already has some of the recording. The
+	// segments are then copied, and the spooled files are deleted afterwards.
 	if os.Rename(src, filepath.Join(s.recordingsDir, session)) != nil {
 		report, err := recording.Repair(src)
 		if err == nil && len(report.Damaged) > 0 {
@@ -194,6 +197,8 @@ func (f storeFS) parent(name string) fs.FS {
 
 func (f storeFS) Open(name string) (fs.File, error) { return f.parent(name).Open(name) }
 
+// ReadDir implements fs.ReadDirFS. For the root, it merges the disk's entries with the spooled
+// recordings, and omits the disk's marker.
 func (f storeFS) ReadDir(name string) ([]fs.DirEntry, error) {
 	entries, err := fs.ReadDir(f.parent(name), name)
 	if name != "." {

@@ -178,6 +178,7 @@ func (s *Store) Begin(session string) (string, error) {
 	if err := checkUUID(session); err != nil {
 		return "", err
 	}
+	// A spooled recording may be in the last step of its move to the disk, so wait for that step.
 	if s.isSpooled(session) {
 		s.moveMu.Lock()
 		defer s.moveMu.Unlock()
@@ -239,9 +240,9 @@ func (s *Store) Open(session string) (*recording.Recording, error) {
 }
 
 // EraseRecording deletes a recording and its staging directory, if they exist. It renames the
-// directory first, so a crash leaves no partial recording. Files that are already open stay readable.
-// Of a spooled recording, it deletes only the spooled files, because the caller has not seen the others.
-// Only package lifecycle may call it.
+// directory first, so a crash leaves no partial recording. Files that are already open stay
+// readable. If the recording is in the spool, files of the same session on the recordings disk are
+// kept, because the caller has examined only the spooled ones. Only package lifecycle may call it.
 func (s *Store) EraseRecording(session string) error {
 	dir, err := s.Recording(session)
 	if err != nil {

@@ -64,6 +64,8 @@ func (t *Target) Check() error {
 	return err
 }
 
+// isCopied reports whether Store.move has copied most of the spooled recording to the recordings
+// disk. Open then moves the rest.
 func (t *Target) isCopied() bool {
 	t.store.mu.Lock()
 	defer t.store.mu.Unlock()

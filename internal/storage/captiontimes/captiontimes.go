@@ -42,8 +42,10 @@ func (r Reader) Timeline(ctx context.Context, session string) (*livecaptions.Tim
 	if err != nil {
 		return nil, err
 	}
-	end := status.EndSegment  // this node may have recorded past a rollover
-	if edit.Section.Limited { // the rest is a talk that must not be recorded
+	// end is the first segment that is not in the replay. The files may go on beyond it: this node may
+	// have recorded past the start of the next session, or into a talk that must not be recorded.
+	end := status.EndSegment
+	if edit.Section.Limited {
 		end = min(end, edit.Section.Limit)
 	}
 	t := &livecaptions.Timeline{Starts: map[livecaptions.SegmentID]time.Duration{}, Duration: duration, Partial: partial}

@@ -29,6 +29,8 @@ func (g *Gallery) Cover(v *catalog.Video, large bool) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
+	// The path includes the thumbnail's version, so an entry never goes stale, and the cache's
+	// index is always 0.
 	if cover, ok := g.covers.Get(0, path); ok {
 		return cover, nil
 	}

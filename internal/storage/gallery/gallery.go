@@ -193,8 +193,9 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if err != nil {
 		return err
 	}
+	// Capturing takes a while, so read the video again. Meanwhile a user may have uploaded a
+	// thumbnail, changed the privacy or trimmed the video.
 	accessVersion, duration := v.Access, v.Duration
-	// A user may have uploaded a thumbnail meanwhile.
 	if v, err = g.catalog.Video(ctx, uuid); err != nil {
 		return err
 	}
@@ -210,7 +211,7 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 			return err
 		}
 		if cutoff.ForbidsThumbnail() {
-			return nil // the program may have changed meanwhile
+			return nil // the program has meanwhile gained a talk that must not be recorded
 		}
 	}
 	if duration > 0 && v.Duration != duration {

@@ -19,8 +19,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// heldDir, beside the recordings, keeps those that may contain an unrecorded talk out of everyone's
-// reach until the cluster has made their replays private.
+// heldDir is a directory beside the recordings. A recording that may contain a talk that must not
+// be recorded is "held" there, where nothing serves it, until the cluster has made its replay
+// private.
 const heldDir = "held"
 
 // holdRecording moves a session's recording to heldDir, unless the catalog already protects it.
@@ -29,17 +30,23 @@ func (s *Service) holdRecording(ctx context.Context, session string) error {
 	if err != nil {
 		return err
 	}
+	// There is nothing to protect if the catalog already hides the talk, or this node has no
+	// media.
 	if hidden != nil || s.Store.Size(session) == 0 {
 		return nil
 	}
 	replay, err := s.Catalog.VideoOfRecording(ctx, session)
-	if catalog.IgnoreNotFound(err) != nil || err == nil && replay.Privacy == catalog.Private {
+	if catalog.IgnoreNotFound(err) != nil {
 		return err
+	}
+	if err == nil && replay.Privacy == catalog.Private {
+		return nil
 	}
 	next := broadcast.NextSession(session)
 	status, err := s.Lifecycle.Status(ctx, next)
 	if err == nil && status.State == catalog.RecordingUnknown && s.Store.Size(next) > 0 {
-		// A new rollover would publish this unfinished one as the start of the next talk.
+		// The next session has media, but the rollover to it was never committed. A new rollover
+		// would publish that media as the start of the next talk, so move it to a random session.
 		err = s.moveRecording(next, uuid.NewString())
 	}
 	if err != nil {
@@ -72,7 +79,8 @@ func (s *Service) ReleaseHeld(ctx context.Context) {
 	}
 }
 
-// releaseHeldRecording makes a session's replay private, and returns its recording once it has ended.
+// releaseHeldRecording makes a session's replay private. Once the session has ended, it moves the
+// recording in dir back among the other recordings. It returns nil if it has to wait.
 func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private map[string]bool) error {
 	session := filepath.Base(dir)
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
@@ -103,7 +111,10 @@ func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private 
 		return err
 	}
 	target := session
-	// Media that cannot return to its own replay is recovered as a private video.
+	// The media cannot return to its session if that has gained other media or has rolled over
+	// before the media's end, or if the catalog does not know it. It then moves to a random
+	// session, which package lifecycle recovers as a private video. A discarded session keeps its
+	// name, so that its media is deleted.
 	hasContinued := s.Store.Size(session) > 0 || !replica.EndsBefore(rec, status.EndSegment)
 	cannotReturn := hasContinued || status.State == catalog.RecordingUnknown
 	if cannotReturn && status.State != catalog.RecordingDiscarded {

@@ -20,7 +20,8 @@ import (
 // not commit.
 const PostponedFile = "postponed-talks.json"
 
-// A talkHold stands for the start or end of an unrecorded talk that has no mark.
+// A talkHold is a period in which the crew started or ended an unrecorded talk, but the node could
+// not commit the mark that records such a change in the catalog.
 type talkHold struct {
 	Unrecorded []string // the unrecorded talks that ran during the hold
 	Latest     string   // the talk that the crew chose last
@@ -61,7 +62,9 @@ func (s *Service) ConvertPostponed(ctx context.Context) error {
 		return fmt.Errorf("convert %s: %w", path, err)
 	}
 	if pristine {
-		return nil // a node that was reset finishes when it has its cluster's catalog again
+		// The catalog is empty, as after a reset of the node. Keep the file, so that the conversion
+		// is repeated when the node has its cluster's catalog again.
+		return nil
 	}
 	return damage.RemoveFile(path)
 }
@@ -73,6 +76,7 @@ func (s *Service) startPostponedTalk(ctx context.Context, id media.LiveID, h tal
 		return catalog.IgnoreNotFound(err)
 	}
 	p, err := s.Talks.Get(ctx, stream.ID)
+	// An unrecorded talk that the hold does not list was started on another node, and must continue.
 	startedElsewhere := p.InUnrecordedTalk() && !slices.Contains(h.Unrecorded, p.Now.ID)
 	if err != nil {
 		return err

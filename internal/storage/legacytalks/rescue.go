@@ -9,7 +9,8 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// A talkRescue names the talks that follow an unrecorded talk in its hidden recording.
+// A talkRescue names the segments of ordinary talks that followed an unrecorded talk in the same
+// session. The catalog hides a session from the unrecorded talk on, so they must be copied out.
 type talkRescue struct {
 	Sessions []string
 	From, To uint64 // the segments; To is valid only if Closed is set
@@ -45,7 +46,8 @@ func (s *Service) copyRescuedTalks(ctx context.Context, r talkRescue) error {
 	})
 }
 
-// copyHidden adds a session's part of a rescue to the recording in dir.
+// copyHidden adds a session's part of a rescue to the recording in dir. hidden is the first
+// segment of the session that the catalog hides.
 func (s *Service) copyHidden(ctx context.Context, dir, session string, hidden uint64, r talkRescue) error {
 	status, err := s.Lifecycle.Status(ctx, session)
 	if err != nil {

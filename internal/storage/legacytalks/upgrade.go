@@ -10,9 +10,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// RecordDuringUpgrade keeps the talks that follow an unrecorded one while the cluster has a
-// 0.4.0 node and no quorum. Their session cannot roll over, and the marks hide the rest of it. A second
-// recording, which the catalog does not know, is recovered as a private video instead.
+// RecordDuringUpgrade saves the talks that follow an unrecorded talk while the cluster has a 0.4.0
+// node and no quorum. No new session can begin then, and the catalog hides the current session from
+// the unrecorded talk on, so the later talks would be lost. RecordDuringUpgrade therefore records
+// them a second time, under a session that the catalog does not know. Package lifecycle later
+// recovers that recording as a private video.
 //
 // It returns once the upgrade is complete and those recordings have ended, or when ctx ends.
 func (s *Service) RecordDuringUpgrade(ctx context.Context) {
@@ -52,6 +54,7 @@ func (s *Service) RecordDuringUpgrade(ctx context.Context) {
 // recordHiddenTalks starts a second recording of a broadcast, or returns nil if it needs none.
 func (s *Service) recordHiddenTalks(ctx context.Context, b *broadcast.Status) (broadcast.Recording, error) {
 	stream, hasMedia := s.Hub.Stream(b.ID)
+	// A positive Keep means that the broadcast is recorded only for rewinding.
 	recordsWhole := b.Record && b.Keep <= 0
 	if !s.IsCutOff() || !hasMedia || !s.Lives.IsLocal(b.ID) || !recordsWhole {
 		return nil, nil
@@ -75,7 +78,7 @@ func (s *Service) recordHiddenTalks(ctx context.Context, b *broadcast.Status) (b
 		return nil, err
 	}
 	if mark.Unrecorded {
-		return nil, nil
+		return nil, nil // the unrecorded talk is still running
 	}
 	return s.Recorder.Record(ctx, stream, &b.Live, uuid.NewString(), mark.Segment)
 }

@@ -87,6 +87,7 @@ func (o Outcomes) observeRecovered(ctx context.Context) ([]health.Result, error)
 		return nil, nil
 	}
 	r := videosRecovered.Broken("", "").Named(o.Node.Name())
+	// Event identifies this occurrence of the alert, and changes with the list of videos.
 	r.Event, r.Count = fmt.Sprintf("%d-%s", len(videos), slices.Min(videos)), len(videos)
 	return []health.Result{r}, nil
 }

@@ -38,6 +38,9 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.mayHaveCorruptTail(session, status.EndSegment) {
 		return false, nil
 	}
+	// Three more cases are left for Sweep: the media has to move to recordings that replace this
+	// one, its deletion may have been unintended, or it continues into a later session. Sweep also
+	// takes over if one of the last two checks fails.
 	replaced, err := m.isReplaced(ctx, session)
 	if err != nil {
 		return false, err
@@ -72,8 +75,10 @@ func (m *Manager) hasViewers(session string) bool {
 	return isRewindOnly(runs)
 }
 
-// runsWithTail returns the runs of a discarded recording if they continue into a later session that is
-// not discarded. After an error, the recording may have the only copy of that session's start.
+// runsWithTail returns all runs of a discarded recording if it has a tail, and otherwise nil. The
+// tail is the segments, numbered end or later, that belong to a later session that is not
+// discarded. After an error the caller must keep the recording, which may have the only copy of
+// that session's start.
 func (m *Manager) runsWithTail(ctx context.Context, session string, end uint64) ([]recording.Listing, error) {
 	next, start, err := m.nextKept(ctx, session, end)
 	if next == "" {

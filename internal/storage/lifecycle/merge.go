@@ -50,10 +50,13 @@ func (m *Manager) Merge(ctx context.Context, src, dst string) error {
 	if err != nil {
 		return err
 	}
-	if err := m.DeleteDuplicate(src, [][]recording.Listing{merged}, nil); !errors.Is(err, ErrNoCopy) || m.opts.Store.Err() != nil {
+	err = m.DeleteDuplicate(src, [][]recording.Listing{merged}, nil)
+	hasUnreadableRest := errors.Is(err, ErrNoCopy) && m.opts.Store.Err() == nil
+	if !hasUnreadableRest {
 		return err
 	}
-	// Nothing readable is left to merge, so keep the files but do not try them again.
+	// The disk works and everything readable was copied, but src still has media that dst lacks. Set
+	// its files aside, so that they are kept but not merged again.
 	kept, err := m.opts.Store.SetAside(src, dst)
 	if err == nil {
 		m.opts.Log.Warn("part of a recording is unreadable and is missing from its replay", "kept", kept)
@@ -81,8 +84,10 @@ func (m *Manager) checkSpace(bytes int64) error {
 	return nil
 }
 
-// BeforeExtend must succeed before media is added to a recording, because players get that media at
-// once. The summary describes the result.
+// BeforeExtend calls Options.OnFallbackRecovered if a replay is about to grow and has media from
+// the fallback, the video that plays while the source is disconnected. It must succeed before
+// media is added to a recording, because players get that media at once. The summary describes the
+// recording as it will be afterwards.
 func (m *Manager) BeforeExtend(ctx context.Context, session string, s recording.Summary) error {
 	if !s.HasFallback || m.opts.OnFallbackRecovered == nil {
 		return nil
@@ -192,8 +197,9 @@ func (m *Manager) moveTail(ctx context.Context, session string, runs []recording
 	return m.truncate(session, end)
 }
 
-// withoutExcluded drops the fallback's runs if a session was cut to exclude them. The videos that they
-// repeat are stored anyway.
+// withoutExcluded drops the runs that show the stream's fallback, if the session's owner has
+// chosen to keep the fallback out of the replay. Nothing is lost, because the fallback only
+// repeats videos that are stored anyway.
 func (m *Manager) withoutExcluded(ctx context.Context, session string, runs []recording.Listing) ([]recording.Listing, error) {
 	if m.opts.ExcludesFallback == nil {
 		return runs, nil

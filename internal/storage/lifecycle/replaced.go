@@ -8,9 +8,10 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// isReplaced reports whether a discarded session's media has moved to other recordings, as it does
-// when a cut is moved. Those recordings may lack some of it: the node that made them may have crashed
-// before it gave them their names, or may never have received all segments.
+// isReplaced reports whether a discarded session's media was copied into new recordings, which
+// happens when a user moves the cut between two replays. The old files must not simply be deleted
+// then: the node that made the new recordings may have crashed before it renamed them into place,
+// or may never have received all segments.
 func (m *Manager) isReplaced(ctx context.Context, session string) (bool, error) {
 	replacements, err := m.opts.Catalog.Replacements(ctx, session)
 	return len(replacements) > 0, err
@@ -72,6 +73,8 @@ func (m *Manager) handOver(ctx context.Context, src, owner string, runs []record
 	}
 	_, hasRoom := m.opts.Store.Free()
 	isBeingRecorded := status.State == catalog.RecordingOpen || m.opts.Store.IsGrowing(owner)
+	// Copy only if the disk has room and nothing is recording the owner. Either way, confirmCopy
+	// fails until the owner's recording has the segments, so the caller keeps src.
 	if hasRoom && !isBeingRecorded {
 		err = m.copyRuns(ctx, src, owner, runs)
 	}

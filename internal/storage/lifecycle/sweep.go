@@ -21,7 +21,8 @@ const scanInterval = time.Minute
 // errLater means that a recording's fate is still open, so that the next sweep must look at it again.
 var errLater = errors.New("recording is not settled yet")
 
-// sweepState lets a sweep skip the work of earlier ones.
+// sweepState lets a sweep skip the work of earlier ones. A recording is "settled" if a sweep has
+// found that it needs nothing more. It is then skipped until its size changes or it is forgotten.
 type sweepState struct {
 	settled settledSizes
 	rescan  atomic.Bool
@@ -92,8 +93,9 @@ func (m *Manager) isProvisional() bool {
 	return m.Recovery != nil && m.Recovery.Provisional != nil && m.Recovery.Provisional()
 }
 
-// revisitProvisional reports whether the catalog is provisional. Once it no longer is, it makes the
-// sweep look again at the recordings that may have lost their videos.
+// revisitProvisional reports whether the catalog is provisional: it shows videos that a conflict
+// may yet take away. Once it no longer is, the sweep looks again at the recordings that were
+// settled meanwhile, because they may have lost their videos.
 func (m *Manager) revisitProvisional() bool {
 	if m.isProvisional() {
 		return true
@@ -144,6 +146,7 @@ func (p *pass) settle(ctx context.Context, session string) error {
 		}
 		return p.completeVideo(ctx, session, &status)
 	}
+	// No video uses the recording and nobody has deleted it, so it may have to be recovered.
 	if err := p.ready(); err != nil {
 		return err
 	}
@@ -178,6 +181,7 @@ func (p *pass) repairAndList(session string) ([]recording.Listing, error) {
 	if store.IsGrowing(session) {
 		return nil, ErrInProgress
 	}
+	// MarkFinished measures the files again.
 	if err := store.MarkFinished(session); err != nil {
 		return nil, err
 	}
@@ -247,9 +251,10 @@ func (p *pass) predecessor(ctx context.Context, session string) (string, error) 
 	return p.previous[session], nil
 }
 
-// undoRollover returns the media of session next to its predecessor, if that has ended without
-// committing the rollover. It returns nil only if the predecessor was deleted, and next must become a
-// video of its own: whoever deleted that replay has not seen this media.
+// undoRollover merges the media of session next back into its predecessor, if the predecessor has
+// ended without committing the rollover. It returns errLater after the merge, or if it must wait.
+// It returns nil only if the predecessor was deleted. Then next must become a video of its own,
+// because the user who deleted that replay has not seen this media.
 func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
 	// In this order, a rollover that is committed between the two reads is not mistaken for an end.
 	before, err1 := p.Status(ctx, previous)

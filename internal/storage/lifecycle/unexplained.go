@@ -9,10 +9,12 @@ import (
 	"github.com/google/uuid"
 )
 
-// tombstoneDelay is how long after a deletion its tombstone may follow.
+// tombstoneDelay is how long after a deletion its tombstone may follow. A tombstone is the record
+// that tells all nodes to delete the files, and shows that the deletion was intended.
 const tombstoneDelay = time.Minute
 
-// isUnexplained reports whether a discarded session has media that nobody may have meant to delete.
+// isUnexplained reports whether a discarded session has media that nobody may have meant to
+// delete. Earlier releases also marked a session as deleted when only its stream was deleted.
 func (m *Manager) isUnexplained(ctx context.Context, session string) (bool, error) {
 	unexplained, err := m.opts.IsUnexplained(ctx, session)
 	if err != nil {

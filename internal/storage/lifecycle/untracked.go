@@ -9,8 +9,10 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// boundary holds what decides where an untracked recording ends. It can change although the
-// recording does not, because any node may find the next session at any time.
+// boundary holds what decides where an untracked recording ends. A recording is untracked if its
+// broadcast may have rolled over to a next session without the catalog's knowledge, as after a
+// restore from a backup. The boundary can change although the recording does not, because any node
+// may find the next session at any time.
 type boundary struct {
 	end       uint64
 	nextState catalog.RecordingState
@@ -28,12 +30,11 @@ func (m *Manager) watchBoundaries(ctx context.Context) error {
 		}
 		if !status.Untracked || m.opts.Store.Size(session) == 0 {
 			delete(m.sweep.boundaries, session)
-		} else if now := (boundary{
-			end:       status.EndSegment,
-			nextState: nextStatus.State,
-			nextSize:  m.opts.Store.Size(next),
-		}); now != before {
-			m.sweep.boundaries[session] = now
+			continue
+		}
+		current := boundary{end: status.EndSegment, nextState: nextStatus.State, nextSize: m.opts.Store.Size(next)}
+		if current != before {
+			m.sweep.boundaries[session] = current
 			m.sweep.settled.forget(session)
 		}
 	}

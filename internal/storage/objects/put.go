@@ -100,7 +100,8 @@ func (u *upload) send() (tag string, err error) {
 		}
 		number := len(parts) + 1
 		existing, ok := uploaded[number]
-		if !ok || existing.Size != length || !strings.EqualFold(strings.Trim(existing.ETag, `"`), hex.EncodeToString(sum)) {
+		isUploaded := ok && existing.Size == length && strings.EqualFold(strings.Trim(existing.ETag, `"`), hex.EncodeToString(sum))
+		if !isUploaded {
 			body := u.body(offset, length)
 			existing, err = u.core.PutObjectPart(u.request, u.bucket, u.key, uploadID, number, body, length, minio.PutObjectPartOptions{
 				Md5Base64: base64.StdEncoding.EncodeToString(sum), DisableContentSha256: u.secure,

@@ -89,6 +89,8 @@ func (r *Recording) Aligned(id media.RenditionID) iter.Seq2[Aligned, error] {
 		for merged, err := range r.Merged(media.Main) {
 			pair := Aligned{Timeline: merged}
 			if err == nil {
+				// Skip the alternate's groups that start before this one. The next group is used
+				// only if it has the same start, keyframe flag and duration.
 				for more && (len(candidate) == 0 || compareStart(candidate, merged) < 0) {
 					candidate, _, more = next()
 				}

@@ -87,7 +87,8 @@ func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 		}
 		at += c.size
 	}
-	if found.mediaSegments = 1; found != e.counts {
+	found.mediaSegments = 1
+	if found != e.counts {
 		return fmt.Errorf("chunks do not match the index: %w", ErrDamaged)
 	}
 	if piece.bare {
@@ -155,7 +156,8 @@ func (a *assembly) buildHeader(piece *downloadPiece, e *entry) error {
 		}
 		for _, c := range t.chunks {
 			c.dstOffset = dataOffset
-			if dataOffset += c.size; c.hasParamSets {
+			dataOffset += c.size
+			if c.hasParamSets {
 				dataOffset += int64(len(piece.paramSets))
 			}
 			a.chunks = append(a.chunks, c)
@@ -184,14 +186,15 @@ func (t *assembledTrack) appendTraf(b []byte, piece *downloadPiece, dataOffset i
 	if outputDTS < 0 {
 		return nil, fmt.Errorf("negative decode time: %w", ErrDamaged)
 	}
+	const version1 = 1 << 24 // a box's version is the byte before its flags
 	b = appendBoxHeader(b, trafBytes+entriesSize, "traf")
 	b = appendBoxHeader(b, tfhdBytes, "tfhd")
 	b = appendUint32s(b, tfhdBaseIsMoof|tfhdDescription, outputTrack.id, t.mapping.description)
 	b = appendBoxHeader(b, tfdtBytes, "tfdt")
-	b = appendUint32s(b, 1<<24)
+	b = appendUint32s(b, version1)
 	b = binary.BigEndian.AppendUint64(b, uint64(outputDTS))
 	b = appendBoxHeader(b, trunBytes+entriesSize, "trun")
-	b = appendUint32s(b, 1<<24|trunDataOffset|trunDuration|trunSize|trunFlags|trunOffset, uint32(len(t.samples)), uint32(dataOffset))
+	b = appendUint32s(b, version1|trunDataOffset|trunDuration|trunSize|trunFlags|trunOffset, uint32(len(t.samples)), uint32(dataOffset))
 	for i := range t.samples {
 		s := &t.samples[i]
 		// Each sample lasts until the next starts, which absorbs gaps between chunks and rounding.

@@ -23,7 +23,8 @@ type cachedSpan struct {
 
 // audioSpanOf returns the span of a piece that has an audio track.
 func (r *Recording) audioSpanOf(p *downloadPiece) (audioSpan, error) {
-	whole := r.Whole() // sections last for only one request
+	// The cache is in the whole recording, because a section lasts for only one request.
+	whole := r.Whole()
 	whole.mu.Lock()
 	cached, ok := whole.audioSpans[p.run.Name]
 	whole.mu.Unlock()

@@ -14,6 +14,7 @@ import (
 // loses its start can serve only as the remote side of PlanMerge.
 func Slice(runs []Listing, from, to uint64) (sliced []Listing) {
 	for _, l := range runs {
+		// position converts a segment number to an index in l.entries, clamped to the run.
 		position := func(number uint64) uint64 { return min(number-min(number, l.Run.First), uint64(l.Len())) }
 		i, j := position(from), position(to)
 		if i >= j {

@@ -62,6 +62,7 @@ func (r *Recording) copyRun(dir string, run Run, p *Piece, check func() error) e
 	for pw.Received() < p.Bytes() {
 		offset, n := p.SourceOffset(pw.Received())
 		_, err := io.CopyN(pw, io.NewSectionReader(source, offset, n), min(n, copyStep))
+		// Sync about once per copyBatch bytes, so that no large backlog stalls the recorders.
 		if err == nil && pw.Received()%copyBatch < copyStep {
 			err = syncData(pw.file)
 		}

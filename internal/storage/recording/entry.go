@@ -110,6 +110,7 @@ func parseEntry(b []byte, i int, run *Run) (entry, error) {
 	if len(b) < entrySize || le.Uint32(b[entryCRC:]) != entryChecksum(b, i) {
 		return entry{}, fmt.Errorf("index of %s: checksum mismatch in entry %d: %w", run.Name, i, ErrDamaged)
 	}
+	// u64 and u32 return the nth 8-byte and 4-byte field; see the layout above.
 	u64 := func(n int) int64 { return int64(le.Uint64(b[8*n:])) }
 	u32 := func(n int) int64 { return int64(le.Uint32(b[80+4*n:])) }
 	flags := u32(8)
@@ -165,7 +166,8 @@ func (e *entry) accumulate(previous *entry) {
 	if d := e.Duration.Seconds(); e.Duration >= time.Second {
 		e.peakBitRate = uint32(min(float64(e.Size)*8/d, math.MaxUint32))
 	}
-	if e.counts.mediaSegments = 1; e.Size == 0 {
+	e.counts.mediaSegments = 1
+	if e.Size == 0 { // a gap, which has no chunks to take the times from
 		e.counts.mediaSegments = 0
 		e.minDTS, e.maxEnd = e.Start, e.Start+e.Duration
 	}

@@ -46,8 +46,9 @@ func (f Format) String() string {
 	return strings.Join(names, ", ")
 }
 
-// format returns the run's format. The fallback matches any AAC configuration, so that a short
-// dropout does not split a replay; see isMutedIn.
+// format returns the run's format. For a run of the fallback video, AAC stays zero and so matches
+// any configuration. A short dropout of the source therefore does not split a replay; see
+// isMutedIn.
 func (r *Run) format() (f Format) {
 	for codec := range strings.SplitSeq(r.Codecs, ",") {
 		if family, _, _ := strings.Cut(codec, "."); family == "mp4a" || family == "opus" {

@@ -75,12 +75,15 @@ func (f *fragment) parse(b []byte) error {
 		return errLayout
 	}
 	u32 := binary.BigEndian.Uint32
+	// The moof must fill b, its mfhd must have 16 bytes, and the traf at offset 24 must fill the
+	// rest.
 	if u32(b) != uint32(len(b)) || u32(b[8:]) != 16 || uint64(u32(b[24:])) != uint64(len(b)-24) {
 		return errLayout
 	}
 	tfhd := cutBox(b[32:], "tfhd")
 	tfdt := cutBox(b[32+len(tfhd):], "tfdt")
 	trun := cutBox(b[32+len(tfhd)+len(tfdt):], "trun")
+	// The tfdt must have version 1, with a 64-bit time, and no box may follow the trun.
 	if len(tfdt) != 20 || tfdt[8] != 1 || 32+len(tfhd)+len(tfdt)+len(trun) != len(b) {
 		return errLayout
 	}
@@ -150,7 +153,8 @@ func (f *fragment) parseTrun(b []byte, moofSize int) error {
 		return errLayout
 	}
 	f.samples, f.sampleTable = int(count), b[20:]
-	if f.firstFlags = f.defaultFlags; f.trunFields&trunFirstFlags != 0 {
+	f.firstFlags = f.defaultFlags
+	if f.trunFields&trunFirstFlags != 0 {
 		if len(f.sampleTable) < 4 {
 			return errLayout
 		}

@@ -227,6 +227,8 @@ func (r *Recording) PrepareHashes(ctx context.Context) error {
 	}
 	path := filepath.Join(r.dir, HashCacheFile)
 	b, _ := os.ReadFile(path)
+	// Move the records that the whole recording or the current trim needs from unused to kept. The
+	// records that remain in unused belong to earlier trims.
 	unused, kept := parseHashCache(b), b[:0]
 	for _, rec := range []*Recording{r.Whole(), view} {
 		for m := range rec.allMerged() {

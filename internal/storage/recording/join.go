@@ -90,6 +90,8 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 	shift := ticksCeil(p.shift, timescale)
 	hasAudio := span.segments > 0
 	if !hasAudio {
+		// Treat the piece's audio as empty and placed at its end, so that silence fills the whole
+		// piece.
 		end := ticksCeil(p.end-p.shift, audio.timescale)
 		span = audioSpan{start: end, end: end, segments: min(p.last.total().mediaSegments, int64(p.segmentCount))}
 	}
@@ -98,6 +100,7 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 		return nil
 	case hasAudio && j.previous == nil: // the start of the download
 	case hasAudio && j.hadAudio && p.continues(j.previous):
+		// There is no hole, so the audio moves by the same offset as the previous audio.
 		audio.offset = j.previous.audio().offset
 	default:
 		codec, err := j.codecOf(audio.description, init)
@@ -108,7 +111,8 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 		s := silence{frame: codec.Silence(), frameTicks: max(codec.FrameTicks(audio.timescale), 1), segments: span.segments}
 		s.frames = max(hole+s.frameTicks/2, 0) / s.frameTicks
 		s.start = span.start - s.frames*s.frameTicks
-		// Keep a hole of many minutes before one segment, which would take too much memory to fill.
+		// Fill the hole, unless the codec has no silent frame, or the hole lasts many minutes per
+		// segment, which would take too much memory.
 		if s.frame != nil && s.frames <= s.segments*maxSamples {
 			p.silence = s
 			audio.offset = j.end - shift - rescale(s.start, audio.timescale, timescale)

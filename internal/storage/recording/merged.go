@@ -107,7 +107,8 @@ func (r *Recording) FindMerged(name m3u8.Name) (Merged, bool) {
 	var m Merged
 	for i, n := range name.Split() {
 		run, segment, ok := r.Find(n.Rendition, n.Epoch, n.Number)
-		if m = append(m, RunSegment{&run, segment}); !ok || i > 0 && !m[i].Follows(&m[i-1]) {
+		m = append(m, RunSegment{&run, segment})
+		if !ok || i > 0 && !m[i].Follows(&m[i-1]) {
 			return nil, false
 		}
 	}

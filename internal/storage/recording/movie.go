@@ -93,6 +93,7 @@ func (m *movieInit) read(b []byte) error {
 // parseTimescale returns the timescale of an mvhd or mdhd box. Both boxes start with the same
 // fields (ISO/IEC 14496-12, sections 8.2.2 and 8.4.2).
 func parseTimescale(b box) (uint32, error) {
+	// The byte after the box header is the version. Version 1 has two 64-bit times before the field.
 	at := 20
 	if len(b.data) > boxHeaderSize && b.data[boxHeaderSize] == 1 {
 		at = 28
@@ -105,6 +106,7 @@ func parseTimescale(b box) (uint32, error) {
 
 // trackIDOffset returns the offset of the track ID in a tkhd box.
 func trackIDOffset(tkhd box) (at int, err error) {
+	// As in parseTimescale, the offset depends on the box's version.
 	at = 20
 	if len(tkhd.data) > boxHeaderSize && tkhd.data[boxHeaderSize] == 1 {
 		at = 28
@@ -351,7 +353,7 @@ func (t *outTrack) trak() ([]byte, error) {
 		case "/mdia/minf/stbl/stsd":
 			return buildBox("stsd", append([][]byte{stsd}, t.entries...)...), nil
 		case "/mdia", "/mdia/minf", "/mdia/minf/stbl":
-			return nil, nil
+			return nil, nil // descend towards stsd
 		}
 		return b.data, nil
 	})

@@ -13,8 +13,9 @@ import (
 // ErrNotMP3 means that a rendition has a track that is not MP3.
 var ErrNotMP3 = errors.New("not MP3 audio")
 
-// MP3 is like MP4, but the file consists of bare MP3 frames. The first one has the length and a
-// seek table, because a station's tracks and presenters differ in bit rate.
+// MP3 is like MP4, but the file consists of bare MP3 frames. An extra frame at the start holds the
+// duration and a seek table. Players could not work those out from the bit rate, which differs
+// between a station's tracks and presenters.
 func (r *Recording) MP3(id media.RenditionID) (*MP4, error) {
 	m, info, err := r.planMP3(id)
 	if err != nil {
@@ -36,6 +37,8 @@ func (r *Recording) MP3Size(id media.RenditionID) int64 {
 	return m.size
 }
 
+// planMP3 returns a download that still lacks its first frame, and that frame's contents without
+// the seek table.
 func (r *Recording) planMP3(id media.RenditionID) (m *MP4, info mpegaudio.Info, err error) {
 	if slices.ContainsFunc(r.Runs(id), func(run Run) bool { return !run.isMP3() && r.Len(run) > 0 }) {
 		return nil, info, ErrNotMP3
@@ -71,8 +74,9 @@ func (p *downloadPiece) mp3Duration(t tally) time.Duration {
 	return time.Duration(t.samples) * mpegaudio.FrameDuration(int(p.run.Tracks[0].Timescale))
 }
 
-// seekTable returns mpegaudio.Info.Offsets. It returns nil if the bit rate is so even that the
-// table, which has a resolution of 1/256 of the file, would make seeking less exact.
+// seekTable returns the byte offset at each percent of the duration, for mpegaudio.Info.Offsets.
+// It returns nil if the bit rate is so even that the table, which has a resolution of 1/256 of the
+// file, would make seeking less exact.
 func (m *MP4) seekTable(info mpegaudio.Info) (*[100]int64, error) {
 	var offsets [100]int64
 	var start time.Duration // of pieces[0]
@@ -87,7 +91,8 @@ func (m *MP4) seekTable(info mpegaudio.Info) (*[100]int64, error) {
 			return nil, err
 		}
 		deviation := offset - info.Bytes*int64(percent)/100
-		offsets[percent], even = offset, even && max(deviation, -deviation) <= info.Bytes/512
+		offsets[percent] = offset
+		even = even && max(deviation, -deviation) <= info.Bytes/512
 	}
 	if even {
 		return nil, nil

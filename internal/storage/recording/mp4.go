@@ -120,6 +120,8 @@ func (m *MP4) planRun(run Run, output *movie, mute bool) (*downloadPiece, error)
 	if !ok {
 		return &downloadPiece{}, nil
 	}
+	// If the run's start is trimmed, the index lacks the exact first decode time, so read it from
+	// the media.
 	if run.cut != nil && run.cut.skipped > 0 {
 		if last.minDTS, err = run.cut.minDTS(m.dir, m.remote, run.Name); err != nil {
 			return nil, err
@@ -235,7 +237,7 @@ func eofAsDamaged(err error) error {
 
 // mediaOffset returns the offset at which the media starts.
 func (m *MP4) mediaOffset() int64 {
-	if m.sidx == nil { // see MP3
+	if m.sidx == nil { // an MP3 download has no sidx boxes
 		return int64(len(m.head))
 	}
 	return int64(len(m.head)) + m.sidx[0].size() + m.sidx[0].followingSize

@@ -37,7 +37,8 @@ func (l *Listing) Fragments(s Section, read func(offset, size int64) ([]byte, er
 		var err error
 		f.Init, err = read(0, l.Run.InitSize)
 		for i := 0; i < len(l.entries) && err == nil; i++ {
-			if f.Segment = l.entries[i].Segment; f.Size == 0 || !s.Contains(Position{l.Run.Epoch, f.Number}) {
+			f.Segment = l.entries[i].Segment
+			if f.Size == 0 || !s.Contains(Position{l.Run.Epoch, f.Number}) {
 				continue
 			}
 			if f.Data, err = read(f.Offset, f.Size); err == nil && !yield(f, nil) {

@@ -148,7 +148,7 @@ func (r *Reader) readSidx(p []byte, s *sidx, offset int64) (int, error) {
 	if err := r.openPiece(piece); err != nil {
 		return 0, err
 	}
-	const limit = 512
+	const limit = 512 // references generated per call
 	referenceCount := 1 + int(min(int64(len(p)), limit*sidxReferenceSize)/sidxReferenceSize)
 	b, err := s.append(nil, piece, r.index, reference-first, min(reference+referenceCount, last)-first)
 	if err != nil {
@@ -197,18 +197,20 @@ func (r *Reader) seekSegment(offset int64) error {
 		}
 		i = max(n-1, 0)
 	}
-	for r.segmentIndex = -1; i < piece.segmentCount; i++ {
+	r.segmentIndex = -1 // no segment is loaded until the loop succeeds
+	for ; i < piece.segmentCount; i++ {
 		e, err := r.index.readEntry(i)
 		if err != nil {
 			return err
 		}
 		if e.Size == 0 {
-			continue
+			continue // a gap has no bytes in the download
 		}
 		if err := r.assembly.read(&r.scan, piece, &e); err != nil {
 			return fmt.Errorf("%s.mp4, segment %d: %w", piece.run.Name, e.Number, err)
 		}
-		if r.segmentOffset = piece.offsetOf(&e); offset < r.segmentOffset || offset >= r.segmentOffset+r.assembly.size {
+		r.segmentOffset = piece.offsetOf(&e)
+		if offset < r.segmentOffset || offset >= r.segmentOffset+r.assembly.size {
 			break
 		}
 		r.segmentIndex, r.chunkIndex = i, 0

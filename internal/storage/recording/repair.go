@@ -99,6 +99,7 @@ func repairRun(dir string, name Name, report *RepairReport) error {
 	}
 	w := &Writer{index: index, media: file, hash: sha256.New(), dirty: true}
 	err = w.repair(name, report)
+	// A damaged run without any chunks has nothing worth keeping, so it is removed below as empty.
 	if errors.Is(err, ErrDamaged) && hasNoChunks(file) {
 		err = nil
 	}

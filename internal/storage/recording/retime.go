@@ -9,10 +9,15 @@ import (
 	"shoal/internal/media"
 )
 
-// Retimed returns a view of a section in which the media starts at decode time 0. It returns r
-// itself if the section sets neither From nor Format. Only the media is rewritten; the view's
-// indexes keep the recorded times. Runs with rewritten media get new names, because caches identify
-// a run's bytes by its name.
+// This file makes a replay whose start is trimmed begin at time 0, because programs that save an HLS
+// playlist keep its timestamps. The files on disk do not change. Instead, a fixed shift is subtracted
+// from the decode time (DTS) in each chunk's tfdt box while the media is read.
+
+// Retimed returns a view of the section r in which the media starts at decode time 0. It returns r
+// itself if the section cannot have lost its start, because it sets neither From nor Format, or if
+// the media already starts at 0. Only the media is rewritten; the view's indexes keep the recorded
+// times. Runs with rewritten media get new names, because caches identify a run's bytes by its
+// name.
 func (r *Recording) Retimed() (*Recording, error) {
 	if r.section.From == (Position{}) && r.section.Format == (Format{}) {
 		return r, nil
@@ -29,31 +34,39 @@ func (r *Recording) Retimed() (*Recording, error) {
 		return r, nil
 	}
 	view := &Recording{dir: r.dir, parent: r.parent, section: r.section, shift: start.Truncate(time.Millisecond)}
+	// The clock may restart in a later epoch, that is, when a node claims the stream again. The
+	// shift would make that epoch's times negative, so it and all later epochs keep their times.
 	for _, run := range main {
 		if run.Epoch != main[0].Epoch && run.Start < view.shift {
 			view.unshiftedFrom = run.Epoch
 			break
 		}
 	}
-	files := retimedFiles{view, r, map[string]Run{}}
+	files := retimedFiles{view: view, section: r, sources: map[string]Run{}}
 	for _, run := range r.runs {
 		source := run
 		if view.Shift(&run) > 0 {
+			// The new name has no index file. A runCut makes openIndex use the recorded run's
+			// file, so an untrimmed run gets a runCut that covers all of its segments.
 			if run.cut == nil {
 				run.cut = &runCut{source: run, count: r.Len(run)}
 			}
-			// Derive a piece number that no recorded run has, as cutRun does.
+			// Piece is part of the name. Derive it from the shift, so that each shift has its own
+			// name. The top bit keeps it distinct from the piece numbers of recorded runs.
 			run.Piece = 1<<31 | crc32.Checksum(fmt.Appendf(nil, "%s %d", run.Name, view.shift), castagnoli)
 			run.Name = run.name().String()
 		}
-		view.runs, files.sources[run.Name] = append(view.runs, run), source
+		view.runs = append(view.runs, run)
+		files.sources[run.Name] = source
 	}
+	// Despite its name, the field remote can replace any media files, also local ones.
 	view.remote = files
 	return view, nil
 }
 
 // minDTS returns the lowest decode time of a run.
 func (r *Recording) minDTS(run Run) (time.Duration, error) {
+	// If the run's start is trimmed, the index lacks the value, so it is read from the media.
 	if run.cut != nil && run.cut.skipped > 0 {
 		return run.cut.minDTS(r.dir, r.remote, run.Name)
 	}
@@ -82,6 +95,7 @@ type retimedFiles struct {
 	sources       map[string]Run // the section's runs, by their names in the view
 }
 
+// Open implements RemoteMedia. It wraps the section's file in a retimedFile if the run is shifted.
 func (s retimedFiles) Open(name string) (Media, error) {
 	run := s.sources[name]
 	f, err := s.section.Media(run)
@@ -111,7 +125,8 @@ type retimedFile struct {
 	patches                  []tfdtPatch
 }
 
-// tfdtPatch is the value of a tfdt box, and its offset in the file.
+// tfdtPatch is the shifted decode time of one chunk, and the file offset of the bytes that it
+// replaces.
 type tfdtPatch struct {
 	offset int64
 	value  [8]byte
@@ -122,9 +137,11 @@ func (f *retimedFile) Close() error {
 	return f.Media.Close()
 }
 
+// ReadAt reads the recorded bytes, and then overwrites the decode times among them.
 func (f *retimedFile) ReadAt(p []byte, offset int64) (int, error) {
 	n, readErr := f.Media.ReadAt(p, offset)
 	end := offset + int64(n)
+	// Visit each segment that the read touches. The init segment has no decode times.
 	for at := max(offset, f.index.run.InitSize); at < end; at = f.segmentEnd {
 		if at < f.segmentStart || at >= f.segmentEnd {
 			if err := f.loadSegment(at); err != nil {
@@ -132,6 +149,7 @@ func (f *retimedFile) ReadAt(p []byte, offset int64) (int, error) {
 			}
 		}
 		for _, t := range f.patches {
+			// The read may begin or end within a patch, so copy only the bytes that overlap.
 			if t.offset < end && t.offset+int64(len(t.value)) > offset {
 				copy(p[max(0, t.offset-offset):n], t.value[max(0, offset-t.offset):])
 			}
@@ -151,6 +169,7 @@ func (f *retimedFile) loadSegment(at int64) error {
 	if err != nil {
 		return eofAsDamaged(err)
 	}
+	// Clear the range first, so that incomplete patches are not used after an error.
 	f.segmentStart, f.segmentEnd, f.patches = 0, 0, f.patches[:0]
 	for at := e.Offset; at < e.end(); {
 		c, err := f.scan.readChunkHeader(at, e.end())
@@ -160,7 +179,9 @@ func (f *retimedFile) loadSegment(at int64) error {
 		for _, track := range f.index.run.Tracks {
 			if track.ID == c.track {
 				t := tfdtPatch{offset: at + int64(c.dtsOffset)}
-				binary.BigEndian.PutUint64(t.value[:], uint64(max(0, c.dts-rescale(f.shift.Milliseconds(), 1000, track.Timescale))))
+				shiftTicks := rescale(f.shift.Milliseconds(), 1000, track.Timescale)
+				shiftedDTS := max(0, c.dts-shiftTicks) // the field is unsigned
+				binary.BigEndian.PutUint64(t.value[:], uint64(shiftedDTS))
 				f.patches = append(f.patches, t)
 			}
 		}

@@ -108,8 +108,11 @@ func (r *Recording) cutRun(run Run, s Section) (_ Run, ok bool, err error) {
 	}
 	defer idx.close()
 	from, to := s.segmentRange(&run, idx.entryCount)
-	if from >= to || to-from == idx.entryCount {
-		return run, from < to, nil
+	if from >= to {
+		return run, false, nil
+	}
+	if to-from == idx.entryCount {
+		return run, true, nil // the whole run is included, so it keeps its name
 	}
 	cut := &runCut{source: run, skipped: from, count: to - from}
 	if cut.first, err = idx.readEntry(from); err != nil {

@@ -49,6 +49,7 @@ func (c *runCut) minDTS(dir string, remote RemoteMedia, name string) (time.Durat
 	}
 	defer f.Close()
 	lowest, scan, seen := c.first.Start, scanner{file: f}, map[uint32]bool{}
+	// Read the chunks of the first segment until every track has appeared.
 	for at, end := c.source.InitSize, c.source.InitSize+c.first.Size; at < end && len(seen) < len(c.source.Tracks); {
 		chunk, err := scan.readChunkHeader(at, end)
 		if err != nil {

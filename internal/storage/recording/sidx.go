@@ -39,6 +39,7 @@ func planSidx(pieces []downloadPiece, tracks []*outTrack, limit int) []sidx {
 	for i := range pieces {
 		total += pieces[i].last.total().mediaSegments
 	}
+	// The last reference of each piece may be only partly filled, so reserve one for each piece.
 	segmentsPerRef := 1 + int((total-1)/int64(max(1, limit-len(pieces))))
 	references := 0
 	for i := range pieces {
@@ -68,7 +69,7 @@ func (s *sidx) ticks(d time.Duration) int64 {
 func (s *sidx) header(start time.Duration) []byte {
 	be := binary.BigEndian
 	b := appendBoxHeader(make([]byte, 0, sidxHeaderSize), s.size(), "sidx")
-	b = appendUint32s(b, 1<<24, s.track, s.timescale)
+	b = appendUint32s(b, 1<<24, s.track, s.timescale) // 1<<24 is version 1 without flags
 	b = be.AppendUint64(b, uint64(s.ticks(start)))
 	b = be.AppendUint64(b, uint64(s.followingSize))
 	return appendUint32s(b, uint32(s.references)&0xffff)

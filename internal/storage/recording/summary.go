@@ -44,8 +44,8 @@ func (s *Summary) add(run *Run, d time.Duration) {
 	s.Rate = max(s.Rate, int(math.Round(run.FrameRate)))
 }
 
-// Preview estimates the Summary of a recording after the plan has added its pieces. It leaves out
-// their size, and the cuts.
+// Preview estimates the Summary of a recording after the plan has added its pieces. The estimate
+// ignores the pieces' size in bytes, and m.Cuts.
 func (m *MergePlan) Preview(existing []Listing) Summary {
 	s := SummaryOf(existing)
 	for _, p := range m.Pieces {

@@ -50,6 +50,8 @@ func (t Tags) userData() []byte {
 		add("\xa9day", t.Date.UTC().Format(time.RFC3339))
 	}
 	versionAndFlags := make([]byte, 4)
+	// The handler type "mdir" and the vendor "appl" mark iTunes metadata. The other fields are
+	// zero.
 	handler := buildBox("hdlr", versionAndFlags, make([]byte, 4), []byte("mdirappl"), make([]byte, 9))
 	return buildBox("udta", buildBox("meta", versionAndFlags, handler, buildBox("ilst", items...)))
 }

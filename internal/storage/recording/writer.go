@@ -167,7 +167,8 @@ func (w *Writer) countChunk(c *media.Chunk) error {
 	if v := w.run.track(media.Video); f.independent && v != nil && c.Track == v.ID {
 		t.keyframes = 1
 	}
-	if w.openEntry.counts = w.openEntry.counts.plus(t); w.openEntry.counts.chunks > maxChunks || w.openEntry.counts.samples > maxSamples {
+	w.openEntry.counts = w.openEntry.counts.plus(t)
+	if w.openEntry.counts.chunks > maxChunks || w.openEntry.counts.samples > maxSamples {
 		return errTooManyFrames
 	}
 	return nil
@@ -190,6 +191,7 @@ func (w *Writer) Flush() error {
 			return fmt.Errorf("record: %w", errEmptyWrite)
 		}
 		offset += int64(n)
+		// Drop the slices that were written completely.
 		for ; len(rest) > 0 && n >= len(rest[0]); rest = rest[1:] {
 			n -= len(rest[0])
 		}
@@ -243,11 +245,11 @@ func (w *Writer) EndSegment(s *media.Segment) error {
 	if e.Size > 0 {
 		w.hash.Sum(e.SHA256[:0])
 	}
-	hash := w.hash
+	segmentHash := w.hash // writeEntry replaces w.hash
 	if err := w.writeEntry(&e); err != nil {
 		return err
 	}
-	w.merged.add(RunSegment{&w.run, e.Segment}, hash, w.media)
+	w.merged.add(RunSegment{&w.run, e.Segment}, segmentHash, w.media)
 	return nil
 }
 

@@ -58,7 +58,8 @@ func (m *Manager) archivePass(ctx context.Context) error {
 	if a.backingOff(opRead, opDelete) {
 		return nil
 	}
-	// Without another request, a single failed read would be reported until the next audit.
+	// Check the bucket at the start, and again after a failed read. Only a successful request
+	// clears that failure, and there may be no other request until the next audit.
 	if !a.bucketChecked || a.hasFailed(opRead) {
 		if err := a.do(ctx, opRead, a.bucket.Check); err != nil {
 			return err
@@ -171,7 +172,8 @@ func (m *Manager) uploadThumbnails(ctx context.Context) error {
 		if err != nil && (a.backingOff(opRead, opWrite, opDelete) || errors.Is(err, errBackingOff) || ctx.Err() != nil) {
 			return err
 		}
-		if delete(a.pendingThumbnails, thumb); err != nil {
+		delete(a.pendingThumbnails, thumb)
+		if err != nil {
 			a.log.Warn("failed to upload thumbnail to S3", "video", thumb.video, "error", err)
 		}
 	}
@@ -195,6 +197,8 @@ func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	}
 	inputs.idle = len(sessions) == 0
 	a.metrics.waiting.Set(float64(len(sessions)))
+	// Waiting for 0 bytes only checks whether replays may be sent over the current Internet
+	// connection.
 	if a.backingOff(opWrite) || m.uplink.Wait(ctx, 0) != nil {
 		return nil
 	}
@@ -220,7 +224,8 @@ func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 			a.rejectedAt[session] = m.now()
 			return err
 		}
-		if retry.delay = min(max(2*retry.delay, minBackoff), maxBackoff); retry.delay == minBackoff {
+		retry.delay = min(max(2*retry.delay, minBackoff), maxBackoff)
+		if retry.delay == minBackoff { // log only the first failure
 			a.log.Warn("failed to upload recording to S3; retrying", "session", session, "error", err)
 		}
 		retry.retryAt = m.now().Add(retry.delay)
@@ -284,7 +289,8 @@ func (m *Manager) shouldUpload(session string, replicas []Replica, nodes []strin
 	if len(complete) == 0 || rendezvous.Rank(session, complete)[0] != m.self || m.store.IsGrowing(session) {
 		return false
 	}
-	return !archived.Complete || newest.At.After(archived.At) && newest.Bytes != archived.Bytes
+	isOutdated := newest.At.After(archived.At) && newest.Bytes != archived.Bytes
+	return !archived.Complete || isOutdated
 }
 
 // audit lists the bucket and compares it with the replicated state. It unregisters missing or

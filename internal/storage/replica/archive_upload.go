@@ -64,7 +64,8 @@ func (m *Manager) uploadRecording(ctx context.Context, session string) error {
 	if !slices.Equal(outlineOf(current), outlineOf(local)) {
 		return fmt.Errorf("recording %s changed during upload to S3", session)
 	}
-	if _, err := m.proposer.Propose(ctx, putReplica{session, ArchiveNodeID, recording.SummaryOf(local).Bytes, true}); err != nil {
+	register := putReplica{Session: session, Node: ArchiveNodeID, Bytes: recording.SummaryOf(local).Bytes, Whole: true}
+	if _, err := m.proposer.Propose(ctx, register); err != nil {
 		if errors.Is(err, ErrGone) {
 			return m.deleteFromBucket(ctx, session)
 		}
@@ -87,7 +88,7 @@ func (m *Manager) loadManifest(ctx context.Context, session string, local []reco
 		return nil, err
 	}
 	if merge := recording.PlanMerge(local, remote); !merge.Empty() {
-		_, err := m.proposer.Propose(ctx, putReplica{session, m.self, recording.SummaryOf(local).Bytes, false})
+		_, err := m.proposer.Propose(ctx, putReplica{Session: session, Node: m.self, Bytes: recording.SummaryOf(local).Bytes, Whole: false})
 		return nil, errors.Join(fmt.Errorf("S3 replica of recording %s has segments that are missing locally", session), err)
 	}
 	return s.cached, nil
@@ -97,7 +98,7 @@ func (m *Manager) loadManifest(ctx context.Context, session string, local []reco
 func (m *Manager) commitManifest(ctx context.Context, previous, next *manifest) error {
 	b, err := encodeManifest(next)
 	if len(b) > maxManifest {
-		next.Hashes = nil
+		next.Hashes = nil // they are only a cache, which readers can compute from the media
 		b, err = encodeManifest(next)
 	}
 	if err != nil {
@@ -143,6 +144,8 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 		return nil, err
 	}
 	lastCheck := m.now()
+	// Besides limiting the rate, throttle applies deletions during a long upload, and aborts the
+	// upload if this recording has been deleted.
 	throttle := func(ctx context.Context, n int) error {
 		if now := m.now(); now.Sub(lastCheck) >= deletionInterval {
 			lastCheck = now
@@ -253,6 +256,8 @@ func (m *Manager) pruneThumbnails(ctx context.Context, video string, stored map[
 	}
 	slices.Sort(versions)
 	for _, version := range versions[:max(0, len(versions)-2)] {
+		// Without a size and the extension, the name is a prefix that matches all sizes of the
+		// version.
 		name := (thumbnail{video, version, ""}).name()
 		if err := m.archive.remove(ctx, strings.TrimSuffix(name, ".jpg")); err != nil {
 			return err

@@ -8,9 +8,10 @@ import (
 	"shoal/internal/storage/objects"
 )
 
-// removeKeptVersions repeats the deletions that only hid their objects, because of a missing
-// permission or Object Lock. It leaves the versions of what someone else has deleted, which may be
-// the last copy. The map holds the newest thumbnail version in the bucket, by video.
+// removeKeptVersions retries this cluster's deletions that only hid their objects in a versioned
+// bucket, because of a missing permission or Object Lock. If someone else has deleted an object,
+// its old versions are kept, because they may be the last copy. The map holds the newest thumbnail
+// version in the bucket, by video.
 func (m *Manager) removeKeptVersions(ctx context.Context, newestThumbnails map[string]int64) error {
 	a := m.archive
 	uuids := map[string]bool{}

@@ -111,9 +111,9 @@ func firstSegmentFrom(local []recording.Listing, minNumber uint64) (first uint64
 func missedPieces(local, remote []recording.Listing, joinedAt uint64) recording.MergePlan {
 	pieces := slices.DeleteFunc(recording.PlanMerge(local, remote).Pieces, func(p recording.Piece) bool {
 		end := p.Run.First + uint64(p.Len())
-		return end > joinedAt && !slices.ContainsFunc(local, func(l recording.Listing) bool {
-			return l.Run.Rendition == p.Run.Rendition && l.Run.First >= end
-		})
+		isLaterRun := func(l recording.Listing) bool { return l.Run.Rendition == p.Run.Rendition && l.Run.First >= end }
+		wasMissed := end <= joinedAt || slices.ContainsFunc(local, isLaterRun)
+		return !wasMissed
 	})
 	slices.SortStableFunc(pieces, func(a, b recording.Piece) int { return cmp.Compare(a.Run.First, b.Run.First) })
 	return recording.MergePlan{Pieces: pieces}

@@ -11,10 +11,12 @@ import (
 )
 
 const (
-	// maxSurveyAge allows for the last step of a large transfer, which reads the whole file.
+	// maxSurveyAge is how old the survey, which compares the videos with their replicas, may be
+	// before the check's result is unknown. It allows for the last step of a large transfer, which
+	// reads the whole file and delays the survey.
 	maxSurveyAge = 10 * time.Minute
-	// maxListedFaults limits the results of each kind, because a restore can leave thousands of videos
-	// without media. Each result counts all of its kind.
+	// maxListedFaults limits the results for each reason, because a restore can leave thousands of
+	// videos without media. Result.Count still holds the total for the reason.
 	maxListedFaults = 5
 )
 

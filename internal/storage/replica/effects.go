@@ -2,7 +2,8 @@ package replica
 
 import "shoal/internal/sys/effect"
 
-// A tombstone completes a deletion, so it must find room wherever the deletion has.
+// Declare lets a node queue the command without quorum. A tombstone completes the deletion of a
+// recording, so it must be accepted wherever that deletion was.
 func (*putTombstone) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Recording, Withdraws: effect.Always, Offline: &effect.Offline{
 		Automatic: true,

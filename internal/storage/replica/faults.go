@@ -27,7 +27,8 @@ func (m *Manager) faults() []fault {
 	return all
 }
 
-// overdue returns the shortfalls that have lasted too long.
+// overdue returns a fault for each recording that has had too few replicas for longer than its
+// grace period, or whose transfer has been failing for stallGrace.
 func (s *survey) overdue(now time.Time) (all []fault) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

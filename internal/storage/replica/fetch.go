@@ -57,6 +57,8 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 		requiredCount-- // a response from the bucket is optional if a node has a complete replica
 	}
 	remotes, fetchErr := m.queryHolders(ctx, input.session, local, holders, requiredCount)
+	// If the local files are unregistered, and enough other nodes already have all of their
+	// segments, delete the files instead of completing them.
 	if copies := fullCopies(input, local, remotes); len(copies) >= input.targetCount && !input.mustHold() {
 		if err := m.removeSurplus(input.session, copies, nil); !errors.Is(err, lifecycle.ErrNoCopy) {
 			return err
@@ -251,7 +253,9 @@ func (m *Manager) registerReplica(
 		if merge := recording.PlanMerge(local, remotes[i].runs); !merge.Empty() {
 			complete = false
 		}
-		// The other node compares only with newer replicas, and may have read this one before its repair.
+		// If this replica has segments that a newer, complete replica lacks, register it again.
+		// The other node compares only with replicas that are newer than its own, and may have
+		// read this one before it was repaired.
 		other := input.replicaOn(remotes[i].node)
 		if other != nil && localReplica != nil && other.Complete && other.At.After(localReplica.At) {
 			changed = changed || len(recording.PlanMerge(remotes[i].runs, local).Pieces) > 0
@@ -272,6 +276,7 @@ func (m *Manager) registerReplica(
 	if fetchErr != nil {
 		return fetchErr
 	}
+	// Remember which versions of the other replicas were compared, so that the next pass skips them.
 	for i := range input.replicas {
 		if replica := &input.replicas[i]; replica.Node != m.self {
 			if n := input.node(replica.Node); n != nil && n.alive {
@@ -313,7 +318,8 @@ func (m *Manager) removeLocal(ctx context.Context, input *planInput, planned *st
 		}
 		if merge := recording.PlanMerge(remote, local); !merge.Empty() {
 			// Register the replica again, so that the other nodes compare it with their replicas.
-			_, err := m.proposer.Propose(ctx, putReplica{input.session, m.self, recording.SummaryOf(local).Bytes, true})
+			register := putReplica{Session: input.session, Node: m.self, Bytes: recording.SummaryOf(local).Bytes, Whole: true}
+			_, err := m.proposer.Propose(ctx, register)
 			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, input.session), err)
 		}
 		copies = append(copies, remote)

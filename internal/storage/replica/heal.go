@@ -12,8 +12,8 @@ import (
 // maxHealDelay is long, so that damage that cannot be repaired lets the disks sleep.
 const maxHealDelay = 6 * time.Hour
 
-// healDamaged repairs the damaged local recordings from other replicas. It also has those verified
-// again whose files have changed, or whose videos were deleted.
+// healDamaged repairs the damaged local recordings from other replicas. If a recording's files
+// have changed or were deleted since the damage was found, it requests a new verification instead.
 func (m *Manager) healDamaged(ctx context.Context) {
 	retries := map[string]retryState{}
 	for session, found := range m.verifier.allDamaged() {
@@ -31,6 +31,8 @@ func (m *Manager) healDamaged(ctx context.Context) {
 		if len(donors) == 0 || m.now().Before(backoff.retryAt) {
 			continue
 		}
+		// Wrong bytes are overwritten in place. Any other damage, such as a short file, needs a
+		// new fetch.
 		if errors.Is(found.damage, recording.ErrCorrupt) {
 			err = m.patch(ctx, session, dir, found.position, donors)
 		} else {
@@ -80,7 +82,8 @@ func (m *Manager) refetch(ctx context.Context, session string) error {
 	return m.markChanged(ctx, session)
 }
 
-// patch replaces the corrupt segments from the given position on, with those of the first donor that can.
+// patch replaces the corrupt segments from the given position on. It tries the donors in order
+// until one succeeds, and then verifies the recording again.
 func (m *Manager) patch(ctx context.Context, session, dir string, position int, donors []string) (err error) {
 	defer m.verify(ctx, session)
 	for _, donor := range donors {

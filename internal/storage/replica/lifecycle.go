@@ -75,7 +75,7 @@ func (m *Manager) purge(ctx context.Context, session string) error {
 // Join merges local recording src into local recording dst (see lifecycle.Manager.Merge), and
 // replicates the result.
 func (m *Manager) Join(ctx context.Context, src, dst string) error {
-	if m.isGrowing(dst) { // unlike Merge, this sees a backfill
+	if m.isGrowing(dst) { // Merge checks only for a recorder, and not for a running Backfill
 		return fmt.Errorf("append recording %s to %s: %w", src, dst, lifecycle.ErrInProgress)
 	}
 	if err := m.Lifecycle.Merge(ctx, src, dst); err != nil {
@@ -86,7 +86,9 @@ func (m *Manager) Join(ctx context.Context, src, dst string) error {
 	return nil
 }
 
-// markChanged makes the other holders compare their replicas with the local one, which has grown.
+// markChanged registers the local replica as incomplete after its files have changed. The next
+// pass then compares it with the other replicas and registers it again, which makes their holders
+// compare too.
 func (m *Manager) markChanged(ctx context.Context, session string) error {
 	all, err := m.replicasOf(ctx, session)
 	if slices.ContainsFunc(all, func(r Replica) bool { return r.Node == m.self && r.Complete }) {

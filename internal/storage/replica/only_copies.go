@@ -111,7 +111,8 @@ func (m *Manager) newComparison(ctx context.Context, holder string) (*comparison
 	if !isMediaNode {
 		return nil, nil
 	}
-	// The holder is measured first, so that a recording that grows on two nodes is not larger there.
+	// Measure the holder first. A recording that is growing on two nodes would otherwise seem
+	// larger on the holder only because it was measured later.
 	own := m.inventories(ctx, []string{holder})
 	c.inventories = m.inventories(ctx, c.others)
 	maps.Copy(c.inventories, own)
@@ -156,6 +157,8 @@ func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replica
 	own, isReported := c.files(c.holder, r.Session, replicas)
 	only := OnlyCopy{Session: r.Session, Bytes: r.Bytes, Growing: own.Growing, Seen: isReported && own.Bytes > 0}
 	if own.Bytes == 0 {
+		// The holder shows no files. That is believed only if its list is complete. Otherwise it
+		// is assumed to have the registered size, or else the whole recording.
 		hasListedAll := c.holder == ArchiveNodeID || isReported && !c.inventories[c.holder].DiskFailed
 		if hasListedAll {
 			return only, false

@@ -90,6 +90,7 @@ func (in *planInput) plan() step {
 	case localReplica != nil && !in.hasFiles:
 		s.action = actionUnregister
 	case in.hasFiles && (localReplica == nil || !selfNode.Draining && (!localReplica.Complete || in.hasNewerReplica(localReplica))):
+		// The files are not registered yet, or they may lack segments that another replica has.
 		s.action = actionSync
 	case in.hasFiles:
 		in.planRemoval(&s)
@@ -97,10 +98,11 @@ func (in *planInput) plan() step {
 		s.action = actionFetch
 	case s.missingReplicas > 0 && len(s.sourceNodes) > 0 && !selfNode.Draining:
 		s.action = actionFetch
-		for _, n := range in.ranked(func(n *nodeStatus) bool {
+		couldFetch := func(n *nodeStatus) bool {
 			replica := in.replicaOn(n.ID)
 			return n.alive && n.countsTowardTarget() && (replica == nil || !replica.Complete)
-		}) {
+		}
+		for _, n := range in.ranked(couldFetch) {
 			if n == in.self {
 				break
 			}
@@ -110,9 +112,10 @@ func (in *planInput) plan() step {
 	return s
 }
 
-// mustHold reports whether this node needs a replica however many there are, because it is a public
-// server and cannot play the recording from the bucket. That does not change its rank: nodes that
-// disagreed about ranks could each remove their replica in favor of the other's.
+// mustHold reports whether this node needs a replica however many there are. That applies to a
+// public server, which must play every recording while the venue's nodes are off, unless the
+// bucket has the recording. Such a node still has its ordinary rank, because nodes that disagreed
+// about ranks could each remove their replica in favor of the other's.
 func (in *planInput) mustHold() bool {
 	self := in.node(in.self)
 	return self.publicServer && !self.Draining && !in.archived()

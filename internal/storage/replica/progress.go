@@ -43,9 +43,10 @@ type Transfer struct {
 // sizeTolerance allows for the headers of the further runs in which a repaired replica is stored.
 const sizeTolerance = 16 << 10
 
-// TransferTo describes a recording's way to a public server. It returns false if the server does not
-// need the recording, because it belongs to no video, or is in the bucket and has enough replicas.
-// A recording is uncommitted if its broadcast has ended, and the catalog does not know that yet.
+// TransferTo describes the transfer of a recording to the given node, which is a public server. It
+// returns false if the server does not need the recording, because it belongs to no video, or is
+// in the bucket and has enough replicas. The argument uncommitted is true if the broadcast has
+// ended, but the catalog does not know that yet.
 func (m *Manager) TransferTo(ctx context.Context, session, node string, uncommitted bool) (t Transfer, ok bool) {
 	cataloged, err := m.catalog.Recording(ctx, session)
 	if err != nil && !uncommitted {

@@ -195,6 +195,7 @@ func (m *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 	for _, session := range stored {
 		local[session] = true
 	}
+	// The replicas of a node that has just gone offline stop counting after offlineGrace.
 	idle = !slices.ContainsFunc(nodes, func(n nodeStatus) bool { return n.recentlyAlive && !n.alive })
 	underReplicated, compared := map[string]time.Time{}, map[replicaKey]time.Time{}
 	underReplicatedCount := 0
@@ -399,14 +400,16 @@ func (m *Manager) peerCanStore(ctx context.Context, node, session string, size i
 
 // recordAttempt updates a recording's backoff after an attempt.
 func (m *Manager) recordAttempt(session string, err error) {
-	isOffline := errors.Is(err, state.ErrNoQuorum) // usual for a venue's board, and reported elsewhere
+	isOffline := errors.Is(err, state.ErrNoQuorum) // usual for a node at a venue, and reported elsewhere
 	m.mu.Lock()
 	backoffState := m.retries[session]
 	if err == nil {
 		delete(m.retries, session)
 	} else {
 		backoffState.delay = min(max(2*backoffState.delay, minBackoff), maxBackoff)
-		if errors.Is(err, errBusy) || isOffline { // a spare line or an outage may end at any time
+		// Keep the delay short for causes that may end at any time: a lost quorum, or a node that
+		// is busy or refuses to send replays over its fallback Internet connection.
+		if errors.Is(err, errBusy) || isOffline {
 			backoffState.delay = min(backoffState.delay, 2*minBackoff)
 		}
 		backoffState.retryAt = m.now().Add(backoffState.delay)
@@ -421,7 +424,7 @@ func (m *Manager) recordAttempt(session string, err error) {
 		m.survey.noteTransfer(session, m.now(), err)
 	}
 	m.metrics.failed.Inc()
-	if backoffState.delay == minBackoff {
+	if backoffState.delay == minBackoff { // log only the first failure
 		m.log.Warn("failed to replicate recording; retrying", "session", session, "error", err)
 	}
 }

@@ -42,8 +42,9 @@ func (m *Manager) openSection(session string, s recording.Section) (*recording.R
 	return sectionOf(rec, s)
 }
 
-// sectionOf returns a section of rec. Every replay that rolled over has a limit, which rarely hides
-// anything. Such a replay is returned as it is, so that it keeps its caches and entity tags.
+// sectionOf returns a section of rec. If a broadcast continued in another session, the section has
+// a Limit at that session's first segment, but the files rarely go beyond it. If the section hides
+// nothing else either, rec is returned as it is, so that it keeps its caches and entity tags.
 func sectionOf(rec *recording.Recording, s recording.Section) (*recording.Recording, error) {
 	if s == (recording.Section{Limited: true, Limit: s.Limit}) && EndsBefore(rec, s.Limit) {
 		return rec, nil
@@ -55,6 +56,7 @@ func sectionOf(rec *recording.Recording, s recording.Section) (*recording.Record
 func EndsBefore(rec *recording.Recording, end uint64) bool {
 	for _, id := range rec.Renditions() {
 		for _, run := range rec.Runs(id) {
+			// first is the position of segment end within the run, or 0 if the run starts later.
 			first := int(min(end-min(end, run.First), math.MaxInt32-1))
 			later, err := rec.Segments(run, first, first+1)
 			if err != nil {

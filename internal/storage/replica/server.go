@@ -36,7 +36,9 @@ func (m *Manager) Handle(_ string, conn net.Conn) {
 
 // serve answers one request. It returns an error only if the stream is no longer usable.
 func (m *Manager) serve(conn net.Conn, r *request) error {
-	_ = uplink.Classify(conn, uplink.Repair) // only replays are held
+	// Reset the connection's priority, which an earlier request may have lowered. Only the class
+	// Replay can be refused, so this cannot fail.
+	_ = uplink.Classify(conn, uplink.Repair)
 	select {
 	case m.serveSlots <- struct{}{}:
 		defer func() { <-m.serveSlots }()
@@ -44,6 +46,8 @@ func (m *Manager) serve(conn net.Conn, r *request) error {
 		return m.respond(conn, nil, 0, errBusy)
 	}
 	if r.Type == requestBytes {
+		// The media of a finished recording has a lower priority, and may be refused while the
+		// node uses its fallback Internet connection.
 		if !r.Growing && !m.store.IsGrowing(r.Session) && uplink.Classify(conn, uplink.Replay) != nil {
 			return m.respond(conn, nil, 0, errBusy)
 		}

@@ -15,8 +15,8 @@ const (
 	minSurveyInterval = time.Second
 	// stallGrace is how long the copying of a recording may fail without any progress.
 	stallGrace = time.Minute
-	// maxCopyTime is how long a replica may be lacking although no transfer fails. Replays yield to
-	// live media on a venue's line, so they may have to wait for a whole day.
+	// maxCopyTime is how long a replica may be lacking although no transfer fails. Replays yield
+	// to live media on a venue's Internet connection, so they may have to wait for a whole day.
 	maxCopyTime = 48 * time.Hour
 )
 
@@ -95,7 +95,9 @@ func (m *Manager) trySurvey(ctx context.Context) error {
 		return err
 	}
 	inputs := passInputs{index: m.state.Index(), nodes: nodesText, local: strings.Join(local, " "), at: now}
-	// Most changes of the state concern no recording, and a music library takes a while to read.
+	// Most changes of the state concern no recording, and a music library takes a while to read. A
+	// large collection without shortfalls is therefore surveyed for them only once per
+	// fullPassInterval.
 	mayWait := len(local) > batchSize && len(previous) == 0 && now.Sub(s.inputs.at) < fullPassInterval
 	isStateDue := inputs.index != s.inputs.index && !mayWait
 	found := previous
@@ -130,6 +132,8 @@ func (m *Manager) findShortfalls(
 			return
 		}
 		s.since = m.now()
+		// A shortfall keeps its start time, unless the recording has become playable or unplayable
+		// since.
 		if earlier, ok := previous[r.Session]; ok && (earlier.copies == 0) == (s.copies == 0) {
 			s.since, s.grace = earlier.since, min(s.grace, earlier.grace)
 		}
@@ -138,8 +142,9 @@ func (m *Manager) findShortfalls(
 	return found, err
 }
 
-// shortfallOf reports whether a recording is unreachable, or lacks a replica that could be made now.
-// A node that is off keeps its replica but is owed none, because a venue's board is usually off.
+// shortfallOf reports whether a recording is unreachable, or lacks a replica that could be made
+// now. The replica of an offline node still counts, but such a node is not expected to get a new
+// one, because a venue's node is usually off.
 func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Replica, isLocal bool) (shortfall, bool) {
 	s := shortfall{session: session}
 	var largest int64
@@ -147,6 +152,8 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 		largest = max(largest, r.Bytes)
 	}
 	isReachable, hasSource := isLocal, false
+	// count adds one holder to the totals. isOwed is true if the holder could receive a replica
+	// now.
 	count := func(holder string, isAlive, isOwed bool) {
 		r := replicaOn(replicas, holder)
 		if holder == m.self && !isLocal {
@@ -169,10 +176,12 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 		}
 	}
 	if m.archive != nil {
-		count(ArchiveNodeID, true, false) // failing uploads have a problem of their own
+		count(ArchiveNodeID, true, false) // never owed, because BucketCheck reports failing uploads
 	}
 	if !isReachable {
 		s.copies = 0
+		// Another node may be about to register the recording, unless this node had the only
+		// replica.
 		isLostHere := len(replicas) == 1 && replicas[0].Node == m.self
 		if len(nodes) > 1 && !isLostHere {
 			s.grace = registrationGrace // which also outlasts a restart

@@ -6,15 +6,18 @@ import (
 	"shoal/cluster/state"
 )
 
-// Until every node runs Shoal 0.6.0, deleting a room also records the deletion of each broadcast that
-// still lacks its replay, such as one that a board has recorded offline. Only a tombstone tells that
-// from the deletion of a replay.
+// Until every node runs Shoal 0.6.0, deleting a stream also records the deletion of each of its
+// broadcasts that still lacks a replay, such as one that a venue's node has recorded offline. Nobody
+// meant to delete that media, so this file calls such a deletion "unexplained". The only difference
+// from the intended deletion of a replay is that the intended one also gets a tombstone.
 
-// unexplainedQuery selects the deletions that may be of that kind.
+// unexplainedQuery selects the deleted recordings that have neither a row in the table session nor
+// a tombstone, which is a row in copy_gone.
 const unexplainedQuery = `SELECT session FROM deleted_recording
 	WHERE session NOT IN (SELECT uuid FROM session) AND session NOT IN (SELECT uuid FROM copy_gone)`
 
-// unexplainedTable keeps the query's result when the cluster migrates, because a board may still be away.
+// unexplainedTable keeps the query's result from the time of the migration, because a node that
+// has such a recording may still be offline. Later deletions are all intended.
 const unexplainedTable = "unexplained_deletion"
 
 // RegisterUnexplained adds the list of the deletions that Shoal 0.5.0 may have recorded by mistake.
@@ -44,6 +47,7 @@ func (m *Manager) isUnexplained(ctx context.Context, session string) (bool, erro
 	if !isListed {
 		return false, nil
 	}
-	isSingle, err := m.isSingleNode(ctx) // it writes no tombstones
+	// A single node normally writes no tombstones, so a missing one means nothing there.
+	isSingle, err := m.isSingleNode(ctx)
 	return !isSingle, err
 }

@@ -33,7 +33,7 @@ const (
 type verification struct {
 	stamp    uint64    // see recording.Stamp
 	position int       // see recording.Verify
-	restsTo  time.Time // when unchanged files are due again
+	dueAt    time.Time // when unchanged files are due again
 	damage   error     // nil if nothing is wrong so far
 }
 
@@ -157,6 +157,8 @@ func (m *Manager) verify(ctx context.Context, session string) {
 	retry.Wake(m.wake)
 }
 
+// nextVerification checks a recording's files and the next verifyStep bytes of its media. It
+// starts over if intact files have changed, and checks nothing while they are not due.
 func (m *Manager) nextVerification(ctx context.Context, session, dir string, previous verification) verification {
 	result := previous
 	result.stamp = recording.Stamp(dir)
@@ -165,12 +167,12 @@ func (m *Manager) nextVerification(ctx context.Context, session, dir string, pre
 		return verification{} // it belongs to no video
 	}
 	if result.stamp == 0 {
-		return verification{} // the survey finds out whether it is elsewhere
+		return verification{} // there are no local files; the survey reports a lost recording
 	}
 	if previous.damage == nil && result.stamp != previous.stamp {
 		result = verification{stamp: result.stamp}
 	}
-	if previous.damage == nil && m.now().Before(result.restsTo) {
+	if previous.damage == nil && m.now().Before(result.dueAt) {
 		return result
 	}
 	runs, err := recording.CheckFiles(dir)
@@ -178,19 +180,20 @@ func (m *Manager) nextVerification(ctx context.Context, session, dir string, pre
 		return verification{stamp: result.stamp, damage: err}
 	}
 	summary := recording.SummaryOf(runs)
-	if summary.Duration+durationTolerance < cataloged.Duration && !m.awaitsRest(ctx, session, summary) {
+	if summary.Duration+durationTolerance < cataloged.Duration && !m.isStillCopying(ctx, session, summary) {
 		err := fmt.Errorf("only %s of %s are stored", summary.Duration.Round(time.Second), cataloged.Duration.Round(time.Second))
 		return verification{stamp: result.stamp, damage: err}
 	}
 	result.position, result.damage = recording.Verify(dir, runs, result.position, verifyStep)
+	// Position 0 means that the end was reached, so the next round can wait.
 	if result.damage == nil && result.position == 0 {
-		result.restsTo = m.now().Add(time.Duration(summary.Bytes/reverifyRate) * time.Second)
+		result.dueAt = m.now().Add(time.Duration(summary.Bytes/reverifyRate) * time.Second)
 	}
 	return result
 }
 
-// awaitsRest reports whether a local recording is short only because the rest is still to be copied.
-func (m *Manager) awaitsRest(ctx context.Context, session string, local recording.Summary) bool {
+// isStillCopying reports whether a local recording is short only because the rest is still to be copied.
+func (m *Manager) isStillCopying(ctx context.Context, session string, local recording.Summary) bool {
 	if local.Bytes+sizeTolerance < replicaOn(m.cachedReplicas(session), m.self).Bytes {
 		return false // it once had more
 	}

@@ -80,6 +80,7 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	}
 	due, atRisk := applyLimits(replays, limits, reserved)
 	warned := e.updateWarnings(atRisk, limits)
+	// Spare an episode until its station has been warned for noticePeriod.
 	return slices.DeleteFunc(due, func(d deletion) bool {
 		return d.station.Content == stations.Episode && !warned[d.station.Stream]
 	}), nil
@@ -90,6 +91,7 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) (due []deletion, atRisk []replay) {
 	tooOld := func(age time.Duration) bool { return limits.MaxAge > 0 && age > limits.MaxAge }
 	tooLarge := func(bytes int64) bool { return limits.MaxBytes != catalog.Unlimited && bytes > limits.MaxBytes }
+	// Replays that are too old are deleted first, then a station's music, and then all others.
 	rank := func(r replay) int {
 		switch {
 		case tooOld(r.age):
@@ -109,6 +111,8 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 		needed := stored + reserved
 		if r.station.Content == stations.Episode {
 			needed = stored // the running recording may be music, which must not displace an episode
+			// Warn if it will be too old within the notice period, or 90% of the size limit is
+			// used.
 			if tooOld(r.age+noticePeriod) || tooLarge(stored+limits.MaxBytes/10) {
 				atRisk = append(atRisk, r)
 			}

@@ -11,8 +11,9 @@ import (
 // candidate is a replay that FreeDisk may delete.
 type candidate struct{ video, session string }
 
-// withParts returns the sessions' replays, each after the parts that were split off from it at a change
-// of codec. The parts go first, because only their replay links them to the broadcast.
+// withParts returns the sessions' replays and their parts. A part is a video that was split off
+// from a replay at a change of codec. It is listed, and thus deleted, before that replay, because
+// only the replay links it to the broadcast. Parts that the owner has customized are left out.
 func (e *Enforcer) withParts(ctx context.Context, sessions []catalog.Session) ([]candidate, error) {
 	parts, err := e.running.Trims.Parts(ctx)
 	if err != nil {
@@ -26,8 +27,8 @@ func (e *Enforcer) withParts(ctx context.Context, sessions []catalog.Session) ([
 	var add func(candidate) error
 	add = func(origin candidate) error {
 		for _, p := range byOrigin[origin.session] {
-			chosen, err := e.isChosen(ctx, p, origin.video)
-			if err == nil && !chosen {
+			customized, err := e.isCustomized(ctx, p, origin.video)
+			if err == nil && !customized {
 				err = add(candidate{video: p.Video, session: p.Session}) // a part can be split again
 			}
 			if err != nil {
@@ -45,8 +46,9 @@ func (e *Enforcer) withParts(ctx context.Context, sessions []catalog.Session) ([
 	return all, nil
 }
 
-// isChosen reports whether the owner has renamed a part or published it by hand, as for an episode.
-func (e *Enforcer) isChosen(ctx context.Context, p trim.Part, originUUID string) (bool, error) {
+// isCustomized reports whether the owner has renamed a part, or made it more public than the
+// replay that it came from. If that replay is gone, the result is true, so that the part is kept.
+func (e *Enforcer) isCustomized(ctx context.Context, p trim.Part, originUUID string) (bool, error) {
 	part, err := e.catalog.Video(ctx, p.Video)
 	if err != nil {
 		return false, catalog.IgnoreNotFound(err)

@@ -139,7 +139,8 @@ func (t Routes) get(c *api.Call, _, _ *api.None) (reply trimReply, err error) {
 	}
 	reply.Ends = append(reply.Ends, reply.Duration)
 	current, err := t.Editor.Store.Get(c.Context(), c.Video.Recordings[0].Session)
-	if reply.Start = current.Start.Milliseconds(); current.End > 0 {
+	reply.Start = current.Start.Milliseconds()
+	if current.End > 0 {
 		reply.End = current.End.Milliseconds()
 	}
 	return reply, err

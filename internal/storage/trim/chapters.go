@@ -38,7 +38,8 @@ func shiftChapters(description string, offset, trimmedLength, recordingLength ti
 	count := 0
 	for _, line := range lines {
 		if at, _, ok := parseTimestamp(line); ok {
-			if count++; at >= recordingLength {
+			count++
+			if at >= recordingLength {
 				return description
 			}
 		}
@@ -50,15 +51,18 @@ func shiftChapters(description string, offset, trimmedLength, recordingLength ti
 	openingLine := -1 // the line of the chapter that is playing at 0
 	for i, line := range lines {
 		at, rest, ok := parseTimestamp(line)
-		switch at += offset; {
+		at += offset
+		switch {
 		case !ok:
 		case at >= trimmedLength:
 			lines[i] = ""
 		case at <= 0:
+			// Of the chapters that start at or before 0, only the last one stays, at 0:00.
 			if openingLine >= 0 {
 				lines[openingLine] = ""
 			}
-			if openingLine = i; offset != 0 {
+			openingLine = i
+			if offset != 0 {
 				lines[i] = "0:00" + rest
 			}
 		case offset != 0:

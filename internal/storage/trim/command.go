@@ -77,6 +77,8 @@ func (c setTrim) Apply(tx *state.Tx) (any, error) {
 			_, err = tx.Exec(query, args...)
 		}
 	}
+	// The column modified also serves as the trim's version, so each change adds at least a second
+	// to it.
 	exec(`INSERT OR REPLACE INTO trim (session, section, modified, start_at, end_at, duration, description, description_start)
 		VALUES (?1, ?2, max(?3, coalesce((SELECT modified + 1000 FROM trim WHERE session = ?1), 0)), ?4, ?5, ?6, ?7, ?8)`,
 		c.Session, c.Section, now, int64(c.Start), int64(c.End), int64(c.Duration), c.BaseDescription, int64(c.BaseStart))

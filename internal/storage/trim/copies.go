@@ -17,10 +17,11 @@ type newRecording struct {
 	write   func(dir string) error
 }
 
-// createRecordings writes the recordings and then calls commit. They keep temporary names until
-// commit has succeeded, so that a failure or a crash leaves nothing to delete or to recover. They are
-// therefore lost if the command is applied but commit does not return success. The command must
-// record how to copy them again.
+// createRecordings writes the recordings and then calls commit, which proposes the command that
+// gives them videos. The recordings keep temporary names until commit has succeeded, so that a
+// failure or a crash leaves nothing to delete or to recover. If the command is applied although
+// commit fails, the recordings are therefore lost, so the command must record how to copy them
+// again.
 func (s *Splitter) createRecordings(all []newRecording, commit func() error) (err error) {
 	var drafts []*blob.Draft
 	defer func() {

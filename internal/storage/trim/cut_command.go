@@ -90,6 +90,8 @@ func (c moveCut) Apply(tx *state.Tx) (any, error) {
 	return nil, c.Later.apply(tx)
 }
 
+// apply switches a replay to its new recording, captions and trim, and records the old recording
+// as deleted.
 func (r *movedReplay) apply(tx *state.Tx) (err error) {
 	exec := func(query string, args ...any) {
 		if err == nil {

@@ -20,8 +20,9 @@ type move struct {
 	target recording.CutPoint
 }
 
-// moveCut gives both replays new recordings. If the node crashes after the command and before those
-// have their names, package lifecycle copies them again from the old ones.
+// moveCut moves the boundary between two replays by copying their segments into two new
+// recordings. If the node crashes after the command is committed, but before the new recordings
+// are renamed into place, package lifecycle copies them again from the old ones.
 func (s *Splitter) moveCut(ctx context.Context, m move) error {
 	if err := s.checkSpace(ctx, m.earlier.rec.Summary().Bytes+m.later.rec.Summary().Bytes); err != nil {
 		return err
@@ -126,7 +127,8 @@ func (s *Splitter) describe(
 	}, nil
 }
 
-// moveCaptions returns the compressed captions of both replays after a move, by language.
+// moveCaptions returns the compressed captions of both replays after a move, by language. It joins
+// the two replays' captions into one track, and splits that track at the new cut.
 func (s *Splitter) moveCaptions(ctx context.Context, m move) (earlier, later map[string][]byte, err error) {
 	joined := map[string][]byte{}
 	at := m.earlier.length + m.target.Time // the new cut, from the start of the earlier replay
@@ -144,13 +146,16 @@ func (s *Splitter) moveCaptions(ctx context.Context, m move) (earlier, later map
 			if err != nil {
 				return nil, nil, fmt.Errorf("read captions: %w", err)
 			}
+			// A live caption that spans the cut could show words of the more private replay in the
+			// other one, so it is dropped.
 			if m.earlier.video.Privacy != m.later.video.Privacy {
 				text = captions.DropLiveAcross(text, at-start)
 			}
+			// If either side has live captions, mark the joined track as live.
 			if bytes.HasPrefix(text, []byte(captions.LiveHeader)) {
 				joined[t.Language] = append([]byte(captions.LiveHeader+"\n\n"), joined[t.Language]...)
 			}
-			// Further headers are not cues, so the next Shift drops them.
+			// Each side brings its own WEBVTT header. That is no cue, so shiftTracks drops it.
 			joined[t.Language] = fmt.Appendf(joined[t.Language], "%s\n", captions.Shift(text, start, start+side.length))
 		}
 		start += side.length
@@ -172,6 +177,7 @@ func shiftTracks(tracks map[string][]byte, offset, end time.Duration) (map[strin
 		if !bytes.Contains(text, []byte("-->")) {
 			continue
 		}
+		// Shift has written a plain header, so restore the mark of live captions.
 		if isLive {
 			text = bytes.Replace(text, []byte("WEBVTT"), []byte(captions.LiveHeader), 1)
 		}

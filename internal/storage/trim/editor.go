@@ -96,7 +96,8 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 // during this broadcast. If the stream loses its thumbnail while it is live, the second result is
 // the stream's UUID.
 func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, runningStream string, err error) {
-	if keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep {
+	dropsOwn := keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep
+	if dropsOwn {
 		all = append(all, [2]int64{v.ID, v.Poster})
 	}
 	s, err := e.Catalog.Session(ctx, v.Recordings[0].Session)
@@ -107,7 +108,7 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 		return nil, "", err
 	}
 	if s.Video == v.UUID {
-		return all, "", nil
+		return all, "", nil // a one-time stream has become its own replay
 	}
 	stream, err := e.Catalog.Video(ctx, s.Video)
 	if errors.Is(err, catalog.ErrNotFound) {

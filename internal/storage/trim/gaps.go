@@ -20,6 +20,7 @@ type Gaps []Gap
 // compares the cut points and duration of the whole recording with those of the kept format.
 func findGaps(whole, kept []recording.CutPoint, wholeEnd, keptEnd time.Duration) (gaps Gaps) {
 	var removed time.Duration
+	// add takes the two times of one point. If they have drifted further apart, a gap precedes it.
 	add := func(recordingTime, replayTime time.Duration) {
 		if length := recordingTime - replayTime - removed; length > snapTolerance {
 			gaps = append(gaps, Gap{replayTime + removed, length})

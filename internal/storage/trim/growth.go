@@ -13,10 +13,10 @@ import (
 // growthTolerance covers the slightly different durations of complete replicas.
 const growthTolerance = 500 * time.Millisecond
 
-// followGrowth updates the times of a trim that was set while the recording was incomplete, as on a
-// public server whose board was offline. The trim still selects the same segments, but media may have
-// arrived before, between or after its cuts. The times only increase, so that a node with a partial
-// replica cannot undo the correction.
+// followGrowth updates the times of a trim that was set while the recording was incomplete, as on
+// a public server while the venue's node was offline. The trim still selects the same segments,
+// but media may have arrived before, between or after its cuts. The times only increase, so that a
+// node with a partial replica cannot undo the correction.
 func (s *Splitter) followGrowth(ctx context.Context, session string) error {
 	current, err := s.Get(ctx, session)
 	if err != nil {

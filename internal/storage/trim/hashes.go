@@ -102,8 +102,10 @@ func (s *Store) hash(ctx context.Context, files Files, session string) error {
 	return rec.PrepareHashes(ctx)
 }
 
-// isPrivateTrack reports whether a recording is a private audio upload. It has a single codec and no
-// remote viewers, so background jobs need not read a station's whole library after each start.
+// isPrivateTrack reports whether a recording is a private audio upload, such as a track in a
+// station's music library. Background jobs skip those, so that they do not read the whole library
+// after each start. A track needs no split, because it has one codec, and no hashes, because it
+// has no remote viewers.
 func (s *Store) isPrivateTrack(ctx context.Context, session string) bool {
 	found, err := state.Get(ctx, s.reader, func(q state.Querier) (bool, error) {
 		return state.Value[bool](ctx, q, "track", `SELECT EXISTS (SELECT 1 FROM recording r CROSS JOIN upload u ON u.video_id = r.video_id

@@ -9,8 +9,10 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// label returns what tells a part's format from the replay's other formats, such as "H.264, Opus",
-// "44.1 kHz" or "AAC, mono".
+// label returns the suffix for the name of a part, which is a video that was split off from a
+// replay because its format differs. The label names only what distinguishes the part's format,
+// such as "H.264, Opus", "44.1 kHz" or "AAC, mono". kept is the format that the replay keeps, and
+// all lists every format of the recording.
 func label(part, kept recording.Format, all []recording.Format) string {
 	codecs := part.String()
 	sameCodecs := slices.DeleteFunc(slices.Clone(all), func(f recording.Format) bool { return f.String() != codecs })
@@ -39,6 +41,7 @@ func (p Part) IsDefaultName(name, replayName string) bool {
 	}
 	base := name[:start]
 	text, isClosed := strings.CutSuffix(name[start+len(" ("):], ")")
+	// A name of the maximum length may have had its base shortened to make room for the label.
 	isFull := len(utf16.Encode([]rune(name))) >= maxPartName-1 // a surrogate pair is never cut in half
 	isShortened := isFull && strings.HasPrefix(replayName, base)
 	return (base == replayName || isShortened) && isClosed && isLabel(text, p.format)

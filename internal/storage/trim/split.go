@@ -32,7 +32,8 @@ func chooseFormat(
 			return kept, keptSummary, err
 		}
 		sourceDuration, total := view.SourceDuration(recording.Format{}), view.Summary()
-		if sourceDuration > maxDuration || sourceDuration == maxDuration && total.Duration > keptSummary.Duration {
+		winsTie := sourceDuration == maxDuration && total.Duration > keptSummary.Duration
+		if sourceDuration > maxDuration || winsTie {
 			kept, keptSummary, maxDuration = section.Format, total, sourceDuration
 			if hasUnmarkedRuns && sourceDuration > 0 {
 				break
@@ -121,7 +122,7 @@ func (s *splitSource) addPart(cmd *splitReplayV3, tl timeline, label string) err
 		Description: shiftChapters(tl.description, tl.descriptionStart, tl.length, tl.length),
 	}
 	cmd.Parts = append(cmd.Parts, part)
-	if s.trim.Start+s.trim.End == 0 {
+	if s.trim.Start+s.trim.End == 0 { // neither end is trimmed
 		return nil
 	}
 	trim, err := s.trimmed(tl, origin)

@@ -104,6 +104,8 @@ func NewStore(p state.Proposer, r state.Reader) *Store {
 // Get returns the trim of a session's recording.
 func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 	err = s.reader.Read(ctx, func(q state.Querier) error {
+		// A talk that must not be recorded hides the rest of the session, even if there is no
+		// trim.
 		limit, err := talks.HiddenFrom(ctx, q, session)
 		if err != nil {
 			return err
@@ -171,6 +173,8 @@ func (s *Store) Section(session string) (recording.Section, error) {
 	if ok {
 		return section, nil
 	}
+	// Have the Splitter check the recording, unless its queue is full. That is how it learns of the
+	// recordings that viewers play from the bucket.
 	select {
 	case s.lookups <- session:
 	default:
@@ -183,6 +187,7 @@ func (s *Store) Section(session string) (recording.Section, error) {
 		return recording.Section{}, err
 	}
 	// A node that missed a rollover has media of the next session, whose audience may be narrower.
+	// The section therefore ends where that session begins.
 	end := status.EndSegment
 	endsEarlier := t.Section.Limited && t.Section.Limit <= end
 	if end != catalog.NoEndSegment && !endsEarlier {
@@ -190,6 +195,7 @@ func (s *Store) Section(session string) (recording.Section, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// Cache the result, unless another call has already cached a newer state.
 	if s.index <= index {
 		if s.index < index || len(s.sections) >= maxCached {
 			clear(s.sections)

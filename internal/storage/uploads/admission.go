@@ -32,12 +32,14 @@ func (u *Uploads) admit(f *file) error {
 	return err
 }
 
-// admitLocked does the locked part of admit, and returns the files to delete.
+// admitLocked does the part of admit that needs u.mu, which it locks itself. It returns the files
+// to delete.
 func (u *Uploads) admitLocked(f *file, free int64, hasSpace bool) (evicted []*file, err error) {
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	incompleteCount, userFiles := 0, 0
 	for _, existing := range u.files {
+		// Reserve space for the rest of each upload that is still receiving data.
 		if u.Now().Sub(existing.lastDataAt) < reservationTimeout {
 			free -= existing.Size - existing.received
 		}
@@ -54,8 +56,8 @@ func (u *Uploads) admitLocked(f *file, free int64, hasSpace bool) (evicted []*fi
 	case !hasSpace:
 		return nil, ErrNoSpace
 	}
-	free -= 2 * f.Size
-	if free < 0 { // for the file and its recording
+	free -= 2 * f.Size // for the file and its recording
+	if free < 0 {
 		evicted = u.evict(-free)
 		if evicted == nil {
 			return nil, ErrNoSpace

@@ -5,8 +5,8 @@ import (
 	"fmt"
 )
 
-// agesFile is the name of the file that stores the ages of unfinished and failed uploads. Ages are
-// stored because timestamps are unreliable after a restart, because the clock may have been wrong.
+// agesFile is the name of the file that stores the ages of unfinished and failed uploads. Their
+// timestamps are unreliable after a restart, because the clock may have been wrong.
 const agesFile = ".ages"
 
 // ageKey returns the file's key in agesFile. The key changes when data arrives or the file becomes
@@ -34,7 +34,7 @@ func (u *Uploads) measureAges(isFinal bool) {
 	}
 	u.mu.Unlock()
 	if len(waiting) == 0 && u.ages.IsNew() {
-		return
+		return // do not create the file until it is needed
 	}
 	err := u.ages.Update(waiting)
 	if isFinal {

@@ -24,6 +24,7 @@ func (u *Uploads) countHidden(ctx context.Context, file *os.File, fileSize int64
 	hidden := map[int]int{}
 	args := append([]string{"-v", "error", "-show_entries", "packet=stream_index,size,flags", "-of", "csv"}, inputArgs("mov")...)
 	err := u.runScheduled(ctx, file, "ffprobe", args, maxTimeLimit, func(_ context.Context, out io.Reader) error {
+		// Stop reading once the packets exceed the size limit for the converted output.
 		budget := growthAllowance + maxGrowthFactor*fileSize
 		lines := bufio.NewScanner(out)
 		for lines.Scan() {

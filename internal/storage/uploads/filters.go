@@ -14,7 +14,10 @@ func (s *probedStream) frameRate() string {
 	// The base rate may be the rate of the container's clock, or may count interlaced fields
 	// instead of frames. Use the mean rate if the base rate is missing, implausibly high, or twice
 	// the mean rate.
-	if mean := parseRatio(s.MeanRate); rate == 0 || mean > 0 && rate > 210 || mean >= 20 && math.Abs(rate-2*mean) < 0.1 {
+	mean := parseRatio(s.MeanRate)
+	isClockRate := mean > 0 && rate > 210
+	countsFields := mean >= 20 && math.Abs(rate-2*mean) < 0.1
+	if rate == 0 || isClockRate || countsFields {
 		text, rate = s.MeanRate, mean
 	}
 	switch {
@@ -33,7 +36,8 @@ func (s *probedStream) frameRate() string {
 func (r *probeResult) interleaveArgs(audio *probedStream) []string {
 	end := max(parseProbeTime(audio.Start)+parseProbeTime(audio.Duration), parseProbeTime(audio.Tags.Duration))
 	endsEarly := audio.Duration+audio.Tags.Duration != "" && end < r.duration()-time.Minute
-	if endsEarly || !strings.HasPrefix(strings.TrimPrefix(r.Program.Version, "n"), "4.") {
+	isFFmpeg4 := strings.HasPrefix(strings.TrimPrefix(r.Program.Version, "n"), "4.")
+	if endsEarly || !isFFmpeg4 {
 		return nil
 	}
 	return []string{"-max_interleave_delta", "0"}

@@ -54,6 +54,7 @@ func detectFormat(head []byte) string {
 // 2.4.3.2).
 func isTS(b []byte) bool {
 	const packet, sync = 188, 0x47
+	// The second packet starts 4 bytes later if each packet is preceded by a timestamp.
 	return b[0] == sync && (len(b) <= packet || b[packet] == sync || len(b) > packet+4 && b[packet+4] == sync)
 }
 

@@ -14,6 +14,9 @@ import (
 // transformed are left to ffprobe.
 func readID3(r io.ReaderAt) map[string]string {
 	const headerSize, maxFrames, maxText, unsynchronizedOrExtended = 10, 500, 4096, 0xc0
+	// The tag's header is "ID3", the version in byte 3, flags in byte 5 and the size from byte 6.
+	// A frame's header is its ID, the size from byte 4 and format flags in byte 9. h holds each in
+	// turn.
 	var h [headerSize]byte
 	if _, err := r.ReadAt(h[:], 0); err != nil {
 		return nil
@@ -29,12 +32,12 @@ func readID3(r io.ReaderAt) map[string]string {
 			break
 		}
 		if h[0] == 0 {
-			break
+			break // padding follows the last frame
 		}
 		id, size := string(h[:4]), int64(binary.BigEndian.Uint32(h[4:]))
 		if version == 4 {
 			if size&0x80808080 != 0 {
-				break // some programs write the sizes of version 3
+				break // not a synchsafe integer: some programs write the plain sizes of version 3
 			}
 			size = synchsafe(h[4:8])
 		}

@@ -44,7 +44,9 @@ type measurement struct {
 	momentary []float32 // in LUFS, for each block
 }
 
-// saveLoudness measures the whole file, because a gain that suits its start could make the rest clip.
+// saveLoudness measures an audio file, and passes its loudness and silence to OnLoudness and
+// OnSilence. It reports nothing for a silent file. It reads the whole file, because a gain that
+// suits its start could make the rest clip.
 func (u *Uploads) saveLoudness(ctx context.Context, file *os.File, format string, probed *probeResult, video string) error {
 	args := append([]string{"-nostdin", "-v", "error", "-threads", "1"}, inputArgs(format)...)
 	args = append(args, "-map", "0:"+strconv.Itoa(probed.defaultStream("audio").Index), "-filter_threads", "1",
@@ -93,7 +95,8 @@ func parseLoudness(r io.Reader) (measurement, error) {
 	return m, lines.Err()
 }
 
-// silence returns how much can be left out.
+// silence finds the silence that playback can skip: at the start, at the end and in long pauses.
+// Element i of m.momentary covers a window of windowBlocks blocks that ends with block i.
 func (m measurement) silence() (s tracks.Silence) {
 	threshold := float32(min(silenceLoudness, m.loudness-silenceDepth))
 	isAudible := func(loudness float32) bool { return loudness > threshold }
@@ -101,7 +104,8 @@ func (m measurement) silence() (s tracks.Silence) {
 	if first < 0 {
 		return s
 	}
-	// The sound in the first whole window may be in any of its blocks.
+	// If the first whole window is already audible, its sound may be in any of its blocks, so
+	// nothing is skipped at the start.
 	if first >= windowBlocks {
 		s.Leading = time.Duration(first-leadingMarginBlocks) * blockDuration
 	}
@@ -118,6 +122,7 @@ func (m measurement) silence() (s tracks.Silence) {
 		if !isAudible(m.momentary[i]) {
 			continue
 		}
+		// The pause starts with the first block of the first silent window, which is previous+1.
 		start := time.Duration(max(previous+2-windowBlocks, 0)) * blockDuration
 		stop := time.Duration(i) * blockDuration
 		if stop-start >= minPause {

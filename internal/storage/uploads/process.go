@@ -98,6 +98,7 @@ func (u *Uploads) reserveNext() (*file, lane) {
 	isTranscoding := u.laneBusy[laneQuick] || u.laneBusy[laneMedium] || u.laneBusy[laneLong]
 	for _, f := range queued {
 		l := f.lane
+		// laneQuick and the lanes after it transcode video. A freeMemory of 0 means unknown.
 		if l >= laneQuick && isTranscoding && freeMemory > 0 && freeMemory < transcodeMemory {
 			continue // too little memory for another transcode; paused jobs do not free memory
 		}
@@ -192,6 +193,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	u.mu.Lock()
 	meta, receivedAt := f.Metadata, f.lastDataAt
 	u.mu.Unlock()
+	// New leaves the session empty if the stored metadata is damaged.
 	if meta.Video.Session == "" {
 		return u.rebuildMetadata(ctx, f, meta)
 	}
@@ -411,6 +413,7 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 		if f.probed.hidden, err = u.countHidden(ctx, file, meta.Size); err != nil {
 			return summary, err
 		}
+		// If the hidden packets rule out copying a stream, the file may belong in another lane.
 		if newArgs, _, _ := f.probed.ffmpegArgs(format); !slices.Equal(newArgs, args) {
 			return summary, u.requeue(f)
 		}
@@ -422,6 +425,7 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 		u.saveCover(ctx, file, format, f.probed, meta.Video.UUID)
 		u.describeTrack(ctx, file, format, f.probed, &meta.Video)
 	}
+	// Decide whether a failure is final, or another attempt with full transcoding may help.
 	fileErr, uneven := badFileError(""), (*DiscontinuityError)(nil)
 	switch {
 	case err == nil || ctx.Err() != nil:

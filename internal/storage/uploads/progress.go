@@ -70,7 +70,8 @@ func (u *Uploads) progress(f *file) Progress {
 	case f.startedAt.IsZero():
 		return p
 	}
-	if p.Stage = Working; u.scheduler.isPaused() {
+	p.Stage = Working
+	if u.scheduler.isPaused() {
 		p.Stage = Paused
 	}
 	at := time.Duration(f.progress.Load())
@@ -87,6 +88,7 @@ func (u *Uploads) progress(f *file) Progress {
 // Again retries the processing of a file that has failed. It returns ErrNotFound if the file is
 // gone, and ErrProcessing if it is already being processed.
 func (u *Uploads) Again(ctx context.Context, video string) error {
+	// First only check the file. It is queued below, once the catalog has accepted the retry.
 	if _, _, err := u.findFailed(video, false); err != nil {
 		return err
 	}

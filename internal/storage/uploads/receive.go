@@ -136,6 +136,7 @@ func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, par
 	u.mu.Lock()
 	received, checked := f.received, f.checkedBytes
 	u.mu.Unlock()
+	// Check once when the format can be detected, and then after every quotaCheckBytes.
 	if received < minFileSize || checked > 0 && received-checked < quotaCheckBytes {
 		return nil
 	}

@@ -8,8 +8,10 @@ import (
 	"shoal/internal/catalog"
 )
 
-// recoverFile performs the next step for a file that the catalog has lost track of. The result is a
-// recording without a video, which package lifecycle turns into a private one.
+// recoverFile performs the next step for an untracked file: the catalog has neither its video nor
+// a record of its deletion, as after the restore of an older backup. The file is converted and
+// then deleted. That leaves a recording without a video, which package lifecycle recovers as a
+// private video.
 func (u *Uploads) recoverFile(ctx context.Context, f *file, l lane, meta *Metadata) error {
 	u.mu.Lock()
 	f.untracked = true
@@ -38,7 +40,8 @@ func (u *Uploads) isDeleted(ctx context.Context, upload *catalog.NewUpload) bool
 }
 
 // removeDeleted removes the files that were kept for a retry but whose video has been deleted. It
-// retries an untracked file once, because nobody else can.
+// queues a failed, untracked file once more, because there is no video on which a user could
+// request the retry.
 func (u *Uploads) removeDeleted(ctx context.Context) error {
 	u.mu.Lock()
 	failed := map[*file]catalog.NewUpload{}
@@ -64,7 +67,8 @@ func (u *Uploads) removeDeleted(ctx context.Context) error {
 	return nil
 }
 
-// rebuildMetadata replaces a file's damaged metadata with what the catalog knows.
+// rebuildMetadata replaces a file's damaged metadata with what the catalog knows. If the catalog
+// assigns the upload to another node, the file becomes a replica.
 func (u *Uploads) rebuildMetadata(ctx context.Context, f *file, meta Metadata) error {
 	id := meta.Video.UUID
 	upload, err := u.Catalog.Upload(ctx, id)

@@ -49,6 +49,7 @@ func (u *Uploads) replicateNext(ctx context.Context) {
 	if f == nil || len(nodes) == 0 {
 		return
 	}
+	// Try the node that already has the replica first, because it only has to confirm that.
 	if i := slices.Index(nodes, f.replicaNode); i > 0 {
 		nodes[0], nodes[i] = nodes[i], nodes[0]
 	}
@@ -221,6 +222,8 @@ func (u *Uploads) takeOverLost(ctx context.Context) error {
 // takeOver is like takeOverLost for one replica.
 func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	meta, isOwnerLost := f.Metadata, u.isNodeLost(f.Of) // f.Of is the node that owns the upload
+	// If the catalog does not know the upload, keep the replica, and adopt it once its owner is
+	// lost.
 	switch untracked, err := u.IsUntracked(ctx, meta.Video.Session); {
 	case err != nil, untracked && !isOwnerLost:
 		return err

@@ -35,6 +35,9 @@ func (r *audioRetimer) Read(p []byte) (int, error) {
 	return n, err
 }
 
+// nextTag reads the header of the next FLV tag, and replaces the timestamp if the tag is an audio
+// frame. Byte 0 is the tag's type, bytes 1 to 3 the size of its data, and bytes 4 to 7 the time in
+// milliseconds. The data starts at byte 11 with the codec and, for AAC, the packet type.
 func (r *audioRetimer) nextTag() error {
 	const audioTag, aac, trailerSize = 8, 10, 4
 	h := r.header[:]
@@ -42,12 +45,14 @@ func (r *audioRetimer) nextTag() error {
 		return err
 	}
 	r.pending.Reset(h)
+	// Two bytes of the data have already been read with the header.
 	r.skip = int64(h[1])<<16 + int64(h[2])<<8 + int64(h[3]) - 2 + trailerSize
 	isAAC := h[11]>>4 == aac
 	if isConfig := isAAC && h[12] == 0; h[0] != audioTag || isConfig {
 		return nil
 	}
-	ms := r.frames * 1152 * 1000 / 44100 // see ffmpegArgs for the rates
+	// An MP3 frame has 1152 samples and an AAC frame 1024. ffmpegArgs sets the sample rates.
+	ms := r.frames * 1152 * 1000 / 44100
 	if isAAC {
 		ms = r.frames * 1024 * 1000 / 48000
 	}

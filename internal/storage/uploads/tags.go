@@ -37,7 +37,8 @@ type trackTags struct {
 // encoding.
 type tag string
 
-// UnmarshalJSON keeps the bytes that package json would replace.
+// UnmarshalJSON keeps invalid UTF-8, which package json would replace. It decodes such data as
+// Latin-1 and encodes the result again, which restores the original bytes.
 func (t *tag) UnmarshalJSON(data []byte) error {
 	if utf8.Valid(data) {
 		return json.Unmarshal(data, (*string)(t))
@@ -67,7 +68,8 @@ func (r *probeResult) tags(file io.ReaderAt, format, name string) tracks.Tags {
 	hadArtist := t.Artist != ""
 	charset.RepairTags(name, &t.Artist, &t.Title, &t.Album)
 	if hadArtist && t.Artist == "" {
-		t.Title = "" // the file's name may have both
+		// The artist could not be decoded. Drop the title too, because the file's name may have both.
+		t.Title = ""
 	}
 	// ffprobe joins the repeated tags of FLAC and Ogg files with semicolons.
 	t.Artist = strings.NewReplacer("; ", ", ", ";", ", ", "\x00", ", ").Replace(t.Artist)

@@ -25,7 +25,8 @@ func (u *Uploads) describeTrack(ctx context.Context, file *os.File, format strin
 	}
 }
 
-// saveTags also renames the video after the artist and title, if the uploader requested that.
+// saveTags passes the tags of an audio file to OnTags. It also renames the video after the artist
+// and title, if the uploader requested that and has not renamed it since.
 func (u *Uploads) saveTags(ctx context.Context, details *catalog.NewUpload, tags tracks.Tags, isAudio bool) error {
 	if tags == (tracks.Tags{}) {
 		return nil
@@ -37,7 +38,7 @@ func (u *Uploads) saveTags(ctx context.Context, details *catalog.NewUpload, tags
 	switch name := tags.Name(); {
 	case name == v.Name:
 	case !details.NameFromTags || v.Name != details.Name:
-		tags.Title = "" // the owner has chosen another
+		tags.Title = "" // the name that the owner has chosen takes precedence
 	case name != "":
 		_, err = u.Catalog.UpdateVideo(ctx, details.UUID, catalog.VideoChange{Name: &name})
 	}

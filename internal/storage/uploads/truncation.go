@@ -46,7 +46,9 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 	case "avi", "wav":
 		// Programs that write to a pipe cannot know the size, and declare a placeholder near 2 or 4
 		// GiB instead. Ignore such sizes.
-		if size := int64(binary.LittleEndian.Uint32(head[4:])); (size+1<<20)%(1<<31) > 2<<20 || size < 1<<30 {
+		size := int64(binary.LittleEndian.Uint32(head[4:]))
+		isPlaceholder := size >= 1<<30 && (size+1<<20)%(1<<31) <= 2<<20 // within 1 MiB of 2 or 4 GiB
+		if !isPlaceholder {
 			return size
 		}
 	case "aiff":
@@ -75,7 +77,7 @@ func mp4Size(r io.ReaderAt, offset int64) (end int64) {
 			break
 		}
 		size := int64(binary.BigEndian.Uint32(header[:]))
-		if size == 1 {
+		if size == 1 { // a 64-bit size follows the box's type
 			size = int64(binary.BigEndian.Uint64(header[8:]))
 		}
 		if size < 8 || size == math.MaxUint32 || size > math.MaxInt64-offset {
@@ -102,6 +104,8 @@ func matroskaSize(head []byte) int64 {
 	if len(rest) < 8 || rest[0] == 0 {
 		return 0
 	}
+	// The size follows the element's ID. Its leading zero bits give its width in bytes, and a
+	// value with all bits set means that the size is unknown.
 	width := bits.LeadingZeros8(rest[0]) + 1
 	unknown := uint64(1)<<(7*width) - 1
 	size := binary.BigEndian.Uint64(rest) >> (64 - 8*width) & unknown
@@ -130,7 +134,9 @@ func (r *probeResult) checkDuration(format string, got time.Duration) error {
 	case format == "flv" && hasVideo:
 		want = r.duration() - parseProbeTime(audio.Start)
 	}
-	if want = min(want, r.duration()); got < want-want/50-time.Second {
+	want = min(want, r.duration())
+	tolerance := want/50 + time.Second
+	if got < want-tolerance {
 		return badFileError(fmt.Sprintf("The file is incomplete or corrupt: only %v of %v can be played. "+
 			"Copy or export it again, then upload it.",
 			got.Round(time.Second), want.Round(time.Second)))
