@@ -129,6 +129,8 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 	if v == nil {
 		v = new(view)
 		v.now, v.confirmed = s.opts.Clock.read()
+		// A broadcast that ended during a break before the calendar existed counts as handled, so that
+		// applyEnds does not skip a period because of it.
 		v.AppliedBreak, err = s.opts.Catalog.EndedBreak(c.Context(), c.Video.UUID)
 		if err != nil {
 			return calendarReply{}, err
@@ -145,6 +147,8 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 	return s.saveAndReply(c, v)
 }
 
+// normalize normalizes the rules in place, and returns an API error if the zone or a rule is invalid,
+// or if two rules overlap.
 func (c *StreamCalendar) normalize(now time.Time) error {
 	zone, err := recurrence.Zone(c.TimeZone)
 	if err != nil {
@@ -193,7 +197,9 @@ func (s *Service) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 	ctx, id := c.Context(), c.Video.LiveID()
 	err = s.opts.Catalog.UpdateEvent(ctx, c.Video.UUID, withoutCalendar())
 	switch {
-	case errors.Is(err, state.ErrNoQuorum): // see calendar.isRemoved
+	case errors.Is(err, state.ErrNoQuorum):
+		// The stream's flags cannot be stored now. A calendar without times keeps the stream in
+		// rehearsal until finishRemoval can store them and delete the calendar.
 		v.Times, v.Manual = []recurrence.Rule{}, recurrence.Period{}
 		return api.None{}, s.save(ctx, id, v)
 	case err != nil:
@@ -202,8 +208,9 @@ func (s *Service) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 	return api.None{}, s.opts.Settings.Delete(ctx, id, settingName)
 }
 
-// withoutCalendar must be applied before a calendar is removed. The stored flags then apply again, and
-// must not put a connected camera on the air.
+// withoutCalendar returns the change that puts a stream in rehearsal and clears its start times. It
+// must be applied before a calendar is removed, because the stream's stored flags then apply again,
+// and must not put a connected camera on the air.
 func withoutCalendar() catalog.EventChange {
 	return catalog.EventChange{Rehearsal: new(true), Released: new(false), Schedules: new([]time.Time)}
 }
@@ -230,17 +237,17 @@ func (s *Service) skip(c *api.Call, _ *api.None, in *skipRequest) (calendarReply
 	if v == nil {
 		return calendarReply{}, cmp.Or(err, error(errNoCalendar))
 	}
-	i := slices.IndexFunc(v.coming, startsAt(in.Start))
+	comingIndex := slices.IndexFunc(v.coming, startsAt(in.Start))
 	skipped := v.skippedPeriods(v.now)
-	j := slices.IndexFunc(skipped, startsAt(in.Start))
+	skippedIndex := slices.IndexFunc(skipped, startsAt(in.Start))
 	switch {
 	case in.Undo:
-		if j >= 0 {
-			v.unskip(skipped[j], v.now)
+		if skippedIndex >= 0 {
+			v.unskip(skipped[skippedIndex], v.now)
 		}
-	case i >= 0:
-		v.skip(v.coming[i], v.now)
-	case j < 0:
+	case comingIndex >= 0:
+		v.skip(v.coming[comingIndex], v.now)
+	case skippedIndex < 0: // skipping a period twice is no error
 		return calendarReply{}, api.Invalid("start", "must be one of the next ten starts")
 	}
 	if !in.Undo && len(v.Skipped) > maxSkipped {

@@ -36,7 +36,8 @@ type calendar struct {
 	offline.Overrides
 	// EndedBy is the user who last pressed End stream. Only a user's changes can wait for quorum.
 	EndedBy int64 `json:"endedBy,omitempty"`
-	// AppliedBreak is the last session whose end during a break Overrides accounts for.
+	// AppliedBreak is the last session that ended during a break and that Service.applyEnds has
+	// already treated like End stream, or must ignore.
 	AppliedBreak string    `json:"appliedBreak,omitempty"`
 	Changed      time.Time `json:"changed"`
 	AddedBy      int64     `json:"addedBy,omitempty"` // the user who last saved the times
@@ -46,12 +47,12 @@ type calendar struct {
 // keeps its stream in rehearsal until the stored flags can do so; see Service.finishRemoval.
 func (c *calendar) isRemoved() bool { return len(c.Times) == 0 }
 
-// periods returns the first periods of c.Times that end after from and start no later than to. It
-// returns either those that are skipped or the others.
+// periods returns up to limit periods of c.Times that end after from and start no later than to,
+// earliest first. It returns only skipped periods if skipped is true, and otherwise only the others.
 func (c *calendar) periods(from, to time.Time, limit int, skipped bool) (all []recurrence.Period) {
 	zone, err := recurrence.Zone(c.TimeZone)
 	if err != nil {
-		return nil // in another zone, the stream would be public at the wrong time
+		return nil // falling back to another zone would make the stream public at the wrong time
 	}
 	for i := range c.Times {
 		before := len(all)
@@ -131,13 +132,14 @@ type view struct {
 	manualIsOld bool
 	endedBreak  string            // see offline.Store.EndedBreak
 	waiting     []recurrence.Rule // those of Times that wait for review
-	mustSave    bool              // the view has an end that a later one could not derive
+	mustSave    bool              // applyEnds has made a change that a later view could not repeat
 }
 
 // current returns the period for which the stream is on the air.
 func (v *view) current() (recurrence.Period, bool) {
-	// A board boots with the time at which it was switched off, which may be within an old period.
-	// A restored backup may have been made within one too.
+	// A manual period from before the node started counts only if the clock is confirmed and no rule
+	// waits for review. A board boots with the time at which it was switched off, which may be within
+	// an old period. A restored backup may have been made within one too.
 	trustsManual := v.confirmed && len(v.waiting) == 0 || !v.manualIsOld
 	manual := v.manualPeriod()
 	if trustsManual && manual.Contains(v.now) {
@@ -154,8 +156,8 @@ func (v *view) awaitsReview(p recurrence.Period) bool {
 	if len(v.waiting) == 0 {
 		return false
 	}
-	held := calendar{StreamCalendar: StreamCalendar{TimeZone: v.TimeZone, Times: v.waiting}}
-	return slices.ContainsFunc(held.periods(p.Start, p.End, 1, false), overlaps(p))
+	unreviewed := calendar{StreamCalendar: StreamCalendar{TimeZone: v.TimeZone, Times: v.waiting}}
+	return slices.ContainsFunc(unreviewed.periods(p.Start, p.End, 1, false), overlaps(p))
 }
 
 // manualPeriod returns v.Manual, lengthened to the end of the first scheduled period that it overlaps.
@@ -187,8 +189,9 @@ func (v *view) isDueWithin(d time.Duration) bool {
 	return len(v.coming) > 0 && v.coming[0].Start.Sub(v.now) <= d
 }
 
-// goLive puts the stream on the air. Shortly before a period, it keeps that period's end. A skipped
-// period can only shorten the broadcast.
+// goLive puts the stream on the air for manualLength. Shortly before a scheduled period, the broadcast
+// lasts until that period's end instead. Within a skipped period, it ends with that period if that is
+// sooner.
 func (v *view) goLive() {
 	if _, onAir := v.current(); onAir {
 		return

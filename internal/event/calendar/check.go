@@ -94,6 +94,7 @@ func (c *checker) loadActive(ctx context.Context, id media.LiveID) (*view, error
 	return c.load(ctx, id)
 }
 
+// resultsOf checks one stream. The active map holds the calendars of all streams that can still start.
 func (c *checker) resultsOf(ctx context.Context, id media.LiveID, active map[media.LiveID]*view) []health.Result {
 	v, subject := active[id], string(id)
 	switch {
@@ -120,6 +121,7 @@ func (c *checker) resultsOf(ctx context.Context, id media.LiveID, active map[med
 	return results
 }
 
+// unreadable returns the result for a stream that could not be checked because of err.
 func unreadable(id media.LiveID, err error) health.Result {
 	r := health.Pending(string(id))
 	r.Detail = err.Error()

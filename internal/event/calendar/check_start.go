@@ -74,6 +74,7 @@ func (f *facts) stream(ctx context.Context, c *catalog.Catalog, id media.LiveID,
 		if err != nil {
 			return streamFacts{}, err
 		}
+		// The quota is full if not even one more byte fits.
 		err = c.CheckQuota(ctx, owner.ID, 1, start)
 		if err != nil && !errors.Is(err, catalog.ErrQuota) {
 			return streamFacts{}, err

@@ -9,11 +9,13 @@ import (
 	"shoal/internal/sys/recurrence"
 )
 
-// applyEnds applies the ends that the stored calendar lacks: an End stream that has waited for the
-// clock, and a broadcast that has ended during a break.
+// applyEnds updates v for two events that the stored calendar may not reflect yet. Each takes the
+// current period off the air: an End stream that was pressed while the clock was unconfirmed, and a
+// broadcast that has ended during a break.
 //
-// The latter is normally stored only with a user's next change. A cluster also ends the broadcast of
-// a board that is merely cut off, and whose crew may have ended the break.
+// The second is normally applied only to v, and stored with a user's next change. It may be mistaken:
+// a cluster also ends the broadcast of a board (a venue's node) that is merely cut off, and whose crew
+// may have ended the break.
 func (s *Service) applyEnds(ctx context.Context, id media.LiveID, v *view) error {
 	if v.EndPending && v.confirmed {
 		v.end()
@@ -30,8 +32,11 @@ func (s *Service) applyEnds(ctx context.Context, id media.LiveID, v *view) error
 	period, onAir := v.current()
 	if onAir && !s.beganBefore(ctx, id, v, v.endedBreak, period) {
 		v.end()
-		v.mustSave = v.EndPending // the clock's correction would hide the period
+		// An end on an unconfirmed clock is saved at once. After the clock's correction, a later view
+		// would no longer find this period on the air, and so would not end it.
+		v.mustSave = v.EndPending
 	}
+	// If an unconfirmed clock shows no period, the ended break stays to be handled later.
 	if onAir || v.confirmed {
 		v.AppliedBreak = v.endedBreak
 	}
@@ -59,6 +64,7 @@ func (s *Service) beganBefore(ctx context.Context, id media.LiveID, v *view, ses
 		}
 		start = sessionStart{session: session, at: stored.Start}
 	}
+	// Only the session of an ended break is cached, because applyEnds may ask for it on every load.
 	if session == v.endedBreak {
 		s.mu.Lock()
 		s.breakStarts[id] = start

@@ -15,7 +15,7 @@ import (
 
 const kindName = "calendar"
 
-// Grants declares each of the times at which a stream goes live by itself. The function ends a
+// Grants declares each of the times at which a stream goes live by itself. The argument end must end a
 // stream's broadcast on any node.
 func Grants(end func(context.Context, media.LiveID) error) *grants.Kind {
 	return &grants.Kind{
@@ -43,26 +43,27 @@ func listTimes(s grants.Stored[calendar]) (all []grants.Grant) {
 }
 
 // waitingRules returns the rules of a stream's calendar that wait for review.
-func waitingRules(id media.LiveID, rules []recurrence.Rule, waiting grants.Waiting) (held []recurrence.Rule) {
-	if !waiting.Has(kindName, string(id), "") {
+func waitingRules(id media.LiveID, rules []recurrence.Rule, waiting grants.Waiting) (unreviewed []recurrence.Rule) {
+	if !waiting.Has(kindName, string(id), "") { // "" matches any rule
 		return nil
 	}
 	for _, rule := range rules {
 		if waiting.Has(kindName, string(id), grants.Tuple(rule)) {
-			held = append(held, rule)
+			unreviewed = append(unreviewed, rule)
 		}
 	}
-	return held
+	return unreviewed
 }
 
-// removeTime removes one rule, or the calendar if it has no other.
+// removeTime removes one rule. If that is the last rule, it deletes the calendar and ends the stream's
+// broadcast instead.
 func removeTime(ctx context.Context, r grants.Revocation, end func(context.Context, media.LiveID) error) error {
 	stream, isLast := r.Grant.Stream, false
 	_, err := streamconfig.Update(ctx, r.Settings, stream, settingName, func(c *calendar, _ bool) bool {
 		before := len(c.Times)
 		c.Times = slices.DeleteFunc(c.Times, func(rule recurrence.Rule) bool { return grants.Tuple(rule) == r.Grant.Item })
 		isLast = len(c.Times) == 0
-		return !isLast && len(c.Times) < before
+		return !isLast && len(c.Times) < before // whether to store c
 	})
 	if err != nil {
 		return err

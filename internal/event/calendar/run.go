@@ -35,6 +35,7 @@ const (
 func (s *Service) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	// The loops start only once some stream has a calendar.
 	start := sync.OnceFunc(func() {
 		wg.Go(func() { s.endBroadcasts(ctx) })
 		wg.Go(func() { s.storeChanges(ctx) })
@@ -78,6 +79,8 @@ func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
 	}
 }
 
+// endBroadcasts ends the broadcasts whose period is over, until ctx ends. It also saves the changes to
+// calendars that follow from confirming or correcting the clock.
 func (s *Service) endBroadcasts(ctx context.Context) {
 	var last clock.Reading
 	wasConfirmed := true

@@ -39,7 +39,7 @@ type Options struct {
 // concurrent use.
 type Service struct {
 	opts          Options
-	manualAtStart map[media.LiveID]recurrence.Period
+	manualAtStart map[media.LiveID]recurrence.Period // each calendar's Manual when New ran
 
 	mu          sync.Mutex
 	streams     []media.LiveID // those with a calendar
@@ -57,7 +57,8 @@ type decoded struct {
 	coming   []recurrence.Period
 }
 
-// change is a calendar that could not be stored. It replaces the stored JSON base.
+// change is a calendar that could not be stored. text is its JSON, and base is the stored JSON that it
+// was meant to replace.
 type change struct{ base, text string }
 
 // rebase returns the change to a newer stored calendar. Only what c takes off the air remains.
@@ -121,6 +122,7 @@ func (s *Service) read(ctx context.Context, id media.LiveID) (*view, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	text := v.stored
+	// A change that this node could not store takes the place of the stored calendar.
 	if c, ok := s.unsaved[id]; ok {
 		if c.base != v.stored {
 			if c, err = c.rebase(v.stored); err != nil {

@@ -18,7 +18,9 @@ func (c calendar) Withdrawals(stored streamconfig.Entry) (all []streamconfig.Wit
 	hasEnded := c.Ended.After(old.Ended) || c.EndPending && !old.EndPending
 	hasSkipped := slices.ContainsFunc(c.Skipped, func(p recurrence.Period) bool { return !old.isSkipped(p) })
 	if hasEnded || hasSkipped {
-		all = append(all, streamconfig.Withdrawal{}) // offline.Overrides.Restrict merges these
+		// An empty Withdrawal only marks the change as a withdrawal. It needs no content, because
+		// offline.Overrides.Restrict merges the ends and skips of conflicting versions.
+		all = append(all, streamconfig.Withdrawal{})
 	}
 	if len(c.Times) >= len(old.Times) {
 		return all, nil // a time that has only moved is no withdrawal

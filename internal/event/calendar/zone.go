@@ -39,9 +39,12 @@ func (s *Service) putZone(c *api.Call, _ *api.None, in *streamZone) (api.None, e
 	return api.None{}, s.opts.Settings.Set(c.Context(), c.Video.LiveID(), zoneSetting, in, false)
 }
 
-// ReplayZone returns the time zone for the titles of a stream's replays, or nil for the default title
-// in UTC. That title is needed on an unconfirmed clock, because package redate corrects no other, and
-// on a station, because package stations takes any other for an episode and not for music.
+// ReplayZone returns the time zone for the titles of a stream's replays, or nil if they must keep the
+// default title, which is in UTC.
+//
+// On an unconfirmed clock it returns nil, because package redate later corrects the date only in
+// default titles. It also does so for a station, because package stations takes a replay with any
+// other title for an episode and not for music.
 func (s *Service) ReplayZone(ctx context.Context, id media.LiveID) (*time.Location, error) {
 	if _, confirmed := s.opts.Clock.Read(); !confirmed {
 		return nil, nil

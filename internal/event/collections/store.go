@@ -78,7 +78,11 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	if hasEpisodes {
 		episode = "(SELECT name FROM episode WHERE session_id = (SELECT id FROM session WHERE replay = v.uuid AND replay <> ''))"
 	}
-	// The indexed class begins with the privacy, so remote videos and music tracks are not read.
+	// v is the listed video, and stream is the live stream in the same channel that recorded it, if
+	// any. A talk is dated by when it was held (v.original, 0 if unknown).
+	//
+	// The indexed column v.class is 256 * privacy plus smaller flags. The two ranges therefore select
+	// the public and internal videos without reading remote videos and music tracks.
 	return state.List(ctx, q, "listed videos", scanEntry, `
 		SELECT v.uuid, v.privacy, iif(`+isTalk+` AND v.original <> 0, v.original, v.published) AS date, `+isTalk+`,
 			a.name, c.name, c.display, coalesce(stream.uuid, ''), coalesce(stream.name, ''), coalesce(stream.privacy, 0),
@@ -98,7 +102,8 @@ func scanEntry(row state.Row) (e entry, err error) {
 	var title, episode string
 	err = row.Scan(&e.uuid, &e.privacy, &date, &e.isTalk, &e.account, &e.channel, &e.channelName,
 		&e.stream, &e.streamName, &e.streamPrivacy, &title, &episode)
-	// An owner who takes the show's name out of a title must not find it in the heading.
+	// The video counts for a show only while its title contains the show's name. An owner who takes
+	// the name out of the title must not find it in the collection's heading.
 	if show := stations.ShowOf(episode); strings.Contains(title, show) {
 		e.show = show
 	}

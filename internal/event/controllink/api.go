@@ -15,7 +15,7 @@ import (
 const (
 	// doublePressTime keeps a button that is pressed twice from skipping a talk, as in the studio.
 	doublePressTime = time.Second
-	// Each action is a write, so after this many a stream gets one a second.
+	// Each action is a write, so a stream gets a burst of actionBurst and then one action a second.
 	actionBurst = 30
 	maxStreams  = 256 // that the limiters track
 )

@@ -10,7 +10,7 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// Grants declares the unused invitations. The function returns the cluster's time.
+// Grants declares the unused invitations. The argument now returns the cluster's time.
 func Grants(now func() time.Time) *grants.Kind {
 	return &grants.Kind{
 		Name: "invitation",
@@ -30,6 +30,8 @@ func Grants(now func() time.Time) *grants.Kind {
 	}
 }
 
+// listLinks returns a grant for each unexpired invitation. Its Subject is the name of the setting that
+// stores it, which also identifies the channel.
 func listLinks(ctx context.Context, v grants.View, now time.Time) ([]grants.Grant, error) {
 	list := grants.InSite(settingPrefix+"*", func(stored []link) (all []grants.Grant) {
 		for _, l := range (links{now: now}).unexpired(&stored) {
@@ -52,7 +54,9 @@ func listLinks(ctx context.Context, v grants.View, now time.Time) ([]grants.Gran
 			return nil, err
 		}
 		g.Author = g.Owner
-		g.Off = g.Title != name // the channel was deleted
+		// g.Title is the current name of the channel with this ID. If it differs from the name in the
+		// setting, the invitation's channel was deleted.
+		g.Off = g.Title != name
 	}
 	return all, nil
 }

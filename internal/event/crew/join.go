@@ -107,7 +107,8 @@ func (r Routes) join(c *api.Call, l link, getUser func(context.Context) (catalog
 	return r.addMember(ctx, c.Channel.ID, user.ID)
 }
 
-// addMember also handles a user who has been invited by name.
+// addMember makes a user a member of a channel's crew. It accepts the user's invitation by name if
+// there is one, and otherwise creates one first.
 func (r Routes) addMember(ctx context.Context, channel, user int64) error {
 	members, err := r.Catalog.Crew(ctx, channel)
 	if err != nil {

@@ -65,6 +65,7 @@ type audioChannel struct {
 	ListenURL string `json:"listenUrl,omitempty"`
 }
 
+// listChannels lists the audio that a listener can choose: the room's own sound, and each language.
 func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChannels, error) {
 	reply := audioChannels{Name: c.Video.Name, State: "ended", Channels: []audioChannel{}}
 	if c.Video.Live == nil || c.Video.Remote != nil || c.Video.State == catalog.LiveEnded {
@@ -72,6 +73,8 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 	}
 	id := c.Video.LiveID()
 	snap, err := a.Register.Store.load(c.Context())
+	// A language's stream ID depends on the last epoch that the parent withholds; see onAirID.
+	// Listeners whom a safety delay keeps in the previous broadcast need that broadcast's ID.
 	_, lastWithheld, streamErr := a.Register.Store.library.Stream(id)
 	if s, _ := a.Lives.Get(id); s.PlaysPrevious() {
 		lastWithheld, streamErr = a.Register.Store.library.LastWithheldHere(id)
@@ -81,6 +84,7 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 		return reply, err
 	}
 	reply.State, reply.BreakMessage = a.listenerState(id, event)
+	// The access rules are those of the stream, or of its rehearsal for a preview.
 	rules := c.Video
 	reply.Preview = q.Preview && reply.State != "live" && c.CanManage(&c.Video)
 	if reply.Preview {
@@ -104,7 +108,9 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 		case l.Code != roomCode:
 			reply.Channels = append(reply.Channels, a.channel(l, stream, query))
 		case a.hasSource(stream), reply.State == "break" && a.hasSource(l.offAirID()):
-			reply.Channels[0] = a.channel(l, stream, query) // it is quicker than the encoder's audio
+			// The room's sound has a source of its own. That replaces the encoder's audio, which has
+			// more latency.
+			reply.Channels[0] = a.channel(l, stream, query)
 		default:
 			reply.Channels[0].Name = l.Name
 		}
@@ -116,6 +122,7 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 // delay.
 func (a API) listenerState(id media.LiveID, event catalog.Event) (state, breakMessage string) {
 	s, _ := a.Lives.Get(id)
+	// Behind a safety delay, the break that counts is the one in the media being played now.
 	if p := s.Playout; p != nil {
 		event.Paused, event.BreakMessage = p.OnBreak && p.Interrupted, p.BreakMessage
 	}
@@ -159,7 +166,9 @@ func (a API) hasSource(id media.LiveID) bool {
 	if !s.State.IsOpen() || s.Node == "" || a.Lives.IsLocal(id) || !a.Lives.Cluster.Alive(s.Node) {
 		return false
 	}
-	s.State = broadcast.Running // this node's copy may only be old because nobody is listening
+	// The stream is open on another node. This node's copy may look interrupted merely because nobody
+	// is listening here, so Interrupted is asked as if the copy were running.
+	s.State = broadcast.Running
 	return !a.Interrupted(&s)
 }
 
@@ -184,7 +193,9 @@ func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) 
 	if ok {
 		live, err = a.Register.current(c.Context(), l)
 	}
-	if _, refused := errors.AsType[*broadcast.Refusal](err); refused || err == nil && !ok {
+	_, refused := errors.AsType[*broadcast.Refusal](err)
+	isUnknownKey := err == nil && !ok
+	if refused || isUnknownKey {
 		return reply, api.Errorf(http.StatusNotFound, "This link was revoked, or its stream has ended.")
 	} else if err != nil {
 		return reply, err

@@ -38,6 +38,7 @@ func listKeys(s grants.Stored[setting]) (all []grants.Grant) {
 	return all
 }
 
+// replaceKey gives a new key to the language that has the revoked one, which is the grant's Version.
 func replaceKey(ctx context.Context, r grants.Revocation) error {
 	_, err := streamconfig.Update(ctx, r.Settings, r.Grant.Stream, SettingName, func(s *setting, _ bool) bool {
 		i := slices.IndexFunc(s.Languages, func(l language) bool { return l.Key == r.Grant.Version })
@@ -51,7 +52,7 @@ func replaceKey(ctx context.Context, r grants.Revocation) error {
 	return err
 }
 
-var isLocalInput = grants.Keep("only an administrator can choose a sound card, and it holds no secret")
+var keepSoundCard = grants.Keep("only an administrator can choose a sound card, and it holds no secret")
 
 // InputGrants declares the sound cards that feed languages.
 var InputGrants = &grants.Kind{
@@ -60,9 +61,9 @@ var InputGrants = &grants.Kind{
 	List:         grants.InStreams(SettingName, listInputs),
 	Revoke:       removeInput,
 
-	CrewLeft:  isLocalInput,
-	AdminLeft: isLocalInput,
-	Theft:     isLocalInput,
+	CrewLeft:  keepSoundCard,
+	AdminLeft: keepSoundCard,
+	Theft:     keepSoundCard,
 	Restore:   grants.Revoke,
 }
 

@@ -33,13 +33,14 @@ func (s setting) node() string {
 	return ""
 }
 
-// checkInput validates a language's input. The node argument is that of the preceding inputs.
+// checkInput validates a language's new input against its stored one, old. The node argument is the
+// node that the stream's preceding languages use, or "".
 func (a API) checkInput(field string, in, old *languageInput, node string, admin bool) error {
 	switch {
 	case in == nil:
 	case node != "" && in.Node != node:
 		return api.Invalid(field+"input.node", "must be the same for all of a stream's languages")
-	case old != nil && *in == *old:
+	case old != nil && *in == *old: // anyone may keep an input unchanged
 	case !admin:
 		return api.CodeErrorf(http.StatusForbidden, api.CodeAdminRequired, "Only an administrator can use a sound card.")
 	case !a.SoundCards.HasNode(in.Node):
@@ -56,6 +57,7 @@ func (a API) RegisterJobs(supervisor *jobs.Supervisor) {
 	jobs.Register(supervisor, jobs.Spec[setting]{
 		Name: SettingName, Node: setting.node, Grants: InputGrants, Promise: inputPromise,
 		Label: func(s setting) string { return s.Languages[0].Code },
+		// Each job gets a setting with only its own language, which Label and Run rely on.
 		Split: func(s setting) map[string]setting {
 			parts := map[string]setting{}
 			for _, l := range s.Languages {

@@ -51,6 +51,8 @@ type language struct {
 
 func (l language) offAirID() media.LiveID { return l.streamID("rehearsal") }
 
+// streamID derives a stream ID from the language's ID. It keeps the first 9 bytes, which are
+// idPrefixLength characters, so that byStream can find the language. The rest is a hash of variant.
 func (l language) streamID(variant string) media.LiveID {
 	id, sum := l.ID, sha256.Sum256([]byte(l.ID.String()+variant))
 	copy(id[9:], sum[:]) // keeps the prefix, and the UUID's version and variant
@@ -78,9 +80,10 @@ func NewStore(r state.Reader, settings *streamconfig.Store, lib *library.Library
 	return &Store{reader: r, settings: settings, library: lib}
 }
 
-// onAirID returns the ID of a language's stream while its parent is on the air. It changes whenever
-// the parent withholds a broadcast or the earlier part of one, so that the audio of that time, which
-// may still be in any node's memory, cannot be requested anymore.
+// onAirID returns the ID of a language's stream while its parent is on the air. The ID changes
+// whenever the parent withholds a broadcast, or hides what it has broadcast so far from a new
+// audience. The audio of that time, which may still be in any node's memory, then cannot be requested
+// anymore.
 func (s *Store) onAirID(l language, lastWithheld media.Epoch) media.LiveID {
 	variant := lastWithheld.String()
 	if start := s.library.AudienceStart(l.parent); start > 0 {
@@ -150,7 +153,8 @@ func (s *Store) Parent(id media.LiveID) media.LiveID {
 	}
 }
 
-// AccessRules implements library.Library.Attached.
+// AccessRules implements library.Library.Attached. It returns the video whose access rules apply to a
+// language's stream: the parent, or its rehearsal. An outdated on-air ID gets catalog.ErrNotFound.
 func (s *Store) AccessRules(ctx context.Context, id media.LiveID) (catalog.Video, error) {
 	l, ok, err := s.byStream(ctx, id)
 	if err != nil {
@@ -163,6 +167,7 @@ func (s *Store) AccessRules(ctx context.Context, id media.LiveID) (catalog.Video
 		return catalog.Video{}, err
 	}
 	lastWithheldHere, err := s.library.LastWithheldHere(l.parent)
+	// Under a safety delay, this node's listeners may still need the previous broadcast's ID.
 	isOnAir := id == s.onAirID(l, lastWithheld) || id == s.onAirID(l, lastWithheldHere)
 	switch {
 	case err != nil:
@@ -172,8 +177,8 @@ func (s *Store) AccessRules(ctx context.Context, id media.LiveID) (catalog.Video
 	case !isOnAir || !parent.IsLive:
 		return catalog.Video{}, catalog.ErrNotFound
 	case parent.Privacy == catalog.Public:
-		parent.Privacy = catalog.Unlisted
+		parent.Privacy = catalog.Unlisted // anyone may listen, but a language is never listed
 	}
-	parent.Recordings = nil
+	parent.Recordings = nil // a language is not recorded
 	return parent, nil
 }

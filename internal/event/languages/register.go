@@ -49,6 +49,8 @@ func (r Register) ByKey(ctx context.Context, key string) (broadcast.Live, error)
 		return r.current(ctx, l)
 	}
 	live, keyErr := r.Rehearsals.ByKey(ctx, key)
+	// If the languages could not be read, the key may still be an interpreter's, so the error must not
+	// call it unknown.
 	if err != nil && errors.Is(keyErr, broadcast.ErrUnknownKey) {
 		return live, fmt.Errorf("look up an interpreter's key: %w", err)
 	}
@@ -57,7 +59,8 @@ func (r Register) ByKey(ctx context.Context, key string) (broadcast.Live, error)
 
 // current returns the stream that a language's interpreter must feed now.
 func (r Register) current(ctx context.Context, l language) (broadcast.Live, error) {
-	// This is read first, so that the end of a broadcast cannot put its audio under the next ID.
+	// The on-air ID depends on lastWithheld, which is read before the parent's state. In the other
+	// order, a broadcast that ends between the two reads could put its audio under the next ID.
 	_, lastWithheld, err := r.Store.library.Stream(l.parent)
 	if err != nil {
 		return broadcast.Live{}, fmt.Errorf("look up a language's stream: %w", err)
@@ -95,7 +98,7 @@ func (r Register) BreakTimeout(ctx context.Context, id media.LiveID) (time.Durat
 	if id != r.Store.onAirID(l, lastWithheld) || !r.isOpen(l.parent) {
 		return 0, nil
 	}
-	return math.MaxInt64 / 2, nil
+	return math.MaxInt64 / 2, nil // in effect, no timeout
 }
 
 // Begin implements broadcast.Register. Languages do not count toward the limits on streams.
@@ -107,6 +110,7 @@ func (r Register) Begin(ctx context.Context, l *broadcast.Live, session string, 
 	if err != nil {
 		return broadcast.OpenBroadcast{}, err
 	}
+	// If the language is already open, the new source joins that broadcast.
 	for _, open := range all {
 		if open.Live.ID == l.ID {
 			open.Live = *l
@@ -125,6 +129,7 @@ func (r Register) Begin(ctx context.Context, l *broadcast.Live, session string, 
 
 // End implements broadcast.Register.
 func (r Register) End(ctx context.Context, session string, outcome broadcast.Outcome) error {
+	// Rehearsal is also set for a language, which is recognized by its entry in r.Open.
 	if outcome.Rehearsal {
 		entries, err := r.Open.List(ctx, openPrefix+session)
 		if err != nil {

@@ -6,8 +6,9 @@ import (
 	"shoal/internal/catalog/streamconfig"
 )
 
-// Withdrawals implements streamconfig.Withdrawer. A key that was reset or removed is replaced by one
-// that nobody has seen, because the user who reset it may have lost access meanwhile.
+// Withdrawals implements streamconfig.Withdrawer. For each key that was reset or removed, it returns a
+// withdrawal that replaces the old key with a fresh random one. It does not use the key in s, because
+// the user who saw that key may have lost access by the time the withdrawal is applied.
 func (s setting) Withdrawals(stored streamconfig.Entry) (all []streamconfig.Withdrawal, err error) {
 	var old setting
 	if err := stored.Decode(&old); err != nil {

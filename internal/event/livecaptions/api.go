@@ -158,6 +158,7 @@ func badRequest(message string) error {
 	return &httpd.Error{Status: http.StatusBadRequest, Message: message}
 }
 
+// read fills p from a request's seq and lang parameters and its body.
 func (p *post) read(r *http.Request) error {
 	query := r.URL.Query()
 	if query.Has("seq") {
@@ -186,8 +187,9 @@ func (p *post) read(r *http.Request) error {
 	return nil
 }
 
-// servePost succeeds even off the air. Programs retry after any error, and would publish the text
-// of a rehearsal when the stream goes live.
+// servePost accepts captions. It reports success even if the stream is off the air and the text is
+// dropped. Captioning programs retry after any error, and so would publish the text of a rehearsal
+// when the stream goes live.
 func (s *Service) servePost(w http.ResponseWriter, r *http.Request, p post) error {
 	if err := p.read(r); err != nil {
 		return err
@@ -206,7 +208,8 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, p post) erro
 	return err
 }
 
-// serveStatus describes the stream to the typing page.
+// serveStatus describes the stream to the typing page. The post has no text, so submitting it only
+// fetches the state from the ingest node.
 func (s *Service) serveStatus(w http.ResponseWriter, r *http.Request, p post) error {
 	receipt, err := s.submit(r.Context(), p)
 	v, ok := s.opts.Library.Video(string(p.Stream))

@@ -48,7 +48,8 @@ func (p *post) lateness(recent []acceptedPost) lateness {
 	return previous.late.next(elapsed, time.Since(previous.at))
 }
 
-// next returns the lateness of a post that was written and arrived by so much later.
+// next returns the lateness of a post, given the lateness l of the one before it. The arguments are
+// the time between the two posts by the sender's clock, and the time between their arrivals.
 func (l lateness) next(written, arrived time.Duration) lateness {
 	change := arrived - written
 	switch {
@@ -56,9 +57,9 @@ func (l lateness) next(written, arrived time.Duration) lateness {
 		return lateness{}
 	case written == 0: // the clock is coarse or stopped
 		return l
-	case change.Abs() > min(written/4, time.Second):
+	case change.Abs() > min(written/4, time.Second): // a backlog is growing or draining
 		return lateness{delay: max(l.delay+change, 0)}
-	case l.steady+written >= maxSteadyDelay:
+	case l.steady+written >= maxSteadyDelay: // the delay is only a difference between the clocks
 		return lateness{}
 	}
 	return lateness{delay: max(l.delay+change, 0), steady: l.steady + written}
@@ -95,6 +96,7 @@ func (s *Service) positionOf(id media.LiveID, status *broadcast.Status) (positio
 // positions is a stream's recent positions, oldest first.
 type positions []position
 
+// add appends p, unless the last position is less than idleInterval older. It keeps maxPositions.
 func (all positions) add(p position) positions {
 	if n := len(all); n > 0 && p.at.Sub(all[n-1].at) < idleInterval {
 		return all
@@ -111,6 +113,7 @@ func (all positions) entryBefore(now position, age time.Duration) entry {
 		next = all[i]
 	}
 	next.entry.Cue.Offset -= next.at.Sub(written)
+	// A captioner trails the speech, so text written soon after an unrecorded talk may belong to it.
 	if !next.unrecordedAt.IsZero() && written.Sub(next.unrecordedAt) < maxLag {
 		next.entry.Unrecorded, next.entry.Save = true, false
 	}

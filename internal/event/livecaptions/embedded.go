@@ -40,8 +40,10 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 		p := post{Stream: stream.ID(), Language: language, embedded: true}
 		add := func(pieces []cea608.Piece) {
 			for _, piece := range pieces {
-				// Encoders without captions may keep clearing the screen.
-				if f := d.fragmentOf(piece, stream.Window(media.Main)); f.Text != "" || len(p.Fragments) > 0 || s.hasLines(p.Stream) {
+				// Empty text clears the screen. Encoders without captions may keep sending it, so it
+				// is dropped until the stream has had some text.
+				f := d.fragmentOf(piece, stream.Window(media.Main))
+				if f.Text != "" || len(p.Fragments) > 0 || s.hasLines(p.Stream) {
 					p.Fragments = append(p.Fragments, f)
 				}
 			}
@@ -55,6 +57,7 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 			d.last, d.dataAt = &f, time.Now()
 			add(d.Decode(f.Pairs, f.PTS))
 		}
+		// The time since the last caption data counts as a pause too.
 		add(d.Pause(time.Since(d.dataAt)))
 		if len(p.Fragments) > 0 {
 			s.acceptEmbedded(p)
@@ -62,7 +65,8 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 	}
 }
 
-// acceptEmbedded notes if the text exceeds a limit, because the encoder cannot be told.
+// acceptEmbedded accepts text from the video. If a limit refuses it, the session is marked as having
+// lost captions, because there is no way to send the encoder an error.
 func (s *Service) acceptEmbedded(p post) {
 	if r := s.accept(p).Result; r == tooFast || r == tooManyLanguages {
 		status, _ := s.opts.Lives.Get(p.Stream)
@@ -70,7 +74,7 @@ func (s *Service) acceptEmbedded(p post) {
 	}
 }
 
-// fragmentOf stamps a piece with the last frame.
+// fragmentOf converts a piece of decoded text to a fragment at the position of the last frame.
 func (d *decoder) fragmentOf(piece cea608.Piece, w *live.Window) fragment {
 	f := fragment{Text: piece.Text, decoded: &cue{
 		ID:       d.cueID(piece.ID),
@@ -81,6 +85,7 @@ func (d *decoder) fragmentOf(piece cea608.Piece, w *live.Window) fragment {
 	}}
 	for _, c := range piece.Corrections {
 		f.decoded.Corrections = append(f.decoded.Corrections, correction{ID: d.cueID(c.ID), Text: c.Text})
+		// A piece that only corrects must not have empty text, which would clear the screen.
 		f.Text = cmp.Or(f.Text, noText)
 	}
 	return f

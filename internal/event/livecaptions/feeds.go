@@ -84,8 +84,10 @@ func (f *feed) notify() {
 }
 
 func (f *feed) append(l *line) {
-	f.lines, f.bytes, f.next = append(f.lines, l), f.bytes+textSize(l.Text, l.Corrections), l.Number+1
-	f.dropBefore(0)
+	f.lines = append(f.lines, l)
+	f.bytes += textSize(l.Text, l.Corrections)
+	f.next = l.Number + 1
+	f.dropBefore(0) // only enforces the limits
 }
 
 // dropBefore drops the lines with lower numbers, and those that exceed the limits.
@@ -209,7 +211,8 @@ func (fs *Feeds) leave(id media.LiveID, f *feed) {
 	}
 }
 
-// snapshot returns the feed's state with all lines from the first visible one on.
+// snapshot returns the feed's state with all lines from the first visible one on, and drops the
+// earlier lines from the feed. The channel is closed at the feed's next change.
 func (fs *Feeds) snapshot(f *feed) (update, <-chan struct{}) {
 	fs.mu.Lock()
 	u, changed := update{Clock: f.now(), Running: f.running, First: f.next, Lines: f.lines}, f.changed
@@ -239,6 +242,8 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 	recheck := retry.NewTicker(recheckInterval)
 	var sent update
 	var sentAt time.Time
+	// next is the number of the first line that this reader has not had. The requested history limits
+	// only the first round.
 	for next := int64(0); ; history = maxLines {
 		u, changed := fs.snapshot(f)
 		firstUnsent := sort.Search(len(u.Lines), func(i int) bool { return u.Lines[i].Number >= next })
@@ -249,7 +254,8 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 				u.Lines = append(u.Lines, unsent[0])
 			}
 		}
-		// This check comes last, so that it is newer than every line.
+		// Access is checked after the lines are chosen, so that no line that was published after the
+		// reader lost access can be sent.
 		if err := fs.admit(ctx, id, query); err != nil {
 			return err
 		}

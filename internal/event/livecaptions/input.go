@@ -14,8 +14,8 @@ import (
 
 const (
 	maxLanguages = 8
-	// A stream's rate limit is in bytes of text, and each cue counts cueCost more. Fast speech, sent
-	// word by word, uses about a tenth of it.
+	// A stream's rate limit is in bytes of text per second, and each cue counts cueCost more. Fast
+	// speech, sent word by word, uses about a tenth of it.
 	textRate, textBurst, cueCost = 2 << 10, 32 << 10, 48
 	// A post that repeats one of the last maxRecent within retryWindow is a retry.
 	maxRecent, retryWindow = 64, time.Minute
@@ -129,7 +129,7 @@ func (s *Service) accept(p post) receipt {
 	st := s.stream(p.Stream)
 	in := &st.input
 	switch {
-	case cost == 0 || in.isRedundant(p):
+	case cost == 0 || in.isRedundant(p): // a post without text is a heartbeat or a status query
 		return receipt{Result: accepted, LastSeq: in.lastSeq}
 	case len(st.languages) >= maxLanguages && !slices.Contains(st.languages, p.Language):
 		return receipt{Result: tooManyLanguages}
@@ -159,7 +159,7 @@ func (s *Service) accept(p post) receipt {
 		}
 		e.Cue.Language, e.Cue.Text = p.Language, f.Text
 		s.outbox.add(e)
-		s.add(e, false)
+		s.add(e, false) // false: the entry need not wait for a safety delay
 	}
 	return receipt{Result: accepted, LastSeq: in.lastSeq}
 }

@@ -122,6 +122,7 @@ func (j *journals) flush() (failure error) {
 			j.markDropped(id)
 		} else if err != nil {
 			j.mu.Lock()
+			// Queue the data again, ahead of the cues that have arrived meanwhile.
 			data = append(data, j.unwritten[id]...)
 			if len(data) > maxUnwrittenBytes {
 				j.markDroppedLocked(id)
@@ -205,7 +206,8 @@ func (j *journals) carry(id journalID, nextSession string, selects func(cue) boo
 		return nil
 	}
 	rest, err := os.ReadFile(j.path(next, journalExt))
-	if err != nil && !errors.Is(err, fs.ErrNotExist) || bytes.HasPrefix(rest, tail) {
+	alreadyCopied := bytes.HasPrefix(rest, tail)
+	if err != nil && !errors.Is(err, fs.ErrNotExist) || alreadyCopied {
 		return err
 	}
 	return atomicfile.Write(j.path(next, journalExt), append(tail, rest...), 0o600)

@@ -29,7 +29,8 @@ func (s *Service) Losses() []Loss {
 	return nil
 }
 
-// listLosses updates the result of Losses, and forgets the old ones.
+// listLosses updates the result of Losses. A loss is either a marker file for dropped captions, which
+// is deleted after keepJournals, or a journal that an account's limit has kept from being saved.
 func (s *saver) listLosses(ctx context.Context) (failure error) {
 	var all []Loss
 	add := func(id journalID, waiting bool) {

@@ -58,6 +58,7 @@ func NewRelay(isOffered func(media.LiveID) bool, open func(context.Context, medi
 	return fs
 }
 
+// apply copies an update from a node into a relay's feed, without the lines that it already has.
 func (fs *Feeds) apply(f *feed, u update) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()

@@ -102,6 +102,7 @@ func (o *outbox) take(node string) *batch {
 	return b
 }
 
+// finish ends the batch that take returned. The node's next batch starts at the index next.
 func (o *outbox) finish(node string, next int64) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -155,7 +156,9 @@ func (s *Service) receive(node string, b *batch) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i, e := range b.Entries {
-		if next, index := s.cursors[node], b.From.Index+int64(i); next.Process != b.From.Process || index >= next.Index {
+		next, index := s.cursors[node], b.From.Index+int64(i)
+		senderRestarted := next.Process != b.From.Process // its indexes then start again
+		if senderRestarted || index >= next.Index {
 			s.cursors[node] = cursor{Process: b.From.Process, Index: index + 1}
 			s.add(e, delayed[e.Stream])
 		}

@@ -59,6 +59,7 @@ type saver struct {
 // ReplaySaved makes the service add the captions to new replays now. It does not block.
 func (s *Service) ReplaySaved() { signal(s.saveNow) }
 
+// runSaver flushes the journals every flushInterval and sweeps every sweepInterval, until ctx ends.
 func (s *Service) runSaver(ctx context.Context) {
 	sv := &saver{Service: s, settled: map[journalID]sources{}, carried: map[journalID]int64{}, refused: map[journalID]time.Time{}}
 	defer func() { sv.report(s.journals.flush()) }()
@@ -81,6 +82,7 @@ func (s *Service) runSaver(ctx context.Context) {
 	}
 }
 
+// report logs an error, unless it is the same as the last one.
 func (s *saver) report(err error) {
 	if err == nil {
 		s.failure = ""
@@ -90,11 +92,14 @@ func (s *saver) report(err error) {
 	}
 }
 
+// sweep brings the replays' captions up to date, deletes expired files, and updates the losses.
 func (s *saver) sweep(ctx context.Context) error {
 	failure := s.redactReplays(ctx)
 	for _, id := range s.journals.list(journalExt) {
 		failure = errors.Join(failure, s.process(ctx, id))
 	}
+	// A "saved" marker outlives its journal by far, so that captions that the owner has deleted are
+	// not saved again from another node's journal.
 	for _, id := range s.journals.list(savedExt) {
 		if path := s.journals.path(id, savedExt); s.journals.size(id) == 0 && isOlder(path, 10*keepJournals) {
 			failure = errors.Join(failure, os.Remove(path))
@@ -126,6 +131,7 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 		s.carried[id] = from.journalBytes
 		signal(s.saveNow)
 	}
+	// Captions that an account's limit has refused are offered again only after refusedInterval.
 	if !discarded && time.Since(s.refused[id]) < refusedInterval {
 		return nil
 	}
@@ -234,6 +240,8 @@ func (s *saver) place(ctx context.Context, id journalID, t *Timeline) (cues []pl
 	return cues, err
 }
 
+// savedAnywhere reports whether this node or a reachable one has seen the journal's captions in the
+// replay. If the replay lacks them now, its owner has deleted them.
 func (s *saver) savedAnywhere(ctx context.Context, id journalID) bool {
 	return s.journals.wasSaved(id) || slices.ContainsFunc(s.opts.Peers(), func(node string) (saved bool) {
 		return service.Call(ctx, s.opts.Open, node, request{Saved: id}, &saved) == nil && saved

@@ -236,6 +236,7 @@ func (s *Service) updateStreams() (holding bool) {
 		}
 		for len(st.held) > 0 && (!delayed || st.held[0].Cue.playedBy(edge)) {
 			e := st.held[0]
+			// The text's age is estimated from the whole segments that have played since its own.
 			e.Age = 0
 			if edge != nil && edge.Number > e.Cue.Segment {
 				e.Age = time.Duration(edge.Number-e.Cue.Segment-1) * live.TargetDuration
@@ -264,6 +265,7 @@ func (s *Service) liveEdge(id media.LiveID) *media.Segment {
 	return nil
 }
 
+// playedBy reports whether the media up to the end of the segment edge includes the cue's position.
 func (c *cue) playedBy(edge *media.Segment) bool {
 	return edge != nil &&
 		cmp.Or(c.Epoch.Compare(edge.Init.Epoch), cmp.Compare(c.Segment, edge.Number), cmp.Compare(c.Offset, edge.Duration)) <= 0
@@ -273,7 +275,9 @@ func (c *cue) playedBy(edge *media.Segment) bool {
 func (s *Service) admit(ctx context.Context, id media.LiveID, query url.Values) error {
 	switch s.opts.Library.Admit(id, query.Get(media.TokenKey)) {
 	case library.Open, library.Admitted:
-		if s.opts.Delayed(id) { // the media is the clock, even if nobody watches it
+		// Under a safety delay, text is released when its media has played on this node. The media
+		// must therefore keep coming, even if nobody watches it.
+		if s.opts.Delayed(id) {
 			s.opts.Follow(ctx, id)
 		}
 		return nil
@@ -306,11 +310,14 @@ func (s *Service) isVisible(l *line) bool {
 		}
 	}
 	v, ok := s.opts.Library.Video(string(e.Stream))
+	// These are the first segments that the stream may serve from memory and from its recordings.
 	buffered, recorded := s.opts.Library.FirstSegment(e.Stream)
 	wasWidened := ok && e.Privacy != catalog.Unlisted && v.Privacy.MorePublicThan(e.Privacy)
 	if !ok || wasWidened || e.Cue.Segment < buffered || !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, session == "") {
 		return false
 	}
+	// Text that may belong to an unrecorded talk is only shown live. kept is the first segment after
+	// the last such talk, or 0.
 	kept := s.opts.Library.FirstKept(e.Stream)
 	if e.Unrecorded || kept > 0 && e.Cue.mayPrecede(kept) {
 		return recent

@@ -16,8 +16,9 @@ import (
 // recorded, text may still belong to it, and is only shown live.
 const maxLag = 20 * time.Second
 
-// mayPrecede reports whether the cue may repeat what was said before a segment. It allows for
-// segments of half their target duration.
+// mayPrecede reports whether the cue may repeat what was said before a segment. It converts maxLag to
+// a number of segments, and doubles that because segments may have half their target duration. A
+// negative offset moves the cue back, and so adds to the lag.
 func (c *cue) mayPrecede(segment uint64) bool {
 	lag := uint64(2 * (maxLag - min(c.Offset, 0)) / live.TargetDuration)
 	return c.Segment < segment || c.Segment-segment < lag
@@ -31,7 +32,7 @@ func (s *saver) firstSafeTime(ctx context.Context, session string) (time.Duratio
 			return maxLag - next.Since, err
 		}
 	}
-	return math.MinInt64, err
+	return math.MinInt64, err // no unrecorded talk came before, so every cue is safe
 }
 
 // CopyAfterUnrecorded gives the target session the source's cues for the segments in [from, to), where

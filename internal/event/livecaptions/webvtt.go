@@ -75,6 +75,7 @@ func encodeTrack(cues []placedCue, duration time.Duration) (body []byte, omitted
 		if shortest == minDisplay {
 			shortest = 10 * time.Second
 		} else {
+			// Shrink in proportion to the limit that is exceeded most, with a margin of 2%.
 			kept = int(0.98 * float64(kept) * min(catalog.MaxCaptionBytes/float64(len(body)), captions.MaxTrackSize/float64(len(vtt))))
 		}
 	}
@@ -92,6 +93,7 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 		end := min(at+max(holdTime, time.Duration(utf8.RuneCountInString(c.text))*timePerCharacter), duration)
 		paused := at-previous > maxPause
 		previous = at
+		// If the last block is still showing, the cue clears it, joins it or replaces it.
 		if n := len(blocks); n > 0 && at < blocks[n-1].end {
 			b := &blocks[n-1]
 			complete := paused || sentenceEnd.MatchString(b.text) || utf8.RuneCountInString(b.text+c.text) >= blockLength

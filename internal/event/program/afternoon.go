@@ -62,6 +62,9 @@ func (g *halfDayGuesser) next(date string, r *row) bool {
 	return isAfternoon
 }
 
+// isAfternoon guesses whether a start before noon, without AM or PM, means twelve hours later. The
+// evidence for that is an end with PM, earlier rows that lead up to the later time, and an hour at
+// which talks are unlikely. A leading zero, as in 02:00, is evidence against it.
 func (g *halfDayGuesser) isAfternoon(clock time.Duration, r *row) bool {
 	const maxGap = 3 * time.Hour // a longer one suggests that the list starts again in the morning
 	later, before := clock+noon, g.latest[r.cells[roomColumn]]

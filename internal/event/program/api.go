@@ -151,9 +151,12 @@ func (r *Routes) importOperation(id, path string, access api.Access) api.Operati
 	}
 }
 
-// load returns a stream's program. A held talk is the current one, although it has no mark.
+// load returns a stream's program. If this node has started an unrecorded talk but could not store
+// that yet (see Options.Held), that talk is the current one.
 func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
-	held := r.o.Held(stream) // first, because a hold ends when its mark is stored
+	// Held returns nil once the talk's start is stored. Reading the program first could therefore miss
+	// the talk in both places.
+	held := r.o.Held(stream)
 	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Index())
 	if err != nil {
 		return p, err
@@ -161,7 +164,7 @@ func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
 	if held == nil {
 		return p, nil
 	}
-	p = new(*p)
+	p = new(*p) // a copy, because the cached snapshot is shared
 	p.SetCurrent(held)
 	p.skipBreaks()
 	return p, nil
@@ -232,8 +235,9 @@ func admit(c *api.Call, limiter *keyed.Limiter[int64]) error {
 	return nil
 }
 
-// admitWithdrawal admits an edit or a press. No rate limit applies if it withdraws something from
-// the stored program. Undoing that is limited, so such requests are too.
+// admitWithdrawal is like admit for an edit or the start of a talk, but waives the rate limit if
+// withdraws reports that the request forbids some recording. That cannot be used to flood the node,
+// because allowing the recording again is rate limited.
 func (r *Routes) admitWithdrawal(c *api.Call, withdraws func(*snapshot) bool) error {
 	refusal := admit(c, r.changes)
 	if _, isThrottled := errors.AsType[*auth.ThrottledError](refusal); !isThrottled {
@@ -259,6 +263,7 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 	if err := normalize(body.Talks); err != nil {
 		return talkList{}, err
 	}
+	// An empty list for a stream that has no program needs no write.
 	if body.Revision != 0 || len(body.Talks) > 0 {
 		if err := r.o.Store.Save(c.Context(), c.Video.ID, body.Revision, body.Talks); err != nil {
 			return talkList{}, cmp.Or(r.stopRecordingIfMarked(c, body.Talks), err)

@@ -92,6 +92,7 @@ func splitPhrases(title string) []phrase {
 	phrases := []phrase{{}}
 	for i := 0; i < len(tokens); i++ {
 		word, last := plainWord(tokens[i]), &phrases[len(phrases)-1]
+		// Two words count as one if the vocabulary has them joined, as with "coffee break".
 		if word != "" && i+1 < len(tokens) {
 			if next := plainWord(tokens[i+1]); next != "" && vocabulary[word+next] > fillerWord {
 				word += next
@@ -127,6 +128,8 @@ func isBreak(title, speakers string) bool {
 	}
 	hasSpeakers := plainWord(speakers) != "" && !slices.Contains(nobody, plainWord(speakers))
 	var strongest meaning
+	// A clear phrase names a break even beside unknown words: a meal, or a pause that opens the title,
+	// as in "Break: visit the stands".
 	var hasOtherWord, hasTalkWord, hasClearPhrase bool
 	for i, p := range splitPhrases(title) {
 		hasOtherWord = hasOtherWord || p.hasOtherWord
@@ -139,7 +142,8 @@ func isBreak(title, speakers string) bool {
 	}
 	switch {
 	case hasOtherWord:
-		return hasClearPhrase && !hasTalkWord && !hasSpeakers || vocabulary[plainWord(title)] >= pauseWord // "L U N C H"
+		isSpacedOut := vocabulary[plainWord(title)] >= pauseWord // as in "L U N C H"
+		return hasClearPhrase && !hasTalkWord && !hasSpeakers || isSpacedOut
 	case hasSpeakers:
 		return strongest > socialWord
 	}
@@ -173,8 +177,8 @@ func findBreaks(all []talks.Talk) []string {
 	return ids
 }
 
-// skipBreaks makes the next talk a real one, unless a talk is running. The crew is already in the
-// break then, and presses Next talk for a speaker, who must be recorded.
+// skipBreaks moves s.Next past any breaks, unless a real talk is running. Without one, the room is
+// already in a break, so the crew's next press of Next talk is for a speaker, who must be recorded.
 func (s *snapshot) skipBreaks() {
 	if s.Next == nil || s.Now != nil && !slices.Contains(s.breaks, s.Now.ID) {
 		return

@@ -10,7 +10,7 @@ import (
 )
 
 const (
-	maxRowBytes = 64 << 10         // encoding/csv needs 40 bytes for each empty cell
+	maxRowBytes = 64 << 10         // bounds memory: encoding/csv needs 40 bytes for each empty cell
 	maxRows     = 2 * maxFileTalks // that are not empty
 )
 
@@ -43,6 +43,7 @@ func newStrictReader(source io.Reader, separator rune) *csv.Reader {
 // next returns the cells of the next row, which are valid until the next call, or io.EOF.
 func (r *csvReader) next() ([]string, error) {
 	for {
+		// Each row gets a new budget of bytes. If N drops to 0, the row has used it up.
 		r.source.N = maxRowBytes
 		from := r.csv.InputOffset()
 		cells, err := r.csv.Read()

@@ -71,10 +71,10 @@ func parseDate(text string) (d writtenDate, ok bool) {
 		}
 	}
 	switch count := len(numbers); {
-	case count == 1 && numbers[0] > 1000_00_00:
+	case count == 1 && numbers[0] > 1000_00_00: // YYYYMMDD
 		return writtenDate{year: numbers[0] / 10000, month: numbers[0] / 100 % 100, day: numbers[0] % 100}, true
 	case count == 1 && serialDate.MatchString(text):
-		date := time.Date(1899, 12, 30+numbers[0], 0, 0, 0, 0, time.UTC)
+		date := time.Date(1899, 12, 30+numbers[0], 0, 0, 0, 0, time.UTC) // spreadsheets count from 1899-12-30
 		return writtenDate{year: date.Year(), month: int(date.Month()), day: date.Day()}, true
 	case count == 1 && d.month > 0:
 		d.day = numbers[0]
@@ -88,6 +88,7 @@ func parseDate(text string) (d writtenDate, ok bool) {
 		d.year, d.month, d.day = numbers[0], numbers[1], numbers[2]
 	case count == 2, count == 3:
 		d.day, d.month = numbers[0], numbers[1]
+		// Dates with dots have the day first, unless that gives an impossible month.
 		d.swappable = d.month > 12 || !dottedDate.MatchString(text)
 		if count == 3 {
 			d.year = numbers[2]
@@ -102,7 +103,7 @@ func parseDate(text string) (d writtenDate, ok bool) {
 // monthOf returns the number of the month with a name or an abbreviation, or 0.
 func monthOf(word string) int {
 	prefix := " " + plainWord(word)
-	if len(prefix) <= 3 {
+	if len(prefix) <= 3 { // an abbreviation needs three letters after the space
 		return 0
 	}
 	return 1 + slices.IndexFunc(monthNames, func(names string) bool { return strings.Contains(names, prefix) })
@@ -159,6 +160,7 @@ func cutRange(text string) (start, end string, ok bool) {
 	start, end = m[1], m[2]
 	_, startOK := parseClock(start)
 	last, endOK := parseClock(end)
+	// The end's PM also applies to the start, if the start then still comes first.
 	if afternoon, ok := parseClock(start + " PM"); ok && afternoon < last && strings.ContainsAny(end, "pP") {
 		start += " PM"
 	}

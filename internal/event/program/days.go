@@ -81,7 +81,9 @@ func parseRelativeDay(text string) (d relativeDay, ok bool) {
 		}
 	}
 	d.isCounted = d.isCounted && d.hasNumber
-	const longestAbbreviation = 3 // those are also words, as in "Do it yourself"
+	// An abbreviated weekday may be an ordinary word, as in "Do it yourself". Like a bare number, it
+	// counts only if the text has no other words.
+	const longestAbbreviation = 3
 	return d, d.isCounted || len(d.weekday) > longestAbbreviation || !d.hasOthers && (d.weekday != "" || d.hasNumber)
 }
 

@@ -15,7 +15,9 @@ var (
 		anmerkungen kommentar remarques commentaire commentaires notas comentarios observaciones commenti observacoes`)
 )
 
-// gridRole returns what a heading means, unless it could be the name of a room.
+// gridRole returns what a heading means in a grid, which is a table with a row for each time and a
+// column for each room. It returns columnCount for a column of remarks, and false if the heading could
+// be the name of a room.
 func gridRole(heading string) (column, bool) {
 	name, _, _ := strings.Cut(heading, "(")
 	word := plainWord(name)
@@ -25,7 +27,8 @@ func gridRole(heading string) (column, bool) {
 	case slices.Contains(remarkHeadings, word):
 		return columnCount, true
 	}
-	for c := columnCount - 1; c >= 0; c-- { // "Name" and "Description" are titles only for want of others
+	// titleColumn is tried last, so that "Name" means the speakers and "Description" the abstract.
+	for c := columnCount - 1; c >= 0; c-- {
 		if slices.Contains(headings[c], word) {
 			return c, true
 		}
@@ -61,7 +64,7 @@ func (h *header) gridBlocks() (blocks []block) {
 			blocks = append(blocks, block{columns: timing(i), room: heading, date: date})
 		case c == titleColumn:
 			blocks = append(blocks, block{columns: timing(i), room: cmp.Or(above, heading), date: date})
-		case c != columnCount && len(blocks) > 0:
+		case c != columnCount && len(blocks) > 0: // a detail, such as the speakers, of the room to its left
 			blocks[len(blocks)-1].columns[c] = i
 		}
 	}
@@ -71,7 +74,7 @@ func (h *header) gridBlocks() (blocks []block) {
 // addGridRow adds a row for each filled cell. If all of those are breaks, the empty cells get the first
 // one too, because a spreadsheet saves merged cells that way.
 func (r *rowReader) addGridRow(rec record) {
-	var pause *row
+	var firstEntry *row
 	hasTalk := false
 	for _, b := range r.blocks {
 		if title := b.title(rec); title != "" {
@@ -79,17 +82,17 @@ func (r *rowReader) addGridRow(rec record) {
 			current.isBreak = isBreak(title, current.cells[speakersColumn]) // with its line breaks
 			r.rows = append(r.rows, current)
 			hasTalk = hasTalk || !current.isBreak
-			pause = cmp.Or(pause, &current)
+			firstEntry = cmp.Or(firstEntry, &current)
 		}
 	}
 	switch {
-	case pause == nil && len(r.blocks) > 0: // a new day may still start here
+	case firstEntry == nil && len(r.blocks) > 0: // a new day may still start here
 		r.addDay(rec.line, r.blocks[0].read(rec).cells[dateColumn])
 	case !hasTalk:
 		for _, b := range r.blocks {
 			if b.title(rec) == "" {
 				current := b.read(rec)
-				current.cells[titleColumn], current.isBreak = pause.cells[titleColumn], true
+				current.cells[titleColumn], current.isBreak = firstEntry.cells[titleColumn], true
 				r.rows = append(r.rows, current)
 			}
 		}

@@ -32,6 +32,8 @@ type header struct {
 // findHeader returns the row and the separator with which the most headings are recognized. If those
 // lack a title or a time, it returns the row above the first times.
 func findHeader(text string) (header, error) {
+	// best has headings for a title and a time, guessed was chosen by the content of the rows below,
+	// and partial has too few known headings and serves only for the error message.
 	var best, guessed, partial header
 	for _, separator := range ",;\t|" {
 		sample := readSample(text, separator)
@@ -94,7 +96,7 @@ func guessHeader(sample []record, separator rune) (h header, ok bool) {
 		case first >= 0 && i >= first, len(candidate.cells) < 2:
 			continue
 		case candidate.columns.has(startColumn) && score > 1:
-			score += maxHeadings
+			score += maxHeadings // outweighs the number of cells
 		case first < 0, score < 2:
 			continue
 		}
@@ -102,6 +104,7 @@ func guessHeader(sample []record, separator rune) (h header, ok bool) {
 			h, bestScore = candidate, score
 		}
 	}
+	// No row qualifies, so the table gets empty headings, as many as its widest row has cells.
 	if bestScore == 0 && first >= 0 {
 		h = header{separator: separator, columns: layout{}, below: sample[first:]}
 		for _, r := range h.below {
@@ -144,7 +147,10 @@ func isTime(text string) bool {
 	r.separateTimes()
 	local, _ := cutOffset(r.cells[startColumn])
 	_, ok := parseClock(local)
-	return ok && (r.cells[endColumn] != "" || strings.Trim(local, "0123456789.") != "" || strings.Contains(strings.Trim(local, "."), "."))
+	isRange := r.cells[endColumn] != ""
+	hasOtherCharacters := strings.Trim(local, "0123456789.") != "" // as in 9:30 or 9 AM
+	hasInnerDot := strings.Contains(strings.Trim(local, "."), ".") // as in 9.30
+	return ok && (isRange || hasOtherCharacters || hasInnerDot)
 }
 
 // findTimes recognizes the columns of the start, the end and the day by their content, if their headings
@@ -241,6 +247,7 @@ func (h *header) guessTitleColumn() (number int, sure bool) {
 	case len(unknown) == 0:
 		unknown = positions
 	}
+	// The candidate with the most text is the likeliest to hold titles.
 	return 1 + slices.MaxFunc(unknown, func(a, b int) int { return h.textLength(a) - h.textLength(b) }), false
 }
 

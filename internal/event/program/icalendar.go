@@ -129,6 +129,7 @@ func (im *importer) readCalendar(data []byte) error {
 			if strings.EqualFold(rest, ":VEVENT") {
 				events = append(events, c)
 			} else if len(open) == 2 && len(im.observances) < maxObservances {
+				// At this depth, c may be a rule of a time zone: open holds VCALENDAR and VTIMEZONE.
 				if o, ok := parseObservance(open[1].text("TZID"), c); ok {
 					im.observances = append(im.observances, o)
 				}
@@ -143,7 +144,9 @@ func (im *importer) readCalendar(data []byte) error {
 				return errTooManyDates
 			}
 			valid := open[len(open)-1].set(name, rest)
-			if !valid && name != "DESCRIPTION" && name != "CATEGORIES" { // an ALTREP parameter can hold a whole document
+			// These two are optional, so a fault in them is ignored. An ALTREP parameter can hold a
+			// whole document, which puts the value beyond maxPropertyBytes.
+			if !valid && name != "DESCRIPTION" && name != "CATEGORIES" {
 				return fmt.Errorf("the line %q is not valid iCalendar", cleanText(line))
 			}
 		}
@@ -177,7 +180,8 @@ func (c *calendarReader) addEvent(e component) (err error) {
 		return nil
 	}
 	t.Start, err = c.time("DTSTART", e["DTSTART"])
-	switch t.End = t.Start; {
+	t.End = t.Start
+	switch {
 	case err != nil:
 	case e.text("DTEND") != "":
 		t.End, err = c.time("DTEND", e["DTEND"])

@@ -190,7 +190,8 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 	id := cmp.Or(strings.TrimSpace(t.ID), t.Title)
 	isPause = isPause || isBreak(t.Title, t.Speakers)
 	if isPause {
-		// If a program has this ID without DoNotRecord, its organizer has decided that it is no break.
+		// A break gets another ID than a talk with the same title. If a stored program has this ID
+		// without DoNotRecord, its organizer must therefore have decided that it is no break.
 		id = "break " + id
 	}
 	im.ids[id]++
@@ -241,6 +242,7 @@ func loadZone(name string) *time.Location {
 	if zone := ics.WindowsTimezoneToIANA(name); zone != nil {
 		return zone
 	}
+	// Each round drops the name's first path element. "Local" would be the server's own zone.
 	for ; name != "" && name != "Local" && len(name) <= maxText; _, name, _ = strings.Cut(name, "/") {
 		if zone, err := time.LoadLocation(name); err == nil {
 			return zone

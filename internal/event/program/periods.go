@@ -9,26 +9,26 @@ import (
 	"shoal/internal/sys/recurrence"
 )
 
-// Period divides a stream's program at pauses longer than gap. It returns the first part that ends
+// Period divides a stream's program at pauses longer than gap. It returns the first period that ends
 // after the given time, or else the last one. Without a program, the result is zero.
 func (r *Routes) Period(ctx context.Context, stream int64, after time.Time, gap time.Duration) (recurrence.Period, error) {
 	p, err := r.load(ctx, stream)
 	if err != nil {
 		return recurrence.Period{}, err
 	}
-	var part recurrence.Period
+	var period recurrence.Period
 	for i, talk := range p.Talks {
-		if i == 0 || talk.Start.Sub(part.End) > gap {
-			if part.End.After(after) {
+		if i == 0 || talk.Start.Sub(period.End) > gap {
+			if period.End.After(after) {
 				break
 			}
-			part.Start = talk.Start
+			period.Start = talk.Start
 		}
-		if talk.End.After(part.End) {
-			part.End = talk.End
+		if talk.End.After(period.End) {
+			period.End = talk.End
 		}
 	}
-	return part, nil
+	return period, nil
 }
 
 // DayEnd returns the end of the day's talks for a broadcast that begins at start. It returns the zero

@@ -70,8 +70,9 @@ func roomsInUse(rooms []importedRoom, entry talks.Talk) []*importedRoom {
 	return inUse
 }
 
-// occupies reports whether a talk takes a break's time, as a long workshop does. The break would make
-// its replay private; see talks.Store.Withheld.
+// occupies reports whether a talk takes a break's time, as a long workshop does. Such a room does not
+// get the break. Breaks are unrecorded, and a talk that runs into the time of an unrecorded entry gets
+// a private replay; see talks.Store.Withheld.
 func occupies(t, pause talks.Talk) bool {
 	return t.Start.Equal(pause.Start) || t.Start.Before(pause.Start) && t.End.After(pause.Start) && !t.End.Before(pause.End)
 }

@@ -15,7 +15,8 @@ type row struct {
 	isBreak bool
 }
 
-// block is the set of columns that describe one talk. A list has one block, and a grid one for each room.
+// block is the set of columns that describe one talk. A list, which has a row for each talk, has one
+// block. A grid, which has a row for each time, has one for each room.
 type block struct {
 	columns layout
 	room    string // of a grid's column
@@ -80,11 +81,11 @@ func (r *rowReader) read(rec record) error {
 	day, isDay := dayInRecord(rec.cells)
 	r.afterDay = isDay
 	switch {
-	case rec.line == r.line, slices.Equal(rec.cells, r.cells):
+	case rec.line == r.line, slices.Equal(rec.cells, r.cells): // the header, or a repetition of it
 		r.readHeadings(rec)
 	case isDay:
 		r.addDay(rec.line, day)
-	case rec.line < r.line:
+	case rec.line < r.line: // other text above the header is ignored
 	case r.isGrid && r.hasHeadings(rec.cells, afterDay):
 		r.readHeadings(rec)
 	case len(rec.cells) > len(r.cells) && slices.ContainsFunc(rec.cells[len(r.cells):], isFilled):
@@ -138,7 +139,8 @@ func (r *rowReader) readHeadings(rec record) {
 	}
 	if r.isGrid && rec.line > r.line {
 		h := header{record: rec, columns: r.columns, above: r.previous}
-		if blocks := h.gridBlocks(); len(blocks) >= min(2, len(r.blocks)) { // a single cell is the day's theme
+		// In a grid of several rooms, a single heading is the day's theme and does not replace them.
+		if blocks := h.gridBlocks(); len(blocks) >= min(2, len(r.blocks)) {
 			r.blocks = blocks
 		}
 		r.cells = append(r.cells, make([]string, max(0, len(rec.cells)-len(r.cells)))...)

@@ -51,6 +51,7 @@ func (im *importer) readSchedule(data []byte) error {
 	}
 	decoder := xml.NewDecoder(strings.NewReader(decodeXML(data)))
 	decoder.Entity = xml.HTMLEntity
+	// decodeXML has already converted the text, so the declared encoding is ignored.
 	decoder.CharsetReader = func(_ string, r io.Reader) (io.Reader, error) { return r, nil }
 	r := scheduleReader{importer: im}
 	var path string
@@ -210,5 +211,6 @@ func (r *scheduleReader) contradicts(date time.Time) bool {
 		return stated != timeOfDay(date.In(zone))
 	}
 	_, offset := date.Zone()
+	// Without the venue's zone, a date in UTC may differ from <start> for good reason.
 	return offset != 0
 }

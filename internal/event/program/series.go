@@ -91,7 +91,9 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 		}
 		key := start.UTC().Format(calendarLayout)
 		if isSkipped(key) || isSkipped(start.Format(calendarDateLayout)) {
-			c.skippedDates++ // many series can share the changes of one UID
+			// Skipped dates have a limit for the whole file, because many series can share one UID,
+			// and each then goes through the same replaced occurrences.
+			c.skippedDates++
 			if c.skippedDates > maxListedDates {
 				return errTooManyDates
 			}
@@ -193,6 +195,7 @@ func parseRule(text string, first time.Weekday) (r rule, ok bool) {
 
 // includes reports whether the series occurs a number of days after its first day.
 func (r *rule) includes(first time.Weekday, days int) bool {
+	// period counts the days or weeks since the first one. Weeks begin on r.weekStart.
 	period := days
 	if r.weekly {
 		period = (days + (int(first)-r.weekStart+7)%7) / 7

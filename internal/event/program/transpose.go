@@ -12,7 +12,9 @@ func transpose(text string, h header) (string, bool) {
 	records := readSample(text, h.separator)
 	first := slices.IndexFunc(records, isTimesRow)
 	isWhole := len(text) < maxRowBytes && len(records) < maxSampleRows
-	if !isWhole || findColumns(h.cells).isComplete() || first < 0 || first+1 == len(records) || timeIndex(records[first+1].cells) >= 0 {
+	// The first row of times must be followed by a room's row, which has no time.
+	hasTimesAcross := first >= 0 && first+1 < len(records) && timeIndex(records[first+1].cells) < 0
+	if !isWhole || findColumns(h.cells).isComplete() || !hasTimesAcross {
 		return "", false
 	}
 	var rows [][]string
@@ -55,6 +57,7 @@ func columnsOf(records []record) [][]string {
 			}
 		}
 	}
+	// The corner cell becomes the heading of the times, so it gets a name that findHeader knows.
 	if _, isDay := dayInLabel(cleanText(columns[0][0])); !isDay {
 		columns[0][0] = "Time"
 	}

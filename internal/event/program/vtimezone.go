@@ -49,6 +49,8 @@ func (o *observance) onset(year int) time.Time {
 	if o.nth == 0 || year < o.start.Year() {
 		return o.start
 	}
+	// Find the first of the seven days that contain the nth weekday. A negative nth counts back from
+	// the start of the next month, so -1 is the last seven days.
 	month, day := time.Month(o.month), 7*o.nth-6
 	if o.nth < 0 {
 		month, day = month+1, 7*o.nth+1

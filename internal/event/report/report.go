@@ -45,7 +45,7 @@ type reportedReplay struct {
 
 // build joins the sessions of each talk. It leaves out pauses and breaks that have no replay.
 func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.Time) (eventReport, error) {
-	filter.Limit = maxSessions + 1
+	filter.Limit = maxSessions + 1 // one more shows whether the report is truncated
 	sessions, err := r.Talks.History(ctx, filter)
 	if err != nil {
 		return eventReport{}, err
@@ -62,6 +62,7 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 		if err != nil {
 			return eventReport{}, err
 		}
+		// The sessions of one talk share an entry, but each pause between talks gets its own.
 		i, seen := positions[key{s.Room, s.Talk}]
 		if !seen || s.Talk == "" {
 			i = len(report.Talks)
@@ -114,6 +115,7 @@ func (t *reportedTalk) addSession(s *talks.Aired, now time.Time) {
 
 func (t *reportedTalk) addAudience(a attendance.Total) {
 	t.Peak = max(t.Peak, a.Peak)
+	// Viewers without any time watched were counted by an earlier version, so the total is unknown.
 	if a.Peak > 0 && a.Watched == 0 {
 		t.Watched = nil
 	}

@@ -60,14 +60,14 @@ func (r Routes) getLimit(c *api.Call, _, _ *api.None) (streamLimit, error) {
 		return streamLimit{}, err
 	}
 	own, all, err := r.countStreams(c.Context(), c.Channel.Account.UserID)
-	limits := slices.DeleteFunc([]streamLimit{
-		{r.MaxStreams(), "memory", all}, {Limit: settings.Live.MaxLives, Reason: "instance", Streams: all}, {
-			Limit:   settings.Live.MaxUser,
-			Reason:  "user",
-			Streams: own,
-		},
-	}, func(l streamLimit) bool { return l.Limit == catalog.Unlimited })
-	return slices.MinFunc(limits, func(a, b streamLimit) int { return (a.Limit - a.Streams) - (b.Limit - b.Streams) }), err
+	limits := []streamLimit{
+		{Limit: r.MaxStreams(), Reason: "memory", Streams: all},
+		{Limit: settings.Live.MaxLives, Reason: "instance", Streams: all},
+		{Limit: settings.Live.MaxUser, Reason: "user", Streams: own},
+	}
+	limits = slices.DeleteFunc(limits, func(l streamLimit) bool { return l.Limit == catalog.Unlimited })
+	byRemaining := func(a, b streamLimit) int { return (a.Limit - a.Streams) - (b.Limit - b.Streams) }
+	return slices.MinFunc(limits, byRemaining), err
 }
 
 // countStreams counts a user's streams that are running or may run soon. The second result adds the

@@ -56,6 +56,8 @@ func List(name string) func(context.Context, grants.View) ([]grants.Grant, error
 // Replace is the grants.Kind.Revoke for the results of List. It gives the link a new key.
 func Replace(ctx context.Context, r grants.Revocation) error {
 	g := r.Grant
+	// List has put the setting's name in g.Item, and the key in g.Version. A link whose key has
+	// changed since then is left alone.
 	_, err := streamconfig.Update(ctx, r.Settings, g.Stream, g.Item, func(link *anyLink, _ bool) bool {
 		if (*link)["key"] != g.Version {
 			return false

@@ -2,8 +2,9 @@ package secretlink
 
 import "shoal/internal/catalog/streamconfig"
 
-// Withdrawals implements streamconfig.Withdrawer for a link. A key that was replaced is replaced by one
-// that nobody has seen, because the user who replaced it may have lost access meanwhile.
+// Withdrawals implements streamconfig.Withdrawer for a link. If the key has changed, it returns a
+// withdrawal that replaces the old key with a fresh random one. It does not use the key in link,
+// because the user who saw that key may have lost access by the time the withdrawal is applied.
 func Withdrawals(stored streamconfig.Entry, link Link) ([]streamconfig.Withdrawal, error) {
 	var old struct {
 		Key string `json:"key"`

@@ -21,6 +21,7 @@ var (
 // Abstracts are refused with state.ErrNotYet until all nodes can store them.
 func (s *Store) Save(ctx context.Context, stream, revision int64, talks []Talk) error {
 	save := saveProgram{Stream: stream, Revision: revision, Talks: talks}
+	// Try to propose only the changed talks. ErrNotYet means that the whole program must be sent.
 	if err := s.proposeEdit(ctx, save); !errors.Is(err, state.ErrNotYet) {
 		return err
 	}
@@ -58,6 +59,8 @@ func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`INSERT OR REPLACE INTO talk_program VALUES (?, ?, ?)`, c.Stream, c.Revision+1, string(text)); err != nil {
 		return nil, err
 	}
+	// A session that is already open (end_at = 0) may have begun without a program. It is assigned to
+	// the current mark (the last start or finish of a talk), or to 0 if there is none.
 	if _, err := tx.Exec(`INSERT INTO talk_session (session, mark, saves, hidden_from, rewind_from)
 		SELECT uuid, coalesce((SELECT number FROM talk_current WHERE video_id = ?1), 0), save_replay, NULL, 0
 		FROM session WHERE video_id = ?1 AND end_at = 0 ON CONFLICT DO NOTHING`, c.Stream); err != nil {
@@ -80,15 +83,17 @@ func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 	return nil, limitRewind(tx, c.Stream, "")
 }
 
-// remove deletes the program. It waits for the last cut, which needs the program to assign a session.
+// remove deletes the program. It returns errTalkRunning while an open, recorded session still belongs
+// to an earlier mark than the current one. That recording has yet to be cut, and its next session is
+// assigned to a talk only if the program exists.
 func (c saveProgram) remove(tx *state.Tx) error {
 	return tx.Change(errTalkRunning, `DELETE FROM talk_program WHERE video_id = ?1 AND NOT EXISTS (
 		SELECT 1 FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
 		WHERE s.video_id = ?1 AND s.end_at = 0 AND t.saves AND t.mark < (SELECT number FROM talk_current WHERE video_id = ?1))`, c.Stream)
 }
 
-// withdraw unpublishes a talk that was marked after it had started. Nothing is deleted, because
-// the wrong talk may have been marked.
+// withdraw unpublishes a talk that was set to Do not record after it had started. Nothing is deleted,
+// because the crew may have chosen the wrong talk. In the query, s is a session and m is its mark.
 func (c saveProgram) withdraw(tx *state.Tx, talk string) error {
 	sessions, err := state.List(context.Background(), tx, "recordings of a talk", state.ScanColumn[string],
 		`SELECT s.uuid`+sessionTables+` WHERE s.video_id = ? AND m.talk = ? AND NOT m.unrecorded ORDER BY s.id`, c.Stream, talk)

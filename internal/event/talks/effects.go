@@ -7,6 +7,9 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// The Declare methods describe each command to package effect: whether it can withdraw content, and
+// how it may wait in a node's offline queue while there is no quorum.
+
 func (c *editProgram) Declare() effect.Declaration {
 	d := (&saveProgram{Stream: c.Stream, Talks: c.Changed}).Declare()
 	d.Offline.Target = effect.Target{ID: &c.Stream}
@@ -39,9 +42,11 @@ func (c *saveProgram) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	return effect.NothingWithdrawn, err
 }
 
+// Declare passes a copy of the stream's ID as the target. A merge writes through that pointer, and
+// merges have never changed this command's ID.
 func (c *startTalk) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Sometimes, Offline: &effect.Offline{
-		Target:     effect.Target{ID: new(c.Stream)}, // a copy, because merges have never changed it
+		Target:     effect.Target{ID: new(c.Stream)},
 		Label:      "talk",
 		Unguarded:  true,
 		Automatic:  true,

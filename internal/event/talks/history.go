@@ -50,8 +50,8 @@ func (s *Store) History(ctx context.Context, f HistoryFilter) ([]Aired, error) {
 	})
 }
 
-// airedTables joins each session s with its room, the mark of its talk and its replay. A replay that
-// was moved to another channel is joined only if the user runs that channel.
+// airedTables joins each session s with its room, the mark that started its talk, and its replay. A
+// replay that was moved to another channel is joined only if the user runs that channel.
 const airedTables = `
 	FROM talk_session t
 	CROSS JOIN session s ON s.uuid = t.session

@@ -20,11 +20,12 @@ import (
 // holdFilePrefix, followed by a stream's ID, names the file of a hold.
 const holdFilePrefix = "unrecorded-talk."
 
-// A hold stands for an unrecorded talk that has no mark yet. It is immutable.
+// A hold suspends the recording of a stream for an unrecorded talk whose start (its Mark) is not
+// stored yet. It is immutable.
 type hold struct {
 	// Talk is nil if another node started the talk, or if the disk had no room for the details.
 	Talk *Talk `json:"talk"`
-	// After is the last segment whose mark does not end the hold.
+	// A stored mark ends the hold only if its segment is greater than After.
 	After uint64 `json:"after"`
 
 	resume func()
@@ -69,13 +70,16 @@ func (h *Holds) load(id media.LiveID) {
 		err = json.Unmarshal(text, &saved)
 	}
 	if err != nil {
+		// An empty or damaged file still suspends recording, until a mark after the current one.
 		saved = hold{After: h.library.TalkStart(id)}
 	}
 	saved.resume = h.library.SuspendRecording(id)
 	h.all[id] = &saved
 }
 
-// Inherit implements broadcast.TalkHolds.
+// Inherit implements broadcast.TalkHolds. It is for a stream that this node takes over with unrecorded
+// media from the segment first on. It adds a hold, unless the catalog already knows of that talk or of
+// a later one.
 func (h *Holds) Inherit(id media.LiveID, first uint64) {
 	isKnown := h.library.InUnrecordedTalk(id) || h.library.TalkStart(id) >= first
 	if !isKnown {

@@ -29,6 +29,8 @@ func currentMark(ctx context.Context, q state.Querier, stream int64) (Mark, erro
 	return m, state.RowError(err, "current mark", nil)
 }
 
+// addMark stores m as a stream's current mark, under the next number. It deletes the marks before the
+// last maxMarks, except those that a session belongs to.
 func addMark(tx *state.Tx, stream int64, m Mark, title string) error {
 	_, err := tx.Exec(`INSERT INTO talk_mark SELECT ?1, coalesce(max(number), 0) + 1, ?2, ?3, ?4, ?5 FROM talk_mark WHERE video_id = ?1`,
 		stream, int64(m.Segment), m.Talk, title, m.Unrecorded)
@@ -51,7 +53,9 @@ func isLive(tx *state.Tx, stream int64) (bool, error) {
 // a command was on its way.
 const affectedSessions = `session IN (SELECT uuid FROM session WHERE video_id = ?1 AND (end_at = 0 OR uuid = ?2))`
 
-// limitRewind makes rewind start after the last unrecorded talk.
+// limitRewind makes rewind start after the last unrecorded talk, in the affectedSessions. In the
+// query, m is that talk's mark. Rewind starts at the segment of the following mark, and is off while
+// there is none. A session without such a talk keeps its limit.
 func limitRewind(tx *state.Tx, stream int64, session string) error {
 	_, err := tx.Exec(`UPDATE talk_session AS t SET
 		rewind_from = coalesce((SELECT coalesce(following.segment, `+noRewind+`) FROM talk_mark m

@@ -34,12 +34,15 @@ type Replay struct {
 	HasCut   bool // it directly follows another replay
 }
 
-// followsReplay is Replay.HasCut for session s.
+// followsReplay is the SQL for Replay.HasCut of session s. The row k links s to the session p that
+// rolled over into it. The replay column holds a video's UUID, or is empty if there is no replay.
 const followsReplay = `EXISTS (SELECT 1 FROM session_continuation k CROSS JOIN session p ON p.uuid = k.previous
 	WHERE k.session = s.uuid AND p.replay <> '')`
 
-// Replays lists a stream's latest replays, oldest first.
+// Replays lists a stream's latest replays, oldest first. It leaves out those that belong to another
+// account than the stream.
 func (s *Store) Replays(ctx context.Context, stream int64) ([]Replay, error) {
+	// s is a session, m is the mark that started its talk (see sessionTables), and v is its replay.
 	all, err := state.Get(ctx, s.reader, func(q state.Querier) ([]Replay, error) {
 		return state.List(ctx, q, "replays of talks", func(row state.Row) (r Replay, err error) {
 			err = row.Scan(&r.UUID, &r.Talk, &r.Name, &r.Privacy, &r.Duration, &r.HasCut)
@@ -61,6 +64,8 @@ func PreviousReplay(ctx context.Context, q state.Querier, replay string) (string
 	} else if !ok {
 		return "", errNoCut
 	}
+	// s is the replay's session, and p is the session that rolled over into it. The join with
+	// talk_session requires that p was recorded with a program.
 	return state.One(ctx, q, "previous replay", errNoCut, state.ScanColumn[string], `SELECT p.replay FROM session s
 		CROSS JOIN session_continuation k ON k.session = s.uuid CROSS JOIN session p ON p.uuid = k.previous
 		CROSS JOIN talk_session t ON t.session = p.uuid WHERE s.replay = ? AND s.replay <> '' AND p.replay <> ''`, replay)
@@ -70,38 +75,47 @@ func PreviousReplay(ctx context.Context, q state.Querier, replay string) (string
 type audience struct {
 	privacy    catalog.Privacy
 	account    int64
-	passwords  string
-	unrecorded bool
+	passwords  string // a sorted JSON array of hashes
+	unrecorded bool   // the replay may contain a talk that must not be recorded
 }
 
-// audienceOf returns a replay's audience. The time between talks is private only because it is of no
-// interest, so it has the audience of the room's other replays until someone changes its privacy.
+// audienceOf returns a replay's audience, which is normally that of its video.
+//
+// A replay of the time between talks is an exception. It is private only because it is of no interest,
+// so it counts as having the audience of the room's other replays until someone changes its privacy.
 func audienceOf(ctx context.Context, q state.Querier, replay string) (audience, error) {
-	isInterval := `coalesce(m.talk, '') = '' AND v.access = 0`
 	session, err := state.One(ctx, q, "session of a replay", errNoCut, state.ScanColumn[string],
 		`SELECT uuid FROM session WHERE replay = ? AND replay <> ''`, replay)
 	if err != nil {
 		return audience{}, err
 	}
-	isClosed, err := catalog.IsEarlierPart(ctx, q, session)
+	hadEarlierAudience, err := catalog.IsEarlierPart(ctx, q, session)
 	if err != nil {
 		return audience{}, err
 	}
-	if isClosed { // the room had a smaller audience than it has at the session's end
-		isInterval = `false`
+	// In the SQL, v is the replay and m is the mark that started its talk; m.talk is '' between talks.
+	// v.access counts the changes to the video's privacy and passwords. The session's talk_session row t
+	// has the room's audience at the session's end, and t.held means that the session may contain an
+	// unrecorded talk that has no mark.
+	usesRoomAudience := `coalesce(m.talk, '') = '' AND v.access = 0`
+	if hadEarlierAudience {
+		// Some of the session's media was meant for a smaller audience than the one in t, so only
+		// the replay's own privacy is safe to use.
+		usesRoomAudience = `false`
 	}
 	return state.One(ctx, q, "audience of a replay", errNoCut, func(r state.Row) (a audience, err error) {
 		err = r.Scan(&a.privacy, &a.account, &a.passwords, &a.unrecorded)
 		return a, err
-	}, `SELECT iif(`+isInterval+`, t.privacy, v.privacy), v.account_id,
-			iif(`+isInterval+`, t.passwords, (SELECT json_group_array(hash ORDER BY hash) FROM video_password WHERE video_id = v.id)),
+	}, `SELECT iif(`+usesRoomAudience+`, t.privacy, v.privacy), v.account_id,
+			iif(`+usesRoomAudience+`, t.passwords, (SELECT json_group_array(hash ORDER BY hash) FROM video_password WHERE video_id = v.id)),
 			coalesce(m.unrecorded, 0) OR t.held`+sessionTables+` CROSS JOIN video v ON v.uuid = s.replay
 			WHERE s.replay = ? AND s.replay <> ''`,
 		replay)
 }
 
 // CheckMove refuses to move media from one replay to another if that would widen its audience. A Raft
-// command calls it, so its result must not change once it is released.
+// command calls it, and all nodes must reach the same result, so its rules must not change once they
+// are in a release.
 func CheckMove(ctx context.Context, q state.Querier, from, to string) error {
 	source, err := audienceOf(ctx, q, from)
 	if err != nil {

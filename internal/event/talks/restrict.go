@@ -7,8 +7,9 @@ import (
 
 var _ effect.Restrictor = saveProgram{}
 
-// Restrict implements effect.Restrictor. A board's program can lose against the server's, but its
-// speakers' refusals to be recorded still apply.
+// Restrict implements effect.Restrictor. It applies only the command's Do not record flags to the
+// stored program. An edit that a venue's node made offline can be refused because the cluster's
+// program has changed too, but its speakers' refusals to be recorded must still apply.
 func (c saveProgram) Restrict(tx *state.Tx) error {
 	p, err := loadProgram(tx, c.Stream)
 	if err != nil {

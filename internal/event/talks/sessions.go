@@ -7,12 +7,17 @@ import (
 	"shoal/internal/catalog"
 )
 
+// sessionTables joins each session s with its talk_session row t, and with the mark m that was current
+// when s began. The columns of m are NULL before the stream's first mark.
 const sessionTables = ` FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
 	LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark`
 
-// rollsOver reports whether a session is cut at each talk. That includes a session that began over
-// the owner's quota, because only a rollover checks the quota again. Removing the program does not
-// wait for such a session's cuts, so it cancels them.
+// rollsOver reports whether a session's recording is cut at each talk. That is so if its stream saves
+// replays (t.saves).
+//
+// It is also so for a session that began over the owner's quota, because only a rollover checks the
+// quota again. Such a session is cut only while the program exists, because removing the program does
+// not wait for its cuts.
 func rollsOver(ctx context.Context, q state.Querier, session string) (bool, error) {
 	outcome, err := catalog.ReadOutcome(ctx, q, session)
 	if err != nil {
@@ -61,6 +66,9 @@ type Cut struct {
 // PendingCut returns the first cut that an open session has yet to make, or nil.
 func (s *Store) PendingCut(ctx context.Context, session string) (*Cut, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Cut, error) {
+		// m is the first mark after the session's own (t.mark). The cut is at m's segment, but after
+		// the segment at which the session itself began by a rollover. The next recording is discarded
+		// if all later marks are unrecorded.
 		var cut Cut
 		if err := q.QueryRowContext(ctx,
 			`SELECT max(m.segment, coalesce((SELECT segment + 1 FROM session_continuation WHERE session = ?1), 0)),

@@ -75,7 +75,7 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if stream == 0 {
+	if stream == 0 { // it was deleted, or is no longer a stream
 		return nil, nil
 	}
 	planned, err := c.plannedTalk(tx, stream)
@@ -87,6 +87,7 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	unrecorded := c.Talk.DoNotRecord || planned.DoNotRecord
+	// A repeated press changes nothing.
 	if current.Talk == c.Talk.ID && current.Unrecorded == unrecorded {
 		return nil, nil
 	}
@@ -111,8 +112,9 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 	return nil, limitRewind(tx, stream, c.Session)
 }
 
-// mark returns the press as a mark. A broadcast that began without quorum is committed after its
-// marks, so they must wait for it like those of a stream that is not live.
+// mark returns the Mark to store for the command. A broadcast that began without quorum is committed
+// after its marks, so its session may be unknown. The mark then gets segment 0, like that of a stream
+// that is not live, and applies to the next session.
 func (c startTalkV2) mark(tx *state.Tx) (Mark, error) {
 	m := Mark{Talk: c.Talk.ID, Unrecorded: c.Talk.DoNotRecord}
 	known, err := state.Value[bool](context.Background(), tx, "session",
@@ -171,6 +173,8 @@ func addLateMark(tx *state.Tx, stream int64, m Mark, title string, unrecorded bo
 // resumeUnrecorded makes an unrecorded talk current again. The node that did not know of it has
 // kept recording, so the new mark counts as a late one.
 func resumeUnrecorded(tx *state.Tx, stream int64, m Mark) error {
+	// Adding the mark as recorded makes addLateMark change it afterwards, which is what flags it as
+	// late.
 	m.Unrecorded = false
 	return addLateMark(tx, stream, m, "", true)
 }

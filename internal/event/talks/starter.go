@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	// startTimeout limits a press. It leaves time to give up on a dead line and queue the mark.
+	// startTimeout limits a press, which is the crew's request to start or finish a talk. It leaves
+	// time to give up on a dead connection to the cluster and queue the mark.
 	startTimeout = 10 * time.Second
 	// retryTimeout limits a later attempt to store a press, because new presses wait for it.
 	retryTimeout  = 3 * time.Second
@@ -56,14 +57,17 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	previous := holds.get(id)
 	held := previous
 	if talk.DoNotRecord {
-		held = holds.add(id, &talk, at.Next+1) // the latest that an earlier press can have marked
+		// The hold suspends recording until this talk's mark is stored. An earlier press can have
+		// marked a segment up to at.Next+1, and its mark must not end the hold.
+		held = holds.add(id, &talk, at.Next+1)
 	}
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()
 	ctx, cancel := context.WithTimeout(ctx, startTimeout)
 	defer cancel()
 	if previous != nil && previous.Talk != nil {
-		// Moving on would publish what was recorded of a talk that was marked while it ran.
+		// The previous hold may be for a talk that was set to Do not record while it ran. That flag
+		// must be stored first, or moving on would publish what was recorded of the talk.
 		if _, err := s.forbidIfRunning(ctx, stream.ID, previous.Talk.ID); err != nil {
 			return fmt.Errorf("%w: %w", ErrHeld, err)
 		}

@@ -83,6 +83,7 @@ func readProgram(ctx context.Context, q state.Querier, stream int64) (p Program,
 	if err := json.Unmarshal(text, &p.Talks); err != nil {
 		return p, err
 	}
+	// After the loop, current and unrecorded describe the last mark. current is "" between talks.
 	var current string
 	var unrecorded bool
 	last := -1 // index of the talk that was started last

@@ -28,8 +28,13 @@ const sessionRewindStart = `coalesce((SELECT segment FROM session_continuation W
 
 // AfterUnrecorded lists the sessions of all streams that came after an unrecorded talk.
 func (s *Store) AfterUnrecorded(ctx context.Context) ([]Successor, error) {
+	// s is a session, t is its talk_session row, and m is the mark that started its talk. A session
+	// counts as unrecorded if that talk is, or if an unrecorded talk within it has hidden some of its
+	// media or moved its rewind limit.
 	const isUnrecorded = `(coalesce(m.unrecorded, 0) OR t.hidden_from IS NOT NULL
 		OR coalesce(t.rewind_from, 0) > ` + sessionRewindStart + `)`
+	// The last column is the length in nanoseconds. It comes from the session's times, unless moving a
+	// cut has given the replay a new recording r.
 	spans, err := state.Get(ctx, s.reader, func(q state.Querier) ([]sessionSpan, error) {
 		return state.List(ctx, q, "sessions after unrecorded talks", func(row state.Row) (s sessionSpan, err error) {
 			err = row.Scan(&s.Session, &s.Replay, &s.stream, &s.start, &s.end, &s.unrecorded, &s.length)
@@ -45,7 +50,8 @@ func (s *Store) AfterUnrecorded(ctx context.Context) ([]Successor, error) {
 	return successors(spans), err
 }
 
-// successors takes sessions in the order of their streams and times.
+// successors returns the sessions that come after an unrecorded one in their stream, with Since set.
+// The spans must be sorted by stream, and then by time.
 func successors(spans []sessionSpan) (found []Successor) {
 	var previous sessionSpan
 	follows := false

@@ -13,7 +13,8 @@ import (
 // In these queries, a talk's key is its stream's UUID and its ID, and e.value is its JSON.
 const programEntries = ` FROM talk_program p CROSS JOIN video v ON v.id = p.video_id CROSS JOIN json_each(p.talks) e`
 
-// Withdrawals keeps Do not record in force after a restore, and removed talks and names away.
+// Withdrawals declares the changes that must survive the restore of an older backup: a talk that was
+// removed or edited, a talk's Do not record flag, and an unrecorded talk that is running.
 func (s *Store) Withdrawals() []withdrawals.Kind {
 	return []withdrawals.Kind{
 		withdrawals.Content[Talk]{
@@ -65,7 +66,9 @@ func (s *Store) saveSorted(ctx context.Context, stream int64, p Program) error {
 	return s.Save(ctx, stream, p.Revision, p.Talks)
 }
 
-// replaceTalk never allows recording. It leaves the current talk in the program, for the crew to finish.
+// replaceTalk replaces a restored talk with its newer version, or removes it if newer is nil. It never
+// clears Do not record. The current talk only loses its speakers and abstract instead of being
+// removed, because the crew needs it in the program to finish it.
 func (s *Store) replaceTalk(ctx context.Context, key string, old, newer *Talk) error {
 	stream, p, err := s.programOf(ctx, key)
 	i := p.index(old.ID)
@@ -85,7 +88,8 @@ func (s *Store) replaceTalk(ctx context.Context, key string, old, newer *Talk) e
 	return s.saveSorted(ctx, stream.ID, p)
 }
 
-// forbidRecording also adds a talk that is missing, which would be recorded as a part of another.
+// forbidRecording sets Do not record on a talk. If the restored program lacks the talk, it is added,
+// because it would otherwise be recorded as a part of another.
 func (s *Store) forbidRecording(ctx context.Context, key string, _, newer *Talk) error {
 	stream, p, err := s.programOf(ctx, key)
 	if err != nil {

@@ -47,7 +47,8 @@ func (s *Store) Withheld(ctx context.Context, session *Session, r Recording) (bo
 	return s.overlapsUnrecorded(ctx, session, r.Length)
 }
 
-// nextMark returns the first mark after the one that a session began with, or nil.
+// nextMark returns the first mark after the one that a session began with (t.mark), or nil. It ignores
+// marks from t.hidden_from on, because that media is never served.
 func (s *Store) nextMark(ctx context.Context, session string) (*Mark, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Mark, error) {
 		var m Mark
@@ -86,6 +87,7 @@ func (s *Store) overlapsUnrecorded(ctx context.Context, session *Session, length
 	for _, later := range p.Talks[i+1:] {
 		if later.DoNotRecord {
 			tolerance := min(overrunTolerance, later.End.Sub(later.Start)/2)
+			// A length of 0 may mean that it is unknown, and then counts as an overlap.
 			return length == 0 || length-tolerance > later.Start.Sub(p.Talks[i].Start), err
 		}
 	}
