@@ -71,7 +71,8 @@ func (s *Store) Operations() []api.Operation {
 				if err != nil {
 					return webhookSecret{}, asFieldError(err)
 				}
-				return webhookSecret{id, secret}, s.recordAuthor(c, id, grants.Grant{})
+				var before grants.Grant // a new webhook has no earlier state
+				return webhookSecret{id, secret}, s.recordAuthor(c, id, before)
 			}),
 		api.Handle(api.Operation{
 			ID:      "updateWebhook",
@@ -82,7 +83,7 @@ func (s *Store) Operations() []api.Operation {
 		}, func(c *api.Call, _ *api.None, b *webhookChange) (api.None, error) {
 			change := Change{Name: b.Name, URL: b.URL, Enabled: b.Enabled}
 			if b.Events != nil {
-				change.Events = append([]string{}, *b.Events...)
+				change.Events = append([]string{}, *b.Events...) // not nil, which would mean "unchanged"
 			}
 			before, err := s.grant(c.Context(), webhookID(c))
 			if err != nil {
@@ -98,6 +99,7 @@ func (s *Store) Operations() []api.Operation {
 				if err := s.Delete(c.Context(), webhookID(c)); err != nil {
 					return api.None{}, err
 				}
+				// The webhook's author is stored in a separate setting; see recordAuthor.
 				return api.None{}, c.Server.SiteConfig.Delete(c.Context(), authorPrefix+webhookID(c))
 			}),
 		api.Handle(api.Operation{

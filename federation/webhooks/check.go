@@ -75,7 +75,9 @@ func resultOf(id string, attempted []Delivery) health.Result {
 	return outage.Waiting(id, describeFailure(attempted[0]))
 }
 
-// needsAttention excludes a first failure, and an event that only waits for the Internet.
+// needsAttention reports whether a delivery has been given up, or has failed more than once. If an
+// Internet outage may be the cause, it counts only once it has been given up, and a test never
+// counts.
 func needsAttention(d Delivery) bool {
 	if slices.Contains(outageReasons, d.Reason) {
 		return d.State == Failed && d.Event != Test

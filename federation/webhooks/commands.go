@@ -105,6 +105,8 @@ type reportDeadAir struct {
 
 func (reportDeadAir) Kind() string { return "webhooks.deadair/1" }
 
+// Apply queues the event for each subscribed webhook (w), unless that already has a delivery (d)
+// with the same payload about the stream (v) from the last deadAirInterval.
 func (c reportDeadAir) Apply(tx *state.Tx) (any, error) {
 	data := videoDataSQL("v", `, 'reason', ?3`)
 	return nil, execChange(tx, nil, enqueueSQL(DeadAir, `?1`, data, `, video v`, ` AND v.uuid = ?2 AND NOT EXISTS
@@ -147,6 +149,8 @@ type attempt struct {
 
 func (attempt) Kind() string { return "webhooks.attempt/1" }
 
+// Apply updates a delivery that is still pending. It also records a success for one that was
+// canceled while its request was in flight.
 func (c attempt) Apply(tx *state.Tx) (any, error) {
 	return nil, execChange(tx, nil, `UPDATE webhook_delivery SET attempts = ?2, at = ?3, state = ?4, next_at = ?5, status = ?6, reason = ?7
 		WHERE id = ?1 AND attempts < ?2 AND (state = 'pending' OR ?4 = 'delivered')`,

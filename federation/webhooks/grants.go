@@ -16,7 +16,8 @@ const authorPrefix = "webhook-author/"
 
 type authorship struct {
 	AddedBy int64 `json:"addedBy"`
-	// URL is what the user has entered. An older node can change the webhook's without recording by whom.
+	// URL is the URL that this user has entered. An older node can change a webhook's URL without
+	// recording by whom, so AddedBy counts only while the two URLs match.
 	URL string `json:"url"`
 }
 
@@ -39,6 +40,8 @@ var Grants = &grants.Kind{
 
 const grantsQuery = `SELECT id, url, secret, name, NOT enabled FROM webhook`
 
+// scanGrant reads a row of grantsQuery. The grant's Subject is the webhook's ID, its Item is the
+// URL, and its Version is the secret.
 func scanGrant(row state.Row) (g grants.Grant, err error) {
 	var name string
 	err = row.Scan(&g.Subject, &g.Item, &g.Version, &name, &g.Off)
@@ -93,5 +96,6 @@ func (s *Store) recordAuthor(c *api.Call, id string, before grants.Grant) error 
 	if err == nil {
 		return nil
 	}
+	// The request's preconditions must not prevent this cleanup.
 	return errors.Join(err, s.Update(precondition.Without(ctx), id, Change{Enabled: new(false)}))
 }

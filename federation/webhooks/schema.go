@@ -54,6 +54,9 @@ CREATE TABLE webhook_lost_node (id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 //
 // A stream starts and ends when its video enters and leaves state 1 (published), which is also when
 // followers are notified. Reconnects, rollovers and rehearsals do not change that state.
+//
+// In the replay trigger, v is the replay, s its session, and stream the stream that was recorded.
+// A report of kind 1 (moderation.OfVideo) names its video in the column ref.
 var triggers = triggerSQL("started", `AFTER UPDATE OF state ON video WHEN `+onAirSQL("NEW")+` AND OLD.state <> 1`,
 	enqueueSQL(StreamStarted, `NEW.updated`, videoDataSQL("NEW", ``), ``, ``)) +
 	triggerSQL("ended", `AFTER UPDATE OF state, is_live ON video WHEN `+onAirSQL("OLD")+` AND NOT (`+onAirSQL("NEW")+`)`,

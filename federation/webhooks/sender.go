@@ -59,8 +59,10 @@ func (s *Sender) Run(ctx context.Context) error {
 		nextDeliveries []message // the next delivery of each webhook
 		index          uint64    // the state's log index when the next deliveries were read
 	)
+	// isBusy reports whether the loop must keep polling. Otherwise it sleeps until the state
+	// changes.
 	isBusy := func() bool {
-		// A change of leader does not change the index, so other nodes keep polling.
+		// Becoming the leader does not change the index, so a node that is not the leader polls.
 		return !s.Cluster.Leads() || s.Store.reader.Index() != index || len(nextDeliveries) > 0 || watcher.isActive()
 	}
 	for range retry.WhileBusy(ctx, pollInterval, isBusy, state.Changes(ctx, s.Store.reader)) {
@@ -122,7 +124,7 @@ func (s *Sender) drain(ctx context.Context, webhook string) {
 
 // send makes one attempt to deliver m and records the result.
 func (s *Sender) send(ctx context.Context, m message) {
-	m.at = cmp.Or(m.at, s.now().UnixMilli())
+	m.at = cmp.Or(m.at, s.now().UnixMilli()) // an event without a time gets that of its first attempt
 	var res *http.Response
 	r, err := m.request(ctx, s.PublicURL, s.now())
 	if err == nil {

@@ -35,7 +35,8 @@ type Viewers struct {
 	Lives   *broadcast.Lives
 }
 
-// Check has a result for each broadcast that this node receives, or could be asked for in vain.
+// Check has a result for each broadcast whose media this node receives, and for any other broadcast
+// that has a problem with this node's limits.
 func (v Viewers) Check() health.Check {
 	return health.Check{
 		Name:    "viewers",
@@ -68,6 +69,7 @@ func (v Viewers) resultOf(stream string, bitRate int64) health.Result {
 			continue
 		}
 		hasRoom := limit.PlacesLeft != nil && *limit.PlacesLeft > 0
+		// placesLeft reports the tightest limit.
 		if fewest, isKnown := values["placesLeft"]; limit.PlacesLeft != nil && (!isKnown || float64(*limit.PlacesLeft) < fewest) {
 			values["placesLeft"] = float64(*limit.PlacesLeft)
 		}

@@ -23,7 +23,8 @@ func (l HLSListeners) Counts(id media.LiveID) bool {
 	return stream.Station != nil
 }
 
-// Reloaded tells players apart by their address and name, because HLS has no sessions.
+// Reloaded counts a player that has reloaded its playlist as a listener. HLS has no sessions, so
+// players are told apart by their address and user agent.
 func (l HLSListeners) Reloaded(id media.LiveID, r *http.Request) {
 	if audience.IsRelay(r.UserAgent()) {
 		return

@@ -30,10 +30,13 @@ func (p *Policy) Pace(next http.Handler) http.Handler {
 	})
 }
 
-// PaceDownload implements vod.DownloadPacer.
+// PaceDownload implements vod.DownloadPacer. The caller must call the returned function when the
+// response ends.
 func (p *Policy) PaceDownload(ctx context.Context, w http.ResponseWriter, bitRate int64) (http.ResponseWriter, func()) {
 	peer := vod.DownloadPeer(ctx)
 	unmark := p.Line.Meter.Mark(peer, linemeter.Bulk)
+	// Without an uplink budget, a download that crosses the Internet line is paced by that line.
+	// The zero address makes it yield to all other visitors.
 	if p.Limiter.Status().UplinkBudget == 0 && p.Line.Meter.IsOutside(peer.Addr()) {
 		return p.Limiter.PaceOnLine(ctx, w, netip.Addr{}), unmark
 	}

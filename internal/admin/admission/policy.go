@@ -50,6 +50,8 @@ func (p *Policy) classify(c relay.Newcomer) capacity.Viewer {
 	v.From = c.From
 	v.Crew = p.Crew.Includes(c.Sender, c.Video)
 	v.Proxied = c.Sender.Proxied
+	// A viewer can share (P2P) only from outside the local network, while the line is filling up,
+	// and for a public video. c.Shares means that the viewer has agreed to.
 	switch {
 	case !v.Outside || !p.isAsking() || !p.IsListed(c.Video):
 		v.Sharing = capacity.CannotShare
@@ -63,11 +65,14 @@ func (p *Policy) classify(c relay.Newcomer) capacity.Viewer {
 	return v
 }
 
+// canFeedAnother reports whether a stream's relays or uploading viewers can supply one more viewer.
 func canFeedAnother(c mesh.Census) bool {
 	return c.Relays > 0 || viewersPerUploader*(c.Viewers-c.CannotUpload) > c.Viewers
 }
 
-// Guard keeps the viewers who are not asked away from the mesh or the tracker.
+// Guard protects the P2P endpoints, which are the mesh and the tracker. In automatic mode, it
+// refuses the viewers who are not asked to share. It also marks a mesh connection as shared traffic
+// for the line's meter.
 func (p *Policy) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		stream := media.LiveID(r.PathValue("stream")) // the tracker's path names no video

@@ -21,8 +21,9 @@ type Videos struct {
 	Replays *vod.Server
 }
 
-// Access returns what the line means for the sender of a request. The request has no address if the
-// result is for all of a video's viewers.
+// Access returns whether the Internet line has room for the sender of a request, and whether that
+// viewer is asked to share (P2P). A request without an address gets the result that applies to all
+// of a video's viewers.
 func (d Videos) Access(r *http.Request, v *catalog.Video) rest.LineAccess {
 	p, id := d.Policy, media.LiveID(v.UUID)
 	a := rest.LineAccess{Automatic: p.Line.isAutomatic()}
@@ -39,6 +40,7 @@ func (d Videos) Access(r *http.Request, v *catalog.Video) rest.LineAccess {
 	a.HasPeers = a.Filling && p.Line.Mesh.Get().Census(id).Viewers > 0
 	a.Ask = viewer.Sharing == capacity.MayShare && p.WebRTC.STUNURI(r) != ""
 	if a.Ask {
+		// Also find out whether there would be room if the viewer agreed to share.
 		newcomer.Shares = true
 		a.FullForSharers = p.Limiter.IsFullFor(p.classify(newcomer))
 	}

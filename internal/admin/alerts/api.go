@@ -67,8 +67,10 @@ type problemList struct {
 func (m *Monitor) listHandler(q query) func(*api.Call, *api.None, *api.None) (problemList, error) {
 	return func(c *api.Call, _, _ *api.None) (problemList, error) {
 		r := m.collect(c.Context(), q)
-		setting, _ := m.opts.Setting(c.Context()) // the list matters most when the database fails
-		return problemList{r.Problems, r.Checking, setting != nil}, nil
+		// If the email setting cannot be read, report email as off instead of failing. The list of
+		// problems matters most when the database has failed.
+		setting, _ := m.opts.Setting(c.Context())
+		return problemList{Problems: r.Problems, Checking: r.Checking, Email: setting != nil}, nil
 	}
 }
 
@@ -76,6 +78,9 @@ type studioProblems struct {
 	Problems []Problem `json:"problems"`
 }
 
+// listForStudio lists the problems that the caller may see in the studio. The reason of each
+// problem declares its audience. Only administrators get the details, which may name the node's
+// files.
 func (m *Monitor) listForStudio(c *api.Call, _, _ *api.None) (studioProblems, error) {
 	visible := []Problem{}
 	for _, p := range m.collect(c.Context(), query{}).Problems {
@@ -83,14 +88,17 @@ func (m *Monitor) listForStudio(c *api.Call, _, _ *api.None) (studioProblems, er
 		case audience != health.Nobody && c.User.Role == catalog.Admin:
 			visible = append(visible, p)
 		case audience == health.AllUsers:
+			// Other users learn what kind of problem it is, but not which node or stream has it.
 			visible = append(visible, Problem{Kind: p.Kind, Warning: p.Warning, Seconds: p.Seconds})
 		case audience == health.Owners:
+			// The subject is a video's UUID, and only those who manage that video see the problem.
 			if v, ok := m.opts.Video(p.Subject); ok && c.CanManage(v) {
 				p.Detail = ""
 				visible = append(visible, p)
 			}
 		}
 	}
+	// Problems can look the same without their details, and merge removes such duplicates.
 	return studioProblems{merge(visible)}, nil
 }
 
@@ -100,11 +108,14 @@ type dismissRequest struct {
 	Event   string `json:"event" rule:"required,line,max=64"`
 }
 
+// dismiss stops listing one occurrence of a problem.
 func (m *Monitor) dismiss(c *api.Call, _ *api.None, in *dismissRequest) (api.None, error) {
 	p := Problem{Kind: in.Kind, Subject: in.Subject, Event: in.Event}
 	if reason := m.reason(p); !reason.IsEvent && !reason.Dismissible {
 		return api.None{}, api.Invalid("kind", "must be the kind of an event; other problems are listed until they are solved")
 	}
+	// collect sends the query to every reachable node, and each stores the dismissal. Their replies
+	// are not needed.
 	m.collect(c.Context(), query{Dismiss: p.key()})
 	return api.None{}, nil
 }
@@ -113,6 +124,8 @@ type forgetDiskRequest struct {
 	Node string `json:"node" rule:"required,line,max=64" doc:"The node's ID."`
 }
 
+// forgetDiskOfNode makes a node stop waiting for its missing recordings disk. The query goes to all
+// nodes, and only the one that it names acts on it.
 func (m *Monitor) forgetDiskOfNode(c *api.Call, _ *api.None, in *forgetDiskRequest) (api.None, error) {
 	if !m.collect(c.Context(), query{ForgetDisk: in.Node}).DiskForgotten {
 		return api.None{}, api.Errorf(http.StatusConflict,
@@ -130,20 +143,23 @@ type emailTestResult struct {
 // reported in the reply, and is not an API error.
 func (m *Monitor) sendTestEmail(c *api.Call, _ *api.None, in *Setting) (emailTestResult, error) {
 	ctx := c.Context()
-	old, err := m.opts.Setting(ctx)
+	saved, err := m.opts.Setting(ctx)
 	if err != nil {
 		return emailTestResult{}, err
 	}
-	s, err := validateSetting(ctx, *in, old)
+	tested, err := validateSetting(ctx, *in, saved) // may fill in the saved password
 	if err != nil {
 		return emailTestResult{}, err
 	}
-	err = m.send(ctx, &s, m.compose(ctx, &s, nil))
+	email := m.compose(ctx, &tested, nil) // without problems, compose writes the test email
+	sendErr := m.send(ctx, &tested, email)
+	// A test of the saved setting also updates the email health check. A canceled request does
+	// not, because it says nothing about the mail server.
 	if ctx.Err() == nil {
-		m.recordTest(&s, old, err)
+		m.recordTest(&tested, saved, sendErr)
 	}
-	if failure, ok := errors.AsType[*sendError](err); ok {
-		return emailTestResult{failure.text, failure.field}, nil
+	if failure, ok := errors.AsType[*sendError](sendErr); ok {
+		return emailTestResult{Error: failure.text, Field: failure.field}, nil
 	}
 	return emailTestResult{}, nil
 }

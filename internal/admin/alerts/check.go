@@ -28,7 +28,8 @@ func (m *Monitor) Check() health.Check {
 }
 
 func (m *Monitor) observeEmail(ctx context.Context) ([]health.Result, error) {
-	// A failure is reported even if the setting cannot be read, because it makes another node send.
+	// Report a failure before reading the setting, which may be unreadable. Other nodes must see
+	// the failure, so that one of them takes over the sending.
 	if failure := m.failure.Load(); failure != nil {
 		r := emailFailed.Broken("", failure.err.Error())
 		r.Warning = failure.isWarning
@@ -58,6 +59,7 @@ func (m *Monitor) recordTest(tested, saved *Setting, err error) {
 		return
 	}
 	m.working.Store(saved)
+	// nil differs from the setting of any failure, so this clears the failure whatever its age.
 	m.clearFailure(nil)
 }
 

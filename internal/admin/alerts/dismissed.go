@@ -43,6 +43,7 @@ func (d *dismissals) add(key string) error {
 	if slices.Contains(keys, key) {
 		return nil
 	}
+	// Drop the oldest keys, so that at most maxDismissed remain with the new one.
 	keys = append(keys[max(0, len(keys)-maxDismissed+1):], key)
 	d.mu.Lock()
 	d.keys = keys

@@ -21,7 +21,8 @@ type storedSetting struct {
 
 func (s Setting) server() string { return grants.Tuple(s.Host, s.Username) }
 
-// saveSetting makes the caller the author of what is new.
+// saveSetting validates a new setting, and records the caller as the author of a changed server and
+// of each added recipient. Those that are unchanged keep their authors.
 func saveSetting(ctx context.Context, in Setting, old *storedSetting) (next storedSetting, err error) {
 	old = cmp.Or(old, &storedSetting{})
 	next.Setting, err = validateSetting(ctx, in, &old.Setting)
@@ -59,7 +60,7 @@ var RecipientGrants = &grants.Kind{
 
 var errLastRecipient = errors.New("the setting needs a recipient")
 
-// removeRecipient removes the whole setting with its last recipient.
+// removeRecipient removes one address. If that was the last one, it deletes the whole setting.
 func removeRecipient(ctx context.Context, r grants.Revocation) error {
 	_, err := siteconfig.Update(ctx, r.SiteConfig, SettingName, func(s *storedSetting) (storedSetting, error) {
 		if s == nil {

@@ -58,7 +58,8 @@ type report struct {
 	ClockDiffers  bool             `json:"clockDiffers,omitempty"`  // query.ConfirmClock has failed
 }
 
-// kindSetOf returns the number by which nodes tell each other which problems they send by email.
+// kindSetOf returns the "kind set" of a release: a number for the kinds of problems that the
+// release sends by email. A higher set includes the lower ones.
 func kindSetOf(r health.Release) int { return int(r - health.Since030) }
 
 // cannotSend reports whether the node's last email reached nobody.
@@ -119,19 +120,23 @@ func (m *Monitor) queryPeer(ctx context.Context, node string, q query) (r report
 	}
 	m.history.mergeAges(r.Sent)
 	r.Results = slices.DeleteFunc(r.Results, func(r health.Result) bool {
-		// This node has its own expectations of its peers, but only an ingest node has those of a broadcast.
+		// An Elsewhere result is a placeholder for a report that the peer expects from another
+		// node. Drop the site-wide ones, because this node creates its own. Keep those about a
+		// broadcast, which only its ingest node creates. A LocalView problem applies only to the peer.
 		return r.Elsewhere && r.Scope == health.OfSite || m.opts.Checks.Reason(r.Reason).LocalView
 	})
 	r.Problems = slices.DeleteFunc(r.Problems, func(p Problem) bool { return m.reason(p).LocalView })
 	for i, p := range r.Problems {
-		if p.Page == "" { // the node is older
+		// An older release sends no page, so fill it in.
+		if p.Page == "" {
 			r.Problems[i].Page = m.reason(p).PageOf(p.Subject)
 		}
 	}
 	return r, true
 }
 
-// collect combines the reports of all nodes that answer. The result lists problems, and no results.
+// collect runs a query on this node and on all that answer, including any action that the query
+// requests, and combines their reports. The combined report has Problems, and no Results.
 func (m *Monitor) collect(ctx context.Context, q query) report {
 	q.Results = allResults
 	peers := m.opts.Peers()

@@ -41,6 +41,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 		if setting == nil || len(m.confirmedRecipients(ctx, setting)) == 0 {
 			continue
 		}
+		// Leave the sending to another node if that node emails every kind of problem.
 		covered := m.coveredKindSet(ctx)
 		if covered >= kindSetOf(health.LatestRelease) {
 			continue
@@ -61,9 +62,9 @@ func (m *Monitor) runSender(ctx context.Context) {
 	}
 }
 
-// coveredKindSet returns the highest kind set that another node sends, or -1 if there is none. The
-// sender of a kind has the lowest ID among the nodes that know it and are able to send email. If no
-// node is able to send, every node keeps trying.
+// coveredKindSet returns the highest kind set (see kindSetOf) that another node emails, or -1 if
+// there is none. A kind of problem is emailed by the node with the lowest ID among those that know
+// the kind and are able to send. If no node is able to send, every node keeps trying.
 func (m *Monitor) coveredKindSet(ctx context.Context) int {
 	covered := -1
 	// If this node cannot send, it yields to any node that can, whatever that node's ID.

@@ -65,10 +65,10 @@ func validateSetting(_ context.Context, s Setting, old *Setting) (Setting, error
 	switch {
 	case s.Username == "" && s.Password != "":
 		return s, api.Invalid("username", "is required with a password")
-	case s.Username == "":
+	case s.Username == "": // no login, so no password is needed
 	case s.Security == securityNone && s.Host != "localhost" && !ip.IsLoopback():
 		return s, api.Invalid("security", "must be starttls or tls to send a password")
-	case s.Password != "":
+	case s.Password != "": // the request has its own password
 	// Reuse the saved password only for the same server and username. Otherwise someone could learn
 	// the password by having it sent to their own server.
 	case old == nil || old.Host != s.Host || old.Port != s.Port || old.Security != s.Security || old.Username != s.Username:

@@ -38,7 +38,8 @@ func (s *Service) Run(ctx context.Context) {
 	for range retry.Poll(ctx, time.Second) {
 		stored, err := read(ctx)
 		isDue := err == nil && orNone(stored).config() != s.Active && s.Streams() == 0
-		// Wait one more interval, because the request that saved the setting still needs the leader.
+		// Restart only at the second poll in a row. The request that saved the setting may still
+		// need the leader, which could be this node.
 		if isDue && wasDue {
 			s.Restart()
 		}
@@ -107,7 +108,8 @@ func (s *Service) get(c *api.Call, _ *nodeQuery, _ *api.None) (bucketState, erro
 	return reply, err
 }
 
-// test completes the setting in place, and tries it.
+// test tries a new setting without saving it. It first completes next in place, for example with
+// omitted keys, and put relies on that.
 func (s *Service) test(c *api.Call, _ *nodeQuery, next *setting) (testResult, error) {
 	current, err := s.wanted(c.Context())
 	if err != nil {
@@ -143,7 +145,8 @@ func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, 
 	}
 	_, err = siteconfig.Update(c.Context(), s.Store, settingName, func(current *storedSetting) (storedSetting, error) {
 		current = cmp.Or(current, &storedSetting{})
-		// The test is slow, and next may hold the keys of a bucket that was disconnected meanwhile.
+		// Refuse if the setting has changed during the slow test. Otherwise this could store again
+		// the keys that test has copied from a bucket that was disconnected meanwhile.
 		if next.Endpoint != "" && current.config() != before {
 			return storedSetting{}, siteconfig.ErrConflict
 		}

@@ -59,7 +59,8 @@ func (s *setting) complete(current config.S3) error {
 	if err == nil {
 		return nil
 	}
-	// Each line starts with the name of a configuration key.
+	// Each line of the error starts with a configuration key. Report the first line under the API's
+	// name for that key, such as "accessKey" for "access_key".
 	first, _, _ := strings.Cut(err.Error(), "\n")
 	key, text, _ := strings.Cut(first, " ")
 	return api.Invalid(strings.Replace(key, "_key", "Key", 1), text)
@@ -180,7 +181,7 @@ func describe(err error) testResult {
 	} {
 		if errors.Is(err, cause) {
 			result.Problem = problem
-			// The advice in these errors refers to the configuration file.
+			// Remove the cause's own text, whose advice refers to the configuration file.
 			result.Detail = strings.Replace(result.Detail, cause.Error()+"; ", "", 1)
 		}
 	}

@@ -49,6 +49,7 @@ func (s *Service) revoke(ctx context.Context, r grants.Revocation) error {
 	if err != nil {
 		return err
 	}
+	// Check a change to no bucket, which finds the recordings that only the bucket has.
 	result, err := s.check(ctx, orNone(stored).Location, setting{})
 	if err != nil {
 		return err

@@ -61,8 +61,8 @@ func (c CapacityTest) Run(ctx context.Context, w io.Writer) error {
 	return printConclusion(w, largestSmooth(steps), last, budgetCores())
 }
 
-// MeasureCost runs a short CapacityTest of the running program. It leaves out TLS, as the poster's
-// link does.
+// MeasureCost runs a short CapacityTest of the running program. It leaves out TLS, because the link
+// on the hall's poster uses plain HTTP.
 func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -87,7 +87,8 @@ func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
 	// The stream alone is measured last, because a node is busier just after it has started.
 	_ = retry.Sleep(ctx, c.Step/3) // for the viewers to leave
 	idle := c.measure(ctx, n.pid, 0, new(viewer.Counters))
-	// A garbage collection in one sample must not make the viewers seem free.
+	// A garbage collection can inflate the idle sample, which would make the viewers seem free. So
+	// attribute at most half of the load to the stream.
 	stream := min(idle.cores, loaded.cores/2)
 	return hallcheck.Cost{Stream: stream, Viewer: (loaded.cores - stream) / served}, ctx.Err()
 }
@@ -187,6 +188,7 @@ func printConclusion(w io.Writer, best, last measurement, budgetCores float64) e
 	}
 	fmt.Fprintf(w, "\nMeasured: %d viewers played smoothly, with the viewers simulated on the same CPU.\n", best.viewers)
 	if last.smooth && best.cores > 0 && best.cores < budgetCores {
+		// Extrapolate to the budget, and round down to a multiple of initialViewers.
 		estimate := int(float64(best.viewers)*budgetCores/best.cores) / initialViewers * initialViewers
 		fmt.Fprintf(w, "Estimated: %d viewers at %.0f%% CPU load.\n", estimate, 100*cpuBudget)
 	}

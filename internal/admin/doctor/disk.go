@@ -32,6 +32,7 @@ func (c *checker) checkDisk() []result {
 	dir := filepath.Join(c.cfg.Data, "recordings")
 	var stat unix.Statfs_t
 	err := unix.Statfs(dir, &stat)
+	// If the directory does not exist yet, use its nearest ancestor that does.
 	for errors.Is(err, fs.ErrNotExist) && dir != filepath.Dir(dir) {
 		dir = filepath.Dir(dir)
 		err = unix.Statfs(dir, &stat)

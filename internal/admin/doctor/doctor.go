@@ -100,6 +100,7 @@ func Findings(ctx context.Context, cfg *config.Config, thorough bool) (problems 
 				messages, failed = append(messages, r.message), failed || r.level == levelFailure
 			}
 		}
+		// The node has its own checks of its state and its power supply.
 		if len(messages) > 0 && name != "node" && name != "power" {
 			problems = append(problems, alerts.Problem{
 				Kind:    alerts.DoctorCheck,

@@ -84,6 +84,7 @@ func (c CPU) usageWithTranscoding(ctx context.Context, qualities []int64) (proc.
 	sampler := proc.Start(os.Getpid())
 	_ = retry.Sleep(ctx, 2*time.Second)
 	usage := sampler.Stop()
+	// The sample covers this process and its children. Subtract this process's own share.
 	usage.CPU = max(0, usage.CPU-(capacity.ProcessCPU()-ownBefore))
 	stop()
 	return usage, transcoders.Wait()

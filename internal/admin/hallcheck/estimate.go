@@ -53,7 +53,9 @@ func (r *Result) cpuLimit(bitRate int64) Limit {
 	}
 }
 
-// networkLimit assumes that the guests are spread over the spots as the volunteers were.
+// networkLimit estimates how many phones the Wi-Fi carries, assuming that the guests are spread
+// over the spots as the volunteers were. A phone's share of airtime is its rate while all phones
+// downloaded together, divided by its rate alone.
 func networkLimit(spots []Spot, bitRate int64) Limit {
 	var viewers, airtime float64
 	for _, spot := range spots {
@@ -90,7 +92,9 @@ func inCrowd(streams float64) float64 {
 	return min(phones, streams*maxNetworkShare, maxPhonesPerAccessPoint)
 }
 
-// networkCause says what held the phones back when they downloaded together.
+// networkCause says what held the phones back when they downloaded together: "phones" for their own
+// speed, "spot" for weak Wi-Fi at one place, or "wifi" for the whole network. It also returns the
+// name of the slow phone or spot, if one is to blame.
 func networkCause(spots []Spot) (kind, spot string) {
 	slowest := slices.MinFunc(spots, bySpeed)
 	fastest := slices.MaxFunc(spots, bySpeed)

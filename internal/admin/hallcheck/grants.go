@@ -6,8 +6,9 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// Grants declares the volunteers' link. Only this node knows it. After an event on another node, it
-// ends with its lease, which the author can then no longer renew.
+// Grants declares the volunteers' link. Only this node knows the link, so another node cannot
+// revoke it. If its author loses access there, the link ends when its lease runs out, because the
+// author can no longer renew it.
 func (s *Service) Grants() *grants.Kind {
 	return &grants.Kind{
 		Name: "hall check",

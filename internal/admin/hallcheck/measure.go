@@ -224,6 +224,8 @@ func (d *download) sendFor(ctx context.Context, length time.Duration) (int64, er
 		if elapsed := time.Since(began); elapsed >= length {
 			return int64(float64(mean-before) * 8 / elapsed.Seconds()), nil
 		}
+		// Allow every phone the same number of bytes: a little more than the slowest one has
+		// received, but no more than maxPhoneRate permits.
 		age := time.Since(d.startedAt).Seconds()
 		lead := minLeadBytes + int64(float64(least)/age*leadTime.Seconds())
 		allowed := min(least+lead, int64(age*maxPhoneRate/8))

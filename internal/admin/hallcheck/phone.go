@@ -184,6 +184,7 @@ func (p *phone) read() {
 		if p.conn.ReadJSON(&report) != nil {
 			return
 		}
+		// Disconnect a phone that reports an impossible total.
 		if report.Received < p.received.Load() || report.Received > p.sent.Load() {
 			return
 		}

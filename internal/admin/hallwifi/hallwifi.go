@@ -59,7 +59,8 @@ func guestAddress(r *http.Request) netip.Addr {
 	if remote.Port() != 0 {
 		return netip.Addr{}
 	}
-	// Only the last hop is a client. Any other has forwarded the request.
+	// Only the last hop is a client. If the address is an earlier hop, it is a proxy that has
+	// forwarded the request.
 	hops := slices.Collect(forwarded.Hops(r.Header))
 	if i := slices.Index(hops, guest); i >= 0 && i < len(hops)-1 {
 		return netip.Addr{}

@@ -15,7 +15,8 @@ const (
 	maxAge = 3 * interval
 )
 
-// heartbeatFailed is a warning, because a failure would withhold the request that can clear it.
+// heartbeatFailed is only a warning. As a failure it would stop the heartbeats, and only a
+// successful heartbeat can clear it.
 var heartbeatFailed = &health.Reason{Code: "heartbeat_failed", Warning: true, Page: "/admin/automation#heartbeat"}
 
 // Check reports whether the monitor accepts this node's heartbeats.

@@ -103,6 +103,8 @@ func (s *Sender) beat(ctx context.Context) {
 		next.failures = next.failures.After(err)
 	}
 	s.last.Store(next)
+	// Retry early only if the monitor has refused. That would not help during an Internet outage or
+	// a rate limit.
 	if err != nil && !outage.Explains(err) && !errors.Is(err, errRateLimited) {
 		s.refused.Wake()
 	}

@@ -56,6 +56,7 @@ func (s *Service) Operations() []api.Operation {
 
 func (s *Service) list(c *api.Call, _, _ *api.None) (limitsReply, error) {
 	request := peerRequest{Stream: c.Video.LiveID()}
+	// Before the broadcast, use the bit rate of the stream's rehearsal.
 	if !s.isOnAir(request.Stream) {
 		request.Stream = catalog.RehearsalID(request.Stream)
 	}
@@ -74,9 +75,12 @@ func (s *Service) bitRate(id media.LiveID) int64 {
 	if !ok || !status.State.IsOpen() {
 		return 0
 	}
-	return cmp.Or(s.heldBitRate(id), int64(status.Info.Rates[media.Main].Average))
+	return cmp.Or(s.localBitRate(id), int64(status.Info.Rates[media.Main].Average))
 }
 
+// lift removes one limit of a node. The uplink budget and the entered line speed are instance-wide
+// settings, which it deletes if it can. The hall's limit is deleted by its node. In all other
+// cases, the node suspends the limit until the broadcast ends.
 func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, error) {
 	node := cmp.Or(body.Node, s.Self)
 	if node != s.Self && !slices.Contains(s.Peers(), node) {
@@ -84,7 +88,8 @@ func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, erro
 	}
 	request := peerRequest{Stream: c.Video.LiveID(), Lift: body.Kind}
 	if body.Kind == capacity.UplinkLimit || body.Kind == capacity.EnteredLine {
-		// A board that is cut off cannot change the setting, but must still let its guests in.
+		// A node without quorum cannot change the setting, but must still let its guests in. So
+		// after these two errors, go on to suspend the limit instead.
 		err := s.removeUplink(c, node, body.Kind)
 		if !errors.Is(err, state.ErrUnavailable) && !errors.Is(err, state.ErrUnknownOutcome) {
 			return api.None{}, err

@@ -59,7 +59,7 @@ type NodeLimits struct {
 // peerRequest asks a node for its limits, and to lift one first if Lift is set.
 type peerRequest struct {
 	Stream  media.LiveID
-	BitRate int64 // of the stream, for a node that does not hold it
+	BitRate int64 // of the stream, for a node that does not receive it
 	Lift    capacity.Kind
 }
 
@@ -95,7 +95,7 @@ func (s *Service) answer(request peerRequest) (NodeLimits, error) {
 	default:
 		s.Limiter.Lift(request.Lift, request.Stream)
 	}
-	bitRate := s.heldBitRate(request.Stream)
+	bitRate := s.localBitRate(request.Stream)
 	if bitRate == 0 {
 		bitRate = request.BitRate
 	}
@@ -106,9 +106,9 @@ func (s *Service) answer(request peerRequest) (NodeLimits, error) {
 	}, nil
 }
 
-// heldBitRate returns the bit rate at which this node admits a stream's viewers, or 0 if it does not
-// hold the stream.
-func (s *Service) heldBitRate(id media.LiveID) int64 {
+// localBitRate returns the bit rate at which this node admits a stream's viewers, or 0 if the
+// stream is not running in this node's memory.
+func (s *Service) localBitRate(id media.LiveID) int64 {
 	stream, ok := s.Hub.Stream(id)
 	if !ok || stream.Info().Ended {
 		return 0

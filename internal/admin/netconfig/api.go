@@ -177,7 +177,8 @@ func (s *Service) httpsState() HTTPSState {
 		h.Mode, h.Ready = httpsLocal, true
 	case tls.ACME:
 		err := s.node.Certificate()
-		if h.Mode, h.Ready = httpsPublic, err == nil; err != nil {
+		h.Mode, h.Ready = httpsPublic, err == nil
+		if err != nil {
 			h.Error = err.Error()
 		}
 	case l.On:

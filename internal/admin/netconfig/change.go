@@ -57,7 +57,8 @@ type HTTPSChange struct {
 // or "federation".
 func invalid(field, code, text string) error {
 	e := api.InvalidFields(schema.FieldErrors{{Field: field, Text: text}}, "body")
-	if e.Code = code; code == codeLocked {
+	e.Code = code
+	if code == codeLocked {
 		e.Status = http.StatusConflict
 	}
 	return e

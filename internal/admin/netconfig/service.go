@@ -85,10 +85,11 @@ func (s *Service) resolveTrial() (done bool) {
 			s.store.log.Error("the network change will last only until the next start", "error", err)
 		}
 	case time.Now().Before(s.deadline), !t.Interrupt && s.node.Streams() > 0:
+		// Undoing needs a restart, which waits for live streams unless they may be interrupted.
 		return false
 	default:
 		s.store.log.Warn("network change was not confirmed; undoing it")
-		s.restart()
+		s.restart() // the next start uses the confirmed settings; see settingsFile
 	}
 	return true
 }
@@ -134,6 +135,7 @@ func (s *Service) Change(c Change) (restarts bool, err error) {
 	if err != nil {
 		return false, err
 	}
+	// Unchanged settings still cause a restart if some failed to start, so that those are retried.
 	if next.equal(s.store.wanted()) && len(s.store.failed) == 0 {
 		return false, nil
 	}

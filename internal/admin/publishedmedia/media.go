@@ -26,7 +26,8 @@ type Media struct {
 	Trims   *trim.Store
 }
 
-// errUnsplit delays a copy, because other sites would play the file wrongly from the change on.
+// errUnsplit postpones the copying of a recording whose format changes midway, until it has been
+// split. Other sites would play the file wrongly from that point on.
 var errUnsplit = errors.New("the replay changes format and has not been split yet")
 
 // Download serves a replay's file.
@@ -34,6 +35,7 @@ func (m Media) Download(w http.ResponseWriter, r *http.Request, v *catalog.Video
 	if len(v.Recordings) == 0 {
 		return catalog.ErrNotFound
 	}
+	// Package publishing opens each download with a HEAD request, so it is enough to refuse that.
 	if r.Method == http.MethodHead && m.Info.Sizes(v.Recordings[0].Session).Mixed {
 		return errUnsplit
 	}
@@ -49,7 +51,8 @@ func (m Media) Download(w http.ResponseWriter, r *http.Request, v *catalog.Video
 
 // Thumbnail returns a video's large thumbnail.
 func (m Media) Thumbnail(v *catalog.Video) ([]byte, error) {
-	return m.Gallery.Get(v, v.Poster, true)
+	const large = true
+	return m.Gallery.Get(v, v.Poster, large)
 }
 
 // Caption returns a video's captions, trimmed like the video.

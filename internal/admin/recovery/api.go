@@ -39,6 +39,8 @@ func (r Routes) Operations() []api.Operation {
 	})
 }
 
+// operations returns the routes. ownHash returns the hash of the caller's password on this node,
+// which root gets if no administrator of the restored state can log in.
 func (r Routes) operations(ownHash func(*api.Call) (string, error)) []api.Operation {
 	stored := []api.Operation{
 		api.Handle(api.Operation{

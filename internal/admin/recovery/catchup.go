@@ -24,14 +24,16 @@ type Position struct {
 	Joined bool `json:"joined,omitempty"`
 }
 
-// readPosition returns the zero Position for a damaged marker, so that every list applies.
+// readPosition reads a marker file. A damaged one gives the zero Position, so that every stored
+// list of restrictions counts as newer than the state, and is applied.
 func readPosition(marker string) (p Position, err error) {
 	content, err := os.ReadFile(marker)
 	_ = json.Unmarshal(content, &p)
 	return p, err
 }
 
-// markerPath returns the file that holds a Position until a location's later lists have been applied.
+// markerPath returns the path of a location's marker file. The file holds the state's Position, and
+// exists until the location's newer lists of restrictions have been applied.
 func markerPath(dataDir string, l location) string {
 	return filepath.Join(dataDir, "cluster", "behind-"+l.String()+".json")
 }
@@ -45,7 +47,8 @@ func MarkBehind(dataDir string, p Position) error {
 	}
 	locations := []location{diskLocation(""), bucketLocation{}}
 	if p.Joined {
-		locations = locations[:1] // the cluster has the bucket without this node
+		// Mark only the disk. The cluster that the node joins has the bucket anyway.
+		locations = locations[:1]
 	}
 	for _, l := range locations {
 		marker := markerPath(dataDir, l)
@@ -68,6 +71,8 @@ func (s *Scheduler) CatchUp(ctx context.Context) {
 	}
 }
 
+// catchUp applies the location's lists of restrictions that the state has missed, if a marker file
+// says that it may have missed any.
 func (k *keeper) catchUp(ctx context.Context) error {
 	if k.caughtUp {
 		return nil
@@ -80,6 +85,7 @@ func (k *keeper) catchUp(ctx context.Context) error {
 		return err
 	}
 	known, err := k.src.readLineage(ctx)
+	// At the first start after a restore or promotion, record where this generation branched off.
 	if err == nil && known.Branches[k.src.Generation] == 0 && !position.Joined {
 		err = k.src.beginBranch(ctx, position)
 	}
@@ -100,7 +106,8 @@ func (k *keeper) applyMissed(ctx context.Context, known lineage, position Positi
 		return err
 	}
 	if _, onDisk := k.location.(diskLocation); onDisk && len(lists) == 0 {
-		return nil // the old disk may be mounted before a later start
+		// Keep the marker, because the old disk with the lists may be mounted before a later start.
+		return nil
 	}
 	for _, e := range lists {
 		if !known.hasApplied(e) {
@@ -137,7 +144,9 @@ func (k *keeper) otherLists(ctx context.Context, position Position) (lists []ent
 	return slices.DeleteFunc(lists, k.isOwn), nil
 }
 
-// applyList applies a list, unless the state has all that its node had committed and nothing was queued.
+// applyList applies a list of restrictions. hasCommitted means that the state already includes all
+// that the list's node had committed. The list is then skipped, unless its first line says that it
+// also has changes that were queued without quorum.
 func (k *keeper) applyList(ctx context.Context, e entry, position Position, hasCommitted bool) error {
 	content, err := readAll(ctx, e)
 	if err != nil {

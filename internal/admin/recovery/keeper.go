@@ -106,8 +106,9 @@ func (k *keeper) synchronize(ctx context.Context, backoff *retry.Backoff) time.D
 	return max(rest, backoff.Next())
 }
 
-// isNeeded includes the disk of a venue's board, which alone knows what was withdrawn offline since the
-// backup of any node.
+// isNeeded reports whether the location needs a list. It does once there may be a backup to
+// correct. The disk of a node that works offline always does, because only that node knows what was
+// withdrawn there without quorum.
 func (k *keeper) isNeeded() bool {
 	_, onDisk := k.location.(diskLocation)
 	return k.needed.Load() || onDisk && k.src.WorksOffline != nil && k.src.WorksOffline()
@@ -134,10 +135,12 @@ func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 	}
 	rest = min(restFactor*time.Since(start), maxRest)
 	if err == nil && (k.expectsChange || checksum != k.checksum) {
-		k.checksum = 0
+		k.checksum = 0 // unknown until the save has succeeded
 		err = k.save(ctx)
 	}
-	if err == nil && k.src.State.Reader.Index() == index { // otherwise the list may be of a later state
+	// If the state has changed meanwhile, the list may describe a later one than index. Leave
+	// scanned as it is then, so that the next update scans again.
+	if err == nil && k.src.State.Reader.Index() == index {
 		k.scanned, k.checksum = index, checksum
 	}
 	return rest, err

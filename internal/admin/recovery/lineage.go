@@ -24,12 +24,14 @@ type lineage struct {
 	Forks map[uint64]uint64 `json:"forks,omitempty"`
 }
 
+// branch returns a generation's branch ID, or the generation's own number if it has none.
 func (l lineage) branch(generation uint64) uint64 { return cmp.Or(l.Branches[generation], generation) }
 
 func (l lineage) hasApplied(list entry) bool { return slices.Contains(l.Lists, list.id()) }
 
 // precedes reports whether a list was written before p. One with p's index counts as later, because
-// Shoal 0.5.0 did not mark the lists that include queued changes.
+// Shoal 0.5.0 did not mark the lists that include queued changes. The sequence of a list is the ID
+// of the branch on which it was written.
 func (l lineage) precedes(list entry, p Position) bool {
 	return list.sequence == l.branch(p.Generation) && list.index < p.Index
 }

@@ -69,6 +69,7 @@ func (d diskLocation) putBytes(_ context.Context, e entry, content []byte) error
 		return err
 	}
 	err := atomicfile.Write(d.path(e), content, 0o600)
+	// On a full disk, give up the space that reserve has set aside, and try again.
 	if errors.Is(err, syscall.ENOSPC) && os.Remove(d.reservePath()) == nil {
 		err = atomicfile.Write(d.path(e), content, 0o600)
 	}
@@ -77,8 +78,9 @@ func (d diskLocation) putBytes(_ context.Context, e entry, content []byte) error
 
 func (d diskLocation) reservePath() string { return filepath.Join(string(d), "reserve") }
 
-// reserve sets space aside for the list that follows one of the given size, so that a withdrawal is
-// saved on a full disk. There it takes whatever space is left.
+// reserve writes a placeholder file that is larger than a list of restrictions of the given size.
+// putBytes deletes it to make room for the next list on a full disk. The error is ignored, because
+// on a full disk the file should take whatever space is left.
 func (d diskLocation) reserve(size int) {
 	if d.reservedBytes() < int64(size+reserveMargin) {
 		_ = os.WriteFile(d.reservePath(), make([]byte, size+2*reserveMargin), 0o600)

@@ -68,7 +68,7 @@ func (s *Store) isAdminPassword(ctx context.Context, a *auth.Auth, password stri
 	case <-ctx.Done():
 		return false, ctx.Err()
 	}
-	ctx = context.WithoutCancel(ctx) // on a slow card, unpacking can outlast the request's deadline
+	ctx = context.WithoutCancel(ctx) // on a slow SD card, unpacking can outlast the request's deadline
 	all, listErr := s.list(ctx)
 	for _, e := range all {
 		found, known := s.owners[e.id()]
@@ -120,6 +120,7 @@ func (s *Store) readOwners(ctx context.Context, e entry) (*owners, error) {
 	defer r.Close()
 	found := &owners{grants: map[string][]string{}}
 	t := s.target
+	// Restore only the database, and read it through the Adopt hook.
 	t.Data, t.Recordings, t.Pictures = filepath.Join(t.Data, inspectionDir), "", ""
 	t.Adopt = func(ctx context.Context, p state.Proposer, r state.Reader, _ []members.Node) error {
 		return found.read(ctx, p, r)

@@ -13,7 +13,8 @@ import (
 // syncTimeout limits the wait for the disk's list. A withdrawal succeeds even if that disk hangs.
 const syncTimeout = 5 * time.Second
 
-// SyncBeforeReply holds back the reply to a withdrawal until the list on the disk includes it.
+// SyncBeforeReply delays the reply to a withdrawal (a request that takes content or access away)
+// until the list of restrictions on the disk includes it.
 func (s *Scheduler) SyncBeforeReply(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if r.Method == http.MethodGet || r.Method == http.MethodHead {
@@ -27,7 +28,8 @@ func (s *Scheduler) SyncBeforeReply(next http.Handler) http.Handler {
 	})
 }
 
-// PrepareBackup must be called before a backup is written. A list can withdraw only what it has seen.
+// PrepareBackup must be called before a backup is written. It brings the list of restrictions up to
+// date, because a later list finds what was withdrawn by comparison with the previous one.
 func (s *Scheduler) PrepareBackup(ctx context.Context) {
 	for _, k := range s.keepers {
 		k.needed.Store(true)
@@ -38,6 +40,7 @@ func (s *Scheduler) PrepareBackup(ctx context.Context) {
 // syncDisk waits until the keeper of the disk has tried to store the current state. It only wakes the
 // keeper of the bucket, which may be far away.
 func (s *Scheduler) syncDisk(ctx context.Context) {
+	// The first keeper is the disk's. The second, if there is one, is the bucket's.
 	for _, k := range s.keepers[1:] {
 		select {
 		case k.requests <- make(chan struct{}):

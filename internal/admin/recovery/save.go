@@ -26,14 +26,16 @@ const (
 	keepNewest, keepTotal = 2, 5
 )
 
-// save ensures that a location has an intact backup of the current state, and returns its index.
+// save ensures that a location has an intact backup of the current state, and returns its log
+// index. After writing one, it removes this node's expired backups there.
 func (s *Store) save(ctx context.Context, l location, src Source) (index uint64, err error) {
 	all, _ := s.list(ctx) // a failing location must not stop the other, and is reported by put
 	e := entry{sequence: 1, node: src.Node, suffix: backupSuffix, location: l}
 	if len(all) > 0 {
 		e.sequence = all[0].sequence + 1
 	}
-	// Only this node's backups are ever removed. A new card has a new node ID.
+	// Only this node's backups are ever removed. A new SD card has a new node ID, so the backups
+	// of the card that it replaces stay.
 	own := slices.DeleteFunc(all, func(e entry) bool { return e.node != src.Node || e.location != l })
 	if len(own) > 0 && own[0].index == src.Index() && isIntact(ctx, own[0]) {
 		return own[0].index, nil

@@ -28,7 +28,7 @@ type Source struct {
 	Node  string        // the node's ID
 	Index func() uint64 // changes whenever the state does
 	// IsNew reports whether the node is unused. Such a node makes no backups, because they would
-	// take precedence over those of the card that it replaces.
+	// take precedence over those of the SD card that it replaces.
 	IsNew func(context.Context) (bool, error)
 	Write func(context.Context, io.Writer) error
 	// DiskErr returns an error while the recordings disk is missing or has failed.

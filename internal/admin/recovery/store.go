@@ -1,4 +1,4 @@
-// Package recovery makes a node's automatic backups, and lets its owner restore one on a new card
+// Package recovery makes a node's automatic backups, and lets its owner restore one on a new SD card
 // or after damage that the node cannot repair.
 //
 // Only someone with access to the machine can put a backup on the recordings disk or in the bucket,

@@ -77,7 +77,8 @@ func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 	if !c.Agent.Several() {
 		return results, nil
 	}
-	// A node that is connected but does not answer must not look healthy.
+	// Expect a result from each connected node, so that one that does not answer is reported as
+	// unchecked instead of looking healthy.
 	online, _ := c.Agent.MediaNodes()
 	for _, node := range online {
 		if node.ID != c.Agent.ID() {
@@ -91,7 +92,8 @@ func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
 	if !c.Agent.Several() { // a single node has no peers or quorum to lose
 		return nil, nil
 	}
-	if c.Agent.Rejected() { // the line works, and waiting will not help
+	// The other nodes answer, but refuse this one. Report only that, because waiting will not help.
+	if c.Agent.Rejected() {
 		return nodeRejected.If(true), nil
 	}
 	members, err := c.Agent.Members(ctx)
@@ -100,7 +102,8 @@ func (c Cluster) observeServers(ctx context.Context) ([]health.Result, error) {
 	}
 	var results []health.Result
 	for _, m := range members {
-		if !m.Expected { // it has connected at some time
+		// Expected marks a member that has never connected, and so cannot be lost.
+		if !m.Expected {
 			results = append(results, c.observePeer(ctx, m.ID).Named(m.Name))
 		}
 	}

@@ -54,8 +54,10 @@ func (c Cluster) expectedDeliveries(s *broadcast.Status) (results []health.Resul
 		}
 	}
 	for _, node := range offline {
-		isAnotherVenue := c.Agent.AtVenue(node.ID) && !c.Agent.AtVenue(c.Agent.ID()) // its board may be off
-		if node.Expected || isAnotherVenue || node.ID == c.Streams.PublicServer() {  // the line has its own check
+		// Skip a node that has never connected (Expected), a venue's node that may be switched off,
+		// and the public server, whose line has its own check.
+		isAnotherVenue := c.Agent.AtVenue(node.ID) && !c.Agent.AtVenue(c.Agent.ID())
+		if node.Expected || isAnotherVenue || node.ID == c.Streams.PublicServer() {
 			continue
 		}
 		results = append(results, deliveryFailed.Broken(string(s.ID), "The server is unreachable.").For(node.ID, node.Name))
@@ -76,6 +78,7 @@ func (c Cluster) reception(ctx context.Context, s *broadcast.Status) health.Resu
 		r.Values = map[string]float64{"lateSeconds": late.Round(100 * time.Millisecond).Seconds()}
 		return r
 	}
+	// Do not judge a stream that this node plays with a safety delay, or receives from a venue.
 	if s.Playout != nil || !c.Agent.AtVenue(c.Agent.ID()) && c.Agent.AtVenue(s.Node) {
 		return health.NotDue(id) // the venue's board checks its line to this server
 	}

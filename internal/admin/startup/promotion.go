@@ -37,6 +37,7 @@ func (s *State) removeLostVoter(ctx context.Context) error {
 	return replica.Forget(ctx, s.Agent.Node(), id)
 }
 
+// endPromotedSessions ends the sessions that were open when this node was promoted.
 func (s *State) endPromotedSessions(ctx context.Context) error {
 	if err := KeepUnsavedSessions(ctx, s.Catalog); err != nil {
 		return err
@@ -54,9 +55,10 @@ func (s *State) endPromotedSessions(ctx context.Context) error {
 	})
 }
 
-// KeepUnsavedSessions precedes the end of the broadcasts whose real end the state has missed. The session
-// of a Do not record talk saves no replay, but may have gone on to record other talks. Withholding it
-// makes those a private replay, where they would otherwise be erased.
+// KeepUnsavedSessions must be called before the open sessions of a restored or promoted state are
+// ended. A session that saves no replay, such as that of a Do not record talk, may have gone on to
+// record other talks that this state never learned of. Marking its replay as withheld keeps those
+// as a private replay, where they would otherwise be erased.
 func KeepUnsavedSessions(ctx context.Context, c *catalog.Catalog) error {
 	open, err := c.OpenSessions(ctx)
 	for _, s := range open {

@@ -46,23 +46,28 @@ type pastProblem struct {
 	Seconds int `json:"seconds" doc:"How long it lasted in total; 0 for an event."`
 }
 
+// getSummary merges the problem reports of a broadcast's sessions, and adds how much of their
+// recordings has been uploaded to the public server.
 func (m *Monitor) getSummary(c *api.Call, _, _ *api.None) (summaryReply, error) {
 	reply := summaryReply{Problems: []pastProblem{}}
-	parts, err := m.partsOf(c)
+	sessions, err := m.sessionsOf(c)
 	if err != nil {
 		return reply, err
 	}
-	if len(parts) == 0 {
+	if len(sessions) == 0 {
 		return reply, nil
 	}
-	reply.Complete = len(parts) <= maxParts
+	// More than maxParts sessions means that the list has reached its limit, so the oldest ones may
+	// be missing.
+	reply.Complete = len(sessions) <= maxParts
 	var all []report
-	for _, p := range slices.Backward(parts) {
-		reports, err := m.problems.reports(c.Context(), p.session)
+	for _, s := range slices.Backward(sessions) { // oldest first
+		reports, err := m.problems.reports(c.Context(), s.session)
 		if err != nil {
 			return reply, err
 		}
-		reply.Complete = reply.Complete && slices.ContainsFunc(reports, func(r report) bool { return r.Final })
+		hasFinalReport := slices.ContainsFunc(reports, func(r report) bool { return r.Final })
+		reply.Complete = reply.Complete && hasFinalReport
 		all = append(all, reports...)
 	}
 	for _, p := range mergeReports(all) {
@@ -72,25 +77,32 @@ func (m *Monitor) getSummary(c *api.Call, _, _ *api.None) (summaryReply, error) 
 			Seconds:       p.Seconds,
 		})
 	}
-	if c.Video.IsLive && (c.Video.Live == nil || !c.Video.Live.SaveReplay) {
-		parts = parts[1:] // replays may have been turned off during the broadcast
+	savesNoReplay := c.Video.IsLive && (c.Video.Live == nil || !c.Video.Live.SaveReplay)
+	if savesNoReplay {
+		// The stream's current setting applies to its newest session, which therefore has nothing
+		// to upload. The older sessions still count: they may have got their replays before the
+		// setting was turned off.
+		sessions = sessions[1:]
 	}
-	reply.Upload = m.upload(c.Context(), parts)
+	reply.Upload = m.upload(c.Context(), sessions)
 	return reply, nil
 }
 
-// mergeReports returns the problems of all reports, oldest first.
+// mergeReports adds up the problems of all reports. It returns one entry per code, oldest first.
 func mergeReports(reports []report) (all []vitals.Problem) {
 	for _, r := range reports {
 		for _, p := range r.Problems {
+			// A problem that lasts from one session into the next is in the reports of both, with
+			// the same start time. Count that occurrence only once.
 			isSame := func(q vitals.Problem) bool { return q.Code == p.Code && q.Since.Equal(p.Since) && p.Seconds > 0 }
 			if slices.ContainsFunc(all, isSame) {
-				p.Count-- // it continued through a rollover
+				p.Count--
 			}
 			all = vitals.AddProblem(all, p)
 		}
 	}
-	// Both ends of the line report an outage, and the board knows what it meant for viewers.
+	// When the Internet line fails, the venue's node reports InternetDown and the public server
+	// reports IngestLost. Keep only InternetDown, which also says what it meant for viewers.
 	if slices.ContainsFunc(all, func(p vitals.Problem) bool { return p.Code == vitals.InternetDown }) {
 		all = slices.DeleteFunc(all, func(p vitals.Problem) bool { return p.Code == vitals.IngestLost })
 	}
@@ -98,14 +110,19 @@ func mergeReports(reports []report) (all []vitals.Problem) {
 	return all
 }
 
-// partsOf returns the sessions that a request is about, newest first. A stream stands for its whole
-// latest broadcast, even after it has become a replay. Any other replay stands for its own session.
-func (m *Monitor) partsOf(c *api.Call) ([]part, error) {
+// sessionsOf returns the sessions to summarize for the request's video, newest first. For a stream,
+// those are all sessions of its latest broadcast, even if the stream's video has since become a
+// replay. For any other replay, it is only the session that recorded it.
+func (m *Monitor) sessionsOf(c *api.Call) ([]part, error) {
 	s, err := m.o.Catalog.SessionOf(c.Context(), c.Video.UUID)
-	if live, _ := m.o.Lives.Get(c.Video.LiveID()); c.Video.IsLive && m.o.Lives.IsUncommitted(live.Session) {
+	live, _ := m.o.Lives.Get(c.Video.LiveID())
+	if c.Video.IsLive && m.o.Lives.IsUncommitted(live.Session) {
+		// The catalog may not know the latest session yet, so ignore its answer and its error.
 		s, err = catalog.Session{UUID: live.Session, Video: c.Video.UUID}, nil
 	}
-	if s.UUID == "" && len(c.Video.Recordings) > 0 { // the replay's stream was deleted
+	// The catalog has no session for a replay whose stream was deleted, but the replay's recording
+	// still has the session's UUID.
+	if s.UUID == "" && len(c.Video.Recordings) > 0 {
 		s.UUID = c.Video.Recordings[0].Session
 	}
 	err = catalog.IgnoreNotFound(err)
@@ -116,7 +133,8 @@ func (m *Monitor) partsOf(c *api.Call) ([]part, error) {
 		return nil, nil
 	}
 	parts := []part{{session: s.UUID, recording: s.UUID}}
-	if s.Video != c.Video.UUID {
+	isStreamsOwnVideo := s.Video == c.Video.UUID
+	if !isStreamsOwnVideo {
 		return parts, nil
 	}
 	earlier, err := earlierParts(c.Context(), m.o.Reader, s.UUID)
@@ -132,6 +150,8 @@ type lineReply struct {
 	Recommended int64  `json:"recommended" doc:"The highest advisable bit rate of video and audio together, or 0."`
 }
 
+// getLine describes the Internet line to the public server. It includes a rate only if that comes
+// from a line test, and not from a stream that has filled the line.
 func (m *Monitor) getLine(*api.Call, *api.None, *api.None) (lineReply, error) {
 	if r := m.lineRate(); r.tested {
 		return m.describeLine(r.bits), nil
@@ -139,6 +159,7 @@ func (m *Monitor) getLine(*api.Call, *api.None, *api.None) (lineReply, error) {
 	return m.describeLine(0), nil
 }
 
+// describeLine builds the reply for a line with the given rate in bit/s, which is 0 if unknown.
 func (m *Monitor) describeLine(bits int64) lineReply {
 	server := m.PublicServer()
 	if server == "" {
@@ -146,11 +167,15 @@ func (m *Monitor) describeLine(bits int64) lineReply {
 	}
 	reply := lineReply{Server: m.o.Nodes.NameOf(server), Connected: m.o.Alive(server), Spare: m.o.OnSpareLine()}
 	if bits > 0 {
-		reply.Rate, reply.AtLeast, reply.Recommended = bits, bits > maxTestRate/100*95, recommend(bits)
+		reply.Rate = bits
+		// A test sends no faster than maxTestRate, so a result near that is only a lower bound.
+		reply.AtLeast = bits > maxTestRate/100*95
+		reply.Recommended = recommend(bits)
 	}
 	return reply
 }
 
+// postLine runs a line test and replies with its result.
 func (m *Monitor) postLine(c *api.Call, _, _ *api.None) (lineReply, error) {
 	server := m.PublicServer()
 	if server == "" {

@@ -46,6 +46,8 @@ func (m *Monitor) Checks() []health.Check {
 // sourceCheck is the name of the check that has a result for every open broadcast.
 const sourceCheck = "source"
 
+// observeSources returns one result for each stream that has a broadcast or a rehearsal on this
+// node. A rehearsal is reported under the ID of its stream.
 func (m *Monitor) observeSources(context.Context) ([]health.Result, error) {
 	results := map[media.LiveID]health.Result{}
 	for _, s := range m.o.Lives.Local() {
@@ -96,6 +98,8 @@ func (m *Monitor) withSilentSources(results map[media.LiveID]health.Result) (all
 // has stopped cleanly, are left to the stream's owner.
 func sourceResult(s *broadcast.Status) health.Result {
 	id := string(s.ID)
+	// The source is gone, or the fallback video plays in its place. The result is Quiet (it raises
+	// no alert), unless withSilentSources replaces it.
 	if s.State != broadcast.Running || s.Fallback && !s.Scheduled {
 		r := SourceLost.Broken(id, "")
 		r.Finding, r.Warning, r.Quiet = vitals.SourceLost, s.Fallback, true

@@ -45,6 +45,7 @@ func checked(s *broadcast.Status, results []health.Result) vitals.Checked {
 		}
 		hasSource = hasSource || r.Check == sourceCheck
 		c.Pending = c.Pending || r.IsPending()
+		// A result with a Finding is already in the stream's status, and is not added again.
 		if r.IsProblem() && r.Finding == "" {
 			c.Findings = addFinding(c.Findings, r)
 		}

@@ -83,18 +83,22 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 		if hasMedia {
 			f = m.flowTo(ctx, s.ID, server)
 		}
+		// With a safety delay, the server plays from a buffer. The reserve is what is left of that
+		// buffer, so the rest of the delay is media that has not arrived yet.
 		if hasMedia && isDelayed {
 			f = cmp.Or(f, &Flow{Stalled: true})
-			// The reserve hides lateness, but not the video that is left out to catch up.
 			f.Backlog = delay - reserve
+			// The reserve hides lateness from viewers, but not the video that is left out to catch
+			// up. Clear the backlog, so that update reports the withheld video instead.
 			if f.Withheld && !f.Stalled && reserve > 0 {
 				f.Backlog = 0
 			}
 		}
 		if f != nil && f.Capacity > 0 && !f.Stalled {
-			m.setLineRate(f.Capacity, false)
+			m.setLineRate(f.Capacity, false) // measured by the stream, not by a test
 		}
-		in.Line = r.update(f, hasMedia && s.Shadow == server, time.Now())
+		mustFollow := hasMedia && s.Shadow == server // a standby node receives every chunk
+		in.Line = r.update(f, mustFollow, time.Now())
 	}
 	in.Viewers = in.Line
 	if isDelayed {

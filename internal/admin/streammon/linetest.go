@@ -65,7 +65,8 @@ func recommend(line int64) int64 {
 }
 
 // testLine fills the line to the server and returns its rate in bit/s. The server counts all that
-// it receives from this node, so a rehearsal or an upload does not lower the result.
+// it receives from this node, so a rehearsal or an upload does not lower the result. The test
+// starts again if the transport moves to a better connection (carrier) meanwhile.
 func (m *Monitor) testLine(ctx context.Context, server string) (int64, error) {
 	if m.isOnAir() || !m.testing.CompareAndSwap(false, true) {
 		return 0, errLineInUse
@@ -107,7 +108,7 @@ func (m *Monitor) testCarrier(ctx context.Context, server string) (int64, error)
 				stop(errSuperseded)
 			}
 		}
-		_ = c.SetWriteDeadline(time.Now())
+		_ = c.SetWriteDeadline(time.Now()) // interrupts a blocked write in fill
 	})
 	var readings [2]answer
 	for i, wait := range []time.Duration{testWarmup, testLength} {

@@ -9,14 +9,17 @@ import (
 // maxParts limits a summary. It covers a full program with a pause after each talk.
 const maxParts = 256
 
-// part is one of the sessions into which rollovers have split a broadcast.
+// part is one session of a broadcast. A rollover ends a session and continues the broadcast in a
+// new one, for example between two talks.
 type part struct {
 	session   string
 	recording string // "" without a replay; differs from session once a cut has moved
 	bytes     int64  // the recording's size, if the part ended in a rollover
 }
 
-// earlierParts lists up to maxParts sessions that led to the given one, newest first.
+// earlierParts lists up to maxParts sessions that led to the given one, newest first. The query
+// walks backwards through session_continuation (k), which links each session to its predecessor. It
+// joins each session (s) to its replay (v) and that replay's first recording (r).
 func earlierParts(ctx context.Context, r state.Reader, session string) ([]part, error) {
 	return state.Get(ctx, state.TableReader(r, "session_continuation"), func(q state.Querier) ([]part, error) {
 		return state.List(ctx, q, "earlier sessions", func(row state.Row) (p part, err error) {

@@ -58,8 +58,9 @@ func openProblemLog(o Options) *problemLog {
 	if err != nil {
 		return l
 	}
+	l.written = text
 	var unsaved []report
-	if l.written, err = text, json.Unmarshal(text, &unsaved); err != nil {
+	if err := json.Unmarshal(text, &unsaved); err != nil {
 		o.Log.Warn("failed to read the problems of earlier broadcasts", "error", err)
 	}
 	for _, r := range unsaved {
@@ -80,10 +81,14 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 			continue
 		}
 		r, stream := e.report, e.stream
+		// A session that is still open is taken off the list, which leaves only the new sessions
+		// for the loop at the end.
 		if i := slices.IndexFunc(open, func(s broadcast.Status) bool { return s.Session == r.Session }); i >= 0 {
 			r.Problems, r.LostNode = open[i].Vitals.History, lostNode(&open[i], l.o.Self)
 			open = slices.Delete(open, i, i+1)
 		} else {
+			// The session is no longer open here. It has ended, moved to another node, or rolled
+			// over. After a rollover, the next session keeps its final problems in Cleared.
 			s, _ := get(stream)
 			hasMoved := s.Session == r.Session && s.State.IsOpen()
 			if s.Session == r.Session && len(s.Vitals.History) > 0 {
@@ -91,7 +96,8 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 			} else if s.Session == broadcast.NextSession(r.Session) && len(s.Vitals.Cleared) > 0 {
 				r.Problems = s.Vitals.Cleared
 			}
-			r.Final, stream = !hasMoved && r.LostNode == "", ""
+			r.Final = !hasMoved && r.LostNode == ""
+			stream = "" // closes the entry
 		}
 		l.mu.Lock()
 		e.report, e.stream = r, stream

@@ -51,6 +51,8 @@ func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 			// Only the ingest node rolls over, so this size is final, and no index needs to be read.
 			all = append(all, progress{bytes: p.bytes, percent: new(100)})
 			continue
+		// This node is the public server. Only a recording of which another node has more (a
+		// "short" one) is still being uploaded.
 		case server == m.o.Self:
 			if !m.o.Replicas.IsShort(ctx, p.recording) {
 				continue
@@ -156,6 +158,7 @@ func (m *Monitor) MarkPartialReplays(ctx context.Context, leads, hasPeers func()
 		if !leads() {
 			continue
 		}
+		// Without peers no new replay can be partial, so only those already marked are checked.
 		latest := 0
 		if hasPeers() {
 			latest = markedRecordings
@@ -169,8 +172,11 @@ func (m *Monitor) MarkPartialReplays(ctx context.Context, leads, hasPeers func()
 // endedWithoutIngest reports whether a broadcast's ingest node was lost and has not been heard of
 // since. The catalog then knows only the part that another node recorded.
 func (m *Monitor) endedWithoutIngest(ctx context.Context, session string) bool {
-	reports, _ := m.problems.reports(ctx, session) // the replay is still playable
-	return !slices.ContainsFunc(reports, func(r report) bool { return r.Final }) && slices.ContainsFunc(reports, func(r report) bool {
+	reports, _ := m.problems.reports(ctx, session) // an error must not keep the replay from playing
+	if slices.ContainsFunc(reports, func(r report) bool { return r.Final }) {
+		return false
+	}
+	return slices.ContainsFunc(reports, func(r report) bool {
 		return r.LostNode != "" && !m.o.Alive(r.LostNode) && !m.o.Replicas.IsRegistered(session, r.LostNode)
 	})
 }

@@ -2,7 +2,7 @@ package updatecheck
 
 import "shoal/internal/catalog/grants"
 
-var keep = grants.Keep("it gives nobody access, and only signed releases are installed")
+var keepConsent = grants.Keep("it gives nobody access, and only signed releases are installed")
 
 // Grants declares the consent to check for updates, and to install them.
 var Grants = &grants.Kind{
@@ -14,7 +14,7 @@ var Grants = &grants.Kind{
 	Revoke: grants.DeleteSiteSetting,
 
 	CrewLeft:  grants.NotForCrew,
-	AdminLeft: keep,
-	Theft:     keep,
+	AdminLeft: keepConsent,
+	Theft:     keepConsent,
 	Restore:   grants.Revoke,
 }

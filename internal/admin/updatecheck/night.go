@@ -91,6 +91,7 @@ func wasTriedTonight(p *rollout.Plan) bool {
 	if p == nil || p.State == rollout.Succeeded {
 		return false
 	}
-	// The node that started it may have had a clock that was far ahead.
+	// Abs is needed because the node that started the rollout may have had a clock that was far
+	// ahead.
 	return p.State == rollout.Running || time.Since(p.Started).Abs() < attemptInterval
 }

@@ -99,6 +99,8 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 func (s *Service) poll(ctx context.Context) error {
+	// Note a running stream at every poll, so that MayInstall knows how long the node has been
+	// idle.
 	s.noteActivity()
 	if s.consent(ctx) == nil {
 		return nil
@@ -132,7 +134,7 @@ func (s *Service) check(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		// A board without the Internet is common, and warnings are written to its card.
+		// This is no warning: being offline is common, and warnings are written to the SD card.
 		s.opts.Log.Info("update check failed", "error", err)
 	}
 	s.mu.Lock()

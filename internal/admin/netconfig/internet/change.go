@@ -108,8 +108,9 @@ func (c *Change) verifiedAccount(ctx context.Context) (dyndns.Account, error) {
 	return a, nil
 }
 
-// checkPassword needs the password itself, because its hash does not show its length. It logs in,
-// so that the rate limit applies.
+// checkPassword verifies that the caller's password is long enough for a node on the Internet. It
+// needs the password itself, because a hash does not show the length. It verifies the password by
+// logging in and out again, so that the rate limit on logins applies.
 func (s *Service) checkPassword(c *api.Call, password string) error {
 	if utf8.RuneCountInString(password) < minPasswordLength || c.User.MustChange {
 		return invalid("password", codeShortPassword, "must be one that you have chosen, with at least 12 characters")
@@ -123,6 +124,8 @@ func (s *Service) checkPassword(c *api.Call, password string) error {
 	return s.node.Auth.LogOut(c.Context(), tokens.Access)
 }
 
+// setAccount stores a DNS account. A different name also closes the node, and discards all that was
+// known about the old name. The hall's name stays on only with a deSEC token.
 func (s *settings) setAccount(a dyndns.Account) {
 	if a.Name != s.Account.Name {
 		*s = settings{Access: s.Access}
@@ -144,6 +147,7 @@ func (s *settings) close() {
 	}
 }
 
+// setAccess opens the node to the Internet or closes it. It changes nothing if open is nil.
 func (s *Service) setAccess(next *settings, open *bool) error {
 	switch {
 	case open == nil:

@@ -15,8 +15,9 @@ import (
 // localPaths are never served through the router.
 var localPaths = []string{"/metrics", carrier.Path, "/welcome", "/setup", "/api/v1/shoal/appliance/claim"}
 
-// Shield keeps the Internet away from a new HTTPS listener if the router may forward to it. That
-// covers a node that is starting or in recovery. A Service lifts it if the node is open.
+// Shield makes a new HTTPS listener refuse clients on the Internet if the node has ever been
+// opened, because the router may still forward the port. That protects a node that is starting or
+// in recovery. A running Service removes the filter if the node is open.
 func Shield(cfg *config.Config, https *listen.TCP) {
 	if stored, _ := readSettings(cfg.Data); stored.Access != "" && cfg.TLS.LocalCA {
 		https.Refuse(isOutside)

@@ -79,6 +79,7 @@ func (s *Service) addressFinder(client *dyndns.Client) func(context.Context) (ne
 		if ctx.Err() == nil {
 			s.line.Store(classifyLine(router, observed, routerErr))
 		}
+		// The address service has failed, so fall back on the router's answer.
 		if err != nil && isPublic(router) {
 			return router, nil
 		}

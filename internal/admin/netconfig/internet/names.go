@@ -110,6 +110,8 @@ func (s *Service) runPublicName(ctx context.Context) {
 	if !isOpen {
 		s.public.manager.Store(nil)
 	}
+	// There is nothing to do for a closed node that has never published its name, or for a name
+	// that another node uses.
 	if !isOpen && !current.PublicRecord.Address.IsValid() || s.belongsToOtherNode(current.Account.Name) {
 		return
 	}
@@ -154,6 +156,8 @@ func (s *Service) awaitMapping(ctx context.Context) {
 	}
 }
 
+// runHallName keeps the hall's name pointed at the node's private address, and maintains its
+// certificate, until ctx ends.
 func (s *Service) runHallName(ctx context.Context) {
 	current := s.settings.Load()
 	if !current.Hall || s.node.HTTPS == nil {
@@ -176,7 +180,9 @@ func (s *Service) runHallName(ctx context.Context) {
 			client.AwaitAddress(ctx, host, record.Address)
 			served = record.Address
 		}
-		if record.Address.IsValid() { // an earlier look-up would leave a negative answer in caches
+		// Look the name up only once it is published. Resolvers would otherwise cache that it does
+		// not exist.
+		if record.Address.IsValid() {
 			s.hallBlocked.Store(!resolvesTo(ctx, host, localAddress()))
 		}
 	}

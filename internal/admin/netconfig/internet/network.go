@@ -34,7 +34,8 @@ func (s *Service) localNetwork() *localNetwork {
 	return n
 }
 
-// isRouter matters because some routers replace the source of forwarded connections with their own.
+// isRouter reports whether an address is the router's. Some routers replace the source of forwarded
+// connections with their own, so such a client may be anywhere.
 func (n *localNetwork) isRouter(a netip.Addr) bool { return a.IsValid() && a == n.gateway }
 
 // isNeighbor reports whether a client is on one of the node's own subnets, and is not the router.

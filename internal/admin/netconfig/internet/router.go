@@ -92,7 +92,9 @@ func (s *Service) runUDPPort(ctx context.Context) {
 	s.udpMapping.Store(nil)
 }
 
-// recordSTUN stores that the UDP port was reached. If Shoal did not map it, its owner has.
+// recordSTUN stores that a packet from the Internet has reached the UDP port. If Shoal has not
+// mapped the port, the router must have a manual rule for it. While the request for a mapping is
+// unanswered, the two cannot be told apart, so nothing is stored.
 func (s *Service) recordSTUN(next *settings) {
 	isAsking := next.WebRTC && s.udpMapping.Load() == nil
 	if isAsking {

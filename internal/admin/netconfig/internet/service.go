@@ -158,6 +158,8 @@ func (s *Service) access() string {
 	return s.settings.Load().Access
 }
 
+// runPort applies the access setting to the HTTPS port. An open node admits everyone, and has the
+// router forward port 443 until ctx ends. A closed node refuses outside clients.
 func (s *Service) runPort(ctx context.Context) {
 	switch s.access() {
 	case accessOpen:
@@ -165,7 +167,8 @@ func (s *Service) runPort(ctx context.Context) {
 		portmap.RunTCP(ctx, s.node.HTTPSPort, publicPort, func(m portmap.Mapping) { s.mapping.Store(&m) })
 		s.mapping.Store(nil)
 	case accessClosed:
-		// The router keeps established connections, and any rule that its owner has entered.
+		// The router keeps established connections, and any rule that its owner has entered. So the
+		// node must turn outside clients away itself.
 		_ = retry.Sleep(ctx, closeDelay)
 		s.node.HTTPS.Refuse(isOutside)
 		if s.node.WebRTC != nil {

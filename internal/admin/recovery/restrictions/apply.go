@@ -17,7 +17,8 @@ func (t Target) Apply(ctx context.Context, list []Restriction) error {
 		return err
 	}
 	if len(list) == 0 || list[0].Fingerprint != key.Fingerprint() {
-		// Another site that has used the disk lists the same recordings, as private recovered videos.
+		// The first line names the list's site. Ignore the list of another site that has used this
+		// disk: it has the same recordings as private recovered videos, and would restrict them here.
 		return nil
 	}
 	content := withdrawals.Lines{}

@@ -69,6 +69,8 @@ func (t Target) writeLines(ctx context.Context, w io.Writer, previousContent wit
 				}
 			}
 		}
+		// add skips what is already listed, so only the previous grants that no longer exist are
+		// written as Revoked.
 		add(Grant, current)
 		add(Revoked, previousGrants)
 		return err
