@@ -57,6 +57,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 		o.Mesh = optInMesh{n.mesh}
 	}
 	if !n.agent.Standalone() {
+		// A node is at a venue if this node is outside that node's private network.
 		o.AtVenue = func(node string) bool {
 			outside, _ := n.statusBoard.Outside(n.agent.ID(), node)
 			return outside

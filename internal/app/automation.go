@@ -27,7 +27,8 @@ func (n *features) attachHeartbeat(monitor *alerts.Monitor) {
 		Setting: siteconfig.Cached[heartbeat.Setting](n.siteConfig, heartbeat.SettingName),
 		Review:  n.review,
 		Healthy: func(ctx context.Context) bool {
-			// Alerts ignore a venue's board that is off between broadcasts, but it may be dead.
+			// Alerts ignore a venue's node that is off between broadcasts. It may be broken
+			// instead, so any offline node stops the heartbeat.
 			nodes, err := n.webhookNodes(ctx)
 			anyOffline := slices.ContainsFunc(nodes, func(node webhooks.Node) bool { return !node.Online })
 			return err == nil && !anyOffline && monitor.Healthy(ctx)

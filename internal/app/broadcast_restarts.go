@@ -28,7 +28,9 @@ func (r broadcastRestarts) Now() absence.Moment {
 		now.Boot, now.Uptime = absence.ReadBoot(os.DirFS("/"))
 	}
 	if !now.Confirmed {
-		now.Wall = r.n.cluster.Now().Round(0) // another node may know better
+		// Use the cluster's time, because another node's clock may be better. Round(0) strips the
+		// monotonic clock reading.
+		now.Wall = r.n.cluster.Now().Round(0)
 	}
 	return now
 }
@@ -69,7 +71,8 @@ func (r broadcastRestarts) Pause(ctx context.Context, id media.LiveID, session s
 	if err != nil {
 		return err
 	}
-	ctx = auth.WithUser(ctx, v.Channel.Account.UserID) // without quorum, only a user's change is queued
+	// Start the break as the stream's owner, because without quorum only a user's change is queued.
+	ctx = auth.WithUser(ctx, v.Channel.Account.UserID)
 	return breaks.Start(ctx, r.n.settings, id, session)
 }
 

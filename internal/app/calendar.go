@@ -56,7 +56,8 @@ func (r localRecorder) DiskErr() error {
 	return disk.Err
 }
 
-// isJobDormant stops the sources of a scheduled stream between its broadcasts.
+// isJobDormant reports whether a job is the pull or capture of a scheduled stream that is between
+// broadcasts. The supervisor stops such a job.
 func (n *streams) isJobDormant(ctx context.Context, stream media.LiveID, name string) bool {
 	return (name == pull.Name || name == capture.Name) && n.calendar.IsIdle(ctx, stream)
 }
@@ -68,7 +69,7 @@ func (n *core) isClockCorrect() bool {
 	if synchronized := board.ClockSynchronized(); synchronized != nil && *synchronized {
 		return true
 	}
-	// Other systems do not run on boards that lack a clock.
+	// Only Linux runs on boards without a battery-backed clock, so trust any other system's clock.
 	return runtime.GOOS != "linux" || calendar.HardwareClockAgrees(os.DirFS("/"), time.Now())
 }
 

@@ -14,6 +14,7 @@ import (
 func (n *outputs) attachCDN() (servers func(*http.Request) []string) {
 	proxy := cdn.New(n.siteConfig)
 	n.mount(cdn.Routes)
+	// The proxy gets only the streams that the gate admits without a token.
 	n.mux.Handle(cdn.Prefix, proxy.OriginHandler(n.hls, hls.Prefix, func(uuid string) bool {
 		return n.source.Gate.Admit(media.LiveID(uuid), "") == relay.Open
 	}))

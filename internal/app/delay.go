@@ -35,7 +35,8 @@ func (n *streams) attachDelay() {
 	n.serve(task("safety delays", n.delays.Run))
 }
 
-// pathways lists the nodes for content steering.
+// pathways lists the nodes to which HLS content steering may send a player. It leaves out those
+// whose viewers a safety delay may put ahead of or behind this node's.
 func (n *streams) pathways() []hls.Pathway {
 	all := lookup.Pathways(n.statusBoard, n.cfg.PublicURL)()
 	return slices.DeleteFunc(all, func(p hls.Pathway) bool { return n.delays.Separates(p.Node) })

@@ -45,7 +45,9 @@ func (n *Node) LogInRoot(ctx context.Context, password string) (auth.TokenPair, 
 // CreateNamedStreams creates streams at /w/NAME. Unlike those of a configuration file, they can be
 // edited in the studio.
 func (n *Node) CreateNamedStreams(ctx context.Context, streams ...catalog.Declared) error {
-	// Only a configured stream gets a name. It becomes an ordinary one if its node is not a member.
+	// Only a configured stream gets a name, so declare the streams for a node "demo" that does not
+	// exist. startup.Provision then turns them into ordinary streams, because their node is not a
+	// member.
 	if err := n.catalog.Provision(ctx, "demo", streams); err != nil {
 		return err
 	}

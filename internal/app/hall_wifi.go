@@ -9,7 +9,8 @@ import (
 	"shoal/internal/web"
 )
 
-// hall returns a guest's other ways to a venue's board. It runs for each watch page.
+// hall tells a watch page how its guest may reach the venue's node over the local network. It runs
+// for each watch page.
 func (n *services) hall(r *http.Request) web.Hall {
 	origin, near := hallwifi.Find(r, n.hallBoards())
 	return web.Hall{Origin: origin, Near: near, Trusted: r.TLS == nil && n.internet.TrustedOrigin() != ""}

@@ -30,8 +30,9 @@ func (n *features) attachLanguages() {
 
 func (n *streams) isLanguage(id media.LiveID) bool { return n.languages.Store.Parent(id) != id }
 
-// newCutter implements broadcast.NewCutter. A language is heard in the room, so its frames do not
-// wait for each other.
+// newCutter implements broadcast.NewCutter. The listeners of a language (an interpreter's audio)
+// sit in the room and need the lowest latency, so its audio frames are sent one by one instead of
+// being grouped.
 func (n *streams) newCutter(id media.LiveID, e media.Epoch, at media.Position, out broadcast.Output) broadcast.Cutter {
 	cfg := cutter.DefaultConfig()
 	if n.isLanguage(id) {

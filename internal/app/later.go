@@ -21,9 +21,10 @@ import (
 	"shoal/tracker/socket"
 )
 
-// laterParts lists every part that an earlier part needs. It is the only way to refer to a part before
-// it is built. Each is bound when it is complete. A caller that can run before then, such as during
-// the recovery of broadcasts, must expect nil.
+// laterParts holds references to the components that are built after others that need them. It is
+// the only way to refer to a component before it is built. Each reference is bound once its
+// component is complete. A caller that can run before then, such as during the recovery of
+// broadcasts, must expect nil.
 type laterParts struct {
 	statusBoard late.Ref[*nodes.Board]     // for the replicas
 	languages   late.Ref[*languages.Store] // for the library

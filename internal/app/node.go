@@ -98,6 +98,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		unlock()
 		return nil, err
 	}
+	// The list of earlier repairs is read now, so that only those of this start are logged.
 	defer logRepairs(o.Log, cfg.Data, damage.Repairs(cfg.Data))
 	if err := damage.RepairFiles(cfg.Data, smallFiles...); err != nil {
 		unlock()
@@ -114,6 +115,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		core.networkFailures = settings.Failures()
 		node, err := build(ctx, core, settings)
 		if err == nil {
+			// Closers run in reverse order, so the data directory is unlocked last.
 			core.closers = slices.Insert(core.closers, 0, unlock)
 			return node, nil
 		}
@@ -121,7 +123,8 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		if errors.Is(err, ErrRestart) { // see awaitRepair
 			continue
 		}
-		if failed, _ := errors.AsType[listenError](err); ctx.Err() != nil || !settings.Recover(failed.name, err) {
+		failed, _ := errors.AsType[listenError](err) // its name is "" unless a listener has failed
+		if ctx.Err() != nil || !settings.Recover(failed.name, err) {
 			unlock()
 			return nil, err
 		}

@@ -45,6 +45,7 @@ func (n *outputs) attachPublishing() {
 	n.serve(untilCanceled("publishing", queue.Run))
 }
 
+// otherBoards lists the venue's nodes, except this one.
 func (n *database) otherBoards() []string {
 	return slices.DeleteFunc(n.venueNodes(), func(id string) bool { return id == n.agent.ID() })
 }

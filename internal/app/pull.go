@@ -35,7 +35,8 @@ func (n *services) attachPullUnlisting(ctx context.Context) (<-chan struct{}, er
 	unlist := func(ctx context.Context) {
 		timeoutCtx, cancel := context.WithTimeout(ctx, unlistInterval)
 		defer cancel()
-		err := unlister.Unlist(timeoutCtx, domain == "" && !isReady)
+		neverFederated := domain == "" && !isReady // no domain is recorded, and nothing was sent yet
+		err := unlister.Unlist(timeoutCtx, neverFederated)
 		switch {
 		case err == nil && !isReady:
 			isReady = true

@@ -37,7 +37,8 @@ func (n *site) attachPushState() {
 	if n.moq == nil {
 		return
 	}
-	// Unlike idle HTTP connections, waiting sockets do not make room for new connections.
+	// Sockets that wait for a stream may use only half of the HTTP connections. Unlike idle HTTP
+	// connections, they are not closed to make room for new ones.
 	limit := min(n.cfg.MoQ.MaxConnections, n.http.limit/2)
 	n.moq.UseState(n.readPushState, int(min(int64(limit), n.cfg.Limits.MemoryBytes()/memoryPerWaitingGuest)))
 }
@@ -64,7 +65,8 @@ func (n *site) readPushState(ctx context.Context, id media.LiveID) (moq.State, e
 	return state, errors.Join(figuresErr, detailsErr)
 }
 
-// takeFigures moves the figures out of a status.
+// takeFigures returns the fields of a status that vary with the load, and zeroes them in the
+// status.
 func takeFigures(status *shape.Live) (f pushedFigures) {
 	f.Viewers, status.Viewers = status.Viewers, 0
 	f.Views, status.Views = status.Views, 0

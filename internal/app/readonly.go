@@ -29,7 +29,7 @@ func awaitWritable(ctx context.Context, cfg *config.Config, o Options) error {
 		if startup.AwaitWritable(ctx, cfg.Data) != nil {
 			return nil
 		}
-		return ErrRestart
+		return ErrRestart // stops the group below, so that the node can start
 	}))
 	g := group{log: n.log, actors: n.servers}
 	err = n.reportProgress(startup.ErrReadOnly.Error, func() error { return g.run(ctx, stopTimeout) })

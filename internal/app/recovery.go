@@ -91,7 +91,8 @@ func (n *Recovery) newHandler(cause *damage.Error) (http.Handler, error) {
 		Cause: cause, Store: store, Code: n.Code, BootID: n.bootID, Restart: n.requestRestart,
 	}
 	if n.helper != nil {
-		// The task stays pending, so the recovered node gives this password to root.
+		// This only reads the setup file's task. The task stays pending, so the recovered node
+		// gives the same password to root.
 		o.SetupPassword = func(ctx context.Context) string {
 			tasks, _ := setupfile.TaskRunner{Helper: n.helper, Log: n.log}.Fetch(ctx)
 			return tasks.AdminPassword

@@ -79,6 +79,7 @@ func (n *streams) streamsForRelays() (all []link.Stream) {
 		add(s.ID, s.State)
 	}
 	for _, s := range n.hub.Streams() {
+		// add skips the streams that are already listed, so only those that have ended remain.
 		if relay.AdmittedWindow(n.source.Gate, s, media.Main) != nil && !n.isLanguage(s.ID()) {
 			add(s.ID(), broadcast.Ended)
 		}

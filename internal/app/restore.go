@@ -66,7 +66,8 @@ func (n *core) openBackups() (*recovery.Store, error) {
 	var bucket *objects.Bucket
 	if n.cfg.S3.Endpoint != "" {
 		var err error
-		// The node's registry has the metrics of the client that transfers recordings.
+		// Use a separate registry, because the client that transfers recordings registers the same
+		// metrics in the node's.
 		if bucket, err = objects.Open(n.cfg.S3.ClientConfig(), prometheus.NewRegistry()); err != nil {
 			return nil, err
 		}

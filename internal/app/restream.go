@@ -63,6 +63,9 @@ func (t jobTopology) Owner(id media.LiveID) string {
 	return ""
 }
 
+// Gateway picks the node that sends the restreams of the ingest node (owner): one that is outside
+// the owner's private network. It keeps the current gateway if it can. The choice is not settled
+// while a connected node has yet to report its link to the owner.
 func (t jobTopology) Gateway(owner, current string) (gateway string, settled bool) {
 	all, _ := t.n.statusBoard.Topology()
 	i := slices.IndexFunc(all, func(v nodes.Vertex) bool { return v.ID == owner })
@@ -76,7 +79,8 @@ func (t jobTopology) Gateway(owner, current string) (gateway string, settled boo
 		isOutside = isOutside && linked
 		switch {
 		case v.Draining || v.ID == owner:
-		case v.ID == current && (isOutside || !linked): // an outage changes nothing
+		// Keep the current gateway even while it is unreachable.
+		case v.ID == current && (isOutside || !linked):
 			return current, true
 		case isOutside:
 			gateway = cmp.Or(gateway, v.ID)

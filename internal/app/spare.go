@@ -35,7 +35,8 @@ func (n *storage) chooseLine(ctx context.Context) {
 	})
 }
 
-// publicServers lists the chosen voter and the other nodes that have a public address.
+// publicServers lists the other nodes that have a public address. On a venue's node, it also lists
+// the chosen voter, which is the only node that is not at the venue.
 func (n *database) publicServers() []members.Node {
 	return slices.DeleteFunc(slices.Concat(n.agent.MediaNodes()), func(m members.Node) bool {
 		isVoter := n.atVenue() && !n.agent.AtVenue(m.ID)

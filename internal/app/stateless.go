@@ -26,7 +26,8 @@ func (n *core) attachSupervision() {
 	}
 	trial := rollout.NewTrial(n.helper, n.log, n.metrics)
 	healthy := func(ctx context.Context) error { return obs.ProbeReady(ctx, *n.Addr("http").(*net.TCPAddr)) }
-	n.serve(task("update trial", func(ctx context.Context) { trial.Run(ctx, healthy, func(context.Context) error { return nil }) }))
+	noMigration := func(context.Context) error { return nil } // there is no state to migrate
+	n.serve(task("update trial", func(ctx context.Context) { trial.Run(ctx, healthy, noMigration) }))
 }
 
 // runServers runs the registered servers until ctx ends or one fails, and then calls Close.

@@ -115,8 +115,9 @@ func (n *database) recordingRecovery() *lifecycle.Recovery {
 	}
 }
 
-// isPublicServer reports whether another node is at a venue that this node serves. The choice of
-// voter is enough, because it is known before the links have been measured.
+// isPublicServer reports whether this node serves a reachable node at a venue. That is so if this
+// node is outside the other's network, or is the chosen voter while the other is not. The second
+// test works even before the links have been measured.
 func (n *database) isPublicServer() bool {
 	if !n.agent.Several() {
 		return false

@@ -19,8 +19,8 @@ func (n *database) atVenue() bool { return n.agent.AtVenue(n.agent.ID()) }
 // inVenue reports whether another node is one of the venue's boards.
 func (n *database) inVenue(node string) bool { return slices.Contains(n.venueNodes(), node) }
 
-// gatedNetwork connects to the nodes outside the venue only once the queue is committed, so that they
-// get no media before its restrictions.
+// gatedNetwork connects to nodes outside the venue only once the changes that were queued without
+// quorum are committed. Those nodes thus learn of a video's restrictions before they get its media.
 type gatedNetwork struct {
 	*agent.Agent
 	open rpc.Open
@@ -34,8 +34,9 @@ func (g gatedNetwork) Open(ctx context.Context, node, service string) (net.Conn,
 	return g.open(ctx, node, service)
 }
 
-// queuesChanges reports whether changes may wait for quorum. A node that is about to become the only
-// voter commits them after its restart, such as the audit log entry of that very request.
+// queuesChanges reports whether changes may wait for quorum instead of failing. That applies at a
+// venue, and on a node that is about to become the only voter. The latter commits them after its
+// restart, including the audit log entry of the request for its promotion.
 func (n *database) queuesChanges() bool { return n.atVenue() || n.agent.PromotionRequested() }
 
 // venueNodes lists the nodes that can reach a venue's cameras, whether or not they are online.
@@ -48,8 +49,9 @@ func (n *database) venueNodes() (ids []string) {
 	return ids
 }
 
-// queuedWrites is the committed state, with proposals that pass through the offline queue. An
-// administrator's action fails unless it can be added to the audit log.
+// queuedWrites reads the committed state, but sends proposals through the offline queue. Without
+// the queue, an administrator's action would fail without quorum, because it must be added to the
+// audit log.
 type queuedWrites struct {
 	*cluster.Node
 	queue *offline.Queue

@@ -13,8 +13,9 @@ import (
 	"shoal/internal/network/listen"
 )
 
-// awaitRepair serves a waiting page until a member whose database was set back has caught up. It
-// returns ErrRestart if the operator forces a promotion instead.
+// awaitRepair serves a waiting page while this node, whose damaged database was set back to an
+// older state, catches up with the other members. It returns ErrRestart if the operator forces a
+// promotion instead.
 func (n *database) awaitRepair(ctx context.Context) error {
 	if !n.startup.NeedsRepair() {
 		return nil

@@ -68,8 +68,9 @@ func (s *Supervisor) addCheck(p *Promise) {
 	})
 }
 
-// observe returns the results of a promise's jobs on this node. A stream's ingest node also expects
-// those that other nodes run.
+// observe returns the results of a promise's jobs on this node. For a job that another node runs,
+// the stream's ingest node returns a placeholder (health.Expected), so that a missing report is
+// noticed.
 func (s *Supervisor) observe(ctx context.Context, promise *Promise) (results []health.Result) {
 	s.mu.Lock()
 	plans, jobs := s.plans, maps.Clone(s.jobs)
@@ -95,7 +96,9 @@ func (s *Supervisor) observe(ctx context.Context, promise *Promise) (results []h
 			default:
 				r = health.Expected(string(p.Stream))
 			}
-			// Between broadcasts, a camera or a sound card may well be switched off.
+			// A Quiet result raises no alert. Between broadcasts, a camera or a sound card may well
+			// be switched off. A failed source is left to the check of what it feeds; see
+			// Promise.Feeds.
 			isDegraded := promise.Degraded != nil && r.Reason == promise.Degraded.Code
 			r.Quiet = r.Quiet || ingestNode == "" || promise.Feeds && !isDegraded
 			results = append(results, r.For(name, p.parts[name].label))

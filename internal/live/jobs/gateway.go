@@ -59,8 +59,9 @@ func (s *Supervisor) updateRoute(p plan) route {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	r := s.routes[id]
-	// An unreachable gateway cannot know that it has been replaced.
 	r.owner = owner
+	// Adopt the leader's assignment (p.Node), unless the old gateway is unreachable and still has
+	// its lease. That gateway cannot know that it has been replaced, and may still be sending.
 	if r.gateway == "" || slices.Contains(online, r.gateway) || s.leaseExpired(r) {
 		r.gateway = p.Node
 	}
@@ -69,7 +70,10 @@ func (s *Supervisor) updateRoute(p plan) route {
 	if slices.Contains(online, r.owner) && slices.Contains(online, r.gateway) {
 		r.renewed = time.Now()
 	}
-	switch r.sender = r.gateway; {
+	// The gateway sends. The ingest node does instead if there is no gateway, if this node is the
+	// gateway and its lease has run out, or if the gateway is lost and its lease has expired.
+	r.sender = r.gateway
+	switch {
 	case r.gateway == "",
 		r.gateway == self && time.Since(r.renewed) > leaseDuration,
 		isLost && s.leaseExpired(r):
@@ -135,6 +139,8 @@ func (s *Supervisor) runOutbound(ctx context.Context, id jobID, j *Job, isLocal 
 	s.awaitAssignment(ctx, id)
 	for self := s.cluster.Self(); ctx.Err() == nil; {
 		r := s.route(id)
+		// A local job has its target on the ingest node's own network, so that node sends it even
+		// if there is a gateway.
 		local := r.owner == self && isLocal(ctx)
 		hasTurn := func() bool {
 			now := s.route(id)
@@ -180,11 +186,14 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 	backoff := retry.Backoff{Min: 100 * time.Millisecond, Max: 2 * time.Second}
 	for ctx.Err() == nil {
 		owner := s.route(id).owner
+		// objects reports whether a peer's status forbids this node to start sending.
 		objects := func(peer string) bool {
 			all, _ := s.remoteStatus(ctx, peer, statusRequest{Stream: id.stream, Name: id.name})
 			status, exists := all[id.part]
 			if local {
-				return status.State == Running // the gateway waits here for as long as the job is local
+				// The gateway's job waits in this function for as long as the job is local, and
+				// so does not stand by. Only a peer that really sends counts.
+				return status.State == Running
 			}
 			return (exists || peer == owner) && !status.Standby
 		}

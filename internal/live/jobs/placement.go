@@ -36,7 +36,9 @@ func (s *Supervisor) nodeOf(p plan) string {
 	switch p.placement {
 	case onIngestNode:
 		return s.cluster.IngestNode(p.Stream)
-	case outbound: // the job also exists on the ingest node
+	case outbound:
+		// The job exists on both the sender and the ingest node (owner), so each of them names
+		// itself. Without a broadcast, only a sender keeps the job, and other nodes return "".
 		r := s.updateRoute(p)
 		if r.owner == "" && r.sender != s.cluster.Self() || r.owner == s.cluster.Self() {
 			return r.owner
@@ -46,7 +48,9 @@ func (s *Supervisor) nodeOf(p plan) string {
 		return p.pinnedNode
 	}
 	if venue := s.venueOf(p); len(venue) > 0 && !slices.Contains(venue, p.Node) {
-		return rendezvous.Rank(string(p.Stream), venue)[0] // the leader may be unreachable
+		// The job must run at the venue, but is not assigned there. The leader may be unreachable,
+		// so all nodes pick the same one by rendezvous hashing.
+		return rendezvous.Rank(string(p.Stream), venue)[0]
 	}
 	return p.Node
 }
@@ -96,7 +100,8 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 			if !ok {
 				since = time.Now()
 			}
-			if s.unavailableSince[p.Node] = since; time.Since(since) < failoverDelay {
+			s.unavailableSince[p.Node] = since
+			if time.Since(since) < failoverDelay {
 				continue
 			}
 		}

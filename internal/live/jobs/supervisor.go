@@ -273,7 +273,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 		if !isPlaced[id] {
 			j.cancel(ErrFinished)
 		} else if wanted[id].version != j.version {
-			j.cancel(nil)
+			j.cancel(nil) // its setting has changed, or it is no longer to run on this node
 		}
 		select {
 		case <-j.done:

@@ -14,7 +14,7 @@ var destinationSubject = &api.Subject{Description: "ID of one of the caller's de
 
 // Operations implements api.Routes.
 func (q *Queue) Operations() []api.Operation {
-	one := func(id, method, suffix, summary string) api.Operation {
+	onDestination := func(id, method, suffix, summary string) api.Operation {
 		return api.Operation{
 			ID:      id,
 			Method:  method,
@@ -33,12 +33,14 @@ func (q *Queue) Operations() []api.Operation {
 			ID: "connectDestination", Method: "POST", Path: "/publishing", Access: api.User,
 			Summary: "Log in to a PeerTube account or a WebDAV folder. Doing so again renews the login.",
 		}, q.connect),
-		api.Handle(one("updateDestination", "PUT", "",
+		api.Handle(onDestination("updateDestination", "PUT", "",
 			"Choose the remote channel, and the channels that are published automatically."), q.configure),
-		api.Handle(one("disconnectDestination", "DELETE", "",
+		api.Handle(onDestination("disconnectDestination", "DELETE", "",
 			"Log out of a destination. Its copies stay as they are until the same account is connected again."), q.disconnect),
-		api.Handle(one("publishVideos", "POST", "/videos", "Publish videos, or replace or remove their copies."), q.changeCopies),
-		api.Handle(one("publishLive", "POST", "/lives", "Set whether a stream also goes live on a PeerTube account."), q.switchLive),
+		api.Handle(onDestination("publishVideos", "POST", "/videos",
+			"Publish videos, or replace or remove their copies."), q.changeCopies),
+		api.Handle(onDestination("publishLive", "POST", "/lives",
+			"Set whether a stream also goes live on a PeerTube account."), q.switchLive),
 	}
 }
 
@@ -125,7 +127,9 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 		if err != nil {
 			return none, err
 		}
-		if in.Action == "replace" && !q.isReadable(c.Context(), &v) { // the copy may be the only one left
+		// Do not replace a copy whose recording is unreadable, because the copy may be all that is
+		// left.
+		if in.Action == "replace" && !q.isReadable(c.Context(), &v) {
 			return none, api.Errorf(http.StatusConflict, "The recording cannot be read at the moment, so its copy was not replaced.")
 		}
 		videos = append(videos, v)
@@ -180,6 +184,9 @@ func (in *copiesRequest) check(videos []catalog.Video) error {
 	return nil
 }
 
+// apply records the request in one video's copy, for the queue to carry out. Publishing a video
+// that already has a copy (c.Ref) makes the queue check that copy again. keepOld keeps a replaced
+// copy until the new one works.
 func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, kind string, keepOld bool) {
 	c.Name = v.Name
 	c.Chosen = v.Privacy
@@ -190,9 +197,9 @@ func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, kind string, keep
 		c.replace(keepOld)
 	case in.Action == "remove", c.Refusal != "" && c.hasUpload():
 		c.Discard = c.hasBegun()
-	case c.Ref.ID != "" && kind == kindWebDAV: // describing it checks it again
+	case c.Ref.ID != "" && kind == kindWebDAV: // sending its details again checks that it exists
 		c.Retry, c.Details = true, ""
-	case c.Ref.ID != "": // it is checked again
+	case c.Ref.ID != "": // the queue asks the server again whether it plays
 		c.Retry, c.Playable = true, false
 	}
 	if c.Refusal != "" {
@@ -224,7 +231,7 @@ func (q *Queue) switchLive(c *api.Call, _ *api.None, in *liveRequest) (none api.
 		if in.On {
 			d.assignLive(&v)
 		} else if l := d.liveOf(v.UUID); l != nil {
-			l.Chosen, l.Details = 0, ""
+			l.Chosen, l.Details = 0, "" // a Chosen of 0 turns the remote live off
 		}
 	})
 	previous := d.liveOf(v.UUID)
@@ -234,5 +241,6 @@ func (q *Queue) switchLive(c *api.Call, _ *api.None, in *liveRequest) (none api.
 	if in.On || previous == nil {
 		return none, nil
 	}
-	return none, q.Restreams.Remove(c.Context(), v.LiveID(), previous.ID) // also while the login is expired
+	// End the restream here, because the queue does nothing while the account's login is expired.
+	return none, q.Restreams.Remove(c.Context(), v.LiveID(), previous.ID)
 }

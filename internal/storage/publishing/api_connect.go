@@ -53,9 +53,11 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 		return reply, connectError(err)
 	}
 	d.ID = digest(d.User, d.Kind, d.URL, d.Username)
+	// Logging in to a deleted user's account whose login has expired renews that destination
+	// instead of adding one. The queue needs the login to delete its copies.
 	for _, other := range existing {
 		if other.Orphaned && other.Expired && other.Kind == d.Kind && other.URL == d.URL && other.Username == d.Username {
-			d.ID, d.Orphaned = other.ID, true // the login is needed to delete its copies
+			d.ID, d.Orphaned = other.ID, true
 		}
 	}
 	isNew := !slices.ContainsFunc(existing, func(other *destination) bool { return other.ID == d.ID })
@@ -69,6 +71,7 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 			return reply, err
 		}
 	}
+	// If the destination exists, keep its settings and replace only its login.
 	return connectReply{ID: d.ID}, update(c.Context(), q.Store, set{Destination: d.ID}, func(saved *destination) error {
 		d.Revision, d.Automatic, d.Lives = saved.Revision+1, saved.Automatic, saved.Lives
 		if kept := find(d.Channels, func(ch peertube.Channel) bool { return ch.ID == saved.Channel.ID }); kept != nil {

@@ -151,7 +151,9 @@ func (it *item) status(a activity) CopyStatus {
 	return s
 }
 
-// isPrivate returns CopyStatus.Private. An outdated copy on PeerTube is not confirmed again after a revert.
+// isPrivate returns CopyStatus.Private. It normally requires the server's confirmation. An outdated
+// copy on PeerTube gets none after a replacement was given up, so there it is enough that no step
+// is left.
 func (it *item) isPrivate() bool {
 	isSettled := it.Confirmed || it.to.Kind == kindPeerTube && it.nextStep() == stepNone
 	return isSettled && it.Privacy == catalog.Private

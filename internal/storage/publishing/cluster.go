@@ -67,8 +67,10 @@ func (q *Queue) activities(ctx context.Context) map[string]activity {
 	return r.Activities
 }
 
-// checkBoards fails if a deletion or restriction of the video may be waiting on a board. The boards
-// of a venue share their queues, so a spare one that is off and lacks the recording does not count.
+// checkBoards fails if a deletion or restriction of the video may be queued on a board, which is a
+// venue's node that accepts changes without quorum. An unreachable board counts only if it has the
+// recording, or if no board is reachable. The boards of a venue share their queues, so any other
+// one can answer for it.
 func (c *Cluster) checkBoards(ctx context.Context, v *catalog.Video, skipUnreachable bool) error {
 	errWaiting := &remote.Error{Reason: reasonBoard}
 	if c.HasQueuedChanges() {

@@ -6,7 +6,7 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-var isOwnAccount = grants.Keep("it receives only its user's videos")
+var keepOwnAccount = grants.Keep("it receives only its user's videos")
 
 // Grants declares the users' accounts on other servers.
 var Grants = &grants.Kind{
@@ -18,7 +18,7 @@ var Grants = &grants.Kind{
 	},
 
 	CrewLeft:  grants.NotForCrew,
-	AdminLeft: isOwnAccount,
+	AdminLeft: keepOwnAccount,
 	Theft:     grants.AskOwner,
 	Restore:   grants.Revoke,
 

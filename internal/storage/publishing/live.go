@@ -22,8 +22,8 @@ type Restreams interface {
 	Status(c *api.Call, stream media.LiveID, id string) *api.JobStatus
 }
 
-// streamOf returns the stream that is to go live there. It returns nil if the switch is off, or if the
-// stream has been deleted, restricted or ended for good.
+// streamOf returns the local stream that is to be sent to a remote live. It returns nil if the user
+// has turned that off, or if the stream has been deleted, restricted or ended for good.
 func (q *Queue) streamOf(ctx context.Context, l remoteLive) (*catalog.Video, error) {
 	if l.isOff() {
 		return nil, nil
@@ -74,7 +74,8 @@ func find[T any](list []T, match func(T) bool) *T {
 	return &list[i]
 }
 
-// assignLive turns a stream's switch on.
+// assignLive makes a stream also go live on the account. It reuses the stream's own remote live, or
+// else one that is off, before it adds a new one.
 func (d *destination) assignLive(v *catalog.Video) {
 	l := d.liveOf(v.UUID)
 	if l == nil {
@@ -106,7 +107,9 @@ func (q *Queue) syncLive(ctx context.Context, t task) error {
 		err = q.releaseLive(ctx, t, l, stream == nil)
 	case l.Ref.ID == "":
 		return q.createLive(ctx, t, l)
-	case l.UsedBy != l.Stream && stream.Privacy != catalog.Public: // the link must be a secret
+	case l.UsedBy != l.Stream && stream.Privacy != catalog.Public:
+		// Another stream's viewers know this remote live's link, which must now be a secret.
+		// Delete the live, so that the next step creates one with a new link.
 		if err := q.account(t.to).Delete(ctx, l.Ref); err != nil {
 			return err
 		}
@@ -131,6 +134,7 @@ func (q *Queue) createLive(ctx context.Context, t task, l remoteLive) error {
 	return q.saveLive(ctx, t, func(saved *remoteLive) { saved.Ref, saved.UsedBy = ref, l.Stream })
 }
 
+// prepareLive gives a remote live the stream's texts and privacy, and sets up the restream to it.
 func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *catalog.Video) error {
 	if err := q.checkChannel(ctx, t.to); err != nil {
 		return err
@@ -144,7 +148,8 @@ func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *c
 	if err != nil {
 		return err
 	}
-	if l.InUse && l.Chosen != stream.Privacy { // the privacy cannot change during a broadcast
+	// End the restream first, because the server refuses to change the privacy during a broadcast.
+	if l.InUse && l.Chosen != stream.Privacy {
 		if err := q.Restreams.Remove(ctx, stream.LiveID(), l.ID); err != nil {
 			return err
 		}
@@ -184,7 +189,8 @@ func (q *Queue) watchLive(ctx context.Context, t task) error {
 	return q.saveLive(ctx, t, func(l *remoteLive) { l.Details = "" })
 }
 
-// releaseLive ends the restream and hides the remote live.
+// releaseLive ends the restream and makes the remote live private. With turnOff, it also turns the
+// live off, unless its record has changed meanwhile.
 func (q *Queue) releaseLive(ctx context.Context, t task, l remoteLive, turnOff bool) error {
 	err := q.saveLive(ctx, t, func(saved *remoteLive) {
 		if turnOff && *saved == l {

@@ -78,6 +78,7 @@ func (q *Queue) renew(task context.Context, id, rejected string) (string, error)
 	if d.Tokens.Access != rejected {
 		return d.Tokens.Access, nil
 	}
+	// Ask the server for new tokens, unless an earlier call already has and failed to commit them.
 	if q.unsaved[id].previous != d.Tokens {
 		next, err := q.anonymous(d).Refresh(ctx, d.Tokens)
 		if err != nil {
@@ -98,7 +99,8 @@ func (q *Queue) renew(task context.Context, id, rejected string) (string, error)
 	return r.next.Access, nil
 }
 
-// loginError keeps a refused renewal from counting against the video that needed it.
+// loginError turns a refused renewal into a request to log in again. The refusal would otherwise be
+// recorded against the video that needed the token.
 func loginError(err error) error {
 	refusal, err := splitRefusal(err)
 	if err != nil {

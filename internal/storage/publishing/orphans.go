@@ -13,8 +13,10 @@ func RegisterOrphans(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "publishing_orphans", Steps: []string{orphanTrigger}})
 }
 
-// orphanTrigger passes a deleted user's destinations to an administrator, because removing the copies
-// needs their logins and may take days. Role 0 is catalog.Admin, and the last one cannot be deleted.
+// orphanTrigger passes a deleted user's destinations to an administrator, because removing the
+// copies needs their logins and may take days. Role 0 is catalog.Admin, and the last one cannot be
+// deleted. The first statement marks the copies for removal, except those of videos (v) that now
+// belong to another user's account (a).
 const orphanTrigger = `
 CREATE TRIGGER publishing_orphaned BEFORE DELETE ON user BEGIN
 	UPDATE publishing_copy SET value = json_patch(value, '{"discard":true,"excluded":true}')

@@ -32,26 +32,26 @@ type source struct {
 type step int
 
 const (
-	stepNone step = iota
-	stepAdopt
-	stepRemove
-	stepRestrict
-	stepHideOld
-	stepUnlist
-	stepRemoveOld
-	stepRevert
-	stepForget
-	stepRenew // of a login
-	stepLeave // a deleted user's destination
-	stepLive  // of a remoteLive
-	stepWatchOnAir
-	stepWatchIdle
-	stepRetrieve // stepRemove for a copy that must be downloaded first
-	stepDescribe
-	stepReveal
-	stepList
-	stepCheck
-	stepUpload
+	stepNone       step = iota
+	stepAdopt           // give the record to the local video that now has the copy's recording
+	stepRemove          // delete the copy, or its unfinished upload
+	stepRestrict        // narrow the copy's audience
+	stepHideOld         // hide the old copy during a replacement
+	stepUnlist          // take the copy out of its playlist
+	stepRemoveOld       // delete the old copy of a replacement
+	stepRevert          // give up a replacement, and return to the old copy
+	stepForget          // delete the local record, and leave the server alone
+	stepRenew           // renew a login
+	stepLeave           // disconnect a deleted user's destination
+	stepLive            // create, prepare or release a remoteLive
+	stepWatchOnAir      // check that a remoteLive still exists, during a broadcast
+	stepWatchIdle       // likewise, between broadcasts
+	stepRetrieve        // stepRemove for a copy that must be downloaded first
+	stepDescribe        // send the texts, thumbnail and captions
+	stepReveal          // give the copy its intended audience
+	stepList            // add the copy to its playlist
+	stepCheck           // check that the copy can be played
+	stepUpload          // send the file
 )
 
 // publishes reports whether a step sends a video, or widens a copy's audience.
@@ -72,6 +72,9 @@ func (it *item) nextStep() step {
 	return next
 }
 
+// nextCopyStep returns the next step for the current copy, ignoring an old one that it replaces. An
+// empty Ref.ID means that no upload has finished, and a source.privacy of 0 that the local video is
+// gone.
 func (it *item) nextCopyStep() step {
 	switch {
 	case it.Discard:
@@ -102,7 +105,9 @@ func (it *item) nextCopyStep() step {
 		return it.nextFreedStep()
 	case it.isOutdated() && it.Retry:
 		return stepCheck
-	case it.isOutdated(): // its captions would not fit, and what was trimmed must not be revealed
+	case it.isOutdated():
+		// The video was trimmed or split after the upload. Leave the copy alone: the new captions
+		// would not fit it, and what was trimmed must not be revealed.
 		return stepNone
 	case it.Details != it.source.details:
 		return stepDescribe

@@ -8,7 +8,8 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
-// event is a talk's place in a playlist. Each local channel has one, in the order of the talks' dates.
+// event is a talk's place in a remote playlist. The talks of one local channel share a playlist, in
+// which they are ordered by date.
 type event struct {
 	Channel int64  `json:"channel"` // 0 if the video is not a talk
 	Name    string `json:"name"`
@@ -17,7 +18,8 @@ type event struct {
 
 // listedIn returns the event in whose playlist a transfer of this video may be, or the zero value.
 func (it *item) listedIn(t *transfer) event {
-	if t.Event.Channel == 0 && t.Listed { // by Shoal 0.5.0
+	// Shoal 0.5.0 set Listed without recording the event, so assume the video's current one.
+	if t.Event.Channel == 0 && t.Listed {
 		return it.source.event
 	}
 	return t.Event
@@ -61,6 +63,8 @@ func (q *Queue) list(ctx context.Context, it *item) error {
 	if err != nil {
 		return err
 	}
+	// Record the playlist before changing it, so that the copy can be taken out again even if this
+	// step is interrupted.
 	if err := q.save(ctx, it, func(c *videoCopy) { c.Event, c.Playlist, c.Listed = wanted, playlist, false }); err != nil {
 		return err
 	}

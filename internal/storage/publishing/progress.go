@@ -122,7 +122,9 @@ func (p *progress) finish(t task, err error) bool {
 	failure, ok := errors.AsType[*remote.Error](err)
 	if ok && (failure.Reason == remote.Unreachable || failure.Reason == remote.RateLimited) {
 		isNew := server.fail(failure)
-		own.retryAt = server.retryAt.Add(min(own.backoff.Next(), maxPromptDelay) - minRetryDelay) // others get a turn
+		// The whole server must wait. A task that keeps failing waits a little longer, so that the
+		// server's other tasks get a turn first.
+		own.retryAt = server.retryAt.Add(min(own.backoff.Next(), maxPromptDelay) - minRetryDelay)
 		return isNew
 	}
 	if time.Until(server.retryAt) <= 0 {
@@ -140,6 +142,8 @@ func (p *progress) finish(t task, err error) bool {
 
 func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 	delay := a.backoff.Next()
+	// The steps up to stepLive are urgent, such as removals and restrictions, and are retried
+	// sooner.
 	if a.step <= stepLive || slices.Contains(promptReasons, failure.Reason) {
 		delay = min(delay, maxPromptDelay)
 	}

@@ -232,6 +232,7 @@ func (q *Queue) perform(ctx context.Context, t task) {
 	if remote.ReasonOf(err) == remote.LoginNeeded {
 		err = errors.Join(err, q.expire(ctx, t.to))
 	}
+	// A canceled task has not failed, and must not be delayed by a backoff.
 	if ctx.Err() != nil {
 		err = nil
 	}

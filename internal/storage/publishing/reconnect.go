@@ -16,6 +16,8 @@ func (s *Store) Disconnect(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+	// The zero value deletes the destination together with its records. If the server may have any
+	// copy, keep a stub instead.
 	var remainder destination
 	if slices.ContainsFunc(items, (*item).hasBegun) {
 		remainder = destination{ID: d.ID, User: d.User, Disconnected: true}
@@ -31,7 +33,8 @@ func (s *Store) resumeCopies(ctx context.Context, d *destination) error {
 		return err
 	}
 	for _, it := range items {
-		// Shoal 0.5.0 did not record whether a person or a storage limit removed such a video.
+		// Shoal 0.5.0 did not record whether a person or a storage limit removed a video. In that
+		// case, forget the copy instead of deleting it, because it may be the only one.
 		mayBeOnlyCopy := it.isDeleted() && !it.source.deleted && !it.Discard
 		isOnlyQueued := !it.hasBegun() && !it.Excluded
 		err := s.updateCopy(ctx, d.ID, it.uuid, func(c *videoCopy) {

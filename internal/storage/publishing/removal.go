@@ -9,6 +9,8 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
+// remove deletes an item's copy from the server. If the local recording is unreadable, the copy may
+// be the only one, so it is first saved as a local video.
 func (q *Queue) remove(ctx context.Context, it *item) error {
 	err := q.checkOriginal(ctx, it)
 	if remote.ReasonOf(err) == reasonOnlyCopy {
@@ -17,7 +19,8 @@ func (q *Queue) remove(ctx context.Context, it *item) error {
 	if err != nil {
 		return err
 	}
-	// Once the request may have arrived, there is no way back.
+	// Record the decision before sending the request. The copy may be gone even if the reply is
+	// lost, so the removal must then be completed whatever else changes.
 	if err := q.save(ctx, it, func(c *videoCopy) { c.Discard = true }); err != nil {
 		return err
 	}
@@ -41,12 +44,14 @@ func (q *Queue) erase(ctx context.Context, it *item, t *transfer) error {
 			return err
 		}
 	}
-	_, err := splitRefusal(q.removeEntry(ctx, it, t)) // what remains is an empty entry
+	// Ignore a refusal to remove the playlist entry. The video is gone, so that entry is empty.
+	_, err := splitRefusal(q.removeEntry(ctx, it, t))
 	return err
 }
 
-// checkOriginal fails if removing a copy would destroy the last one, unless a person has asked for that.
-// A restriction must not, and a restore restricts videos whose media is gone.
+// checkOriginal fails if the local recording is unreadable, so that removing the copy would destroy
+// the last one. Only a person's removal or deletion may do that, and not a restriction: a restore
+// restricts the videos whose media is gone.
 func (q *Queue) checkOriginal(ctx context.Context, it *item) error {
 	if it.Discard || it.Ref.ID == "" || it.isDeleted() {
 		return nil
@@ -69,14 +74,16 @@ func (q *Queue) checkReadable(ctx context.Context, it *item, reason remote.Reaso
 	return nil
 }
 
-// secureOnlyCopy hides a copy on WebDAV, and retrieves it on later calls, because whoever can list
-// the folder still finds it. It returns why the removal waits, or nil once the copy may be erased.
+// secureOnlyCopy handles a withdrawn copy on WebDAV that may be the only one. It first hides the
+// copy. Whoever can list the folder still finds it, so later calls download it as a private local
+// video. It returns why the removal waits, or nil once the copy may be erased.
 func (q *Queue) secureOnlyCopy(ctx context.Context, it *item) error {
 	waiting := &remote.Error{Reason: reasonOnlyCopy}
 	err := q.hide(ctx, it, func(c *videoCopy) *transfer { return &c.transfer })
 	switch {
 	case err == nil:
 	case remote.StatusOf(err) != 0 && !concernsAccount(err):
+		// The server has answered, but will not move the copy. Go on to download it anyway.
 		waiting.Detail = detailOf(err)
 	default:
 		return err

@@ -20,7 +20,9 @@ func (c RetentionCatalog) DropRecording(ctx context.Context, video, reason strin
 		return err
 	}
 	err := c.Catalog.DropRecording(ctx, video, reason)
-	if _, refused := errors.AsType[*state.Refusal](err); refused { // after other errors, it may still be deleted
+	// Undo KeepCopies only after a definite refusal. After any other error, the deletion may still
+	// take effect.
+	if _, refused := errors.AsType[*state.Refusal](err); refused {
 		return errors.Join(err, c.Publications.ReleaseCopies(ctx, video))
 	}
 	return err

@@ -52,7 +52,9 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 		return q.confirmGone(ctx, it)
 	case errors.Is(err, remote.ErrUnusable) && it.Retry:
 		return q.uploadAgain(ctx, it)
-	case isPending(err) && it.Retry: // a later deletion there must not be undone
+	case isPending(err) && it.Retry:
+		// The copy exists, so the user's retry is done. If Retry stayed set, a later deletion on the
+		// server would make confirmGone upload the video again.
 		if err := q.save(ctx, it, func(c *videoCopy) { c.Retry = false }); err != nil {
 			return err
 		}
@@ -197,6 +199,9 @@ func splitRefusal(err error) (refusal string, other error) {
 	return "", err
 }
 
+// setPrivacy does stepRestrict or stepReveal. Before the request, it records the widest audience
+// that the copy may then have, in case the reply is lost. On WebDAV, which has no privacy, it moves
+// a hidden copy back.
 func (q *Queue) setPrivacy(ctx context.Context, it *item, s step) error {
 	if it.to.Kind == kindWebDAV {
 		return q.unhide(ctx, it)
@@ -222,8 +227,11 @@ func (q *Queue) setPrivacy(ctx context.Context, it *item, s step) error {
 	})
 }
 
+// check records that the copy can be played, or returns why it cannot.
 func (q *Queue) check(ctx context.Context, it *item) error {
-	if it.to.Kind == kindWebDAV { // it cannot be asked, but a later deletion there must not be undone
+	if it.to.Kind == kindWebDAV {
+		// A folder cannot tell whether a copy plays. Only clear Retry, so that a copy that is later
+		// deleted there is not uploaded again.
 		return q.save(ctx, it, func(c *videoCopy) { c.Retry = false })
 	}
 	if err := q.account(it.to).CheckPlayable(ctx, it.Ref); err != nil {

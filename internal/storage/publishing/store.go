@@ -113,7 +113,12 @@ func (s *Store) destination(ctx context.Context, id string) (*destination, error
 }
 
 // itemsQuery reads the copies of destination ?1, or only that of video ?2, and adds the videos that
-// are yet to be copied automatically.
+// are yet to be copied automatically. It continues the WITH clause that readItems begins, which also
+// scans its columns.
+//
+// "automatic" has the channels that are copied automatically, and "listed" (l) the videos to return.
+// In the main SELECT, c is the copy's record and v the local video, either of which may be missing.
+// Privacy 1 is catalog.Public.
 const itemsQuery = `
 automatic (channel) AS (
 	SELECT c.id FROM publishing_destination d, json_each(d.value, '$.automatic') j
@@ -198,7 +203,8 @@ func videosIn(ctx context.Context, q state.Querier, table string) (string, error
 	return `SELECT 0 WHERE 0`, err
 }
 
-// canKeepOld reports whether all nodes know videoCopy.Replaced. Shoal 0.5.0 would drop it from a record.
+// canKeepOld reports whether all nodes know videoCopy.Replaced, which Shoal 0.5.0 would drop from a
+// record. It tests for partial.Table, which exists only once all nodes are newer than that.
 func (s *Store) canKeepOld(ctx context.Context) bool {
 	return state.RequireTable(ctx, s.reader, partial.Table) == nil
 }
@@ -223,10 +229,12 @@ func digest(values ...any) string {
 	return fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendln(nil, values...)))
 }
 
-// KeepCopies lets a video's copies outlive it. It precedes a deletion that only frees space.
+// KeepCopies lets a video's copies outlive it. It must be called before a deletion that only frees
+// space. It stores the privacy that the copies keep, which is Private for one that shows something
+// that was trimmed away.
 func (s *Store) KeepCopies(ctx context.Context, video string) error {
 	return s.updateCopies(ctx, video, func(c *videoCopy, it *item) {
-		if it.source.privacy == 0 {
+		if it.source.privacy == 0 { // the video is already gone
 			return
 		}
 		c.Kept, c.Name = it.source.privacy, it.source.name

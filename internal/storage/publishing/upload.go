@@ -48,6 +48,7 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	if it.nextStep() != stepUpload {
 		return nil
 	}
+	// The file has changed since the upload began, so discard what was sent.
 	if it.Fingerprint != file.Fingerprint {
 		return q.save(ctx, it, func(c *videoCopy) { c.Discard = true })
 	}
@@ -64,6 +65,8 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	})
 }
 
+// pace waits until some of size bytes may be sent, and returns their number. It fails while the
+// node uses its spare Internet line, so a size of 0 tests whether a transfer may begin.
 func (q *Queue) pace(ctx context.Context, size int) (int, error) {
 	size, err := q.Uplink.Wait(ctx, size)
 	if errors.Is(err, uplink.ErrHeld) {

@@ -87,7 +87,8 @@ func (s *Store) restoreCopy(ctx context.Context, key string, _, newer *listedCop
 	if err := s.updateCopy(ctx, id, video, func(c *videoCopy) { *c = newer.Copy }); err != nil {
 		return err
 	}
-	// Later, a person's restriction could not be told from one that the restore has made.
+	// Adopt the record now instead of leaving that to the queue. Later, a person's restriction of
+	// the video could not be told from one that the restore has made.
 	items, err := s.items(ctx, to, video)
 	if err != nil {
 		return err
@@ -104,7 +105,8 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 	c := it.videoCopy
 	c.Restored = nil
 	isDuplicate := false
-	// The video's details can be read only through a record.
+	// items lists only videos that have a record, so make sure that the new video has one. Setting
+	// its name keeps the record from being empty, which would mean no record.
 	err := s.updateCopy(ctx, it.to.ID, uuid, func(saved *videoCopy) { saved.Name = cmp.Or(saved.Name, c.Name, uuid) })
 	if err != nil {
 		return err
@@ -117,6 +119,8 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 		return catalog.ErrNotFound
 	}
 	owner := items[0]
+	// Media is a digest that includes the video's UUID. If only the UUID has changed, the copy is
+	// still current, so give it the new digest.
 	if c.Media == digest(it.uuid, owner.source.mediaText) {
 		c.Media = owner.source.media
 	}

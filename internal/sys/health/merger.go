@@ -57,7 +57,8 @@ func (g *Merger) Merge(results []Result, hasOlderNode bool) []Result {
 func (g *Merger) missing(r Result, age time.Duration) Result {
 	r.Seconds = int64(age / time.Second)
 	r.Detail = fmt.Sprintf("The server that runs the check %q has not reported.", r.Check)
-	if age >= patience-StaleAfter { // its last report counted for StaleAfter
+	// The node's last report still counted for StaleAfter, so that much of the patience is used up.
+	if age >= patience-StaleAfter {
 		r.Reason, r.Warning = Unchecked.Code, true
 		g.monitor.describe(&r)
 	}

@@ -52,6 +52,7 @@ func (t *tracker) begin(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	hasFailed := t.err != nil
+	// Allow half a round, so that jitter does not delay a check by a whole one.
 	isDue := hasFailed || now.Sub(t.startedAt) > t.Interval-roundInterval/2
 	if t.isRunning || !isDue {
 		return false
@@ -127,7 +128,9 @@ func (t *tracker) appendResults(all []Result, now time.Time) []Result {
 		}
 		all = append(all, t.show(r, now))
 	}
-	if isStale { // it may have missed new promises
+	// A stale check may also have missed new promises, so add one Unknown result for the whole
+	// check.
+	if isStale {
 		whole := tracked{Result: Result{Check: t.Name, Scope: t.Scope, AllSubjects: true}}
 		all = append(all, t.show(t.stale(whole), now))
 	}
@@ -158,6 +161,8 @@ func (t *tracker) show(r tracked, now time.Time) Result {
 	case r.State == Unknown && r.isTroubled() && now.Sub(r.troubledAt) >= patience:
 		shown.Reason, shown.Warning = Unchecked.Code, true
 	case r.State == Bad && t.reason(r.Reason).Dismissible:
+		// A dismissal is stored under this ID. It changes when the problem recurs, which is then
+		// listed again.
 		shown.Event = fmt.Sprintf("%x-%x", r.troubledAt.UnixMilli(), crc32.ChecksumIEEE([]byte(r.Item)))
 	}
 	shown.Seconds = int64(now.Sub(r.since) / time.Second)

@@ -120,7 +120,8 @@ func (c *Client) sortElements(ctx context.Context, playlist string, talks []remo
 	for i, talk := range talks {
 		rank[talk.ID] = i + 1
 	}
-	for range talks { // each move settles one more
+	// Each move puts at least one more talk in its place, so this many rounds are enough.
+	for range talks {
 		all, err := c.elements(ctx, playlist)
 		if err != nil {
 			return err
@@ -128,6 +129,7 @@ func (c *Client) sortElements(ctx context.Context, playlist string, talks []remo
 		all = slices.DeleteFunc(all, func(e element) bool { return rank[e.Video.UUID] == 0 })
 		sorted := slices.Clone(all)
 		slices.SortStableFunc(sorted, func(a, b element) int { return rank[a.Video.UUID] - rank[b.Video.UUID] })
+		// Find the first element that is out of place, and move the right one there.
 		i := 0
 		for i < len(all) && all[i] == sorted[i] {
 			i++

@@ -30,7 +30,8 @@ const newestVideos = "users/me/videos?sort=-createdAt"
 // Begin implements remote.Server. The video is private until SetPrivacy is called.
 func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (remote.Upload, error) {
 	u := remote.Upload{Name: "shoal-" + v.Key + ".mp4", Size: f.Size}
-	// The queue forgets its latest copies when a backup is restored.
+	// Look for an earlier upload of this file first, because the queue forgets its latest copies
+	// when a backup is restored. The search also notes the highest video ID in u.After.
 	existing, err := search(ctx, c, newestVideos, func(e entry) (bool, error) {
 		u.After = max(u.After, e.ID)
 		if e.Name != title(v.Name) {
@@ -42,6 +43,7 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 		return u, err
 	}
 	if existing.UUID != "" {
+		// Return an upload without an ID. Send then finds this video instead of uploading.
 		u.After = existing.ID - 1
 		return u, nil
 	}
@@ -65,7 +67,8 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 	if !reply.OK() {
 		return u, c.failure(reply)
 	}
-	// The location has no scheme, and its host is not to be trusted with the token.
+	// Take only the upload's ID from the location, which has no scheme, and whose host is not to be
+	// trusted with the token.
 	location, err := url.Parse(reply.Header.Get("Location"))
 	if err != nil {
 		return u, errUnexpected
@@ -194,6 +197,7 @@ func (c *Client) findResult(ctx context.Context, u remote.Upload) (remote.Ref, e
 	return c.refOf(found)
 }
 
+// isResult reports whether a video was made from the upload, going by its source file's name.
 func (c *Client) isResult(ctx context.Context, e entry, u remote.Upload) (bool, error) {
 	if e.IsLive {
 		return false, nil

@@ -98,7 +98,9 @@ func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) 
 			return c.update(ctx, ref, fileBody("thumbnailfile", "thumbnail.jpg", "image/jpeg", v.Thumbnail))
 		})
 	}
-	for _, language := range slices.Backward(v.Languages) { // so that "en" replaces a shortened "en-US"
+	// A refused "en-US" is sent again as "en". Going backwards sends the real "en" captions later,
+	// so that they replace it.
+	for _, language := range slices.Backward(v.Languages) {
 		parts = append(parts, func() error { return c.putCaption(ctx, ref, v, language) })
 	}
 	var refusal error

@@ -48,7 +48,7 @@ func (c *Client) sendInChunks(ctx context.Context, u remote.Upload, f remote.Fil
 	header.Set("OC-Total-Length", strconv.FormatInt(u.Size, 10))
 	err := c.sendChunks(ctx, folder, header, f)
 	if err == nil {
-		err = c.move(ctx, folder+".file", target, header)
+		err = c.move(ctx, folder+".file", target, header) // makes the server join the chunks
 	}
 	if remote.StatusOf(err) != http.StatusPreconditionFailed {
 		return err
