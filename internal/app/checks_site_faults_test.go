@@ -130,7 +130,7 @@ func fillingQueue(s *checkSite) scene {
 			s.loseServer(server)
 			text := strings.Repeat("&", 9990) // JSON needs six bytes for each of these characters
 			edits := 0
-			// The rate limit may turn an edit away, and the next one takes its place.
+			// If an edit fails for another reason, the next one takes its place.
 			eventually.True(s, "the queue is full", func() bool {
 				edits++
 				err := s.call("PUT", "/../videos/"+stream, fmt.Sprintf(`{"description":"%d%s"}`, edits, text), nil)
