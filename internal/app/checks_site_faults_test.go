@@ -80,6 +80,9 @@ func mistypedKey(s *checkSite) scene {
 // joinNode starts a second node, and returns once it has joined the site's cluster and is off again.
 func (s *checkSite) joinNode() *config.Config {
 	cfg := apptest.Config(s.T, "--cluster.listen", foreign.FreeAddress(s.T), "--cluster.name", "hall")
+	if s.line != nil {
+		cfg.Cluster.Advertise = []string{s.line.inFrontOf(s.T, cfg.Cluster.Listen)}
+	}
 	hall := apptest.Start(s.T, cfg)
 	token, err := control.Dial(s.cfg.Data).Token(s.Context(), control.TokenRequest{})
 	assert.NoError(s, err)
@@ -106,7 +109,7 @@ func lostNode(s *checkSite) scene {
 // moveToBoard makes the site's node the server of a new board, and continues on that board.
 func (s *checkSite) moveToBoard() (server *checkSite) {
 	s.mail()
-	server = &checkSite{&grantSite{restoredSite: new(*s.restoredSite), cfg: s.cfg}}
+	server = &checkSite{grantSite: &grantSite{restoredSite: new(*s.restoredSite), cfg: s.cfg}}
 	s.start(s.joinNode())
 	s.awaitPeer()
 	// Only a board with a chosen voter queues changes. A reply from the board shows that it knows the choice.

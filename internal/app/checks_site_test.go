@@ -18,11 +18,14 @@ import (
 )
 
 // checkSite is the node on which one fault is tried.
-type checkSite struct{ *grantSite }
+type checkSite struct {
+	*grantSite
+	line *distantLine // nil unless the cluster's nodes are far apart
+}
 
 func startCheckSite(t *testing.T, remote remoteSite, flags ...string) *checkSite {
 	remote.T = t
-	return &checkSite{startGrantSite(t, remote, append([]string{"--broadcast.grace", "2m"}, flags...)...)}
+	return &checkSite{grantSite: startGrantSite(t, remote, append([]string{"--broadcast.grace", "2m"}, flags...)...)}
 }
 
 // adviceOf returns the start of a reason's advice, up to its first placeholder.

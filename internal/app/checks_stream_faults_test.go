@@ -1,12 +1,56 @@
 package app_test
 
-import "shoal/internal/catalog"
+import (
+	"fmt"
+	"sync/atomic"
+	"time"
+
+	"shoal/internal/catalog"
+)
 
 var streamFaults = []fault{
-	{check: "source", name: "encoder is unplugged", reason: "source_lost", arrange: func(s *checkSite) scene {
-		stream, key := s.newPermanentStream(catalog.Public)
-		c := s.newCable(s.node.Addr("rtmp").String())
-		s.encoderOn(c.address, key)
-		return c.cutScene(stream)
-	}},
+	{check: "source", name: "encoder is unplugged", reason: "source_lost", arrange: unpluggedEncoder},
+	{check: "internet", name: "line is cut", reason: "uplink_poor", arrange: cutLine},
+	{check: "playback", name: "phones freeze", reason: "stream_failing", arrange: freezingPhones},
+}
+
+func unpluggedEncoder(s *checkSite) scene {
+	stream, key := s.newPermanentStream(catalog.Public)
+	c := s.newCable(s.node.Addr("rtmp").String())
+	s.encoderOn(c.address, key)
+	return c.cutScene(stream)
+}
+
+func cutLine(s *checkSite) scene {
+	s.line = &distantLine{}
+	s.whileOff(func() { s.cfg.Cluster.Advertise = []string{s.line.inFrontOf(s.T, s.cfg.Cluster.Listen)} })
+	s.moveToBoard()
+	stream := s.onAir()
+	eventually.True(s, "the board knows its public server", func() bool { return len(s.resultsOf("internet")) > 0 })
+	return scene{
+		stream:  stream,
+		finding: "internet_down",
+		breakIt: func() { s.line.isCut.Store(true) },
+		repair:  func() { s.line.isCut.Store(false) },
+	}
+}
+
+// freezingPhones has three players report what they would report on a crowded Wi-Fi.
+func freezingPhones(s *checkSite) scene {
+	stream, guest := s.onAir(), s.guest()
+	var isFreezing atomic.Bool
+	s.keepDoing(func() {
+		for phone := range 3 {
+			report := fmt.Sprintf(`{"currentTime":1,"sessionId":"phone%d","freezing":%t}`, phone, isFreezing.Load())
+			_ = guest.call("POST", "/../videos/"+stream+"/views", report, nil) // the next report takes its place
+		}
+	})
+	return scene{
+		stream:  stream,
+		finding: "viewers_freezing",
+		isQuiet: true,
+		delay:   25 * time.Second, // freezing does not count at the start of a broadcast
+		breakIt: func() { isFreezing.Store(true) },
+		repair:  func() { isFreezing.Store(false) },
+	}
 }

@@ -84,7 +84,7 @@ func stoppedRelay(s *checkSite) scene {
 	}
 	start()
 	stream := s.onAir()
-	viewer := &checkSite{&grantSite{restoredSite: &restoredSite{adminClient: s.guest()}}}
+	viewer := &checkSite{grantSite: &grantSite{restoredSite: &restoredSite{adminClient: s.guest()}}}
 	viewer.url = "http://" + cfg.HTTP
 	s.keepDoing(func() { _ = viewer.get(hlsPath+stream+"/master.m3u8", "") })
 	eventually.True(s, "the relay's result", func() bool { return len(s.resultsOf("relays")) > 0 })
