@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"path/filepath"
+	"slices"
 
 	"shoal/federation/notices"
 	"shoal/internal/admin/alerts"
@@ -34,8 +35,8 @@ func (n *features) attachAlerts() *alerts.Monitor {
 		},
 	}
 	skipDoctor := n.opts.Demo != nil && n.opts.Demo.SkipDoctor
-	if doctor := n.opts.Doctor; doctor != nil && !skipDoctor {
-		o.Doctor = func(ctx context.Context, thorough bool) []alerts.Problem { return doctor(ctx, n.cfg, thorough) }
+	if n.opts.Doctor != nil && !skipDoctor {
+		o.Doctor = n.doctorFindings
 	}
 	if n.opts.AdjustAlerts != nil {
 		n.opts.AdjustAlerts(&o)
@@ -49,4 +50,14 @@ func (n *features) attachAlerts() *alerts.Monitor {
 	n.serve(task("stream findings", func(ctx context.Context) { n.monitor.ReportChecks(ctx, monitor) }))
 	n.serve(untilCanceled("alerts", monitor.Run))
 	return monitor
+}
+
+// doctorFindings implements alerts.Options.Doctor. A demo reports only failures, because the warnings
+// are about tuning a server, and a demo runs on someone's laptop.
+func (n *features) doctorFindings(ctx context.Context, thorough bool) []alerts.Problem {
+	findings := n.opts.Doctor(ctx, n.cfg, thorough)
+	if n.opts.Demo == nil {
+		return findings
+	}
+	return slices.DeleteFunc(findings, func(p alerts.Problem) bool { return p.Warning })
 }

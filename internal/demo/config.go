@@ -15,6 +15,9 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 	cfg := new(*d.opts.Config)
 	cfg.Data = filepath.Join(dir, strconv.Itoa(index+1))
 	cfg.RootPassword = config.Secret(d.password)
+	if !cfg.IsSet("storage.reserve_percent") {
+		cfg.Storage.ReservePercent = 0 // a share of a laptop's disk may be all that it has left
+	}
 
 	optional := map[string]*string{
 		"rtsp":         &cfg.RTSP,
