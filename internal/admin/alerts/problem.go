@@ -31,6 +31,8 @@ type Problem struct {
 	Event   string `json:"event,omitempty" doc:"Identifies something that has happened and can be dismissed, such as a repair."`
 	Count   int    `json:"count,omitempty" doc:"The number of recovered videos, or of grants that wait for review."`
 	Page    string `json:"page,omitempty" doc:"The path of the page on which the problem can be solved."`
+	// Scope lets a stream's studio leave out the problems of other videos.
+	Scope health.Scope `json:"scope,omitempty" enum:"video,broadcast" doc:"Set if the problem is about a video or its current broadcast."`
 	// Seconds is an age and not a time, because the nodes' clocks may be wrong.
 	Seconds int64 `json:"seconds" doc:"How long the problem has lasted. 0 for a check."`
 }
@@ -47,6 +49,7 @@ func problemOf(r *health.Result) Problem {
 		Event:   r.Event,
 		Count:   r.Count,
 		Page:    r.Page,
+		Scope:   r.Scope,
 		Seconds: r.Seconds,
 	}
 }
