@@ -1,12 +1,15 @@
 package app_test
 
 import (
+	"encoding/json"
+	"os"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
 	"shoal/internal/web"
 )
 
@@ -75,6 +78,24 @@ func TestReasonsHaveTexts(t *testing.T) {
 		// An email's subject must say what it is about.
 		if title := english["problem."+reason.Code+".title"]; reason.Email != 0 && !strings.Contains(title, "{") {
 			t.Errorf("the title %q names no subject", title)
+		}
+	}
+}
+
+// TestVideoChecksHaveNames fails for a check that the studio's strip would show under its code.
+func TestVideoChecksHaveNames(t *testing.T) {
+	t.Parallel()
+	data, err := os.ReadFile("../web/ui/locales/en/promises.json")
+	assert.NoError(t, err)
+	var texts map[string]string
+	assert.NoError(t, json.Unmarshal(data, &texts))
+	checks := apptest.Start(t, apptest.Config(t)).Checks().NamesOfVideoChecks()
+	if !slices.Contains(checks, "restream") {
+		t.Fatalf("the checks %v lack restream", checks)
+	}
+	for _, check := range checks {
+		if texts["promise."+check] == "" {
+			t.Errorf("promises.json needs the text promise.%s", check)
 		}
 	}
 }

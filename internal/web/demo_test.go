@@ -202,6 +202,15 @@ func TestDemo(t *testing.T) {
 		saveScreenshot(t, p, "demo-radio")
 	})
 
+	t.Run("no warnings", func(t *testing.T) {
+		p := d.open(t, d.printed("Studio:"))
+		p.Wait(waitTimeout, statusLine("The stream is healthy")+" && "+chip("source", "good"))
+		p.Wait(waitTimeout, `!document.querySelector('#promises :is([data-status=warning], [data-status=failed]), #alerts li')`)
+		saveScreenshot(t, p, "demo-promises")
+		p.Goto(d.url + "/admin/overview")
+		p.Wait(waitTimeout, `document.querySelector('#verdict')?.dataset.t === 'overview.fine'`)
+	})
+
 	t.Run("sharing", func(t *testing.T) {
 		first := d.open(t, d.url)
 		first.Wait(waitTimeout, visible("#to-tour a"))

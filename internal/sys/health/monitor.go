@@ -65,6 +65,17 @@ func (m *Monitor) Add(checks ...Check) {
 	}
 }
 
+// NamesOfVideoChecks returns the names of the checks whose results a stream's studio shows.
+func (m *Monitor) NamesOfVideoChecks() []string {
+	var names []string
+	for _, t := range m.checks {
+		if t.Scope != OfSite {
+			names = append(names, t.Name)
+		}
+	}
+	return names
+}
+
 // Names returns the names of the checks.
 func (m *Monitor) Names() []string {
 	names := make([]string, len(m.checks))

@@ -1,11 +1,12 @@
 // One problem, as the overview and the studio show it.
-import { call, path, query } from "../api/call.ts";
+import { call, query } from "../api/call.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { button, words } from "../buttons.ts";
 import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
 import { known, number, say } from "../i18n.ts";
 import { icon } from "../icons.ts";
+import { itemName } from "../item-name.ts";
 import { helpLink } from "../manual/link.ts";
 import { technicalDetails } from "./details.ts";
 import "../words/overview.ts";
@@ -18,52 +19,15 @@ export const problemsUrl = "/api/v1/shoal/problems";
 /** The doctor's check, as one word, or else the kind. */
 const topicOf = (p: Problem) => p.check?.toLowerCase().split(" ")[0] ?? p.kind;
 
-/** Returns the page that helps with a problem, if there is one. */
+/** Returns the page that helps with a problem, if there is one. The server names none for the doctor's findings. */
 function pageOf(p: Problem): string | undefined {
-  const studio = path`/studio/${p.subject}`;
+  if (!p.check) return p.page;
   const board = `/admin/nodes${query({ node: p.subject })}#hardware`;
   const network = `/admin/internet${query({ node: p.subject })}#address`;
   const pages: Record<string, string> = {
-    dead_air: studio,
-    source_lost: studio,
-    source_missing: studio,
-    stream_failing: studio,
-    uplink_poor: studio,
-    uplink_down: "/admin/nodes",
-    recording_stopped: studio,
-    quota_exceeded: studio,
-    recording_failed: studio,
-    replay_incomplete: studio,
-    captions_dropped: studio,
-    captions_waiting: "/my/videos",
-    change_dropped: "/studio",
-    queue_filling: "/admin/nodes",
-    node_rejected: "/setup#join",
-    review_pending: "/admin/access",
-    update_available: "/admin/updates",
-    update_failed: "/admin/updates",
-    login_expired: "/my/publishing",
-    only_copy: "/my/publishing",
-    videos_recovered: "/my/videos",
-    repaired: "/admin/storage#backup",
-    repair_unverified: "/admin/storage#backup",
-    file_lost: network,
-    bucket_failed: "/admin/storage#bucket",
-    backup_failed: "/admin/storage#stored-backups",
-    certificate_failed: p.subject.startsWith("internet:") ? "/admin/internet#router" : "/admin/internet#address",
-    node_lost: "/admin/nodes",
-    no_quorum: "/admin/nodes",
     floating: "/admin/nodes#floating",
-    disk_low: "/admin/storage",
-    disk_full: "/admin/storage",
-    episodes_at_risk: "/admin/storage",
-    node_full: "/admin/internet#capacity",
-    email_failed: "/admin/automation#email",
-    network_error: network,
     dns: network,
     certificate: network,
-    node_error: board,
-    undervoltage: board,
     clock: board,
     temperature: board,
   };
@@ -119,7 +83,8 @@ export function problemItem(p: Problem, changed?: () => Promise<void>, heading: 
     : [`problem.${topic}.title`, `problem.${topic}.advice`];
   const href = pageOf(p);
   const name = el(href ? "a" : "span", { href });
-  say(name, known(title) ? title : "check.unknown", { name: p.name, n: number(p.count ?? 0) });
+  const args = { name: p.name, item: p.item ? itemName(p.kind, p.item) : "", n: number(p.count ?? 0) };
+  say(name, known(title) ? title : "check.unknown", args);
   const severity = p.warning ? "warning" : "error";
   return el(
     "li",
@@ -135,7 +100,7 @@ export function problemItem(p: Problem, changed?: () => Promise<void>, heading: 
         " ",
         name,
       ),
-      known(advice) && words("p", advice),
+      known(advice) && words("p", advice, args),
       !!changed && p.kind === "clock_unconfirmed" && clockConfirmation(p.subject, changed),
       helpLink(p.check ? `check.${topic}` : `problem.${topic}`),
       p.detail && technicalDetails(p.detail),

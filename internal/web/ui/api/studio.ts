@@ -12,6 +12,8 @@ export interface Finding {
   values: Record<string, number> | null;
   /** The codec or pixel format at fault. */
   format?: string;
+  /** What a check's problem is about, such as restream targets or language codes. */
+  items?: string[];
   /** What it means and what to do, in English. */
   text: string;
 }

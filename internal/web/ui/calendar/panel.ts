@@ -51,6 +51,7 @@ class WhenPanel implements Panel {
     private studio: Studio,
     private calendar: Calendar,
   ) {
+    this.element.setAttribute("data-checks", "schedule");
     find("#event").after(this.countdown.element);
     this.form.addEventListener("input", () => {
       this.edited = true;

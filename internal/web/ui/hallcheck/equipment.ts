@@ -91,10 +91,11 @@ export class Equipment {
     find("#problems").replaceChildren(...problems.map((problem) => problemItem(problem)));
   }
 
-  private async showSource({ bitRate: rate, findings }: Studio): Promise<void> {
-    const { findingItem } = await import("../findings.ts");
+  private async showSource({ bitRate: rate, findings, live }: Studio): Promise<void> {
+    const { findingItem, problemWords } = await import("../findings.ts");
+    await problemWords;
     say(find("#source-result"), rate > 0 ? "hallcheck.source.on" : "hallcheck.source.off", { rate: bitRate(rate) });
-    refill(find("#findings"), findings, () => (findings ?? []).map((finding) => findingItem(finding)));
+    refill(find("#findings"), findings, () => (findings ?? []).map((finding) => findingItem(finding, live.name)));
   }
 
   private showLine(line: Line): void {

@@ -30,8 +30,8 @@ const sources = new Sources();
 const encoder = import("../studio/encoder.ts").then(({ Encoder }) => new Encoder(ref, admin, refresh));
 const panels = import("../studio/panels.ts").then(({ Panels }) => new Panels(admin, sources, dock));
 const monitor = new Monitor(ref);
-const onAir = new OnAir(() => last && show(last));
-const details = import("../studio/details.ts").then(({ Details }) => new Details(ref, admin, refresh));
+const onAir = new OnAir(redraw);
+const details = import("../studio/details.ts").then(({ Details }) => new Details(ref, admin, dock, refresh, redraw));
 
 let last: Change | undefined;
 let view: View | undefined;
@@ -64,7 +64,11 @@ function show(change: Change): void {
   void panels.then((p) => p.show(studio));
   monitor.show(studio, view === "live", radio);
   onAir.show(studio, radio);
-  void details.then((d) => d.show(studio, radio, after));
+  void details.then((d) => d.show(change, radio, after));
+}
+
+function redraw(): void {
+  if (last) show(last);
 }
 
 /** A stream is "ended" only for minutes, but a room lists its talks until it has more to come. */
@@ -108,7 +112,7 @@ find("#again").addEventListener("click", () => {
   if (last) show(last);
   find("#name").focus(); // the button is now hidden
 });
-document.addEventListener("shoal:language", () => last && show(last));
+document.addEventListener("shoal:language", redraw);
 whileSeen(pollInterval, refresh);
 void import("../studio/alerts.ts").then((m) =>
   whileSeen(m.alertsInterval, () => m.refreshAlerts(admin, last?.studio.live.uuid ?? ref)),

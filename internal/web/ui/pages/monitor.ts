@@ -1,11 +1,12 @@
 // The monitor of all the streams that the user owns or is crew for (/my/monitor).
-import { getMyVideos } from "../api/videos.ts";
+import { getMyVideos, type Video } from "../api/videos.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
-import { count, hush } from "../i18n.ts";
+import { count, hush, t } from "../i18n.ts";
 import { icon } from "../icons.ts";
 import type { Tile } from "../rooms/tile.ts";
-import { getStatuses } from "../studio/brief.ts";
+import { briefProblem, getStatuses, type Statuses } from "../studio/brief.ts";
+import { showInTab, whileHidden } from "../studio/tab-title.ts";
 import "../words/crew.ts";
 import "../words/studio.ts";
 import { startMyPage, whileSeen } from "./common.ts";
@@ -34,13 +35,35 @@ function arrange(): void {
   find("#monitor-none").hidden = shown > 0;
 }
 
-async function refresh(): Promise<void> {
+/** Describes the problem of the first room that has one, failures before warnings. */
+function firstProblem(streams: Video[], statuses: Statuses): string {
+  const troubled = streams.filter(({ uuid, name }) => briefProblem(statuses[uuid], name));
+  const worst = troubled.find(({ uuid }) => statuses[uuid]?.level === "error") ?? troubled[0];
+  if (!worst) return "";
+  const problem = briefProblem(statuses[worst.uuid], worst.name);
+  const others = troubled.length > 1 ? ` (+${troubled.length - 1})` : "";
+  return (problem.includes(worst.name) ? problem : `${worst.name} · ${problem}`) + others;
+}
+
+/** Loads the rooms, and shows their state in the tab's title. */
+async function loadRooms(): Promise<{ streams: Video[]; statuses: Statuses }> {
   try {
     const [{ data }, statuses] = await Promise.all([
       getMyVideos({ start: 0, count: 100, isLive: true, sort: "-publishedAt", includeCollaborations: true }),
       getStatuses(),
     ]);
     const streams = data.filter((v) => v.state?.id !== ended).sort((a, b) => a.id - b.id);
+    showInTab(t("monitor.title"), firstProblem(streams, statuses));
+    return { streams, statuses };
+  } catch (error) {
+    showInTab(t("monitor.title"), t("brief.unknown"));
+    throw error;
+  }
+}
+
+async function refresh(): Promise<void> {
+  try {
+    const { streams, statuses } = await loadRooms();
     for (const stream of streams) {
       const tile = tiles.get(stream.uuid) ?? new tileModule.Tile(stream.uuid, listenTo);
       if (!tiles.has(stream.uuid)) grid.append(tile.root);
@@ -62,3 +85,4 @@ async function refresh(): Promise<void> {
 onlyActive.addEventListener("change", arrange);
 document.addEventListener("shoal:language", refresh);
 whileSeen(pollInterval, refresh);
+whileHidden(loadRooms);

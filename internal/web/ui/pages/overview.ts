@@ -37,7 +37,7 @@ function showLines(list: HTMLElement, lines: Line[]): void {
 
 function streamLine({ uuid, name, viewers }: NodeLive, statuses: Statuses): Line {
   const audience = t(plural("viewers", viewers), { n: number(viewers) });
-  const summary = [brief(statuses[uuid]), audience].filter(Boolean).join(" · ");
+  const summary = [brief(statuses[uuid], name), audience].filter(Boolean).join(" · ");
   return { name, href: path`/studio/${uuid}`, summary, failing: statuses[uuid]?.level === "error" };
 }
 

@@ -43,7 +43,7 @@ const show = keyed<Video>(find("#lives"), (v) => v.uuid, (v) => {
     item.update(video);
     const status = statuses[video.uuid];
     line.className = status?.problem || status?.level === "error" ? "outcome bad" : "hint";
-    line.textContent = brief(status);
+    line.textContent = brief(status, video.name);
     line.hidden = line.textContent === "";
   };
   return { node: item.node, update };

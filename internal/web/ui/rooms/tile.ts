@@ -92,7 +92,8 @@ export class Tile {
     void this.talks.refresh(stream.name);
     const key = phases[status.phase];
     this.root.classList.toggle("on-air", key === "state.live");
-    this.setStatus(status.level, [key && t(key), brief(status)].filter(Boolean).join(" · "));
+    const level = status.level === "good" && status.checking ? "idle" : status.level;
+    this.setStatus(level, [key && t(key), brief(status, stream.name)].filter(Boolean).join(" · "));
     this.start.hidden = status.phase !== "rehearsal";
     this.goLive.setAttribute("aria-label", `${t("event.goLive")}: ${stream.name}`);
     if (status.phase !== this.phase) this.setPlaying(status.phase !== "offline");

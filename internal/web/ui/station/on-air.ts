@@ -103,7 +103,7 @@ function nowPlaying(command: Command) {
       duration.textContent = figures(track.duration);
       bar.value = track.position / Math.max(track.duration, 1);
     }
-    const status = brief(studio.status);
+    const status = studio.status?.level === "good" ? "" : brief(studio.status, studio.live.name);
     refill(problem, status, () => (status ? [new Text(status)] : []));
     start.hidden = isUnprepared(onAir) || studio.state === "live" || studio.state === "interrupted";
     disconnect.hidden = !live;

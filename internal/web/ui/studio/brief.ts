@@ -1,7 +1,7 @@
 // Streams' statuses in a few words, for lists.
 import { call } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
-import { wordsOf } from "../findings.ts";
+import { problemWords, wordsOf } from "../findings.ts";
 import { type Key, t } from "../i18n.ts";
 
 export type Statuses = Reply<"listStreamStatuses">["streams"];
@@ -17,12 +17,20 @@ const phases: Partial<Record<StreamStatus["phase"], Key>> = {
 };
 
 export async function getStatuses(): Promise<Statuses> {
-  return (await call<Reply<"listStreamStatuses">>("GET", "/api/v1/shoal/studio")).streams;
+  const [reply] = await Promise.all([call<Reply<"listStreamStatuses">>("GET", "/api/v1/shoal/studio"), problemWords]);
+  return reply.streams;
 }
 
 /** Returns "" for a stream that is healthy or off the air. */
-export function brief(status: StreamStatus | undefined): string {
+export function brief(status: StreamStatus | undefined, streamName: string): string {
+  if (status?.level === "good" && status.checking) return t("brief.checking");
   const phase = status && phases[status.phase];
-  const words = status?.problem && wordsOf(status.problem);
+  const words = status?.problem && wordsOf(status.problem, streamName);
   return [phase && t(phase), words ? t(words.title, words.args) : status?.problem?.text].filter(Boolean).join(" · ");
+}
+
+/** Like brief, but returns "" unless the stream needs attention. A break or a rehearsal does not. */
+export function briefProblem(status: StreamStatus | undefined, streamName: string): string {
+  const needsAttention = status?.problem || status?.level === "error" || status?.phase === "fallback";
+  return needsAttention ? brief(status, streamName) : "";
 }

@@ -28,6 +28,7 @@ const make: MakePanel = async (context) => {
   ];
   return settingPanel<SettingOf<"getCaptionsSetting">>(context, {
     name: "captions",
+    checks: "captioner saved_captions",
     title: "transcript.title",
     hint: "panel.captions.hint",
     on: "room.protocol.on",

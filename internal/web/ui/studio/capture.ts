@@ -107,6 +107,7 @@ export default function capturePanel(context: Context): Panel | undefined {
 
   const panel = settingPanel<Capture>(context, {
     name: "capture",
+    checks: "capture",
     source: true,
     title: "panel.capture.title",
     hint: "panel.capture.hint",

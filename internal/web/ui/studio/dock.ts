@@ -1,6 +1,7 @@
 // The tabs beside the studio's preview.
 import { el, find } from "../dom.ts";
 import { type IconName, icon } from "../icons.ts";
+import { reveal } from "../parts/reveal.ts";
 import { text } from "./text.ts";
 
 const icons = {
@@ -67,7 +68,20 @@ export class Dock {
 
   /** Selects the tab that contains the target of the URL's fragment. */
   followFragment(): void {
-    const pane = document.getElementById(location.hash.slice(1))?.closest(".pane");
+    this.selectTabOf(document.getElementById(location.hash.slice(1)));
+  }
+
+  /** Brings an element into view and focuses it. It may be in another tab, or a closed panel. */
+  reveal(element: HTMLElement): void {
+    this.selectTabOf(element);
+    reveal(element);
+    const target = element.querySelector<HTMLElement>(":scope > summary") ?? element;
+    if (target.tabIndex < 0) target.tabIndex = -1; // makes it focusable
+    target.focus();
+  }
+
+  private selectTabOf(element: Element | null): void {
+    const pane = element?.closest(".pane");
     const tab = [...this.buttons.keys()].find((name) => pane?.id === `pane-${name}`);
     if (tab) this.select(tab);
   }

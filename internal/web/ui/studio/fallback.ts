@@ -65,6 +65,7 @@ const make: MakePanel = (context) => {
 
   const panel = settingPanel<Fallback>(context, {
     name: "fallback",
+    checks: "fallback",
     title: "panel.fallback.title",
     hint: "panel.fallback.hint",
     fields: [

@@ -39,20 +39,20 @@ export class Header {
     else if (live.scheduledAt) say(since, "card.starts", { time: time(new Date(live.scheduledAt)) });
     else if (s.since && name === "ended") say(since, "card.ended", { time: time(new Date(s.since)) });
     else hush(since);
-    this.showStatus(statusOf(s, page));
+    this.showStatus(statusOf(s, page), live.name);
     find("#event-details").hidden ||= page.summarizing;
     this.showNext(state === "replay" ? live.uuid : isOpen(s) ? undefined : live.nextRef, !page.summarizing);
   }
 
   showReplay(replay: Live): void {
     this.showTitle(replay, "replay");
-    this.showStatus({ tone: "idle", key: "next.over" });
+    this.showStatus({ tone: "idle", key: "next.over" }, replay.name);
     this.showNext(replay.uuid, false);
   }
 
   private showTitle(live: Live, state: Studio["state"] | "break" | "rehearsal"): void {
+    if (find("#name").textContent !== live.name) nameTab(live.name); // StudioTab adds the problems
     find("#name").textContent = live.name;
-    nameTab(live.name);
     find<HTMLAnchorElement>("#watch").href = `/w/${encodeURIComponent(live.uuid)}`;
     find<HTMLAnchorElement>("#edit").href = `/my/videos/${encodeURIComponent(live.uuid)}`;
     const badge = find("#state");
@@ -61,12 +61,12 @@ export class Header {
     say(badge, `state.${state}`);
   }
 
-  private showStatus({ tone, key, until, problem }: Status): void {
+  private showStatus({ tone, key, until, problem }: Status, streamName: string): void {
     find("#event").setAttribute("data-tone", tone);
     setIcon(this.sign, icons[tone]);
     const args = until && { time: time(new Date(until.getTime() || Date.now())) };
     say(find("#event-text"), key, args);
-    const words = problem && wordsOf(problem);
+    const words = problem && wordsOf(problem, streamName);
     if (words) say(find("#event-problem"), words.title, words.args);
     else if (problem) say(find("#event-problem"), "finding.unknown", { detail: problem.text });
     else hush(find("#event-problem"));

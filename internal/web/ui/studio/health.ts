@@ -7,6 +7,7 @@ import { findingItem, wordsOf } from "../findings.ts";
 import { bitRate, fps, type Key, language, number, say } from "../i18n.ts";
 import { latencyMode } from "../player/pacing/margin.ts";
 import { announce } from "./announce.ts";
+import type { PromiseProblems } from "./promise-problems.ts";
 import { isFromBrowser } from "./status.ts";
 import { text } from "./text.ts";
 
@@ -22,7 +23,7 @@ export class Health {
   private readonly frames = new Chart("live.chart.frames", "live.chart.frames.summary", (n) => fps(n), chartSpan);
   private known: string[] | undefined;
 
-  constructor() {
+  constructor(private readonly problems: PromiseProblems) {
     find("#charts").append(this.rate.root, this.frames.root);
   }
 
@@ -30,10 +31,11 @@ export class Health {
     const sending = s.state === "live" || s.rehearsalRunning === true;
     const findings = (s.findings ?? []).filter((finding) => !radio || appliesToRadio(finding));
     find("#health-none").hidden = (sending && !s.fallback) || findings.length > 0;
-    refill(find("#findings"), [findings, language()], () =>
-      findings.map((finding) => findingItem(finding, isFromBrowser(s))),
+    const listed = findings.filter((finding) => !this.problems.covers(finding));
+    refill(find("#findings"), [listed, s.live.name, language()], () =>
+      listed.map((finding) => findingItem(finding, s.live.name, isFromBrowser(s))),
     );
-    this.announceNew(findings);
+    this.announceNew(findings, s.live.name);
 
     const samples = s.samples ?? [];
     const last = samples.at(-1)?.t ?? 0;
@@ -60,11 +62,12 @@ export class Health {
     if (reason) say(find("#whep-unavailable"), `live.whep.${reason}`);
   }
 
-  private announceNew(findings: Finding[]): void {
+  private announceNew(findings: Finding[], streamName: string): void {
     const { known } = this;
-    const fresh = known && findings.find(({ code, severity }) => severity !== "info" && !known.includes(code));
-    this.known = findings.map(({ code }) => code);
-    const words = fresh && wordsOf(fresh);
+    const keysOf = ({ code, items = [] }: Finding) => [code, ...items.map((item) => `${code}/${item}`)];
+    const fresh = known && findings.find((f) => f.severity !== "info" && keysOf(f).some((key) => !known.includes(key)));
+    this.known = findings.flatMap(keysOf);
+    const words = fresh && wordsOf(fresh, streamName);
     if (words) announce(words.title, words.args);
   }
 }

@@ -21,6 +21,7 @@ export default function ladderPanel(context: Context): Panel {
   const rungs = el("div", { "aria-live": "polite" });
   return settingPanel<Ladder>(context, {
     name: "ladder",
+    checks: "qualities",
     title: "panel.ladder.title",
     hint: "panel.ladder.hint",
     fields: [el("fieldset", { class: "choices" }, text("legend", "panel.ladder.sizes"), choices), rungs],

@@ -95,6 +95,7 @@ class LanguagesPanel {
     this.inputRow.hidden = true;
     this.setup.append(...(context.admin ? setupOffer() : [text("p", "interpreter.panel.setup")]));
     const { element } = this.frame;
+    element.setAttribute("data-checks", "interpreter language_input");
     element.addEventListener("toggle", () => element.open && this.attempt(() => this.prepare()));
     onSubmit(this.form, { done: "form.saved", send: () => this.addLanguage() });
   }

@@ -6,6 +6,7 @@ import { reportOutage } from "../failure-notice.ts";
 import { findingItem } from "../findings.ts";
 import { hush, language, number, percent, say, span, time } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
+import "../words/problems.ts";
 import { text } from "./text.ts";
 
 type Report = Reply<"getSummary">;
@@ -17,6 +18,7 @@ const extraPolls = 8;
 export class Outcome {
   /** Whether the broadcast's source was a browser. */
   fromBrowser = false;
+  streamName = "";
   private report: Report | undefined;
   private generation = 0;
 
@@ -44,19 +46,19 @@ export class Outcome {
   }
 
   private draw(): void {
-    showProblems(this.report, this.fromBrowser);
+    showProblems(this.report, this.streamName, this.fromBrowser);
     showUpload(this.report?.upload);
   }
 }
 
-function showProblems(report: Report | undefined, fromBrowser: boolean): void {
+function showProblems(report: Report | undefined, streamName: string, fromBrowser: boolean): void {
   const { problems = [], complete = false } = report ?? {};
   find("#summary-problems").textContent = complete || problems.length > 0 ? number(problems.length) : "";
   find("#problems-none").hidden = !report || (complete && problems.length > 0);
   say(find("#problems-none"), complete ? "room.problems.none" : "room.problems.unknown");
   refill(find("#problems"), [problems, language()], () =>
     problems.map((problem) => {
-      const item = findingItem(problem, fromBrowser);
+      const item = findingItem(problem, streamName, fromBrowser);
       const when = find(".quiet-text", item);
       const args = { n: number(problem.count), time: time(new Date(problem.since)) };
       hush(when);

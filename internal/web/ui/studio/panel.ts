@@ -117,6 +117,8 @@ export interface SettingForm<Value> {
   name: string;
   title: Key;
   hint?: Key;
+  /** The names of the setting's checks, separated by spaces. Their states appear in the closed panel. */
+  checks?: string;
   /** Set if the setting is one of the sources to choose from. */
   source?: boolean;
   /** The label of the button that saves the setting while it is off. */
@@ -161,6 +163,7 @@ export function settingPanel<Value>({ uuid, studio }: Context, spec: SettingForm
     failure,
     form,
   );
+  if (spec.checks) element.setAttribute("data-checks", spec.checks);
   let current: Setting<Value> | undefined;
   let saves = 0;
   let nextPoll = 0;
@@ -194,7 +197,7 @@ export function settingPanel<Value>({ uuid, studio }: Context, spec: SettingForm
     try {
       const setting = await call<Setting<Value>>("GET", url);
       if (!current) showFailure(failure, undefined);
-      if (saves === before) draw(setting, !current);
+      if (saves === before) draw(setting, !current || (current.value === null && setting.value !== null));
     } catch (error) {
       if (current) reportOutage(error);
       else showFailure(failure, error);
@@ -243,7 +246,9 @@ export function settingPanel<Value>({ uuid, studio }: Context, spec: SettingForm
     show: (latest) => {
       studio = latest;
       showSummary();
-      if (studio.state !== "replay" && current?.value !== null && performance.now() >= nextPoll) void poll();
+      // A setting that is off has a check's result if someone else has just turned it on.
+      const mayBeOn = current?.value !== null || element.querySelector(".promise") !== null;
+      if (studio.state !== "replay" && mayBeOn && performance.now() >= nextPoll) void poll();
     },
   };
 }

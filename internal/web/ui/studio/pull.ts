@@ -59,6 +59,7 @@ const makePanel: MakePanel = (context) => {
 
   const panel = settingPanel<Source>(context, {
     name: "pull",
+    checks: "camera",
     source: true,
     title: "panel.pull.title",
     hint: context.admin ? "panel.pull.hint" : "panel.pull.hint.public",

@@ -169,6 +169,7 @@ export default function restream(context: Context): Panel {
   });
   const panel = settingPanel<{ targets: Target[] }>(context, {
     name: "restream",
+    checks: "restream",
     title: "panel.restream.title",
     hint: "panel.restream.hint",
     fields: [takeover, list, el("div", {}, add)],

@@ -26,6 +26,7 @@ export default function soundOutputPanel(context: Context): Panel | undefined {
   const mono = el("input", { name: "mono", type: "checkbox" });
   const panel = settingPanel<Output>(context, {
     name: "soundout",
+    checks: "sound_output",
     title: "panel.soundout.title",
     hint: "panel.soundout.hint",
     fields: [

@@ -42,6 +42,7 @@ export async function stationPanel(context: Context): Promise<Panel> {
   const addresses = el("div", { class: "fields" });
   return settingPanel<SettingOf<"getStationSetting">>(context, {
     name: "station",
+    checks: "presenter playout",
     title: "panel.station.title",
     hint: "panel.station.hint",
     fields: [

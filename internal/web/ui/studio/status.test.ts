@@ -12,6 +12,9 @@ test("the status line follows the server's status", () => {
   const problem = { code: "no_keyframe" };
   const cases: [object, string, string][] = [
     [{ status: { phase: "live", level: "good" } }, "good", "room.status.good"],
+    [{ status: { phase: "live", level: "good", checking: true } }, "idle", "room.status.checking"],
+    [{ status: { phase: "live", level: "error", problem, checking: true } }, "error", "room.status.problem"],
+    [{ status: { phase: "schedule", level: "good", checking: true } }, "idle", "room.status.schedule"],
     [{ status: { phase: "live", level: "error", problem } }, "error", "room.status.problem"],
     [{ status: { phase: "schedule", level: "good" } }, "good", "room.status.schedule"],
     [{ status: { phase: "interrupted", level: "error" } }, "error", "live.health.lost"],

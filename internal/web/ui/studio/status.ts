@@ -46,10 +46,12 @@ export function statusOf(s: Studio, page: PageState): Status {
   if (!page.reachable) return { tone: "error", key: "room.status.unreachable" };
   if (s.state === "replay") return { tone: "idle", key: "next.over" };
   if (!s.status) return { tone: "idle", key: `state.${s.state}` };
-  const { phase, level, problem } = s.status;
-  const status = (key: Key): Status => ({ tone: level, key, ...(problem && { problem }) });
+  const { phase, level, problem, checking } = s.status;
+  const tone = level === "good" && checking ? "idle" : level;
+  const status = (key: Key): Status => ({ tone, key, ...(problem && { problem }) });
   switch (phase) {
     case "live":
+      if (checking && !problem) return status("room.status.checking");
       return status(problem ? "room.status.problem" : "room.status.good");
     case "starting":
       return status("room.status.silent");

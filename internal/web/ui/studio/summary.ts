@@ -23,6 +23,7 @@ export class Summary {
   /** Follows every poll, because the last broadcast's figures may be gone by the time they are shown. */
   show(s: Studio, shown: boolean): void {
     const { session } = s;
+    this.outcome.streamName = s.live.name;
     if (s.encoder) this.outcome.fromBrowser = isFromBrowser(s);
     // Between broadcasts, the session may be a rehearsal's.
     if (session && (isOpen(s) || (s.state === "ended" && !s.rehearsalRunning))) {
@@ -51,6 +52,7 @@ export class Summary {
   }
 
   showReplay(replay: Live): void {
+    this.outcome.streamName = replay.name;
     find("#summary-duration").textContent = figures(replay.duration ?? 0);
     this.draw(replay.uuid, replay.uuid, true);
     document.addEventListener("shoal:language", () => this.draw(replay.uuid, replay.uuid, true));
