@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"testing"
 
+	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
 )
@@ -55,7 +56,7 @@ func TestPromiseStrip(t *testing.T) {
 	s := ownSite(t)
 	hall := s.root.newStream("Main hall", object{"permanentLive": true, "saveReplay": true})
 	checks := "/api/v1/shoal/studio/" + hall.uuid + "/checks"
-	stop := s.publish(hall)
+	stop := s.publishWith(hall, encoder.Publisher{Source: clip.get(t).Loop(), Abort: true})
 	p := s.openAs(s.root, laptop)
 	p.Goto(s.URL + "/studio/" + hall.uuid)
 	p.Wait(waitTimeout, statusLine("The stream is healthy")+" && "+chip("source", "good")+" && "+chip("recording", "good"))
