@@ -12,12 +12,14 @@ import (
 	"shoal/cluster/join"
 	"shoal/cluster/state"
 	"shoal/internal/api"
+	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/network/control"
 )
 
 // Join implements control.Node.
 func (s *Service) Join(ctx context.Context, req control.JoinRequest) error {
 	hasData, err := s.hasData(ctx)
+	// An unreadable catalog does not prevent a join that discards the catalog anyway.
 	if err != nil && !req.Discard {
 		return err
 	}
@@ -46,8 +48,9 @@ func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, erro
 	}, s.Restart)
 }
 
-// checkDiscard refuses to discard a catalog whose recordings cannot be set aside with it. The new
-// cluster would recover them when their disk returns.
+// checkDiscard returns an error if a join would discard this node's catalog while the recordings
+// disk is unavailable. The recordings could then not be moved aside with the catalog, and the new
+// cluster would import them as videos when the disk returns.
 func (s *Service) checkDiscard(discards bool) error {
 	if err := s.Store.Err(); err != nil && discards {
 		return fmt.Errorf("cannot set this node's recordings aside: %w", err)
@@ -90,7 +93,7 @@ type (
 )
 
 // JoinRoutes describes the routes that join this node to a cluster, add another node to this
-// node's cluster, and choose or replace its voter.
+// node's cluster, choose or replace its voter, and show what only one node stores.
 type JoinRoutes struct{ *Service }
 
 // Operations implements api.Routes.
@@ -132,6 +135,14 @@ func (r JoinRoutes) Operations() []api.Operation {
 			Access:  api.Admin,
 			Summary: "Add the node that shows a pairing code.",
 		}, r.postNode),
+		api.Handle(api.Operation{
+			ID:      "listOnlyCopies",
+			Method:  "GET",
+			Path:    "/nodes/{id}/only-copies",
+			Subject: clusterapi.NodeSubject,
+			Access:  api.Admin,
+			Summary: "Count the videos that would be lost without a node.",
+		}, r.getOnlyCopies),
 		api.Handle(api.Operation{
 			ID:      "getVoter",
 			Method:  "GET",
@@ -187,7 +198,8 @@ func (r JoinRoutes) getNearby(c *api.Call, _, _ *api.None) (nearbyReply, error) 
 }
 
 func (r JoinRoutes) postPairing(c *api.Call, _, _ *api.None) (pairingReply, error) {
-	p, err := r.Pair(c.Context(), false)
+	const discardData = false
+	p, err := r.Pair(c.Context(), discardData)
 	return pairingReply{p.Code, p.Expires, api.EmptyIfNil(p.Addresses)}, joinError(err)
 }
 

@@ -2,7 +2,6 @@
 import { call, query } from "../api/call.ts";
 import type { Body, Reply } from "../api/types.ts";
 import { button, words } from "../buttons.ts";
-import { confirmed } from "../confirm.ts";
 import { el } from "../dom.ts";
 import { known, number, say } from "../i18n.ts";
 import { icon } from "../icons.ts";
@@ -40,10 +39,16 @@ async function dismiss({ kind, subject, event = "" }: Problem): Promise<boolean>
 }
 
 async function forgetDisk({ subject: node, name }: Problem): Promise<boolean> {
-  if (
-    !(await confirmed({ title: "problem.forget", text: "problem.forget.text", args: { name }, yes: "problem.forget" }))
-  )
-    return false;
+  const { confirmed } = await import("../confirm.ts");
+  const { onlyCopiesNotice } = await import("../nodes/only-copies.ts");
+  const isConfirmed = await confirmed({
+    title: "problem.forget",
+    text: "problem.forget.text",
+    args: { name },
+    yes: "problem.forget",
+    details: onlyCopiesNotice(node, true),
+  });
+  if (!isConfirmed) return false;
   await call("POST", `${problemsUrl}/forget-disk`, { json: { node } satisfies Body<"forgetDisk"> });
   return true;
 }
