@@ -109,7 +109,7 @@ func TestPromiseStrip(t *testing.T) {
 		s.rewrite(checks, func(reply object) {
 			reply["checks"] = append(reply["checks"].([]any),
 				object{"check": "stage_lights", "state": "bad", "reason": "lights_out", "text": "The lights are out.", "seconds": 1},
-				object{"check": "interpreter", "state": "bad", "item": "fr", "label": "fr", "reason": "unheard", "text": "Unheard.", "seconds": 1},
+				object{"check": "interpreter", "state": "bad", "item": "fr", "label": "fr", "reason": "unheard", "seconds": 1},
 			)
 		})
 		defer s.restore()
