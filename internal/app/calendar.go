@@ -2,6 +2,7 @@ package app
 
 import (
 	"context"
+	"errors"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -42,7 +43,21 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 	return nil
 }
 
-// isJobDormant stops the sources of a scheduled stream between its broadcasts.
+// localRecorder implements calendar.Recorder.
+type localRecorder struct{ node *streams }
+
+func (r localRecorder) IsOnlyNode() bool { return !r.node.agent.Several() }
+
+func (r localRecorder) DiskErr() error {
+	disk := r.node.store.Disk()
+	if disk.Low {
+		return errors.New("the recordings disk is full")
+	}
+	return disk.Err
+}
+
+// isJobDormant reports whether a job is the pull or capture of a scheduled stream that is between
+// broadcasts. The supervisor stops such a job.
 func (n *streams) isJobDormant(ctx context.Context, stream media.LiveID, name string) bool {
 	return (name == pull.Name || name == capture.Name) && n.calendar.IsIdle(ctx, stream)
 }
@@ -54,7 +69,7 @@ func (n *core) isClockCorrect() bool {
 	if synchronized := board.ClockSynchronized(); synchronized != nil && *synchronized {
 		return true
 	}
-	// Other systems do not run on boards that lack a clock.
+	// Only Linux runs on boards without a battery-backed clock, so trust any other system's clock.
 	return runtime.GOOS != "linux" || calendar.HardwareClockAgrees(os.DirFS("/"), time.Now())
 }
 

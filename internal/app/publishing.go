@@ -41,9 +41,11 @@ func (n *outputs) attachPublishing() {
 	})
 	n.agent.Handle(publishing.Service, queue.Serve)
 	n.mount(queue)
+	n.checks.Add(queue.Checks()...)
 	n.serve(untilCanceled("publishing", queue.Run))
 }
 
+// otherBoards lists the venue's nodes, except this one.
 func (n *database) otherBoards() []string {
 	return slices.DeleteFunc(n.venueNodes(), func(id string) bool { return id == n.agent.ID() })
 }

@@ -7,6 +7,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/network/outage"
 	"shoal/internal/storage/publishing/remote"
 	"shoal/internal/sys/retry"
 )
@@ -53,6 +54,7 @@ type attempt struct {
 	furthest int // the highest Percent
 	backoff  retry.Backoff
 	retryAt  time.Time
+	failures outage.Streak // since the last progress
 }
 
 // progress tracks the attempts at tasks. It is safe for concurrent use.
@@ -60,6 +62,7 @@ type progress struct {
 	mu sync.Mutex
 	// entries is indexed by task.key or, for a failure that concerns all its tasks, by destination.
 	entries map[string]*attempt
+	tasks   []task // those that are needed
 }
 
 // entry returns the attempts since the step or the user's request last changed.
@@ -102,6 +105,7 @@ func (p *progress) advance(t task, percent int) {
 		own.furthest = percent
 		own.backoff.Reset()
 		server.backoff.Reset()
+		own.failures, server.failures = outage.Streak{}, outage.Streak{}
 	}
 }
 
@@ -118,7 +122,9 @@ func (p *progress) finish(t task, err error) bool {
 	failure, ok := errors.AsType[*remote.Error](err)
 	if ok && (failure.Reason == remote.Unreachable || failure.Reason == remote.RateLimited) {
 		isNew := server.fail(failure)
-		own.retryAt = server.retryAt.Add(min(own.backoff.Next(), maxPromptDelay) - minRetryDelay) // others get a turn
+		// The whole server must wait. A task that keeps failing waits a little longer, so that the
+		// server's other tasks get a turn first.
+		own.retryAt = server.retryAt.Add(min(own.backoff.Next(), maxPromptDelay) - minRetryDelay)
 		return isNew
 	}
 	if time.Until(server.retryAt) <= 0 {
@@ -136,12 +142,15 @@ func (p *progress) finish(t task, err error) bool {
 
 func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 	delay := a.backoff.Next()
+	// The steps up to stepLive are urgent, such as removals and restrictions, and are retried
+	// sooner.
 	if a.step <= stepLive || slices.Contains(promptReasons, failure.Reason) {
 		delay = min(delay, maxPromptDelay)
 	}
 	a.retryAt = time.Now().Add(max(delay, failure.RetryAfter))
 	isNew = a.Reason != failure.Reason
 	a.Reason, a.Detail = failure.Reason, failure.Detail
+	a.failures = a.failures.After(failure)
 	return isNew
 }
 
@@ -153,6 +162,7 @@ func (p *progress) retain(tasks []task) {
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	p.tasks = tasks
 	maps.DeleteFunc(p.entries, func(key string, _ *attempt) bool { return !needed[key] })
 }
 

@@ -75,6 +75,7 @@ type task struct {
 	to      *destination
 	subject string // a video's UUID, a remoteLive's ID, "login" or "orphan"
 	step    step
+	title   string // of the video; empty for other subjects
 }
 
 func (t task) key() string { return t.to.ID + "/" + t.subject }
@@ -200,7 +201,7 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 		}
 		for _, it := range items {
 			if next := it.nextStep(); next != stepNone && (!waits || !next.publishes()) {
-				tasks = append(tasks, task{to: d, subject: it.uuid, step: next})
+				tasks = append(tasks, task{to: d, subject: it.uuid, step: next, title: it.title()})
 			}
 		}
 	}
@@ -231,6 +232,7 @@ func (q *Queue) perform(ctx context.Context, t task) {
 	if remote.ReasonOf(err) == remote.LoginNeeded {
 		err = errors.Join(err, q.expire(ctx, t.to))
 	}
+	// A canceled task has not failed, and must not be delayed by a backoff.
 	if ctx.Err() != nil {
 		err = nil
 	}
