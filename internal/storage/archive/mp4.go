@@ -56,12 +56,12 @@ func (p *plan) mp4File(uuid string) (file, error) {
 	if err != nil {
 		return file{}, err
 	}
-	size, err := strconv.ParseInt(header.Get("Content-Length"), 10, 64)
+	size, parseErr := strconv.ParseInt(header.Get("Content-Length"), 10, 64)
 	write := func(w io.Writer) error {
 		_, err := p.request(http.MethodGet, uuid, w)
 		return err
 	}
-	return file{size: size, write: write}, err
+	return file{size: size, write: write}, parseErr
 }
 
 // request copies a video's file to body, and returns the header that came with it.
@@ -71,6 +71,7 @@ func (p *plan) request(method, uuid string, body io.Writer) (http.Header, error)
 		return nil, err
 	}
 	r := p.call.Request.Clone(p.call.Context())
+	// Drop the client's headers, such as Range, because they refer to the ZIP file.
 	r.Method, r.Header = method, http.Header{}
 	w := &response{Writer: body, header: http.Header{}, status: http.StatusOK}
 	err = p.routes.ServeMP4(w, r, source)

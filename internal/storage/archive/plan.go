@@ -68,12 +68,14 @@ func (p *plan) addVideo(v *catalog.Video) error {
 	if err != nil {
 		p.routes.Log.Debug("video is not available for a ZIP download", "video", v.UUID, "error", err)
 		p.missing = append(p.missing, v.Name)
+		// The lookup also fails if the request was canceled. Only that is returned as an error.
 		return ctx.Err()
 	}
 	details, err := p.routes.Talks.Details(ctx, v)
 	if err != nil {
 		return err
 	}
+	// A video that is not a conference talk has no details, so use its own description and date.
 	if details == nil {
 		details = &talks.Details{Abstract: v.Description, Date: v.Created}
 		if !v.Published.IsZero() {

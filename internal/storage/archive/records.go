@@ -20,8 +20,8 @@ const (
 	versionDeflate = 20
 	versionZIP64   = 45
 	// madeByUnix keeps unzip from taking the names to be in an MS-DOS code page.
-	madeByUnix  = 3<<8 | versionZIP64
-	regularFile = 0o100644 << 16
+	madeByUnix  = 3<<8 | versionZIP64 // the high byte names the system, and 3 is Unix
+	regularFile = 0o100644 << 16      // the Unix mode is the high half of the external attributes
 
 	flagDescriptor = 1 << 3 // the checksum and sizes follow the contents
 	flagUTF8       = 1 << 11
@@ -81,12 +81,14 @@ func (e entry) extraFields(zip64 []int64) (r record) {
 	}
 	const hasModified = 1
 	r.uint16(timestampFieldID)
-	r.uint16(5)
+	r.uint16(5) // length of the field: one byte of flags and four of time
 	r = append(r, hasModified)
 	r.uint32(max(e.modified.Unix(), 0))
 	return r
 }
 
+// localHeader returns the record before a file's contents. Its checksum and sizes are only
+// placeholders, because the descriptor after the contents has the real values.
 func (e entry) localHeader() record {
 	var size int64
 	var zip64 []int64

@@ -21,8 +21,8 @@ var (
 	DiskFull    = &health.Reason{Code: "disk_full", Page: "/admin/storage", Email: health.Since030}
 	DiskLow     = &health.Reason{Code: "disk_low", Warning: true, Page: "/admin/storage", Email: health.Since030}
 
-	// DataDiskFailed means that the disk of the data directory hangs or is read-only. Its grace allows
-	// for a slow card.
+	// DataDiskFailed means that the disk of the data directory hangs or is read-only. Its grace period
+	// allows for a slow SD card.
 	DataDiskFailed = &health.Reason{Code: "data_disk_failed", Grace: 5 * time.Second, Audience: health.Admins, Email: health.Since070}
 )
 
@@ -43,6 +43,7 @@ func (s *Store) observeDisk(context.Context) ([]health.Result, error) {
 	// fault has its own reason, so that nobody is advised to unplug that disk.
 	refusesWrites := errors.Is(err, errDiskStalled) || diskio.IsReadOnly(err)
 	if refusesWrites && s.sharesDevice() {
+		// Unwrap removes the prefix "the recordings disk has failed", which would name the wrong disk.
 		return DataDiskFailed.IfError(errors.Unwrap(err)), nil
 	}
 	return DiskFailed.IfError(err), nil

@@ -23,6 +23,7 @@ func (c Config) Validate() error {
 	if c.Reserve < 0 || c.Reserve > 1<<50 {
 		errs = append(errs, fmt.Errorf("reserve_bytes is %d: must be between 0 and %d", c.Reserve, int64(1)<<50))
 	}
+	// The negated form also rejects NaN.
 	if !(c.ReservePercent >= 0 && c.ReservePercent <= 90) {
 		errs = append(errs, fmt.Errorf("reserve_percent is %v: must be between 0 and 90", c.ReservePercent))
 	}

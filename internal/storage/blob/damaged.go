@@ -14,8 +14,8 @@ const damagedDir = ".damaged"
 // argument owner is not a user, but the session to whose replay the media belongs. SetAside
 // returns the new directory.
 func (s *Store) SetAside(session, owner string) (string, error) {
-	dir, err := s.Recording(session)
-	if err := errors.Join(err, checkUUID(owner)); err != nil {
+	dir, sessionErr := s.Recording(session)
+	if err := errors.Join(sessionErr, checkUUID(owner)); err != nil {
 		return "", err
 	}
 	parent := filepath.Join(filepath.Dir(dir), damagedDir, owner)
@@ -34,6 +34,7 @@ func (s *Store) SetAside(session, owner string) (string, error) {
 	s.mu.Lock()
 	s.openCache.Remove(session)
 	s.mu.Unlock()
+	// MarkFinished measures the recording again, and so drops it from the disk usage.
 	return kept, s.MarkFinished(session)
 }
 

@@ -12,8 +12,9 @@ type Disk struct {
 // It holds several minutes of any stream.
 const maxHeadroom = 1 << 30
 
-// Spare returns the free bytes beyond the reserve and the headroom for running broadcasts. If the
-// result is negative, package retention deletes the oldest replays of 24/7 broadcasts.
+// Spare returns the free bytes beyond the reserve and the headroom for running broadcasts, which is
+// 5 % of the disk up to maxHeadroom. If the result is negative, package retention deletes the
+// oldest replays of 24/7 broadcasts.
 func (d Disk) Spare() int64 { return d.Free - d.Reserve - min(maxHeadroom, d.Total/20) }
 
 // Disk returns the disk's current space. The result is cached for a second.

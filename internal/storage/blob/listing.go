@@ -32,6 +32,7 @@ func (s *Store) listDisk(prefix string) ([]string, error) {
 	if err != nil {
 		return listIDs(s.recordingsDir, prefix)
 	}
+	// Only the list of recordings, whose names have no prefix, is cached.
 	if prefix != "" {
 		return listIDs(s.recordingsDir, prefix)
 	}

@@ -63,7 +63,8 @@ func (s *Store) PutPoster(video string, version int64, size PosterSize, jpeg []b
 	if err := checkUUID(video); err != nil {
 		return err
 	}
-	if version < 1 || !size.valid() || len(jpeg) > maxPosterSize || !bytes.HasPrefix(jpeg, []byte{0xff, 0xd8, 0xff}) {
+	hasJPEGSignature := bytes.HasPrefix(jpeg, []byte{0xff, 0xd8, 0xff})
+	if version < 1 || !size.valid() || len(jpeg) > maxPosterSize || !hasJPEGSignature {
 		return ErrInvalidPoster
 	}
 	s.posterMu.Lock()

@@ -16,6 +16,7 @@ func (s *Store) ReadSegment(session string, name m3u8.Name) (data []byte, found 
 	f := rec.OpenMerged(segment)
 	defer f.Close()
 	data = make([]byte, segment.Size())
+	// ReadAt may return io.EOF together with a full read, so only a short read is a failure.
 	if n, err := f.ReadAt(data, 0); n < len(data) {
 		return nil, true, err
 	}

@@ -126,6 +126,7 @@ func (s *Store) copyToDisk(ctx context.Context, session string) error {
 		return err
 	}
 	after, err := s.generation()
+	// A new generation means that the disk went away during the copy, which may be incomplete.
 	if err == nil && after != before {
 		return ErrDiskMissing
 	}

@@ -46,6 +46,7 @@ func (s *Store) NewDraft(session string) (*Draft, error) {
 	if err := s.Err(); err != nil {
 		return nil, err
 	}
+	// The draft gets the trash prefix, because Open deletes such directories after a crash.
 	d := &Draft{Dir: filepath.Join(s.recordingsDir, trashPrefix+session), store: s, session: session, finalDir: finalDir}
 	if err := os.Mkdir(d.Dir, 0o750); err != nil {
 		return nil, errors.Join(err, d.Close())

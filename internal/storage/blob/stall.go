@@ -10,6 +10,7 @@ const writeStallTimeout = 20 * time.Second
 // long, Store.Err reports that the disk does not respond.
 func (t *Target) WatchWrite() (done func()) {
 	s := t.store
+	// A spooled recording is written to the data directory, so it says nothing about the disk.
 	if t.spooled {
 		return func() {}
 	}

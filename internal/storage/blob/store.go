@@ -67,7 +67,7 @@ type Store struct {
 	disk             Disk
 	diskCheckedAt    time.Time // when disk was last updated
 	health           diskHealth
-	writingSince     map[*Target]time.Time // see Target.WatchWrite
+	writingSince     map[*Target]time.Time // when each recorder's running write began
 	copied           map[string]bool       // spooled, growing recordings that are mostly on the disk already
 
 	listing atomic.Pointer[listing]
@@ -183,6 +183,8 @@ func (s *Store) Begin(session string) (string, error) {
 		s.moveMu.Lock()
 		defer s.moveMu.Unlock()
 	} else if s.Err() != nil && s.Size(session) == 0 {
+		// The disk is unavailable and the recording is new. Once its directory exists in the spool,
+		// Recording returns that directory.
 		if err := os.MkdirAll(filepath.Join(s.spoolDir, session), 0o750); err != nil {
 			s.log.Warn("failed to record to the data directory; waiting for the recordings disk", "error", err)
 		}
@@ -207,7 +209,8 @@ func (s *Store) MarkFinished(session string) error {
 	if err != nil {
 		return err
 	}
-	if s.sizes[session] = size; size == 0 {
+	s.sizes[session] = size
+	if size == 0 {
 		delete(s.sizes, session)
 	}
 	return nil
@@ -223,6 +226,7 @@ func (s *Store) Open(session string) (*recording.Recording, error) {
 	s.mu.Lock()
 	r, ok := s.openCache.Get(session)
 	s.mu.Unlock()
+	// A cached recording is stale if it has since moved from the spool to the disk.
 	if ok && r.Dir() == dir {
 		return r, nil
 	}

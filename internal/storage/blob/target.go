@@ -15,8 +15,10 @@ type Target struct {
 	store   *Store
 	session string
 
-	spooled    bool // as of the last Open
-	generation int  // of the disk, as of the last Open
+	// These describe the last Open. A recording is spooled if it is in the data directory, because
+	// the recordings disk was unavailable. The generation increases whenever that disk returns.
+	spooled    bool
+	generation int
 
 	spoolFull      bool
 	spoolCheckedAt time.Time

@@ -19,14 +19,16 @@ func readUncached(path string) error {
 	// Direct I/O needs an aligned buffer.
 	page, err := unix.Mmap(-1, 0, os.Getpagesize(), unix.PROT_READ|unix.PROT_WRITE, unix.MAP_PRIVATE|unix.MAP_ANON)
 	if err != nil {
-		return nil
+		return nil // a lack of memory is not a failure of the device
 	}
 	defer func() { _ = unix.Munmap(page) }()
-	// The block layer reports a medium error as ENODATA, and an offline device as ENODEV.
-	if _, err := unix.Read(int(f.Fd()), page); !errors.Is(err, unix.EINVAL) && !errors.Is(err, unix.EINTR) {
-		return err
+	_, err = unix.Read(int(f.Fd()), page)
+	if errors.Is(err, unix.EINVAL) || errors.Is(err, unix.EINTR) {
+		return nil // direct I/O is not supported, or a signal has interrupted the read
 	}
-	return nil
+	// Any other error counts, not only EIO: the block layer reports a medium error as ENODATA, and
+	// an offline device as ENODEV.
+	return err
 }
 
 // devicePath returns the entry, in the sysfs directory list, of the block device that holds dir. It

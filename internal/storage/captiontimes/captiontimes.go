@@ -21,8 +21,10 @@ type Reader struct {
 	Trims    *trim.Store
 }
 
-// Timeline implements livecaptions.Options.Timeline.
+// Timeline implements livecaptions.Options.Timeline. It returns the time at which each segment
+// starts in a session's recording, or nil if this node has no replica of the recording.
 func (r Reader) Timeline(ctx context.Context, session string) (*livecaptions.Timeline, error) {
+	// This node's replica may lack a part of the recording.
 	partial := r.Replicas.IsShort(ctx, session)
 	rec, err := r.Replicas.Open(session)
 	if errors.Is(err, blob.ErrNotFound) {

@@ -126,6 +126,7 @@ func (g *Gallery) Run(ctx context.Context) error {
 			}
 		case <-recheck:
 			recheck = nil
+			// Try each postponed capture again, and keep only those that must still wait.
 			maps.DeleteFunc(postponed, func(uuid string, _ bool) bool { return g.capture(ctx, uuid) })
 		}
 		if recheck == nil && len(postponed) > 0 {
@@ -142,6 +143,7 @@ var errNotPublic = errors.New("stream is not public")
 func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
 	switch err := g.generate(ctx, uuid); {
 	case err == nil, ctx.Err() != nil, errors.Is(err, catalog.ErrNotFound):
+		// Success, a shutdown and a deleted video need no log entry.
 	case errors.Is(err, errNotPublic):
 		return false
 	case errors.Is(err, poster.ErrNoDecoder):
@@ -245,6 +247,7 @@ func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error
 	}
 	_, err = g.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Poster: &version})
 	if errors.Is(err, catalog.ErrNotFound) {
+		// The video was deleted meanwhile, so remove the files that were just stored.
 		return errors.Join(err, g.store.RemovePosters(uuid))
 	}
 	return err
@@ -255,6 +258,7 @@ func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error
 // catalog lists the stream as live, an ended stream in memory is from an earlier broadcast, so the
 // wait continues.
 func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, isListedLive bool) (Clip, error) {
+	// The cutoff says which of the stream's media may still be shown.
 	cutoff, err := g.catalog.Cutoff(ctx, string(id))
 	if err != nil {
 		return Clip{}, err

@@ -59,6 +59,7 @@ func (s *Service) holdRecording(ctx context.Context, session string) error {
 func (s *Service) ReleaseHeld(ctx context.Context) {
 	private := map[string]bool{} // the sessions whose replays have been made private
 	for {
+		// While the recordings disk is unavailable, held recordings may be invisible, so keep trying.
 		done := s.Store.Err() == nil
 		for _, dir := range s.recordingDirs() {
 			held, _ := os.ReadDir(filepath.Join(dir, heldDir)) // it rarely exists

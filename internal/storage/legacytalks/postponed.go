@@ -46,6 +46,8 @@ func (s *Service) ConvertPostponed(ctx context.Context) error {
 	if err != nil {
 		return &damage.Error{Part: damage.Settings, File: path, Err: fmt.Errorf("read postponed talks: %w", err)}
 	}
+	// Convert as much as possible, and collect the errors. An unavailable recordings disk counts as
+	// one, so that the file is kept for the next start.
 	err = s.Store.Err()
 	for _, r := range file.Rescues {
 		err = errors.Join(err, s.copyRescuedTalks(ctx, r))
@@ -98,6 +100,7 @@ func (s *Service) startPostponedTalk(ctx context.Context, id media.LiveID, h tal
 	if err != nil {
 		return err
 	}
+	// If the stream has an open session, the talk starts at the stream's next segment.
 	var at talks.Position
 	for _, session := range open {
 		if session.Video == stream.UUID {

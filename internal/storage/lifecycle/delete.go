@@ -81,6 +81,7 @@ func (m *Manager) hasViewers(session string) bool {
 // that session's start.
 func (m *Manager) runsWithTail(ctx context.Context, session string, end uint64) ([]recording.Listing, error) {
 	next, start, err := m.nextKept(ctx, session, end)
+	// No later session is kept, or nextKept has failed, in which case err is set.
 	if next == "" {
 		return nil, err
 	}
@@ -94,6 +95,7 @@ func (m *Manager) runsWithTail(ctx context.Context, session string, end uint64) 
 // nextKept returns the first later session of a broadcast whose media is kept, and its first segment.
 // It returns "" if there is none.
 func (m *Manager) nextKept(ctx context.Context, session string, end uint64) (next string, start uint64, err error) {
+	// Follow the chain of rollovers. The last session of a broadcast has no end segment.
 	for next = session; end != catalog.NoEndSegment; {
 		next = broadcast.NextSession(next)
 		status, err := m.Status(ctx, next)
@@ -143,6 +145,7 @@ func (m *Manager) eraseDiscarded(ctx context.Context, session string, end uint64
 	if err != nil {
 		return err
 	}
+	// The unreadable files may hold the start of session next, so keep them instead of erasing them.
 	if next != "" && m.mayHaveCorruptTail(session, end) {
 		_, err := m.opts.Store.SetAside(session, next)
 		return err

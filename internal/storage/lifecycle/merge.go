@@ -41,6 +41,7 @@ func (m *Manager) Merge(ctx context.Context, src, dst string) error {
 		m.removeIfEmpty(src)
 		return m.opts.Store.Err() // the media may be on the missing disk
 	case isRewindOnly(runs):
+		// The media was recorded only for rewinding, and must not become part of a replay.
 		return m.opts.Store.EraseRecording(src)
 	}
 	if err := m.copyRuns(ctx, src, dst, runs); err != nil {
@@ -159,7 +160,8 @@ func (m *Manager) confirmCopy(segments []recording.Listing, session string) erro
 	if err := errors.Join(err1, err2); err != nil {
 		return err
 	}
-	if len(recording.PlanMerge(runs, segments).Pieces) > 0 {
+	missing := recording.PlanMerge(runs, segments).Pieces
+	if len(missing) > 0 {
 		return ErrNoCopy
 	}
 	return recording.Sync(dir, runs)
@@ -192,7 +194,7 @@ func (m *Manager) moveTail(ctx context.Context, session string, runs []recording
 		from = status.EndSegment
 	}
 	if next == session {
-		return nil
+		return nil // the loop did not run, so there is no tail to cut off
 	}
 	return m.truncate(session, end)
 }
@@ -211,6 +213,7 @@ func (m *Manager) withoutExcluded(ctx context.Context, session string, runs []re
 // removeIfEmpty removes a recording's directory if the file system confirms that it has no media.
 func (m *Manager) removeIfEmpty(session string) {
 	if dir, err := m.opts.Store.Recording(session); err == nil {
-		_, _ = os.Remove(filepath.Join(dir, recording.HashCacheFile)), os.Remove(dir)
+		_ = os.Remove(filepath.Join(dir, recording.HashCacheFile))
+		_ = os.Remove(dir) // fails if any other file is left
 	}
 }

@@ -35,6 +35,7 @@ func (m *Manager) CanRecover(ctx context.Context) bool { return m.checkReady(ctx
 // RecoverRemote gives a video to a recording that is only in the bucket, unless it has one or was
 // deleted. It reports whether a video uses the recording afterwards.
 func (m *Manager) RecoverRemote(ctx context.Context, session string, runs []recording.Listing) (bool, error) {
+	// A mere reason to wait, such as errLater, is not an error here. The status gives the answer.
 	if err := m.createVideo(ctx, session, runs); isFailure(err) {
 		return false, err
 	}
@@ -49,7 +50,8 @@ func (m *Manager) createVideo(ctx context.Context, session string, runs []record
 	if summary.Duration == 0 {
 		return nil
 	}
-	// The command checks the status again, but it cannot see tombstones.
+	// RecoverRecording checks the status too, but it cannot see the deletions that old releases
+	// recorded outside the catalog (tombstones). m.Status includes those.
 	status, err := m.Status(ctx, session)
 	if err != nil {
 		return err
@@ -66,7 +68,7 @@ func (m *Manager) createVideo(ctx context.Context, session string, runs []record
 	if err != nil {
 		return err
 	}
-	if v == nil {
+	if v == nil { // the catalog has created no video
 		return errLater
 	}
 	m.opts.Log.Warn("recording recovered",

@@ -32,10 +32,10 @@ type sweepState struct {
 	pending   map[string]error // why each unsettled session is waiting
 	repaired  map[string]int64 // the size of each unsettled session after its repair
 
-	boundaries  map[string]boundary // see watchBoundaries
+	boundaries  map[string]boundary // where each recording with an uncertain end was last seen to end
 	provisional []string            // sessions that were settled while Recovery.Provisional was true
 
-	unexplainedSince map[string]time.Time // see settleDiscarded
+	unexplainedSince map[string]time.Time // when each possibly unintended deletion was first seen
 }
 
 // Rescan makes the next Sweep list the store even if its size is unchanged.
@@ -66,7 +66,9 @@ func (m *Manager) Sweep(ctx context.Context) error {
 	p.ready = sync.OnceValue(func() error { return m.checkReady(ctx) })
 	pending := map[string]error{}
 	for _, session := range sessions {
-		if !s.settled.update(session, m.opts.Store.Size(session)) {
+		// update marks the session as settled in advance. That is undone below if settle fails.
+		isNewOrChanged := s.settled.update(session, m.opts.Store.Size(session))
+		if !isNewOrChanged {
 			continue
 		}
 		err := p.settle(ctx, session)
@@ -121,7 +123,7 @@ type pass struct {
 	sessions []string // sorted
 	ready    func() error
 	repaired map[string]int64
-	previous map[string]string // see predecessor; nil until needed
+	previous map[string]string // the session from which each one rolled over; nil until needed
 }
 
 // settle does what a recording's status requires.
@@ -165,7 +167,7 @@ func (p *pass) settle(ctx context.Context, session string) error {
 		return err
 	case len(runs) == 0:
 		p.removeIfEmpty(session)
-		return p.opts.Store.Err()
+		return p.opts.Store.Err() // the media may be on a missing disk
 	case status.State == catalog.RecordingUnknown && isRewindOnly(runs):
 		return p.opts.Store.EraseRecording(session)
 	}

@@ -1,7 +1,6 @@
 package lifecycle
 
 import (
-	"cmp"
 	"context"
 	"crypto/sha256"
 	"time"
@@ -48,14 +47,18 @@ func (p *pass) settleDiscarded(ctx context.Context, session string, end uint64) 
 	if err := p.ready(); err != nil {
 		return err
 	}
-	since, ok := p.sweep.unexplainedSince[session]
-	if !ok {
+	// Wait for tombstoneDelay, because the tombstone that explains the deletion may still arrive.
+	since, seenBefore := p.sweep.unexplainedSince[session]
+	if !seenBefore {
 		p.sweep.unexplainedSince[session] = p.opts.Now()
 	}
-	if !ok || p.opts.Now().Sub(since) < tombstoneDelay {
+	if !seenBefore || p.opts.Now().Sub(since) < tombstoneDelay {
 		return errLater
 	}
-	return cmp.Or(p.Merge(ctx, session, rescuedSession(session)), errLater) // the next sweep creates the video
+	if err := p.Merge(ctx, session, rescuedSession(session)); err != nil {
+		return err
+	}
+	return errLater // the next sweep creates the video
 }
 
 // rescuedSession returns the same UUID on every node, so that replicas become one video.

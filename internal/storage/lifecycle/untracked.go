@@ -44,6 +44,7 @@ func (m *Manager) watchBoundaries(ctx context.Context) error {
 // watchBoundary adds a session to those of watchBoundaries.
 func (m *Manager) watchBoundary(session string) {
 	if _, ok := m.sweep.boundaries[session]; !ok {
+		// The zero value is a placeholder, which the next watchBoundaries replaces.
 		m.sweep.boundaries[session] = boundary{}
 		m.Rescan()
 	}
@@ -70,6 +71,7 @@ func (m *Manager) recoverRollover(ctx context.Context, session string, status *c
 		end = min(end, l.Run.First)
 	}
 	own := recording.SummaryOf(recording.Slice(runs, 0, end))
+	// Change nothing if the new end would leave the recording empty, or would cut nothing off.
 	if own.Duration == 0 || len(recording.Slice(runs, end, status.EndSegment)) == 0 {
 		return nil
 	}

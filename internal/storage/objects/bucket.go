@@ -62,7 +62,7 @@ func Open(cfg Config, reg prometheus.Registerer) (*Bucket, error) {
 	}
 	b.core, err = minio.NewCore(endpoint.Host, &minio.Options{
 		Creds: credentials.NewStaticV4(cfg.AccessKey, cfg.SecretKey, ""), Secure: b.secure, Region: cfg.Region, BucketLookup: lookup,
-		Transport: hostGuard{b.transport, endpoint.Hostname()}, MaxRetries: 1,
+		Transport: hostGuard{b.transport, endpoint.Hostname()}, MaxRetries: 1, // a single attempt, because callers retry
 	})
 	if err != nil {
 		return nil, fmt.Errorf("open S3 bucket: %w", err)
@@ -165,6 +165,7 @@ func (b *Bucket) get(reqCtx *stallContext, name string, offset, size int64) ([]b
 		return nil, fmt.Errorf("received %d bytes, expected %d: %w", info.Size, size, io.ErrUnexpectedEOF)
 	}
 	data := make([]byte, size)
+	// Read in steps of about 64 KiB, and restart the stall timer after each.
 	for filled := 0; filled < len(data); {
 		n, err := io.ReadAtLeast(body, data[filled:], min(len(data)-filled, 64<<10))
 		filled += n

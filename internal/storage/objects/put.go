@@ -74,12 +74,15 @@ type upload struct {
 // case the server checks each part against its Content-MD5 header instead.
 func (u *upload) send() (tag string, err error) {
 	// For a very large object, use the smallest whole number of MiB that stays within maxParts.
-	partBytes := max(u.partSize, (u.size/maxParts+1<<20)>>20<<20)
+	const mebibyte = 1 << 20
+	partBytes := max(u.partSize, (u.size/maxParts/mebibyte+1)*mebibyte)
 	if u.size <= partBytes {
 		sum, err := u.digest(0, u.size)
 		if err != nil {
 			return "", err
 		}
+		// The empty string omits the SHA-256 checksum. TLS already protects the body, so over HTTPS
+		// the library need not compute one either.
 		_, err = u.core.PutObject(u.request, u.bucket, u.key, u.body(0, u.size), u.size, base64.StdEncoding.EncodeToString(sum), "",
 			minio.PutObjectOptions{ContentType: contentType, DisableContentSha256: u.secure})
 		return hex.EncodeToString(sum), err
@@ -195,6 +198,8 @@ func (u *upload) findInterrupted() (id string, uploaded map[int]minio.ObjectPart
 // listMultipartUploads lists the incomplete multipart uploads whose keys start with prefix.
 func (b *Bucket) listMultipartUploads(reqCtx *stallContext, prefix string) (all []minio.ObjectMultipartInfo, err error) {
 	for key, id := "", ""; ; {
+		// Request pages of 1,000 uploads, without a delimiter. Stop as well if the markers do not
+		// advance, because the loop would otherwise never end.
 		page, err := b.core.ListMultipartUploads(reqCtx, b.bucket, prefix, key, id, "", 1000)
 		if err != nil {
 			return nil, err

@@ -196,12 +196,14 @@ func (in *copiesRequest) apply(c *videoCopy, v *catalog.Video, kind string, keep
 	case in.Action == "replace":
 		c.replace(keepOld)
 	case in.Action == "remove", c.Refusal != "" && c.hasUpload():
+		// Delete what the server has. A refused upload is deleted too, so that it can start anew.
 		c.Discard = c.hasBegun()
 	case c.Ref.ID != "" && kind == kindWebDAV: // sending its details again checks that it exists
 		c.Retry, c.Details = true, ""
 	case c.Ref.ID != "": // the queue asks the server again whether it plays
 		c.Retry, c.Playable = true, false
 	}
+	// A new request forgets the refusal. Clearing Details makes the queue send the texts again.
 	if c.Refusal != "" {
 		c.Refusal, c.Details = "", ""
 	}
@@ -234,10 +236,10 @@ func (q *Queue) switchLive(c *api.Call, _ *api.None, in *liveRequest) (none api.
 			l.Chosen, l.Details = 0, "" // a Chosen of 0 turns the remote live off
 		}
 	})
-	previous := d.liveOf(v.UUID)
 	if err != nil {
 		return none, err
 	}
+	previous := d.liveOf(v.UUID) // d is still the state from before the update
 	if in.On || previous == nil {
 		return none, nil
 	}

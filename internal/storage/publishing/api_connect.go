@@ -172,6 +172,7 @@ func (q *Queue) logOut(ctx context.Context, d *destination) {
 	ctx, cancel := context.WithTimeout(ctx, logoutTimeout)
 	defer cancel()
 	client := q.account(d)
+	// Renew an expired token without saving the result, because the login is about to be revoked.
 	client.Renew = func(ctx context.Context, _ string) (string, error) {
 		tokens, err := q.anonymous(d).Refresh(ctx, d.Tokens)
 		return tokens.Access, err

@@ -74,7 +74,8 @@ func (q *Queue) getStatus(c *api.Call, query *statusQuery, _ *api.None) (Status,
 		}
 		s := d.status()
 		for _, it := range slices.Backward(items) {
-			next, a := it.nextStep(), d.activityOf(it.uuid, activities)
+			next := it.nextStep()
+			a := d.activityOf(it.uuid, activities)
 			if next.publishes() && q.awaitsReview(c.Context(), d) {
 				a = activity{Reason: grants.WaitReason}
 			}
@@ -107,7 +108,9 @@ func (d *destination) status() DestinationStatus {
 	}
 }
 
-// activityOf returns the state of a subject's task, or what holds up the whole destination.
+// activityOf returns the state of a subject's task, or what holds up the whole destination. The
+// subject is a video or a remote live. all is the leader's report, by task key or destination ID,
+// and is nil if the leader is unreachable.
 func (d *destination) activityOf(subject string, all map[string]activity) activity {
 	own := all[task{to: d, subject: subject}.key()]
 	switch {
@@ -159,6 +162,9 @@ func (it *item) isPrivate() bool {
 	return isSettled && it.Privacy == catalog.Private
 }
 
+// state returns CopyStatus.State. An empty Ref.ID means that the server has no finished copy.
+// isRetrieved means that the copy was downloaded as a private video, isMissed that the video was
+// deleted for space before its upload, and isUnmatched that a restore has lost the video.
 func (it *item) state(a activity) string {
 	next := it.nextStep()
 	switch {
@@ -199,6 +205,7 @@ func (q *Queue) liveStatuses(c *api.Call, d *destination, only string, activitie
 			continue
 		}
 		s := LiveStatus{UUID: l.Stream}
+		// Details is set once the remote live and its restream are prepared.
 		if l.Details != "" {
 			s.URL, s.Job = l.Ref.URL, q.Restreams.Status(c, stream.LiveID(), l.ID)
 		}

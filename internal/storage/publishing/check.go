@@ -47,7 +47,7 @@ func (c *checker) refresh(ctx context.Context) error {
 	if index == c.index {
 		return nil
 	}
-	accounts, err := store.destinations(ctx, 0)
+	accounts, err := store.destinations(ctx, 0) // of all users
 	if err != nil {
 		return err
 	}
@@ -95,6 +95,7 @@ func (c *checker) observeCopies(ctx context.Context) ([]health.Result, error) {
 	for _, refusal := range c.problems.Refusals {
 		broken = append(broken, publicationFailed.Broken(refusal.Video, refusal.Detail).For(refusal.Account.ID, refusal.Account.Name))
 	}
+	// List the failures first, so that the limit drops the other results.
 	results := slices.Concat(broken, others)
 	return results[:min(len(results), maxReportedCopies)], nil
 }

@@ -44,6 +44,7 @@ func (a *attempt) result(subject string, reason *health.Reason) (health.Result, 
 		return health.Result{}, false
 	}
 	if a.failures.Err == nil {
+		// Nothing has failed. That is worth reporting only while the file is being sent.
 		return health.Kept(subject), a.Sending
 	}
 	isWait := slices.Contains(waitReasons, remote.ReasonOf(a.failures.Err))

@@ -46,7 +46,7 @@ func (c set) Apply(tx *state.Tx) (any, error) {
 	}
 	current, err := c.current(context.Background(), tx)
 	switch {
-	case err != nil:
+	case err != nil: // returned below
 	case current != c.Old:
 		err = errConflict
 	case c.Video == "" && c.Value == "":

@@ -29,6 +29,7 @@ func openDownload(ctx context.Context, m Media, v *catalog.Video) (remote.File, 
 	etag := head.header.Get("ETag")
 	copyRange := func(ctx context.Context, w io.Writer, offset, length int64) error {
 		get := &download{wantStatus: http.StatusPartialContent, wantBytes: length, body: w}
+		// If-Match makes the request fail if the recording has changed since the HEAD request.
 		header := http.Header{"If-Match": {etag}, "Range": {fmt.Sprintf("bytes=%d-%d", offset, offset+length-1)}}
 		return get.run(ctx, m, v, "GET", header)
 	}
@@ -98,6 +99,7 @@ func (d *download) run(ctx context.Context, m Media, v *catalog.Video, method st
 
 func (d *download) Header() http.Header { return d.header }
 
+// WriteHeader keeps the first status, as a real http.ResponseWriter does.
 func (d *download) WriteHeader(status int) { d.status = cmp.Or(d.status, status) }
 
 func (d *download) Write(p []byte) (int, error) {

@@ -44,6 +44,8 @@ func liveDetails(d *destination, v *catalog.Video) string {
 		v.Privacy, v.Licence, v.Category, v.Language, v.Comments, v.Download)
 }
 
+// isOff reports whether the user has turned the remote live off. Otherwise, Chosen is the privacy that
+// the stream had when it was turned on.
 func (l remoteLive) isOff() bool { return l.Chosen == 0 }
 
 func (l *remoteLive) forgetRef() { l.Ref, l.Details = remote.Ref{}, "" }
@@ -102,9 +104,10 @@ func (q *Queue) syncLive(ctx context.Context, t task) error {
 	l := *t.liveIn(t.to)
 	stream, err := q.streamOf(ctx, l)
 	switch {
-	case err != nil:
+	case err != nil: // returned below
 	case l.mustRelease(stream):
-		err = q.releaseLive(ctx, t, l, stream == nil)
+		turnOff := stream == nil
+		err = q.releaseLive(ctx, t, l, turnOff)
 	case l.Ref.ID == "":
 		return q.createLive(ctx, t, l)
 	case l.UsedBy != l.Stream && stream.Privacy != catalog.Public:
@@ -118,6 +121,7 @@ func (q *Queue) syncLive(ctx context.Context, t task) error {
 		err = q.prepareLive(ctx, t, l, stream)
 	}
 	if errors.Is(err, remote.ErrGone) {
+		// The live was deleted on the server. Forget it, so that the next step creates another.
 		return errors.Join(err, q.saveLive(ctx, t, (*remoteLive).forgetRef))
 	}
 	return err
@@ -180,12 +184,14 @@ func watchStep(stream *catalog.Video) step {
 func (q *Queue) watchLive(ctx context.Context, t task) error {
 	l := *t.liveIn(t.to)
 	err := q.account(t.to).CheckLive(ctx, l.Ref)
-	if !errors.Is(err, remote.ErrGone) && remote.ReasonOf(err) != remote.Moderation {
-		return err
+	isGoneOrBlocked := errors.Is(err, remote.ErrGone) || remote.ReasonOf(err) == remote.Moderation
+	if !isGoneOrBlocked {
+		return err // nil if the live is fine
 	}
 	if err := q.Restreams.Remove(ctx, media.LiveID(l.UsedBy), l.ID); err != nil {
 		return err
 	}
+	// Empty details mark the live as not prepared.
 	return q.saveLive(ctx, t, func(l *remoteLive) { l.Details = "" })
 }
 

@@ -25,6 +25,8 @@ func (d *destination) name() string {
 	return d.Username + "@" + host
 }
 
+// client returns the HTTP client for a destination. Only one that an administrator has entered may be
+// at a private address.
 func (q *Queue) client(d *destination) *remote.Client {
 	if d.Admin {
 		return q.private
@@ -67,6 +69,7 @@ func (q *Queue) renew(task context.Context, id, rejected string) (string, error)
 	case <-task.Done():
 		return "", task.Err()
 	}
+	// ctx ends renewGrace after the task does, which leaves time to receive and save new tokens.
 	ctx, cancel := context.WithCancel(context.WithoutCancel(task))
 	defer cancel()
 	defer context.AfterFunc(task, func() { time.AfterFunc(renewGrace, cancel) })()
@@ -76,7 +79,7 @@ func (q *Queue) renew(task context.Context, id, rejected string) (string, error)
 		return "", err
 	}
 	if d.Tokens.Access != rejected {
-		return d.Tokens.Access, nil
+		return d.Tokens.Access, nil // another call has already renewed the login
 	}
 	// Ask the server for new tokens, unless an earlier call already has and failed to commit them.
 	if q.unsaved[id].previous != d.Tokens {

@@ -127,7 +127,7 @@ func (it *item) nextCopyStep() step {
 // was still processing it.
 func (it *item) nextFreedStep() step {
 	switch {
-	case it.to.Kind != kindPeerTube:
+	case it.to.Kind != kindPeerTube: // a copy on WebDAV needs no further step
 	case !it.Confirmed:
 		return stepReveal
 	case !it.Playable && it.isReplacing():

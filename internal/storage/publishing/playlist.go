@@ -59,6 +59,7 @@ func (q *Queue) list(ctx context.Context, it *item) error {
 			talks = append(talks, other.Ref)
 		}
 	}
+	// playlist is now the last known ID, from this copy or from another talk of the same channel.
 	playlist, err = q.preparePlaylist(ctx, it, playlist)
 	if err != nil {
 		return err
@@ -79,7 +80,7 @@ func (q *Queue) preparePlaylist(ctx context.Context, it *item, known string) (st
 	account, name := q.account(it.to), it.source.event.Name
 	playlist, err := account.FindPlaylist(ctx, known, name)
 	switch {
-	case err != nil:
+	case err != nil: // returned below
 	case playlist == "":
 		if err := q.checkChannel(ctx, it.to); err != nil {
 			return "", err

@@ -33,7 +33,7 @@ type OnlyCopy struct {
 
 // Problems returns the problems of all users.
 func (s *Store) Problems(ctx context.Context) (p Problems, err error) {
-	all, err := s.destinations(ctx, 0)
+	all, err := s.destinations(ctx, 0) // of all users
 	if err != nil {
 		return p, err
 	}
@@ -52,6 +52,8 @@ func (s *Store) Problems(ctx context.Context) (p Problems, err error) {
 		}
 		for _, video := range videos {
 			it, err := s.item(ctx, d.ID, video)
+			// A hidden copy that is due for removal gets Discard only once it is safe to delete. Until
+			// then, it may be the only copy.
 			if err == nil && it.nextStep().removes() && !it.Discard {
 				p.OnlyCopies = append(p.OnlyCopies, OnlyCopy{Video: video, Title: cmp.Or(it.source.name, it.Name), Account: d.name()})
 			}

@@ -75,6 +75,8 @@ func (p *progress) entry(key string, s step, revision int) *attempt {
 	return a
 }
 
+// entriesOf returns the attempts at a task, and those that concern its whole server. The server's
+// entry has no step of its own.
 func (p *progress) entriesOf(t task) (own, server *attempt) {
 	return p.entry(t.key(), t.step, t.to.Revision), p.entry(t.to.ID, stepNone, t.to.Revision)
 }
@@ -128,6 +130,7 @@ func (p *progress) finish(t task, err error) bool {
 		return isNew
 	}
 	if time.Until(server.retryAt) <= 0 {
+		// The server was not the problem this time and its wait is over, so forget its failures.
 		delete(p.entries, t.to.ID)
 	}
 	if err == nil {

@@ -51,7 +51,7 @@ type Options struct {
 // concurrent use.
 type Queue struct {
 	Options
-	public, private *remote.Client
+	public, private *remote.Client // only private may connect to addresses on a private network
 	progress        progress
 
 	renewing chan struct{}      // held while a login is renewed
@@ -117,6 +117,7 @@ func (q *Queue) Run(ctx context.Context) error {
 		q.reschedule(ctx, &plan)
 		for _, r := range running {
 			isNeeded := slices.ContainsFunc(plan.tasks, func(t task) bool { return t.key() == r.key() && t.step == r.step })
+			// Cancel an obsolete transfer, which may take hours. Other steps are short and may finish.
 			if !isNeeded && r.step.transfers() {
 				r.cancel()
 			}
@@ -168,7 +169,7 @@ func (q *Queue) reschedule(ctx context.Context, s *schedule) {
 
 // tasks lists the work of all destinations, the most urgent first.
 func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
-	all, err := q.Store.destinations(ctx, 0)
+	all, err := q.Store.destinations(ctx, 0) // of all users
 	if err != nil {
 		return nil, err
 	}
@@ -217,7 +218,7 @@ func (q *Queue) awaitsReview(ctx context.Context, d *destination) bool {
 func (q *Queue) perform(ctx context.Context, t task) {
 	err := q.Cluster.Node.Consistent(ctx)
 	switch {
-	case err != nil:
+	case err != nil: // the replicated state may be stale, so skip the step and record the failure
 	case t.step == stepRenew:
 		_, err = q.renew(ctx, t.to.ID, t.to.Tokens.Access)
 	case t.step == stepLeave:

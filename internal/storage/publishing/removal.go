@@ -65,7 +65,7 @@ func (q *Queue) checkReadable(ctx context.Context, it *item, reason remote.Reaso
 	if catalog.IgnoreNotFound(err) != nil {
 		return err
 	}
-	if err != nil {
+	if err != nil { // the video no longer exists
 		return &remote.Error{Reason: reason}
 	}
 	if !q.isReadable(ctx, &v) {
@@ -88,6 +88,7 @@ func (q *Queue) secureOnlyCopy(ctx context.Context, it *item) error {
 	default:
 		return err
 	}
+	// The download may take hours, so only request it here. The queue then runs it as stepRetrieve.
 	if !it.Retrieving {
 		err := q.save(ctx, it, func(c *videoCopy) { c.Retrieving = true })
 		return cmp.Or[error](err, waiting)
@@ -115,7 +116,9 @@ func detailOf(err error) string {
 	return err.Error()
 }
 
-// hide moves one of an item's copies on WebDAV to where no link leads.
+// hide moves one of an item's copies on WebDAV to where no link leads. transferOf selects the
+// current copy or the replaced one. The new place is saved in Hidden before the move, so that an
+// interrupted move cannot lose the copy. Confirmed is set once the move is done.
 func (q *Queue) hide(ctx context.Context, it *item, transferOf func(*videoCopy) *transfer) error {
 	folder, t := q.folder(it.to), transferOf(&it.videoCopy)
 	if t.Confirmed {

@@ -10,6 +10,8 @@ import (
 
 // replace has the video uploaded again. The old copy stays until the new one works, unless keepOld is false.
 func (c *videoCopy) replace(keepOld bool) {
+	// Discard the current transfer instead of keeping it if it is unfinished or already being removed,
+	// or if an older copy is being kept.
 	if !keepOld || c.Ref.ID == "" || c.Discard || c.isReplacing() {
 		c.Discard = c.transfer.hasBegun()
 		return
@@ -24,6 +26,8 @@ func (c *videoCopy) isReplacing() bool { return c.Replaced.Ref.ID != "" }
 func (c *videoCopy) revert() {
 	c.transfer, c.Replaced = c.Replaced, transfer{}
 	c.Confirmed = false // it meant that the old copy was hidden, which must now be undone
+	// Kept is the privacy of a copy whose video was deleted to free space. The old copy must be
+	// private if it shows something that was trimmed away.
 	if c.Kept != 0 && c.RemovedPart {
 		c.Kept = catalog.Private
 	}
@@ -72,6 +76,7 @@ func (q *Queue) hideOld(ctx context.Context, it *item) error {
 	if err != nil && !errors.Is(err, remote.ErrGone) {
 		return err
 	}
+	// Take the old copy out of its playlist, but continue if the server refuses that.
 	if _, err := splitRefusal(q.removeEntry(ctx, it, &it.Replaced)); err != nil {
 		return err
 	}

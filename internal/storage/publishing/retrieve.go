@@ -41,8 +41,10 @@ func (q *Queue) retrieve(ctx context.Context, it *item) (isSafe bool, err error)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
 		return false, q.fetchCopy(ctx, it, &original)
-	case err != nil, v.State == catalog.Processing:
+	case err != nil:
 		return false, err
+	case v.State == catalog.Processing:
+		return false, nil
 	case v.State != catalog.Published, v.Duration < minDuration, !q.isReadable(ctx, &v):
 		return false, fmt.Errorf("the video %q is incomplete or unreadable; delete it to try again", v.Name)
 	}
@@ -72,10 +74,12 @@ func (q *Queue) originalOf(ctx context.Context, it *item) (catalog.Video, error)
 
 // fetchCopy downloads a copy, and uploads it to its original's channel.
 func (q *Queue) fetchCopy(ctx context.Context, it *item, original *catalog.Video) error {
+	// Pacing zero bytes only checks whether a transfer may begin on the current Internet line.
 	if _, err := q.pace(ctx, 0); err != nil {
 		return err
 	}
 	folder, place := q.folder(it.to), it.Ref
+	// On WebDAV, Confirmed means that the copy has been moved to its hiding place.
 	if it.Confirmed {
 		place = it.Hidden
 	}

@@ -68,7 +68,8 @@ func isPending(err error) bool {
 	return reason == remote.Processing || reason == remote.Moderation
 }
 
-// awaitBoards fails while a step that uploads or reveals a video must wait for the boards.
+// awaitBoards fails while a step that uploads or reveals a video must wait for the boards. A board
+// is a venue's node, on which a deletion or restriction of the video may still be queued.
 func (q *Queue) awaitBoards(ctx context.Context, t task) error {
 	if t.step != stepUpload && t.step != stepReveal {
 		return nil
@@ -172,12 +173,14 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 			return err
 		}
 	}
+	// Record the languages before sending them, so that their captions can be deleted even if this
+	// step is interrupted. Empty Details make the queue repeat the step in that case.
 	if err := q.save(ctx, it, func(c *videoCopy) { c.Details, c.Languages = "", v.Languages }); err != nil {
 		return err
 	}
 	err = server.Describe(ctx, it.Ref, v)
 	if errors.Is(err, remote.ErrUnusable) && it.Retry {
-		return err
+		return err // syncCopy then uploads the video again
 	}
 	refusal, err := splitRefusal(err)
 	if err != nil {

@@ -48,6 +48,7 @@ func update[T any](ctx context.Context, s *Store, c set, change func(*T) error) 
 			return nil
 		}
 		_, err = s.proposer.Propose(ctx, c)
+		// Repeat only after a conflict with a concurrent change. Success or any other error is final.
 		if !errors.Is(err, errConflict) || retry.Sleep(ctx, updateInterval) != nil {
 			break
 		}

@@ -14,7 +14,7 @@ import (
 func (q *Queue) upload(ctx context.Context, t task, it *item) error {
 	refusal, err := splitRefusal(q.send(ctx, t, it))
 	if refusal == "" {
-		return err
+		return err // nil, or a failure that the queue retries
 	}
 	return q.save(ctx, it, func(c *videoCopy) { c.Refusal = refusal })
 }
@@ -45,6 +45,7 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 			return err
 		}
 	}
+	// Saving also reads the record again, which may show that the user no longer wants the upload.
 	if it.nextStep() != stepUpload {
 		return nil
 	}
@@ -61,6 +62,7 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 		return err
 	}
 	return q.save(ctx, it, func(c *videoCopy) {
+		// Every upload starts out private. A later step gives the copy its audience.
 		c.transfer = transfer{Media: c.Media, Excerpt: c.Excerpt, Ref: ref, Privacy: catalog.Private}
 	})
 }

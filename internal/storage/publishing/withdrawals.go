@@ -57,6 +57,8 @@ func (it *item) listed() videoCopy {
 	case c.Restored == nil:
 		c.Restored = &restoredCopy{Session: cmp.Or(it.source.excerpt.Session, c.Excerpt.Session), Restricted: it.isRestricted()}
 	}
+	// If the video exists and its texts have changed since they were sent, clear Details, so that they
+	// are sent again after the restore.
 	if it.source.privacy != 0 && c.Details != it.source.details {
 		c.Details = ""
 	}
@@ -153,6 +155,7 @@ func (c *videoCopy) acceptRestored(local source, wasRestricted bool) {
 	if !wasRestricted && cmp.Or(c.Chosen, catalog.Public).MorePublicThan(local.privacy) {
 		c.Chosen = local.privacy
 	}
+	// Mark the texts as already sent, so that the recovered video's do not overwrite the copy's.
 	if c.Details != "" {
 		c.Details = local.details
 	}

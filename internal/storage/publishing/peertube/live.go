@@ -40,12 +40,15 @@ func (c *Client) PrepareLive(
 	fields["channelId"] = c.Channel.ID
 	fields["privacy"] = privacy
 	err = c.update(ctx, ref, fields.body())
+	// A 404 can also be about something else, such as the channel. Report ErrGone only if a second
+	// request confirms that the live stream is gone.
 	if errors.Is(err, remote.ErrGone) && !errors.Is(c.CheckLive(ctx, ref), remote.ErrGone) {
-		err = errUnexpected // something else is missing
+		err = errUnexpected
 	}
 	if err != nil {
 		return "", "", err
 	}
+	// If the server refuses the language, the stream can go live without one.
 	if err := c.putLanguage(ctx, ref, v.Language); err != nil && remote.ReasonOf(err) != remote.Refused {
 		return "", "", err
 	}
@@ -53,6 +56,7 @@ func (c *Client) PrepareLive(
 		return "", "", err
 	}
 	var live struct{ RTMPURL, RTMPSURL, StreamKey string }
+	// After a 404 the key stays empty, which is reported as errUnexpected below.
 	if err := ignoreGone(c.get(ctx, "videos/live/"+ref.ID, &live)); err != nil {
 		return "", "", err
 	}

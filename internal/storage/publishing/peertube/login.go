@@ -59,6 +59,7 @@ func (c *Client) grant(ctx context.Context, header http.Header, form url.Values)
 		ID     string `json:"client_id"`
 		Secret string `json:"client_secret"`
 	}
+	// A 404 leaves the result empty, here and below. It is then reported as errUnexpected.
 	if err := ignoreGone(c.get(ctx, "oauth-clients/local", &client)); err != nil {
 		return Tokens{}, err
 	}

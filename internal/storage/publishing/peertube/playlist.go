@@ -11,8 +11,12 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
+// uuidLength limits the playlist IDs that are accepted from the untrusted server.
+const uuidLength = 36
+
 func playlistPath(id string) string { return "video-playlists/" + url.PathEscape(id) }
 
+// playlistName fits a name to the 1 to 120 characters that PeerTube accepts.
 func playlistName(name string) string { return fit(name, 1, 120) }
 
 // FindPlaylist returns id if that playlist exists, or else the ID of the channel's playlist with the
@@ -21,7 +25,7 @@ func (c *Client) FindPlaylist(ctx context.Context, id, name string) (string, err
 	if id != "" {
 		err := c.get(ctx, playlistPath(id), &entry{})
 		if !errors.Is(err, remote.ErrGone) {
-			return id, err
+			return id, err // the playlist exists, or the request has failed
 		}
 	}
 	channel := "video-channels/" + url.PathEscape(c.Channel.Name)
@@ -30,7 +34,7 @@ func (c *Client) FindPlaylist(ctx context.Context, id, name string) (string, err
 	}
 	hasName := func(e entry) (bool, error) { return e.DisplayName == playlistName(name), nil }
 	found, err := search(ctx, c, channel+"/video-playlists?sort=-createdAt", hasName)
-	return truncate(found.UUID, 36), err
+	return truncate(found.UUID, uuidLength), err
 }
 
 // CreatePlaylist adds a public playlist to the channel, and returns its ID.
@@ -43,7 +47,7 @@ func (c *Client) CreatePlaylist(ctx context.Context, name string) (string, error
 	if created.VideoPlaylist.UUID == "" {
 		return "", errUnexpected
 	}
-	return truncate(created.VideoPlaylist.UUID, 36), nil
+	return truncate(created.VideoPlaylist.UUID, uuidLength), nil
 }
 
 // RenamePlaylist changes a playlist's name.
@@ -62,6 +66,7 @@ type element struct {
 // elementUnavailable is the type of an element whose video is blocked or muted.
 const elementUnavailable = 3
 
+// elements lists a whole playlist, with a search that never matches and so visits every page.
 func (c *Client) elements(ctx context.Context, playlist string) (all []element, err error) {
 	_, err = search(ctx, c, playlistPath(playlist)+"/videos", func(e element) (bool, error) {
 		all = append(all, e)

@@ -106,11 +106,12 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 func (c *Client) Cancel(ctx context.Context, u remote.Upload) error {
 	ref, _, err := c.query(ctx, u)
 	switch {
-	case ref.ID != "":
+	case ref.ID != "": // the upload has already become a video
 		return c.Delete(ctx, ref)
 	case err != nil && remote.ReasonOf(err) != remote.Refused:
 		return ignoreGone(err)
 	}
+	// The upload is unfinished, or the server has refused the query. Delete it in both cases.
 	return c.delete(ctx, uploadPath(u))
 }
 
@@ -148,7 +149,7 @@ func (c *Client) put(ctx context.Context, u remote.Upload, header http.Header, b
 		return ref, 0, err
 	}
 	switch reply.Status {
-	case http.StatusPermanentRedirect:
+	case http.StatusPermanentRedirect: // in this protocol, 308 means that the upload is incomplete
 		stored, err = storedBytes(reply.Header.Get("Range"), u.Size)
 	case http.StatusNotFound, http.StatusGone: // expired or finished
 		ref, err = c.findResult(ctx, u)

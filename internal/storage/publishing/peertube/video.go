@@ -40,6 +40,7 @@ func title(name string) string { return fit(name, 3, 120) }
 // texts returns the fields that videos and live streams share. It includes the empty ones, because the
 // server keeps the value of a field that is omitted. The language is set by putLanguage.
 func texts(v *catalog.Video) object {
+	// Leave out what PeerTube refuses: a tag needs 2 characters, and a description 3 to 10,000.
 	tags := slices.DeleteFunc(append([]string{}, v.Tags...), func(tag string) bool { return length(tag) < 2 })
 	fields := object{
 		"name":            title(v.Name),

@@ -77,6 +77,7 @@ func (r *Reply) Failure() *Error {
 	case r.Status == http.StatusTooManyRequests:
 		seconds, _ := strconv.Atoi(r.Header.Get("Retry-After"))
 		e.Reason = RateLimited
+		// Wait between a second and an hour. A missing or invalid header counts as a second.
 		e.RetryAfter = time.Duration(min(max(seconds, 1), 3600)) * time.Second
 	case r.Status == http.StatusInsufficientStorage:
 		e.Reason = Quota
@@ -161,7 +162,8 @@ func (c *Client) roundTrip(
 }
 
 func connectionError(err error) error {
-	if ReasonOf(err) != "" { // reading the body has failed
+	// An error that already has a reason comes from reading the request's body, not from the network.
+	if ReasonOf(err) != "" {
 		return err
 	}
 	return &Error{Reason: Unreachable, Detail: fmt.Sprintf("%.300s", err), cause: err}

@@ -23,6 +23,8 @@ func (c *Client) move(ctx context.Context, from, to string, header http.Header) 
 		if err == nil && reply.Status == http.StatusMultiStatus { // a part of a folder has stayed
 			err = reply.Failure()
 		}
+		// Only 502 and 400 can mean that the server has not recognized the destination. Success or any
+		// other failure is final.
 		if status := remote.StatusOf(err); status != http.StatusBadGateway && status != http.StatusBadRequest {
 			return explainMove(err)
 		}

@@ -50,6 +50,8 @@ func (c *Client) sendInChunks(ctx context.Context, u remote.Upload, f remote.Fil
 	if err == nil {
 		err = c.move(ctx, folder+".file", target, header) // makes the server join the chunks
 	}
+	// Status 412 means that the server has forgotten the upload. Any other result is returned as it
+	// is.
 	if remote.StatusOf(err) != http.StatusPreconditionFailed {
 		return err
 	}

@@ -92,6 +92,7 @@ func (c *Client) Check(ctx context.Context) error {
 		return err
 	}
 	name := "shoal-test-" + rand.Text()
+	// Statuses 409 and 405 are accepted here, so that they get the clearer message below.
 	body := remote.Bytes("text/plain", []byte(name))
 	reply, err := c.do(ctx, "PUT", c.URL+name, http.Header{}, body, http.StatusConflict, http.StatusMethodNotAllowed)
 	if err != nil {
@@ -139,7 +140,7 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 		return ref, err
 	}
 	if size == u.Size {
-		return ref, nil
+		return ref, nil // an earlier attempt has completed the file
 	}
 	if err := c.createFolder(ctx, c.folderOf(u.Name), http.Header{}); err != nil {
 		return ref, err
