@@ -146,6 +146,7 @@ func (a *assembly) buildHeader(piece *downloadPiece, e *entry) error {
 	dataOffset := moofSize + boxHeaderSize
 	b := appendBoxHeader(a.head[:0], moofSize, "moof")
 	b = appendBoxHeader(b, mfhdBytes, "mfhd")
+	// The mfhd box has a version and flags of 0, followed by the fragment's sequence number.
 	b = appendUint32s(b, 0, uint32((piece.firstSequence+e.priorCounts.mediaSegments)&math.MaxUint32))
 	a.chunks = a.chunks[:0]
 	var err error

@@ -57,6 +57,8 @@ func (r *Recording) readAudioSpan(p *downloadPiece) (span audioSpan, err error) 
 	}
 	defer f.Close()
 	scan, track := &scanner{file: f}, p.audio().id
+	// Search forward for the first segment with audio, and then backward for the last one. A segment
+	// without audio has a span whose field segments is 0.
 	first := 0
 	for ; first < p.segmentCount && span.segments == 0; first++ {
 		if span, err = segmentAudio(x, scan, first, track); err != nil {

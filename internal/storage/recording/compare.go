@@ -58,6 +58,7 @@ func ContainedIn(dir string, other []Listing) (bool, error) {
 			return false, nil
 		}
 	}
+	// The other runs have everything if merging this recording into them would change nothing.
 	plan := PlanMerge(other, local)
 	return plan.Empty(), nil
 }

@@ -138,7 +138,7 @@ func parseEntry(b []byte, i int, run *Run) (entry, error) {
 // inRange reports whether the entry's values are in range, and thus safe to compute with. The
 // checksum alone is not enough, because a crafted file can have valid checksums.
 func (e *entry) inRange() bool {
-	const maxValue = math.MaxInt64 / 4
+	const maxValue = math.MaxInt64 / 4 // leaves room to add such values without an overflow
 	within := func(n, limit int64) bool { return n >= 0 && n <= limit }
 	timesOK := e.Duration >= 0 && e.Duration <= time.Hour &&
 		abs(e.Start) <= maxValue && abs(e.minDTS) <= maxValue && abs(e.maxEnd) <= maxValue && e.minDTS <= e.maxEnd

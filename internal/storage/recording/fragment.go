@@ -91,6 +91,7 @@ func (f *fragment) parse(b []byte) error {
 		return err
 	}
 	dts := binary.BigEndian.Uint64(tfdt[12:])
+	// The limit leaves room to compute with the time without an overflow.
 	if dts > math.MaxInt64/4 {
 		return errLayout
 	}
@@ -112,6 +113,8 @@ func cutBox(b []byte, name string) []byte {
 
 // parseTfhd parses the tfhd box.
 func (f *fragment) parseTfhd(b []byte) error {
+	// After the box header come the version and 24 bits of flags at offset 8, and the track ID at 12.
+	// The optional defaults follow from offset 16.
 	if len(b) < 16 {
 		return errLayout
 	}
@@ -143,6 +146,8 @@ func (f *fragment) parseTfhd(b []byte) error {
 // parseTrun parses the trun box and totals the samples, whose data must directly follow the mdat
 // header.
 func (f *fragment) parseTrun(b []byte, moofSize int) error {
+	// After the box header come the version and 24 bits of flags at offset 8, the sample count at 12,
+	// and the data offset at 16. The samples follow from offset 20.
 	if len(b) < 20 {
 		return errLayout
 	}
@@ -210,5 +215,6 @@ func rescale(n int64, from, to uint32) int64 {
 		return n
 	}
 	f, t := int64(from), int64(to)
+	// This is n*t/f, split so that the product does not overflow.
 	return n/f*t + n%f*t/f
 }

@@ -81,7 +81,7 @@ func parseHashCache(b []byte) map[digest]digest {
 	sums := map[digest]digest{}
 	for len(b) >= hashRecordSize {
 		if body := b[:2*sha256.Size]; crc32.Checksum(body, castagnoli) != binary.LittleEndian.Uint32(b[len(body):]) {
-			b = b[1:]
+			b = b[1:] // search byte by byte for the start of the next intact record
 			continue
 		}
 		sums[digest(b)] = digest(b[sha256.Size:])

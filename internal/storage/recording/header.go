@@ -76,6 +76,7 @@ func parseHeader(b []byte, name Name) (Run, error) {
 
 // check validates a run's description.
 func (r *Run) check() error {
+	// An init segment has at least two box headers of 8 bytes, for ftyp and moov.
 	if r.InitSize < 16 || r.InitSize > maxInit {
 		return fmt.Errorf("invalid init segment size %d", r.InitSize)
 	}

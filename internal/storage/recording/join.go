@@ -24,6 +24,7 @@ func (s *silence) framesIn(t tally) int64 {
 	if s.frames == 0 {
 		return 0
 	}
+	// rescale computes the proportion: frames * counted segments / s.segments.
 	return rescale(s.frames, uint32(s.segments), uint32(min(t.mediaSegments, s.segments)))
 }
 
@@ -109,7 +110,7 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 		}
 		hole := span.start - rescale(j.end-shift, timescale, audio.timescale)
 		s := silence{frame: codec.Silence(), frameTicks: max(codec.FrameTicks(audio.timescale), 1), segments: span.segments}
-		s.frames = max(hole+s.frameTicks/2, 0) / s.frameTicks
+		s.frames = max(hole+s.frameTicks/2, 0) / s.frameTicks // rounded to the nearest frame
 		s.start = span.start - s.frames*s.frameTicks
 		// Fill the hole, unless the codec has no silent frame, or the hole lasts many minutes per
 		// segment, which would take too much memory.

@@ -76,7 +76,7 @@ func PlanMerge(local, remote []Listing) MergePlan {
 				continue
 			}
 			key := all[i].Run.name()
-			key.Piece = 0
+			key.Piece = 0 // the rest of the name identifies the init segment
 			both := runsByInit[key]
 			both[side] = append(both[side], runPrefix{&all[i], len(all[i].entries)})
 			runsByInit[key] = both

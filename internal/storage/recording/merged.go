@@ -150,8 +150,10 @@ func (r *mergedReader) ReadAt(p []byte, at int64) (n int, err error) {
 			}
 			r.run = s.Run.Name
 		}
-		k, err := r.file.ReadAt(p[n:][:min(int64(len(p)-n), s.Size-at)], s.Offset+at)
-		n, at = n+k, 0
+		length := min(int64(len(p)-n), s.Size-at)
+		k, err := r.file.ReadAt(p[n:][:length], s.Offset+at)
+		n += k
+		at = 0 // the following segments are read from their start
 		if err != nil {
 			return n, eofAsDamaged(err)
 		}

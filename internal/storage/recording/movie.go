@@ -140,6 +140,7 @@ func parseTrak(b box) (t trackInit, err error) {
 	if err != nil {
 		return t, err
 	}
+	// The handler type is the four bytes at offset 16.
 	if len(hdlr.data) < 20 {
 		return t, fmt.Errorf("truncated hdlr: %w", ErrDamaged)
 	}
@@ -148,6 +149,7 @@ func parseTrak(b box) (t trackInit, err error) {
 	if err != nil {
 		return t, err
 	}
+	// The number of entries is at offset 12, and the entries follow from offset 16.
 	if len(stsd.data) < 16 {
 		return t, fmt.Errorf("truncated stsd: %w", ErrDamaged)
 	}
@@ -171,6 +173,7 @@ func trexOf(mvex box, id uint32) ([]byte, error) {
 		return nil, err
 	}
 	for _, b := range all {
+		// A trex box has 32 bytes, with its track ID at offset 12.
 		if b.name == "trex" && len(b.data) == 32 && binary.BigEndian.Uint32(b.data[12:]) == id {
 			return b.data, nil
 		}
@@ -272,6 +275,8 @@ func parameterSets(entry []byte) ([]byte, error) {
 	if len(b) < 6 {
 		return nil, errTruncated
 	}
+	// The low two bits of byte 4 give the size of the length before each NAL unit in a sample, minus
+	// 1.
 	lengthSize := int(b[4]&3) + 1
 	var paramSets []byte
 
@@ -316,7 +321,7 @@ func h265ParameterSets(children []byte) (paramSets []byte, err error) {
 
 // header returns the ftyp and moov boxes for a movie of the given duration.
 func (m *movie) header(length time.Duration) ([]byte, error) {
-	mehd := append(make([]byte, 0, 12), 1, 0, 0, 0)
+	mehd := append(make([]byte, 0, 12), 1, 0, 0, 0) // version 1, with a 64-bit duration, and no flags
 	mehd = binary.BigEndian.AppendUint64(mehd, uint64(ticksCeil(length, m.timescale)))
 	body := [][]byte{m.mvhd}
 	mvex := [][]byte{buildBox("mehd", mehd)}
@@ -327,8 +332,8 @@ func (m *movie) header(length time.Duration) ([]byte, error) {
 		}
 		body = append(body, trak)
 		trex := bytes.Clone(t.template.trex)
-		binary.BigEndian.PutUint32(trex[12:], t.id)
-		binary.BigEndian.PutUint32(trex[16:], 1) // default_sample_description_index
+		binary.BigEndian.PutUint32(trex[12:], t.id) // track_ID
+		binary.BigEndian.PutUint32(trex[16:], 1)    // default_sample_description_index
 		mvex = append(mvex, trex)
 	}
 	body = append(body, buildBox("mvex", mvex...))
@@ -338,7 +343,7 @@ func (m *movie) header(length time.Duration) ([]byte, error) {
 // trak builds the track's trak box. It copies the box from the track's first run, and replaces the
 // track ID and the sample entries.
 func (t *outTrack) trak() ([]byte, error) {
-	stsd := append(make([]byte, 0, 8), 0, 0, 0, 0)
+	stsd := append(make([]byte, 0, 8), 0, 0, 0, 0) // version and flags
 	stsd = binary.BigEndian.AppendUint32(stsd, uint32(len(t.entries)))
 	return rewriteBox(t.template.trak, func(path string, b box) ([]byte, error) {
 		switch path {

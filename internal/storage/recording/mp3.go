@@ -66,6 +66,7 @@ func (r *Run) isMP3() bool {
 		return false
 	}
 	sampleRate := r.Tracks[0].Timescale
+	// MP3 has sample rates from 8 to 48 kHz.
 	return sampleRate >= 8000 && sampleRate <= 48000
 }
 
@@ -107,6 +108,8 @@ func (p *downloadPiece) mp3Offset(dir string, at time.Duration) (int64, error) {
 		return 0, err
 	}
 	defer x.close()
+	// Find the segment that contains the time, which is the last one if no earlier one does. Then
+	// interpolate within it.
 	i, err := x.search(p.segmentCount-1, func(e *entry) bool { return p.mp3Duration(e.total()) > at })
 	if err != nil {
 		return 0, err

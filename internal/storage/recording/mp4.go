@@ -164,6 +164,7 @@ func (m *MP4) layOutTimes() error {
 			m.pieces[i-1].end = p.begin
 		}
 		m.duration = max(m.duration, p.end)
+		// Reject times from a corrupt index before further sums can overflow.
 		if m.duration > math.MaxInt64/4 {
 			return fmt.Errorf("index of %s: times out of range: %w", p.run.Name, ErrDamaged)
 		}
@@ -176,7 +177,7 @@ func (m *MP4) layOutTimes() error {
 
 // layOutBytes computes each piece's byte offset, and returns the total size of the media.
 func (m *MP4) layOutBytes() (mediaSize int64, err error) {
-	seq := int64(1)
+	seq := int64(1) // fragments are numbered from 1
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		p.chooseParamSets()

@@ -129,6 +129,8 @@ func (pw *PieceWriter) writeIndex(path string) (err error) {
 	if _, err := indexFile.WriteAt(header, 0); err != nil {
 		return err
 	}
+	// Use a Writer to build the index. The segments directly follow the init segment here, so their
+	// offsets are lower than in the source run by shift.
 	w := &Writer{run: piece.Run, media: pw.file, index: indexFile, hash: sha256.New(), mediaEnd: piece.Run.InitSize}
 	s := &scanner{file: pw.file}
 	shift := piece.entries[0].Offset - piece.Run.InitSize
@@ -143,7 +145,7 @@ func (pw *PieceWriter) writeIndex(path string) (err error) {
 			return err
 		}
 	}
-	w.dirty = true
+	w.dirty = true // or Sync would do nothing
 	return w.Sync()
 }
 

@@ -95,6 +95,7 @@ func (r *Reader) readSome(p []byte) (int, error) {
 		return copy(p, r.mp4.head[r.pos:]), nil
 	}
 	if r.pos < r.mp4.mediaOffset() {
+		// The sidx boxes follow the head, and all have the same size.
 		at, size := r.pos-int64(len(r.mp4.head)), r.mp4.sidx[0].size()
 		return r.readSidx(p, &r.mp4.sidx[at/size], at%size)
 	}
@@ -114,6 +115,7 @@ func (r *Reader) readSegment(p []byte, offset int64) (int, error) {
 	contains := func(k int) bool {
 		return offset >= a.chunks[k].dstOffset && (k+1 == len(a.chunks) || offset < a.chunks[k+1].dstOffset)
 	}
+	// A sequential read is in the current chunk or the next one. Search only after a seek.
 	if r.chunkIndex+1 < len(a.chunks) && contains(r.chunkIndex+1) {
 		r.chunkIndex++
 	} else if !contains(r.chunkIndex) {

@@ -25,7 +25,7 @@ type Recording struct {
 	// parent is the whole recording if this is a section. A section's runs never change.
 	parent        *Recording
 	section       Section
-	shift         time.Duration // see Shift
+	shift         time.Duration // subtracted from decode times, so that a trimmed replay starts at 0
 	unshiftedFrom media.Epoch   // first epoch without shift; zero if shift applies to all
 
 	mu         sync.Mutex
@@ -57,7 +57,7 @@ const mtimeGranularity = time.Second
 // refresh rereads the directory if it may have changed.
 func (r *Recording) refresh() error {
 	if r.parent != nil {
-		return nil
+		return nil // a section's runs never change
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -302,9 +302,10 @@ func (r *Recording) ExtentOf(run Run) (Extent, error) {
 	defer x.close()
 	e, ok, err := x.last()
 	if !ok {
-		return Extent{}, err
+		return Extent{}, err // nil if the run is merely empty
 	}
-	return Extent{Segments: x.entryCount, Bytes: e.end(), Duration: e.maxEnd - e.minDTS, Peak: int(min(int64(e.peakBitRate), 1<<31-1))}, nil
+	peak := int(min(int64(e.peakBitRate), 1<<31-1)) // must fit an int on 32-bit systems
+	return Extent{Segments: x.entryCount, Bytes: e.end(), Duration: e.maxEnd - e.minDTS, Peak: peak}, nil
 }
 
 // Duration returns a rendition's duration, which equals the duration of its MP4 download.

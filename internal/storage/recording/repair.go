@@ -118,6 +118,8 @@ func repairRun(dir string, name Name, report *RepairReport) error {
 func hasNoChunks(f *os.File) bool {
 	b := make([]byte, 64<<10)
 	n, err := f.ReadAt(b, 0)
+	// The file must end within 64 KiB, which covers an init segment, and lack the box that starts a
+	// chunk.
 	return errors.Is(err, io.EOF) && !bytes.Contains(b[:n], []byte("moof"))
 }
 
@@ -159,7 +161,7 @@ func (w *Writer) repair(name Name, report *RepairReport) error {
 	if w.entryCount == 0 {
 		return nil // the caller removes its files
 	}
-	return w.Rollback()
+	return w.Rollback() // truncates both files to the indexed segments
 }
 
 // findValidPrefix sets w.entryCount and w.last to the valid prefix of the index. It verifies the
@@ -167,6 +169,7 @@ func (w *Writer) repair(name Name, report *RepairReport) error {
 // rebuilds the later entries from the media.
 func (w *Writer) findValidPrefix(s *scanner, count int, mediaSize int64) error {
 	idx := &index{run: w.run, file: w.index, entryCount: count}
+	// Drop the trailing entries that are corrupt or whose media is not all in the file.
 	for ; count > 0; count-- {
 		e, err := idx.readEntry(count - 1)
 		if err == nil && e.end() <= mediaSize {
@@ -229,7 +232,7 @@ func (w *Writer) recover(s *scanner, mediaSize int64) error {
 	for {
 		c, err := w.readChunk(s, w.mediaEnd, mediaSize)
 		if errors.Is(err, ErrDamaged) {
-			return finish()
+			return finish() // the file ends here, or the next chunk is incomplete
 		}
 		if err != nil {
 			return err

@@ -30,7 +30,7 @@ func (r *Recording) Retimed() (*Recording, error) {
 	if err != nil {
 		return nil, fmt.Errorf("retime recording: %w", err)
 	}
-	if start < time.Millisecond {
+	if start < time.Millisecond { // the shift is in whole milliseconds, so it would be 0
 		return r, nil
 	}
 	view := &Recording{dir: r.dir, parent: r.parent, section: r.section, shift: start.Truncate(time.Millisecond)}

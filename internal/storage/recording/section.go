@@ -46,7 +46,9 @@ func (s Section) Contains(p Position) bool {
 // run of n segments.
 func (s Section) segmentRange(run *Run, n int) (from, to int) {
 	if s.Limited {
-		n = int(min(s.Limit-min(s.Limit, run.First), uint64(n)))
+		// The inner min keeps the unsigned difference at 0 if the run starts after the limit.
+		segmentsBeforeLimit := s.Limit - min(s.Limit, run.First)
+		n = int(min(segmentsBeforeLimit, uint64(n)))
 	}
 	// countBefore returns the number of the run's segments that precede p.
 	countBefore := func(p Position) int {
@@ -164,7 +166,11 @@ func (r *Recording) CutPoints() (all []CutPoint, end time.Duration, err error) {
 				return nil, 0, err
 			}
 			for _, s := range segments {
-				all = append(all, CutPoint{Position{p.run.Epoch, s.Number}, max(p.shift+s.Start, 0), s.Independent && s.Size > 0})
+				all = append(all, CutPoint{
+					Position: Position{p.run.Epoch, s.Number},
+					Time:     max(p.shift+s.Start, 0),
+					Keyframe: s.Independent && s.Size > 0, // a gap has no frames
+				})
 			}
 		}
 	}

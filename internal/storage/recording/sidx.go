@@ -72,7 +72,7 @@ func (s *sidx) header(start time.Duration) []byte {
 	b = appendUint32s(b, 1<<24, s.track, s.timescale) // 1<<24 is version 1 without flags
 	b = be.AppendUint64(b, uint64(s.ticks(start)))
 	b = be.AppendUint64(b, uint64(s.followingSize))
-	return appendUint32s(b, uint32(s.references)&0xffff)
+	return appendUint32s(b, uint32(s.references)&0xffff) // 16 reserved bits, then the count
 }
 
 // append appends a piece's references in the range [from, to), counted within the piece.

@@ -16,7 +16,7 @@ type Tags struct {
 // WithTags returns a copy of an MP4 download that has iTunes-style metadata. Nothing else has to
 // change, because all offsets in the file are relative. An MP3 download is returned as it is.
 func (m *MP4) WithTags(t Tags) (*MP4, error) {
-	if m.sidx == nil {
+	if isMP3 := m.sidx == nil; isMP3 {
 		return m, nil
 	}
 	moov, err := findBox(m.head, "moov")

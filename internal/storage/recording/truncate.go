@@ -11,7 +11,7 @@ func Truncate(dir string, n uint64) (Summary, error) {
 	}
 	for _, id := range r.Renditions() {
 		for _, run := range r.Runs(id) {
-			keepCount := n - min(n, run.First)
+			keepCount := n - min(n, run.First) // 0 if the run starts at or after n
 			if keepCount >= uint64(r.Len(run)) {
 				continue
 			}

@@ -38,7 +38,8 @@ func (m *Manager) BucketFailing() bool {
 	}
 	m.archive.mu.Lock()
 	defer m.archive.mu.Unlock()
-	return m.archive.backoff != [numOperations]backoff{}
+	var allWorking [numOperations]backoff // an operation that works has a zero backoff
+	return m.archive.backoff != allWorking
 }
 
 // BucketChange describes what would happen if another bucket replaced the current one.

@@ -95,6 +95,7 @@ type bucketRecording struct {
 func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.Recording, error) {
 	a.mu.Lock()
 	entry, cached := a.opened.Get(session)
+	// Drop the cached entry if the replica has changed, or if a failure is due for another attempt.
 	if cached && !entry.replicaUpdatedAt.Equal(replicaUpdatedAt) {
 		entry = nil
 	} else if cached && !entry.failedAt.IsZero() && a.now().Sub(entry.failedAt) > reopenDelay {
@@ -154,7 +155,7 @@ func (br *bucketRecording) load(ctx context.Context, dir string) error {
 	if err := os.WriteFile(filepath.Join(dir, recording.HashCacheFile), br.manifest.Hashes, 0o640); err != nil {
 		return fmt.Errorf("cache segment hashes: %w", err)
 	}
-	br.manifest.Hashes = nil
+	br.manifest.Hashes = nil // they are on disk now, so free the memory
 	br.rec, err = recording.OpenRemote(dir, br)
 	return err
 }

@@ -113,7 +113,8 @@ func (m *Manager) eligibleNodes(ctx context.Context) (ids []string, err error) {
 func (m *Manager) applyBucketDeletions(ctx context.Context) error {
 	a := m.archive
 	index := m.state.Index()
-	if a.lastAudit.IsZero() || index == a.deletionsIndex {
+	isResponsible := !a.lastAudit.IsZero() // only the responsible node audits the bucket
+	if !isResponsible || index == a.deletionsIndex {
 		return nil
 	}
 	all, last, err := m.deletedSince(ctx, a.deletedUpTo)
@@ -169,6 +170,8 @@ func (m *Manager) uploadThumbnails(ctx context.Context) error {
 	}
 	for thumb := range a.pendingThumbnails {
 		err := m.uploadThumbnail(ctx, thumb)
+		// If the bucket has failed, keep the thumbnail for the next pass. Any other failure concerns
+		// only this thumbnail, which is dropped from the queue.
 		if err != nil && (a.backingOff(opRead, opWrite, opDelete) || errors.Is(err, errBackingOff) || ctx.Err() != nil) {
 			return err
 		}
@@ -298,6 +301,8 @@ func (m *Manager) shouldUpload(session string, replicas []Replica, nodes []strin
 // queues missing thumbnails. It queues recordings that the state does not mention for recovery.
 func (m *Manager) audit(ctx context.Context) error {
 	a := m.archive
+	// Note the time of the latest deletion first. The audit covers all deletions up to then, and
+	// applyBucketDeletions continues from there.
 	_, latest, err := m.deletedSince(ctx, 0)
 	if err != nil {
 		return err
@@ -459,7 +464,7 @@ func (m *Manager) queueMissingThumbnails(ctx context.Context, thumbnails map[str
 			for _, size := range thumbnailSizes {
 				// Poster fetches the thumbnail from another node if necessary.
 				if _, err := m.Poster(v.UUID, v.Poster, size); err == nil {
-					m.archive.pendingThumbnails[thumbnail{v.UUID, v.Poster, ""}] = true
+					m.archive.pendingThumbnails[thumbnail{v.UUID, v.Poster, ""}] = true // in all sizes
 				}
 			}
 		}

@@ -64,9 +64,10 @@ func (m *Manager) uploadRecording(ctx context.Context, session string) error {
 	if !slices.Equal(outlineOf(current), outlineOf(local)) {
 		return fmt.Errorf("recording %s changed during upload to S3", session)
 	}
+	// The bucket now has every run of the local replica, which is complete, so its replica is Whole.
 	register := putReplica{Session: session, Node: ArchiveNodeID, Bytes: recording.SummaryOf(local).Bytes, Whole: true}
 	if _, err := m.proposer.Propose(ctx, register); err != nil {
-		if errors.Is(err, ErrGone) {
+		if errors.Is(err, ErrGone) { // the recording was deleted during the upload
 			return m.deleteFromBucket(ctx, session)
 		}
 		return fmt.Errorf("register S3 replica of recording %s: %w", session, err)

@@ -47,7 +47,7 @@ func (m *Manager) Backfill(ctx context.Context, session, node string, joinedAt u
 		return err
 	}
 	merge := missedPieces(local, remote, limit)
-	if free, ok := m.store.Free(); !ok || free < merge.Bytes()+diskReserve {
+	if free, isDiskUsable := m.store.Free(); !isDiskUsable || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}
 	dir, err1 := m.store.Recording(session)

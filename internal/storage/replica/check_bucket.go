@@ -38,6 +38,8 @@ func (a *archive) result(worksOffline bool) health.Result {
 		if b.failures.Err == nil {
 			continue
 		}
+		// A node that is expected to be online reports every failure. One that works offline reports
+		// only a failure that is more than a wait for its Internet connection.
 		if !worksOffline || b.failures.IsProblem(1) {
 			return bucketFailed.Broken("", b.failures.Err.Error())
 		}

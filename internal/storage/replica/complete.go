@@ -82,7 +82,7 @@ func (m *Manager) IsLost(ctx context.Context, session string) (bool, error) {
 	}
 	for _, result := range m.summaries(ctx, session, peers) {
 		if !errors.Is(result.err, errNotFound) {
-			return false, result.err
+			return false, result.err // the node has the recording (nil), or the query has failed
 		}
 	}
 	return true, nil
@@ -96,7 +96,7 @@ func (m *Manager) allPeers(ctx context.Context) (ids []string, err error) {
 		switch {
 		case member.ID == m.self && !member.Media:
 			return nil, blob.ErrNotFound
-		case member.ID == m.self || !member.Media:
+		case member.ID == m.self || !member.Media: // not a peer that stores recordings
 		case m.network.Alive(member.ID):
 			ids = append(ids, member.ID)
 		default:

@@ -27,7 +27,8 @@ var errTimeSliceUsed = errors.New("replication is incomplete")
 // errNoSpace means that there is not enough disk space for a fetch.
 var errNoSpace = errors.New("not enough disk space for a recording replica: delete videos or add a node")
 
-// holderRuns lists the runs in another holder's replica of a recording.
+// holderRuns lists the runs in another holder's replica of a recording. A holder is a node or the
+// S3 bucket, and a run is a file of consecutive segments.
 type holderRuns struct {
 	node string
 	runs []recording.Listing
@@ -47,31 +48,45 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 	}
 	holders := slices.Clone(planned.sourceNodes)
 	for i := range input.nodes {
-		if n := &input.nodes[i]; planned.action == actionSync && n.alive && n.Media && n.ID != m.self && !slices.Contains(holders, n.ID) {
+		n := &input.nodes[i]
+		isReachableMediaPeer := n.alive && n.Media && n.ID != m.self
+		if planned.action == actionSync && isReachableMediaPeer && !slices.Contains(holders, n.ID) {
 			holders = append(holders, n.ID)
 		}
 	}
+	// The registered holders, which come first in holders, must all answer. The exception is the
+	// bucket, which is the last of them: it need not answer if the best node has a complete replica.
 	requiredCount := len(planned.sourceNodes)
-	isCompleteSource := func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }
-	if requiredCount > 1 && planned.sourceNodes[requiredCount-1] == ArchiveNodeID && slices.ContainsFunc(input.replicas, isCompleteSource) {
-		requiredCount-- // a response from the bucket is optional if a node has a complete replica
+	hasNodeAndBucket := requiredCount > 1 && planned.sourceNodes[requiredCount-1] == ArchiveNodeID
+	isCompleteOnBestNode := func(replica Replica) bool { return replica.Complete && replica.Node == planned.sourceNodes[0] }
+	if hasNodeAndBucket && slices.ContainsFunc(input.replicas, isCompleteOnBestNode) {
+		requiredCount--
 	}
-	remotes, fetchErr := m.queryHolders(ctx, input.session, local, holders, requiredCount)
+	// holderErrs collects the failed queries and fetches. They do not stop the work, because the
+	// other holders may still supply segments.
+	remotes, holderErrs := m.queryHolders(ctx, input.session, local, holders, requiredCount)
 	// If the local files are unregistered, and enough other nodes already have all of their
 	// segments, delete the files instead of completing them.
 	if copies := fullCopies(input, local, remotes); len(copies) >= input.targetCount && !input.mustHold() {
-		if err := m.removeSurplus(input.session, copies, nil); !errors.Is(err, lifecycle.ErrNoCopy) {
+		err := m.removeSurplus(input.session, copies, nil) // there is nothing to unregister
+		if err == nil {
+			return nil
+		}
+		if !errors.Is(err, lifecycle.ErrNoCopy) {
 			return err
 		}
+		// The local files have media that the copies lack after all, so keep and complete them.
 	}
 	deadline := m.now().Add(fetchTimeSlice)
-	draining := input.node(m.self).Draining
-	changed := false
+	draining := input.node(m.self).Draining // a node that is leaving the cluster fetches nothing
+	fetchedAny := false
 	for i := range remotes {
 		merge := recording.PlanMerge(local, remotes[i].runs)
 		if merge.Empty() || draining {
 			continue
 		}
+		// Players get fetched media at once, so package lifecycle must be told before the replay
+		// grows.
 		err := m.Lifecycle.BeforeExtend(ctx, input.session, merge.Preview(local))
 		if err == nil {
 			err = m.fetch(ctx, input.session, &remotes[i], &merge, deadline)
@@ -79,29 +94,32 @@ func (m *Manager) syncReplica(ctx context.Context, input *planInput, planned *st
 		if errors.Is(err, errTimeSliceUsed) || ctx.Err() != nil {
 			return err
 		}
-		fetchErr = errors.Join(fetchErr, err)
-		changed = changed || err == nil
+		holderErrs = errors.Join(holderErrs, err)
+		fetchedAny = fetchedAny || err == nil
+		// Even a failed fetch may have added some runs, so read the local replica again.
 		if local, err = m.listings(input.session); err != nil {
 			return fmt.Errorf("read recording %s: %w", input.session, err)
 		}
 	}
-	if len(local) == 0 && fetchErr != nil {
-		return fetchErr
+	if len(local) == 0 && holderErrs != nil {
+		return holderErrs
 	}
 	if len(local) == 0 {
 		return fmt.Errorf("no reachable node has recording %s", input.session)
 	}
-	if changed && fetchErr == nil {
+	if fetchedAny && holderErrs == nil {
 		m.fetchReplayThumbnail(ctx, input.session)
 	}
-	return m.registerReplica(ctx, input, local, remotes, changed, fetchErr)
+	return m.registerReplica(ctx, input, local, remotes, fetchedAny, holderErrs)
 }
 
 // repairOnce repairs a recording that a previous process may have left half written. It does so
 // again only if the recording's size has changed, as it does when a disk returns.
 func (m *Manager) repairOnce(session string) error {
 	size := m.store.Size(session)
-	if previous, ok := m.repaired[session]; ok && previous == size || m.store.IsGrowing(session) {
+	sizeAtRepair, wasRepaired := m.repaired[session]
+	isUnchangedSinceRepair := wasRepaired && sizeAtRepair == size
+	if isUnchangedSinceRepair || m.store.IsGrowing(session) {
 		return nil
 	}
 	if _, err := m.Lifecycle.Repair(session); err != nil {
@@ -145,6 +163,7 @@ func (m *Manager) queryHolder(ctx context.Context, session string, local []recor
 	if err != nil {
 		return nil, err
 	}
+	// Leave out any segments that belong to the next session of the broadcast.
 	return m.beforeRollover(session, runs)
 }
 
@@ -168,7 +187,8 @@ func fullCopies(input *planInput, local []recording.Listing, remotes []holderRun
 
 // fetch copies the missing pieces from one holder.
 func (m *Manager) fetch(ctx context.Context, session string, holder *holderRuns, merge *recording.MergePlan, deadline time.Time) error {
-	if free, ok := m.store.Free(); !ok || free < merge.Bytes()+diskReserve {
+	free, isDiskUsable := m.store.Free()
+	if !isDiskUsable || free < merge.Bytes()+diskReserve {
 		return errNoSpace
 	}
 	dir, err := m.store.Recording(session)
@@ -222,33 +242,36 @@ func (m *Manager) fetchPiece(
 			if _, err := pw.Write(b); err != nil {
 				return err
 			}
-			m.survey.noteTransfer(session, m.now(), nil)
+			m.survey.noteTransfer(session, m.now(), nil) // no error: the transfer has not stalled
 			return m.limiter.wait(ctx, len(b))
 		})
 	}
 	if err != nil {
 		return errors.Join(err, pw.Close())
 	}
-	if _, ok := m.store.Free(); !ok {
+	// The disk may have filled up or gone away during the transfer.
+	if _, isDiskUsable := m.store.Free(); !isDiskUsable {
 		return errors.Join(errNoSpace, pw.Close())
 	}
 	return pw.Finish(dir)
 }
 
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog
-// if the recording is longer than the duration stored there. The last argument is the error of the
-// preceding fetch, if any. registerReplica returns that error after it has registered the replica.
+// if the recording is longer than the duration stored there. holderErrs has the failures of the
+// preceding queries and fetches, if any. They are returned after the replica has been registered.
 func (m *Manager) registerReplica(
 	ctx context.Context,
 	input *planInput,
 	local []recording.Listing,
 	remotes []holderRuns,
-	changed bool,
-	fetchErr error,
+	fetchedAny bool,
+	holderErrs error,
 ) error {
 	localReplica := input.replicaOn(m.self)
 	// A replica that was complete stays complete even if a query failed.
-	complete := fetchErr == nil || localReplica != nil && localReplica.Complete
+	wasComplete := localReplica != nil && localReplica.Complete
+	complete := holderErrs == nil || wasComplete
+	mustRegister := fetchedAny
 	for i := range remotes {
 		if merge := recording.PlanMerge(local, remotes[i].runs); !merge.Empty() {
 			complete = false
@@ -258,23 +281,25 @@ func (m *Manager) registerReplica(
 		// read this one before it was repaired.
 		other := input.replicaOn(remotes[i].node)
 		if other != nil && localReplica != nil && other.Complete && other.At.After(localReplica.At) {
-			changed = changed || len(recording.PlanMerge(remotes[i].runs, local).Pieces) > 0
+			mustRegister = mustRegister || len(recording.PlanMerge(remotes[i].runs, local).Pieces) > 0
 		}
 	}
 	summary := recording.SummaryOf(local)
-	if localReplica == nil || changed || localReplica.Complete != complete {
-		if _, err := m.proposer.Propose(ctx, putReplica{input.session, m.self, summary.Bytes, complete}); err != nil {
-			if errors.Is(err, ErrGone) {
+	if localReplica == nil || mustRegister || localReplica.Complete != complete {
+		register := putReplica{Session: input.session, Node: m.self, Bytes: summary.Bytes, Whole: complete}
+		if _, err := m.proposer.Propose(ctx, register); err != nil {
+			if errors.Is(err, ErrGone) { // the recording was deleted meanwhile, so delete its files
 				err = errors.Join(err, m.purge(ctx, input.session))
 			}
 			return fmt.Errorf("register replica of recording %s: %w", input.session, err)
 		}
 	}
-	if fetchErr == nil && !complete && !input.node(m.self).Draining {
-		fetchErr = fmt.Errorf("recording %s is still incomplete", input.session)
+	if holderErrs != nil {
+		return holderErrs
 	}
-	if fetchErr != nil {
-		return fetchErr
+	// A draining node fetches nothing, so it is no failure if its replica stays incomplete.
+	if !complete && !input.node(m.self).Draining {
+		return fmt.Errorf("recording %s is still incomplete", input.session)
 	}
 	// Remember which versions of the other replicas were compared, so that the next pass skips them.
 	for i := range input.replicas {
@@ -291,11 +316,11 @@ func (m *Manager) registerReplica(
 	if cataloged.Duration >= summary.Duration {
 		return nil
 	}
-	changed, err = m.Lifecycle.CorrectRecording(ctx, input.session, summary)
+	corrected, err := m.Lifecycle.CorrectRecording(ctx, input.session, summary)
 	if err != nil {
 		return fmt.Errorf("update duration of recording %s: %w", input.session, err)
 	}
-	if changed {
+	if corrected {
 		m.metrics.corrected.Inc()
 		m.log.Info("recording extended with segments from other nodes", "session", input.session,
 			"before_s", int(cataloged.Duration.Seconds()), "now_s", int(summary.Duration.Seconds()))
@@ -317,7 +342,9 @@ func (m *Manager) removeLocal(ctx context.Context, input *planInput, planned *st
 			return err
 		}
 		if merge := recording.PlanMerge(remote, local); !merge.Empty() {
-			// Register the replica again, so that the other nodes compare it with their replicas.
+			// That holder lacks local segments. Register the local replica again, so that the other
+			// nodes compare it with theirs. It stays Whole, because only a complete replica is
+			// ever chosen for removal.
 			register := putReplica{Session: input.session, Node: m.self, Bytes: recording.SummaryOf(local).Bytes, Whole: true}
 			_, err := m.proposer.Propose(ctx, register)
 			return errors.Join(fmt.Errorf("node %s has an incomplete replica of recording %s", node, input.session), err)
@@ -332,7 +359,8 @@ func (m *Manager) removeLocal(ctx context.Context, input *planInput, planned *st
 	})
 }
 
-// removeSurplus removes the local replica; see lifecycle.Manager.DeleteDuplicate.
+// removeSurplus deletes the local files if each of the copies contains all of their media, and
+// returns lifecycle.ErrNoCopy otherwise. It calls unregister, unless that is nil, before deleting.
 func (m *Manager) removeSurplus(session string, copies [][]recording.Listing, unregister func() error) error {
 	if err := m.Lifecycle.DeleteDuplicate(session, copies, unregister); err != nil {
 		return err
@@ -347,6 +375,6 @@ func (m *Manager) canStore(session string, size int64) bool {
 	m.mu.Lock()
 	failing := m.now().Before(m.retries[session].retryAt)
 	m.mu.Unlock()
-	free, ok := m.store.Free()
-	return ok && free >= size+diskReserve && !failing
+	free, isDiskUsable := m.store.Free()
+	return isDiskUsable && free >= size+diskReserve && !failing
 }

@@ -67,7 +67,7 @@ func (m *Manager) openSource(ctx context.Context, session string) (source, []rec
 		}
 		return nil, nil, err
 	}
-	if m.Better(session) {
+	if m.Better(session) { // another node has a complete replica, and this one does not
 		if holder, all := m.openRemoteSource(ctx, session); holder != nil {
 			return holder, all, nil
 		}

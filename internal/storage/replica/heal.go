@@ -15,6 +15,7 @@ const maxHealDelay = 6 * time.Hour
 // healDamaged repairs the damaged local recordings from other replicas. If a recording's files
 // have changed or were deleted since the damage was found, it requests a new verification instead.
 func (m *Manager) healDamaged(ctx context.Context) {
+	// Build the map of backoffs anew, so that recordings that are no longer damaged drop out.
 	retries := map[string]retryState{}
 	for session, found := range m.verifier.allDamaged() {
 		backoff := m.healRetries[session]
@@ -113,7 +114,7 @@ func (m *Manager) patchFrom(ctx context.Context, session, dir string, position i
 	for deadline := m.now().Add(fetchTimeSlice); m.now().Before(deadline); {
 		position, err = recording.Verify(dir, local, position, verifyStep)
 		if !errors.Is(err, recording.ErrCorrupt) {
-			return err
+			return err // nil if this step has found no further corrupt segment
 		}
 		if err := recording.Patch(dir, local, position, donor); err != nil {
 			return fmt.Errorf("copy from %s: %w", holder, err)

@@ -153,6 +153,7 @@ func (m *Manager) recoverFromBucket(ctx context.Context, session string) error {
 	if !saved {
 		return nil
 	}
+	// The bucket's replica counts as Whole, because no other replica is known.
 	_, err = m.proposer.Propose(ctx, putReplica{
 		Session: session,
 		Node:    ArchiveNodeID,

@@ -53,7 +53,7 @@ func (m *Manager) cachedReplicas(session string) []Replica {
 	m.cache.mu.Lock()
 	defer m.cache.mu.Unlock()
 	if m.cache.index > index {
-		return all
+		return all // the cache has moved on to a newer state, so do not store this result
 	}
 	if m.cache.replicas == nil || m.cache.index < index || len(m.cache.replicas) >= maxCachedLookups {
 		m.cache.index, m.cache.replicas = index, map[string][]Replica{}
@@ -147,6 +147,8 @@ func (m *Manager) Best(ctx context.Context, session string) (node string, best r
 	if rec, err := m.store.Open(session); err == nil {
 		node, best = m.self, rec.Summary()
 	}
+	// From here on, err is a reason why the recording may exist although no replica was found. It is
+	// returned only in that case.
 	peers, offline, err := m.mediaPeers(ctx)
 	if len(offline) > 0 {
 		err = fmt.Errorf("node %s is offline and may have the recording", offline[0])

@@ -49,8 +49,9 @@ func parseManifest(session string, b []byte) (*manifest, error) {
 	}
 	for i := range m.Runs {
 		r := &m.Runs[i]
-		_, ok := recording.ParseName(r.Run)
-		if !ok || r.Bytes < 0 || r.Bytes/blockSize > maxManifest || int64(len(r.Sums)) != 4*r.blocks() {
+		// Each block has a checksum of 4 bytes. The limit on their number prevents an overflow.
+		_, isValidName := recording.ParseName(r.Run)
+		if !isValidName || r.Bytes < 0 || r.Bytes/blockSize > maxManifest || int64(len(r.Sums)) != 4*r.blocks() {
 			return nil, fmt.Errorf("manifest of recording %s, run %d: %w", session, i, errBadResponse)
 		}
 	}

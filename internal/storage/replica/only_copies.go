@@ -176,9 +176,9 @@ func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replica
 		case files.Bytes == 0 || files.Growing || files.Damaged || files.Bytes < registered.Bytes:
 			// It has no copy yet, or has lost some of its files.
 		case files.Bytes == own.Bytes && (isReported || other == ArchiveNodeID && registered.Complete):
-			return only, false
+			return only, false // it is known to have files of the same size
 		case registered.Complete && c.contains(ctx, other, r, only.Seen, own.Bytes):
-			return only, false
+			return only, false // its indexes show that it has all the media
 		}
 	}
 	return only, true

@@ -87,6 +87,7 @@ func (t Transfer) Percent(s Stored) int {
 func (m *Manager) Unconfirmed(node string) []string {
 	sessions, _ := m.store.Sessions() // nothing can be sent from a failed disk
 	return slices.DeleteFunc(sessions, func(session string) bool {
+		// The planInput serves only to look up replicas by node.
 		in := planInput{replicas: m.cachedReplicas(session)}
 		here, there := in.replicaOn(m.self), in.replicaOn(node)
 		return here != nil && there != nil && there.Complete && there.Bytes >= here.Bytes

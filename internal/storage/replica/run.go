@@ -96,6 +96,7 @@ func (m *Manager) inspect(ctx context.Context) {
 // fetchTimeSlice. The boolean result is true if another pass should follow at once.
 func (m *Manager) reconcile(ctx context.Context) (runAgain bool, err error) {
 	// The sweep runs on this goroutine, so that it never repairs a recording during a fetch.
+	// Its error is ignored while the recordings disk is unavailable, which the store reports itself.
 	if err := m.Lifecycle.Sweep(ctx); err != nil && m.store.Err() == nil {
 		return false, err
 	}
@@ -146,11 +147,13 @@ func (m *Manager) nodeStatuses(members []Node) ([]nodeStatus, string) {
 	var text strings.Builder
 	for i, n := range members {
 		alive := n.ID == m.self || m.network.Alive(n.ID)
+		// A node that is seen for the first time also counts as alive now, so that it gets its
+		// offlineGrace.
 		if _, ok := m.lastAlive[n.ID]; alive || !ok {
 			m.lastAlive[n.ID] = now
 		}
 		n.publicServer = n.ID == m.self && m.isPublicServer != nil && m.isPublicServer()
-		nodes[i] = nodeStatus{n, alive, alive || now.Sub(m.lastAlive[n.ID]) < offlineGrace}
+		nodes[i] = nodeStatus{Node: n, alive: alive, recentlyAlive: alive || now.Sub(m.lastAlive[n.ID]) < offlineGrace}
 		fmt.Fprintf(&text, "%+v ", nodes[i])
 	}
 	for id := range m.lastAlive {
@@ -217,7 +220,7 @@ func (m *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 			session := batch[i].Session
 			input := planInput{self: m.self, targetCount: m.cfg.Copies, nodes: nodes, session: session, hasFiles: local[session]}
 			input.replicas, input.bucket = m.separateBucket(replicas[session])
-			delete(local, session)
+			delete(local, session) // what remains in local belongs to no video
 			input.comparedAt = m.comparedAt(input.replicas)
 			for node, at := range input.comparedAt {
 				compared[replicaKey{session, node}] = at

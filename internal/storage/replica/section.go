@@ -13,6 +13,7 @@ import (
 // any trim.
 type Sections func(session string) (recording.Section, error)
 
+// section returns the part of a recording that viewers may see. The zero Section is all of it.
 func (m *Manager) section(session string) (recording.Section, error) {
 	if m.sections == nil {
 		return recording.Section{}, nil
@@ -46,7 +47,9 @@ func (m *Manager) openSection(session string, s recording.Section) (*recording.R
 // a Limit at that session's first segment, but the files rarely go beyond it. If the section hides
 // nothing else either, rec is returned as it is, so that it keeps its caches and entity tags.
 func sectionOf(rec *recording.Recording, s recording.Section) (*recording.Recording, error) {
-	if s == (recording.Section{Limited: true, Limit: s.Limit}) && EndsBefore(rec, s.Limit) {
+	limitOnly := recording.Section{Limited: true, Limit: s.Limit}
+	setsOnlyLimit := s == limitOnly // no trim and no choice of format
+	if setsOnlyLimit && EndsBefore(rec, s.Limit) {
 		return rec, nil
 	}
 	return rec.Section(s)
@@ -56,11 +59,17 @@ func sectionOf(rec *recording.Recording, s recording.Section) (*recording.Record
 func EndsBefore(rec *recording.Recording, end uint64) bool {
 	for _, id := range rec.Renditions() {
 		for _, run := range rec.Runs(id) {
-			// first is the position of segment end within the run, or 0 if the run starts later.
-			first := int(min(end-min(end, run.First), math.MaxInt32-1))
-			later, err := rec.Segments(run, first, first+1)
+			// A run is a file of consecutive segments, numbered from run.First. Find the position in
+			// it of the first segment that is numbered end or later, and see whether that exists.
+			var segmentsBeforeEnd uint64
+			if end > run.First {
+				segmentsBeforeEnd = end - run.First
+			}
+			// The limit keeps position+1 from overflowing an int on 32-bit systems.
+			position := int(min(segmentsBeforeEnd, math.MaxInt32-1))
+			later, err := rec.Segments(run, position, position+1)
 			if err != nil {
-				return false
+				return false // the run is unreadable, so its end is unknown
 			}
 			if len(later) > 0 {
 				return false
@@ -74,6 +83,8 @@ func EndsBefore(rec *recording.Recording, end uint64) bool {
 func (m *Manager) LengthFrom(session string, segment uint64) (time.Duration, error) {
 	rec, err := m.store.Open(session)
 	if errors.Is(err, blob.ErrNotFound) {
+		// Without a recording the length is 0. But if the recordings disk is unavailable, the
+		// recording may be on it, so report that error.
 		return 0, m.store.Err()
 	}
 	if err != nil {
@@ -82,11 +93,14 @@ func (m *Manager) LengthFrom(session string, segment uint64) (time.Duration, err
 	if EndsBefore(rec, segment) {
 		return 0, nil
 	}
-	points, end, err := rec.CutPoints()
-	for _, p := range points {
-		if p.Number >= segment && p.Keyframe {
-			return end - p.Time, err
+	segmentStarts, duration, err := rec.CutPoints()
+	if err != nil {
+		return 0, err
+	}
+	for _, start := range segmentStarts {
+		if start.Number >= segment && start.Keyframe {
+			return duration - start.Time, nil
 		}
 	}
-	return 0, err
+	return 0, nil // no keyframe follows
 }

@@ -60,6 +60,7 @@ func (m *MediaInfo) Sizes(session string) FileSizes {
 	cached, ok := m.sizes[session]
 	m.mu.Unlock()
 	isCurrent := ok && cached.section == section && slices.Equal(cached.replicas, replicas)
+	// A size of 0 is a cached failure, which expires after unknownSizeTTL.
 	if !isCurrent || cached.Main == 0 && m.manager.now().Sub(cached.fetchedAt) >= unknownSizeTTL {
 		cached = cachedSizes{m.remoteSizes(session, section), replicas, section, m.manager.now()}
 		m.mu.Lock()

@@ -159,7 +159,7 @@ func (m *Manager) shortfallOf(session string, nodes []nodeStatus, replicas []Rep
 		if holder == m.self && !isLocal {
 			r = Replica{}
 		}
-		// Replicas differ in size by the headers of their runs.
+		// Replicas differ in size by the headers of their runs, so allow sizeTolerance plus 1 %.
 		isWhole := r.Complete && r.Bytes+sizeTolerance+largest/100 >= largest
 		isReachable = isReachable || isAlive && r.Bytes > 0
 		hasSource = hasSource || isAlive && isWhole

@@ -35,6 +35,7 @@ type thumbnail struct {
 // node or the bucket and stores it locally. It returns blob.ErrNotFound if that fails.
 func (m *Manager) Poster(video string, version int64, size blob.PosterSize) (string, error) {
 	path, err := m.store.Poster(video, version, size)
+	// Version 0 means that the video has no thumbnail, so there is nothing to fetch.
 	if err == nil || version < 1 {
 		return path, err
 	}
@@ -69,7 +70,7 @@ func (m *Manager) PutPoster(video string, version int64, size blob.PosterSize, j
 	if err := m.store.PutPoster(video, version, size, jpeg); err != nil {
 		return err
 	}
-	m.archive.queueThumbnail(thumbnail{video, version, ""})
+	m.archive.queueThumbnail(thumbnail{video, version, ""}) // in all sizes
 	m.distributeThumbnail(thumbnail{video, version, size})
 	return nil
 }
@@ -88,7 +89,7 @@ func (m *Manager) distributeThumbnail(thumb thumbnail) {
 			others = append(others, member.ID)
 		}
 	}
-	remaining := m.cfg.Copies - 1
+	remaining := m.cfg.Copies - 1 // this node has one replica
 	for _, node := range rendezvous.Rank(thumb.video, others) {
 		if remaining <= 0 || ctx.Err() != nil {
 			return
@@ -109,7 +110,7 @@ func (m *Manager) offerThumbnail(ctx context.Context, node string, thumb thumbna
 	}
 	defer conn.close()
 	req := request{Type: requestFetchThumbnail, Video: thumb.video, Version: thumb.version, PosterSize: string(thumb.size)}
-	_, err = conn.requestAll(req, 0)
+	_, err = conn.requestAll(req, 0) // the response has no body
 	return err
 }
 
@@ -167,7 +168,7 @@ func (m *Manager) shouldFetchThumbnail(thumb thumbnail) bool {
 // fetchThumbnail copies a thumbnail from another node or the bucket, and reports whether it
 // succeeded.
 func (m *Manager) fetchThumbnail(ctx context.Context, thumb thumbnail) bool {
-	if _, ok := m.store.Free(); !ok {
+	if _, isDiskUsable := m.store.Free(); !isDiskUsable {
 		return false
 	}
 	members, err := m.nodes(ctx)

@@ -34,10 +34,10 @@ func (m *Manager) Truncated(session string) bool {
 	}
 	var localSummary recording.Summary
 	switch rec, err := m.Open(session); {
-	case errors.Is(err, blob.ErrNotFound):
+	case errors.Is(err, blob.ErrNotFound): // this node has nothing, so the summary stays zero
 	case err != nil:
 		return false
-	case rec.IsRemote():
+	case rec.IsRemote(): // Open uses the bucket only if its replica is complete
 		return false
 	default:
 		localSummary = rec.Summary()
@@ -60,6 +60,7 @@ func (m *Manager) Truncated(session string) bool {
 		return true
 	}
 	if err != nil {
+		// Some node could not be asked, so go by what the replicated state suggests.
 		return isShort || !isRegisteredComplete
 	}
 	return false

@@ -31,8 +31,8 @@ const (
 
 // verification is what is known about the files of one local recording.
 type verification struct {
-	stamp    uint64    // see recording.Stamp
-	position int       // see recording.Verify
+	stamp    uint64    // checksum of the files' names, sizes and modification times
+	position int       // the segment at which to continue, counted over all runs
 	dueAt    time.Time // when unchanged files are due again
 	damage   error     // nil if nothing is wrong so far
 }

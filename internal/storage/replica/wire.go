@@ -37,8 +37,8 @@ const (
 	// maxRuns limits the runs in an outline. An encoder that reconnects every 10 s for a day
 	// creates about 17,000.
 	maxRuns      = 32 << 10
-	maxOutline   = 160 * maxRuns
-	maxResponse  = 64 << 10 // for a summary and other short responses
+	maxOutline   = 160 * maxRuns // allows 160 bytes of JSON per run
+	maxResponse  = 64 << 10      // for a summary and other short responses
 	maxThumbnail = 4 << 20
 	// maxRead is the maximum Size of a requestBytes request.
 	maxRead = 16 << 20
@@ -163,7 +163,7 @@ func readBlock(r io.Reader, buf []byte, remaining int64) ([]byte, error) {
 
 // writeBlocks writes size bytes as blocks.
 func writeBlocks(conn net.Conn, body io.Reader, size int64) (sent int64, err error) {
-	buf := make([]byte, 8+maxBlock)
+	buf := make([]byte, 8+maxBlock) // the block's length and checksum, then its bytes
 	for sent < size {
 		b := buf[8 : 8+min(size-sent, maxBlock)]
 		if _, err := io.ReadFull(body, b); err != nil {
