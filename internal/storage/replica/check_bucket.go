@@ -40,7 +40,8 @@ func (a *archive) result(worksOffline bool) health.Result {
 		}
 		// A node that is expected to be online reports every failure. One that works offline reports
 		// only a failure that is more than a wait for its Internet connection.
-		if !worksOffline || b.failures.IsProblem(1) {
+		const maxRefusals = 1
+		if !worksOffline || b.failures.IsProblem(maxRefusals) {
 			return bucketFailed.Broken("", b.failures.Err.Error())
 		}
 		r = outage.Waiting("", b.failures.Err.Error())

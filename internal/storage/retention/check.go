@@ -25,6 +25,7 @@ func (e *Enforcer) observe(context.Context) ([]health.Result, error) {
 	var results []health.Result
 	for _, w := range e.Warnings() {
 		r := episodesAtRisk.Broken(string(w.Stream), "")
+		// A dismissal applies to one Event, so other limits raise the alert again.
 		r.Event = w.Limits
 		results = append(results, r)
 	}

@@ -72,7 +72,8 @@ func (e *Enforcer) reservedBytes(ctx context.Context, limits catalog.ReplayLimit
 			return 0, err
 		}
 		expected := min(continuation.PreviousBytes, limits.MaxReplayBytes())
-		bytes += max(e.running.Store.Size(sessions[i].UUID), expected+expected/8)
+		margin := expected / 8
+		bytes += max(e.running.Store.Size(sessions[i].UUID), expected+margin)
 	}
 	return bytes, nil
 }
@@ -87,6 +88,7 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	if err != nil {
 		return err
 	}
+	// Include the videos that were split off from those replays at a change of codec.
 	deletable, err := e.withParts(ctx, sessions)
 	if err != nil {
 		return err

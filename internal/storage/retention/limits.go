@@ -55,6 +55,7 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	}
 	limits := settings.Replays
 	if limits.MaxBytes == catalog.Unlimited && limits.MaxAge == 0 {
+		// There is no limit. Clear the warnings, and keep measuring ages in case one is set later.
 		e.updateWarnings(nil, limits)
 		if time.Since(e.agesMeasuredAt) >= idleMeasureInterval {
 			_, err = e.updateAges(ctx)

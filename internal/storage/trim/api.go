@@ -83,6 +83,8 @@ func (t Routes) proxyToHolder(run func(*api.Call) error) func(*api.Call) error {
 		session := c.Video.Recordings[0].Session
 		truncated := t.Replicas.Truncated(session)
 		_, err := t.Replicas.Open(session)
+		// Use another node if this one cannot open the recording, lacks some of it, or has a worse
+		// replica.
 		preferHolder := true
 		if err == nil {
 			preferHolder = truncated || t.Replicas.Better(session)
@@ -131,6 +133,8 @@ func (t Routes) get(c *api.Call, _, _ *api.None) (reply trimReply, err error) {
 		End: end.Milliseconds(), Duration: end.Milliseconds(), Starts: []int64{0},
 		HasVideo: c.Video.Recordings[0].HasVideo, UploadedThumbnail: t.Editor.Thumbnails.IsUploaded(&c.Video),
 	}
+	// The first point is the start of the recording, which Starts already has and which cannot be an
+	// end.
 	for _, p := range points[1:] {
 		reply.Ends = append(reply.Ends, p.Time.Milliseconds())
 		if p.Keyframe {

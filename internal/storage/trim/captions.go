@@ -6,6 +6,7 @@ import "shoal/internal/media/captions"
 func (t Trim) Captions(vtt []byte) []byte {
 	// A live caption that spans a cut may hold words that were trimmed away, so it is dropped.
 	vtt = captions.DropLiveAcross(vtt, t.Gaps.ToRecordingTime(t.Start), t.Gaps.ToRecordingTime(t.End))
+	// Gaps are periods that the replay leaves out because they have another codec. Close them up.
 	if len(t.Gaps) > 0 {
 		vtt = captions.Remap(vtt, t.Gaps.ToReplayTime)
 	}

@@ -19,6 +19,7 @@ func parseTimestamp(line string) (at time.Duration, rest string, ok bool) {
 	if m == nil {
 		return 0, "", false
 	}
+	// The parts are hours, minutes and seconds.
 	for _, part := range m[1:] {
 		n, _ := strconv.Atoi(part) // digits, or empty
 		at = at*60 + time.Duration(n)*time.Second
@@ -53,7 +54,7 @@ func shiftChapters(description string, offset, trimmedLength, recordingLength ti
 		at, rest, ok := parseTimestamp(line)
 		at += offset
 		switch {
-		case !ok:
+		case !ok: // not a chapter
 		case at >= trimmedLength:
 			lines[i] = ""
 		case at <= 0:

@@ -72,6 +72,7 @@ func (c setTrim) Apply(tx *state.Tx) (any, error) {
 	}
 	now := tx.Now().UnixMilli()
 	var err error
+	// exec does nothing once a statement has failed.
 	exec := func(query string, args ...any) {
 		if err == nil {
 			_, err = tx.Exec(query, args...)

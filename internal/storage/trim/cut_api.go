@@ -43,6 +43,7 @@ func (t Routes) cutOperations() []api.Operation {
 		}, t.moveCut),
 	}
 	for i := range all {
+		// Wrap each handler, so that it runs on a node that has both recordings.
 		run := all[i].Run
 		all[i].Subject, all[i].Access = api.VideoSubject, api.Owner
 		all[i].Run = func(c *api.Call) error {
@@ -137,7 +138,7 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	if !ok {
 		return cutReply{}, api.Invalid("offset", "must leave a keyframe and a whole segment in both replays")
 	}
-	if target.Time == 0 {
+	if target.Time == 0 { // the nearest keyframe is where the cut already is
 		return cut.reply(moveIdle), nil
 	}
 	from, to := cut.direction(target.Time)

@@ -46,7 +46,8 @@ func (c moveCutV2) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// moveCut is the Raft command that replaces the recordings and captions of two adjacent replays.
+// moveCut is the Raft command that moves the cut, or boundary, between the replays of two adjacent
+// talks. It replaces the recordings and captions of both.
 type moveCut struct {
 	Version string      `json:"version"` // the cutVersion from which the move was planned
 	From    string      `json:"from"`    // UUID of the replay that loses media
@@ -93,6 +94,7 @@ func (c moveCut) Apply(tx *state.Tx) (any, error) {
 // apply switches a replay to its new recording, captions and trim, and records the old recording
 // as deleted.
 func (r *movedReplay) apply(tx *state.Tx) (err error) {
+	// exec does nothing once a statement has failed.
 	exec := func(query string, args ...any) {
 		if err == nil {
 			_, err = tx.Exec(query, args...)

@@ -43,6 +43,7 @@ func (s *Splitter) moveCut(ctx context.Context, m move) error {
 		}
 		return newRecording{session: session, write: write}
 	}
+	// The earlier replay keeps its start, so its offset is 0. The later one starts at the target.
 	earlier := plan(&m.earlier, &cmd.Earlier, 0, m.target.Number, 0)
 	later := plan(&m.later, &cmd.Later, m.target.Number, catalog.NoEndSegment, m.target.Time)
 
@@ -68,6 +69,7 @@ func (s *Splitter) moveCut(ctx context.Context, m move) error {
 // copyRange copies the segments in [from, to) on both sides of a cut into dir, which is to become the
 // given session's recording.
 func (s *Splitter) copyRange(ctx context.Context, c *cut, dir, session string, from, to uint64) ([]catalog.Replacement, error) {
+	// During the copy, check that no more than the spare disk space has been used.
 	check := func() error { return s.checkSpace(ctx, 0) }
 	var replacements []catalog.Replacement
 	for _, old := range []*side{&c.earlier, &c.later} {
@@ -111,6 +113,7 @@ func (s *Splitter) describe(
 	trim.NewDescription = shiftChapters(old.video.Description, -offset, trim.Duration, old.length)
 	trim.BaseDescription = trim.NewDescription
 	if losesMedia && old.video.Recordings[0].HasVideo {
+		// nil selects the default: keep an uploaded thumbnail, and drop a captured frame.
 		trim.DropThumbnails, _, err = s.staleThumbnails(ctx, &old.video, nil)
 		if err != nil {
 			return r, err
@@ -168,13 +171,14 @@ func (s *Splitter) moveCaptions(ctx context.Context, m move) (earlier, later map
 	return earlier, later, err
 }
 
-// shiftTracks applies captions.Shift to each track, and compresses those that still have cues.
+// shiftTracks adds offset to the times of each track and cuts it at end, unless that is 0. It
+// compresses the tracks that still have cues.
 func shiftTracks(tracks map[string][]byte, offset, end time.Duration) (map[string][]byte, error) {
 	shifted := map[string][]byte{}
 	for language, text := range tracks {
 		isLive := bytes.HasPrefix(text, []byte(captions.LiveHeader))
 		text = captions.Shift(text, offset, end)
-		if !bytes.Contains(text, []byte("-->")) {
+		if !bytes.Contains(text, []byte("-->")) { // every cue has this arrow between its times
 			continue
 		}
 		// Shift has written a plain header, so restore the mark of live captions.

@@ -72,7 +72,8 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	}
 	cmd.BaseDescription, cmd.BaseStart = current.baseDescription(v, recordingLength)
 	cmd.NewDescription = shiftChapters(cmd.BaseDescription, cmd.BaseStart-next.Start, cmd.Duration, recordingLength)
-	removesMedia := next.Start > current.Start || next.End > 0 && (current.End == 0 || next.End < current.End)
+	endsEarlier := next.End > 0 && (current.End == 0 || next.End < current.End) // an End of 0 is untrimmed
+	removesMedia := next.Start > current.Start || endsEarlier
 	var runningStream string
 	if removesMedia && v.Recordings[0].HasVideo {
 		cmd.DropThumbnails, runningStream, err = e.staleThumbnails(ctx, v, request.KeepThumbnail)
@@ -96,8 +97,13 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 // during this broadcast. If the stream loses its thumbnail while it is live, the second result is
 // the stream's UUID.
 func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, runningStream string, err error) {
-	dropsOwn := keep == nil && !e.Thumbnails.IsUploaded(v) || keep != nil && !*keep
-	if dropsOwn {
+	var keepsOwn bool
+	if keep != nil {
+		keepsOwn = *keep
+	} else {
+		keepsOwn = e.Thumbnails.IsUploaded(v)
+	}
+	if !keepsOwn {
 		all = append(all, [2]int64{v.ID, v.Poster})
 	}
 	s, err := e.Catalog.Session(ctx, v.Recordings[0].Session)
@@ -121,7 +127,7 @@ func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bo
 	captured := time.UnixMilli(stream.Poster)
 	if captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&stream) {
 		all = append(all, [2]int64{stream.ID, stream.Poster})
-		if stream.State == catalog.Published {
+		if stream.State == catalog.Published { // for a stream, this means that it is on air
 			runningStream = stream.UUID
 		}
 	}

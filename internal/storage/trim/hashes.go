@@ -70,7 +70,9 @@ func (s *Store) hashChanged(ctx context.Context, files Files, hashed map[string]
 			dir, _ := files.Recording(session) // s.hash reports errors below
 			current.size, _ = recording.Size(dir)
 		}
-		if old, ok := hashed[session]; ok && old == current || ctx.Err() != nil {
+		previous, wasHashed := hashed[session]
+		isUpToDate := wasHashed && previous == current
+		if isUpToDate || ctx.Err() != nil {
 			continue
 		}
 		hashed[session] = current

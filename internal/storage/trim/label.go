@@ -49,6 +49,7 @@ func (p Part) IsDefaultName(name, replayName string) bool {
 
 // isLabel reports whether label can return text for a part's format.
 func isLabel(text string, part recording.Format) bool {
+	// Remove each word that a label can have, in order. Nothing may be left.
 	rest := text + ", "
 	for _, word := range []string{part.String(), rateName(part.AAC.SampleRate), layoutName(part.AAC.Channels)} {
 		rest = strings.TrimPrefix(rest, word+", ")

@@ -25,13 +25,18 @@ func (s *Splitter) commit(ctx context.Context, rec *recording.Recording, cmd spl
 // part. That happens, for example, if the node that created the part was lost before replicating
 // it.
 func (s *Splitter) restorePart(ctx context.Context, session string, t Trim) error {
-	if lost, err := s.Replicas.IsLost(ctx, session); !lost {
+	lost, err := s.Replicas.IsLost(ctx, session)
+	if err != nil {
 		return err
+	}
+	if !lost {
+		return nil
 	}
 	rec, err := s.Replicas.OpenComplete(ctx, t.Origin)
 	if err != nil {
 		return err
 	}
+	// The part already has its video, so there is no command to commit. ctx.Err takes its place.
 	if err := s.copyParts(ctx, rec, []replayPart{{Session: session, format: t.Section.Format}}, ctx.Err); err != nil {
 		return fmt.Errorf("restore part: %w", err)
 	}
@@ -67,6 +72,7 @@ func (s *Splitter) copyParts(ctx context.Context, rec *recording.Recording, part
 
 // copyPart copies a view into dir, and describes the result in part.
 func (s *Splitter) copyPart(ctx context.Context, view *recording.Recording, dir string, part *replayPart) error {
+	// During the copy, the callback checks that no more than the spare disk space has been used.
 	if err := view.CopyTo(dir, func() error { return s.checkSpace(ctx, 0) }); err != nil {
 		return err
 	}

@@ -31,7 +31,8 @@ func chooseFormat(
 		if err != nil {
 			return kept, keptSummary, err
 		}
-		sourceDuration, total := view.SourceDuration(recording.Format{}), view.Summary()
+		sourceDuration := view.SourceDuration(recording.Format{}) // excluding no format
+		total := view.Summary()
 		winsTie := sourceDuration == maxDuration && total.Duration > keptSummary.Duration
 		if sourceDuration > maxDuration || winsTie {
 			kept, keptSummary, maxDuration = section.Format, total, sourceDuration

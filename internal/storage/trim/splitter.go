@@ -131,8 +131,8 @@ func (s *Splitter) check(ctx context.Context, session string) {
 	current := checkedVersion{modified: t.Section.Modified, size: s.Files.Size(session)}
 	seen, ok := s.checked[session]
 	switch {
-	case err != nil:
-	case t.Origin != "" && current.size == 0:
+	case err != nil: // handled below
+	case t.Origin != "" && current.size == 0: // a part of a split replay, without local files
 		err = s.restorePart(ctx, session, t)
 	case !ok || seen != current:
 		err = s.split(ctx, session, t)

@@ -120,11 +120,13 @@ func (s *Store) Get(ctx context.Context, session string) (t Trim, err error) {
 		if err != nil {
 			return err
 		}
+		// Decode on top of the current section, so that Modified and the limit are kept.
 		stored := storedSection{Section: t.Section}
 		err = json.Unmarshal(section, &stored)
 		t.Section, t.Gaps, t.Origin = stored.Section, stored.Gaps, stored.Origin
 		return err
 	})
+	// A missing row is no error. It means that the recording is not trimmed.
 	return t, state.RowError(err, "trim", nil)
 }
 

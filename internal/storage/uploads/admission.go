@@ -24,8 +24,8 @@ func (u *Uploads) admit(f *file) error {
 	if u.Store.Err() != nil {
 		return ErrNoDisk
 	}
-	free, ok := u.Store.Free()
-	evicted, err := u.admitLocked(f, free, ok)
+	free, hasSpace := u.Store.Free()
+	evicted, err := u.admitLocked(f, free, hasSpace)
 	for _, evictedFile := range evicted {
 		evictedFile.remove()
 	}

@@ -27,6 +27,7 @@ func (u *Uploads) saveCover(ctx context.Context, file *os.File, format string, p
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	args := append([]string{"-nostdin", "-v", "error", "-threads", "1"}, inputArgs(format)...)
+	// Extract the image as one JPEG of at most 850 pixels a side, the width of the larger thumbnail.
 	args = append(args, "-map", "0:"+strconv.Itoa(cover.Index), "-frames:v", "1", "-filter_threads", "1",
 		"-vf", "scale=850:850:force_original_aspect_ratio=decrease", "-pix_fmt", "yuvj420p",
 		"-c:v", "mjpeg", "-q:v", "2", "-threads", "1", "-f", "image2pipe", "pipe:1")

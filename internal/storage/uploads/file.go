@@ -28,7 +28,7 @@ type file struct {
 	checkedBytes int64     // the value of received at the last checkPartial
 	lastDataAt   time.Time // when data last arrived
 	busy         bool      // being probed or converted
-	untracked    bool      // being recovered without a video; see recover.go
+	untracked    bool      // being recovered although the catalog has no video for it
 	lane         lane
 	length       time.Duration // media duration that the file declares
 	startedAt    time.Time     // when the conversion started; zero if none is running
@@ -92,7 +92,7 @@ func (u *Uploads) lookup(user int64, id string) (*file, Metadata, error) {
 // discard unregisters and deletes a file.
 func (u *Uploads) discard(f *file) {
 	u.mu.Lock()
-	f.writerID++
+	f.writerID++ // stop any running Write
 	delete(u.files, filepath.Base(f.path))
 	u.mu.Unlock()
 	f.remove()
@@ -102,9 +102,9 @@ func (u *Uploads) discard(f *file) {
 // comes first, and each user's files are ordered oldest first. It also deletes abandoned uploads
 // and failed files that have expired.
 func (u *Uploads) queuedFiles() []*file {
-	free, ok := u.Store.Free()
+	free, hasSpace := u.Store.Free()
 	if u.Store.Err() != nil {
-		free, ok = math.MaxInt64, true // keep failed files, which can be retried when the disk returns
+		free, hasSpace = math.MaxInt64, true // keep failed files, which can be retried when the disk returns
 	}
 	u.mu.Lock()
 	var complete, expired, failed []*file
@@ -129,7 +129,7 @@ func (u *Uploads) queuedFiles() []*file {
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })
 	for _, f := range failed {
 		free -= f.received
-		if !ok || free < 0 || u.Now().Sub(f.Failed) > failedRetention {
+		if !hasSpace || free < 0 || u.Now().Sub(f.Failed) > failedRetention {
 			expired = append(expired, f)
 		}
 	}

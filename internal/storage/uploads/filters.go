@@ -20,6 +20,7 @@ func (s *probedStream) frameRate() string {
 	if rate == 0 || isClockRate || countsFields {
 		text, rate = s.MeanRate, mean
 	}
+	// Keep a rate of 20 to 60 fps. A lower or unknown rate becomes 30, and a higher one 60.
 	switch {
 	case rate < 20:
 		return "30"
@@ -35,7 +36,8 @@ func (s *probedStream) frameRate() string {
 // the audio ends early, because the muxer would then hold the remaining video in memory.
 func (r *probeResult) interleaveArgs(audio *probedStream) []string {
 	end := max(parseProbeTime(audio.Start)+parseProbeTime(audio.Duration), parseProbeTime(audio.Tags.Duration))
-	endsEarly := audio.Duration+audio.Tags.Duration != "" && end < r.duration()-time.Minute
+	hasDuration := audio.Duration != "" || audio.Tags.Duration != ""
+	endsEarly := hasDuration && end < r.duration()-time.Minute
 	isFFmpeg4 := strings.HasPrefix(strings.TrimPrefix(r.Program.Version, "n"), "4.")
 	if endsEarly || !isFFmpeg4 {
 		return nil

@@ -18,7 +18,8 @@ func detectFormat(head []byte) string {
 	}
 	switch string(head[4:8]) {
 	case "ftyp", "moov", "mdat", "wide", "free", "skip":
-		// These boxes indicate MP4, M4A or MOV. A MOV file may begin with any box.
+		// These boxes indicate MP4, M4A or MOV. A MOV file may begin with any box. A valid
+		// size covers the 8-byte header, or is 1 if a 64-bit size follows.
 		if size := binary.BigEndian.Uint32(head); size == 1 || size >= 8 {
 			return "mov"
 		}

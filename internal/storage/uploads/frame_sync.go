@@ -25,6 +25,7 @@ func readHead(r io.ReaderAt) (head []byte, offset int64, err error) {
 		if head = buf[:n]; n < headerSize || !bytes.HasPrefix(head, []byte("ID3")) {
 			break
 		}
+		// The tag's header has flags in byte 5, and the size of the rest from byte 6.
 		offset += headerSize + synchsafe(head[6:headerSize])
 		if head[5]&hasFooter != 0 {
 			offset += headerSize
@@ -37,7 +38,7 @@ func readHead(r io.ReaderAt) (head []byte, offset int64, err error) {
 // All remaining bytes must be valid frames, so that an unsupported container with MP3 audio does
 // not match.
 func detectMidFrameFormat(head []byte) string {
-	const maxFrame = 1441
+	const maxFrame = 1441 // bytes in an MP3 frame at 320 kbit/s and 32 kHz, the largest
 	head = bytes.TrimLeft(head, "\x00")
 	for i := range min(len(head), maxFrame) {
 		switch {
@@ -69,10 +70,11 @@ func allFrames(b []byte, frameSize func([]byte) int) bool {
 
 // tsPacketSize returns the size of the MPEG-TS packet that starts b, or 0 if there is none.
 func tsPacketSize(b []byte) int {
-	if b[0] != 0x47 {
+	const syncByte, packetSize = 0x47, 188
+	if b[0] != syncByte {
 		return 0
 	}
-	return 188
+	return packetSize
 }
 
 // mp3FrameSize returns the size of the MP3 or MP2 frame that starts b, or 0 if there is none.

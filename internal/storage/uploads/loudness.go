@@ -84,9 +84,9 @@ func parseLoudness(r io.Reader) (measurement, error) {
 		case key == "lavfi.r128.M": // each block counts, whatever its value
 			m.momentary = append(m.momentary, float32(value))
 		case err != nil: // not a number
-		case math.IsNaN(value) || math.IsInf(value, 0):
+		case math.IsNaN(value) || math.IsInf(value, 0): // ignored too
 		case key == "lavfi.r128.I":
-			m.loudness = min(value, -gateLoudness)
+			m.loudness = min(value, -gateLoudness) // the integrated loudness so far, capped at +70 LUFS
 		case strings.HasPrefix(key, "lavfi.r128.sample_peaks_ch"):
 			peak = max(peak, value)
 		}

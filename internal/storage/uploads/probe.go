@@ -124,12 +124,14 @@ func (u *Uploads) probe(ctx context.Context, format string, file *os.File) (*pro
 		"-v", "error",
 		"-show_program_version", "-show_streams", "-show_format",
 		"-show_entries", "packet=stream_index,flags",
-		"-read_intervals", "%+#200",
+		"-read_intervals", "%+#200", // only the first 200 packets
 		"-of", "json=string_validation=ignore",
 	}, inputArgs(format)...)
 	out, err := u.runForOutput(ctx, file, "ffprobe", args)
 	if err != nil {
-		if exitErr := (*exec.ExitError)(nil); ctx.Err() == nil && errors.As(err, &exitErr) && exitErr.Exited() {
+		// Blame the file only if ffprobe has exited by itself, and was not killed or timed out.
+		var exitErr *exec.ExitError
+		if ctx.Err() == nil && errors.As(err, &exitErr) && exitErr.Exited() {
 			err = errors.Join(badFileError("The file cannot be read. It is corrupt or in an unsupported format."), err)
 		}
 		return nil, err
@@ -162,7 +164,7 @@ func (r *probeResult) losesTrack() bool {
 		switch {
 		case t.Kind == "subtitle":
 			return true
-		case t.Kind != "audio" && t.Kind != "video", t.Disposition.Attached != 0:
+		case t.Kind != "audio" && t.Kind != "video", t.Disposition.Attached != 0: // data or cover art
 		case t != r.defaultStream(t.Kind):
 			return true
 		}
@@ -176,7 +178,7 @@ func (r *probeResult) duration() time.Duration {
 	if err != nil {
 		return 0
 	}
-	if !(seconds > 0) {
+	if !(seconds > 0) { // also true for NaN
 		return 0
 	}
 	return time.Duration(min(seconds, math.MaxInt32) * float64(time.Second))
@@ -214,7 +216,7 @@ func (r *probeResult) copiesVideo(t *probedStream) bool {
 func (r *probeResult) hasHiddenPackets(t *probedStream) bool {
 	for _, p := range r.Packets {
 		if p.Stream == t.Index {
-			return strings.Contains(p.Flags, "D")
+			return strings.Contains(p.Flags, "D") // the decoder must discard the packet
 		}
 	}
 	return false

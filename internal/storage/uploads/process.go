@@ -78,9 +78,9 @@ func (u *Uploads) Run(ctx context.Context) error {
 			u.scheduler.rotate(u.Now(), u.Busy())
 		case <-check.C:
 			checkLost = true
-			u.measureAges(false)
+			u.measureAges(false) // saves them only if that is due
 		case <-ctx.Done():
-			u.measureAges(true)
+			u.measureAges(true) // always saves them
 			return nil
 		}
 	}
@@ -232,7 +232,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 			return err
 		}
 		if meta.Film == nil {
-			return nil
+			return nil // the file was only probed, or was requeued, has failed or was deleted
 		}
 	}
 	if meta.LostTrack && u.OnTrackLost != nil {
@@ -345,7 +345,7 @@ func (f *file) open() (file *os.File, format string, err error) {
 	if file, err = os.Open(f.path + fileExt); err != nil {
 		return nil, "", fmt.Errorf("open upload: %w", err)
 	}
-	err = file.Chmod(0o644) // see sandbox.Path; the directory is private to the node
+	err = file.Chmod(0o644) // so that the sandboxed ffmpeg can read it; the directory is private
 	if err == nil {
 		format, err = detectFileFormat(file)
 	}
@@ -439,7 +439,7 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 		}
 		f.probed.padUntil = uneven.End
 	case !copiesAnyStream:
-		return summary, err
+		return summary, err // everything was already transcoded
 	}
 	u.Log.Info("upload cannot be remuxed; transcoding", "error", err)
 	f.probed.transcodeAll = true
@@ -475,6 +475,8 @@ func (u *Uploads) record(
 	f.startedAt = u.Now()
 	u.mu.Unlock()
 	err = u.runScheduled(ctx, file, "ffmpeg", args, f.probed.timeLimit(), func(ctx context.Context, flv io.Reader) error {
+		// That filter is used for transcoded audio without video, whose timestamps must be made
+		// continuous.
 		if slices.Contains(args, closeGapsFilter) {
 			flv = retimeAudio(bufio.NewReader(flv))
 		}

@@ -78,7 +78,7 @@ func (u *Uploads) progress(f *file) Progress {
 	if f.length <= 0 || at <= 0 {
 		return p
 	}
-	p.Done = min(float64(at)/float64(f.length), 0.99)
+	p.Done = min(float64(at)/float64(f.length), 0.99) // 1 is reserved for a published video
 	if elapsed := u.Now().Sub(f.startedAt); elapsed >= estimateAfter {
 		p.Left = time.Duration(float64(elapsed) * (1 - p.Done) / p.Done).Round(time.Second)
 	}

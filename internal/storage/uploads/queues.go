@@ -134,7 +134,7 @@ func (s *scheduler) rotate(now time.Time, shouldPause bool) {
 		s.pauseFirst(now)
 	}
 	if !shouldPause {
-		s.jobs = append(s.jobs[1:len(s.jobs):len(s.jobs)], j)
+		s.jobs = append(s.jobs[1:len(s.jobs):len(s.jobs)], j) // the first job moves to the back
 	}
 	s.resumeFirst(now)
 }

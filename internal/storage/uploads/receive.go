@@ -67,7 +67,7 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, offset int64
 		return 0, err
 	}
 	u.mu.Lock()
-	f.writerID++
+	f.writerID++ // supersede any running Write
 	writerID := f.writerID
 	received = f.received
 	u.mu.Unlock()
@@ -153,7 +153,7 @@ func (u *Uploads) checkPartial(ctx context.Context, f *file, meta *Metadata, par
 	if u.Store.Err() != nil {
 		return ErrNoDisk
 	}
-	if free, ok := u.Store.Free(); !ok || free < meta.Size-received {
+	if free, hasSpace := u.Store.Free(); !hasSpace || free < meta.Size-received {
 		return ErrNoSpace
 	}
 	u.mu.Lock()

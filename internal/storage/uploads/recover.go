@@ -55,6 +55,7 @@ func (u *Uploads) removeDeleted(ctx context.Context) error {
 			return err
 		case untracked:
 			u.mu.Lock()
+			// f.untracked is set by the first attempt at recovery, so there is only one retry.
 			if !f.untracked {
 				f.Failed, f.lane = time.Time{}, laneUnprobed
 			}
@@ -73,6 +74,7 @@ func (u *Uploads) rebuildMetadata(ctx context.Context, f *file, meta Metadata) e
 	id := meta.Video.UUID
 	upload, err := u.Catalog.Upload(ctx, id)
 	if errors.Is(err, catalog.ErrNotFound) {
+		// The catalog does not know the upload. Use its ID as the session, and keep it on this node.
 		upload = catalog.Upload{Session: id, Node: u.Self}
 	} else if err != nil {
 		return err

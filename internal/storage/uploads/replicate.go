@@ -135,6 +135,7 @@ func (u *Uploads) sendReplica(ctx context.Context, node string, f *file, meta Me
 			return err
 		}
 		sent += int64(len(chunk))
+		// Wait until the time that the bytes sent so far should take at replicationRate.
 		_ = retry.Sleep(ctx, time.Duration(sent)*time.Second/replicationRate-time.Since(start))
 	}
 	if err = conn.Receive(&reply); err == nil && reply != replyStored {
@@ -169,7 +170,7 @@ func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 	alreadyStored := u.files[meta.Video.UUID] != nil || u.replicas[meta.Video.UUID] != nil
 	tooManyFiles := len(u.files)+len(u.replicas) >= maxUploads
 	u.mu.Unlock()
-	free, ok := u.Store.Free()
+	free, hasSpace := u.Store.Free()
 	switch {
 	case alreadyStored:
 		return nil
@@ -179,7 +180,7 @@ func (u *Uploads) receiveReplica(c *rpc.Conn) error {
 		return ErrNoFFmpeg
 	case tooManyFiles:
 		return ErrTooMany
-	case !ok || free < 2*meta.Size:
+	case !hasSpace || free < 2*meta.Size: // room for the file and its recording
 		return ErrNoSpace
 	}
 	if err := c.Send(rpc.Line(replySend)); err != nil {
@@ -225,8 +226,10 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	// If the catalog does not know the upload, keep the replica, and adopt it once its owner is
 	// lost.
 	switch untracked, err := u.IsUntracked(ctx, meta.Video.Session); {
-	case err != nil, untracked && !isOwnerLost:
+	case err != nil:
 		return err
+	case untracked && !isOwnerLost:
+		return nil
 	case untracked:
 		return u.adopt(f, meta.Video.Session)
 	}

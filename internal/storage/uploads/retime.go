@@ -56,6 +56,7 @@ func (r *audioRetimer) nextTag() error {
 	if isAAC {
 		ms = r.frames * 1024 * 1000 / 48000
 	}
+	// FLV stores the low 24 bits of the time first, and then the high byte.
 	h[4], h[5], h[6], h[7] = byte(ms>>16), byte(ms>>8), byte(ms), byte(ms>>24)
 	r.frames++
 	return nil

@@ -11,7 +11,8 @@ import (
 )
 
 // describeTrack stores a file's tags and, for an audio file, its loudness. A failure does not fail
-// the upload.
+// the upload. state.ErrNotYet is not logged, because it only means that some nodes run an older
+// release.
 func (u *Uploads) describeTrack(ctx context.Context, file *os.File, format string, probed *probeResult, details *catalog.NewUpload) {
 	isAudio := probed.defaultStream("video") == nil
 	if err := u.saveTags(ctx, details, probed.tags(file, format, details.Name), isAudio); err != nil && !errors.Is(err, state.ErrNotYet) {
@@ -36,7 +37,7 @@ func (u *Uploads) saveTags(ctx context.Context, details *catalog.NewUpload, tags
 		return err
 	}
 	switch name := tags.Name(); {
-	case name == v.Name:
+	case name == v.Name: // the video already has that name
 	case !details.NameFromTags || v.Name != details.Name:
 		tags.Title = "" // the name that the owner has chosen takes precedence
 	case name != "":

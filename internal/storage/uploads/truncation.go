@@ -35,6 +35,7 @@ func checkSize(file *os.File, format string) error {
 // arguments are the results of readHead. It returns 0 if the file declares no size, for example
 // because a recorder was interrupted.
 func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64 {
+	// The cases below read fixed offsets within the first 64 bytes.
 	if len(head) < 64 {
 		return 0
 	}
@@ -56,6 +57,8 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 			return size
 		}
 	case "mp3":
+		// The first frame may have a Xing or Info header. That name is followed by 4 bytes each of
+		// flags, frame count and byte count.
 		const hasFramesAndBytes = 3
 		i := max(bytes.Index(head[:48], []byte("Xing")), bytes.Index(head[:48], []byte("Info")))
 		if i > 0 && head[i+7]&hasFramesAndBytes == hasFramesAndBytes {
@@ -100,7 +103,7 @@ func mp4Size(r io.ReaderAt, offset int64) (end int64) {
 
 // matroskaSize returns the end of the Segment element (RFC 8794, section 6).
 func matroskaSize(head []byte) int64 {
-	_, rest, _ := bytes.Cut(head, []byte{0x18, 0x53, 0x80, 0x67})
+	_, rest, _ := bytes.Cut(head, []byte{0x18, 0x53, 0x80, 0x67}) // the ID of the Segment element
 	if len(rest) < 8 || rest[0] == 0 {
 		return 0
 	}
@@ -146,6 +149,7 @@ func (r *probeResult) checkDuration(format string, got time.Duration) error {
 
 // parseProbeTime parses ffprobe's "90.5" or "00:01:30.5". It returns 0 for anything else.
 func parseProbeTime(text string) time.Duration {
+	// Rewrite the text as a Go duration, such as "90.5s" or "00h01m30.5s".
 	d, _ := time.ParseDuration(strings.Replace(strings.Replace(text, ":", "h", 1), ":", "m", 1) + "s")
 	return d
 }

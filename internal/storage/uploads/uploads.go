@@ -174,7 +174,9 @@ func New(o Options) (*Uploads, error) {
 		}
 		if isDamaged {
 			o.Log.Warn("upload's metadata is damaged; rebuilding it", "video", id, "error", err)
-			f.Metadata = Metadata{Size: info.Size(), Whole: true, Video: catalog.NewUpload{UUID: id}} // see rebuildMetadata
+			// The true size is unknown, so treat the file as complete, which queues it. Its empty
+			// session then makes process call rebuildMetadata.
+			f.Metadata = Metadata{Size: info.Size(), Whole: true, Video: catalog.NewUpload{UUID: id}}
 		}
 		f.received, f.lastDataAt = info.Size(), info.ModTime()
 		if f.Of != "" {
