@@ -103,6 +103,10 @@ func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.
 	p.OnPlay = func(title string) { o.SetTitle(id, title) }
 	p.onProblem = func(problem error) {
 		reasons := map[string]error{"empty_playlist": ErrEmptyProgram, "unreadable": ErrUnreadable, "relay_failed": errRelayFailed}
+		if problem != nil && !p.isOffSchedule() {
+			job.Recovered(jobs.WithReason(problem, reasons))
+			return
+		}
 		job.Degraded(jobs.WithReason(problem, reasons))
 	}
 	if o.Deck != nil {

@@ -30,7 +30,11 @@ import (
 // Protocol is the broadcast.Request.Protocol of a fallback session.
 const Protocol = "fallback"
 
-const pollInterval = retry.Grid
+const (
+	pollInterval = retry.Grid
+	// recheckInterval is how often a Player that is not needed checks that it could play.
+	recheckInterval = 10 * time.Second
+)
 
 // ErrNothingToPlay means that the chosen videos are deleted, unreadable or no longer allowed.
 var ErrNothingToPlay = errors.New("none of the fallback's videos can be played")
@@ -71,10 +75,12 @@ type Player struct {
 	MediaMissing func(*catalog.Video) bool
 	Log          *slog.Logger
 
-	deck      *playout.Deck
-	relay     *playout.Relay // nil unless one is scheduled
-	problem   problem
-	onProblem func(error) // reports a problem that arises in the middle of a video
+	deck  *playout.Deck
+	relay *playout.Relay // nil unless one is scheduled
+	// isSubstitute is set while other music plays because the scheduled playlist cannot.
+	isSubstitute bool
+	problem      problem
+	onProblem    func(error) // reports a problem that arises in the middle of a video
 }
 
 // Run plays the fallback whenever it is needed, until ctx ends or nothing can be played.
@@ -88,15 +94,38 @@ func (p *Player) Run(ctx context.Context) error {
 		return err
 	}
 	p.OnIdle()
-	for range retry.Poll(ctx, pollInterval) {
-		if !p.Needed() {
-			continue
+	for {
+		if err := p.awaitNeed(ctx); err != nil {
+			return err
 		}
 		err := p.playSession(ctx)
 		if !errors.Is(err, broadcast.ErrExpelled) && !errors.Is(err, broadcast.ErrFallbackNotNeeded) && !errors.Is(err, errNoPrograms) {
 			return err
 		}
 		p.OnIdle()
+		if err := retry.Sleep(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+}
+
+// awaitNeed waits until the Player is needed. It fails if the videos become unusable meanwhile.
+func (p *Player) awaitNeed(ctx context.Context) error {
+	checkedAt := time.Now()
+	for range retry.Poll(ctx, pollInterval) {
+		if p.Needed() {
+			return nil
+		}
+		if time.Since(checkedAt) < recheckInterval {
+			continue
+		}
+		checkedAt = time.Now()
+		if _, err := p.programs(ctx); errors.Is(err, errNoPrograms) {
+			continue // the schedule's Player checks its own programs
+		}
+		if err := p.checkPrograms(ctx); err != nil {
+			return err
+		}
 	}
 	return ctx.Err()
 }

@@ -166,6 +166,8 @@ func (p *Player) choose(programs []Program, plan rotation.Plan, failed bool) *it
 	if !ok {
 		return nil
 	}
+	hasLostShow := failed && scheduled.Show != "" && c.Kind != rotation.Show
+	p.isSubstitute = scheduled.sourceID() != "" && (empty || hasLostShow)
 	it := &item{Playing: playout.Playing{Choice: c, AfterShow: scheduled.Show != "" && c.Kind != rotation.Show && !empty && !failed}}
 	if c.Program >= 0 {
 		it.Program = programs[c.Program].Name

@@ -75,6 +75,13 @@ func (p *Player) reportProblem(subject string, err error) {
 	p.problem = problem{err, subject, time.Now()}
 }
 
+// isOffSchedule reports whether a problem keeps the scheduled playlist or relay off the air now. A
+// skipped track does not.
+func (p *Player) isOffSchedule() bool {
+	hasLostRelay := p.relay != nil && !p.relay.Ready() && p.relay.Err() != nil
+	return p.isSubstitute || hasLostRelay
+}
+
 // reportStarted reports what has started from the given playlist or relay, and any problem that
 // remains.
 func (p *Player) reportStarted(playing playout.Playing, source string) {

@@ -54,6 +54,7 @@ func (p *Player) isTunedTo(program *Program) bool {
 
 // playRelay forwards the relay until it fails or its slot ends.
 func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) error {
+	p.isSubstitute = false
 	out.audioOnly, out.show = true, program.Show
 	if err := out.connect(audioAnnouncement); err != nil {
 		return err

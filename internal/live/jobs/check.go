@@ -126,7 +126,7 @@ func (j *Job) result(p *Promise, hasMedia bool) health.Result {
 		return p.Failed.Broken(stream, fmt.Sprintf("Nothing has been delivered for %.0f s.", silence.Seconds()))
 	case p.Delivers && hasMedia && j.late > maxLateness:
 		return p.Failed.Broken(stream, fmt.Sprintf("The delivery is %.0f s behind.", late.Seconds()))
-	case status.Error != "":
+	case status.Error != "" && !j.hasRecovered:
 		r := cmp.Or(p.Degraded, p.Failed).Broken(stream, status.Error)
 		r.Warning = true
 		return r

@@ -97,11 +97,12 @@ type Job struct {
 	status Status
 
 	// For the job's check:
-	deliveredAt time.Time
-	late        time.Duration // at deliveredAt
-	mediaSince  time.Time     // since when the check has seen the stream with media
-	drops       [2]time.Time  // when the job last failed after it had worked, latest first
-	dropError   string
+	deliveredAt  time.Time
+	late         time.Duration // at deliveredAt
+	mediaSince   time.Time     // since when the check has seen the stream with media
+	drops        [2]time.Time  // when the job last failed after it had worked, latest first
+	dropError    string
+	hasRecovered bool // status.Error is in the past
 }
 
 // Running reports that the job works, for example that media flows. It clears the last error.
@@ -109,6 +110,15 @@ func (j *Job) Running() { j.setStatus(Running, nil) }
 
 // Degraded reports that the job works, but has a problem that the owner should see.
 func (j *Job) Degraded(err error) { j.setStatus(Running, err) }
+
+// Recovered reports that the job works as intended again. Its status shows the past problem, but its
+// check does not.
+func (j *Job) Recovered(err error) { j.setStatus(Running, pastError{err}) }
+
+// pastError is the argument of Job.Recovered.
+type pastError struct{ error }
+
+func (e pastError) Unwrap() error { return e.error }
 
 // Waiting reports that the job is idle until something happens to the stream.
 func (j *Job) Waiting() { j.setStatus(Waiting, nil) }
@@ -121,6 +131,7 @@ func (j *Job) setStatus(state State, err error) {
 		j.status.State, j.status.Since = state, time.Now()
 	}
 	j.status.Reason, j.status.Error = Reason(err), ""
+	_, j.hasRecovered = err.(pastError)
 	if err != nil {
 		j.status.Error = fmt.Sprintf("%.*s", maxErrorLength, strings.ReplaceAll(err.Error(), "\n", ": "))
 	}
