@@ -49,8 +49,9 @@ type measurements struct {
 
 	connected    bool
 	connectedAt  time.Duration
-	bitRateLimit int64 // in bit/s; 0 for no limit
-	firstSecond  int64 // the first whole second since the encoder connected
+	soundAt      time.Duration // when the audio last had sound
+	bitRateLimit int64         // in bit/s; 0 for no limit
+	firstSecond  int64         // the first whole second since the encoder connected
 	run          runState
 }
 
@@ -191,6 +192,7 @@ func (m *Monitor) observeAudio(u *media.Unit, s *secondStats) {
 	r := &m.run
 	addSaturating(&s.audioFrames, 1)
 	s.audioBytes += uint32(len(u.Payload))
+	m.observeSound(u, s)
 	if len(r.silence) > 0 && bytes.Equal(u.Payload, r.silence) {
 		addSaturating(&s.silentFrames, 1)
 	}

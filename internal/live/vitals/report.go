@@ -37,6 +37,9 @@ type Report struct {
 	// KeyInterval is the last keyframe interval, or the time since the last keyframe if that is
 	// longer. It is 0 if unknown.
 	KeyInterval time.Duration
+	// Silence is how long the encoder has sent no audio, or only digital silence. It is up to 1 s while
+	// there is sound, and 0 without an audio track.
+	Silence time.Duration `json:",omitempty"`
 }
 
 // Report returns the stream's health at the given time.
@@ -66,7 +69,7 @@ func (m *Monitor) Report(at time.Time) Report {
 	if !m.connected {
 		return r
 	}
-	r.Limit = int(m.bitRateLimit)
+	r.Limit, r.Silence = int(m.bitRateLimit), m.silence()
 	r.FrameRate, r.KeyInterval = m.timing.rate(), m.timing.currentKeyframeInterval()
 	if n := min(5, m.seconds.currentSecond-m.firstSecond); n > 0 {
 		for _, s := range r.Samples[max(0, len(r.Samples)-int(n)):] {

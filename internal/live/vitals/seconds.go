@@ -19,6 +19,7 @@ type secondStats struct {
 	keyframes     uint16
 	audioFrames   uint16 // audio frames, including silence
 	silentFrames  uint16 // silent frames that ingest inserted
+	soundFrames   uint16 // frames that are not digital silence, up to minSoundFrames
 	audioGaps     uint16 // gaps in the encoder's audio that ended in this second
 	fillerFrames  uint16 // silent frames that filled those gaps
 	missingFrames uint16 // missing video frames, estimated from the frame intervals

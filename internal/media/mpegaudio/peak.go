@@ -41,3 +41,17 @@ func PeakLowerBound(frame []byte) float64 {
 	}
 	return peak
 }
+
+// IsSilent reports whether an MP3 frame has no coded samples, which is how encoders write digital
+// silence. It returns false if the data is not a whole MPEG-1 Layer III frame.
+func IsSilent(frame []byte) bool {
+	const lengthBits = 12 // of part2_3_length, a granule's first field
+	side, granules := sideInfo(frame)
+	for _, start := range granules {
+		word := int(side[start/8])<<16 | int(side[start/8+1])<<8 | int(side[start/8+2])
+		if word>>(24-start%8-lengthBits)&(1<<lengthBits-1) != 0 {
+			return false
+		}
+	}
+	return side != nil
+}
