@@ -8,6 +8,9 @@ import (
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/admin/netconfig/internet"
 	"shoal/internal/admin/servers"
+	"shoal/internal/event/languages"
+	"shoal/internal/event/talks"
+	"shoal/internal/live/speech"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/sys/damage"
@@ -51,4 +54,12 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.updateCheck.Check())
 
 	n.serve(untilCanceled("checks", n.checks.Run))
+}
+
+// attachSpeechChecks adds the checks of the people who follow a stream's speech. They need the results of
+// its ingest node, which the alerts collect.
+func (n *features) attachSpeechChecks() {
+	detector := speech.Detector{Results: n.alerts, Program: talks.Intervals{Store: n.talks, Library: n.library}}
+	n.checks.Add(languages.Interpreters{Store: n.languages.Store, Lives: n.lives, Speech: detector}.Check())
+	n.checks.Add(n.captions.CaptionerCheck(detector))
 }

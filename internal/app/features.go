@@ -77,6 +77,7 @@ func newFeatures(o *outputs) *features {
 	n.attachArchive()
 	n.attachDelay()
 	n.attachLanguages()
+	n.attachSpeechChecks()
 	n.programs = n.attachTalks()
 	n.attachAutomation()
 	sender := &webhooks.Sender{

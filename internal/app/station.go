@@ -42,6 +42,7 @@ func (n *services) attachStations() *station.Service {
 	n.agent.Handle(station.ControlService, s.Serve)
 	n.mount(s.Register(n.jobs))
 	n.mount(s)
+	n.checks.Add(s.PresenterCheck())
 	n.serve(task("presenters", s.Run))
 	n.serve(untilCanceled("play log", func(ctx context.Context) error { return n.playLog.Run(ctx, n.viewerCount) }))
 	return s

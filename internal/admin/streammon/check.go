@@ -10,6 +10,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/deadair"
+	"shoal/internal/live/speech"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 	"shoal/internal/sys/health"
@@ -50,7 +51,7 @@ func (m *Monitor) observeSources(context.Context) ([]health.Result, error) {
 	results := map[media.LiveID]health.Result{}
 	for _, s := range m.o.Lives.Local() {
 		if s.RehearsalOf == "" && !m.o.Lives.IsPaused(s.ID) {
-			results[s.ID] = sourceResult(&s)
+			results[s.ID] = speech.Annotate(sourceResult(&s), &s)
 			continue
 		}
 		// Nobody watches a rehearsal or the encoder during a break, so their faults raise no alert.

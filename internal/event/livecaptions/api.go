@@ -208,6 +208,7 @@ func (s *Service) servePost(w http.ResponseWriter, r *http.Request, p post) erro
 
 // serveStatus describes the stream to the typing page.
 func (s *Service) serveStatus(w http.ResponseWriter, r *http.Request, p post) error {
+	p.FromPage = true
 	receipt, err := s.submit(r.Context(), p)
 	v, ok := s.opts.Library.Video(string(p.Stream))
 	if err != nil {

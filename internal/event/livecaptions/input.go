@@ -40,7 +40,9 @@ type post struct {
 	Seq       *uint64      `json:"seq,omitempty"`
 	Language  string       `json:"language"`
 	Fragments []fragment   `json:"fragments"`
-	embedded  bool
+	// FromPage marks the empty post with which the typing page asks for the stream's state.
+	FromPage bool `json:"fromPage,omitempty"`
+	embedded bool
 }
 
 type fragment struct {
@@ -62,6 +64,7 @@ type input struct {
 	recent    []acceptedPost
 	lastSeq   uint64
 	positions positions
+	activity  activity
 }
 
 type acceptedPost struct {
@@ -128,6 +131,7 @@ func (s *Service) accept(p post) receipt {
 	defer s.mu.Unlock()
 	st := s.stream(p.Stream)
 	in := &st.input
+	in.activity.note(&p, status.Session)
 	switch {
 	case cost == 0 || in.isRedundant(p):
 		return receipt{Result: accepted, LastSeq: in.lastSeq}

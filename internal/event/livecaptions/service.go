@@ -90,6 +90,7 @@ type entry struct {
 type Broadcasts interface {
 	Get(media.LiveID) (broadcast.Status, bool)
 	IsLocal(media.LiveID) bool
+	LocalStreams() []media.LiveID
 	IsPaused(media.LiveID) bool
 }
 
@@ -230,6 +231,7 @@ func (s *Service) updateStreams() (holding bool) {
 		if isLocal {
 			st.input.positions = st.input.positions.add(now)
 		}
+		st.input.activity.follow(status.Session)
 		st.session = ""
 		if status.State.IsOpen() {
 			st.session, st.activeAt = status.Session, time.Now()

@@ -59,6 +59,7 @@ type actor struct {
 	stopped        bool          // the node is shutting down
 	dropped        bool          // the actor was removed from Lives and must not be used
 	sourceLost     bool          // the last source disappeared without a clean stop
+	lastPresenter  Departure     // see Status.LastPresenter
 	playedShow     bool          // the last source was a fallback that played a show
 	pausedAt       time.Time     // when the broadcast was last seen paused
 	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
@@ -90,6 +91,7 @@ func newActor(l *Lives, settings *Live) *actor {
 func (a *actor) status() Status {
 	a.mu.Lock()
 	s := Status{Live: a.settings, State: a.state, Since: a.stateChangedAt, Session: a.broadcastUUID, Started: a.startedAt}
+	s.LastPresenter = a.lastPresenter
 	if a.session != nil {
 		s.Encoder, s.Protocol = a.session.request.Encoder, a.session.request.Protocol
 		s.Fallback, s.SourceName = a.session.request.Fallback, cmp.Or(a.session.presenter, a.session.program)
@@ -340,6 +342,9 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	a.vitals.Disconnected(now, departure != Lost)
 	a.sourceLost = departure == Lost
 	a.playedShow = s.request.Show
+	if s.presenter != "" {
+		a.lastPresenter = Departure{Name: s.presenter, At: now, Reason: departure, Protocol: s.request.Protocol, HasStalled: s.stalled()}
+	}
 	a.lives.Log.Info("encoder disconnected", "live", a.settings.Name, "epoch", s.epoch.String(), "departure", departure.String(),
 		"lasted", now.Sub(a.stateChangedAt).Round(time.Second))
 	s.stream.Interrupt(s.epoch)

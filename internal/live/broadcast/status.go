@@ -32,6 +32,8 @@ type Status struct {
 	// SourceName is the name of the connected presenter or of the program that the fallback is
 	// playing. It may be empty.
 	SourceName string
+	// LastPresenter describes how the last presenter left this node. It is zero if none has.
+	LastPresenter Departure `json:"-"`
 	// Playout is set if this node plays the broadcast with a safety delay.
 	Playout *live.Playout
 	// DiskFree is how many more bytes the ingest node can record, or nil if that is unknown. It is
@@ -43,6 +45,16 @@ type Status struct {
 	// Continues reports that the source joins a broadcast that was already open. It is set only for
 	// OnAir.
 	Continues bool
+}
+
+// Departure describes the end of a presenter's connection.
+type Departure struct {
+	Name   string
+	At     time.Time
+	Reason DisconnectReason
+	// Protocol is that of the connection, and HasStalled is set if its media had stopped before it ended.
+	Protocol   string
+	HasStalled bool
 }
 
 // RecordingStatus describes a broadcast's recording.

@@ -1,0 +1,108 @@
+package station
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/internal/catalog/stations"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/speech"
+	"shoal/internal/sys/health"
+)
+
+const (
+	// maxPause is how long a presenter may send digital silence before the reason's grace starts.
+	maxPause = 8 * time.Second
+	// icecastProtocol is the broadcast.Request.Protocol of radio software.
+	icecastProtocol = "icecast"
+)
+
+var (
+	presenterLost   = speech.NewReason("presenter_lost", false)
+	presenterSilent = speech.NewReason("presenter_silent", false)
+	// presenterMissing is only a warning, because a presenter may be a little late while the music plays.
+	presenterMissing = speech.NewReason("presenter_missing", true)
+)
+
+// PresenterCheck reports whether the presenters of this node's stations are heard when they should be.
+func (s *Service) PresenterCheck() health.Check {
+	return health.Check{
+		Name:    "presenter",
+		Scope:   health.OfBroadcast,
+		Reasons: []*health.Reason{presenterLost, presenterSilent, presenterMissing},
+		Observe: s.observePresenters,
+	}
+}
+
+func (s *Service) observePresenters(ctx context.Context) ([]health.Result, error) {
+	var results []health.Result
+	for _, id := range s.opts.Lives.LocalStreams() {
+		stream, err := s.opts.Store.Get(ctx, id)
+		if err != nil {
+			return nil, err
+		}
+		if len(stream.Presenters) == 0 {
+			continue
+		}
+		status, _ := s.opts.Lives.Get(id)
+		switch source := sourceOf(&status); {
+		case s.opts.Lives.IsPaused(id), source == stations.SourceEncoder:
+			results = append(results, health.NotDue(string(id)))
+		case source != stations.SourcePresenter:
+			results = append(results, s.judgeAbsence(&status, stream.Schedule))
+		case status.Vitals.Silence >= maxPause:
+			results = append(results, presenterSilent.Broken(string(id), "").For("", status.SourceName))
+		default:
+			results = append(results, health.Kept(string(id)).For("", status.SourceName))
+		}
+	}
+	return results, nil
+}
+
+// judgeAbsence returns the result for a station that has no live source. Only a show needs a presenter.
+func (s *Service) judgeAbsence(status *broadcast.Status, schedule *stations.Schedule) health.Result {
+	id, now := string(status.ID), s.opts.Now()
+	airing := schedule.At(now)
+	if airing.EpisodeName() == "" {
+		return health.NotDue(id)
+	}
+	last, removal := status.LastPresenter, s.removalOf(status, airing)
+	hasPresented := time.Since(last.At) < now.Sub(airing.Start) && removal != reasonOverrun
+	isOnPurpose := hasStopped(last) || removal == reasonDisconnected
+	switch {
+	case hasPresented && isOnPurpose:
+		return health.NotDue(id)
+	case hasPresented && removal == reasonSilent:
+		return presenterSilent.Broken(id, "The music has taken over.").For("", last.Name)
+	case hasPresented:
+		return presenterLost.Broken(id, "").For("", last.Name)
+	case len(airing.Presenters) == 0, airing.Playlist != "", airing.URL != "": // it need not be live
+		return health.NotDue(id)
+	}
+	return presenterMissing.Broken(id, "").For("", strings.Join(airing.Presenters, ", "))
+}
+
+// hasStopped reports whether a presenter has pressed Stop. Icecast has no message for that: the software
+// just closes a working connection.
+func hasStopped(d broadcast.Departure) bool {
+	if d.Protocol == icecastProtocol {
+		return d.Reason == broadcast.Lost && !d.HasStalled
+	}
+	return d.Reason == broadcast.CleanStop
+}
+
+// removalOf returns the refusal.Reason for which the station took its last presenter off the air during a
+// show, or "".
+func (s *Service) removalOf(status *broadcast.Status, airing *stations.Airing) string {
+	if status.LastPresenter.Reason != broadcast.Expelled {
+		return ""
+	}
+	all := s.state(status.ID).refusals.list()
+	i := slices.IndexFunc(all, func(r refusal) bool { return r.Name == status.LastPresenter.Name && !r.At.Before(airing.Start) })
+	if i < 0 {
+		return ""
+	}
+	return all[i].Reason
+}

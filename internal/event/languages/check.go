@@ -1,0 +1,124 @@
+package languages
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/live/speech"
+	"shoal/internal/media"
+	"shoal/internal/sys/health"
+)
+
+// maxPause is how long a connected interpreter may send digital silence before the reason's grace starts.
+const maxPause = 8 * time.Second
+
+var (
+	interpreterLost   = speech.NewReason("interpreter_lost", false)
+	interpreterSilent = speech.NewReason("interpreter_silent", true)
+	// interpreterMissing is only a warning, because a room may keep a language that some events do not use.
+	interpreterMissing = speech.NewReason("interpreter_missing", true)
+)
+
+// Interpreters checks that each language of a broadcast is heard.
+type Interpreters struct {
+	Store  *Store
+	Lives  *broadcast.Lives
+	Speech speech.Detector
+}
+
+// Check declares the check. The node that receives a language reports it. If there is none, its parent's
+// ingest node does.
+func (i Interpreters) Check() health.Check {
+	return health.Check{
+		Name:    "interpreter",
+		Scope:   health.OfBroadcast,
+		Reasons: []*health.Reason{interpreterLost, interpreterSilent, interpreterMissing},
+		Observe: i.observe,
+	}
+}
+
+func (i Interpreters) observe(ctx context.Context) ([]health.Result, error) {
+	snap, err := i.Store.load(ctx)
+	if err != nil {
+		return nil, err
+	}
+	var results []health.Result
+	for id, languages := range snap.byParent {
+		parent, _ := i.Lives.Get(id)
+		if !parent.State.IsOpen() {
+			results = append(results, i.observeRehearsal(id, languages)...)
+			continue
+		}
+		_, lastWithheld, err := i.Store.library.Stream(id)
+		if catalog.IgnoreNotFound(err) != nil {
+			return nil, err
+		}
+		for _, l := range languages {
+			if r, ok := i.observeLanguage(ctx, l, i.Store.onAirID(l, lastWithheld), &parent); ok {
+				results = append(results, r.For(l.Code, l.Code))
+			}
+		}
+	}
+	return results, nil
+}
+
+// observeRehearsal lists the languages of a stream that rehearses on this node.
+func (i Interpreters) observeRehearsal(id media.LiveID, languages []language) (results []health.Result) {
+	if !i.Lives.IsLocal(catalog.RehearsalID(id)) {
+		return nil
+	}
+	for _, l := range languages {
+		results = append(results, health.NotDue(string(id)).For(l.Code, l.Code))
+	}
+	return results
+}
+
+// observeLanguage judges a language whose parent is on the air. It returns false if that is up to other
+// nodes.
+func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.LiveID, parent *broadcast.Status) (health.Result, bool) {
+	subject := string(l.parent)
+	s, _ := i.Lives.Get(id)
+	hasReceiver := s.State.IsOpen() && (s.Node == "" && i.Lives.IsLocal(id) || s.Node != "" && i.Lives.Cluster.Alive(s.Node))
+	switch {
+	case hasReceiver && i.Lives.IsLocal(id):
+	case !i.Lives.IsLocal(l.parent):
+		return health.Result{}, false
+	case hasReceiver:
+		return health.Expected(subject), true
+	}
+
+	gap, isConnected := i.Lives.Feeding(id)
+	reason, unheard := interpreterLost, time.Since(s.Since)
+	switch {
+	case isConnected && gap >= sourceTimeout:
+		unheard = gap
+	case isConnected && s.Vitals.Silence < maxPause:
+		return health.Kept(subject), true
+	case isConnected:
+		reason, unheard = interpreterSilent, s.Vitals.Silence
+	case s.State.IsOpen():
+	case l.Input != nil: // the sound card's job leaves the alarm to this check
+		unheard = time.Since(parent.Started)
+	case l.Code == roomCode: // guests hear the encoder's audio
+		return health.NotDue(subject), true
+	default:
+		return i.judgeMissing(ctx, l), true
+	}
+	if !i.Speech.IsMissed(ctx, l.parent, unheard) {
+		return health.NotDue(subject), true
+	}
+	return reason.Broken(subject, ""), true
+}
+
+// judgeMissing returns the result for a language that nobody has interpreted in this broadcast. It remains
+// one problem through breaks and pauses, so that the crew has to dismiss it only once.
+func (i Interpreters) judgeMissing(ctx context.Context, l language) health.Result {
+	if soundCheck, _ := i.Lives.Get(l.offAirID()); soundCheck.State == broadcast.Running {
+		return health.NotDue(string(l.parent))
+	}
+	r := interpreterMissing.Broken(string(l.parent), "")
+	r.Quiet = !i.Speech.IsMissed(ctx, l.parent, 0)
+	return r
+}
