@@ -3,6 +3,7 @@ package testenv
 import (
 	"os"
 	"path/filepath"
+	"regexp"
 	"strconv"
 	"strings"
 	"testing"
@@ -14,26 +15,37 @@ import (
 // exactly one, so the test must not run in parallel with others that start it.
 func KillChild(tb testing.TB, name string) {
 	tb.Helper()
+	assert.NoError(tb, findChild(tb, "comm", "^"+regexp.QuoteMeta(name)+"\n$").Kill())
+}
+
+// ChildWith returns the only child of this process whose arguments match a regular expression.
+func ChildWith(tb testing.TB, pattern string) *os.Process {
+	tb.Helper()
+	return findChild(tb, "cmdline", pattern)
+}
+
+// findChild returns the only child for which a file in /proc matches a regular expression.
+func findChild(tb testing.TB, file, pattern string) *os.Process {
+	tb.Helper()
 	lists, _ := filepath.Glob("/proc/self/task/*/children")
 	if len(lists) == 0 {
 		Missing(tb, "/proc does not list child processes")
 	}
+	wanted := regexp.MustCompile(pattern)
 	var found []int
 	for _, list := range lists {
 		children, _ := os.ReadFile(list) // the thread may have ended
 		for child := range strings.FieldsSeq(string(children)) {
-			comm, _ := os.ReadFile("/proc/" + child + "/comm")
-			if pid, err := strconv.Atoi(child); err == nil && string(comm) == name+"\n" {
+			text, _ := os.ReadFile("/proc/" + child + "/" + file)
+			if pid, err := strconv.Atoi(child); err == nil && wanted.Match(text) {
 				found = append(found, pid)
 			}
 		}
 	}
 	if len(found) != 1 {
-		tb.Fatalf("found %d child processes named %s, want 1", len(found), name)
+		tb.Fatalf("found %d child processes whose %s matches %q, want 1", len(found), file, pattern)
 	}
 	p, err := os.FindProcess(found[0])
-	if err == nil {
-		err = p.Kill()
-	}
 	assert.NoError(tb, err)
+	return p
 }
