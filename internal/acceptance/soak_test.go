@@ -20,7 +20,7 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-var longRun = flag.Duration("soak.for", time.Hour, "duration of TestLongRun")
+var longRun = flag.Duration("soak.for", time.Hour, "duration of TestLongRun and TestOrdinaryHour")
 
 // obsSettings holds configuration files that make OBS stream a solid colour without prompting.
 var obsSettings = map[string]string{

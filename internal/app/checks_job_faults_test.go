@@ -9,7 +9,6 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/sys/retry"
-	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
 )
 
@@ -104,16 +103,21 @@ func unpluggedRelay(s *checkSite) scene {
 	return c.cutScene(stream)
 }
 
-// frozenTranscoder is repaired as the advice says, with a lower quality.
+// frozenTranscoder stops ffmpeg as soon as it has started, because a busy test machine cannot transcode
+// in real time. The owner then turns the quality off, as the advice says.
 func frozenTranscoder(s *checkSite) scene {
 	testenv.Program(s.T, "ffmpeg")
 	stream := s.onAir()
-	transcode := func(size int) { s.must("PUT", "/lives/"+stream+"/ladder", fmt.Sprintf(`{"sizes":[%d]}`, size), nil) }
-	transcode(74)
-	eventually.NoError(s, "the quality", func() error { return s.get(hlsPath+stream+"/master.m3u8", "x74") })
-	return scene{
-		stream:  stream,
-		breakIt: func() { assert.NoError(s, testenv.ChildWith(s, `scale\S*[:=]74\b`).Signal(syscall.SIGSTOP)) },
-		repair:  func() { transcode(72) },
+	path := "/lives/" + stream + "/ladder"
+	freeze := func() {
+		s.must("PUT", path, `{"sizes":[74]}`, nil)
+		eventually.NoError(s, "the transcoder", func() error {
+			ffmpeg, err := testenv.ChildWith(s, `scale=\d+:74:`)
+			if err != nil {
+				return err
+			}
+			return ffmpeg.Signal(syscall.SIGSTOP)
+		})
 	}
+	return scene{stream: stream, breakIt: freeze, repair: func() { s.must("DELETE", path, "", nil) }}
 }

@@ -1,6 +1,7 @@
 package testenv
 
 import (
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -15,17 +16,19 @@ import (
 // exactly one, so the test must not run in parallel with others that start it.
 func KillChild(tb testing.TB, name string) {
 	tb.Helper()
-	assert.NoError(tb, findChild(tb, "comm", "^"+regexp.QuoteMeta(name)+"\n$").Kill())
+	child, err := findChild(tb, "comm", "^"+regexp.QuoteMeta(name)+"\n$")
+	assert.NoError(tb, err)
+	assert.NoError(tb, child.Kill())
 }
 
 // ChildWith returns the only child of this process whose arguments match a regular expression.
-func ChildWith(tb testing.TB, pattern string) *os.Process {
+func ChildWith(tb testing.TB, pattern string) (*os.Process, error) {
 	tb.Helper()
 	return findChild(tb, "cmdline", pattern)
 }
 
 // findChild returns the only child for which a file in /proc matches a regular expression.
-func findChild(tb testing.TB, file, pattern string) *os.Process {
+func findChild(tb testing.TB, file, pattern string) (*os.Process, error) {
 	tb.Helper()
 	lists, _ := filepath.Glob("/proc/self/task/*/children")
 	if len(lists) == 0 {
@@ -43,9 +46,7 @@ func findChild(tb testing.TB, file, pattern string) *os.Process {
 		}
 	}
 	if len(found) != 1 {
-		tb.Fatalf("found %d child processes whose %s matches %q, want 1", len(found), file, pattern)
+		return nil, fmt.Errorf("found %d child processes whose %s matches %q, want 1", len(found), file, pattern)
 	}
-	p, err := os.FindProcess(found[0])
-	assert.NoError(tb, err)
-	return p
+	return os.FindProcess(found[0])
 }
