@@ -306,7 +306,9 @@ func (h *site) alarms(ctx context.Context, streams ...string) (map[string]string
 	}
 	err := h.Call(ctx, http.MethodGet, "/api/v1/shoal/problems", nil, &overview)
 	for _, p := range overview.Problems {
-		alarms[p.Kind+" in the overview"] = fmt.Sprintf("%+v", p)
+		if p.Kind != "check" { // shoal doctor's findings are about the test machine, such as its clock
+			alarms[p.Kind+" in the overview"] = fmt.Sprintf("%+v", p)
+		}
 	}
 	for _, stream := range streams {
 		var studio struct{ Status status.StreamStatus }
