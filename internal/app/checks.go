@@ -28,6 +28,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(n.captions.SavingCheck())
 
 	n.checks.Add(n.store.Checks()...)
+	n.checks.Add(n.replicas.Check())
 	n.checks.Add(n.replicas.BucketCheck())
 	n.checks.Add(n.retention.Check())
 	n.checks.Add(n.trims.Check())
@@ -36,6 +37,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(lifecycle.Outcomes{Catalog: n.catalog, Node: n.agent, Clock: n.cluster}.Checks()...)
 
 	cluster := servers.Cluster{
+		Data:       n.cfg.Data,
 		Agent:      n.agent,
 		Lives:      n.lives,
 		Catalog:    n.catalog,
