@@ -82,6 +82,8 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "break", Level: "warning"}
 	case s.State == broadcast.Interrupted && isUnknown:
 		return StreamStatus{Phase: "unreachable", Level: "error"}
+	case s.State == broadcast.Interrupted && isLeavingBreak(rehearsal):
+		return StreamStatus{Phase: "starting", Level: "warning"}
 	case s.State == broadcast.Interrupted:
 		return StreamStatus{Phase: "interrupted", Level: "error"}
 	case s.Fallback && !s.Scheduled:
@@ -92,6 +94,13 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "schedule", Level: "good"}
 	}
 	return StreamStatus{Phase: "live", Level: "good"}
+}
+
+// isLeavingBreak reports whether an encoder is on its way from the rehearsal of a break, which may be nil,
+// back to the broadcast. It moves at its next keyframe.
+func isLeavingBreak(rehearsal *broadcast.Status) bool {
+	const maxMoveTime = 3 * time.Second
+	return rehearsal != nil && (rehearsal.State == broadcast.Running || time.Since(rehearsal.Since) < maxMoveTime)
 }
 
 // matters reports whether a finding adds to what the phase says.
