@@ -12,12 +12,8 @@ import (
 	"shoal/internal/sys/health"
 )
 
-const (
-	// maxPause is how long a presenter may send digital silence before the reason's grace starts.
-	maxPause = 8 * time.Second
-	// icecastProtocol is the broadcast.Request.Protocol of radio software.
-	icecastProtocol = "icecast"
-)
+// maxPause is how long a presenter may send digital silence before the reason's grace starts.
+const maxPause = 8 * time.Second
 
 var (
 	presenterLost   = speech.NewReason("presenter_lost", false)
@@ -70,7 +66,7 @@ func (s *Service) judgeAbsence(status *broadcast.Status, schedule *stations.Sche
 	}
 	last, removal := status.LastPresenter, s.removalOf(status, airing)
 	hasPresented := time.Since(last.At) < now.Sub(airing.Start) && removal != reasonOverrun
-	isOnPurpose := hasStopped(last) || removal == reasonDisconnected
+	isOnPurpose := last.HasStopped || removal == reasonDisconnected
 	switch {
 	case hasPresented && isOnPurpose:
 		return health.NotDue(id)
@@ -82,15 +78,6 @@ func (s *Service) judgeAbsence(status *broadcast.Status, schedule *stations.Sche
 		return health.NotDue(id)
 	}
 	return presenterMissing.Broken(id, "").For("", strings.Join(airing.Presenters, ", "))
-}
-
-// hasStopped reports whether a presenter has pressed Stop. Icecast has no message for that: the software
-// just closes a working connection.
-func hasStopped(d broadcast.Departure) bool {
-	if d.Protocol == icecastProtocol {
-		return d.Reason == broadcast.Lost && !d.HasStalled
-	}
-	return d.Reason == broadcast.CleanStop
 }
 
 // removalOf returns the refusal.Reason for which the station took its last presenter off the air during a

@@ -82,6 +82,27 @@ func TestPresenterCheck(t *testing.T) {
 	})
 }
 
+// Radio software can only close its connection, which must not count as a loss.
+func TestIcecastPresenterStops(t *testing.T) {
+	tone := clips.Encode(t, presenterTone)
+	runRadio(t, func(t *testing.T, r *radio) {
+		h := newMusicStation(r, "Song")
+		anna := h.presenter("Anna", tone)
+		anna.protocol = "icecast"
+		r.call("PUT", h.api+"/schedule", h.schedule(`"presenters": ["Anna"]`, ""), nil)
+		r.skipTo(tuesdayAt(18))
+		for range 2 {
+			anna.launch()
+			r.expectRecovery("presenter")
+			anna.quit()
+			r.expectAlarms("after Stop", "presenter", 20, "")
+		}
+		var summary struct{ Problems []struct{ Code string } }
+		r.call("GET", "/api/v1/shoal/videos/"+h.uuid+"/summary", "", &summary)
+		h.equal(summary.Problems, "[]")
+	})
+}
+
 // speaker returns software that sends a tone with the given key.
 func (h *musicStation) speaker(key string, frames [][]byte) *software {
 	return &software{musicStation: h, password: key, tone: frames}

@@ -2,6 +2,7 @@ package app_test
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 	"path/filepath"
@@ -149,6 +150,7 @@ func TestPlayout(t *testing.T) {
 type software struct {
 	*musicStation
 	password string
+	protocol string // "" for test
 	tone     [][]byte
 	muted    atomic.Bool
 	accepted atomic.Int32
@@ -178,7 +180,8 @@ func (s *software) launch() {
 	assert.NoError(s, err)
 	running.Go(func() {
 		for ; !stopped.Load(); time.Sleep(2 * time.Second) {
-			session, err := s.node.RecordingParts().Publish(s.Context(), broadcast.Request{Key: s.password, Protocol: "test"})
+			request := broadcast.Request{Key: s.password, Protocol: cmp.Or(s.protocol, "test")}
+			session, err := s.node.RecordingParts().Publish(s.Context(), request)
 			if err != nil {
 				continue
 			}

@@ -341,11 +341,13 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	a.session = nil
 	a.decidedEpoch = s.epoch
 	a.delivered.extend(s.delivered)
-	a.vitals.Disconnected(now, departure != Lost)
-	a.sourceLost, a.departure = departure == Lost, departure
+	hasStopped := s.presenterHasStopped(departure)
+	handsOver := hasStopped && hasFallback
+	a.sourceLost, a.departure = departure == Lost && !handsOver, departure
+	a.vitals.Disconnected(now, !a.sourceLost)
 	a.playedShow = s.request.Show
 	if s.presenter != "" {
-		a.lastPresenter = Departure{Name: s.presenter, At: now, Reason: departure, Protocol: s.request.Protocol, HasStalled: s.stalled()}
+		a.lastPresenter = Departure{Name: s.presenter, At: now, Reason: departure, HasStopped: hasStopped}
 	}
 	a.lives.Log.Info("encoder disconnected", "live", a.settings.Name, "epoch", s.epoch.String(), "departure", departure.String(),
 		"lasted", now.Sub(a.stateChangedAt).Round(time.Second))

@@ -47,16 +47,6 @@ type Status struct {
 	Continues bool
 }
 
-// Departure describes the end of a presenter's connection.
-type Departure struct {
-	Name   string
-	At     time.Time
-	Reason DisconnectReason
-	// Protocol is that of the connection, and HasStalled is set if its media had stopped before it ended.
-	Protocol   string
-	HasStalled bool
-}
-
 // RecordingStatus describes a broadcast's recording.
 type RecordingStatus struct {
 	On bool // a recording is running

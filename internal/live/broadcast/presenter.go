@@ -1,0 +1,27 @@
+package broadcast
+
+import "time"
+
+// icecastProtocol is the Request.Protocol of radio software.
+const icecastProtocol = "icecast"
+
+// Departure describes the end of a presenter's connection.
+type Departure struct {
+	Name   string
+	At     time.Time
+	Reason DisconnectReason
+	// HasStopped is set if the presenter pressed Stop.
+	HasStopped bool
+}
+
+// presenterHasStopped reports whether a session ends because its presenter pressed Stop. Icecast has no
+// message for that: the software just closes a connection that was still working.
+func (s *Session) presenterHasStopped(reason DisconnectReason) bool {
+	switch {
+	case s.presenter == "":
+		return false
+	case s.request.Protocol == icecastProtocol:
+		return reason == Lost && !s.stalled()
+	}
+	return reason == CleanStop
+}
