@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"context"
 	"fmt"
 	"net/http"
 	"strings"
@@ -103,21 +104,22 @@ func unpluggedRelay(s *checkSite) scene {
 	return c.cutScene(stream)
 }
 
-// frozenTranscoder stops ffmpeg as soon as it has started, because a busy test machine cannot transcode
-// in real time. The owner then turns the quality off, as the advice says.
+// frozenTranscoder stops each ffmpeg as soon as it has started, because a busy test machine cannot
+// transcode in real time. The owner then turns the quality off, as the advice says.
 func frozenTranscoder(s *checkSite) scene {
 	testenv.Program(s.T, "ffmpeg")
 	stream := s.onAir()
 	path := "/lives/" + stream + "/ladder"
-	freeze := func() {
-		s.must("PUT", path, `{"sizes":[74]}`, nil)
-		eventually.NoError(s, "the transcoder", func() error {
-			ffmpeg, err := testenv.ChildWith(s, `scale=\d+:74:`)
-			if err != nil {
-				return err
+	s.untilStopped(func(ctx context.Context) {
+		for range retry.Poll(ctx, 100*time.Millisecond) {
+			if ffmpeg, err := testenv.ChildWith(s, `scale=\d+:74:`); err == nil {
+				_ = ffmpeg.Signal(syscall.SIGSTOP) // it may have just been killed
 			}
-			return ffmpeg.Signal(syscall.SIGSTOP)
-		})
+		}
+	})
+	return scene{
+		stream:  stream,
+		breakIt: func() { s.must("PUT", path, `{"sizes":[74]}`, nil) },
+		repair:  func() { s.must("DELETE", path, "", nil) },
 	}
-	return scene{stream: stream, breakIt: freeze, repair: func() { s.must("DELETE", path, "", nil) }}
 }
