@@ -119,7 +119,8 @@ func (d *ordinaryDay) setUpRoom(c *cluster, cycles int) {
 	}
 	d.mustCall(http.MethodPut, d.roomPath("/talks"), map[string]any{"talks": program}, nil)
 	_, target := newSite(d.T, node.Options{}).createLive("Elsewhere", map[string]any{"permanentLive": true, "saveReplay": false})
-	d.mustCall(http.MethodPut, d.roomPath("/restream"), map[string]any{"targets": []restreamTarget{{URL: target.URL, Key: target.Key}}}, nil)
+	targets := []restreamTarget{{URL: target.URL, Key: target.Key}}
+	d.mustCall(http.MethodPut, d.roomPath("/restream"), map[string]any{"targets": targets}, nil)
 	d.languageKey, d.voice = d.setLanguage(d.room, "fr"), speechSource(d.T, new(atomic.Int64))
 	d.captionPath = strings.TrimPrefix(d.captionURL(d.room), d.node.URL(""))
 	c.awaitConverged()
@@ -225,8 +226,8 @@ func (d *ordinaryDay) caption() {
 	d.stopCaptioning = d.background(func(ctx context.Context) {
 		for range retry.Poll(ctx, 3*time.Second) { // the check shows whether the requests arrive
 			_, _, _ = n.node.Get(ctx, n.node.URL(d.captionPath))
-			const text = "Good morning."
-			if reply, err := n.Send(ctx, http.MethodPost, d.captionPath, http.Header{}, strings.NewReader(text), int64(len(text))); err == nil {
+			text := strings.NewReader("Good morning.")
+			if reply, err := n.Send(ctx, http.MethodPost, d.captionPath, http.Header{}, text, text.Size()); err == nil {
 				_ = reply.Body.Close()
 			}
 		}

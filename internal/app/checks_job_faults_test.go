@@ -18,7 +18,7 @@ var jobFaults = []fault{
 	{check: "restream", name: "target stops reading", reason: "restream_failed", arrange: stalledTarget},
 	{check: "camera", name: "camera is unplugged", reason: "camera_failed", grants: []string{"source"}, arrange: unpluggedCamera},
 	{check: "fallback", name: "video is deleted", reason: "fallback_failed", grants: []string{"fallback"}, arrange: deletedFallback},
-	{check: "playout", name: "playlist is emptied", reason: "playout_failed", grants: []string{"station schedule"}, arrange: emptiedPlaylist},
+	{check: "playout", name: "empty playlist", reason: "playout_failed", grants: []string{"station schedule"}, arrange: emptiedPlaylist},
 	{check: "playout", name: "relayed URL is down", reason: "playout_failed", grants: []string{"schedule URL"}, arrange: unpluggedRelay},
 	{check: "qualities", name: "transcoder hangs", reason: "quality_failed", arrange: frozenTranscoder},
 }

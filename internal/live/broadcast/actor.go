@@ -95,7 +95,7 @@ func newActor(l *Lives, settings *Live) *actor {
 func (a *actor) status() Status {
 	a.mu.Lock()
 	s := Status{Live: a.settings, State: a.state, Since: a.stateChangedAt, Session: a.broadcastUUID, Started: a.startedAt}
-	s.LastPresenter = a.lastPresenter
+	s.LastPresenter, s.HandsOver = a.lastPresenter, a.isHandingOver()
 	if a.session != nil {
 		s.Encoder, s.Protocol = a.session.request.Encoder, a.session.request.Protocol
 		s.Fallback, s.SourceName = a.session.request.Fallback, cmp.Or(a.session.presenter, a.session.program)

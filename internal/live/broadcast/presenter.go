@@ -2,8 +2,12 @@ package broadcast
 
 import "time"
 
-// icecastProtocol is the Request.Protocol of radio software.
-const icecastProtocol = "icecast"
+const (
+	// icecastProtocol is the Request.Protocol of radio software.
+	icecastProtocol = "icecast"
+	// handOverTimeout is how long the fallback may take to follow a presenter.
+	handOverTimeout = 5 * time.Second
+)
 
 // Departure describes the end of a presenter's connection.
 type Departure struct {
@@ -24,4 +28,9 @@ func (s *Session) presenterHasStopped(reason DisconnectReason) bool {
 		return reason == Lost && !s.stalled()
 	}
 	return reason == CleanStop
+}
+
+// isHandingOver implements Status.HandsOver. The caller must hold a.mu.
+func (a *actor) isHandingOver() bool {
+	return a.state == Interrupted && !a.sourceLost && a.lastPresenter.HasStopped && time.Since(a.lastPresenter.At) < handOverTimeout
 }

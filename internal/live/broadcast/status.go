@@ -34,6 +34,8 @@ type Status struct {
 	SourceName string
 	// LastPresenter describes how the last presenter left this node. It is zero if none has.
 	LastPresenter Departure `json:"-"`
+	// HandsOver reports that a presenter has just pressed Stop, and the fallback is about to start.
+	HandsOver bool
 	// Playout is set if this node plays the broadcast with a safety delay.
 	Playout *live.Playout
 	// DiskFree is how many more bytes the ingest node can record, or nil if that is unknown. It is

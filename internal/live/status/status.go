@@ -82,7 +82,7 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "break", Level: "warning"}
 	case s.State == broadcast.Interrupted && isUnknown:
 		return StreamStatus{Phase: "unreachable", Level: "error"}
-	case s.State == broadcast.Interrupted && isLeavingBreak(rehearsal):
+	case s.State == broadcast.Interrupted && (s.HandsOver || isLeavingBreak(rehearsal)):
 		return StreamStatus{Phase: "starting", Level: "warning"}
 	case s.State == broadcast.Interrupted:
 		return StreamStatus{Phase: "interrupted", Level: "error"}

@@ -23,6 +23,8 @@ func TestOf(t *testing.T) {
 		s.Fallback, s.Scheduled = true, true
 		return s
 	}
+	handingOver := stream(interrupted, slow)
+	handingOver.HandsOver = true
 	unrecorded := stream(running, vitals.Finding{Code: vitals.RecordingStopped, Severity: vitals.Error})
 	unrecorded.Recording.Err = errors.New("disk is full")
 	for want, got := range map[string]StreamStatus{
@@ -35,6 +37,7 @@ func TestOf(t *testing.T) {
 		"schedule good":                 Of(scheduled(rejected), nil, false),
 		"schedule error internet_down":  Of(scheduled(down), nil, false),
 		"interrupted error clock_slow":  Of(stream(interrupted, slow), nil, false),
+		"starting warning clock_slow":   Of(handingOver, nil, false),
 		"unreachable error":             Of(stream(interrupted, unknown), nil, false),
 		"pausing warning":               Of(stream(running), nil, true),
 		"break warning":                 Of(stream(interrupted), stream(running), true),

@@ -32,6 +32,7 @@ type health struct {
 	Fallback          bool
 	SourceName        string `json:",omitempty"`
 	Scheduled         bool   `json:",omitempty"`
+	HandsOver         bool   `json:",omitempty"`
 	Vitals            vitals.Report
 	Recording         bool
 	RecordedBytes     int64
@@ -69,7 +70,7 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 		return s, true
 	}
 	s.State, s.Since, s.Encoder, s.Protocol, s.Fallback, s.Vitals = h.State, h.Since, h.Encoder, h.Protocol, h.Fallback, h.Vitals
-	s.SourceName, s.Scheduled = h.SourceName, h.Scheduled
+	s.SourceName, s.Scheduled, s.HandsOver = h.SourceName, h.Scheduled, h.HandsOver
 	s.Recording.On, s.Recording.Bytes, s.Recording.Duration = h.Recording, h.RecordedBytes, h.RecordedDuration
 	s.Recording.Received, s.Recording.Synced, s.Recording.Lost = h.Received, h.Synced, h.Lost
 	s.DiskFree = h.DiskFree
@@ -156,6 +157,7 @@ func (ctl *Controller) localHealth(id media.LiveID) health {
 		RecordedDuration: s.Recording.Duration,
 		DiskFree:         ctl.diskFree(),
 		Scheduled:        s.Scheduled,
+		HandsOver:        s.HandsOver,
 		Received:         s.Recording.Received,
 		Synced:           s.Recording.Synced,
 		Lost:             s.Recording.Lost,
