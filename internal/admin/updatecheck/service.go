@@ -12,6 +12,7 @@ import (
 	"shoal/firmware/update"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/network/outage"
 	"shoal/internal/sys/retry"
 )
 
@@ -70,11 +71,11 @@ type Service struct {
 type result struct {
 	manifest *Manifest // from the last check that succeeded, or nil
 	at       time.Time
-	err      error
+	failures outage.Streak
 }
 
 func (r result) isOutdated() bool {
-	if r.err != nil {
+	if r.failures.Err != nil {
 		return time.Since(r.at) >= retryInterval
 	}
 	return time.Since(r.at) >= checkInterval
@@ -98,6 +99,8 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 func (s *Service) poll(ctx context.Context) error {
+	// Note a running stream at every poll, so that MayInstall knows how long the node has been
+	// idle.
 	s.noteActivity()
 	if s.consent(ctx) == nil {
 		return nil
@@ -131,12 +134,12 @@ func (s *Service) check(ctx context.Context) {
 		return
 	}
 	if err != nil {
-		// A board without the Internet is common, and warnings are written to its card.
+		// This is no warning: being offline is common, and warnings are written to the SD card.
 		s.opts.Log.Info("update check failed", "error", err)
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.last.at, s.last.err = time.Now(), err
+	s.last.at, s.last.failures = time.Now(), s.last.failures.After(err)
 	if err == nil {
 		s.last.manifest = manifest
 	}

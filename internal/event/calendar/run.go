@@ -35,6 +35,7 @@ const (
 func (s *Service) Run(ctx context.Context) {
 	var wg sync.WaitGroup
 	defer wg.Wait()
+	// The loops start only once some stream has a calendar.
 	start := sync.OnceFunc(func() {
 		wg.Go(func() { s.endBroadcasts(ctx) })
 		wg.Go(func() { s.storeChanges(ctx) })
@@ -59,11 +60,15 @@ func (s *Service) setStreams(entries []streamconfig.Entry) {
 	maps.DeleteFunc(s.unsaved, func(id media.LiveID, _ change) bool { return !slices.Contains(s.streams, id) })
 }
 
-// all yields the calendars that can be read.
-func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
+func (s *Service) scheduledStreams() []media.LiveID {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	streams := s.streams
+	return s.streams
+}
+
+// all yields the calendars that can be read.
+func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
+	streams := s.scheduledStreams()
 	return func(yield func(media.LiveID, *view) bool) {
 		for _, id := range streams {
 			v, _ := s.load(ctx, id)
@@ -74,6 +79,8 @@ func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
 	}
 }
 
+// endBroadcasts ends the broadcasts whose period is over, until ctx ends. It also saves the changes to
+// calendars that follow from confirming or correcting the clock.
 func (s *Service) endBroadcasts(ctx context.Context) {
 	var last clock.Reading
 	wasConfirmed := true

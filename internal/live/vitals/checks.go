@@ -32,6 +32,7 @@ const (
 // evaluateSecond runs all checks on the second that has just ended.
 func (m *Monitor) evaluateSecond() {
 	s := &m.seconds
+	// Read the longest time without a keyframe first, because countIrregular resets it.
 	longest := m.timing.toDuration(m.timing.maxSinceKeyframe)
 	if m.timing.countIrregular(s.current()) {
 		// The frame rate has changed, so the counts of the last few seconds are wrong.
@@ -130,6 +131,7 @@ func (m *Monitor) checkTracks() {
 	m.evaluate(noAudio, audioAbsent && !badAudio && !mismatch && !announcedAudioAbsent, boolToFloat(hasAudio))
 	silent := recent.audioFrames > 0 && recent.audioBytes < int64(silentFrameBytes*recent.audioFrames)
 	c := &m.conditions[audioSilent]
+	// The silence began quietSpan seconds before the condition first held.
 	isLong := m.delivery.DeadAir || c.active && m.secondEnd()-c.since >= longSilence-quietSpan*time.Second
 	m.evaluate(audioSilent, !audioAbsent && (silent || m.delivery.DeadAir), boolToFloat(isLong))
 }
