@@ -46,9 +46,11 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 		}
 		s, _ := a.inspect(ctx, id)
 		var rehearsal *broadcast.Status
-		if rehearses {
+		if rehearses || s.State == broadcast.Interrupted { // a break's rehearsal may have just ended
 			r, _ := a.inspect(ctx, catalog.RehearsalID(id))
-			rehearsal = &r
+			if rehearses || r.Since.After(s.Since) {
+				rehearsal = &r
+			}
 		}
 		reply.Streams[v.UUID] = status.Of(&s, rehearsal, c.paused(&v))
 	}

@@ -99,7 +99,7 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 // isLeavingBreak reports whether an encoder is on its way from the rehearsal of a break, which may be nil,
 // back to the broadcast. It moves at its next keyframe.
 func isLeavingBreak(rehearsal *broadcast.Status) bool {
-	const maxMoveTime = 3 * time.Second
+	const maxMoveTime = 10 * time.Second
 	return rehearsal != nil && (rehearsal.State == broadcast.Running || time.Since(rehearsal.Since) < maxMoveTime)
 }
 
