@@ -112,7 +112,7 @@ func frozenTranscoder(s *checkSite) scene {
 	path := "/lives/" + stream + "/ladder"
 	s.untilStopped(func(ctx context.Context) {
 		for range retry.Poll(ctx, 100*time.Millisecond) {
-			if ffmpeg, err := testenv.ChildWith(s, `scale=\d+:74:`); err == nil {
+			for _, ffmpeg := range testenv.ChildrenWith(s, `scale=\d+:74:`) {
 				_ = ffmpeg.Signal(syscall.SIGSTOP) // it may have just been killed
 			}
 		}
