@@ -5,8 +5,8 @@ import "time"
 const (
 	// icecastProtocol is the Request.Protocol of radio software.
 	icecastProtocol = "icecast"
-	// handOverTimeout is how long the fallback may take to follow a presenter.
-	handOverTimeout = 5 * time.Second
+	// fallbackStartTimeout is how long the fallback may take to follow a presenter.
+	fallbackStartTimeout = 5 * time.Second
 )
 
 // Departure describes the end of a presenter's connection.
@@ -32,5 +32,5 @@ func (s *Session) presenterHasStopped(reason DisconnectReason) bool {
 
 // isHandingOver implements Status.HandsOver. The caller must hold a.mu.
 func (a *actor) isHandingOver() bool {
-	return a.state == Interrupted && !a.sourceLost && a.lastPresenter.HasStopped && time.Since(a.lastPresenter.At) < handOverTimeout
+	return a.state == Interrupted && !a.sourceLost && a.lastPresenter.HasStopped && time.Since(a.lastPresenter.At) < fallbackStartTimeout
 }
