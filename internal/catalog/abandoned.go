@@ -125,6 +125,7 @@ func (c *Catalog) IsAbandoned(ctx context.Context, session string) (bool, error)
 // broadcasts is still running there, the stream is made ready to continue with the same link and
 // key. The others are forgotten. It returns the broadcasts whose streams can continue.
 func ResumeAbandoned(tx *state.Tx, node string, running []string) (resumed []string, err error) {
+	// Each row holds a session's UUID and its savedStream as JSON.
 	rows, err := list(context.Background(), tx, "abandoned broadcasts", func(r scanner) (row [2]string, err error) {
 		err = r.Scan(&row[0], &row[1])
 		return row, err
@@ -154,6 +155,7 @@ func ResumeAbandoned(tx *state.Tx, node string, running []string) (resumed []str
 // it did. It does nothing if the video's audience has changed or another broadcast has followed.
 func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	ctx := context.Background()
+	// Find the stream's latest session. If it is not the abandoned one, another broadcast has followed.
 	s, err := sessionBy(ctx, tx, `s.video_id = (SELECT video_id FROM session WHERE uuid = ?) ORDER BY s.id DESC LIMIT 1`, session)
 	if err != nil {
 		return false, err
@@ -165,12 +167,13 @@ func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
+	// Video.Access is a counter that increases whenever the privacy or the passwords change.
 	if v.Access != saved.Access {
 		return false, nil
 	}
 	// Without live settings, the video is a one-time stream that has become its replay.
 	if v.Live == nil {
-		taken, err := keyTaken(tx, saved.Key, 0)
+		taken, err := keyTaken(tx, saved.Key, 0) // 0 exempts no stream from the check
 		if err != nil {
 			return false, err
 		}
@@ -242,6 +245,8 @@ func (saved savedStream) restore(tx *state.Tx, v *Video) error {
 		v.Access++
 	}
 	v.IsLive, v.Duration, v.Privacy = true, 0, saved.Privacy
+	// The stream is one-time (permanent = 0) and saves its replay (save_replay = 1). In each query,
+	// value->>N is column N of a row that savedStreamSQL has encoded.
 	if _, err := tx.Exec(`INSERT INTO live (video_id, key, key_hash, permanent, save_replay, replay_privacy, latency, takeover, declared)
 		SELECT ?, ?, ?, 0, 1, value->>0, value->>1, value->>2, '' FROM json_each(?)`,
 		v.ID, saved.Key, keyHash(saved.Key), saved.Live); err != nil {

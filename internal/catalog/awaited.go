@@ -30,15 +30,14 @@ func (c *Catalog) watchAwaited(ctx context.Context) (deleted func() []string) {
 		// Keep only the sessions that the catalog is certain not to know any more.
 		return slices.DeleteFunc(awaited, func(session string) bool {
 			status, err := c.RecordingStatus(ctx, session)
-			if err != nil {
-				return true
-			}
-			return status.State != RecordingUnknown
+			wasDeleted := err == nil && status.State == RecordingUnknown
+			return !wasDeleted
 		})
 	}
 }
 
-// deleteOwner proposes a command that deletes a channel or a user.
+// deleteOwner proposes a command that deletes a channel or a user. The result also lists the
+// recordings of the deleted sessions that were still waiting for their replay.
 func (c *Catalog) deleteOwner(ctx context.Context, cmd state.Command) (Removed, error) {
 	deleted := c.watchAwaited(ctx)
 	removed, err := state.Do[Removed](ctx, c.proposer, cmd)

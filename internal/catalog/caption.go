@@ -103,14 +103,14 @@ func (p putCaption) Apply(tx *state.Tx) (any, error) {
 	}
 	// Count the video's other caption languages, and the size of the account's captions. Both
 	// figures exclude the captions that this command replaces.
-	var others, otherBytes int
+	var otherLanguages, otherBytes int
 	if err := tx.QueryRow(`SELECT count(*) FILTER (WHERE p.video_id = ?1), COALESCE(SUM(length(p.body)), 0)
 		FROM video v JOIN caption p ON p.video_id = v.id WHERE v.account_id = ?2 AND (p.video_id <> ?1 OR p.language <> ?3)`,
-		v.ID, v.Channel.Account.ID, p.Language).Scan(&others, &otherBytes); err != nil {
+		v.ID, v.Channel.Account.ID, p.Language).Scan(&otherLanguages, &otherBytes); err != nil {
 		return nil, fmt.Errorf("check caption usage: %w", err)
 	}
 	switch {
-	case others >= maxCaptions:
+	case otherLanguages >= maxCaptions:
 		return nil, invalid("A video can have captions in at most %d languages. Delete one first.", maxCaptions)
 	case otherBytes+len(p.Body) > maxCaptionBytes:
 		return nil, invalid("You have reached your storage limit for captions. Delete some captions first.")
@@ -143,6 +143,7 @@ func (c *Catalog) PutReplayCaption(ctx context.Context, uuid, session, language 
 	if err != nil {
 		return err
 	}
+	// During a rolling upgrade, Newest falls back to the plain putCaption.
 	_, err = state.Newest(ctx, c.proposer, putReplayCaption{putCaption: put, Session: session}, put)
 	return err
 }

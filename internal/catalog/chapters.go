@@ -34,15 +34,20 @@ func (v *Video) Chapters() []Chapter {
 			continue
 		}
 		var start time.Duration
+		// The groups are hours, minutes and seconds, so each step multiplies by 60.
 		for _, part := range m[1:4] {
 			n, _ := strconv.Atoi(part) // digits, or empty for 0
 			start = start*60 + time.Duration(n)*time.Second
 		}
-		if n := len(chapters); start >= v.Duration || n > 0 && start <= chapters[n-1].Start {
+		if start >= v.Duration {
 			return nil
 		}
-		if n := len(chapters); n > 0 {
-			chapters[n-1].End = start
+		if len(chapters) > 0 {
+			previous := &chapters[len(chapters)-1]
+			if start <= previous.Start {
+				return nil
+			}
+			previous.End = start
 		}
 		chapters = append(chapters, Chapter{start, v.Duration, strings.TrimSpace(m[4])})
 	}

@@ -19,7 +19,9 @@ type compound interface {
 // that case, if a step after the first fails, it returns both a video and an error.
 func (c *Catalog) proposeCompound(ctx context.Context, cmd compound) (Video, error) {
 	if len(cmd.steps()) > 1 {
-		if v, err := state.Do[Video](ctx, c.proposer, cmd); !errors.Is(err, state.ErrNotYet) {
+		v, err := state.Do[Video](ctx, c.proposer, cmd)
+		supported := !errors.Is(err, state.ErrNotYet)
+		if supported {
 			return v, err
 		}
 	}

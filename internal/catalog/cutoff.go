@@ -209,6 +209,8 @@ func (r replayStatus) deleted() bool { return r.missing && r.nextSegment > 0 }
 // applies to it.
 func previousReplayIntact(replays []replayStatus) bool {
 	for i, r := range replays {
+		// After a rollover, a session has a nextSegment. So the first one without it, apart from
+		// the running session at index 0, is the last session of the previous broadcast.
 		if i > 0 && r.nextSegment == 0 {
 			return !r.missing && !r.withdrawn()
 		}
@@ -226,6 +228,8 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 	if !migrated {
 		return nil, nil
 	}
+	// If the trim table exists, a replay counts as trimmed when its start or end was cut off, or
+	// when it has a recording other than the session's own.
 	trimmedSQL := `0`
 	if ok, err := state.HasTable(ctx, q, "trim"); err != nil {
 		return nil, err

@@ -7,6 +7,9 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// The Declare methods say, for each Raft command, what it concerns, whether it withdraws content or
+// access, and whether a node may queue it while there is no quorum. See package effect.
+
 func (c *dropCaption) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Always, Offline: &effect.Offline{
 		Target:    effect.Target{UUID: &c.UUID},
@@ -113,7 +116,8 @@ func (c *updateVideoV3) Declare() effect.Declaration {
 // queue notices a narrower audience by itself.
 func (c *updateVideo) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	isPrivate := c.Privacy != nil && *c.Privacy == Private
-	if !isPrivate || *c != (updateVideo{UUID: c.UUID, Privacy: c.Privacy, Passwords: c.Passwords}) {
+	changesOnlyAudience := *c == (updateVideo{UUID: c.UUID, Privacy: c.Privacy, Passwords: c.Passwords})
+	if !isPrivate || !changesOnlyAudience {
 		return effect.NothingWithdrawn, nil
 	}
 	a, err := ReadAudience(context.Background(), q, c.UUID, "")

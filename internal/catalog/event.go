@@ -125,6 +125,8 @@ func (c *Catalog) Event(ctx context.Context, uuid string) (Event, error) {
 		if !migrated {
 			return e, nil
 		}
+		// In the query, e holds the stream's settings, b its stored break and s its last ended
+		// session. The two EXISTS columns are Unattended and Paused.
 		var id, lastEnd int64
 		e, err = queryOne(ctx, q, "stream event", func(s scanner) (e Event, err error) {
 			err = s.Scan(&id, &e.Rehearsal, &e.Released, &e.Absence, &lastEnd, &e.LastBroadcast,
@@ -276,6 +278,7 @@ func (u updateEvent) Apply(tx *state.Tx) (any, error) {
 	if !v.IsLive {
 		return nil, ErrNotFound
 	}
+	// A remote stream has no live settings, and only its start times are stored.
 	if v.Live != nil {
 		if err := u.applySettings(tx, &v); err != nil {
 			return nil, err
@@ -345,6 +348,7 @@ func (c *Catalog) putRemoteSchedules(ctx context.Context, videos []Video) error 
 		if err == nil && !slices.EqualFunc(starts, old.Schedules, same) {
 			err = c.UpdateEvent(ctx, stored.UUID, EventChange{Schedules: &starts})
 		}
+		// Skip a video that is no longer stored, and a cluster that does not support start times yet.
 		if ignoreNotFound(err) != nil && !errors.Is(err, state.ErrNotYet) {
 			return err
 		}

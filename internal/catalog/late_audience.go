@@ -53,6 +53,7 @@ func ReadAudience(ctx context.Context, q state.Querier, video, session string) (
 	if err != nil {
 		return Audience{}, err
 	}
+	// A video without live settings is its own replay, so the replay fields repeat its privacy.
 	a := Audience{Video: video, Session: session, Privacy: v.Privacy, Download: v.Download, SaveReplay: true, ReplayPrivacy: v.Privacy}
 	if v.Live != nil {
 		a.SaveReplay, a.ReplayPrivacy = v.Live.SaveReplay, v.Live.ReplayPrivacy
@@ -147,6 +148,7 @@ func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 		}
 		// The deletion was refused, as when another node is broadcasting the stream. Make the
 		// stream and its replays private instead.
+		// Download and SaveReplay are limits, so true leaves those settings as they are.
 		a = Audience{Privacy: Private, Download: true, SaveReplay: true, ReplayPrivacy: Private}
 	}
 	return true, a.enforceOnVideo(tx, current)

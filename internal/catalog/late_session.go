@@ -91,8 +91,9 @@ func (r *rollOver) prepareLate(tx *state.Tx, shift time.Duration) error {
 	if err != nil {
 		return err
 	}
-	if next.Previous != "" {
-		return nil // the rollover is already committed
+	alreadyCommitted := next.Previous != ""
+	if alreadyCommitted {
+		return nil
 	}
 	return r.resumeBroadcast(tx, &session, restricted)
 }
@@ -103,6 +104,7 @@ func (r *rollOver) resumeBroadcast(tx *state.Tx, ended *Session, withholdReplay 
 	if err != nil {
 		return err
 	}
+	// The empty UUID exempts no session, so any open session of the stream is refused.
 	if err := refuseOtherSession(tx, ended.Video, ""); err != nil {
 		return err
 	}

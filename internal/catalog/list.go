@@ -208,11 +208,11 @@ func (l *lister) pageIDs() ([]int64, int, error) {
 			return nil, 0, err
 		}
 	}
-	extra, ok, err := l.buildConditions(*listScope)
+	extra, hasExtra, err := l.buildConditions(*listScope)
 	if err != nil {
 		return nil, 0, err
 	}
-	if ok {
+	if hasExtra {
 		return l.listMatching(*listScope, classes, extra)
 	}
 	return l.listClasses(*listScope, classes)
@@ -261,7 +261,8 @@ func (l *lister) resolveScope() (listScope *scope, isOwner bool, err error) {
 	if len(found) == 0 {
 		return nil, false, nil
 	}
-	return &found[0], f.OwnedBy != 0 && f.Viewer.LoggedIn && ownerUserID == f.Viewer.UserID, nil
+	isOwner = f.OwnedBy != 0 && f.Viewer.LoggedIn && ownerUserID == f.Viewer.UserID
+	return &found[0], isOwner, nil
 }
 
 // crewScope returns the scope for VideoFilter.OrCrew.
@@ -390,6 +391,7 @@ func (l *lister) listClasses(listScope scope, classes []class) ([]int64, int, er
 	for _, c := range classes {
 		total += int(c.count)
 	}
+	// The tally still counts the videos of muted accounts, so subtract them.
 	if len(l.mutedAccountIDs) > 0 {
 		n, err := queryOne(l.ctx, l.q, "video IDs", state.ScanColumn[int],
 			`SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = ? AND of IN (`+sqlIntList(l.mutedAccountIDs)+`)
@@ -479,7 +481,8 @@ func (l *lister) listMatching(listScope scope, classes []class, extra conditions
 		classColumn = `+v.class` // otherwise SQLite scans every video of the classes, instead of looking up the UUIDs
 	}
 	whereClause := ` WHERE ` + classColumn + ` IN (` + sqlClassList(classes) + `)` + scopeCondition + extra.where
-	if extra.from == "" && listScope.kind == tallyAll && l.sort.index != "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0 {
+	onlyColumnConditions := extra.from == "" && l.filter.Search == "" && len(l.filter.UUIDs) == 0
+	if onlyColumnConditions && listScope.kind == tallyAll && l.sort.index != "" {
 		return l.listFiltered(classes, whereClause, extra.args)
 	}
 	from := ` FROM ` + extra.from + `video v` + whereClause

@@ -28,6 +28,7 @@ func (c *conditions) addSubquery(query string, args ...any) {
 		c.args = append(args, c.args...)
 		return
 	}
+	// The unary plus keeps SQLite from using this subquery to drive the join.
 	c.where += ` AND +v.id IN (` + query + `)`
 	c.args = append(c.args, args...)
 }
@@ -101,7 +102,8 @@ func (l *lister) omitTracks(extra *conditions) error {
 	return err
 }
 
-// addRange adds an inclusive range condition on a column. A bound of 0 is open.
+// addRange adds an inclusive range condition on a column. A bound of 0 is open. A maximum also
+// excludes the videos whose column is 0, which means that it is not set.
 func (c *conditions) addRange(column string, minimum, maximum int64) {
 	if minimum != 0 {
 		c.where += ` AND ` + column + ` >= ?`

@@ -159,14 +159,14 @@ func (cmd createLive) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	known, ok, err := cmd.findExisting(tx)
+	existing, isRepeat, err := cmd.findExisting(tx)
 	if err != nil {
-		return known, err
+		return existing, err
 	}
-	if ok {
-		return known, nil
+	if isRepeat {
+		return existing, nil
 	}
-	taken, err := keyTaken(tx, cmd.Key, 0)
+	taken, err := keyTaken(tx, cmd.Key, 0) // 0 exempts no stream from the check
 	if err != nil {
 		return nil, err
 	}
@@ -217,6 +217,7 @@ func (cmd createLive) Apply(tx *state.Tx) (any, error) {
 func (cmd createLive) findExisting(tx *state.Tx) (v Video, ok bool, err error) {
 	v, err = videoByUUID(context.Background(), tx, cmd.UUID)
 	switch {
+	// A remote video with the same UUID does not count, because a new local video replaces it.
 	case isNotFound(err) || err == nil && v.Privacy == RemotePublic:
 		return Video{}, false, nil
 	case err != nil:
@@ -266,7 +267,7 @@ func tooManyWaiting(tx *state.Tx, account int64) (full bool, err error) {
 
 // quotaExhausted reports whether a user's total or daily quota is used up.
 func quotaExhausted(tx *state.Tx, userID int64) (bool, error) {
-	if userID == 0 {
+	if userID == 0 { // the instance's own account has no user, and no quota
 		return false, nil
 	}
 	ctx := context.Background()
@@ -359,6 +360,7 @@ func (u updateLive) Apply(tx *state.Tx) (any, error) {
 		WHERE video_id = ?`, l.Permanent, l.SaveReplay, u.ReplayPrivacy, l.Latency, l.Takeover, v.ID); err != nil {
 		return nil, err
 	}
+	// A running broadcast (end_at = 0) has its own copy of the replay privacy.
 	if u.ReplayPrivacy != nil {
 		if _, err := tx.Exec(`UPDATE session SET replay_privacy = ? WHERE video_id = ? AND end_at = 0`,
 			*u.ReplayPrivacy, v.ID); err != nil {
@@ -416,6 +418,7 @@ func (c *Catalog) RotateKeys(ctx context.Context, channel int64) (rotated []medi
 		}
 		rotated = append(rotated, media.LiveID(uuid))
 	}
+	// An ended one-time stream could continue with its old key, so prevent that too.
 	return rotated, c.ForgetEndedStreams(ctx, channel)
 }
 

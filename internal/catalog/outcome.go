@@ -128,6 +128,7 @@ func (o Outcome) applyWith(tx *state.Tx, cmd state.Command, end endSession) (any
 	if err != nil {
 		return nil, err
 	}
+	// The session had already ended before this command, so at most its reason changes.
 	if !before.End.IsZero() {
 		return replay, o.correctReason(tx, &before, end.At)
 	}

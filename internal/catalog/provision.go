@@ -58,6 +58,7 @@ func (c *Catalog) Provision(ctx context.Context, node string, lives []Declared) 
 		if d.Title == "" {
 			d.Title = d.Name
 		}
+		// The limit is generous because a long title is truncated below instead of being rejected.
 		check.line("stream title", &d.Title, 1, 4*maxVideoName)
 		if utf16Len(d.Title) < minVideoName {
 			d.Title = "Live " + d.Title
@@ -170,7 +171,8 @@ func readDeclared(ctx context.Context, q state.Querier, node string, configured 
 // recorded as declared by this node, or if it has become a replay. adminChannel is the first
 // administrator's channel, or 0.
 func (s declaredState) matches(node string, d declaredData, adminChannel int64) bool {
-	return !s.isLive || s.declaredBy == node && s.declaredData == d && !(s.systemOwned && adminChannel != 0)
+	mustMoveToAdmin := s.systemOwned && adminChannel != 0
+	return !s.isLive || s.declaredBy == node && s.declaredData == d && !mustMoveToAdmin
 }
 
 // isProvisioned reports whether the streams already match a node's configuration.
@@ -236,6 +238,7 @@ func (p provisionStreams) Apply(tx *state.Tx) (any, error) {
 		if taken {
 			return nil, ErrKeyTaken
 		}
+		// Take the alias away from any other video that has it.
 		if _, err := tx.Exec(`UPDATE video SET alias = '' WHERE alias = ? AND alias <> '' AND uuid <> ?`, cmd.Alias, cmd.UUID); err != nil {
 			return nil, err
 		}
@@ -283,6 +286,7 @@ func (d declaredData) create(tx *state.Tx, channel int64) (err error) {
 			return err
 		}
 	}
+	// Comments 1 means that comments are enabled.
 	v := Video{UUID: d.UUID, Alias: d.Alias, Name: d.Name, Privacy: Public, Comments: 1, Download: true}
 	if v.Channel, err = channelByID(context.Background(), tx, channel); err != nil {
 		return err
@@ -296,6 +300,7 @@ func systemChannel(tx *state.Tx) (id int64, err error) {
 	id, err = queryOne(context.Background(), tx, "the instance's channel", state.ScanColumn[int64],
 		`SELECT c.id FROM account a JOIN channel c ON c.account_id = a.id WHERE a.name = ? ORDER BY c.id LIMIT 1`, systemAccount)
 	if isNotFound(err) {
+		// The account has no user (nil). insertAccount returns the ID of the account's new channel.
 		return insertAccount(tx, systemAccount, "Shoal", "", nil)
 	}
 	return id, err

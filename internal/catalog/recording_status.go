@@ -111,6 +111,8 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 	var deleted bool
 	status.TracksDeletions = migrated
 	if migrated {
+		// The columns say whether the media was deleted, which node is processing its upload, at which
+		// segment it rolled over (NULL if it did not), and whether the catalog missed its end.
 		var end *uint64
 		err := q.QueryRowContext(ctx, `SELECT ?1 IN deleted_recording, coalesce((SELECT node FROM upload WHERE session = ?1), ''),
 			coalesce((SELECT segment FROM session_continuation WHERE previous = ?1 AND exact),
@@ -123,11 +125,13 @@ func recordingStatus(ctx context.Context, q state.Querier, session string) (Reco
 		setIfPresent(&status.EndSegment, end)
 	}
 	status.Recording, err = recordingOf(ctx, q, session)
+	// A video uses the recording, unless the query has failed, in which case err says so.
 	if !isNotFound(err) {
 		status.State = RecordingSaved
 		return status, err
 	}
 	if !migrated {
+		// Until the table untracked_session exists, the session's outcome has that information.
 		outcome, err := ReadOutcome(ctx, q, session)
 		if err != nil {
 			return status, err

@@ -57,6 +57,7 @@ func (cmd recoverRecording) Apply(tx *state.Tx) (any, error) {
 			err = cmd.finishUpload(tx)
 		}
 	default:
+		// The typed nil matches the result type that RecoverRecording expects.
 		return (*Video)(nil), nil
 	}
 	if err != nil {
@@ -114,7 +115,7 @@ func (cmd recoverRecording) createUpload(tx *state.Tx) error {
 		UUID:      cmd.Video,
 		Name:      "Recovered recording - " + start.Format("2006-01-02 15:04") + " UTC",
 		Privacy:   Private,
-		Comments:  1,
+		Comments:  1, // enabled
 		Download:  true,
 		State:     Processing,
 		Created:   tx.Now(),
@@ -128,6 +129,7 @@ func (cmd recoverRecording) createUpload(tx *state.Tx) error {
 	if err := writeVideo(tx, &v); err != nil {
 		return err
 	}
+	// The catalog never saw this session, so it cannot know whether the session rolled over.
 	if _, err := tx.Exec(`INSERT INTO untracked_session (session) VALUES (?) ON CONFLICT DO NOTHING`, cmd.Session); err != nil {
 		return err
 	}

@@ -95,9 +95,11 @@ func (cmd beginRehearsal) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Return the rehearsal that is already open, or the error. Continue only if there is none.
 	if r, err := queryOne(ctx, tx, "rehearsal", scanRehearsal, rehearsalQuery+` WHERE r.video_id = ?`, v.ID); !isNotFound(err) {
 		return r, err
 	}
+	// Count the other streams that have an open session (end_at = 0) or a rehearsal.
 	var totalRunning, ownerRunning int
 	if err := tx.QueryRow(`SELECT count(*), coalesce(sum(account_id = ?), 0) FROM video WHERE id <> ?
 		AND id IN (SELECT video_id FROM session WHERE end_at = 0 UNION SELECT video_id FROM rehearsal)`,

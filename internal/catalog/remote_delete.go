@@ -122,6 +122,7 @@ func (cmd pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64,
 	query := `SELECT id FROM (SELECT video_id AS id, published FROM elsewhere_video WHERE host = ?)
 		WHERE 1` + exceptSQL + ` ORDER BY published, id LIMIT ?`
 	if cmd.Actor != "" {
+		// videosOf uses its placeholders twice, so the actor is passed twice.
 		query, args = `SELECT id FROM (`+videosOf("?")+`) WHERE 1`+exceptSQL+` ORDER BY id LIMIT ?`, []any{cmd.Actor, cmd.Actor, cmd.Most}
 	}
 	// The exceptions occur twice in the query, just before the LIMIT argument.

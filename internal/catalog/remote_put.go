@@ -126,7 +126,8 @@ func encodeRemote(v *Video) remoteVideoData {
 		Files:       r.withinLimits(),
 	}
 	for _, t := range v.Tags {
-		if t = Sanitize(t, maxTag, false); utf16Len(t) >= minTag && !containsFold(data.Tags, t) && len(data.Tags) < maxTags {
+		t = Sanitize(t, maxTag, false)
+		if utf16Len(t) >= minTag && !containsFold(data.Tags, t) && len(data.Tags) < maxTags {
 			data.Tags = append(data.Tags, t)
 		}
 	}
@@ -146,7 +147,9 @@ func (c *checker) remoteVideo(data *remoteVideoData) {
 	}
 	data.UUID = c.uuid(data.UUID)
 	for _, a := range []remoteActorData{data.Account, data.Channel} {
-		if name, host, _ := strings.Cut(a.Name, "@"); name == "" || host != data.Host || a.URL == "" || utf16Len(a.Name) > 2*maxReason {
+		const maxActorName = 2 * maxReason // of name@host
+		name, host, _ := strings.Cut(a.Name, "@")
+		if name == "" || host != data.Host || a.URL == "" || utf16Len(a.Name) > maxActorName {
 			c.fail("%q is not a valid account or channel name on %s.", a.Name, data.Host)
 		}
 	}
@@ -250,6 +253,7 @@ func (d remoteVideoData) unchanged(v *Video) bool {
 	if d.Fetched-stored.Fetched >= fetchTimeMaxAge.Milliseconds() {
 		return false
 	}
+	// Compare everything except when and why the video was fetched.
 	stored.Fetched, stored.Found = d.Fetched, d.Found
 	return reflect.DeepEqual(stored, d)
 }
@@ -296,8 +300,9 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 	}
 	// The video is new, or its instance now reports a different UUID for the same URL.
 	if stored.UUID != d.UUID {
+		// Skip the video if its UUID belongs to another video. In that case, err is nil.
 		if _, err := videoByUUID(ctx, tx, d.UUID); !isNotFound(err) {
-			return false, err // the UUID belongs to another video
+			return false, err
 		}
 		if stored.ID != 0 {
 			if err := removeRemote(tx, stored.ID); err != nil {
@@ -306,6 +311,7 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 			stored = Video{}
 		}
 	}
+	// From here on, a stored.ID of 0 means that the video is new.
 	if stored.ID == 0 {
 		hasRoom, err := d.makeRoom(tx, limits)
 		if err != nil {
@@ -348,6 +354,7 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 	if err := d.markSearchOrigin(tx, v.ID, stored.ID == 0); err != nil {
 		return false, err
 	}
+	// A new search result may exceed the limit. If it is evicted itself, it counts as skipped.
 	if stored.ID == 0 && d.Found {
 		evicted, err := limits.evictSearched(tx)
 		return !slices.Contains(evicted, v.ID), err

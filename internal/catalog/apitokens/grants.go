@@ -8,7 +8,8 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// keepToken is the action that leaves API tokens valid.
+// keepToken is the action that leaves API tokens valid when their user leaves a crew or stops being
+// an administrator. The argument of Keep documents the reason.
 var keepToken = grants.Keep("it has only the rights that its user has now, and ends with a block")
 
 // Grants declares the API tokens.
@@ -26,6 +27,7 @@ var Grants = &grants.Kind{
 	Restore:   grants.Revoke,
 }
 
+// scanGrant reads a token's user ID, hash and name. The user is both the author and the subject.
 func scanGrant(row state.Row) (g grants.Grant, err error) {
 	err = row.Scan(&g.Author, &g.Item, &g.Label)
 	g.Subject = strconv.FormatInt(g.Author, 10)

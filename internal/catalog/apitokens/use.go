@@ -31,7 +31,7 @@ func (s *Store) RecordUse(id int64) {
 	if isDue {
 		select {
 		case s.unsaved <- id:
-		default:
+		default: // the queue is full, so this use stays unsaved
 		}
 	}
 }
@@ -44,6 +44,7 @@ func (s *Store) lastUse(id int64, stored time.Time) time.Time {
 	if !ok {
 		return stored
 	}
+	// Express the monotonic time of the local use in the cluster's time, like the stored one.
 	local := s.now().Add(-time.Since(u.at))
 	if local.Before(stored) {
 		return stored

@@ -58,6 +58,7 @@ func (routes Routes) get(c *api.Call, _, _ *api.None) (audienceReply, error) {
 	if !session.Start.IsZero() {
 		firstMinute = min(firstMinute, session.Start.Unix()/60)
 	}
+	// A running broadcast has a zero End, which leaves lastMinute unchanged.
 	lastMinute = max(lastMinute, session.End.Unix()/60)
 	stepMinutes := (lastMinute-firstMinute)/maxAudiencePoints + 1
 	reply.Start, reply.Interval = api.OptionalTime(time.Unix(firstMinute*60, 0).UTC()), stepMinutes*60

@@ -129,6 +129,7 @@ func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	if step := reading.StepSince(r.lastSample); step != 0 && r.opts.IsLeader() {
 		r.followStep(step, now)
 	}
+	// Reload the running broadcasts only if the replicated state has changed.
 	if index := r.opts.Reader.Index(); index != r.index {
 		if open, err := r.opts.Sessions(ctx); err == nil { // otherwise the next sample tries again
 			r.index, r.openSessions = index, open
@@ -210,6 +211,8 @@ func (r *Recorder) flushBatch(ctx context.Context, session string, b *batch, now
 	if !b.ended {
 		delete(due, minuteOf(now)) // its watch time is still growing
 	}
+	// A follower normally only checks what the leader has saved. It saves the counts itself if it
+	// was offline, because the leader could not see its viewers then.
 	propose := b.offline || r.opts.IsLeader()
 	lastSaved, err := r.save(ctx, b.video, session, due, propose)
 	if err != nil && !errors.Is(err, state.ErrNotYet) {
@@ -221,7 +224,9 @@ func (r *Recorder) flushBatch(ctx context.Context, session string, b *batch, now
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	b.nextSave = now.Add(saveInterval)
-	b.offline = b.offline && err != nil
+	if err == nil {
+		b.offline = false // the leader now has the counts that it had missed
+	}
 	for minute := range due {
 		if minute <= lastSaved {
 			delete(b.counts, minute)
@@ -262,6 +267,7 @@ func (r *Recorder) save(ctx context.Context, video, session string, counts minut
 		seconds := c.watched.Round(time.Second) / time.Second
 		cmd.Counts = append(cmd.Counts, [3]int64{minute, int64(c.viewers), int64(seconds)})
 	}
+	// During a rolling upgrade, Newest falls back to the older command.
 	if _, err := state.Newest(ctx, r.opts.Proposer, cmd, cmd.withoutWatchTime()); err != nil {
 		return 0, err
 	}

@@ -39,11 +39,14 @@ func (c saveCountsV2) saveListened(tx *state.Tx) error {
 	if err := tx.RequireTable("listened"); err != nil {
 		return err
 	}
+	// Delete the stations' old minutes. Only a station's rows have a show, and the rows of
+	// conference talks are kept.
 	_, err := tx.Exec(`DELETE FROM watch_time WHERE show IS NOT NULL AND minute < ?
 		AND session NOT IN (SELECT session FROM talk_session)`, minuteOf(tx.Now())-keptMinutes)
 	if err != nil {
 		return err
 	}
+	// Each count holds a minute, its viewers and the seconds watched.
 	for i, count := range c.Counts {
 		_, err := tx.Exec(`INSERT INTO watch_time SELECT uuid, ?2, ?3, ?4, ?5 FROM session WHERE uuid = ?1`+keepHigherCount,
 			c.Session, count[0], count[1], count[2], c.Shows[i])

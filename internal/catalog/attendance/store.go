@@ -76,7 +76,9 @@ func (c saveCounts) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
-	// Without a replay, only the last 30 days of a stream's latest broadcast are kept.
+	// Without a replay, only the last 30 days of a stream's latest broadcast are kept. In the query,
+	// "this" is the command's session, and s is that or an earlier session of the same stream. A
+	// running session (end_at = 0) that will save a replay is spared.
 	_, err := tx.Exec(`DELETE FROM attendance WHERE (session <> ?1 OR minute < ?2) AND session IN (
 		SELECT s.uuid FROM session this JOIN session s ON s.video_id = this.video_id AND s.id <= this.id
 		WHERE this.uuid = ?1 AND s.replay = '' AND (s.end_at <> 0 OR NOT s.save_replay))`, c.Session, tx.Now().Unix()/60-30*24*60)

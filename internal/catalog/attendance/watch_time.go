@@ -83,6 +83,7 @@ func (r *Recorder) Total(ctx context.Context, session string) (total Total, err 
 			var minute int64
 			var saved count
 			err := row.Scan(&minute, &saved.viewers, &saved.watched)
+			// A minute can be both saved and still in memory. Count it once, with the higher values.
 			total.Peak = max(total.Peak, saved.viewers, unsaved[minute].viewers)
 			total.Watched += max(saved.watched, unsaved[minute].watched)
 			delete(unsaved, minute)

@@ -153,6 +153,7 @@ func (a *Auth) Verify(ctx context.Context, password string, hashes ...string) (b
 			groups[g] = append(groups[g], h)
 		}
 	}
+	// With no valid hash, compute a dummy one, so that the timing reveals nothing.
 	if len(groups) == 0 {
 		groups[group{a.cost, string(a.dummySalt), sumSize}] = nil
 	}

@@ -197,6 +197,7 @@ func (a *Auth) newTokenPair() (TokenPair, catalog.NewToken) {
 // Throttle applies the rate limits of a login to a password that is not in the catalog, such as one
 // from a backup. It returns the result of check, or *ThrottledError without calling it.
 func (a *Auth) Throttle(clientAddr netip.Addr, check func() (correct bool, err error)) (bool, error) {
+	// The user is unknown, so all such attempts share the empty name.
 	attempt, wait := a.logins.begin("", clientAddr, a.now())
 	if wait > 0 {
 		return false, &ThrottledError{wait}

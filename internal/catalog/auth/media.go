@@ -48,6 +48,7 @@ func (a *Auth) MediaToken(ctx context.Context, v *catalog.Video, ttl time.Durati
 // UserMediaToken is like MediaToken for a viewer who has access through an account. The token is
 // valid only while that user may watch the video.
 func (a *Auth) UserMediaToken(ctx context.Context, u catalog.User, v *catalog.Video) (token string, expires time.Time, err error) {
+	// Nodes of an older release reject a token with a user ID, so leave it out during an upgrade.
 	if a.mayBindMediaTokens != nil && !a.mayBindMediaTokens() {
 		u = Anonymous
 	}
@@ -84,9 +85,11 @@ func (a *Auth) CheckMediaToken(ctx context.Context, v *catalog.Video, token stri
 	}
 	if t.userID != 0 {
 		switch u, err := a.cat.User(ctx, t.userID); {
-		case err != nil && !errors.Is(err, catalog.ErrNotFound):
+		case errors.Is(err, catalog.ErrNotFound):
+			return ErrInvalidMediaToken // the user has been deleted
+		case err != nil:
 			return fmt.Errorf("look up user of media token: %w", err)
-		case err != nil, u.Blocked, CanWatch(u, v) != Open:
+		case u.Blocked, CanWatch(u, v) != Open:
 			return ErrInvalidMediaToken
 		}
 	}
@@ -107,6 +110,7 @@ func MediaTokenExpiry(token string) (time.Time, bool) {
 	return time.Unix(t.expires, 0).UTC(), true
 }
 
+// encode returns the token in Base64. Only the low bytes of the expiry and the user ID are included.
 func (t *mediaToken) encode() string {
 	b := binary.BigEndian.AppendUint64(nil, uint64(t.expires))[8-expirySize:]
 	if t.userID != 0 {

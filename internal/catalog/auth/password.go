@@ -64,7 +64,7 @@ func parsePHC(s string) (h phc, ok bool) {
 	memory, okM := parseParam(cost[0], "m=", 64*1024)
 	time, okT := parseParam(cost[1], "t=", 8)
 	threads, okP := parseParam(cost[2], "p=", 4)
-	if !okM || !okT || !okP || memory < 8*threads {
+	if !okM || !okT || !okP || memory < 8*threads { // Argon2 needs at least 8 KiB per lane
 		return phc{}, false
 	}
 	h.argonParams = argonParams{memory, time, uint8(threads)}

@@ -196,7 +196,7 @@ func (a attempt) forgiveOne() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	pair, _ := t.pairs.Get(a.pair)
-	forgiven := min(2, pair.level) // includes this attempt
+	forgiven := min(2, pair.level) // this attempt, which began as a failure, and one earlier failure
 	keys := map[simplelru.LRUCache[uint64, failureCount]]uint64{
 		t.pairs:     a.pair,
 		t.addresses: a.address,

@@ -31,8 +31,10 @@ func (vs *verifiers) get(hashes []string) *verifier {
 	defer vs.mu.Unlock()
 	v, ok := vs.all.Get(id)
 	if !ok {
+		// A video's hashes share a salt, so equal passwords have equal hashes.
+		distinct := slices.Compact(slices.Sorted(slices.Values(hashes)))
 		v = &verifier{
-			key: randomBytes(sha256.Size), passwordCount: len(slices.Compact(slices.Sorted(slices.Values(hashes)))),
+			key: randomBytes(sha256.Size), passwordCount: len(distinct),
 			hashing: make(chan struct{}, maxConcurrent), cached: make(chan struct{}, 1),
 			verified: map[string]bool{}, verifiedChanged: make(chan struct{}),
 		}

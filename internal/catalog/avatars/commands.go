@@ -31,6 +31,7 @@ func (putImage) Kind() string { return "faces.put/1" }
 
 func (p putImage) Apply(tx *state.Tx) (any, error) {
 	table, known := ownerTables[p.Whose]
+	// The instance, which has no table, must have the owner ID 0.
 	if !known || table == "" && p.Owner != 0 {
 		return nil, ErrNotFound
 	}
@@ -48,6 +49,7 @@ func (p putImage) Apply(tx *state.Tx) (any, error) {
 	if _, err := (dropImage{p.Whose, p.Owner, p.For}).Apply(tx); err != nil {
 		return nil, err
 	}
+	// In the schema and in command names, a "face" is an avatar or a banner.
 	id, err := tx.NextID("face")
 	if err != nil {
 		return nil, err

@@ -42,6 +42,7 @@ func NewLogo(r io.Reader) (*Logo, error) {
 func choosePlate(img *image.NRGBA) string {
 	const minContrast = 2 // WCAG contrast ratio
 	var outlinePixels, lostOnLight, lostOnDark int
+	// Pixels outside the image count as opaque, so that the image's border is not an outline.
 	opaque := func(x, y int) bool { return !image.Pt(x, y).In(img.Rect) || img.NRGBAAt(x, y).A >= 0x80 }
 	for y := range img.Rect.Dy() {
 		for x := range img.Rect.Dx() {

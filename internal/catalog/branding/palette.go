@@ -71,7 +71,8 @@ func withContrast(c, background color.RGBA, minimum float64) color.RGBA {
 	target := textOn(background)
 	for percent := range 100 {
 		mix := func(from, to uint8) uint8 { return uint8((int(from)*(100-percent) + int(to)*percent) / 100) }
-		if mixed := (color.RGBA{mix(c.R, target.R), mix(c.G, target.G), mix(c.B, target.B), 0xff}); contrast(mixed, background) >= minimum {
+		mixed := color.RGBA{mix(c.R, target.R), mix(c.G, target.G), mix(c.B, target.B), 0xff}
+		if contrast(mixed, background) >= minimum {
 			return mixed
 		}
 	}
@@ -85,12 +86,18 @@ func OnDark(c color.RGBA) color.RGBA { return withContrast(c, darkBackground, te
 // contrast ratios as base. The result is about as saturated as base. If c is grey, the result is
 // grey too.
 func tint(base, c color.RGBA) color.RGBA {
-	strength := max(12, int(max(base.R, base.G, base.B)-min(base.R, base.G, base.B)))
+	// The spread between base's channels measures its saturation. The minimum gives even a grey
+	// base a visible tint.
+	const minStrength = 12
+	strength := max(minStrength, int(max(base.R, base.G, base.B)-min(base.R, base.G, base.B)))
 	mean := (int(c.R) + int(c.G) + int(c.B)) / 3
+	// shade shifts each channel of a grey level as far as c's channel is from c's mean, scaled by
+	// strength/200.
 	shade := func(grey int) color.RGBA {
 		channel := func(v uint8) uint8 { return uint8(min(255, max(0, grey+(int(v)-mean)*strength/200))) }
 		return color.RGBA{channel(c.R), channel(c.G), channel(c.B), 0xff}
 	}
+	// Find the darkest shade that is at least as bright as base.
 	return shade(sort.Search(255, func(grey int) bool { return luminance(shade(grey)) >= luminance(base) }))
 }
 

@@ -47,6 +47,7 @@ func (s *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 	if !n.At.IsZero() {
 		cmd.At = n.At.UnixMilli()
 	}
+	// An oversized activity is dropped, so the comment is stored but not forwarded.
 	if len(n.Activity) <= maxActivitySize {
 		cmd.Letter = n.Activity
 	}
@@ -61,7 +62,8 @@ func (s *Store) Put(ctx context.Context, n NewComment) (Comment, error) {
 		if err != nil && !errors.Is(err, ErrNotFound) {
 			return Comment{}, err
 		}
-		if err == nil && (existing.State == Deleted || existing.Text == n.Text && cmd.Letter == nil) {
+		nothingNew := existing.Text == n.Text && cmd.Letter == nil
+		if err == nil && (existing.State == Deleted || nothingNew) {
 			return existing, nil
 		}
 	}
@@ -126,7 +128,7 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 	if createdAt <= 0 || createdAt > now {
 		createdAt = now
 	}
-	var url any
+	var url any // stays NULL for a local comment, because the column is unique
 	if p.URL != "" {
 		url = p.URL
 	}

@@ -106,6 +106,7 @@ func (s *Store) Thread(ctx context.Context, video string, thread int64, viewer V
 	}); readErr != nil {
 		return nil, readErr
 	}
+	// The first comment must be the top-level one. It is missing if the viewer may not see it.
 	if err == nil && (len(all) == 0 || all[0].ID != thread) {
 		return nil, ErrNotFound
 	}
@@ -171,6 +172,7 @@ func (s *Store) List(ctx context.Context, f Filter) (all []ListItem, total int, 
 			return err
 		}
 		limit := fmt.Sprintf(` LIMIT %d OFFSET %d`, min(f.Count, maxCount), max(f.Start, 0))
+		// The two zeros take the place of the reply counts, which this list does not need.
 		all, err = queryRows(ctx, q, func(row scanner) (l ListItem, err error) {
 			l.Comment, err = scanComment(row, &l.VideoID, &l.VideoName, &l.RemoteVideo)
 			return l, err

@@ -175,7 +175,8 @@ func (s *Store) readTallies(ctx context.Context, videos []string) (map[string]Ta
 // Count returns the number of comments on all videos, including held ones, and how many of them are
 // by local accounts.
 func (s *Store) Count(ctx context.Context) (all, local int, err error) {
-	// Anyone can request these counts, so the query reads only indexes.
+	// Anyone can request these counts, so the query reads only indexes. It subtracts the deleted
+	// comments (state 2) from all rows, and then the remote ones, which have a host.
 	err = s.reader.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT n, n - (SELECT count(*) FROM remark WHERE host <> '')
 			FROM (SELECT (SELECT count(*) FROM remark) - (SELECT count(*) FROM remark WHERE state = 2) AS n)`).Scan(&all, &local)

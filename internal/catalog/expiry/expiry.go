@@ -49,7 +49,7 @@ func (remove) Kind() string { return "expiry.remove/1" }
 func (c remove) Apply(tx *state.Tx) (any, error) {
 	i := slices.IndexFunc(tables, func(t table) bool { return t.name == c.Table })
 	if i < 0 {
-		return nil, state.ErrNotYet
+		return nil, state.ErrNotYet // this release does not know the table
 	}
 	return tx.Exec(`DELETE FROM `+tables[i].name+` WHERE id <= ? AND `+tables[i].filter, c.Through)
 }
@@ -132,6 +132,7 @@ func (j *Job) groups(ctx context.Context) (map[string]group, error) {
 				return err
 			}
 			for _, g := range found {
+				// The key changes when a row joins the group, so the group's age then starts again.
 				groups[fmt.Sprintf("%s/%d/%d", t.name, g.lastID, g.newest.Unix())] = g
 			}
 		}

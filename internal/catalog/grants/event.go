@@ -185,7 +185,8 @@ func (e Event) verdictFor(u catalog.User, action Action, g Grant) Verdict {
 	return action.Unknown
 }
 
-// mayHaveEntered reports whether a user may be the author of an address that 0.4.0 or earlier saved.
+// mayHaveEntered reports whether a user may be the author of a grant that has no recorded author.
+// Shoal 0.4.0 and earlier recorded only whether an administrator had entered an address.
 func (e Event) mayHaveEntered(u catalog.User, g Grant) bool {
 	if e.Type == AdminLeft {
 		return g.ByAdmin
@@ -204,6 +205,7 @@ func mayManage(u catalog.User, g Grant) bool {
 
 // execute carries out a verdict, and records it in the outcome and in the notices to stream owners.
 func (r *run) execute(ctx context.Context, verdict Verdict, g Grant) error {
+	// Verdicts are ordered by strictness, so this covers Suspended and Revoked.
 	if verdict >= Suspended {
 		err := r.end(ctx, verdict, g)
 		switch {

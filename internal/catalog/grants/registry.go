@@ -50,6 +50,7 @@ func (r *Registry) Revoke(ctx context.Context, id string) (Grant, error) {
 		return Grant{}, catalog.ErrNotFound
 	}
 	g := all[i]
+	// Make the revocation fail if the grant is replaced before the command is applied.
 	ctx, release := precondition.Require(ctx, g.checkCurrent)
 	defer release()
 	return g, g.Kind.Revoke(ctx, Revocation{Registry: r, Grant: g})

@@ -135,11 +135,15 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	// If no local video has the UUID, it may be the ID of a stream's rehearsal. A rehearsal takes
 	// precedence over a remote video, because a remote instance can choose any UUID.
 	if errors.Is(err, catalog.ErrNotFound) || err == nil && e.Remote != nil {
+		// RehearsalID is its own inverse, so here it returns the ID of the rehearsal's stream.
 		streamID := catalog.RehearsalID(media.LiveID(uuid))
 		if stream, streamErr := l.catalog.Video(ctx, string(streamID)); streamErr == nil && stream.Live != nil {
 			e, err = &entry{Video: stream.Rehearsal()}, nil
 		} else if l.Attached != nil {
-			if v, attachedErr := l.Attached(ctx, media.LiveID(uuid)); !errors.Is(attachedErr, catalog.ErrNotFound) {
+			// It may also be an attached stream, such as a language. If it is not, the result of the
+			// first lookup stands.
+			v, attachedErr := l.Attached(ctx, media.LiveID(uuid))
+			if !errors.Is(attachedErr, catalog.ErrNotFound) {
 				e, err = &entry{Video: v, attached: true}, attachedErr
 			}
 		}
@@ -150,7 +154,9 @@ func (l *Library) load(uuid string, index uint64) (*entry, error) {
 		}
 		return nil, err
 	}
-	if e.UUID != uuid && !e.attached { // accept only one spelling, so that caches store each file once
+	// The catalog also finds a video by other forms of its ID. Accept only the exact UUID, so that
+	// caches store each file once. An attached stream has the UUID of its parent.
+	if e.UUID != uuid && !e.attached {
 		return nil, catalog.ErrNotFound
 	}
 	l.store(index, uuid, e)
@@ -217,6 +223,7 @@ func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) boo
 	if err != nil {
 		return false
 	}
+	// The entry of an attached stream has no cutoff, so its media is withheld as soon as it ends.
 	if e.attached && ended {
 		return false
 	}
@@ -254,16 +261,17 @@ func (l *Library) IsPreviousBroadcast(id media.LiveID, epoch media.Epoch) bool {
 func (l *Library) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 	e, err := l.lookup(string(id))
 	if err != nil {
-		return math.MaxUint64, math.MaxUint64
+		return math.MaxUint64, math.MaxUint64 // serve nothing
 	}
 	return e.cutoff.FirstSegment()
 }
 
 // FirstKept returns the first segment after a stream's last unrecorded talk (see
-// catalog.Cutoff.FirstKept).
+// catalog.Cutoff.FirstKept). It returns math.MaxUint64, which means that nothing may be kept, while
+// recording is suspended or the catalog cannot be read.
 func (l *Library) FirstKept(id media.LiveID) uint64 {
-	// Check the suspension before the catalog. It ends once the catalog has the talk's start, so
-	// the opposite order could miss both.
+	// Check the suspension before the catalog. The suspension ends once the catalog has the talk's
+	// start. In the opposite order, that could happen between the two checks, and both would miss it.
 	if l.isSuspended(id) {
 		return math.MaxUint64
 	}

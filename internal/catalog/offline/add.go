@@ -18,9 +18,9 @@ import (
 type addition struct {
 	entry
 	rule   rule
-	before snapshot
-	found  effect.Finding
-	room   int64 // in the journal
+	before snapshot       // the entry's video before the command
+	found  effect.Finding // whether the command withdraws content or access
+	room   int64          // free bytes in the journal
 
 	value      any  // the command's result
 	restricted bool // a user has narrowed an audience
@@ -70,7 +70,7 @@ type rebaser interface {
 // queuedForm returns the command and the rule with which a change waits. The caller must hold q.mu.
 func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user int64) (state.Command, rule, error) {
 	edit, ok := c.(rebaser)
-	if !ok || user == 0 {
+	if !ok || user == 0 { // user 0 marks an automatic change
 		return c, r, nil
 	}
 	var form state.Command
@@ -81,6 +81,7 @@ func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user in
 	switch {
 	case err != nil, form == nil:
 		return c, r, err
+	// Some nodes do not know the other form yet, so queue the plain command in its place.
 	case !q.isActive(form):
 		return c, r.standFor(form.(Newer)), nil
 	}
@@ -99,6 +100,8 @@ func (q *Queue) newAddition(ctx context.Context, c state.Command, r rule, user i
 	if err := q.readCurrent(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
 		return nil, err
 	}
+	// Attach the newer command, so that its withdrawal can be repeated if the cluster refuses this
+	// entry (see repeatLostWithdrawals).
 	if r.newer != nil && a.found == effect.Withdrawn {
 		if err := a.attach(q.Registry, r.newer); err != nil {
 			return nil, err
@@ -122,6 +125,7 @@ func (q *Queue) newEntry(c state.Command) (e entry, err error) {
 	if q.hasEventCommands() {
 		e.Basis = new(basis)
 	}
+	// The encoded time is only a placeholder, because the command is applied at the time of its batch.
 	if e.Command, err = q.Registry.Encode(c, time.UnixMilli(0)); err != nil {
 		return e, err
 	}
@@ -169,7 +173,7 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 func (q *Queue) extend(ctx context.Context, a *addition) error {
 	next := q.store.pending.Load().Batch
 	if len(next.Commands) == 0 {
-		next.Queue = rand.Text()
+		next.Queue = rand.Text() // an empty queue starts again under a new ID
 	}
 	a.Seq = next.lastSeq() + 1
 	next.Commands = append(slices.Clip(next.Commands), a.entry)
@@ -185,7 +189,8 @@ func (q *Queue) extend(ctx context.Context, a *addition) error {
 		if err := q.checkRoom(next.Commands, a.rule.priority(a.found), a.room); err != nil {
 			return err
 		}
-		// A preview can only grow, so the next reader must already ask for this version.
+		// Publish the entry before Preview returns. The preview now contains it and cannot go back
+		// to the shorter queue, so the next reader must already ask for the longer one.
 		q.store.publish(func(c *changes) { c.Batch.Queue, c.Batch.Commands = next.Queue, next.Commands })
 		return nil
 	})

@@ -55,6 +55,7 @@ type batch struct {
 	registry *state.Registry // set by Unpack
 }
 
+// outcome is the result of one entry: its command's value, or the reason why it was refused.
 type outcome struct {
 	Kind, Video string
 	Refusal     *state.Refusal
@@ -110,15 +111,16 @@ func (b batch) oldestForm() state.Command {
 	old := &batchV1{Node: b.Node, Queue: b.Queue, Running: b.Running, Preview: b.Preview}
 	for _, e := range b.Commands {
 		if e.Basis != nil {
-			return &b
+			return &b // batchV1 cannot carry a basis
 		}
 		old.Commands = append(old.Commands, e.queued)
 	}
 	return old
 }
 
-// After implements fsm.Extension. Applying the whole queue for each new entry would hold up every
-// read of the state, and with it the encoders, for seconds on a board.
+// After implements fsm.Extension. If b starts with the entries of an earlier batch, After returns
+// the remaining entries, or nil if there are none, so that a preview applies only those. Applying
+// the whole queue for each new entry would block every read of the state for seconds on a board.
 func (b *batch) After(earlier state.Command) (rest state.Command, ok bool) {
 	old, ok := earlier.(*batch)
 	if !ok || old.Queue != b.Queue || len(old.Commands) > len(b.Commands) {
@@ -141,6 +143,7 @@ func (b *batch) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if b.Preview {
+		// Raise the counter of video IDs, so that new videos in a preview get provisional IDs.
 		if _, err := tx.Exec(`INSERT OR REPLACE INTO counter VALUES ('video', ?)`, catalog.FirstProvisionalID); err != nil {
 			return nil, err
 		}
@@ -158,6 +161,7 @@ func (b *batch) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
+	// A resumed stream whose running broadcast was on a break continues in rehearsal.
 	for _, session := range resumed {
 		if !slices.Contains(b.Running, session) {
 			continue

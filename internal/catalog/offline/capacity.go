@@ -25,6 +25,7 @@ const (
 	withdrawal                 // is never refused
 )
 
+// priority returns the priority of a command, given whether it was found to withdraw something.
 func (r *rule) priority(found effect.Finding) priority {
 	switch {
 	case found == effect.Withdrawn:
@@ -56,16 +57,17 @@ type usage struct{ entries, bytes int }
 type budget struct{ main, bulky usage }
 
 var (
-	// stagedBudget is three times what a conference of 300 talks needs.
+	// stagedBudget applies once a queue can be sent in several Raft commands ("staged"). It is three
+	// times what a conference of 300 talks needs.
 	stagedBudget = budget{main: usage{entries: 8000, bytes: 12 << 20}, bulky: usage{entries: 4000, bytes: 8 << 20}}
-	// singleBudget applies while the queue must fit in one Raft command.
+	// singleBudget applies while the queue must fit in one Raft command. It allows 2.5 + 1 MiB.
 	singleBudget = budget{main: usage{entries: 8000, bytes: 5 << 19}, bulky: usage{entries: 4000, bytes: 1 << 20}}
 )
 
 // Shares of budget.main.
 const (
-	warningShare  = 0.5
-	ordinaryShare = 0.75
+	warningShare  = 0.5  // the queue is reported as filling up
+	ordinaryShare = 0.75 // edits are refused, which leaves the rest for broadcasts
 )
 
 func (q *Queue) budget() budget {

@@ -26,6 +26,7 @@ func (q *Queue) Checks() []health.Check {
 func (q *Queue) observeRoom(context.Context) ([]health.Result, error) {
 	filling, full := q.Fullness()
 	results := queueFilling.If(filling)
+	// Reason.If always returns exactly one result. It is only a warning until the queue is full.
 	results[0].Warning = filling && !full
 	return results, nil
 }

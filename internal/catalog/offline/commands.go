@@ -47,7 +47,8 @@ func (r *rule) needsStream() bool {
 
 // describe fills in the video that an entry's command changes, and the state that it relies on.
 func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
-	if r.Target == (effect.Target{}) {
+	hasNoVideo := r.Target == (effect.Target{})
+	if hasNoVideo {
 		return nil
 	}
 	e.Video, err = findVideo(q, r)
@@ -59,7 +60,7 @@ func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
 	if err != nil {
 		return err
 	}
-	isStream := g.Audience != ""
+	isStream := g.Audience != "" // a guard records an audience only for a stream
 	// An entry has no basis while the cluster runs an older release, which queues changes only to
 	// streams.
 	needsStream := r.needsStream() || e.Basis == nil
@@ -72,8 +73,8 @@ func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
 	if e.Basis == nil {
 		return nil
 	}
-	// Without a label, a refusal is not shown to users. Of the automatic changes, only broadcasts
-	// keep theirs.
+	// Users see a refusal only if the entry has a label. Clear the label of an automatic change
+	// (user 0), unless it starts or ends a broadcast.
 	if user == 0 && r.subject != effect.Session {
 		e.Label = ""
 	}
@@ -115,7 +116,7 @@ func (e *entry) readBasis(q state.Querier, r rule) error {
 		return err
 	}
 	if b.Session == "" {
-		return nil
+		return nil // the video has no recording
 	}
 	switch {
 	case r.subject == effect.Trim:

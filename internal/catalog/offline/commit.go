@@ -66,6 +66,7 @@ func (q *Queue) send(ctx context.Context, b batch) error {
 			q.store.log.Warn("dropping a change made without quorum", "kind", o.Kind, "video", o.Video, "reason", o.Refusal)
 		}
 	}
+	// A refused entry may have withdrawn content. That withdrawal must still reach the cluster.
 	if err := q.repeatLostWithdrawals(ctx, &b); err != nil {
 		return err
 	}

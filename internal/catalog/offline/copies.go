@@ -98,6 +98,8 @@ func (q *Queue) sendCopy(ctx context.Context, node string, b batch) error {
 	value, _ := q.sent.stored.Load(node)
 	stored, _ := value.(storedCopy)
 	acceptsParts := q.canStage()
+	// Send parts until the board has a complete copy of this version. A board that runs Shoal 0.5.0
+	// gets the whole queue in one request.
 	for stored.version != b.copyVersion() {
 		t := tail{Batch: b}
 		if acceptsParts {
@@ -129,6 +131,8 @@ func (q *Queue) ServeCopy(node string, c net.Conn) {
 		if r.Batch.adopt(q.Registry) != nil || r.Batch.Node != node {
 			return nil
 		}
+		// The dates are correct for the sender's clock at r.Now. Record that reading, so that a later
+		// jump of the clock can be corrected when this board commits the copy.
 		sentAt := clock.Read(func() time.Time { return r.Now })
 		for i := range r.Batch.Commands {
 			r.Batch.Commands[i].addedAt = sentAt
@@ -140,6 +144,7 @@ func (q *Queue) ServeCopy(node string, c net.Conn) {
 				old = batch{}
 			}
 			reply.Last = old.lastSeq()
+			// If entries are missing, store nothing. The reply tells the sender where to continue.
 			if !r.continues(old) {
 				return
 			}
@@ -154,11 +159,12 @@ func (q *Queue) ServeCopy(node string, c net.Conn) {
 	})
 }
 
-// continues reports whether t and an earlier version of its queue leave no gap.
+// continues reports whether t, the new part of a queue, can be applied to an earlier version of that
+// queue without leaving a gap in the sequence numbers.
 func (t tail) continues(old batch) bool {
 	next := max(t.First, old.lastSeq()+1)
 	switch {
-	case t.First == 0:
+	case t.First == 0: // t is the whole queue
 		return true
 	case len(t.Batch.Commands) == 0:
 		return len(old.Commands) > 0

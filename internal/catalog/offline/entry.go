@@ -79,6 +79,8 @@ func (c *queued) unpack(reg *state.Registry) (err error) {
 // prepare completes an unpacked entry that this node will hold.
 func (e *entry) prepare() error {
 	r, _ := ruleOf(e.command)
+	// Always keep a session's media. The flag is in the entry because the merge must treat the
+	// entries of Shoal 0.5.0, which can lack it, as before.
 	if e.Basis != nil && r.subject == effect.Session {
 		e.Basis.KeepMedia = true
 	}

@@ -60,6 +60,7 @@ func (e *entry) attach(reg *state.Registry, c Newer) (err error) {
 	if err := json.Unmarshal(e.Command, &fields); err != nil {
 		return err
 	}
+	// The encoded time is only a placeholder, which attached ignores.
 	fields[newerField], err = reg.Encode(c, time.UnixMilli(0))
 	if err != nil {
 		return err
@@ -81,13 +82,15 @@ func (e *entry) attached(reg *state.Registry, q state.Querier) (Newer, error) {
 	if err != nil {
 		return nil, err
 	}
+	// If the command names its video by a numeric ID, look that up again. A new stream gets its
+	// final ID only when it is committed.
 	if id := effect.Of(c).Offline.Target.ID; id != nil {
 		*id, err = videoID(q, e.Video)
 		if err != nil {
 			return nil, err
 		}
 		if *id == 0 {
-			return nil, nil
+			return nil, nil // the video no longer exists
 		}
 	}
 	newer, _ := c.(Newer)
@@ -174,6 +177,7 @@ func (q *Queue) restrict(ctx context.Context, c Newer) error {
 			return nil
 		}
 		_, err = q.Node.Propose(ctx, q.activeForm(restriction))
+		// Stop on success, on any other error, or once the same restriction has been refused twice.
 		if !state.IsRefusal(err) || reflect.DeepEqual(restriction, refused) {
 			return err
 		}

@@ -61,10 +61,12 @@ func (t tail) applyTo(old batch) batch {
 	return b
 }
 
+// newRecord returns the journal record that turns old into next.
 func newRecord(old, next *changes) record {
 	r := record{Batch: next.Batch.tailAfter(old.Batch.Queue, old.Batch.lastSeq())}
 	r.Batch.Batch.Running = nil // no broadcast survives a restart
 	if !slices.Equal(old.Logins, next.Logins) {
+		// Copy into a non-nil slice, because JSON null would be read back as "unchanged".
 		r.Logins = new(append([]login{}, next.Logins...))
 	}
 	isSame := func(a, b release) bool { return a.equal(b) && a.By == b.By && a.Access == b.Access }
@@ -129,7 +131,7 @@ func (f *files) load(path string, log *slog.Logger) *changes {
 // room returns the bytes that a record may use, after trying to allocate the given number.
 func (f *files) room(want int) int64 {
 	if f.path == "" {
-		return reserveBytes + int64(want)
+		return reserveBytes + int64(want) // memory always has room
 	}
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -157,12 +159,14 @@ func (f *files) save(current func() *changes, p priority) error {
 		}
 		err = f.append(&next, p)
 	}
+	// Compact the journal once it is much larger than the changes that it describes.
 	if err == nil && f.journal.end > reserveBytes+2*next.size() {
-		_ = f.writeSnapshot(&next) // the journal has everything
+		_ = f.writeSnapshot(&next) // if this fails, the journal still has everything
 	}
 	return err
 }
 
+// append writes a journal record of the difference between the saved changes and next, if any.
 func (f *files) append(next *changes, p priority) error {
 	text, err := json.Marshal(newRecord(f.saved, next))
 	if err != nil {

@@ -42,7 +42,7 @@ func (g *gate) resetAll() {
 	g.mu.Unlock()
 	for c := range conns {
 		if s, ok := c.(carrier.Stream); ok {
-			s.Reset(0)
+			s.Reset(0) // 0 is the error code that the other node receives
 		}
 		_ = c.Close()
 	}
@@ -56,7 +56,8 @@ func (q *Queue) Gated(serve func(node string, c net.Conn)) func(node string, c n
 			serve(node, c)
 			return
 		}
-		defer q.gate.add(c)()
+		untrack := q.gate.add(c)
+		defer untrack()
 		ctx, cancel := context.WithTimeout(context.Background(), gateTimeout)
 		err := q.commitVideos(ctx)
 		cancel()
@@ -91,6 +92,7 @@ func (q *Queue) ChangesVideos() bool {
 
 // commitVideos commits the queue if it has changes to streams or replays.
 func (q *Queue) commitVideos(ctx context.Context) error {
+	// More changes can be queued during a commit, so repeat until none are left.
 	for q.ChangesVideos() {
 		if err := q.commit(ctx, false); err != nil {
 			return err

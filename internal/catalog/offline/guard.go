@@ -21,6 +21,8 @@ type guard struct {
 
 // readGuard returns the current guard for a user, a stream and one of its settings.
 func readGuard(q state.Querier, user int64, video, setting string) (guard, error) {
+	// The query reads three texts: the user's role and password hash, everything that decides the
+	// stream's audience, and the setting's value. Each is empty if its subject does not exist.
 	var login, audience, value string
 	err := q.QueryRowContext(context.Background(), `SELECT
 		coalesce((SELECT role || ' ' || password FROM user WHERE id = ?1 AND NOT blocked), ''),

@@ -42,7 +42,7 @@ func decodeRecords(content []byte) (records [][]byte, damaged int) {
 		_, text, _ := bytes.Cut(line, []byte(" "))
 		switch {
 		case len(line) == 0:
-		case bytes.Equal(line, encodeRecord(text)[1:]):
+		case bytes.Equal(line, encodeRecord(text)[1:]): // the checksum matches; [1:] skips the newline
 			records = append(records, text)
 		default:
 			damaged++
@@ -93,6 +93,7 @@ func (j *journal) grow(size int64) error {
 		if statErr != nil {
 			return statErr
 		}
+		// The file is new, so make its directory entry durable too.
 		if j.size == 0 {
 			err = errors.Join(err, atomicfile.Sync(filepath.Dir(j.path)))
 		}
@@ -107,6 +108,7 @@ func allocate(f *os.File, size int64) error {
 	if !errors.Is(err, errors.ErrUnsupported) {
 		return err
 	}
+	// The file system cannot allocate space directly, so write the zeros.
 	info, err := f.Stat()
 	if err == nil && info.Size() < size {
 		_, err = f.WriteAt(make([]byte, size-info.Size()), info.Size())
@@ -133,7 +135,7 @@ func (j *journal) append(text []byte) error {
 }
 
 // clear erases the records, and keeps the reserve. The first byte is erased first, so that a power
-// cut cannot leave some of the records.
+// cut cannot leave some of the records: load treats a journal that starts with a zero as empty.
 func (j *journal) clear() error {
 	if j.end == 0 {
 		return nil

@@ -28,6 +28,7 @@ func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
 	if err != nil {
 		return s, err
 	}
+	// An owner of 0 means that the video does not exist yet. An entry without a basis has no limits.
 	if s.owner == 0 || e.Basis == nil {
 		return s, nil
 	}
@@ -38,6 +39,7 @@ func (e *entry) takeSnapshot(q state.Querier, r rule) (s snapshot, err error) {
 	if r.subject == effect.Session {
 		return s, nil
 	}
+	// Add the audience of the video itself. If the video is a replay, that replaces its session's.
 	own, err := catalog.ReadAudience(context.Background(), q, e.Video, e.Basis.Session)
 	s.audiences = slices.DeleteFunc(s.audiences, func(a catalog.Audience) bool { return a.Session == own.Session })
 	s.audiences = append(s.audiences, own)
@@ -149,7 +151,10 @@ func (e *entry) narrows(r rule, before snapshot) bool {
 	for _, limit := range e.Basis.Limits {
 		for _, old := range before.audiences {
 			isSame := old.Video == limit.Video && old.Session == limit.Session
-			if isSame && (old.WiderThan(limit) || !limit.WiderThan(old)) || limit.Deleted {
+			// A limit differs from the old audience. If it is not wider, as after a replaced
+			// password, it must exclude someone.
+			excludesViewers := old.WiderThan(limit) || !limit.WiderThan(old)
+			if isSame && excludesViewers || limit.Deleted {
 				return true
 			}
 		}
@@ -170,7 +175,7 @@ func checkAudienceUnchanged(q state.Querier, c queued) error {
 	if id >= catalog.FirstProvisionalID {
 		return nil
 	}
-	after, err := readGuard(q, 0, c.Video, "")
+	after, err := readGuard(q, 0, c.Video, "") // only the audience matters, so no user or setting
 	if err == nil && c.Guard.Audience != "" && after.Audience != c.Guard.Audience {
 		err = errNeedsQuorum
 	}

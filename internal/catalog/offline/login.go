@@ -72,7 +72,10 @@ func (s *Store) TokenByAccess(ctx context.Context, hash string) (catalog.Token, 
 // the other nodes once quorum returns.
 func (s *Store) Revoke(ctx context.Context, accessHash string) error {
 	if s.pending.Load().loginIndex(accessHash) < 0 {
-		if err := s.Catalog.Revoke(ctx, accessHash); !errors.Is(err, state.ErrNoQuorum) {
+		// The login is committed, so try to end it in the cluster. Continue below only if there is
+		// no quorum.
+		err := s.Catalog.Revoke(ctx, accessHash)
+		if !errors.Is(err, state.ErrNoQuorum) {
 			return err
 		}
 	}

@@ -49,6 +49,8 @@ func (m *merge) apply(e entry) (value any, err error) {
 			return nil, err
 		}
 	}
+	// Enforce the audiences that the command chose on its node, even if it was refused. If that
+	// changes anything, the cluster had a wider audience.
 	for _, limit := range e.Basis.Limits {
 		changed, err := limit.Enforce(m.tx)
 		if err != nil {
@@ -65,6 +67,7 @@ func (m *merge) apply(e entry) (value any, err error) {
 
 // run checks a command's guard and applies it.
 func (m *merge) run(c queued) (any, error) {
+	// The numeric ID of the command's video may have been provisional, so look it up again.
 	if field := c.target().ID; c.ByID && field != nil {
 		id, err := videoID(m.tx, c.Video)
 		if err != nil {
@@ -96,6 +99,7 @@ func (m *merge) applyChange(e entry) (value any, err error) {
 	if !state.IsRefusal(err) {
 		return value, err
 	}
+	// The command was refused. Apply whatever it withdraws anyway, and then report the refusal.
 	restrictErr := m.restrict(e)
 	if state.IsRefusal(restrictErr) {
 		return nil, err // the video is gone

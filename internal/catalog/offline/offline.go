@@ -206,7 +206,9 @@ func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string
 		if err == nil {
 			err = s.Commit(ctx, endPending)
 		}
-		wasAway = wasAway && err != nil
+		if err == nil {
+			wasAway = false
+		}
 		if err != nil && !state.IsTemporary(err) && ctx.Err() == nil {
 			s.log.Warn("failed to commit changes made without quorum; retrying", "error", err)
 		}
@@ -258,6 +260,7 @@ func (s *Store) credentialOf(ctx context.Context, id int64) (credential, catalog
 	if err != nil {
 		return credential{}, u, err
 	}
+	// Read the user again by name, because only that query returns the password's hash.
 	u, hash, err := s.UserByName(ctx, u.Name)
 	if err == nil && u.Blocked {
 		err = catalog.ErrBlocked

@@ -74,6 +74,7 @@ func OpenWithQueue(o Options, path string, log *slog.Logger) (*Store, *Queue) {
 	q.store.queue = q
 	q.store.broadcasts, q.store.calendar = o.Broadcasts, o.Calendar
 	saved := q.store.pending.Load() // not shared yet
+	// Nothing runs after a restart, and the queue is applied as a preview until it is committed.
 	saved.Batch.Node, saved.Batch.Running, saved.Batch.Preview = o.Self, nil, true
 	adopt := func(b *batch) {
 		if err := b.adopt(o.Registry); err != nil {
@@ -142,13 +143,14 @@ func (q *Queue) HasSession(session string) bool {
 // ruleFor returns the rule by which a command is queued, or false if it needs quorum.
 func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 	r, ok := ruleOf(c)
-	isAllowed := user != 0 || r.Automatic
+	isAllowed := user != 0 || r.Automatic // without a user, only automatic changes are queued
 	if !ok || !isAllowed {
 		return r, false
 	}
 	if !r.AnyCluster && !q.Enabled() {
 		return r, false
 	}
+	// Shoal 0.4.0 can commit only the commands with Since040. The others need every node upgraded.
 	return r, r.Since040 || q.hasEventCommands()
 }
 
@@ -156,6 +158,7 @@ func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 // (see auth.WithUser).
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	watch.Note(ctx, c)
+	// If some nodes do not know the command yet, use the older one that it has replaced.
 	newer, hasOlder := c.(Newer)
 	usesOlder := hasOlder && !q.isActive(c)
 	if usesOlder {
@@ -188,7 +191,7 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	// If the queue cannot take the command either, report why the cluster did not. A full queue is
 	// the better explanation, unless the cluster may have applied the command.
 	switch {
-	case errors.Is(err, ErrFull) && !errors.Is(failure, state.ErrUnknownOutcome):
+	case errors.Is(err, ErrFull) && !errors.Is(failure, state.ErrUnknownOutcome): // keep ErrFull
 	case errors.Is(err, errNeedsQuorum):
 		err = failure
 	}

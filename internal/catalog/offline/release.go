@@ -220,7 +220,9 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	if err != nil {
 		return err
 	}
-	// A return to rehearsal is always proposed, because an earlier Go live may be waiting for the disk.
+	// There is nothing to commit if only Ended has changed, or if the catalog already has the Go live.
+	// A return to rehearsal is proposed even if the catalog agrees, because an earlier Go live may
+	// still be waiting for the disk.
 	if r.Released == nil || *r.Released && event.Released {
 		return nil
 	}
@@ -233,7 +235,9 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	if valid && err == nil {
 		err = s.UpdateEvent(ctx, r.Video, catalog.EventChange{Released: r.Released})
 	}
-	if state.IsRefusal(err) || !valid && err == nil && *r.Released != event.Released {
+	// An obsolete change is worth a warning only if it would have changed the stream.
+	isObsolete := !valid && err == nil
+	if state.IsRefusal(err) || isObsolete && *r.Released != event.Released {
 		s.log.Warn("dropping a change to a rehearsal made without quorum: the stream or the user has changed", "video", r.Video)
 		return nil
 	}

@@ -11,7 +11,7 @@ import (
 // A queue that is too large for one Raft command is staged in several, and still applied by one.
 // Otherwise other nodes could publish a replay before they learn that it was deleted.
 
-// maxBatchBytes leaves room for the rest of a Raft command, which may have 4 MiB.
+// maxBatchBytes is 3.75 MiB. It leaves room for the rest of a Raft command, which may have 4 MiB.
 const maxBatchBytes = 15 << 18
 
 // stagedTable exists once every node runs Shoal 0.6.0 or later.
@@ -64,6 +64,8 @@ func (q *Queue) stage(ctx context.Context, b batch) (state.Command, error) {
 		return nil, err
 	}
 	last := b.lastSeq()
+	// Skip the entries that are already staged, but keep the last one, because the command that
+	// commits the queue must carry at least one entry.
 	rest := entriesFrom(b.Commands, min(staged+1, last))
 	for {
 		part := firstEntries(rest, maxBatchBytes)

@@ -36,6 +36,7 @@ func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 		return refusal, nil
 	}
 	ended, begun := e.sessions()
+	// An entry that neither ends nor begins a session may have changed the session's replay.
 	if ended == "" && begun == "" {
 		return refusal, m.followReplay(e)
 	}
@@ -54,6 +55,7 @@ func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 	if err != nil {
 		return refusal, err
 	}
+	// If the cluster has refused the start of a session, tell the user where its recording will be.
 	if begun == "" || refusal == errTakenOver {
 		return refusal, nil
 	}

@@ -70,6 +70,7 @@ func New(p state.Proposer, r state.Reader) *Store {
 	return &Store{proposer: p, reader: state.TableReader(r, Table)}
 }
 
+// replay is a row of the query in Update. A video with several recordings has several rows.
 type replay struct {
 	video    int64
 	isMarked bool
@@ -122,6 +123,7 @@ func (s *Store) Description(ctx context.Context, v *catalog.Video, language stri
 	}
 	notice, err := locales.ReadFile("locales/" + language + ".txt")
 	if err != nil {
+		// There is no notice in the instance's language, so use the English one.
 		notice, _ = locales.ReadFile("locales/en.txt")
 	}
 	text := strings.TrimSpace(string(notice)) + "\n\n" + v.Description

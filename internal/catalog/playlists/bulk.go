@@ -60,6 +60,8 @@ type addAll struct {
 func (addAll) Kind() string { return "playlists.videos.add/1" }
 
 func (a addAll) Apply(tx *state.Tx) (any, error) {
+	// List the videos that the playlist lacks, in the order of the request (j.key). The unary plus
+	// makes SQLite search by video instead of scanning the playlist.
 	missing, err := state.List(context.Background(), tx, "videos to add", state.ScanColumn[int64], `SELECT v.id
 		FROM json_each(?) j CROSS JOIN video v ON v.id = j.value
 		WHERE NOT EXISTS (SELECT 1 FROM playlist_video WHERE video = v.id AND +playlist = ?)

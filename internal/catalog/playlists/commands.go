@@ -259,9 +259,11 @@ func (m move) Apply(tx *state.Tx) (any, error) {
 	moved := slices.Clone(elementIDs[first:end])
 	rest := slices.Delete(slices.Clone(elementIDs), first, end)
 	insertAt := m.After
+	// The moved elements are no longer in rest, so a position after them shifts forward.
 	if insertAt > first {
 		insertAt -= m.Count
 	}
+	// Renumber the elements. In the query, j.value is an element's ID and j.key is its new index.
 	if _, err := tx.Exec(`UPDATE playlist_video AS e SET place = j.key + 1
 		FROM json_each(?) j WHERE e.id = j.value AND e.place <> j.key + 1`,
 		jsonList(slices.Insert(rest, insertAt, moved...))); err != nil {

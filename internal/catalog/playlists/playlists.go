@@ -39,7 +39,8 @@ func (p *Playlist) SharedAs(ref string) bool {
 		return p.Privacy != catalog.Private
 	}
 	_, err := strconv.ParseInt(ref, 10, 64)
-	return err != nil
+	isNumericID := err == nil
+	return !isNumericID
 }
 
 // Element is a video in a playlist.
@@ -78,7 +79,8 @@ func (p *Playlists) Create(ctx context.Context, list Playlist) (Playlist, error)
 	return list, err
 }
 
-// sanitizeName and sanitizeDescription sanitize and truncate a name and a description.
+// sanitizeName and sanitizeDescription sanitize a text and truncate it to 120 or 1,000 UTF-16 code
+// units. Only a description keeps its line breaks, and an empty name becomes "?".
 func sanitizeName(text string) string        { return cmp.Or(catalog.Sanitize(text, 120, false), "?") }
 func sanitizeDescription(text string) string { return catalog.Sanitize(text, 1000, true) }
 
@@ -110,6 +112,7 @@ func (p *Playlists) Delete(ctx context.Context, id int64) error { return p.propo
 // ErrFull.
 func (p *Playlists) Add(ctx context.Context, playlist, video int64, start, stop *int64) (int64, error) {
 	c := add{Playlist: playlist, Video: video, Start: start, Stop: stop}
+	// During a rolling upgrade, Newest falls back to the older command.
 	result, err := state.Newest(ctx, p.proposer, addV2(c), c)
 	id, _ := result.(int64)
 	return id, err
@@ -138,6 +141,7 @@ func (p *Playlists) propose(ctx context.Context, c state.Command) error {
 	return err
 }
 
+// columns are scanned by scanPlaylist. The three subqueries are Playlist.Videos, First and URL.
 const columns = `p.id, p.uuid, p.account, coalesce(p.channel, 0), p.later, p.name, p.description, p.privacy, p.created, p.updated,
 	(SELECT count(*) FROM playlist_video v WHERE v.playlist = p.id),
 	coalesce((SELECT v.video FROM playlist_video v WHERE v.playlist = p.id ORDER BY v.place LIMIT 1), 0),

@@ -42,11 +42,13 @@ func (p putRemote) Apply(tx *state.Tx) (any, error) {
 		return nil, ErrNotFound
 	}
 	var ownerExists, uuidTaken, full bool
-	var id int64
+	var id int64 // stays 0 for a new playlist
 	err := tx.QueryRow(`SELECT playlist FROM playlist_elsewhere WHERE url = ?`, p.URL).Scan(&id)
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return nil, fmt.Errorf("look up remote playlist: %w", err)
 	}
+	// The owner must be a remote account, whose name contains "@", and must own the channel, if
+	// there is one. The limits apply only to a new playlist (?4 = 0).
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM account WHERE id = ?1 AND instr(name, '@') > 0)
 		AND (?2 = 0 OR EXISTS (SELECT 1 FROM channel WHERE id = ?2 AND account_id = ?1)),
 		EXISTS (SELECT 1 FROM playlist WHERE uuid = ?3 AND id <> ?4),

@@ -73,7 +73,7 @@ func (p *Playlists) replaceTexts(ctx context.Context, uuid string, _, newer *lis
 	if err != nil {
 		return err
 	}
-	if newer == nil {
+	if newer == nil { // the playlist was deleted after the backup, so there are no newer texts
 		return nil
 	}
 	return p.Change(ctx, list.ID, Change{Name: &newer.Name, Description: &newer.Description})

@@ -82,7 +82,7 @@ func (s *Store) Operations(throttle func(*api.Call) error) []api.Operation {
 			Access:  api.Admin,
 			Summary: "Enable or disable a plugin. Enabling a theme disables the others.",
 		}, func(c *api.Call, _ *api.None, b *pluginChange) (api.None, error) {
-			return api.None{}, s.Configure(c.Context(), pluginName(c), &b.Enabled, nil)
+			return api.None{}, s.Configure(c.Context(), pluginName(c), &b.Enabled, nil) // nil keeps the settings
 		}),
 		api.HandleJSON(api.Operation{
 			ID:      "configurePlugin",
@@ -176,6 +176,7 @@ func (s *Store) installPlugin(c *api.Call) error {
 	}
 	c.Audit("plugin "+pkg.Manifest.Name, pkg.Manifest.Version)
 	p, err := s.Get(c.Context(), pkg.Manifest.Name)
+	// Write the audit entry even if Get has failed, because the plugin is installed by now.
 	if err := cmp.Or(err, c.WriteAudit()); err != nil {
 		return err
 	}
@@ -187,7 +188,7 @@ func (s *Store) configurePlugin(c *api.Call, body json.RawMessage) error {
 	if json.Unmarshal(body, &values) != nil || values == nil {
 		return api.Errorf(http.StatusBadRequest, "The request body must be a JSON object.")
 	}
-	return s.Configure(c.Context(), pluginName(c), nil, values)
+	return s.Configure(c.Context(), pluginName(c), nil, values) // nil leaves it enabled or disabled
 }
 
 func (s *Store) getVideoPlugins(c *api.Call, _, _ *api.None) (videoPlugins, error) {

@@ -90,6 +90,7 @@ func (u *unpacker) readTarGzip(archive []byte) error {
 	// Skipped entries and headers count too, so that decompression time is bounded.
 	limited := &io.LimitedReader{R: z, N: maxUnpackedSize + 1}
 	r := bufio.NewReader(limited)
+	// Peek as many bytes as isTar needs. If they cannot be decompressed, readTar reports that.
 	if head, err := r.Peek(262); !isTar(head) && (err == nil || errors.Is(err, io.EOF)) {
 		return refuse(ErrArchive, "The gzip file does not contain a tar archive.")
 	}
@@ -110,7 +111,7 @@ func (u *unpacker) readTar(r io.Reader) error {
 		h, err := t.Next()
 		if errors.Is(err, io.EOF) {
 			return nil
-		} else if err != nil && !errors.Is(err, tar.ErrInsecurePath) {
+		} else if err != nil && !errors.Is(err, tar.ErrInsecurePath) { // add checks paths
 			return err
 		}
 		mode := h.FileInfo().Mode()
@@ -135,6 +136,7 @@ func (u *unpacker) add(rawName string, mode fs.FileMode, r io.Reader) error {
 	if name == ".." || strings.HasPrefix(name, "../") {
 		return refuse(ErrArchive, "The path %.200q leads outside the archive.", rawName)
 	}
+	// Windows tools mark a folder with a trailing backslash.
 	if !mode.IsRegular() || strings.HasSuffix(rawName, `\`) || isIgnoredPath(name) {
 		return nil
 	}

@@ -123,6 +123,7 @@ func (setData) Kind() string { return "plugins.data.set/1" }
 
 func (c setData) Apply(tx *state.Tx) (any, error) {
 	if c.Value == "" {
+		// The nil refusal means that deleting data that does not exist is not an error.
 		return nil, execChange(tx, nil, `DELETE FROM plugin_data WHERE video_id = ? AND plugin = ?`, c.Video, c.Name)
 	}
 	return nil, execChange(tx, catalog.ErrNotFound, `INSERT OR REPLACE INTO plugin_data (video_id, plugin, value)

@@ -36,6 +36,7 @@ func (s *Store) ServeFile(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
+	// The theme's main style sheet also carries the administrator's settings, as CSS variables.
 	if name == p.Theme {
 		content = append(content, p.customProperties()...)
 	}

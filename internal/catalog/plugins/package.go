@@ -91,6 +91,7 @@ func (p *Package) collect(files map[string][]byte, root string) error {
 		mainFile = &p.Manifest.Theme
 	}
 	*mainFile = cleanPath(*mainFile)
+	// otherCaseName is a file that matches the main file if case is ignored, for the error message.
 	totalBytes, otherCaseName := 0, ""
 	for _, fullName := range slices.Sorted(maps.Keys(files)) {
 		name, inside := strings.CutPrefix(fullName, root)
@@ -122,7 +123,7 @@ func (p *Package) collect(files map[string][]byte, root string) error {
 		return refuse(ErrFile, "%.200q is empty.", *mainFile)
 	case totalBytes > maxInstalledSize:
 		return refuse(ErrTooLarge, "The plugin's files take %d KiB unpacked. The limit is %d KiB.",
-			(totalBytes+1023)>>10, maxInstalledSize>>10)
+			(totalBytes+1023)>>10, maxInstalledSize>>10) // in KiB, rounded up
 	}
 	return nil
 }

@@ -112,7 +112,13 @@ func (s *Store) Install(ctx context.Context, p Package) error {
 	if err != nil {
 		return fmt.Errorf("encode plugin: %w", err)
 	}
-	_, err = s.proposer.Propose(ctx, install{p.Manifest.Name, p.Manifest.Theme != "", checksum(encoded), string(manifest), p.Files})
+	_, err = s.proposer.Propose(ctx, install{
+		Name:     p.Manifest.Name,
+		Theme:    p.Manifest.Theme != "",
+		Digest:   checksum(encoded),
+		Manifest: string(manifest),
+		Files:    p.Files,
+	})
 	return err
 }
 

@@ -69,6 +69,7 @@ func (s *Store) Get(ctx context.Context, channel int64) (Settings, error) {
 		return q.QueryRowContext(ctx, `SELECT category, subcategory, audio_only FROM podcast WHERE channel_id = ?`, channel).
 			Scan(&settings.Category, &settings.Subcategory, &settings.AudioOnly)
 	})
+	// With nil as its last argument, RowError ignores a missing row, so the defaults remain.
 	if err = state.RowError(err, "podcast settings", nil); err != nil {
 		return settings, err
 	}
@@ -93,6 +94,7 @@ func (s *Store) Set(ctx context.Context, channel int64, settings Settings) error
 		if err != nil {
 			return ErrEmail
 		}
+		// ParseAddress also accepts forms such as "Name <address>", which are not allowed here.
 		if a.Address != settings.OwnerEmail {
 			return ErrEmail
 		}

@@ -80,6 +80,7 @@ func (c shift) Apply(tx *state.Tx) (any, error) {
 		ok, err := state.HasTable(context.Background(), tx, u.table)
 		if ok {
 			verb := `UPDATE `
+			// A moved minute can land on one that is already stored, and then replaces it.
 			if u.table == "attendance" {
 				verb = `UPDATE OR REPLACE `
 			}

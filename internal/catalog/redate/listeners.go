@@ -66,7 +66,7 @@ func (c shiftV2) Apply(tx *state.Tx) (any, error) {
 }
 
 func (c shiftV2) moveListeners(tx *state.Tx) error {
-	const minute = 60_000
+	const minute = 60_000 // milliseconds
 	ctx := context.Background()
 	migrated, err := state.HasTable(ctx, tx, "listened")
 	if err != nil {
@@ -75,7 +75,8 @@ func (c shiftV2) moveListeners(tx *state.Tx) error {
 	if !migrated {
 		return nil
 	}
-	first := (max(c.From, 1)-1)/minute + 1 // rounded up
+	// The first minute to move is From, rounded up. It is at least 1, because 0 means no date.
+	first := (max(c.From, 1)-1)/minute + 1
 	step := time.Duration(c.By) * time.Millisecond
 	hours := int64(step.Round(time.Hour) / time.Hour)
 	args := []any{first, c.To / minute, c.By / minute, hours}

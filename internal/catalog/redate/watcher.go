@@ -140,6 +140,8 @@ func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) 
 	// The shift's date range stays empty unless this node, as the leader, has written unconfirmed
 	// dates. With an empty range, the shift moves only the dates of running broadcasts.
 	s := shift{From: math.MaxInt64, To: w.lastCluster.At(now).UnixMilli(), By: step.Milliseconds()}
+	// The dates written from here on are unconfirmed. Their start is kept on the new clock, so the
+	// step is added below.
 	if w.unconfirmedSince.IsZero() || !leading {
 		w.unconfirmedSince = w.lastCluster.Wall
 	} else {
@@ -158,9 +160,10 @@ func (w *Watcher) rewind(ctx context.Context, system clock.Reading, offset time.
 	if !w.unconfirmedSince.IsZero() && w.unconfirmedSince.Before(from) {
 		from = w.unconfirmedSince
 	}
-	if err := w.propose(ctx, shift{from.UnixMilli(), math.MaxInt64, offset.Milliseconds(), system.Wall.UnixMilli()}); err != nil {
-		// The shift may have been applied despite the error. The next check must not mistake its
-		// effect for a clock step and shift the dates again.
+	back := shift{From: from.UnixMilli(), To: math.MaxInt64, By: offset.Milliseconds(), Now: system.Wall.UnixMilli()}
+	if err := w.propose(ctx, back); err != nil {
+		// If the outcome is unknown, the shift may have been applied despite the error. Clearing
+		// w.leading keeps the next check from taking that for a clock step and shifting dates again.
 		w.leading = !errors.Is(err, state.ErrUnknownOutcome)
 		return
 	}

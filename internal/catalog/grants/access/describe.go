@@ -36,7 +36,7 @@ func DescribeOutcome(ctx context.Context, r *grants.Registry, o grants.Outcome) 
 
 func describe(ctx context.Context, r *grants.Registry, all []grants.Grant) ([]Grant, error) {
 	waiting := r.Review.Waiting(ctx)
-	names := map[int64]string{0: ""}
+	names := map[int64]string{0: ""} // by user ID; 0 means that the author is not recorded
 	described := make([]Grant, len(all))
 	for i, g := range all {
 		if _, known := names[g.Author]; !known {

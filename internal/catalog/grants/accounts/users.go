@@ -20,6 +20,7 @@ import (
 const disabledPassword = "disabled"
 
 // keepPersonal is the action that leaves accounts, roles and crews unchanged when a person leaves.
+// The argument of Keep documents the reason.
 var keepPersonal = grants.Keep("it belongs to another person, or is what the event has taken away")
 
 // Kinds lists the kinds that belong to people, in the order of revocation. The last administrator
@@ -138,7 +139,7 @@ func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChang
 		return err
 	}
 	if r.Event.Type == grants.Restore {
-		return nil
+		return nil // Depart has already run above
 	}
 	_, err = r.Depart(ctx, user, former.Role, memberships)
 	return err
