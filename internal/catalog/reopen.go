@@ -59,6 +59,8 @@ func readEndedStream(ctx context.Context, q state.Querier, uuid string, now time
 		return e, err
 	case e.last.End.IsZero() || now.Sub(e.last.End) > reopenWindow:
 		return e, ErrCannotReopen
+	// The video is still a stream, because it saved no replay. Nothing needs to be restored, but the
+	// stream must not have been reopened already.
 	case e.video.Live != nil:
 		return e, refuseIf(e.video.State != LiveEnded, ErrCannotReopen, nil)
 	}
@@ -128,6 +130,7 @@ func (cmd reopenStream) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	v := &e.video
+	// Without live settings, the stream has become its replay, and must be turned back.
 	if v.Live == nil {
 		if err := e.restore(tx); err != nil {
 			return nil, err
@@ -150,29 +153,28 @@ func (cmd reopenStream) Apply(tx *state.Tx) (any, error) {
 // restore turns the replay back into its stream. If the replay's audience was changed after the end,
 // neither the stream nor its next replay gets a wider one, and a replaced password stays invalid.
 func (e *endedStream) restore(tx *state.Tx) error {
-	v, limit := &e.video, e.video.Privacy
-	taken, err := keyTaken(tx, e.saved.Key, 0)
+	v, limit := &e.video, e.video.Privacy      // the limit is the replay's current privacy
+	taken, err := keyTaken(tx, e.saved.Key, 0) // 0 exempts no stream from the check
 	if err != nil {
 		return err
 	}
 	if taken {
 		return ErrKeyTaken
 	}
-	// changed is true if the replay's access version differs from the one at the end of the
-	// broadcast. limit is the replay's current privacy.
-	changed, err := state.Value[bool](context.Background(), tx, "access version",
+	// Compare the replay's access version with the one at the end of the broadcast.
+	accessChanged, err := state.Value[bool](context.Background(), tx, "access version",
 		`SELECT NOT EXISTS (SELECT 1 FROM broadcast_end WHERE video_id = ? AND access = ?)`, v.ID, v.Access)
 	if err != nil {
 		return err
 	}
 	// A trim also raises the access version, but leaves the privacy as planned, and so sets no
 	// limit.
-	limited := changed && limit != e.last.ReplayPrivacy
+	limited := accessChanged && limit != e.last.ReplayPrivacy
 	if limited && e.saved.Privacy.MorePublicThan(limit) {
 		e.saved.Privacy, e.saved.Passwords = narrowTo(e.saved.Privacy, limit), nil
 	}
 	// The replay's passwords may be newer than the saved ones, so the stream takes them.
-	if changed && e.saved.Privacy == limit {
+	if accessChanged && e.saved.Privacy == limit {
 		if e.saved.Passwords, err = replayPasswords(tx, v, v.ID); err != nil {
 			return err
 		}
@@ -207,7 +209,7 @@ func narrowTo(p, limit Privacy) Privacy {
 func (c *Catalog) ForgetEndedStreams(ctx context.Context, channel int64) error {
 	_, err := state.TableProposer(c.proposer, c.reader, "ended_stream").Propose(ctx, forgetEnded{channel})
 	if errors.Is(err, state.ErrNotYet) {
-		return nil
+		return nil // the cluster is too old to have saved any stream
 	}
 	return err
 }

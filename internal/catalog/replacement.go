@@ -43,6 +43,7 @@ func (c *Catalog) Replacements(ctx context.Context, session string) ([]Replaceme
 		r := Replacement{Session: session}
 		var from, to int64
 		err := row.Scan(&r.Successor, &from, &to)
+		// SQLite's integers are signed, so NoEndSegment is stored as -1 and converts back here.
 		r.From, r.To = uint64(from), uint64(to)
 		return r, err
 	}

@@ -44,7 +44,7 @@ func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 		// that is unknown or the owner has since restricted the stream or changed its passwords.
 		planned, err := readPendingReplay(ctx, q, s.UUID)
 		if err != nil {
-			return private, IgnoreNotFound(err)
+			return private, IgnoreNotFound(err) // "not found" means that the audience is unknown
 		}
 		if planned.isOutdated(stream) {
 			return private, nil
@@ -83,8 +83,9 @@ func (c *Catalog) ReplayPrivacy(ctx context.Context, stream, session string) (Pr
 			return v.Privacy, err
 		}
 		if v.Live == nil {
-			return v.Privacy, nil
+			return v.Privacy, nil // the stream has become its own replay
 		}
+		// The session is unknown, so use the setting with which the next one would start.
 		if s.UUID == "" {
 			s.ReplayPrivacy = v.Live.ReplayPrivacy
 		}

@@ -58,6 +58,8 @@ func (r resetSecretsV2) Apply(tx *state.Tx) (any, error) {
 	return resetSecrets{keep}.Apply(tx)
 }
 
+// retireSigningKey renames the signing key, if there is one, to a retired key. It adds an entry to
+// the change log (the table news), whose sequence number becomes the RetiredKey.Seq.
 func retireSigningKey(tx *state.Tx) error {
 	if _, err := readSecret(context.Background(), tx, SigningKeyName); err != nil {
 		return IgnoreNotFound(err)

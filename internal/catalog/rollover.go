@@ -192,6 +192,7 @@ func (r rollOver) beginNextSession(tx *state.Tx, v *Video, previous *Session) er
 	if err != nil {
 		return err
 	}
+	// The previous session has no link if it is the broadcast's first.
 	if link.First == "" {
 		link.First, link.FirstStart = previous.UUID, previous.Start
 	}
@@ -223,6 +224,8 @@ func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength t
 		if !migrated {
 			return nil, nil
 		}
+		// In the query, k is the rollover that ended session s. The subquery finds the broadcasts, by
+		// their first session, that have a session e ending at least minLength after their start.
 		return list(ctx, q, "rolled-over sessions", scanSession, `SELECT `+sessionColumns+sessionTables+`
 			JOIN session_continuation k ON k.previous = s.uuid
 			WHERE v.uuid = ?1 AND s.replay <> '' AND k.first IN (
@@ -235,5 +238,5 @@ func (c *Catalog) RolledSessions(ctx context.Context, stream string, minLength t
 
 // MaxReplayBytes returns the size at which a recording rolls over early, or 0 if there is no such
 // limit. The size is a quarter of the storage limit, so that deleting the oldest replay to free
-// space never removes most of the stored media.
+// space never removes most of the stored media. A MaxBytes of Unlimited is negative, and gives 0.
 func (l ReplayLimits) MaxReplayBytes() int64 { return max(l.MaxBytes/4, 0) }

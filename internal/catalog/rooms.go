@@ -19,6 +19,7 @@ func (c *Catalog) Rooms(ctx context.Context, channel string, now time.Time) (roo
 	index := c.reader.Index()
 	streams, ok := c.rooms.Get(index, channel)
 	if !ok {
+		// List the streams as a logged-in user would, in order to include the internal ones.
 		streams, _, err = c.Videos(ctx, VideoFilter{
 			Viewer: Viewer{LoggedIn: true, Role: RegularUser}, Channel: channel, IsLive: new(true),
 			States: []VideoState{Published, WaitingForLive}, Count: maxRooms,
@@ -45,5 +46,6 @@ func (c *Catalog) RunsSoon(ctx context.Context, v *Video, now time.Time) (bool, 
 		return v.State == Published, nil
 	}
 	e, err := c.Event(ctx, v.UUID)
+	// Without a schedule, NextStart is the zero time, so the stream counts as starting soon.
 	return e.NextStart(now).Before(now.Add(roomHorizon)), err
 }

@@ -137,6 +137,7 @@ func (l *lister) search(extra *conditions, listScope scope, text string) error {
 		extra.addSubquery(`SELECT rowid AS id `+find+newestLimit, anyField)
 		return nil
 	}
+	// The order is by relevance. The column "named" says whether the name alone has all the words.
 	extra.ranksByName = true
 	query := `SELECT rowid AS id, rowid IN (SELECT rowid ` + find + newestLimit + `) AS named ` + find + newestLimit
 	extra.addSubquery(query, `name : (`+words+`)`+ownerFilter, anyField)

@@ -39,7 +39,9 @@ func matchPrefix(ctx context.Context, q state.Querier, prefix string) (string, e
 			return "", err
 		}
 		if len(next) == 0 || !strings.HasPrefix(next[0], prefix) {
-			if len(completions) == 0 { // the tokenizer may still split or change the prefix
+			// If no indexed word starts with the prefix, fall back to the prefix query. It can still
+			// match, because the tokenizer may split or change the prefix.
+			if len(completions) == 0 {
 				break
 			}
 			return "(" + strings.Join(completions, " OR ") + ")", nil

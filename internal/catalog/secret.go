@@ -20,7 +20,7 @@ func (createSecret) Kind() string { return "catalog.secret.create/1" }
 func (c *Catalog) Secret(ctx context.Context, name string, create func() string) (string, error) {
 	v, err := c.StoredSecret(ctx, name)
 	if !isNotFound(err) {
-		return v, err
+		return v, err // the secret exists, or cannot be read
 	}
 	return state.Do[string](ctx, c.proposer, createSecret{name, create()})
 }

@@ -180,7 +180,8 @@ func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, 
 		end.Recording = new(r.data())
 	}
 	v2 := endSessionV2{endSession: end, Epoch: e.Epoch.N, Provisional: e.Epoch.P}
-	// The special cases fall back to an ordinary end during a rolling upgrade.
+	// An empty or abandoned broadcast has its own command. During a rolling upgrade, that command
+	// can fail with ErrNotYet, and the broadcast then gets the ordinary end at the bottom.
 	if e.Empty {
 		empty := endEmptySession{endSessionV2: v2}
 		replay, err = c.proposeEnd(ctx, endEmptySessionV2{endEmptySession: empty, Outcome: e.Outcome}, empty)
@@ -269,6 +270,7 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 		return err
 	}
 	e.publishReplay(tx, &v, viewers.privacy)
+	// Raising the access version invalidates the media tokens that were issued for the stream.
 	if v.Privacy != previous {
 		v.Access++
 	}
@@ -283,6 +285,7 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 
 // createReplay creates a replay as a new video, copied from the stream.
 func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
+	// Copy the stream without its ID, alias, views, access version and thumbnail.
 	v := stream
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, e.ReplayUUID, "", 0, 0, 0
 	v.Created = tx.Now()

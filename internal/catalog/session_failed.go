@@ -16,6 +16,7 @@ func (c *Catalog) FailedRecordings(ctx context.Context, after time.Time) ([]Sess
 		if err != nil {
 			return nil, err
 		}
+		// An open session has end_at = 0, so the bound must not be negative, as it is for the zero time.
 		return list(ctx, q, "the failed recordings", scanSession, `SELECT `+sessionColumns+sessionTables+`
 			WHERE s.id > (SELECT max(id) FROM session) - 200 AND s.end_at > ? AND s.save_replay
 			AND (SELECT fault FROM `+outcomes+` WHERE session = s.uuid) IN (?, ?) ORDER BY s.id DESC`,

@@ -26,10 +26,13 @@ func ShortUUID(id string) string {
 	if err != nil {
 		return ""
 	}
+	// uuid.Parse also accepts other forms, such as one without hyphens.
 	if len(id) != 36 {
 		return ""
 	}
 	high, low := binary.BigEndian.Uint64(u[:8]), binary.BigEndian.Uint64(u[8:])
+	// Divide the 128-bit value (high, low) by 58 repeatedly. Each remainder is the next digit from
+	// the right.
 	var text [shortUUIDLength]byte
 	for i := shortUUIDLength - 1; i >= 0; i-- {
 		var rest uint64

@@ -57,6 +57,7 @@ func SplitReplay(tx *state.Tx, remaining Recording, parts []ReplayPart) error {
 // the original replay.
 func (p *ReplayPart) create(tx *state.Tx, replay Video, session string) error {
 	v, r, suffix := replay, &p.Recording, " ("+p.Label+")"
+	// The copy starts without an ID, alias, views, access version or thumbnail.
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, p.Video, "", 0, 0, 0
 	v.Name, v.Duration, v.Aspect = NameWithSuffix(v.Name, suffix), r.Duration, r.aspect()
 	v.Created, v.Updated = tx.Now(), tx.Now()
@@ -83,7 +84,7 @@ func (p *ReplayPart) create(tx *state.Tx, replay Video, session string) error {
 	return err
 }
 
-// aspect returns the value for Video.Aspect.
+// aspect returns the value for Video.Aspect: width / height times 10,000, rounded.
 func (r *Recording) aspect() int64 {
 	if r.Height == 0 {
 		return 0

@@ -108,7 +108,9 @@ func (c *Catalog) Refresh(ctx context.Context, oldRefreshHash string, n NewToken
 func (r refreshToken) Apply(tx *state.Tx) (any, error) {
 	ctx := context.Background()
 	old, err := queryOne(ctx, tx, "login session", scanToken, `SELECT `+tokenColumns+tokenTables+` WHERE t.refresh = ?`, r.Old)
-	if isNotFound(err) { // unknown, unless the command is a repeat
+	// If the old login is gone, this command may be a repeat. Return the login that its first run
+	// created, or ErrNotFound if there is none.
+	if isNotFound(err) {
 		return queryOne(ctx, tx, "login session", scanToken,
 			`SELECT `+tokenColumns+tokenTables+` WHERE t.access = ? AND t.refresh = ?`, r.New.Access, r.New.Refresh)
 	}
@@ -141,7 +143,7 @@ func (revokeToken) Kind() string { return "catalog.token.revoke/1" }
 // Revoke ends the login whose access token has the given hash. An unknown hash is not an error.
 func (c *Catalog) Revoke(ctx context.Context, accessHash string) error {
 	if _, err := c.TokenByAccess(ctx, accessHash); isNotFound(err) {
-		return nil // avoid a write, as in Refresh
+		return nil // guessing tokens must not cause writes
 	}
 	_, err := c.proposer.Propose(ctx, revokeToken{accessHash})
 	return err

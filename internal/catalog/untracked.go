@@ -19,7 +19,7 @@ func (c *Catalog) EndRestoredSessions(ctx context.Context) error {
 	return c.eachOpenSession(ctx, func(s *Session) error {
 		_, err := c.EndSession(ctx, EndSession{
 			UUID:    s.UUID,
-			At:      s.Start,
+			At:      s.Start, // the real end is unknown
 			Outcome: Outcome{Reason: EndRestore, Fault: FaultUntracked},
 			Error:   restoredSessionError,
 		})
@@ -41,6 +41,7 @@ func (c *Catalog) EndPromotedSessions(ctx context.Context, now time.Time, finish
 			// Ending a session as empty makes its stream wait for an encoder again.
 			Empty: !slices.Contains(finished, s.UUID),
 		}
+		// The clock may have been set back, and a session must not end before its start.
 		if now.Before(s.Start) {
 			end.At = s.Start
 		}

@@ -143,8 +143,10 @@ func (c *Catalog) CreateUpload(ctx context.Context, n NewUpload) (Video, error) 
 		Passwords: n.PasswordHashes, Comments: n.Comments, Download: !n.NoDownload, Original: state.Millis(n.Original),
 	}
 	v, err := c.proposeCompound(ctx, createUploadV2{create, video})
-	if v.UUID != "" {
-		// Only the thumbnail can be missing, and an error would make the caller discard the file.
+	wasCreated := v.UUID != ""
+	if wasCreated {
+		// Any error comes from the second step, which only sets the thumbnail. Ignore it, because
+		// it would make the caller discard the file.
 		return v, nil
 	}
 	return v, err
@@ -159,6 +161,8 @@ func (cmd createUpload) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// If a local video already has the UUID, succeed only if it is this same upload. A remote video
+	// with the UUID does not count, because writeVideo evicts it.
 	switch v, err := videoByUUID(ctx, tx, cmd.UUID); {
 	case err == nil && v.Privacy != RemotePublic:
 		u, err := uploadOf(ctx, tx, v.UUID)
@@ -203,7 +207,7 @@ func (cmd createUpload) Apply(tx *state.Tx) (any, error) {
 // exceedsQuota reports whether storing a file of the given size would exceed a user's quota.
 // Uploads that are still being processed count towards the quota.
 func exceedsQuota(ctx context.Context, q state.Querier, userID, bytes int64, now time.Time) (bool, error) {
-	if userID == 0 {
+	if userID == 0 { // the instance's own account has no user, and no quota
 		return false, nil
 	}
 	u, err := userByID(ctx, q, userID)
@@ -271,6 +275,7 @@ func (cmd finishUpload) Apply(tx *state.Tx) (any, error) {
 	}
 	r, now := cmd.Recording, tx.Now()
 	v.State, v.Duration, v.Published, v.Updated = Published, time.Duration(r.Duration), now, now
+	// Aspect is width / height times 10,000, rounded.
 	if r.Height > 0 {
 		v.Aspect = (int64(r.Width)*10000 + int64(r.Height)/2) / int64(r.Height)
 	}
@@ -329,7 +334,7 @@ func (cmd failUpload) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if cmd.Session != "" && cmd.Session != u.Session {
-		return nil, nil
+		return nil, nil // another node has taken the upload over
 	}
 	if _, err := tx.Exec(`UPDATE upload SET error = ? WHERE video_id = ?`, cmd.Reason, v.ID); err != nil {
 		return nil, err
@@ -369,7 +374,7 @@ func (t takeOverUpload) Apply(tx *state.Tx) (any, error) {
 		return u, err
 	}
 	if u.Node == t.By {
-		return u, nil
+		return u, nil // the command is a repeat
 	}
 	v, err := videoByUUID(context.Background(), tx, t.UUID)
 	if err != nil {

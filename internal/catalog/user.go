@@ -130,7 +130,7 @@ func (cmd createUser) insert(tx *state.Tx, channel string) (any, error) {
 	if taken {
 		return nil, ErrNameTaken
 	}
-	taken, err = emailTaken(tx, cmd.Email, 0)
+	taken, err = emailTaken(tx, cmd.Email, 0) // 0 exempts no user from the check
 	if err != nil {
 		return nil, err
 	}
@@ -305,6 +305,8 @@ func (u updateUser) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
+	// A new password, a block or a new role ends the user's logins. The login in u.Keep survives,
+	// unless the user is blocked.
 	if u.Password != nil || next.Blocked || next.Role != stored.Role {
 		keep := u.Keep
 		if next.Blocked {

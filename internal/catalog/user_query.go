@@ -136,6 +136,7 @@ func readPage[T any](
 		if total, err = queryOne(ctx, q, label, state.ScanColumn[int], `SELECT count(*)`+fromClause, args...); err != nil {
 			return nil, err
 		}
+		// Capping the capacity makes append copy args, instead of writing into the caller's array.
 		return list(ctx, q, label, scan,
 			`SELECT `+columns+fromClause+orderClause+` LIMIT ? OFFSET ?`,
 			append(args[:len(args):len(args)], limit, offset)...)

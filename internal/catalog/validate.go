@@ -71,7 +71,8 @@ func (c *checker) fail(format string, args ...any) {
 func utf16Len(text string) int {
 	n := 0
 	for _, r := range text {
-		if n++; r > 0xFFFF {
+		n++
+		if r > 0xFFFF { // takes two code units
 			n++
 		}
 	}
@@ -82,7 +83,8 @@ func utf16Len(text string) int {
 func truncateUTF16(text string, limit int) string {
 	n := 0
 	for i, r := range text {
-		if n++; r > 0xFFFF {
+		n++
+		if r > 0xFFFF { // takes two code units
 			n++
 		}
 		if n > limit {
@@ -112,7 +114,7 @@ func (c *checker) line(label string, text *string, minimum, limit int) {
 		return
 	}
 	c.text(label, text, minimum, limit)
-	c.characters(label, *text, "")
+	c.characters(label, *text, "") // also reject the newlines and tabs that c.text allows
 	if strings.ContainsFunc(*text, isBidiControl) {
 		c.fail("The %s contains an invisible text-direction control character: remove it.", label)
 	}

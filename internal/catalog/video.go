@@ -141,11 +141,12 @@ func (u updateVideo) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
-	changed, err := u.applyPasswords(tx, &v)
+	passwordsChanged, err := u.applyPasswords(tx, &v)
 	if err != nil {
 		return nil, err
 	}
-	if changed || v.Privacy != previous.Privacy {
+	// Raising the access version invalidates the video's media tokens.
+	if passwordsChanged || v.Privacy != previous.Privacy {
 		v.Access++
 	}
 	if previous.Privacy == Private && v.Privacy != Private {

@@ -49,9 +49,19 @@ func scanVideo(s scanner) (v Video, err error) {
 			return Video{}, fmt.Errorf("read the tags of %s: %w", v.UUID, err)
 		}
 	}
-	if key != nil {
-		v.Live = &Live{*key, *permanent, *saveReplay, *replayPrivacy, *latency, *takeover, *declared, *replayPrivacy != InheritPrivacy}
-		if v.Live.ReplayPrivacy == 0 {
+	isLocalStream := key != nil
+	if isLocalStream {
+		v.Live = &Live{
+			Key:            *key,
+			Permanent:      *permanent,
+			SaveReplay:     *saveReplay,
+			ReplayPrivacy:  *replayPrivacy,
+			Latency:        *latency,
+			Takeover:       *takeover,
+			Declared:       *declared,
+			ReplayExplicit: *replayPrivacy != InheritPrivacy,
+		}
+		if v.Live.ReplayPrivacy == InheritPrivacy {
 			v.Live.ReplayPrivacy = v.Privacy
 		}
 	}
@@ -99,6 +109,7 @@ func videosByID(ctx context.Context, q state.Querier, ids []int64) ([]Video, err
 		Recording
 	}
 	scan := func(s scanner) (row videoRecording, err error) {
+		// Scan the leading video_id column here, and leave the other columns to scanRecording.
 		row.Recording, err = scanRecording(scanFunc(func(dst ...any) error { return s.Scan(append([]any{&row.video}, dst...)...) }))
 		return row, err
 	}
@@ -142,6 +153,8 @@ func scanRecording(s scanner) (r Recording, err error) {
 // Video returns the video with an ID, UUID, short UUID or alias, or ErrNotFound.
 func (c *Catalog) Video(ctx context.Context, ref string) (Video, error) {
 	return readCached(ctx, c, c.videos, ref, func(q state.Querier) (Video, error) {
+		// Try each form of reference in turn. An alias can look like an ID or a short UUID, so
+		// "not found" for those forms falls through to the next one.
 		if len(ref) == 36 {
 			if u, err := uuid.Parse(ref); err == nil {
 				return videoByUUID(ctx, q, u.String())

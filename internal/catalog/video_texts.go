@@ -25,7 +25,8 @@ type updateVideoV3 struct {
 
 func (updateVideoV3) Kind() string { return "catalog.video.update/3" }
 
-// Queued implements the offline queue's interface for a command that waits in another form.
+// Queued returns the form in which u waits in the offline queue: an updateVideoV3 that records the
+// current texts. It returns nil if u can wait as it is.
 func (u updateVideoV2) Queued(q state.Querier) (state.Command, error) {
 	if u.Description == nil && u.Support == nil {
 		return nil, nil
@@ -83,7 +84,8 @@ func (u updateVideoV3) Restrict(tx *state.Tx) error {
 	return err
 }
 
-// Restriction implements offline.Newer.
+// Restriction implements offline.Newer. It returns the command that removes from the current texts
+// what this edit has cut, or nil if there is nothing to remove or the video is gone.
 func (u updateVideoV3) Restriction(q state.Querier) (state.Command, error) {
 	ctx := context.Background()
 	current, err := ReadAudience(ctx, q, u.UUID, u.Session)

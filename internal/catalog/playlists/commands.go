@@ -259,7 +259,7 @@ func (m move) Apply(tx *state.Tx) (any, error) {
 	moved := slices.Clone(elementIDs[first:end])
 	rest := slices.Delete(slices.Clone(elementIDs), first, end)
 	insertAt := m.After
-	// The moved elements are no longer in rest, so a position after them shifts forward.
+	// The moved elements are no longer in rest, so a position after them is lower by their number.
 	if insertAt > first {
 		insertAt -= m.Count
 	}

@@ -64,6 +64,7 @@ func (s *Store) UpdateSettings(ctx context.Context, settings catalog.Settings) e
 	if err != nil {
 		return err
 	}
+	// Write the separate setting for Auto only if it changes.
 	if isAuto == s.whenFilling(ctx) {
 		return nil
 	}

@@ -19,9 +19,9 @@ var (
 func Normalize(name string) (string, bool) {
 	plain := strings.Map(func(r rune) rune {
 		switch {
-		case unicode.In(r, unicode.Mn, unicode.Cf):
+		case unicode.In(r, unicode.Mn, unicode.Cf): // accents and invisible formatting characters
 			return -1
-		case unicode.In(r, unicode.Pd, unicode.Pc):
+		case unicode.In(r, unicode.Pd, unicode.Pc): // dashes and underscores
 			return ' '
 		}
 		return r

@@ -131,6 +131,7 @@ func (s *Store) readTarget(ctx context.Context, name string) (uuid string, err e
 	if err != nil && !errors.Is(err, sql.ErrNoRows) {
 		return "", fmt.Errorf("resolve short link: %w", err)
 	}
+	// For an unknown name, l and privacy are zero, so Opens returns false too.
 	if !l.Opens(privacy) {
 		return "", nil
 	}

@@ -48,7 +48,7 @@ func Get[T any](ctx context.Context, s *Store, name string) (*T, error) {
 
 // Set stores value as JSON.
 func (s *Store) Set(ctx context.Context, name string, value any) error {
-	return s.write(ctx, name, value, nil)
+	return s.write(ctx, name, value, nil) // nil accepts any current value
 }
 
 // Delete removes a setting if it exists.
@@ -73,7 +73,9 @@ func Update[T any](ctx context.Context, s *Store, name string, modify func(old *
 		if value, err = modify(old); err != nil {
 			return value, err
 		}
-		if err = s.write(ctx, name, value, &text); !errors.Is(err, ErrConflict) || attempt == updateAttempts {
+		err = s.write(ctx, name, value, &text)
+		mustRetry := errors.Is(err, ErrConflict) && attempt < updateAttempts
+		if !mustRetry {
 			return value, err
 		}
 		if err := retry.Sleep(ctx, retryInterval); err != nil {

@@ -69,7 +69,7 @@ func (c addPlays) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if videoID == 0 {
-		return nil, nil
+		return nil, nil // the stream has been deleted
 	}
 	if err := tx.QueryRow(`SELECT coalesce(max(seq), 0) FROM play WHERE video_id = ?`, videoID).Scan(&lastSeq); err != nil {
 		return nil, err

@@ -49,6 +49,7 @@ func (s *Store) ReplaysBetweenShows(ctx context.Context, channel int64) ([]int64
 // its replay's channel and publication time, and a label in parentheses after the name.
 func (s *Store) PublishedMusic(ctx context.Context, id media.LiveID) ([]string, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]string, error) {
+		// The first SELECT lists the replays, and the second lists their split-off parts.
 		return state.List(ctx, q, "published music", state.ScanColumn[string], `WITH music AS (
 				SELECT v.uuid, v.privacy, v.channel_id, v.published FROM session s CROSS JOIN video v ON v.uuid = s.replay
 				WHERE s.video_id = (SELECT id FROM video WHERE uuid = ?1) AND v.name GLOB ?2

@@ -20,8 +20,10 @@ const (
 // SetLoudness computes and stores the gain that brings an upload to the target loudness. The
 // arguments are the upload's integrated loudness in LUFS and its peak in dBFS.
 func (s *Store) SetLoudness(ctx context.Context, video string, loudness, peak float64) error {
-	gain := min(targetLoudness-loudness, max(maxPeak-peak, 0), maxGain)
-	_, err := s.proposer.Propose(ctx, setGain{video, int(math.Round(gain * 100))})
+	// A high peak limits amplification, but is no reason to turn a track down.
+	headroom := max(maxPeak-peak, 0)
+	gain := min(targetLoudness-loudness, headroom, maxGain)
+	_, err := s.proposer.Propose(ctx, setGain{Video: video, Millibels: int(math.Round(gain * 100))})
 	return err
 }
 

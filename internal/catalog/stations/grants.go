@@ -47,7 +47,8 @@ func replacePassword(ctx context.Context, r grants.Revocation) error {
 	})
 	if !hasOther {
 		next := newPresenter(old.Name)
-		if err := r.Settings.Set(ctx, stream, next.settingName(), next, false); err != nil {
+		const byAdmin = false
+		if err := r.Settings.Set(ctx, stream, next.settingName(), next, byAdmin); err != nil {
 			return err
 		}
 	}

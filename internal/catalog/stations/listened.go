@@ -56,6 +56,8 @@ func (s *Store) Listening(ctx context.Context, video int64, from, to time.Time) 
 		if err != nil {
 			return nil, err
 		}
+		// The table listening has estimates, so the query selects 1 for Estimated. Once the table
+		// listened exists, its measurements replace the estimates of the hours that it covers.
 		query := `SELECT hour, '', minutes * 60, peak, 1 FROM listening` + inRange
 		if isMeasuring {
 			query += ` AND hour NOT IN (SELECT hour FROM listened` + inRange + `)

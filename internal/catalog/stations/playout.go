@@ -72,9 +72,13 @@ func (s *Store) SavePlayout(ctx context.Context, id media.LiveID, plays, ended [
 		}
 	}
 	_, err = s.proposer.Propose(ctx, c)
-	if !errors.Is(err, state.ErrNotYet) {
-		return err == nil, err
+	if err == nil {
+		return true, nil
 	}
+	if !errors.Is(err, state.ErrNotYet) {
+		return false, err
+	}
+	// Some nodes do not know the command yet, so save only the plays.
 	if len(plays) == 0 {
 		return false, nil
 	}
@@ -147,8 +151,10 @@ func (c savePlayout) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if videoID == 0 {
-		return nil, nil
+		return nil, nil // the stream has been deleted
 	}
+	// Attach each detail to the log entry with the same time and title. Only the latest entries
+	// are searched.
 	for _, d := range c.Details {
 		_, err := tx.Exec(`INSERT OR REPLACE INTO play_detail SELECT video_id, seq, ?5, ?6, ?7, ?8, ?9 FROM play
 			WHERE video_id = ?1 AND seq > (SELECT max(seq) FROM play WHERE video_id = ?1) - ?2 AND at = ?3 AND title = ?4`,
@@ -166,7 +172,7 @@ func (c savePlayout) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if changed == 0 {
-		return nil, nil
+		return nil, nil // the stored position is at least as new, so keep its turns too
 	}
 	for _, t := range c.Turns {
 		if _, err := tx.Exec(`INSERT OR REPLACE INTO playout_turn SELECT ?, id, ? FROM video WHERE id = ?`,

@@ -69,7 +69,8 @@ func (s *Store) AddPresenter(ctx context.Context, id media.LiveID, name string) 
 	}
 	p := newPresenter(name)
 	p.AddedBy = auth.UserOf(ctx)
-	return p, s.settings.Set(ctx, id, p.settingName(), p, false)
+	const byAdmin = false
+	return p, s.settings.Set(ctx, id, p.settingName(), p, byAdmin)
 }
 
 func newPresenter(name string) Presenter {

@@ -65,6 +65,8 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		return r, err
 	}
 	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
+		// In the query, v is the replay and e names the show of its session. The name is empty
+		// between shows, and e is NULL if no show was recorded for the session.
 		return state.List(ctx, q, "replays of stations", scan, `SELECT v.uuid, stream.uuid,
 				(SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
 				v.privacy = ?, v.name NOT GLOB ?, COALESCE(e.name <> '', FALSE), e.name IS ''

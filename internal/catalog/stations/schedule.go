@@ -106,7 +106,9 @@ func (s *Schedule) CheckSlots(now time.Time) error { return s.checkSlots(now, tr
 
 // NeedsUpgrade reports whether a valid schedule uses anything that version 0.3 would get wrong.
 func (s *Schedule) NeedsUpgrade() bool {
-	return s.Jingles.Playlist != "" || s.checkSlots(time.Time{}, false) != nil ||
+	// A valid schedule fails the check of version 0.3 if a show overlaps a slot that is not a show.
+	const showsOverride = false
+	return s.Jingles.Playlist != "" || s.checkSlots(time.Time{}, showsOverride) != nil ||
 		slices.ContainsFunc(s.Slots, func(slot Slot) bool { return slot.Shuffle || slot.URL != "" || len(slot.Presenters) > 0 })
 }
 
@@ -162,7 +164,9 @@ func (s *Schedule) Between(from, to time.Time) (airings []Airing) {
 	for _, a := range s.occurrences(from, to) {
 		if !a.Show {
 			for _, show := range s.occurrences(a.Start, a.End) {
-				if show.Show && show.End.After(a.Start) { // a past show may lie within another
+				// Add the piece of a before the show, and continue after the show. Skip a show that
+				// ends before the remaining piece starts: in the past, one show may lie within another.
+				if show.Show && show.End.After(a.Start) {
 					add(Airing{Slot: a.Slot, Start: a.Start, End: show.Start})
 					a.Start = show.End
 				}

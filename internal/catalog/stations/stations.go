@@ -99,7 +99,7 @@ func (s *Store) load(ctx context.Context) (*snapshot, error) {
 		return snap, nil
 	}
 	snap = &snapshot{index, map[media.LiveID]Stream{}, map[string]media.LiveID{}, map[string]login{}}
-	entries, err := s.settings.List(ctx, "")
+	entries, err := s.settings.List(ctx, "") // the empty name lists all settings
 	for _, e := range entries {
 		err = errors.Join(err, snap.add(e))
 	}

@@ -33,6 +33,7 @@ func declare(stream *string, name, value string) effect.Declaration {
 	find := func(q state.Querier) (effect.Finding, error) {
 		current, err := readValue(q, *stream, name)
 		switch {
+		// The command changes nothing, so it may be the repeat of a withdrawal.
 		case current == value:
 			return effect.AlreadyWithdrawn, err
 		case takesOffAir:
@@ -40,7 +41,7 @@ func declare(stream *string, name, value string) effect.Declaration {
 		}
 		return effect.NothingWithdrawn, err
 	}
-	label, _, _ := strings.Cut(name, "/")
+	label, _, _ := strings.Cut(name, "/") // "presenter/ID" is shown as "presenter"
 	return effect.Declaration{Subject: effect.StreamSetting, Withdraws: effect.Sometimes, Offline: &effect.Offline{
 		Target:    effect.Target{UUID: stream, Setting: name, Value: value},
 		Label:     label,

@@ -39,6 +39,8 @@ type Fields map[string]any
 func withdrawalsOf(old Entry, value any) ([]Withdrawal, error) {
 	w, isWithdrawer := value.(Withdrawer)
 	switch {
+	// A new setting takes nothing away. Neither does a change to a break: removing it puts the
+	// stream back on the air.
 	case old.JSON == "" || old.Name == BreakSetting:
 		return nil, nil
 	case value == nil:
@@ -63,6 +65,7 @@ func (w Withdrawal) apply(value any) any {
 	case map[string]any:
 		return w.applyToObject(v)
 	}
+	// The value is a scalar or missing. It has no fields, so only an unconditional removal applies.
 	if w.Remove && len(w.Path)+len(w.Where) == 0 {
 		return nil
 	}
@@ -128,7 +131,8 @@ func (c withdraw) Restrict(tx *state.Tx) error {
 	return err
 }
 
-// Restriction implements offline.Newer.
+// Restriction implements offline.Newer. It returns the command that applies only c.Withdrawals to
+// the stored setting, or nil if they would change nothing.
 func (c withdraw) Restriction(q state.Querier) (state.Command, error) {
 	stored, err := readValue(q, c.Stream, c.Name)
 	if err != nil {

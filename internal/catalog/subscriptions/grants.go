@@ -7,7 +7,8 @@ import (
 	"shoal/internal/catalog/grants"
 )
 
-// keepFeed is the action that leaves feed tokens valid.
+// keepFeed is the action that leaves feed tokens valid when their user leaves a crew or stops being
+// an administrator. The argument of Keep documents the reason.
 var keepFeed = grants.Keep("it lists only its user's subscriptions")
 
 // FeedGrants declares the tokens of the users' subscription feeds.

@@ -38,6 +38,7 @@ type Channel struct {
 	URL  string // ActivityPub ID if remote, otherwise ""
 }
 
+// valid checks the lengths, and that a channel has a URL if and only if its name is remote.
 func (c Channel) valid() bool {
 	return c.Name != "" && len(c.Name) <= maxName && len(c.URL) <= maxURL && strings.Contains(c.Name, "@") == (c.URL != "")
 }
@@ -90,6 +91,8 @@ func (p putSubscription) Apply(tx *state.Tx) (any, error) {
 // checkLimits returns an error if the user or the local channel does not exist, or if a new
 // subscription would exceed a limit.
 func (p putSubscription) checkLimits(tx *state.Tx) error {
+	// ?3 is the channel's URL, which is empty for a local channel. The table subscription_elsewhere
+	// has a row for each remote channel that has a subscriber.
 	var exists, subscribed, userFull, instanceFull bool
 	if err := tx.QueryRow(`SELECT EXISTS (SELECT 1 FROM user WHERE id = ?1)
 		AND (?3 <> '' OR EXISTS (SELECT 1 FROM channel WHERE name = ?2)),

@@ -122,6 +122,7 @@ func (routes Routes) edit(c *api.Call, _ *api.None, b *tagChange) (api.None, err
 		return api.None{}, err
 	}
 	return api.None{}, routes.Store.edit(c.Context(), found, func(t *Tags) {
+		// Map each tag to its new value, which is nil if the request leaves the tag unchanged.
 		for tag, value := range map[*string]*string{&t.Artist: b.Artist, &t.Title: b.Title, &t.Album: b.Album, &t.ISRC: b.ISRC} {
 			if value != nil {
 				*tag = *value

@@ -55,6 +55,7 @@ func (c setPauses) Apply(tx *state.Tx) (any, error) {
 
 // readPauses returns the pauses of the videos v that meet a condition, by video and in order.
 func readPauses(ctx context.Context, q state.Querier, condition string, arg int64) (map[int64][]Pause, error) {
+	// The table is missing until all nodes are upgraded. If HasTable fails, exists is false too.
 	if exists, err := state.HasTable(ctx, q, "track_pause"); !exists {
 		return nil, err
 	}

@@ -49,15 +49,20 @@ func (s *Store) search(ctx context.Context, f filter) (ids []int64, total time.D
 		}
 		t = t.orName(name)
 		t.Artist, t.Album = artists.fold(t.Artist), albums.fold(t.Album)
+		// Folding is costly, so fold the title only if it is searched or sorted by.
 		if len(words) > 0 || key == "title" {
 			t.Title, t.ISRC = state.SearchFold(t.Title), strings.ToLower(t.ISRC)
 		}
-		if !slices.ContainsFunc(words, t.lacks) {
-			matches, total = append(matches, newMatch(key, id, t, duration)), total+time.Duration(duration)
+		hasAllWords := !slices.ContainsFunc(words, t.lacks)
+		if hasAllWords {
+			matches = append(matches, newMatch(key, id, t, duration))
+			total += time.Duration(duration)
 		}
 		return nil
 	}
 	err = s.read(ctx, func(q state.Querier, joinTags string) error {
+		// The video's name is read only if the tags t have no title. ?2 is f.playlist: 0 for all
+		// tracks, a playlist's ID, or noPlaylist.
 		return state.Each(ctx, q, "library", visit, `SELECT v.id, v.duration, iif(t.title <> '', '', v.name), `+tagColumns+`
 			FROM recording r`+audioUploads+joinTags+` WHERE r.account_id = ?1 AND CASE
 				WHEN ?2 = 0 THEN 1

@@ -47,7 +47,7 @@ func shorten(text string, limit int) string {
 	if length(text) <= limit {
 		return catalog.Sanitize(text, limit, false)
 	}
-	text = catalog.Sanitize(text, limit-1, false)
+	text = catalog.Sanitize(text, limit-1, false) // leave room for the ellipsis
 	if i := strings.LastIndexByte(text, ','); i > len(text)/2 {
 		text = text[:i]
 	}
@@ -60,7 +60,7 @@ func (t Tags) orName(name string) Tags {
 		return t
 	}
 	artist, title, ok := strings.Cut(name, separator)
-	// File names often start with a track number.
+	// File names often start with a track number, as in "01 - Title". Skip it and parse the rest.
 	if ok && len(artist) <= 2 && strings.Trim(artist, "0123456789") == "" {
 		return t.orName(title)
 	}

@@ -97,7 +97,7 @@ func (s *Store) SetTags(ctx context.Context, video string, t Tags) error {
 	t = t.sanitized()
 	_, err := s.proposer.Propose(ctx, setTags{[]taggedVideo{{
 		UUID:   video,
-		Name:   "",
+		Name:   "", // keeps the video's name
 		Artist: t.Artist,
 		Title:  t.Title,
 		Album:  t.Album,
@@ -150,6 +150,7 @@ func (s *Store) Playlist(ctx context.Context, playlist int64) (all []Entry, err 
 	visit := func(r state.Row) error {
 		err := r.Scan(&e.Video, &e.UUID, &e.Account, &privacy, &e.Artist, &name, &duration, &start, &stop, &leading, &trailing)
 		e.Silence = Silence{Leading: time.Duration(leading), Trailing: time.Duration(trailing), Pauses: pauses[e.Video]}
+		// The query returns the name only if the track has no title tag. The artist then comes from it.
 		e.Privacy, e.Artist = catalog.Privacy(privacy), Tags{Artist: e.Artist}.orName(name).Artist
 		e.Duration, e.Start, e.Stop = time.Duration(duration), time.Duration(start)*time.Second, time.Duration(stop)*time.Second
 		all = append(all, e)

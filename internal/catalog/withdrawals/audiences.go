@@ -41,6 +41,8 @@ type Audiences struct {
 	Apply func(ctx context.Context, own, newer Limit) error
 }
 
+// write writes a line for each subject that is not entirely public, and for each deleted one that a
+// previous list had.
 func (a Audiences) write(ctx context.Context, q state.Querier, previous []json.RawMessage, out *json.Encoder) error {
 	// A limit without a UUID is never carried over from a previous list, so "" counts as listed.
 	listed := map[string]bool{"": true}
@@ -82,6 +84,7 @@ func (a Audiences) write(ctx context.Context, q state.Querier, previous []json.R
 	return err
 }
 
+// plan returns a step for each subject whose limit in the newer lines differs from its current one.
 func (a Audiences) plan(ctx context.Context, q state.Querier, newer []json.RawMessage) (steps []step, err error) {
 	current := map[string]Limit{}
 	err = a.List(ctx, q, func(l Limit) error {

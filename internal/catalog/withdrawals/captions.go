@@ -23,6 +23,8 @@ func (c catalogKinds) captions() Kind {
 		Info: Info{Name: "captions", Table: "caption", Commands: []string{"catalog.caption.drop"}},
 		List: new(captionLister).list,
 		Apply: func(ctx context.Context, key string, old, newer *captionFile) error {
+			// The item also changes when its captions move to another video. If their content is
+			// the same, nothing was withdrawn.
 			if newer != nil && newer.Checksum == old.Checksum {
 				return nil
 			}
@@ -34,7 +36,7 @@ func (c catalogKinds) captions() Kind {
 
 // captionRow identifies one version of a video's captions in a language.
 type captionRow struct {
-	video, owner, language string
+	video, owner, language string // owner is the UUID of the video's recording, or else of the video
 	updated, bytes         int64
 }
 

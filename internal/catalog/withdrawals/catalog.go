@@ -26,8 +26,9 @@ type catalogKinds struct {
 	catalog  *catalog.Catalog
 }
 
-// heldStreams keeps a stream off the air that was on a break or waited for Go live. A restore ends the
-// broadcast to which a break belongs, so the stream continues in rehearsal.
+// heldStreams keeps a stream off the air after a restore if it was on a break or waiting for Go
+// live ("held"). A break belongs to a broadcast, and a restore ends that broadcast. Either kind of
+// stream is therefore put into rehearsal.
 func (c catalogKinds) heldStreams() Kind {
 	return Content[struct{}]{
 		Info:     Info{Name: "held stream", Table: "live_event", Commands: []string{"catalog.event.update", "streamconfig.set"}},
@@ -81,7 +82,7 @@ func (c catalogKinds) videoDetails() Kind {
 
 func (c catalogKinds) replaceVideoDetails(ctx context.Context, uuid string, _, newer *videoDetails) error {
 	if newer == nil {
-		return nil
+		return nil // the video is not in the newer state
 	}
 	change := catalog.VideoChange{
 		Name:        &newer.Name,
@@ -91,6 +92,7 @@ func (c catalogKinds) replaceVideoDetails(ctx context.Context, uuid string, _, n
 		NSFW:        &newer.NSFW,
 		Comments:    &newer.Comments,
 	}
+	// If the newer channel is not in the backup, the video stays in its old one.
 	channel, err := c.catalog.Channel(ctx, newer.Channel)
 	if err == nil {
 		change.ChannelID = &channel.ID

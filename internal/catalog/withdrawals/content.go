@@ -92,6 +92,7 @@ func (c Content[T]) write(ctx context.Context, q state.Querier, previous []json.
 			line.follow(earlier)
 			delete(unseen, it.Key)
 		}
+		// An older state needs the value only to replace a former version, or to add the item.
 		if c.Additive || len(line.Former) > 0 {
 			line.Value = it.Value
 		}
@@ -100,6 +101,8 @@ func (c Content[T]) write(ctx context.Context, q state.Querier, previous []json.
 	if err != nil {
 		return err
 	}
+	// Collect the previous lines whose items are gone, in their original order. The pointer
+	// comparison picks the merged line if several lines have one key.
 	var missing []*contentLine
 	for i := range lines {
 		if unseen[lines[i].Key] == &lines[i] {
@@ -170,6 +173,7 @@ func (c Content[T]) plan(ctx context.Context, q state.Querier, newer []json.RawM
 	return steps, nil
 }
 
+// replace returns the step that decodes both values and calls Apply. A nil value stays nil.
 func (c Content[T]) replace(key string, old, newer json.RawMessage) step {
 	return func(ctx context.Context) error {
 		var values [2]*T

@@ -65,7 +65,8 @@ func (c catalogKinds) videoAudiences() Kind {
 	}
 }
 
-// deletedRecordings finds a replay whose UUID the older state does not know, or whose cut was moved.
+// deletedRecordings returns the kind that hides a deleted replay by its recording instead of its
+// UUID. That is needed if the older state does not know the UUID, or if the replay's cut was moved.
 func (c catalogKinds) deletedRecordings() Kind {
 	return Audiences{
 		Info:  Info{Name: "deletedRecording", Table: "deleted_recording", Commands: []string{"catalog.video.delete", "trim.cut.move"}},
@@ -123,6 +124,7 @@ func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error
 	if current.Video == "" { // the replay has yet to be recovered
 		return c.catalog.WithholdReplay(ctx, limit.Session)
 	}
+	// Build the widest audience that the limit allows. SaveReplay and a Public replay set no limit.
 	allowed := catalog.Audience{
 		Video:         current.Video,
 		Privacy:       limit.Privacy,
