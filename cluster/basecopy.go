@@ -61,7 +61,8 @@ func (n *Node) writeBaseCopy(index uint64) error {
 		return err
 	}
 	// The copy is first written uncompressed, so allow for two copies besides the disk reserve.
-	if err := n.requireSpace(n.reserve+2*info.Size(), 0); err != nil {
+	const noExtraSpace = 0 // the space that is reserved for emergencies does not count as free
+	if err := n.requireSpace(n.reserve+2*info.Size(), noExtraSpace); err != nil {
 		return err
 	}
 	f, err := os.OpenFile(n.path(baseCopyScratch), os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
@@ -73,6 +74,8 @@ func (n *Node) writeBaseCopy(index uint64) error {
 	if err := errors.Join(err, f.Sync(), f.Close()); err != nil {
 		return err
 	}
+	// Name the copy after the last entry that it covers. applied counts only commands, so index is
+	// higher if the log ends with other entries, which do not change the database.
 	if err := os.Rename(f.Name(), n.path(fmt.Sprintf(baseCopyFormat, max(index, applied)))); err != nil {
 		return err
 	}
@@ -99,6 +102,7 @@ func (n *Node) checkBaseCopy() {
 		}
 	}
 	n.baseCopyMu.Unlock()
+	// Find the log's first and last index.
 	span, err := readSpan(n.store)
 	if err != nil {
 		return

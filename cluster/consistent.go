@@ -59,6 +59,7 @@ func (n *Node) readIndex(ctx context.Context) (response, error) {
 		return response{}, err
 	}
 	term := n.raft.CurrentTerm()
+	// Once per term, commit an empty barrier entry, so that the commit index below is up to date.
 	if n.committedTerm.Load() != term {
 		if err := n.awaitFuture(ctx, n.raft.Barrier); err != nil {
 			return response{}, unavailable(err)
@@ -66,7 +67,10 @@ func (n *Node) readIndex(ctx context.Context) (response, error) {
 		n.committedTerm.Store(term)
 	}
 	commit := n.raft.CommitIndex()
-	defer n.pacer.hurry()() // VerifyLeader waits for a round of heartbeats
+	// The pacer normally delays heartbeats to save CPU time. Suspend it, because VerifyLeader waits
+	// for a round of heartbeats.
+	resumePacing := n.pacer.hurry()
+	defer resumePacing()
 	if err := n.awaitFuture(ctx, func(time.Duration) raft.Future { return n.raft.VerifyLeader() }); err != nil {
 		return response{}, unavailable(err)
 	}
@@ -93,9 +97,11 @@ func (n *Node) lastCommand(upTo uint64) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
+		// A void command was appended in a term other than the proposer's, and is never applied.
 		if l.Type == raft.LogCommand && !isVoid(&l) {
 			return i, nil
 		}
 	}
+	// No unapplied command was found, so there is nothing more to wait for.
 	return min(applied, upTo), nil
 }

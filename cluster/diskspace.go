@@ -10,6 +10,9 @@ import (
 	"shoal/internal/sys/ballast"
 )
 
+// The ballast is a file that only occupies disk space. When the disk is full, the node shrinks the
+// file to make room for essential commands (see state.Registry.MarkEssential).
+
 const (
 	// ballastStepBytes is how many bytes are released from the ballast at a time when the disk is
 	// full. The rest stays allocated, in case the program that filled the disk is still writing.
@@ -77,9 +80,11 @@ func (n *Node) adjustBallast(wantFreeBytes int64) {
 	switch {
 	case err != nil:
 		return
+	// Release space only when less than half of the wanted amount is left.
 	case free < wantFreeBytes/2 && size > 0:
 		err = ballast.Release(n.dir, wantFreeBytes-free)
 		n.log.Warn("disk is full; using reserved space", "folder", n.dir, "remaining_bytes", ballast.Size(n.dir))
+	// Refill only if the reserve would stay free, with as much as another ballast to spare.
 	case size < ballast.FullSize && free >= n.reserve+2*ballast.FullSize:
 		err = ballast.Fill(n.dir)
 	}

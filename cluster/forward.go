@@ -30,6 +30,8 @@ const maxCommitDelay = 100 * time.Millisecond
 func (n *Node) proposeToLeader(ctx context.Context, data []byte) (any, error) {
 	for {
 		v, err := n.sendToLeader(ctx, n.Leader(), data)
+		// Only ErrUnavailable guarantees that the entry was not applied, and so allows a retry. Return
+		// any other outcome, including success. Also give up if this node itself cannot continue.
 		if !errors.Is(err, state.ErrUnavailable) || n.closing() || n.checkAvailable() != nil {
 			return v, err
 		}

@@ -155,7 +155,8 @@ func Identity(dataDir string) (id string, generation uint64, err error) {
 // must be called before the first Open.
 func StoreGeneration(dataDir string, generation uint64) error {
 	dir := filepath.Join(dataDir, dirName)
-	i, err := loadIdentity(dir, true)
+	const createIfMissing = true
+	i, err := loadIdentity(dir, createIfMissing)
 	if err != nil {
 		return err
 	}

@@ -77,6 +77,7 @@ func (n *Node) yieldLeadership(reason error) {
 func (n *Node) tryTransferLeadership(id string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)
 	defer cancel()
+	// This request fails if the node's disk is full too.
 	if _, err := n.request(ctx, id, []byte{requestDiskSpace}); err != nil {
 		return false
 	}

@@ -40,6 +40,7 @@ func (s *raftSink) Accept(_ string, level hclog.Level, message string, args ...a
 		return
 	}
 	for i, a := range args {
+		// An hclog.Format is a format string followed by its arguments, which slog would not expand.
 		if f, ok := a.(hclog.Format); ok && len(f) > 0 {
 			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}

@@ -315,6 +315,7 @@ func (n *Node) Close() error {
 		n.proposals.Wait()
 		close(done)
 	}()
+	// Give pending proposals time to finish, unless a failure or a full disk would block them.
 	if n.Err() == nil && n.checkReserve() == nil {
 		wait := proposeTimeout
 		if n.link != nil && !n.isOnlyMember() {
@@ -326,12 +327,14 @@ func (n *Node) Close() error {
 		case <-time.After(wait):
 		}
 	}
-	n.pacer.hurry() // never resumed, so that Raft's goroutines can end
+	// Stop delaying heartbeats for good, so that none of Raft's goroutines keeps waiting in the pacer.
+	n.pacer.hurry()
 	n.handOverLeadership()
 	close(n.stop)
 	defer n.outgoingCache.close()
 	err := n.machine.Close()
-	// Raft resolves the remaining proposals only while it is running.
+	// Wait briefly again before shutting Raft down, because it resolves the remaining proposals only
+	// while it is running.
 	select {
 	case <-done:
 	case <-n.logFailed:

@@ -51,9 +51,12 @@ func unknownOutcome(cause error) error { return fmt.Errorf("%w: %w", state.ErrUn
 // larger than 4 MiB or not registered causes an error that does not match any of the errors in
 // package state.
 func (n *Node) Propose(ctx context.Context, c state.Command) (any, error) {
+	// If the caller has asked through ctx, tell it whether c can take content or access away.
 	watch.Note(ctx, c)
 	start := time.Now()
-	v, err := precondition.Proposer{Commit: n.propose, Reader: n, Registry: n.reg}.Propose(ctx, c)
+	// This wrapper handles any precondition that the caller has attached, and then calls n.propose.
+	proposer := precondition.Proposer{Commit: n.propose, Reader: n, Registry: n.reg}
+	v, err := proposer.Propose(ctx, c)
 	n.metrics.proposals.WithLabelValues(resultLabel(err)).Inc()
 	if err == nil {
 		n.metrics.propose.Observe(time.Since(start).Seconds())
@@ -73,6 +76,7 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	}
 	// Reject a command whose command set is not active yet. The active version only increases, so a
 	// lagging node may reject a command for slightly too long, but never accepts it too early.
+	// If c wraps another command to add a precondition, both commands must be active.
 	since := max(n.reg.Since(c.Kind()), n.reg.Since(precondition.Unwrap(c).Kind()))
 	if since > n.machine.Versions().Commands {
 		return nil, state.ErrNotYet
@@ -140,6 +144,7 @@ func (n *Node) proposeLocally(ctx context.Context, data []byte) (any, error) {
 	}
 	select {
 	case o := <-done:
+		// If the node has failed, report that cause instead of Raft's less specific error.
 		if err := n.Err(); err != nil && o.err != nil {
 			return nil, unknownOutcome(err)
 		}

@@ -58,11 +58,11 @@ func (g *guardedLog) retryWhileFull(write func() error) error {
 	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 	for {
 		done := g.n.watchdog.watch("log")
-		g.n.adjustBallast(ballastStepBytes)
+		g.n.adjustBallast(ballastStepBytes) // on a full disk, release some reserved space
 		err := write()
 		done()
 		if !logstore.IsFull(err) {
-			g.n.setFull(&g.n.logFull, nil)
+			g.n.setFull(&g.n.logFull, nil) // a nil error clears the flag
 			return err
 		}
 		g.n.setFull(&g.n.logFull, err)
@@ -110,14 +110,16 @@ func (g *guardedLog) GetLog(index uint64, l *raft.Log) error {
 	if errors.Is(err, raft.ErrLogNotFound) {
 		return err
 	}
-	return g.recordFailure(err, true)
+	const raftWouldPanic = true
+	return g.recordFailure(err, raftWouldPanic)
 }
 
 // DeleteRange implements raft.LogStore. After a failure, Raft retries at the next snapshot.
 func (g *guardedLog) DeleteRange(low, high uint64) error {
 	// Before the entries are deleted, make sure that the base copy (see basecopy.go) contains them.
 	// That can be slow, but it blocks no proposal: the only voter deletes entries only after a
-	// snapshot, on a separate goroutine.
+	// snapshot, on a separate goroutine. Only a damaged database stops the deletion. Any other
+	// failure to write the copy has been logged, and is ignored.
 	if _, err := g.n.coverWithBaseCopy(high); errors.Is(err, fsm.ErrDamaged) {
 		return err // the next start rebuilds the database from these entries
 	}
@@ -132,10 +134,12 @@ func (g *guardedLog) DeleteRange(low, high uint64) error {
 // an entry of that term, so both are written together with that entry. Startup then takes one write
 // instead of four.
 func (g *guardedLog) Set(key, value []byte) error {
+	const raftWouldPanic = true
 	if g.canDefer() {
-		return g.recordFailure(g.Store.Stage(key, value), true)
+		return g.recordFailure(g.Store.Stage(key, value), raftWouldPanic)
 	}
-	return g.recordFailure(g.retryWhileFull(func() error { return g.Store.Set(key, value) }), true)
+	err := g.retryWhileFull(func() error { return g.Store.Set(key, value) })
+	return g.recordFailure(err, raftWouldPanic)
 }
 
 // SetUint64 implements raft.StableStore.
@@ -202,6 +206,7 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 	if err := w.Machine.Restore(rc); err != nil {
 		return err
 	}
+	// A snapshot has no results to deliver. This only tells waiting callers how far the database is.
 	w.pending.deliver(w.Applied(), nil, nil)
 	return w.snapshots.adoptIncoming()
 }

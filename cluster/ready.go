@@ -29,7 +29,9 @@ func (n *Node) Ready(ctx context.Context) error {
 		}
 		// Retry after a timeout. Receiving the first copy of the state, or a slow write, can take
 		// longer than Consistent waits.
-		if errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && n.Err() == nil && !n.removed.Load() && !errors.Is(err, errClosing) {
+		canRetry := errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && n.Err() == nil &&
+			!n.removed.Load() && !errors.Is(err, errClosing)
+		if canRetry {
 			n.waitBeforeRetry(ctx)
 			continue
 		}
@@ -46,10 +48,11 @@ func (n *Node) Ready(ctx context.Context) error {
 		n.log.Info("state synchronized with the cluster", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
 		return nil
 	}
-	// Members that are leaving or joining may not support the new versions. The node then continues
-	// with the old versions, and the autopilot retries. A full disk also postpones the migration,
-	// which must not use up the disk reserve. The exception is an empty state, which is unusable
-	// until it has been migrated.
+	// Migrate now, but start with the old versions after either of two failures:
+	//   - The migration is refused, because a member that is joining or leaving does not support the
+	//     new versions. The autopilot retries later.
+	//   - The disk is full, and a migration must not use up the reserve. A state without any schemas
+	//     cannot wait, because it is unusable until it has been migrated.
 	err := n.Migrate(ctx)
 	if err != nil {
 		canWaitForSpace := errors.Is(err, ErrDiskFull) && len(n.Versions().Schemas) > 0
@@ -140,6 +143,7 @@ func (n *Node) awaitLeader(ctx context.Context) error {
 		case <-t.C:
 		case <-ctx.Done():
 			t.Stop()
+			// checkReserve adds an error if the disk is full, which may be the reason for the wait.
 			return errors.Join(errNoLeader, ctx.Err(), n.checkReserve())
 		case <-n.logFailed:
 			t.Stop()
@@ -156,7 +160,8 @@ func (n *Node) awaitLeader(ctx context.Context) error {
 // awaitLeadership waits until this node is the leader.
 func (n *Node) awaitLeadership(ctx context.Context) error {
 	changed := make(chan raft.Observation, 1)
-	o := raft.NewObserver(changed, false, func(o *raft.Observation) bool {
+	const blockRaftIfFull = false
+	o := raft.NewObserver(changed, blockRaftIfFull, func(o *raft.Observation) bool {
 		_, ok := o.Data.(raft.RaftState)
 		return ok
 	})

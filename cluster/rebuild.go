@@ -28,6 +28,7 @@ const (
 // useOtherMeta repairs a log that has one damaged bbolt meta page, by deriving that page from the
 // other one. It returns errUnrepairable if that fails or is known to drop an entry.
 func (r *repairer) useOtherMeta() error {
+	// The log of a node that abstains from voting was incomplete even before this damage.
 	if r.abstains() || logstore.CopyWithOtherMeta(r.path(logFile), r.path(scratchName)) != nil {
 		return errUnrepairable
 	}
@@ -39,6 +40,8 @@ func (r *repairer) useOtherMeta() error {
 	if err := errors.Join(err, s.Close()); err != nil {
 		return err
 	}
+	// Reject the repaired log if it does not match the database, if it ends before an entry that was
+	// salvaged, or if the database is older than the log's snapshot.
 	if span.check(r.db.Applied) != nil || span.last < r.lastSalvaged() || r.db.Applied < span.durable {
 		return errUnrepairable
 	}
@@ -95,6 +98,7 @@ func (r *repairer) rebuildLog() error {
 	if err := errors.Join(err, m.Close()); err != nil {
 		return err
 	}
+	// Start the new log beyond every index and term that the damaged log is known to have used.
 	members := membership{Index: max(reached, r.lastSalvaged()) + rebuiltLogGap, Servers: r.members.Servers}
 	if err := createLogAt(r.path(scratchName), members, r.term+1, reference); err != nil {
 		return err
@@ -116,6 +120,8 @@ func (r *repairer) rebuildDatabase() error {
 		return err
 	}
 	basePath, baseIndex := r.baseCopy()
+	// A replay is impossible if entries are missing between the base copy and the log, if the log
+	// ends before its own snapshot, or if a snapshot from another node was being installed.
 	if span.first > baseIndex+1 || span.durable > span.last || span.installing {
 		return fmt.Errorf("%w: the log starts at index %d, and there is no copy of the earlier state", errUnrepairable, span.first)
 	}
@@ -135,10 +141,12 @@ func (r *repairer) rebuildDatabase() error {
 		err = r.replay(m, max(span.first, m.Applied()+1), committed)
 	}
 	switch err := errors.Join(err, m.Close()); {
+	// A newer program or more disk space would let the repair succeed, so it is not unrepairable.
 	case errors.Is(err, state.ErrUnknownKind), errors.Is(err, fsm.ErrTooNew), logstore.IsFull(err):
 		return err
 	case err != nil:
 		return fmt.Errorf("%w: %w", errUnrepairable, err)
+	// Closing should have merged the write-ahead log into the database, the only file that is installed.
 	case !isMissing(r.path(scratchName + walSuffix)):
 		return errors.New("cannot checkpoint the rebuilt database")
 	}

@@ -39,12 +39,16 @@ func (n *Node) repair(d diagnosis) error {
 		r.report.Part, r.report.File = damage.Log, filepath.Join(dirName, logFile)
 	}
 	r.salvage()
+	// Make room for the repair. If the disk is short of space, adjustBallast shrinks the ballast, a
+	// file that only reserves space. It acts when less than half of wantFree is free, so wantFree is
+	// twice what the repair needs.
 	wantFree := int64(2 * ballast.FullSize)
 	if info, err := os.Stat(n.path(stateName)); err == nil {
-		wantFree += 4 * info.Size() // half of it holds the new database and its WAL
+		wantFree += 4 * info.Size() // twice the size of a new database and its WAL
 	}
 	n.adjustBallast(wantFree)
-	if err := errors.Join(r.explain(cause, r.run()), r.removeDatabase(scratchName)); err != nil {
+	repairErr := r.explain(cause, r.run())
+	if err := errors.Join(repairErr, r.removeDatabase(scratchName)); err != nil {
 		return err
 	}
 	// If the node still has to catch up with the cluster, resync records the repair when it is
@@ -67,6 +71,7 @@ func (r *repairer) explain(cause, err error) error {
 	isPermanent := errors.Is(err, errUnrepairable) || isDamage
 	advice := "Restore a backup; if the disk is failing, replace it first"
 	switch {
+	// An unexplained error is attributed to a full disk if less than 1 MiB is free.
 	case logstore.IsFull(err), !isPermanent && errors.Is(r.requireSpace(1<<20, 0), ErrDiskFull):
 		e.DiskFull, advice = true, "The repair needs more disk space. Free up space in "+r.dataDir()+" and restart the node"
 	case !isPermanent:
@@ -133,6 +138,8 @@ func (r *repairer) salvage() {
 	}
 }
 
+// hasPeers reports whether the cluster has other nodes. If no list of members has survived, a node
+// that joined a cluster is assumed to have peers.
 func (r *repairer) hasPeers() bool {
 	return len(r.members.Servers) == 0 && r.joined ||
 		slices.ContainsFunc(r.members.Servers, func(s raft.Server) bool { return string(s.ID) != r.id })
@@ -147,10 +154,14 @@ func (r *repairer) run() error {
 	canResync := !r.decidesAlone() && r.hasPeers() && r.link != nil
 	err := errUnrepairable
 	switch {
+	// Only the database's write-ahead log (WAL) is damaged.
 	case r.logErr == nil && r.dbErr == nil:
 		return r.dropWAL()
+	// Only the database is damaged.
 	case r.logErr == nil:
 		err = r.rebuildDatabase()
+	// Only the log is damaged. The repair is reported as unverified if the log's last write may be
+	// lost, and neither the database nor a leader is sure to have it.
 	case r.dbErr == nil && (canResync || r.decidesAlone()):
 		mayLoseWrite := r.salvaged.MayHideWrite || !r.salvaged.TailKnown
 		r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && mayLoseWrite

@@ -50,6 +50,7 @@ func Restore(dataDir, path string, generation uint64, reg *state.Registry) (id s
 		return "", 0, fmt.Errorf("restore database: %w", err)
 	}
 	dbPath := filepath.Join(dir, stateName)
+	// Move the copy into place, and flush it to the disk.
 	if err := errors.Join(os.Rename(path, dbPath), atomicfile.Sync(dbPath)); err != nil {
 		return "", 0, fmt.Errorf("restore database: %w", err)
 	}

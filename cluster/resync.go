@@ -69,10 +69,13 @@ func (f *rpcFilter) reject(rpc raft.RPC) bool {
 	case *raft.InstallSnapshotRequest:
 		term = req.Term
 	}
+	// Let through entries and snapshots from the confirmed leader's term or a later one. For all
+	// other requests, such as votes, term is still 0, so they are rejected.
 	if minTerm := f.minTerm.Load(); minTerm != 0 && term >= minTerm {
 		return false
 	}
 	if rpc.Reader != nil {
+		// Consume the data of a rejected snapshot, which follows the request on the connection.
 		_, _ = io.Copy(io.Discard, rpc.Reader)
 	}
 	rpc.Respond(nil, errAbstaining)
@@ -153,6 +156,7 @@ func (n *Node) awaitWholeLog(ctx context.Context) error {
 	if err := n.transport.NetworkTransport.AppendEntries(raft.ServerID(leader), raft.ServerAddress(leader), req, &probe); err != nil {
 		return err
 	}
+	// Wait for this node to reach that index, for as long as the confirmed leader's term lasts.
 	for probe.Term == confirmed.term && n.raft.CurrentTerm() <= confirmed.term {
 		if n.raft.CurrentTerm() == confirmed.term && n.raft.AppliedIndex() >= probe.LastLog {
 			return nil

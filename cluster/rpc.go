@@ -98,6 +98,7 @@ func (n *Node) request(ctx context.Context, node string, parts ...[]byte) (respo
 		return response{}, unavailable(err)
 	}
 	defer func() { _ = c.Close() }()
+	// When ctx ends, interrupt blocked reads and writes by moving the deadline into the past.
 	stop := context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })
 	defer stop()
 	if err := send(c, parts...); err != nil {
@@ -151,7 +152,8 @@ func (n *Node) serve(_ string, c net.Conn) {
 		return
 	}
 	_ = c.SetDeadline(time.Now().Add(responseTimeout))
-	req, err := receive(c, maxCommandSize+64)
+	const headerAllowance = 64 // for the request type and the stamp
+	req, err := receive(c, maxCommandSize+headerAllowance)
 	if err != nil {
 		return
 	}
@@ -180,7 +182,7 @@ func (n *Node) handleRequest(ctx context.Context, req []byte) (resp response, er
 	case req[0] == requestServer && len(body) > 1:
 		return resp, n.applyMembershipChange(ctx, body[0], string(body[1:]))
 	case req[0] == requestDiskSpace:
-		return resp, n.checkWritable(nil)
+		return resp, n.checkWritable(nil) // nil stands for any command
 	}
 	return resp, unavailable(errors.New("request is not supported by this version of Shoal"))
 }

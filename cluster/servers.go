@@ -44,7 +44,7 @@ func (n *Node) Leader() string {
 		return ""
 	}
 	if n.Leads() {
-		return n.id // Raft enters this state just before it records the leader
+		return n.id // for a moment after an election, Raft's LeaderWithID does not name this node yet
 	}
 	_, id := n.raft.LeaderWithID()
 	return string(id)
@@ -86,7 +86,8 @@ func (n *Node) notifyChange() {
 // node closes.
 func (n *Node) observe() {
 	observations := make(chan raft.Observation, 16)
-	o := raft.NewObserver(observations, false, func(o *raft.Observation) bool {
+	const blockRaftIfFull = false
+	o := raft.NewObserver(observations, blockRaftIfFull, func(o *raft.Observation) bool {
 		switch o.Data.(type) {
 		case raft.RaftState, raft.LeaderObservation, raft.PeerObservation:
 			return true
@@ -103,7 +104,7 @@ func (n *Node) observe() {
 				n.checkMembership()
 				n.notifyChange()
 			case <-logFailed:
-				logFailed = nil
+				logFailed = nil // the channel stays closed, so stop selecting it
 				n.updateIsolation()
 			case <-machineFailed:
 				machineFailed = nil
@@ -123,7 +124,9 @@ func (n *Node) checkMembership() {
 	}
 	servers := n.servers()
 	isMember := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == n.id })
-	removed := len(servers) > 0 && !isMember || n.raft.State() == raft.Shutdown && !n.closing()
+	isUnlisted := len(servers) > 0 && !isMember
+	// Raft also shuts itself down when it commits its own removal as the leader.
+	removed := isUnlisted || n.raft.State() == raft.Shutdown && !n.closing()
 	// Ignore an apparent removal if the node has never been a member. A joining node may receive a
 	// snapshot that predates its admission, and the entry that adds it follows soon.
 	if removed && !n.wasMember.Load() {
@@ -170,7 +173,7 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 // is "".
 func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 	if to == "" {
-		to = "-"
+		to = "-" // stands for any voter, because a request cannot carry an empty ID
 	}
 	return n.requestMembershipChange(ctx, opTransfer, to)
 }
@@ -206,17 +209,18 @@ func (n *Node) applyMembershipChange(ctx context.Context, op byte, id string) er
 	if n.raft.State() != raft.Leader {
 		return unavailable(raft.ErrNotLeader)
 	}
-	address := raft.ServerAddress(id)
+	address := raft.ServerAddress(id) // nodes are addressed by their IDs
+	const anyIndex = 0                // apply the change even if the configuration has changed meanwhile
 	err := n.awaitFuture(ctx, func(timeout time.Duration) raft.Future {
 		switch op {
 		case opAdd:
-			return n.raft.AddNonvoter(raft.ServerID(id), address, 0, timeout)
+			return n.raft.AddNonvoter(raft.ServerID(id), address, anyIndex, timeout)
 		case opPromote:
-			return n.raft.AddVoter(raft.ServerID(id), address, 0, timeout)
+			return n.raft.AddVoter(raft.ServerID(id), address, anyIndex, timeout)
 		case opDemote:
-			return n.raft.DemoteVoter(raft.ServerID(id), 0, timeout)
+			return n.raft.DemoteVoter(raft.ServerID(id), anyIndex, timeout)
 		case opRemove:
-			return n.raft.RemoveServer(raft.ServerID(id), 0, timeout)
+			return n.raft.RemoveServer(raft.ServerID(id), anyIndex, timeout)
 		case opTransfer:
 			if id == "-" {
 				return n.raft.LeadershipTransfer()

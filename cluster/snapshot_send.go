@@ -46,7 +46,9 @@ func (s snapshotStore) openOutgoing(snap *storedSnapshot) (*raft.SnapshotMeta, i
 		if err := c.rebuild(s.n); err != nil {
 			return nil, nil, fmt.Errorf("create snapshot for transfer: %w", err)
 		}
-		c.index = max(c.index, snap.Meta.Index) // the entries in between are not commands
+		// The new copy's index is that of its last command. Any entries between it and the snapshot's
+		// index are not commands and change nothing, so the copy covers them too.
+		c.index = max(c.index, snap.Meta.Index)
 		s.n.log.Info("snapshot created for another node", "index", c.index, "bytes", c.size)
 	}
 	f, err := os.Open(c.path)
@@ -170,8 +172,9 @@ type outgoingReader struct {
 const maxBurst = 250 * time.Millisecond
 
 func newOutgoingReader(f *os.File, bytesPerSecond int64) *outgoingReader {
-	size := min(max(1, float64(bytesPerSecond)*maxBurst.Seconds()), math.MaxInt32)
-	return &outgoingReader{File: f, limiter: rate.NewLimiter(rate.Limit(bytesPerSecond), int(size))}
+	// The burst must be at least one byte, or nothing could be read, and must fit in a 32-bit int.
+	burstBytes := min(max(1, float64(bytesPerSecond)*maxBurst.Seconds()), math.MaxInt32)
+	return &outgoingReader{File: f, limiter: rate.NewLimiter(rate.Limit(bytesPerSecond), int(burstBytes))}
 }
 
 // Read implements io.Reader, sleeping as the rate requires.
@@ -183,6 +186,7 @@ func (o *outgoingReader) Read(p []byte) (int, error) {
 
 // WriteTo overrides the file's WriteTo, which would bypass the rate limit.
 func (o *outgoingReader) WriteTo(w io.Writer) (int64, error) {
+	// The anonymous struct hides this method from io.Copy, which would otherwise call it again.
 	return io.Copy(w, struct{ io.Reader }{o})
 }
 
@@ -221,6 +225,7 @@ func (s snapshotStore) adoptIncoming() error {
 	if err := s.n.recordMembers(membership{Index: stored.Meta.Index, Servers: stored.Meta.Configuration.Servers}); err != nil {
 		return err
 	}
+	// Make the database durable, and store a reference to it under the received snapshot's metadata.
 	snap, err := s.n.machine.Snapshot()
 	if err != nil {
 		return err

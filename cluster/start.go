@@ -21,6 +21,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	n.filter.active.Store(n.abstains())
 	var transport raft.Transport
 	if n.link == nil {
+		// A standalone node has no network. Connect an in-memory transport to itself, so that campaign
+		// can send a request to this node's own Raft instance.
 		address, memory := raft.NewInmemTransport(raft.ServerAddress(n.id))
 		memory.Connect(address, memory)
 		transport = memory
@@ -163,6 +165,8 @@ func (n *Node) raftConfig() *raft.Config {
 		c.HeartbeatTimeout, c.ElectionTimeout, c.LeaderLeaseTimeout = t.heartbeat, t.heartbeat, t.lease
 	}
 	c.BatchApplyCh = true
+	// Check about once a minute whether 1,024 new entries call for a snapshot. Keep 4,096 entries
+	// after a snapshot, so that a lagging follower can catch up without a copy of the database.
 	c.TrailingLogs, c.SnapshotThreshold, c.SnapshotInterval = 4096, 1024, time.Minute
 	c.NoSnapshotRestoreOnStart = true // diagnose has checked the database against the snapshot
 	c.NoLegacyTelemetry = true
@@ -175,13 +179,15 @@ func (n *Node) bootstrap(c *raft.Config, log *guardedLog, s snapshotStore, t raf
 	single := raft.Configuration{Servers: singleVoter(n.id)}
 	err := raft.BootstrapCluster(c, log, log, s, t, single)
 	if errors.Is(err, raft.ErrCantBootstrap) {
+		// The log has been initialized before, which is the normal case after the first start.
 		err = nil
 		last, lastErr := log.LastIndex()
 		snapshots, listErr := s.List()
 		if err := errors.Join(lastErr, listErr); err != nil {
 			return err
 		}
-		// Raft stores the term first, so a crash may have left the first entry unwritten.
+		// Raft stores the term before the first entry. If a crash came in between, Raft considers the
+		// log initialized although it is empty, so write that entry here.
 		if last == 0 && len(snapshots) == 0 {
 			err = log.StoreLog(&raft.Log{Index: 1, Term: 1, Type: raft.LogConfiguration, Data: raft.EncodeConfiguration(single)})
 		}

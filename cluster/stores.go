@@ -52,11 +52,11 @@ func (n *Node) openStores() error {
 	if err != nil {
 		return err
 	}
-	if record.Begun {
+	if record.Begun { // node.json already records that this node has a log
 		return nil
 	}
-	// A node that loses its log must not be mistaken for a new node, because its peers rely on its
-	// votes and entries.
+	// Record that the log exists, so that a later start notices if it is lost. Such a node must not be
+	// mistaken for a new node, because its peers rely on its votes and entries.
 	return n.updateRecord(func(r *identityRecord) {
 		r.Begun = true
 		if isNew && !n.joined {
@@ -108,10 +108,10 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 	}
 	hadLog := span.last > 0
 	if d.logErr != nil {
-		hadLog = true
+		hadLog = true // a damaged log cannot be read, so assume that it had entries
 	}
 	switch {
-	case d.dbErr != nil:
+	case d.dbErr != nil: // the database is already known to be damaged
 	// The database is intact, but has lost changes that were durable when the snapshot was taken.
 	case d.db.Applied < span.durable:
 		d.dbErr = fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d",
@@ -121,7 +121,9 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 	}
 	applied := d.db.Applied
 	if n.abstains() {
-		applied = 0 // the leader is still refilling the log
+		// The leader is still refilling this node's log, which may therefore end before the database.
+		// An index of 0 turns that part of the check off.
+		applied = 0
 	}
 	if err := span.check(applied); err != nil && d.logErr == nil {
 		d.logErr = fmt.Errorf("%w: %s: %w", logstore.ErrDamaged, n.path(logFile), err)
@@ -184,7 +186,7 @@ func readSpan(s *logstore.Store) (span logSpan, err error) {
 // check returns an error if the log lacks entries, given the database's index.
 func (s logSpan) check(applied uint64) error {
 	switch {
-	case s.installing:
+	case s.installing: // the log need not match the database until the installation is complete
 	case applied > max(s.last, s.through), s.last < s.snapshot:
 		return fmt.Errorf("it ends at index %d, but the database is at index %d and the snapshot at index %d", s.last, applied, s.snapshot)
 	case s.first > s.snapshot+1:

@@ -53,6 +53,7 @@ func (n *Node) Isolated() bool {
 func (n *Node) withStallTimeout(ctx context.Context, request func(context.Context) error) error {
 	requestCtx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
+	// Most requests end quickly, so start watching for a reason to cancel only after quorumGrace.
 	watchTimer := time.AfterFunc(quorumGrace, func() { cancel(n.awaitAbortReason(requestCtx)) })
 	defer watchTimer.Stop()
 	err := request(requestCtx)
@@ -88,12 +89,15 @@ func (n *Node) awaitAbortReason(ctx context.Context) error {
 		// request.
 		previousWrites, onlyVoter := writes, n.isOnlyVoter()
 		writes = n.watchdog.finishedWrites.Load()
-		progressing := n.machine.IsBusy() || onlyVoter && (writes != previousWrites || ctx.Value(noDiskTimeoutKey{}) != nil)
+		finishedWrite := writes != previousWrites
+		mayWaitForDisk := ctx.Value(noDiskTimeoutKey{}) != nil
+		progressing := n.machine.IsBusy() || onlyVoter && (finishedWrite || mayWaitForDisk)
 		switch {
 		case progressing && n.checkReserve() == nil:
 			lastProgress = time.Now()
-		case time.Since(lastProgress) < proposeTimeout:
+		case time.Since(lastProgress) < proposeTimeout: // keep waiting
 		case onlyVoter:
+			// The only voter waits for no other node, so its own disk must be full or hung.
 			return cmp.Or(n.checkReserve(), errDiskStalled)
 		default:
 			return context.DeadlineExceeded

@@ -60,6 +60,7 @@ func (w *watchdog) watch(target string) (done func()) {
 	return func() {
 		w.finishedWrites.Add(1)
 		warn.Stop()
+		// If the stall timer has fired and was first to set the flag, take the write out of the count.
 		if !stall.Stop() && !stalled.CompareAndSwap(false, true) {
 			// The timer may increment the count after this decrement. That is harmless, because the
 			// timer then calls w.changed again.

@@ -55,7 +55,9 @@ type Service struct {
 // Status implements control.Node.
 func (s *Service) Status(ctx context.Context, withHash bool) (control.Status, error) {
 	status, err := s.Agent.Status(ctx, withHash)
+	// The agent returns a partial status together with an error, so complete the status either way.
 	status.FloatingIP = s.FloatingIP(ctx)
+	// If the node has no other problem, report an unfinished revocation of stolen nodes as one.
 	status.Error = cmp.Or(status.Error, s.Revoker.Progress())
 	return status, err
 }
@@ -99,7 +101,8 @@ func (s *Service) Forget(ctx context.Context, id string, remaining []string) err
 	return errors.Join(s.Replicas.Forget(ctx, id), s.Catalog.UndeclareOrphans(ctx, remaining))
 }
 
-// Drain implements control.Node.
+// Drain sets whether a node refuses new streams. If it turns draining on, it then waits for the
+// node to empty. It implements control.Node.
 func (s *Service) Drain(ctx context.Context, id string, draining bool) error {
 	if err := s.Agent.SetDraining(ctx, id, draining); err != nil {
 		return err
@@ -140,10 +143,12 @@ func (a API) CreateToken(ctx context.Context, role string, ttl time.Duration, us
 		return nodes.JoinToken{}, err
 	}
 	parsed, err := ca.ParseToken(created.Token)
-	return nodes.JoinToken{ID: parsed.ID, Role: role, Expires: created.Expires, Uses: max(uses, 1), Text: created.Token}, err
+	grantedUses := max(uses, 1) // a request for 0 uses creates a token for one use
+	return nodes.JoinToken{ID: parsed.ID, Role: role, Expires: created.Expires, Uses: grantedUses, Text: created.Token}, err
 }
 
-// asRefusal converts an error to a state.Refusal, so that the user sees its text.
+// asRefusal converts an error to a state.Refusal, so that the user sees its text. It leaves a
+// temporary error, such as a missing quorum, as it is, so that callers can still recognize it.
 func asRefusal(err error) error {
 	var refusal *state.Refusal
 	if err == nil || errors.As(err, &refusal) || state.IsTemporary(err) {

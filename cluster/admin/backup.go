@@ -26,7 +26,8 @@ func (s *Service) Backup(ctx context.Context, w io.Writer, includeRecordings boo
 	if err := s.Store.Err(); err != nil {
 		return fmt.Errorf("%w; reconnect it, or back up without recordings", err)
 	}
-	remote, err := s.remoteRecordings(ctx, nil)
+	var allRecordings map[string]bool // a nil selection selects everything
+	remote, err := s.remoteRecordings(ctx, allRecordings)
 	if err != nil {
 		return err
 	}
@@ -81,7 +82,9 @@ func (s *Service) writeBackup(ctx context.Context, w io.Writer, src backup.Sourc
 	}
 	creds := s.Credentials()
 	if s.Standalone() {
-		// A node whose cluster port was once open has a CA, which a restore must be able to decrypt.
+		// The agent loads no credentials while clustering is disabled. If clustering was enabled
+		// earlier, the state may still hold a certificate authority (CA) with an encrypted key. Read
+		// the credentials from the disk, because a restore needs their secret to decrypt that key.
 		stored, err := join.Open(filepath.Join(s.Data, "cluster"))
 		if err != nil {
 			return err
@@ -92,6 +95,8 @@ func (s *Service) writeBackup(ctx context.Context, w io.Writer, src backup.Sourc
 	if _, err := backup.Write(ctx, w, src); err != nil {
 		return err
 	}
+	// Check that the saved secret still decrypts the CA's key. If the CA was replaced meanwhile, the
+	// backup may hold the new CA with the old secret, and could not be restored.
 	if err := s.CheckSecret(ctx, src.Secret); err != nil {
 		return fmt.Errorf("the cluster CA may have been replaced during the backup: %w", err)
 	}
@@ -103,7 +108,8 @@ func (s *Service) writeBackup(ctx context.Context, w io.Writer, src backup.Sourc
 func (s *Service) remoteRecordings(ctx context.Context, selected map[string]bool) ([]backup.Remote, error) {
 	s.Node().CatchUp(ctx)
 	exports, err := s.Replicas.Exports(ctx, selected)
-	if offline := (*replica.OfflineError)(nil); errors.As(err, &offline) {
+	if offline, ok := errors.AsType[*replica.OfflineError](err); ok {
+		// Replace the node IDs in the error with the names that the operator knows.
 		for i, id := range offline.Nodes {
 			offline.Nodes[i] = s.Board.NameOf(id)
 		}
@@ -111,7 +117,10 @@ func (s *Service) remoteRecordings(ctx context.Context, selected map[string]bool
 	}
 	var remotes []backup.Remote
 	for _, e := range exports {
-		r := backup.Remote{Dir: e.Session, Fetch: func(add func(string, func(io.Writer) error) error) error { return e.Fetch(ctx, add) }}
+		fetch := func(addFile func(name string, write func(io.Writer) error) error) error {
+			return e.Fetch(ctx, addFile)
+		}
+		r := backup.Remote{Dir: e.Session, Fetch: fetch}
 		for _, f := range e.Files {
 			r.Files = append(r.Files, backup.Recording(f))
 		}

@@ -97,6 +97,7 @@ func (s *Service) JoinTokens() *grants.Kind {
 		Revoke: func(ctx context.Context, r grants.Revocation) error {
 			err := s.Agent.RevokeToken(ctx, r.Grant.Subject)
 			if errors.Is(err, members.ErrNoToken) {
+				// Package grants expects this error for a grant that is already gone.
 				return catalog.ErrNotFound
 			}
 			return err

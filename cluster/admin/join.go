@@ -36,7 +36,9 @@ func (s *Service) Join(ctx context.Context, req control.JoinRequest) error {
 // Pair returns a pairing code with which a member of another cluster can add this node (see
 // agent.Agent.AwaitPairing). It implements control.Node.
 func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, error) {
-	return s.AwaitPairing(ctx, func(ctx context.Context) error {
+	// checkJoin refuses a join that would hide this node's data, unless the caller has agreed to
+	// discard the data. In that case an unreadable catalog is no obstacle either.
+	checkJoin := func(ctx context.Context) error {
 		hasData, err := s.hasData(ctx)
 		switch {
 		case discard:
@@ -45,7 +47,8 @@ func (s *Service) Pair(ctx context.Context, discard bool) (control.Pairing, erro
 			return agent.ErrHasData
 		}
 		return err
-	}, s.Restart)
+	}
+	return s.AwaitPairing(ctx, checkJoin, s.Restart)
 }
 
 // checkDiscard returns an error if a join would discard this node's catalog while the recordings
@@ -171,6 +174,7 @@ func (r JoinRoutes) Operations() []api.Operation {
 // getJoin reports whether this node has joined a cluster. It needs no authentication, because
 // joining ends the node's login sessions.
 func (r JoinRoutes) getJoin(*api.Call, *api.None, *api.None) (joinStatus, error) {
+	// A node that the other members reject, for example after its removal, has to join again.
 	return joinStatus{r.Joined() && !r.Rejected()}, nil
 }
 

@@ -14,6 +14,8 @@ import (
 // maxNamedVideos limits the titles in a reply, because a node may hold a whole music library.
 const maxNamedVideos = 5
 
+// An "only copy" is a recording that one node alone stores completely, so that removing the node
+// would lose the recording. onlyCopiesQuery selects which of a node's only copies to count.
 type onlyCopiesQuery struct {
 	MissingDisk bool `json:"missingDisk" doc:"Count only what is on the node's missing disk."`
 }
@@ -31,6 +33,7 @@ func (r JoinRoutes) getOnlyCopies(c *api.Call, q *onlyCopiesQuery, _ *api.None) 
 		return onlyCopies{}, err
 	}
 	if q.MissingDisk {
+		// Seen means that the node could list the recording's files, so they are not on a missing disk.
 		all = slices.DeleteFunc(all, func(only replica.OnlyCopy) bool { return only.Seen })
 	}
 	return r.summarize(c.Context(), all), nil
@@ -39,9 +42,11 @@ func (r JoinRoutes) getOnlyCopies(c *api.Call, q *onlyCopiesQuery, _ *api.None) 
 // checkOnlyCopies refuses to remove a node without which a recording would be lost.
 func (s *Service) checkOnlyCopies(ctx context.Context, id string) error {
 	online, offline := s.MediaNodes()
-	isOnlyNode := !s.Several() && len(online)+len(offline) < 2
-	if isOnlyNode || id == s.UnreachableVoter() {
-		return nil // the agent refuses these with better advice
+	hasOtherNodes := s.Several() || len(online)+len(offline) > 1
+	if !hasOtherNodes || id == s.UnreachableVoter() {
+		// Agent.Remove, which runs next, refuses to remove the only node or an unreachable only
+		// voter. Skip the check, so that the user gets that error, which has better advice.
+		return nil
 	}
 	all, err := s.Replicas.OnlyCopies(ctx, id)
 	if err != nil {

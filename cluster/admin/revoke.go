@@ -102,6 +102,8 @@ func (r *Revoker) Revoke(ctx context.Context, req control.RevokeRequest) (contro
 	result := job.Result
 	select {
 	case err := <-job.outcome:
+		// The only possible error is agent.ErrMustRestart. The revocation then continues after the
+		// restart, so it is reported as pending, not as failed.
 		result.Pending = err != nil
 	case <-time.After(revocationWait):
 	case <-ctx.Done():
@@ -204,6 +206,7 @@ func (r *Revoker) Run(ctx context.Context) error {
 				job.outcome <- nil
 			case errors.Is(err, agent.ErrMustRestart):
 				job.outcome <- err
+				// Restart only requests the restart. Wait for the shutdown; the next start resumes the job.
 				r.Restart()
 				<-ctx.Done()
 				return nil

@@ -77,7 +77,7 @@ func (r *Revoker) get(*api.Call, *api.None, *api.None) (revocationReply, error) 
 }
 
 func (r *Revoker) post(c *api.Call, _ *api.None, body *revokeRequest) (revocationReply, error) {
-	isSet := func(body *bool) bool { return body != nil && *body }
+	isSet := func(flag *bool) bool { return flag != nil && *flag }
 	request := control.RevokeRequest{Nodes: body.Nodes, Force: isSet(body.Force), KeepStreamKeys: isSet(body.KeepStreamKeys)}
 	result, err := r.Revoke(c.Context(), request)
 	r.mu.Lock()

@@ -4,6 +4,9 @@ import "shoal/internal/api"
 
 // A voter is a node that votes in Raft. These handlers let an administrator make one node the only
 // voter, and let another node take over if that voter is lost. See JoinRoutes.Operations.
+//
+// The paths of these routes do not contain the node's ID. The handlers therefore call c.Audit to
+// name the node as the target of the audit log entry, with no further text.
 
 type voterChoice struct {
 	Node string `json:"node" rule:"line,max=36" doc:"ID of the only voter. Empty if the voters are chosen automatically."`
@@ -34,6 +37,7 @@ func (r JoinRoutes) postTakeover(c *api.Call, _ *api.None, body *takeoverRequest
 	if err != nil {
 		return api.None{}, asRefusal(err)
 	}
+	// TakeOver has only recorded the request. The node becomes the voter when it starts again.
 	r.Restart()
 	return api.None{}, nil
 }

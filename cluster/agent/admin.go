@@ -64,6 +64,7 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 		return out, err
 	}
 	if len(records) == 0 {
+		// The member table is empty until a cluster is created, so list this node alone.
 		records = []members.Node{a.selfRecord()}
 	}
 	links := a.links()
@@ -81,6 +82,7 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 			RTMP:     n.RTMP,
 			Address:  link.Address,
 			RTT:      link.RTT.Seconds() * 1000,
+			// Expected means that the node was admitted but has not connected yet.
 			Expected: n.Expected && !link.Alive,
 			Voter:    slices.Contains(status.Servers, cluster.Server{ID: n.ID, Voter: true}),
 			Commands: n.SupportedVersions().Commands,
@@ -108,11 +110,13 @@ func (a *Agent) Promote(ctx context.Context, id string) error {
 	if err != nil {
 		return err
 	}
+	// The number of voters must stay odd, so a second node may have to be promoted too.
 	toPromote, reason := autopilot.Promotion(id, pilotMembers, view.Servers())
 	if reason != "" {
 		return errors.New(reason)
 	}
 	if chosen, _ := a.ChosenVoter(ctx); chosen != "" && len(toPromote) > 0 {
+		// Clear the choice of a single voter, or the autopilot would demote the new voters again.
 		if err := a.ChooseVoter(ctx, ""); err != nil {
 			return err
 		}
@@ -132,9 +136,11 @@ func (a *Agent) PromoteAlone() error {
 	if err != nil {
 		return err
 	}
-	return a.requestPromotion("")
+	const noVoterToRemove = ""
+	return a.requestPromotion(noVoterToRemove)
 }
 
+// checkForcedPromotion returns an error unless this node may make itself the only voter.
 func (a *Agent) checkForcedPromotion() error {
 	switch {
 	case a.Standalone():

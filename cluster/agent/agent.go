@@ -124,6 +124,7 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 		if err := a.listen(ctx); err != nil {
 			return nil, err
 		}
+		// Let Raft reach the other nodes through the transport that listen has prepared.
 		c.Link, c.Joined = raftLink{a, a.network.RaftLayer()}, a.Credentials().Joined
 		c.Reachable = a.network.Alive
 	}
@@ -131,6 +132,8 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 		return nil, err
 	}
 	a.markInitialized()
+	// cluster.Open has carried out the promotion. Rename the request file, so that the next start
+	// does not promote the node a second time.
 	if c.Promote {
 		if err := os.Rename(filepath.Join(opts.Data, promoteFile), filepath.Join(opts.Data, promotedFile)); err != nil {
 			return nil, fmt.Errorf("complete forced promotion: %w", err)

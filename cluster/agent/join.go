@@ -122,6 +122,7 @@ func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.Priv
 	defer func() { a.joining.Store(err == nil) }()
 	staging := filepath.Join(a.opts.Data, joiningDir)
 	// A retry with the same token reuses the ID and key, in case the first response was lost.
+	// Unless such a request is pending, start with an empty directory, which yields a new ID and key.
 	if !join.Asked(filepath.Join(staging, "cluster"), token) {
 		if err := errors.Join(os.RemoveAll(staging), os.Mkdir(staging, 0o700)); err != nil {
 			return fmt.Errorf("prepare join directory: %w", err)
@@ -140,6 +141,7 @@ func (a *Agent) stageJoin(token ca.Token, hasData bool, request func(*ecdsa.Priv
 	if err != nil {
 		return err
 	}
+	// Leave a marker that makes completeJoin move the recordings aside together with the catalog.
 	if hasData {
 		if err := atomicfile.Write(filepath.Join(staging, discardFile), nil, 0o600); err != nil {
 			return fmt.Errorf("prepare join directory: %w", err)
@@ -171,7 +173,8 @@ func (a *Agent) Issued(token string) (bool, error) {
 		return false, err
 	}
 	caCert, err := x509.ParseCertificate(a.Credentials().Authority)
-	return err == nil && ca.Digest(caCert) == t.Digest, nil
+	hasCA := err == nil // a node without a cluster has no CA certificate, and has issued no tokens
+	return hasCA && ca.Digest(caCert) == t.Digest, nil
 }
 
 // IsJoinRefused reports whether an error from Join would recur on another attempt.
@@ -221,8 +224,11 @@ func requestJoin(
 		var refusal *join.RefusedError
 		isOtherCluster := errors.Is(err, join.ErrOtherCluster)
 		switch {
+		// The right cluster has answered, with credentials or a refusal, so no other address is tried.
 		case err == nil || errors.As(err, &refusal):
 			if !discovered {
+				// Remember an address that the operator gave. It may be that of a reverse proxy, which the
+				// member itself does not know and therefore does not advertise.
 				creds.JoinAddress = address
 			}
 			return creds, err
@@ -284,7 +290,8 @@ func completeJoin(dataDir string) (promote bool, err error) {
 		return false, fmt.Errorf("move old data aside: %w", err)
 	}
 	names := []string{"cluster", "posters"}
-	if _, err := os.Stat(filepath.Join(dataDir, joiningDir, discardFile)); !errors.Is(err, fs.ErrNotExist) {
+	discardsRecordings := !isMissing(filepath.Join(dataDir, joiningDir, discardFile))
+	if discardsRecordings {
 		names = append(names, "recordings", "recordings-spool")
 	} else if err := keepOfflineChanges(filepath.Join(dataDir, "cluster"), prepared); err != nil {
 		return false, fmt.Errorf("keep changes made without quorum: %w", err)

@@ -35,7 +35,7 @@ func (a *Agent) Several() bool { return !a.Standalone() && len(a.node.Servers())
 func (a *Agent) MediaNodes() (online, offline []members.Node) {
 	for _, n := range a.cachedMembers() {
 		switch {
-		case n.Role != members.Media:
+		case n.Role != members.Media: // skip witnesses
 		case a.Alive(n.ID):
 			online = append(online, n)
 		default:
@@ -122,6 +122,7 @@ func (a *Agent) Nodes() (ids []string) {
 // node that only votes. It implements session.Peers.
 func (a *Agent) Carries() bool {
 	self, isMember := a.selfMember()
+	// A node without a member record, such as a standalone node, handles media too.
 	return !isMember || self.Role == members.Media
 }
 
@@ -179,16 +180,20 @@ func (a *Agent) updatePeers(ctx context.Context) {
 func (a *Agent) trackMembers(ctx context.Context) error {
 	tick := retry.NewTicker(membershipPollInterval)
 	var lastIndex uint64
+	// To announce is to write this node's addresses and versions to the replicated state. Resetting
+	// lastAnnounce to the zero time makes an announcement due at once.
 	var lastAnnounce, lastAddressCheck time.Time
 	addresses := a.addresses()
+	// While versions are held, the node hides its newer versions, so that the state is not migrated
+	// and the previous release can still open it.
 	versionsHeld := a.opts.HoldVersions != nil
 	for {
 		if versionsHeld && !a.opts.HoldVersions() {
 			// Announce now, because the migration waits for the announcement.
 			versionsHeld, lastAnnounce = false, time.Time{}
 		}
-		if now := a.node.Index(); now != lastIndex {
-			lastIndex = now
+		if index := a.node.Index(); index != lastIndex { // the replicated state has changed
+			lastIndex = index
 			a.updatePeers(ctx)
 			a.savePeers()
 			if err := a.switchToCurrentCA(ctx); err != nil && ctx.Err() == nil {
@@ -198,11 +203,12 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 		}
 		if a.Several() && time.Since(lastAddressCheck) >= membershipPollInterval {
 			lastAddressCheck = time.Now()
-			if now := a.addresses(); !slices.Equal(now, addresses) {
-				addresses, lastAnnounce = now, time.Time{}
+			if current := a.addresses(); !slices.Equal(current, addresses) {
+				addresses, lastAnnounce = current, time.Time{}
 			}
 		}
-		if _, ok := a.creds.Have(); ok && time.Since(lastAnnounce) > announceInterval && a.node.Quorum() {
+		_, isInCluster := a.creds.Have()
+		if isInCluster && time.Since(lastAnnounce) > announceInterval && a.node.Quorum() {
 			lastAnnounce = time.Now()
 			if err := a.members.Update(ctx, a.selfRecord()); err != nil && ctx.Err() == nil {
 				// Backdate the attempt, so that the next attempt is due in announceRetryDelay.
@@ -220,6 +226,7 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 		case <-tick.Next():
 		case <-a.node.Changed():
 		case <-ctx.Done():
+			// Save the latest list of members for the next start.
 			a.updatePeers(context.WithoutCancel(ctx))
 			a.savePeers()
 			return nil

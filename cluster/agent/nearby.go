@@ -24,11 +24,13 @@ func (a *Agent) AnnounceSite(site func() discover.Site) { a.site.Store(&site) }
 func (a *Agent) NearbyInstances(ctx context.Context) (all []NearbyInstance) {
 	seen := map[string]bool{}
 	for _, f := range a.findNearby(ctx) {
+		// List each instance once. Its key is the cluster's ID, or the ID of a node without a cluster.
 		instance := f.Cluster
 		if instance == "" {
 			instance = f.Node
 		}
-		if f.Site.HTTPPort == 0 || seen[instance] {
+		announcesInstance := f.Site.HTTPPort != 0
+		if !announcesInstance || seen[instance] {
 			continue
 		}
 		seen[instance] = true
@@ -49,6 +51,7 @@ func (a *Agent) findNearby(ctx context.Context) []discover.Result {
 	}
 	found, _ := discover.Find(ctx, interfaces...) // fails while there is no network
 	subnets, _ := net.InterfaceAddrs()
+	// Any host can answer a query, so also drop addresses outside this machine's own subnets.
 	return slices.DeleteFunc(found, func(f discover.Result) bool {
 		return f.Node == a.id || a.IsMember(f.Node) || !onLink(f.Address, subnets)
 	})

@@ -32,6 +32,8 @@ func (a *Agent) listen(ctx context.Context) error {
 	}
 	opts := transport.Options{
 		ID: id, Conn: a.udp, Credentials: a.creds, Log: a.log, Metrics: a.opts.Metrics,
+		// The transport is created before the Raft node. Until that node is open, use the
+		// generation that is stored on the disk.
 		Generation: func() uint64 {
 			if a.node != nil {
 				return a.node.Generation()
@@ -59,8 +61,10 @@ func (a *Agent) connect() {
 	a.network.Handle(rotationService, a.serveRotation)
 	ctx, cancel := context.WithCancel(context.Background())
 	a.updatePeers(ctx)
-	if a.node.Index() > 0 {
-		_ = a.switchToCurrentCA(ctx) // trackMembers tries again
+	if hasState := a.node.Index() > 0; hasState {
+		// Complete an interrupted replacement of the cluster's CA before accepting connections. The
+		// error is ignored, because trackMembers tries again.
+		_ = a.switchToCurrentCA(ctx)
 	}
 	done := make(chan error, 1)
 	go func() { done <- a.network.Run(ctx) }()

@@ -117,12 +117,13 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 		err = a.stageJoin(pairing.Token, !keepsRecordings, func(key *ecdsa.PrivateKey, self join.Self) (join.Credentials, error) {
 			// Also advertise the address at which the member reached this node. Behind a cloud
 			// provider's NAT, none of the node's own addresses is reachable.
+			// Add nothing if the address is already listed, or if the operator has set the addresses.
 			reachedAt := pairing.Address
 			if slices.Contains(self.Addresses, reachedAt) || len(a.opts.Advertise) > 0 {
 				reachedAt = ""
 			}
 			self.Addresses = prependAddress(reachedAt, self.Addresses)
-			pairing.Report(nil) // tell the member that the join request follows
+			pairing.Report(nil) // report no error, which tells the member that the join request follows
 			creds, err := join.Ask(ctx, c, pairing.Token, key, self)
 			creds.Address = reachedAt
 			return creds, err
@@ -194,6 +195,7 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 	}
 	defer func() { _ = conn.Close() }()
 	err = a.server.Pair(ctx, conn, code, address, func() (ca.Token, error) {
+		// Pair calls this function only after the node has proved that it knows the code.
 		matched = true
 		t, err := a.Token(ctx, control.TokenRequest{Role: role, TTL: pairingTokenTTL})
 		if err != nil {
@@ -205,6 +207,8 @@ func (a *Agent) addAt(ctx context.Context, address string, code join.Code, role 
 		return false, errNotWaiting
 	}
 	if err == nil {
+		// If the new node is a server on the Internet, make it the only voter. The node has joined
+		// either way, so a failure is only logged.
 		if err := a.choosePublicServer(ctx, conn.RemoteAddr()); err != nil {
 			a.log.Warn("failed to make the new server the voter; choose it under Admin > System > Servers", "error", err)
 		}

@@ -104,6 +104,7 @@ func (a *Agent) Rejected() bool {
 	if a.newerGeneration.Load() != 0 {
 		return true
 	}
+	// Otherwise the node is rejected if no peer is connected and at least one has refused it.
 	return len(a.Reachable()) == 0 && slices.ContainsFunc(a.network.Status(), func(p transport.PeerStatus) bool {
 		return errors.Is(p.Err, transport.ErrNotMember) || errors.Is(p.Err, transport.ErrOldGeneration)
 	})

@@ -39,6 +39,8 @@ func (a *Agent) repairFiles() error {
 	if a.Standalone() {
 		return nil
 	}
+	// Each file has a spare copy to repair it from. The node starts without an Expendable file if
+	// both copies are damaged. A missing Permanent file counts as lost, not as deleted on purpose.
 	err := damage.RepairFiles(a.opts.Data,
 		damage.File{Name: peersFile, Part: damage.Settings, Expendable: true},
 		damage.File{Name: "cluster/joined.json", Part: damage.Credentials, Permanent: true},
@@ -47,7 +49,9 @@ func (a *Agent) repairFiles() error {
 		damage.File{Name: "cluster/secret", Part: damage.Credentials, Permanent: true},
 		damage.File{Name: "cluster/next.json", Part: damage.Credentials},
 	)
-	if raw, err := os.ReadFile(filepath.Join(a.opts.Data, peersFile)); err == nil {
+	// Load the saved peers even if the repair failed. Open uses them to tell that this node is a
+	// cluster member, which can rejoin instead of restoring a backup.
+	if raw, readErr := os.ReadFile(filepath.Join(a.opts.Data, peersFile)); readErr == nil {
 		_ = json.Unmarshal(raw, &a.savedPeers) // without the list, the database is used
 	}
 	return err

@@ -46,6 +46,7 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 		return nil, nil, errOutdated(a.Name())
 	}
 	if len(records) == 0 {
+		// No cluster has been created, so this node is the only one to keep.
 		return []members.Node{{ID: a.id, Name: a.Name()}}, nil, nil
 	}
 	var survivorIDs []string
@@ -115,8 +116,8 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 	if len(records) == 0 { // without members there is no CA
 		return nil
 	}
-	// Read the latest members, unless this node remains alone and without a majority. It may then
-	// have no quorum, which catchUp needs.
+	// Catch up with the cluster and read the members again. Skip this if only this node is kept and
+	// it is not a majority of the voters: catchUp needs a quorum, which such a node may not have.
 	if len(keep) > 1 || a.isMajority(keep) {
 		if err := a.catchUp(ctx); err != nil {
 			return err
@@ -125,7 +126,8 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 			return err
 		}
 	}
-	// The plan can be outdated if this node was switched off or downgraded after the plan was made.
+	// Compare keep and drop with the current members. The two lists can be outdated if this node was
+	// switched off or downgraded after PlanRotation made them.
 	var peers, stolen []members.Node
 	for _, n := range records {
 		switch {
@@ -141,7 +143,10 @@ func (a *Agent) Rotate(ctx context.Context, keep, drop []string) error {
 		if len(keep) > 1 {
 			return errors.New("the remaining nodes are no longer a majority of the voters")
 		}
-		if err := a.requestPromotion(""); err != nil {
+		// This node remains alone, so it restarts as the only voter. The next call of Rotate then
+		// removes the other members.
+		const noVoterToRemove = ""
+		if err := a.requestPromotion(noVoterToRemove); err != nil {
 			return err
 		}
 		return ErrMustRestart
@@ -229,8 +234,8 @@ func (a *Agent) CheckSecret(ctx context.Context, secret []byte) error {
 	if len(secret) == 0 {
 		return nil
 	}
-	authority, ok, err := a.members.Authority(ctx)
-	if ok {
+	authority, hasCA, err := a.members.Authority(ctx)
+	if hasCA {
 		_, err = ca.Open(authority.Certificate, authority.Sealed, secret)
 	}
 	return err

@@ -31,6 +31,7 @@ func (a *Agent) Name() string {
 	if h, err := os.Hostname(); err == nil && len(h) > 0 && len(h) < 64 {
 		return h
 	}
+	// Without a usable host name (a name has at most 63 bytes), use the start of the node's UUID.
 	return a.id[:8]
 }
 
@@ -43,7 +44,9 @@ func (a *Agent) selfRecord() members.Node {
 		n.RTMP = a.opts.RTMP()
 	}
 	n = WithVersions(n, a.opts.Registry)
-	supported := a.node.SupportedVersions() // lower than the build's versions while Options.HoldVersions is true
+	// Replace the highest command set (Command[1]) and the schemas with what the node may announce
+	// now. That is less than this build supports while Options.HoldVersions postpones migrations.
+	supported := a.node.SupportedVersions()
 	n.Command[1], n.Schemas = supported.Commands, supported.Schemas
 	return n
 }
@@ -53,5 +56,7 @@ func (a *Agent) addresses() []string {
 	if len(a.opts.Advertise) > 0 {
 		return a.opts.Advertise
 	}
+	// List first the address that a member dialed to add this node, if any. Behind NAT, that address
+	// is not among the socket's own.
 	return prependAddress(a.Credentials().Address, listen.ReachableAddrs(a.Addr().IP, a.Addr().Port))
 }

@@ -45,6 +45,7 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	if err == nil || ctx.Err() != nil || a.node.Err() != nil || !a.hasLocalState() {
 		return false, err
 	}
+	// If setUp itself failed, and not for a temporary reason, trying it later would not help.
 	if ready && !state.IsTemporary(err) {
 		return false, err
 	}
@@ -69,7 +70,9 @@ func (a *Agent) hasLocalState() bool {
 func (a *Agent) enforceStateTimeout(ctx context.Context, cancel func()) {
 	defer cancel()
 	deadline := time.After(catchUpTimeout)
-	for quorumCheck := time.After(leaderTimeout); ; quorumCheck = time.After(leaderTimeout / 10) {
+	// After the first check, keep checking at short intervals, in case the quorum is lost again.
+	const recheckInterval = leaderTimeout / 10
+	for quorumCheck := time.After(leaderTimeout); ; quorumCheck = time.After(recheckInterval) {
 		select {
 		case <-quorumCheck:
 			if !a.node.Quorum() {

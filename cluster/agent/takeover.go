@@ -28,6 +28,7 @@ var (
 // take its place (see TakeOver). Otherwise it returns "".
 func (a *Agent) UnreachableVoter() string {
 	// A rejected node has missed a takeover by another node, and must not start a rival cluster.
+	// A witness cannot take over either, because it carries no media (Carries is false).
 	if a.Standalone() || a.node.Quorum() || a.Rejected() || !a.Carries() {
 		return ""
 	}

@@ -30,6 +30,7 @@ const (
 // autopilot chooses the voters.
 func (a *Agent) ChosenVoter(ctx context.Context) (string, error) {
 	id, err := a.voterChoice(ctx)
+	// The setting is nil if it is unset or could not be read. Ignore a choice whose node was removed.
 	if id == nil || !a.MayBeMember(ctx, *id) {
 		return "", err
 	}
@@ -55,6 +56,7 @@ func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 		return members.ErrNoMember
 	case all[i].Role != members.Media:
 		return errors.New("a witness cannot be the only voter")
+	// An Expected node has just been admitted and has not connected yet, so it may be chosen anyway.
 	case !all[i].Expected && !a.Alive(id):
 		return errors.New("the node is unreachable")
 	case a.node.Versions().Commands < voterCommandSet:
@@ -66,6 +68,7 @@ func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 // removeChosenVoter moves the vote to this node, removes the old voter, and lets the autopilot choose
 // the voters again.
 func (a *Agent) removeChosenVoter(ctx context.Context, id string) error {
+	// The vote moves to this node, which must therefore be another node, and not a witness.
 	if id == a.id || !a.Carries() {
 		return errors.New("that node is the only voter: remove it from another node that stores media")
 	}

@@ -93,6 +93,7 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 		}
 	}
 	for _, m := range members {
+		// isVoter has an entry for every server in Raft's configuration. Add a member that has none.
 		if _, inConfig := isVoter[m.ID]; !inConfig && m.ID != "" {
 			return Step{Add, m.ID}
 		}
@@ -157,6 +158,7 @@ func handOver(self, chosen string, voters, deadVoters []string) Step {
 	case self != chosen:
 		return Step{Act: Transfer, Node: chosen}
 	}
+	// Demote unreachable voters first, so that the reachable ones remain a majority.
 	for _, id := range slices.Concat(deadVoters, voters) {
 		if id != self {
 			return Step{Act: Demote, Node: id}
@@ -208,6 +210,7 @@ func Advice(members []Member, servers []Server) string {
 		}
 	}
 	switch nodeCount := len(members); {
+	// The reachable voters are only just a majority.
 	case voterCount >= 3 && len(unreachable) > 0 && voterCount-len(unreachable) == voterCount/2+1:
 		return fmt.Sprintf("The cluster has %d voters and cannot reach %d (%s). "+
 			"One more failure will break quorum and block all changes. Bring unreachable nodes back online. "+
@@ -267,5 +270,6 @@ func Promotion(node string, members []Member, servers []Server) (nodes []string,
 			"an even number needs a larger quorum and tolerates no more failures. Add one more node "+
 			"(a small witness node is enough), and both will be promoted.", voterCount+1)
 	}
+	// Promote a second node too, to keep the number of voters odd.
 	return append(nodes, otherCandidates[0]), ""
 }

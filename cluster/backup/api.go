@@ -124,7 +124,8 @@ func (a *downloadWriter) Write(p []byte) (int, error) {
 
 func (r *Routes) restore(c *api.Call) error {
 	if err := r.Restore(c.Context(), c.Request.Body); err != nil {
-		// Browsers read the response only after sending the whole body.
+		// Read and discard the rest of the upload. Otherwise the user would not see the error, because
+		// browsers read the response only after sending the whole body.
 		_, _ = io.Copy(io.Discard, c.Request.Body)
 		return err
 	}
@@ -150,6 +151,7 @@ func (r *Routes) Restore(ctx context.Context, in io.Reader) error {
 	}
 	err := requireNew()
 	if err == nil {
+		// Prepare calls requireNew again at its end, in case the node was set up during the upload.
 		err = Prepare(ctx, in, r.Target, requireNew)
 	}
 	if err != nil {

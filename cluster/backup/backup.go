@@ -140,12 +140,13 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		isRemoteDir[r.Dir] = true
 	}
 	err := fs.WalkDir(src.Recordings, ".", func(path string, d fs.DirEntry, err error) error {
-		// Hidden directories hold earlier backups, deleted recordings and partial replicas.
+		// Skip the recordings that src.Remote supplies instead. Also skip hidden directories, which
+		// hold earlier backups, deleted recordings and partial replicas.
 		isHidden := path != "." && path[0] == '.'
 		if err == nil && d.IsDir() && (isRemoteDir[path] || isHidden) {
 			return fs.SkipDir
 		}
-		if err == nil && d.Type().IsRegular() && path[0] != '.' {
+		if err == nil && d.Type().IsRegular() && !isHidden {
 			var info fs.FileInfo
 			if info, err = d.Info(); err == nil {
 				summary.Recordings = append(summary.Recordings, Recording{path, info.Size()})
@@ -155,7 +156,9 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 			return nil // deleted during the walk
 		}
 		if !src.Include {
-			return nil // a failing recordings disk must not prevent a backup of the state
+			// The caller did not ask for all recordings, so ignore any read error. A failing
+			// recordings disk must not prevent a backup of the state.
+			return nil
 		}
 		return err
 	})

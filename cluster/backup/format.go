@@ -184,6 +184,7 @@ func newReader(ctx context.Context, r io.Reader) (*reader, Header, error) {
 	br := &reader{ctx: ctx, r: bufio.NewReader(r), hash: sha256.New()}
 	var h Header
 	prefix := make([]byte, len(magic))
+	// A file that ends too early is no read error. It fails the comparison with the magic bytes below.
 	if _, err := io.ReadFull(br.r, prefix); err != nil && !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 		return nil, h, fmt.Errorf("read backup: %w", err)
 	}
@@ -278,6 +279,7 @@ func (br *reader) walk(openSection func(section) (io.WriteCloser, error)) error 
 		case err != nil:
 			return err
 		case kind == kindLast:
+			// The file must end after the last record, so EOF is the successful outcome.
 			switch _, err := br.r.ReadByte(); {
 			case errors.Is(err, io.EOF):
 				return nil

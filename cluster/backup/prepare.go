@@ -23,7 +23,9 @@ const (
 // t.Recordings must not be empty.
 func Prepare(ctx context.Context, in io.Reader, t Target, commit func() error) (err error) {
 	dataDir := t.Data
-	t.Data, t.mediaDir = filepath.Join(dataDir, unpackingDir), filepath.Join(dataDir, t.Recordings, preparedMediaDir)
+	// Point this copy of t at temporary directories, so that Restore leaves the running node alone.
+	t.Data = filepath.Join(dataDir, unpackingDir)
+	t.mediaDir = filepath.Join(dataDir, t.Recordings, preparedMediaDir)
 	cleanUp := func() error {
 		_ = os.RemoveAll(t.mediaDir) // a failed recordings disk matters only if the backup has media
 		return os.RemoveAll(t.Data)
@@ -37,7 +39,8 @@ func Prepare(ctx context.Context, in io.Reader, t Target, commit func() error) (
 		return fmt.Errorf("restore backup: %w", err)
 	}
 	restored, err := Restore(ctx, in, t)
-	if err == nil && restored.Included > 0 {
+	hasRecordingFiles := restored.Included > 0
+	if err == nil && hasRecordingFiles {
 		err = syncFileSystem(t.mediaDir)
 	}
 	if err != nil {
@@ -66,7 +69,10 @@ func Complete(t Target) error {
 	err := t.addRecordings(media, recordings)
 	// Replace the thumbnails, and then the cluster directory.
 	for _, name := range []string{t.Pictures, "cluster"} {
-		if from, to := filepath.Join(prepared, name), filepath.Join(t.Data, name); err == nil && name != "" && exists(from) {
+		from, to := filepath.Join(prepared, name), filepath.Join(t.Data, name)
+		// t.Pictures is "" if thumbnails are not restored. A directory is missing from prepared if
+		// the backup had no such files, or if an interrupted call has already moved it.
+		if err == nil && name != "" && exists(from) {
 			err = errors.Join(os.RemoveAll(to), os.Rename(from, to))
 		}
 	}

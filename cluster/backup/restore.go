@@ -90,7 +90,9 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 	}()
 	recordings := filepath.Join(t.Data, t.Recordings)
 	hasRecordings := t.Recordings != "" && exists(recordings)
-	if hasRecordings { // the directory may be on another disk
+	if hasRecordings {
+		// Unpack the recordings inside the existing directory. It may be on another disk, to which
+		// files could not be renamed from the staging directory.
 		t.mediaDir = filepath.Join(recordings, preparedMediaDir)
 		_ = os.RemoveAll(t.mediaDir) // a failed disk matters only if the backup has media
 		defer os.RemoveAll(t.mediaDir)
@@ -104,6 +106,7 @@ func Restore(ctx context.Context, in io.Reader, t Target) (result Restored, err 
 	if result.Summary, err = readBackup(ctx, in, u.open); err != nil {
 		return result, err
 	}
+	// Start a new generation, so that any surviving nodes of the old cluster are rejected.
 	result.Generation = result.Header.Generation + 1
 	if result.Node, _, err = cluster.Restore(stage, filepath.Join(stage, stateFile), result.Generation, t.Registry); err != nil {
 		return result, err
@@ -258,13 +261,14 @@ func (t Target) resetMembership(ctx context.Context, stage string, result Restor
 			return nil, err
 		}
 	}
-	authority, ok, err := membership.Authority(ctx)
+	// A node that never created or joined a cluster has no CA, and needs no credentials.
+	authority, hasCA, err := membership.Authority(ctx)
 	switch {
 	case err != nil:
 		return nil, err
-	case ok && len(secret) == 0:
+	case hasCA && len(secret) == 0:
 		return nil, damagedError("missing the secret that decrypts the cluster CA key")
-	case ok:
+	case hasCA:
 		err = t.registerSelf(ctx, membership, authority, filepath.Join(stage, "cluster"), result, secret)
 	}
 	return removed, err
@@ -309,7 +313,8 @@ func (t Target) registerSelf(
 	self := t.Self
 	self.ID, self.Name = result.Node, cmp.Or(self.Name, result.Node[:8])
 	token := ca.NewToken(ca.Digest(issuer.Certificate))
-	if _, err := membership.CreateToken(ctx, token.ID, token.Key(), members.Media, time.Hour, 1); err != nil {
+	const tokenTTL, tokenUses = time.Hour, 1
+	if _, err := membership.CreateToken(ctx, token.ID, token.Key(), members.Media, tokenTTL, tokenUses); err != nil {
 		return fmt.Errorf("register node as a cluster member: %w", err)
 	}
 	if err := membership.Admit(ctx, token.ID, token.Key(), keyFingerprint, self); err != nil {

@@ -73,6 +73,7 @@ func New(cluster string, now time.Time) (*Authority, error) {
 // Anonymous returns a self-signed certificate without a node ID, for a node that has not joined a
 // cluster yet.
 func Anonymous() (*tls.Certificate, error) {
+	// A CA's certificate is self-signed, so create a throwaway CA with no cluster ID.
 	a, err := New("", validFrom)
 	if err != nil {
 		return nil, err
@@ -173,6 +174,8 @@ func (a *Authority) Seal(secret []byte) ([]byte, error) {
 	}
 	nonce := make([]byte, aead.NonceSize())
 	_, _ = rand.Read(nonce)
+	// The result is the nonce followed by the ciphertext. The certificate is the associated data, so
+	// the key can be decrypted only together with that certificate.
 	return aead.Seal(nonce, nonce, raw, a.Certificate.Raw), nil
 }
 

@@ -59,6 +59,7 @@ func ParseToken(s string) (t Token, err error) {
 		return t, ErrToken
 	}
 	t = Token{[DigestSize]byte(digest), parts[2], secret}
+	// The decoder ignores unused trailing bits and line breaks. Accept only the canonical spelling.
 	if t.String() != strings.Join(parts, "-") {
 		return Token{}, ErrToken
 	}
@@ -78,5 +79,6 @@ func QR(text string) (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("generate QR code: %w", err)
 	}
-	return c.ToSmallString(false), nil
+	const invertColors = false
+	return c.ToSmallString(invertColors), nil
 }

@@ -96,6 +96,7 @@ func find(ctx context.Context, ifaces []net.Interface, timeout time.Duration) ([
 
 // compareFound is the sort order of Find's results.
 func compareFound(a, b Result) int {
+	// The rank is 1 for an IPv6 address, which is written as [host]:port, and 0 for IPv4.
 	ipv6Rank := func(f Result) int { return strings.Count(f.Address, "[") }
 	return cmp.Or(
 		cmp.Compare(a.Cluster, b.Cluster),
@@ -134,6 +135,7 @@ func query(ctx context.Context, iface net.Interface, useIPv6 bool, timeout time.
 	}
 	msg := new(dns.Msg).SetQuestion(service+"."+domain+".", dns.TypePTR)
 	msg.RecursionDesired = false
+	// Ask for a unicast response (RFC 6762, section 5.4).
 	msg.Question[0].Qclass |= unicastBit
 	packet, err := msg.Pack()
 	if err != nil {
@@ -142,7 +144,9 @@ func query(ctx context.Context, iface net.Interface, useIPv6 bool, timeout time.
 	if err := c.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 		return nil, err
 	}
-	defer context.AfterFunc(ctx, func() { _ = c.SetReadDeadline(time.Unix(1, 0)) })()
+	// When ctx ends, interrupt the read below by moving its deadline into the past.
+	stopWatching := context.AfterFunc(ctx, func() { _ = c.SetReadDeadline(time.Unix(1, 0)) })
+	defer stopWatching()
 	if _, err := c.WriteToUDP(packet, &group); err != nil {
 		return nil, err
 	}

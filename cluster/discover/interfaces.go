@@ -62,6 +62,7 @@ func addresses(i net.Interface) ([]net.IP, error) {
 	if err != nil {
 		return nil, err
 	}
+	// OwnAddrs lists the machine's addresses without the floating IP, which moves between nodes.
 	ownAddrs, err := listen.OwnAddrs()
 	if err != nil {
 		return nil, err

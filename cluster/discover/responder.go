@@ -69,7 +69,7 @@ func (r *responder) serve(conn *net.UDPConn, group *net.UDPAddr) {
 			continue
 		}
 		if packet, err := reply.Pack(); err == nil {
-			_, _ = conn.WriteToUDP(packet, to) // the client asks again
+			_, _ = conn.WriteToUDP(packet, to) // if this fails, the client asks again
 		}
 	}
 }
@@ -98,7 +98,9 @@ func (z *zone) reply(query *dns.Msg, from, group *net.UDPAddr) (reply *dns.Msg, 
 	switch {
 	case len(reply.Answer) == 0:
 		return nil, nil
-	case from.Port != group.Port: // a one-shot query; section 6.7
+	case from.Port != group.Port:
+		// A query from a port other than mDNS's is a one-shot query (RFC 6762, section 6.7). Its
+		// sender expects an ordinary DNS reply, which repeats the ID and the question.
 		reply.Id = query.Id
 		reply.Question = query.Question
 	case wantsMulticast:

@@ -61,12 +61,15 @@ func findInterface(addr netip.Addr) (*net.Interface, error) {
 		}
 		for _, a := range addrs {
 			p, _ := netip.ParsePrefix(a.String())
+			// The floating IP is always added with a single-host prefix, such as /32.
 			if p.Addr() == addr && (!p.IsSingleIP() || isRegularAddr(a)) {
 				// The machine already has addr as a regular address. Holding it as the floating IP
 				// would give it a lifetime, and it would expire.
 				return nil, Problem{InUse, i.HardwareAddr.String()}
 			}
-			if found == nil && i.Flags&net.FlagRunning != 0 && len(i.HardwareAddr) == 6 && isHostOf(p, addr) {
+			isConnected := i.Flags&net.FlagRunning != 0
+			hasEthernetMAC := len(i.HardwareAddr) == 6
+			if found == nil && isConnected && hasEthernetMAC && isHostOf(p, addr) {
 				found = &i
 			}
 		}

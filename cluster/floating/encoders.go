@@ -69,7 +69,7 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	}
 	localConns, remaining, sentReset := s.localConns(addr), map[encoderConn]int{}, false
 	for _, c := range localConns {
-		remaining[c] = 0
+		remaining[c] = 0 // this node's own encoders are never reset, even after they disconnect
 	}
 	for _, c := range stored {
 		resets, known := s.remaining[c]
@@ -87,6 +87,8 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	if sentReset || slices.Equal(localConns, stored) || !s.manager.agent.Node().Quorum() {
 		return
 	}
+	// Catch up with the cluster and read the list again, so as not to overwrite connections that
+	// this node has not seen yet.
 	if err := s.manager.agent.Node().Consistent(ctx); err != nil {
 		return
 	}

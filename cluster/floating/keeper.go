@@ -144,6 +144,7 @@ func (k *Keeper) step(ctx context.Context) {
 		k.acquire()
 	} else {
 		k.release()
+		// Forget the last attempt's problem, unless it still keeps this node out of the election.
 		if local.Eligible {
 			k.problem = Problem{}
 		}
@@ -202,6 +203,7 @@ func (k *Keeper) acquire() {
 	switch problem := problemOf(k.device.do(opHold, k.currentSetting.Address)); {
 	case problem.Code != "":
 		k.release()
+		// After an address conflict (InUse), the next step may try again at once.
 		k.problem, k.attemptAfter = problem, time.Time{}
 		if problem.Code != InUse {
 			k.attemptAfter = time.Now().Add(failureDelay)
@@ -262,6 +264,7 @@ func (k *Keeper) withdraw(ctx context.Context) {
 	if k.currentSetting.Address.IsValid() {
 		k.release()
 		k.device.close()
+		// An empty report tells the other nodes that this node neither holds nor wants the address.
 		k.send(ctx, report{})
 	}
 	k.election = election{}

@@ -22,6 +22,7 @@ type kernelDevice struct {
 // privileged reports whether the process has the capabilities that kernelDevice needs.
 func privileged() bool {
 	const required = 1<<unix.CAP_NET_ADMIN | 1<<unix.CAP_NET_RAW
+	// The kernel fills in two words of 32 capabilities each. Both required ones are in the first.
 	var sets [2]unix.CapUserData
 	if err := unix.Capget(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &sets[0]); err != nil {
 		return false

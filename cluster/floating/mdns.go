@@ -23,7 +23,8 @@ func serveName(iface *net.Interface, s Setting) (io.Closer, error) {
 	c4, err4 := net.ListenMulticastUDP("udp4", iface, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251), Port: 5353})
 	if err4 == nil {
 		v4 = ipv4.NewPacketConn(c4)
-		// The library joins the group itself.
+		// ListenMulticastUDP has joined the mDNS group. Leave it again, here and for IPv6 below,
+		// because mdns.NewServer joins the group itself, and a socket cannot join twice.
 		_ = v4.LeaveGroup(iface, &net.UDPAddr{IP: net.IPv4(224, 0, 0, 251)})
 	}
 	c6, err6 := net.ListenMulticastUDP("udp6", iface, &net.UDPAddr{IP: net.ParseIP("ff02::fb"), Port: 5353})

@@ -63,6 +63,7 @@ func probe(iface *net.Interface, addr netip.Addr) error {
 		if err := c.solicit(); err != nil {
 			return fmt.Errorf("probe for %s: %w", addr, err)
 		}
+		// Read answers until an error occurs. The expected error is the deadline: no one answered.
 		for err = c.SetReadDeadline(time.Now().Add(probeTimeout)); err == nil; {
 			var mac net.HardwareAddr
 			mac, err = c.owner()
@@ -109,6 +110,7 @@ func (c arpConn) solicit() error {
 
 func (c arpConn) owner() (net.HardwareAddr, error) {
 	for {
+		// Only a socket error, such as the deadline, ends the loop. A malformed packet is skipped.
 		p, _, err := c.Read()
 		if _, fromSocket := errors.AsType[*net.OpError](err); fromSocket {
 			return nil, err
@@ -145,6 +147,7 @@ func (c ndpConn) solicit() error {
 
 func (c ndpConn) owner() (net.HardwareAddr, error) {
 	for {
+		// Only a socket error, such as the deadline, ends the loop. A malformed packet is skipped.
 		m, _, _, err := c.ReadFrom()
 		if _, fromSocket := errors.AsType[*net.OpError](err); fromSocket {
 			return nil, err

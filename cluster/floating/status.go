@@ -42,6 +42,7 @@ func (k *Keeper) publish(all reports) {
 		k.lastReports = all
 	}
 	k.mu.Unlock()
+	// k.sent is the previous report, so each problem is logged once. Being a witness is no fault.
 	if p := all[k.opts.Self].Problem; p.Code != k.sent.Problem.Code && p.Code != "" && p.Code != Witness {
 		k.opts.Log.Warn("floating IP has a problem on this node", "address", k.currentSetting.Address, "error", p)
 	}

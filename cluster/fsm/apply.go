@@ -219,6 +219,7 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 	next := checkpoint{applied: e.index, time: max(b.time+1, e.time.UnixMilli())}
 	tx := state.NewTx(b.tx, e.index, time.UnixMilli(next.time).UTC(), b.versions)
 	value, err := b.execute(e, tx)
+	// The hook that updates the checksum cannot fail a statement, so it leaves its error in b.w.err.
 	if b.w.err != nil && err == nil {
 		err = b.w.err
 	}
@@ -239,6 +240,7 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 		if _, err := b.tx.Exec(`ROLLBACK TO command`); err != nil {
 			return Result{}, fmt.Errorf("roll back entry %d: %w", e.index, err)
 		}
+		// Undo the command's effects in memory too. The index and the clock still advance.
 		next.rowSum = b.rowSum
 		b.w.rowSum, b.w.layout, b.w.err, b.versions = b.rowSum, layout, nil, versions
 	}

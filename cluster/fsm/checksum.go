@@ -43,6 +43,7 @@ func parseSum(b []byte) (s stateSum, err error) {
 	if len(b) != sha256.Size {
 		return s, fmt.Errorf("invalid checksum length %d", len(b))
 	}
+	// s is zero, so adding the bytes decodes them.
 	s.add([sha256.Size]byte(b))
 	return s, nil
 }
@@ -83,15 +84,15 @@ func appendRow(b []byte, table string, values []any) ([]byte, error) {
 		case int64:
 			b = binary.BigEndian.AppendUint64(append(b, 'i'), uint64(v))
 		case float64:
-			// A REAL column stores whole numbers as integers, and the pre-update hook reports them
-			// that way.
+			// Encode a whole number as an integer. Rows are hashed both by a table scan and by SQLite's
+			// pre-update hook, which must agree, and the hook reports such a REAL as an integer.
 			if v == math.Trunc(v) && math.Abs(v) < 1<<63 {
 				b = binary.BigEndian.AppendUint64(append(b, 'i'), uint64(int64(v)))
 			} else {
 				b = binary.BigEndian.AppendUint64(append(b, 'f'), math.Float64bits(v))
 			}
 		case string:
-			// The pre-update hook truncates text at the first NUL.
+			// Ignore everything from the first NUL on, because the pre-update hook truncates text there.
 			v, _, _ = strings.Cut(v, "\x00")
 			b = binary.AppendUvarint(append(b, 't'), uint64(len(v)))
 			b = append(b, v...)

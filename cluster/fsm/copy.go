@@ -59,7 +59,7 @@ func (m *Machine) copyInto(path string) error {
 	if err := m.checkUsable(); err != nil {
 		return stoppedError(err)
 	}
-	// A query-only connection cannot run VACUUM INTO.
+	// Open a separate connection, because the readers are query-only and cannot run VACUUM INTO.
 	db := openPool(1, &sqlite.Driver{}, dsn(m.path, copierPragmas, exclusiveVFS))
 	_, err := db.Exec(`VACUUM INTO ?`, path)
 	if err := errors.Join(err, db.Close()); err != nil {
@@ -69,7 +69,7 @@ func (m *Machine) copyInto(path string) error {
 }
 
 // verifyCopy verifies a database copy, and returns its applied index, time and checksum. SQLite
-// copies a damaged value without noticing.
+// copies a damaged value without noticing, so a successful copy can still be corrupt.
 func (m *Machine) verifyCopy(path string) (cp checkpoint, err error) {
 	err = readDBFile(path, func(q state.Querier) error {
 		if err := verifyContents(context.Background(), q, path, m.reg); err != nil {
@@ -147,11 +147,11 @@ func (m *Machine) receive(r io.Reader) (err error) {
 		return fmt.Errorf("restore database copy: %w", err)
 	}
 	noData := errors.New("restore database copy: no data received")
-	isNew, err := checkHeader(path)
+	isEmpty, err := checkHeader(path)
 	if err != nil {
 		return errors.Join(err, noData)
 	}
-	if isNew {
+	if isEmpty {
 		return noData
 	}
 	return readDBFile(path, func(q state.Querier) error { return verifyContents(context.Background(), q, path, m.reg) })

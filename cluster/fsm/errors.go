@@ -66,7 +66,8 @@ func stoppedError(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnav
 // and may be applied after a restart.
 func notAppliedError(cause error) error { return fmt.Errorf("%w: %w", state.ErrUnknownOutcome, cause) }
 
-// sqliteCode returns the extended result code of a SQLite error, or 0 for any other error.
+// sqliteCode returns the extended result code of a SQLite error, or 0 for any other error. The low
+// byte (code & 0xff) is the primary result code, such as SQLITE_IOERR for SQLITE_IOERR_READ.
 func sqliteCode(err error) int {
 	if e, ok := errors.AsType[*sqlite.Error](err); ok {
 		return e.Code()
@@ -118,7 +119,9 @@ func nearlyFull(path string) bool {
 	if err := syscall.Statfs(filepath.Dir(path), &s); err != nil {
 		return false
 	}
-	return s.Bavail*uint64(s.Bsize) < fullDiskThreshold || s.Files > 0 && s.Ffree == 0
+	outOfBlocks := s.Bavail*uint64(s.Bsize) < fullDiskThreshold
+	outOfInodes := s.Files > 0 && s.Ffree == 0 // Files is 0 on a file system without an inode limit
+	return outOfBlocks || outOfInodes
 }
 
 // freeSpace returns the bytes that are free on the disk that holds path, or 0 if that is unknown.

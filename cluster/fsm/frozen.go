@@ -68,7 +68,7 @@ func (m *Machine) readAvailable(latest func() state.Command, now time.Time, f fu
 	frozen.command = c
 	tx, err := frozen.db.BeginTx(context.Background(), &sql.TxOptions{ReadOnly: true})
 	if err != nil {
-		return false, nil
+		return false, nil // the copy is unusable, so the caller builds a new preview instead
 	}
 	defer tx.Rollback() //nolint:errcheck // it only reads
 	return true, f(state.NewTx(tx, frozen.summary.applied, now, frozen.summary.versions))
@@ -98,7 +98,9 @@ func (m *Machine) RefreshPreviews(ctx context.Context, latest func() state.Comma
 			}
 		}
 		if err := m.previewLatest(latest, now(), func(state.Querier, any, error) error { return nil }); err != nil {
-			m.setOnFrozen(onFrozen) // readers try again, and get the error
+			// Setting the same channel again drops the frozen preview. Readers then apply the command
+			// themselves and get the error, instead of reading outdated data.
+			m.setOnFrozen(onFrozen)
 		}
 		onRefresh()
 	}
@@ -166,7 +168,7 @@ func copyPages(tx *sql.Tx, path string) error {
 func (m *Machine) dropFrozen() {
 	if m.frozen != nil {
 		_ = m.frozen.db.Close()
-		_ = os.Remove(m.path + frozenSuffix) // otherwise the next Open does
+		_ = os.Remove(m.path + frozenSuffix) // if this fails, the next Open removes the file
 		m.frozen = nil
 	}
 }

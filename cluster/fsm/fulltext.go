@@ -23,6 +23,7 @@ func checkFullText(ctx context.Context, q state.Querier, path string) error {
 	for _, sizes := range tables {
 		name := strings.TrimSuffix(sizes, "_docsize")
 		vocabulary := "temp." + quote(name+"_tokens")
+		// indexed counts the tokens in the index itself, and expected sums the documents' sizes in tokens.
 		var indexed, expected int64
 		if err := q.QueryRowContext(ctx, fmt.Sprintf(`CREATE VIRTUAL TABLE %[1]s USING fts5vocab (main, %[2]s, row);
 			SELECT coalesce(sum(cnt), 0) FROM %[1]s`, vocabulary, quote(name))).Scan(&indexed); err != nil {
@@ -31,6 +32,7 @@ func checkFullText(ctx context.Context, q state.Querier, path string) error {
 		if err := state.Each(ctx, q, "document sizes", func(r state.Row) error {
 			var varints []byte // one for each column, with the most significant bits first
 			err := r.Scan(&varints)
+			// Each byte holds seven bits of a size. A byte without the top bit ends that size.
 			var size int64
 			for _, b := range varints {
 				size = size<<7 | int64(b&0x7f)

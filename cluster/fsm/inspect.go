@@ -104,6 +104,7 @@ func verifyFile(path string, reg *state.Registry) (Inspection, error) {
 	if err == nil {
 		isCreated, err = state.HasTable(ctx, tx, "meta")
 	}
+	// A database without the meta table is still empty, and its applied index is 0.
 	if isCreated {
 		cp, err = readCheckpoint(ctx, tx)
 	}
@@ -198,6 +199,7 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 
 // checkIntegrity runs SQLite's integrity_check.
 func checkIntegrity(ctx context.Context, q state.Querier, path string) error {
+	// The report lists at most three problems, or has the single row "ok".
 	problems, err := state.List(ctx, q, "integrity report", state.ScanColumn[string], `PRAGMA integrity_check(3)`)
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)

@@ -44,6 +44,8 @@ type table struct {
 
 // readLayout reads the layout from the database's schema.
 func readLayout(ctx context.Context, q state.Querier) (layout, error) {
+	// List the columns (c) of all ordinary tables (t), except meta, SQLite's own tables and derived
+	// tables. cid is the column's number, and hidden = 0 leaves out generated columns.
 	rows, err := q.QueryContext(ctx, `SELECT t.name, c.cid, c.name FROM pragma_table_list AS t, pragma_table_xinfo(t.name) AS c
 		WHERE t.schema = 'main' AND t.type = 'table' AND c.hidden = 0 AND t.name <> 'meta' AND t.name NOT LIKE 'sqlite\_%' ESCAPE '\'
 		AND t.name NOT IN (SELECT name FROM derived) ORDER BY t.name, c.cid`)

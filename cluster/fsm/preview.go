@@ -47,8 +47,10 @@ func (m *Machine) previewLatest(latest func() state.Command, now time.Time, f fu
 	m.previewMu.Lock()
 	defer m.previewMu.Unlock()
 	c := latest()
-	earlier, ok := m.reusePreview(c, now)
-	if !ok {
+	// earlier is set only if a remainder was applied to the open preview. That remainder is kept or
+	// undone below, depending on whether f succeeds.
+	earlier, reused := m.reusePreview(c, now)
+	if !reused {
 		if err := m.rebuildPreview(c, now); err != nil {
 			return fmt.Errorf("preview %s: %w", c.Kind(), err)
 		}
@@ -129,6 +131,8 @@ func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview
 	earlier = new(*p)
 	p.command = c
 	began := time.Now()
+	// If the remainder fails, report that the preview cannot be reused. The caller then rolls it back
+	// and applies all of c, which yields the error again if it is real.
 	if err := p.applyCommand(rest, now); err != nil {
 		return nil, false
 	}
@@ -176,6 +180,7 @@ func (m *Machine) rebuildPreview(c state.Command, now time.Time) (err error) {
 
 // applyCommand applies a copy of c, and stores its result.
 func (p *preview) applyCommand(c state.Command, now time.Time) error {
+	// Encode and decode the command, so that it is applied exactly as it would be from the log.
 	data, err := p.m.reg.Encode(c, now)
 	if err != nil {
 		return err

@@ -79,6 +79,7 @@ func (m *Machine) sync(ctx context.Context) (err error) {
 	if err := set("busy_timeout = 0"); err != nil {
 		return err
 	}
+	// Afterwards, restore the writer's usual settings (writerPragmas).
 	defer func() { err = errors.Join(err, set("busy_timeout = 5000"), set("synchronous = normal")) }()
 	if err := set("synchronous = full"); err != nil {
 		return err
@@ -116,6 +117,7 @@ func (m *Machine) Restore(rc io.ReadCloser) error {
 	if string(head) != referencePrefix {
 		return m.restoreCopy(r)
 	}
+	// 64 bytes are more than enough for the prefix, a 20-digit index and the newline.
 	text, err := io.ReadAll(io.LimitReader(r, 64))
 	if err != nil {
 		return fmt.Errorf("read snapshot: %w", err)

@@ -37,6 +37,7 @@ const exclusiveVFS = "vfs=unix-excl"
 
 // dsn returns the data source name for a database with the given settings.
 func dsn(path string, pragmas []string, extra ...string) string {
+	// _dqs=0 makes a double-quoted string literal an error, so that a misspelled name is not read as text.
 	q := url.Values{"_pragma": pragmas, "_dqs": {"0"}, "_error_rc": {"1"}}
 	for _, param := range extra {
 		k, v, _ := strings.Cut(param, "=")
@@ -62,8 +63,9 @@ func openPool(n int, d *sqlite.Driver, dsn string) *sql.DB {
 	return db
 }
 
-// fillPool opens n connections and their files. SQLite opens files for writing, which hangs with the
-// disk, so a reader that is opened on demand could keep viewers out.
+// fillPool opens n connections and their files in advance. SQLite opens its files for writing even
+// for a reader, and that blocks while the disk hangs. If connections were opened on demand, a hung
+// disk would therefore block the reads that viewers need.
 func fillPool(db *sql.DB, n int) error {
 	ctx := context.Background()
 	for range n {
@@ -72,6 +74,7 @@ func fillPool(db *sql.DB, n int) error {
 			return err
 		}
 		defer conn.Close() // only at the end, so that each round opens another
+		// Any read makes the connection open its files.
 		if _, err := conn.ExecContext(ctx, `PRAGMA schema_version`); err != nil {
 			return err
 		}

@@ -34,7 +34,8 @@ func Verify(token ca.Token) func(raw [][]byte) error {
 			}
 			chain = append(chain, c)
 		}
-		for _, c := range chain[min(1, len(chain)):] {
+		issuers := chain[min(1, len(chain)):] // everything after the leaf; the chain may be empty
+		for _, c := range issuers {
 			if ca.Digest(c) == token.Digest && c.IsCA && chain[0].CheckSignatureFrom(c) == nil {
 				return nil
 			}
@@ -53,6 +54,7 @@ func Verify(token ca.Token) func(raw [][]byte) error {
 func Ask(ctx context.Context, c Conn, token ca.Token, key *ecdsa.PrivateKey, self Self) (Credentials, error) {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
+	// When ctx ends, interrupt blocked reads and writes by moving the deadline into the past.
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
 	csr, err := ca.RequestFor(key)
 	if err != nil {
@@ -91,6 +93,7 @@ func Ask(ctx context.Context, c Conn, token ca.Token, key *ecdsa.PrivateKey, sel
 func (s *Store) Renew(ctx context.Context, c net.Conn) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
+	// When ctx ends, interrupt blocked reads and writes by moving the deadline into the past.
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
 	key, csr, err := s.renewalRequest()
 	if err != nil {

@@ -139,6 +139,8 @@ func (s *Server) Pair(ctx context.Context, c Conn, code Code, address string, ne
 	if err := send(c, resp); err != nil {
 		return fmt.Errorf("send credentials: %w", err)
 	}
+	// Wait for the node to confirm that it has stored its credentials. Clear the short read deadline
+	// that admit has set; ctx still limits the wait.
 	_ = c.SetReadDeadline(time.Time{})
 	if err := receive(c, &m, maxRequestSize); err != nil {
 		return fmt.Errorf("the node was admitted but did not confirm: %w", err)
@@ -161,9 +163,10 @@ type Pairing struct {
 func AcceptPairing(c Conn, code Code) (*Pairing, error) {
 	_ = c.SetDeadline(time.Now().Add(requestTimeout))
 	if err := code.checkProof(c, memberSide); err != nil {
-		_ = send(c, pairingMessage{}) // tells the member that the code is wrong
+		_ = send(c, pairingMessage{}) // an empty proof tells the member that the code is wrong
 		return nil, err
 	}
+	// The member is authenticated, so allow time for both the pairing and the join request after it.
 	_ = c.SetDeadline(time.Now().Add(2 * exchangeTimeout))
 	if err := code.sendProof(c, nodeSide); err != nil {
 		return nil, err

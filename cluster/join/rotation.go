@@ -39,6 +39,8 @@ func (s *Server) BeginRotation(ctx context.Context, self string, memberIDs []str
 	if r.replaces, err = currentCA.Seal(creds.Secret); err != nil {
 		return nil, err
 	}
+	// Store the current CA again with the new ciphertext. Commit succeeds only while its own
+	// ciphertext is stored, so this cancels all earlier rotations.
 	if err := s.members.ReplaceAuthority(ctx, authority.Sealed, authority.Certificate, r.replaces, memberIDs); err != nil {
 		return nil, err
 	}
@@ -68,6 +70,7 @@ func (r *Rotation) issue(csr []byte, node string) (successor, error) {
 func (r *Rotation) Prepare(ctx context.Context, c net.Conn, node string) error {
 	ctx, cancel := context.WithTimeout(ctx, exchangeTimeout)
 	defer cancel()
+	// When ctx ends, interrupt blocked reads and writes by moving the deadline into the past.
 	defer context.AfterFunc(ctx, func() { _ = c.SetDeadline(time.Unix(1, 0)) })()
 	m, err := receiveRotationMessage(c)
 	if err != nil {
@@ -78,6 +81,7 @@ func (r *Rotation) Prepare(ctx context.Context, c net.Conn, node string) error {
 		return err
 	}
 	if err = send(c, next); err == nil {
+		// Wait for the member to confirm that it has stored the credentials.
 		_, err = receiveRotationMessage(c)
 	}
 	if err != nil {

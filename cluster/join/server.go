@@ -64,6 +64,7 @@ func (s *Server) CreateCluster(ctx context.Context, self members.Node) error {
 			"Restore the data directory from a backup", authority.Cluster)
 	case hasCreds && creds.Joined:
 		return errNoState
+	// Credentials with a sealed CA key are left from an interrupted attempt, and are used again.
 	case !hasCreds || len(creds.Sealed) == 0:
 		if creds, err = s.createCredentials(self.ID); err != nil {
 			return err

@@ -115,6 +115,7 @@ func Open(dir string) (*Store, error) {
 	return s, nil
 }
 
+// damagedError reports an unreadable credentials file as damaged, unless only permission is missing.
 func (s *Store) damagedError(name string, err error) error {
 	path := filepath.Join(s.dir, name)
 	err = fmt.Errorf("read node credentials: %s: %w. Restore the data directory from a backup, "+
@@ -164,6 +165,7 @@ func (s *Store) prepareActivation(c *Credentials) (activate func(), err error) {
 	// The chain includes the CA, because a joining node knows only its digest.
 	chain := [][]byte{c.Leaf, c.Authority}
 	if c.next != nil {
+		// While the CA is being replaced, trust both CAs and present a certificate from each.
 		next, err := x509.ParseCertificate(c.next.Authority)
 		if err != nil {
 			return nil, err
@@ -280,10 +282,12 @@ func (s *Store) issueTime() time.Time {
 // If the clock is far ahead, even a new certificate looks that old, so Due allows only one renewal
 // a day.
 func (s *Store) Due() bool {
-	now := s.issueTime().Round(0)
+	now := s.issueTime().Round(0) // drop the monotonic reading, to compare wall clock times
 	s.mu.RLock()
 	defer s.mu.RUnlock()
-	return s.cert != nil && now.After(s.cert.Leaf.NotAfter.Add(-ca.NodeLife/2)) && now.Sub(s.renewedAt).Abs() > 24*time.Hour
+	isHalfExpired := s.cert != nil && now.After(s.cert.Leaf.NotAfter.Add(-ca.NodeLife/2))
+	renewedRecently := now.Sub(s.renewedAt).Abs() <= 24*time.Hour
+	return isHalfExpired && !renewedRecently
 }
 
 // renewalRequest returns a certificate request for a new key. While the CA is being replaced it

@@ -59,6 +59,8 @@ func (s *Store) SwitchAuthority(authority []byte) (changed bool, err error) {
 	if !c.adoptSuccessor(authority) {
 		return false, nil
 	}
+	// Use the new credentials before saving them, so that a failing disk cannot keep the old CA in
+	// use. c.next stays set until the files are written, so that another call can retry.
 	if err := s.activate(c); err != nil {
 		return false, err
 	}

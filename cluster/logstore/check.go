@@ -26,6 +26,7 @@ func check(r io.ReaderAt, size int64) (checkResult, error) {
 		return c, err
 	}
 	var buckets []element
+	// The root holds the buckets. Walk it with no bounds on the keys (nil, nil), from depth 0.
 	if err := t.walk(t.meta.root, nil, nil, 0, func(e element) error {
 		buckets = append(buckets, e)
 		return nil

@@ -72,6 +72,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 		if l.Index != first+uint64(i) {
 			return fmt.Errorf("%w: entry %d should follow entry %d", ErrGap, l.Index, first+uint64(i)-1)
 		}
+		// Estimate the space in the file: the entry, bbolt's element header and the 8-byte key.
 		size += entryHeaderSize + elementSize + 8 + len(l.Extensions) + len(l.Data)
 	}
 	last := logs[len(logs)-1].Index
@@ -88,6 +89,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 		}
 		for _, l := range slices.Backward(logs) {
 			if l.Type == raft.LogCommand {
+				// Record the last command's index, from which Salvage can tell whether any were lost.
 				return recordLastCommand(tx, l.Index)
 			}
 		}
@@ -95,7 +97,7 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	}); err != nil {
 		return err
 	}
-	s.first.CompareAndSwap(0, first)
+	s.first.CompareAndSwap(0, first) // changes only if the log was empty
 	s.last.Store(last)
 	return nil
 }
@@ -131,13 +133,14 @@ func (s *Store) DeleteRange(low, high uint64) error {
 	defer s.writeMu.Unlock()
 	first, last := s.first.Load(), s.last.Load()
 	if first == 0 || high < first || low > last || low > high {
-		return s.Err()
+		return s.Err() // nothing to delete; nil unless the store has failed
 	}
 	low, high = max(low, first), min(high, last)
 	if low > first && high < last {
 		return fmt.Errorf("%w: cannot delete entries %d to %d from the middle", ErrGap, low, high)
 	}
-	if err := s.write(0, func(tx *bbolt.Tx) error {
+	const addedBytes = 0
+	if err := s.write(addedBytes, func(tx *bbolt.Tx) error {
 		b := tx.Bucket(logBucket)
 		b.FillPercent = 1
 		if err := s.dropAfter(b, last); err != nil {

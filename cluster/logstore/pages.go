@@ -37,6 +37,8 @@ type meta struct {
 // parseMeta decodes and verifies a meta page. b starts after the page header.
 func parseMeta(b []byte) (meta, bool) {
 	le := binary.LittleEndian
+	// Offsets: 0 magic, 4 version, 8 page size, 16 root, 32 freelist, 40 page count, 48 transaction
+	// ID, and 56 the FNV-1a checksum of everything before it.
 	h := fnv.New64a()
 	_, _ = h.Write(b[:metaSize-8])
 	if le.Uint32(b) != metaMagic || le.Uint32(b[4:]) != metaVersion || le.Uint32(b[8:]) != pageSize || le.Uint64(b[56:]) != h.Sum64() {
@@ -93,13 +95,15 @@ func openTree(r io.ReaderAt, size int64) (*pageTree, error) {
 	switch {
 	case !valid[newest]: // damage to the older page is harmless; the next write replaces it
 		return nil, fmt.Errorf("invalid meta page %d", newest)
+	// The two pages belong to consecutive transactions, and transaction n uses page n%2.
 	case metas[1-newest].txID+1 != m.txID || m.txID%2 != uint64(newest):
 		return nil, fmt.Errorf("meta pages have inconsistent transaction IDs %d and %d", metas[0].txID, metas[1].txID)
+	// Even an empty file has two meta pages, a freelist and a root.
 	case m.pageCount < 4 || m.pageCount > uint64(size)/pageSize:
 		return nil, fmt.Errorf("invalid page count %d for a file of %d bytes", m.pageCount, size)
 	}
 	t := &pageTree{r: r, meta: m, used: make([]bool, m.pageCount)}
-	t.used[0], t.used[1] = true, true
+	t.used[0], t.used[1] = true, true // the meta pages
 	return t, nil
 }
 
@@ -240,6 +244,8 @@ func (t *pageTree) walk(id uint64, low, high []byte, depth int, visit func(eleme
 // walkBucket visits every element of the bucket e. A small bucket is stored inline in e's value.
 func (t *pageTree) walkBucket(e element, visit func(element) error) error {
 	le := binary.LittleEndian
+	// The header holds the root page (0 for an inline bucket) and a sequence number, which the Store
+	// never uses and which must therefore be 0.
 	if !e.isBucket || len(e.value) < bucketHeaderSize || le.Uint64(e.value[8:]) != 0 {
 		return fmt.Errorf("invalid bucket %q", e.key)
 	}
@@ -250,6 +256,7 @@ func (t *pageTree) walkBucket(e element, visit func(element) error) error {
 		return t.walk(root, nil, nil, 0, visit)
 	}
 	b := e.value[bucketHeaderSize:]
+	// An inline page has 0 as its ID (offset 0) and no overflow pages (offset 12).
 	if len(b) < pageHeaderSize || le.Uint64(b) != 0 || le.Uint32(b[12:]) != 0 {
 		return fmt.Errorf("bucket %q has an invalid header", e.key)
 	}
@@ -283,7 +290,7 @@ func (t *pageTree) markFreelist() error {
 		return fmt.Errorf("page %d is not a freelist page", t.meta.freelist)
 	}
 	n, ids := uint64(le.Uint16(b[10:])), b[pageHeaderSize:]
-	// The count does not fit in the page header, so bbolt stores it as the first element.
+	// 0xffff means that the count does not fit in the page header, and is the first element instead.
 	if n == 0xffff {
 		n, ids = le.Uint64(ids), ids[8:]
 	}

@@ -57,10 +57,13 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 		applied:  applied,
 	}
 	pages := pageTree{r: r, meta: meta{pageCount: uint64(size / pageSize)}, used: make([]bool, size/pageSize)}
-	for id := uint64(2); id < pages.meta.pageCount; id++ {
-		clear(pages.used) // a free page's overflow pages may have been reused
+	for id := uint64(2); id < pages.meta.pageCount; id++ { // pages 0 and 1 are the meta pages
+		// readPage rejects a page that it has seen before. Forget those pages, because the overflow
+		// pages of a free page may have been reused, and must then be read again on their own.
+		clear(pages.used)
 		if b, err := pages.readPage(id); err == nil {
-			s.scanLeaf(b, false)
+			const isInlineBucket = false
+			s.scanLeaf(b, isInlineBucket)
 		}
 	}
 	var term uint64
@@ -128,6 +131,7 @@ func (s *scanner) addEntry(l *raft.Log) {
 	if l.Type == raft.LogCommand && l.Index <= s.applied {
 		l.Data, l.Extensions = nil, nil
 	}
+	// Free pages can hold an overwritten entry with the same index. The later term is the valid one.
 	if old := s.byIndex[l.Index]; old == nil || old.Term < l.Term {
 		s.byIndex[l.Index] = l
 	}

@@ -20,7 +20,8 @@ func (s *Store) Set(key, value []byte) error {
 	if old != nil && bytes.Equal(old, value) {
 		return nil
 	}
-	return s.write(0, func(tx *bbolt.Tx) error { return put(tx, key, value) })
+	const addedBytes = 0 // a small value usually fits in existing pages, so try even on a full disk
+	return s.write(addedBytes, func(tx *bbolt.Tx) error { return put(tx, key, value) })
 }
 
 // Stage defers storing a value until the next write of any kind, and stores it atomically with that
@@ -64,6 +65,7 @@ func (s *Store) getStored(key []byte) (value []byte, err error) {
 		if err != nil {
 			return s.fail(damagedError(s.path, "%v", err))
 		}
+		// Copy v, which is valid only during the transaction. An empty value must not become nil.
 		value = append([]byte{}, v...)
 		return nil
 	})

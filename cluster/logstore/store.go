@@ -177,7 +177,8 @@ func (s *Store) fail(err error) error {
 // catchPanic calls f, and converts a panic in bbolt or a fault in the mapped file to a permanent
 // ErrDamaged.
 func (s *Store) catchPanic(f func() error) (err error) {
-	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	previousSetting := debug.SetPanicOnFault(true)
+	defer debug.SetPanicOnFault(previousSetting)
 	defer func() {
 		if p := recover(); p != nil {
 			s.panicked.Store(true)
@@ -214,12 +215,14 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 	return s.catchPanic(func() error {
 		committing := false
 		err := s.db.Update(func(tx *bbolt.Tx) error {
+			// The margin is a rough allowance for partly filled pages and for the pages that bbolt copies.
 			sizeWithMargin := tx.Size() + 2*int64(size) + allocationStep/4
 			// A change that adds nothing can usually reuse pages, so it is attempted even on a full
 			// disk.
 			if err := s.allocate(sizeWithMargin); err != nil && (size > 0 || !IsFull(err)) {
 				return fmt.Errorf("allocate space for raft log: %w", err)
 			}
+			// Note that the stored index of the last command is still correct, for a later Salvage.
 			if err := renewRecord(tx); err != nil {
 				return err
 			}
@@ -238,6 +241,7 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 			clear(s.staged)
 			s.stagedMu.Unlock()
 			return nil
+		// The change failed before anything was written, so the store remains usable.
 		case !committing:
 			return err
 		case IsFull(err):

@@ -52,8 +52,12 @@ func (t *pageTree) rootProvesTail() bool {
 		return nil
 	})
 	recorded := values[string(lastCommandKey)] != nil && bytes.Equal(values[string(recordTxKey)], entryKey(t.meta.txID))
-	return recorded || t.walkBucket(buckets[0], new(checkResult).add) == nil ||
-		t.lastLeafHasCommand(binary.LittleEndian.Uint64(buckets[0].value))
+	if recorded {
+		return true
+	}
+	allEntriesIntact := t.walkBucket(buckets[0], new(checkResult).add) == nil
+	entriesRootPage := binary.LittleEndian.Uint64(buckets[0].value)
+	return allEntriesIntact || t.lastLeafHasCommand(entriesRootPage)
 }
 
 // lastLeafHasCommand reports whether the last leaf under a page is intact and holds a command.
@@ -96,10 +100,11 @@ func (t *pageTree) hasAllLeaves() (hasEntries bool) {
 			continue
 		}
 		for _, e := range elements {
-			if _, err := decodeStable(e.key, e.value); err != nil { // entries have the same checksum
+			// Log entries use the same checksum as stable values, so decodeStable verifies both.
+			if _, err := decodeStable(e.key, e.value); err != nil {
 				return false
 			}
-			hasEntries = hasEntries || e.key[0] == 0 // an index; stable keys are text
+			hasEntries = hasEntries || e.key[0] == 0 // an entry's index starts with 0; stable keys are text
 		}
 	}
 	return hasEntries
@@ -135,7 +140,7 @@ func mayHideWrite(r io.ReaderAt, transactions [][]byte) bool {
 	_, m, ok0 := readMeta(r, 0)
 	_, m1, ok1 := readMeta(r, 1)
 	if ok0 == ok1 {
-		return !ok0
+		return !ok0 // two valid pages hide nothing, and two damaged pages could hide anything
 	}
 	if ok1 {
 		m = m1

@@ -129,6 +129,7 @@ func (a admitNode) isMember(tx *state.Tx) (exists, isRetry bool, err error) {
 	var text string
 	err = tx.QueryRow(`SELECT facts FROM member WHERE id = ?`, a.ID).Scan(&text)
 	if err != nil {
+		// With nil as its last argument, RowError treats a missing row as no error.
 		return false, false, state.RowError(err, "node", nil)
 	}
 	var previous storedNode
@@ -166,6 +167,7 @@ func neverConnected(tx *state.Tx) (ids []string, err error) {
 			return err
 		}
 		err := json.Unmarshal([]byte(text), &record)
+		// The token is cleared when the node first connects.
 		if record.Token != "" {
 			ids = append(ids, id)
 		}

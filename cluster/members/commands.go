@@ -108,6 +108,7 @@ func (n nodeInfo) valid() bool {
 	if len(n.Name) == 0 || textTooLong || listTooLong {
 		return false
 	}
+	// The capacity limit makes append copy the addresses instead of writing into their array.
 	for _, a := range append(n.Addresses[:len(n.Addresses):len(n.Addresses)], n.RTMP...) {
 		if len(a) == 0 || len(a) > 300 {
 			return false

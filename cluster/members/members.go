@@ -117,6 +117,7 @@ func (m *Members) readNodes(ctx context.Context) ([]Node, error) {
 			n.Wire = info.Wire
 			n.Command = info.Command
 			n.Schemas = info.Schemas
+			// The record keeps the join token's ID only until the node first connects.
 			n.Joined, n.Expected = time.UnixMilli(joined).UTC(), info.Token != ""
 			return n, err
 		}, `SELECT id, facts, role, draining, joined FROM member ORDER BY id`)
@@ -129,6 +130,7 @@ func (m *Members) Authority(ctx context.Context) (a Authority, ok bool, err erro
 		row := q.QueryRowContext(ctx, `SELECT cluster, certificate, sealed FROM member_authority`)
 		return row.Scan(&a.Cluster, &a.Certificate, &a.Sealed)
 	})
+	// With nil as its last argument, RowError treats a missing row as no error.
 	return a, err == nil, state.RowError(err, "cluster CA", nil)
 }
 

@@ -27,6 +27,7 @@ func versionGuard(tx *state.Tx, target state.Versions, proposerID string) error 
 	if tx.Versions().Schemas["members"] == 0 {
 		return nil // the member table does not exist yet
 	}
+	// The facts column holds a node's nodeInfo as JSON.
 	const query = `SELECT facts FROM member WHERE id <> ? ORDER BY id`
 	members, err := state.List(context.Background(), tx, "node versions", scanNodeInfo, query, proposerID)
 	for _, info := range members {

@@ -14,6 +14,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A claim makes a node the owner of a stream, and starts a new epoch. It also reserves a block of
+// HLS media sequence numbers. The cursor is the furthest position that the stream has reached, and
+// the shadow is the standby node that receives all of its media. A provisional claim is one that was
+// made without quorum.
+
 const (
 	// claimTimeout limits each of a claim's waits for quorum: the read barrier, if it needs one, and
 	// the proposal. Encoders give up after a few seconds, and a provisional claim needs no quorum.
@@ -36,10 +41,12 @@ func (s *Store) Claim(ctx context.Context, live media.LiveID) (media.Epoch, medi
 // waits for as long as ctx allows. ClaimIf implements broadcast.Cluster.
 func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (media.Epoch, media.Position, error) {
 	nonce := uuid.NewString()
+	// terms.Last, if set, is the epoch that the caller expects to be the current one.
 	if s.Alone() && terms.Last == nil {
 		c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
 		s.mu.Lock()
 		if h := s.held[live]; h != nil { // this process has claimed the stream before
+			// A cursor needs no stream ID, because the command has one.
 			cursor := newMark("", h.epoch.N, h.position)
 			// A provisional epoch (P > 0) may have used sequence numbers above the reservation. Its
 			// position is included but is not marked as exact, because other nodes may have

@@ -24,6 +24,7 @@ type claimRow struct {
 
 // readClaim returns a stream's row, with epoch 0 if the stream was never claimed.
 func readClaim(ctx context.Context, q state.Querier, live media.LiveID) (claimRow, error) {
+	// A stream that has a row was claimed before, so earlier segments may exist (Listed).
 	row := claimRow{streamMark: streamMark{Live: live, Listed: true}}
 	err := q.QueryRowContext(ctx, `SELECT epoch, segment, discontinuities, part_target, audio_part_target,
 		node, nonce, shadow, began, began_discontinuities
@@ -82,6 +83,8 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 	}
 	m := c.start(&r)
 	m.Epoch++
+	// Store the end of the reservation as the start of the next epoch. The began columns keep the
+	// start of this epoch, so that a retry can return it.
 	if err := m.advanced(c.Spare).save(tx); err != nil {
 		return nil, err
 	}
@@ -115,6 +118,7 @@ type releaseCommand struct {
 func (releaseCommand) Kind() string { return "session.live.release/2" }
 
 func (r releaseCommand) Apply(tx *state.Tx) (any, error) {
+	// Store the positions with 0 sequence numbers reserved, which gives back the unused ones.
 	changedCount, err := advanceMarks(tx, r.Marks, 0)
 	if err != nil {
 		return nil, err

@@ -68,7 +68,8 @@ func (m streamMark) position() media.Position {
 	}
 }
 
-// advanced returns m advanced by n sequence numbers and discontinuities.
+// advanced returns m advanced by n sequence numbers. It advances the count of discontinuities by n
+// too, because each of those segments could be a discontinuity.
 func (m streamMark) advanced(n uint64) streamMark {
 	m.Segment += n
 	m.Discontinuities += n
@@ -78,6 +79,7 @@ func (m streamMark) advanced(n uint64) streamMark {
 // loadMark returns the mark at which a stream's next epoch starts. Its epoch is 0 if the stream was
 // never claimed.
 func loadMark(tx *state.Tx, live media.LiveID) (streamMark, error) {
+	// A stream that has a row was claimed before, so earlier segments may exist (Listed).
 	m := streamMark{Live: live, Listed: true}
 	err := tx.QueryRow(`SELECT epoch, segment, discontinuities, part_target, audio_part_target FROM claim WHERE live = ?`, live).
 		Scan(&m.Epoch, &m.Segment, &m.Discontinuities, &m.PartTarget, &m.AudioPartTarget)

@@ -105,6 +105,7 @@ func parseResponse(line []byte) (response, error) {
 	badTarget := resp.Position.PartTarget < 0 || resp.Position.AudioPartTarget < 0
 	badPosition := resp.Position.Segment > maxSequence || resp.Position.Discontinuities > maxSequence
 	badOmitted := max(resp.Omitted.Segments, resp.Omitted.Discontinuities, resp.Omitted.Fillers) > maxSequence || resp.Omitted.Away < 0
+	// Only a provisional epoch (P > 0), which was claimed without quorum, names its node (By).
 	badEpoch := resp.N > maxSequence || (resp.P == 0) != (resp.By == "")
 	if badSilence || badTarget || badPosition || badOmitted || badEpoch {
 		return response{}, fmt.Errorf("%w: out of range", errInvalidMessage)
@@ -132,11 +133,14 @@ func (s *Store) reply(q query) response {
 	}
 	epoch, pos, seen := s.localPosition(q.Live)
 	if seen {
-		resp.HasStream, resp.N, resp.P, resp.By, resp.Position = true, epoch.N, epoch.P, epoch.Node, newMark("", epoch.N, pos)
+		resp.HasStream = true
+		resp.N, resp.P, resp.By = epoch.N, epoch.P, epoch.Node
+		resp.Position = newMark("", epoch.N, pos) // without the stream's ID, which the requester knows
 		resp.Omitted = pos.Omitted
 	}
 	if l := s.localSource(); l != nil {
 		silence, feeding := l.Feeding(q.Live)
+		// Report at most a day of silence, because parseResponse rejects more.
 		resp.HasEncoder, resp.SilenceMillis = feeding, min(silence, 24*time.Hour).Milliseconds()
 	}
 	return resp
@@ -216,7 +220,8 @@ func (s *Store) queryAll(ctx context.Context, q query, extra ...string) peerResp
 		wg sync.WaitGroup
 	)
 	for _, node := range slices.Compact(nodes) {
-		if node == "" || node == s.self || node == q.Node && q.Live == "" || !s.peers.Alive(node) {
+		isSubjectOfQuery := node == q.Node && q.Live == ""
+		if node == "" || node == s.self || isSubjectOfQuery || !s.peers.Alive(node) {
 			continue
 		}
 		wg.Go(func() {

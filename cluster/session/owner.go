@@ -128,6 +128,7 @@ func (s *Store) chooseShadow(live media.LiveID, row *claimRow) string {
 	if len(nodes) == 0 {
 		return ""
 	}
+	// Otherwise choose by hashing the stream's ID, which spreads the streams over the nodes.
 	return rendezvous.Rank(string(live), nodes)[0]
 }
 

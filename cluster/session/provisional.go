@@ -21,6 +21,10 @@ import (
 	"shoal/internal/sys/diskio"
 )
 
+// A provisional claim lets a node accept a stream without quorum, and is committed later. An epoch
+// has two numbers: N counts the stream's committed claims, and P the provisional claims since the
+// last of them. P is therefore 0 in a committed epoch.
+
 // silenceThreshold is how long an encoder must be silent before it counts as absent.
 const silenceThreshold = 3 * time.Second
 
@@ -55,13 +59,16 @@ func (s *Store) Provisional(ctx context.Context, live media.LiveID) (media.Epoch
 	epoch = epochAtLeast(epoch, media.Epoch{N: record.Epoch, P: record.P})
 	pos = maxPosition(pos, record.position())
 	epoch.P++
-	if err := s.provisional.write(provisionalRecord{newMark(live, epoch.N, pos).advanced(reservationSize), epoch.P}); err != nil {
+	reservationEnd := newMark(live, epoch.N, pos).advanced(reservationSize)
+	if err := s.provisional.write(provisionalRecord{reservationEnd, epoch.P}); err != nil {
 		return media.Epoch{}, media.Position{}, err
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	held := s.heldClaimFor(live)
 	held.epoch, held.position, held.reservedBelow = epoch, pos, pos.Segment+reservationSize
+	// CommitClaim will use this nonce. Keep the nonce of an earlier claim with an unknown outcome, so
+	// that the claim is recognized as this node's if it commits late.
 	if held.nonce == "" {
 		held.nonce = uuid.NewString()
 	}
@@ -137,8 +144,7 @@ func (s *Store) tryCommitClaim(
 		held = *current
 	}
 	s.mu.Unlock()
-	// An epoch's N counts the committed claims, and its P the provisional claims since then.
-	if held.epoch.P == 0 {
+	if isCommitted := held.epoch.P == 0; isCommitted {
 		return media.Epoch{}, media.Position{}, errSettled
 	}
 	row, err := s.cachedClaim(ctx, live)
@@ -194,10 +200,12 @@ func (s *Store) checkOwnerHasNoEncoder(ctx context.Context, row *claimRow, peers
 		}
 	}
 	switch {
+	// There is no other owner, or the owner has responded and the loop above found no encoder.
 	case row.owner == "" || row.owner == s.self || peers.responded[row.owner]:
 		return nil
 	case s.Alive(row.owner):
 		return fmt.Errorf("%w: the node that owns the stream is not responding", state.ErrUnavailable)
+	// Another node can still reach the owner, which may therefore have an encoder.
 	case !s.Dead(ctx, row.owner):
 		return broadcast.ErrSuperseded
 	}
@@ -230,7 +238,8 @@ func (s *Store) reserveLocally(marks []streamMark) error {
 		return nil
 	}
 	for _, m := range marks {
-		if err := s.provisional.write(provisionalRecord{m.advanced(reservationSize), 0}); err != nil {
+		const committedEpoch = 0 // the value of P
+		if err := s.provisional.write(provisionalRecord{m.advanced(reservationSize), committedEpoch}); err != nil {
 			return err
 		}
 	}

@@ -199,7 +199,7 @@ func (s *Store) Run(ctx context.Context, log *slog.Logger) error {
 		}
 		err := s.reserve(ctx)
 		if ctx.Err() != nil {
-			continue
+			continue // the select above then releases the claims
 		}
 		if failed := err != nil; failed != failing {
 			failing = failed
@@ -222,6 +222,7 @@ func (s *Store) reserve(ctx context.Context) error {
 	if err := s.extendProvisional(); err != nil {
 		return err
 	}
+	// The remaining claims are the committed ones, whose epochs have no provisional number (P).
 	marks := s.marks(func(h *heldClaim) bool { return h.epoch.P == 0 && h.needsReservation() })
 	if len(marks) == 0 {
 		return nil
@@ -232,6 +233,7 @@ func (s *Store) reserve(ctx context.Context) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for _, m := range marks {
+		// Skip a stream that has been claimed again since its mark was taken.
 		if h := s.held[m.Live]; h.epoch == (media.Epoch{N: m.Epoch}) {
 			h.reservedBelow = max(h.reservedBelow, m.Segment+reservationSize)
 		}
@@ -258,7 +260,8 @@ func (s *Store) release(ctx context.Context) error {
 		return nil
 	}
 	if errors.Is(err, state.ErrDiskFailed) {
-		s.log.Warn("failed to release stream claims", "error", err) // as after a crash
+		// Do not fail the shutdown. The next claim continues after the reservation, as after a crash.
+		s.log.Warn("failed to release stream claims", "error", err)
 		return nil
 	}
 	if err != nil {

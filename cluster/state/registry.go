@@ -175,6 +175,7 @@ func (r *Registry) Decode(data []byte) (Command, time.Time, error) {
 	if err := d.Decode(v.Interface()); err != nil {
 		return nil, time.Time{}, fmt.Errorf("decode %q: %w: %w", e.Kind, ErrUnknownKind, err)
 	}
+	// Return a pointer to the decoded struct if the pointer is a Command, and otherwise the struct.
 	c, ok := v.Interface().(Command)
 	if !ok {
 		c = v.Elem().Interface().(Command)

@@ -23,13 +23,14 @@ var plainLetters = strings.NewReplacer(
 // tables, but must never be stored in replicated rows. Changing the rules requires a schema step
 // that rebuilds the search index.
 func SearchFold(text string) string {
-	if utf8.RuneCountInString(text) == len(text) {
+	if isASCII := utf8.RuneCountInString(text) == len(text); isASCII {
 		return strings.ToLower(text)
 	}
-	text = plainLetters.Replace(cases.Fold().String(norm.NFKD.String(text)))
+	decomposed := norm.NFKD.String(text) // separates accents from letters, and splits ligatures
+	text = plainLetters.Replace(cases.Fold().String(decomposed))
 	return norm.NFC.String(strings.Map(func(r rune) rune {
-		// Drop combining marks where they are optional, which is in Latin, Greek, Cyrillic, Hebrew
-		// and Arabic, which end at U+06FF. In Indic scripts and kana, they distinguish words.
+		// Drop the combining marks up to U+06FF. They belong to Latin, Greek, Cyrillic, Hebrew and
+		// Arabic, where they are optional. In Indic scripts and kana, marks distinguish words.
 		if r >= 0x300 && r <= 0x6ff && unicode.Is(unicode.Mn, r) {
 			return -1
 		}

@@ -63,6 +63,8 @@ func (r tableReader) NotifyChanges(ctx context.Context, c chan<- struct{}) bool 
 
 // RequireTable is like Tx.RequireTable, for use outside a command.
 func RequireTable(ctx context.Context, r Reader, table string) error {
+	// Read nothing. Find returns ErrNotYet if the TableReader skips the function, as it does while the
+	// table is missing.
 	_, err := Find(ctx, TableReader(r, table), ErrNotYet, func(Querier) (any, error) { return nil, nil })
 	return err
 }

@@ -18,7 +18,8 @@ var errBusy = errors.New("too many connections")
 // still be spoofed.
 func (t *Transport) admit(ctx context.Context, info *quic.ClientInfo) (context.Context, error) {
 	if t.isMemberAddr(info.RemoteAddr) {
-		return ctx, nil // a flood must not partition the cluster
+		// Members are exempt from the limits, so that a flood of other clients cannot lock them out.
+		return ctx, nil
 	}
 	release, ok := t.guestSlots.Take(info.RemoteAddr)
 	if !ok {
@@ -96,7 +97,8 @@ func (t *Transport) serveMember(ctx context.Context, conn carrier.Conn, k linkKi
 	if err != nil {
 		_ = conn.CloseWithError(t.closeReason(err))
 		if closed, ok := errors.AsType[*quic.ApplicationError](err); ok && closed.Remote && carrier.IsTCP(conn) {
-			return // the dialer has chosen another of its attempts
+			// A TCP dialer races several attempts and closes those that lose. That is no rejection.
+			return
 		}
 		t.metrics.refused.WithLabelValues(reasonLabel(err)).Inc()
 		t.opts.Log.Debug("cluster connection rejected", "reason", reasonLabel(err), "error", err)
@@ -118,7 +120,8 @@ func (t *Transport) acceptLink(ctx context.Context, conn carrier.Conn, k linkKin
 	if k == kindRaft && !t.raftOpen() {
 		return nil, nil, ErrSevered
 	}
-	l := newLink(t, p, k, conn, false)
+	const isDialer = false
+	l := newLink(t, p, k, conn, isDialer)
 	l.isGuest = conn.Context().Value(guestKey{}) != nil
 	if err := l.exchangeHellos(ctx); err != nil {
 		return nil, nil, err

@@ -71,7 +71,8 @@ func (p *peer) dial(ctx context.Context, k linkKind, targets []string) (*link, e
 // frames.
 func (p *peer) establishLink(ctx context.Context, conn carrier.Conn, k linkKind) (*link, error) {
 	err := p.verify(conn.ConnectionState().TLS)
-	l := newLink(p.t, p, k, conn, true)
+	const isDialer = true
+	l := newLink(p.t, p, k, conn, isDialer)
 	if err == nil {
 		err = l.exchangeHellos(ctx)
 	} else if p.t.isUnknownMember(conn) {

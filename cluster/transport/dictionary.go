@@ -44,7 +44,7 @@ func newDictionary(a, b string) *dictionary {
 		d.words = append(d.words, []byte(word))
 	}
 	for i, word := range d.words {
-		// Abbreviating any other word would save nothing.
+		// Skip words that are no longer than their two-byte code, or that start with escapeByte.
 		if len(word) > 2 && word[0] != escapeByte {
 			d.byFirstByte[word[0]] = append(d.byFirstByte[word[0]], uint8(i))
 		}

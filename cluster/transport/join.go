@@ -170,6 +170,7 @@ func dialEitherCarrier(
 	}
 	var failure error
 	for _, addr := range addrs {
+		// A stream limit of -1 means that the other side may not open any streams.
 		conn, err := transport.Dial(quicCtx, addr, conf, &quic.Config{
 			InitialPacketSize:    listen.QUICPacketSize,
 			HandshakeIdleTimeout: dialTimeout, MaxIdleTimeout: joinTimeout, MaxIncomingStreams: -1, MaxIncomingUniStreams: -1,

@@ -65,6 +65,7 @@ func (c *stream) Switching() bool {
 	p := c.link.peer
 	p.mu.Lock()
 	defer p.mu.Unlock()
+	// Allow time for two attempts to dial the lane.
 	return !c.link.kind.isLane() && time.Since(p.lossySince) < 2*dialTimeout
 }
 
@@ -81,7 +82,7 @@ func (p *peer) markLossy() {
 	if !known {
 		p.t.opts.Log.Info("packet loss limits QUIC; trying TCP for media", "node", p.id)
 		p.wakeDialers()
-		time.AfterFunc(dialBackDelay, p.wakeDialers)
+		time.AfterFunc(dialBackDelay, p.wakeDialers) // again when mayDialBack turns true
 	}
 }
 

@@ -88,6 +88,7 @@ func (l *link) exchangeHellos(ctx context.Context) error {
 	if err := l.checkHello(); err != nil {
 		return err
 	}
+	// The peer is a verified member, so lift the byte limit of an unauthenticated TCP connection.
 	carrier.Trust(l.conn)
 	if !l.isDialer {
 		if _, err := l.control.Write(local.append(nil)); err != nil {
@@ -197,7 +198,9 @@ func (l *link) readControl() error {
 			return err
 		}
 		if l.kind == kindPeer {
-			l.peer.recordHeartbeat(l, body, kind == frameSoftState)
+			// Every frame counts as a heartbeat.
+			hasSoftState := kind == frameSoftState
+			l.peer.recordHeartbeat(l, body, hasSoftState)
 		}
 		if kind == frameLossy {
 			l.peer.markLossy()
@@ -218,7 +221,8 @@ func (l *link) sendHeartbeats() {
 			l.peer.closeAll(codeBye, "", kindLive, kindBulk)
 			return
 		}
-		// A TCP link stays usable until it closes, in case the QUIC link that replaced it fails.
+		// Send heartbeats on the active link, and also on a TCP link that QUIC has replaced. That keeps
+		// the TCP link usable in case the QUIC link fails.
 		if l.peer.isActive(l) || carrier.IsTCP(l.conn) {
 			frame := []byte{frameHeartbeat}
 			soft := l.t.softState.Load()
@@ -227,7 +231,7 @@ func (l *link) sendHeartbeats() {
 			}
 			if monitor.NeedsTCP(l.conn.ConnectionStats(), time.Now()) {
 				l.peer.markLossy()
-				frame = append(frame, frameLossy, 0)
+				frame = append(frame, frameLossy, 0) // 0 is the length of the frame's empty body
 			}
 			if _, err := l.control.Write(frame); err != nil {
 				return // readControl fails too

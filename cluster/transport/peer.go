@@ -119,8 +119,9 @@ func (p *peer) add(l *link) bool {
 		involvesTCP := carrier.IsTCP(l.conn) || carrier.IsTCP(other.conn)
 		endsOutage := l.kind == kindPeer && !p.alive
 		if endsOutage && involvesTCP && !carrier.ReceivedWithin(other.conn, deadAfter) {
-			// After an outage, TCP waits for seconds before it retransmits, and it does not survive
-			// a change of address. If only TCP works, the QUIC links are dead.
+			// The new link ends an outage, and the other link is still silent, so close the other one.
+			// A TCP link would take seconds to retransmit, and cannot survive a change of address. A
+			// QUIC link is presumably dead if the new link had to use TCP.
 			stale = append(stale, other)
 		}
 	}
@@ -130,7 +131,7 @@ func (p *peer) add(l *link) bool {
 		p.lastHeartbeat = time.Now()
 		// An incoming link makes this node's own dial attempt unnecessary. Cancel the attempt only
 		// if the link has the preferred direction. Otherwise both sides could cancel.
-		if p.cancelDial != nil && !l.isDialer && p.preferred(false) {
+		if p.cancelDial != nil && !l.isDialer && p.preferred(l.isDialer) {
 			p.cancelDial()
 		}
 	}
@@ -157,6 +158,8 @@ func (p *peer) drop(l *link, err error) {
 	changed := p.selectLinks(time.Now())
 	if l.kind == kindPeer && !p.alive {
 		p.err = err
+		// A long round-trip time means that the peer is outside the local network. Record the loss, so
+		// that the peer is redialed without backoff for a while (see inOutage).
 		if stats.MinRTT >= minLineRTT {
 			p.lineLostAt = time.Now()
 		}
@@ -172,7 +175,8 @@ func (p *peer) selectLinks(now time.Time) (changed bool) {
 	for k := range p.active {
 		var best *link
 		for _, l := range p.links {
-			if l.kind == linkKind(k) && l.usable(now) && l.conn.Context().Err() == nil && (best == nil || p.isBetterLink(l, best)) {
+			isCandidate := l.kind == linkKind(k) && l.usable(now) && l.conn.Context().Err() == nil
+			if isCandidate && (best == nil || p.isBetterLink(l, best)) {
 				best = l
 			}
 		}
@@ -263,6 +267,7 @@ func (p *peer) nextCheck(now time.Time) time.Duration {
 	}
 	next := deadAfter
 	if l := p.active[kindPeer]; l != nil {
+		// Check when the heartbeat becomes overdue. The result must be positive, because 0 means never.
 		next = max(l.lastHeartbeat.Add(deadAfter).Sub(now), time.Millisecond)
 	}
 	return next

@@ -32,8 +32,11 @@ func (p *peer) inOutage(k linkKind) bool {
 // keepConnected dials the connection of kind k, with backoff, whenever it is missing and this side
 // should dial.
 func (p *peer) keepConnected(ctx context.Context, k linkKind) {
+	const interruptible, uninterruptible = true, false // whether wakeDialers may end a pause early
 	// Give the node with the lower ID a head start, so that both sides rarely dial at once.
-	if k == kindPeer && !p.preferred(true) && !p.pause(ctx, k, dialHeadStart, false) {
+	const asDialer = true
+	hasLowerID := p.preferred(asDialer)
+	if k == kindPeer && !hasLowerID && !p.pause(ctx, k, dialHeadStart, uninterruptible) {
 		return
 	}
 	maxDelay := backoffMax
@@ -50,6 +53,7 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 	var connectedAt time.Time // when the last attempt succeeded
 	for ctx.Err() == nil {
 		targets := p.dialTargets(k)
+		// There is nothing to dial now, so sleep until that may have changed.
 		if targets == nil {
 			if time.Since(connectedAt) >= minStableDuration {
 				backoff.Reset()
@@ -64,7 +68,7 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 		if time.Since(connectedAt) < minStableDuration {
 			// The last link closed at once, so back off.
 			connectedAt = time.Time{}
-			if !p.pause(ctx, k, jittered(), false) {
+			if !p.pause(ctx, k, jittered(), uninterruptible) {
 				return
 			}
 			continue
@@ -92,7 +96,7 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 		if p.inOutage(k) {
 			backoff.Reset()
 		}
-		if !p.pause(ctx, k, jittered(), true) {
+		if !p.pause(ctx, k, jittered(), interruptible) {
 			return
 		}
 	}

@@ -40,10 +40,13 @@ func (p *peer) status() PeerStatus {
 	s := PeerStatus{
 		ID: p.id, Alive: p.alive, Since: p.since, LastHeard: p.lastHeartbeat, Err: p.err,
 		SentBytes: p.sentBytes, ReceivedBytes: p.receivedBytes, Raft: p.active[kindRaft] != nil,
+		// A separate link for live media exists only over TCP.
 		mediaOverTCP: p.active[kindLive] != nil,
 	}
 	if !p.alive && isRejection(p.tcpErr) {
-		s.Err = p.tcpErr // says more than QUIC's timeout
+		// The peer has rejected this node over TCP. That explains more than the error of the QUIC
+		// attempt, which only times out if UDP is blocked.
+		s.Err = p.tcpErr
 	}
 	for _, l := range p.links {
 		stats := l.conn.ConnectionStats()

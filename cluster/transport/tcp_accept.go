@@ -32,7 +32,8 @@ func tcpLimits(alpn string) carrier.Limits {
 	case slices.Contains(memberALPNs, alpn):
 		return carrier.Limits{Streams: maxStreams}
 	}
-	// Unlike QUIC, yamux resets a stream above the limit instead of delaying it.
+	// Allow other clients twice as many streams as over QUIC. QUIC delays a stream above the limit,
+	// but yamux, which multiplexes the TCP connection, resets it.
 	return carrier.Limits{Streams: 2 * maxGuestStreams}
 }
 

@@ -40,9 +40,10 @@ func (p *peer) keepDialingTCP(ctx context.Context, moved bool, run func(*link)) 
 	for ctx.Err() == nil {
 		if l, changed := p.activeLink(kindPeer); l != nil {
 			backoff.Reset()
-			// A closed link is left over from the old address, so keep the flag for the next attempt.
-			// A working link means that the move is complete.
-			moved = moved && l.conn.Context().Err() != nil
+			// If the link is closed, it is left over from the old address, so moved stays set for the
+			// next attempt. A working link means that the move is complete.
+			isClosed := l.conn.Context().Err() != nil
+			moved = moved && isClosed
 			select {
 			case <-changed:
 			case <-ctx.Done():
@@ -64,7 +65,7 @@ func (p *peer) keepDialingTCP(ctx context.Context, moved bool, run func(*link)) 
 		if err == nil {
 			p.t.opts.Log.Info("node does not answer over UDP; using TCP", "node", p.id)
 			p.t.wg.Go(func() { run(l) })
-			<-l.added
+			<-l.added // wait until the link is registered, so that the next iteration sees it
 		}
 	}
 }

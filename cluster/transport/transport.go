@@ -194,6 +194,8 @@ func (t *Transport) SetPeers(peers []Peer) {
 			p = newPeer(t, id)
 			t.peers[id] = p
 		}
+		// If the addresses have changed, a link from a formerly unknown address may now be a member's.
+		// Such a link still has a guest's low limits, so it is closed below and dialed again.
 		if p.setAddresses(member.Addresses) {
 			redial = append(redial, t.guestLinks(p)...)
 		}

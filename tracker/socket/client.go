@@ -118,6 +118,7 @@ func (c *client) readMessage() ([]byte, error) {
 	if len(text) < typicalMessageSize {
 		return text, nil
 	}
+	// The message is unusually long and its size is unknown, so reserve memory for the maximum.
 	if !c.server.largeMessageBudget.reserve(wire.MaxMessage) {
 		return nil, errTooManyLarge
 	}
@@ -133,7 +134,7 @@ func (c *client) send(text []byte) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	switch {
-	case c.closed || len(c.queue) >= maxClientQueue:
+	case c.closed || len(c.queue) >= maxClientQueue: // drop the message
 	case !c.writing:
 		c.writing = true
 		// Adding to wg is safe here, because readLoop is still counted in it.

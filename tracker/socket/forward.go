@@ -64,12 +64,14 @@ func readFrame(r io.Reader) (f frame, err error) {
 	}
 	be := binary.BigEndian
 	size := be.Uint32(b[:])
+	localFlag := b[frameHeaderSize-1] // 0 or 1
 	// The limit is doubled because a reply can be longer than the message that caused it.
-	if size > 2*wire.MaxMessage || b[frameHeaderSize-1] > 1 {
+	if size > 2*wire.MaxMessage || localFlag > 1 {
 		return f, errFrame
 	}
 	u64 := func(n int) uint64 { return be.Uint64(b[4+8*n:]) }
-	f.number, f.location = u64(0), swarm.Location{Link: u64(1), Host: u64(2), Region: u64(3), Local: b[frameHeaderSize-1] == 1}
+	f.number = u64(0)
+	f.location = swarm.Location{Link: u64(1), Host: u64(2), Region: u64(3), Local: localFlag == 1}
 	if size > 0 {
 		f.text = make([]byte, size)
 		_, err = io.ReadFull(r, f.text)
@@ -136,7 +138,7 @@ func (s *Server) Handle(node string, c net.Conn) {
 			break
 		}
 		from := swarm.Socket{Node: node, Number: f.number}
-		if f.text == nil {
+		if hasDisconnected := f.text == nil; hasDisconnected {
 			s.leaveSwarms(from)
 			continue
 		}
@@ -194,6 +196,7 @@ func (h *hostLink) run() {
 			disconnect()
 			continue
 		}
+		// Home names the node that hosts the swarms. If that has changed, the next frame dials it at once.
 		if hostNode := s.Home(); hostNode != connectedNode {
 			disconnect()
 			connectedNode, lastAttempt = hostNode, time.Time{}

@@ -172,6 +172,7 @@ func locationOf(r *http.Request) swarm.Location {
 	if len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0 {
 		return swarm.Location{}
 	}
+	// The hall is the local network on which the guests of a venue watch.
 	if nodes.SenderInHall(r, remote.Addr()) {
 		return swarm.LocalLocationOf(remote.Addr())
 	}
@@ -259,7 +260,8 @@ func (s *Server) applyMessage(from swarm.Socket, location swarm.Location, text [
 	}
 	s.swarmsMu.Lock()
 	// Handle m and collect the replies.
-	messages := s.swarms.Hear(time.Now(), from, location, m, mode == Local)
+	localOnly := mode == Local
+	messages := s.swarms.Hear(time.Now(), from, location, m, localOnly)
 	s.swarmsMu.Unlock()
 	for _, outgoing := range messages {
 		if outgoing.To != from {

@@ -32,7 +32,8 @@ func locate(a netip.Addr, isLocal bool) Location {
 	case a.Is6():
 		p.Link, p.Region = hashPrefix(a, 64), hashPrefix(a, 32)
 		if !p.Local {
-			p.Host = p.Link // an IPv6 host has many addresses
+			// An IPv6 host has many addresses, so identify it by its /64 network instead.
+			p.Host = p.Link
 		}
 	case p.Local:
 		p.Link, p.Region = hashPrefix(a, 24), 1 // all private IPv4 addresses share one region

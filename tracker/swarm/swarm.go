@@ -182,7 +182,10 @@ func (s *Swarms) evictSmallSwarm() {
 		if smallest == nil || len(sw.list) < len(smallest.list) {
 			smallest = sw
 		}
-		if sampledCount++; sampledCount == 50 || len(smallest.list) == 1 {
+		// Stop after the sample, or at a swarm with one peer, because no swarm can be smaller.
+		const sampleSize = 50
+		sampledCount++
+		if sampledCount == sampleSize || len(smallest.list) == 1 {
 			break
 		}
 	}
@@ -198,6 +201,7 @@ func (s *Swarms) remove(p *peer) {
 		return
 	}
 	delete(sw.peers, p.id)
+	// Fill p's slot in the unordered list with the last peer.
 	last := sw.list[len(sw.list)-1]
 	sw.list[p.index], last.index = last, p.index
 	sw.list[len(sw.list)-1] = nil
@@ -205,11 +209,13 @@ func (s *Swarms) remove(p *peer) {
 	if p.isSeeder {
 		sw.seederCount--
 	}
-	if s.peerCount--; len(sw.list) == 0 {
+	s.peerCount--
+	if len(sw.list) == 0 {
 		delete(s.byID, sw.id)
 	}
 	rest := slices.DeleteFunc(s.bySocket[p.socket], func(o *peer) bool { return o == p })
-	if s.bySocket[p.socket] = rest; len(rest) == 0 {
+	s.bySocket[p.socket] = rest
+	if len(rest) == 0 {
 		delete(s.bySocket, p.socket)
 	}
 	p.pending = nil
@@ -272,6 +278,7 @@ func (p *peer) forwardAnswer(now time.Time, m *wire.Message) []Envelope {
 	if p.swarm.peers[offerer.id] != offerer {
 		return nil // the offering peer has left
 	}
+	// Assume that the two peers now connect. A peer's first link starts its period of linkTTL.
 	for _, each := range []*peer{p, offerer} {
 		if each.linkCount == 0 {
 			each.halvedAt = now
@@ -300,7 +307,7 @@ func (sw *swarm) chooseRecipients(now time.Time, sender *peer, n int, localOnly 
 	}
 	// Pick the random share first. A random pick may be ineligible, so allow four tries for each
 	// slot.
-	randomCount := (2*n + 2) / 5
+	randomCount := (2*n + 2) / 5 // two fifths of n, rounded to the nearest whole number
 	for range 4 * randomCount {
 		if candidate := sw.list[rand.IntN(len(sw.list))]; len(chosen) < randomCount && eligible(candidate) {
 			chosen = append(chosen, candidate)

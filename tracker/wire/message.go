@@ -120,7 +120,8 @@ func Parse(b []byte) (*Message, error) {
 
 // announce validates and converts an announce, which carries either offers or an answer.
 func (j *jsonMessage) announce() (*Message, error) {
-	m := &Message{Gone: j.Event == "stopped", Whole: j.Event == "completed" || j.Left != nil && *j.Left == 0, Offers: j.Offers}
+	hasNothingLeft := j.Left != nil && *j.Left == 0 // Left counts the bytes that the peer still lacks
+	m := &Message{Gone: j.Event == "stopped", Whole: j.Event == "completed" || hasNothingLeft, Offers: j.Offers}
 	if j.Peer == nil || json.Unmarshal(j.Hash, &m.Swarm) != nil {
 		return nil, fmt.Errorf("%w: info_hash or peer_id is missing", ErrMessage)
 	}

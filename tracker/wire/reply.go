@@ -52,6 +52,7 @@ func AppendScraped(b []byte, swarms []ID, counts []Count) []byte {
 	}
 	files := make(map[string]file, len(swarms))
 	for i, id := range swarms {
+		// The key is the swarm's ID as a binary string, with one character for each byte.
 		name := make([]rune, len(id))
 		for k, c := range id {
 			name[k] = rune(c)

@@ -69,7 +69,9 @@ func CorpusOf(t *testing.T, dir string, update bool, register, own func(*state.R
 	}
 	// Start with all registered kinds except the built-in ones, and remove each kind that a
 	// recording covers.
-	missing := slices.DeleteFunc(newRegistry(own).Kinds(), func(k string) bool { return newRegistry(nil).Since(k) > 0 })
+	builtins := newRegistry(nil)
+	isBuiltin := func(kind string) bool { return builtins.Since(kind) > 0 } // Since is 0 for an unknown kind
+	missing := slices.DeleteFunc(newRegistry(own).Kinds(), isBuiltin)
 	for _, path := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(path), ".jsonl"), func(t *testing.T) {
 			for _, kind := range replay(t, path, register) {
