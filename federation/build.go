@@ -41,7 +41,10 @@ func (s *Service) buildIdentity(ctx context.Context) (err error) {
 	}
 	userAgent := "Shoal/" + opts.Version + " (+" + opts.BaseURL + ")"
 	clientOptions := fetch.Options{UserAgent: userAgent, Roots: opts.Roots, Private: opts.Private}
+	// The edge, which fetches the media of mirrored videos, has its own client, so that a slow
+	// segment cannot delay deliveries.
 	s.client, s.edgeClient = fetch.New(clientOptions), fetch.New(clientOptions)
+	// If private networks may be contacted, also accept host names without a top-level domain.
 	s.rules = activitypub.Rules{Local: len(opts.Private) > 0}
 	s.publisher = publish.New(s.addrs, opts.Catalog, opts.Faces, s.playlists, opts.State.Now)
 	s.actors = actors.New(actors.Options{
@@ -75,7 +78,8 @@ func (s *Service) ConfirmDomain(ctx context.Context) {
 	if !s.enabled() || !s.o.URLIsProvisional || s.Suspended() {
 		return
 	}
-	if err := s.recordDomain(ctx, false); err != nil {
+	const isProvisional = false
+	if err := s.recordDomain(ctx, isProvisional); err != nil {
 		s.o.Log.Warn("failed to record the instance's domain", "error", err)
 	}
 }
@@ -147,6 +151,8 @@ func (s *Service) buildInbound() {
 	s.intake = intake.New(intake.Options{
 		World: s.actors, Shelf: opts.Catalog, Follows: sources, Finger: s.actors.Finger, Rounds: s.crawlTargets(opts.State),
 		Comments: s.comments, Rules: s.rules, Admits: s.moderation.Admits, Now: time.Now, Log: opts.Log,
+		// The closure reads s.selections only when it is called. That field is set below, because
+		// selections needs s.intake.
 		Crawled: func(ctx context.Context, account *activitypub.Actor) error {
 			return s.selections.Backfill(ctx, account)
 		},
@@ -189,7 +195,8 @@ func (s *Service) buildInbound() {
 }
 
 // clockIsSet reports whether remote instances would accept signatures dated by the system clock.
-// That is assumed unless the clock is well behind the earliest time that it can really be.
+// The real time is known to be no earlier than Options.EarliestTime. The clock counts as set unless
+// it lags behind that time by at least half of the skew that signature checks tolerate.
 func (s *Service) clockIsSet() bool { return time.Until(s.o.EarliestTime()) < httpsig.Skew/2 }
 
 // outbox queues activities for delivery, or drops them while federation is suspended.

@@ -30,7 +30,7 @@ func (d Downloads) FileSizes(v *catalog.Video) (main, audio int64) {
 }
 
 // IsMP3 reports whether a replay's audio is MP3. It also reports true for an audio-only replay that
-// cannot be read right now. It implements Options.IsMP3.
+// cannot be read right now, because MP3 cannot be ruled out. It implements Options.IsMP3.
 func (d Downloads) IsMP3(v *catalog.Video) bool {
 	return slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool {
 		sizes := d.Movies.Sizes(r.Session)

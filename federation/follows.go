@@ -72,7 +72,8 @@ func (s *Service) crawlTargets(node delivery.Leader) func(context.Context) ([]st
 		// total.
 		for total := 1; node.Leads() && len(ids) < total; {
 			var page []follows.Follow
-			page, total, err = s.follows.Following(ctx, follows.Filter{State: &accepted, Start: len(ids), Count: 100, Old: true})
+			oldestFirst := follows.Filter{State: &accepted, Start: len(ids), Count: 100, Old: true}
+			page, total, err = s.follows.Following(ctx, oldestFirst)
 			if err != nil {
 				return ids, err
 			}

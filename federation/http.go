@@ -42,6 +42,8 @@ func (s *Service) ConfigureAPI(apiOptions *rest.Options) {
 	if !s.enabled() {
 		return
 	}
+	// With federation, comments go through s.discussion, which stores them and also sends them to
+	// remote instances.
 	apiOptions.Remarks, apiOptions.Stranded = s.discussion, s.suspendedReason
 	apiOptions.Follows, apiOptions.Flows, apiOptions.Deliveries = s.follows, s.flows, s.delivery
 	apiOptions.Elsewhere, apiOptions.Finder, apiOptions.Assets = s.intake, s.intake, assets.New(s.client)
@@ -79,7 +81,7 @@ func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler
 			return catalog.Muted{Accounts: accounts, Hosts: hosts}, err
 		},
 	}))
-	if !s.enabled() || s.suspendedReason != "" {
+	if !s.enabled() || s.Suspended() {
 		return pages
 	}
 	mux.Handle(s.o.EdgePrefix, s.edge)

@@ -50,7 +50,7 @@ func (ca commentAdapter) Comment(ctx context.Context, number int64, id string) (
 		if number, err = strconv.ParseInt(localURL.At(1), 10, 64); err != nil {
 			return moderation.Comment{}, catalog.ErrNotFound
 		}
-		id = ""
+		id = "" // look the comment up by its number below
 	}
 	if id == "" {
 		c, err = ca.Store.Comment(ctx, number)

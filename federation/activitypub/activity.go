@@ -128,6 +128,7 @@ func (a *Activity) ViewForm() ViewForm {
 	switch {
 	case a.Type != TypeView:
 		return 0
+	// A view is permanent, whereas a viewer is counted only until the expiry time.
 	case a.Expires == nil:
 		return ViewCount
 	case a.Result == nil, a.Result.InteractionType == interactionView:

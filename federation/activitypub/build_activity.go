@@ -7,6 +7,9 @@ import (
 	"time"
 )
 
+// In this file, an empty To or Cc is a non-nil slice, so that it is encoded as [] instead of being
+// omitted.
+
 // Follow builds a follow request. The actor argument is the follower, object is the actor to
 // follow, and id is the follow's local ID.
 func (b Builder) Follow(actor, object, id string) *Activity {
@@ -186,6 +189,8 @@ func (b Builder) Report(id, account, object, owner, content string, categories [
 }
 
 // ApproveReply builds the notice that a comment on a local video was approved.
+// The account is the actor that decides, comment is the comment's URL, inReplyTo is the URL that
+// the comment replies to, and id is the comment's local ID.
 func (b Builder) ApproveReply(account, comment, inReplyTo, id string) *Activity {
 	return b.replyDecision(TypeApproveReply, ApproveID(b.At.Base()+"/comments/"+id), account, comment, inReplyTo)
 }

@@ -78,7 +78,8 @@ func (b Builder) Page(collection string, number int, total int64, items []Item, 
 		Items: append([]Item{}, items...),
 	}
 	for i, item := range c.Items {
-		if a, ok := item.Object.(*Activity); ok { // the page's context applies
+		if a, ok := item.Object.(*Activity); ok {
+			// Remove the @context from a copy, so that the caller's activity is not changed.
 			inner := *a
 			inner.Context = nil
 			c.Items[i].Object = &inner

@@ -25,6 +25,7 @@ func (b Builder) Comment(input CommentFacts) *Note {
 	if input.Markdown {
 		n.MediaType = Markdown
 	}
+	// A top-level comment is a reply to the video itself.
 	if n.InReplyTo == "" {
 		n.InReplyTo = input.Video
 	}
@@ -114,7 +115,9 @@ func (b Builder) Playlist(input PlaylistFacts) *Playlist {
 		p.AttributedTo = []Attribution{{ID: b.At.Channel(input.Channel)}}
 	}
 	if input.Picture != nil {
-		p.Icon = &withImageType([]Image{*input.Picture})[0]
+		icon := *input.Picture
+		icon.Type = TypeImage
+		p.Icon = &icon
 	}
 	return p
 }

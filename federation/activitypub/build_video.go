@@ -61,7 +61,10 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 	}
 	playable := input.HLS
 	if live := input.Live; live != nil {
-		v.IsLiveBroadcast, v.LiveSaveReplay, v.PermanentLive, v.LatencyMode = true, &live.SaveReplay, &live.Permanent, &live.Latency
+		v.IsLiveBroadcast = true
+		v.LiveSaveReplay = &live.SaveReplay
+		v.PermanentLive = &live.Permanent
+		v.LatencyMode = &live.Latency
 		if live.Rewind > 0 {
 			v.DVRWindow = Seconds(int64(live.Rewind / time.Second))
 		}
@@ -93,6 +96,7 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 			Type: TypeLink,
 			Name: linkSocket,
 			Rel:  []string{relTracker, relSocket},
+			// Replacing the prefix turns http into ws, and https into wss.
 			Href: "ws" + strings.TrimPrefix(b.At.Base(), "http") + "/tracker/socket",
 		})
 	}

@@ -29,8 +29,8 @@ func DecodeActivity(text []byte) (*Activity, error) {
 	return n.activity(0), nil
 }
 
-// decode decodes n according to its type. Activities may nest up to three levels deep, as in
-// Undo{Create{CacheFile}}.
+// decode decodes n according to its type. The depth is the number of activities and collections
+// that enclose n. Activities may nest up to three levels deep, as in Undo{Create{CacheFile}}.
 func (n jsonObject) decode(depth int) Object {
 	switch kind := n.kind(); kind {
 	case TypeApplication, TypePerson, TypeGroup, TypeService, TypeOrganization:
@@ -202,6 +202,8 @@ func (n jsonObject) collection(depth int) *Collection {
 		ID: n.text("id"), Type: n.kind(), TotalItems: n.integer("totalItems"), First: n.id("first"), Next: n.id("next"),
 		Prev: n.id("prev"), PartOf: n.id("partOf"),
 	}
+	// An OrderedCollection lists its entries in "orderedItems", and a plain Collection in "items".
+	// Items stays nil if the document has neither.
 	key := "orderedItems"
 	if n[key] == nil {
 		key = "items"
@@ -244,6 +246,7 @@ func (n jsonObject) activity(depth int) *Activity {
 		}
 	}
 	a.Object.IDs, _ = n.ids("object")
+	// The list includes bare URLs, whereas children returns only the embedded objects.
 	if embedded := n.children("object"); len(embedded) == 1 && len(n.list("object")) == 1 {
 		a.Object.Object = embedded[0].decode(depth + 1)
 	}

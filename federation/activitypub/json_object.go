@@ -42,7 +42,7 @@ func parse(text []byte) (jsonObject, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
 	}
-	if n == nil {
+	if n == nil { // the document is the JSON value null
 		return nil, fmt.Errorf("%w: not a JSON object", ErrMalformed)
 	}
 	if _, err := dec.Token(); err != io.EOF {
@@ -59,7 +59,7 @@ func checkLimits(text []byte) error {
 		if inString {
 			switch c {
 			case '\\':
-				i++
+				i++ // skip the escaped character, which may be a quote
 			case '"':
 				inString = false
 			}
@@ -118,7 +118,8 @@ func (n jsonObject) optionalBool(key string) *bool {
 	case bool:
 		return &v
 	case string:
-		if b := v == "true"; b || v == "false" {
+		if v == "true" || v == "false" {
+			b := v == "true"
 			return &b
 		}
 	}
@@ -149,6 +150,7 @@ func (n jsonObject) integer(key string) *int64 {
 	if i, err := strconv.ParseInt(s, 10, 64); err == nil {
 		return &i
 	}
+	// From 2^53 upwards, a float64 can no longer represent every integer exactly.
 	if f := n.float(key); f != nil && *f == math.Trunc(*f) && math.Abs(*f) < 1<<53 {
 		i := int64(*f)
 		return &i

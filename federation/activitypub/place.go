@@ -75,7 +75,7 @@ func (a Addresses) Place(u string) (Place, bool) {
 			continue
 		}
 		parts := strings.Split(rest, "/")
-		if len(parts) > maxBelow+1 {
+		if len(parts) > maxBelow+1 { // the first segment is the name
 			return Place{}, false
 		}
 		for _, part := range parts {
@@ -95,9 +95,10 @@ func (a Addresses) Place(u string) (Place, bool) {
 // isPlainSegment reports whether s is a literal path segment: not "." or "..", and made only of
 // letters, digits and the punctuation used in names, UUIDs and times.
 func isPlainSegment(s string) bool {
-	return s != "" && s != "." && s != ".." && strings.IndexFunc(s, func(r rune) bool {
+	isForbidden := func(r rune) bool {
 		return (r < 'a' || r > 'z') && (r < 'A' || r > 'Z') && (r < '0' || r > '9') && !strings.ContainsRune("-_.:", r)
-	}) < 0
+	}
+	return s != "" && s != "." && s != ".." && !strings.ContainsFunc(s, isForbidden)
 }
 
 // HostOf returns u's lower-case host, including any port, or "" if u is not an http(s) URL.

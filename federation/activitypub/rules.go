@@ -70,6 +70,8 @@ var (
 	tldPattern   = regexp.MustCompile(`^(\p{L}{2,}|xn--[a-zA-Z0-9-]{2,})$`)
 )
 
+// validHost reports whether s is an IP address or a DNS name of at most 253 bytes. A name needs a
+// top-level domain unless r.Local is set.
 func (r Rules) validHost(s string) bool {
 	if s == "" || len(s) > 253 {
 		return false
@@ -122,6 +124,7 @@ func truncate(s string, limit int) string {
 
 // isUUID reports whether s is a canonical version 4 UUID, the only kind that PeerTube accepts.
 func isUUID(s string) bool {
+	// A live stream's ID is such a UUID, so its parser does the check.
 	_, err := media.ParseLiveID(s)
 	return err == nil
 }

@@ -45,10 +45,12 @@ func (r Rules) Actor(a *Actor, requestedURL string) error {
 	if err := v.err(a); err != nil {
 		return err
 	}
-	if a.Name = truncate(a.Name, 120); a.Name == "" {
+	a.Name = truncate(a.Name, 120)
+	if a.Name == "" {
 		a.Name = a.PreferredUsername
 	}
-	if a.Summary = truncate(a.Summary, maxSummaryLength); !lengthWithin(a.Summary, minSummaryLength, maxSummaryLength) {
+	a.Summary = truncate(a.Summary, maxSummaryLength)
+	if !lengthWithin(a.Summary, minSummaryLength, maxSummaryLength) {
 		a.Summary = ""
 	}
 	a.Support = truncate(a.Support, maxSummaryLength)
@@ -57,7 +59,7 @@ func (r Rules) Actor(a *Actor, requestedURL string) error {
 }
 
 // hasOwner reports whether a Group is attributed to a Person on the same host. A bare URL has no
-// type and is assumed to be a Person.
+// type and is assumed to be a Person. The result is false if any attribution has an invalid URL.
 func (r Rules) hasOwner(a *Actor) bool {
 	found := false
 	for _, owner := range a.AttributedTo {

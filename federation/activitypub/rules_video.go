@@ -27,6 +27,7 @@ func (r Rules) Video(o *Video, sourceURL string) error {
 	v.require(o.Views != nil && *o.Views >= 0, "views")
 	v.require(!o.Published.IsZero(), "published")
 	v.require(!o.Updated.IsZero(), "updated")
+	// The "url" property must be present, but the list may be empty.
 	v.require(o.URL != nil, "url")
 	v.require(r.validURL(o.Likes), "likes")
 	v.require(r.validURL(o.Dislikes), "dislikes")
@@ -68,6 +69,7 @@ func (r Rules) normalize(o *Video) {
 	o.Preview = slices.DeleteFunc(o.Preview, func(s Storyboard) bool {
 		return !slices.Contains(s.Rel, relStoryboard) || len(s.URL) == 0 || !r.validURL(s.URL[0].Href) || !isDuration(s.URL[0].TileDuration)
 	})
+	// MediaType is the format of the description. Any format other than HTML is read as Markdown.
 	if o.MediaType != MediaHTML {
 		o.MediaType = Markdown
 	}
@@ -97,6 +99,7 @@ func (r Rules) validLink(l Link) bool {
 	case l.MediaType == MediaHTML:
 		return r.validURL(l.Href)
 	case l.MediaType == MediaHLS:
+		// PeerTube requires a tag list on an HLS link, even an empty list.
 		return r.validURL(l.Href) && l.Tag != nil
 	case l.IsFile():
 		return r.validURL(l.Href) && l.Height >= 0 && l.Size >= 0
@@ -112,6 +115,7 @@ func (r Rules) validLink(l Link) bool {
 	return false
 }
 
+// isNumber reports whether s is a non-negative decimal number that fits in an int32.
 func isNumber(s string) bool {
 	_, err := strconv.ParseUint(s, 10, 31)
 	return err == nil

@@ -42,7 +42,7 @@ func Seconds(n int64) string { return "PT" + strconv.FormatInt(n, 10) + "S" }
 func parseSeconds(s string) (int64, bool) {
 	digits, begins := strings.CutPrefix(s, "PT")
 	digits, ends := strings.CutSuffix(digits, "S")
-	n, err := strconv.ParseUint(digits, 10, 63)
+	n, err := strconv.ParseUint(digits, 10, 63) // 63 bits fit in an int64
 	return int64(n), begins && ends && err == nil && len(digits) <= 15
 }
 
@@ -96,6 +96,7 @@ func (l Link) MarshalJSON() ([]byte, error) {
 	if !l.IsFile() {
 		return Encode(plain(l))
 	}
+	// The outer Height field has no omitempty, and hides the embedded one.
 	return Encode(struct {
 		plain
 		Height int `json:"height"`

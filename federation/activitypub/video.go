@@ -102,7 +102,8 @@ func (v *Video) ObjectType() string { return v.Type }
 // ObjectID implements Object.
 func (v *Video) ObjectID() string { return v.ID }
 
-// HLS returns the link to the video's HLS playlist, or nil.
+// HLS returns the link to the video's HLS playlist, or nil. As in PeerTube, a link without a tag
+// list is ignored.
 func (v *Video) HLS() *Link {
 	for i := range v.URL {
 		if v.URL[i].MediaType == MediaHLS && v.URL[i].Tag != nil {
@@ -118,6 +119,7 @@ func (v *Video) Owners() []Attribution {
 	if v.Audience == "" {
 		return v.AttributedTo
 	}
+	// Clip makes append copy the slice instead of writing to the array of v.AttributedTo.
 	return append(slices.Clip(v.AttributedTo), Attribution{ID: v.Audience})
 }
 

@@ -71,6 +71,7 @@ func (a *Actors) Get(ctx context.Context, id string, refresh bool) (*activitypub
 }
 
 func (a *Actors) get(ctx context.Context, id string, refresh bool) (actor, error) {
+	// Drop the fragment, so that a key ID such as "<actor>#main-key" finds its actor.
 	id, _, _ = strings.Cut(id, "#")
 	return a.actors.get(ctx, id, refresh, func(ctx context.Context) (actor, int, error) {
 		cached, sizeBytes, err := a.fetch(ctx, id)
@@ -134,10 +135,13 @@ func keyError(err error) error {
 func (a *Actors) Near(name string, refresh bool) bool {
 	if strings.HasPrefix(name, "acct:") {
 		id, ok := a.byHandle.getCached(name, refresh)
+		if !ok {
+			return false
+		}
 		// An empty ID means that a failed lookup of the handle is cached. Key would return that
 		// error without a fetch.
-		if !ok || id == "" {
-			return ok
+		if id == "" {
+			return true
 		}
 		name = id
 	}

@@ -79,7 +79,9 @@ func (c *cache[V]) get(ctx context.Context, name string, refresh bool, fetchFunc
 			c.mu.Unlock()
 		}
 		select {
-		case <-done: // if the fetching caller was canceled, the loop fetches again
+		case <-done:
+			// The next iteration returns the result from the cache. If the fetching caller was
+			// canceled, nothing was cached, and that iteration fetches again.
 		case <-ctx.Done():
 		}
 		if ctx.Err() != nil {
@@ -123,6 +125,8 @@ func (c *cache[V]) cachedLocked(name string, refresh bool) (value V, _ error, ok
 	}
 	now := c.now()
 	needsFetch := refresh || e.stale || !e.hasValue || now.Sub(e.storedAt) >= cacheTTL
+	// Fetches are rate-limited. Until the next one is allowed, the cached result is returned even
+	// if it is out of date.
 	if needsFetch && now.Sub(e.attemptedAt) >= e.minFetchInterval() {
 		return value, nil, false
 	}

@@ -66,6 +66,7 @@ func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor,
 		found, err = a.Get(ctx, id, false)
 	}
 	switch {
+	// The host has answered, but with a missing or invalid document, so it is not an instance.
 	case err != nil && (fetch.IsGone(err) || errors.Is(err, ErrRefused)):
 		return nil, fmt.Errorf("%w: %w", ErrNoInstance, err)
 	case err != nil:
@@ -81,6 +82,7 @@ func (a *Actors) Instance(ctx context.Context, host string) (*activitypub.Actor,
 func (a *Actors) nodeInfoActorID(ctx context.Context, host string) (string, error) {
 	links, err := a.fetchJRD(ctx, host, a.baseURL(host)+"/.well-known/nodeinfo", "application/json")
 	switch {
+	// A missing or invalid NodeInfo is not an error, because the caller then tries WebFinger.
 	case fetch.IsGone(err), errors.Is(err, ErrRefused):
 		return "", nil
 	case err != nil:

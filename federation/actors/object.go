@@ -49,7 +49,9 @@ func (a *Actors) fetchObject(ctx context.Context, id string, limit int64) (activ
 // responds with 404 again. A 404 for the instance actor is never treated as a deletion.
 func (a *Actors) doConfirming404(ctx context.Context, host string, r fetch.Request) (*fetch.Response, error) {
 	resp, err := a.o.Client.Do(ctx, r)
-	if s := (*fetch.StatusError)(nil); !errors.As(err, &s) || s.Status != http.StatusNotFound {
+	var statusErr *fetch.StatusError
+	isNotFound := errors.As(err, &statusErr) && statusErr.Status == http.StatusNotFound
+	if !isNotFound {
 		return resp, err
 	}
 	// The error is formatted with %v instead of %w, so that callers do not treat the object as
@@ -59,7 +61,7 @@ func (a *Actors) doConfirming404(ctx context.Context, host string, r fetch.Reque
 	if linksErr != nil {
 		return nil, inconclusive
 	}
-	// The missing object is the instance actor, which NodeInfo still lists.
+	// If NodeInfo still lists the requested URL as the instance actor, that actor was not deleted.
 	if links.Link(activitypub.RelApplication) == r.URL {
 		return nil, inconclusive
 	}

@@ -152,14 +152,16 @@ func (a *Assets) get(ctx context.Context, key cacheKey) (data []byte, contentTyp
 	}
 	file, isFetcher := a.findOrAdd(key)
 	if isFetcher {
-		a.fetch(context.WithoutCancel(ctx), file) // other callers may be waiting for it
+		// The fetch continues if this caller is canceled, because other callers may be waiting for
+		// the same file.
+		a.fetch(context.WithoutCancel(ctx), file)
 	}
 	select {
 	case <-ctx.Done():
 		return nil, "", ctx.Err()
 	case <-file.done:
 	}
-	if file.contentType == "" {
+	if file.contentType == "" { // the fetch failed
 		return nil, "", ErrNone
 	}
 	return file.data, file.contentType, nil

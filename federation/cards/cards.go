@@ -88,6 +88,8 @@ func (c *Cards) Video(r *http.Request, ref string) string {
 	if v.Privacy == catalog.Unlisted {
 		h.meta("name", "robots", "noindex")
 	}
+	// The canonical page of a remote video is on its own instance. The empty arguments are the
+	// link's media type and title.
 	if v.Remote != nil {
 		h.link("canonical", "", "", v.Remote.Page)
 	} else {
@@ -147,7 +149,10 @@ func (c *Cards) siteName(ctx context.Context) string {
 // addAvatar adds an avatar as the preview image. Errors are ignored, since the image is optional.
 func (c *Cards) addAvatar(ctx context.Context, h *head, slot avatars.Slot) {
 	images, err := c.avatars.All(ctx)
-	if path := links.ActorImageOf(images, slot); err == nil && path != "" { // the avatar's URL path
+	if err != nil {
+		return
+	}
+	if path := links.ActorImageOf(images, slot); path != "" { // the avatar's URL path
 		size := slot.Kind.Sizes()[0] // the largest size
 		h.image(h.origin+path, size.Width, size.Height)
 	}
@@ -184,9 +189,9 @@ const maxDescriptionLength = 250
 func summarize(text string) string {
 	line, length := "", 0
 	for word := range strings.FieldsSeq(text) {
-		length += len([]rune(word)) + 1
+		length += len([]rune(word)) + 1 // the word and a space
 		if length > maxDescriptionLength {
-			if line == "" {
+			if line == "" { // the first word alone is too long
 				return string([]rune(word)[:maxDescriptionLength-1]) + "…"
 			}
 			return line + " …"

@@ -141,12 +141,13 @@ func newVideoObject(v *catalog.Video, h *head, page, embed, preview string) vide
 	if published.IsZero() {
 		published = v.Created
 	}
+	smallThumbnail := h.origin + links.Thumbnail(v, false)
 	o := videoObject{
 		Context:     "https://schema.org",
 		Type:        "VideoObject",
 		Name:        v.Name,
 		Description: h.description,
-		Thumbnail:   []string{preview, h.origin + links.Thumbnail(v, false)},
+		Thumbnail:   []string{preview, smallThumbnail},
 		Uploaded:    published.Format(time.RFC3339),
 		URL:         page,
 		Embed:       embed,
@@ -156,12 +157,14 @@ func newVideoObject(v *catalog.Video, h *head, page, embed, preview string) vide
 		Author:      author{"Person", v.Channel.DisplayName, h.origin + "/c/" + url.PathEscape(v.Channel.Name)},
 	}
 	if v.Duration > 0 {
+		// Go's "1h2m3s" becomes the ISO 8601 duration "PT1H2M3S".
 		o.Duration = "PT" + strings.ToUpper(v.Duration.Round(time.Second).String())
 	}
 	if p := links.Playlist(v); p != "" && v.Remote == nil {
 		o.Content = h.origin + p
 	}
 	if v.IsLive && v.State != catalog.WaitingForLive { // a waiting stream has no actual start time
+		// Live stays true after the end, because it says that the event was broadcast live.
 		o.Publication = &broadcastEvent{Type: "BroadcastEvent", Name: v.Name, Live: true, Start: published.Format(time.RFC3339)}
 		if v.State == catalog.LiveEnded {
 			o.Publication.End = v.Updated.Format(time.RFC3339)

@@ -124,19 +124,28 @@ func startQuery(link string) string {
 
 // parseMaxSize parses maxwidth and maxheight. A result of 0 means no limit.
 func parseMaxSize(maxWidth, maxHeight string) (w, h int, err error) {
-	for result, text := range map[*int]string{&w: maxWidth, &h: maxHeight} {
-		if text == "" {
-			continue
-		}
-		*result, err = strconv.Atoi(text)
-		if err != nil {
-			return 0, 0, errSize
-		}
-		if *result <= 0 {
-			return 0, 0, errSize
-		}
+	if w, err = parseSizeLimit(maxWidth); err != nil {
+		return 0, 0, err
+	}
+	if h, err = parseSizeLimit(maxHeight); err != nil {
+		return 0, 0, err
 	}
 	return w, h, nil
+}
+
+// parseSizeLimit parses a positive number of pixels. It returns 0 if text is empty.
+func parseSizeLimit(text string) (int, error) {
+	if text == "" {
+		return 0, nil
+	}
+	pixels, err := strconv.Atoi(text)
+	if err != nil {
+		return 0, errSize
+	}
+	if pixels <= 0 {
+		return 0, errSize
+	}
+	return pixels, nil
 }
 
 // localPath returns the path of a URL on this instance without a trailing slash, or "".
@@ -186,6 +195,9 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 		return nil, errHidden
 	}
 	settings, err := c.catalog.Settings(r.Context())
+	if err != nil {
+		return nil, err
+	}
 	return &oEmbed{
 		Type:            "video",
 		Version:         "1.0",
@@ -197,11 +209,11 @@ func (c *Cards) buildOEmbed(r *http.Request, origin, ref string) (*oEmbed, error
 		AuthorURL:       origin + "/c/" + url.PathEscape(v.Channel.Name),
 		Provider:        settings.Name,
 		ProviderURL:     origin,
-		Thumbnail:       origin + links.Thumbnail(&v, true),
+		Thumbnail:       origin + links.Thumbnail(&v, true), // true selects the large size
 		ThumbnailWidth:  850,
 		ThumbnailHeight: 480,
-		CacheAge:        600,
-	}, err
+		CacheAge:        600, // seconds
+	}, nil
 }
 
 // scaleToFit scales the player to the limits, keeping its aspect ratio. It then replaces e.HTML,
@@ -217,7 +229,7 @@ func (e *oEmbed) scaleToFit(maxWidth, maxHeight int) {
 	if maxWidth != 0 && maxWidth < e.ThumbnailWidth || maxHeight != 0 && maxHeight < e.ThumbnailHeight {
 		e.Thumbnail, e.ThumbnailWidth, e.ThumbnailHeight = "", 0, 0
 	}
-	// WordPress keeps only the attributes on the first line, and adds a stricter sandbox.
+	// WordPress keeps only the attributes up to frameborder, and adds a stricter sandbox.
 	const frame = `<iframe width="%d" height="%d" src="%s" title="%s" frameborder="0"` +
 		` style="border: 0" allow="autoplay; fullscreen; picture-in-picture" allowfullscreen` +
 		` sandbox="allow-same-origin allow-scripts allow-popups allow-forms"></iframe>`

@@ -68,14 +68,21 @@ func (c *Cards) playlistCard(ctx context.Context, ref string) (*playlistCard, er
 	if v, err := c.catalog.Video(ctx, firstVideoID); err == nil && isViewable(&v, firstVideoID) {
 		card.thumbnailPath = links.Thumbnail(&v, true)
 	}
+	// The author is the playlist's channel, or its account if it has no channel.
 	if p.Channel != 0 {
 		ch, err := c.owners.ChannelByID(ctx, p.Channel)
+		if err != nil {
+			return nil, err
+		}
 		card.author, card.authorPath = displayname.Channel(ch, c.siteName(ctx)), "/c/"+url.PathEscape(ch.Name)
-		return card, err
+		return card, nil
 	}
 	a, err := c.owners.AccountByID(ctx, p.Account)
+	if err != nil {
+		return nil, err
+	}
 	card.author, card.authorPath = displayname.Account(a, c.siteName(ctx)), "/a/"+url.PathEscape(a.Name)
-	return card, err
+	return card, nil
 }
 
 // Playlist returns the elements for the head of a playlist's page, or "" if the playlist is unknown
@@ -93,6 +100,7 @@ func (c *Cards) Playlist(r *http.Request, ref string) string {
 	if p.Privacy == catalog.Unlisted {
 		h.meta("name", "robots", "noindex")
 	}
+	// Only a remote playlist has a URL, which is then its canonical page.
 	h.link("canonical", "", "", cmp.Or(p.URL, page))
 	if p.thumbnailPath != "" {
 		h.image(h.origin+p.thumbnailPath, 850, 480)
@@ -119,6 +127,10 @@ func (c *Cards) playlistOEmbed(r *http.Request, origin, ref string) (*oEmbed, er
 		return nil, err
 	}
 	settings, err := c.catalog.Settings(r.Context())
+	if err != nil {
+		return nil, err
+	}
+	// HTML holds only the player's URL until scaleToFit wraps it in an iframe.
 	e := &oEmbed{
 		Type: "video", Version: "1.0", Width: playerWidth, Height: playerHeight, Title: p.Name, HTML: origin + playlistEmbed + p.UUID,
 		Author: p.author, AuthorURL: origin + p.authorPath, Provider: settings.Name, ProviderURL: origin, CacheAge: 600,
@@ -126,5 +138,5 @@ func (c *Cards) playlistOEmbed(r *http.Request, origin, ref string) (*oEmbed, er
 	if p.thumbnailPath != "" {
 		e.Thumbnail, e.ThumbnailWidth, e.ThumbnailHeight = origin+p.thumbnailPath, 850, 480
 	}
-	return e, err
+	return e, nil
 }

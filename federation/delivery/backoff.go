@@ -72,8 +72,10 @@ func (f *failureState) isExtraAttempt(now time.Time) bool {
 // extra attempt. The urgent argument is true if a running stream is waiting to be announced.
 func (f *failureState) nextAttempt(urgent bool) time.Time {
 	if f.retryRequested {
-		return time.Time{}
+		return time.Time{} // in the past, so the attempt is due at once
 	}
+	// An urgent extra attempt comes maxStreamBackoff after the last attempt, but not before the
+	// time that the host has asked for.
 	earliest := f.lastAttempt.Add(maxStreamBackoff)
 	if earliest.Before(f.retryAfter) {
 		earliest = f.retryAfter

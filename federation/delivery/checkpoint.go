@@ -42,6 +42,7 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 			}
 		}
 	}
+	// Nothing remains uncommitted, unless some progress did not fit into this checkpoint.
 	s.dirtySince = time.Time{}
 	if hasMore {
 		s.dirtySince = now
@@ -94,6 +95,8 @@ func (s *scheduler) finishCheckpoint(cp *checkpoint, committed bool, now time.Ti
 	if committed {
 		return
 	}
+	// The commit failed, so queue its deletions and failure records again. The cursor of an inbox
+	// that has subscribed again in the meantime must not be deleted.
 	for _, url := range cp.Left {
 		if in := s.inboxes[url]; in == nil || !in.subscribed {
 			s.removedInboxes = append(s.removedInboxes, url)

@@ -85,7 +85,8 @@ func (d *Delivery) lead(ctx context.Context) {
 		l.tasks.Go(func() { l.runKeyCleanup(ctx) })
 	}
 	tick, stateChanges := retry.NewTicker(pollInterval), state.Changes(ctx, d.o.Facts)
-	for ticked := true; ; {
+	pollIsDue := true
+	for {
 		changed := d.o.Leader.Changed()
 		if ctx.Err() != nil {
 			return
@@ -93,12 +94,12 @@ func (d *Delivery) lead(ctx context.Context) {
 		if !d.o.Leader.Leads() {
 			return
 		}
-		if ticked {
+		if pollIsDue {
 			l.poll(ctx)
 		}
 		l.maybeCheckpoint(ctx)
 		l.startWorkers(ctx)
-		ticked = false
+		pollIsDue = false
 		// While idle, stop polling and wait for a state change instead. The stateChanges channel is
 		// nil if the state cannot report changes, and polling then never stops.
 		var nextPoll <-chan time.Time
@@ -110,8 +111,9 @@ func (d *Delivery) lead(ctx context.Context) {
 		}
 		select {
 		case <-nextPoll:
-			ticked = true
+			pollIsDue = true
 		case <-resume:
+			// Discard the ticks that were missed while idle. The poll follows at the next tick.
 			tick.Skip()
 		case <-l.wake:
 		case <-changed:
@@ -131,7 +133,8 @@ func (l *leader) isIdle() bool {
 func (l *leader) poll(ctx context.Context) {
 	err := errors.Join(l.refresh(ctx), l.findStreams(ctx))
 	// Log only the first of several consecutive failures.
-	if failed := err != nil; failed != l.pollFailed && ctx.Err() == nil {
+	failed := err != nil
+	if failed != l.pollFailed && ctx.Err() == nil {
 		l.pollFailed = failed
 		if failed {
 			l.o.Log.Warn("failed to read the delivery queue; retrying", "error", err)
@@ -173,6 +176,7 @@ func (l *leader) refresh(ctx context.Context) error {
 		if l.loaded {
 			return l.readRetries(ctx, q, now)
 		}
+		// This is the first poll of the term, so load the progress of the previous leader.
 		cursors, err := readCursors(ctx, q)
 		if err != nil {
 			return err
@@ -187,9 +191,9 @@ func (l *leader) refresh(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("read delivery state: %w", err)
 	}
-	// Read the audience last. If a direct activity read above is the Accept for a new follower, the
-	// audience then includes that follower. The follower's cursor starts no later than the position
-	// read here.
+	// Read the direct activities first, then the end of the change log, and the audience last. If a
+	// direct activity accepts a new follower, the audience then includes that follower. Its cursor
+	// starts at logEnd, so it misses no change that is made after the Accept is sent.
 	logEnd, err := l.o.Catalog.LastNews(ctx)
 	if err != nil {
 		return fmt.Errorf("read latest outbox position: %w", err)
@@ -274,7 +278,8 @@ func (l *leader) removeFollowers(ctx context.Context, inbox string) error {
 	// Removed followers drop out of the list, so each page starts after the followers that were
 	// kept because they use another inbox on the same host.
 	for skipped := 0; ; {
-		page, _, err := l.o.Follows.Followers(ctx, follows.Filter{Host: activitypub.HostOf(inbox), Start: skipped, Count: 100, Old: true})
+		oldestFirst := follows.Filter{Host: activitypub.HostOf(inbox), Start: skipped, Count: 100, Old: true}
+		page, _, err := l.o.Follows.Followers(ctx, oldestFirst)
 		if err != nil {
 			return err
 		}

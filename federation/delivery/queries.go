@@ -29,7 +29,8 @@ func scanEach(ctx context.Context, q state.Querier, onRow func(), dst []any, que
 	}, query, args...)
 }
 
-// readCursors returns each inbox's stored position in the change log.
+// readCursors returns each inbox's stored position in the change log. The "seen" column is the last
+// entry that the inbox received, and "even" is its position when it was last fully caught up.
 func readCursors(ctx context.Context, q state.Querier) (all []cursor, err error) {
 	var c cursor
 	query := `SELECT url, seen, even FROM delivery_inbox ORDER BY url`
@@ -67,7 +68,9 @@ func (d *Delivery) loadDirect(ctx context.Context, id int64) (actor string, body
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT actor, body FROM delivery_letter WHERE id = ?`, id).Scan(&actor, &body)
 	})
-	return actor, body, err == nil, state.RowError(err, "queued activity", nil)
+	ok = err == nil
+	// RowError returns its last argument, here nil, if the row is missing.
+	return actor, body, ok, state.RowError(err, "queued activity", nil)
 }
 
 // Inbox is the delivery status of a remote inbox.
@@ -105,14 +108,14 @@ func (d *Delivery) Health(ctx context.Context) ([]Inbox, error) {
 		for _, c := range cursors {
 			inboxFor(c.URL).Seen = c.Seen
 		}
-		direct, err := readDirect(ctx, q, 0)
+		direct, err := readDirect(ctx, q, 0) // all, because IDs start at 1
 		if err != nil {
 			return err
 		}
 		for _, activity := range direct {
 			inboxFor(activity.inbox).Letters++
 		}
-		failures, err = readFailures(ctx, q, math.MaxInt64)
+		failures, err = readFailures(ctx, q, math.MaxInt64) // all, whenever they are due
 		return err
 	})
 	if err != nil {

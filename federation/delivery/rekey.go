@@ -44,7 +44,7 @@ type rekeying struct {
 // In each round, the inbox gets every actor's Update signed with the old key, and then again with
 // the new key. Only acceptance of the second shows that it has applied the first.
 func (l *leader) rekey(ctx context.Context, work *item) (r result, done bool) {
-	if l.o.Actor == nil {
+	if l.o.Actor == nil { // announcing new keys is disabled
 		return r, true
 	}
 	retired, err := l.secrets.RetiredKeys(ctx)
@@ -58,6 +58,7 @@ func (l *leader) rekey(ctx context.Context, work *item) (r result, done bool) {
 		return r, true
 	}
 	progress := work.rekeying
+	// Start over if the recorded progress is not about the latest replacement of the key.
 	if seq := retired[len(retired)-1].Seq; progress.seq != seq {
 		actors, err := l.knownActors(ctx, work.follows)
 		if err != nil {
@@ -114,6 +115,7 @@ func (l *leader) confirmKey(ctx context.Context, work *item) (refusal result, do
 	if len(progress.actors) == 0 {
 		return result{}, true
 	}
+	// Some actors were refused, so the next round offers them again with the old keys.
 	progress.offered = 0
 	progress.failedRounds++
 	// A 401 or 403 rejects the key itself. Any other refusal may have another cause, so it is
@@ -132,7 +134,7 @@ func (l *leader) sendActor(ctx context.Context, work *item, name string, sign si
 	actor, err := l.o.Actor(ctx, name)
 	if err != nil {
 		if catalog.IgnoreNotFound(err) == nil {
-			return result{}
+			return result{} // the zero result counts as done
 		}
 		return l.localFailure(ctx, err)
 	}
@@ -173,7 +175,7 @@ func (l *leader) knownActors(ctx context.Context, follows []string) ([]string, e
 
 // runKeyCleanup deletes each retired key once no follower needs it, until ctx ends.
 func (l *leader) runKeyCleanup(ctx context.Context) {
-	var checked uint64
+	var checked uint64 // the state's index at the last successful cleanup
 	for range retry.Every(ctx, keyCleanupInterval) {
 		index := l.o.Facts.Index()
 		if index == checked {
@@ -197,7 +199,7 @@ func (l *leader) deleteUnusedKeys(ctx context.Context) error {
 	if len(retired) == 0 {
 		return nil
 	}
-	var slowest int64
+	var slowest int64 // the lowest cursor of all inboxes
 	err = l.o.Facts.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT coalesce(min(seen), ?) FROM delivery_inbox`, int64(math.MaxInt64)).Scan(&slowest)
 	})

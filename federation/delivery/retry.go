@@ -88,6 +88,7 @@ func (d *Delivery) RetryOnContact(ctx context.Context, host string) {
 
 // readRetries schedules an extra attempt for each failure record that Retry has made due.
 func (l *leader) readRetries(ctx context.Context, q state.Querier, now time.Time) error {
+	// If the query fails halfway, the records read so far are still applied.
 	due, err := readFailures(ctx, q, now.UnixMilli())
 	l.scheduler.mu.Lock()
 	defer l.scheduler.mu.Unlock()

@@ -93,7 +93,12 @@ type item struct {
 
 // refusalIndex returns the item's index in inbox.refusals: 0 for a change log entry, and 1 for a
 // direct activity.
-func (i *item) refusalIndex() int { return int(min(i.directID, 1)) }
+func (i *item) refusalIndex() int {
+	if i.directID > 0 {
+		return 1
+	}
+	return 0
+}
 
 func newScheduler(now time.Time, random func() float64) *scheduler {
 	return &scheduler{random: random, lastResponse: now, hosts: map[string]*host{}, inboxes: map[string]*inbox{}}
@@ -195,7 +200,8 @@ func (s *scheduler) setLogPosition(logEnd int64) {
 // removeIfUnused removes an inbox that is not subscribed and has no direct activities. It also
 // removes the host if this was the host's last inbox.
 func (s *scheduler) removeIfUnused(in *inbox, now time.Time) {
-	if in.subscribed || len(in.direct) > 0 || s.inboxes[in.url] != in {
+	alreadyRemoved := s.inboxes[in.url] != in
+	if in.subscribed || len(in.direct) > 0 || alreadyRemoved {
 		return
 	}
 	delete(s.inboxes, in.url)
@@ -283,11 +289,12 @@ func (s *scheduler) acquireHost(allowUnhealthy bool) (h *host, unhealthy bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.queues {
-		if len(s.queues[i]) > 0 && (i == 0 || allowUnhealthy) {
+		isUnhealthyQueue := i == 1
+		if len(s.queues[i]) > 0 && (!isUnhealthyQueue || allowUnhealthy) {
 			h = s.queues[i][0]
 			s.queues[i] = s.queues[i][1:]
 			h.queued, h.busy, h.queueIndex = false, true, i
-			return h, i == 1
+			return h, isUnhealthyQueue
 		}
 	}
 	return nil, false
@@ -298,7 +305,7 @@ func (s *scheduler) releaseHost(h *host, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	h.busy = false
-	if s.hosts[h.name] == h {
+	if s.hosts[h.name] == h { // the host may have been removed during the delivery
 		s.enqueueIfDue(h, now)
 	}
 }
@@ -372,6 +379,7 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 		if !isExtraAttempt {
 			in.refusals[work.refusalIndex()]++
 		}
+		// Skip a message that was refused too often, so that it does not block the later ones.
 		if in.refusals[work.refusalIndex()] >= maxRefusals {
 			s.advance(in, work, res, now)
 			in.failure.nextAt = now // the next message may be accepted

@@ -68,7 +68,7 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 		case err != nil:
 			return l.localFailure(ctx, err)
 		case !ok:
-			return result{} // evicted from the full queue
+			return result{} // done: the activity was evicted from the full queue
 		}
 		return l.send(ctx, work.inbox, publish.Message{Actor: actor, Body: body})
 	}
@@ -198,14 +198,16 @@ func (l *leader) sendSigned(ctx context.Context, inbox string, m publish.Message
 		return result{outcome: outcomeLocalError}
 	}
 	timedOut := forwarded && errors.Is(err, context.DeadlineExceeded)
-	if signErr := (signError{}); errors.As(err, &signErr) && !timedOut {
+	// A forward whose timeout expired while it waited for signLock is handled as a timeout below.
+	var signErr signError
+	if errors.As(err, &signErr) && !timedOut {
 		return l.localFailure(ctx, err)
 	}
-	l.renderFailed.Store(false)
+	l.renderFailed.Store(false) // lets localFailure log the next failure
 	r := classify(err)
 	refused := forwarded && r.responded && err != nil
 	if timedOut || refused {
-		r = result{} // count a failed forward as done; see the doc comment
+		r = result{} // a failed forward counts as done, so that it is not retried
 	}
 	r.elapsed, r.forwarded = time.Since(start), forwarded
 	l.metrics.requestSeconds.Observe(r.elapsed.Seconds())
@@ -237,7 +239,8 @@ func outcomeLabel(outcome outcomeKind, err error) string {
 // classify converts a request's error, which may be nil, to a delivery result. Permanent errors
 // count as outcomeDone, because a retry would not help.
 func classify(err error) result {
-	if s := (*fetch.StatusError)(nil); errors.As(err, &s) {
+	var s *fetch.StatusError
+	if errors.As(err, &s) {
 		r := result{responded: true, minRetryDelay: s.RetryAfter, error: s.Error()}
 		r.unauthorized = s.Status == http.StatusUnauthorized || s.Status == http.StatusForbidden
 		switch {

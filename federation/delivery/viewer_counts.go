@@ -42,7 +42,7 @@ func (l *leader) runViewerCounts(ctx context.Context) {
 	}
 	sent := map[string]countedStream{}
 	for range retry.Every(ctx, countPollInterval) {
-		if l.o.Sane() {
+		if l.o.Sane() { // the system clock is set
 			roundCtx, cancel := context.WithTimeout(ctx, countInterval)
 			l.sendViewerCounts(roundCtx, sent)
 			cancel()
@@ -122,6 +122,8 @@ func (l *leader) viewerCountSenders(ctx context.Context, uuid string, stream cou
 	recipients := []string{activitypub.Public, activitypub.Followers(instance), activitypub.Followers(l.o.At.Channel(stream.channel))}
 	builder := activitypub.Builder{At: l.o.At}
 	expires := l.o.Now().Add(countLifetime)
+	// The second and third arguments only make up the activity's ID. A total has no single viewer,
+	// so the stream's UUID takes the place of the viewer's ID.
 	counter := builder.ViewCounter(l.o.At.Video(uuid), strconv.FormatInt(stream.id, 10), uuid, int64(viewers), expires, recipients...)
 	body, err := activitypub.Encode(counter)
 	if err != nil {

@@ -59,6 +59,8 @@ func (d *Discussion) buildCreate(ctx context.Context, v *catalog.Video, c *comme
 // delegates all other entries to Options.Teller. A comment that the inbox already knows is sent
 // again, because it has changed.
 func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64) ([]publish.Message, error) {
+	// In an entry about a comment, the Video field holds a key made of the video's UUID and the
+	// comment's ID.
 	uuid, id, ok := comments.ParseChangeKey(change.Video)
 	if !ok {
 		return d.o.Teller.Tell(ctx, change, cursor)
@@ -97,6 +99,8 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 		if message.Body == nil {
 			return nil, nil
 		}
+		// The instance actor signs the forward, and Except keeps it from going back to the
+		// comment's host.
 		message.Actor, message.Except = d.o.At.Instance(), activitypub.HostOf(c.URL)
 		return []publish.Message{message}, nil
 	default:
@@ -147,11 +151,15 @@ func (d *Discussion) Object(ctx context.Context, uuid, number string) (activityp
 		return nil, catalog.ErrNotFound
 	}
 	c, err := d.Comment(ctx, id)
-	if errors.Is(err, comments.ErrNotFound) || err == nil && (c.Video != uuid || c.URL != "") {
-		err = catalog.ErrNotFound
+	if errors.Is(err, comments.ErrNotFound) {
+		return nil, catalog.ErrNotFound
 	}
 	if err != nil {
 		return nil, err
+	}
+	isRemote := c.URL != ""
+	if c.Video != uuid || isRemote {
+		return nil, catalog.ErrNotFound
 	}
 	v, err := d.o.Videos.Video(ctx, uuid)
 	if err != nil {

@@ -124,7 +124,7 @@ func (d *Discussion) sendDirect(ctx context.Context, actor string, a *activitypu
 
 // commentID returns the ActivityPub ID of a local or remote comment.
 func (d *Discussion) commentID(c *comments.Comment) string {
-	if c.URL != "" {
+	if c.URL != "" { // only a remote comment has a stored URL
 		return c.URL
 	}
 	return d.o.At.Comment(c.Video, strconv.FormatInt(c.ID, 10))

@@ -65,7 +65,9 @@ func (d *Discussion) Put(ctx context.Context, newComment comments.NewComment) (c
 // notifyParentAuthor sends a local reply on a local video to the parent comment's remote author,
 // whose instance may not be a follower.
 func (d *Discussion) notifyParentAuthor(ctx context.Context, v *catalog.Video, c *comments.Comment) {
-	if recipient := d.parentActor(ctx, c); recipient != "" && c.URL == "" && v.Remote == nil && isFederated(v) {
+	recipient := d.parentActor(ctx, c)
+	isLocalComment := c.URL == ""
+	if recipient != "" && isLocalComment && v.Remote == nil && isFederated(v) {
 		a, err := d.buildCreate(ctx, v, c)
 		d.sendDirect(ctx, recipient, a, err)
 	}
@@ -99,7 +101,7 @@ func (d *Discussion) Approve(ctx context.Context, id int64, approval string) (co
 	if v.Remote != nil {
 		return c, nil
 	}
-	if c.Author.URL == "" {
+	if c.Author.URL == "" { // a local author
 		d.notifyParentAuthor(ctx, &v, &c)
 		return c, nil
 	}
@@ -120,7 +122,8 @@ func (d *Discussion) notifyDecision(
 	if parent, err := d.Comment(ctx, c.ReplyTo); c.ReplyTo != 0 && err == nil {
 		inReplyTo = d.commentID(&parent)
 	}
-	d.sendDirect(ctx, c.Author.URL, build(owner, c.URL, inReplyTo, strconv.FormatInt(c.ID, 10)), nil)
+	decision := build(owner, c.URL, inReplyTo, strconv.FormatInt(c.ID, 10))
+	d.sendDirect(ctx, c.Author.URL, decision, nil) // nil: building the activity did not fail
 }
 
 // Delete erases a comment's content and notifies the remote actors concerned.
@@ -146,7 +149,7 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 	}
 	_, owner := d.videoIDs(&v)
 	author := previous.Author.URL
-	if author == "" {
+	if author == "" { // a local author has no stored URL
 		author = d.o.At.Account(previous.Author.Name)
 	}
 	switch {
@@ -184,7 +187,8 @@ func (d *Discussion) Rate(
 	if err != nil {
 		return change, err
 	}
-	if inbox == "" || change.Before == change.After {
+	isLocalVideo := inbox == ""
+	if isLocalVideo || change.Before == change.After {
 		return change, nil
 	}
 	if previous := d.buildRating(&v, author, change.Before); previous != nil {

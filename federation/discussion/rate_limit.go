@@ -36,6 +36,7 @@ type hostLimiter struct {
 func (l *hostLimiter) allow(host string, now time.Time) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// Start a new window if the current one has ended, or if the clock was set back.
 	if age := now.Sub(l.windowStart); age >= limitWindow || age < 0 {
 		l.windowStart, l.hosts, l.total = now, map[string]int{}, 0
 	}

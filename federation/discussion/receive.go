@@ -55,6 +55,7 @@ func (d *Discussion) findComment(ctx context.Context, id string) (comments.Comme
 		return d.CommentByURL(ctx, id)
 	}
 	p, ok := d.o.At.Place(id)
+	// A local comment's ID is the video's ID followed by "/comments/" and the comment's number.
 	if !ok || p.Kind != activitypub.VideoPlace || len(p.Below) != 2 || p.At(0) != "comments" {
 		return comments.Comment{}, comments.ErrNotFound
 	}
@@ -63,6 +64,7 @@ func (d *Discussion) findComment(ctx context.Context, id string) (comments.Comme
 		return comments.Comment{}, comments.ErrNotFound
 	}
 	c, err := d.Comment(ctx, number)
+	// The number must name a local comment (one without a URL) on the video in the ID.
 	if err == nil && (c.Video != p.Name || c.URL != "") {
 		err = comments.ErrNotFound
 	}
@@ -155,7 +157,8 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 	// the forwarding.
 	isNewOrChanged := isUnknown || note.ReplyApproval != "" || existing.Text != text
 	isSigned := a.Creator != ""
-	if isNewOrChanged && isSigned && v.Remote == nil && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
+	shouldForward := isNewOrChanged && isSigned && v.Remote == nil
+	if shouldForward && d.forwardLimiter.allow(activitypub.HostOf(sender), d.o.Now()) == nil {
 		c.Activity = a.Text
 	}
 	if err := d.writeLimiter.allow(activitypub.HostOf(sender), d.o.Now()); err != nil {
@@ -200,7 +203,11 @@ func (d *Discussion) recordEarlyRemoval(ctx context.Context, sender, actor, id s
 	if id == actor || d.o.At.Owns(id) {
 		return nil
 	}
-	if _, err := d.o.Videos.VideoElsewhere(ctx, id); !errors.Is(err, catalog.ErrNotFound) {
+	_, err := d.o.Videos.VideoElsewhere(ctx, id)
+	if err == nil {
+		return nil // the ID names a stored video
+	}
+	if !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
 	if d.writeLimiter.allow(activitypub.HostOf(sender), d.o.Now()) != nil {
@@ -209,7 +216,8 @@ func (d *Discussion) recordEarlyRemoval(ctx context.Context, sender, actor, id s
 	return d.Retract(ctx, authorByID(actor), id)
 }
 
-// authorByID returns an Author for a remote actor when only the actor's ID is needed.
+// authorByID returns an Author for a remote actor when only the actor's ID is needed. The "?"
+// is a placeholder for the unknown username.
 func authorByID(actor string) comments.Author {
 	return comments.Author{Name: "?@" + activitypub.HostOf(actor), URL: actor}
 }
@@ -249,7 +257,8 @@ func (d *Discussion) handleDecision(ctx context.Context, sender string, a *activ
 	if err != nil {
 		return ignoreNotFound(err)
 	}
-	if c.URL != "" || c.State == comments.Deleted {
+	isRemoteComment := c.URL != ""
+	if isRemoteComment || c.State == comments.Deleted {
 		return nil
 	}
 	v, err := d.o.Videos.Video(ctx, c.Video)
@@ -263,7 +272,7 @@ func (d *Discussion) handleDecision(ctx context.Context, sender string, a *activ
 		_, err := d.Remarks.Delete(ctx, c.ID)
 		return err
 	}
-	if c.State == comments.Visible && c.Approval == a.ID {
+	if c.State == comments.Visible && c.Approval == a.ID { // a repeated approval
 		return nil
 	}
 	if err := d.writeLimiter.allow(activitypub.HostOf(sender), d.o.Now()); err != nil {
@@ -304,7 +313,8 @@ func (d *Discussion) handleRating(ctx context.Context, sender string, a *activit
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
-	if replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
+	ratesComment := replyTo != 0
+	if ratesComment || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
 		return nil
 	}
 	actor, err := d.o.Actors.Get(ctx, a.Actor, false)
@@ -329,7 +339,8 @@ func (d *Discussion) removeRating(ctx context.Context, sender string, a *activit
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
-	if replyTo != 0 || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
+	ratesComment := replyTo != 0
+	if ratesComment || v.Remote != nil || !mayDeliver(&v, sender, a.Actor) {
 		return nil
 	}
 	author := authorByID(a.Actor)
@@ -338,12 +349,12 @@ func (d *Discussion) removeRating(ctx context.Context, sender string, a *activit
 		value = comments.Dislike
 	}
 	current, err := d.RatingOf(ctx, v.UUID, author)
-	// The actor has no rating to undo, so the Undo may have overtaken the rating in transit.
-	if err == nil && current.Value == comments.NoRating && undone.ID != "" {
-		return d.recordEarlyRemoval(ctx, sender, a.Actor, undone.ID)
-	}
 	if err != nil {
 		return err
+	}
+	// The actor has no rating to undo, so the Undo may have overtaken the rating in transit.
+	if current.Value == comments.NoRating && undone.ID != "" {
+		return d.recordEarlyRemoval(ctx, sender, a.Actor, undone.ID)
 	}
 	if current.Value != value {
 		return nil

@@ -42,9 +42,9 @@ func stripMentions(text string, names []string) string {
 // and drops all other markup. The result may look like HTML and must never be rendered as such.
 func htmlToText(source string) string {
 	var out strings.Builder
-	var link string // href of the open link
-	var label strings.Builder
-	skipDepth := 0 // depth of open elements whose text is dropped
+	var link string           // href of the open link
+	var label strings.Builder // text of the open link
+	skipDepth := 0            // depth of open elements whose text is dropped
 	write := func(s string) {
 		if link != "" {
 			label.WriteString(s)
@@ -62,6 +62,7 @@ func htmlToText(source string) string {
 		switch kind {
 		case html.TextToken:
 			if skipDepth == 0 {
+				// A line break in the HTML source is only a space.
 				write(strings.Join(strings.FieldsFunc(t.Data, func(r rune) bool { return r == '\n' || r == '\r' }), " "))
 			}
 		case html.StartTagToken, html.SelfClosingTagToken:
@@ -117,6 +118,7 @@ func linkText(label, href string) string {
 		return label + "@" + activitypub.HostOf(href)
 	case strings.HasPrefix(label, "@"), strings.HasPrefix(label, "#"):
 		return label
+	// The label is missing, or is only a shortened form of the URL.
 	case label == "", strings.Contains(href, label), strings.HasPrefix(bare, strings.TrimSuffix(label, "…")):
 		return href
 	}

@@ -30,6 +30,8 @@ func (d *Discussion) undoableID(ctx context.Context, rating *activitypub.Activit
 	if err != nil {
 		return "", err
 	}
+	// The two were not reordered if the Undo arrived long ago, or if the rating was signed after
+	// the Undo arrived.
 	if d.o.Now().Sub(undoneAt) > reorderWindow || signedAt(rating).After(undoneAt) {
 		return "", nil
 	}

@@ -34,6 +34,7 @@ func (h *Handler) artworkOf(ctx context.Context, c *catalog.Channel) (path strin
 		// Hash both, so that the URL changes when either does.
 		shown := []byte(c.DisplayName)
 		if accent, ok := h.Accent(); ok {
+			// The zero byte separates the name from the colour.
 			shown = append(shown, 0, accent.R, accent.G, accent.B)
 		}
 		sum := sha256.Sum256(shown)
@@ -67,6 +68,7 @@ func (h *Handler) serveArtwork(w http.ResponseWriter, r *http.Request) error {
 	}
 	body, ok := h.artwork.Get(path)
 	if !ok {
+		// Concurrent requests share one rendering, so it must continue if this request is canceled.
 		rendered, err, _ := h.artworkRenders.Do(path, func() (any, error) {
 			return h.renderArtwork(context.WithoutCancel(r.Context()), &channel, avatar)
 		})
@@ -98,6 +100,9 @@ func (h *Handler) renderArtwork(ctx context.Context, c *catalog.Channel, avatar 
 		return poster.ArtworkCard(c.DisplayName)
 	}
 	body, err := h.FaceFile(ctx, avatar.Name, avatars.Avatar, poster.ArtworkSize)
+	if err == nil {
+		return body, nil
+	}
 	if !errors.Is(err, avatars.ErrNotFound) {
 		return body, err
 	}

@@ -2,7 +2,8 @@ package feeds
 
 import "time"
 
-// writeAtom writes Atom (RFC 4287).
+// writeAtom writes Atom (RFC 4287). The arguments of newElement are the name of an element, its
+// text, and pairs of attribute names and values.
 func writeAtom(f *feed) ([]byte, error) {
 	root := newElement("feed", "", "xmlns", nsAtom, "xml:lang", f.language).withChildren(
 		newElement("id", f.selfURL),

@@ -78,7 +78,7 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 	}
 	filter := q.filter()
 	restrict := h.restrictToOwner
-	if q.token != "" {
+	if q.token != "" { // only a subscriptions feed has a token
 		restrict = h.restrictToSubscriptions
 	}
 	if err := restrict(ctx, f, &filter, q); err != nil {
@@ -210,8 +210,12 @@ func (f *feed) setMetadata(title, description, pagePath string, updated time.Tim
 func (h *Handler) newItem(f *feed, v *catalog.Video) item {
 	origin := f.origin
 	it := item{
-		Video: v, page: origin + links.Page(v), embed: origin + links.Embed(v),
-		thumbnail: origin + links.Thumbnail(v, false), preview: origin + links.Thumbnail(v, true), published: v.Published,
+		Video:     v,
+		page:      origin + links.Page(v),
+		embed:     origin + links.Embed(v),
+		thumbnail: origin + links.Thumbnail(v, false), // the small size
+		preview:   origin + links.Thumbnail(v, true),  // the large size
+		published: v.Published,
 	}
 	if it.published.IsZero() {
 		it.published = v.Created

@@ -20,6 +20,9 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 		return err
 	}
 	path, _, err := h.artworkOf(ctx, f.channel)
+	if err != nil {
+		return err
+	}
 	// Use the channel as the author. Podcast directories show the author below the title, where an
 	// account name such as "root" would mean nothing.
 	f.imageURL, f.author, f.authorURL = f.origin+path, f.channel.DisplayName, f.pageURL
@@ -30,7 +33,7 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 			i.media, i.alternate = i.alternate, i.media
 		}
 	}
-	return err
+	return nil
 }
 
 // mediaFiles returns the main file of a replay or upload. If the main file contains video, it also
@@ -46,11 +49,13 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 	}
 	hasVideo := slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return r.HasVideo })
 	if !hasVideo {
-		audioSize = size
+		audioSize = size // the main file is the audio file
 		// The codec of an unreadable episode, such as one that is stored only in a bucket, is
 		// unknown. Assume MP3 if the previous item in the channel's feed, the next newer episode,
 		// is MP3. If that guess is wrong, the episode's URL redirects.
-		if n := len(f.items); unreadable && f.channel != nil && n > 0 && f.items[n-1].media.contentType == typeMP3 {
+		n := len(f.items)
+		previousIsMP3 := f.channel != nil && n > 0 && f.items[n-1].media.contentType == typeMP3
+		if unreadable && previousIsMP3 {
 			mp3Size = size
 		}
 	}

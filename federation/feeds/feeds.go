@@ -218,7 +218,8 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			resp = newResponse(body, encoding.contentType)
 			h.cache.put(index, selfURL, resp)
 		}
-		resp.send(w, r, q.token != "")
+		isPersonal := q.token != ""
+		resp.send(w, r, isPersonal)
 		return nil
 	}).ServeHTTP(w, r)
 }

@@ -111,8 +111,11 @@ func (q query) String() string {
 // filter returns the catalog filter for q, without the account or channel.
 func (q query) filter() catalog.VideoFilter {
 	f := catalog.VideoFilter{Locality: catalog.LocalAndRemote, Sort: q.sort, Count: maxVideos}
-	if q.local != "" {
-		f.Locality = map[string]catalog.Locality{"true": catalog.LocalOnly, "false": catalog.RemoteOnly}[q.local]
+	switch q.local {
+	case "true":
+		f.Locality = catalog.LocalOnly
+	case "false":
+		f.Locality = catalog.RemoteOnly
 	}
 	if q.nsfw != "" {
 		nsfw := q.nsfw == "true"

@@ -17,7 +17,8 @@ type response struct {
 
 func newResponse(body []byte, contentType string) *response {
 	sum := sha256.Sum256(body)
-	return &response{body, contentType, `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`}
+	etag := `"` + base64.RawURLEncoding.EncodeToString(sum[:12]) + `"`
+	return &response{body, contentType, etag}
 }
 
 // send writes the feed. The private flag marks a personal feed, which shared caches must not store.
@@ -67,6 +68,7 @@ func (c *feedCache) get(index uint64, selfURL string) (*response, bool) {
 func (c *feedCache) put(index uint64, selfURL string, resp *response) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// Do not cache a feed that was rendered from an older state, or that could never fit.
 	if index < c.index || len(resp.body) > maxCacheBytes {
 		return
 	}

@@ -15,7 +15,8 @@ const (
 )
 
 // writeRSS writes RSS 2.0 (https://www.rssboard.org/rss-specification) with Media RSS
-// (https://www.rssboard.org/media-rss).
+// (https://www.rssboard.org/media-rss). The arguments of newElement are the name of an element, its
+// text, and pairs of attribute names and values.
 func writeRSS(f *feed) ([]byte, error) {
 	channel := newElement("channel", "").withChildren(f.channelElements()...)
 	for i := range f.items {

@@ -122,6 +122,7 @@ func (f *Flows) parseHost(text string) (string, error) {
 	isIP := ipErr == nil
 	labels := strings.Split(name, ".")
 	tld := labels[len(labels)-1]
+	hasNumericTLD := strings.Trim(tld, "0123456789") == ""
 	switch {
 	case host == "":
 		return "", hostError("Enter the hostname of an instance, such as peertube.example.org.")
@@ -134,7 +135,7 @@ func (f *Flows) parseHost(text string) (string, error) {
 		return host, nil
 	case isIP:
 		return "", hostError("%s is an IP address. Enter the instance's hostname, such as peertube.example.org.", host)
-	case len(labels) < 2 || strings.Trim(tld, "0123456789") == "" || slices.Contains(privateTLDs, tld):
+	case len(labels) < 2 || hasNumericTLD || slices.Contains(privateTLDs, tld):
 		return "", hostError("%s is a private network hostname. Only public instances can be followed.", host)
 	}
 	return host, nil
@@ -166,6 +167,8 @@ func (f *Flows) Unfollow(ctx context.Context, id int64) error {
 		return err
 	}
 	localURL, err := f.localActorURL(ctx, stored.Local)
+	// The Undo cannot be sent if the local actor no longer exists. The videos are removed even if
+	// the Undo fails.
 	if err == nil && localURL != "" {
 		err = f.post(ctx, stored.Remote, activitypub.Builder{At: f.o.At}.Undo(f.followActivity(localURL, stored)))
 	}
@@ -214,7 +217,7 @@ func (f *Flows) sendDecision(ctx context.Context, stored follows.Follow) error {
 	if err != nil {
 		return err
 	}
-	if localURL == "" {
+	if localURL == "" { // the followed actor no longer exists
 		return nil
 	}
 	follow := &activitypub.Activity{

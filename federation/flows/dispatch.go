@@ -50,12 +50,15 @@ func handlerKey(a *activitypub.Activity) string {
 //
 // Take returns only temporary errors. An activity that can never have an effect is not an error.
 func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity) error {
+	// Offer the activity to the comment handler and then to the mirror handler. If neither claims
+	// it, choose a handler by its type.
 	handled, err := f.handleComment(ctx, sender, a)
 	if !handled && err == nil {
 		handled, err = f.handleMirror(ctx, sender, a)
 	}
 	if !handled && err == nil {
 		handler := handlers[handlerKey(a)]
+		// A View may be forwarded, so its handler also needs the sender.
 		if a.Type == activitypub.TypeView {
 			handler = func(f *Flows, ctx context.Context, a *activitypub.Activity) error {
 				return f.handleView(ctx, sender, a)
@@ -73,6 +76,7 @@ func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity
 	if err == nil || isTemporary(err) {
 		return err
 	}
+	// The error is permanent, so report success to keep the sender from retrying.
 	f.o.Log.Debug("activity ignored", "type", a.Type, "actor", a.Actor, "reason", err)
 	return nil
 }
@@ -105,7 +109,9 @@ func (f *Flows) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, e
 	if err != nil {
 		return blocked, err
 	}
-	if blocked || f.o.Muted == nil || a.Type == activitypub.TypeDelete || a.Type == activitypub.TypeUndo {
+	isRemoval := a.Type == activitypub.TypeDelete || a.Type == activitypub.TypeUndo
+	hasBlocklist := f.o.Muted != nil
+	if blocked || !hasBlocklist || isRemoval {
 		return blocked, nil
 	}
 	actor, err := f.o.Actors.Get(ctx, a.Actor, false)
@@ -160,6 +166,7 @@ func (f *Flows) followBack(ctx context.Context, follower follows.Follow) error {
 	if err != nil {
 		return err
 	}
+	// As PeerTube does, follow back only the instance actor of a compatible instance.
 	if remote.Type != activitypub.TypeApplication || remote.PreferredUsername != activitypub.InstanceName {
 		return nil
 	}
@@ -201,7 +208,7 @@ func (f *Flows) answerFollow(
 func (f *Flows) handleUndoFollow(ctx context.Context, a *activitypub.Activity) error {
 	undone := a.Object.Object.(*activitypub.Activity) // checked by Rules
 	p, ok := f.o.At.Place(undone.Object.ID())
-	if !ok || len(p.Below) > 0 {
+	if !ok || len(p.Below) > 0 { // not the ID of a local actor
 		return nil
 	}
 	return f.o.Follows.Unfollowed(ctx, a.Actor, p.Name, undone.ID) // remove the follower

@@ -171,6 +171,7 @@ func (f *Flows) localActorName(ctx context.Context, url string) (string, error) 
 	if err != nil {
 		return "", err
 	}
+	// Reject a URL whose actor does not exist, or that names an account as a channel or vice versa.
 	if canonical != url {
 		return "", nil
 	}

@@ -52,6 +52,7 @@ func (markDomainUnconfirmed) Apply(tx *state.Tx) (any, error) {
 // domain cannot change while any follow exists. In that case RecordDomain returns ErrDomain with an
 // explanation.
 func (f *Follows) RecordDomain(ctx context.Context, host string) error {
+	// Skip the write if this domain is already recorded and confirmed (doubtful = 0).
 	unchanged := false
 	if err := f.reader.Read(ctx, func(q state.Querier) (err error) {
 		query := `SELECT EXISTS (SELECT 1 FROM follow_domain WHERE host = ? AND doubtful = 0)`
@@ -90,6 +91,7 @@ func (s setDomain) Apply(tx *state.Tx) (any, error) {
 			"Set public_url back to https://%[1]s, or first remove all followers and follows.", previous, s.Host)
 		return nil, &state.Refusal{Code: ErrDomain.Code, Text: text}
 	}
+	// The table has a single row, whose key "one" is always 1. Recording a domain also confirms it.
 	_, err = tx.Exec(`INSERT INTO follow_domain (one, host, doubtful) VALUES (1, ?, 0)
 		ON CONFLICT (one) DO UPDATE SET host = excluded.host, doubtful = 0`, s.Host)
 	return previous, err

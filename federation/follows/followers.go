@@ -92,7 +92,8 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 		if err := p.checkLimits(tx); err != nil {
 			return nil, err
 		}
-		stored, err := insertFollow(tx, incoming, p.Remote, p.Local, p.Activity, p.State, false)
+		const quiet = false // only outgoing follows can be hidden from public lists
+		stored, err := insertFollow(tx, incoming, p.Remote, p.Local, p.Activity, p.State, quiet)
 		return putFollowerResult{Follow: stored}, err
 	case err != nil:
 		return nil, err
@@ -134,6 +135,7 @@ func (f *Follows) Unfollowed(ctx context.Context, remote, local, activity string
 		return ErrInvalid
 	}
 	_, err := f.findByActors(ctx, remote, local, incoming)
+	// Without a follow to remove or an activity ID to remember, there is nothing to write.
 	if errors.Is(err, ErrNotFound) && activity == "" {
 		return nil
 	}
@@ -154,6 +156,7 @@ type undoFollower struct {
 
 func (undoFollower) Kind() string { return "follows.follower.undo/1" }
 
+// In the SQL, ours = 0 selects incoming follows, and "previous" is the ID of the replaced Follow.
 func (u undoFollower) Apply(tx *state.Tx) (any, error) {
 	// Match by the pair of actors, because some servers give the undone Follow a new ID. However,
 	// ignore an Undo of the previous Follow, which a newer Follow has already replaced.

@@ -29,7 +29,7 @@ func (f *Follows) FollowQuietly(ctx context.Context, remote Actor, local string)
 	if err != nil {
 		return Follow{}, err
 	}
-	return state.Do[Follow](ctx, f.proposer, putFollowing{remote.encode(), local, uuid.NewString(), true})
+	return state.Do[Follow](ctx, f.proposer, putFollowing{Remote: remote.encode(), Local: local, Activity: uuid.NewString(), Quiet: true})
 }
 
 // putFollowing adds or updates an outgoing follow.
@@ -73,8 +73,9 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 // Answered records the remote response to an outgoing follow. It returns ErrNotFound if there is no
 // such follow.
 func (f *Follows) Answered(ctx context.Context, remote, local string, answer State) error {
-	// This node may not have applied another node's follow yet, so ErrNotFound is inconclusive
-	// here.
+	// Skip the write if the follow already has this state. If the follow is not found, propose the
+	// command anyway, because this node may not have applied a follow that another node has just
+	// added.
 	existing, err := f.findByActors(ctx, remote, local, outgoing)
 	if err != nil && !errors.Is(err, ErrNotFound) {
 		return err

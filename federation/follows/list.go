@@ -198,6 +198,7 @@ type Receiver struct {
 
 // Audience lists the inboxes of all accepted followers, sorted by URL.
 func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
+	// The "via" column is the follower's shared inbox, or its own inbox if there is no shared one.
 	type row struct{ inbox, host, local string }
 	var rows []row
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -207,6 +208,7 @@ func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 		}, `SELECT DISTINCT via, host, local FROM follow WHERE ours = 0 AND state = ? ORDER BY via, local`, Accepted)
 		return err
 	})
+	// The rows are sorted by inbox, so merge consecutive rows into one Receiver.
 	for _, r := range rows {
 		if len(all) == 0 || all[len(all)-1].Inbox != r.inbox {
 			all = append(all, Receiver{Inbox: r.inbox, Host: r.host})

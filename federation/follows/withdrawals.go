@@ -38,6 +38,7 @@ func (f *Follows) Withdrawals() []withdrawals.Kind {
 		withdrawals.Content[actors]{
 			Info: withdrawals.Info{Name: "following", Table: "follow", Commands: []string{"follows.following.drop"}},
 			List: withdrawals.Query(list + `ours ORDER BY id`),
+			// The follow exists in the restored state but was ended later, so end it again.
 			Apply: func(ctx context.Context, _ string, old, _ *actors) error {
 				follow, err := f.findByActors(ctx, old.Remote, old.Local, outgoing)
 				if err == nil {

@@ -20,6 +20,7 @@ func checkDigest(header string, body []byte) error {
 	if header == "" {
 		return fmt.Errorf("%w: missing Digest header", ErrUnsigned)
 	}
+	// Take the base64 checksum that follows "SHA-256=".
 	_, want, _ := strings.Cut(Digest(body), "=")
 	found := false
 	for part := range strings.SplitSeq(header, ",") {

@@ -38,8 +38,10 @@ func ParseHeader(s string) (Header, error) {
 		return h, fmt.Errorf("%w: longer than %d bytes", ErrMalformed, maxHeaderBytes)
 	}
 	s = strings.TrimSpace(s)
-	if len(s) > 10 && strings.EqualFold(s[:9], "Signature") && (s[9] == ' ' || s[9] == '\t') {
-		s = strings.TrimSpace(s[10:])
+	const schemeLen = len("Signature")
+	hasScheme := len(s) > schemeLen+1 && strings.EqualFold(s[:schemeLen], "Signature") && (s[schemeLen] == ' ' || s[schemeLen] == '\t')
+	if hasScheme {
+		s = strings.TrimSpace(s[schemeLen+1:])
 	}
 	params := make(map[string]string, 6)
 	for n := 0; s != ""; n++ {
@@ -94,6 +96,7 @@ func cutParameter(s string) (name, value, rest string, err error) {
 
 // unquote parses a quoted string (RFC 9110 section 5.6.4) after its opening quote.
 func unquote(s string) (value, rest string, err error) {
+	// If no backslash precedes the closing quote, there is nothing to unescape.
 	if end := strings.IndexAny(s, `"\`); end >= 0 && s[end] == '"' {
 		return s[:end], s[end+1:], nil
 	}
@@ -103,7 +106,8 @@ func unquote(s string) (value, rest string, err error) {
 		case '"':
 			return b.String(), s[i+1:], nil
 		case '\\':
-			if i++; i == len(s) {
+			i++ // drop the backslash and keep the character after it
+			if i == len(s) {
 				return "", "", fmt.Errorf("%w: unterminated quoted string", ErrMalformed)
 			}
 		}
@@ -143,10 +147,11 @@ func (h *Header) setParameters(params map[string]string) error {
 		return invalid
 	}
 	h.created, h.expires = params["created"], params["expires"]
-	if h.Created, err = parseUnixTime(h.created, false); err != nil {
+	const wholeSeconds, allowFraction = false, true
+	if h.Created, err = parseUnixTime(h.created, wholeSeconds); err != nil {
 		return err
 	}
-	h.Expires, err = parseUnixTime(h.expires, true)
+	h.Expires, err = parseUnixTime(h.expires, allowFraction)
 	return err
 }
 

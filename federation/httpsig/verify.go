@@ -65,6 +65,7 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 		return Signer{}, err
 	}
 	if !verifiesAny(key, hashes, h.Value) {
+		// The signer may have replaced its key, so fetch the key again and retry if it has changed.
 		cachedKey := key
 		if owner, key, err = v.lookupKey(ctx, name, host, true); err != nil {
 			return Signer{}, err
@@ -164,6 +165,8 @@ func (v *Verifier) checkTimestamps(h Header, r *http.Request) error {
 // full request target. If the target has a query, a second hash omits the query.
 func (h Header) signedHashes(r *http.Request) ([][sha256.Size]byte, error) {
 	target := r.RequestURI
+	// RequestURI is empty in a client request, and a full URL in a request to a proxy. Use only the
+	// path and query.
 	if !strings.HasPrefix(target, "/") {
 		target = r.URL.RequestURI()
 	}

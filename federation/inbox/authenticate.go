@@ -85,6 +85,7 @@ func (in *Inbox) verifyLDSignature(ctx context.Context, body []byte, actor strin
 		if err == nil {
 			return nil
 		}
+		// Continue with a fresh key only if the cached key did not match the signature.
 		if refresh || !errors.Is(err, ldsig.ErrSignature) {
 			return fmt.Errorf("%w: %w", errActor, err)
 		}

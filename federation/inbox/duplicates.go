@@ -61,6 +61,8 @@ func isFollowOrReport(a *activitypub.Activity) bool {
 // isMirror reports whether an activity concerns a mirror.
 func isMirror(a *activitypub.Activity) bool {
 	objectType := a.Object.Type()
+	// A mirror is offered as a CacheFile, and withdrawn by an Undo that embeds the Create of that
+	// CacheFile.
 	if undone, ok := a.Object.Object.(*activitypub.Activity); ok && objectType == activitypub.TypeCreate {
 		objectType = undone.Object.Type()
 	}

@@ -155,7 +155,8 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 		return refuse(http.StatusTooManyRequests, "too many concurrent requests from this IP address; retry later", nil)
 	}
 	defer release()
-	if r.ContentLength < 0 || r.ContentLength > largeBodySize {
+	hasUnknownLength := r.ContentLength < 0
+	if hasUnknownLength || r.ContentLength > largeBodySize {
 		// Large bodies have their own counters, under the key addressKey+1 for this address and the
 		// key 0 for the total.
 		release, ok := acquireAll(&in.bodySlots, slotKey{addressKey + 1, maxLargePerAddress}, slotKey{0, maxLargeTotal})
@@ -165,7 +166,8 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 		defer release()
 	}
 	body, err := io.ReadAll(http.MaxBytesReader(nil, r.Body, maxBodyBytes))
-	if tooLarge := (*http.MaxBytesError)(nil); errors.As(err, &tooLarge) {
+	var tooLarge *http.MaxBytesError
+	if errors.As(err, &tooLarge) {
 		return refuse(http.StatusRequestEntityTooLarge, "activity exceeds the 1 MiB limit", err)
 	} else if err != nil {
 		return refuse(http.StatusBadRequest, "incomplete request body", err)
@@ -184,7 +186,7 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	if err != nil {
 		return refuse(authStatus(err), publicMessage(err), err)
 	}
-	if sender == "" {
+	if sender == "" { // acknowledge the activity, but ignore it
 		return outcomeRefused, nil
 	}
 	in.counters.begin()

@@ -81,7 +81,8 @@ func (t *slotTable) acquire(key uint64, limit int) (release func(), ok bool) {
 	return func() {
 		t.mu.Lock()
 		defer t.mu.Unlock()
-		if t.used[key]--; t.used[key] == 0 {
+		t.used[key]--
+		if t.used[key] == 0 {
 			delete(t.used, key)
 		}
 	}, true
@@ -132,7 +133,7 @@ func (in *Inbox) hash(parts ...string) uint64 {
 	h.SetSeed(in.seed)
 	for _, s := range parts {
 		_, _ = h.WriteString(s) // cannot fail
-		_ = h.WriteByte(0)
+		_ = h.WriteByte(0)      // separates the parts, so that "ab", "c" differs from "a", "bc"
 	}
 	return h.Sum64()
 }

@@ -53,7 +53,8 @@ func (b *writeBuffer) enqueue(ctx context.Context, id string, v *catalog.Video) 
 		b.mu.Lock()
 		old, exists := b.waiting[id]
 		if exists || len(b.waiting) < writeBufferSize {
-			if old == nil || v == nil || !v.Updated.Before(old.Updated) {
+			isOutdated := old != nil && v != nil && v.Updated.Before(old.Updated)
+			if !isOutdated {
 				b.waiting[id] = v
 			}
 			if len(b.waiting) < writeBufferSize {
@@ -155,7 +156,7 @@ func (i *Intake) runWriter(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			signal(i.buffer.added)
+			signal(i.buffer.added) // endWrite has buffered the changes again, so retry after the pause
 			if !failing {
 				i.o.Log.Warn("failed to save remote video updates; retrying", "error", err)
 			}

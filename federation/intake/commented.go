@@ -39,7 +39,7 @@ func (i *Intake) dropUncommented(ctx context.Context, host, actor string, follow
 			urls = append(urls, v.URL)
 		}
 	}
-	_, err = i.o.Shelf.DropElsewhere(ctx, urls...)
+	_, err = i.o.Shelf.DropElsewhere(ctx, urls...) // delete these remote videos
 	return true, err
 }
 

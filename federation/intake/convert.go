@@ -111,9 +111,11 @@ func (i *Intake) toCatalogVideo(object *activitypub.Video, channel, account *act
 	for _, t := range object.Tag {
 		v.Tags = append(v.Tags, strings.TrimPrefix(t.Name, "#"))
 	}
+	// Ignore a missing or implausible aspect ratio.
 	if a := object.AspectRatio; a > 0.01 && a < 100 {
 		v.Aspect = int64(math.Round(a * 10000)) // the catalog stores the ratio in units of 1/10,000
 	}
+	// A watch page on another host is not trusted, so link to the video's ID instead.
 	if !activitypub.SameHost(v.Remote.Page, object.ID) {
 		v.Remote.Page = object.ID
 	}
@@ -158,6 +160,14 @@ func bestFit[T any](all []T, minSize int, size func(T) int) (best T) {
 	return best
 }
 
+// The preferred widths of remote images, in pixels.
+const (
+	avatarWidth    = 120
+	bannerWidth    = 1200
+	thumbnailWidth = 280
+	previewWidth   = 850
+)
+
 // channelOf converts a remote actor to a channel, without its account.
 func channelOf(a *activitypub.Actor, host string) catalog.Channel {
 	return catalog.Channel{
@@ -166,8 +176,8 @@ func channelOf(a *activitypub.Actor, host string) catalog.Channel {
 		URL:         a.ID,
 		Description: plainText(a.Summary, activitypub.Markdown),
 		Support:     a.Support,
-		Avatar:      imageURL(a.Icon, 120),
-		Banner:      imageURL(a.Image, 1200),
+		Avatar:      imageURL(a.Icon, avatarWidth),
+		Banner:      imageURL(a.Image, bannerWidth),
 	}
 }
 
@@ -178,7 +188,7 @@ func accountOf(a *activitypub.Actor, host string) catalog.Account {
 		DisplayName: a.Name,
 		URL:         a.ID,
 		Description: plainText(a.Summary, activitypub.Markdown),
-		Avatar:      imageURL(a.Icon, 120),
+		Avatar:      imageURL(a.Icon, avatarWidth),
 	}
 }
 
@@ -200,7 +210,7 @@ func earlierOf(a, b time.Time) time.Time {
 
 // thumbnails selects a video's thumbnail for lists and its preview for the player.
 func thumbnails(images []activitypub.Image) (thumbnail, preview string) {
-	return imageURL(images, 280), imageURL(images, 850)
+	return imageURL(images, thumbnailWidth), imageURL(images, previewWidth)
 }
 
 // numericID returns PeerTube's numeric ID of a category or licence, or 0.

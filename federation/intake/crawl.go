@@ -123,11 +123,11 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 	ctx, cancel := context.WithTimeout(ctx, crawlTimeout)
 	defer cancel()
 	host := activitypub.HostOf(actor.ID)
-	ok, err := i.admits(ctx, host)
+	isAllowed, err := i.admits(ctx, host)
 	if err != nil {
 		return 0, err
 	}
-	if !ok {
+	if !isAllowed {
 		return 0, nil
 	}
 	failures := 0
@@ -136,6 +136,7 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 		if nextPage == "" || seen[nextPage] || !activitypub.SameHost(actor.ID, nextPage) {
 			return videoCount, nil
 		}
+		// Check before each page, because the actor may be unfollowed during the crawl.
 		ok, err := i.o.Follows.Follows(ctx, host, actor.ID)
 		if err != nil {
 			return videoCount, err
@@ -173,7 +174,8 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 				videoCount++
 				continue
 			}
-			err := i.importVideo(ctx, id, false)
+			const keepUnfollowed = false
+			err := i.importVideo(ctx, id, keepUnfollowed)
 			if err == nil {
 				videoCount, failures = videoCount+1, 0
 				continue

@@ -64,6 +64,8 @@ func (q *crawlQueue) next(now time.Time) (actor *activitypub.Actor, wait time.Du
 		if q.busy[host] {
 			continue
 		}
+		// The backlog is the time until the bucket is empty. The bucket holds crawlBurst crawls, so
+		// another crawl fits once the backlog is at most that of crawlBurst-1 crawls.
 		backlog := max(q.drainedAt[a.ID].Sub(now), 0)
 		if remaining := backlog - (crawlBurst-1)*crawlCooldown; remaining > 0 {
 			if wait == 0 || remaining < wait {

@@ -133,7 +133,8 @@ func (i *Intake) Announced(ctx context.Context, actor *activitypub.Actor, video 
 	if !ok {
 		return nil
 	}
-	return i.importVideo(ctx, video, false)
+	const keepUnfollowed = false
+	return i.importVideo(ctx, video, keepUnfollowed)
 }
 
 // admits reports whether content from a host and the given accounts is allowed.
@@ -264,9 +265,10 @@ func (i *Intake) Renamed(ctx context.Context, actor *activitypub.Actor) error {
 	}
 	// Profiles are stored along with a video, so one of the actor's videos is written again. Use
 	// its buffered version if there is one, so that a pending change is not overwritten.
-	if buffered, isPending := i.buffer.latest(v.Remote.URL); isPending && buffered == nil {
-		return nil // the video is being deleted; a later import updates the profile
-	} else if isPending {
+	if buffered, isPending := i.buffer.latest(v.Remote.URL); isPending {
+		if buffered == nil {
+			return nil // the video is being deleted; a later import updates the profile
+		}
 		v = *buffered
 	}
 	switch account := v.Channel.Account; actor.ID {
@@ -336,7 +338,7 @@ func (i *Intake) Forgotten(ctx context.Context, host string) error {
 		return err
 	}
 	if done {
-		return nil
+		return nil // dropUncommented has removed the videos and kept those with local comments
 	}
 	_, err = i.o.Shelf.ForgetElsewhere(ctx, host, keep...)
 	return err
@@ -361,7 +363,7 @@ func (i *Intake) ForgottenActor(ctx context.Context, id string) error {
 		return err
 	}
 	if done {
-		return nil
+		return nil // dropUncommented has removed the videos and kept those with local comments
 	}
 	_, err = i.o.Shelf.ForgetActorElsewhere(ctx, id, keep...)
 	return err
@@ -375,7 +377,7 @@ func (i *Intake) actorsToKeep(ctx context.Context, host string) (actors []string
 		return nil, false, err
 	}
 	if !ok {
-		return nil, false, nil
+		return nil, false, nil // the host is not allowed, so keep nothing
 	}
 	return i.o.Follows.Actors(ctx, host)
 }
@@ -448,7 +450,8 @@ func (i *Intake) runRefresher(ctx context.Context) {
 		case id := <-i.refreshQueue:
 			// Keep the video even if its owner is not followed, because a user may have looked it
 			// up.
-			if err := i.importVideo(ctx, id, true); err != nil && ctx.Err() == nil {
+			const keepUnfollowed = true
+			if err := i.importVideo(ctx, id, keepUnfollowed); err != nil && ctx.Err() == nil {
 				i.o.Log.Debug("failed to refresh remote video", "video", id, "error", err)
 			}
 		}

@@ -35,6 +35,7 @@ func (i *Intake) withLookupSlot(ctx context.Context, f func(context.Context) err
 // FindVideo imports a public video by its page URL or ID on a user's request, even if its owner is
 // not followed. It returns the video's UUID, or ErrRefused if there is no acceptable video.
 func (i *Intake) FindVideo(ctx context.Context, videoURL string) (uuid string, err error) {
+	// A video that is already stored needs no fetch.
 	if v, err := i.o.Shelf.VideoElsewhere(ctx, videoURL); err == nil {
 		return v.UUID, nil
 	}
@@ -148,6 +149,7 @@ func (i *Intake) importNewest(ctx context.Context, actor *activitypub.Actor) err
 				i.o.Log.Debug("skipped video during remote channel lookup", "video", id, "error", err)
 			}
 		}
+		// One page of videos is enough. An outbox without items only links to its first page.
 		if len(page.Items) > 0 {
 			return nil
 		}

@@ -125,7 +125,9 @@ func (s *Syncer) lead(ctx context.Context) {
 		}
 		// Get the index first, so that the queries see at least this state.
 		start, index := time.Now(), s.o.Leader.Index()
-		if (index != lastIndex || !s.o.Now().Before(nextCheck)) && !start.Before(notBefore) {
+		isDue := index != lastIndex || !s.o.Now().Before(nextCheck)
+		isThrottled := start.Before(notBefore)
+		if isDue && !isThrottled {
 			planningTime, err := l.reconcile(ctx)
 			if err != nil && !failing && ctx.Err() == nil {
 				s.o.Log.Warn("failed to follow some subscribed channels; retrying", "error", err)
@@ -134,7 +136,8 @@ func (s *Syncer) lead(ctx context.Context) {
 			if !failing {
 				lastIndex = index
 			}
-			nextCheck, notBefore = s.o.Now().Add(minBackoff), time.Now().Add(planningDutyDivisor*planningTime)
+			nextCheck = s.o.Now().Add(minBackoff) // a backoff may have ended by then
+			notBefore = time.Now().Add(planningDutyDivisor * planningTime)
 		}
 		select {
 		case <-tick.Next():
@@ -226,7 +229,8 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 // shouldResend reports whether an unanswered Follow is due to be resent, and if so records the
 // attempt.
 func (l *leader) shouldResend(f *follows.Follow, now time.Time) bool {
-	if !f.Quiet || f.State != follows.Pending || now.Sub(f.Created) < resendInterval || now.Sub(l.lastResend[f.ID]) < resendInterval {
+	isUnansweredSubscription := f.Quiet && f.State == follows.Pending
+	if !isUnansweredSubscription || now.Sub(f.Created) < resendInterval || now.Sub(l.lastResend[f.ID]) < resendInterval {
 		return false
 	}
 	l.lastResend[f.ID] = now

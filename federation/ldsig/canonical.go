@@ -58,6 +58,8 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 		return sum, err
 	}
 	api := ld.NewJsonLdApi()
+	// Expand replaces each term with its full IRI. The empty arguments select a plain expansion
+	// from the top of the document.
 	expanded, err := api.Expand(active, "", doc, embedded.options, false, nil)
 	if err != nil {
 		return sum, fmt.Errorf("%w: %w", ErrUndefined, err)
@@ -86,7 +88,8 @@ func canonicalHash(doc map[string]any) (sum [sha256.Size]byte, err error) {
 // keywords, nested contexts, IRIs as property names and nested lists. It also enforces the size
 // limits. The budget argument is the number of values that are still allowed.
 func checkNames(v any, depth int, budget *int) error {
-	if *budget--; depth > maxDepth || *budget < 0 {
+	*budget--
+	if depth > maxDepth || *budget < 0 {
 		return fmt.Errorf("%w: more than %d nesting levels or %d values", ErrTooLarge, maxDepth, maxValues)
 	}
 	switch v := v.(type) {
@@ -140,6 +143,7 @@ func checkCovered(v any, described map[string]bool) error {
 		if _, ok := v["@value"]; ok {
 			return checkCoveredValue(v)
 		}
+		// A node that has only an @id is a reference, not a description, so it may be repeated.
 		if id, _ := v["@id"].(string); id != "" && len(v) > 1 {
 			if described[id] {
 				return fmt.Errorf("%w: duplicate node %.200q", ErrMalformed, id)
@@ -237,10 +241,11 @@ func checkComplexity(dataset *ld.RDFDataset) error {
 	// Count the indistinguishable blank nodes that share a statement with another such node.
 	ambiguousCount := 0
 	for id, quads := range quadsOf {
-		if indistinguishable[id] && slices.ContainsFunc(quads, func(q *ld.Quad) bool {
+		linksToIndistinguishable := func(q *ld.Quad) bool {
 			s, o := q.Subject.GetValue(), q.Object.GetValue()
 			return s != id && indistinguishable[s] || o != id && ld.IsBlankNode(q.Object) && indistinguishable[o]
-		}) {
+		}
+		if indistinguishable[id] && slices.ContainsFunc(quads, linksToIndistinguishable) {
 			ambiguousCount++
 		}
 	}

@@ -74,6 +74,8 @@ var embeddedContexts = sync.OnceValue(func() *contexts {
 	}
 	all := parse(known.withSecurity, inline)
 	add := func(c *ld.Context, term string) {
+		// Expand the term as a vocabulary name (true), not as a URL relative to the document
+		// (false).
 		iri, err := c.ExpandIri(term, false, true, nil, nil)
 		must(err)
 		known.add(term, iri)
@@ -159,6 +161,7 @@ func (c *contexts) parseContext(docContext any) (*ld.Context, error) {
 // checkTerm checks that an inline term neither redefines a known term nor aliases a known IRI or
 // keyword.
 func (c *contexts) checkTerm(active *ld.Context, term string) error {
+	// Expand the term as a vocabulary name (true), not as a URL relative to the document (false).
 	iri, err := active.ExpandIri(term, false, true, nil, nil)
 	if err != nil {
 		return fmt.Errorf("%w: %w", ErrContext, err)
@@ -201,6 +204,8 @@ func checkDefinition(term string, definition any) error {
 			switch key {
 			case "@id":
 			case "@type":
+				// A type must be an IRI or "@id". The keyword "@vocab" is allowed only for
+				// proofPurpose, a property of embedded proofs.
 				byVocabulary := term == "proofPurpose" && text == "@vocab"
 				if text != "@id" && !byVocabulary && (text == "" || text[0] == '@') {
 					return invalid("has an unsupported type")

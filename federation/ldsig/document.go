@@ -67,7 +67,8 @@ func Read(text []byte) (*Document, error) {
 		return nil, fmt.Errorf("%w: invalid signature creation time %.40q", ErrMalformed, created)
 	}
 	expires, _ := sig["expires"].(string)
-	if d.Expires, valid = parseDateTime(expires); sig["expires"] != nil && !valid {
+	d.Expires, valid = parseDateTime(expires)
+	if sig["expires"] != nil && !valid {
 		return nil, fmt.Errorf("%w: invalid signature expiry time %.40q", ErrMalformed, expires)
 	}
 	if !isValidCreator(creator) {
@@ -159,6 +160,7 @@ func Sign(doc any, creator string, key *rsa.PrivateKey, now time.Time) ([]byte, 
 	if err != nil {
 		return nil, fmt.Errorf("sign document: %w", err)
 	}
+	// Insert the signature before the closing brace of the encoded document.
 	out := append(bytes.TrimSuffix(bytes.TrimSpace(text), []byte("}")), `,"signature":`...)
 	out = append(out, sig...)
 	return append(out, '}'), nil

@@ -141,7 +141,8 @@ func (q Quality) Of(v *catalog.Video) *catalog.Video {
 	return &c
 }
 
-// AudioFile returns the path of a replay's audio as one file.
+// AudioFile returns the path of a replay's audio as one file. The 0 in the name is the height, by
+// which PeerTube marks audio-only files.
 func AudioFile(v *catalog.Video) string { return Media + v.UUID + "/" + v.UUID + "-0-fragmented.mp4" }
 
 // Episode returns the path of the same file as AudioFile, with the .m4a extension that podcast apps
@@ -188,5 +189,6 @@ func Thumbnail(v *catalog.Video, preview bool) string {
 	if preview {
 		prefix = Previews
 	}
+	// v.Poster is the version of the image.
 	return prefix + v.UUID + "-" + strconv.FormatInt(v.Poster, 10) + ".jpg"
 }

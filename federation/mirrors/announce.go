@@ -76,6 +76,8 @@ func (an *Announcer) Run(ctx context.Context) error {
 			an.Log.Warn("failed to announce mirrors to origin instances; retrying", "error", err)
 			idleIndex, retryAt = an.Mirrors.reader.Index(), time.Now().Add(retryDelay)
 		case !changed:
+			// Check again in an hour even if the state does not change, because offers must be
+			// renewed.
 			idleIndex, retryAt = index, time.Now().Add(time.Hour)
 		}
 	}
@@ -126,7 +128,8 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 	}
 	var errs []error
 	for _, o := range due {
-		err := an.sendOffer(ctx, o, true)
+		const active = true
+		err := an.sendOffer(ctx, o, active)
 		o.Told = store.now().UnixMilli()
 		if err == nil {
 			afterSending.Put = append(afterSending.Put, o)
@@ -134,13 +137,15 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 		errs = append(errs, err)
 	}
 	for _, o := range stored {
-		if o.Told != 0 {
+		if o.Told != 0 { // the origin knows this obsolete offer
+			const active = false
 			// A failed Undo is not retried, because the offer expires anyway.
-			errs = append(errs, an.sendOffer(ctx, o, false))
+			errs = append(errs, an.sendOffer(ctx, o, active))
 		}
 	}
 	errs = append(errs, store.commitOffers(ctx, afterSending))
-	return len(beforeSending.Put)+len(afterSending.Put)+len(afterSending.Drop) > 0, errors.Join(errs...)
+	changed = len(beforeSending.Put)+len(afterSending.Put)+len(afterSending.Drop) > 0
+	return changed, errors.Join(errs...)
 }
 
 func (m *Mirrors) commitOffers(ctx context.Context, w writeOffers) error {

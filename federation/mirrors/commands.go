@@ -63,6 +63,7 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	ctx := context.Background()
+	// Only a published video that remote instances may know can be mirrored.
 	exists, err := state.Value[bool](ctx, tx, "mirrors",
 		`SELECT EXISTS (SELECT 1 FROM video WHERE uuid = ? AND state = ? AND privacy IN (?, ?, ?))`,
 		p.Video, catalog.Published, catalog.Public, catalog.Unlisted, catalog.RemotePublic)
@@ -109,6 +110,8 @@ func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error
 	var slot int
 	err := tx.QueryRow(`SELECT place FROM mirror_letter WHERE url = ? AND video = ?`, url, video).Scan(&slot)
 	if errors.Is(err, sql.ErrNoRows) {
+		// The "places" table lists the slot numbers from 1 to maxPerVideo. The result is 0 if no
+		// slot is available.
 		slot, err = state.Value[int](context.Background(), tx, "mirrors",
 			`WITH RECURSIVE places (n) AS (SELECT 1 UNION ALL SELECT n + 1 FROM places WHERE n < ?1)
 			SELECT coalesce(
@@ -180,6 +183,7 @@ func (m *Mirrors) storedActivity(ctx context.Context, video string, slot int) (b
 		err := q.QueryRowContext(ctx, `SELECT body, host FROM mirror_letter l WHERE video = ? AND place = ?
 			AND (undone = 1 OR EXISTS (SELECT 1 FROM mirror m WHERE m.url = l.url AND (m.expires = 0 OR m.expires > ?)))`,
 			video, slot, m.now().UnixMilli()).Scan(&body, &host)
+		// The last argument makes a missing row no error. The body then stays nil.
 		return state.RowError(err, "mirror activity", nil)
 	})
 	return body, host, err

@@ -128,7 +128,11 @@ func (x *Exchange) handleOffer(ctx context.Context, sender string, a *activitypu
 	if file.Expires != nil {
 		mirror.Expires = file.Expires.Time
 	}
-	if !x.isUsableBase(mirror.Base) || !mirror.Expires.IsZero() && !mirror.Expires.After(x.now()) {
+	if !x.isUsableBase(mirror.Base) {
+		return nil
+	}
+	hasExpired := !mirror.Expires.IsZero() && !mirror.Expires.After(x.now())
+	if hasExpired {
 		return nil
 	}
 	actor, err := x.o.Actors.Get(ctx, a.Actor, false)
@@ -170,6 +174,7 @@ func activityToForward(v *catalog.Video, a *activitypub.Activity) []byte {
 
 // Tell renders a change log entry about a mirror, and delegates all others to Options.Teller.
 func (x *Exchange) Tell(ctx context.Context, change catalog.News, cursor int64) ([]publish.Message, error) {
+	// In an entry about a mirror, the Video field holds the video's UUID and a slot number.
 	video, slot, ok := parseSubject(change.Video)
 	if !ok {
 		return x.o.Teller.Tell(ctx, change, cursor)
@@ -187,6 +192,8 @@ func (x *Exchange) Tell(ctx context.Context, change catalog.News, cursor int64) 
 	if body == nil {
 		return nil, nil
 	}
+	// Forward the activity to the followers of the instance and of the video's owners, except for
+	// the host that sent it.
 	return []publish.Message{{
 		Actor: x.o.At.Instance(), Locals: append([]string{activitypub.InstanceName}, change.Owners()...), Body: body, Except: host,
 	}}, nil

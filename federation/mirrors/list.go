@@ -38,7 +38,8 @@ func (m *Mirrors) list(ctx context.Context, query string, args ...any) (all []Mi
 		return state.List(ctx, q, "mirrored videos", func(r state.Row) (v MirroredVideo, err error) {
 			var expires int64
 			v.Mirrors = make([]Mirror, 1)
-			if err = r.Scan(&v.ID, &v.UUID, &v.Name, &v.URL, &v.Mirrors[0].Base, &expires); expires != 0 {
+			err = r.Scan(&v.ID, &v.UUID, &v.Name, &v.URL, &v.Mirrors[0].Base, &expires)
+			if expires != 0 { // 0 means never
 				v.Mirrors[0].Expires = time.UnixMilli(expires).UTC()
 			}
 			return v, err

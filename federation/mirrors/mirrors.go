@@ -72,7 +72,8 @@ func parseSubject(s string) (video string, slot int, ok bool) {
 type Mirrors struct {
 	proposer state.Proposer
 	reader   state.Reader
-	// The tables of offers were added in schema version 2.
+	// These access the tables of this instance's own mirror offers. Those tables were added in
+	// schema version 2, so their existence is checked separately.
 	offerProposer state.Proposer
 	offerReader   state.Reader
 

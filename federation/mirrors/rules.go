@@ -111,6 +111,7 @@ type setRules struct {
 func (setRules) Kind() string { return "mirrors.rules.set/1" }
 
 func (s setRules) Apply(tx *state.Tx) (any, error) {
+	// The table has a single row, whose key "one" is always 1.
 	if _, err := tx.Exec(`INSERT INTO mirror_rules (one, accept, hosts) VALUES (1, ?, ?)
 		ON CONFLICT (one) DO UPDATE SET accept = excluded.accept, hosts = excluded.hosts`, s.Accept, s.Hosts); err != nil {
 		return nil, err

@@ -129,6 +129,7 @@ func (m *Moderation) Forget(ctx context.Context, user int64) error {
 }
 
 func (f deleteMutes) Apply(tx *state.Tx) (any, error) {
+	// Owner 0 is Instance. Its blocks apply to everyone and must never be deleted here.
 	n, err := tx.Exec(`DELETE FROM moderation_block WHERE owner = ? AND owner <> 0`, f.Owner)
 	return n > 0, err
 }

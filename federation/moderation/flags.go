@@ -84,7 +84,7 @@ func (f *Flags) Reported(ctx context.Context, actor *activitypub.Actor, a *activ
 // bestSubject returns the first reportable object among ids, preferring a video or comment to an
 // account.
 func (f *Flags) bestSubject(ctx context.Context, ids []string) (Subject, error) {
-	firstAccount := Subject{}
+	firstAccount := Subject{} // its Kind stays 0 until an account is found
 	for _, id := range ids[:min(len(ids), maxObjects)] {
 		s, err := f.resolveSubject(ctx, id)
 		switch {

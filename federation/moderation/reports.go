@@ -138,6 +138,9 @@ func (p putReport) Apply(tx *state.Tx) (any, error) {
 	if p.Activity != "" {
 		query := `SELECT ` + reportColumns + ` FROM moderation_report WHERE activity = ?`
 		previous, err := queryOne(context.Background(), tx, scanReport, query, p.Activity)
+		if err == nil {
+			return previous, nil // this Flag is already stored
+		}
 		if !errors.Is(err, ErrNotFound) {
 			return previous, err
 		}
@@ -274,6 +277,7 @@ func (m *Moderation) Reports(ctx context.Context, query ReportFilter) ([]Report,
 	f.add(query.State != 0, "state = ?", query.State)
 	f.add(query.Kind != 0, "kind = ?", query.Kind)
 	f.add(query.Reporter != "", "reporter = ?", query.Reporter)
+	// The categories are stored separated by commas. The added commas make only whole names match.
 	f.add(query.Category != "", "instr(',' || categories || ',', ',' || ? || ',') > 0", query.Category)
 	searched := "text"
 	if query.Reporter == "" {

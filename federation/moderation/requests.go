@@ -67,11 +67,11 @@ func (p putRequestV2) Apply(tx *state.Tx) (any, error) {
 	ctx, now := context.Background(), tx.Now()
 	query := `SELECT EXISTS (SELECT 1 FROM moderation_request WHERE state = ? AND name = ?)`
 	taken, err := state.Value[bool](ctx, tx, "moderation data", query, Pending, p.Name)
-	if err == nil && taken {
-		err = ErrTaken
-	}
 	if err != nil {
 		return nil, err
+	}
+	if taken {
+		return nil, ErrTaken
 	}
 	n, err := state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_request WHERE state = ?`, Pending)
 	if err != nil {

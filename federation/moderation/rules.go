@@ -40,6 +40,8 @@ func (m *Moderation) Registers(ctx context.Context) (bool, error) {
 
 // Rules returns the current settings.
 func (m *Moderation) Rules(ctx context.Context) (Rules, error) {
+	// The cache holds a single value, so its key is empty. The value is read again when the index
+	// of the replicated state changes.
 	return memo.Load(m.rules, m.reader.Index(), struct{}{}, func() (Rules, error) { return m.readRules(ctx) })
 }
 
@@ -124,6 +126,7 @@ func (m *Moderation) Admits(ctx context.Context, host string, accounts ...string
 		isUndecided := reviewState == 0 || reviewState == Pending
 		return reviewState == Accepted || !rules.NewHosts && isUndecided, nil
 	}
+	// Reviews are on and the host is unknown, so queue it and do not admit it yet.
 	_, err = state.Do[bool](ctx, m.proposer, queueHost{host})
 	return false, err
 }
@@ -136,6 +139,7 @@ type queueHost struct {
 func (queueHost) Kind() string { return "moderation.host.see/1" }
 
 func (s queueHost) Apply(tx *state.Tx) (any, error) {
+	// Add the host as pending, unless it is already known or maxHosts hosts are pending.
 	n, err := tx.Exec(`INSERT INTO moderation_host (host, state, created)
 		SELECT ?, ?, ? WHERE (SELECT count(*) FROM moderation_host WHERE state = ?2) < ?4
 		ON CONFLICT (host) DO NOTHING`, s.Host, Pending, tx.Now().UnixMilli(), maxHosts)

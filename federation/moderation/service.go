@@ -93,6 +93,7 @@ func (svc *Service) Block(ctx context.Context, b Block) (Block, error) {
 	if err != nil {
 		return b, err
 	}
+	// From here on, a failed step does not stop the others. All errors are returned together.
 	for i := range outgoing {
 		err = errors.Join(err, svc.Flows.Unfollow(ctx, outgoing[i].ID))
 	}
@@ -141,6 +142,7 @@ func (svc *Service) Unblock(ctx context.Context, b Block) error {
 			return nil
 		}
 		for i := range page {
+			// The empty activity ID removes the follow whichever Follow activity created it.
 			if err := svc.Follows.Unfollowed(ctx, page[i].Remote.URL, page[i].Local, ""); err != nil {
 				return err
 			}
@@ -208,6 +210,7 @@ func (svc *Service) Pass(ctx context.Context, id int64, signer string) error {
 	if err != nil {
 		return fmt.Errorf("find %s: %w", r.About.Account, err)
 	}
+	// A negative time means that the report has no start or end time.
 	seconds := func(n int64) *int64 {
 		if n < 0 {
 			return nil

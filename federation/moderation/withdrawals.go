@@ -38,6 +38,8 @@ func (m *Moderation) Withdrawals(svc *Service) []withdrawals.Kind {
 		withdrawals.Content[int64]{
 			Info: withdrawals.Info{Name: "report message", Table: "moderation_message", Commands: []string{"moderation.message.drop"}},
 			List: withdrawals.Query(`SELECT id || '/' || created, '', CAST(report_id AS TEXT) FROM moderation_message ORDER BY id`),
+			// The message exists in the restored state but was deleted later. Its key is its ID and
+			// creation time, and its value is the ID of its report.
 			Apply: func(ctx context.Context, key string, report, _ *int64) error {
 				number, _, _ := strings.Cut(key, "/")
 				id, err := strconv.ParseInt(number, 10, 64)
@@ -82,6 +84,7 @@ func (m *Moderation) blockWithdrawals(block func(context.Context, Block) (Block,
 				_, err = block(ctx, b)
 				return err
 			}
+			// This is a personal mute, which affects no follows or videos, so only store it.
 			b.Owner, err = state.Get(ctx, m.reader, func(q state.Querier) (int64, error) {
 				return state.One(ctx, q, "user", ErrNotFound, state.ScanColumn[int64], `SELECT id FROM user WHERE name = ?`, newer.User)
 			})

@@ -31,13 +31,16 @@ func (n *Notices) List(ctx context.Context, user Reader, f Filter) (page []Notic
 		return nil, 0, err
 	}
 	all = slices.DeleteFunc(all, func(notice Notice) bool {
-		return f.Read != nil && *f.Read != notice.Read || len(f.Kinds) > 0 && !slices.Contains(f.Kinds, notice.Kind)
+		wrongReadState := f.Read != nil && *f.Read != notice.Read
+		wrongKind := len(f.Kinds) > 0 && !slices.Contains(f.Kinds, notice.Kind)
+		return wrongReadState || wrongKind
 	})
 	if f.Old {
 		slices.Reverse(all)
 	}
 	start := min(max(f.Start, 0), len(all))
-	return all[start:min(start+max(f.Count, 0), len(all))], len(all), nil
+	end := min(start+max(f.Count, 0), len(all))
+	return all[start:end], len(all), nil
 }
 
 // listAll returns all of a user's notifications, newest first.
@@ -78,7 +81,10 @@ func queryNotices(ctx context.Context, q state.Querier, query string, args ...an
 }
 
 // The ID of a stored notification is 2 × its row ID, and that of a new-video notification is 2 ×
-// the video's ID + 1.
+// the video's ID + 1. The even and odd IDs keep the two sources apart in one list.
+//
+// A notification is read if it is no newer than the user's time in notice_reader, or is listed in
+// notice_read. The notice_unwanted table holds the kinds that a user has turned off.
 
 // storedSQL selects the stored notifications whose subject still exists. An item that another
 // moderator has handled counts as read. The numbers compared with n.kind are Kind values. The

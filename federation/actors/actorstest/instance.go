@@ -68,7 +68,9 @@ func New(t testing.TB) *Instance {
 	input := func(name string) activitypub.ActorFacts {
 		return activitypub.ActorFacts{Name: name, PublicKey: pem, Account: "alice", Created: time.Unix(1e9, 0)}
 	}
-	i.Instance, i.Account, i.Channel = i.Application(input("")), i.Person(input("alice")), i.Group(input("venue"))
+	i.Instance = i.Application(input("")) // Application sets the name itself
+	i.Account = i.Person(input("alice"))
+	i.Channel = i.Group(input("venue"))
 	for _, a := range []*activitypub.Actor{i.Instance, i.Account, i.Channel} {
 		i.ServeObject(a.ID, a)
 	}
@@ -134,7 +136,8 @@ func (i *Instance) Received() [][]byte {
 	return i.inbox
 }
 
-// ServeHTTP implements http.Handler.
+// ServeHTTP implements http.Handler. A POST to any path without a handler counts as a delivery to
+// an inbox, and its body is kept for Received.
 func (i *Instance) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	body, _ := io.ReadAll(r.Body)
 	r.Body = io.NopCloser(bytes.NewReader(body))
