@@ -40,6 +40,7 @@ type markRead struct {
 func (markRead) Kind() string { return "notices.notice.read/1" }
 
 func (m markRead) Apply(tx *state.Tx) (any, error) {
+	// Selecting from the user table makes the insert do nothing if the user has been deleted.
 	for _, id := range m.IDs {
 		if _, err := tx.Exec(`INSERT INTO notice_read (user, id, at) SELECT id, ?2, ?3 FROM user WHERE id = ?1
 			ON CONFLICT (user, id) DO UPDATE SET at = excluded.at`, m.User, id, tx.Now().UnixMilli()); err != nil {
@@ -99,7 +100,8 @@ func (n *Notices) SetUnwanted(ctx context.Context, user int64, kinds []Kind) err
 	}
 	kinds = slices.Clone(kinds)
 	slices.Sort(kinds)
-	if kinds = slices.Compact(kinds); slices.Equal(kinds, current) {
+	kinds = slices.Compact(kinds)
+	if slices.Equal(kinds, current) {
 		return nil
 	}
 	return n.propose(ctx, setDisabledKinds{user, kinds})

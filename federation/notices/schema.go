@@ -169,6 +169,7 @@ var triggers = func() (all string) {
 		},
 		{"failed", `UPDATE OF state ON video WHEN NEW.state = 7 AND OLD.state <> 7`, Failed, `NEW.id`, `''`, `NEW.updated`, ownerSQL},
 		{
+			// A broadcast has ended with an error and without a replay.
 			"unsaved", `UPDATE OF end_at ON session WHEN OLD.end_at = 0 AND NEW.end_at <> 0 AND NEW.replay = '' AND NEW.error <> ''`,
 			Failed, `NEW.video_id`, `''`, `NEW.end_at`, `video v JOIN account a ON a.id = v.account_id WHERE v.id = NEW.video_id`,
 		},
@@ -196,6 +197,7 @@ var triggers = func() (all string) {
 				`AND NOT EXISTS (SELECT 1 FROM moderation_request WHERE state = 1 AND name = NEW.name)`,
 			NewUser, `NEW.id`, `NEW.name`, `NEW.created`, ``,
 		},
+		// The actor is "@" and the host name, from which the notice table derives its host column.
 		{"host", `INSERT ON moderation_host WHEN NEW.state = 1`, HostWaiting, `0`, `'@' || NEW.host`, `NEW.created`, ``},
 	} {
 		all += spec.sql()
@@ -227,6 +229,9 @@ const (
 
 // sql returns the CREATE TRIGGER statement.
 func (t triggerSpec) sql() string {
+	// Without recipients, the trigger adds one notification with a NULL user, which all moderators
+	// share. Otherwise it adds one per recipient, dated no earlier than that user's previous
+	// notification and after that user's "read all" time, so that it starts unread.
 	user, at, from, order := `NULL`, t.timestamp, ``, ``
 	if t.recipients != `` {
 		user, order = `a.user_id`, `ORDER BY a.id`

@@ -41,8 +41,10 @@ type notifyStreamOwner struct {
 func (notifyStreamOwner) Kind() string { return "notices.stream.add/1" }
 
 func (cmd notifyStreamOwner) Apply(tx *state.Tx) (any, error) {
-	// The notification is dated after the owner's "read all" time (notice_reader), so that it
-	// starts unread. Nothing is inserted if one of the same kind lies within streamInterval of now.
+	// The notification goes to the user of the account (a) that owns the stream (v), and takes the
+	// next ID from the counter table. It is dated after the owner's "read all" time
+	// (notice_reader), so that it starts unread. Nothing is inserted if a notification of the same
+	// kind lies within streamInterval of now.
 	_, err := tx.Exec(`INSERT INTO notice (id, user, kind, ref, who, at)
 		SELECT 1 + coalesce((SELECT last FROM counter WHERE series = 'notice'), 0), a.user_id, ?2, v.id, '',
 			max(?3, 1 + coalesce((SELECT at FROM notice_reader WHERE user = a.user_id), 0))

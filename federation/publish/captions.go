@@ -11,9 +11,9 @@ import (
 	"shoal/internal/catalog"
 )
 
-// subtitles returns the captions to federate. PeerTube drops a whole video if a caption has an
-// unknown or duplicate language, and it refetches a caption only when the URL changes. Such
-// captions are therefore skipped, and the URL includes the update time.
+// subtitles returns the captions to federate. It skips captions with an unknown or duplicate
+// language, because PeerTube would drop the whole video. Each URL includes the caption's update
+// time, because PeerTube refetches a caption only when its URL changes.
 func (p *Publisher) subtitles(v *catalog.Video, captions []catalog.Caption) (all []activitypub.Subtitle) {
 	for _, c := range captions {
 		code := peerTubeLanguage(c.Language)

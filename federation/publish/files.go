@@ -25,7 +25,7 @@ func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 	if p.FileSizes != nil {
 		main.Size, audio.Size = p.FileSizes(v)
 	}
-	if main.Size == 0 {
+	if main.Size == 0 { // the size is unknown, so estimate it
 		main.Size = recordedBytes
 	}
 	files := []activitypub.FileFacts{main}
@@ -49,7 +49,7 @@ func (p *Publisher) files(v *catalog.Video) []activitypub.FileFacts {
 	// than the listed files. At low bit rates they exceed mirrorLimitPercent of the listed total.
 	// The last file's listed size is therefore raised until the recorded files fit within that
 	// limit.
-	neededBytes := recordedBytes*100/mirrorLimitPercent + 1
+	neededBytes := recordedBytes*100/mirrorLimitPercent + 1 // rounded up
 	files[len(files)-1].Size += max(0, neededBytes-listedBytes)
 	return files
 }

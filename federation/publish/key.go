@@ -36,7 +36,8 @@ func (p *Publisher) Key(ctx context.Context) (*rsa.PrivateKey, error) {
 	if err != nil {
 		return nil, fmt.Errorf("load instance key: %w", err)
 	}
-	if text == p.keyText { // compare the text, because an administrator can replace the key
+	// Reuse the parsed key unless an administrator has replaced the stored key.
+	if text == p.keyText {
 		return p.key, nil
 	}
 	key, err := keypem.Parse(text)

@@ -107,7 +107,8 @@ func (p *Publisher) deleteVideo(ctx context.Context, change *catalog.News) ([]Me
 	for _, name := range change.Channels() { // any of them may have written the post
 		channel := p.At().Channel(name)
 		for _, s := range sessions {
-			batch.add(p.build.Delete(channel, p.At().Post(change.Video, s), activitypub.Followers(channel)), nil, name)
+			deletion := p.build.Delete(channel, p.At().Post(change.Video, s), activitypub.Followers(channel))
+			batch.add(deletion, nil, name) // nil: building a Delete cannot fail
 		}
 	}
 	return batch.messages, batch.err
@@ -120,6 +121,7 @@ func (p *Publisher) deleteActor(change *catalog.News) ([]Message, error) {
 	if !change.Gone {
 		return nil, nil
 	}
+	// The entry names either an account or a channel.
 	name, actor := change.Account, p.At().Account(change.Account)
 	if name == "" {
 		name, actor = change.Channel, p.At().Channel(change.Channel)
@@ -135,6 +137,8 @@ func (p *Publisher) deleteActor(change *catalog.News) ([]Message, error) {
 // that saw the stream get the same share again and ignore it. Replays are re-announced for only a
 // day. Otherwise every edit or view would put an old replay in new followers' timelines.
 func (p *Publisher) replacesStream(ctx context.Context, v *catalog.Video) (bool, error) {
+	// The day is counted from the end of the broadcast, which is its publication time plus its
+	// duration.
 	if v.IsLive || p.now().Sub(v.Published) > v.Duration+24*time.Hour {
 		return false, nil
 	}
@@ -142,6 +146,7 @@ func (p *Publisher) replacesStream(ctx context.Context, v *catalog.Video) (bool,
 	if isNotFound(err) {
 		return false, nil
 	}
+	// session.Video is the UUID of the stream that was recorded.
 	return session.Video == v.UUID, err
 }
 

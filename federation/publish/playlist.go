@@ -59,6 +59,8 @@ func mapNotFound(err error) error {
 // sharedPlaylist returns a public or unlisted playlist.
 func (p *Publisher) sharedPlaylist(ctx context.Context, uuid string) (playlists.Playlist, error) {
 	list, err := p.playlists.Get(ctx, uuid)
+	// Get also accepts other references, such as a numeric ID. Only the UUID is accepted here,
+	// because the others can be guessed.
 	if err == nil && (list.UUID != uuid || list.Privacy != catalog.Public && list.Privacy != catalog.Unlisted) {
 		err = catalog.ErrNotFound
 	}
@@ -87,6 +89,8 @@ func (p *Publisher) Playlist(ctx context.Context, uuid string) (*activitypub.Pla
 		}
 		input.Channel = channel.Name
 	}
+	// The playlist's image is the small thumbnail of its first video, if that video is local and
+	// visible.
 	if v, err := p.playlistVideo(ctx, list.First); err == nil && v.Remote == nil {
 		input.Picture = &activitypub.Image{URL: p.absoluteURL(links.Thumbnail(&v, false)), MediaType: "image/jpeg", Width: 280, Height: 157}
 	}

@@ -23,6 +23,7 @@ func announcement(language, channel, name string) string {
 	if err != nil {
 		text, _ = locales.ReadFile("locales/en.txt")
 	}
+	// Remove any byte order mark from the file.
 	line := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
 	return strings.NewReplacer("{channel}", channel, "{name}", name).Replace(line)
 }

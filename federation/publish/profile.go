@@ -33,13 +33,14 @@ func (p *Publisher) debounce(ctx context.Context, n *catalog.News, changedAt tim
 			return false, nil
 		}
 		delay := debounceDelay
-		if len(changes) > 1 {
+		if len(changes) > 1 { // other entries are waiting behind this one
 			delay = propagationDelay
 		}
 		remaining := delay - age - time.Since(start)
 		if remaining <= 0 {
 			return true, nil
 		}
+		// Sleep in short steps, to notice new entries.
 		if err := retry.Sleep(ctx, min(remaining, propagationDelay)); err != nil {
 			return false, err
 		}

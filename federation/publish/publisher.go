@@ -120,7 +120,8 @@ func (p *Publisher) instance(ctx context.Context) (*activitypub.Actor, error) {
 		return nil, err
 	}
 	input := activitypub.ActorFacts{DisplayName: settings.Name, Description: settings.Short}
-	if err := p.addKeyAndImages(ctx, &input, avatars.Instance, 0); err != nil {
+	const noOwnerID = 0 // unlike accounts and channels, the instance has no ID
+	if err := p.addKeyAndImages(ctx, &input, avatars.Instance, noOwnerID); err != nil {
 		return nil, err
 	}
 	return p.build.Application(input), nil

@@ -26,6 +26,8 @@ var ErrStarting = errors.New("stream is starting")
 
 // isStarting reports whether the announcement of a broadcast must wait.
 func (p *Publisher) isStarting(ctx context.Context, v *catalog.Video) bool {
+	// A stream's publication time is the start of its broadcast. Abs keeps a start time far in the
+	// future from blocking the announcement.
 	age := p.now().Sub(v.Published).Abs()
 	// With a safety delay, remote viewers get the first segments only after that delay. Wait for
 	// the delay plus the usual time for those segments, even if that exceeds startTimeout.

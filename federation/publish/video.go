@@ -30,8 +30,8 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 		Published: v.Published, Originally: v.Original, Updated: v.Updated, Views: v.Views,
 		Page: p.absoluteURL(links.Page(v)), Embed: p.absoluteURL(links.Embed(v)), Aspect: float64(v.Aspect) / aspectUnit,
 		Pictures: []activitypub.Image{
-			{URL: p.absoluteURL(links.Thumbnail(v, false)), Width: 280, Height: 157},
-			{URL: p.absoluteURL(links.Thumbnail(v, true)), Width: 850, Height: 480},
+			{URL: p.absoluteURL(links.Thumbnail(v, false)), Width: 280, Height: 157}, // the small size
+			{URL: p.absoluteURL(links.Thumbnail(v, true)), Width: 850, Height: 480},  // the large size
 		},
 		HLS: p.hlsInput(v),
 	}
@@ -72,7 +72,7 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 		input.Live = &activitypub.LiveFacts{
 			Phase:   phaseOf(v.State),
 			Latency: activitypub.LatencyDefault,
-			Rewind:  min(settings.Replays.DVR, m3u8.MaxRewind),
+			Rewind:  min(settings.Replays.DVR, m3u8.MaxRewind), // how far back viewers can seek
 		}
 		if l := v.Live; l != nil {
 			input.Live.Permanent, input.Live.SaveReplay, input.Live.Latency = l.Permanent, l.SaveReplay, int(l.Latency)

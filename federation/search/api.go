@@ -44,10 +44,10 @@ func SiteResolver(c *catalog.Catalog, originOf func(*http.Request) (string, erro
 	}
 }
 
-// HasRoom reports whether the index may grow. It requires 2 GiB of free space above the disk's
-// reserve; on a small disk, a tenth of the disk's size is enough. Continuous (24/7) broadcasts
-// start to delete their replays only at half that much free space, so the index neither displaces
-// replays nor stops recordings.
+// HasRoom reports whether the search index may grow. It requires 2 GiB of free space above the
+// disk's reserve; on a small disk, a tenth of the disk's size is enough. Continuous (24/7)
+// broadcasts delete their old replays when free space falls to half of that amount. The index stops
+// growing earlier, so it neither displaces replays nor stops recordings.
 func HasRoom(d blob.Disk) bool {
 	if d.Err != nil { // the free space is unknown
 		return true

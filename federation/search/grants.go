@@ -29,9 +29,10 @@ func (s *Service) saveSettings(ctx context.Context, in Settings, old *storedSett
 }
 
 // Grants declares the remote index as a grant, which is an address that receives data from this
-// instance: here, what users search for. The last four fields say what happens to it after each
-// event. When the administrator who entered the URL leaves, the owner is asked to decide. A restore
-// turns the remote index off.
+// instance: here, what users search for. The last four fields say what happens to the grant when a
+// crew member leaves, an administrator leaves, secrets are stolen or a backup is restored. When the
+// administrator who entered the URL leaves, the owner is asked to decide. A restore turns the
+// remote index off.
 var Grants = &grants.Kind{
 	Name: "search index",
 	List: grants.InSite(SettingName, func(s storedSettings) []grants.Grant {

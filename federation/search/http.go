@@ -179,6 +179,7 @@ func (h handler) openSearch(w http.ResponseWriter, r *http.Request) error {
 		ShortName, Description, InputEncoding string
 		URL                                   template `xml:"Url"`
 	}{
+		// OpenSearch limits the short name to 16 characters.
 		ShortName: fmt.Sprintf("%.16s", site.Name), Description: "Search fediverse videos with " + site.Name, InputEncoding: "UTF-8",
 		URL: template{"text/html", site.Origin + "/search?searchTarget=search-index&search={searchTerms}"},
 	}, "", "  ")

@@ -55,7 +55,8 @@ func parseWebURL(text string) (*url.URL, error) {
 	} else if ip.Is6() {
 		host = "[" + ip.WithZone("").String() + "]"
 	}
-	if port != "" && u.Scheme+port != "https443" && u.Scheme+port != "http80" {
+	isDefaultPort := u.Scheme+port == "https443" || u.Scheme+port == "http80"
+	if port != "" && !isDefaultPort {
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 			return nil, errNotWebURL
 		}
@@ -71,9 +72,10 @@ func parseWebURL(text string) (*url.URL, error) {
 // because callers reject a list of that length.
 func parseList(text string) (origins map[string]string, err error) {
 	origins = map[string]string{}
+	// The last two separators are invisible: a byte order mark and a zero-width space.
 	separator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;\"'\ufeff\u200b", r) }
 	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
-		line, _, _ = strings.Cut(line, "#")
+		line, _, _ = strings.Cut(line, "#") // remove a comment
 		for entry := range strings.FieldsFuncSeq(line, separator) {
 			if u, parseErr := parseWebURL(entry); parseErr == nil {
 				origins[u.Host] = u.Scheme + "://" + u.Host
@@ -93,7 +95,7 @@ type listedHost string
 
 func (h *listedHost) UnmarshalJSON(data []byte) error {
 	var entry struct{ Host string }
-	if json.Unmarshal(data, &entry.Host) != nil {
+	if json.Unmarshal(data, &entry.Host) != nil { // not a string, so try an object
 		if err := json.Unmarshal(data, &entry); err != nil {
 			return err
 		}

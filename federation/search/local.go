@@ -86,7 +86,7 @@ func (l *localIndex) crawl(ctx context.Context) {
 		if ctx.Err() != nil {
 			return
 		}
-		l.service.recordFailure(l.noteCorruption(err), "")
+		l.service.recordFailure(l.noteCorruption(err), "") // "": no remote index is involved
 		if retry.Sleep(ctx, checkInterval) != nil {
 			return
 		}
@@ -110,7 +110,7 @@ func (l *localIndex) runListUpdater(ctx context.Context) {
 			return
 		}
 		if err := l.updateList(ctx); err != nil && ctx.Err() == nil {
-			l.service.recordFailure(l.noteCorruption(err), "")
+			l.service.recordFailure(l.noteCorruption(err), "") // "": no remote index is involved
 		}
 	}
 }
@@ -189,7 +189,10 @@ func (l *localIndex) planAndBlocks(ctx context.Context) (*crawl.Plan, []string, 
 	entered, _ := parseList(settings.Instances) // both lists were validated when they were saved
 	excluded, _ := parseList(settings.Excluded)
 	maps.Copy(p.Origins, entered)
-	for _, host := range slices.AppendSeq(slices.Clone(hosts), maps.Keys(excluded)) {
+	for _, host := range hosts { // the blocked hosts
+		delete(p.Origins, host)
+	}
+	for host := range excluded {
 		delete(p.Origins, host)
 	}
 	l.lastPlan.Store(p)

@@ -88,10 +88,11 @@ func (s *Service) ServePeer(_ string, conn net.Conn) {
 
 // handle runs a request on this node's index.
 func (s *Service) handle(ctx context.Context, req request) (r reply, err error) {
-	// The first case below increments the number of requests, whichever case is chosen.
+	local := s.local.Load()
+	inProgress := s.requests.Add(1)
 	defer s.requests.Add(-1)
-	switch local := s.local.Load(); {
-	case s.requests.Add(1) > maxRequests:
+	switch {
+	case inProgress > maxRequests:
 		err = errBusy
 	case local == nil:
 		err = errNotReady

@@ -137,6 +137,7 @@ func (s *Service) owner(ctx context.Context, settings *Settings) (string, error)
 	if slices.Contains(ids, settings.Node) {
 		return settings.Node, nil
 	}
+	// Rendezvous hashing gives the same order on every node.
 	return rendezvous.Rank(SettingName, ids)[0], nil
 }
 
@@ -165,12 +166,12 @@ func (s *Service) Run(ctx context.Context) error {
 		}
 		mode, err := s.reconcile(ctx)
 		if err != nil && ctx.Err() == nil {
-			s.recordFailure(err, "")
+			s.recordFailure(err, "") // "": no remote index is involved
 		}
 		switch {
 		case err != nil:
 			recheck = time.After(checkInterval) // try again
-		case mode == ModeIndex:
+		case mode == ModeIndex: // the index may have to move if its node leaves the cluster
 			recheck = time.After(checkInterval)
 		default:
 			recheck = nil
@@ -231,7 +232,7 @@ func (s *Service) reconcile(ctx context.Context) (mode string, err error) {
 		}
 		local.wake()
 	}
-	// startLocal has found the file damaged. Delete it, so that the next attempt rebuilds it.
+	// If startLocal found the file damaged, delete it, so that the next attempt rebuilds it.
 	if local == nil && index.IsCorrupt(err) {
 		err = errors.Join(err, os.RemoveAll(s.o.Dir))
 	}
@@ -291,6 +292,7 @@ func (s *Service) searchRemote(ctx context.Context, indexURL string, kind sepia.
 	if json.Unmarshal(res.Body, &page) != nil || page.Data == nil {
 		return page, fmt.Errorf("%s did not return search results", indexURL)
 	}
+	// The remote index is not trusted to respect the page size or to report a consistent total.
 	page.Data = page.Data[:min(len(page.Data), q.Count)]
 	page.Total = max(page.Total, len(page.Data))
 	return page, nil

@@ -45,7 +45,8 @@ func (s *Service) Status(ctx context.Context) (Status, error) {
 	var status Status
 	if settings.Mode == ModeIndex {
 		reply, err := s.call(ctx, request{}) // an empty request asks for the status
-		if status = reply.Status; err != nil {
+		status = reply.Status
+		if err != nil { // an unavailable index is part of the status
 			status.Error = err.Error()
 		}
 	}
@@ -53,6 +54,7 @@ func (s *Service) Status(ctx context.Context) (Status, error) {
 		status.Error = failure.text
 	}
 	nodes, err := s.o.Nodes(ctx)
+	// Appending to empty slices makes the JSON contain [] instead of null.
 	status.Nodes, status.Instances = append([]Node{}, nodes...), append([]InstanceStatus{}, status.Instances...)
 	return status, err
 }

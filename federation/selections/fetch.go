@@ -42,6 +42,7 @@ func (s *Syncer) fetchItemIDs(ctx context.Context, ownerURL, pageURL string, lim
 		for _, item := range page.Items[:min(len(page.Items), limit-len(ids))] {
 			ids = append(ids, item.ID)
 		}
+		// A page links to the next page, and the collection itself links to its first page.
 		pageURL = cmp.Or(page.Next, page.First)
 	}
 	return ids, nil

@@ -65,7 +65,12 @@ func (s *Syncer) importOwner(ctx context.Context, p *activitypub.Playlist) (stri
 		return "", fmt.Errorf("%w: the playlist has no channel on its host", activitypub.ErrRefused)
 	}
 	id := p.AttributedTo[0].ID
-	if v, err := s.o.Videos.VideoOfElsewhere(ctx, id); !errors.Is(err, catalog.ErrNotFound) {
+	// If a video of the channel is already stored, its account is the owner.
+	v, err := s.o.Videos.VideoOfElsewhere(ctx, id)
+	if err == nil {
+		return v.Channel.Account.URL, nil
+	}
+	if !errors.Is(err, catalog.ErrNotFound) {
 		return v.Channel.Account.URL, err
 	}
 	channel, err := s.o.Importer.FindChannel(ctx, id)

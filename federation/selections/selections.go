@@ -165,7 +165,7 @@ func (s *Syncer) Gone(ctx context.Context, actor, id string) error {
 	delete(s.waiting, id)
 	for t := range s.importing {
 		if t.playlist.ID == id {
-			s.importing[t] = true
+			s.importing[t] = true // tells the running import that the playlist was deleted
 		}
 	}
 	s.mu.Unlock()
@@ -210,7 +210,7 @@ func (s *Syncer) next(now time.Time) (first *fetchTask, wait time.Duration) {
 		}
 	}
 	if first == nil {
-		return nil, time.Hour
+		return nil, time.Hour // any long wait will do, because enqueue wakes Run
 	}
 	if remaining := first.due.Sub(now); remaining > 0 {
 		return nil, remaining
@@ -225,7 +225,7 @@ func (s *Syncer) importPlaylist(ctx context.Context, t *fetchTask) error {
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	s.mu.Lock()
-	s.importing[t] = false
+	s.importing[t] = false // Gone sets this to true if the playlist is deleted meanwhile
 	s.mu.Unlock()
 	defer func() {
 		s.mu.Lock()
@@ -354,7 +354,7 @@ const maxDurationSeconds = 1e8
 // wholeSeconds truncates an optional offset to whole seconds. It returns nil if the offset is
 // missing or out of range.
 func wholeSeconds(f *float64) *int64 {
-	if f == nil || !(*f >= 0 && *f < maxDurationSeconds) {
+	if f == nil || !(*f >= 0 && *f < maxDurationSeconds) { // this form also rejects NaN
 		return nil
 	}
 	n := int64(*f)

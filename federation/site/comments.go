@@ -18,6 +18,7 @@ func (h *Handler) serveComment(w http.ResponseWriter, r *http.Request, p activit
 		return err
 	}
 	if n, ok := o.(*activitypub.Note); ok && len(p.Below) == 3 {
+		// The path ends in "activity", so respond with the Create of the comment.
 		return sendActivity(w, r)(h.build.Create(n.AttributedTo, n))
 	}
 	// Even a Tombstone gets status 200. Otherwise PeerTube would drop the replies.

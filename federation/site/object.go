@@ -56,6 +56,7 @@ func (h *Handler) servePlaylist(w http.ResponseWriter, r *http.Request, p activi
 	}
 	o, err := h.Publisher.Playlist(ctx, uuid)
 	if errors.Is(err, catalog.ErrNotFound) {
+		// A playlist that was once public gets a Tombstone instead of a 404.
 		deleted, err := h.Facts.Withdrawn(ctx, playlists.ChangeKeyPrefix+uuid)
 		if err != nil {
 			return err
@@ -140,7 +141,8 @@ func (h *Handler) serveMissingActor(w http.ResponseWriter, r *http.Request, p ac
 	if p.Kind == activitypub.ChannelPlace {
 		id = h.addrs.Channel(p.Name)
 	}
-	return h.serveTombstone(w, h.build.Tombstone(strings.Join(append([]string{id}, p.Below...), "/")))
+	requestedURL := strings.Join(append([]string{id}, p.Below...), "/")
+	return h.serveTombstone(w, h.build.Tombstone(requestedURL))
 }
 
 // serveOutbox serves an actor's outbox, newest first. The outboxes of the instance and of channels
@@ -324,7 +326,8 @@ func (h *Handler) shares(v *catalog.Video) ([]activitypub.Item, error) {
 
 // serveTotal serves a collection that has only a total.
 func (h *Handler) serveTotal(w http.ResponseWriter, r *http.Request, id string, total int) error {
-	return sendObject(w, r, h.build.Collection(id, int64(total), false))
+	const hasPages = false
+	return sendObject(w, r, h.build.Collection(id, int64(total), hasPages))
 }
 
 // serveCollection serves a collection, or the requested page of it.
@@ -336,7 +339,7 @@ func (h *Handler) serveCollection(
 ) error {
 	query := r.URL.Query()
 	if !query.Has("page") {
-		_, total, err := list(0, 1)
+		_, total, err := list(0, 1) // only the total is needed
 		if err != nil {
 			return err
 		}
@@ -353,7 +356,8 @@ func (h *Handler) serveCollection(
 	if err != nil {
 		return err
 	}
-	page := h.build.Page(id, pageNumber, int64(total), items, pageNumber*perPage < total)
+	hasNext := pageNumber*perPage < total
+	page := h.build.Page(id, pageNumber, int64(total), items, hasNext)
 	if len(items) > 0 {
 		if a, ok := items[0].Object.(*activitypub.Activity); ok {
 			page.Context = a.Context // all items use the same context

@@ -106,7 +106,7 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 func (h *Handler) Pages(pages http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		kind, ref := parsePagePath(links.TrimTab(r.URL.Path))
-		if kind == 0 {
+		if kind == 0 { // the page has no ActivityPub object
 			pages.ServeHTTP(w, r)
 			return
 		}

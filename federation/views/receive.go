@@ -30,6 +30,7 @@ func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activit
 		if video.Remote != nil || video.Privacy != catalog.Public && video.Privacy != catalog.Unlisted {
 			return nil
 		}
+		// Record current viewers, or add as many views as the host's hourly limit allows.
 		host := activitypub.HostOf(sender)
 		if a.ViewForm() != activitypub.ViewCount {
 			v.remote.putViewers(host, video.UUID, a.ID, a.ViewWeight(), a.Expires.Time, now)

@@ -91,6 +91,7 @@ func (c *remoteCounts) setTotal(video string, n int64, until, now time.Time) {
 func (c *remoteCounts) allowViews(host string, n int64, now time.Time) int64 {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// Reset the counts every hour, or earlier if too many hosts have reported, to bound the map.
 	if now.Sub(c.hourStart) >= time.Hour || len(c.views) >= maxTotals {
 		c.hourStart = now
 		clear(c.views)

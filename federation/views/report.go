@@ -101,11 +101,13 @@ func (v *Views) sendReports(ctx context.Context) {
 			}
 			continue
 		}
-		if remaining--; remaining < 0 {
+		remaining--
+		if remaining < 0 {
 			break
 		}
 		remoteVideo, inbox, ok := v.originInbox(ctx, video, now)
 		if !ok {
+			// The origin cannot be contacted. Keep the report only while someone is watching.
 			if n == 0 {
 				delete(v.reports, video)
 			}
@@ -161,6 +163,7 @@ func (v *Views) originInbox(ctx context.Context, video string, now time.Time) (r
 
 // backOff skips a host for failureBackoff after an error.
 func (v *Views) backOff(host string, err error, now time.Time) {
+	// Bound the map. Forgetting the backoffs only causes some early retries.
 	if len(v.backoffUntil) >= maxTotals {
 		clear(v.backoffUntil)
 	}

@@ -99,7 +99,8 @@ func (s *Store) Operations() []api.Operation {
 				if err := s.Delete(c.Context(), webhookID(c)); err != nil {
 					return api.None{}, err
 				}
-				// The webhook's author is stored in a separate setting; see recordAuthor.
+				// Also delete the instance-wide setting in which recordAuthor stored who added the
+				// webhook.
 				return api.None{}, c.Server.SiteConfig.Delete(c.Context(), authorPrefix+webhookID(c))
 			}),
 		api.Handle(api.Operation{
@@ -131,6 +132,7 @@ func webhookID(c *api.Call) string {
 	return c.Request.PathValue("webhook")
 }
 
+// listWebhooks returns all webhooks with their latest deliveries. Empty lists are encoded as [].
 func (s *Store) listWebhooks(c *api.Call, _, _ *api.None) (webhookList, error) {
 	all, err := s.List(c.Context())
 	list := webhookList{Webhooks: []webhookReply{}}

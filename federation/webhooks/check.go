@@ -10,6 +10,7 @@ import (
 	"shoal/internal/sys/health"
 )
 
+// webhookFailed is the health warning for a webhook that does not receive its events.
 var webhookFailed = &health.Reason{
 	Code:       "webhook_failed",
 	Warning:    true,
@@ -66,18 +67,19 @@ func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
 func resultOf(id string, attempted []Delivery) health.Result {
 	switch {
 	case len(attempted) == 0:
-		return health.NotDue(id)
+		return health.NotDue(id) // nothing has been sent yet
 	case attempted[0].State == Delivered:
-		return health.Kept(id)
+		return health.Kept(id) // the latest event has arrived
 	case slices.ContainsFunc(attempted, needsAttention):
 		return webhookFailed.Broken(id, describeFailure(attempted[0]))
 	}
+	// The latest attempt has failed, but no failure needs attention yet, so report it as waiting.
 	return outage.Waiting(id, describeFailure(attempted[0]))
 }
 
-// needsAttention reports whether a delivery has been given up, or has failed more than once. If an
-// Internet outage may be the cause, it counts only once it has been given up, and a test never
-// counts.
+// needsAttention reports whether a delivery has been given up, or has failed more than once. A
+// failure that an Internet outage could cause is treated more leniently: it needs attention only
+// once the delivery has been given up, and never if the event was a test.
 func needsAttention(d Delivery) bool {
 	if slices.Contains(outageReasons, d.Reason) {
 		return d.State == Failed && d.Event != Test

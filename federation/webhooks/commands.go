@@ -38,6 +38,8 @@ type createWebhook struct {
 func (createWebhook) Kind() string { return "webhooks.create/1" }
 
 func (c createWebhook) Apply(tx *state.Tx) (any, error) {
+	// Repeating the command must succeed. The count therefore leaves out this webhook, and the
+	// conflict clause touches the existing row, so that the statement still affects a row.
 	return nil, execChange(tx, ErrLimit, `INSERT INTO webhook (id, name, url, secret, events, enabled, origin, created)
 		SELECT ?1, ?2, ?3, ?4, ?5, 1, ?6, ?7 WHERE (SELECT count(*) FROM webhook WHERE id <> ?1) < ?8
 		ON CONFLICT DO UPDATE SET name = ?2`,
@@ -63,7 +65,7 @@ func (c updateWebhook) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	switch {
-	case c.Enabled != nil && !*c.Enabled:
+	case c.Enabled != nil && !*c.Enabled: // disabling cancels the pending deliveries
 		return nil, execChange(tx, nil, `UPDATE webhook_delivery SET state = 'failed', status = 0, reason = 'disabled'
 			WHERE webhook = ? AND state = 'pending'`, c.ID)
 	case c.URL != nil: // a corrected URL need not wait for the next retry

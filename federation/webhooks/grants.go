@@ -14,6 +14,7 @@ import (
 // authorPrefix and a webhook's ID name the instance-wide setting that holds its authorship.
 const authorPrefix = "webhook-author/"
 
+// authorship records which user entered a webhook's URL.
 type authorship struct {
 	AddedBy int64 `json:"addedBy"`
 	// URL is the URL that this user has entered. An older node can change a webhook's URL without
@@ -21,7 +22,10 @@ type authorship struct {
 	URL string `json:"url"`
 }
 
-// Grants declares the webhooks. Revoking one disables it.
+// Grants declares the webhooks as grants, which are addresses that receive data from this instance.
+// Revoking one disables it. The fields CrewLeft, AdminLeft, Theft and Restore say what happens to a
+// webhook when a crew member leaves, an administrator leaves, secrets are stolen or a backup is
+// restored.
 var Grants = &grants.Kind{
 	Name:         "webhook",
 	ActsByItself: true,
@@ -57,6 +61,8 @@ func listGrants(ctx context.Context, v grants.View) ([]grants.Grant, error) {
 	if len(all) == 0 {
 		return nil, nil
 	}
+	// Authors are stored in separate settings. An author counts only if the setting's name matches
+	// the webhook's ID and its URL matches the webhook's current URL.
 	listAuthors := grants.InSite(authorPrefix+"*", func(a authorship) []grants.Grant {
 		return []grants.Grant{{Item: a.URL, Author: a.AddedBy}}
 	})
@@ -89,7 +95,8 @@ func (s *Store) recordAuthor(c *api.Call, id string, before grants.Grant) error 
 		return err
 	}
 	isResumed := before.Off && !after.Off
-	if after.Item == before.Item && !isResumed {
+	hasSameURL := after.Item == before.Item
+	if hasSameURL && !isResumed {
 		return nil
 	}
 	err = c.Server.SiteConfig.Set(ctx, authorPrefix+id, authorship{AddedBy: c.User.ID, URL: after.Item})

@@ -65,7 +65,7 @@ func (w *nodeWatcher) check(ctx context.Context, now time.Time) (err error) {
 	w.offlineSince = offlineSince
 	for _, id := range w.lost {
 		if _, ok := offlineSince[id]; !ok {
-			changes = append(changes, setNodeState{ID: id})
+			changes = append(changes, setNodeState{ID: id, Lost: false})
 		}
 	}
 	for _, c := range changes {

@@ -33,10 +33,11 @@ var retryDelays = []time.Duration{
 // administrators configure webhooks. It does not follow redirects, because a redirect would drop
 // the body or send it to another host.
 func newClient() *http.Client {
+	const allowPrivate = true
 	return &http.Client{
 		Timeout: requestTimeout,
 		Transport: &http.Transport{
-			DialContext:            fetch.Dialer(true).DialContext,
+			DialContext:            fetch.Dialer(allowPrivate).DialContext,
 			DisableKeepAlives:      true,
 			MaxResponseHeaderBytes: 64 << 10,
 		},
@@ -68,6 +69,8 @@ func (m message) request(ctx context.Context, publicURL string, now time.Time) (
 	if err := json.Unmarshal([]byte(m.data), &data); err != nil {
 		return nil, err
 	}
+	// The stored link is only a path. Prefix it with the instance's public URL, or else with the
+	// origin at which the webhook was created.
 	if path, ok := data["url"].(string); ok {
 		data["url"] = strings.TrimSuffix(cmp.Or(publicURL, m.origin), "/") + path
 	}
@@ -88,6 +91,7 @@ func (m message) request(ctx context.Context, publicURL string, now time.Time) (
 		return nil, err
 	}
 	id, timestamp := m.messageID(), strconv.FormatInt(now.Unix(), 10)
+	// Standard Webhooks signs the ID, the timestamp and the body, separated by dots.
 	mac := hmac.New(sha256.New, key)
 	mac.Write(fmt.Appendf(nil, "%s.%s.%s", id, timestamp, body))
 	r.Header.Set("Content-Type", "application/json")
@@ -115,6 +119,8 @@ func (m message) result(res *http.Response, err error, now time.Time) attempt {
 		a.Reason = failureReason(err)
 	} else {
 		a.Status = res.StatusCode
+		// A Retry-After header that is missing or not a number counts as 0. The delay is limited to
+		// an hour.
 		seconds, _ := strconv.ParseUint(res.Header.Get("Retry-After"), 10, 31)
 		retryAfter = min(time.Duration(seconds)*time.Second, time.Hour)
 	}

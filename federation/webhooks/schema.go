@@ -56,6 +56,8 @@ CREATE TABLE webhook_lost_node (id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 // followers are notified. Reconnects, rollovers and rehearsals do not change that state.
 //
 // In the replay trigger, v is the replay, s its session, and stream the stream that was recorded.
+// The division converts the duration from nanoseconds to seconds. The trigger for a deleted stream
+// cannot know the time and passes 0, which the first delivery attempt replaces.
 // A report of kind 1 (moderation.OfVideo) names its video in the column ref.
 var triggers = triggerSQL("started", `AFTER UPDATE OF state ON video WHEN `+onAirSQL("NEW")+` AND OLD.state <> 1`,
 	enqueueSQL(StreamStarted, `NEW.updated`, videoDataSQL("NEW", ``), ``, ``)) +

@@ -47,7 +47,7 @@ type Sender struct {
 // Run delivers events until ctx ends. Each webhook has at most one request in flight, so a slow
 // receiver delays only its own events.
 func (s *Sender) Run(ctx context.Context) error {
-	if s.client == nil {
+	if s.client == nil { // tests set their own client and clock
 		s.client, s.now = newClient(), time.Now
 	}
 	s.readFailures.Interval = time.Minute
@@ -79,10 +79,12 @@ func (s *Sender) Run(ctx context.Context) error {
 				index = current
 			}
 		}
+		// Check for lost nodes even if the read above failed, and log the first of the two errors.
 		if err := cmp.Or(err, watcher.check(ctx, s.now())); err != nil {
 			s.Log.Debug("failed to check for webhook events", "error", err)
 		}
 		for _, m := range nextDeliveries {
+			// After a restore, a webhook gets no deliveries while it is waiting for review.
 			if !s.due(m) || s.Review.Waiting(ctx).Has(Grants.Name, m.webhook, "") {
 				continue
 			}
@@ -147,6 +149,8 @@ func (s *Sender) send(ctx context.Context, m message) {
 // not cause the request to be sent again.
 func (s *Sender) record(ctx context.Context, a attempt) {
 	for {
+		// Try at least once even if the node is stopping, because the request has already been
+		// sent.
 		attemptCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), recordTimeout)
 		err := s.Store.propose(attemptCtx, a)
 		cancel()

@@ -165,7 +165,8 @@ func (s *Store) List(ctx context.Context) ([]Webhook, error) {
 func scanWebhook(r state.Row) (w Webhook, err error) {
 	var target, events string
 	err = r.Scan(&w.ID, &w.Name, &target, &events, &w.Enabled)
-	if u, err := url.Parse(target); err == nil {
+	// Keep only the scheme and host, because the rest of the URL may contain a token.
+	if u, parseErr := url.Parse(target); parseErr == nil {
 		w.Host = u.Scheme + "://" + u.Host
 	}
 	w.Events = strings.Fields(events)
@@ -214,6 +215,7 @@ func newSecret() string {
 	return secretPrefix + base64.StdEncoding.EncodeToString(key)
 }
 
+// cleanURL validates a webhook's URL and returns its normalized form, or ErrURL.
 func cleanURL(text string) (string, error) {
 	u, err := url.Parse(strings.TrimSpace(text))
 	if err != nil {

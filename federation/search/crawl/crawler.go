@@ -103,7 +103,9 @@ func (c *Crawler) Refresh() {
 	c.mu.Lock()
 	for _, t := range c.tasks {
 		t.requested = true
-		if earliest := time.Now().Add(requestInterval); t.Failures > 0 && !t.Throttled && t.NotBefore.After(earliest) {
+		earliest := time.Now().Add(requestInterval)
+		mayRetryEarly := t.Failures > 0 && !t.Throttled
+		if mayRetryEarly && t.NotBefore.After(earliest) {
 			t.NotBefore = earliest
 		}
 	}
@@ -189,6 +191,7 @@ func (c *Crawler) addInstances(ctx context.Context, plan *Plan) error {
 			return err
 		}
 		c.mu.Lock()
+		// A new instance has no stored videos, so none of them is waiting for its details.
 		c.tasks[host] = &task{site: site{Instance: in, hasAllDetails: true}}
 		c.mu.Unlock()
 	}

@@ -36,6 +36,7 @@ func parseRobots(body []byte) *robotstxt.Group {
 			if inRules { // a user-agent line after rules starts a new group
 				inAgentGroup, inWildcardGroup, inRules = false, false, false
 			}
+			// A group applies if its name is the crawler's name or the start of it.
 			inAgentGroup = inAgentGroup || strings.HasPrefix(strings.ToLower(Agent), agent)
 			inWildcardGroup = inWildcardGroup || agent == "*"
 			hasAgentGroup = hasAgentGroup || inAgentGroup
@@ -44,6 +45,7 @@ func parseRobots(body []byte) *robotstxt.Group {
 		inRules = true
 		rule := "Crawl-delay: " + delay + "\n"
 		if delay == "" {
+			// This is an allow or disallow rule. Keep it only if it can affect the crawler.
 			if !coversAPI(path) {
 				continue
 			}
@@ -62,6 +64,7 @@ func parseRobots(body []byte) *robotstxt.Group {
 	}
 	robots, err := robotstxt.FromString("User-agent: *\n" + rules)
 	if err != nil {
+		// An empty group allows everything.
 		return &robotstxt.Group{}
 	}
 	return robots.FindGroup(Agent)

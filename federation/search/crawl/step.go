@@ -122,6 +122,7 @@ func (c *Crawler) backOff(ctx context.Context, s *site, cause error) error {
 	if now.Sub(s.FailingSince) < maxFailureAge {
 		return nil
 	}
+	// Abandon the pass and delete the items. A new pass starts at the next retry.
 	s.Running, s.Finished = false, time.Time{}
 	return c.o.Index.Clear(ctx, s.ID)
 }
@@ -139,10 +140,12 @@ func statusOf(err error) int {
 func (c *Crawler) readRobots(ctx context.Context, s *site) error {
 	res, err := c.o.Client.Do(ctx, fetch.Request{URL: s.origin + "/robots.txt", Accept: "text/plain", Timeout: requestTimeout})
 	// A 4xx status other than 429 means that the file is missing.
-	if status := statusOf(err); err != nil && (status/100 != 4 || status == http.StatusTooManyRequests) {
+	status := statusOf(err)
+	isMissing := status/100 == 4 && status != http.StatusTooManyRequests
+	if err != nil && !isMissing {
 		return remoteError{fmt.Errorf("read robots.txt: %w", err)}
 	}
-	s.robots = &robotstxt.Group{}
+	s.robots = &robotstxt.Group{} // allows everything
 	if err == nil {
 		s.robots = parseRobots(res.Body)
 	}
@@ -170,8 +173,9 @@ func (c *Crawler) fetchPage(ctx context.Context, s *site) (page sepia.Page, err 
 	if s.Kind == sepia.Videos {
 		s.Disallowed = errors.Is(err, errDisallowed)
 	}
+	lacksOptionalList := fetch.IsGone(err) && s.Kind != sepia.Videos && s.Start == 0
 	switch {
-	case errors.Is(err, errDisallowed), fetch.IsGone(err) && s.Kind != sepia.Videos && s.Start == 0:
+	case errors.Is(err, errDisallowed), lacksOptionalList:
 		return page, nil
 	case err != nil:
 		return page, err
@@ -204,16 +208,18 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 	case s.Start > 0 && removed > 0:
 		s.Start = max(s.Start-removed, 0)
 		return nil
-	case len(page.Data) > 0 && s.Start+len(page.Data) != page.Total:
+	case len(page.Data) > 0 && s.Start+len(page.Data) != page.Total: // more pages follow
 		s.Start += len(page.Data)
 		return nil
 	}
+	// The list is finished, so delete the items that this pass has not seen.
 	if err := c.o.Index.Sweep(ctx, s.ID, s.Kind, s.Pass); err != nil {
 		return err
 	}
 	s.Start, s.Pages = 0, 0
 	if s.Kind == sepia.Playlists { // the last list of a pass
-		s.Running, s.Finished, s.hasAllDetails = false, time.Now(), false
+		s.Running, s.Finished = false, time.Now()
+		s.hasAllDetails = false // the pass may have added videos whose details must be fetched
 	} else {
 		s.Kind++
 	}
@@ -253,7 +259,7 @@ func (c *Crawler) store(ctx context.Context, s *site, items []json.RawMessage) e
 func (c *Crawler) keepDetails(ctx context.Context, s *site, v *sepia.Video) (incomplete bool, err error) {
 	stored, incomplete, err := c.o.Index.Video(ctx, s.ID, v.UUID)
 	if stored == nil {
-		return true, err
+		return true, err // the video is new, or could not be read
 	}
 	v.Tags = stored.Tags
 	if !stored.UpdatedAt.Equal(v.UpdatedAt) {
@@ -282,6 +288,8 @@ func (c *Crawler) readDetails(ctx context.Context, s *site, v *sepia.Video) erro
 		return nil
 	case fetch.IsGone(fetchErr), status == http.StatusUnauthorized, status == http.StatusForbidden:
 		return c.o.Index.Delete(ctx, s.ID, sepia.Videos, v.UUID)
+	// Retry a temporary failure later. Status 500 is excluded, because it may concern only this
+	// video.
 	case fetch.Temporary(fetchErr) && status != http.StatusInternalServerError:
 		return fetchErr
 	}

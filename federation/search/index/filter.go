@@ -57,6 +57,7 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 	} else {
 		f.require(facets("key", longUUIDs(q.UUIDs))...)
 	}
+	// By default, cover all dates that an ID can encode. maxAge is also the latest such Unix time.
 	oldest, newest := time.Unix(0, 0), time.Unix(maxAge, 0)
 	if kind == sepia.Videos {
 		f.addVideoFilters(q)
@@ -64,7 +65,9 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 	}
 	// Item IDs encode the kind and the age, so one range of IDs filters by both. Newer items have
 	// lower IDs. Setting all bits below the age gives the highest ID of the oldest second.
-	f.where += fmt.Sprintf(` AND text.rowid BETWEEN %d AND %d`, firstID(kind, newest), firstID(kind, oldest)|(1<<ageShift-1))
+	lowestID := firstID(kind, newest)
+	highestID := firstID(kind, oldest) | (1<<ageShift - 1)
+	f.where += fmt.Sprintf(` AND text.rowid BETWEEN %d AND %d`, lowestID, highestID)
 	return f, true
 }
 
@@ -87,6 +90,7 @@ func (f *filter) addVideoFilters(q *sepia.Query) {
 		f.requireRange("duration", minimum, limit, durationBucket(minimum), durationBucket(limit))
 	}
 	if q.OriginalStart != nil || q.OriginalEnd != nil {
+		// A missing end of the range defaults to the earliest or the latest possible time.
 		from, until := *cmp.Or(q.OriginalStart, &time.Time{}), *cmp.Or(q.OriginalEnd, new(time.Unix(maxAge, 0)))
 		f.requireRange("original", from.Unix(), until.Unix(), yearBucket(from), yearBucket(until))
 	}

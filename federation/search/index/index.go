@@ -65,7 +65,8 @@ const (
 
 // firstID returns the lowest possible ID of an item that was published in the same second as t.
 func firstID(kind sepia.Kind, t time.Time) int64 {
-	return int64(kind)<<kindShift | (maxAge-min(max(t.Unix(), 0), maxAge))<<ageShift
+	age := maxAge - min(max(t.Unix(), 0), maxAge)
+	return int64(kind)<<kindShift | age<<ageShift
 }
 
 // Index is an open index. It is safe for concurrent use.
@@ -116,7 +117,7 @@ func open(ctx context.Context, dir string) (*Index, error) {
 		if version == Version {
 			return nil
 		}
-		if version != 0 {
+		if version != 0 { // a new file has version 0
 			return errVersion
 		}
 		_, err = tx.ExecContext(ctx, schema+fmt.Sprintf(`PRAGMA user_version = %d`, Version))
@@ -134,6 +135,7 @@ func (x *Index) Close() error { return errors.Join(x.reader.Close(), x.writer.Cl
 // IsCorrupt reports whether err means that the file is damaged.
 func IsCorrupt(err error) bool {
 	e, ok := errors.AsType[*sqlite.Error](err)
+	// The low byte is SQLite's primary result code. The higher bits only add detail.
 	return ok && (e.Code()&0xff == sqlite3.SQLITE_CORRUPT || e.Code()&0xff == sqlite3.SQLITE_NOTADB)
 }
 

@@ -54,6 +54,9 @@ func (x *Index) Instances(ctx context.Context) (all []Instance, err error) {
 func (x *Index) AddInstance(ctx context.Context, host string) (Instance, error) {
 	in := Instance{Host: host}
 	err := x.write(ctx, func(tx *sql.Tx) error {
+		// Find the lowest ID whose successor is unused, and take that successor. The extra ID 0
+		// lets the search start at 1. IDs are reused because an item ID has few bits for its
+		// instance.
 		err := tx.QueryRowContext(ctx, `INSERT INTO instance (id, host, progress)
 			SELECT min(id) + 1, ?, '{}' FROM (SELECT 0 AS id UNION ALL SELECT id FROM instance)
 			WHERE id + 1 NOT IN (SELECT id FROM instance) RETURNING id`, host).Scan(&in.ID)

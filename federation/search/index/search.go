@@ -74,7 +74,8 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 	if !ValidSort(q.Sort) {
 		return page, ErrSort
 	}
-	terms := splitWords(q.Search, false)
+	const withSingleChars = false // only stored text is also split into single characters
+	terms := splitWords(q.Search, withSingleChars)
 	f, ok := newFilter(kind, q, scope)
 	hasOnlyPunctuation := len(terms) == 0 && strings.TrimSpace(q.Search) != ""
 	if !ok || hasOnlyPunctuation {
@@ -95,7 +96,8 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 	}
 	defer func() { _ = tx.Rollback() }()
 	s := search{ctx: ctx, tx: tx, filter: f, candidates: map[int64]*candidate{}}
-	if err := s.collect(slices.Compact(slices.Sorted(slices.Values(terms))), field, descending); err != nil {
+	uniqueTerms := slices.Compact(slices.Sorted(slices.Values(terms)))
+	if err := s.collect(uniqueTerms, field, descending); err != nil {
 		return page, err
 	}
 	ranked := slices.Collect(maps.Values(s.candidates))
@@ -125,16 +127,21 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 // high.
 func (s *search) collect(terms []string, field string, descending bool) error {
 	byDate := field == "publishedAt" || field == "createdAt"
-	n, err := s.addCandidates("text", terms, MaxResults, byDate && !descending)
+	oldestFirst := byDate && !descending
+	n, err := s.addCandidates("text", terms, MaxResults, oldestFirst)
 	if err != nil {
 		return err
 	}
+	// No more candidates are needed if all matches were found, or if they are sorted by date.
 	if n < MaxResults || byDate {
 		return nil
 	}
+	// For other sort fields, add the most viewed matches, down to the lowest views bucket (0).
 	if field != "match" {
 		return s.addMostViewed(terms, 0, MaxResults)
 	}
+	// For relevance, add the newest title matches. If there are more of them, also add the popular
+	// ones.
 	titleTerms := make([]string, len(terms))
 	for i, term := range terms {
 		titleTerms[i] = titlePrefix + term
@@ -191,15 +198,19 @@ func (s *search) addCandidates(table string, terms []string, limit int, oldestFi
 // worth 10 points, and a title without other words earns 2 more. The exact phrase and a preferred
 // language earn 2 points each. Views earn up to 2.4 points, which takes a million views.
 func score(c *candidate, terms, languages []string) float64 {
-	title := splitWords(c.name, false)
+	const withSingleChars = false
+	title := splitWords(c.name, withSingleChars)
 	found := 0.0
 	for _, term := range terms {
+		// In a script without spaces, a term may also appear anywhere within the title.
 		if slices.Contains(title, term) || strings.ContainsFunc(term, isUnspacedScript) && strings.Contains(c.name, term) {
 			found++
 		}
 	}
-	total := 10*found/float64(len(terms)) + 2*min(found/float64(max(len(title), 1)), 1)
-	if len(terms) > 1 && strings.Contains(" "+strings.Join(title, " ")+" ", " "+strings.Join(terms, " ")+" ") {
+	shareOfTitle := min(found/float64(max(len(title), 1)), 1)
+	total := 10*found/float64(len(terms)) + 2*shareOfTitle
+	hasExactPhrase := len(terms) > 1 && strings.Contains(" "+strings.Join(title, " ")+" ", " "+strings.Join(terms, " ")+" ")
+	if hasExactPhrase {
 		total += 2
 	}
 	if slices.Contains(languages, c.language) {

@@ -26,6 +26,8 @@ func splitWords(text string, withSingleChars bool) []string {
 	separator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r) }
 	for field := range strings.FieldsFuncSeq(state.SearchFold(text), separator) {
 		for field != "" {
+			// A field may mix scripts. First take the leading text in an ordinary script as one
+			// word. A short word, such as "bus", keeps its final "s".
 			end := indexOrEnd(field, isUnspacedScript)
 			if word := field[:end]; len(word) > 3 {
 				words = append(words, strings.TrimSuffix(word, "s"))
@@ -33,6 +35,7 @@ func splitWords(text string, withSingleChars bool) []string {
 				words = append(words, word)
 			}
 			field = field[end:]
+			// Then take the following run of a script without spaces.
 			end = indexOrEnd(field, func(r rune) bool { return !isUnspacedScript(r) })
 			run := []rune(field[:end])
 			for i := range run {
@@ -100,6 +103,8 @@ func durationBucket(seconds int64) int64 {
 	return int64(min(bits.Len64(uint64(seconds)), maxDurationBucket))
 }
 
+// yearBucket groups dates by year. Years outside 2000 to 2040 share the first or last bucket, which
+// limits the number of terms in a range query.
 func yearBucket(t time.Time) int64 { return int64(min(max(t.UTC().Year(), 2000), 2040)) }
 
 // record holds the searchable attributes of an item.
@@ -145,6 +150,8 @@ func newRecord(instance int64, kind sepia.Kind, item sepia.Item) record {
 		text = append(text, *description)
 	}
 	terms = append(terms, numberFacet("views", viewsBucket(r.views)))
+	// Stored text is split with single characters (true), so that a search for one Chinese
+	// character finds it.
 	for _, word := range splitWords(r.name, true) {
 		terms = append(terms, word, titlePrefix+word)
 	}

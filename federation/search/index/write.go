@@ -136,6 +136,7 @@ func (b *batch) put(e Entry, pass int64) {
 		b.delete(key)
 		oldRow, exists = sourceRow{}, false
 	}
+	// For a new item the old hashes are zero, so the comparisons below write all of its rows.
 	row := sourceRow{oldRow.item, oldRow.document, int64(hash(string(data))), int64(hash(rec.terms))}
 	switch {
 	case !exists:
@@ -208,6 +209,7 @@ func (x *Index) Sweep(ctx context.Context, instance int64, kind sepia.Kind, pass
 // Clear deletes all items of an instance.
 func (x *Index) Clear(ctx context.Context, instance int64) error {
 	for _, kind := range sepia.Kinds {
+		// Every item was last listed before this pass number, so all of them are deleted.
 		if err := x.Sweep(ctx, instance, kind, math.MaxInt64); err != nil {
 			return err
 		}

@@ -190,7 +190,9 @@ func (v *Video) normalize() error {
 	for i := range v.Tags {
 		v.Tags[i] = truncate(v.Tags[i], maxTag)
 	}
-	v.Views, v.Duration, v.IsLocal, v.Viewers = max(v.Views, 0), max(v.Duration, 0), false, 0
+	v.Views, v.Duration = max(v.Views, 0), max(v.Duration, 0)
+	v.IsLocal = false // the video is local only on its own instance
+	v.Viewers = 0     // a stored count of current viewers would be out of date
 	v.EmbedPath = "/videos/embed/" + v.UUID
 	v.Links.normalize(origin, &v.ThumbnailPath, v.EmbedPath)
 	v.PreviewURL = cmp.Or(resolve(origin, v.PreviewURL, &v.PreviewPath), v.ThumbnailURL)
@@ -226,6 +228,8 @@ func (p *Playlist) normalize() error {
 	return nil
 }
 
+// normalize makes the links absolute. It reduces Thumbnails to one entry with PeerTube's standard
+// thumbnail size, and updates *thumbnailPath to match.
 func (l *Links) normalize(origin string, thumbnailPath *string, embedPath string) {
 	l.EmbedURL = origin + embedPath
 	l.ThumbnailURL = resolve(origin, l.ThumbnailURL, thumbnailPath)
@@ -257,7 +261,8 @@ func checkOrigin(address string, actors ...*Actor) (string, error) {
 		a.Host, a.DisplayName = itemURL.Host, cmp.Or(truncate(a.DisplayName, maxName), a.Name)
 		avatars := []Image{}
 		for _, image := range a.Avatars[:min(len(a.Avatars), maxImages)] {
-			if image.URL = resolve(origin, cmp.Or(image.FileURL, image.URL), &image.Path); image.URL != "" {
+			image.URL = resolve(origin, cmp.Or(image.FileURL, image.URL), &image.Path)
+			if image.URL != "" {
 				image.FileURL = image.URL
 				avatars = append(avatars, image)
 			}

@@ -83,6 +83,7 @@ func (p *Page) UnmarshalJSON(data []byte) error {
 	}
 	*p = Page{Total: page.Total}
 	if page.Data != nil {
+		// Remove the array's unused elements, which are nil.
 		p.Data = slices.DeleteFunc(page.Data[:], func(item json.RawMessage) bool { return item == nil })
 	}
 	return nil
