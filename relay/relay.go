@@ -82,7 +82,10 @@ func FirstSegment(gate Gate, id media.LiveID) (buffered, recorded uint64) {
 // withholds, or nil if none are left. The gate may be nil.
 func AdmittedWindow(gate Gate, s *live.Stream, r media.RenditionID) *live.Window {
 	w := s.RequestWindow(r)
-	if g, ok := gate.(WindowGate); w == nil || ok && !g.AdmitEpoch(s.ID(), w.Last().Init.Epoch, w.Ended) {
+	if w == nil {
+		return nil
+	}
+	if g, ok := gate.(WindowGate); ok && !g.AdmitEpoch(s.ID(), w.Last().Init.Epoch, w.Ended) {
 		return nil
 	}
 	first, _ := FirstSegment(gate, s.ID())

@@ -14,7 +14,10 @@ func (p *Proxy) Operations() []api.Operation {
 	setting := api.SiteSetting[Setting, Setting, Setting]{
 		Name: SettingName, Summary: "origins and budget of edge mode", Grant: api.NoGrant,
 		Save: func(_ context.Context, in Setting, _ *Setting) (Setting, error) {
-			s, invalid := in.Normalize(len(p.opts.Fetch.Private) > 0)
+			// An origin may use plain HTTP if the node is configured to reach private networks.
+			allowHTTP := len(p.opts.Fetch.Private) > 0
+			s, invalid := in.Normalize(allowHTTP)
+			// Return a literal nil on success: a nil *SettingError would be a non-nil error.
 			if invalid != nil {
 				return s, invalid
 			}

@@ -61,6 +61,7 @@ func (p *Proxy) charge(bitRate, n int64) bool {
 // chargeFunc returns the function that charges one response to the budget (see transfer.charge).
 // The first maxWholeFileSize bytes are charged up front, so that a segment is never delayed once it
 // has started. For the rest of a longer download, each write waits until the budget allows it.
+// bitRate is a pointer because the budget can change during a download.
 func (p *Proxy) chargeFunc(ctx context.Context, bitRate *int64) func(n, remaining int64) *failure {
 	started, prepaid := false, int64(0)
 	return func(n, remaining int64) *failure {

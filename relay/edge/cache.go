@@ -140,10 +140,11 @@ func (s *store) startLoad(key cacheKey, reservedBytes int64, load func(e *entry,
 		e.object, e.expires = obj, time.Now().Add(obj.TTL)
 		e.resize(int64(cap(obj.data)+cap(obj.gzipped)) + entryOverhead)
 		close(e.done)
+		// The block may be larger than its reservation, so evict others until the limits hold again.
 		s.makeRoom(key.host, 0)
 	})
 	s.scheduleSweep()
-	return s.cached(key), nil
+	return s.cached(key), nil // returns e, and counts the caller as a second reader
 }
 
 // await waits until an entry is loaded, and releases the entry on failure. The fetch continues
@@ -198,13 +199,17 @@ func (s *store) expire(key cacheKey) bool {
 // must the callers of remove, freeIfUnused, resize and scheduleSweep.
 func (s *store) makeRoom(host string, n int64) bool {
 	for element := s.order.Back(); ; {
-		full, hostFull := s.size+n > s.limit, s.hostLimit > 0 && s.bytesByHost[host]+n > s.hostLimit
-		if element == nil || !full && !hostFull {
-			return !full && !hostFull
+		full := s.size+n > s.limit
+		hostFull := s.hostLimit > 0 && s.bytesByHost[host]+n > s.hostLimit
+		hasRoom := !full && !hostFull
+		if element == nil || hasRoom {
+			return hasRoom
 		}
 		e := element.Value.(*entry)
 		element = element.Prev()
-		if e.readers == 0 && (full || e.store == s && e.key.host == host) {
+		// If only the host is over its limit, evicting another host's entry would not help.
+		isFromHost := e.store == s && e.key.host == host
+		if e.readers == 0 && (full || isFromHost) {
 			e.remove()
 		}
 	}
@@ -244,7 +249,8 @@ func (s *store) scheduleSweep() {
 func (s *store) sweep() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.sweeper = nil; s.ctx.Err() != nil {
+	s.sweeper = nil
+	if s.ctx.Err() != nil {
 		return
 	}
 	for _, e := range s.entries {

@@ -49,7 +49,8 @@ type diskState struct {
 
 // diskCache keeps blocks of replays below the memory cache. Each version of a file has a directory,
 // whose modification time is its last use. Block 0 is never stored, so the origin confirms that a
-// file is still public before anything is read from disk.
+// file is still public before anything is read from disk. Block 0 is requested without a version, so
+// the check for a validator in locate excludes it.
 type diskCache struct {
 	opts     *ProxyOptions
 	used     atomic.Int64
@@ -114,7 +115,8 @@ func (c *diskCache) load(ctx context.Context, u *upstream, b block, fetch func()
 	}
 	// Files are not synced. The checksum at the end finds those that a power cut has damaged.
 	data, err := os.ReadFile(path)
-	if n := min(blockSize, b.Version.Size-b.Number*blockSize); err == nil && n > 0 && int64(len(data)) == n+crc32.Size {
+	n := min(blockSize, b.Version.Size-b.Number*blockSize) // the last block of a file is shorter
+	if err == nil && n > 0 && int64(len(data)) == n+crc32.Size {
 		v := b.Version
 		v.Sum = crc32.ChecksumIEEE(data[:n])
 		if v.Sum == binary.BigEndian.Uint32(data[n:]) {
@@ -142,8 +144,11 @@ func (c *diskCache) write(path string, obj object) bool {
 	if err == nil {
 		err = os.WriteFile(path, binary.BigEndian.AppendUint32(slices.Clip(obj.data), obj.Version.Sum), 0o600)
 	}
-	if err != nil && !os.IsNotExist(err) && !isWithin(c.failedAt.Swap(new(time.Now())), time.Minute) {
-		c.opts.Log.Warn("failed to write to the edge's disk cache", "error", err)
+	if err != nil && !os.IsNotExist(err) {
+		previousFailure := c.failedAt.Swap(new(time.Now()))
+		if !isWithin(previousFailure, time.Minute) {
+			c.opts.Log.Warn("failed to write to the edge's disk cache", "error", err)
+		}
 	}
 	return err == nil
 }
@@ -167,13 +172,15 @@ func (c *diskCache) trim(ctx context.Context) {
 		c.scannedAt = time.Time{} // another disk may take its place
 		return
 	}
-	if s.Used <= s.Limit/10*9 && time.Since(c.scannedAt) < scanInterval {
+	// Eviction starts above highWater, and continues down to lowWater.
+	highWater, lowWater := s.Limit/10*9, s.Limit/10*8
+	if s.Used <= highWater && time.Since(c.scannedAt) < scanInterval {
 		return
 	}
 	files, used := scanDisk(s.dir)
-	full := used > s.Limit/10*9
+	full := used > highWater
 	for _, f := range files {
-		needsRoom := full && used > s.Limit/10*8
+		needsRoom := full && used > lowWater
 		isExpired := time.Since(f.lastUsed) > diskTTL
 		if !needsRoom && !isExpired {
 			continue
@@ -182,7 +189,9 @@ func (c *diskCache) trim(ctx context.Context) {
 			used -= f.size
 		}
 	}
-	c.used.Add(used - s.Used) // a block that was written meanwhile counts twice until the next scan
+	// Correct the counter by the difference, so that writes during the scan stay counted. If the scan
+	// has seen such a block too, the block counts twice until the next scan.
+	c.used.Add(used - s.Used)
 	c.scannedAt = time.Now()
 }
 

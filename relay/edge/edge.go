@@ -188,7 +188,7 @@ func (e *Edge) dropOldest() bool {
 			oldest = uuid
 		}
 	}
-	e.drop(oldest)
+	e.drop(oldest) // does nothing if no video was found
 	return oldest != ""
 }
 

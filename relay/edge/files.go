@@ -74,5 +74,8 @@ func (f fileSet) merge(other fileSet) {
 func (f fileSet) touch(name string) bool {
 	s, bit := seriesOf(name)
 	m := f[s]
-	return m.bits&bit != 0 && time.Since(m.lastUsed) < idleTTL && f.put(s, bit)
+	if m.bits&bit == 0 || time.Since(m.lastUsed) >= idleTTL {
+		return false
+	}
+	return f.put(s, bit) // renews lastUsed; it succeeds, because the series is in the set
 }

@@ -34,7 +34,7 @@ func (p *Proxy) serveCheck(w http.ResponseWriter, r *http.Request, dir, extensio
 	switch {
 	case f != nil:
 		refusal = f.Message
-	case t.paused || !p.charge(t.budgetBitRate, 0):
+	case t.paused || !p.charge(t.budgetBitRate, 0): // charging 0 bytes only checks the bandwidth budget
 		refusal = errDeclined.Message
 	case isWithin(t.failedAt.Load(), originBackoff):
 		refusal = errUnreachable.Message
@@ -55,6 +55,7 @@ func (u *upstream) noteRequest(query string) {
 	if query == checkedQuery {
 		u.checked.Store(true)
 	} else if !isWithin(u.uncheckedAt.Load(), time.Second) {
+		// This runs for every request, so the shared time is rewritten at most once a second.
 		u.uncheckedAt.Store(new(time.Now()))
 	}
 }

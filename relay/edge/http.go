@@ -115,6 +115,8 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 		ResponseWriter: w, current: firstBlock, blockSize: v.blockSize(),
 		countSent: func(n int) { e.metrics.sent.Add(float64(n)) },
 		nextBlock: func(b block) (*entry, *failure) {
+			// Look the video up again for each block, so that a long download stops if the video is no
+			// longer mirrored or a new broadcast has replaced it.
 			current, f := e.video(uuid)
 			if f != nil || current.Video != v.Video {
 				return nil, cmp.Or(f, errReplaced)

@@ -30,7 +30,8 @@ func (p *Proxy) acquire(u *upstream, b block, owner func() string) (*entry, *fai
 	if u.pendingFetches[b.stream()] >= maxStreamFetches || total >= maxOriginFetches {
 		return nil, errOverloaded
 	}
-	e, f := p.startLoad(u.key(b), 0, func(e *entry, expired object) object { return p.load(u, e, expired, owner()) })
+	const reservedBytes = 0 // the limits above bound the fetches, so they reserve no memory
+	e, f := p.startLoad(u.key(b), reservedBytes, func(e *entry, expired object) object { return p.load(u, e, expired, owner()) })
 	if f == nil {
 		u.pendingFetches[b.stream()]++
 	}

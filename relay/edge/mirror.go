@@ -39,6 +39,7 @@ func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
 	if !isMedia(b.Name) {
 		return r.playlist(b.Name)
 	}
+	// Only listed files may be fetched. A later block needs no check, because block 0 has passed it.
 	if b.Number == 0 {
 		if f := r.awaitListing(b.Name); f != nil {
 			return nil, f
@@ -93,6 +94,7 @@ func (r request) awaitListing(name string) *failure {
 		if complete {
 			return errNotFound
 		}
+		// A file that is still not listed at the request's deadline counts as missing.
 		if f := r.sleep(livePlaylistTTL); f == errTimeout {
 			return errNotFound
 		} else if f != nil {
@@ -212,6 +214,8 @@ func (e *Edge) loadMedia(v *video, b block) object {
 	if err != nil {
 		return failedObject(err)
 	}
+	// A different size means that the file has changed since block 0 was fetched. Expire block 0, so
+	// that the next request starts with the new version.
 	if b.Number > 0 && size != b.Version.Size {
 		e.expire(v.key(block{Name: b.Name}))
 		return failedObject(errReplaced)

@@ -47,6 +47,8 @@ func (o Origin) lines(public *url.URL, servers []string) NginxLines {
 		// line extends. In another server's block, the line could override an inherited list.
 		server += "gzip_types " + playlistType + ";\n"
 	}
+	// {name} is derived from the origin's URL, so that the lines of several origins do not collide.
+	// max_fails=0 stops nginx from marking a server as unavailable after a failed check.
 	r := strings.NewReplacer(
 		"{name}", fmt.Sprintf("shoal_%08x", crc32.ChecksumIEEE([]byte(o.Base()))),
 		"{servers}", "server "+strings.Join(servers, " max_fails=0;\n    server ")+" max_fails=0;",

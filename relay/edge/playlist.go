@@ -56,6 +56,8 @@ var originOnlyTags = []string{
 func parsePlaylist(base *url.URL, text string) (p playlist, err error) {
 	p.files = fileSet{}
 	folder := base.JoinPath("..").EscapedPath()
+	// resolveURI returns the bare name of a file that is mirrored, and records that name in p. It
+	// returns the absolute URL of any other file, and "" for a URI that is invalid or not HTTP.
 	resolveURI := func(uri string) string {
 		u, err := base.Parse(uri)
 		if err != nil {
@@ -71,7 +73,7 @@ func parsePlaylist(base *url.URL, text string) (p playlist, err error) {
 		}
 		name = strings.Clone(name) // do not keep the whole URL in memory
 		switch {
-		case mediaTypes[path.Ext(name)] != "" && p.files.add(name):
+		case mediaTypes[path.Ext(name)] != "" && p.files.add(name): // add fails if the set is full
 		case path.Ext(name) == ".m3u8" && (slices.Contains(p.playlists, name) || len(p.playlists) < maxMediaPlaylists):
 			if !slices.Contains(p.playlists, name) {
 				p.playlists = append(p.playlists, name)
@@ -106,7 +108,8 @@ func rewriteURIs(text string, resolveURI func(uri string) string) (string, error
 				break
 			}
 			if m := uriAttribute.FindStringSubmatchIndex(line); m != nil {
-				line = line[:m[4]] + resolveURI(line[m[4]:m[5]]) + line[m[5]:]
+				start, end := m[4], m[5] // the second group, which is the text between the quotes
+				line = line[:start] + resolveURI(line[start:end]) + line[end:]
 			}
 		case line != "":
 			if line != last {

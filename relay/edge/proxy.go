@@ -21,6 +21,7 @@ const (
 	// directQuery marks a request that the proxy has redirected back to the origin. The origin's
 	// nginx rules do not redirect requests that have a query.
 	directQuery = "shoal=direct"
+	// agentSuffix ends the User-Agent of the proxy's own requests, which lets it detect a loop.
 	agentSuffix = " (edge mode)"
 )
 
@@ -67,7 +68,8 @@ func NewProxy(o ProxyOptions) *Proxy {
 	p := &Proxy{opts: o, origins: map[Origin]*upstream{}}
 	p.disk.opts = &p.opts
 	p.newClient = func(o fetch.Options) Client { return fetch.New(o) }
-	p.store = newStore(cmp.Or(o.Cache, NewCache(o.CacheSize)), 0, sweepInterval, p.saveTotals)
+	const noHostLimit = 0
+	p.store = newStore(cmp.Or(o.Cache, NewCache(o.CacheSize)), noHostLimit, sweepInterval, p.saveTotals)
 	p.loadTotals()
 	return p
 }
@@ -145,6 +147,7 @@ func (p *Proxy) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		if f == nil {
 			t.noteRequest(r.URL.RawQuery)
 		} else if f != errLoop && r.URL.RawQuery == checkedQuery {
+			// checkedQuery marks a request that the origin redirected here after a health check.
 			// Redirect the viewer back to the origin, where the request may still succeed.
 			f = errDeclined
 		}
@@ -171,7 +174,7 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	if strings.HasSuffix(r.URL.RawQuery, directQuery) || strings.HasSuffix(r.UserAgent(), agentSuffix) {
 		return errLoop
 	}
-	if t.paused || !p.charge(t.budgetBitRate, 0) {
+	if t.paused || !p.charge(t.budgetBitRate, 0) { // charging 0 bytes only checks the bandwidth budget
 		return errDeclined
 	}
 	timeout := viewerWaitTimeout
@@ -200,7 +203,9 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 		nextBlock: func(b block) (*entry, *failure) { return p.laterBlock(r, &t, b) },
 		countSent: func(n int) { t.sent.Add(int64(n)) },
 	}
-	return out.serve(r, t.setHeaders(firstBlock, false, w.Header().Set))
+	const gzipped = false
+	size := t.setHeaders(firstBlock, gzipped, w.Header().Set)
+	return out.serve(r, size)
 }
 
 // serveGzipped sends a whole playlist or hash list in compressed form.
@@ -239,6 +244,7 @@ func (p *Proxy) laterBlock(r *http.Request, t *target, b block) (*entry, *failur
 func (t target) setHeaders(firstBlock *entry, gzipped bool, set func(name, value string)) (size int64) {
 	v, cacheControl := firstBlock.Version, "public, max-age="+viewerMaxAge
 	if isText(t.name) {
+		// A playlist has been rewritten, so its size differs from that of the origin's file.
 		v.Size, cacheControl = int64(len(firstBlock.data)), "no-cache"
 		set("Vary", "Accept-Encoding")
 	}

@@ -29,7 +29,7 @@ type Totals struct {
 	Returned  int64 // requests that were redirected back to the origin
 	Problem   *Problem
 	Checked   bool `json:",omitempty"` // the origin has used the health check
-	Unchecked bool `json:",omitempty"` // a request has recently come without it
+	Unchecked bool `json:",omitempty"` // a request has recently come without a health check
 }
 
 // Problem is the latest failure of an origin.
@@ -65,7 +65,7 @@ func (p *Proxy) Status(ctx context.Context, publicURL string) (Status, error) {
 	status := Status{URL: publicURL, Origins: []OriginStatus{}, Disk: p.disk.status(ctx).DiskStatus}
 	setting, err := p.opts.Setting(ctx)
 	if setting == nil || len(setting.Origins) == 0 {
-		return status, err
+		return status, err // err is nil if edge mode merely has no origins
 	}
 	public, err := url.Parse(publicURL)
 	if err != nil {

@@ -99,7 +99,7 @@ func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, 
 	ttl := mediaTTL
 	if isText {
 		ttl = textTTL
-	} else if b.Version.Validator != 0 {
+	} else if b.Version.Validator != 0 { // only the blocks after block 0 carry a version
 		ttl = blockTTL
 	}
 	shouldRevalidate := expired.Version.Validator != 0 && (!isText || len(expired.data) > smallTextSize)
@@ -117,6 +117,7 @@ func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, 
 		return object{}, err
 	}
 	obj := object{TTL: ttl, data: resp.Body, Version: version{Validator: validator(resp.Header)}}
+	// The body is one block, unless the server ignored Range (status 200) or no range was requested.
 	limit := int64(blockSize)
 	if resp.Status == http.StatusOK || isText {
 		limit = maxWholeFileSize
@@ -148,6 +149,8 @@ func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, 
 
 // maxTTL returns how long the object may be served as block b before it is revalidated.
 func (o object) maxTTL(b block) time.Duration {
+	// Block 0 of a live segment is revalidated soon, because the next broadcast reuses its name. For
+	// everything else the result is the longest TTL, which leaves the caller's own TTL in effect.
 	isLargeReplayFile := isReplay(b.Name) && o.Version.Size > blockSize
 	if b.Number == 0 && o.Version.Validator != 0 && !isLargeReplayFile {
 		return segmentTTL

@@ -70,7 +70,7 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 	}
 	rootChildren := func(parents []int) (n int) {
 		for _, p := range parents {
-			if p == 0 {
+			if p == 0 { // member 0 is the root
 				n++
 			}
 		}
@@ -110,7 +110,7 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 		// be the only possible parent of a member that is still waiting.
 		waitingBefore := len(waiting)
 		if waiting = t.placeAll(waiting, limit); len(waiting) < waitingBefore {
-			limit = slotVacancy - 1
+			limit = slotVacancy - 1 // the loop's limit++ makes this slotVacancy
 		}
 	}
 	for _, p := range t.positions {
@@ -154,12 +154,12 @@ func (t *tree) order() []int {
 		all = append(all, i)
 		var ok bool
 		if distance[i], ok = t.rtt(0, i); !ok {
-			distance[i] = time.Hour
+			distance[i] = time.Hour // the root cannot feed this member, so it sorts as the farthest
 		}
 	}
 	rank := func(m Member) int {
 		if m.Early && m.Slots > 0 {
-			return 1 << 30
+			return 1 << 30 // more than any number of slots
 		}
 		return m.Slots
 	}
@@ -205,7 +205,9 @@ func (t *tree) place(child int, limit vacancy, candidates []int) bool {
 			continue
 		}
 		rtt, ok := t.rtt(parent, child)
-		if d := t.positions[parent].delay + rtt + hopCost; ok && (best == None || k < bestVacancy || d < bestDelay) {
+		d := t.positions[parent].delay + rtt + hopCost
+		isBetter := best == None || k < bestVacancy || d < bestDelay
+		if ok && isBetter {
 			best, bestVacancy, bestDelay = parent, k, d
 		}
 	}
@@ -234,7 +236,7 @@ func (t *tree) vacancy(parent, child int) vacancy {
 		return localVacancy
 	case p.slotsUsed < m.Slots:
 		return slotVacancy
-	case parent == 0:
+	case parent == 0: // the root
 		return overflowVacancy
 	case p.slotsUsed < m.Slots+m.Spare:
 		return spareVacancy

@@ -14,6 +14,7 @@ func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, state
 	defer s.releaseSlot(state)
 	timeout := HoldFor
 	if t.kind == classicKind {
+		// A classic (not low-latency) playlist waits only for its first segment, which takes longer.
 		timeout = firstSegmentTimeout
 	}
 	timer := time.NewTimer(timeout)
@@ -39,7 +40,9 @@ func (s *Server) awaitAnswer(ctx context.Context, t *target, query string, state
 			}
 		}
 		var a Answer
-		if a, _, changed = s.resolve(t); changed == nil {
+		a, _, changed = s.resolve(t)
+		if changed == nil { // there is nothing more to wait for
+			// fetchFromNode returns a unchanged unless the file's bytes are on another node.
 			return s.fetchFromNode(ctx, t, a)
 		}
 	}

@@ -20,14 +20,16 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 		return archiveFallback(notOnNode, t)
 	}
 	find, breaks := s.originals(ctx, stream, w), stream.Breaks()
-	// Check the window first, because the cache may hold files that the gate has withheld since
-	// they were built.
-	if _, ok := find(t.name); !ok || t.derived.Filler > 0 && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
+	// Look for the original segment in the window before asking the deriver. The deriver's cache may
+	// still hold a file whose segment the gate (the access check) no longer lets viewers see.
+	_, hasOriginal := find(t.name)
+	isFiller := t.derived.Filler > 0
+	if !hasOriginal || isFiller && !breaks.HasFiller(t.name.Number, t.derived.Filler) {
 		return archiveFallback(notOnNode, t)
 	}
 	// A filler repeats a keyframe from before the break, so none is built from media that must not
 	// be recorded.
-	if t.derived.Filler > 0 && w.Segment(t.name.Number).Unrecorded {
+	if isFiller && w.Segment(t.name.Number).Unrecorded {
 		return notOnNode.answer(t.kind)
 	}
 	data, err := s.deriver.File(string(t.live), t.derived, find)

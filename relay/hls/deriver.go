@@ -114,8 +114,9 @@ func (d *Deriver) store(key string, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.files.Add(key, data)
-	for d.cachedBytes += cap(data); d.cachedBytes > maxDerivedBytes && d.files.Len() > 1; {
-		d.files.RemoveOldest()
+	d.cachedBytes += cap(data)
+	for d.cachedBytes > maxDerivedBytes && d.files.Len() > 1 {
+		d.files.RemoveOldest() // the eviction callback in NewDeriver lowers d.cachedBytes
 	}
 }
 

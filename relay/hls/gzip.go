@@ -63,9 +63,10 @@ func hasPositiveWeight(weight string) bool {
 	if weight == "" {
 		return true
 	}
-	if len(weight) < 3 || weight[0]|0x20 != 'q' || weight[1] != '=' {
+	if len(weight) < 3 || weight[0]|0x20 != 'q' || weight[1] != '=' { // |0x20 turns Q into q
 		return false
 	}
+	// The value is 0 or 1, optionally followed by a point and more digits.
 	nonZero := false
 	for i, c := range []byte(weight[2:]) {
 		switch {

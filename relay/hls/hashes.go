@@ -54,12 +54,14 @@ func (s *Server) answerHashes(ctx context.Context, t *target) Answer {
 			if sum, ok := seg.SHA256(); ok {
 				b = AppendHash(b, name, &sum)
 			} else if seg.Number >= w.First().Number && !seg.Dropped() {
+				// Fetch a segment for its hash only if the playlist still lists it, and if it was not
+				// dropped for being too much for the link between the nodes.
 				missing = append(missing, missingSegment{seg, name})
 			}
 		}
 	}
 	b = s.appendFetchedHashes(ctx, b, stream, missing)
-	if len(b) == 1 {
+	if len(b) == 1 { // only the opening brace
 		return noMediaYet.answer(t.kind)
 	}
 	b[len(b)-1] = '}' // replaces the last comma
@@ -82,11 +84,15 @@ type missingSegment struct {
 // segments that do not arrive in time.
 func (s *Server) appendFetchedHashes(ctx context.Context, b []byte, stream *live.Stream, missing []missingSegment) []byte {
 	f, ok := s.hub.(Fetcher)
-	if state := s.streams.get(stream); !ok || len(missing) == 0 || !s.acquireSlot(state) {
+	state := s.streams.get(stream)
+	if !ok || len(missing) == 0 {
 		return b
-	} else {
-		defer s.releaseSlot(state)
 	}
+	// The fetches may be slow, so they count against the limit on blocking requests.
+	if !s.acquireSlot(state) {
+		return b
+	}
+	defer s.releaseSlot(state)
 	ctx, cancel := context.WithTimeout(ctx, hashTimeout)
 	defer cancel()
 	defer context.AfterFunc(s.stopping, cancel)()

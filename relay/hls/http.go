@@ -39,8 +39,9 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.Method == http.MethodHead {
 		return
 	}
+	pieces := a.Body.Append(make([][]byte, 0, 12)) // enough for a typical part, which has about 8 chunks
 	// An error only means that the viewer has left.
-	n, _ := httpd.WriteBody(w, r, a.Body.Append(make([][]byte, 0, 12)))
+	n, _ := httpd.WriteBody(w, r, pieces)
 	s.metrics.sent(a.kind, n)
 }
 

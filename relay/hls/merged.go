@@ -12,6 +12,7 @@ import (
 // mergedFile responds with a merged file: the segments from one keyframe to the next, concatenated
 // for players without low-latency HLS.
 func mergedFile(t *target, w *live.Window) Answer {
+	// In the name of a merged file, Part holds the number of segments.
 	g := live.Group{Epoch: t.name.Epoch, First: t.name.Number, Count: t.name.Part}
 	switch m := g.Merge(w.Retained()); {
 	case m == nil || m.Size == 0 || g.Count > live.MaxGroupSegments:
@@ -54,6 +55,7 @@ func fetchFile(ctx context.Context, f Fetcher, id media.LiveID, name m3u8.Name) 
 func appendMergedHashes(missing []missingSegment, b []byte, w *live.Window) ([]missingSegment, []byte) {
 	for i, g := range slices.Backward(w.Groups) {
 		m := g.Merge(w.Retained())
+		// A group of one segment has no merged file. The caller lists it as an ordinary segment.
 		if g.Count == 1 || m == nil || m.Size == 0 || m.Dropped() {
 			continue
 		}

@@ -38,8 +38,8 @@ type playlistCache struct {
 	// new version.
 	first uint64
 
-	mu    sync.Mutex // held while rendering, so that each text is rendered once
-	texts [numForms][2]atomic.Pointer[renderedPlaylist]
+	mu    sync.Mutex                                    // held while rendering, so that each text is rendered once
+	texts [numForms][2]atomic.Pointer[renderedPlaylist] // by form, then plain (0) or gzipped (1)
 }
 
 // renderedPlaylist is an immutable rendered playlist, plain or gzipped. Empty data means that the
@@ -72,6 +72,7 @@ type renderer struct {
 // playlist returns a playlist from the cache, rendering it if necessary. The cache must belong to
 // window w. The secure flag is true for a request over TLS.
 func (rd *renderer) playlist(p *playlistCache, s *live.Stream, w *live.Window, form playlistForm, gzip, secure bool) *renderedPlaylist {
+	// A delta playlist omits old segments. If none can be omitted, use the full playlist's cache entry.
 	if form == deltaForm && !m3u8.CanSkip(w) {
 		form = fullForm
 	}
@@ -145,7 +146,7 @@ func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 	if !m.NoParts {
 		m.SharedPartTarget = max(m.SharedPartTarget, w.PartTarget)
 	} else if !w.First().Complete {
-		return nil
+		return nil // a playlist without parts has nothing to list until a segment is complete
 	}
 	m.PartHoldBack = rd.cfg.partHoldBack(m.SharedPartTarget)
 	if form == deltaForm || form == noPartsDeltaForm {
@@ -158,6 +159,7 @@ func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 // answerWithToken responds with a playlist that has the viewer's token in every URI. It is built
 // for each request and never shared.
 func (rd *renderer) answerWithToken(t *target, shared *renderedPlaylist) Answer {
+	// The capacity is an estimate: a token in every URI makes the playlist several times longer.
 	data := m3u8.AppendToken(make([]byte, 0, len(shared.data)*3), shared.data, t.token)
 	if t.gzip {
 		data = rd.gzip.Compress(data)
@@ -170,6 +172,8 @@ func (rd *renderer) answerWithToken(t *target, shared *renderedPlaylist) Answer 
 
 // estimateSize estimates a playlist's size in bytes, for use as a buffer capacity.
 func estimateSize(w *live.Window, withParts bool) int {
+	// Allow 600 bytes for the header, 120 for each segment, and 80 for each part of the last four
+	// segments. Older segments are listed without their parts.
 	n := 600 + 120*len(w.Segments)
 	if withParts {
 		last := w.Segments[max(0, len(w.Segments)-4):]
@@ -250,7 +254,8 @@ func Variants(s *live.Stream, w *live.Window, uri func(media.RenditionID) string
 func arrivingVariants(s *live.Stream, w *live.Window) []live.Variant {
 	all := s.Variants(w.Last().Init)
 	arriving := slices.DeleteFunc(slices.Clone(all), func(v live.Variant) bool { return s.Withheld(v.ID) })
-	if len(arriving) == 0 || arriving[0].ID == media.AudioOnly {
+	hasNoVideo := len(arriving) == 0 || arriving[0].ID == media.AudioOnly // audio-only is listed last
+	if hasNoVideo {
 		return all
 	}
 	return arriving

@@ -116,6 +116,7 @@ func parseRequest(req *Request) (t target, refused *refusal) {
 		t.kind, t.form, t.rewind = classicKind, classicForm, m3u8.HasRewindQuery(req.Query)
 		t.rendition = media.RenditionID(file[len(classicPrefix) : len(file)-len(playlistSuffix)])
 	case strings.HasSuffix(file, playlistSuffix) && strings.IndexByte(file, '-') < 0 && file != rewindFile:
+		// This is a rendition's low-latency playlist. Other playlist names are left to the archive.
 		t.kind, t.form = playlistKind, fullForm
 		t.rendition = media.RenditionID(file[:len(file)-len(playlistSuffix)])
 		if t.directives, refused = parseDirectives(req.Query); refused != nil {
@@ -125,7 +126,7 @@ func parseRequest(req *Request) (t target, refused *refusal) {
 			t.kind, t.form = deltaKind, deltaForm
 		}
 		if t.noParts {
-			t.form, t.part = noPartsForm, -1
+			t.form, t.part = noPartsForm, -1 // -1 ignores _HLS_part, because no parts are listed
 			if t.skip {
 				t.form = noPartsDeltaForm
 			}
@@ -145,7 +146,7 @@ func splitPath(path string) (id media.LiveID, file string, ok bool) {
 		return "", "", false
 	}
 	uuid, file, ok := strings.Cut(rest, "/")
-	return media.LiveID(uuid), file, ok && len(uuid) == 36
+	return media.LiveID(uuid), file, ok && len(uuid) == 36 // the length of a canonical UUID
 }
 
 // parseDirectives parses the query by hand, because it runs for every playlist request. It ignores

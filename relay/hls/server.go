@@ -104,7 +104,7 @@ func (s *Server) answer(ctx context.Context, req *Request) Answer {
 	if t.kind == steeringKind {
 		return s.answerSteering(&t)
 	}
-	if s.awaitStart(ctx, &t) {
+	if waited := s.awaitStart(ctx, &t); waited {
 		refused = s.checkAfterWait(&t, req.Query)
 	} else {
 		s.follow(ctx, t.live)
@@ -114,17 +114,18 @@ func (s *Server) answer(ctx context.Context, req *Request) Answer {
 	}
 	switch {
 	case t.kind == hashesKind && t.rewind && s.archive != nil:
+		// A rewinding player also needs the hashes of recorded segments, which the archive has.
 		return archiveFallback(noFile, &t)
 	case t.kind == hashesKind:
 		return s.answerHashes(ctx, &t)
 	case !t.derived.IsOriginal():
 		return s.derivedFile(ctx, &t)
 	}
-	a, r, changed := s.resolve(&t)
-	if changed == nil {
-		return s.fetchIfAbsent(ctx, &t, a, r)
+	a, state, changed := s.resolve(&t)
+	if changed == nil { // there is nothing to wait for
+		return s.fetchIfAbsent(ctx, &t, a, state)
 	}
-	return s.awaitAnswer(ctx, &t, req.Query, r, changed)
+	return s.awaitAnswer(ctx, &t, req.Query, state, changed)
 }
 
 // fetchIfAbsent fetches the answer's bytes if they are on another node, and otherwise returns the
@@ -173,6 +174,7 @@ func (s *Server) follow(ctx context.Context, id media.LiveID) {
 	if _, local := s.hub.Stream(id); local {
 		return
 	}
+	// Follow blocks, so it counts as a held (waiting) request. It is skipped if there are too many.
 	defer s.heldRequests.Add(-1)
 	if s.heldRequests.Add(1) <= int64(s.cfg.MaxHeld) {
 		_, _ = f.Follow(ctx, id) // after a failure, the caller finds no stream in the hub
@@ -238,7 +240,7 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 			if !hasPart {
 				cache = &briefPlaylistFields
 			}
-		case t.segment > w.Last().Number+2:
+		case t.segment > w.Last().Number+2: // the limit that section 6.2.5.2 sets
 			return tooFarAhead.answer(t.kind), false
 		case !hasPart:
 			// Wait for any part number, however high. A number past a segment's last part refers to
@@ -254,7 +256,9 @@ func (s *Server) playlist(t *target, r *streamState, stream *live.Stream, w *liv
 		}
 		p = r.cacheFor(w)
 	}
-	text := s.renderer.playlist(p, stream, w, t.form, t.gzip && t.token == "", t.secure)
+	// answerWithToken needs the plain text, and compresses it after it has inserted the token.
+	wantsGzipped := t.gzip && t.token == ""
+	text := s.renderer.playlist(p, stream, w, t.form, wantsGzipped, t.secure)
 	if len(text.data) == 0 {
 		// A playlist without parts waits for its first segment.
 		return noMediaYet.answer(t.kind), !w.Ended
@@ -321,6 +325,7 @@ func notLocal(t *target, seg *media.Segment, w *live.Window) Answer {
 func (s *Server) initFile(t *target, w *live.Window) Answer {
 	for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {
 		i := seg.Init
+		// The request may use the init segment's own name, or the name that the playlist gives it.
 		named := func(e media.Epoch, index uint32) bool { return e == t.name.Epoch && uint64(index) == t.name.Number }
 		if (named(i.Epoch, i.Index) || named(w.InitName(seg))) && i.Data[w.Rendition] != nil {
 			return mediaAnswer(t, fieldsFor(i, w.Rendition), bytesBody(i.Data[w.Rendition]))

@@ -28,10 +28,13 @@ type PublishedGate interface {
 // whether it waited. The wait is needed because the API advertises a stream's playlist as soon as
 // the encoder connects, which can be seconds before the first media.
 func (s *Server) awaitStart(ctx context.Context, t *target) bool {
+	// Only the playlists with which a player can start wait here: the multivariant (master) playlist,
+	// and the two kinds of playlist without low-latency parts.
 	mayWait := t.kind == masterKind || t.kind == classicKind || t.form == noPartsForm
 	if !mayWait || !s.isStarting(t) {
 		return false
 	}
+	// Count the wait against the limit on held requests. Over the limit, do not wait.
 	defer s.heldRequests.Add(-1)
 	if s.heldRequests.Add(1) > int64(s.cfg.MaxHeld) {
 		return false

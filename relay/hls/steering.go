@@ -138,7 +138,7 @@ func trueFirst(a, b bool) int {
 	return 1
 }
 
-// toPathways converts candidates to playlist pathways.
+// toPathways converts candidates to playlist pathways. If id is "", their URLs end before the ID.
 func toPathways(all []candidate, id media.LiveID) []m3u8.Pathway {
 	out := make([]m3u8.Pathway, len(all))
 	for i := range all {
@@ -160,7 +160,7 @@ func (st *Steering) livePathways(secure bool) *pathwayList {
 	if all == nil {
 		return nil
 	}
-	current := toPathways(all, "")
+	current := toPathways(all, "") // all streams share the list; appendMaster adds the stream's ID
 	st.mu.Lock()
 	defer st.mu.Unlock()
 	last := &st.livePathwayCache[boolIndex(secure)]
@@ -280,10 +280,13 @@ func (st *Steering) rank(candidates []candidate, current string) []candidate {
 	i := slices.IndexFunc(up, func(c candidate) bool { return c.ID == current })
 	// Move the current pathway to the front if it ranks lower only because of its load, unless this
 	// player is chosen to leave a busy node.
-	if i > 0 && up[i].hasStream == up[0].hasStream && up[i].Near == up[0].Near &&
-		(up[i].Load < busyLoad || up[0].Load >= busyLoad || st.busyRequests.Add(1)%steerAwayRatio != 0) {
-		kept := up[i]
-		up = slices.Insert(slices.Delete(up, i, i+1), 0, kept)
+	if i > 0 && up[i].hasStream == up[0].hasStream && up[i].Near == up[0].Near {
+		needsNoRelief := up[i].Load < busyLoad || up[0].Load >= busyLoad
+		stays := needsNoRelief || st.busyRequests.Add(1)%steerAwayRatio != 0
+		if stays {
+			kept := up[i]
+			up = slices.Insert(slices.Delete(up, i, i+1), 0, kept)
+		}
 	}
 	return append(up, leaving...)
 }

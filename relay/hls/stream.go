@@ -28,6 +28,8 @@ func (s *streamState) cacheFor(w *live.Window) *playlistCache {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	p := s.caches[w.Rendition]
+	// A change of access rules can hide the oldest segments without a new window version, so a
+	// different first segment also needs a new cache.
 	switch first := w.Retained()[0].Number; {
 	case p == nil || p.version < w.Version || p.version == w.Version && p.first != first:
 		p = &playlistCache{version: w.Version, first: first}
@@ -58,6 +60,7 @@ func (ss *streamStates) get(s *live.Stream) *streamState {
 	if state = ss.all[s.ID()]; state != nil && state.stream.Value() == s {
 		return state
 	}
+	// Use the occasion to forget the streams that have been garbage collected.
 	maps.DeleteFunc(ss.all, func(_ media.LiveID, state *streamState) bool { return state.stream.Value() == nil })
 	state = &streamState{stream: weak.Make(s), caches: map[media.RenditionID]*playlistCache{}}
 	ss.all[s.ID()] = state

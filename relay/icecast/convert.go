@@ -85,6 +85,8 @@ func (c *converter) start() {
 	}()
 }
 
+// converterArgs returns ffmpeg's arguments. The bit rate is 64 kbit/s per channel, and half of that
+// at low sample rates. Probing is minimal and each packet is flushed, to keep the latency low.
 func converterArgs(demuxer string, to mpegaudio.Format) []string {
 	encoder := "libmp3lame -compression_level 7 -id3v2_version 0 -write_xing 0 -f mp3"
 	if to.Codec == mpegaudio.AAC {
@@ -166,5 +168,5 @@ func (c *converter) stop() {
 	c.cancel()
 	<-c.done
 	c.server.metrics.conversions.Dec()
-	<-c.server.conversions
+	<-c.server.conversions // frees the slot that startConverter took
 }

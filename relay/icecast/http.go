@@ -58,6 +58,7 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	file, _, _ := strings.Cut(strings.TrimPrefix(r.URL.Path, Prefix), ";")
 	file, cover := splitCover(file)
 	name, audioFormat, documentFormat := stations.SplitMount(file)
+	// The name is either a stream's UUID or a station's name. If it is neither, id stays empty.
 	id, err := media.ParseLiveID(name)
 	if err != nil && s.opts.Resolve != nil {
 		id = s.opts.Resolve(r.Context(), name)

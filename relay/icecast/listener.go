@@ -94,7 +94,8 @@ func (l *listener) serveResponse(ctx context.Context, w http.ResponseWriter) {
 		_ = rc.SetWriteDeadline(time.Now()) // a stalled client must not delay the shutdown
 	})
 	if rc.Flush() == nil {
-		defer l.server.opts.Source.Count(l.request)()
+		stopCounting := l.server.opts.Source.Count(l.request)
+		defer stopCounting()
 		l.run(ctx.Done(), func(bufs *net.Buffers) (int64, error) {
 			n, err := bufs.WriteTo(w)
 			return n, errors.Join(err, rc.Flush())
@@ -112,6 +113,7 @@ const maxAudioBitRate = 320_000
 // admit checks access and limits. A probe is neither a viewer nor a part of the uplink budget. The
 // caller must close the listener.
 func (s *Server) admit(ctx context.Context, request relay.Request, mp3Only, probe bool) (*listener, error) {
+	// bitRate estimates the listener's bandwidth. It also sets track, which is used below.
 	var track *media.Track
 	bitRate := func(stream *live.Stream) (int64, error) {
 		if track = stream.Info().Init.Track(media.Audio); track == nil {
@@ -121,7 +123,7 @@ func (s *Server) admit(ctx context.Context, request relay.Request, mp3Only, prob
 	}
 	stream, err := s.opts.Source.Find(ctx, request)
 	if err == nil && probe {
-		request.Transport = ""
+		request.Transport = "" // a request without a transport is not counted as a viewer
 		_, err = bitRate(stream)
 	} else if err == nil {
 		_, err = s.opts.Source.Admit(ctx, request, bitRate)
@@ -196,7 +198,7 @@ func (l *listener) serveConn(conn net.Conn, head []byte) {
 			stopCounting()
 		}
 	})
-	l.run(nil, write)
+	l.run(nil, write) // no cancel channel: a failed write ends the run
 	stopCounting()
 	_ = conn.Close()
 	reader.Wait()
@@ -258,10 +260,12 @@ func (l *listener) copyBlocks(cancel <-chan struct{}, write func(*net.Buffers) (
 // appendBlocks appends the audio that the listener may receive. It skips blocks from an earlier
 // broadcast, which may have had stricter privacy, and blocks from a withdrawn replay.
 func (l *listener) appendBlocks(out net.Buffers, blocks []block) net.Buffers {
+	const streamHasEnded = false
 	firstAllowed, _ := relay.FirstSegment(l.server.opts.Source.Gate, l.request.Stream)
 	for i := range blocks {
 		switch b := &blocks[i]; {
-		case b.segment < firstAllowed, !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, false):
+		case b.segment < firstAllowed, !l.server.opts.Source.Gate.AdmitEpoch(l.request.Stream, b.epoch, streamHasEnded):
+			// Skip the block.
 		case l.icy != nil:
 			out = l.icy.append(out, b)
 		default:

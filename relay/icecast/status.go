@@ -53,7 +53,8 @@ func (s *Server) serveStatus(w http.ResponseWriter, r *http.Request) {
 			if track == nil {
 				continue
 			}
-			source.Type = contentType(audiopipe.FormatOf(listenerCodec(track.Codec, false)))
+			const mp3Only = false // ListenURL has no .mp3 extension
+			source.Type = contentType(audiopipe.FormatOf(listenerCodec(track.Codec, mp3Only)))
 		}
 		source.Title, _ = s.opts.Titles.Get(station.ID)
 		sources = append(sources, source)

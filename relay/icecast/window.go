@@ -39,12 +39,13 @@ func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, isLive bo
 	if w == nil {
 		return nil, false
 	}
+	// On the first call, fetch the recent audio from other nodes, and then reload the window to see it.
 	if f, ok := r.source.Lives.(relay.Fetcher); ok && r.last == nil {
 		r.fetchBurst(ctx, f, w)
 		w = cmp.Or(r.window(ctx), w)
 	}
 	if chunks = r.unreadChunks(w); len(chunks) > 0 {
-		r.last = chunks[0].Chunk
+		r.last = chunks[0].Chunk // unreadChunks returns the newest first
 	}
 	slices.Reverse(chunks)
 	return chunks, !w.Ended

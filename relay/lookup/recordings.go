@@ -49,7 +49,8 @@ func (rs Recordings) Live(uuid string) (vod.Live, bool) {
 	}
 	// The ingest node does the recording, and it may be another node.
 	isRemote := ok && status.Node != "" && status.Node != rs.Self
-	if !ok || !status.Recording.On && !(isRemote && status.Record) {
+	isRecorded := status.Recording.On || isRemote && status.Record
+	if !ok || !isRecorded {
 		return vod.Live{}, false
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), 2*time.Second)

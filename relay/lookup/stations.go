@@ -44,6 +44,7 @@ func (st Stations) Resolve(ctx context.Context, name string) media.LiveID {
 		return ""
 	}
 	id, _ := st.Store.Named(ctx, name)
+	// Describe sets Mount only for a public stream. A failed lookup counts as an unknown name.
 	if id == "" || st.Describe(id).Mount == "" {
 		return ""
 	}
@@ -54,7 +55,12 @@ func (st Stations) Resolve(ctx context.Context, name string) media.LiveID {
 func (st Stations) Public() (all []icecast.Station) {
 	for _, running := range st.Lives.Running() {
 		id := running.ID
-		if v, ok := st.Library.Video(string(id)); !ok || v.Privacy != catalog.Public || (Gate{st.Library}).Admit(id, "") != relay.Open {
+		v, ok := st.Library.Video(string(id))
+		if !ok || v.Privacy != catalog.Public {
+			continue
+		}
+		// List the stream only if a request without a token (an empty query) may play it.
+		if (Gate{st.Library}).Admit(id, "") != relay.Open {
 			continue
 		}
 		s := st.Describe(id)

@@ -40,11 +40,13 @@ func (sw *swarm) announce(update wire.Update) {
 	if len(update.Parts) > 0 {
 		message.partsOnly = encode(wire.Update{Parts: sw.feed.withInits})
 	}
+	// Parts take turns among the trees by sequence number, and feed.seq is that of the next part.
 	newestPartTree := (sw.feed.seq - 1) % wire.Trees
 	var leaves []*client
 	for _, c := range sw.clients {
 		position := c.route[newestPartTree]
-		if sw.scope == Asked && position.Parent != 0 && len(position.Children) == 0 {
+		isLeaf := position.Parent != 0 && len(position.Children) == 0 // a root's Parent is 0
+		if sw.scope == Asked && isLeaf {
 			leaves = append(leaves, c)
 		} else {
 			message.sendTo(c)

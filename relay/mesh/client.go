@@ -34,7 +34,7 @@ type client struct {
 	ctx     context.Context
 	stop    context.CancelCauseFunc
 
-	omitsPlaylist bool // see wire.NoPlaylist
+	omitsPlaylist bool // the peer asked for updates without the playlist (wire.NoPlaylist)
 
 	// The remaining fields are owned by the swarm's goroutine.
 	push      wire.Push // the parts that the peer wants over its socket
@@ -67,7 +67,8 @@ func (c *client) run() {
 	if s, ok := c.conn.(webSocket); ok {
 		c.measureRTT(s.conn)
 	}
-	c.stop(c.readLoop())
+	closeReason := c.readLoop()
+	c.stop(closeReason)
 	c.swarm.do(func() { c.swarm.removeClient(c) })
 	writer.Wait()
 }
@@ -111,6 +112,8 @@ func (c *client) readLoop() error {
 			return nil
 		}
 		request, err := parse(data)
+		// Exceeding the rate and sending an invalid message both close the connection. If both apply,
+		// the peer is told about the rate.
 		if !limiter.Allow() {
 			err = errors.New("too many messages")
 		}

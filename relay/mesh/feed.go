@@ -38,6 +38,7 @@ func (f *feed) advance(window *live.Window) wire.Update {
 	if f.window != nil {
 		u.Parts = f.announce(window)
 	} else {
+		// This is the first window. Its parts are not announced, only those that follow.
 		f.init = window.Last().Init
 	}
 	f.window, f.playlist = window, lines

@@ -51,6 +51,7 @@ func (sw *swarm) remember(parts []wire.Part) {
 }
 
 func (f *fetcher) part(seq uint32) (recentPart, bool) {
+	// For a part older than the first, the unsigned difference wraps around and is out of range too.
 	if len(f.parts) == 0 || seq-f.parts[0].seq >= uint32(len(f.parts)) {
 		return recentPart{}, false
 	}
@@ -85,6 +86,8 @@ func (sw *swarm) serveFetches() {
 			c.send(encodePart(r.Seq, part.Part))
 		}
 	}
+	// There are two thresholds. The higher one makes wasShort excuse timeouts between peers, and the
+	// lower one notifies the OnShortage callback.
 	if f.queue.Len() > wire.Trees {
 		f.shortAt = time.Now()
 	}
@@ -97,8 +100,8 @@ func (sw *swarm) serveFetches() {
 	}
 }
 
-// wasShort reports whether the line has been too slow lately. It then delays parts and session
-// descriptions, and links time out although both peers work.
+// wasShort reports whether the uplink has been too slow lately. A slow uplink delays parts and
+// session descriptions, so links between peers time out although both peers work.
 func (f *fetcher) wasShort() bool { return time.Since(f.shortAt) < excusePeriod }
 
 func isTimeout(reason wire.Reason) bool { return reason == wire.Stalled || reason == wire.Unreachable }

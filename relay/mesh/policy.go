@@ -46,7 +46,7 @@ func (s *Server) isPublic(id media.LiveID) bool {
 	if s.opts.Scope() == Asked && !s.opts.IsListed(id) {
 		return false
 	}
-	return s.opts.Source.Gate.Admit(id, "") == relay.Open
+	return s.opts.Source.Gate.Admit(id, "") == relay.Open // the empty query has no token
 }
 
 // location describes a peer's network, as far as the node knows it. It decides which peers may be
@@ -64,7 +64,8 @@ type location struct {
 // descriptionFor returns the part of this peer's session description that another peer may see. A
 // relay on the node's network must not reveal that network to the Internet.
 func (l location) descriptionFor(to location, sdp string) string {
-	isOnInternet := to.isProxied || to.nearbyNetwork != "" && !to.onLAN
+	hasKnownAddress := to.nearbyNetwork != "" // locate leaves it empty for a loopback or unknown address
+	isOnInternet := to.isProxied || hasKnownAddress && !to.onLAN
 	if l.isOwnRelay && isOnInternet {
 		return webrtc.WithoutPrivateCandidates(sdp)
 	}
@@ -77,7 +78,8 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 	remote, err := netip.ParseAddrPort(r.RemoteAddr)
 	addr := remote.Addr().Unmap().WithZone("")
 	proxied := len(r.Header["Forwarded"])+len(r.Header["X-Forwarded-For"])+len(r.Header["X-Real-Ip"]) > 0
-	// The viewer's real address is unknown, so it can join only if the scope allows any peer.
+	// In the next two cases the viewer's real address is unknown, so it can join only if the scope
+	// allows any peer. A loopback address may belong to a proxy on this machine.
 	if err != nil {
 		return location{isProxied: proxied}, scope.spansNetworks()
 	}
@@ -85,6 +87,8 @@ func locate(r *http.Request, scope Scope) (location, bool) {
 		return location{isProxied: proxied}, scope.spansNetworks()
 	}
 	loc := location{onLAN: nodes.SenderInHall(r, addr)}
+	// A network is one IPv4 address or one IPv6 /64. In the scope SameNetwork it limits who may be
+	// linked (loc.network). In the other scopes it is only a preference (loc.nearbyNetwork).
 	network := netip.PrefixFrom(addr, min(64, addr.BitLen())).Masked().String()
 	switch {
 	case scope != SameNetwork && loc.onLAN:

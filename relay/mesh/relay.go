@@ -43,6 +43,7 @@ func (s *Server) Needs() (needs []Need) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for key, sw := range s.swarms {
+		// The node must send a relay one copy of the stream, so a relay helps only from two copies on.
 		if copies := int(sw.unservedCopies.Load()); copies > 1 && key.scope.spansNetworks() {
 			needs = append(needs, Need{key.stream.ID(), key.rendition, key.stream.Info().Rates[key.rendition].Average, copies})
 		}

@@ -103,6 +103,8 @@ func (sw *swarm) refresh() {
 	case current != sw.stream || window == nil || window.Ended || window.Dropped:
 		sw.stop(closeError(websocket.CloseNormalClosure, "stream has ended"))
 	case sw.feed.window == nil || window.Version != sw.feed.window.Version || window.First() != sw.feed.window.First():
+		// The window is new, or the access rules have hidden its oldest segments. First send the
+		// previous update to the peers for which it was deferred, because this one builds on it.
 		sw.announceToLeaves()
 		update := sw.feed.advance(window)
 		sw.push(update.Parts)
@@ -182,7 +184,8 @@ func (sw *swarm) removeClient(c *client) {
 	}
 	delete(sw.clients, c.id)
 	planner := sw.planners[c.network]
-	if planner.Leave(c.id); planner.Len() == 0 {
+	planner.Leave(c.id)
+	if planner.Len() == 0 {
 		delete(sw.planners, c.network)
 	}
 }
@@ -201,6 +204,8 @@ func (sw *swarm) handle(c *client, r wire.Request) {
 		c.reportedAt = time.Now()
 		planner.Report(c.id, *r.Report)
 		c.cannotUpload = r.Report.Slots == 0
+		// Credit the peer with no more bytes than were announced since it joined, so that it cannot
+		// overstate what it received from other peers.
 		saved := min(int64(r.Report.Received), sw.feed.announcedBytes-c.creditedBytes)
 		c.creditedBytes += saved
 		sw.savedBytes += saved

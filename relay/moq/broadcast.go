@@ -56,7 +56,8 @@ func startBroadcast(s *Server, stream *live.Stream, init *media.Init) *broadcast
 
 // watch keeps the timeline current until the broadcast ends, and returns the reason.
 func (b *broadcast) watch() error {
-	sub := b.subscribe(media.Main, 0)
+	const noBacklog = 0
+	sub := b.subscribe(media.Main, noBacklog)
 	defer sub.Close()
 	for {
 		item, err := sub.Next(b.ctx)
@@ -119,7 +120,8 @@ func (b *broadcast) isPublic() bool { return b.server.isPublic(b.stream.ID()) }
 func (b *broadcast) admits(c *media.Chunk) bool {
 	gate := b.server.opts.Source.Gate
 	first, _ := relay.FirstSegment(gate, b.stream.ID())
-	return c.Segment >= first && gate.AdmitEpoch(b.stream.ID(), c.Epoch, false)
+	const streamHasEnded = false
+	return c.Segment >= first && gate.AdmitEpoch(b.stream.ID(), c.Epoch, streamHasEnded)
 }
 
 // openTrack returns a track, starting it for its first subscriber. The caller must call closeTrack.
@@ -186,7 +188,7 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 			}
 			listed = tracks
 			if !bytes.Equal(catalog, previous) {
-				f := newFrame(0, catalog)
+				f := newFrame(0, catalog) // a catalog has no timestamp, and is a group of its own
 				f.startsGroup, f.endsGroup, previous = true, true, catalog
 				t.add(f)
 				b.pacer.notifyAll()
@@ -230,7 +232,8 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 			}
 		}
 		c := item.Chunk
-		if !onTimeline || c.Track != source.ID || !inGroup && !c.Independent {
+		awaitsKeyframe := !inGroup && !c.Independent
+		if !onTimeline || c.Track != source.ID || awaitsKeyframe {
 			continue
 		}
 		startsGroup := c.Independent && (!inGroup || c.Start()-groupStart >= minGroupDuration)
@@ -252,7 +255,7 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 		case source.Kind() == media.Audio:
 			b.pacer.deferFrame(offset + c.Start() + c.Length())
 		default:
-			b.pacer.deferFrame(0)
+			b.pacer.deferFrame(0) // 0 means that the frame is not audio
 		}
 	}
 }

@@ -121,10 +121,12 @@ func (s *Server) catalog(tracks []listing, rates map[media.RenditionID]live.Rate
 		} else if t.FrameRate >= 1 {
 			entry.Jitter = max(entry.Jitter, int64(1000/t.FrameRate))
 		}
+		// A player needs bit rates to choose among qualities, so fall back to the measured rate.
 		if hasAlternates && t.kind == media.Video {
 			entry.Bitrate = cmp.Or(t.Bitrate, rates[t.rendition].Average)
 		}
 		kind, name := t.kind.String(), t.name
+		// The main rendition's track is the first of its kind in the list.
 		if sections[kind] == nil {
 			sections[kind] = &catalogSection{Renditions: map[string]catalogEntry{}, Main: name}
 		}

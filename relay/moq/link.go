@@ -62,7 +62,7 @@ func (s *session) checkLink(ctx context.Context, blocked time.Duration) {
 	if s.link.keepsUp(time.Now(), roundTrip, sent, lost) && blocked <= maxBlocked {
 		return
 	}
-	s.link = nil
+	s.link = nil // stop monitoring, so that the advice is sent only once
 	s.running.Go(func() {
 		if stream, err := s.conn.OpenUniStream(ctx); err == nil {
 			s.reply(stream, encodeVarints(streamAdvice))

@@ -113,10 +113,12 @@ func (p *pacer) tickOnTimer() {
 // time since the previous tick. The caller holds p.mu.
 func (p *pacer) tick(step time.Duration) {
 	p.notify(everyTick)
-	if p.sinceFirstHalf == 0 {
+	if p.sinceFirstHalf == 0 { // the previous tick woke firstHalf
 		p.notify(secondHalf)
 	}
-	if p.sinceFirstHalf += step; p.sinceFirstHalf+max(step, p.lastStep) > longInterval+intervalSlack {
+	p.sinceFirstHalf += step
+	expectedNextStep := max(step, p.lastStep)
+	if p.sinceFirstHalf+expectedNextStep > longInterval+intervalSlack {
 		p.sinceFirstHalf = 0
 		p.notify(firstHalf)
 	}

@@ -114,7 +114,8 @@ func (s *session) claim(stream Stream, name string, sub *subscription) error {
 		sub.abort()
 		s.notify()
 	})
-	_, err := stream.Write(subscribeReply(s.conn.Protocol(), 0))
+	const firstGroup = 0 // a preloaded subscription numbers its groups from 0
+	_, err := stream.Write(subscribeReply(s.conn.Protocol(), firstGroup))
 	context.AfterFunc(sub.ctx, func() { _ = stream.Close() })
 	return err
 }

@@ -97,7 +97,7 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 		return errRefused
 	case req.kind == streamTrack:
 		s.reply(stream, trackInfo())
-		s.afterRequest(stream, func() {})
+		s.afterRequest(stream, func() {}) // only reads the stream to its end; reply has closed our side
 		return nil
 	}
 	sub := s.newSubscription(req.id, key, req.start)
@@ -120,7 +120,8 @@ func (s *session) newSubscription(id uint64, key trackKey, requested startPoint)
 // reply sends the only message of a stream.
 func (s *session) reply(stream SendStream, message []byte) {
 	w := writer{buffers: [][]byte{message}}
-	if w.writeTo(stream, true) != nil {
+	const fin = true // close the stream after the message
+	if w.writeTo(stream, fin) != nil {
 		stream.Reset()
 	}
 	s.flush()
@@ -161,7 +162,8 @@ func (s *session) subscribe(ctx context.Context, sub *subscription) error {
 	sub.ctx, sub.cancel = context.WithCancel(ctx)
 	// The reply is only queued, so that it shares a write with the first frames.
 	reply := writer{buffers: [][]byte{subscribeReply(s.conn.Protocol(), sub.sequence)}}
-	err := reply.writeTo(sub.request, false)
+	const fin = false // the stream stays open for as long as the subscription lasts
+	err := reply.writeTo(sub.request, fin)
 	if err == nil {
 		err = s.add(sub)
 	}
@@ -190,6 +192,7 @@ func (s *session) add(sub *subscription) error {
 	if active >= maxSubscriptions {
 		return errRefused
 	}
+	// Clip makes append copy the slice, because sendBatch reads the old one without the lock.
 	s.subscriptions = append(slices.Clip(s.subscriptions), sub)
 	return nil
 }

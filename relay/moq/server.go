@@ -102,6 +102,7 @@ var errFull = &httpd.Error{
 
 // New returns a server. The caller must close it.
 func New(o Options) *Server {
+	// The origin ID is not zero, and is small enough for a JavaScript number.
 	s := &Server{opts: o, originID: 1 + rand.Uint64N(1<<52), metrics: map[string]*metrics{
 		WebTransport: newMetrics(o.Metrics, WebTransport),
 		WebSocket:    newMetrics(o.Metrics, WebSocket),
@@ -212,7 +213,7 @@ func (s *Server) newSession(conn Conn, viewer relay.Request, transport string, q
 // share of the node's capacity only at its first request.
 func (s *Server) find(ctx context.Context, viewer relay.Request, transport string, early bool) (*live.Stream, func() error, error) {
 	if !early {
-		stream, err := s.opts.Source.Admit(ctx, viewer, nil)
+		stream, err := s.opts.Source.Admit(ctx, viewer, nil) // nil: at the stream's own bit rate
 		return stream, func() error { return nil }, err
 	}
 	stream, err := s.opts.Source.Find(ctx, viewer)

@@ -108,10 +108,11 @@ func (s *session) run(stream *live.Stream) error {
 		s.notify()
 		s.close(context.Cause(ctx))
 	})
-	s.maxVideoBytes = maxBatchBytes / 4
+	s.maxVideoBytes = maxBatchBytes / 4 // a starting value, which sendBatch adapts to the link
 	s.start(ctx)
 	for ctx.Err() == nil {
-		s.checkLink(ctx, s.sendBatch())
+		took := s.sendBatch()
+		s.checkLink(ctx, took)
 		<-s.wake
 	}
 	s.running.Wait()
@@ -191,7 +192,10 @@ func (s *session) checkAccess(f *frame) {
 // checkStall ends the session if one batch has been in progress for stallTimeout. It is called
 // every checkInterval, which saves a timer for each write.
 func (s *session) checkStall() {
-	if n := s.batchAge.Load(); n > 0 && s.batchAge.CompareAndSwap(n, n+1) && time.Duration(n)*checkInterval > stallTimeout {
+	n := s.batchAge.Load()
+	// The swap fails if the batch has ended in the meantime.
+	isStillSending := n > 0 && s.batchAge.CompareAndSwap(n, n+1)
+	if isStillSending && time.Duration(n)*checkInterval > stallTimeout {
 		s.fail(errStalled)
 	}
 }

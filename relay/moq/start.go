@@ -39,12 +39,14 @@ func (t *track) start(p startPoint, admit func(*media.Chunk) bool) cursor {
 	t.mu.Lock()
 	frames, first := t.frames, t.firstNumber
 	t.mu.Unlock()
-	// The backlog needs time to drain, and a player with a long buffer can fall further behind.
+	// A cursor skips ahead when its viewer lags. Setting since in the future prevents that while the
+	// backlog is being sent. The tolerance lets a player with a long buffer fall further behind.
 	c := cursor{next: first + uint64(len(frames)), since: time.Now().Add(2 * p.backlog), tolerance: p.backlog}
 	i, ok := p.find(frames, t.key.kind)
 	if !ok {
 		return c
 	}
+	// No access check is needed if there is no frame to send yet, or if the frame is not media.
 	if i == len(frames) || frames[i].chunk == nil || admit(frames[i].chunk) {
 		c.next, c.opensGroup = first+uint64(i), true
 	}
@@ -65,11 +67,14 @@ func (t *track) latestGroup() cursor {
 // find returns the index of the first frame to send, which is len(frames) if the subscriber
 // already has them all.
 func (p startPoint) find(frames []*frame, kind media.Kind) (index int, ok bool) {
+	// A resuming player continues after the newest frame that it already has.
 	for i, f := range slices.Backward(frames) {
 		if p.from > 0 && f.timestamp < p.from {
 			return i + 1, true
 		}
 	}
+	// Otherwise go back to the newest starting frame that gives the backlog, or settle for a later one
+	// if that is too old. Video can start only where a group starts, but audio can start at any frame.
 	for i, f := range slices.Backward(frames) {
 		age := time.Duration(frames[len(frames)-1].timestamp-f.timestamp) * time.Microsecond
 		if ok && age > p.backlog+live.MaxExtraBacklog {

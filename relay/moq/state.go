@@ -126,7 +126,7 @@ func (f *stateFeed) run(ctx context.Context) {
 			return
 		}
 		reads++
-		if reads%int(checkInterval/stateInterval) == 0 {
+		if reads%int(checkInterval/stateInterval) == 0 { // once per checkInterval
 			f.checkWaiting()
 		}
 	}
@@ -153,6 +153,8 @@ func (f *stateFeed) update(ctx context.Context) error {
 
 	state, err := f.server.readState(ctx, f.id)
 	if err == nil && state.Live && !f.sent.Live {
+		// The stream has just started. Do not tell viewers until they can get media, and then read the
+		// state again, because it may have changed during the wait.
 		f.awaitMedia(ctx)
 		state, err = f.server.readState(ctx, f.id)
 	}
@@ -174,6 +176,8 @@ func (f *stateFeed) awaitMedia(ctx context.Context) {
 		return
 	}
 	for range retry.Poll(ctx, mediaPollInterval) {
+		// Probe with any subscriber's request. Success ends the wait, and so does an error that waiting
+		// cannot cure.
 		if _, err := f.server.opts.Source.Find(ctx, sessions[0].viewer); !errors.Is(err, relay.ErrNotLive) {
 			return
 		}
@@ -190,7 +194,7 @@ func (f *stateFeed) publish(state State) {
 		return
 	}
 	if changed || f.groupFrames >= maxStateFrames {
-		details := newFrame(0, state.Details)
+		details := newFrame(0, state.Details) // state frames have no timestamps
 		details.startsGroup = true
 		f.track.add(details)
 		f.groupFrames = 0
@@ -203,7 +207,7 @@ func (f *stateFeed) publish(state State) {
 			s.notify()
 		} else {
 			// Figures are not worth a write of their own, so they go out with the next batch.
-			s.broadcast.pacer.deferFrame(0)
+			s.broadcast.pacer.deferFrame(0) // 0 means that the frame is not audio
 		}
 	}
 }

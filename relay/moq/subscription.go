@@ -53,7 +53,7 @@ func (s *subscription) send(w *writer) bool {
 	hasTimestamps := s.session.conn.Protocol() == lite05
 	for _, f := range batch.frames {
 		if f.startsGroup {
-			s.write(w, true)
+			s.write(w, true) // ends the previous group
 			if s.openGroup(w) != nil {
 				return false
 			}
@@ -64,7 +64,7 @@ func (s *subscription) send(w *writer) bool {
 			w.buffers = append(w.buffers, f.shortHeader, f.data)
 		}
 		if f.endsGroup {
-			s.write(w, true)
+			s.write(w, true) // ends this group
 		}
 	}
 	s.write(w, batch.isLast)

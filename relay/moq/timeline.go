@@ -96,7 +96,9 @@ func (t *timeline) offset(item live.Item) time.Duration {
 			return r.offset
 		}
 	}
-	offset := max(0, t.end+max(restartGap, time.Since(t.arrivedAt))-item.Chunk.Start())
+	// The new run starts after the previous one, leaving a gap as long as the real pause.
+	gap := max(restartGap, time.Since(t.arrivedAt))
+	offset := max(0, t.end+gap-item.Chunk.Start())
 	t.runs = append(t.runs[max(0, len(t.runs)+1-maxRuns):], run{item.Init, offset})
 	close(t.changed)
 	t.changed = make(chan struct{})
@@ -110,7 +112,7 @@ func shifted(c *media.Chunk, offset time.Duration) []byte {
 	}
 	data := bytes.Clone(c.Data)
 	// The segmenter writes one 64-bit tfdt box (ISO/IEC 14496-12, section 8.8.12) before
-	// any samples.
+	// any samples. Find it by its header (size 20, type, version 1); the decode time follows.
 	if _, field, _ := bytes.Cut(data, []byte("\x00\x00\x00\x14tfdt\x01\x00\x00\x00")); len(field) >= 8 {
 		binary.BigEndian.PutUint64(field, uint64(c.DTS+offset.Milliseconds()*int64(c.Timescale)/1000))
 	}

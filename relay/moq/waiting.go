@@ -36,13 +36,13 @@ func (s *Server) acceptWaiting(r *http.Request, viewer relay.Request, upgrade fu
 		}
 		return err
 	})
-	go s.run(sess, nil)
+	go s.run(sess, nil) // no stream yet; admitWaiting joins it later
 	return nil
 }
 
 // admitWaiting makes a waiting session a viewer, under the same conditions as a new one.
 func (s *Server) admitWaiting(sess *session) error {
-	stream, err := s.opts.Source.Admit(s.ctx, sess.viewer, nil)
+	stream, err := s.opts.Source.Admit(s.ctx, sess.viewer, nil) // nil: at the stream's own bit rate
 	if err != nil {
 		return err
 	}
@@ -50,7 +50,7 @@ func (s *Server) admitWaiting(sess *session) error {
 	if !ok {
 		return errFull
 	}
-	sess.release()
+	sess.release() // exchange the waiting slot for the viewer's slot
 	sess.release = release
 	sess.join(stream)
 	return nil

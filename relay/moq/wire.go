@@ -77,6 +77,7 @@ func readRequest(r quicvarint.Reader, protocol string) (req request, err error) 
 	case streamSubscribe:
 		req.id, req.path, req.track = d.number(), d.string(), d.string()
 		d.bytes(2) // priority, ordered
+		// Shoal's player uses these two fields for its backlog and for the timestamp at which it resumes.
 		maxLatency, firstGroup := min(d.number(), uint64(maxBacklog.Milliseconds())), d.number()
 		req.start = startPoint{backlog: time.Duration(maxLatency) * time.Millisecond, from: int64(firstGroup)}
 		d.number() // last group
@@ -153,6 +154,9 @@ func setupMessage() []byte {
 // requested prefix.
 func announcement(protocol string, origin uint64, suffixes ...string) (b []byte) {
 	const active = 1
+	// hops describes the servers that the broadcast has passed through. Version 03 sends only their
+	// count, and 04 the count and their IDs. Version 05 names this server once, in a leading message,
+	// and its list of further servers is empty.
 	hops := encodeVarints(1)
 	switch protocol {
 	case lite04:
@@ -168,6 +172,7 @@ func announcement(protocol string, origin uint64, suffixes ...string) (b []byte)
 
 // trackInfo returns the reply to a request on a streamTrack stream.
 func trackInfo() []byte {
+	// The fields are the priority, the "ordered" flag, the maximum latency and the timescale.
 	return lengthPrefixed(encodeVarints(0, 0, uint64(maxLag.Milliseconds()), timescale))
 }
 
@@ -175,9 +180,12 @@ func trackInfo() []byte {
 func subscribeReply(protocol string, firstGroup uint64) []byte {
 	body := encodeVarints(firstGroup)
 	if protocol != lite05 {
+		// The fields are the priority, the "ordered" flag, the maximum latency, and the first and last
+		// groups, which are left unspecified.
 		body = encodeVarints(0, 0, uint64(maxLag.Milliseconds()), 0, 0)
 	}
-	return append(encodeVarints(0), lengthPrefixed(body)...)
+	const messageType = 0
+	return append(encodeVarints(messageType), lengthPrefixed(body)...)
 }
 
 func groupHeader(subscription, sequence uint64) []byte {

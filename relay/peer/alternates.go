@@ -88,7 +88,10 @@ func (r *Relay) serveAlternate(node string, c net.Conn, br *bufio.Reader, w *wri
 	req, err := readAlternateRequest(body)
 	id, rendition := req.live, req.rendition
 	mainStream, ok := r.Hub.Stream(id)
-	if g.check(err) != nil || !ok || !g.mayWatch(mainStream) {
+	if g.check(err) != nil { // check also reports a guest's malformed request
+		return false
+	}
+	if !ok || !g.mayWatch(mainStream) {
 		return false
 	}
 	alternate := mainStream.Alternate(rendition)
@@ -164,8 +167,10 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 	}
 	defer func() { _ = conn.Close() }()
 	defer context.AfterFunc(a.ctx, func() { _ = conn.Close() })()
-	conn.patient = func() bool { return true } // the main rendition's connection detects a lost source
-	defer a.followed.useParents(a.ctx, conn, id, alternateFrame, fromLiveEdge)()
+	// Keep waiting after a read timeout, because the main rendition's connection detects a lost source.
+	conn.patient = func() bool { return true }
+	stopParents := a.followed.useParents(a.ctx, conn, id, alternateFrame, fromLiveEdge)
+	defer stopParents()
 	for started := false; ; {
 		kind, body, err := conn.next()
 		switch {
@@ -179,6 +184,7 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 			mainStream.DropAlternate(id, feed.epoch)
 			return errNotFound
 		case kind == snapshotFrame && !started:
+			// The source starts with a snapshot instead of resuming, so replace the old alternate.
 			if alternate != nil {
 				alternate.Release()
 			}

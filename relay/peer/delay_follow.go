@@ -57,7 +57,7 @@ func (f *followedStream) relayWithDelay(source string) (received bool, err error
 	if origin == "" && f.playout != nil {
 		origin = f.playout.origin // a broadcast keeps the delay with which it began
 	}
-	err = errNotFound
+	err = errNotFound // the result if there is no ingest node to ask for a backlog
 	if origin != "" {
 		received, err = f.relayBacklog(origin, source)
 	}
@@ -92,7 +92,10 @@ func (f *followedStream) setPlayout(p *playout) {
 // that was broadcast for a smaller audience than the stream has now (see Delays.Withholds).
 func (f *followedStream) play(p *playout, e *live.BacklogEntry) {
 	r := f.relay
-	if before, after := p.surroundingNotes(); e.Condition == nil && (r.Delays.Withholds(f.id, before) || r.Delays.Withholds(f.id, after)) {
+	// The broadcast's privacy is recorded only at intervals, so check the records on both sides of e.
+	before, after := p.surroundingNotes()
+	isMedia := e.Condition == nil
+	if isMedia && (r.Delays.Withholds(f.id, before) || r.Delays.Withholds(f.id, after)) {
 		return
 	}
 	r.mu.Lock()
@@ -123,7 +126,7 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 		return false, err
 	}
 	context.AfterFunc(ctx, func() { _ = conn.Close() })
-	conn.patient = func() bool { return true }
+	conn.patient = func() bool { return true } // keep waiting after a read timeout
 	kind, body, err := conn.read()
 	if err != nil {
 		return false, fmt.Errorf("read response: %w", err)
@@ -141,10 +144,11 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 	}
 	p.resume(origin, h)
 	f.setUpstream(origin, []string{origin})
-	f.ensureStream() // so that it is dropped together with f
+	f.ensureStream() // sets f.stream, so that removing f also drops the stream from the hub
 	f.relay.tasks.Go(func() {
 		for range retry.Every(ctx, sourceCheckInterval) {
-			if _, ok := f.relay.Source(f.id); f.isIdle() || ok && !f.isCandidate(source) {
+			// Disconnect if nobody needs the stream, or if it now has to come from other nodes.
+			if _, hasSource := f.relay.Source(f.id); f.isIdle() || hasSource && !f.isCandidate(source) {
 				cancel()
 			}
 		}
@@ -182,7 +186,7 @@ func (f *followedStream) receiveEntries(ctx context.Context, conn *upstreamConn,
 			unrecorded.markChunk(e.Chunk)
 			f.relay.metrics.received.Add(float64(len(e.Chunk.Data)))
 		case e.Checkpoint != nil:
-			maxBytes = f.relay.Delays.MaxBytes()
+			maxBytes = f.relay.Delays.MaxBytes() // the limit can change, so read it again now and then
 		}
 		p.add(e, age, len(body))
 	}

@@ -40,14 +40,14 @@ type scheduledEntry struct {
 
 func newPlayout(id media.LiveID, delay time.Duration) *playout {
 	cfg := live.DefaultConfig()
-	cfg.Bytes = 1 << 28 // only sizes are stored
+	cfg.Bytes = 1 << 28 // a generous limit costs no memory, because chunks are stored without their data
 	return &playout{received: live.NewHub(cfg).Open(id, media.Position{}), wake: make(chan struct{}, 1), state: live.Playout{Delay: delay}}
 }
 
 // resume continues with the backlog that a source has offered.
 func (p *playout) resume(origin string, h backlogHeader) {
 	if h.backlog != p.position.backlog {
-		p.clockStart = time.Time{}
+		p.clockStart = time.Time{} // another backlog has another clock, so add must estimate it anew
 	}
 	p.origin, p.position = origin, h
 	p.mu.Lock()

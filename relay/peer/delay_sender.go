@@ -83,7 +83,7 @@ func (snd *backlogSender) drain(ctx context.Context) error {
 		}
 		e, ok := snd.backlog.Read(snd.next)
 		if !ok {
-			snd.w.pad(snd.flow)
+			snd.w.pad(snd.flow) // nothing is left to send, so the scheduler may probe the uplink
 			return nil
 		}
 		// If the backlog no longer has the entries that the follower needs next, skip all media up to
@@ -118,8 +118,8 @@ func (snd *backlogSender) send(ctx context.Context, e *live.BacklogEntry) error 
 	return err
 }
 
-// withData restores a chunk's bytes from the recording, if necessary. If they are lost, the follower
-// lists a gap.
+// withData restores a chunk's bytes from the recording if the backlog no longer holds them. If the
+// recording lacks them too, it returns the chunk without data, and the follower lists a gap.
 func (snd *backlogSender) withData(ctx context.Context, rendition media.RenditionID, c *media.Chunk) *media.Chunk {
 	if c.Data != nil {
 		return c

@@ -112,7 +112,9 @@ func (r *Relay) backlog(id media.LiveID) *servedBacklog {
 // disconnected. It returns false if the stream is not being delayed.
 func (r *Relay) Reserve(id media.LiveID) (delay, reserve time.Duration, ok bool) {
 	if b := r.backlog(id); b != nil && b.followed.Load() {
-		return b.Delay, max(0, b.Delay-b.Now()+time.Duration(b.ackedAt.Load())), true
+		// This is the ingest node. The reserve is the delay minus how far the follower is behind.
+		followerLag := b.Now() - time.Duration(b.ackedAt.Load())
+		return b.Delay, max(0, b.Delay-followerLag), true
 	}
 	p, ok := r.Playout(id)
 	return p.Delay, p.Reserve, ok
@@ -142,7 +144,8 @@ func (r *Relay) serveBacklog(node string, c net.Conn, br *bufio.Reader, w *write
 	ctx, cancel := context.WithCancel(b.ctx)
 	defer cancel()
 	context.AfterFunc(ctx, func() { _ = c.Close() })
-	// On a slow line, the scheduler drops video only once most of the reserve is gone.
+	// On a slow uplink, Slack makes the scheduler drop video only once the follower is behind by two
+	// thirds of the delay.
 	flow := r.Uplink.Open(uplink.FlowOptions{Node: node, Stream: h.live, Rendition: media.Main, Slack: b.Delay * 2 / 3})
 	defer flow.Close()
 	snd := &backlogSender{relay: r, backlog: b, conn: c, w: w, flow: flow, next: h.next, recorded: map[media.RenditionID]recordedSegment{}}

@@ -42,6 +42,7 @@ type cachedDigest struct {
 
 // get returns the digest of a chunk, and computes it if it is not cached.
 func (d *digestCache) get(c *media.Chunk) digest {
+	// The slot is a cheap hash of the chunk. Adding the size separates chunks of different streams.
 	slot := &d[(c.Seq+uint64(len(c.Data)))%uint64(len(d))]
 	entry := slot.Load()
 	if entry == nil || entry.chunk.Value() != c {
@@ -56,8 +57,9 @@ func (d *digestCache) get(c *media.Chunk) digest {
 func (snd *sender) requestDigests(body []byte) bool {
 	snd.flow.Close() // digests are small and rarely acknowledged, so they are not scheduled
 	prompt := len(body) > 0
-	changed := snd.promptDigests.Swap(prompt) != prompt
-	return !snd.digestsOnly.Swap(true) || changed
+	batchingChanged := snd.promptDigests.Swap(prompt) != prompt
+	isFirstRequest := !snd.digestsOnly.Swap(true)
+	return isFirstRequest || batchingChanged
 }
 
 // sendDigest sends a chunk's digest instead of the chunk, which the follower gets from its parent.

@@ -104,7 +104,7 @@ func (r *Relay) load(ctx context.Context, req *partsRequest) map[uint32][]*media
 	ctx, cancel := context.WithTimeout(ctx, fetchTimeout)
 	defer cancel()
 	fetches := map[uint32]*fetch{}
-	unclaimed := *req
+	unclaimed := *req // collects the parts that no other request is fetching yet
 	unclaimed.parts = nil
 	r.mu.Lock()
 	if f := r.follows[req.live]; f != nil && !r.closed {
@@ -181,6 +181,7 @@ func (r *Relay) fetchFromAny(ctx context.Context, nodes []string, s *live.Stream
 	defer wg.Wait()
 	defer cancel() // abort outstanding requests before waiting for them
 	arrivals, done := make(chan arrival), make(chan struct{}, len(nodes))
+	// Each time the hedge timer fires, the next node is asked. Setting it to 0 asks that node at once.
 	hedge := time.NewTimer(0)
 	defer hedge.Stop()
 	for inFlight, nextNode := 0, 0; inFlight > 0 || nextNode < len(nodes); {

@@ -86,7 +86,8 @@ func (f *followedStream) run() {
 		case <-r.stopping.Done():
 		}
 	}
-	f.unregister(false)
+	const dropStream = false // the relay is closing, and leaves the hub as it is
+	f.unregister(dropStream)
 }
 
 // trySources tries the nodes in order until one supplies the stream, and relays from that node
@@ -148,7 +149,8 @@ func (f *followedStream) removeIfDone() bool {
 	if !idle && !abandoned {
 		return false
 	}
-	f.remove(!f.isIngest)
+	dropStream := !f.isIngest // on the ingest node, the stream belongs to the encoder's session
+	f.remove(dropStream)
 	return true
 }
 
@@ -230,8 +232,8 @@ func (f *followedStream) watchSource(ctx context.Context, cancel context.CancelC
 			cancel(errIsIngest)
 		case f.isIdle(), f.needsDelay(source):
 			cancel(errMoved)
-		case !ok || preferred == source:
-		case preferred != lastPreferred && !f.isCandidate(source):
+		case !ok || preferred == source: // there is no better source
+		case preferred != lastPreferred && !f.isCandidate(source): // the source is not even a fallback now
 			cancel(errMoved)
 		case preferred != lastPreferred || time.Since(lastProbe) > preferredProbeInterval:
 			lastPreferred, lastProbe = preferred, time.Now()

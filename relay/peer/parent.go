@@ -140,17 +140,19 @@ func (d *digestResolver) readSource(conn *upstreamConn) {
 		// Once the parent has passed its trial, ask the source for digests. Ask again whenever this
 		// follower gains or loses children, because that decides whether digests may be batched.
 		if err == nil && (!digestsRequested || hasChildren != requestedPrompt) && d.feed.Load().isProven() {
-			digestsRequested, requestedPrompt, conn.ackedAt = true, hasChildren, time.Time{}
+			digestsRequested, requestedPrompt = true, hasChildren
+			conn.ackedAt = time.Time{} // makes the acknowledgement below due, so that it flushes
 			var request []byte
 			if requestedPrompt {
-				request = []byte{1}
+				request = []byte{1} // any non-empty body asks for digests without batching
 			}
 			_ = conn.w.frame(digestsFrame, nil, request) // sent with the acknowledgement
 			err = conn.sendAck()
 		} else if err == nil && (!digestsRequested || conn.receivedBytes-ackedBytes > uplink.MinWindow/4) {
 			// Digests need few acknowledgements, so they are acknowledged less often than chunks.
 			previousAckAt := conn.ackedAt
-			if err = conn.sendAck(); conn.ackedAt != previousAckAt {
+			err = conn.sendAck()
+			if wasSent := conn.ackedAt != previousAckAt; wasSent { // sendAck sends only when one is due
 				ackedBytes = conn.receivedBytes
 			}
 		}
@@ -176,6 +178,7 @@ func (d *digestResolver) next() (kind byte, body []byte, err error) {
 	}
 	feed := d.feed.Load()
 	if frame.err == nil && frame.kind == chunkFrame && feed != nil {
+		// The source still sends whole chunks. Use them to test whether the parent keeps up.
 		feed.compare(digestOf(nil, frame.body), frame.at)
 	}
 	if frame.err != nil {
@@ -193,7 +196,7 @@ func (d *digestResolver) next() (kind byte, body []byte, err error) {
 	}
 	body, err = feed.await(d.ctx, digest(frame.body), frame.at.Add(parent.Timeout))
 	if err == nil || d.ctx.Err() != nil {
-		return chunkFrame, body, err
+		return chunkFrame, body, err // success, or a cancellation for which the parent is not to blame
 	}
 	// Count a fault only if the parent is still assigned, because a parent stops sending once it
 	// learns that it has been replaced.

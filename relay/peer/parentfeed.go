@@ -104,6 +104,7 @@ func (p *parentFeed) add(kind byte, body []byte) error {
 	}
 	p.chunks = append(p.chunks, unverifiedChunk{sum, body})
 	if i := slices.IndexFunc(p.pending, func(c pendingChunk) bool { return c.sum == sum }); i >= 0 {
+		// The source has already sent this chunk. The parent passes its trial if it is not far behind.
 		p.proven = p.proven || p.err == nil && time.Since(p.pending[i].at) <= p.maxLag
 		p.pending = p.pending[i+1:]
 		p.remove(sum)
@@ -121,7 +122,7 @@ func (p *parentFeed) compare(sum digest, at time.Time) {
 	}
 	switch {
 	case p.err != nil:
-	case p.remove(sum) != nil:
+	case p.remove(sum) != nil: // the parent was faster than the source, which passes the trial
 		p.proven, p.pending = true, nil
 	case !p.proven && at.Sub(p.trialStart) > trialDuration:
 		p.err = errParentSlow
@@ -176,6 +177,7 @@ func (p *parentFeed) await(ctx context.Context, sum digest, deadline time.Time) 
 			if extended {
 				return nil, errParentLate
 			}
+			// Wait once more, briefly. This machine may have stalled with the chunk in its socket.
 			extended = true
 			timer.Reset(pauseGrace)
 		case <-ctx.Done():

@@ -34,6 +34,7 @@ func (r *Relay) resumeViewers(s *live.Stream) {
 	if s.ResumeViewers() {
 		return
 	}
+	// The viewers need media that is still on another node. Fetch it, and then try again.
 	r.tasks.Go(func() {
 		r.Preload(r.stopping, s)
 		s.ResumeViewers()
@@ -41,7 +42,7 @@ func (r *Relay) resumeViewers(s *live.Stream) {
 }
 
 // missingSinceKeyframe returns one request for each segment that has absent parts at or after the
-// latest keyframe. It returns nil if the window has no keyframe of the current run.
+// latest keyframe. It returns nil if the window has no keyframe since the last init segment.
 func missingSinceKeyframe(id media.LiveID, w *live.Window) (requests []*partsRequest) {
 	if w == nil {
 		return nil

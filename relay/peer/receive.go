@@ -66,7 +66,8 @@ func (c *upstreamConn) read() (kind byte, body []byte, err error) {
 
 // Read reads from the connection, and fails if nothing arrives in time.
 func (c *upstreamConn) Read(p []byte) (int, error) {
-	if c.timeout == 0 {
+	if isSource := c.timeout == 0; isSource {
+		// Retry after a timeout for as long as c.patient allows, up to maxReadTimeouts.
 		for timeouts := 1; ; timeouts++ {
 			n, err := c.readWithin(readTimeout, p)
 			if n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) || timeouts == maxReadTimeouts {
@@ -77,6 +78,7 @@ func (c *upstreamConn) Read(p []byte) (int, error) {
 			}
 		}
 	}
+	// This is a connection to a parent. After a timeout, it gets one more short read.
 	if n, err := c.readWithin(c.timeout, p); n > 0 || !errors.Is(err, os.ErrDeadlineExceeded) {
 		return n, err
 	}
@@ -176,9 +178,12 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 	if err == nil {
 		f.setUpstream(source, hops)
 		wg.Go(func() { f.backfill(ctx) })
-		defer f.useParents(ctx, conn, media.Main, liveFrame, (&streamRequest{live: f.id, path: path}).append)()
+		parentRequest := &streamRequest{live: f.id, path: path} // no position: start at the live edge
+		stopParents := f.useParents(ctx, conn, media.Main, liveFrame, parentRequest.append)
+		defer stopParents()
 		received, err = f.receiveFrames(conn, source, req.from, &alternateFollower{followed: f, source: source, ctx: ctx, tasks: &wg})
 	}
+	// If watchSource has closed the connection, report its reason instead of the resulting read error.
 	if cause := context.Cause(ctx); cause != nil && !errors.Is(cause, context.Canceled) {
 		err = cause
 	}
@@ -254,7 +259,7 @@ func (c *upstreamConn) acknowledge() error {
 // buffered, it waits up to ackInterval longer, so that one acknowledgement covers those frames too.
 func (c *upstreamConn) sendAck() error {
 	now, interval := time.Now(), ackInterval
-	if c.timeout != 0 {
+	if isParent := c.timeout != 0; isParent {
 		interval = parentAckInterval
 	}
 	if since := now.Sub(c.ackedAt); since < interval || c.r.Buffered() > 0 && since < interval+ackInterval {
@@ -277,6 +282,7 @@ type feeder struct {
 
 // applyHeartbeat keeps what the body of a heartbeat says about the following frames.
 func (f *feeder) applyHeartbeat(body []byte) error {
+	// The heartbeat just before a snapshot holds its segment groups. Other bodies are never read as such.
 	f.groups = body
 	return f.unrecorded.update(body)
 }

@@ -41,6 +41,7 @@ func (snd *sender) readAcks(br *bufio.Reader) {
 	defer close(snd.disconnected)
 	for {
 		kind, body, err := snd.guest.readFrame(br)
+		// A request for digests that changes nothing is treated as an unexpected frame below.
 		if err == nil && kind == digestsFrame && snd.requestDigests(body) {
 			continue
 		}
@@ -74,6 +75,8 @@ func (snd *sender) sendRoute(hops []string) error {
 func (snd *sender) pump() {
 	tick := time.NewTimer(heartbeatInterval)
 	defer tick.Stop()
+	// prompting is true while a heartbeat has been moved forward. promptedAt is the number of bytes
+	// that had been sent when that last happened.
 	prompting, promptedAt := false, uint64(0)
 	for {
 		blocked, err := snd.drain()

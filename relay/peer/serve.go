@@ -61,17 +61,18 @@ func (r *Relay) serveConn(node string, c net.Conn, g *guest) {
 			_ = w.frame(notFoundFrame, nil, nil)
 		}
 	case backlogFrame:
-		if g != nil || !r.serveBacklog(node, c, br, w, body) {
+		isGuest := g != nil // only cluster members may read a backlog
+		if isGuest || !r.serveBacklog(node, c, br, w, body) {
 			_ = w.frame(notFoundFrame, nil, nil)
 		}
 	case partsFrame:
-		w.Reset(r.Uplink.Conn(node, c))
+		w.Reset(r.Uplink.Conn(node, c)) // send the parts through the uplink's scheduler
 		req, err := readPartsRequest(body)
 		if g.check(err) != nil || !r.sendParts(c, w, req, g) {
 			_ = w.frame(notFoundFrame, nil, nil)
 		}
 	default:
-		_ = g.check(fmt.Errorf("%w: unexpected frame %q", errFrame, kind))
+		_ = g.check(fmt.Errorf("%w: unexpected frame %q", errFrame, kind)) // rejects a guest
 	}
 	_ = c.SetWriteDeadline(time.Now().Add(setupTimeout))
 	_ = w.Flush()
@@ -119,6 +120,8 @@ func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, req 
 		_ = c.Close()
 		<-snd.disconnected
 	}()
+	// Every return from here on is true, because the connection is closed on return and the caller can
+	// send nothing more. A refusal must therefore be sent here.
 	if r.checkCodecs(node, s.Info().Init) != nil || r.checkSnapshotCodecs(node, snapshot) != nil {
 		_ = w.frame(notFoundFrame, nil, nil)
 		_ = w.Flush()
@@ -127,6 +130,7 @@ func (r *Relay) serve(node string, c net.Conn, br *bufio.Reader, w *writer, req 
 	if snd.sendRoute(hops) != nil {
 		return true
 	}
+	// A heartbeat lists the alternates (lower qualities). Send one now, so the follower can request them.
 	if len(s.Alternates()) > 0 && snd.sendHeartbeat() != nil {
 		return true
 	}

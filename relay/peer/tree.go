@@ -79,7 +79,7 @@ func (g graph) parent(self, standby string) (string, bool) {
 func (g graph) members(standby string) []fanout.Member {
 	var bitRate int64
 	if g[0].Connectivity != nil {
-		bitRate = g[0].Ingest
+		bitRate = g[0].Ingest // what the ingest node receives; 0 stands for no limit
 	}
 	members, behindNAT := make([]fanout.Member, len(g)), make([]bool, len(g))
 	for i, v := range g {
@@ -90,15 +90,16 @@ func (g graph) members(standby string) []fanout.Member {
 		if behindNAT[i] {
 			m.Network = cmp.Or(v.Site, g.privateNetwork(i, behindNAT))
 		} else if v.Connectivity != nil && (i == 0 || !v.Draining) {
+			// A draining node gets no slots, unless it is the ingest node (index 0).
 			// Half of the uplink is reserved for the node's own viewers.
 			m.Slots = fanout.Slots(v.Uplink/2, bitRate)
 		}
 		if v.Connectivity == nil {
-			m.Spare = 0
+			m.Spare = 0 // the node has not reported its connectivity, so it must not feed others
 		}
 		members[i] = m
 	}
-	members[0].Slots = max(members[0].Slots, 1)
+	members[0].Slots = max(members[0].Slots, 1) // the ingest node must send at least one copy
 	return members
 }
 
@@ -121,6 +122,7 @@ func (g graph) privateNetwork(index int, behindNAT []bool) string {
 		// Two nodes share a LAN if they reach each other quickly and without NAT in between.
 		onSameLAN := linked && !outbound.BehindNAT && !inbound.BehindNAT && max(outbound.RTT, inbound.RTT) <= maxLocalRTT
 		if behindNAT[i] && onSameLAN {
+			// max prefers any site to "". Both choices give the same result on every node.
 			site, id = max(site, v.Site), min(id, v.ID)
 		}
 	}

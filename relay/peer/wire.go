@@ -65,11 +65,11 @@ func newWriter(w io.Writer) *writer { return &writer{Writer: bufio.NewWriterSize
 // frame writes a frame of the given kind. The body consists of the bytes that appendFields appends,
 // followed by the payload. Either may be nil. A large payload is not copied.
 func (w *writer) frame(kind byte, appendFields func([]byte) []byte, payload []byte) error {
-	w.buf = append(w.buf[:0], 0, 0, 0, 0, kind)
+	w.buf = append(w.buf[:0], 0, 0, 0, 0, kind) // the four zeros are replaced with the length below
 	if appendFields != nil {
 		w.buf = appendFields(w.buf)
 	}
-	n := len(w.buf) - frameHeaderSize + 1 + len(payload)
+	n := len(w.buf) - frameHeaderSize + 1 + len(payload) // the length includes the kind byte
 	if n > maxMediaFrame {
 		return fmt.Errorf("frame %q too large (%d bytes)", kind, n)
 	}
@@ -99,7 +99,7 @@ func readFrameUpTo(r *bufio.Reader, limit int) (kind byte, body []byte, err erro
 	if kind != chunkFrame && kind != snapshotFrame && kind != entryFrame {
 		limit = min(limit, maxOtherFrame)
 	}
-	n := int64(binary.BigEndian.Uint32(head[:])) - 1
+	n := int64(binary.BigEndian.Uint32(head[:])) - 1 // without the kind byte, which has been read
 	if n < 0 || n > int64(limit) {
 		return 0, nil, fmt.Errorf("%w: frame %q has invalid size %d", errFrame, kind, n)
 	}
@@ -132,10 +132,11 @@ const maxParts = 256
 func (r *streamRequest) append(b []byte) []byte {
 	b = appendText(append(b, version), string(r.live))
 	b = appendTexts(b, r.path)
+	b = appendFlag(b, r.from != nil)
 	if r.from == nil {
-		return append(b, 0)
+		return b
 	}
-	return appendCursor(append(b, 1), r.from)
+	return appendCursor(b, r.from)
 }
 
 func appendCursor(b []byte, c *cursor) []byte {
@@ -275,7 +276,7 @@ func (r *reader) texts(limit int) []string {
 
 // live reads a stream ID, which must be in canonical form.
 func (r *reader) live() media.LiveID {
-	text := r.text(36)
+	text := r.text(36) // the length of a UUID
 	id, err := media.ParseLiveID(text)
 	if err != nil {
 		r.fail()

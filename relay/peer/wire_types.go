@@ -153,6 +153,7 @@ const (
 // already knows.
 func appendChunk(b []byte, c *media.Chunk) []byte {
 	var flags byte
+	// The list is in the order of the flag constants above.
 	for n, f := range []bool{c.Independent, c.EndsPart, c.EndsSegment, c.RemoteSize > 0} {
 		if f {
 			flags |= 1 << n
@@ -207,8 +208,9 @@ func (r *reader) chunk(id media.LiveID, e media.Epoch) *media.Chunk {
 			r.fail()
 		}
 	}
-	if flags >= flagNoData<<1 || c.Timescale == 0 ||
-		c.DTS/int64(max(c.Timescale, 1)) > int64(maxTime/time.Second) || c.Length() > maxSegmentDuration {
+	hasUnknownFlags := flags >= flagNoData<<1
+	startsTooLate := c.DTS/int64(max(c.Timescale, 1)) > int64(maxTime/time.Second)
+	if hasUnknownFlags || c.Timescale == 0 || startsTooLate || c.Length() > maxSegmentDuration {
 		r.fail()
 	}
 	return c
@@ -226,6 +228,7 @@ func appendSnapshot(b []byte, snap *live.Snapshot) []byte {
 		}
 		return uint64(at)
 	}
+	// Encode the end of the snapshot first, because that collects the inits, which must precede it.
 	var tail []byte
 	tail = appendFlag(tail, snap.Init != nil)
 	if snap.Init != nil {
@@ -352,6 +355,7 @@ func (r *reader) renditionSnapshot(snap *live.Snapshot, inits []*media.Init) liv
 		if r.failed {
 			return rendition
 		}
+		// Segments must be numbered consecutively, and only the last one may be unfinished.
 		if k := len(rendition.Segments); k > 0 && (seg.Number != rendition.Segments[k-1].Number+1 || !rendition.Segments[k-1].Complete) {
 			r.fail()
 			return rendition

@@ -78,7 +78,8 @@ var errRestricted = errors.New("the stream has been restricted")
 
 // checkPrivacy fails if a stream's audience has narrowed since a target was set up for it.
 func (f *Forwarder) checkPrivacy(stream media.LiveID, agreed catalog.Privacy) error {
-	if agreed != 0 && (f.opts.Privacy == nil || agreed.MorePublicThan(f.opts.Privacy(stream))) {
+	hasAgreement := agreed != 0 // only the targets of Accounts record a privacy
+	if hasAgreement && (f.opts.Privacy == nil || agreed.MorePublicThan(f.opts.Privacy(stream))) {
 		return errRestricted
 	}
 	return nil

@@ -38,6 +38,7 @@ type encodedCard struct {
 // card encodes a card, or returns nil if that fails. A node encodes one card at a time and keeps the
 // latest, so that a stream's targets share it.
 func (f *Forwarder) card(ctx context.Context, spec cardSpec) *still {
+	// The channel holds one value, so receiving it also acts as a lock that ctx can interrupt.
 	var latest encodedCard
 	select {
 	case latest = <-f.latestCard:
@@ -87,7 +88,7 @@ func encodeCard(ctx context.Context, box *sandbox.Sandbox, spec cardSpec) (*stil
 	}
 	byType := map[h264.NALUType][][]byte{}
 	for _, unit := range units {
-		kind := h264.NALUType(unit[0] & 31)
+		kind := h264.NALUType(unit[0] & 31) // the low five bits of a NAL unit's header
 		byType[kind] = append(byType[kind], unit)
 	}
 	c, err := codec.H264FromParameterSets(byType[h264.NALUTypeSPS], byType[h264.NALUTypePPS])

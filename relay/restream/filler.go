@@ -91,8 +91,9 @@ func (m *muxer) advance(end time.Duration) error {
 	// Only a gap in H.264 counts as missing video. The ingest node fills the encoder's own pauses for
 	// that codec only, so a gap in another codec may just be a slideshow.
 	lacksVideo := m.end-m.videoEnd > fillDelay && m.video != nil && m.video.Codec.Name() == "H.264"
-	if m.shown != nil || lacksVideo {
-		return m.writeStill(m.end-stillLag, nil)
+	isShowingStill := m.shown != nil
+	if isShowingStill || lacksVideo {
+		return m.writeStill(m.end-stillLag, nil) // nil shows the last real keyframe
 	}
 	return nil
 }
@@ -121,7 +122,9 @@ func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
 	s, m.videoEnd = cmp.Or(s, m.frozen), max(m.videoEnd, m.start)
 	interval := m.frameInterval()
 	for ; err == nil && m.videoEnd+interval <= until; m.videoEnd += interval {
-		if at := m.videoEnd; s != m.shown || m.repeated == len(s.repeats) {
+		at := m.videoEnd // both the decode time and the presentation time
+		needsKeyframe := s != m.shown || m.repeated == len(s.repeats)
+		if needsKeyframe {
 			m.shown, m.repeated = s, 0
 			err = m.writeConfig(m.video, s.codec, at)
 			if err == nil {
@@ -130,7 +133,7 @@ func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
 		} else {
 			frame := s.repeats[m.repeated]
 			m.repeated++
-			if frame != nil {
+			if frame != nil { // codecs other than H.264 have no repeats, and send only keyframes
 				err = m.writeFrame(m.video, false, at, at, frame)
 			}
 		}

@@ -47,7 +47,8 @@ func (p *peer) Disconnect(id wire.PeerID) {
 	delete(p.links, id)
 }
 
-// Send implements scheduler.Host.
+// Send implements scheduler.Host. It closes the link if the neighbor does not keep up or the send
+// fails. A frame for a link that is not open yet is dropped.
 func (p *peer) Send(to wire.PeerID, frame []byte) {
 	l := p.links[to]
 	if l.channel != nil && (l.channel.BufferedAmount() > maxBacklog || l.channel.Send(frame) != nil) {
@@ -68,6 +69,7 @@ func (l *link) do(task func()) {
 // or was closed.
 func (l *link) run() {
 	var config webrtc.Configuration
+	// A relay with a Candidates function learns its external addresses from that function instead.
 	if l.welcome.STUN != "" && l.peer.relay.Candidates == nil {
 		config.ICEServers = []webrtc.ICEServer{{URLs: []string{l.welcome.STUN}}}
 	}
@@ -80,6 +82,7 @@ func (l *link) run() {
 		return
 	}
 	defer conn.GracefulClose()
+	// Both peers create the same unordered channel with ID 0, so it needs no handshake of its own.
 	channel, err := conn.CreateDataChannel("mesh", &webrtc.DataChannelInit{Negotiated: new(true), ID: new(uint16(0)), Ordered: new(false)})
 	if err != nil {
 		return
@@ -150,6 +153,8 @@ func (l *link) sendDescription(conn *webrtc.PeerConnection, local webrtc.Session
 // addCandidates inserts server-reflexive candidates (RFC 8839, section 5.1) before a description's
 // first candidate.
 func addCandidates(sdp string, addrs []netip.AddrPort) string {
+	// A priority (RFC 8445, section 5.1.2.1) consists of the type preference (100 for server-reflexive),
+	// a local preference (here i) shifted by 8 bits, and 256 minus the component ID (1).
 	const prefix, priority = "a=candidate:", 100<<24 | 255
 	for i, a := range addrs {
 		line := fmt.Sprintf("%s%d 1 udp %d %s %d typ srflx raddr 0.0.0.0 rport 0\r\n", prefix, i+1, priority+i<<8, a.Addr(), a.Port())

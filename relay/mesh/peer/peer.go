@@ -154,6 +154,8 @@ func (p *peer) loop() {
 			task()
 		case <-tick:
 			if p.relay.Slots != nil {
+				// Offer no more slots than the node accepts. That is at least wire.MaxRelaySlots, and the
+				// node's welcome message may raise it.
 				p.scheduler.LimitSlots(min(p.relay.Slots(), max(p.welcome.MaxSlots, wire.MaxRelaySlots)))
 			}
 			p.scheduler.Tick(p.now())
@@ -205,7 +207,7 @@ func (p *peer) update(u wire.Update) {
 	if u.Signal != nil && p.links[u.Signal.Peer] != nil {
 		select {
 		case p.links[u.Signal.Peer].remoteSDP <- u.Signal.SDP:
-		default:
+		default: // a description is already waiting, and a link uses only one
 		}
 	}
 }
@@ -223,7 +225,8 @@ func (p *peer) Request(r wire.Request) {
 // Deliver implements scheduler.Host. If the part came from a peer after it was also requested from
 // the node, Deliver cancels that request.
 func (p *peer) Deliver(part wire.Part, data []byte, from wire.PeerID) {
-	if from != 0 && slices.Contains(p.fetching, part.Seq) {
+	isFromPeer := from != 0 // 0 stands for the node
+	if isFromPeer && slices.Contains(p.fetching, part.Seq) {
 		p.Request(wire.Request{Fetch: &wire.Fetch{Seq: part.Seq, Cancel: true}})
 	}
 	p.opts.OnPart(part, data, from)

@@ -44,6 +44,7 @@ type transfer struct {
 // transfer returns a part's state on this link, creating it if necessary. The pointer is valid
 // until a transfer is added to or removed from the link.
 func (l *link) transfer(seq uint32) *transfer {
+	// Search from the newest transfer. The signed difference allows for numbers that wrap around.
 	i := len(l.transfers)
 	for ; i > 0 && int32(l.transfers[i-1].seq-seq) >= 0; i-- {
 		if l.transfers[i-1].seq == seq {
@@ -117,6 +118,7 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 		if p != nil {
 			s.verify(now, l, p)
 		} else {
+			// The node has not announced the part yet, so its hash is unknown. Announce verifies it.
 			s.earlyParts = max(s.earlyParts, f.Seq-s.nextSeq+1)
 		}
 	case wire.Ack:
@@ -155,6 +157,8 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 
 // assemble stores a fragment, unless it is repeated, inconsistent or over the memory limit.
 func (l *link) assemble(t *transfer, f wire.Frame) bool {
+	// The first fragment reserves room for the whole part. Without room, t.size stays 0, and the size
+	// check below rejects the fragment.
 	if t.size == 0 && l.bufferedBytes+f.Size <= maxBufferedBytes {
 		t.size, t.fragments = f.Size, make([][]byte, wire.Fragments(f.Size))
 		l.bufferedBytes += f.Size

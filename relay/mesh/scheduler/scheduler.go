@@ -131,7 +131,9 @@ func (s *Scheduler) hasParents() bool {
 // transfers are acknowledged in time.
 func (s *Scheduler) LimitSlots(n int) {
 	u := &s.upload
-	if u.probeDelay == 0 || u.slots >= u.maxSlots {
+	// Offer all n slots, unless late transfers have recently cut the slots below their maximum.
+	wasCutRecently := u.probeDelay != 0
+	if !wasCutRecently || u.slots >= u.maxSlots {
 		u.slots = n
 	}
 	u.slots, u.maxSlots, u.isRelay = min(u.slots, n), n, true
@@ -165,6 +167,8 @@ func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 	}
 	p.skipped = now < s.joiningUntil
 	position := s.position(p)
+	// A root (Parent 0) or a peer without open links fetches from the node at once. Any other peer
+	// first gives its neighbors time to supply the part.
 	if position.Parent != 0 && slices.ContainsFunc(s.links, func(l *link) bool { return l.open }) {
 		p.fetchAt += fetchDelay
 	}
@@ -174,6 +178,7 @@ func (s *Scheduler) Announce(now time.Duration, announced wire.Part) {
 			p.promise()
 		}
 	}
+	// A neighbor may have sent the part before this announcement. Its hash can be checked now.
 	if s.earlyParts > 0 {
 		s.earlyParts--
 		for _, l := range slices.Clone(s.links) {
@@ -195,7 +200,7 @@ func (s *Scheduler) Hurry(seq uint32) {
 // Fetched accepts a part that was downloaded from the node.
 func (s *Scheduler) Fetched(now time.Duration, seq uint32, data []byte) {
 	if p := s.part(seq); p != nil && p.data == nil && wire.Hash(data) == p.Hash {
-		s.accept(now, p, data, 0)
+		s.accept(now, p, data, 0) // peer ID 0 stands for the node
 	}
 }
 
@@ -332,6 +337,7 @@ func (s *Scheduler) checkParent(now time.Duration, p *part) {
 	if s.isLineShort && p.promised {
 		limit = maxExcusedStrikes
 	}
+	// The parent has done its job if it pushed the part, or if this peer sent the part to the parent.
 	if t := l.transfer(p.Seq); t.complete || t.sent {
 		l.strikes = 0
 	} else if l.strikes++; l.strikes >= limit {
@@ -342,7 +348,7 @@ func (s *Scheduler) checkParent(now time.Duration, p *part) {
 // accept delivers and forwards a part. The caller has checked its hash.
 func (s *Scheduler) accept(now time.Duration, p *part, data []byte, from wire.PeerID) {
 	p.data = data
-	if from != 0 {
+	if from != 0 { // count only bytes from peers; 0 is the node
 		s.receivedBytes += len(data)
 	}
 	for _, id := range s.position(p).Children {
@@ -356,6 +362,8 @@ func (s *Scheduler) accept(now time.Duration, p *part, data []byte, from wire.Pe
 // position returns this peer's place in the tree that carries p.
 func (s *Scheduler) position(p *part) *wire.Position { return &s.route[p.Seq%wire.Trees] }
 
+// part returns a retained part, or nil. For a part older than the first, the unsigned difference
+// wraps around and is out of range too.
 func (s *Scheduler) part(seq uint32) *part {
 	if len(s.parts) == 0 || seq-s.parts[0].Seq >= uint32(len(s.parts)) {
 		return nil

@@ -68,7 +68,10 @@ func (u *upload) sample(now time.Duration, t *transfer) bool {
 // admitPull counts a neighbor's Pull, and reports whether it may be served.
 func (u *upload) admitPull() bool {
 	u.pulls++
-	return u.allowed && u.pulls <= min(u.slots, max(maxPulls, u.maxSlots/2))
+	// A relay has far more slots and neighbors than a viewer, so its limit grows with maxSlots. No peer
+	// serves more Pulls than the slots that it offers.
+	limit := min(u.slots, max(maxPulls, u.maxSlots/2))
+	return u.allowed && u.pulls <= limit
 }
 
 // adjust ends a report interval and returns the slots to offer, given the number in use.
@@ -103,9 +106,10 @@ func (u *upload) adjust(now time.Duration, usedSlots int) int {
 
 // grow offers more slots after a prompt report interval.
 func (u *upload) grow(now time.Duration, usedSlots int) {
-	wanted := min(usedSlots+max(2, u.maxSlots/6), u.maxSlots)
+	step := max(2, u.maxSlots/6) // 2 for a viewer, and more for a relay with many slots
+	wanted := min(usedSlots+step, u.maxSlots)
 	switch {
-	case u.failedSlots == 0:
+	case u.failedSlots == 0: // a relay, or a viewer whose slots have never been cut
 		if now >= u.probeAt {
 			u.slots = max(u.slots, wanted)
 			u.probeDelay /= 2
@@ -115,6 +119,7 @@ func (u *upload) grow(now time.Duration, usedSlots int) {
 		u.slots = min(u.slots+1, u.maxSlots)
 		u.probeAt = now + minProbeDelay
 	default:
+		// Between probes, stay safely below the number of slots at which transfers were late.
 		u.slots = max(u.slots, min(wanted, u.failedSlots-safetySlots))
 	}
 }

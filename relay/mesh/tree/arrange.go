@@ -109,7 +109,7 @@ func arrange(now time.Duration, vertices []*vertex, maxMoves int) (moves int) {
 	for _, v := range vertices {
 		v.trimChildren(v.capacity())
 		if v.seeksLocal {
-			v.network.vacancies = vacancies{}
+			v.network.vacancies = vacancies{} // left over from the previous tree; offer refills it
 		}
 	}
 	var open vacancies
@@ -122,6 +122,8 @@ func arrange(now time.Duration, vertices []*vertex, maxMoves int) (moves int) {
 		return cmp.Or(cmp.Compare(b.capacity(), a.capacity()), cmp.Compare(b.id, a.id))
 	})
 	for _, v := range vertices {
+		// This first pass places the roots that have no children. The second pass places the other
+		// roots with their subtrees, and moves peers that already have a parent.
 		if v.parent == nil && len(v.children) == 0 {
 			open.improve(now, v)
 		}
@@ -218,6 +220,7 @@ func chooseParent(list *[]*vertex, v *vertex, valid func(*vertex) bool) (found *
 	for i := 0; i < min(len(*list), maxCandidates); {
 		p := (*list)[i]
 		if !valid(p) {
+			// Remove entry i by moving the first entry into its place and dropping the front.
 			(*list)[i] = (*list)[0]
 			*list = (*list)[1:]
 			continue

@@ -93,7 +93,7 @@ func (p *Planner) Leave(id wire.PeerID) {
 		m.vertices[tree].trimChildren(0)
 	}
 	delete(p.byID, id)
-	p.setNetwork(m, "")
+	p.setNetwork(m, "") // removes the peer from its network
 	m.hasLeft = true
 }
 
@@ -129,6 +129,7 @@ func (p *Planner) Drop(now time.Duration, reporter, other wire.PeerID) bool {
 	}
 	ttl := dropTTL
 	if reporting.isRelay || reported.isRelay {
+		// Double the TTL of the previous drop between the two, which is 0 if there was none.
 		ttl = min(max(2*reporting.drops[other].ttl, relayDropTTL), dropTTL)
 	}
 	reporting.drops[other] = drop{at: now, ttl: ttl, lostParent: wasChild}
@@ -190,10 +191,12 @@ func (m *member) leaveParent(parent *member) (removed bool) {
 // applyDropLimits restricts a peer that has had too many dropped links recently. A peer that keeps
 // losing parents gets no new links, and a peer that keeps losing children gets no slots.
 func (m *member) applyDropLimits(now time.Duration) {
+	// An expired drop is remembered for another dropTTL, so that Drop can double its TTL next time.
 	maps.DeleteFunc(m.drops, func(_ wire.PeerID, d drop) bool { return now-d.at >= d.ttl+dropTTL })
 	failures, childDrops := 0, 0
 	for id, d := range m.drops {
-		if d.expired = now-d.at >= d.ttl; d.expired {
+		d.expired = now-d.at >= d.ttl
+		if d.expired {
 			m.drops[id] = d
 			continue
 		}

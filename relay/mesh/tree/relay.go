@@ -21,7 +21,7 @@ func (p *Planner) CopiesFromNode() int {
 			}
 		}
 	}
-	return roots / wire.Trees
+	return roots / wire.Trees // a root of one tree gets only that tree's share of the parts
 }
 
 // HasChildren reports whether a peer uploads to any other peer.

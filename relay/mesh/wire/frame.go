@@ -10,8 +10,8 @@ import (
 const FragmentSize = 16000
 
 const (
-	headerSize     = 5
-	dataHeaderSize = 10
+	headerSize     = 5  // the kind (1 byte) and the sequence number (4)
+	dataHeaderSize = 10 // the same, then the part's size (4) and the fragment's index (1)
 )
 
 // Kind is the type of a Frame.

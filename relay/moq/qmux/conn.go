@@ -24,9 +24,9 @@ const SubprotocolPrefix = "qmux-01."
 const MaxRecordSize = 16382
 
 const (
-	maxPayload    = MaxRecordSize - 32
-	maxStreams    = 32      // streams that a client may have open at once
-	receiveWindow = 4 << 10 // per stream
+	maxPayload    = MaxRecordSize - 32 // leaves room for the header of a STREAM frame
+	maxStreams    = 32                 // streams that a client may have open at once
+	receiveWindow = 4 << 10            // per stream
 	closeTimeout  = time.Second
 
 	// The low two bits of a stream ID (RFC 9000, section 2.1).
@@ -64,7 +64,7 @@ func Serve(ws *websocket.Conn) *Conn {
 	// The default handlers would write without writeLock, and leave a write deadline behind.
 	ws.SetCloseHandler(func(int, string) error { return nil })
 	ws.SetPingHandler(func(data string) error {
-		c.commit(true, func() { c.enqueue(websocket.PongMessage, []byte(data), 0) })
+		c.commit(flushNow, func() { c.enqueue(websocket.PongMessage, []byte(data), 0) })
 		return nil
 	})
 	c.send(serverParameters())
@@ -129,6 +129,7 @@ func (c *Conn) OpenUniStream(ctx context.Context) (*Stream, error) {
 	if err := c.waitForCredit(ctx, func() bool { return c.opened < c.maxOpened }); err != nil {
 		return nil, err
 	}
+	// The ID is the stream's number, followed by two bits for its type. Nothing can be read from it.
 	s := &Stream{conn: c, id: c.opened<<2 | serverUni, maxSent: c.uniWindow, readErr: io.EOF}
 	c.streams[s.id] = s
 	c.opened++
@@ -139,7 +140,7 @@ func (c *Conn) OpenUniStream(ctx context.Context) (*Stream, error) {
 func (c *Conn) Close(code uint32, reason string) {
 	c.fail(net.ErrClosed)
 	defer time.AfterFunc(closeTimeout, func() { _ = c.ws.Close() }).Stop()
-	c.commit(true, func() {
+	c.commit(flushNow, func() {
 		c.enqueueRecord(append(encode(frameApplicationClose, uint64(code), uint64(len(reason))), reason...))
 		c.enqueue(websocket.CloseMessage, websocket.FormatCloseMessage(websocket.CloseNormalClosure, ""), 0)
 	})
@@ -151,6 +152,7 @@ func (c *Conn) Close(code uint32, reason string) {
 // c.mu.
 func (c *Conn) wait(ctx context.Context, ready func() bool) error {
 	if !ready() {
+		// When ctx ends, wake the loop below. fail(nil) only wakes waiters, and records no error.
 		defer context.AfterFunc(ctx, func() { c.fail(nil) })()
 		for c.err == nil && ctx.Err() == nil && !ready() {
 			c.changed.Wait()

@@ -63,7 +63,8 @@ func (p *parser) fail(reason string) {
 
 func (p *parser) number() uint64 {
 	v, n, err := quicvarint.Parse(p.rest)
-	if p.rest = p.rest[n:]; err != nil {
+	p.rest = p.rest[n:]
+	if err != nil {
 		p.fail("truncated frame")
 	}
 	return v
@@ -81,6 +82,7 @@ func (p *parser) bytes() (b []byte) {
 
 func (p *parser) frame() frame {
 	f := frame{kind: p.number()}
+	// The low three bits of a STREAM frame's type are flags, so eight types count as frameStream.
 	flags := f.kind & (flagFin | flagLength | flagOffset)
 	if f.kind-flags == frameStream {
 		f.kind = frameStream
@@ -98,7 +100,7 @@ func (p *parser) frame() frame {
 			f.data, p.rest = p.rest, nil
 		}
 	case frameResetStream:
-		f.stream, f.value, _ = p.number(), p.number(), p.number()
+		f.stream, f.value, _ = p.number(), p.number(), p.number() // the third is the final size
 	case frameStopSending, frameMaxStreamData, frameStreamDataBlocked:
 		f.stream, f.value = p.number(), p.number()
 	case frameMaxData, frameMaxStreamsBidi, frameMaxStreamsUni, frameDataBlocked,
@@ -134,6 +136,7 @@ func serverParameters() []byte {
 		{paramMaxStreamsBidi, maxStreams},
 		{paramMaxStreamsUni, maxStreams},
 	} {
+		// A parameter is its ID, the length of its value, and the value.
 		b = append(b, encode(p[0], uint64(quicvarint.Len(p[1])), p[1])...)
 	}
 	return append(encode(frameParameters, uint64(len(b))), b...)

@@ -54,6 +54,7 @@ func (c *Conn) receive(record []byte) (reply []byte, err error) {
 			err = net.ErrClosed
 		case frameStream, frameResetStream, frameStopSending, frameMaxStreamData:
 			err = c.openUpTo(f.stream)
+			// If openUpTo has failed, the stream does not exist, so its error is not overwritten.
 			if s := c.streams[f.stream]; s != nil {
 				err = s.receive(f)
 				reply = append(reply, s.retire()...)
@@ -70,7 +71,8 @@ func (c *Conn) setParameters(b []byte) error {
 		paramWindowBidiLocal: &c.bidiWindow, paramWindowUni: &c.uniWindow,
 	}
 	for p := (parser{rest: b}); len(p.rest) > 0; {
-		limit, value := limits[p.number()], parser{rest: p.bytes()}
+		limit := limits[p.number()] // nil for an unknown parameter
+		value := parser{rest: p.bytes()}
 		if limit != nil {
 			*limit = max(*limit, value.number())
 		}
@@ -105,7 +107,7 @@ func (s *Stream) receive(f frame) error {
 		s.maxSent = max(s.maxSent, f.value)
 	case f.kind == frameStopSending:
 		s.stopped = true
-	case s.readErr != nil:
+	case s.readErr != nil: // the receiving side has ended, so the frame is ignored
 	case f.kind == frameResetStream:
 		s.unread, s.readErr = nil, errReset
 	case s.readBytes+uint64(len(s.unread)+len(f.data)) > s.maxRead:

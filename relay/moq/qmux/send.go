@@ -36,6 +36,7 @@ func (q *queue) take(buffers [][]byte, size int) [][]byte {
 // last argument is the size of the rest of the payload, which the caller must add with queue.take.
 // The caller holds writeLock.
 func (c *Conn) enqueue(opcode byte, head []byte, remaining int) {
+	// final marks an unfragmented message. A length of 126 means that a 16-bit length follows.
 	const final, length16 = 0x80, 126
 	if c.queue == nil {
 		c.queue = queues.Get().(*queue)
@@ -54,13 +55,19 @@ func (c *Conn) enqueueRecord(record []byte) { c.enqueue(websocket.BinaryMessage,
 
 func (c *Conn) send(record []byte) {
 	if len(record) > 0 {
-		c.commit(true, func() { c.enqueueRecord(record) })
+		c.commit(flushNow, func() { c.enqueueRecord(record) })
 	}
 }
 
 // Flush sends everything that the connection's streams have queued, in one write. It blocks while
 // the socket is full. An error fails the connection.
-func (c *Conn) Flush() { c.commit(true, func() {}) }
+func (c *Conn) Flush() { c.commit(flushNow, func() {}) }
+
+// Values for the flush argument of commit.
+const (
+	flushNow   = true
+	flushLater = false
+)
 
 // commit runs the change function while holding writeLock and c.mu, and then writes the queue if
 // flush is set. Both locks are held so that frames are queued in the order of the state changes

@@ -34,6 +34,7 @@ func (s *Stream) Read(b []byte) (int, error) {
 	}
 	n := copy(b, s.unread)
 	s.unread, s.readBytes = s.unread[n:], s.readBytes+uint64(n)
+	// Once half of the receive window is used up, allow the client to send more.
 	var credit []byte
 	if s.readErr == nil && s.maxRead-s.readBytes < receiveWindow/2 {
 		s.maxRead = s.readBytes + receiveWindow
@@ -97,7 +98,7 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 		if err != nil {
 			break
 		}
-		c.commit(false, func() {
+		c.commit(flushLater, func() {
 			if s.stopped || s.closed {
 				err = errReset
 				return
@@ -113,19 +114,25 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 		})
 	}
 	if fin && err == nil {
-		c.commit(false, func() { s.end(false) })
+		c.commit(flushLater, func() { s.end(endWithFIN) })
 	}
 	return n, err
 }
 
 // Close ends the sending side. It always returns nil.
 func (s *Stream) Close() error {
-	s.conn.commit(true, func() { s.end(false) })
+	s.conn.commit(flushNow, func() { s.end(endWithFIN) })
 	return nil
 }
 
 // Reset abandons the stream in both directions.
-func (s *Stream) Reset() { s.conn.commit(true, func() { s.end(true) }) }
+func (s *Stream) Reset() { s.conn.commit(flushNow, func() { s.end(endWithReset) }) }
+
+// Values for the reset argument of end.
+const (
+	endWithFIN   = false
+	endWithReset = true
+)
 
 // end queues the frame that ends the sending side: FIN, or RESET_STREAM for a reset. A reset also
 // ends the receiving side. It must be called inside Conn.commit.
@@ -138,9 +145,9 @@ func (s *Stream) end(reset bool) {
 	case s.closed:
 		return
 	case reset || s.stopped:
-		frames = encode(frameResetStream, s.id, 0, s.sentBytes)
+		frames = encode(frameResetStream, s.id, 0, s.sentBytes) // error code 0, and the final size
 	default:
-		frames = encode(frameStream|flagOffset|flagLength|flagFin, s.id, s.sentBytes, 0)
+		frames = encode(frameStream|flagOffset|flagLength|flagFin, s.id, s.sentBytes, 0) // 0 bytes of data
 	}
 	if reset && s.readErr == nil {
 		s.unread, s.readErr = nil, errReset
@@ -159,7 +166,7 @@ func (s *Stream) retire() []byte {
 	}
 	s.notify()
 	delete(s.conn.streams, s.id)
-	if s.id&3 != clientBidi {
+	if s.id&3 != clientBidi { // the low two bits are the stream's type
 		return nil
 	}
 	s.conn.maxAccepted++
