@@ -74,7 +74,7 @@ func (s *Source) Find(ctx context.Context, r Request) (*live.Stream, error) {
 	if !ok {
 		return nil, ErrNotLive
 	}
-	if i := stream.Info(); i.Ended || i.Init == nil || !s.Gate.AdmitEpoch(r.Stream, i.Init.Epoch, false) {
+	if i := stream.Info(); i.Ended || i.Init == nil || !s.Gate.AdmitEpoch(r.Stream, i.Init.Epoch, i.Ended) {
 		return nil, ErrNotLive
 	}
 	return stream, nil
@@ -199,7 +199,8 @@ func (s *Subscription) pollAuthorized() (live.Item, bool, error) {
 	default:
 		err = s.authorize()
 	}
-	if err == nil && !s.source.Gate.AdmitEpoch(s.Stream.ID(), item.Chunk.Epoch, false) {
+	const streamHasEnded = false
+	if err == nil && !s.source.Gate.AdmitEpoch(s.Stream.ID(), item.Chunk.Epoch, streamHasEnded) {
 		err = ErrNotLive
 	}
 	if err != nil {

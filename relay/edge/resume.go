@@ -16,7 +16,7 @@ import (
 func fetchResuming(ctx context.Context, client Client, r fetch.Request) (*fetch.Response, error) {
 	resp, err := client.Do(ctx, r)
 	refusal, _ := errors.AsType[*fetch.StatusError](err)
-	// The error has no body to examine, so relay.ErrFull is recognized by its status and Retry-After.
+	// A full Shoal origin is recognized by the status and the Retry-After of relay.ErrFull.
 	isFull := refusal != nil && refusal.Status == http.StatusServiceUnavailable && refusal.RetryAfter == relay.ErrFull.RetryAfter
 	if !isFull || !strings.HasSuffix(r.URL, ".m3u8") {
 		return resp, err

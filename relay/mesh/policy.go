@@ -64,7 +64,7 @@ type location struct {
 // descriptionFor returns the part of this peer's session description that another peer may see. A
 // relay on the node's network must not reveal that network to the Internet.
 func (l location) descriptionFor(to location, sdp string) string {
-	hasKnownAddress := to.nearbyNetwork != "" // locate leaves it empty for a loopback or unknown address
+	hasKnownAddress := to.nearbyNetwork != "" // empty for a relay, or for a loopback or unknown address
 	isOnInternet := to.isProxied || hasKnownAddress && !to.onLAN
 	if l.isOwnRelay && isOnInternet {
 		return webrtc.WithoutPrivateCandidates(sdp)

@@ -102,7 +102,6 @@ var errFull = &httpd.Error{
 
 // New returns a server. The caller must close it.
 func New(o Options) *Server {
-	// The origin ID is not zero, and is small enough for a JavaScript number.
 	s := &Server{opts: o, originID: 1 + rand.Uint64N(1<<52), metrics: map[string]*metrics{
 		WebTransport: newMetrics(o.Metrics, WebTransport),
 		WebSocket:    newMetrics(o.Metrics, WebSocket),

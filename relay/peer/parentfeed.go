@@ -122,7 +122,7 @@ func (p *parentFeed) compare(sum digest, at time.Time) {
 	}
 	switch {
 	case p.err != nil:
-	case p.remove(sum) != nil: // the parent was faster than the source, which passes the trial
+	case p.remove(sum) != nil: // the parent was faster than the source, so the parent passes its trial
 		p.proven, p.pending = true, nil
 	case !p.proven && at.Sub(p.trialStart) > trialDuration:
 		p.err = errParentSlow

@@ -50,6 +50,8 @@ func (a *Accounts) Remove(ctx context.Context, stream media.LiveID, id string) e
 // replace removes the target with the given ID, and adds the targets in with. If no target remains,
 // it deletes the setting.
 func (a *Accounts) replace(ctx context.Context, stream media.LiveID, id string, with ...Target) error {
+	// The callback's boolean result is the setting's administrator flag, which stays false because
+	// each target has its own (Target.Admin). A nil setting without an error deletes the setting.
 	return streamconfig.Modify(ctx, a.settings, stream, accountsSettingName, func(setting *Setting, _ bool) (*Setting, bool, error) {
 		old := cmp.Or(setting, &Setting{}).Targets
 		targets := slices.DeleteFunc(slices.Clone(old), func(t Target) bool { return t.ID == id })

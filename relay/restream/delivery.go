@@ -16,8 +16,8 @@ const deliveryInterval = 500 * time.Millisecond
 // promise is the check that each target receives the stream.
 var promise = &jobs.Promise{
 	Check:    "restream",
-	Failed:   jobs.NewReason("restream_failed", false),
-	Degraded: jobs.NewReason("restream_degraded", true),
+	Failed:   jobs.NewReason("restream_failed", false),  // an error
+	Degraded: jobs.NewReason("restream_degraded", true), // only a warning
 	Delivers: true,
 }
 

@@ -57,11 +57,11 @@ type muxer struct {
 	frameTime    time.Duration // their total duration, without pauses
 	buf          []byte
 
-	// See joinAudio.
+	// State of joinAudio, which closes the gap in the audio after a restart.
 	audioJoined bool
 	audioShift  time.Duration // added to the audio's timestamps, on top of shift
 
-	// See fill.
+	// State of fill, which sends a still picture and silence while there is no media.
 	filling  bool
 	frozen   *still // made from keyframe when it is needed
 	shown    *still // nil while real video is sent
@@ -80,6 +80,7 @@ type muxTrack struct {
 
 func (m *muxer) write(item live.Item) error {
 	c := item.Chunk
+	// After a restart, or a gap that was filled with a still, continue the clock where it stopped.
 	if item.Restart || m.filling {
 		m.start, m.shift, m.filling = m.end, m.end-c.Start(), false
 		m.audioJoined = false
@@ -96,13 +97,14 @@ func (m *muxer) write(item live.Item) error {
 	if m.video != nil && c.Track == m.video.ID {
 		track = m.video
 	} else if c.Track != track.ID {
-		return nil
+		return nil // the chunk belongs to neither of the two tracks that are sent
 	}
 	end := c.Start() + c.Length() + m.shift
 	if track == m.video {
 		m.frameCount++
 		m.frameTime += min(c.Length(), maxFrameInterval)
 	}
+	// A still is being shown. Real video can resume only at a keyframe that comes after the still.
 	if track == m.video && m.shown != nil {
 		if !c.Independent || c.Start()+m.shift < max(m.videoEnd, m.start) {
 			return m.advance(end) // the still has replaced the frames that this one refers to
@@ -129,7 +131,8 @@ func (m *muxer) write(item live.Item) error {
 				m.keyframe, m.frozen = s.Payload, nil
 			}
 		}
-		if err := m.writeFrame(track, track == m.audio || c.Independent, dts, pts, s.Payload); err != nil {
+		isKey := track == m.audio || c.Independent
+		if err := m.writeFrame(track, isKey, dts, pts, s.Payload); err != nil {
 			return err
 		}
 	}
@@ -176,7 +179,7 @@ func (m *muxer) writeHeaders(init *media.Init) error {
 	if init.TrackOf(media.Main, media.Audio) == nil {
 		tracks = append(tracks, silentTrack)
 	}
-	if m.audio == nil {
+	if isFirstCall := m.audio == nil; isFirstCall {
 		m.audio = &muxTrack{kind: rtmp.Audio}
 		if len(tracks) > 1 {
 			m.video = &muxTrack{kind: rtmp.Video}

@@ -79,10 +79,12 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 		_ = retry.Sleep(sending, finalStatusTimeout)
 	}
 	stop(err)
-	if err := context.Cause(sending); !errors.Is(err, relay.ErrNotLive) {
-		return err
+	// The cause is the first reason for which sending was stopped. The broadcast's end is no failure.
+	cause := context.Cause(sending)
+	if errors.Is(cause, relay.ErrNotLive) {
+		return nil
 	}
-	return nil
+	return cause
 }
 
 func (f *Forwarder) sendAudio(ctx context.Context, conn net.Conn, tap *icecast.Tap, delivered *delivery) error {
@@ -118,7 +120,8 @@ func (f *Forwarder) sendTitles(ctx context.Context, job *jobs.Job, client icecas
 			sent = title
 		}
 		stream, ok := f.streams.Stream(job.Stream)
-		if ok && time.Since(stream.Info().Updated) < fillDelay || f.isPaused(ctx, job.Stream) {
+		hasRecentMedia := ok && time.Since(stream.Info().Updated) < fillDelay
+		if hasRecentMedia || f.isPaused(ctx, job.Stream) {
 			job.Running()
 		} else {
 			job.Waiting()

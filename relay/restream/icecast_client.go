@@ -77,7 +77,7 @@ func (c icecastClient) openSource(ctx context.Context, tap *icecast.Tap, d *deli
 		return conn, nil
 	case untrusted:
 		return nil, jobs.NewError(reasonCertificate, err)
-	case status == 0:
+	case status == 0: // the request failed without an HTTP status
 		return nil, jobs.NewError(reasonUnreachable, err)
 	}
 	return nil, status.refusal()
@@ -121,7 +121,7 @@ func (c icecastClient) request(ctx context.Context, dialer *net.Dialer, method, 
 	if err == nil {
 		err = conn.awaitAcceptance()
 	}
-	if !stop() {
+	if !stop() { // ctx has ended and closed the socket, so any I/O error is only a consequence
 		err = errors.New("the server did not answer in time")
 	}
 	if err != nil {

@@ -154,7 +154,8 @@ func (c *connection) run(ctx context.Context) error {
 	return nil
 }
 
-// watch subscribes to a stream. A node replaces its copy of a relayed stream after a long outage.
+// watch subscribes to a stream, and ends any previous subscription. It is called again if the node
+// replaces its copy of a relayed stream, which happens after a long outage.
 func (c *connection) watch(stream *live.Stream) {
 	if c.viewer != nil {
 		c.viewer.Close()
@@ -189,6 +190,7 @@ func (c *connection) write(item live.Item) error {
 // fillGap sends a still and silence while there is no media, so that the target stays live.
 func (c *connection) fillGap(ctx context.Context) error {
 	gap := time.Since(c.lastMediaAt)
+	// Look for a break once media has been missing for breakInterval, and then at that interval.
 	if min(gap, time.Since(c.breakCheckedAt)) >= breakInterval {
 		c.checkBreak(ctx)
 	}
@@ -198,9 +200,10 @@ func (c *connection) fillGap(ctx context.Context) error {
 		c.job.Waiting()
 	}
 	if c.init == nil {
-		return nil
+		return nil // no media has been sent yet, so there is nothing to continue
 	}
-	// The viewer may have media that arrived while this process was stalled.
+	// Do not start filling during a short gap outside a break. Do not start either if c.viewer has
+	// queued media, which may have arrived while this process was stalled.
 	expectsMedia := !c.paused && gap < fillDelay || len(c.viewer.Ready()) > 0
 	if !c.mux.filling && expectsMedia {
 		return nil

@@ -113,7 +113,7 @@ func (r Request) Apply(old Setting, ownKey string, isAdmin bool) (s Setting, err
 	for i, in := range r.Targets {
 		t, err := in.resolve(old, isAdmin)
 		switch {
-		case err != nil:
+		case err != nil: // returned below, with the target's index added
 		case t.Key == ownKey:
 			err = api.Invalid("key", "must be the target's key, not the key of this stream")
 		case slices.ContainsFunc(s.Targets, func(o Target) bool { return o.ID == t.ID || o.URL == t.URL && o.Key == t.Key }):
@@ -179,6 +179,7 @@ func splitAddress(address, key string) (*url.URL, string, error) {
 		return splitIcecastAddress(u, key)
 	}
 	app := strings.Trim(u.Path, "/")
+	// The last path segment is the key if no key was given, or if the user has entered it in both fields.
 	if i := strings.LastIndexByte(app, '/'); i >= 0 && (key == "" || key == app[i+1:]) {
 		app, key = app[:i], app[i+1:]
 	}
@@ -208,6 +209,7 @@ func splitIcecastAddress(u *url.URL, key string) (*url.URL, string, error) {
 		return nil, "", api.Invalid("key", "is required")
 	}
 	public := &url.URL{Scheme: u.Scheme, Host: u.Host, Path: u.Path}
+	// "source" is Icecast's default user name, so it need not be stored.
 	if name := u.User.Username(); name != "" && name != "source" {
 		public.User = url.User(name)
 	}

@@ -54,6 +54,7 @@ func formatOf(c media.Codec) (format.Format, packetizer, error) {
 		}, e.Init()
 	case *codec.AAC:
 		config := c.SampleEntry().(*codecs.MPEG4Audio).Config
+		// The field lengths, in bits, are those of the mode AAC-hbr (RFC 3640, section 3.3.6).
 		e := &rtpmpeg4audio.Encoder{PayloadMaxSize: maxPayload, SizeLength: 13, IndexLength: 3, IndexDeltaLength: 3}
 		f := &format.MPEG4Audio{PayloadTyp: audioPayloadType, Config: &config, SizeLength: 13, IndexLength: 3, IndexDeltaLength: 3}
 		return f, framePacketizer(e.Encode), e.Init()
@@ -80,7 +81,8 @@ func nalPacketizer(parameters [][]byte, encode func([][]byte) ([]*rtp.Packet, er
 		// slices.
 		for len(sample) > 4 {
 			size := int64(binary.BigEndian.Uint32(sample))
-			if sample = sample[4:]; size < 2 || size > int64(len(sample)) {
+			sample = sample[4:]                        // each unit follows its 4-byte size
+			if size < 2 || size > int64(len(sample)) { // too short for a header and content, or truncated
 				break
 			}
 			units, sample = append(units, sample[:size]), sample[size:]

@@ -73,7 +73,7 @@ func (o *Output) Open(ctx context.Context, server *gortsplib.Server, r *base.Req
 			}
 		}
 	}
-	stream, err := o.source.Admit(ctx, viewer, nil)
+	stream, err := o.source.Admit(ctx, viewer, nil) // nil: at the stream's own bit rate
 	if err != nil {
 		return nil, refuse(err)
 	}

@@ -56,6 +56,7 @@ func (p *pacer) next(ctx context.Context) (live.Item, error) {
 		p.fill()
 		switch {
 		case p.err != nil && (len(p.queue) == 0 || !errors.Is(p.err, io.EOF)):
+			// At the broadcast's end (io.EOF) the queue is played out first. Other errors apply at once.
 			return live.Item{}, p.err
 		case len(p.queue) > 0:
 			p.advance()
@@ -84,7 +85,8 @@ func (p *pacer) next(ctx context.Context) (live.Item, error) {
 func (p *pacer) fill() {
 	for p.err == nil && p.restart == nil && len(p.queue) < maxQueued && p.newestStart-p.position < maxReadAhead {
 		item, ok, err := p.sub.Poll()
-		if p.err = err; !ok {
+		p.err = err
+		if !ok {
 			return
 		}
 		p.add(item)
@@ -115,6 +117,7 @@ func (p *pacer) begin() {
 	p.queue, p.restart = append(p.queue, *p.restart), nil
 	p.firstStart, p.newestStart, p.position, p.lag = start, start, start, 0
 	p.fill()
+	// If less than startBuffer of media has arrived, start the clock early, which delays the first chunk.
 	p.position, p.advancedAt = min(start, p.newestStart-p.startBuffer), time.Now()
 }
 

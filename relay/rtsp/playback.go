@@ -71,7 +71,10 @@ type track struct {
 
 func (t *track) timestamp(at time.Duration) uint32 {
 	rate := int64(t.media.Formats[0].ClockRate())
-	return t.baseTimestamp + uint32(int64(at/time.Second)*rate+(int64(at%time.Second)*rate+5e8)/1e9)
+	// Convert the whole seconds separately to avoid an overflow, and round the rest to the nearest tick.
+	wholeTicks := int64(at/time.Second) * rate
+	fractionTicks := (int64(at%time.Second)*rate + 5e8) / 1e9
+	return t.baseTimestamp + uint32(wholeTicks+fractionTicks)
 }
 
 func newPlayback(o *Output, server *gortsplib.Server, viewer relay.Request, init *media.Init) (*Playback, error) {
@@ -88,6 +91,7 @@ func newPlayback(o *Output, server *gortsplib.Server, viewer relay.Request, init
 		m := &description.Media{Type: description.MediaType(kind.String())}
 		m.Formats = append(m.Formats, f)
 		p.stream.Desc.Medias = append(p.stream.Desc.Medias, m)
+		// The random starting values are in the lower half of their ranges, so they do not wrap soon.
 		p.tracks = append(p.tracks, &track{
 			media:         m,
 			codec:         source.Codec,
@@ -144,7 +148,7 @@ func (p *Playback) Run(ctx context.Context, s *gortsplib.ServerSession) error {
 	}()
 	paced := pacer{sub: sub}
 	if len(p.tracks) > 1 {
-		paced.startBuffer = maxTrackLag
+		paced.startBuffer = maxTrackLag // one track may arrive behind the other
 	}
 	for {
 		item, err := paced.next(ctx)
@@ -202,6 +206,7 @@ func (p *Playback) report(s *gortsplib.ServerSession, tracks []*track, at time.D
 	}
 	p.lastReportAt = time.Now()
 	wall := p.origin.Add(at)
+	// An NTP timestamp has 32 bits of seconds, followed by 32 bits for the fraction of a second.
 	ntp := uint64(wall.Unix()+ntpEpoch)<<32 | uint64(wall.Nanosecond())<<32/1e9
 	for _, t := range tracks {
 		// A report that does not fit in the queue is dropped, and the next report replaces it.

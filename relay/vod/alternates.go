@@ -60,11 +60,12 @@ func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, rewind Live
 		return variants
 	}
 	rec, err := s.open(rewind.Session)
+	hasRecording := err == nil // without one, only the segments in memory can be rewound
 	// The oldest available segment is in the recording if the recording continues into the window
 	// without a gap. Otherwise it is the first segment in memory.
 	oldestSegment := func(r media.RenditionID, w *live.Window) uint64 {
 		first := w.Retained()[0].Number
-		if err == nil {
+		if hasRecording {
 			from, ok := rec.UnbrokenFrom(r)
 			if _, _, joins := rec.Find(r, w.Retained()[0].Init.Epoch, first); ok && joins {
 				return min(first, from)
@@ -73,7 +74,8 @@ func (s *Server) rewindVariants(stream *live.Stream, w *live.Window, rewind Live
 		return first
 	}
 	last := w.Last().Number
-	rewindLimit := last - min(last, uint64(rewind.Back/live.TargetDuration))
+	rewindSegments := uint64(rewind.Back / live.TargetDuration) // the length of the rewind window
+	rewindLimit := last - min(last, rewindSegments)             // its first segment; min prevents an underflow
 	latestStart := max(oldestSegment(media.Main, w), rewindLimit) + lateStartSegments
 	for _, r := range alternates {
 		if window := stream.Window(r); window != nil && oldestSegment(r, window) > latestStart {

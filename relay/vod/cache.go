@@ -81,6 +81,7 @@ func (c *playlistCache) getOrRender(key cacheKey, version contentVersion, render
 	if entry.text != nil && entry.version == version {
 		return entry.text, nil
 	}
+	// Render only one long playlist at a time, because each can need tens of megabytes.
 	if key.kind == playlistKind && version.segments >= longPlaylistSegments {
 		c.longRenderMu.Lock()
 		defer c.longRenderMu.Unlock()

@@ -72,7 +72,9 @@ func (s *Server) serveCaptions(ex *exchange, res *resource) error {
 	}
 	path := tracks[i].Path
 	text, err := s.cache.getOrRender(cacheKey{res.kind, res.uuid, path}, versionOf(recs, media.Main), func() ([]byte, error) {
-		files, err := s.playlistFiles(&resource{uuid: res.uuid, rendition: media.Main}, recs, false)
+		// The captions are divided into segments that follow the main rendition's timeline.
+		const forceMP4 = false
+		files, err := s.playlistFiles(&resource{uuid: res.uuid, rendition: media.Main}, recs, forceMP4)
 		if err != nil {
 			return nil, err
 		}

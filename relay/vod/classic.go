@@ -48,7 +48,8 @@ func (s *Server) serveClassic(ex *exchange, res *resource) error {
 	}
 	w := state.windows[0]
 	key := cacheKey{res.kind, res.uuid, classicPrefix + string(res.rendition)}
-	text, err := s.classicText(ex, res, state, key, "", func() ([]byte, error) {
+	const noETag = ""
+	text, err := s.classicText(ex, res, state, key, noETag, func() ([]byte, error) {
 		p := m3u8.PartlessPlaylist{Rendition: w.Rendition, Segments: s.recentSegments(state, w, state.Back, w.Ended), Ended: w.Ended}
 		return m3u8.AppendPartless(make([]byte, 0, 512+len(p.Segments)*120), &p), nil
 	})
@@ -70,7 +71,8 @@ func (s *Server) classicState(res *resource) (*classicState, error) {
 	state.version.first[0], state.version.first[1] = relay.FirstSegment(s.gate, stream.ID())
 	for _, r := range stream.Renditions() {
 		w := hls.AdmittedWindow(s.gate, stream, r)
-		if w == nil || w.Dropped || res.kind != hashesKind && r != res.rendition {
+		isRequested := res.kind == hashesKind || r == res.rendition
+		if w == nil || w.Dropped || !isRequested {
 			continue
 		}
 		w = state.breaks.FinishLastGroup(w)
@@ -142,6 +144,8 @@ func (s *Server) appendClassicHashes(b []byte, state *classicState, span time.Du
 			recs, hashers = append(recs, rec), append(hashers, rec.Hasher())
 		}
 	}
+	// hash finds a file's hash. A derived file (MPEG-TS or a filler) has to be built for that. A single
+	// segment, or a merged one that is still in memory, knows its hash. Any other is in a recording.
 	hash := func(w *live.Window, m live.MergedSegment, name m3u8.DerivedName) ([sha256.Size]byte, bool) {
 		switch {
 		case !name.IsOriginal():
@@ -160,7 +164,8 @@ func (s *Server) appendClassicHashes(b []byte, state *classicState, span time.Du
 	}
 	b = append(b, '{')
 	for _, w := range state.windows {
-		for _, m := range s.recentSegments(state, w, span, true) {
+		const includeWithheld = true
+		for _, m := range s.recentSegments(state, w, span, includeWithheld) {
 			name := m3u8.ClassicName(w.Rendition, m)
 			if sum, ok := hash(w, m, name); ok {
 				b = hls.AppendHash(b, name, &sum)

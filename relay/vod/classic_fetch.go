@@ -41,6 +41,7 @@ func (s *Server) classicText(
 	}
 	// state.Live is zero if the stream cannot be rewound.
 	_, _, state.Live, _ = s.rewindableStream(res, media.Main)
+	// Even then, list a short span of recent segments.
 	state.Back = min(max(state.Back, hls.MinHashListSpan/2), m3u8.MaxRewind)
 	remoteSession := s.remoteRewindSession(res)
 	if remoteSession == "" {
@@ -96,11 +97,12 @@ func (s *Server) fetchText(ex *exchange, session, etag string) (plain []byte, ok
 		if err != nil {
 			return nil, false
 		}
-		if len(plain) == maxFetchedSize {
+		if len(plain) == maxFetchedSize { // the limit has probably cut the text short
 			return nil, false
 		}
 	}
 	plain = bytes.ReplaceAll(plain, []byte("?"+token), nil)
+	// Fail if a token remains in the text, because other viewers must not see it.
 	return plain, !bytes.Contains(plain, []byte(m3u8.TokenKey+"="))
 }
 

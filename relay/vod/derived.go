@@ -15,6 +15,8 @@ import (
 // serveDerived responds with a file that is generated from a recorded segment: either its MPEG-TS
 // version or a filler for a break in the stream.
 func (s *Server) serveDerived(ex *exchange, res *resource, rec *sessionRecording) error {
+	// The scope separates files of the same name in the deriver's cache. A trimmed replay has shifted
+	// timestamps, so the shift is a part of it.
 	scope := res.uuid + retimedPrefix("", res.shift)
 	data, err := s.deriver.File(scope, res.name, originals(nil, rec))
 	if errors.Is(err, fs.ErrNotExist) {

@@ -48,6 +48,7 @@ func (r *rewindStates) get(s *live.Stream, epoch media.Epoch, library Library) (
 		}
 		return current, current.Back > 0
 	}
+	// The broadcast has ended. Use the remembered settings if they belong to the same broadcast.
 	old, ok := r.all[s.ID()]
 	return old.Live, ok && old.stream.Value() == s && old.epoch == epoch && old.Back > 0
 }

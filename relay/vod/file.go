@@ -74,7 +74,7 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 	withheld := res.kind == segmentKind && res.name.Number < firstAllowed
 	if stream, w, rewind, err := s.rewindableStream(res, res.rendition); err == nil && !withheld {
 		if res.kind == segmentKind {
-			s.hub.retain(stream, rewind)
+			s.hub.retain(stream, rewind) // keeps the stream available to this viewer after it ends
 		}
 		sources = append(sources, segmentSource{rewind.Session, w.Last().Date.Add(-rewind.Back - rewindMargin)})
 		if rewind.Previous != "" {
@@ -356,6 +356,8 @@ func renditionOf(recs []*sessionRecording, height int) (media.RenditionID, bool)
 			return r, true
 		}
 	}
+	// No rendition has this as its largest height, so accept one that has it in any of its files. For
+	// height 0, this finds a main rendition without video.
 	for _, r := range all {
 		hasVideo, heightMatches := false, false
 		for _, rec := range recs {

@@ -22,12 +22,12 @@ func (s *Server) servePlaylist(ex *exchange, res *resource) error {
 	if err != nil {
 		return err
 	}
-	sources := []media.RenditionID{res.rendition}
+	sources := []media.RenditionID{res.rendition} // the renditions on which the playlist depends
 	if recording.IsAlternate(res.rendition) {
 		if !slices.Contains(renditions(recs), res.rendition) {
 			return errNoVideo
 		}
-		sources = append(sources, media.Main)
+		sources = append(sources, media.Main) // an alternate's gaps are filled from the main rendition
 	}
 	suffix, forceMP4 := ex.tsSuffix(), ex.r.URL.Query().Get(formatKey) == mp4Format
 	// Each form of the playlist needs its own name in the cache.
@@ -87,6 +87,7 @@ func renderVOD(files []m3u8.File, longest time.Duration) ([]byte, error) {
 		segmentCount += len(files[i].Segments)
 		maxNameLength = max(maxNameLength, len(files[i].URI))
 	}
+	// The capacity is an estimate: a header, and each segment's name and tags.
 	b, ok := m3u8.AppendVOD(make([]byte, 0, 512+segmentCount*(maxNameLength+110)), files, longest)
 	if !ok {
 		return nil, errNoVideo
@@ -246,7 +247,7 @@ func (ex *exchange) serveText(text *cachedText, contentType, cacheControl string
 	if ex.r.Method == http.MethodGet {
 		token := ex.token
 		if contentType != playlistType {
-			token = ""
+			token = "" // only playlists have URIs that need the token
 		}
 		_ = text.send(ex.w, token, useGzip) // fails if the viewer has left
 	}

@@ -35,7 +35,7 @@ func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live
 	slices.Reverse(merged)
 	for _, g := range slices.Backward(regroup(mainSegments)) {
 		m := g.Merge(renditionSegments)
-		if m == nil || oldest.Sequence == 0 {
+		if m == nil || oldest.Sequence == 0 { // the rendition lacks the group, or no number is left
 			break
 		}
 		// Alternates number their own init segments.
@@ -43,6 +43,7 @@ func (s *Server) rewindPlaylist(stream *live.Stream, w *live.Window, rewind Live
 		oldest = live.MergedSegment{Group: g, Segment: m}
 		merged = append(merged, oldest)
 	}
+	// Keep only the n newest groups, which fill the rewind window, and put them back in playing order.
 	n := 0
 	for remaining := rewind.Back; n < len(merged) && remaining > 0; n++ {
 		remaining -= merged[n].Duration
@@ -61,6 +62,7 @@ func regroup(segments []*media.Segment) []live.Group {
 		case n > 0 && groups[n-1].Accepts(s):
 			groups[n-1].Count++
 		case n > 0 || s.Independent || i >= live.MaxGroupSegments-1:
+			// The first group starts at a keyframe, or where any earlier group must have ended.
 			groups = append(groups, live.Group{
 				Epoch: s.Init.Epoch, First: s.Number, Count: 1, Extensible: live.IsExtensible(s, find),
 				InitEpoch: s.Init.Epoch, InitIndex: s.Init.Index,

@@ -107,7 +107,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	h.Set("Access-Control-Expose-Headers", "Content-Length, Content-Range, Date, ETag")
 	h.Set("Timing-Allow-Origin", "*")
 	res, ok := parsePath(r.URL.Path)
-	var err error = errNoFile
+	var err error = errNoFile // the response if the path is invalid
 	switch {
 	case r.Method == http.MethodOptions:
 		h.Set("Access-Control-Allow-Methods", methods)
@@ -205,7 +205,8 @@ func (s *Server) admit(w http.ResponseWriter, res *resource, query string) (toke
 	case hls.Unavailable:
 		return "", errUnavailable
 	default:
-		if token = hls.TokenOf(query); verdict != hls.Token || token == "" {
+		token = hls.TokenOf(query)
+		if verdict != hls.Token || token == "" {
 			return "", errNotPublic
 		}
 	}

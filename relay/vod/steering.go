@@ -153,7 +153,8 @@ func (c *capturedResponse) WriteHeader(status int) {
 // Write implements http.ResponseWriter.
 func (c *capturedResponse) Write(p []byte) (int, error) {
 	c.WriteHeader(http.StatusOK)
-	if c.truncated = c.truncated || c.body.Len()+len(p) > maxMasterSize; !c.truncated {
+	c.truncated = c.truncated || c.body.Len()+len(p) > maxMasterSize
+	if !c.truncated {
 		c.body.Write(p)
 	}
 	return len(p), nil

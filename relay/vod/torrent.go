@@ -49,10 +49,11 @@ func (s *Server) Torrents(opts TorrentOptions) http.Handler {
 	t := &torrentServer{s, opts, newPieceHasher()}
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		w.Header().Set("Access-Control-Allow-Origin", "*")
-		if err := t.serveTorrent(w, r); !errors.Is(err, errForwarded) {
-			return err
+		err := t.serveTorrent(w, r)
+		if errors.Is(err, errForwarded) {
+			return nil // another node has answered
 		}
-		return nil
+		return err
 	})
 }
 
@@ -123,6 +124,8 @@ func (t *torrentServer) writeTorrent(ex *exchange, res *resource, mp4 *recording
 		webSeed += "?" + m3u8.TokenKey + "=" + ex.token
 	}
 	hashBytes := file.pieces() * sha1.Size
+	// The torrent is {info: {length, name, piece length, pieces, private}, url-list: [webSeed]}. head
+	// and tail are the text before and after the value of "pieces", which is the concatenated hashes.
 	head := fmt.Sprintf("d4:infod6:lengthi%de4:name%d:%s12:piece lengthi%de6:pieces%d:",
 		file.size, len(name), name, file.pieceLength(), hashBytes)
 	tail := fmt.Sprintf("e8:url-listl%d:%see", len(webSeed), webSeed)

@@ -77,8 +77,11 @@ func (r *Relay) acceptChildren(ctx context.Context, listener *quic.Listener) {
 func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 	defer conn.Close(link.CodeNoError, "the cluster has not assigned this relay")
 	gate := childGate{r, link.PeerID(conn.ConnectionState().TLS)}
-	if !gate.isAssigned() && (retry.Sleep(ctx, admissionDelay) != nil || !gate.isAssigned()) {
-		return
+	if !gate.isAssigned() {
+		// The directive that assigns this child may still be on its way, so wait and check again.
+		if retry.Sleep(ctx, admissionDelay) != nil || !gate.isAssigned() {
+			return
+		}
 	}
 	markAdmitted := conn.Context().Value(admittedKey{}).(func())
 	markAdmitted()
@@ -142,7 +145,8 @@ func (c limitedConn) Write(b []byte) (n int, err error) {
 		}
 		written, err := c.Conn.Write(piece)
 		c.relay.remoteBytes.Add(int64(written))
-		if n += written; err != nil {
+		n += written
+		if err != nil {
 			return n, err
 		}
 	}

@@ -69,6 +69,7 @@ func (r *Relay) maintainNodes(ctx context.Context, config *tls.Config) {
 		known, connected := r.knownNodes, len(r.nodes) > 0
 		r.mu.Unlock()
 		if !connected {
+			// If the last attempt was long ago, the relay has been connected since, so dial at once.
 			if time.Since(lastAttempt) > 2*maxRetryDelay {
 				backoff.Reset()
 			} else if backoff.Wait(ctx) != nil {

@@ -25,7 +25,8 @@ func (r *Relay) measureLoad(ctx context.Context) {
 	lastCPU, lastAt := capacity.ProcessCPU(), time.Now()
 	for range retry.Every(ctx, link.ReportInterval) {
 		cpu, now := capacity.ProcessCPU(), time.Now()
-		r.load.Store(int32(100 * (cpu - lastCPU) / max(now.Sub(lastAt)*time.Duration(runtime.GOMAXPROCS(0)), 1)))
+		availableCPU := max(now.Sub(lastAt)*time.Duration(runtime.GOMAXPROCS(0)), 1) // never divide by 0
+		r.load.Store(int32(100 * (cpu - lastCPU) / availableCPU))
 		lastCPU, lastAt = cpu, now
 	}
 }
@@ -38,6 +39,7 @@ func cpuSlots(used, load, cores int) int {
 	case load >= fullLoad:
 		return used
 	}
+	// Add fewer viewers as the load nears fullLoad, but at least one. A viewer takes a slot in each tree.
 	viewers := max(rampViewers*cores*(fullLoad-load)/fullLoad, 1)
 	return used + min(viewers*wire.Trees, wire.MaxRelaySlots)
 }

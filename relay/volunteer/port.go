@@ -188,6 +188,7 @@ func (p *viewerPort) probe(ctx context.Context, probers []prober, family string)
 		network := netip.PrefixFrom(seen.Addr(), min(seen.Addr().BitLen(), 64))
 		switch {
 		case !ok || !nodes.IsPublic(seen.Addr()) || network.Contains(server.Addr()):
+			// This node does not answer, or is on the relay's own network. Try the next one.
 		case p.Probe(ctx, server, p.externalPorts(seen)):
 			return link.PortOpen
 		default:
@@ -221,7 +222,7 @@ func (p *viewerPort) describeRouter(s *Status) {
 	case m.Err != nil:
 		s.Router, s.RouterProblem = "failed", m.Err.Error()
 	case p.ipv4 == link.PortClosed && m.External.Addr().IsGlobalUnicast() && !nodes.IsPublic(m.External.Addr()):
-		s.Router = "nested"
+		s.Router = "nested" // the router's own address is not public, so it is behind another NAT
 	default:
 		s.Router = "granted"
 	}

@@ -71,6 +71,7 @@ func (s *Store) path() string { return filepath.Join(s.Dir, "relay.json") }
 
 // Load returns the settings, or nil if the server is not a relay.
 func (s *Store) Load() (*RelaySettings, error) {
+	// The file has a second copy. If either of the two is damaged, first restore it from the other.
 	if err := (damage.File{Name: filepath.Base(s.path()), Part: damage.Settings, Permanent: true}).Repair(s.Dir); err != nil {
 		return nil, err
 	}

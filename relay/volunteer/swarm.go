@@ -67,7 +67,8 @@ func (r *Relay) acceptSwarms(n *node) {
 		}
 		r.tasks.Go(func() {
 			defer stream.Close()
-			r.opts.Log.Debug("left swarm", "error", r.runSwarm(n, stream))
+			reason := r.runSwarm(n, stream)
+			r.opts.Log.Debug("left swarm", "error", reason)
 		})
 	}
 }
@@ -127,6 +128,7 @@ func windowBitRate(w *live.Window) int {
 	for _, seg := range w.Segments {
 		bytes, seconds = bytes+float64(seg.Size), seconds+seg.Duration.Seconds()
 	}
+	// The bounds prevent a division by zero, and an overflow of a 32-bit int.
 	return int(min(8*bytes/max(seconds, 0.1), 1<<30))
 }
 

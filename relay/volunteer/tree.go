@@ -105,7 +105,8 @@ func (p *parents) stayConnected(ctx context.Context, parent link.Peer) error {
 	if err != nil {
 		return err
 	}
-	conn, err := link.Dial(ctx, p.relay.transport, config, "", parent.Addresses)
+	const noNodeID = "" // the parent is not a node; config checks its key
+	conn, err := link.Dial(ctx, p.relay.transport, config, noNodeID, parent.Addresses)
 	if err != nil {
 		return err
 	}

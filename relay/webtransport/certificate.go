@@ -62,6 +62,8 @@ func (c *certificates) hash(host string) string {
 func (c *certificates) selfSigned(now time.Time) (*tls.Certificate, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	// Keep the certificate while it is valid on every clock within clockTolerance of this one. A
+	// negative age means that this clock has been set back.
 	if age := now.Sub(c.createdAt); age > -time.Hour && age < certificateLifetime-2*clockTolerance {
 		return c.current, nil
 	}
@@ -77,6 +79,7 @@ func (c *certificates) selfSigned(now time.Time) (*tls.Certificate, error) {
 	if err != nil {
 		return nil, fmt.Errorf("create WebTransport certificate: %w", err)
 	}
-	c.current, c.createdAt = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, now.Round(0)
+	c.current = &tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}
+	c.createdAt = now.Round(0) // drops the monotonic reading, so that the age follows the wall clock
 	return c.current, nil
 }

@@ -133,7 +133,7 @@ func (f *feed) restart(item live.Item) error {
 func (f *feed) writeVideo(t *media.Track, c *media.Chunk) {
 	params, ok := t.Codec.(*codec.H264)
 	if !ok || f.stream.HasBFrames() {
-		f.disconnect(media.Video)
+		f.disconnect(media.Video) // this package can send only H.264 without B-frames
 		return
 	}
 	for s := range c.Samples() {

@@ -28,7 +28,8 @@ func packetize(params *codec.H264, sample []byte, isKeyframe bool) (payloads [][
 	}
 	for len(sample) > 4 {
 		size := int64(binary.BigEndian.Uint32(sample))
-		if sample = sample[4:]; size > int64(len(sample)) {
+		sample = sample[4:] // each NAL unit follows its 4-byte size
+		if size > int64(len(sample)) {
 			break
 		}
 		payloads, sample = appendNAL(payloads, sample[:size]), sample[size:]
@@ -43,7 +44,10 @@ func appendNAL(payloads [][]byte, nal []byte) [][]byte {
 	if len(nal) <= maxPayload {
 		return append(payloads, nal)
 	}
-	first, header := len(payloads), []byte{nal[0]&^nalTypeMask | nalFUA, nal[0] & nalTypeMask}
+	// Split a large unit into FU-A fragments. Each starts with two bytes: the unit's own header with
+	// its type replaced by FU-A, and then the original type.
+	first := len(payloads)
+	header := []byte{nal[0]&^nalTypeMask | nalFUA, nal[0] & nalTypeMask}
 	for fragment := range slices.Chunk(nal[1:], maxPayload-len(header)) {
 		payloads = append(payloads, slices.Concat(header, fragment))
 	}

@@ -66,10 +66,12 @@ func (s *Server) createSession(w http.ResponseWriter, r *http.Request, id media.
 	if err != nil {
 		return err
 	}
+	// The callback returns the session's bit rate. It also sets wanted, the tracks that will be sent.
 	var wanted kinds
 	stream, err := s.opts.Source.Admit(r.Context(), request, func(stream *live.Stream) (int64, error) {
 		init := stream.Info().Init
-		if wanted = offered.intersect(kindsOf(init)); wanted == (kinds{}) {
+		wanted = offered.intersect(kindsOf(init))
+		if !wanted.video && !wanted.audio {
 			return 0, refuse(http.StatusNotAcceptable, "the offer receives none of the stream's tracks")
 		}
 		if reason := s.checkTracks(stream, init, wanted); reason != "" {

@@ -45,7 +45,7 @@ func (j *joiner) add(fr *frame) {
 		j.pts, j.size = fr.pts, 0
 	}
 	j.packets = append(j.packets, fr.payloads[0])
-	j.size += len(fr.payloads[0]) + 1
+	j.size += len(fr.payloads[0]) + 1 // the frame loses its TOC byte, and gains up to two size bytes
 }
 
 // accepts reports whether a packet continues the waiting ones. Frames in one packet share their TOC

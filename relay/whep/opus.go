@@ -25,7 +25,7 @@ const (
 		"-c:a libopus -b:a 128k -vbr off -application lowdelay -frame_duration 20 -compression_level 3 " +
 		"-flush_packets 1 -f data pipe:1"
 	opusDuration   = 20 * time.Millisecond
-	opusPacketSize = 128_000 / 8 / 50
+	opusPacketSize = 128_000 / 8 / 50 // bytes, at 128 kbit/s and 50 packets per second
 )
 
 const (
@@ -91,7 +91,8 @@ func (t *transcoder) read(out io.Reader, publish func(*frame)) error {
 
 // maxLag returns maxAudioLag, raised to allow for the long frames of low sample rates.
 func (t *transcoder) maxLag() time.Duration {
-	return max(maxAudioLag, 4*time.Duration(t.codec.FrameTicks(1000))*time.Millisecond)
+	frameDuration := time.Duration(t.codec.FrameTicks(1000)) * time.Millisecond // 1000 ticks per second
+	return max(maxAudioLag, 4*frameDuration)
 }
 
 // write queues a chunk without blocking. The offset is added to the chunk's timestamps to get the
@@ -105,6 +106,7 @@ func (t *transcoder) write(c *media.Chunk, offset time.Duration) error {
 	if len(t.input) == cap(t.input) || time.Duration(t.written.Load()-t.converted.Load()) > audioTimeout {
 		return errors.New("ffmpeg is not producing audio")
 	}
+	// Output timestamps are counted from the origin. Move it if the count has drifted from the stream's.
 	origin := offset + c.Start() - media.TicksToDuration(t.samples, c.Timescale)
 	if t.samples == 0 || (origin-time.Duration(t.origin.Load())).Abs() > maxAudioDrift {
 		t.origin.Store(int64(origin))
@@ -135,7 +137,7 @@ func (t *transcoder) stop() {
 func wrapADTS(c media.Codec, sample []byte) ([]byte, error) {
 	entry, ok := c.SampleEntry().(*codecs.MPEG4Audio)
 	if !ok || entry.Config.FrameLengthFlag {
-		return nil, Codec
+		return nil, Codec // not AAC, or frames of 960 samples, which ADTS cannot describe
 	}
 	return mpeg4audio.ADTSPackets{{
 		Type: mpeg4audio.ObjectTypeAACLC, SampleRate: entry.Config.SampleRate, ChannelConfig: entry.Config.ChannelConfig, AU: sample,

@@ -134,6 +134,7 @@ func (s *Server) Unavailable(stream *live.Stream) Reason {
 func (s *Server) checkTracks(stream *live.Stream, init *media.Init, wanted kinds) Reason {
 	if wanted.video {
 		const highProfile = 100 // higher profiles have more than 8 bits or more chroma than 4:2:0
+		// The second byte of an H.264 decoder configuration is the profile.
 		if c, ok := init.Track(media.Video).Codec.(*codec.H264); !ok || c.Config()[1] > highProfile {
 			return Codec
 		}

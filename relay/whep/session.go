@@ -106,9 +106,10 @@ func (sess *session) run() {
 			sess.readers.Go(t.readFeedback)
 		}
 	}
-	gop := sess.feed.join(sess)
+	gop := sess.feed.join(sess) // the video since the latest keyframe
 	defer sess.feed.removeSession(sess)
 	if !sess.kinds.video {
+		// sendToListeners sends the audio of sessions without video, so this goroutine only waits.
 		for sess.checkActive() { // ends a session that loses access while no audio arrives
 			_ = retry.Sleep(sess.ctx, listenerReportInterval)
 		}
@@ -118,7 +119,8 @@ func (sess *session) run() {
 	// admits it. Otherwise the video starts at the next keyframe.
 	gate, stream := sess.server.opts.Source.Gate, sess.request.Stream
 	first, _ := relay.FirstSegment(gate, stream)
-	if len(gop) > 0 && gop[0].segment >= first && gate.AdmitEpoch(stream, gop[0].epoch, false) {
+	const streamHasEnded = false
+	if len(gop) > 0 && gop[0].segment >= first && gate.AdmitEpoch(stream, gop[0].epoch, streamHasEnded) {
 		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {
 			sess.send(f)
@@ -155,7 +157,9 @@ func (sess *session) send(f *frame) {
 		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), f.pts, f.pts
 	}
 	at := f.pts
-	if elapsed := (f.pts - sess.startPTS) / catchUpSpeed; sess.startEdge+elapsed > at {
+	elapsed := (f.pts - sess.startPTS) / catchUpSpeed // when the frame is due at the higher speed
+	isBehindLiveEdge := sess.startEdge+elapsed > f.pts
+	if isBehindLiveEdge {
 		if f.kind == media.Audio {
 			return
 		}

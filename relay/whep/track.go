@@ -86,7 +86,8 @@ func (t *track) write(f *frame, at time.Duration) {
 	}
 	timestamp := t.timestamp(at)
 	for i, payload := range f.payloads {
-		p := packet{payload, timestamp, t.sequence, f.kind == media.Video && i == len(f.payloads)-1}
+		endsVideoFrame := f.kind == media.Video && i == len(f.payloads)-1
+		p := packet{payload: payload, timestamp: timestamp, sequence: t.sequence, marker: endsVideoFrame}
 		t.mu.Lock()
 		t.history[int(p.sequence)%len(t.history)] = p
 		t.credit = min(t.credit+1, len(t.history))

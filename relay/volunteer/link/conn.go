@@ -64,11 +64,14 @@ func (c Conn) Reject(reason error) { c.Close(CodeProtocol, reason.Error()) }
 // the connection.
 func ReadMessage[T any](c Conn, lines *rpc.Conn, parse func([]byte) (T, error)) (message T, err error) {
 	var line rpc.Line
-	if err = lines.Receive(&line); err == nil {
-		message, err = parse([]byte(line))
-	} else if !errors.Is(err, rpc.ErrTooLarge) {
+	err = lines.Receive(&line)
+	if errors.Is(err, rpc.ErrTooLarge) {
+		c.Reject(err)
+	}
+	if err != nil {
 		return message, err
 	}
+	message, err = parse([]byte(line))
 	if err != nil {
 		c.Reject(err)
 	}

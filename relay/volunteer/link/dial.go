@@ -50,7 +50,7 @@ func Dial(ctx context.Context, t *quic.Transport, config *tls.Config, node strin
 		case first.Conn == nil:
 			first.Conn = r.conn
 			cancel()
-		default:
+		default: // another address was faster
 			Conn{Conn: r.conn}.Close(CodeNoError, "")
 		}
 	}

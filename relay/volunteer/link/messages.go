@@ -158,12 +158,14 @@ func ParseReport(line []byte) (Report, error) {
 		}
 	}
 	slices.Sort(r.Failed)
-	if r.Failed = slices.Compact(r.Failed); len(r.Failed) > MaxFailed {
+	r.Failed = slices.Compact(r.Failed) // a relay's complaint about a parent must count only once
+	if len(r.Failed) > MaxFailed {
 		return Report{}, errors.New("report has too many failed relays")
 	}
 	return r, nil
 }
 
+// valid reports whether no count is negative or implausibly large.
 func (u Usage) valid() bool {
 	return min(u.Swarms, u.RemoteViewers, u.LocalViewers) >= 0 && u.Swarms <= MaxSwarms && max(u.RemoteViewers, u.LocalViewers) <= 1e6 &&
 		min(u.RemoteBytes, u.LocalBytes) >= 0 && max(u.RemoteBytes, u.LocalBytes) < 1<<60

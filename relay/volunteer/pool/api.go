@@ -83,7 +83,7 @@ func (p *Pool) Operations() []api.Operation {
 		}, func(c *api.Call, _ *api.None, in *newRelay) (relayInvitation, error) {
 			i, err := p.Invite(c.Context(), in.Name, c.Origin.Hostname(), c.Now)
 			c.Audit("relay "+in.Name, "")
-			return relayInvitation{i.Secret.ID(), i.String(), i.Addresses}, err
+			return relayInvitation{i.Secret.ID(), i.String(), i.Addresses}, err // ignored if err is set
 		}),
 		api.Handle(api.Operation{
 			ID:      "revokeRelay",

@@ -65,7 +65,8 @@ func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
 	for _, stream := range streams {
 		for _, relay := range invited.Relays {
 			key, report := forwarding{stream: stream, relay: relay.ID}, reports[relay.ID]
-			r := health.Kept(string(stream))
+			r := health.Kept(string(stream)) // the result for "all is well"
+			// The report is nil if the relay is not connected. Its Places are the streams that it receives.
 			switch {
 			case report == nil && c.forwarded[key]:
 				r = relayLost.Broken(string(stream), "")

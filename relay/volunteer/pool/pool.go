@@ -101,6 +101,7 @@ func New(o Options) *Pool {
 		sent:     f.Counter("shoal_relays_sent_bytes_total", "Bytes sent to volunteers' relays."),
 		rejected: f.CounterVec("shoal_relays_rejected_total", "Relay connections that this node closed, by reason.", "reason"),
 	}
+	// Create both series now, so that they are exported with a value of 0.
 	p.rejected.WithLabelValues("revoked")
 	p.rejected.WithLabelValues("protocol")
 	f.GaugeFunc("shoal_relays_connections", "Volunteers' relays connected to this node.", func() float64 { return float64(len(p.list())) })
@@ -118,7 +119,7 @@ func (p *Pool) TLS(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 	case hello.ServerName != "" && hello.ServerName != p.opts.Self:
 		return nil, errors.New("the relay is looking for another node")
 	}
-	config, err := s.Secret.TLS("")
+	config, err := s.Secret.TLS("") // accepts any key; serve checks the relay's ID after the handshake
 	if err == nil {
 		config.NextProtos = append(config.NextProtos, link.MediaALPN)
 	}
@@ -147,12 +148,13 @@ func (p *Pool) Run(ctx context.Context) error {
 // relays to swarms.
 func (p *Pool) review(ctx context.Context, sessions []*session) {
 	invited, err := p.setting(ctx)
+	knowsInvitations := err == nil // if the list cannot be read, no relay is disconnected
 	directive := p.directive()
 	if time.Since(p.plannedAt) >= planInterval {
 		p.trees, p.plannedAt = p.trees.next(directive.Streams, candidates(sessions)), time.Now()
 	}
 	for _, s := range sessions {
-		if err == nil && !invited.has(s.id) {
+		if knowsInvitations && !invited.has(s.id) {
 			s.conn.Close(link.CodeRevoked, revokedMessage)
 		}
 		if s.lossySince.Load() == nil && s.monitor.NeedsTCP(s.conn.ConnectionStats(), time.Now()) {

@@ -40,7 +40,7 @@ func (p *Pool) recruit(sessions []*session) {
 		for _, s := range sessions {
 			capacity[s] = s.capacity(need, now)
 			if s.report.Load().IPv4 == link.PortOpen && capacity[s] >= minViewers {
-				rank[s] = 1
+				rank[s] = 1 // sorts before the other relays, whose rank is 0
 			}
 		}
 		slices.SortFunc(sessions, func(a, b *session) int {

@@ -70,7 +70,7 @@ func (p *Pool) serve(c link.Conn) {
 		joins:       make(chan mesh.Need, link.MaxSwarms),
 	}
 	switch invited, err := p.setting(c.Context()); {
-	case err != nil:
+	case err != nil: // the invitations cannot be read, so close without calling the relay revoked
 	case invited.has(s.id):
 		s.run()
 	default:

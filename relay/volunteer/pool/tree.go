@@ -61,8 +61,8 @@ type trees map[media.LiveID]map[string]position
 // candidates returns the relays that follow this node's directives, sorted by ID.
 func candidates(sessions []*session) (all []candidate) {
 	for _, s := range sessions {
-		from, ok := s.conn.RemoteAddr().(*net.UDPAddr)
-		if report := s.report.Load(); ok && report.Primary {
+		from, usesQUIC := s.conn.RemoteAddr().(*net.UDPAddr) // a relay on TCP cannot be in a tree
+		if report := s.report.Load(); usesQUIC && report.Primary {
 			address := netip.AddrPortFrom(from.AddrPort().Addr().Unmap().WithZone(""), from.AddrPort().Port())
 			all = append(all, candidate{s.id, address, s.conn.ConnectionStats().MinRTT, report})
 		}
@@ -76,7 +76,7 @@ func candidates(sessions []*session) (all []candidate) {
 func (t trees) next(streams []link.Stream, all []candidate) trees {
 	next := trees{}
 	for _, s := range streams {
-		if positions := planTree(s.ID, all, t[s.ID]); len(positions) > 1 {
+		if positions := planTree(s.ID, all, t[s.ID]); len(positions) > 1 { // one relay needs no tree
 			next[s.ID] = positions
 		}
 	}
@@ -93,6 +93,7 @@ func planTree(stream media.LiveID, allRelays []candidate, previousTree map[strin
 		if i := slices.IndexFunc(c.report.Places, func(p link.Place) bool { return p.Stream == stream }); i >= 0 {
 			index[c.id] = len(relays)
 			relays, members = append(relays, c), append(members, fanout.Member{Slots: c.report.Places[i].Slots})
+			// Count the relay's complaints, unless it has so many that the fault is probably its own.
 			for _, id := range c.report.Failed {
 				if len(c.report.Failed) < maxComplaints {
 					complaints[id]++
@@ -104,10 +105,11 @@ func planTree(stream media.LiveID, allRelays []candidate, previousTree map[strin
 	for id, i := range index {
 		p, placed := previousTree[id]
 		if placed && p.parent == nil {
-			previous[i] = 0
-		} else if placed && index[p.parent.ID] != 0 {
+			previous[i] = 0 // the node
+		} else if placed && index[p.parent.ID] != 0 { // the parent still receives the stream
 			previous[i] = index[p.parent.ID]
 		}
+		// A relay with many complaints gets no children, unless one of its current children is satisfied.
 		satisfied := func(child link.Peer) bool { return index[child.ID] != 0 && !relays[index[child.ID]].reportsFailure(id) }
 		if complaints[id] >= maxComplaints && !slices.ContainsFunc(p.children, satisfied) {
 			members[i].Slots = 0
