@@ -212,7 +212,7 @@ func (s *Server) newSession(conn Conn, viewer relay.Request, transport string, q
 // share of the node's capacity only at its first request.
 func (s *Server) find(ctx context.Context, viewer relay.Request, transport string, early bool) (*live.Stream, func() error, error) {
 	if !early {
-		stream, err := s.opts.Source.Admit(ctx, viewer, nil)
+		stream, err := s.opts.Source.Admit(ctx, viewer, nil) // nil: at the stream's own bit rate
 		return stream, func() error { return nil }, err
 	}
 	stream, err := s.opts.Source.Find(ctx, viewer)
