@@ -12,11 +12,11 @@ import (
 
 // webhookFailed is the health warning for a webhook that does not receive its events.
 var webhookFailed = &health.Reason{
-	Code:       "webhook_failed",
-	Warning:    true,
-	Page:       "/admin/automation#webhook-list",
-	Email:      health.Since070,
-	EmailDelay: 15 * time.Minute,
+	Code:         "webhook_failed",
+	Warning:      true,
+	Page:         "/admin/automation#webhook-list",
+	EmailedSince: health.Release070,
+	EmailDelay:   15 * time.Minute,
 }
 
 // outageReasons lists the results of failureReason that a missing Internet connection can cause.

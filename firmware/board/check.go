@@ -9,10 +9,10 @@ import (
 )
 
 var undervoltage = &health.Reason{
-	Code:  "undervoltage",
-	Hold:  10 * time.Minute, // the sensor reports a dip for only two seconds
-	Page:  "/admin/nodes?node={subject}#hardware",
-	Email: health.Since030,
+	Code:         "undervoltage",
+	Hold:         10 * time.Minute, // the sensor reports a dip for only two seconds
+	Page:         "/admin/nodes?node={subject}#hardware",
+	EmailedSince: health.Release030,
 }
 
 // PowerCheck reports a supply voltage that is too low, on a board that has a sensor for it.

@@ -106,7 +106,7 @@ func (s *checkSite) readersOf(f fault, scene scene) []reader {
 	if reason.EmailDelay > 0 {
 		return readers
 	}
-	if reason.Email != 0 {
+	if reason.EmailedSince != health.NeverEmailed {
 		readers = append(readers, s.emailReader(alarm))
 	}
 	if !reason.IsEvent {

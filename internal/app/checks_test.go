@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/web"
 )
@@ -87,7 +88,8 @@ func TestReasonsHaveTexts(t *testing.T) {
 			}
 		}
 		// An email's subject must say what it is about.
-		if title := english["problem."+reason.Code+".title"]; reason.Email != 0 && !strings.Contains(title, "{") {
+		title := english["problem."+reason.Code+".title"]
+		if reason.EmailedSince != health.NeverEmailed && !strings.Contains(title, "{") {
 			t.Errorf("the title %q names no subject", title)
 		}
 	}

@@ -20,13 +20,20 @@ const (
 
 // Both are warnings, because those who are watching are not affected.
 var (
-	viewersRefused = viewersWarning("viewers_refused", health.Since070)
+	viewersRefused = viewersWarning("viewers_refused", health.Release070)
 	// hallBitRate means that a stream exceeds the bit rate for which the hall was checked.
-	hallBitRate = viewersWarning("hall_bit_rate", 0)
+	hallBitRate = viewersWarning("hall_bit_rate", health.NeverEmailed)
 )
 
-func viewersWarning(code string, email health.Release) *health.Reason {
-	return &health.Reason{Code: code, Warning: true, Grace: 6 * time.Second, Dismissible: true, Page: health.StudioPage, Email: email}
+func viewersWarning(code string, emailedSince health.Release) *health.Reason {
+	return &health.Reason{
+		Code:         code,
+		Warning:      true,
+		Grace:        6 * time.Second,
+		Dismissible:  true,
+		Page:         health.StudioPage,
+		EmailedSince: emailedSince,
+	}
 }
 
 // Viewers checks that a node admits the people who want to watch its broadcasts.

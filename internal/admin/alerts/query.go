@@ -60,7 +60,7 @@ type report struct {
 
 // kindSetOf returns the "kind set" of a release: a number for the kinds of problems that the
 // release sends by email. A higher set includes the lower ones.
-func kindSetOf(r health.Release) int { return int(r - health.Since030) }
+func kindSetOf(r health.Release) int { return int(r - health.Release030) }
 
 // cannotSend reports whether the node's last email reached nobody.
 func (r report) cannotSend() bool {

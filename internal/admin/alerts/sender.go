@@ -86,7 +86,8 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int
 	ages := m.history.ages()
 	return slices.DeleteFunc(problems, func(p Problem) bool {
 		reason := m.reason(p)
-		if reason.Email == 0 || kindSetOf(reason.Email) <= coveredKindSet || p.age() < reason.EmailDelay {
+		isOurs := reason.EmailedSince != health.NeverEmailed && kindSetOf(reason.EmailedSince) > coveredKindSet
+		if !isOurs || p.age() < reason.EmailDelay {
 			return true
 		}
 		secondsSinceSent, wasSent := ages[m.history.keyOf(p)]

@@ -18,10 +18,10 @@ import (
 const maxBackupTime = 2 * time.Hour
 
 var backupFailed = &health.Reason{
-	Code:     "backup_failed",
-	Audience: health.Admins,
-	Page:     "/admin/storage#stored-backups",
-	Email:    health.Since040,
+	Code:         "backup_failed",
+	Audience:     health.Admins,
+	Page:         "/admin/storage#stored-backups",
+	EmailedSince: health.Release040,
 }
 
 // Check reports whether the latest backup was saved on time, and the next one can be saved.

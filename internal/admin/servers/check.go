@@ -21,22 +21,22 @@ import (
 var (
 	nodeError = &health.Reason{Code: "node_error", Page: "/admin/nodes?node={subject}#hardware"}
 
-	nodeLost   = lostContact("node_lost", health.Since030)
-	noQuorum   = lostContact("no_quorum", health.Since030)
-	uplinkDown = lostContact("uplink_down", health.Since040)
+	nodeLost   = lostContact("node_lost", health.Release030)
+	noQuorum   = lostContact("no_quorum", health.Release030)
+	uplinkDown = lostContact("uplink_down", health.Release040)
 	// nodeRejected means that the cluster was restored or promoted without this node, or has removed it.
 	nodeRejected = &health.Reason{
-		Code:       "node_rejected",
-		LocalView:  true,
-		Audience:   health.Admins,
-		Page:       "/setup#join",
-		Email:      health.Since060,
-		EmailDelay: time.Minute,
+		Code:         "node_rejected",
+		LocalView:    true,
+		Audience:     health.Admins,
+		Page:         "/setup#join",
+		EmailedSince: health.Release060,
+		EmailDelay:   time.Minute,
 	}
 )
 
-func lostContact(code string, email health.Release) *health.Reason {
-	return &health.Reason{Code: code, LocalView: true, Page: "/admin/nodes", Email: email, EmailDelay: time.Minute}
+func lostContact(code string, emailedSince health.Release) *health.Reason {
+	return &health.Reason{Code: code, LocalView: true, Page: "/admin/nodes", EmailedSince: emailedSince, EmailDelay: time.Minute}
 }
 
 // Cluster holds what the checks observe.

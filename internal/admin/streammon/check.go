@@ -22,12 +22,32 @@ const mediaTimeout = 10 * time.Second
 // The reasons of a broadcast's checks.
 var (
 	// DeadAir has no delay, because the stream's dead-air setting has its own.
-	DeadAir    = &health.Reason{Code: "dead_air", Page: health.StudioPage, Email: health.Since030}
-	SourceLost = &health.Reason{Code: "source_lost", Page: health.StudioPage, Email: health.Since030, EmailDelay: 15 * time.Second}
+	DeadAir    = &health.Reason{Code: "dead_air", Page: health.StudioPage, EmailedSince: health.Release030}
+	SourceLost = &health.Reason{
+		Code:         "source_lost",
+		Page:         health.StudioPage,
+		EmailedSince: health.Release030,
+		EmailDelay:   15 * time.Second,
+	}
 
-	streamFailing = &health.Reason{Code: "stream_failing", Page: health.StudioPage, Email: health.Since040, EmailDelay: time.Minute}
-	uplinkPoor    = &health.Reason{Code: "uplink_poor", Page: health.StudioPage, Email: health.Since040, EmailDelay: time.Minute}
-	quotaExceeded = &health.Reason{Code: vitals.QuotaExceeded, Audience: health.Owners, Page: health.StudioPage, Email: health.Since040}
+	streamFailing = &health.Reason{
+		Code:         "stream_failing",
+		Page:         health.StudioPage,
+		EmailedSince: health.Release040,
+		EmailDelay:   time.Minute,
+	}
+	uplinkPoor = &health.Reason{
+		Code:         "uplink_poor",
+		Page:         health.StudioPage,
+		EmailedSince: health.Release040,
+		EmailDelay:   time.Minute,
+	}
+	quotaExceeded = &health.Reason{
+		Code:         vitals.QuotaExceeded,
+		Audience:     health.Owners,
+		Page:         health.StudioPage,
+		EmailedSince: health.Release040,
+	}
 )
 
 // Checks report on each broadcast and rehearsal that is open on this node: its source, its way to the

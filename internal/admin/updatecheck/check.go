@@ -15,8 +15,20 @@ var (
 	// checkFailed can be dismissed, because a site may stay without the Internet on purpose.
 	checkFailed = &health.Reason{Code: "update_check_failed", Warning: true, Dismissible: true, Page: "/admin/updates"}
 
-	updateAvailable = &health.Reason{Code: "update_available", Warning: true, IsEvent: true, Page: "/admin/updates", Email: health.Since060}
-	updateFailed    = &health.Reason{Code: "update_failed", Warning: true, IsEvent: true, Page: "/admin/updates", Email: health.Since060}
+	updateAvailable = &health.Reason{
+		Code:         "update_available",
+		Warning:      true,
+		IsEvent:      true,
+		Page:         "/admin/updates",
+		EmailedSince: health.Release060,
+	}
+	updateFailed = &health.Reason{
+		Code:         "update_failed",
+		Warning:      true,
+		IsEvent:      true,
+		Page:         "/admin/updates",
+		EmailedSince: health.Release060,
+	}
 )
 
 // Check reports whether this node learns of new releases, that there is one, and that it has failed to

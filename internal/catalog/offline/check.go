@@ -11,8 +11,19 @@ import (
 const droppedLifetime = 7 * 24 * time.Hour
 
 var (
-	queueFilling  = &health.Reason{Code: "queue_filling", Audience: health.AllUsers, Page: "/admin/nodes", Email: health.Since060}
-	changeDropped = &health.Reason{Code: "change_dropped", IsEvent: true, Audience: health.Owners, Page: "/studio", Email: health.Since040}
+	queueFilling = &health.Reason{
+		Code:         "queue_filling",
+		Audience:     health.AllUsers,
+		Page:         "/admin/nodes",
+		EmailedSince: health.Release060,
+	}
+	changeDropped = &health.Reason{
+		Code:         "change_dropped",
+		IsEvent:      true,
+		Audience:     health.Owners,
+		Page:         "/studio",
+		EmailedSince: health.Release040,
+	}
 )
 
 // Checks report that the queue is running out of room, and the changes that the cluster has refused.

@@ -13,18 +13,18 @@ import (
 // The email delays give a board time to reach its camera and a time server after it has booted.
 var (
 	sourceMissing = &health.Reason{
-		Code:       "source_missing",
-		Audience:   health.Owners,
-		Page:       health.StudioPage,
-		Email:      health.Since050,
-		EmailDelay: time.Minute,
+		Code:         "source_missing",
+		Audience:     health.Owners,
+		Page:         health.StudioPage,
+		EmailedSince: health.Release050,
+		EmailDelay:   time.Minute,
 	}
 	// ClockUnconfirmed is the reason of a stream that cannot start, because the time may be wrong.
 	ClockUnconfirmed = &health.Reason{
-		Code:       "clock_unconfirmed",
-		Audience:   health.Owners,
-		Email:      health.Since050,
-		EmailDelay: 5 * time.Minute,
+		Code:         "clock_unconfirmed",
+		Audience:     health.Owners,
+		EmailedSince: health.Release050,
+		EmailDelay:   5 * time.Minute,
 	}
 )
 

@@ -21,7 +21,13 @@ var (
 )
 
 func startWarning(code string) *health.Reason {
-	return &health.Reason{Code: code, Warning: true, Audience: health.Owners, Page: health.StudioPage, Email: health.Since070}
+	return &health.Reason{
+		Code:         code,
+		Warning:      true,
+		Audience:     health.Owners,
+		Page:         health.StudioPage,
+		EmailedSince: health.Release070,
+	}
 }
 
 // facts holds what the catalog says about the scheduled streams, as of one index.

@@ -8,7 +8,13 @@ import (
 )
 
 var (
-	captionsDropped = &health.Reason{Code: "captions_dropped", Warning: true, IsEvent: true, Audience: health.Owners, Page: health.StudioPage}
+	captionsDropped = &health.Reason{
+		Code:     "captions_dropped",
+		Warning:  true,
+		IsEvent:  true,
+		Audience: health.Owners,
+		Page:     health.StudioPage,
+	}
 	captionsWaiting = &health.Reason{Code: "captions_waiting", Warning: true, Audience: health.Owners, Page: "/my/videos"}
 )
 

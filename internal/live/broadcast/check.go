@@ -14,13 +14,13 @@ import (
 const maxUnsynced = 20 * time.Second
 
 var (
-	recordingStopped = recordingFault("recording_stopped", health.Since040)
+	recordingStopped = recordingFault("recording_stopped", health.Release040)
 	// recordingStalled means that the disk has stopped writing without an error.
-	recordingStalled = recordingFault("recording_stalled", health.Since070)
+	recordingStalled = recordingFault("recording_stalled", health.Release070)
 )
 
-func recordingFault(code string, email health.Release) *health.Reason {
-	return &health.Reason{Code: code, Audience: health.Owners, Page: health.StudioPage, Email: email}
+func recordingFault(code string, emailedSince health.Release) *health.Reason {
+	return &health.Reason{Code: code, Audience: health.Owners, Page: health.StudioPage, EmailedSince: emailedSince}
 }
 
 // RecordingCheck compares the media that each local broadcast has synced to disk with what it has

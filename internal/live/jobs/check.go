@@ -40,12 +40,12 @@ type Promise struct {
 // in the studio and by email.
 func NewReason(code string, isWarning bool) *health.Reason {
 	return &health.Reason{
-		Code:        code,
-		Warning:     isWarning,
-		Grace:       6 * time.Second,
-		Dismissible: true,
-		Page:        health.StudioPage,
-		Email:       health.Since070,
+		Code:         code,
+		Warning:      isWarning,
+		Grace:        6 * time.Second,
+		Dismissible:  true,
+		Page:         health.StudioPage,
+		EmailedSince: health.Release070,
 	}
 }
 

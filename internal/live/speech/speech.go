@@ -27,12 +27,12 @@ const (
 // NewReason returns a reason for a person who is not heard. Its grace is long enough for a hand-over.
 func NewReason(code string, isWarning bool) *health.Reason {
 	return &health.Reason{
-		Code:        code,
-		Warning:     isWarning,
-		Grace:       12 * time.Second,
-		Dismissible: true,
-		Page:        health.StudioPage,
-		Email:       health.Since070,
+		Code:         code,
+		Warning:      isWarning,
+		Grace:        12 * time.Second,
+		Dismissible:  true,
+		Page:         health.StudioPage,
+		EmailedSince: health.Release070,
 	}
 }
 

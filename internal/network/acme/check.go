@@ -9,11 +9,11 @@ import (
 
 // CertificateFailed is the reason of a certificate that cannot be obtained or renewed.
 var CertificateFailed = &health.Reason{
-	Code:       "certificate_failed",
-	Audience:   health.Admins,
-	Page:       "/admin/internet#address",
-	Email:      health.Since040,
-	EmailDelay: 5 * time.Minute, // covers the first retries, which come after one and three minutes
+	Code:         "certificate_failed",
+	Audience:     health.Admins,
+	Page:         "/admin/internet#address",
+	EmailedSince: health.Release040,
+	EmailDelay:   5 * time.Minute, // covers the first retries, which come after one and three minutes
 }
 
 // Check reports the hosts whose certificate cannot be obtained or renewed. The Manager is nil unless

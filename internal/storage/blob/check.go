@@ -16,14 +16,19 @@ const lowDiskBytes = 2_700_000_000
 
 // The reasons of the disk's checks.
 var (
-	DiskMissing = &health.Reason{Code: "disk_missing", Audience: health.AllUsers, Email: health.Since040}
-	DiskFailed  = &health.Reason{Code: "disk_failed", Audience: health.AllUsers, Email: health.Since040}
-	DiskFull    = &health.Reason{Code: "disk_full", Page: "/admin/storage", Email: health.Since030}
-	DiskLow     = &health.Reason{Code: "disk_low", Warning: true, Page: "/admin/storage", Email: health.Since030}
+	DiskMissing = &health.Reason{Code: "disk_missing", Audience: health.AllUsers, EmailedSince: health.Release040}
+	DiskFailed  = &health.Reason{Code: "disk_failed", Audience: health.AllUsers, EmailedSince: health.Release040}
+	DiskFull    = &health.Reason{Code: "disk_full", Page: "/admin/storage", EmailedSince: health.Release030}
+	DiskLow     = &health.Reason{Code: "disk_low", Warning: true, Page: "/admin/storage", EmailedSince: health.Release030}
 
 	// DataDiskFailed means that the disk of the data directory hangs or is read-only. Its grace period
 	// allows for a slow SD card.
-	DataDiskFailed = &health.Reason{Code: "data_disk_failed", Grace: 5 * time.Second, Audience: health.Admins, Email: health.Since070}
+	DataDiskFailed = &health.Reason{
+		Code:         "data_disk_failed",
+		Grace:        5 * time.Second,
+		Audience:     health.Admins,
+		EmailedSince: health.Release070,
+	}
 )
 
 // Checks report whether the recordings disk works, and whether it has room.

@@ -20,7 +20,14 @@ var (
 )
 
 func recordingEvent(code string, isWarning bool, audience health.Audience, page string) *health.Reason {
-	return &health.Reason{Code: code, Warning: isWarning, IsEvent: true, Audience: audience, Page: page, Email: health.Since040}
+	return &health.Reason{
+		Code:         code,
+		Warning:      isWarning,
+		IsEvent:      true,
+		Audience:     audience,
+		Page:         page,
+		EmailedSince: health.Release040,
+	}
 }
 
 // Outcomes reports what has become of past recordings.

@@ -12,14 +12,19 @@ import (
 const maxReportedCopies = 20
 
 var (
-	loginExpired = &health.Reason{Code: "login_expired", Audience: health.Admins, Page: "/my/publishing", Email: health.Since050}
+	loginExpired = &health.Reason{
+		Code:         "login_expired",
+		Audience:     health.Admins,
+		Page:         "/my/publishing",
+		EmailedSince: health.Release050,
+	}
 	// onlyCopy is for a withdrawn video's copy that is kept, because its recording cannot be read.
 	onlyCopy = &health.Reason{
-		Code:       "only_copy",
-		Audience:   health.Owners,
-		Page:       "/my/publishing",
-		Email:      health.Since060,
-		EmailDelay: time.Minute,
+		Code:         "only_copy",
+		Audience:     health.Owners,
+		Page:         "/my/publishing",
+		EmailedSince: health.Release060,
+		EmailDelay:   time.Minute,
 	}
 )
 

@@ -16,19 +16,19 @@ const maxFailures = 5
 // These are warnings, because the queue keeps trying. The email waits for a server that only restarts.
 var (
 	accountUnreachable = &health.Reason{
-		Code:       "account_unreachable",
-		Warning:    true,
-		Page:       "/my/publishing",
-		Email:      health.Since070,
-		EmailDelay: time.Hour,
+		Code:         "account_unreachable",
+		Warning:      true,
+		Page:         "/my/publishing",
+		EmailedSince: health.Release070,
+		EmailDelay:   time.Hour,
 	}
 	publicationFailed = &health.Reason{
-		Code:       "publication_failed",
-		Warning:    true,
-		Audience:   health.Owners,
-		Page:       "/my/publishing",
-		Email:      health.Since070,
-		EmailDelay: time.Hour,
+		Code:         "publication_failed",
+		Warning:      true,
+		Audience:     health.Owners,
+		Page:         "/my/publishing",
+		EmailedSince: health.Release070,
+		EmailDelay:   time.Hour,
 	}
 )
 

@@ -21,21 +21,26 @@ const (
 )
 
 var (
-	replayMissing = &health.Reason{Code: "replay_missing", Audience: health.Owners, Page: "/w/{subject}", Email: health.Since070}
+	replayMissing = &health.Reason{
+		Code:         "replay_missing",
+		Audience:     health.Owners,
+		Page:         "/w/{subject}",
+		EmailedSince: health.Release070,
+	}
 	// The delay lets a repair from another replica finish.
 	replayDamaged = &health.Reason{
-		Code:       "replay_damaged",
-		Audience:   health.Owners,
-		Page:       "/w/{subject}",
-		Email:      health.Since070,
-		EmailDelay: time.Minute,
+		Code:         "replay_damaged",
+		Audience:     health.Owners,
+		Page:         "/w/{subject}",
+		EmailedSince: health.Release070,
+		EmailDelay:   time.Minute,
 	}
 	copiesMissing = &health.Reason{
-		Code:     "copies_missing",
-		Warning:  true,
-		Audience: health.Admins,
-		Page:     "/admin/nodes",
-		Email:    health.Since070,
+		Code:         "copies_missing",
+		Warning:      true,
+		Audience:     health.Admins,
+		Page:         "/admin/nodes",
+		EmailedSince: health.Release070,
 	}
 )
 

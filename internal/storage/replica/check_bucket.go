@@ -9,10 +9,10 @@ import (
 )
 
 var bucketFailed = &health.Reason{
-	Code:       "bucket_failed",
-	Page:       "/admin/storage#bucket",
-	Email:      health.Since050,
-	EmailDelay: 10 * time.Minute,
+	Code:         "bucket_failed",
+	Page:         "/admin/storage#bucket",
+	EmailedSince: health.Release050,
+	EmailDelay:   10 * time.Minute,
 }
 
 // BucketCheck reports whether the S3 bucket accepts this node's requests. While worksOffline returns

@@ -7,12 +7,12 @@ import (
 )
 
 var episodesAtRisk = &health.Reason{
-	Code:     "episodes_at_risk",
-	Warning:  true,
-	IsEvent:  true,
-	Audience: health.Owners,
-	Page:     "/admin/storage",
-	Email:    health.Since050,
+	Code:         "episodes_at_risk",
+	Warning:      true,
+	IsEvent:      true,
+	Audience:     health.Owners,
+	Page:         "/admin/storage",
+	EmailedSince: health.Release050,
 }
 
 // Check reports the stations whose episodes a limit is about to delete. An administrator who wants

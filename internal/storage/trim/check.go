@@ -7,7 +7,12 @@ import (
 	"shoal/internal/sys/health"
 )
 
-var splitFailed = &health.Reason{Code: "split_failed", Audience: health.Owners, Email: health.Since050, EmailDelay: 5 * time.Minute}
+var splitFailed = &health.Reason{
+	Code:         "split_failed",
+	Audience:     health.Owners,
+	EmailedSince: health.Release050,
+	EmailDelay:   5 * time.Minute,
+}
 
 // Check reports the replays that could not be split at their codec changes.
 func (s *Store) Check() health.Check {

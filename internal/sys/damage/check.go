@@ -18,7 +18,14 @@ var (
 )
 
 func repairEvent(code string, isWarning bool, page string) *health.Reason {
-	return &health.Reason{Code: code, Warning: isWarning, IsEvent: true, Audience: health.Admins, Page: page, Email: health.Since040}
+	return &health.Reason{
+		Code:         code,
+		Warning:      isWarning,
+		IsEvent:      true,
+		Audience:     health.Admins,
+		Page:         page,
+		EmailedSince: health.Release040,
+	}
 }
 
 // Check reports the latest repair, lost file and unverified repair in a data directory, each with the

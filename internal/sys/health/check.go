@@ -55,8 +55,8 @@ type Reason struct {
 	Audience Audience
 	// Page is the path of the page on which the problem can be solved. It may contain "{subject}".
 	Page string
-	// Email is the first release that sends the problem by email, or 0 if it is never sent.
-	Email Release
+	// EmailedSince is the first release that sends the problem by email, or NeverEmailed.
+	EmailedSince Release
 	// EmailDelay is how long the problem must last before it is sent, and stops the heartbeat.
 	EmailDelay time.Duration
 }
@@ -78,17 +78,18 @@ type Release int
 
 // The releases that added reasons.
 const (
-	Since030 Release = iota + 1
-	Since040
-	Since050
-	Since060
-	Since070
+	NeverEmailed Release = iota
+	Release030
+	Release040
+	Release050
+	Release060
+	Release070
 
-	LatestRelease = Since070
+	LatestRelease = Release070
 )
 
 // StudioPage is the Reason.Page of a stream's studio.
 const StudioPage = "/studio/{subject}"
 
 // Unchecked is the reason of a result that has been Unknown for too long.
-var Unchecked = &Reason{Code: "unchecked", Warning: true, Email: Since070, EmailDelay: 5 * time.Minute}
+var Unchecked = &Reason{Code: "unchecked", Warning: true, EmailedSince: Release070, EmailDelay: 5 * time.Minute}
