@@ -66,9 +66,10 @@ func throttled(root fs.FS, s Status) *bool {
 	for _, device := range glob(root, "sys/class/thermal/cooling_device*") {
 		state, err := strconv.Atoi(readAttribute(root, device, "cur_state"))
 		if err == nil && strings.Contains(readAttribute(root, device, "type"), "cpufreq") {
-			if result = new(state > 0); *result {
-				break
+			if state > 0 {
+				return new(true)
 			}
+			result = new(false) // the board has such a device, so the state is known
 		}
 	}
 	return result

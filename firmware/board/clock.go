@@ -81,6 +81,7 @@ func (c *Clock) Keep(ctx context.Context) error {
 	for range retry.Every(ctx, clockPollInterval) {
 		c.saveIfMoved(saveInterval)
 	}
+	// At shutdown, save the time however little it has advanced.
 	c.saveIfMoved(0)
 	return nil
 }
@@ -93,7 +94,9 @@ func (c *Clock) saveIfMoved(distance time.Duration) {
 	defer c.mu.Unlock()
 	now := time.Now()
 	saved, err := c.saved()
-	if err == nil && (now.Sub(saved) >= distance || now.Before(saved) && c.synchronized()) {
+	isFarAhead := now.Sub(saved) >= distance
+	isBehind := now.Before(saved)
+	if err == nil && (isFarAhead || isBehind && c.synchronized()) {
 		err = c.save(now)
 	}
 	if err != nil {

@@ -31,8 +31,11 @@ var (
 	// The journal gives all of a service's output the same priority, so the level is read from the
 	// text, in either of slog's formats. The group is the constant message.
 	slogWarning = regexp.MustCompile(`level(?:=|":")(?:WARN|ERROR)(?: msg=|","msg":)("[^"]*"|\S+)`)
-	goCrash     = regexp.MustCompile(`^(?:panic|fatal error|shoal[\w -]*): `)
-	numbers     = regexp.MustCompile(`[[:xdigit:]]*\d[[:xdigit:]]*`)
+	// goCrash matches the first line of a Go crash, or the error with which a Shoal program exits.
+	goCrash = regexp.MustCompile(`^(?:panic|fatal error|shoal[\w -]*): `)
+	// numbers matches decimal and hexadecimal numbers. Messages that differ only in their numbers
+	// are of the same kind.
+	numbers = regexp.MustCompile(`[[:xdigit:]]*\d[[:xdigit:]]*`)
 )
 
 // SavedLog keeps the journal's last warnings and errors in a file, because the journal is in RAM.

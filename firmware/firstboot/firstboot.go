@@ -115,6 +115,8 @@ func (s *Service) Ready(context.Context) error {
 // SetAdminPassword sets root's password to the one from the card. It implements provision.Node.
 func (s *Service) SetAdminPassword(ctx context.Context, password string) error {
 	_, err := s.opts.Auth.ResetPassword(ctx, rootUser, password)
+	// A retry cannot help if the name root is taken, so that error ends the task as a success does.
+	// Any other error is marked as temporary.
 	if err == nil || errors.Is(err, catalog.ErrNameTaken) {
 		s.passwordPending.Store(false)
 		return err
@@ -147,6 +149,7 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 		const hasData = false
 		err = s.opts.Cluster.Join(ctx, control.JoinRequest{Token: token, Addresses: addresses}, hasData)
 	}
+	// A success or a permanent refusal ends the task. Any other error is marked as temporary.
 	if err == nil || s.opts.IsJoinRefused(err) {
 		return err
 	}
@@ -172,6 +175,7 @@ func (s *Service) Unclaimed(ctx context.Context) error {
 		if s.pending.Load() {
 			return auth.ErrClaimed
 		}
+		// Check again, because the card's password may have been applied since the first check.
 		return s.checkNeverUsed(ctx)
 	case <-time.After(helperWaitTimeout):
 		return state.ErrUnavailable
@@ -184,13 +188,15 @@ func (s *Service) Unclaimed(ctx context.Context) error {
 // start and the instance has no data. Resetting root to a temporary password later therefore does
 // not reopen the welcome page.
 func (s *Service) checkNeverUsed(ctx context.Context) error {
-	root, _, err := s.opts.Catalog.UserByName(ctx, rootUser)
-	if errors.Is(err, catalog.ErrNotFound) || err == nil && !root.MustChange || s.inCluster() {
+	root, _, rootErr := s.opts.Catalog.UserByName(ctx, rootUser)
+	isRootMissing := errors.Is(rootErr, catalog.ErrNotFound)
+	hasChosenPassword := rootErr == nil && !root.MustChange
+	if isRootMissing || hasChosenPassword || s.inCluster() {
 		return auth.ErrClaimed
 	}
 	settings, settingsErr := s.opts.Catalog.Settings(ctx)
 	pristine, pristineErr := s.opts.Catalog.IsPristine(ctx)
-	if err := errors.Join(err, settingsErr, pristineErr); err != nil {
+	if err := errors.Join(rootErr, settingsErr, pristineErr); err != nil {
 		return err
 	}
 	if settings.SetUp || !pristine {

@@ -60,6 +60,8 @@ func (m Machine) SetNetwork(ctx context.Context, req appliance.NetworkChange) (a
 	return networkReply(status), err
 }
 
+// networkReply converts the helper's status for the API. It copies lists into non-nil slices, so
+// that an empty list is encoded as [] instead of null.
 func networkReply(s provision.NetworkStatus) appliance.Network {
 	n := s.Network
 	reply := appliance.Network{
@@ -83,6 +85,7 @@ func networkReply(s provision.NetworkStatus) appliance.Network {
 // the setup page on a new board.
 func PortalPage(c *catalog.Catalog) func(*http.Request) string {
 	return func(r *http.Request) string {
+		// Two results are enough to tell one live stream from several.
 		liveVideos, _, err := c.Videos(r.Context(), catalog.VideoFilter{IsLive: new(true), Count: 2})
 		if err != nil {
 			return "/"

@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Files that the board writes to the card.
+// Files that the board writes to the card, which here means the SD card's boot partition.
 const (
 	errorsFile = "shoal-setup-errors.txt" // exists while a file on the card has a mistake
 	logFile    = "shoal-setup-log.txt"
@@ -71,11 +71,14 @@ func (s *System) writeCardFile(name string, content []byte, flag int) error {
 	return errors.Join(err, f.Sync(), f.Close())
 }
 
+// overwriteInPlace is the flag for writeCardFile that neither truncates the file nor appends to it.
+const overwriteInPlace = 0
+
 // eraseCardFile overwrites a file with zeros and removes it.
 func (s *System) eraseCardFile(name string) error {
 	info, err := os.Stat(s.path(cardDir, name))
 	if err == nil {
-		err = s.writeCardFile(name, make([]byte, info.Size()), 0)
+		err = s.writeCardFile(name, make([]byte, info.Size()), overwriteInPlace)
 	}
 	if err != nil {
 		return err

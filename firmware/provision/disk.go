@@ -140,6 +140,7 @@ func (s *System) findDisk(ctx context.Context, timeout time.Duration) (string, e
 // exactly one USB disk.
 func (s *System) formatDisk(ctx context.Context, timeout time.Duration) (string, error) {
 	disks, err := s.awaitDevices(ctx, timeout, func(d blockDevice) []blockDevice { return []blockDevice{d} })
+	// Wait and list the disks again, so that nothing is erased if a second, slower disk appears.
 	if len(disks) == 1 && retry.Sleep(ctx, diskSettleDelay) == nil {
 		disks, err = s.usbDisks(ctx)
 	}

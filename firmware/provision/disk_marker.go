@@ -25,7 +25,7 @@ func (s *System) markDisk() error {
 	if st.USBDisk {
 		err = createEmpty(s.path(diskMarkerFile))
 	} else {
-		err = s.writeOrRemove(diskMarkerFile, "", 0)
+		err = s.writeOrRemove(diskMarkerFile, "", 0) // empty content removes the file; the mode is unused
 	}
 	if err == nil {
 		err = atomicfile.Sync(s.path(nodeDataDir))

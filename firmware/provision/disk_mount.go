@@ -66,6 +66,7 @@ func (s *System) releaseLostDisk() (mounted bool, err error) {
 			return true, nil
 		}
 	}
+	// Either the device is gone, or the mounted directory can no longer be read.
 	if err := detachMount(s.path(recordingsDir)); err != nil {
 		return true, fmt.Errorf("unmount the lost disk: %w", err)
 	}
@@ -114,6 +115,7 @@ func openDir(parent int, name string) (*os.File, error) {
 
 // spoolRecordings renames the recordings in one directory into another.
 func spoolRecordings(from, to *os.File) error {
+	// Rewind the directory, because coverCard lists it twice.
 	if _, err := from.Seek(0, 0); err != nil {
 		return err
 	}
@@ -123,7 +125,7 @@ func spoolRecordings(from, to *os.File) error {
 	}
 	for _, name := range names {
 		if uuid.Validate(name) != nil {
-			continue
+			continue // not a recording, whose directory is named by a UUID
 		}
 		err := unix.Renameat(int(from.Fd()), name, int(to.Fd()), name)
 		if errors.Is(err, fs.ErrExist) {
@@ -150,7 +152,8 @@ func spoolFiles(from, to *os.File, recording string) error {
 	defer dst.Close()
 	names, err := src.Readdirnames(0)
 	for _, name := range names {
-		if errors.Is(unix.Fstatat(int(dst.Fd()), name, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW), unix.ENOENT) {
+		statErr := unix.Fstatat(int(dst.Fd()), name, new(unix.Stat_t), unix.AT_SYMLINK_NOFOLLOW)
+		if isNameFree := errors.Is(statErr, unix.ENOENT); isNameFree {
 			err = errors.Join(err, unix.Renameat(int(src.Fd()), name, int(dst.Fd()), name))
 		}
 	}

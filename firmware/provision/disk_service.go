@@ -60,6 +60,8 @@ func (s *System) listDisks(ctx context.Context) ([]Disk, error) {
 	devices, err := s.usbDevices(ctx)
 	disks := []Disk{}
 	for _, d := range devices {
+		// The ID is a hash of everything that lsblk reports about the disk. A request with an old ID
+		// therefore cannot erase a disk that has since been replaced or formatted.
 		sum := sha256.Sum256(fmt.Append(nil, d))
 		disk := Disk{
 			ID:      fmt.Sprintf("%x", sum[:16]),
@@ -183,7 +185,9 @@ func (s *Service) expectDisk(ctx context.Context, expected bool) (previous bool,
 		previous := s.state.USBDisk
 		next := s.state
 		next.USBDisk = expected
-		next.DiskMarked = expected // the running node marks the disk when it appears
+		// Equal values of USBDisk and DiskMarked keep markDisk from writing the disk's marker file at
+		// the next boot. The running node writes that file itself when the disk appears.
+		next.DiskMarked = expected
 		if err := s.sys.saveState(next); err != nil {
 			return previous, err
 		}

@@ -89,6 +89,7 @@ func (d document) lines() (lines [][]char) {
 func (d document) blankOut(chars []char) []byte {
 	out := bytes.Clone(d.raw)
 	for _, c := range chars {
+		// In UTF-16, the repeated spaces are longer than the character, and copy drops the excess.
 		copy(out[c.start:c.end], bytes.Repeat(d.space, c.end-c.start))
 	}
 	return out
@@ -98,7 +99,8 @@ func (d document) blankOut(chars []char) []byte {
 func charsToString(chars []char) string {
 	runes := make([]rune, len(chars))
 	for i, c := range chars {
-		if runes[i] = c.r; c.r == '\u00a0' || c.r == '\u202f' {
+		runes[i] = c.r
+		if c.r == '\u00a0' || c.r == '\u202f' {
 			runes[i] = ' '
 		}
 	}

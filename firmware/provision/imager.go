@@ -63,14 +63,17 @@ func (s *System) applyImagerFiles(st *state) error {
 		sum.Write(doc.raw)
 	}
 	_, onTrial := s.runningSlot()
+	digest := fmt.Sprintf("%x", sum.Sum(nil))
+	// UnerasedImager is the checksum of files that an earlier boot applied, but could not erase.
+	isAlreadyApplied := digest == st.UnerasedImager
 	// Apply the settings, unless the same files have already been applied, or this boot is the
 	// trial of an update, which can still be rolled back.
-	if digest := fmt.Sprintf("%x", sum.Sum(nil)); len(parsed) > 0 && onTrial {
+	if len(parsed) > 0 && onTrial {
 		// This is the first boot of an update, so the files were left on the card by an older
 		// release that ignored them. Applying them now would replace newer settings and could
 		// enable SSH.
 		s.logToCard("Ignored the settings from Raspberry Pi Imager, because they are older than this update.")
-	} else if len(parsed) > 0 && digest != st.UnerasedImager {
+	} else if len(parsed) > 0 && !isAlreadyApplied {
 		next, applied, lineErrors := settings.apply(*st)
 		next.UnerasedImager = digest
 		if err := s.saveState(next); err != nil {
@@ -114,13 +117,16 @@ func (s imagerSettings) apply(st state) (_ state, applied []entry, lineErrors []
 			return
 		}
 		next, invalid := applyEntries(st, entries)
-		if lineErrors = append(lineErrors, invalid...); len(invalid) == 0 {
+		lineErrors = append(lineErrors, invalid...)
+		if len(invalid) == 0 {
 			st, applied = next.state, append(applied, entries...)
 		}
 	}
 	try(entry{key: "name", value: s.name})
 	try(entry{key: "wifi_name", value: s.wifi.Name}, entry{key: "wifi_password", value: s.wifi.Password})
 	try(entry{key: "wifi_country", value: s.wifi.Country})
+	// Validate each SSH key alone, so that an invalid key does not block the others. Then apply the
+	// valid keys together, because each call of try would replace the whole list.
 	var keys []entry
 	for _, key := range s.sshKeys {
 		e := entry{key: "ssh_key", value: key}

@@ -29,7 +29,8 @@ func (s *imagerSettings) parseScript(script []byte) error {
 		}
 		switch args := words[2:]; {
 		case words[1] == "set_hostname" && len(args) > 0:
-			if s.name = strings.Join(args, " "); s.name == "$"+nameVariable {
+			s.name = strings.Join(args, " ")
+			if s.name == "$"+nameVariable {
 				s.name = assignedName
 			}
 		case words[1] == "set_wlan" && len(args) >= 3:
@@ -40,6 +41,7 @@ func (s *imagerSettings) parseScript(script []byte) error {
 			s.sshKeys = slices.DeleteFunc(args, func(arg string) bool { return strings.HasPrefix(arg, "-") })
 		}
 	}
+	// The script sets up Wi-Fi, but not through a set_wlan command that could be read above.
 	if s.wifi.Name == "" && strings.Contains(string(script), "wpa_supplicant.conf") {
 		return errors.New("its Wi-Fi settings are from an old version of Imager, or the network's name is not UTF-8")
 	}
@@ -68,6 +70,7 @@ func shellWords(line string) (words []string, complete bool) {
 		case quote == 0 && (c == '\'' || c == '"'):
 			quote = c
 		case c == '\\' && i+1 < len(line) && (quote == 0 || quote == '"' && strings.IndexByte("\"\\$`", line[i+1]) >= 0):
+			// A backslash escapes any character outside quotes, but only these four in double quotes.
 			i++
 			word = append(word, line[i])
 		default:

@@ -10,7 +10,8 @@ import (
 )
 
 const (
-	// installerComment marks a protocol that the browser may change. See internal/config/overlay.go.
+	// installerComment starts the YAML comment after a protocol's address, and is followed by that
+	// address. While the two match, the admin pages may change the setting (internal/config/overlay.go).
 	installerComment = "# Admin can change this while it is "
 	// sampleHTTP is the address of the site in the sample configuration.
 	sampleHTTP = ":8080"
@@ -39,7 +40,9 @@ func keepListeners(next, current, image []byte) ([]byte, error) {
 		key := pair[0].Value
 		isProtocol := strings.HasPrefix(pair[1].LineComment, installerComment)
 		address := valueOf(old, key)
-		if !isProtocol && key != "http" || address == nil || address.Value == "" {
+		isListener := isProtocol || key == "http"
+		hasAddress := address != nil && address.Value != ""
+		if !isListener || !hasAddress {
 			continue
 		}
 		kept := yaml.Node{Kind: yaml.ScalarNode, Style: yaml.DoubleQuotedStyle, Value: address.Value}

@@ -36,7 +36,8 @@ func IsLocalRequest(r *http.Request, ownAddrs []net.Addr) bool {
 	if a, err := netip.ParseAddr(host); err == nil {
 		return isLocalAddress(a, ownAddrs)
 	}
-	return !strings.Contains(host, ".") || slices.ContainsFunc(localDomains, func(d string) bool { return strings.HasSuffix(host, d) })
+	isBareName := !strings.Contains(host, ".") // such as "shoal", which cannot be registered publicly
+	return isBareName || slices.ContainsFunc(localDomains, func(d string) bool { return strings.HasSuffix(host, d) })
 }
 
 // isLocalAddress reports whether an address is private, link-local, loopback or in one of the

@@ -42,7 +42,8 @@ func (s *System) configureHost(n Network) (changed bool, err error) {
 	for file, match := range phoneNetworks {
 		// Pass empty settings, so that a phone gets neither the static address nor the DNS servers.
 		// It always uses DHCP, and the venue's DNS servers may be unreachable through it.
-		_, phoneErr := s.writeFile(file, []byte(clientNetwork(Network{}, match, false, phoneMetric)), 0o644)
+		const isPrimary = false
+		_, phoneErr := s.writeFile(file, []byte(clientNetwork(Network{}, match, isPrimary, phoneMetric)), 0o644)
 		err = errors.Join(err, phoneErr)
 	}
 	// systemd-resolved watches this file and announces the new name.

@@ -77,6 +77,7 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 	for i, line := range d.lines() {
 		indent := slices.IndexFunc(line, func(c char) bool { return !unicode.IsSpace(c.r) })
 		content := strings.TrimSpace(charsToString(line))
+		// Skip blank lines, comments, YAML document markers and Markdown code fences.
 		if indent < 0 || content[0] == '#' || content == "---" || content == "..." || strings.HasPrefix(content, "```") {
 			continue
 		}
@@ -165,8 +166,9 @@ func parseValue(key, value string, source []char) (entry, error) {
 			pattern = textComment
 		}
 		comment = pattern.FindString(value)
-		if e.value = strings.TrimSuffix(value, comment); e.value == "" {
-			return e, nil
+		e.value = strings.TrimSuffix(value, comment)
+		if e.value == "" {
+			return e, nil // e.source stays nil, which tells parse that the key has no value
 		}
 		e.truncated = comment != "" && pattern == textComment
 		if strings.EqualFold(e.value, "none") {

@@ -42,6 +42,8 @@ func (r *radio) offlineTooLong() bool { return time.Since(r.lastOnline) >= r.tim
 
 // reconcile decides what the radio should do now and configures it.
 func (r *radio) reconcile(ctx context.Context, n Network, revision int, interfaces []Interface) (WiFiState, error) {
+	// Keep the wireless interface that is in use, or else take the first one. From then on, i is its
+	// index, or -1 if the board has none.
 	i := slices.IndexFunc(interfaces, func(i Interface) bool { return i.Wireless && i.Name == r.iface })
 	if i < 0 {
 		r.iface = ""
@@ -116,7 +118,8 @@ func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 	files := map[string]string{}
 	switch want.unit {
 	case supplicantUnit:
-		network = clientNetwork(n, want.iface, true, wifiMetric)
+		const isPrimary = true // a static address belongs to Wi-Fi while the board joins a network
+		network = clientNetwork(n, want.iface, isPrimary, wifiMetric)
 		files[supplicantFile], files[supplicantEnvFile] = supplicantConfig(n.WiFi), "INTERFACE="+want.iface+"\n"
 	case hostapdUnit:
 		network = accessPointNetwork(want.iface)
@@ -125,7 +128,8 @@ func (r *radio) apply(ctx context.Context, n Network, want radioConfig) error {
 	// "start" leaves a running unit alone, so that an unrelated change, such as a new DNS server,
 	// disconnects nobody. The unit is restarted only if its own files have changed.
 	verb := "start"
-	if r.applied != nil && r.applied.revision < 0 {
+	lastAttemptFailed := r.applied != nil && r.applied.revision < 0
+	if lastAttemptFailed {
 		verb = "restart" // the failed attempt may have written the files
 	}
 	errs := []error{r.sys.writeOrRemove(wirelessNetworkFile, network, 0o644)}

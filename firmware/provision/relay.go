@@ -37,6 +37,7 @@ func (s *setup) setRelay(key, value string) error {
 		if value != "" && !invitationPattern.MatchString(value) {
 			return errors.New("is not a complete invitation; copy it again onto one line, starting with SHOALRELAY1-")
 		}
+		// The value is empty for "relay_invitation: none", which stops relaying.
 		task.Invitation, task.Stop = value, value == ""
 	} else {
 		invalid := errors.New("must be a number of Mbit/s from 1 to 10000, such as 20")
@@ -55,5 +56,8 @@ func (s *setup) setRelay(key, value string) error {
 
 // RunRelayTask applies the relay task, if there is one, and reports whether the node must restart.
 func (r TaskRunner) RunRelayTask(ctx context.Context, tasks Tasks) (changed bool) {
-	return tasks.Relay != nil && r.Relay != nil && r.run(ctx, taskRelay, func() error { return r.Relay.Apply(ctx, *tasks.Relay) })
+	if tasks.Relay == nil || r.Relay == nil {
+		return false
+	}
+	return r.run(ctx, taskRelay, func() error { return r.Relay.Apply(ctx, *tasks.Relay) })
 }

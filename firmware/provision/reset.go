@@ -36,7 +36,7 @@ func (s *System) factoryReset(ctx context.Context, st state) error {
 	}
 	if st.ResetDisk {
 		diskErr := s.resetDisk(ctx)
-		st.ResetDisk = diskErr != nil
+		st.ResetDisk = diskErr != nil // after a failure, the next reset tries the disk again
 		errs = append(errs, diskErr)
 	}
 	syscall.Sync()

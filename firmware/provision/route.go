@@ -15,7 +15,8 @@ import (
 // next boot. An empty name restores the usual order.
 const CallNetworkPrefer = "network/prefer"
 
-// Route metrics; the lowest wins. Package internal/network/spare tells the lines apart by them.
+// Route metrics; the lowest wins. Package internal/network/spare uses them to tell the
+// board's Internet connections apart.
 const (
 	preferredMetric = 10
 	wiredMetric     = 100

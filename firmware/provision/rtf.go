@@ -48,6 +48,8 @@ func decodeRTF(raw []byte) (chars []char) {
 				return chars
 			}
 			end = i + len(m[0])
+			// The groups are: 1 the control word, 2 its parameter, 3 the digits of a hexadecimal escape,
+			// and 4 the control symbol. A token has a word or a symbol, but never both.
 			name := string(m[1]) + string(m[4])
 			parameter, _ := strconv.Atoi(string(m[2])) // 0 if absent
 			if b, err := strconv.ParseUint(string(m[3]), 16, 8); err == nil {
@@ -55,6 +57,7 @@ func decodeRTF(raw []byte) (chars []char) {
 			} else if known, ok := rtfCharacters[name]; ok {
 				r = known
 			} else if name == "u" {
+				// RTF writes a UTF-16 code unit as a signed 16-bit number, so it may be negative.
 				r, isUnicode, substitutesLeft = rune(uint16(parameter)), true, 0
 			} else if name == "uc" {
 				current.fallback = parameter

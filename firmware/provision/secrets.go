@@ -104,7 +104,7 @@ func (s *System) maskFiles(files []*setupFile) error {
 	for _, f := range files {
 		if exposed, _ := f.secrets(nil, nil); len(exposed) > 0 {
 			f.doc.maskOut(f.doc.raw, exposed)
-			errs = append(errs, s.writeCardFile(f.name, f.doc.raw, 0))
+			errs = append(errs, s.writeCardFile(f.name, f.doc.raw, overwriteInPlace))
 		}
 	}
 	return errors.Join(errs...)

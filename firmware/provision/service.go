@@ -132,7 +132,7 @@ func (s *Service) Run(ctx context.Context) error {
 // reconcile brings the system in line with the settings. A failed step is retried on every call,
 // but a repeated error is logged only once.
 func (s *Service) reconcile(ctx context.Context) {
-	changed := s.appliedRevision != s.revision
+	hasNewSettings := s.appliedRevision != s.revision
 	err := errors.Join(s.finishReset(), s.applyHost(ctx))
 	interfaces, listErr := s.sys.Interfaces()
 	err = errors.Join(err, listErr)
@@ -151,7 +151,7 @@ func (s *Service) reconcile(ctx context.Context) {
 		s.joinFailed = joinFailed
 		// Settings that were applied just now are judged in the next call, because the list of
 		// interfaces still reflects the old ones.
-		if !changed {
+		if !hasNewSettings {
 			s.testGateway(ctx, interfaces)
 			err = errors.Join(err, s.confirmOrRevert(interfaces))
 		}

@@ -51,6 +51,8 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 	if v := values["factory_reset"]; v != nil {
 		switch strings.ToLower(v[0]) {
 		case "yes", "true":
+			// Drop all stored settings. The reset also erases the USB disk's backups if the board uses one,
+			// or if an earlier reset could not erase them.
 			s.state = state{Resetting: true, ResetDisk: old.USBDisk || old.ResetDisk}
 		case "no", "false", "":
 		default:
@@ -108,11 +110,13 @@ func (s *setup) set(key, value string) error {
 	case "wifi_password":
 		n.WiFi.Password = value
 	case "wifi_country":
-		if n.WiFi.Country = strings.ToUpper(value); lower == "uk" {
+		n.WiFi.Country = strings.ToUpper(value)
+		if lower == "uk" { // the ISO code of the United Kingdom is GB
 			n.WiFi.Country = "GB"
 		}
 	case "address":
-		if n.Address = value; lower == "dhcp" {
+		n.Address = value
+		if lower == "dhcp" {
 			n.Address = ""
 		}
 	case "gateway":
@@ -126,7 +130,7 @@ func (s *setup) set(key, value string) error {
 			"true":  AccessPointAlways,
 			"no":    AccessPointOff,
 			"false": AccessPointOff,
-			"":      AccessPointOff,
+			"":      AccessPointOff, // the file says "none"
 		}
 		n.AccessPoint.Mode = cmp.Or(synonyms[lower], lower)
 	case "access_point_name":

@@ -35,7 +35,8 @@ func (s *System) findSetupFile() (*setupFile, error) {
 		if f.doc, err = s.readCardFile(name); err != nil {
 			return nil, err
 		}
-		if f.entries, f.lineErrors = parse(f.doc); f.entries == nil && f.lineErrors == nil {
+		f.entries, f.lineErrors = parse(f.doc)
+		if f.entries == nil && f.lineErrors == nil {
 			continue
 		}
 		found = append(found, f)
@@ -91,7 +92,7 @@ func (s *System) applySetupFile(old state) (setup, error) {
 	}
 	cleared := f.doc.blankOut(values)
 	f.doc.maskOut(cleared, exposed)
-	if err := s.writeCardFile(f.name, cleared, 0); err != nil {
+	if err := s.writeCardFile(f.name, cleared, overwriteInPlace); err != nil {
 		return current, errors.Join(lineErrors, fmt.Errorf("%s was read, but its secrets are still on the card: %w", f.name, err))
 	}
 	return current, errors.Join(lineErrors, s.markCleared(&current.state, held))

@@ -76,8 +76,9 @@ func (s *System) writeOrRemove(name, content string, mode fs.FileMode) error {
 		_, err := s.writeFile(name, []byte(content), mode)
 		return err
 	}
-	if err := os.Remove(s.path(name)); !errors.Is(err, fs.ErrNotExist) {
-		return err
+	err := os.Remove(s.path(name))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil
 	}
-	return nil
+	return err
 }

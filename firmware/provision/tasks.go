@@ -109,7 +109,10 @@ func (r TaskRunner) Run(ctx context.Context, tasks Tasks) (joined bool) {
 	if tasks.AdminPassword != "" {
 		r.run(ctx, taskPassword, func() error { return r.Node.SetAdminPassword(ctx, tasks.AdminPassword) })
 	}
-	return tasks.JoinToken != "" && r.run(ctx, taskJoin, func() error { return r.Node.Join(ctx, tasks.JoinToken, tasks.JoinAddresses) })
+	if tasks.JoinToken == "" {
+		return false
+	}
+	return r.run(ctx, taskJoin, func() error { return r.Node.Join(ctx, tasks.JoinToken, tasks.JoinAddresses) })
 }
 
 // run retries a task until it succeeds or fails permanently, and sends the result to the helper. It
@@ -139,7 +142,10 @@ func (r TaskRunner) call(ctx context.Context, name string, in, out any) {
 	const quietAttempts = 30
 	for attempt := 1; ctx.Err() == nil; attempt++ {
 		err := r.Helper.Call(ctx, name, in, out)
-		if e, ok := errors.AsType[*helper.Error](err); err == nil || ok && e.Code == helper.CodeUnknownCall {
+		if err == nil {
+			return
+		}
+		if e, ok := errors.AsType[*helper.Error](err); ok && e.Code == helper.CodeUnknownCall {
 			return // a helper without these calls has no tasks
 		}
 		if attempt == quietAttempts {

@@ -34,6 +34,8 @@ var ErrWrongSlot = errors.New("the boot state was unreadable and the wrong slot 
 // bootState holds assignments such as "BOOT_ORDER=B A". It is nil for a damaged sector.
 type bootState []string
 
+// parseBootState decodes a sector: a 4-byte CRC-32, and then assignments that each end with a zero
+// byte. A second zero byte ends the list.
 func parseBootState(sector []byte) bootState {
 	if len(sector) != sectorSize || binary.LittleEndian.Uint32(sector) != crc32.ChecksumIEEE(sector[4:]) {
 		return nil
@@ -76,6 +78,7 @@ func otherSlot(slot string) string {
 func (in *Installer) newBootState(first, firstLeft, otherLeft string) bootState {
 	other := otherSlot(first)
 	s := bootState{"BOOT_ORDER=" + first + " " + other, "BOOT_" + first + "_LEFT=" + firstLeft, "BOOT_" + other + "_LEFT=" + otherLeft}
+	// The boot state also stores the machine ID (32 hexadecimal digits), so a new state must keep it.
 	if id, _ := os.ReadFile(filepath.Join(in.opts.Root, "etc/machine-id")); len(bytes.TrimSpace(id)) == 32 {
 		s = append(s, "MACHINE_ID="+string(id[:32]))
 	}
@@ -177,7 +180,12 @@ func (in *Installer) leaveWrongSlot() error {
 // could not open the migrated data. The next update rewrites slot A.
 func (in *Installer) protectSlotB() {
 	state, backup := in.readBootState()
-	if backup != nil || in.system.slot != "B" || in.status().Trial || state.nextSlot() != "B" || state.attemptsLeft("B") != goodSlot {
+	hasOldScript := backup == nil
+	if !hasOldScript || in.system.slot != "B" || in.status().Trial {
+		return
+	}
+	isBConfirmed := state.nextSlot() == "B" && state.attemptsLeft("B") == goodSlot
+	if !isBConfirmed {
 		return
 	}
 	if err := eraseExt4Magic(filepath.Join(in.opts.Root, slotADevice)); err != nil {

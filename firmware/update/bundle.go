@@ -84,6 +84,7 @@ func (in *Installer) release(b *Bundle) {
 	in.bundle, in.reserved = b, false
 }
 
+// discard removes the stored bundle, unless it is in use.
 func (in *Installer) discard() error {
 	_, err := in.reserve()
 	if err == nil {
@@ -109,6 +110,8 @@ func (in *Installer) receive(ctx context.Context, r io.Reader, w io.Writer) erro
 		in.removeLeftovers() // unlink instead of truncating: an export may be reading the old file
 		stored, err = in.store(ctx, size, body)
 	}
+	// If the check has refused the new bundle, stored is still the old one, which is kept. If storing
+	// has failed, it is nil, and release removes the incomplete file.
 	in.release(stored)
 	if err != nil {
 		return err

@@ -217,7 +217,9 @@ func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.
 func (in *Installer) queueIfInstalled(job func(context.Context)) error {
 	in.mu.Lock()
 	installed, reserved := in.last != nil && in.last.State == Installed, in.reserved
-	in.reserved = reserved || installed
+	if installed {
+		in.reserved = true // until the job calls setState
+	}
 	in.mu.Unlock()
 	switch {
 	case !installed:
@@ -237,6 +239,8 @@ func (in *Installer) reboot(ctx context.Context) {
 	if err == nil {
 		return
 	}
+	// The shutdown itself may have killed systemctl, and would then end ctx. The reboot has really
+	// failed only if the helper is still running after rebootTimeout.
 	if retry.Sleep(ctx, rebootTimeout) == nil {
 		markErr := in.markSlot(ctx, "mark-bad", "other")
 		in.setState(Failed, Errorf(CodeInstallFailed, "The board could not reboot: %v", errors.Join(err, markErr)))

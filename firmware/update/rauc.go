@@ -113,6 +113,8 @@ func (o *installOutput) parse(line string) {
 	} else if cause, ok := strings.CutPrefix(line, "LastError: "); ok {
 		o.cause, o.sawLastError = cause, true
 	} else if line != "" && !o.sawLastError && !strings.Contains(strings.ToLower(line), "installing `") {
+		// The test above skips lines such as "D-Bus error while installing `FILE`", which would
+		// replace the real cause in the line before.
 		o.cause = line
 	}
 }

@@ -28,6 +28,8 @@ func (g *healthGate) observe(h Health, now time.Time) bool {
 	case h.Problem != "":
 		g.healthySince, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblemBytes)]
 	case g.healthySince.IsZero() || h.Instance != g.instance || now.Sub(g.lastReport) > maxReportGap:
+		// A new healthy period starts. The problem is set in advance, as the reason to show if the
+		// trial times out before this period is long enough.
 		g.healthySince, g.problem = now, fmt.Sprintf("Shoal did not stay healthy for %v", g.settleTime)
 	}
 	g.instance, g.lastReport = h.Instance, now

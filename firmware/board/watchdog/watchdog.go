@@ -38,12 +38,13 @@ type Watchdog struct {
 // Start starts pinging at a rate derived from the systemd unit's WatchdogSec. The caller must call
 // Stop.
 func Start(log *slog.Logger) *Watchdog {
-	timeout, err := daemon.SdWatchdogEnabled(false)
+	const unsetEnvironment = false // keep systemd's variables for later calls
+	timeout, err := daemon.SdWatchdogEnabled(unsetEnvironment)
 	if err != nil {
 		log.Warn("ignoring invalid systemd watchdog settings", "error", err)
 	}
 	return start(log, timeout, func(state string) error {
-		_, err := daemon.SdNotify(false, state)
+		_, err := daemon.SdNotify(unsetEnvironment, state)
 		return err
 	})
 }
@@ -70,7 +71,7 @@ func (w *Watchdog) Progress(activity string) {
 // check passes.
 func (w *Watchdog) Ready(check Check) {
 	w.check.Store(&check)
-	w.send("STATUS=")
+	w.send("STATUS=") // clears the text that Progress has set
 	w.send(daemon.SdNotifyReady)
 }
 

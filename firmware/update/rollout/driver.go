@@ -116,7 +116,7 @@ func (d *driver) advance(ctx context.Context) error {
 	}
 	d.lastResponse = time.Now()
 	switch last := status.Last; {
-	case last == nil || last.ID != d.plan.ID:
+	case last == nil || last.ID != d.plan.ID: // the helper has not begun this rollout's update
 		if d.mustStop(ctx) {
 			return d.cancelPlan(ctx)
 		}
@@ -167,6 +167,7 @@ func (d *driver) beginStep(ctx context.Context, stored *update.Bundle) error {
 			return d.helper.Install(callCtx, d.plan.ID, want.SHA256)
 		}
 		if d.plan.Source == d.opts.Self {
+			// This node should supply the bundle, but no longer has it, so there is nothing to copy.
 			return d.recordOutcome(ctx, update.ErrNoBundle)
 		}
 		return d.copyBundle(ctx)
@@ -252,7 +253,7 @@ func (d *driver) cancelAbandoned(ctx context.Context) error {
 	return d.helper.Cancel(ctx)
 }
 
-// recordOutcome records the outcome of the current step.
+// recordOutcome records the outcome of the current step. A nil cause means success.
 func (d *driver) recordOutcome(ctx context.Context, cause *helper.Error) error {
 	return d.replacePlan(ctx, d.plan.finishStep(cause))
 }
@@ -261,10 +262,11 @@ func (d *driver) recordOutcome(ctx context.Context, cause *helper.Error) error {
 func (d *driver) replacePlan(ctx context.Context, p Plan) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()
-	if err := d.storePlan(ctx, p); !errors.Is(err, errConflict) {
-		return err
+	err := d.storePlan(ctx, p)
+	if errors.Is(err, errConflict) {
+		return nil
 	}
-	return nil
+	return err
 }
 
 func (s *Service) setWaiting(reason string) {

@@ -160,6 +160,8 @@ func (s *Service) startDownload(ctx context.Context) error {
 		return err
 	}
 	s.downloads <- func(runCtx context.Context) { // never blocks, since no other transfer is active
+		// The download outlives the request. It ends early if the transfer is discarded (ctx) or the
+		// service stops (runCtx).
 		downloadCtx, cancel := context.WithCancel(ctx)
 		defer cancel()
 		defer context.AfterFunc(runCtx, cancel)()

@@ -40,7 +40,9 @@ func (t *Trial) Held() bool { return !t.released.Load() }
 // Run sends the result of the health check to the helper until the trial ends. It then retries the
 // migration until it succeeds. It returns early if ctx ends.
 func (t *Trial) Run(ctx context.Context, checkHealth, migrate func(context.Context) error) {
-	instance, lastError := rand.Text(), ""
+	// A new instance ID tells the helper that the node has restarted, so the healthy period starts over.
+	instance := rand.Text()
+	var lastError string
 	for {
 		var err error
 		if t.Held() {
@@ -63,6 +65,7 @@ func (t *Trial) Run(ctx context.Context, checkHealth, migrate func(context.Conte
 
 // report sends the node's health to the helper, or releases the migrations if the trial has ended.
 func (t *Trial) report(ctx context.Context, instance string, checkHealth func(context.Context) error) error {
+	// The health check may use a whole callTimeout. The second one leaves time to report its result.
 	ctx, cancel := context.WithTimeout(ctx, 2*callTimeout)
 	defer cancel()
 	s, err := t.helper.Status(ctx)
