@@ -77,7 +77,7 @@ func (l acquireLock) Apply(tx *state.Tx) (any, error) {
 	err := tx.QueryRow(`SELECT owner, expires FROM acme_lock WHERE name = ?`, l.Name).Scan(&owner, &expires)
 	now := tx.Now().UnixMilli()
 	switch {
-	case errors.Is(err, sql.ErrNoRows):
+	case errors.Is(err, sql.ErrNoRows): // nobody holds the lock
 	case err != nil:
 		return nil, fmt.Errorf("read lock: %w", err)
 	case owner != l.Owner && expires > now:

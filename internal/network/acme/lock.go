@@ -86,6 +86,7 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 			return fmt.Errorf("wait for lock %s: %w", name, errors.Join(ctx.Err(), err))
 		}
 	}
+	// If the caller's context comes from cancelOnLockLoss, abort cancels it when the lock is lost.
 	abort, _ := ctx.Value(lockLossKey{}).(context.CancelCauseFunc)
 	h.renewal.Go(func() {
 		if err := l.renew(renewCtx, request); err != nil && abort != nil {
@@ -152,7 +153,8 @@ func (l *locker) renew(ctx context.Context, request acquireLock) error {
 		attemptCtx, cancel := context.WithTimeout(ctx, renewInterval)
 		held, err := state.Do[bool](attemptCtx, l.proposer, request)
 		cancel()
-		if err == nil && !held || time.Since(renewedAt) >= leaseDuration {
+		hasOtherOwner := err == nil && !held
+		if hasOtherOwner || time.Since(renewedAt) >= leaseDuration {
 			return errLockLost
 		}
 		if err == nil {

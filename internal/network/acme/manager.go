@@ -166,10 +166,12 @@ func (m *Manager) obtain(ctx context.Context, host string) error {
 	}
 	// A node killed during a renewal can leave the new key with the old certificate, which then
 	// fails to load. Renewing repairs that too.
-	if err := m.certConfig.RenewCertAsync(ctx, host, false); err != nil {
+	const force = false // do not renew a certificate that another node has just renewed
+	if err := m.certConfig.RenewCertAsync(ctx, host, force); err != nil {
 		return err
 	}
 	renewed, err := m.certConfig.CacheManagedCertificate(ctx, host)
+	// The cache now holds both certificates. Remove the old one, so that it is no longer served.
 	if err == nil && !old.Empty() && renewed.Hash() != old.Hash() {
 		m.cache.Remove([]string{old.Hash()})
 	}

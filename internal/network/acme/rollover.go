@@ -68,8 +68,9 @@ func (r *Rollover) Request(ctx context.Context) error {
 	}
 	for _, key := range keys {
 		if r.storage.Exists(ctx, key+pendingSuffix) {
-			continue
+			continue // the file may hold a key that the CA has already accepted
 		}
+		// An empty file marks the key for replacement. The replace method later stores the new key in it.
 		if err := r.storage.Store(ctx, key+pendingSuffix, nil); err != nil {
 			return err
 		}

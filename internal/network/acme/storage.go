@@ -131,7 +131,7 @@ func (s *storage) Stat(ctx context.Context, key string) (certmagic.KeyInfo, erro
 	var modified int64
 	err := s.scanRow(ctx, `SELECT length(content), modified FROM acme_file WHERE key = ?`, key, &info.Size, &modified)
 	if errors.Is(err, fs.ErrNotExist) && s.Exists(ctx, key) {
-		return certmagic.KeyInfo{Key: key}, nil
+		return certmagic.KeyInfo{Key: key}, nil // a folder, which has no row of its own
 	}
 	info.Modified = time.UnixMilli(modified)
 	return info, err

@@ -72,7 +72,12 @@ func IsTCP(c Conn) bool {
 // ReceivedWithin reports whether c is a TCP connection on which data has arrived in the last d.
 func ReceivedWithin(c Conn, d time.Duration) bool {
 	tcp, ok := c.(*tcpConn)
-	return ok && time.Since(tcp.socket.openedAt)-time.Duration(tcp.socket.receivedAt.Load()) < d
+	if !ok {
+		return false
+	}
+	age := time.Since(tcp.socket.openedAt)
+	ageAtLastRead := time.Duration(tcp.socket.receivedAt.Load())
+	return age-ageAtLastRead < d
 }
 
 // Trust lifts a TCP connection's limit on the bytes that an unauthenticated peer may send. QUIC

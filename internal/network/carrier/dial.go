@@ -125,12 +125,14 @@ func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (
 	}
 	raw.upgraded = true
 	secure := tls.Client(newSocket(ws), config)
+	// Check ctx first. Its end closes the socket, which must not count as a rejected handshake.
 	if err := secure.Handshake(); ctx.Err() != nil {
 		return nil, ctx.Err()
 	} else if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHandshake, err)
 	}
-	c, err := newTCPConn(ctx, secure, ws.RemoteAddr(), limits, true)
+	const isClient = true
+	c, err := newTCPConn(ctx, secure, ws.RemoteAddr(), limits, isClient)
 	if err != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}

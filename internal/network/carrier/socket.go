@@ -52,8 +52,11 @@ func (s *socket) Read(b []byte) (n int, err error) {
 	for n == 0 && err == nil && len(b) > 0 {
 		if s.message == nil {
 			_, s.message, err = s.ws.NextReader()
-		} else if n, err = s.message.Read(b); err == io.EOF {
-			s.message, err = nil, nil
+			continue
+		}
+		n, err = s.message.Read(b)
+		if err == io.EOF {
+			s.message, err = nil, nil // only this message has ended, not the connection
 		}
 	}
 	s.receivedAt.Store(int64(time.Since(s.openedAt)))

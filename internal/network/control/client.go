@@ -92,7 +92,7 @@ func (c *Client) call(ctx context.Context, method, path string, body, reply any)
 	return nil
 }
 
-// Status implements Node.
+// Status implements Node. Here and below, the call decodes the reply into the named result.
 func (c *Client) Status(ctx context.Context, hash bool) (s Status, err error) {
 	return s, c.call(ctx, http.MethodGet, fmt.Sprintf("/status?hash=%t", hash), nil, &s)
 }

@@ -104,6 +104,7 @@ func updateError(reply string) error {
 	switch code := words[0]; code {
 	case "badauth", "nohost", "notfqdn", "numhost", "abuse", "badagent", "!donator", "!yours", "KO":
 		return fmt.Errorf("%w (%s)", ErrRejected, code)
+	// These codes mean that the service itself has a fault, and that the client should wait.
 	case "911", "dnserr":
 		return &fetch.StatusError{Status: http.StatusServiceUnavailable, RetryAfter: 30 * time.Minute}
 	}

@@ -105,6 +105,7 @@ func (f *follower) update(ctx context.Context, addr netip.Addr) error {
 	if err != nil && !errors.Is(err, ErrRefused) {
 		return err
 	}
+	// The service has accepted or refused the update. Remember either outcome, so that check does not repeat it.
 	f.sent, f.refusal = Record{Address: addr, Updated: time.Now()}, err
 	if err != nil {
 		return err
@@ -124,13 +125,14 @@ func (f *follower) update(ctx context.Context, addr netip.Addr) error {
 // confirm returns ErrMismatch if the name is known not to have the address. It trusts deSEC, which
 // reports every failure.
 func (f *follower) confirm(ctx context.Context, addr netip.Addr) error {
-	if f.confirmed || f.client.account.Token != "" {
+	isDeSEC := f.client.account.Token != ""
+	if f.confirmed || isDeSEC {
 		return nil
 	}
 	err := f.client.checkName(ctx, f.host, addr)
 	f.confirmed = err == nil
 	if errors.Is(err, errNoAnswer) {
-		return nil
+		return nil // a failed look-up does not show that the update has failed
 	}
 	return err
 }

@@ -37,7 +37,8 @@ type resolver interface {
 // resolverAt returns a resolver that asks only the given public name server.
 func resolverAt(server string) resolver {
 	return &net.Resolver{PreferGo: true, Dial: func(ctx context.Context, network, _ string) (net.Conn, error) {
-		return fetch.Dialer(false).DialContext(ctx, network+"4", net.JoinHostPort(server, "53"))
+		const allowPrivate = false
+		return fetch.Dialer(allowPrivate).DialContext(ctx, network+"4", net.JoinHostPort(server, "53"))
 	}}
 }
 

@@ -14,9 +14,16 @@ import (
 func Dialer(allowPrivate bool) *net.Dialer {
 	d := &net.Dialer{Timeout: 10 * time.Second}
 	if !allowPrivate {
-		d.Control = func(_, address string, _ syscall.RawConn) error { return new(Client).checkAddress(address, false) }
+		d.Control = func(_, address string, _ syscall.RawConn) error { return checkPublicAddress(address) }
 	}
 	return d
+}
+
+// checkPublicAddress returns ErrForbidden unless an ip:port address is public. It uses the check of
+// a zero Client, which allows no private network.
+func checkPublicAddress(address string) error {
+	const isPlainHTTP = false // skips the rule that requires HTTPS, because the caller chooses the protocol
+	return new(Client).checkAddress(address, isPlainHTTP)
 }
 
 // CheckHost returns ErrForbidden if host is localhost or a private IP address. It does not resolve
@@ -27,7 +34,7 @@ func CheckHost(host string) error {
 		host = "127.0.0.1"
 	}
 	if ip, err := netip.ParseAddr(host); err == nil {
-		return new(Client).checkAddress(netip.AddrPortFrom(ip, 0).String(), false)
+		return checkPublicAddress(netip.AddrPortFrom(ip, 0).String()) // the port is not checked
 	}
 	return nil
 }

@@ -193,6 +193,7 @@ func (c *Client) parseURL(s string) (*url.URL, error) {
 	}
 	u.Fragment, u.RawFragment = "", ""
 	switch {
+	// Plain HTTP is allowed only to Options.Private. dial checks that once the host is resolved.
 	case u.Scheme == "https", u.Scheme == "http" && len(c.o.Private) > 0:
 		return u, nil
 	case u.Scheme == "http":
@@ -281,5 +282,6 @@ func retryAfter(s string) time.Duration {
 	if n < 0 {
 		return 0
 	}
+	// Cap the seconds before converting them, so that the multiplication cannot overflow.
 	return min(time.Duration(min(n, 86400))*time.Second, 24*time.Hour)
 }

@@ -77,7 +77,7 @@ func (c *batchConn) Write(p []byte) (int, error) {
 	defer c.mu.Unlock()
 	expectsMore := c.expected.Add(-int64(len(p))) > 0
 	if !expectsMore {
-		c.expected.Store(0)
+		c.expected.Store(0) // headers and TLS overhead are not announced, so the count may be negative
 	}
 	if c.buffered+len(p) > batchSize {
 		c.flush()
@@ -98,7 +98,8 @@ func (c *batchConn) Write(p []byte) (int, error) {
 	}
 	c.buffered += copy(c.buf[c.buffered:], p)
 	if !expectsMore {
-		if c.flush(); c.err != nil {
+		c.flush()
+		if c.err != nil {
 			return 0, c.err
 		}
 	}

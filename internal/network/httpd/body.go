@@ -44,7 +44,8 @@ func WriteBody(w http.ResponseWriter, r *http.Request, bufs net.Buffers) (int64,
 		c.expect(size)
 	}
 	defer bufferedBodies.Add(-1)
-	if bufferedBodies.Add(1) > maxBufferedBodies || size <= tailSize {
+	isOverLimit := bufferedBodies.Add(1) > maxBufferedBodies
+	if isOverLimit || size <= tailSize {
 		return bufs.WriteTo(w)
 	}
 	buf, sent := batchPool.Get().(*[batchSize]byte), 0

@@ -92,7 +92,7 @@ func (f *fastPath) accept(ln net.Listener, h *handoffListener) {
 			continue
 		}
 		f.running.Go(func() {
-			if fc.serve() {
+			if handOver := fc.serve(); handOver {
 				f.remove(fc)
 				_ = c.SetDeadline(time.Time{}) // net/http sets its own
 				h.push(&replayConn{Conn: c, unread: fc.buf[:fc.buffered]})
@@ -220,6 +220,7 @@ func (c *fastConn) serve() (handOver bool) {
 		}
 		var r plainRequest
 		var plain bool
+		// Try each route's prefix. The loop leaves the matching route in c.route.
 		for _, c.route = range c.fastPath.routes {
 			if r, plain = parseHead(c.buf[:n], c.route.prefix); plain {
 				break
@@ -236,7 +237,7 @@ func (c *fastConn) serve() (handOver bool) {
 		activity.AddBusy(-1)
 		keepOpen := c.fastPath.markIdle(c)
 		if !handled {
-			return keepOpen
+			return keepOpen // hand the request to net/http, unless the server is stopping
 		}
 		if err != nil {
 			return false
@@ -285,6 +286,7 @@ func (c *fastConn) extendReadDeadline(timeout time.Duration) {
 	if timeout == idleTimeout && now.Sub(c.readDeadlineSetAt) < deadlineUpdateInterval {
 		return
 	}
+	// Only an idle deadline may be kept. After any other, the zero time forces the next update.
 	c.readDeadlineSetAt = time.Time{}
 	if timeout == idleTimeout {
 		c.readDeadlineSetAt = now
@@ -353,6 +355,7 @@ func (c *fastConn) extendWriteDeadline(size int64) {
 	}
 	c.writeDeadlineSetAt = now
 	if size > writeChunkSize {
+		// The next response must not inherit this longer deadline, so force an update then.
 		c.writeDeadlineSetAt = time.Time{}
 		timeout += timeout * time.Duration(size/writeChunkSize)
 	}

@@ -93,7 +93,7 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 		}
 		if field != nil {
 			if *field != "" {
-				return r, false
+				return r, false // the field is repeated
 			}
 			*field = value
 		}

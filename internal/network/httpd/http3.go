@@ -203,7 +203,8 @@ func (c *quicConn) beginRequest() bool {
 func (c *quicConn) endRequest() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.inFlight--; c.inFlight == 0 {
+	c.inFlight--
+	if c.inFlight == 0 {
 		c.idleTimer.Reset(c.idleTimeout)
 	}
 }
@@ -228,7 +229,7 @@ func detectBody(w http.ResponseWriter, r *http.Request, timeout time.Duration) e
 	if r.ContentLength > 0 || r.Method == http.MethodConnect {
 		return nil
 	}
-	if r.ContentLength < 0 {
+	if r.ContentLength < 0 { // the length is unknown
 		rc := http.NewResponseController(w)
 		if err := rc.SetReadDeadline(time.Now().Add(timeout)); err != nil {
 			return err

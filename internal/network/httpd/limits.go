@@ -26,8 +26,10 @@ func ConnectionLimits(configured, listenerCount int, memoryBytes int64, log *slo
 	// must never run out of descriptors.
 	var files syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files) == nil {
-		allowed := int(min(files.Cur, 1<<30))
-		if maximum := (allowed - min(reservedFileDescriptors, allowed/4)) / listenerCount; maximum < limit {
+		allowed := int(min(files.Cur, 1<<30))               // "unlimited" would overflow an int
+		reserved := min(reservedFileDescriptors, allowed/4) // a low limit still leaves most for connections
+		maximum := (allowed - reserved) / listenerCount
+		if maximum < limit {
 			log.Info("listen.max_connections is reduced to fit the open file limit", "max_connections", maximum, "open_files", allowed)
 			limit = maximum
 		}

@@ -75,6 +75,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if r.ProtoMajor == 2 && r.ContentLength == 0 {
 		r.Body = http.NoBody // HTTP/2 gives every request a body, and limiting it costs a timer
 	}
+	// Mark the connection busy during the request, so that the listener does not evict it as idle.
+	// With a request body, trackedBody does that only once the body has arrived.
 	conn := activityFrom(r.Context())
 	if r.Body != nil && r.Body != http.NoBody {
 		// Copy the request, because net/http inspects the original's body to handle "100 Continue".
@@ -98,7 +100,8 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		w.Header()["Alt-Svc"] = m.altSvc
 	}
 	m.next.ServeHTTP(rw, r)
-	if h := w.Header(); r.Method == http.MethodHead && r.ProtoMajor == 3 && rw.bodyBytes == 0 && len(h["Content-Length"]) == 0 {
+	isHTTP3Head := r.Method == http.MethodHead && r.ProtoMajor == 3
+	if h := w.Header(); isHTTP3Head && rw.bodyBytes == 0 && len(h["Content-Length"]) == 0 {
 		h["Content-Length"] = nil // otherwise http3 reports an unknown length as 0
 	}
 	// A response without a body is written after this returns. Extend the deadline for that write,

@@ -87,6 +87,7 @@ func (w *response) WriteHeader(status int) {
 	if w.status != 0 {
 		return
 	}
+	// Other 1xx statuses are informational, and the final status is still to come.
 	if status >= 200 || status == http.StatusSwitchingProtocols {
 		w.status = status
 	}
@@ -123,17 +124,17 @@ func (w *response) ReadFrom(r io.Reader) (written int64, err error) {
 		limit = &io.LimitedReader{R: r, N: math.MaxInt64}
 	}
 	var file *os.File
-	fileRange, ok := limit.R.(*FileRange)
+	fileRange, isFileRange := limit.R.(*FileRange)
 	remaining := limit.N
-	if ok {
+	if isFileRange {
 		file, remaining = fileRange.file, min(remaining, fileRange.remaining())
 	} else {
 		file, _ = limit.R.(*os.File)
 	}
-	readerFrom, ok := w.ResponseWriter.(io.ReaderFrom)
-	if file == nil || !ok {
+	readerFrom, hasSendfile := w.ResponseWriter.(io.ReaderFrom)
+	if file == nil || !hasSendfile {
 		// Copy through Write, so that a slow source does not use up the write deadline. HTTP/2 has
-		// no sendfile.
+		// no sendfile. The struct hides this method from io.Copy, which would call it again.
 		return io.Copy(struct{ io.Writer }{w}, r)
 	}
 	if w.status == 0 {

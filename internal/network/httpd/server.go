@@ -184,7 +184,7 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	switch {
 	case err == nil:
 		return nil
-	case graceCtx.Err() != nil && ctx.Err() == nil:
+	case graceCtx.Err() != nil && ctx.Err() == nil: // only closeAfter has passed, which is no error
 		return s.http.Close()
 	}
 	return errors.Join(fmt.Errorf("wait for HTTP requests to finish: %w", err), s.http.Close())

@@ -130,7 +130,7 @@ func (e *estimator) conclude(rate float64, isHarmed bool, now time.Time) {
 	}
 	switch {
 	case len(e.throttle.viewers) == 0, now.Sub(e.congestedAt) >= recentSpan:
-		e.lastSpeed = rate
+		e.lastSpeed = rate // nobody is throttled, or the congestion is new, so take the rate as it is
 	case rate >= minMatch*e.lastSpeed: // a lower rate may be the effect of throttling
 		e.lastSpeed += (rate - e.lastSpeed) * speedSmoothing
 	}
@@ -161,7 +161,8 @@ func (e *estimator) isFullAgain(t *timeline, a audience) bool {
 	// Once the speed has expired, a backlog alone confirms it only while viewers share peer to
 	// peer. Their mesh is too fragile to wait until viewers starve.
 	mayTest := e.speed() > 0 || slices.ContainsFunc(a, func(v *viewer) bool { return v.isSharing })
-	holdsBack := mayTest && total.backlogged == 1 || len(a.starved()) >= minStarved-1
+	wasAlwaysBacklogged := total.backlogged == 1 // data was waiting in 100% of the samples
+	holdsBack := mayTest && wasAlwaysBacklogged || len(a.starved()) >= minStarved-1
 	return isSameSpeed && holdsBack && a.sharesQueue(w)
 }
 

@@ -54,7 +54,7 @@ func (a audience) harm(now time.Time) harm {
 		}
 	}
 	// TCP shares a full queue unevenly, so only some of the witnesses in it may starve.
-	sharesQueue := 4*delayed >= 3*witnesses
+	sharesQueue := 4*delayed >= 3*witnesses // at least three quarters are delayed
 	starved := a.starved()
 	switch {
 	case a.contradicts(starved):
@@ -66,7 +66,7 @@ func (a audience) harm(now time.Time) harm {
 	case delayed == witnesses && witnesses >= minStarved && starvedInQueue > 0 && hasWeakerSign:
 		return likelyHarm // BBR may let one connection bear the whole shortage
 	case len(starved) >= minStarved && 3*len(starved) >= 2*witnesses:
-		return likelyHarm
+		return likelyHarm // two thirds of the witnesses starve, with or without a queue
 	}
 	return noHarm
 }
@@ -87,6 +87,8 @@ func (a audience) contradicts(victims audience) bool {
 	for _, v := range victims {
 		victimRate += v.recent.rate / float64(len(victims))
 	}
+	// Count the viewers who do well on at least 80% of the victims' mean rate. One such viewer for
+	// every three victims is too many.
 	undisturbed := 0
 	for _, v := range a {
 		if v.isUndisturbed() && v.recent.rate >= 0.8*victimRate {

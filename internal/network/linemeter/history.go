@@ -21,6 +21,7 @@ type timeline struct {
 
 // advance begins a sample, and returns the time since the previous one.
 func (t *timeline) advance(now time.Time) time.Duration {
+	// Sampling pauses while the line is unused. The cap keeps such a pause out of the rates.
 	elapsed := min(now.Sub(t.now), 2*maxInterval)
 	t.now = now
 	t.count++

@@ -57,7 +57,8 @@ func (m *Meter) sample(now time.Time) int {
 	for key, v := range m.viewers {
 		v.update(&m.timeline)
 		bytes := v.history[m.timeline.index(0)].bytes
-		sustained += v.allowance.sustain(bytes, int64(max(v.busy, 1))*policy.ViewerBitRate, elapsed)
+		players := int64(max(v.busy, 1)) // each connection with media counts as one player
+		sustained += v.allowance.sustain(bytes, players*policy.ViewerBitRate, elapsed)
 		switch {
 		case len(v.sockets) == 0 && v.hasLeft(now):
 			delete(m.viewers, key)
@@ -69,6 +70,8 @@ func (m *Meter) sample(now time.Time) int {
 
 	unwatched, unwatchedSustained := m.ledger.settle(policy.ViewerBitRate, now)
 	delivered := total.bytes + unwatched
+	// The ledger settles only once a second. Give the estimator this sample's share of the unwatched
+	// traffic at its recent rate, instead of a burst at each settlement.
 	total.bytes += m.ledger.expected(elapsed)
 	m.estimator.total[m.timeline.index(0)] = total
 	m.estimator.update(&m.timeline, watching, policy)
@@ -103,6 +106,8 @@ func (m *Meter) observe(sockets []*socket, now time.Time) (total observation) {
 			m.forget(s)
 			continue
 		}
+		// Subtract the bytes newly written to this socket from what the outputs report for its address.
+		// The ledger is then left with the traffic that passes no watched socket.
 		m.ledger.add(s.peer.Addr(), s.written-stats.Written, now)
 		o := s.observe(stats, now)
 		total.bytes += o.bytes
@@ -135,10 +140,11 @@ func (m *Meter) applyFavors() {
 // connection may send more than the known speed leaves for it. The media of witnesses, the viewers
 // who have played well, does not count, because their delay is what the test observes.
 func (m *Meter) isTest(s *socket, v *viewer) bool {
+	isUnlimited := s.maxRate == 0
 	if s.purpose == Bulk {
-		return s.maxRate == 0 || m.estimator.isRetesting
+		return isUnlimited || m.estimator.isRetesting
 	}
-	return s.maxRate == 0 && !v.isWitness()
+	return isUnlimited && !v.isWitness()
 }
 
 func (m *Meter) forget(s *socket) {
@@ -190,7 +196,7 @@ func (m *Meter) applyThrottle(sockets []*socket, p Policy) {
 			case limitsBulk && needsLimit(s) && !v.isFavored:
 				s.setMaxRate(bulkRate)
 			default:
-				s.setMaxRate(0)
+				s.setMaxRate(0) // no limit
 			}
 		}
 	}
@@ -200,7 +206,8 @@ func (m *Meter) publish(watching audience, p Policy, delivered, sustained int64)
 	e := &m.estimator
 	var surplus audience
 	if e.speed() > 0 {
-		surplus, _ = watching.surplus(e.speed(), 0, p.ViewerBitRate)
+		const reserve = 0 // set nothing aside for viewers who are catching up
+		surplus, _ = watching.surplus(e.speed(), reserve, p.ViewerBitRate)
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -40,7 +40,8 @@ type Purpose uint8
 const (
 	// Media is a viewer's own copy of a video.
 	Media Purpose = iota
-	// Shared is media for the mesh, which rations its traffic itself and is never throttled.
+	// Shared is media for the mesh, in which viewers share it peer to peer. The mesh rations its
+	// traffic itself and is never throttled.
 	Shared
 	// Bulk is a page or a download. It takes whatever is free, so its backlog means nothing.
 	Bulk
@@ -82,6 +83,8 @@ type socket struct {
 
 // readMarks applies the calls of Meter.Mark to the next sample. The caller holds Meter.mu.
 func (s *socket) readMarks() {
+	// A response counts for this sample even if it has already ended. One that is still in progress
+	// counts for the next sample too.
 	s.isMarked = s.wasMarked
 	s.wasMarked = s.marks > 0
 	switch {

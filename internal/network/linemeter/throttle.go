@@ -21,7 +21,8 @@ const (
 	minThrottleTime = 2 * recentSpan
 )
 
-// need returns the bit rate that a viewer would use on a free line apart from the mesh, given the stream's.
+// need returns the bit rate that a viewer would use if the line were not full. It excludes traffic
+// for the mesh, in which viewers share media peer to peer. The bitRate parameter is the stream's.
 func (v *viewer) need(bitRate int64) float64 {
 	rate := max(0, v.recent.rate-v.sharedRate)
 	switch {
@@ -107,7 +108,7 @@ func (t *throttle) start(a audience, speed float64, bitRate int64, now time.Time
 	if slices.ContainsFunc(surplus, func(v *viewer) bool { return !v.isThrottled }) {
 		t.since = now
 	}
-	t.stop()
+	t.stop() // release the previous set, which the new one replaces
 	t.viewers = surplus
 	for _, v := range t.viewers {
 		v.isThrottled = true
@@ -132,7 +133,7 @@ func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Tim
 	}
 	t.rest = max(0, throttledShare*speed-needed)
 	if a.reserve() > 0 {
-		t.rest = 0
+		t.rest = 0 // the viewers who are catching up get all that is left
 	}
 }
 

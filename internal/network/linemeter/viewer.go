@@ -74,6 +74,7 @@ func (v *viewer) beginSample(t *timeline) {
 	v.busy = 0
 	v.isSharing = false
 	v.hasOwnCopy = false
+	// sharedRate is a moving average. Let it decay here, before add includes the new bytes.
 	v.sharedRate *= 1 - min(1, t.durations[t.index(0)].Seconds()/recentSpan.Seconds())
 }
 
@@ -181,6 +182,8 @@ func (v *viewer) updateLag(t *timeline) {
 	}
 	w := t.latest(recentSpan)
 	elapsed := t.durations[t.index(0)]
+	// The lag grows by the part of this sample's time for which no media arrived, measured at the
+	// usual rate. It shrinks if more than usual arrived.
 	shortfall := 1 - w.rateAt(&v.history, 0)/v.usualRate
 	v.lag = max(0, v.lag+time.Duration(shortfall*float64(elapsed)))
 	if v.recent.backlogged < 0.5 && !v.history[t.index(0)].backlogged {

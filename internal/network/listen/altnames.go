@@ -64,8 +64,9 @@ func (a *localCA) wantedNames() (altNames, error) {
 		return altNames{}, fmt.Errorf("get hostname: %w", err)
 	}
 	n := altNames{dns: []string{"localhost"}}
-	if host, _, _ = strings.Cut(strings.ToLower(host), "."); checkHost(host+".local") == nil {
-		n.dns = append(n.dns, host+".local")
+	firstLabel, _, _ := strings.Cut(strings.ToLower(host), ".")
+	if localName := firstLabel + ".local"; checkHost(localName) == nil {
+		n.dns = append(n.dns, localName)
 	}
 	for _, h := range a.hosts {
 		if ip, err := netip.ParseAddr(h); err == nil {

@@ -138,6 +138,8 @@ func (a *localCA) loadStored(ca *x509.Certificate, wanted altNames) *tls.Certifi
 // name constraints. If the cluster cannot agree on a CA yet, loadCA returns a temporary, unshared
 // CA, because a browser warning is better than a node that does not start.
 func (a *localCA) loadCA() (_ *tls.Certificate, isShared bool, _ error) {
+	// Always create a CA as a candidate. sharedSecret stores it only if the cluster has none yet, and
+	// otherwise returns the existing one.
 	created, err := a.createCA()
 	if err != nil {
 		return nil, false, fmt.Errorf("create local CA: %w", err)
@@ -149,7 +151,7 @@ func (a *localCA) loadCA() (_ *tls.Certificate, isShared bool, _ error) {
 		text = created
 	}
 	isShared = err == nil
-	ca, err := tls.X509KeyPair([]byte(text), []byte(text))
+	ca, err := tls.X509KeyPair([]byte(text), []byte(text)) // text holds the certificate and the key
 	if err != nil {
 		return nil, false, fmt.Errorf("read local CA: %w", err)
 	}

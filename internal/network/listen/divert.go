@@ -75,14 +75,14 @@ func (c *conn) peek(ctx context.Context) []byte {
 		n, _, err = unix.Recvfrom(int(fd), b, unix.MSG_PEEK)
 		return err != unix.EAGAIN
 	})
-	return b[:max(n, 0)]
+	return b[:max(n, 0)] // n is -1 after an error
 }
 
 // interruptAfter sets an expired deadline when ctx ends. The returned function undoes that.
 func interruptAfter(ctx context.Context, setDeadline func(time.Time) error) (undo func()) {
 	done := make(chan struct{})
 	stop := context.AfterFunc(ctx, func() {
-		_ = setDeadline(time.Unix(1, 0))
+		_ = setDeadline(time.Unix(1, 0)) // any time in the past
 		close(done)
 	})
 	return func() {

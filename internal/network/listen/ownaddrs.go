@@ -24,6 +24,7 @@ func OwnAddrs() ([]net.Addr, error) {
 // SourceFor returns the address from which the kernel sends to remote, or the zero Addr if there is
 // no route. It sends nothing.
 func SourceFor(remote netip.Addr) netip.Addr {
+	// Connecting a UDP socket only looks up the route, so any port will do.
 	c, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(netip.AddrPortFrom(remote, 9)))
 	if err != nil {
 		return netip.Addr{}

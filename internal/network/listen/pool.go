@@ -52,13 +52,13 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	defer p.mu.Unlock()
 	owner := p.clients[network]
 	switch {
-	case p.maxIdlePerClient == 0:
+	case p.maxIdlePerClient == 0: // eviction is off
 		if p.openCount >= p.limit {
 			return nil, false
 		}
 	case owner != nil && owner.idleCount >= p.maxIdlePerClient:
 		victim = owner.longestIdle()
-	case p.openCount < p.limit:
+	case p.openCount < p.limit: // there is room
 	case p.byIdle[0].canEvict():
 		victim = p.byIdle[0].longestIdle()
 	case !p.reserveAdmits(owner):
@@ -67,6 +67,7 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 	if victim != nil {
 		p.removeLocked(victim)
 	}
+	// Look the client up again, because it is removed if the victim was its last connection.
 	if owner = p.clients[network]; owner == nil {
 		owner = &client{network: network}
 		p.clients[network] = owner

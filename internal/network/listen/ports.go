@@ -30,7 +30,8 @@ func TakePorts(dataDir string) (ports map[string]uint16) {
 	path := filepath.Join(dataDir, portsFile)
 	if text, err := os.ReadFile(path); err == nil {
 		// Errors do not matter, because the ports are only a preference.
-		_, _ = json.Unmarshal(text, &ports), os.Remove(path)
+		_ = json.Unmarshal(text, &ports)
+		_ = os.Remove(path)
 	}
 	return ports
 }

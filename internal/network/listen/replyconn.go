@@ -46,7 +46,7 @@ func (c *ReplyConn) ReadFromUDPAddrPort(b []byte) (int, netip.AddrPort, error) {
 	if err != nil {
 		return n, from, err
 	}
-	if oobn == 0 {
+	if oobn == 0 { // no control message, so the destination address is unknown
 		return n, from, nil
 	}
 	// Clear the interface index, so that replies follow the routing table as usual.

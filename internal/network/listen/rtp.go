@@ -25,9 +25,11 @@ func ListenRTP(address string) (rtp, rtcp *net.UDPConn, err error) {
 	// With port 0, the kernel may pick an odd port or one whose successor is taken, so try
 	// repeatedly. A fixed port is tried only once.
 	for range 100 {
-		if rtp, err = open("RTP", port+port%2); err != nil {
+		evenPort := port + port%2
+		if rtp, err = open("RTP", evenPort); err != nil {
 			return nil, nil, err
 		}
+		// This error remains if the port is odd. Otherwise the result of opening RTCP replaces it.
 		err = errors.New("listen for RTP: found no free pair of ports")
 		if got := rtp.LocalAddr().(*net.UDPAddr).Port; got%2 == 0 {
 			if rtcp, err = open("RTCP", got+1); err == nil {

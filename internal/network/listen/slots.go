@@ -37,7 +37,8 @@ func (c *SlotCounter) Take(addr net.Addr) (release func(), ok bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.used--
-		if c.byNetwork[from]--; c.byNetwork[from] == 0 {
+		c.byNetwork[from]--
+		if c.byNetwork[from] == 0 {
 			delete(c.byNetwork, from)
 		}
 	}), true

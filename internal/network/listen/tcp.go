@@ -56,10 +56,10 @@ func NewMetrics(reg prometheus.Registerer) *Metrics {
 type TCP struct {
 	inner net.Listener
 	pool  pool
-	held  chan *conn // see Divert
+	held  chan *conn // connections that Divert has accepted, and keeps for Accept
 
-	filter  atomic.Pointer[func(netip.Addr) bool] // see Refuse
-	observe atomic.Pointer[func(*net.TCPConn)]    // see Observe
+	filter  atomic.Pointer[func(netip.Addr) bool] // matches the clients to disconnect; set by Refuse
+	observe atomic.Pointer[func(*net.TCPConn)]    // called with each accepted connection; set by Observe
 
 	open                       prometheus.Gauge
 	accepted, refused, evicted prometheus.Counter

@@ -93,6 +93,7 @@ func (b *Balancer) Assign(a Assignment) string {
 	viewersPerCore, freeSlots := map[string]float64{}, map[string]int{}
 	for _, route := range routes {
 		pending := b.pending(route, now)
+		// The 1 is the viewer who is being assigned, so that among empty nodes, more cores win.
 		viewersPerCore[route.Node] = float64(route.Viewers+pending+1) / float64(max(1, route.Cores))
 		freeSlots[route.Node] = swarmSize - route.heldStream(a.Swarm).Viewers - pending
 	}
@@ -104,6 +105,8 @@ func (b *Balancer) Assign(a Assignment) string {
 			cmp.Compare(viewersPerCore[x.Node], viewersPerCore[y.Node]),
 		)
 	})
+	// A viewer whose node is online stays there, unless there is a reason to leave and the best node
+	// can take the viewer. Delivery.Mesh is the number of a node's viewers who share peer to peer.
 	if i := slices.IndexFunc(routes, func(route Route) bool { return route.Node == a.Current }); i >= 0 {
 		currentSwarm, bestSwarm := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
 		fitsOneSwarm := currentSwarm.Viewers+bestSwarm.Viewers <= swarmSize

@@ -173,7 +173,7 @@ func (b *Board) Run(ctx context.Context) error {
 
 // refresh samples and publishes this node's status, and refreshes the member list.
 func (b *Board) refresh(ctx context.Context) {
-	defer b.sumViewers()
+	defer b.sumViewers() // last, so that it sees the new status and members
 	status := b.sampleLocal()
 	b.local.Store(&status)
 	if b.o.Network != nil {

@@ -57,7 +57,7 @@ var cachedSubnets atomic.Pointer[recentSubnets]
 // InHall is like Subnets.InHall, for a recent result of ReadSubnets.
 func InHall(ip netip.Addr) bool {
 	if !IsPublic(ip) {
-		return Subnets{}.InHall(ip)
+		return Subnets{}.InHall(ip) // the subnets matter only for a public address
 	}
 	recent := cachedSubnets.Load()
 	if recent == nil || time.Since(recent.readAt).Abs() > subnetsTTL {

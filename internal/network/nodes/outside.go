@@ -7,15 +7,16 @@ func (b *Board) Outside(node, other string) (outside, known bool) {
 	if node == other {
 		return false, true
 	}
-	near, _ := b.statusOf(node)
-	far, _ := b.statusOf(other)
-	inbound, known := near.Connectivity.Neighbor(other)
-	outbound, _ := far.Connectivity.Neighbor(node)
+	nodeStatus, _ := b.statusOf(node)
+	otherStatus, _ := b.statusOf(other)
+	// Each of the two reports whether it sees the other one behind a NAT.
+	linkToOther, known := nodeStatus.Connectivity.Neighbor(other)
+	linkToNode, _ := otherStatus.Connectivity.Neighbor(node)
 	// A VPN hides the NAT. The node therefore also counts as outside if it was chosen as the
 	// cluster's only voter, and the round-trip time shows that the two are not on one local
 	// network.
-	isPublicServer := b.o.AtVenue != nil && b.o.AtVenue(other) && !b.o.AtVenue(node) && inbound.RTT >= rttStep
-	return (inbound.BehindNAT || isPublicServer) && !outbound.BehindNAT, known
+	isPublicServer := b.o.AtVenue != nil && b.o.AtVenue(other) && !b.o.AtVenue(node) && linkToOther.RTT >= rttStep
+	return (linkToOther.BehindNAT || isPublicServer) && !linkToNode.BehindNAT, known
 }
 
 // AcrossNAT reports whether this node is outside another's private network, or the reverse.

@@ -76,8 +76,9 @@ func (b *Board) Picture(ctx context.Context) (Picture, error) {
 			return Picture{}, err
 		}
 	}
+	// A standalone node has no Quorum function, and counts as its own leader and only voter.
 	p := Picture{Self: b.o.Self, Leader: b.o.Self, Quorum: true}
-	q := Quorum{Leader: b.o.Self, Servers: []Server{{b.o.Self, true}}}
+	q := Quorum{Leader: b.o.Self, Servers: []Server{{ID: b.o.Self, Voter: true}}}
 	if b.o.Quorum != nil {
 		q = b.o.Quorum()
 		p.Leader, p.Quorum, p.Generation, p.Commands = q.Leader, q.Reached, q.Generation, q.Commands
@@ -150,6 +151,7 @@ func (b *Board) collectStreams(all []Node) []Live {
 	}
 	lives := make([]Live, 0, len(byID))
 	for _, l := range byID {
+		// The stream's claim, which names its ingest node, overrides what the nodes have reported.
 		if b.o.Claim != nil {
 			if owner, shadow, ok := b.o.Claim(l.ID); ok {
 				l.Owner, l.Shadow = owner, shadow

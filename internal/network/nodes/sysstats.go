@@ -42,7 +42,7 @@ func (st systemStats) load() float64 {
 	if err != nil {
 		return 0
 	}
-	if !(n >= 0) || math.IsInf(n, 0) || st.cores < 1 {
+	if !(n >= 0) || math.IsInf(n, 0) || st.cores < 1 { // the first test also rejects NaN
 		return 0
 	}
 	return n / float64(st.cores)
@@ -82,7 +82,7 @@ func (st systemStats) temperature() float64 {
 		if err != nil {
 			continue
 		}
-		if n <= -50_000 || n >= 200_000 {
+		if n <= -50_000 || n >= 200_000 { // in thousandths of a degree
 			continue
 		}
 		if t := float64(n) / 1000; !(t <= hottest) { // also true while hottest is NaN

@@ -64,7 +64,8 @@ func (b *Board) Topology() (all []Vertex, ok bool) {
 		}
 		v := Vertex{ID: m.ID, Site: m.Site, Draining: m.Draining}
 		if s, ok := b.statusOf(m.ID); ok && b.alive(m.ID) {
-			if v.Connectivity = s.Connectivity; v.Connectivity == nil {
+			v.Connectivity = s.Connectivity
+			if v.Connectivity == nil {
 				return nil, false
 			}
 		}
@@ -81,7 +82,7 @@ func (b *Board) sampleConnectivity() *Connectivity {
 	c := &Connectivity{}
 	if b.o.Bandwidth != nil {
 		c.Uplink, c.Ingest = b.o.Bandwidth()
-		c.Ingest = (c.Ingest + ingestStep - 1) / ingestStep * ingestStep
+		c.Ingest = (c.Ingest + ingestStep - 1) / ingestStep * ingestStep // round up
 	}
 	members := map[string]Member{}
 	for _, m := range *b.members.Load() {
@@ -151,7 +152,7 @@ func (e *encoder) connectivity(c *Connectivity, availableBytes int) {
 		}
 		e.field = binary.AppendUvarint(append(e.field, n.Key...), value)
 	}
-	const header = 3
+	const header = 3 // bytes for the field's number and length
 	if header+len(e.field) <= availableBytes {
 		e.bytes(fieldConnectivity, e.field)
 	}

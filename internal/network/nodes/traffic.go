@@ -28,6 +28,7 @@ func (b *Board) sampleTraffic(s *SoftState) *Traffic {
 		return nil
 	}
 	ingest, sentBytes := b.o.Traffic()
+	// The rate type measures links between nodes, so pass the bytes sent to viewers as a Link.
 	b.sent.sample(&Link{SentBytes: sentBytes}, b.now())
 	t := &Traffic{Ingest: ingest}
 	if s.Viewers > 0 {

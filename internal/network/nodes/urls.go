@@ -143,7 +143,7 @@ func httpAddresses(m *Member, s *SoftState) (all []netip.AddrPort) {
 		return nil
 	case s.HTTPAddr.Is4():
 		return []netip.AddrPort{netip.AddrPortFrom(s.HTTPAddr, s.HTTPPort)}
-	case s.HTTPAddr.IsValid():
+	case s.HTTPAddr.IsValid(): // HTTP is bound to an IPv6 address
 		return nil
 	}
 	for _, text := range m.Addresses {
@@ -155,7 +155,8 @@ func httpAddresses(m *Member, s *SoftState) (all []netip.AddrPort) {
 }
 
 // URLsFor returns every node URL that the player on the requested page might need. It includes
-// offline nodes, which may come back while the page is open.
+// offline nodes, which may come back while the page is open. With only one node, the player has no
+// other node to switch to, so the result is empty.
 func (b *Board) URLsFor(r *http.Request) (urls []string) {
 	routes, viewer := b.Routes(), ViewerOf(r)
 	for _, route := range routes {

@@ -53,7 +53,9 @@ func (c viewerCounts) add(count RemoteViewerCount) {
 // Watching returns a video's total viewer count, given the count on this node. It does no I/O.
 func (b *Board) Watching(video string, local int) int {
 	entry := (*b.remoteViewers.Load())[video]
-	if !entry.expiresAt.IsZero() {
+	hasOriginTotal := !entry.expiresAt.IsZero()
+	if hasOriginTotal {
+		// The origin's total already includes this instance's viewers, but may lag behind them.
 		return max(entry.originTotal, local)
 	}
 	return local + entry.viewers

@@ -61,7 +61,7 @@ func RunTCP(ctx context.Context, internal, external uint16, report func(Mapping)
 }
 
 func run(ctx context.Context, p protocol, port, external uint16, report func(Mapping)) {
-	var granter router
+	var granter router // the protocol that last granted the port, or nil
 	for backoff := (retry.Backoff{Min: minRetryDelay, Max: renewInterval}); ctx.Err() == nil; {
 		r, m := request(ctx, p, granter, port, external)
 		delay := backoff.Next()
@@ -119,6 +119,7 @@ func DefaultGateway() (netip.Addr, error) {
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("find the router: %w", err)
 	}
+	// Keep only the default routes, which have a zero mask and a gateway.
 	routes = slices.DeleteFunc(routes, func(r procfs.NetRouteLine) bool { return r.Mask != 0 || r.Gateway == 0 })
 	if len(routes) == 0 {
 		return netip.Addr{}, errors.New("this machine has no IPv4 router")

@@ -92,7 +92,7 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 		}, nil)
 		fault, ok := errors.AsType[*soap.SOAPFaultError](err)
 		if !ok {
-			break
+			break // success, or a failure other than a refusal by the router
 		}
 		detail := fault.Detail.UPnPError
 		err = refusalError{fmt.Errorf("error %d (%s)", detail.Errorcode, detail.ErrorDescription)}
@@ -135,7 +135,8 @@ func (r *upnpRouter) discover(ctx context.Context) (services []*goupnp.Service, 
 	defer socket.Close()
 	searchCtx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	answers, err := ssdp.RawSearch(searchCtx, socket, ssdp.UPNPRootDevice, 2)
+	const searchPackets = 2 // UDP packets can be lost
+	answers, err := ssdp.RawSearch(searchCtx, socket, ssdp.UPNPRootDevice, searchPackets)
 	for _, answer := range answers {
 		if root, err := r.describe(ctx, answer.Header.Get("Location")); err == nil {
 			root.Device.VisitServices(func(s *goupnp.Service) {

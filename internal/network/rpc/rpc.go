@@ -154,7 +154,8 @@ func (c *Conn) Receive(message any) error {
 func (c *Conn) readLine() (line []byte, _ error) {
 	for {
 		part, err := c.r.ReadSlice('\n')
-		switch line = append(line, part...); {
+		line = append(line, part...)
+		switch {
 		case len(line) > c.service.MaxSize:
 			return nil, ErrTooLarge
 		case err == nil:

@@ -335,6 +335,7 @@ func (c *Client) Close() error {
 	var err error
 	c.closeOnce.Do(func() {
 		_ = c.conn.SetWriteDeadline(time.Now().Add(closeTimeout))
+		// The transaction IDs 6 and 7 follow those that open has used.
 		err = errors.Join(c.sendClosing("FCUnpublish", 6, nil, c.target.Key), c.sendClosing("deleteStream", 7, nil, float64(c.stream)))
 		if halfCloser, ok := c.conn.(netconn.HalfCloser); ok && err == nil {
 			err = halfCloser.CloseWrite()

@@ -86,9 +86,11 @@ func (w *writer) append(b []byte, m message) []byte {
 	for body := m.body; ; {
 		n := min(len(body), w.chunkSize)
 		b = append(b, body[:n]...)
-		if body = body[n:]; len(body) == 0 {
+		body = body[n:]
+		if len(body) == 0 {
 			return b
 		}
+		// Each further chunk has a header of format 3, which repeats none of the fields.
 		b = append(b, 3<<6|cs)
 		if shortTimestamp == extendedTimestamp && !w.shortType3 {
 			b = binary.BigEndian.AppendUint32(b, timestamp)

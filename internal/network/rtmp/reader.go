@@ -59,7 +59,8 @@ func (r *reader) next() (message, error) {
 			if len(m.body) < 4 {
 				return message{}, fmt.Errorf("%w: truncated Set Chunk Size message", ErrProtocol)
 			}
-			if r.chunkSize = int(binary.BigEndian.Uint32(m.body) & 0x7fffffff); r.chunkSize == 0 {
+			r.chunkSize = int(binary.BigEndian.Uint32(m.body) & 0x7fffffff) // the size has 31 bits
+			if r.chunkSize == 0 {
 				return message{}, fmt.Errorf("%w: chunk size 0", ErrProtocol)
 			}
 		}

@@ -57,7 +57,7 @@ func (m *monitor) run(ctx context.Context) {
 	for range retry.Poll(ctx, checkInterval) {
 		addresses, connected := m.Servers()
 		table := m.routes()
-		var preferred line
+		var preferred line // stays zero if the routes' own order is to apply
 		if len(addresses) > 0 && len(table.lines) > 0 {
 			m.report(table.active())
 			m.sawWired = m.sawWired || table.lines[0].metric < wifiMetric
@@ -67,7 +67,7 @@ func (m *monitor) run(ctx context.Context) {
 				preferred = l
 			}
 		} else if len(addresses) == 0 {
-			m.report(line{})
+			m.report(line{}) // without a public server, no line counts as a spare
 		}
 		if preferred.route != table.preferred {
 			m.prefer(ctx, preferred)

@@ -79,7 +79,8 @@ func (t *transfer) isHeld(class Class) bool {
 }
 
 func (t *transfer) Write(b []byte) (written int, err error) {
-	class, paced := Class(t.class.Load()), t.offered.Add(int64(len(b))) > freeBytes
+	class := Class(t.class.Load())
+	paced := t.offered.Add(int64(len(b))) > freeBytes
 	for written < len(b) && err == nil {
 		if t.isHeld(class) {
 			return written, ErrHeld

@@ -15,6 +15,8 @@ func (s *Scheduler) Wait(ctx context.Context, size int) error {
 		return nil
 	}
 	for !s.replaysHeld.Load() {
+		// The host has no line of its own, so pace the bytes on a line to another node. Each pass
+		// reserves some of them. Without such a line, there is no live media to yield to.
 		l := s.bestRemoteLine(time.Now())
 		if l == nil || size == 0 {
 			return nil

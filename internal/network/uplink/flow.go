@@ -148,6 +148,7 @@ func (f *Flow) settle(now time.Time) {
 		lag := max(1, now.Sub(newestChunk.producedAt)) // never 0, which leastLag uses for "none"
 		f.leastLag = min(lag, cmp.Or(f.leastLag, lag))
 		f.line.rtt.add(now.Sub(newestChunk.sentAt), now)
+		// Judge the line only by the lag beyond the allowed slack and the unavoidable round trip.
 		f.line.review(f, lag-f.Slack-f.line.rtt.least(), now)
 	}
 }

@@ -106,7 +106,7 @@ func (l *line) choose(capacity float64, now time.Time) (chosen []*quality) {
 	var lowest, others []*quality
 	for _, q := range l.videos(now) {
 		if slices.ContainsFunc(lowest, func(low *quality) bool { return low.flow.Stream == q.flow.Stream }) {
-			others = slices.Insert(others, 0, q)
+			others = slices.Insert(others, 0, q) // the videos come cheapest first, so this puts the best first
 		} else {
 			lowest = append(lowest, q)
 		}
@@ -157,6 +157,8 @@ func totalCost(qualities []*quality) (sum float64) {
 	return sum
 }
 
+// audioRate returns the rate of the main renditions' audio, which is never withheld. A flow's first
+// quality is the one for its Rendition.
 func (l *line) audioRate(now time.Time) (sum float64) {
 	for _, f := range l.flows {
 		if f.Rendition == media.Main && now.Sub(f.mediaAt) < idleTimeout {

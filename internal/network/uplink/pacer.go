@@ -48,6 +48,7 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 	if !slices.ContainsFunc(l.flows, func(f *Flow) bool { return now.Sub(f.mediaAt) < idleTimeout }) {
 		return size, 0
 	}
+	// A follower that has just connected gets its first repairs unpaced, unless video is withheld.
 	if class == Repair && size <= p.credit && now.Sub(p.creditedAt) < idleTimeout && !l.isLimited(now) {
 		p.credit -= size
 		return size, 0
@@ -93,6 +94,7 @@ func (l *line) adjustPace(now time.Time) {
 	}
 	var delay time.Duration
 	for _, f := range l.flows {
+		// A flow without an acknowledgement since the last adjustment is judged by its backlog.
 		delay = max(delay, cmp.Or(f.leastLag, f.backlog(now))-l.rtt.least())
 		f.leastLag = 0
 	}
@@ -105,6 +107,8 @@ func (l *line) adjustPace(now time.Time) {
 		p.rate, p.gain = maxPace, maxGain
 	case elapsed > idleTimeout:
 		p.rate, p.gain = startPace, maxGain
+	// The next two cases slow down from the rate in use, which may be far below p.rate. A use below
+	// startPace counts as startPace.
 	case delay > behindLag:
 		p.rate, p.gain = 0.5*min(p.rate, max(used, startPace)), 1
 	case delay > maxQueueDelay:

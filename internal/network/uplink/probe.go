@@ -43,7 +43,8 @@ func (p *probe) postpone(now time.Time) {
 }
 
 // Padding returns the number of meaningless bytes that the sender should write now, followed by a
-// call to Sent. It is 0 unless the flow's video is withheld.
+// call to Sent. It is 0 unless the flow's video is withheld. Padding also starts and finishes the
+// line's probes when they are due.
 func (f *Flow) Padding() int {
 	l, p := f.line, &f.line.probe
 	l.mu.Lock()
@@ -53,14 +54,15 @@ func (f *Flow) Padding() int {
 	}
 	now := time.Now()
 	onTime := f.backlog(now) < l.rtt.least()+behindLag
+	wasProbing := !p.endsAt.IsZero()
 	switch {
-	case p.endsAt.IsZero() && now.After(p.dueAt) && onTime && l.isLimited(now):
+	case !wasProbing && now.After(p.dueAt) && onTime && l.isLimited(now):
 		l.startProbe(now)
-	case !p.endsAt.IsZero() && now.After(p.endsAt):
+	case wasProbing && now.After(p.endsAt):
 		l.finishProbe(now)
 	}
 	if p.endsAt.IsZero() {
-		return 0
+		return 0 // no probe is running
 	}
 	// Add the bytes that the probe's rate has called for since the last call, up to behindLag's
 	// worth.
@@ -68,7 +70,8 @@ func (f *Flow) Padding() int {
 	// A line that has not improved must be able to deliver what is in flight within behindLag.
 	room := max(l.capacity, l.rate(time.Second, now)) * (l.rtt.least() + behindLag).Seconds()
 	for _, other := range l.flows {
-		room -= float64(other.sent - min(other.sent, other.acked))
+		inFlight := other.sent - min(other.sent, other.acked) // an acknowledgement may precede Sent
+		room -= float64(inFlight)
 	}
 	return int(max(0, min(p.owed, room, maxPadding)))
 }

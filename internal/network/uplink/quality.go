@@ -75,6 +75,7 @@ func (f *Flow) Admit(id media.RenditionID, c *media.Chunk, isVideo bool, produce
 		q.dropping = q.withheld || tooOld
 		dropsGroup = q.dropping
 	case !q.dropping:
+		// Within a keyframe group, a withheld quality continues until the group is too far behind.
 		q.dropping = tooOld || q.withheld && max(age, f.backlog(now)) > f.Slack+finishLag
 		dropsGroup = q.dropping
 	}

@@ -39,6 +39,7 @@ func (s *Scheduler) Watch(d *net.Dialer) *net.Dialer {
 // forgetClosedSockets stops watching the sockets that have been closed.
 func (s *Scheduler) forgetClosedSockets() {
 	for c := range s.sockets.Range {
+		// Control fails only for a closed socket, so an empty function serves as the test.
 		err := c.(syscall.RawConn).Control(func(uintptr) {})
 		if err != nil {
 			s.sockets.Delete(c)
@@ -122,13 +123,13 @@ func (b *Background) record(isLive, queued bool, now time.Time) {
 	switch {
 	case !isLive:
 		p.rate = 0
-	case p.rate == 0 || elapsed > idleTimeout:
+	case p.rate == 0 || elapsed > idleTimeout: // a stream or an upload has just begun, so start slowly
 		p.rate, p.gain = 2*minPace, 1
 	case elapsed < adjustInterval:
 		return
-	case !b.drained:
+	case !b.drained: // every sample has found a queue
 		p.rate, p.gain = max(0.7*p.rate, minPace), 1
-	case p.used/elapsed.Seconds() > p.rate/2:
+	case p.used/elapsed.Seconds() > p.rate/2: // the uploads use most of the rate
 		p.speedUp(maxBackgroundGain)
 	}
 	p.used, p.adjustedAt, b.drained = 0, now, false

@@ -100,10 +100,11 @@ func (s *Scheduler) Open(o FlowOptions) *Flow {
 	l := cmp.Or(s.lines[o.Node], &line{})
 	s.lines[o.Node] = l
 	f := &Flow{FlowOptions: o, scheduler: s, line: l, wake: make(chan struct{}, 1)}
-	f.quality(o.Rendition)
+	f.quality(o.Rendition) // creates the flow's first quality
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.flows = append(slices.DeleteFunc(l.flows, func(old *Flow) bool { return old.FlowOptions == o }), f)
+	// Let the first repairs pass unpaced, because the new follower's viewers are waiting for them.
 	l.pacer.credit, l.pacer.creditedAt = startCredit, time.Now()
 	return f
 }

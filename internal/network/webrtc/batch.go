@@ -98,6 +98,7 @@ func (b *batcher) flush() {
 // send treats an error as packet loss.
 func (b *batcher) send(complete *batch, to netip.AddrPort) {
 	defer b.unused.Put(complete)
+	// Send several packets in one call. If there is only one, or the call fails, send them singly.
 	if len(complete.data) > complete.packetSize && b.conn.WriteSegments(complete.data, complete.packetSize, to) == nil {
 		return
 	}

@@ -53,7 +53,7 @@ type binding struct{ server, mapped netip.AddrPort }
 // Lookup asks STUN servers for the port's external address. It returns the first answer and the
 // server that sent it, or false after two seconds.
 func (p *Port) Lookup(ctx context.Context, servers []netip.AddrPort) (external, server netip.AddrPort, ok bool) {
-	b, ok := p.query(ctx, servers, nil)
+	b, ok := p.query(ctx, servers, nil) // one request, without attributes
 	return b.mapped, b.server, ok
 }
 

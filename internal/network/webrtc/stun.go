@@ -60,7 +60,7 @@ func (c *stunConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 		router, source := c.router(), from.Addr().Unmap()
 		router.NoteSTUN(source)
 		switch response := bindingResponse(b[:n], from); {
-		case response == nil:
+		case response == nil: // another STUN message, such as a connectivity check, which pion handles
 			return n, from, nil
 		case router.HidesClient(source):
 			// Send nothing. The router has replaced the client's address with its own private one,
