@@ -15,6 +15,9 @@ import (
 const (
 	// maxLateness is how far behind its stream a job's delivery may be.
 	maxLateness = 5 * time.Second
+	// maxStartTime is how long a job may take to start. It ends just before the result would count as
+	// unchecked, which gives less useful advice.
+	maxStartTime = 17 * time.Second
 	// A job is unstable if it has failed twice within dropInterval after it had worked. It counts as
 	// working again after dropMemory.
 	dropInterval = time.Minute
@@ -123,6 +126,8 @@ func (j *Job) result(p *Promise, hasMedia bool) health.Result {
 		return p.Failed.Broken(stream, status.Error)
 	case j.isUnstable():
 		return p.Failed.Broken(stream, "It keeps failing: "+j.dropError)
+	case status.State == Starting && time.Since(status.Since) > maxStartTime:
+		return p.Failed.Broken(stream, "It has not started.")
 	case status.State == Starting:
 		return health.Pending(stream)
 	case p.Delivers && silence > maxLateness:

@@ -29,6 +29,8 @@ func TestJobResult(t *testing.T) {
 		wantIdle bool
 	}{
 		{name: "starting", history: func(*Job) {}, want: health.Unknown},
+		{name: "never started", history: func(*Job) { time.Sleep(18 * time.Second) }, want: health.Bad, reason: "failed"},
+		{name: "recovered", history: func(j *Job) { j.Recovered(refused) }, want: health.Good},
 		{name: "refused", history: func(j *Job) { j.setStatus(Retrying, refused) }, want: health.Bad, reason: "failed"},
 		{name: "delivering", want: health.Good, history: func(j *Job) {
 			j.Running()
@@ -66,7 +68,7 @@ func TestJobResult(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				j := &Job{status: Status{State: Starting}}
+				j := &Job{status: Status{State: Starting, Since: time.Now()}}
 				tt.history(j)
 				if r := j.result(promise, !tt.noMedia); r.State != tt.want || r.Reason != tt.reason || r.Idle != tt.wantIdle {
 					t.Errorf("got %+v, want %s %q", r, tt.want, tt.reason)
