@@ -110,7 +110,7 @@ func sendGarbage(ctx context.Context, w io.Writer, random *rand.Rand) error {
 // reply (RTMP 1.0, section 5.2).
 func rtmpHandshake() []byte {
 	b := make([]byte, 1+2*1536)
-	b[0] = 3
+	b[0] = 3 // C0 is the RTMP version; C1 and C2 are 1,536 bytes each
 	return b
 }
 
@@ -130,6 +130,7 @@ func sendUnfinishedMessages(ctx context.Context, w io.Writer, _ *rand.Rand) erro
 		return err
 	}
 	body := make([]byte, size)
+	// Chunk stream 2 is for control messages, and 63 is the highest ID that fits in one byte.
 	for stream := byte(3); stream < 64; stream++ {
 		if _, err := w.Write(rtmpChunk(stream, video, 1<<24-1, body)); err != nil {
 			return err

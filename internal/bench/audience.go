@@ -61,6 +61,7 @@ func (b *bench) measureViewers(ctx context.Context, n *node, l live, viewers int
 	defer stopViewers()
 	start := time.Now()
 	for i := range viewers {
+		// Only an evenly spread sample of the viewers reads the send times embedded in the frames.
 		o := viewer.Options{
 			Addr:           n.http,
 			Playlist:       l.playlist(),
@@ -105,6 +106,7 @@ func (b *bench) measureWindow(ctx context.Context, pid int, c *viewer.Counters) 
 	err = sleep(ctx, b.opt.window)
 	server, load = serverSampler.Stop(), loadSampler.Stop()
 	c.Off()
+	// The report warns if unrelated programs were busy during any measurement, so keep the peak.
 	b.report.otherCPU = max(b.report.otherCPU, server.OtherCPU)
 	return server, load, err
 }

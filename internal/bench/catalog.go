@@ -61,10 +61,12 @@ func (c *testCluster) measureRejoin(ctx context.Context) error {
 		return err
 	}
 	elapsed, otherCPU := time.Since(start), stopOtherCPU()
+	// Make the new node a voter, so that the cluster has three voters again for measureSnapshot.
 	if err := c.promoteAll(ctx); err != nil {
 		return err
 	}
-	// "shelf" is the name of this benchmark in the -sections flag.
+	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
+	// "shelf" is this benchmark's section name in the -sections flag.
 	return c.b.report.add(
 		figure{
 			"shelf", "recovery time of a wiped node", joined.Seconds(), "s", 10,
@@ -110,6 +112,7 @@ func (c *testCluster) measureSnapshot(ctx context.Context) error {
 			}
 		})
 	}
+	// While the writers run, poll the leader's log until it shows a completed snapshot.
 	var snapshots []timeSpan
 	for writeCtx.Err() == nil && len(snapshots) == 0 {
 		_ = sleep(writeCtx, time.Second)
@@ -186,8 +189,8 @@ func readSnapshotSpans(path string, since time.Time) (spans []timeSpan, err erro
 			return nil, fmt.Errorf("read the node's log: %w", err)
 		case isStart:
 			start = at.Add(-snapshotLead)
-		case start.After(since):
-			// log times are truncated to milliseconds
+		case start.After(since): // the line reports the end of a snapshot that is recent enough
+			// The log truncates times to milliseconds, so the real end may be up to 1 ms later.
 			spans = append(spans, timeSpan{start, at.Add(time.Millisecond)})
 		}
 	}

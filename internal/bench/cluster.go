@@ -47,6 +47,7 @@ func (b *bench) withCluster(ctx context.Context, s clusterSpec, f func(*testClus
 			}
 		}
 	}()
+	// The first node founds the cluster instead of joining it, so it needs no role.
 	if err := c.add(ctx, nodeSpec{streamCount: s.streamCount, prepare: s.prepare, args: s.args}, ""); err != nil {
 		return err
 	}
@@ -85,6 +86,8 @@ func (c *testCluster) join(ctx context.Context, n *node, role string) error {
 	if err != nil {
 		return err
 	}
+	// Joining makes the node listen anew and rewrite its addresses file. Remember the old content,
+	// so that awaitListening can tell when that has happened.
 	before := n.addresses()
 	if err := n.control().Join(ctx, control.JoinRequest{Token: token.Token, Addresses: []string{c.nodes[0].cluster}}); err != nil {
 		return err
@@ -148,7 +151,8 @@ func (c *testCluster) leader(ctx context.Context) (index int, err error) {
 func (c *testCluster) awaitSameState(ctx context.Context) error {
 	return await(ctx, time.Minute, "the states are equal", func(ctx context.Context) error {
 		var statuses []control.Status
-		// compare indexes first, because hashing reads the whole state
+		// The first pass compares only the applied log indexes. The second also requests a
+		// checksum, which is slow because each node reads its whole state.
 		for _, hash := range []bool{false, true} {
 			statuses = statuses[:0]
 			for _, n := range c.nodes {

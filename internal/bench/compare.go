@@ -39,6 +39,8 @@ func (c comparison) ratios() []float64 {
 // verdict returns "ok", "regression" or "inconclusive". It reports a regression only if every round
 // agrees on the direction, because other load on the machine can distort single rounds.
 func (c comparison) verdict() string {
+	// The ratios are sorted, so ratios[0] > 1 means that the current binary was worse in every
+	// round.
 	switch ratios := c.ratios(); {
 	case median(ratios) <= maxRatio:
 		return "ok"
@@ -84,6 +86,7 @@ func (b *bench) compare(ctx context.Context, out io.Writer) error {
 	return writeComparison(out, rows)
 }
 
+// baselineBinary returns the path from -baseline-bin, or else builds the -baseline revision.
 func (b *bench) baselineBinary(ctx context.Context) (string, error) {
 	if b.opt.baselineBin != "" {
 		return b.opt.baselineBin, nil

@@ -49,8 +49,8 @@ func (b *bench) edge(ctx context.Context) error {
 	defer stop()
 
 	var shoal, nginx edgeResult
-	var idle proc.Usage
-	var copies float64
+	var idle proc.Usage // what the nodes use without viewers
+	var copies float64  // how many times the origin sent each segment, on average
 	// The first nginx is the origin, which serves the files that ffmpeg writes. The second is the
 	// proxy cache with which the nodes are compared.
 	err = b.withCluster(ctx, clusterSpec{roles: []string{"media", "media"}, pinned: true}, func(c *testCluster) error {
@@ -87,6 +87,7 @@ func (b *bench) edge(ctx context.Context) error {
 	// Subtract the CPU time that the nodes would have used without any viewers.
 	marginal := shoal
 	marginal.CPU -= time.Duration(idle.Cores() * float64(shoal.Wall))
+	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	return b.report.add(
 		figure{
 			"edge", "copies of each segment sent by the origin", copies, "times", 1.1,
@@ -198,6 +199,8 @@ func (b *bench) watchHLS(ctx context.Context, addrs []string, pids []int, dir st
 			}
 		})
 	}
+	// Wait until all viewers have joined and begun to fetch segments. If a viewer fails, the sleeps
+	// end early, and its error is returned as the context's cause.
 	_ = sleep(ctx, 2*edgeSegment)
 	stop, before := sampleAll(pids), received.Load()
 	_ = sleep(ctx, b.opt.window)

@@ -41,6 +41,8 @@ func (b *bench) failover(ctx context.Context) error {
 			elapsed = append(elapsed, ms/1000)
 		}
 		note := fmt.Sprintf("%d rounds of SIGKILL, over HTTP through a surviving node", leaderKills)
+		// A figure's fields are its section, name, value, unit, upper limit and note. "lost" is
+		// this benchmark's section name in the -sections flag.
 		if err := b.report.add(
 			figure{"lost", "leader killed to next write acknowledged, p50", quantile(elapsed, 0.5), "s", 1.5, note},
 			figure{"lost", "leader killed to next write acknowledged, max", slices.Max(elapsed), "s", 3, formatValues("rounds", elapsed)},
@@ -111,13 +113,13 @@ func (c *testCluster) restart(ctx context.Context, i int, clients []*client) err
 // killIngestNode kills a stream's ingest node and moves the encoder to another. It returns the
 // longest media gap, in seconds, on each of the two surviving nodes.
 func (c *testCluster) killIngestNode(ctx context.Context, round int, clip *encoder.Clip) (stalls []float64, err error) {
-	ingestIndex, err := c.leader(ctx)
+	leaderIndex, err := c.leader(ctx)
 	if err != nil {
 		return nil, err
 	}
-	// Kill a follower in even rounds, and the leader in odd rounds (three steps from the leader,
-	// with three nodes).
-	ingestIndex = (ingestIndex + 1 + round%2) % len(c.nodes)
+	// Kill a follower in even rounds, and the leader in odd rounds. An even round takes the node
+	// after the leader. An odd round goes three nodes on, which among three is the leader itself.
+	ingestIndex := (leaderIndex + 1 + round%2) % len(c.nodes)
 	if round%2 == 1 {
 		ingestIndex = (ingestIndex + 1) % len(c.nodes)
 	}

@@ -37,7 +37,7 @@ func (b *bench) fediverse(ctx context.Context) error {
 	}
 	defer p.stop()
 	s := nodeSpec{
-		streamCount: 1 + repetitions,
+		streamCount: 1 + repetitions, // one for measureDelivery, and the rest for notifyLatency
 		prepare:     func(data string) error { return withState(ctx, data, b.storeRemoteVideos, catalog.Register) },
 		args:        []string{"--public-url", "https://" + publicHost, "--federation.private", "127.0.0.0/8", "--federation.roots", p.cert},
 	}
@@ -180,13 +180,15 @@ func (b *bench) notifyLatency(ctx context.Context, n *node, p *peers) error {
 			fmt.Sprintf("%d changes, max %s ms", len(delays), formatNumber(slices.Max(delays))),
 		}
 	}
-	// A start is announced once four segments of 2 s are listed.
+	// The target for a start is as high as 10 s, because the node announces a stream only once
+	// four segments of 2 s are listed.
 	return b.report.add(median("start", starts, 10_000), median("end", ends, 1000))
 }
 
 // measureVerification measures the CPU cost of receiving signed activities.
 func (b *bench) measureVerification(ctx context.Context, n *node, p *peers) error {
 	// Following also makes the node cache the peers' public keys.
+	// The first peer has been following since notifyLatency, so start with the second.
 	if err := p.follow(ctx, n, 1, len(p.hosts)); err != nil {
 		return err
 	}
@@ -225,6 +227,8 @@ func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err err
 	pub := b.publish(ctx, n, n.lives[0])
 	defer func() { err = errors.Join(err, pub.stop()) }()
 	update := activitypub.TypeUpdate + " https://" + publicHost + "/videos/watch/" + n.lives[0].id
+	// Wait until every follower has been told of this stream's start, so that the baseline is
+	// measured without deliveries.
 	if err := p.awaitDeliveries(ctx, update, len(p.hosts), deliveryTimeout); err != nil {
 		return err
 	}
@@ -247,6 +251,8 @@ func (b *bench) measureDelivery(ctx context.Context, n *node, p *peers) (err err
 	if len(me.Channels) == 0 {
 		return errors.New("root has no channel")
 	}
+	// Each new stream is announced to every host. Create enough streams to reach the -deliveries
+	// flag's total. Privacy 1 means public.
 	streamCount := max(b.opt.deliveries/len(p.hosts), 1)
 	announcePrefix := activitypub.TypeAnnounce + " "
 	before, start := p.delivered(announcePrefix), time.Now()

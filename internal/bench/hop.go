@@ -48,6 +48,7 @@ func (c *testCluster) measureRelayLatency(ctx context.Context) (err error) {
 		return err
 	}
 	observers.end()
+	// The first observer watches the ingest node. Compare each relay node's observer with it.
 	var lagsMs []float64
 	for _, o := range observers.observers[1:] {
 		lagsMs = append(lagsMs, o.lagBehind(observers.observers[0])...)
@@ -57,6 +58,7 @@ func (c *testCluster) measureRelayLatency(ctx context.Context) (err error) {
 	}
 	note := fmt.Sprintf("%d complete 210 ms parts fetched over HTTP from two relay nodes; other programs %.0f %%",
 		len(lagsMs), 100*otherCPU)
+	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	return b.report.add(
 		figure{"hop", "added relay latency, p50", quantile(lagsMs, 0.5), "ms", 10, note},
 		figure{"hop", "added relay latency, p99", quantile(lagsMs, 0.99), "ms", 60, fmt.Sprintf("max %.1f ms", slices.Max(lagsMs))})
@@ -77,6 +79,7 @@ func (c *testCluster) measureWriteLatency(ctx context.Context) (err error) {
 	if err != nil {
 		return err
 	}
+	// The first stream was used by measureRelayLatency, so publish the remaining ones.
 	sent, stop := publishAll(ctx, c.nodes, c.nodes[0].lives[1:], clip)
 	defer func() { err = errors.Join(err, stop()) }()
 	if err := sleep(ctx, settleDelay); err != nil {
@@ -114,5 +117,5 @@ func (c *testCluster) timeWrites(ctx context.Context, clients []*client) (elapse
 			return nil, 0, err
 		}
 	}
-	return elapsed, 0, nil
+	return elapsed, 0, nil // the deferred function sets otherCPU
 }

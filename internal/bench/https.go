@@ -69,6 +69,7 @@ func (b *bench) https(ctx context.Context) error {
 			return fmt.Errorf("cannot compare a saturated or failing run; lower -viewers: %s", s.note())
 		}
 	}
+	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	return b.report.add(figure{
 		"https", "CPU ratio of node to MediaMTX", shoal.server.Cores() / mediaMTX.server.Cores(), "times", 1.0 / 3,
 		"HTTP/2; same stream, certificate and viewers, one run",
@@ -110,6 +111,7 @@ func (b *bench) watchHTTPS(
 			if err := sleep(ctx, firstViewerDelay+time.Duration(i)*time.Second/joinRate); err != nil {
 				return err
 			}
+			// Only about timingViewers of the viewers read the send times embedded in the frames.
 			o := viewer.Options{
 				Addr:           n.https,
 				Playlist:       playlist,
@@ -119,6 +121,7 @@ func (b *bench) watchHTTPS(
 			return viewer.RunHTTPS(ctx, o, client, result.counts)
 		})
 	}
+	// This goroutine measures once all viewers have joined and warmed up, and then stops them.
 	group.Go(func() error {
 		defer end()
 		err := sleep(ctx, firstViewerDelay+time.Duration(viewers)*time.Second/joinRate+warmupDelay)

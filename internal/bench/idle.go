@@ -51,6 +51,8 @@ func (b *bench) idle(ctx context.Context) error {
 		if after.term != before.term {
 			note += fmt.Sprintf("; %d new Raft terms", after.term-before.term)
 		}
+		// A figure's fields are its section, name, value, unit, upper limit and note. zeroTarget
+		// stands for a limit of zero, because a plain 0 would mean no limit.
 		return b.report.add(
 			figure{"idle", "CPU of the busiest idle node", slices.Max(cpu), "% of a core", 1, formatValues("nodes", cpu)},
 			figure{"idle", "disk writes of three idle nodes", float64(after.writtenBytes - before.writtenBytes), "B", zeroTarget, note},
@@ -61,8 +63,9 @@ func (b *bench) idle(ctx context.Context) error {
 	})
 }
 
-// idlePeriod is how long files must stay unchanged before nodes count as idle. Nodes reread their
-// last writes within a minute, and with relatime that updates the access time once per change.
+// idlePeriod is how long files must stay unchanged before nodes count as idle. It is longer than a
+// minute, because nodes reread their last writes within that time. With the relatime mount option,
+// the first read after a change updates the file's access time, which is one more disk write.
 const idlePeriod = 80 * time.Second
 
 // awaitIdle waits for the writes caused by joining to end. New nodes register themselves, sometimes

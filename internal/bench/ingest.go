@@ -18,7 +18,7 @@ import (
 	"shoal/internal/sys/proc"
 )
 
-// ingestProtocol is a way to publish that both the node and its peer accept.
+// ingestProtocol is a way to publish that both the node and the server it is compared with accept.
 type ingestProtocol struct {
 	section string
 	// listener names the node's flag and its entry in addresses.json.
@@ -87,6 +87,8 @@ func (p ingestProtocol) compare(b *bench, ctx context.Context) (err error) {
 			fmt.Sprintf("%d streams from ffmpeg; peak RssAnon %.0f MB", b.opt.streams, mb(s.usage.AnonPeak)),
 		})
 	}
+	// If MediaMTX is installed, servers[1] runs the first of mediaMTXJobs, which does the node's
+	// work.
 	if len(servers) > 1 {
 		figures = append(figures, figure{
 			p.section, "CPU ratio of node to MediaMTX", shoal.usage.Cores() / servers[1].usage.Cores(), "times", 1,
@@ -147,6 +149,8 @@ func (p ingestProtocol) measure(ctx context.Context, b *bench, clip string, serv
 				_ = sleep(ctx, time.Second+time.Duration(i)*time.Second/time.Duration(streamCount))
 				args := []string{"-v", "error", "-nostdin", "-re", "-stream_loop", "-1", "-i", clip, "-c", "copy"}
 				out, err := exec.CommandContext(ctx, "ffmpeg", append(args, p.output(s.addr, streamKey(s.lives[i]))...)...).CombinedOutput()
+				// ffmpeg loops the clip forever, so any exit before the measurement ends is a
+				// failure.
 				if ctx.Err() != nil {
 					return nil
 				}

@@ -173,6 +173,7 @@ func run(ctx context.Context, args []string, out, errOut io.Writer) int {
 	}
 	badDuration := o.window <= 0 || o.idle <= 0 || o.streamDuration <= 0
 	badLoad := o.viewers < 0 || o.crowdViewers < 1 || o.streams < 1 || o.deliveries < 1 || o.rounds < 1
+	// The API benchmarks need at least one full page of 20 videos.
 	badSize := o.videos < 20 || o.indexed < 1 || o.peers < 1 || o.peers > 10_000
 	if fs.NArg() > 0 || badDuration || badLoad || badSize {
 		fmt.Fprintln(errOut, usage)

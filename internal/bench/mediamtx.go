@@ -35,6 +35,8 @@ func (b *bench) startMediaMTX(ctx context.Context, pemFile string, env ...string
 	if err := freeAddresses(&n.rtmp, &n.https); err != nil {
 		return nil, err
 	}
+	// The last argument turns TLS on. Without TLS, "unused" fills the place of the certificate's
+	// path.
 	config := fmt.Sprintf(mediaMTXConf, n.rtmp, n.https, cmp.Or(pemFile, "unused"), pemFile != "")
 	command := slices.Concat([]string{"env"}, env, []string{"mediamtx"})
 	return n, b.startServer(ctx, n, command, filepath.Join(b.dir, "mediamtx.yml"), config, n.rtmp, n.https)

@@ -127,6 +127,7 @@ func (b *bench) boot(ctx context.Context, n *node) error {
 		return err
 	}
 	start := time.Now()
+	// The addresses file was removed above, so its earlier content is "".
 	if err := n.awaitListening(ctx, "", nodeTimeout); err != nil {
 		return errors.Join(err, n.stop(), n.logTail())
 	}

@@ -37,12 +37,12 @@ func (o *partObserver) recordMarks(now time.Time, body []byte) {
 			newest = m.Sent
 		}
 	})
-	if first.IsZero() {
+	if first.IsZero() { // the body has no video frame
 		return
 	}
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	if !newest.After(o.newestSentAt) { // fetched again
+	if !newest.After(o.newestSentAt) { // no new frame, so the viewer fetched an old part again
 		return
 	}
 	if !o.lastArrival.IsZero() {

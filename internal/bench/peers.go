@@ -61,6 +61,7 @@ func newPeers(dir string, count int) (*peers, error) {
 	// The system chooses a port for the first peer, and the others use the same port.
 	port := "0"
 	for i := range count {
+		// Each peer gets its own loopback address, counting from 127.1.0.1 with 250 per subnet.
 		l, err := net.Listen("tcp", fmt.Sprintf("127.1.%d.%d:%s", i/250, 1+i%250, port))
 		if err != nil {
 			for _, l := range listeners {
@@ -139,11 +140,13 @@ func (p *peers) receive(text []byte, now time.Time) error {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.deliveries[a.Type+" "+a.Object.ID()]++
+	// For a video's Update, record how long after the change it first arrived. An Update for a
+	// running stream counts as its start, and is timed from its publication.
 	if v, ok := a.Object.Object.(*activitypub.Video); ok && a.Type == activitypub.TypeUpdate {
 		if _, known := p.updates[a.ID]; !known {
 			u := update{delay: now.Sub(v.Updated.Time)}
 			if v.IsLiveBroadcast && v.State == activitypub.StatePublished {
-				// Use Published here, because Updated changes with each new thumbnail.
+				// Updated would be too late here, because it changes with each new thumbnail.
 				u = update{delay: now.Sub(v.Published.Time), isStart: true}
 			}
 			p.updates[a.ID] = u
@@ -224,5 +227,6 @@ func (p *peers) follow(ctx context.Context, n *node, from, to int) error {
 			return err
 		}
 	}
+	// The count includes the peers before from, which earlier calls have made followers.
 	return p.awaitDeliveries(ctx, activitypub.TypeAccept+" ", to, time.Minute)
 }

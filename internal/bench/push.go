@@ -33,7 +33,8 @@ const (
 	// peerViewers is the largest audience for measuring MediaMTX, which saturates a core with only
 	// a few more viewers.
 	peerViewers = 150
-	// floorTarget limits what the viewers cost the node, relative to the floor.
+	// floorTarget limits what the viewers cost the node, relative to the floor. The floor is a
+	// minimal server that does nothing but write the same number of bytes to each viewer.
 	floorTarget = 1.9
 	// pushBaseline is the earlier release that serves as the baseline for WebTransport.
 	pushBaseline = "9f09750f"
@@ -107,6 +108,8 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	}
 	var cpu, idleCPU, floorCPU, ratios, peerCPU, peerRatios, arrival, memory []float64
 	var stalls int64
+	// delivered is the lowest fraction of the stream that viewers received in any measurement,
+	// and load is the load generator's highest share of a core. They show whether a run is valid.
 	delivered, load := 1.0, 0.0
 	for range min(pushRounds, r.opt.rounds) {
 		shoal, idle, err := r.measureNode(ctx, c)
@@ -115,6 +118,7 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 		}
 		cpu, idleCPU = append(cpu, 100*shoal.server.Cores()), append(idleCPU, 100*idle.Cores())
 		arrival = append(arrival, shoal.frameLatency.P95)
+		// This is the memory that each viewer adds, in KB.
 		memory = append(memory, 1000*mb(shoal.server.AnonPeak-idle.AnonMean)/float64(r.viewers))
 		stalls += shoal.counts.Stalls.Load()
 		delivered, load = min(delivered, r.delivered(shoal)), max(load, shoal.generator.Cores())
@@ -127,7 +131,7 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 			peerRatios = append(peerRatios, shoal.server.Cores()/peerResult.server.Cores())
 			delivered, load = min(delivered, r.delivered(peerResult)), max(load, peerResult.generator.Cores())
 		}
-		if c.floor == "" {
+		if c.floor == "" { // WebTransport has no floor server to compare with
 			continue
 		}
 		floor, err := r.measureFloor(ctx, c)
@@ -189,7 +193,8 @@ func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 		baselineRun.bench, baseline.opt.baseline = &baseline, pushBaseline
 		var err error
 		baseline.bin, err = baseline.baselineBinary(ctx)
-		return pushPeer{pushBaseline, 0.5, func(ctx context.Context) (*observation, error) {
+		// The target is at most half the CPU time of the earlier release.
+		return pushPeer{name: pushBaseline, target: 0.5, measure: func(ctx context.Context) (*observation, error) {
 			s, _, err := baselineRun.measureNode(ctx, c)
 			return s, err
 		}}, err
@@ -203,7 +208,7 @@ func (r *pushRun) peer(ctx context.Context, c pushCase) (pushPeer, error) {
 	}
 	return pushPeer{name: "MediaMTX's LL-HLS", measure: func(ctx context.Context) (*observation, error) {
 		pemFile, client := r.pemFile, r.client
-		if c.floor == "tcp" {
+		if c.floor == "tcp" { // this case is unencrypted, so MediaMTX serves plain HTTP too
 			pemFile, client = "", nil
 		}
 		n, err := r.startMediaMTX(ctx, pemFile, c.env...)

@@ -45,6 +45,8 @@ func (b *bench) stateWrites(ctx context.Context) error {
 		if termAfter != termBefore {
 			note += fmt.Sprintf("; %d new Raft terms", termAfter-termBefore)
 		}
+		// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
+		// "facts" is this benchmark's section name in the -sections flag.
 		return b.report.add(
 			figure{"facts", "log and state writes for a 24-hour stream", cost.perDay(b.opt.streamDuration) / 1e6, "MB", 8, note},
 			figure{"facts", "log and state writes per entry", cost.perEntry() / 1000, "KB", 0, "mean of sequential entries"})
@@ -107,6 +109,8 @@ func (c *testCluster) measureStreamWrites(ctx context.Context, clip *encoder.Cli
 		return cost, err
 	}
 	pub := publish(ctx, c.nodes[0], c.nodes[0].lives[0], clip)
+	// The first and last phases wait for thumbnailDelay, the time that a node needs to create a
+	// stream's thumbnail, so that delayed writes are counted too.
 	var errs [3]error
 	cost.begin, errs[0] = phase(thumbnailDelay)
 	cost.during, errs[1] = phase(c.b.opt.streamDuration)

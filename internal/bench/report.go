@@ -37,6 +37,7 @@ func (f figure) verdict() string {
 
 // formatNumber formats v with three significant digits, but keeps all digits before the point.
 func formatNumber(v float64) string {
+	// Add a decimal place for each power of ten by which v is below 100, up to four places.
 	digits := 0
 	for limit := 100.0; digits < 4 && v < limit && v > -limit; limit /= 10 {
 		digits++

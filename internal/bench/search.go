@@ -69,6 +69,7 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 	var allElapsed, cpu []float64
 	var figures []figure
 	var peakAnonMB float64
+	// The seed is fixed, so that every run sends the same queries.
 	words := newCorpus(rand.NewPCG(2, 0))
 	for _, class := range queryClasses {
 		var elapsed []float64
@@ -89,6 +90,7 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 		}
 		allElapsed, peakAnonMB = append(allElapsed, elapsed...), max(peakAnonMB, anon)
 		slices.Sort(elapsed)
+		// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 		note := fmt.Sprintf("median %s ms; mean total %d", formatNumber(quantile(elapsed, 0.5)), results/searchesPerClass)
 		figures = append(figures, figure{"search", "p95, " + class.name, quantile(elapsed, 0.95), "ms", 100, note})
 	}
@@ -113,6 +115,8 @@ func (b *bench) searchIndex(ctx context.Context) (err error) {
 // clock_getcpuclockid(3).
 func (n *node) cpuTime() time.Duration {
 	var t unix.Timespec
+	// Linux encodes a process's CPU clock as the inverted PID, followed by three bits for the kind
+	// of clock. Kind 2 is the scheduler's exact clock.
 	_ = unix.ClockGettime(int32(^n.pid<<3|2), &t)
 	return time.Duration(t.Nano())
 }

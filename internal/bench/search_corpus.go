@@ -36,6 +36,7 @@ func newCorpus(seed rand.Source) *corpus {
 // with one syllable per digit, so common words are short.
 func corpusWord(rank int) string {
 	var word []byte
+	// There are 14 consonants times 5 vowels. Adding 70 gives every word at least two syllables.
 	for n := rank + 70; n > 0; n /= 70 {
 		word = append(word, "bdfgklmnprstvz"[n%70/5], "aeiou"[n%5])
 	}
@@ -61,6 +62,8 @@ func (c *corpus) query(words, first, last int) string {
 	return "search=" + strings.Join(all, "+")
 }
 
+// video returns the nth video, with random metadata. Its date is between 2018 and 2026, about a
+// quarter of the descriptions are empty, and durations and views are log-normally distributed.
 func (c *corpus) video(host string, n int) *sepia.Video {
 	origin, id := "https://"+host, fmt.Sprintf("00000000-0000-4000-8000-%012d", n)
 	name := fmt.Sprintf("user%d", c.IntN(100))
@@ -129,7 +132,8 @@ func fillIndex(ctx context.Context, idx *index.Index, hosts []string, videos int
 		}
 		// These dates keep the node from crawling the instance.
 		instance.Finished, instance.NotBefore = time.Now(), time.Now().AddDate(100, 0, 0)
-		if err := errors.Join(idx.Put(ctx, instance.ID, sepia.Videos, 0, entries), idx.SaveProgress(ctx, instance)); err != nil {
+		const crawlPass = 0 // the number of the crawl that listed the entries
+		if err := errors.Join(idx.Put(ctx, instance.ID, sepia.Videos, crawlPass, entries), idx.SaveProgress(ctx, instance)); err != nil {
 			return err
 		}
 	}

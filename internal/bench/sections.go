@@ -41,6 +41,7 @@ func (b *bench) startup(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	err = b.report.add(figure{"start", "start-up time", startup, "ms", 300, fmt.Sprintf("median of %d", repetitions)})
 	if err != nil {
 		return err
@@ -75,7 +76,7 @@ func (b *bench) timeToFirstPart(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	middle := median(elapsed)
+	middle := median(elapsed) // also sorts elapsed, so its last value is the worst
 	return b.report.add(figure{
 		"first", "first keyframe sent to first part listed", middle, "ms", 400,
 		fmt.Sprintf("median of %d, worst %.0f ms; polled every 5 ms", repetitions, elapsed[len(elapsed)-1]),

@@ -62,6 +62,8 @@ func withState(ctx context.Context, data string, f func(context.Context, *cluste
 
 // installCatalog copies a catalog of videos, generated once per run, to a node's data directory.
 func (b *bench) installCatalog(ctx context.Context, data string) error {
+	// Build the catalog in another directory and rename it when it is complete, so that a failed
+	// attempt is never mistaken for the cached catalog.
 	cached := filepath.Join(b.dir, "shelf")
 	if _, err := os.Stat(cached); err != nil {
 		partial, err := os.MkdirTemp(b.dir, "half-a-shelf-")
@@ -181,6 +183,7 @@ func (b *bench) measureAPI(ctx context.Context, n *node) error {
 		return err
 	}
 	note := fmt.Sprintf("%d videos", b.opt.videos)
+	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	return b.report.add(
 		figure{"state", "list of 20, first page, median", median(firstPageMs), "ms", 10, note + ", over HTTP"},
 		figure{"state", "list of 20, 200 different pages, median", median(deepPageMs), "ms", 10, "offsets from 0 to 20,000"},

@@ -78,6 +78,7 @@ func (b *bench) unwatched(ctx context.Context) (err error) {
 			return errors.Join(fmt.Errorf("nginx-rtmp did not record and segment: %w", err), nginx.logTail())
 		}
 	}
+	// A figure's fields are its section, name, value, unit, upper limit (0 for none) and note.
 	return b.report.add(
 		figure{
 			"unwatched", "CPU, node", 100 * shoal.usage.Cores(), "% of a core", 0,

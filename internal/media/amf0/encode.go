@@ -38,14 +38,14 @@ func appendValue(b []byte, v any) []byte {
 		b = binary.BigEndian.AppendUint32(append(b, markerStrictArray), uint32(len(v)))
 		return Append(b, v...)
 	case Date:
-		return append(appendNumber(append(b, markerDate), float64(v)), 0, 0)
+		return append(appendNumber(append(b, markerDate), float64(v)), 0, 0) // the zeros are the time zone
 	}
 	return append(b, markerNull)
 }
 
 func appendMembers(b []byte, members []Member) []byte {
 	for _, m := range members {
-		if m.Name == "" { // an empty name is the end of an object
+		if m.Name == "" { // skip it, because a reader would take an empty name for the object's end
 			continue
 		}
 		b = appendValue(appendText(b, m.Name), m.Value)

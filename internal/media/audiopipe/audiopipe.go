@@ -99,7 +99,8 @@ func (f *Framer) opusHeader(channels int) []byte {
 }
 
 func (f *Framer) appendPage(b []byte, flags byte, packet []byte) []byte {
-	b = append(b, ogg.NewPage(flags, 1, f.sequence, f.granule, packet)...)
+	const serial = 1 // identifies the logical Ogg stream, of which there is only one
+	b = append(b, ogg.NewPage(flags, serial, f.sequence, f.granule, packet)...)
 	f.sequence++
 	return b
 }

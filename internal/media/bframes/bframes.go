@@ -33,6 +33,7 @@ func CompositionOffset(chunk []byte) int64 {
 		return 0
 	}
 	u32 := binary.BigEndian.Uint32
+	// A chunk starts with its moof box, and every box starts with its size and then its name.
 	moofSize := int64(u32(chunk))
 	if moofSize < trunSize || moofSize > int64(len(chunk)) {
 		return 0
@@ -41,5 +42,6 @@ func CompositionOffset(chunk []byte) int64 {
 	if string(trun[4:8]) != "trun" || u32(trun[8:])&trunOffset == 0 {
 		return 0
 	}
+	// The offset is the trun's last field, and is signed.
 	return int64(int32(u32(trun[trunSize-4:])))
 }

@@ -62,6 +62,7 @@ func Convert(text []byte, lang string) ([]byte, error) {
 // cannot correct.
 func ConvertLenient(text []byte) ([]byte, error) {
 	vtt, err := convert(text, "en")
+	// If convert found usable cues, its error concerns only invalid lines, and is ignored.
 	if vtt == nil {
 		return nil, err
 	}
@@ -71,6 +72,7 @@ func ConvertLenient(text []byte) ([]byte, error) {
 // convert returns the usable cues as WebVTT, or nil if there are none. It also returns the first
 // error, so both results can be non-nil.
 func convert(text []byte, lang string) ([]byte, error) {
+	// Lines may end in LF, CR or both, so count whichever character is more frequent.
 	lineCount := max(bytes.Count(text, []byte("\n")), bytes.Count(text, []byte("\r")))
 	if len(text) > MaxFileSize || lineCount > maxLines {
 		return nil, errTooLarge

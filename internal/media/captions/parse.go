@@ -133,6 +133,7 @@ func parseTiming(line string) *cue {
 	if m == nil {
 		return nil
 	}
+	// Groups 1 to 4 are the start, 5 to 8 the end, and 9 is the rest of the line.
 	settings := slices.DeleteFunc(strings.Fields(m[9]), func(s string) bool { return !cueSetting.MatchString(s) })
 	return &cue{start: parseTimestamp(m[1:5]), end: parseTimestamp(m[5:9]), settings: settings}
 }
@@ -140,7 +141,9 @@ func parseTiming(line string) *cue {
 // parseTimestamp converts the four groups that the timestamp pattern captures.
 func parseTimestamp(m []string) (d time.Duration) {
 	millis := strings.TrimLeft(m[3], ".,: ")
-	if millis != "1000" { // written by programs that round 999.5 ms up without carrying
+	// Pad or cut the fraction to three digits. "1000" is kept as a whole second, because some
+	// programs round 999.5 ms up without carrying into the seconds.
+	if millis != "1000" {
 		millis = (millis + "000")[:3]
 	}
 	units := []time.Duration{time.Hour, time.Minute, time.Second, time.Millisecond}

@@ -34,6 +34,7 @@ func ParseSegment(text string) (s Segment, ok bool) {
 func (s Segment) Cut(vtt []byte) []byte {
 	const ticksPerMillisecond, wrap = 90, 1 << 33 // MPEG-2 timestamps
 	ticks := s.Timestamp.Milliseconds() * ticksPerMillisecond % wrap
+	// Clamp all times to the segment. Cues outside it then have no duration, and Remap drops them.
 	kept := Remap(vtt, func(t time.Duration) time.Duration { return min(max(t, s.Start), s.End) })
 	cues := strings.TrimLeft(string(kept[len("WEBVTT"):]), "\n")
 	return fmt.Appendf(nil, "WEBVTT\nX-TIMESTAMP-MAP=MPEGTS:%d,LOCAL:%s\n\n%s", ticks, formatTimestamp(s.Start), cues)

@@ -47,6 +47,8 @@ func DropLiveAcross(vtt []byte, cuts ...time.Duration) []byte {
 		header, _, _ := strings.Cut(block, "\n")
 		c := parseTiming(header)
 		return c != nil && slices.ContainsFunc(cuts, func(cut time.Duration) bool {
+			// Cue times are whole milliseconds, so compare the start at that precision. A cue that
+			// starts in the same millisecond as the cut does not span it.
 			return c.start < cut.Truncate(time.Millisecond) && cut < c.end
 		})
 	})

@@ -83,6 +83,8 @@ func similarity(old, next []word) float64 {
 	best := len(letters)
 	for _, w := range next {
 		for _, r := range w.plain {
+			// Update the row of the Levenshtein table in place. diagonal is the previous row's
+			// value one column to the left, and becomes the cost of pairing the two letters.
 			diagonal := distances[0]
 			distances[0]++
 			for i, letter := range letters {

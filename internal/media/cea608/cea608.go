@@ -83,9 +83,9 @@ func (d *Decoder) Decode(pairs []byte, at time.Duration) []Piece {
 					d.write(basic[c-0x20])
 				}
 			}
-		case previous != [2]byte{a, b} && b >= 0x20: // control codes are normally sent twice
+		case previous != [2]byte{a, b} && b >= 0x20: // control codes are normally sent twice; ignore the repeat
 			d.lastControl = [2]byte{a, b}
-			d.otherChannel = a&0x08 != 0
+			d.otherChannel = a&0x08 != 0 // this bit selects channel CC2
 			if !d.otherChannel {
 				d.control(a, b)
 			}
@@ -118,8 +118,9 @@ func (d *Decoder) control(a, b byte) {
 	switch {
 	case b >= 0x40: // a preamble address code, which moves the cursor
 		isIndented := b&0x10 != 0 && b&0x0e != 0
-		d.moveTo(preambleRows[a&7<<1|b>>5&1], isIndented)
-	case a == 0x11 && b >= 0x30:
+		rowBits := a&7<<1 | b>>5&1 // three bits from the first byte, and one from the second
+		d.moveTo(preambleRows[rowBits], isIndented)
+	case a == 0x11 && b >= 0x30: // a special character
 		d.write(special[b-0x30])
 	case a == 0x11, a == 0x17 && b <= 0x23: // a change of style or a tab
 		d.write(' ')
@@ -196,7 +197,7 @@ func (d *Decoder) moveTo(row int, isIndented bool) {
 		d.startRow()
 	}
 	d.row = row
-	d.write(' ')
+	d.write(' ') // columns are not tracked, so a space separates the text before and after the move
 }
 
 // write appends a character to the current row.
@@ -240,7 +241,9 @@ func (d *Decoder) endWord() {
 	if d.repainted == 0 {
 		d.text.edit(d.screen())
 	}
-	if wasSpaced && len(d.rows[d.row]) > screenWidth*3/2 { // the source sends no carriage returns
+	// A row far wider than the screen means that the source sends no carriage returns, so start a
+	// new row at this word boundary.
+	if wasSpaced && len(d.rows[d.row]) > screenWidth*3/2 {
 		d.startRow()
 	}
 }
@@ -275,9 +278,12 @@ func (d *Decoder) finishErasing() {
 func (d *Decoder) show() {
 	screen := d.screen()
 	if len(screen) == 0 && d.justShown {
-		return // OBS can put another code between the two copies of "end of caption"
+		// OBS can put another code between the two copies of "end of caption", so Decode does not
+		// recognize the second as a repeat. Ignore it here, or it would blank the new caption.
+		return
 	}
-	d.text.show(screen, d.now-d.shownAt >= finalAfter, d.erased)
+	wasFinal := d.now-d.shownAt >= finalAfter
+	d.text.show(screen, wasFinal, d.erased)
 	d.shownAt, d.justShown, d.erased = d.now, true, false
 }
 

@@ -18,6 +18,8 @@ const (
 
 // findStart reports whether a screen continues the text, and returns the index of its first word.
 func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) {
+	// t.words is the recent text, and t.screen is the index in it at which the last screen begins.
+	// Nothing continues if either the new or the last screen is empty.
 	if len(next) == 0 || t.screen == len(t.words) {
 		return 0, false
 	}
@@ -54,6 +56,8 @@ func (t *transcript) findUnchanged(next []word) (start int, ok bool) {
 		if !kept[0].startsRow || len(kept) >= len(next) || !slices.EqualFunc(kept, next[:len(kept)], sameText) {
 			continue
 		}
+		// Accept a scrolled screen only if it has not lost rows, and a kept row is still a row of
+		// its own, that is, the kept words and the first new word span several rows.
 		keepsRow := countRows(next[:len(kept)+1]) > 1
 		if start == t.screen || isFull && keepsRow {
 			return start, true
@@ -86,7 +90,8 @@ func (t *transcript) bestStart(a alignment) int {
 	if t.words[best].plain == a.next[0].plain {
 		return best
 	}
-	// The first word is a correction, perhaps of several words at the start of a row.
+	// The first word differs, so it is a correction, which may have replaced several words. If a
+	// row starts up to two words earlier, assume that the screen starts there.
 	for i := best; i >= max(best-2, 0); i-- {
 		if t.words[i].startsRow {
 			return i
@@ -98,8 +103,8 @@ func (t *transcript) bestStart(a alignment) int {
 // revision is the guess that a screen is a later version of the last words.
 type revision struct {
 	old, next      []word
-	words, letters int     // that have stayed
-	alike          float64 // see similarity
+	words, letters int     // how many words of old are unchanged in next, and their letters
+	alike          float64 // the share of old's letters with which next begins, from 0 to 1
 	scrolled       bool
 	isFull         bool // the new screen begins with an old row, and has no fewer rows than the last one
 	wasFinal       bool // the last screen stayed for long

@@ -27,7 +27,7 @@ type word struct {
 	// plain has no capitals and punctuation, which speech recognition adds late.
 	plain     string
 	startsRow bool
-	piece     int
+	piece     int // ID of the Piece that contains the word
 }
 
 func wordsOf(rows []string) (all []word) {
@@ -100,6 +100,8 @@ func (t *transcript) show(rows []string, wasFinal, wasErased bool) {
 // and so keep their times. The words after the last one that has stayed become a new piece.
 func (t *transcript) replace(start int, next []word) {
 	old := t.words
+	// sources[i] is the index of the old word that next[i] corresponds to. Such a word inherits the
+	// old word's piece, and the words beyond sources get the ID of the new piece.
 	sources := newAlignment(old[start:], next).sources(0)
 	for i := range next {
 		next[i].piece = t.lastID + 1

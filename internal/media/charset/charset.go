@@ -85,6 +85,7 @@ func decodeWestern(raw string) string {
 	var text strings.Builder
 	for raw != "" {
 		r, size := utf8.DecodeRuneInString(raw)
+		// An invalid byte decodes as U+FFFD, which is also above MaxLatin1.
 		if r > unicode.MaxLatin1 && !strings.ContainsRune("‘’“”„–—…€", r) {
 			r, size = charmap.Windows1252.DecodeByte(raw[0]), 1
 		}

@@ -51,6 +51,8 @@ func lookUpCharset(name string) encoding.Encoding {
 // order mark take precedence, because programs often declare one encoding and write another.
 func DecodeDeclared(data []byte, name string) string {
 	enc := lookUpCharset(name)
+	// Guess if the name is unknown, says UTF-8, or is one that htmlindex refuses to decode, for
+	// which it returns encoding.Replacement.
 	if enc == nil || enc == unicode.UTF8 || enc == encoding.Replacement {
 		return Decode(data)
 	}
@@ -60,7 +62,9 @@ func DecodeDeclared(data []byte, name string) string {
 	switch {
 	case err != nil, isSingleByte && mostlyUTF8(raw):
 		return Decode(data)
-	case utf8.Valid(data) && !strings.ContainsAny(raw, "\x1b\x00"): // not ISO-2022-JP or UTF-16
+	case utf8.Valid(data) && !strings.ContainsAny(raw, "\x1b\x00"):
+		// The data is UTF-8. ISO-2022-JP and UTF-16 can also pass as valid UTF-8, but they contain
+		// escape or zero bytes.
 		return Decode(data)
 	}
 	return repairUTF8(text)

@@ -55,6 +55,7 @@ func codePageOfScript(raw string) (page *charmap.Charmap, sure bool) {
 	best, second := math.Inf(-1), math.Inf(-1)
 	for _, s := range scripts {
 		score := s.score(raw)
+		// second is the runner-up's score: the lower of best and score is a candidate for it.
 		second = max(second, min(best, score))
 		if score > best {
 			page, best = s.page, score
@@ -66,6 +67,8 @@ func codePageOfScript(raw string) (page *charmap.Charmap, sure bool) {
 	return page, best-second >= minLead
 }
 
+// score rates how plausible raw is in this code page. Common letters raise the score. Rare letters,
+// capitals inside a word, misspellings and characters outside the alphabet lower it.
 func (s script) score(raw string) float64 {
 	text := punctuation.ReplaceAllString(decodeAs(s.page, raw), " ")
 	score := float64(misspellingScore * len(misspelling.FindAllStringIndex(text, -1)))

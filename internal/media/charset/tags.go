@@ -19,7 +19,9 @@ var otherScript = regexp.MustCompile(`[\x{80}-\x{ff}]{4}|([\x{80}-\x{9f}].){3}`)
 func ID3Text(encoding byte, data []byte) string {
 	const utf16WithBOM, utf16BE = 1, 2
 	if encoding == utf16WithBOM || encoding == utf16BE {
-		data, _ = unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder().Bytes(data[:len(data)&^1]) // replaces invalid input
+		evenLength := len(data) &^ 1 // UTF-16 has two bytes per unit, so drop an odd last byte
+		// The error is ignored, because the decoder replaces invalid input instead of failing.
+		data, _ = unicode.UTF16(unicode.BigEndian, unicode.UseBOM).NewDecoder().Bytes(data[:evenLength])
 	}
 	return strings.Trim(strings.ReplaceAll(string(data), "\ufeff", ""), "\x00")
 }
@@ -42,6 +44,8 @@ func RepairTags(fileName string, tags ...*string) {
 			case utf8.ValidString(raw), otherScript.MatchString(*text):
 				*text = raw // the bytes are UTF-8 or another script, and are decoded below
 			default:
+				// The text is Western. Windows-1252 agrees with Latin-1, but also turns Latin-1's
+				// control characters into the quotes and dashes that were meant.
 				*text = decodeAs(charmap.Windows1252, raw)
 			}
 		}

@@ -23,6 +23,8 @@ func DecodeUnicode(data []byte) []byte {
 
 // wideEncoding detects UTF-16 and UTF-32, and returns nil for other data.
 func wideEncoding(b []byte) encoding.Encoding {
+	// In UTF-32, the upper two bytes of a byte order mark or of a common character are zero. They
+	// come first in big-endian order, and last in little-endian order.
 	switch order := UTF16Order(b); {
 	case len(b) >= 4 && b[0] == 0 && b[1] == 0:
 		return utf32.UTF32(utf32.BigEndian, utf32.UseBOM)
@@ -87,6 +89,7 @@ func repairUTF8(text string) string {
 	if utf8.ValidString(text) {
 		return text
 	}
+	// An incomplete character can start only within the last three bytes.
 	for i := max(0, len(text)-utf8.UTFMax+1); i < len(text); i++ {
 		if !utf8.FullRuneInString(text[i:]) {
 			text = text[:i]

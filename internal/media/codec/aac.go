@@ -72,6 +72,7 @@ func ParseAAC(asc []byte) (*AAC, error) {
 // configuration (ISO/IEC 14496-3, section 1.6.6.2). It ignores a corrupt extension.
 func (c *AAC) readExtension(asc []byte) {
 	pos := 5 + 4 + 4 + 1 + 1 + 1 // type, rate, channels, frame length, core coder, extension flag
+	// The 4-bit rate index follows the 5-bit type, so it spans the first two bytes.
 	if len(asc) > 1 && (asc[0]&7)<<1|asc[1]>>7 == 15 {
 		pos += 24 // rate index 15 is followed by an explicit sample rate
 	}
@@ -85,9 +86,13 @@ func (c *AAC) readExtension(asc []byte) {
 		}
 		return int(v)
 	}
+	// Spectral band replication (SBR) is signaled by a sync word, its object type and
+	// sbrPresentFlag.
 	if read(11) != syncExtension || read(5) != int(mpeg4audio.ObjectTypeSBR) || read(1) != 1 {
 		return
 	}
+	// Read a rate index and convert it to Hz. Index 15 means that the rate itself follows. An
+	// invalid index stays a small number, and is rejected below.
 	rate := read(4)
 	switch {
 	case rate == 15:
@@ -177,9 +182,9 @@ func (c *AAC) OutputRate() int {
 func (c *AAC) Channels() int {
 	switch {
 	case c.asc.ExtensionType == mpeg4audio.ObjectTypePS && c.asc.ChannelConfig == 1:
-		return 2
+		return 2 // parametric stereo turns a mono core into stereo
 	case c.asc.ChannelConfig == 7:
-		return 8
+		return 8 // configuration 7 is 7.1 surround
 	}
 	return int(c.asc.ChannelConfig)
 }

@@ -18,7 +18,9 @@ func ADTSParameters(data []byte, current *AAC) (*AAC, error) {
 	if !IsADTS(data) {
 		return nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)
 	}
-	objectType, rateIndex, channels := data[2]>>6+1, data[2]>>2&15, data[2]&1<<2|data[3]>>6
+	objectType := data[2]>>6 + 1 // ADTS stores the object type minus 1
+	rateIndex := data[2] >> 2 & 15
+	channels := data[2]&1<<2 | data[3]>>6
 	if current != nil && int(rateIndex) < len(aacRates) {
 		// For HE-AAC, accept the values of either the AAC-LC core or the decoded output.
 		sameRate := aacRates[rateIndex] == current.SampleRate() || aacRates[rateIndex] == current.OutputRate()
@@ -38,10 +40,10 @@ func CutADTS(data []byte) (frame, rest []byte, err error) {
 		return nil, nil, fmt.Errorf("%w: missing ADTS header", ErrAACUnit)
 	}
 	headerSize := adtsHeaderSize
-	if data[1]&1 == 0 {
+	if data[1]&1 == 0 { // protection_absent is not set
 		headerSize += 2 // CRC
 	}
-	size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5)
+	size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5) // 13 bits; includes the header
 	switch {
 	case size <= headerSize || size > len(data):
 		return nil, nil, fmt.Errorf("%w: ADTS frame has %d bytes but declares %d", ErrAACUnit, len(data), size)

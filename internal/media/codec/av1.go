@@ -52,6 +52,7 @@ func NewAV1(obus []byte) (*AV1, error) {
 // ParseAV1 reads an AV1CodecConfigurationRecord (AV1 ISOBMFF binding, section 2.3). Only its
 // sequence header is used. The error wraps ErrAV1Config.
 func ParseAV1(av1C []byte) (*AV1, error) {
+	// The first byte, 0x81, is a marker bit followed by version 1.
 	if len(av1C) < av1CHeaderSize || av1C[0] != 0x81 {
 		return nil, fmt.Errorf("%w: not an av1C record", ErrAV1Config)
 	}
@@ -123,6 +124,7 @@ func (c *AV1) DisplayWidth() int { return c.Width() }
 
 // PixelFormat returns the chroma subsampling, such as "4:2:0", and the bits per sample.
 func (c *AV1) PixelFormat() (chroma string, depth int) {
+	// format is an index into chromaNames: 0 for 4:0:0, 1 for 4:2:0, 2 for 4:2:2 and 3 for 4:4:4.
 	color, format := &c.info.ColorConfig, 3
 	switch {
 	case color.MonoChrome:

@@ -38,17 +38,23 @@ func (o obu) appendTo(b []byte) []byte {
 // cutOBU returns the first unit of data, which must not be empty. A unit without a size field
 // extends to the end.
 func cutOBU(data []byte) (o obu, rest []byte, err error) {
-	n := 1 + int(data[0]&obuHasExtension)/obuHasExtension // header size: 2 with an extension, else 1
-	if data[0]&0x80 != 0 || len(data) < n {
+	headerSize := 1
+	if data[0]&obuHasExtension != 0 {
+		headerSize = 2
+	}
+	const forbiddenBit = 0x80
+	if data[0]&forbiddenBit != 0 || len(data) < headerSize {
 		return obu{}, nil, errors.New("invalid OBU header")
 	}
-	o.header, rest = data[:n], data[n:]
+	o.header, rest = data[:headerSize], data[headerSize:]
 	size := uint64(len(rest))
 	if data[0]&obuHasSize != 0 {
-		if size, n = binary.Uvarint(rest); n <= 0 || size > uint64(len(rest)-n) {
+		var fieldLength int
+		size, fieldLength = binary.Uvarint(rest)
+		if fieldLength <= 0 || size > uint64(len(rest)-fieldLength) {
 			return obu{}, nil, errors.New("truncated OBU")
 		}
-		rest = rest[n:]
+		rest = rest[fieldLength:]
 	}
 	o.payload = rest[:size]
 	return o, rest[size:], nil
@@ -91,6 +97,7 @@ func (c *AV1) Access(data []byte) (media.ParsedUnit, error) {
 		out = o.appendTo(out)
 	}
 	if access.Key {
+		// After its fixed header, the av1C record holds the sequence header as a complete OBU.
 		out = append(bytes.Clone(active.config[av1CHeaderSize:]), out...)
 	}
 	if hasFrame {

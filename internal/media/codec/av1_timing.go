@@ -21,7 +21,8 @@ func withoutAV1Timing(header []byte) []byte {
 		w.put(uint32(v), n)
 		return v
 	}
-	if keep(5)&1 == 1 { // reduced_still_picture_header
+	// The fifth bit is reduced_still_picture_header. Such a header has no timing fields to remove.
+	if keep(5)&1 == 1 {
 		return header
 	}
 	delayBits := 0    // bit length of each buffer delay; 0 without a decoder model

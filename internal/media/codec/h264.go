@@ -62,9 +62,10 @@ func ParseH264(avcC []byte) (*H264, error) {
 	if avcC[0] != 1 {
 		return nil, fmt.Errorf("%w: unknown avcC version %d", ErrH264Config, avcC[0])
 	}
-	if avcC[4]&3 == 2 {
+	if avcC[4]&3 == 2 { // lengthSizeMinusOne
 		return nil, fmt.Errorf("%w: NAL unit lengths of 3 bytes are not allowed", ErrH264Config)
 	}
+	// The low five bits of byte 5 count the SPSs. The byte after the SPSs counts the PPSs.
 	sps, rest, ok := readSets(avcC[6:], int(avcC[5]&31))
 	if !ok || len(rest) == 0 {
 		return nil, fmt.Errorf("%w: truncated SPS", ErrH264Config)
@@ -112,6 +113,8 @@ func H264FromParameterSets(sps, pps [][]byte) (*H264, error) {
 		return nil, fmt.Errorf("%w: invalid chroma format or bit depth", ErrH264Config)
 	}
 	c.width, c.height = c.info.Width(), c.info.Height()
+	// The height limit is twice the width's, because interlaced video counts its height in pairs of
+	// macroblocks.
 	if c.width <= 0 || c.height <= 0 || c.width > 16*maxMacroblocks || c.height > 32*maxMacroblocks {
 		return nil, fmt.Errorf("%w: invalid cropped resolution %dx%d", ErrH264Config, c.width, c.height)
 	}
@@ -147,6 +150,8 @@ func readSets(b []byte, n int) (sets [][]byte, rest []byte, ok bool) {
 // encodeAVCC encodes a canonical avcC record, so that equal parameters have equal records
 // regardless of the encoder.
 func (c *H264) encodeAVCC() []byte {
+	// The header holds version 1, then the profile, constraints and level from the SPS, the NAL
+	// length size minus 1, and the number of SPSs. Reserved bits are 1.
 	b := []byte{1, c.sps[0][1], c.sps[0][2], c.sps[0][3], 0b11111100 | 3, 0b11100000 | byte(len(c.sps))}
 	for _, s := range c.sps {
 		b = append(append(b, byte(len(s)>>8), byte(len(s))), s...)

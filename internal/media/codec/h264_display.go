@@ -37,6 +37,7 @@ func aspectRatio(idc uint8, sarWidth, sarHeight uint16, codedWidth int) (width, 
 	if i := int(idc); i < len(sampleAspectRatios) {
 		width, height = sampleAspectRatios[i][0], sampleAspectRatios[i][1]
 	}
+	// Reject a ratio that is undefined, or gives a display width below 1 or above 16,384 pixels.
 	if height == 0 || codedWidth*width < height || codedWidth*width/height > 16*maxMacroblocks {
 		return 1, 1
 	}

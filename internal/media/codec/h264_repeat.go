@@ -39,6 +39,8 @@ func (r *H264Repeater) Observe(c *H264, payload []byte) {
 func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 	const maxFrameSize = 36864 // macroblocks at level 5.2; bounds the work of Frame
 	sps := &c.info
+	// Give up on the SPS features that writeSliceHeader does not handle, on counters wider than the
+	// standard's 16 bits, and on oversized frames.
 	if len(c.sps) > 1 || sps.SeparateColourPlaneFlag || sps.PicOrderCntType == 1 ||
 		sps.Log2MaxFrameNumMinus4 > 12 || sps.Log2MaxPicOrderCntLsbMinus4 > 12 || c.macroblocks() > maxFrameSize {
 		return false
@@ -67,7 +69,7 @@ func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 	if follows(r.order) {
 		r.order = order
 	}
-	if nal[0]&0x60 != 0 { // nal_ref_idc
+	if nal[0]&0x60 != 0 { // nal_ref_idc is not 0, so this is a reference frame
 		if follows(r.sourceOrder) {
 			r.sourceNum, r.sourceOrder = frameNum, order
 		}
@@ -144,10 +146,10 @@ func (r *H264Repeater) writeSliceHeader(w *syntaxWriter, pps ppsFields, isRefere
 
 	// With a B-pyramid the default reference is not the last frame shown, so select the reference
 	// frame explicitly.
-	w.u(1, 1) // ref_pic_list_modification_flag_l0
-	w.ue(0)   // modification_of_pic_nums_idc: subtract
-	w.ue((r.frameNum - r.sourceNum) % (1 << frameNumBits))
-	w.ue(3) // modification_of_pic_nums_idc: end
+	w.u(1, 1)                                              // ref_pic_list_modification_flag_l0
+	w.ue(0)                                                // modification_of_pic_nums_idc: subtract
+	w.ue((r.frameNum - r.sourceNum) % (1 << frameNumBits)) // abs_diff_pic_num_minus1
+	w.ue(3)                                                // modification_of_pic_nums_idc: end
 
 	switch { // pred_weight_table: zero denominators, no weights
 	case pps.weighted && sps.ChromaFormatIdc == 0:
@@ -180,6 +182,8 @@ var skipRanges = [4][19]uint32{
 // last is the most probable one, so the interval's lower bound stays 0 and only zeros are written.
 func writeCABACSkips(w *syntaxWriter, macroblocks uint32, macroblockPairs bool) {
 	w.align(1)
+	// The arithmetic coder starts with a width of 510. Whenever the width falls below 256, it is
+	// doubled and one bit is written.
 	intervalWidth := uint32(510)
 	narrow := func(by uint32) {
 		if intervalWidth -= by; intervalWidth < 256 {
@@ -188,6 +192,8 @@ func writeCABACSkips(w *syntaxWriter, macroblocks uint32, macroblockPairs bool) 
 		}
 	}
 	for i := range macroblocks {
+		// Bits 6 and 7 of the width select the row. Each skip advances the state up to the last
+		// column.
 		narrow(skipRanges[intervalWidth>>6&3][min(i, 18)]) // mb_skip_flag = 1
 		if i < macroblocks-1 && (!macroblockPairs || i%2 == 1) {
 			narrow(2) // end_of_slice_flag = 0
@@ -199,7 +205,7 @@ func writeCABACSkips(w *syntaxWriter, macroblocks uint32, macroblockPairs bool) 
 func (c *H264) macroblocks() uint32 {
 	n := (c.info.PicWidthInMbsMinus1 + 1) * (c.info.PicHeightInMapUnitsMinus1 + 1)
 	if !c.info.FrameMbsOnlyFlag {
-		n *= 2
+		n *= 2 // interlaced video counts its height in pairs of macroblocks
 	}
 	return n
 }

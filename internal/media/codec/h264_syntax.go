@@ -57,8 +57,10 @@ func (w *syntaxWriter) u(n, v uint32) {
 	}
 }
 
+// ue writes an Exp-Golomb code: v+1 in binary, after one zero for each of its bits but the first.
 func (w *syntaxWriter) ue(v uint32) { w.u(uint32(2*bits.Len32(v+1)-1), v+1) }
 
+// se maps 0, 1, -1, 2, -2, ... to 0, 1, 2, 3, 4, ... and writes that with ue.
 func (w *syntaxWriter) se(v int) { w.ue(uint32(max(2*v-1, -2*v))) }
 
 // align pads the current byte with copies of the given bit.

@@ -130,8 +130,8 @@ func newH265(sets h265Sets) (*H265, error) {
 // encodeHVCC writes the hvcC record, so that equal parameters have equal records.
 func (c *H265) encodeHVCC() []byte {
 	// The record starts with the 12 bytes of general profile, tier and level in the SPS.
-	b, sps := []byte{1}, rbspReader{data: c.entry.SPS[2:]}
-	sps.next() // skip the byte with the VPS ID and the number of sub-layers
+	b, sps := []byte{1}, rbspReader{data: c.entry.SPS[2:]} // without the 2-byte NAL header
+	sps.next()                                             // skip the byte with the VPS ID and the number of sub-layers
 	for range 12 {
 		v, _ := sps.next()
 		b = append(b, v)
@@ -141,6 +141,9 @@ func (c *H265) encodeHVCC() []byte {
 	if c.info.TemporalIDNestingFlag {
 		layers |= 4
 	}
+	// The fields are spatial segmentation and parallelism (both 0), the chroma format, the two bit
+	// depths, the frame rate (0, unspecified), layers and the number of arrays. Reserved bits are
+	// 1.
 	b = append(b, 0xf0, 0, 0xfc, 0xfc|byte(c.info.ChromaFormatIdc), 0xf8|byte(c.info.BitDepthLumaMinus8),
 		0xf8|byte(c.info.BitDepthChromaMinus8), 0, 0, layers, byte(len(c.sets)))
 	for i, list := range c.sets {

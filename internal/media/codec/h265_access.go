@@ -28,6 +28,7 @@ func h265Type(nal []byte) h265.NALUType {
 	return h265.NALUType(nal[0] >> 1 & 63)
 }
 
+// h265BaseLayer reports whether nuh_layer_id, which spans the header's two bytes, is 0.
 func h265BaseLayer(nal []byte) bool { return nal[0]&1 == 0 && nal[1]>>3 == 0 }
 
 // inH265Sample reports whether a NAL unit belongs in a sample. It excludes parameter sets, which an
@@ -49,7 +50,10 @@ func (c *H265) Access(data []byte) (media.ParsedUnit, error) {
 	)
 	for nal := range nalUnits(data) {
 		t := h265Type(nal)
+		// All types below the VPS carry picture data.
 		hasPicture = hasPicture || t < h265.NALUType_VPS_NUT
+		// The types in this range are the broken link (BLA) and IDR pictures, which need no earlier
+		// ones.
 		access.Key = access.Key || t >= h265.NALUType_BLA_W_LP && t <= h265.NALUType_IDR_N_LP
 		access.Recovery = access.Recovery || t == h265.NALUType_CRA_NUT
 		inBand.add(nal)

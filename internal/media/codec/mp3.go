@@ -28,9 +28,12 @@ var _ media.Codec = (*MP3)(nil)
 type mp3Header struct{ rate, channels, samples, size int }
 
 func parseMP3Header(data []byte) (mp3Header, error) {
+	// A header starts with 11 set bits. The two version bits after them must not be the reserved
+	// 01.
 	if len(data) < mp3HeaderSize || data[0] != 0xff || data[1]&0xe0 != 0xe0 || data[1]&0x18 == 0x08 {
 		return mp3Header{}, fmt.Errorf("%w: missing frame header", ErrMP3)
 	}
+	// The layer field counts down: 3 means Layer I, and 1 means Layer III.
 	if layer := 4 - data[1]>>1&3; layer != 3 {
 		return mp3Header{}, fmt.Errorf("%w: MPEG audio layer %d is not supported; use layer 3", ErrMP3, layer)
 	}
@@ -47,7 +50,7 @@ func parseMP3Header(data []byte) (mp3Header, error) {
 	if f.ChannelMode == mpeg1audio.ChannelModeMono {
 		h.channels = 1
 	}
-	// FrameHeader.FrameLen is right for MPEG-1 only.
+	// Compute the frame's size here, because FrameHeader.FrameLen is right for MPEG-1 only.
 	h.size = h.samples / 8 * f.Bitrate / h.rate
 	if f.Padding {
 		h.size++
@@ -65,7 +68,7 @@ func NewMP3(frame []byte) (*MP3, error) {
 	// Build a canonical header with the same format, no CRC, a low bit rate and no other flags.
 	header := []byte{0xff, frame[1] | 1, 4<<4 | frame[2]&0x0c, 0}
 	if h.channels == 1 {
-		header[3] = 0xc0
+		header[3] = 0xc0 // the channel mode for mono
 	}
 	if h, err = parseMP3Header(header); err != nil {
 		return nil, err

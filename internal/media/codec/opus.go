@@ -60,7 +60,8 @@ func ParseOpus(config []byte) (*Opus, error) {
 	channels, family := int(config[1]), config[10]
 	// A mapping family other than 0 is accepted only if its stream count, in byte 11, is 1. More
 	// than two channels are left for NewOpus to reject.
-	if family != 0 && channels <= 2 && (len(config) < 12 || config[11] != 1) {
+	hasOneStream := len(config) >= 12 && config[11] == 1
+	if family != 0 && channels <= 2 && !hasOneStream {
 		return nil, fmt.Errorf("%w: multistream packets are not supported; use channel mapping family 0", ErrOpusConfig)
 	}
 	return NewOpus(channels)
@@ -102,6 +103,7 @@ func (c *Opus) SilenceWithin(limit int64) (frame []byte, samples int64) {
 	frame, samples = c.silence, c.FrameTicks(opusRate)
 	for samples > max(limit, minOpusSamples) {
 		// The next lower configuration has half the duration (RFC 6716, section 3.1).
+		// The configuration number is in the top five bits of the first byte.
 		frame = []byte{frame[0] - 1<<3, frame[1], frame[2]}
 		samples /= 2
 	}
