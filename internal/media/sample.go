@@ -19,9 +19,9 @@ func (c *Chunk) Samples() iter.Seq[Sample] {
 
 		// ISO/IEC 14496-12, sections 8.8.7 and 8.8.8.
 		tfhd := fullBox(childBox(traf, "tfhd"))
-		tfhd.next()           // track_ID
-		tfhd.optional(0x2, 0) // sample_description_index
-		defaultDuration := tfhd.optional(0x8, 0)
+		tfhd.next()                              // track_ID
+		tfhd.optional(0x2, 0)                    // sample_description_index
+		defaultDuration := tfhd.optional(0x8, 0) // default_sample_duration
 
 		trun := fullBox(childBox(traf, "trun"))
 		count := trun.next()
@@ -29,6 +29,7 @@ func (c *Chunk) Samples() iter.Seq[Sample] {
 		trun.optional(0x4, 0) // first_sample_flags
 		dts := c.DTS
 		for range count {
+			// Flags 0x100 and 0x200 announce sample_duration and sample_size.
 			duration, size := trun.optional(0x100, defaultDuration), trun.optional(0x200, 0)
 			trun.optional(0x400, 0)                  // sample_flags
 			offset := int32(trun.optional(0x800, 0)) // sample_composition_time_offset
@@ -51,6 +52,8 @@ func Chunks(segment []byte) iter.Seq[*Chunk] {
 			moof, mdat := childBox(rest, "moof"), childBox(rest, "mdat")
 			traf := childBox(moof, "traf")
 			tfhd, tfdt := fullBox(childBox(traf, "tfhd")), fullBox(childBox(traf, "tfdt"))
+			// A chunk is a moof box and an mdat box, each with an 8-byte header. The tfhd box
+			// starts with the track ID, and tfdt holds the decode time in two 32-bit halves.
 			size := 8 + len(moof) + 8 + len(mdat)
 			c := Chunk{Track: tfhd.next(), DTS: int64(tfdt.next())<<32 | int64(tfdt.next())}
 			if tfhd.truncated || tfdt.truncated || mdat == nil || size > len(rest) {

@@ -14,10 +14,14 @@ const granuleBits, gainOffset = 59, 21
 // channel within the side information.
 func sideInfo(frame []byte) (side []byte, granules []int) {
 	h, ok := ParseHeader(frame)
+	// Only MPEG-1 has 1,152 samples in a Layer III frame. Later versions have 576.
 	if !ok || h.Codec != MP3 || h.Samples != 1152 || h.Size != len(frame) {
 		return nil, nil
 	}
-	if side = frame[4:]; hasCRC(frame) {
+	// The side information follows the 4-byte header and the optional 2-byte checksum. It has 17
+	// bytes for mono and 32 for stereo.
+	side = frame[4:]
+	if hasCRC(frame) {
 		side = side[2:]
 	}
 	if h.Channels == 1 {
@@ -68,6 +72,7 @@ func updateCRC(crc uint16, data []byte) uint16 {
 	for _, b := range data {
 		crc ^= uint16(b) << 8
 		for range 8 {
+			// Shift left, and apply the polynomial 0x8005 if the bit that drops out was set.
 			crc = crc<<1 ^ crc>>15*0x8005
 		}
 	}

@@ -45,6 +45,7 @@ var (
 
 // ParseHeader parses the frame header at the start of b, and reports whether there is one.
 func ParseHeader(b []byte) (Header, bool) {
+	// A header starts with a sync word of 11 set bits.
 	if len(b) < HeaderSize || b[0] != 0xff || b[1]&0xe0 != 0xe0 {
 		return Header{}, false
 	}
@@ -98,6 +99,7 @@ func parseADTS(b []byte) (Header, bool) {
 
 // sideInfoSize returns the size of an MP3 frame's side information, which follows the header.
 func (h Header) sideInfoSize() int {
+	// MPEG-1 (1,152 samples) has 32 bytes for stereo and 17 for mono. Later versions have 17 and 9.
 	switch {
 	case h.Samples == 1152 && h.Channels == 2:
 		return 32
@@ -109,6 +111,8 @@ func (h Header) sideInfoSize() int {
 
 // isInfoFrame reports whether an MP3 frame holds a file's Xing, Info or VBRI tag instead of audio.
 func isInfoFrame(h Header, frame []byte) bool {
+	// Xing and Info tags follow the side information. A VBRI tag is always 32 bytes after the
+	// 4-byte header.
 	sideInfo := h.sideInfoSize()
 	has := func(offset int, tag string) bool {
 		return bytes.HasPrefix(frame[min(4+offset, len(frame)):], []byte(tag))

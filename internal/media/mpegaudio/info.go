@@ -33,6 +33,8 @@ func (i Info) Frame() []byte {
 	if frame == nil || size > math.MaxUint32 {
 		return nil
 	}
+	// By convention, the tag is named "Info" for a constant bit rate, and "Xing" for a variable
+	// one.
 	name, flags := "Info", uint32(hasFrames|hasBytes)
 	if i.Offsets != nil {
 		name, flags = "Xing", flags|hasOffsets
@@ -58,12 +60,14 @@ func (i Info) emptyFrame() (best Header, frame []byte) {
 	if i.Channels == 1 {
 		head[3] = mono
 	}
-	mean := float64(i.Bytes) * float64(FrameDuration(i.SampleRate)) / float64(i.Duration)
-	for fields := range 256 { // the version, the bit rate and the sample rate
+	meanSize := float64(i.Bytes) * float64(FrameDuration(i.SampleRate)) / float64(i.Duration)
+	// Try every header. From the top, fields holds the version (2 bits), the bit rate index (4 bits)
+	// and the sample rate index (2 bits).
+	for fields := range 256 {
 		head[1], head[2] = layer3WithoutCRC|byte(fields>>6)<<3, byte(fields<<2)
 		h, ok := ParseHeader(head[:])
 		fits := ok && h.SampleRate == i.SampleRate && h.Size >= minSize
-		isCloser := frame == nil || math.Abs(float64(h.Size)-mean) < math.Abs(float64(best.Size)-mean)
+		isCloser := frame == nil || math.Abs(float64(h.Size)-meanSize) < math.Abs(float64(best.Size)-meanSize)
 		if fits && isCloser {
 			best, frame = h, make([]byte, h.Size)
 			copy(frame, head[:])

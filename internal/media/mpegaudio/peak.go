@@ -31,6 +31,8 @@ func PeakLowerBound(frame []byte) float64 {
 			pair := int(side[at/8])<<8 | int(side[(at+bits-1)/8])
 			return pair >> (16 - at%8 - bits) & (1<<bits - 1)
 		}
+		// These are the standard's big_values, global_gain, scalefac_compress and
+		// window_switching_flag.
 		bigValues, gain, compress, shortBlocks := field(12, 9), field(gainOffset, 8), field(29, 4), field(33, 1)
 		// A granule's frequencies are divided into regions, each with its own Huffman table. The
 		// table and the last band read here are those of region 0, the lowest frequencies.
@@ -55,6 +57,8 @@ func IsSilent(frame []byte) bool {
 	const lengthBits = 12 // of part2_3_length, a granule's first field
 	side, granules := sideInfo(frame)
 	for _, start := range granules {
+		// The field is the number of bits of coded data. It is not aligned to a byte, so cut it out
+		// of the three bytes that contain it.
 		word := int(side[start/8])<<16 | int(side[start/8+1])<<8 | int(side[start/8+2])
 		if word>>(24-start%8-lengthBits)&(1<<lengthBits-1) != 0 {
 			return false

@@ -37,7 +37,7 @@ func (r *Reader) Next() (Header, []byte, error) {
 	for junk := 0; junk <= maxJunk; {
 		b := r.peek(id3HeaderSize)
 		if len(b) < HeaderSize {
-			return Header{}, nil, r.err
+			return Header{}, nil, r.err // peek returns too few bytes only after an error, such as io.EOF
 		}
 		if size := id3Size(b); size > 0 {
 			r.discard(size)
@@ -67,7 +67,7 @@ func (r *Reader) confirm(h Header) bool {
 	at := h.Size
 	for range confirmations {
 		b := r.peek(at + HeaderSize)
-		if len(b) == at {
+		if len(b) == at { // the input ends exactly after a frame
 			return true
 		}
 		next, ok := ParseHeader(b[min(at, len(b)):])
@@ -102,6 +102,8 @@ func (r *Reader) discard(n int) {
 
 // id3Size returns the size of the ID3v2 tag at the start of b, or 0 (ID3v2.4, section 3.1).
 func id3Size(b []byte) int {
+	// The header is "ID3", a major version from 2 to 4, revision 0, flags, and the size in four
+	// bytes of seven bits each.
 	if len(b) < id3HeaderSize || string(b[:3]) != "ID3" || b[3] < 2 || b[3] > 4 || b[4] != 0 || (b[6]|b[7]|b[8]|b[9])&0x80 != 0 {
 		return 0
 	}

@@ -19,7 +19,10 @@ func Detach(previous, frame []byte) (_ []byte, ok bool) {
 	if borrowed > len(reservoir) {
 		return nil, false
 	}
-	data, bits := slices.Concat(reservoir[len(reservoir)-borrowed:], mainData(frame, side)), 0
+	data := slices.Concat(reservoir[len(reservoir)-borrowed:], mainData(frame, side))
+	// Add up the frame's coded bits. Each granule (half a frame, per channel) states its share in
+	// the first 12 bits of its side information.
+	bits := 0
 	for _, at := range granules {
 		word := int(side[at/8])<<16 | int(side[at/8+1])<<8 | int(side[at/8+2])
 		bits += word >> (12 - at%8) & 0xfff // part2_3_length
@@ -29,6 +32,8 @@ func Detach(previous, frame []byte) (_ []byte, ok bool) {
 	head := slices.Concat(frame[:4], side)
 	head[1] |= 1                       // no CRC
 	head[4], head[5] = 0, head[5]&0x7f // main_data_begin = 0: nothing is borrowed any more
+	// Raise the bit rate, and with it the frame size, until the data fits. ParseHeader fails beyond
+	// the highest bit rate.
 	for h, ok := ParseHeader(head); ok && own <= len(data); h, ok = ParseHeader(head) {
 		// Later frames find their data by its distance from this frame's end. Their bytes therefore
 		// stay at the end, and the padding goes before them.

@@ -70,6 +70,9 @@ func NewPage(flags byte, serial, sequence uint32, granule int64, packet []byte) 
 
 // checksum is CRC-32 with the IEEE polynomial, but with the opposite bit order and no inversion.
 func checksum(p Page) uint32 {
+	// hash/crc32 implements only the usual variant. Reversing the bits of the input and of the
+	// result changes the bit order, and the two ^ operators cancel its inversions. The checksum
+	// field itself counts as zero.
 	reversed := make([]byte, len(p))
 	for i, b := range p {
 		reversed[i] = bits.Reverse8(b)
@@ -95,6 +98,8 @@ func (r *Reader) Next() (Page, error) {
 			return nil, err
 		}
 		if p != nil && checksum(p) == binary.LittleEndian.Uint32(p[crcOffset:]) {
+			// Valid data makes up for earlier damage, so that occasional errors never end a long
+			// stream.
 			r.junk = max(r.junk-len(p), 0)
 			p = bytes.Clone(p)
 			_, err = r.in.Discard(len(p))
@@ -114,9 +119,10 @@ func (r *Reader) peek() (Page, error) {
 	if err != nil {
 		return nil, err
 	}
-	if string(b[:5]) != Magic+"\x00" {
+	if string(b[:5]) != Magic+"\x00" { // the zero is the format's version
 		return nil, nil
 	}
+	// Byte 26, the header's last, is the length of the segment table that follows.
 	if b, err = r.in.Peek(headerSize + int(b[26])); err != nil {
 		return nil, err
 	}

@@ -20,9 +20,11 @@ const maxArtworkBytes = 300_000
 func Artwork(r io.Reader) ([]byte, error) {
 	return withImage(r, func(src image.Image) ([]byte, error) {
 		dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))
+		// JPEG has no transparency, so transparent areas become white.
 		draw.Draw(dst, dst.Bounds(), image.White, image.Point{}, draw.Src)
 		side := float64(min(src.Bounds().Dx(), src.Bounds().Dy()))
-		// The exact scalers need over 100 MB of scratch memory for a photo at this size.
+		// Use the approximate scaler, because the exact ones need over 100 MB of scratch memory for a
+		// photo at this size.
 		draw.ApproxBiLinear.Scale(dst, dst.Bounds(), src, centred(src.Bounds(), side, side), draw.Over, nil)
 		return encodeWithin(dst, maxArtworkBytes)
 	})
@@ -44,6 +46,7 @@ func ArtworkCardWithAccent(accent color.RGBA, name string) ([]byte, error) {
 	defer func() { <-renderLock }()
 	dst := image.NewRGBA(image.Rect(0, 0, ArtworkSize, ArtworkSize))
 	drawGradient(dst, accent)
+	// Draw a bar in the accent colour along the bottom edge.
 	draw.Draw(dst, image.Rect(0, ArtworkSize-inset/2, ArtworkSize, ArtworkSize), image.NewUniform(accent), image.Point{}, draw.Src)
 	text, legible := fonts.filterSupported(name)
 	if !legible {

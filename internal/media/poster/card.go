@@ -39,6 +39,7 @@ func CardWithAccent(accent color.RGBA, name, channel string) (Set, error) {
 	if err != nil {
 		return Set{}, err
 	}
+	// Only one image is rendered at a time, to bound memory.
 	renderLock <- struct{}{}
 	defer func() { <-renderLock }()
 	img, err := drawCard(accent, fonts, name, channel)
@@ -95,6 +96,7 @@ func (c *card) drawBackground(seed string) {
 		hash /= limit
 		return float64(v)
 	}
+	// Scatter three faint discs over the right side, and then draw a bar along the left edge.
 	for _, alpha := range []uint8{20, 28, 36} {
 		x, y, r := 480+next(400), next(480), 70+next(150)
 		c.drawDisc(x, y, r, color.NRGBA{c.accent.R, c.accent.G, c.accent.B, alpha})
@@ -141,6 +143,7 @@ func (c *card) drawInitials(initials string) error {
 	const x, y, r = PreviewWidth / 2, 210, 120
 	c.drawDisc(x, y, r, color.NRGBA{c.accent.R, c.accent.G, c.accent.B, 0xff})
 	if initials == "" {
+		// The triangle is moved a little to the right, so that it looks centred in the disc.
 		c.drawTriangle(x+14, y, 58, colorBackground)
 		return nil
 	}

@@ -72,7 +72,7 @@ func (f *fonts) hasGlyph(buf *sfnt.Buffer, r rune) bool {
 		if err != nil {
 			return false
 		}
-		if i == 0 {
+		if i == 0 { // glyph 0 is the placeholder for a missing character
 			return false
 		}
 	}

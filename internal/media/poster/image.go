@@ -94,7 +94,7 @@ func decode(b []byte) (image.Image, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w (%w)", ErrFormat, err)
 	}
-	// a GIF's first frame can be smaller than its canvas
+	// Check the size again, because a GIF's first frame can be smaller than the canvas checked above.
 	if r := img.Bounds(); r.Dx() < minSide || r.Dy() < minSide {
 		return nil, fmt.Errorf("%d x %d pixels: %w", r.Dx(), r.Dy(), ErrSize)
 	}

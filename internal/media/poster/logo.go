@@ -58,7 +58,7 @@ func LogoIcon(logo *image.NRGBA, background color.Color) *image.NRGBA {
 	dst := image.NewNRGBA(image.Rect(0, 0, IconSize, IconSize))
 	draw.Draw(dst, dst.Rect, image.NewUniform(background), image.Point{}, draw.Src)
 	w, h := float64(logo.Rect.Dx()), float64(logo.Rect.Dy())
-	scale := 0.92 * IconSize / max(w, h)
+	scale := 0.92 * IconSize / max(w, h) // leaves a margin of 4% on each side
 	draw.BiLinear.Scale(dst, centred(dst.Rect, w*scale, h*scale), logo, logo.Rect, draw.Over, nil)
 	return dst
 }
@@ -66,6 +66,7 @@ func LogoIcon(logo *image.NRGBA, background color.Color) *image.NRGBA {
 // LogoPNG encodes a logo. If the file exceeds 96 KiB (maxLogoBytes), as a photograph may, the
 // colour depth is reduced, to no fewer than five bits per channel.
 func LogoPNG(img *image.NRGBA) ([]byte, error) {
+	// Work on a copy, because the loop changes the pixels.
 	img = &image.NRGBA{Pix: bytes.Clone(img.Pix), Stride: img.Stride, Rect: img.Rect}
 	// Each round that gives too large a file clears one more low bit of every colour value.
 	for mask := byte(0xfe); ; mask <<= 1 {
@@ -73,7 +74,7 @@ func LogoPNG(img *image.NRGBA) ([]byte, error) {
 		if err := png.Encode(&out, img); err != nil {
 			return nil, fmt.Errorf("encode logo: %w", err)
 		}
-		if out.Len() <= maxLogoBytes || mask == 0xf0 {
+		if out.Len() <= maxLogoBytes || mask == 0xf0 { // at 0xf0, only five bits are left
 			return out.Bytes(), nil
 		}
 		for i := range img.Pix {

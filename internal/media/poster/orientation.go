@@ -21,6 +21,9 @@ func orientation(b []byte) exifOrientation {
 	if len(b) < 4 || b[0] != 0xff || b[1] != soi {
 		return upright
 	}
+	// A JPEG is a series of segments, each starting with 0xff and a marker. Search those between
+	// the start of the image (soi) and the start of the pixel data (sos) for the Exif segment
+	// (app1).
 	for b = b[2:]; len(b) >= 4 && b[0] == 0xff && b[1] != sos; {
 		n := int(binary.BigEndian.Uint16(b[2:])) // segment length, including these two bytes
 		if n < 2 || len(b) < 2+n {
@@ -40,6 +43,9 @@ func tiffOrientation(b []byte) exifOrientation {
 	if len(b) < 8 {
 		return upright
 	}
+	// The header starts with "II" for little-endian or "MM" for big-endian, and ends with the
+	// offset of the first directory. A directory is a count followed by entries: tag, type, count
+	// and value.
 	var order binary.ByteOrder = binary.BigEndian
 	if b[0] == 'I' {
 		order = binary.LittleEndian
@@ -76,7 +82,7 @@ type orientedImage struct {
 // Bounds swaps width and height for orientations that rotate by 90 degrees.
 func (o *orientedImage) Bounds() image.Rectangle {
 	b := o.Image.Bounds()
-	if o.orientation >= 5 {
+	if o.orientation >= 5 { // 5 to 8 exchange rows and columns
 		return image.Rect(0, 0, b.Dy(), b.Dx())
 	}
 	return image.Rect(0, 0, b.Dx(), b.Dy())
@@ -87,19 +93,19 @@ func (o *orientedImage) At(x, y int) color.Color {
 	b := o.Image.Bounds()
 	right, bottom := b.Dx()-1, b.Dy()-1
 	switch o.orientation {
-	case 2:
+	case 2: // mirror left to right
 		x = right - x
-	case 3:
+	case 3: // rotate by 180 degrees
 		x, y = right-x, bottom-y
-	case 4:
+	case 4: // mirror top to bottom
 		y = bottom - y
-	case 5:
+	case 5: // mirror along the main diagonal
 		x, y = y, x
-	case 6:
+	case 6: // rotate clockwise
 		x, y = y, bottom-x
-	case 7:
+	case 7: // mirror along the other diagonal
 		x, y = right-y, bottom-x
-	case 8:
+	case 8: // rotate counterclockwise
 		x, y = right-y, x
 	}
 	return o.Image.At(b.Min.X+x, b.Min.Y+y)

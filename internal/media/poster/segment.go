@@ -25,7 +25,8 @@ const (
 	// maxSegmentBytes limits the input in bytes. A 2.5 s segment exceeds it only above 100 Mbit/s.
 	maxSegmentBytes = 32 << 20
 	// maxSide limits the output's width and height in pixels.
-	maxSide     = 1280
+	maxSide = 1280
+	// maxPPMBytes allows for a short text header and three bytes per pixel.
 	maxPPMBytes = 64 + 3*maxSide*maxSide
 )
 
@@ -75,7 +76,7 @@ var ffmpegArgs = []string{
 	// Accept only MP4 from the pipe, so that the input cannot reference other files or URLs.
 	"-protocol_whitelist", "pipe", "-f", "mp4", "-threads", "1", "-i", "pipe:0",
 	"-an", "-sn", "-dn", "-frames:v", "1", "-filter_threads", "1", "-vf", scaleFilter,
-	// For 10-bit video, ffmpeg would choose 16 bits per channel.
+	// Force 8 bits per channel, which parsePPM needs. For 10-bit video, ffmpeg would choose 16.
 	"-pix_fmt", "rgb24", "-f", "image2pipe", "-c:v", "ppm", "-threads", "1", "pipe:1",
 }
 

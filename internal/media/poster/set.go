@@ -77,6 +77,8 @@ const maxCropped = 0.27
 func cropOrLetterbox(src, frame image.Rectangle) (from, to image.Rectangle) {
 	w, h := float64(src.Dx()), float64(src.Dy())
 	fw, fh := float64(frame.Dx()), float64(frame.Dy())
+	// fillScale makes src cover the frame, which loses the fraction cropped. fitScale makes all of
+	// src fit inside the frame, which leaves bars.
 	wide := w*fh > h*fw
 	fillScale, cropped := fw/w, 1-w*fh/(h*fw) // when scaled to the frame's width
 	fitScale := fh / h

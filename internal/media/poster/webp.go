@@ -26,18 +26,18 @@ func webpConfig(r io.Reader) (c image.Config, err error) {
 			return c, err
 		}
 		switch string(id[:]) {
-		case "VP8X":
+		case "VP8X": // the extended header, which declares the canvas
 			var b [10]byte // flags, then width-1 and height-1 in 24 bits each
 			if _, err := io.ReadFull(data, b[:]); err != nil {
 				return c, errCanvas
 			}
-			if canvas != (image.Point{}) {
+			if canvas != (image.Point{}) { // a file may declare only one canvas
 				return c, errCanvas
 			}
 			canvas.X = 1 + (int(b[4]) | int(b[5])<<8 | int(b[6])<<16)
 			canvas.Y = 1 + (int(b[7]) | int(b[8])<<8 | int(b[9])<<16)
 			continue
-		case "VP8 ":
+		case "VP8 ": // lossy image data
 			d := vp8.NewDecoder()
 			d.Init(data, int(size))
 			h, err := d.DecodeFrameHeader()
@@ -45,7 +45,7 @@ func webpConfig(r io.Reader) (c image.Config, err error) {
 				return c, err
 			}
 			c.Width, c.Height = h.Width, h.Height
-		case "VP8L":
+		case "VP8L": // lossless image data
 			if c, err = vp8l.DecodeConfig(data); err != nil {
 				return c, err
 			}

@@ -85,10 +85,12 @@ func (t *fillerTrack) findAudioEnd(segment []byte) {
 	}
 	access, err := t.Codec.Access(last.Payload)
 	end := last.DTS + t.Codec.FrameTicks(t.Timescale)
-	if access.Samples > 0 {
+	if access.Samples > 0 { // Opus frames vary in length, so use this frame's own
 		end = last.DTS + access.Samples
 	}
-	if err == nil && max(end-t.end, t.end-end) < int64(t.Timescale) {
+	isWithinSecond := max(end-t.end, t.end-end) < int64(t.Timescale)
+	// If the frame could not be parsed, t.end stays at the end of the segment.
+	if err == nil && isWithinSecond {
 		t.end = end
 	}
 }
@@ -121,7 +123,7 @@ func (f *Filler) Segment(n uint32, duration time.Duration) ([]byte, error) {
 func (t *fillerTrack) still(start, end int64) *fmp4.PartTrack {
 	out := &fmp4.PartTrack{ID: int(t.ID), BaseTime: uint64(start)}
 	step := max(ticks(stillFrameDuration, t.Timescale), 1)
-	if t.repeat == nil {
+	if t.repeat == nil { // the keyframe alone must last for the whole range
 		step = end - start
 	}
 	for at, frame := start, t.keyframe; at < end; at, frame = at+step, t.repeat {

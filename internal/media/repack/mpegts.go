@@ -43,7 +43,7 @@ func MPEGTS(segment []byte, sampleRate uint32) []byte {
 			frames = frames[:0]
 		}
 	}
-	frameTicks := int64(1152)
+	frameTicks := int64(1152) // samples in an MP3 frame
 	if sampleRate < 32000 {
 		frameTicks = 576
 	}
@@ -78,6 +78,8 @@ const (
 
 // writeTable writes a packet with one section for program 1 (section 2.4.4).
 func (w *tsWriter) writeTable(pid uint16, tableID byte, body ...byte) {
+	// The header holds the table ID, the length of the rest (5 more header bytes, the body and the
+	// CRC), the ID 1, version 0 with the "current" flag, and section number 0 of 0.
 	section := append([]byte{tableID, 0xb0, byte(5 + len(body) + 4), 0, 1, 0xc1, 0, 0}, body...)
 	crc := ^uint32(0) // annex A; hash/crc32 has only the reflected form
 	for _, b := range section {
@@ -92,7 +94,7 @@ func (w *tsWriter) writeTable(pid uint16, tableID byte, body ...byte) {
 
 // writePES writes a PES packet (section 2.4.3.6). Timestamps wrap at 33 bits.
 func (w *tsWriter) writePES(pts uint64, frames []byte) {
-	length := 8 + len(frames)
+	length := 8 + len(frames) // 8 header bytes follow the length field
 	// The header holds the start code, the audio stream ID 0xc0, the length, two bytes of flags,
 	// and the 5-byte presentation timestamp (PTS).
 	payload := append([]byte{
@@ -122,6 +124,8 @@ func (w *tsWriter) writePacket(pid uint16, start bool, counter int, adaptation, 
 	const headerSize, hasPayload, hasAdaptation = 4, 0x10, 0x20
 	w.out = append(w.out, 0x47, byte(pid>>8), byte(pid), hasPayload|byte(counter&0x0f))
 	room := packetSize - headerSize
+	// Every packet has the same size, so a short payload is padded with 0xff in the adaptation
+	// field.
 	if adaptation != nil || len(payload) < room {
 		w.out[len(w.out)-1] |= hasAdaptation
 		length := max(len(adaptation), room-1-len(payload))

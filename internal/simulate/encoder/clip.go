@@ -79,6 +79,7 @@ func (c *Clip) normalize() {
 	var longestMillis float64
 	for _, stats := range tracks {
 		length := 1.0 // a single frame has no interval, but time must advance
+		// first to last spans n-1 frame durations, so scale that span to n.
 		if stats.n > 1 {
 			length = max(1, float64(stats.last-stats.first)*float64(stats.n)/float64(stats.n-1))
 		}
@@ -187,6 +188,8 @@ func (c *Clip) play(repeats int) iter.Seq[Packet] {
 		for n := int64(0); n < int64(repeats) && len(c.Frames) > 0; n++ {
 			for _, t := range c.Frames {
 				t.Time += n * c.Duration.Milliseconds()
+				// Audio and video may be slightly out of order in the file, but send times must
+				// never go back.
 				due = max(due, time.Duration(t.Time)*time.Millisecond)
 				if !yield(Packet{Tag: t, Due: due}) {
 					return

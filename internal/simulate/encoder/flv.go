@@ -25,9 +25,10 @@ func newFLVReader(r io.Reader) (*flvReader, error) {
 		return nil, ErrFLV
 	}
 	// Skip the rest of a longer header, and PreviousTagSize0.
-	skip := int64(binary.BigEndian.Uint32(h[5:])) - int64(len(h)) + 4
-	if skip < 4 {
-		return nil, fmt.Errorf("%w: header of %d bytes", ErrFLV, skip+5)
+	headerSize := int64(binary.BigEndian.Uint32(h[5:]))
+	skip := headerSize - int64(len(h)) + 4
+	if headerSize < int64(len(h)) {
+		return nil, fmt.Errorf("%w: header of %d bytes", ErrFLV, headerSize)
 	}
 	if _, err := io.CopyN(io.Discard, f.r, skip); err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrFLV, err)
@@ -38,6 +39,8 @@ func newFLVReader(r io.Reader) (*flvReader, error) {
 // next returns the next tag. It returns io.EOF at the end, and io.ErrUnexpectedEOF if the file is
 // truncated.
 func (f *flvReader) next() (Tag, error) {
+	// A tag's header holds the type, the size (3 bytes), the time (3 bytes, and then its highest
+	// byte) and a stream ID (3 bytes, always 0).
 	var h [11]byte
 	if _, err := io.ReadFull(f.r, h[:]); err != nil {
 		return Tag{}, err
@@ -74,6 +77,8 @@ func appendHeader(b []byte, audio, video bool) []byte {
 	if video {
 		flags |= 1
 	}
+	// The signature is followed by version 1, the flags, the header's size (9) and
+	// PreviousTagSize0.
 	return append(b, 'F', 'L', 'V', 1, flags, 0, 0, 0, 9, 0, 0, 0, 0)
 }
 

@@ -49,6 +49,7 @@ func (p *Publisher) Run(ctx context.Context) error {
 		return err
 	}
 	closeErr := c.Close()
+	// A failure to close is reported only if the source ended normally, without cancellation.
 	if err == nil && ctx.Err() == nil {
 		err = closeErr
 	}

@@ -50,14 +50,14 @@ func (t Tag) IsHeader() bool {
 			kind := t.enhancedKind(multitrack)
 			return kind == sequenceStart || kind == metadata || kind == mpeg2TSSequenceStart
 		}
-		return t.isH264() && t.Data[1] == 0
+		return t.isH264() && t.Data[1] == 0 // packet type 0 is the sequence header
 	case Audio:
 		if len(t.Data) > 0 && t.Data[0]>>4 == exAudio {
 			const sequenceStart, multichannelConfig, multitrack = 0, 4, 5 // audio packet types
 			kind := t.enhancedKind(multitrack)
 			return kind == sequenceStart || kind == multichannelConfig
 		}
-		return t.isAAC() && t.Data[1] == 0
+		return t.isAAC() && t.Data[1] == 0 // packet type 0 is the sequence header
 	}
 	return false
 }
@@ -65,7 +65,7 @@ func (t Tag) IsHeader() bool {
 // IsFrame reports whether the tag carries a frame.
 func (t Tag) IsFrame() bool {
 	if t.isH264() {
-		return t.Data[1] == 1 // 2 is the end of the sequence
+		return t.Data[1] == 1 // packet type 1 is a frame, 0 the header, and 2 the end of the sequence
 	}
 	return len(t.Data) > 1 && (t.Type == Video || t.Type == Audio) && !t.IsHeader()
 }

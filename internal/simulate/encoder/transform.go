@@ -168,6 +168,8 @@ func DelayTrack(t Type, delay time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
 			var late []Packet // in order of Due
+			// release yields the delayed packets that are due. It returns false if the consumer has
+			// stopped.
 			release := func(now time.Duration) bool {
 				for len(late) > 0 && late[0].Due <= now {
 					if !yield(late[0]) {
@@ -238,6 +240,8 @@ func Until(d time.Duration) Transform {
 // sequences except the last must be finite (see Until).
 func Chain(seqs ...iter.Seq[Packet]) iter.Seq[Packet] {
 	return func(yield func(Packet) bool) {
+		// Only the times of these packets are used. base is the offset of the current sequence, and
+		// end is the latest time sent so far.
 		var base, end Packet
 		for _, seq := range seqs {
 			// the last interval between packets, used as the last frame's duration

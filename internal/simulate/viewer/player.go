@@ -15,6 +15,8 @@ func (p *player) feed(now time.Time, d time.Duration) (stall time.Duration) {
 	if p.start.IsZero() {
 		p.start = now
 	}
+	// deficit is how far playback would have run beyond the media received. The wait for the first
+	// part is not a stall.
 	if deficit := now.Sub(p.start) - p.stalled - p.media; deficit > 0 && p.media > 0 {
 		stall = deficit
 		p.stalled += deficit

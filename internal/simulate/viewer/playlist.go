@@ -66,7 +66,9 @@ func parse(text string, reuse []part) playlist {
 			// This line is a segment's URI. List the whole segment only if its parts were not
 			// listed.
 			if partCount == 0 {
-				p.parts = append(p.parts, part{p.nextSegment, wholeSegment, line, duration, true})
+				p.parts = append(p.parts, part{
+					segment: p.nextSegment, number: wholeSegment, uri: line, duration: duration, independent: true,
+				})
 			}
 			p.nextSegment++
 			partCount = 0

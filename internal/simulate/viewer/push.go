@@ -69,7 +69,7 @@ func (p *Push) Run(ctx context.Context) error {
 	subscribe := func(send sendFunc) { running.Go(func() { fail(p.subscribe(inner, send, catalog)) }) }
 	switch scheme, addr, _ := strings.Cut(p.URL, "://"); scheme {
 	case "tcp", "tls":
-		p.catalogReady = nil
+		p.catalogReady = nil // a plain socket sends no catalog, so Write must not look for one
 		fail(p.readSocket(inner, addr, scheme == "tls"))
 	case "https":
 		fail(p.readWebTransport(inner, subscribe, &running))
@@ -93,6 +93,8 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 		body := fmt.Sprintf("%c\x09live.hang%c%s\x00\x01%s\x00\x00", id, len(name), name, backlog)
 		return send(fmt.Appendf(nil, "\x02%c%s", len(body), body), false)
 	}
+	// The subscription IDs only need to differ: 0 is the catalog, 1 and 2 are the media tracks that
+	// it lists, and 3 is the stream's state.
 	if err := track(3, "state.json"); err != nil {
 		return err
 	}
@@ -176,7 +178,7 @@ func (p *Push) readSocket(ctx context.Context, addr string, secure bool) error {
 	if _, err := io.Copy(p, conn); err != nil {
 		return err
 	}
-	return io.EOF
+	return io.EOF // the server closed the connection, which is a failure for an endless stream
 }
 
 func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) error {
@@ -219,7 +221,7 @@ func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) erro
 func (p *Push) readWebTransport(ctx context.Context, subscribe func(sendFunc), running *sync.WaitGroup) error {
 	t := webtransport.Transport{
 		ApplicationProtocols: []string{"moq-lite-05"},
-		// A node creates its own certificate for an IP address.
+		// Verification is skipped, because a node creates its own certificate for an IP address.
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true},
 		QUICConfig:      &quic.Config{EnableDatagrams: true, EnableStreamResetPartialDelivery: true},
 	}

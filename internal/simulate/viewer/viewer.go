@@ -106,7 +106,9 @@ func (v *Viewer) follow(ctx context.Context) error {
 	}
 	for !p.ended && ctx.Err() == nil {
 		if v.opt.UsePreloadHint && p.hint != "" {
-			err := v.fetchPart(part{p.nextSegment, p.nextPart, p.hint, p.partTarget, false}, true)
+			hinted := part{segment: p.nextSegment, number: p.nextPart, uri: p.hint, duration: p.partTarget}
+			const isNew = true
+			err := v.fetchPart(hinted, isNew)
 			// a wrong hint is not a failure; the playlist corrects it
 			if err != nil && !errors.Is(err, errStatus) {
 				return err
@@ -149,7 +151,7 @@ func (v *Viewer) join() (playlist, error) {
 	case !p.canBlock || p.partTarget == 0:
 		return p, errNotLowLatency
 	}
-	v.initURI = ""
+	v.initURI = "" // makes fetchInit download the init segment again after a rejoin
 	if err := v.fetchInit(p); err != nil {
 		return p, err
 	}
@@ -165,6 +167,8 @@ func (v *Viewer) join() (playlist, error) {
 	}
 	v.player, v.firstSent = player{}, time.Time{} // restart the player
 	for _, q := range p.parts[i:] {
+		// These parts were published before the viewer joined, so they do not count toward the
+		// latency.
 		if err := v.fetchPart(q, false); err != nil {
 			return p, err
 		}

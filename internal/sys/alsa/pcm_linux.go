@@ -54,6 +54,8 @@ func (p *pcm) configure() error {
 		for _, rate := range []uint32{48000, 44100} {
 			params := newParams(rate, channels)
 			err := p.ioctl(ioctlHWParams, unsafe.Pointer(params))
+			// EINVAL means to try the next format. Success or any other error ends the search.
+			// After an error, the caller closes the card and does not use the layout.
 			if !errors.Is(err, unix.EINVAL) {
 				p.layout = params.layout()
 				return err
@@ -101,7 +103,7 @@ func (p *pcm) writeSome(data []byte) (int, error) {
 		_, _ = unix.Poll([]unix.PollFd{{Fd: int32(p.fd), Events: unix.POLLOUT}}, int(stallTimeout.Milliseconds()))
 		n, err := unix.Write(p.fd, data)
 		if !errors.Is(err, unix.EAGAIN) && !errors.Is(err, unix.EINTR) {
-			return max(n, 0), err
+			return max(n, 0), err // unix.Write returns -1 with an error
 		}
 		if time.Now().After(deadline) {
 			return 0, ErrStalled

@@ -46,7 +46,8 @@ func Fill(dir string) error {
 
 // Release frees the given number of bytes from the ballast in dir, or all that it has left.
 func Release(dir string, bytes int64) error {
-	return withLock(dir, 0, func(f *os.File) error {
+	const noExtraFlags = 0 // unlike Fill, do not create a missing ballast
+	return withLock(dir, noExtraFlags, func(f *os.File) error {
 		info, err := f.Stat()
 		if err != nil {
 			return err
@@ -74,6 +75,7 @@ func WriteFile(path string, content []byte) error {
 	// Release twice as much after each failure, until the write succeeds or the ballast is empty.
 	for step := int64(firstStepBytes); ; step *= 2 {
 		err := damage.WriteFile(path, content)
+		// Stop on success, on an error other than a full disk, or if nothing is left to release.
 		if !errors.Is(err, syscall.ENOSPC) || Size(dir) == 0 {
 			return err
 		}

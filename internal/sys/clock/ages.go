@@ -58,6 +58,7 @@ func OpenAges(path string, c *Clock) *Ages {
 	if err != nil {
 		return a
 	}
+	// A damaged file is ignored, so all ages start again at 0. That can only delay a deletion.
 	if !damage.Intact(data) || json.Unmarshal(data, &a.entries) != nil {
 		a.entries = nil
 	}

@@ -17,6 +17,7 @@ var (
 	fileLost         = repairEvent("file_lost", false, "/admin/internet?node={subject}#address")
 )
 
+// repairEvent describes an event for administrators. page is the admin page that deals with it.
 func repairEvent(code string, isWarning bool, page string) *health.Reason {
 	return &health.Reason{Code: code, Warning: isWarning, IsEvent: true, Audience: health.Admins, Page: page, Email: health.Since040}
 }
@@ -43,6 +44,8 @@ func resultsOf(repairs []Repair) []health.Result {
 			results[i].Detail += " Before that, " + describe(r)
 			continue
 		}
+		// The result has no subject, because it concerns the whole data directory. The repair's
+		// number tells this event apart from earlier ones with the same reason.
 		result := reason.Broken("", describe(r))
 		result.Event = strconv.Itoa(r.Number)
 		results = append(results, result)

@@ -140,19 +140,21 @@ func (f File) Repair(dataDir string) error {
 		// The file is intact, but its second copy is damaged.
 		repair.File, repair.Kept = f.Name+SpareSuffix, Keep(dataDir, path+SpareSuffix)
 		writeSpare(path, content)
-	case spareIntact:
+	case spareIntact: // the file is missing or damaged, so restore it from the second copy
 		repair.Kept = Keep(dataDir, path)
 		// Unlike a write, a rename works on a full disk.
 		err = os.Rename(path+SpareSuffix, path)
 		if err == nil {
 			writeSpare(path, spare)
 		}
-	case f.Expendable:
+	case f.Expendable: // neither copy is usable, so start without the file
 		repair.Source, repair.Kept = Recreated, Keep(dataDir, path, path+SpareSuffix)
 		err = RemoveFile(path)
 	default:
 		return &Error{Part: f.Part, File: path, Err: fmt.Errorf("%s is corrupt and has no intact copy", path)}
 	}
+	// Here err is the result of the repair. Each case that gets this far after a failed read has
+	// replaced the read's error.
 	if err != nil {
 		return fmt.Errorf("repair %s: %w", path, err)
 	}

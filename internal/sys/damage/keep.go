@@ -46,7 +46,8 @@ func Keep(dataDir string, paths ...string) string {
 	for i, n := range slices.Backward(numbers) {
 		old := filepath.Join(root, strconv.Itoa(n))
 		size += dirSize(old)
-		if size > maxKeptBytes || len(numbers)-i >= maxKept {
+		newerCount := len(numbers) - i // includes the directory that was just created
+		if size > maxKeptBytes || newerCount >= maxKept {
 			_ = os.RemoveAll(old)
 		}
 	}

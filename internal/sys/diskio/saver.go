@@ -36,7 +36,7 @@ func (s *Saver) Save(write func() error) error {
 		s.waiting = &attempt{done: make(chan struct{})}
 	}
 	s.waiting.write, s.latest = write, s.waiting
-	if s.busySince.IsZero() {
+	if s.busySince.IsZero() { // no writing goroutine is running
 		s.busySince = time.Now()
 		go s.run()
 	}
@@ -53,7 +53,7 @@ func (s *Saver) Wait(limit time.Duration) error {
 	if latest == nil {
 		return nil
 	}
-	if busySince.IsZero() {
+	if busySince.IsZero() { // nothing is running, so the latest write has finished
 		return latest.err
 	}
 	select {
@@ -71,6 +71,8 @@ func (s *Saver) run() {
 	}
 }
 
+// takeNext removes and returns the waiting attempt, and records that it starts now. If there is
+// none, it marks the Saver as idle and returns nil.
 func (s *Saver) takeNext() *attempt {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -37,6 +37,8 @@ func (e Encoder) Hardware() bool { return len(e.Devices) > 0 }
 // The caller chooses the keyframes with -force_key_frames.
 func (e Encoder) Args(bitRate int) []string {
 	rate := strconv.Itoa(bitRate)
+	// -bf 0 turns off B-frames, which add latency. The keyframe interval (-g) is so long that the
+	// encoder practically never adds keyframes of its own.
 	return slices.Concat([]string{
 		"-c:v", e.Name, "-b:v", rate, "-maxrate", rate, "-bufsize", rate, "-bf", "0", "-g", "30000",
 		"-fps_mode", "vfr", "-enc_time_base:v", "1:1000",
@@ -58,6 +60,8 @@ func Software() Encoder {
 // BitRate returns a bit rate in bit/s for live video with the given height in pixels and frame
 // rate. It is 2.5 Mbit/s for 720p30.
 func BitRate(height, frameRate int) int {
+	// The rate, in kbit/s, grows more slowly than the number of pixels and frames, with a minimum
+	// of 50.
 	rate := 2500 * math.Pow(float64(height)/720, 1.7) * math.Sqrt(float64(frameRate)/30)
 	return max(int(rate), 50) * 1000
 }
@@ -109,6 +113,8 @@ func (e *Encoders) Best(ctx context.Context) Encoder {
 		return *e.best
 	}
 	best := e.firstWorking(ctx, hardwareEncoders())
+	// Cache the choice only if the probes were not interrupted. A cancelled probe would make
+	// working hardware look unusable.
 	if ctx.Err() == nil {
 		e.best = &best
 	}
@@ -133,6 +139,7 @@ func probe(ctx context.Context, box *sandbox.Sandbox, e Encoder) error {
 	const timeout = 30 * time.Second
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	// Encode 12 frames of a test pattern, with a keyframe forced at every seventh.
 	return Run(ctx, box, Command{
 		Args: slices.Concat(e.Global,
 			strings.Fields("-f lavfi -i testsrc2=s=640x360:r=25 -frames:v 12 -force_key_frames expr:eq(mod(n,7),0)"),

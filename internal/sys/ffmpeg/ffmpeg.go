@@ -82,7 +82,7 @@ func Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case exitErr != nil && (readErr == nil || output.eof):
+	case exitErr != nil && (readErr == nil || output.eof): // it failed by itself, and was not killed above
 		return fmt.Errorf("ffmpeg failed: %s", cmp.Or(stderr.String(), exitErr.Error()))
 	}
 	return readErr

@@ -29,7 +29,7 @@ type Restarter struct {
 // Run is like the function Run, but first waits until restartInterval has passed since the previous
 // start.
 func (r *Restarter) Run(ctx context.Context, box *sandbox.Sandbox, c Command) error {
-	if !r.startedAt.IsZero() {
+	if isRestart := !r.startedAt.IsZero(); isRestart {
 		box.Logger().Warn("ffmpeg exited during a live conversion; restarting it", "error", r.err)
 		if retry.Sleep(ctx, restartInterval-time.Since(r.startedAt)) != nil {
 			return context.Cause(ctx)

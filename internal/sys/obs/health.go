@@ -112,7 +112,7 @@ func ProbeReady(ctx context.Context, addr net.TCPAddr, ignore ...string) error {
 			return fmt.Errorf("%s: %s", name, c.Reason)
 		}
 	}
-	if len(report.Components) > 0 {
+	if len(report.Components) > 0 { // every check that failed is one to ignore
 		return nil
 	}
 	return fmt.Errorf("/readyz returned status %d", res.StatusCode)

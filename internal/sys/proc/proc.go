@@ -76,7 +76,8 @@ func parseWritten(io []byte) (int64, error) {
 
 // ReadCPU returns the user and system time of a process and all its threads.
 func ReadCPU(pid int) (time.Duration, error) {
-	// This is the clock that clock_getcpuclockid(3) returns. /proc counts only whole ticks.
+	// Read the process's CPU clock instead of /proc, which counts only whole ticks. The clock's ID
+	// is built as in clock_getcpuclockid(3): the inverted PID, and then three bits for its kind.
 	const schedClock = 2
 	var t unix.Timespec
 	if err := unix.ClockGettime(int32(^pid<<3|schedClock), &t); err != nil {
@@ -234,6 +235,8 @@ func (s *Sampler) Stop() Usage {
 		u.CPU += t - s.cpuAtStart[p]
 	}
 	otherCPU := machineCPU() - s.machineStart - u.CPU
+	// Subtract this process's own CPU time too, unless it is the sampled one and so already in
+	// u.CPU.
 	if s.pid != os.Getpid() {
 		otherCPU -= cpuOrZero(os.Getpid()) - s.selfStart
 	}

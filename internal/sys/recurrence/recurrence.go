@@ -48,7 +48,10 @@ type Period struct {
 func (p Period) Contains(t time.Time) bool { return !t.Before(p.Start) && t.Before(p.End) }
 
 // IsEveryWeek reports whether r is the same in all weeks.
-func (r *Rule) IsEveryWeek() bool { return r.Repeat == "" && len(r.Except) == 0 }
+func (r *Rule) IsEveryWeek() bool {
+	isWeekly := r.Repeat == "" // Normalize stores Weekly as ""
+	return isWeekly && len(r.Except) == 0
+}
 
 // Between yields the periods that end after from and start no later than to, in order. It omits a
 // period that lies wholly in the time that daylight saving skips.
@@ -87,7 +90,7 @@ func (r *Rule) repeatsOn(date time.Time) bool {
 		weeks := monday(date).Sub(monday(first)) / week
 		return !date.Before(first) && weeks%2 == 0
 	case Monthly:
-		nth := (date.Day() + 6) / 7
+		nth := (date.Day() + 6) / 7 // 1 for the month's first such weekday, 2 for the second, and so on
 		isLast := date.Add(week).Month() != date.Month()
 		return slices.Contains(r.Weeks, nth) || isLast && slices.Contains(r.Weeks, LastWeek)
 	}

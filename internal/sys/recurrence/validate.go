@@ -37,7 +37,7 @@ func (r *Rule) Normalize() *Mistake {
 	}
 	switch r.Repeat {
 	case Weekly:
-		r.Repeat = ""
+		r.Repeat = "" // weekly is the default, and is stored as the empty value
 	case Once:
 		r.Days = []int{weekday(r.firstDate())}
 	}
@@ -85,7 +85,7 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 	}
 	// The other period can start on the day before, the same day or the day after.
 	for shift := -day; shift <= day; shift += day {
-		if otherStart+shift >= end || otherEnd+shift <= start {
+		if otherStart+shift >= end || otherEnd+shift <= start { // the times of day do not overlap
 			continue
 		}
 		overlapEnd := min(end, otherEnd+shift)

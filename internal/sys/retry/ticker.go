@@ -27,6 +27,7 @@ type Ticker struct {
 func NewTicker(interval time.Duration) *Ticker {
 	now := time.Now()
 	due := now.Add(interval)
+	// Delay the first tick to the next multiple of Grid.
 	if offset := due.Sub(due.Truncate(Grid)); offset > 0 && interval%Grid == 0 {
 		due = due.Add(Grid - offset)
 	}
@@ -62,7 +63,8 @@ func (t *Ticker) advance(after time.Time) {
 	if t.interval%Grid != 0 {
 		return
 	}
-	// Read the wall clock again, because it may have been set.
+	// Express the due time by the current wall clock, which may have been set since the last tick,
+	// and round it to the grid.
 	now := time.Now()
 	aligned := now.Add(t.due.Sub(now)).Round(Grid)
 	// Move the tick one Grid earlier if it is not yet on a whole or half second (see alignment).
@@ -70,6 +72,7 @@ func (t *Ticker) advance(after time.Time) {
 	if !aligned.Equal(aligned.Truncate(alignment(t.interval))) {
 		aligned = aligned.Add(-Grid)
 	}
+	// Round has stripped the monotonic clock reading. Adding the difference to now restores it.
 	t.due = now.Add(aligned.Sub(now))
 }
 

@@ -65,6 +65,7 @@ func applyLandlock(cmd *exec.Cmd, devices []string) error {
 	}
 	// Start with all the rights of Landlock version 1, and add those of later versions if the
 	// kernel supports them.
+	// REFER is the first bit of version 2, so subtracting 1 sets all the bits below it.
 	rules := unix.LandlockRulesetAttr{Handled_access_fs: unix.LANDLOCK_ACCESS_FS_REFER - 1}
 	for _, addition := range []struct {
 		since   uintptr

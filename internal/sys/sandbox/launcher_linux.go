@@ -39,7 +39,7 @@ func init() {
 		err = l.exec(os.Args[2:])
 	}
 	fmt.Fprintf(os.Stderr, "%s: %v\n", launcherName, err)
-	os.Exit(126)
+	os.Exit(126) // as a shell reports a command that it cannot execute
 }
 
 // wrap changes cmd to start through the launcher.
@@ -70,6 +70,8 @@ func (l launcher) wrap(cmd *exec.Cmd) error {
 func (l launcher) exec(args []string) error {
 	cmd := &exec.Cmd{Path: args[0], Args: args}
 	for i := range l.Inputs {
+		// The inherited files follow standard input, output and error, so they start at descriptor
+		// 3.
 		cmd.ExtraFiles = append(cmd.ExtraFiles, os.NewFile(uintptr(3+i), Path(i)))
 	}
 	defer runtime.KeepAlive(cmd) // the garbage collector would close the files
@@ -95,7 +97,7 @@ func dropPrivileges(groups []int) error {
 	var none [2]unix.CapUserData
 	return errors.Join(
 		unix.Capset(&unix.CapUserHeader{Version: unix.LINUX_CAPABILITY_VERSION_3}, &none[0]),
-		// Changing the user resets the parent-death signal.
+		// Changing the user clears the signal that kills the program when the node dies, so set it again.
 		unix.Prctl(unix.PR_SET_PDEATHSIG, uintptr(unix.SIGKILL), 0, 0, 0),
 	)
 }

@@ -62,6 +62,7 @@ func enterRoot(path string, inputs []*os.File, privateDirs, devices []string) er
 	if err := unix.Mount("tmpfs", newRoot, "tmpfs", unix.MS_NOSUID, "mode=755"); err != nil {
 		return fmt.Errorf("mount root: %w", err)
 	}
+	// The directories created below must be readable by the program, which may run as another user.
 	unix.Umask(0o022)
 	for _, b := range binds {
 		if err := b.mount(); err != nil {
@@ -114,13 +115,18 @@ func descriptorPath(f *os.File) string { return "/proc/self/fd/" + strconv.Itoa(
 
 func (b bindMount) mount() error {
 	target := filepath.Join(newRoot, b.target)
-	if _, err := os.Lstat(target); !errors.Is(err, fs.ErrNotExist) {
-		return err // nil if an earlier mount includes it
+	_, statErr := os.Lstat(target)
+	if statErr == nil {
+		return nil // an earlier mount already includes the target
+	}
+	if !errors.Is(statErr, fs.ErrNotExist) {
+		return statErr
 	}
 	info, err := b.source.Stat()
 	if err != nil {
 		return err
 	}
+	// Create the mount point, which must be of the same kind as the source.
 	if info.IsDir() {
 		err = os.MkdirAll(target, 0o755)
 	} else {
@@ -132,6 +138,7 @@ func (b bindMount) mount() error {
 	if err := unix.Mount(descriptorPath(b.source), target, "", unix.MS_BIND|unix.MS_REC, ""); err != nil {
 		return err
 	}
+	// Hide each private directory under an empty file system that nobody may enter.
 	for _, dir := range b.masked {
 		if err := unix.Mount("tmpfs", filepath.Join(target, dir), "tmpfs", unix.MS_RDONLY, "mode=0"); err != nil {
 			return err
@@ -143,14 +150,19 @@ func (b bindMount) mount() error {
 // makeReadOnly makes a mount read-only, including its submounts on Linux 5.12 and later.
 func makeReadOnly(path string) error {
 	err := unix.MountSetattr(unix.AT_FDCWD, path, unix.AT_RECURSIVE, &unix.MountAttr{Attr_set: unix.MOUNT_ATTR_RDONLY})
+	if err == nil {
+		return nil
+	}
 	if !errors.Is(err, unix.ENOSYS) {
 		return err
 	}
+	// This kernel has no mount_setattr, so remount instead, which leaves out the submounts.
 	var stat unix.Statfs_t
 	if err := unix.Statfs(path, &stat); err != nil {
 		return err
 	}
-	// A user namespace may not clear these flags on an inherited mount.
+	// Repeat these flags in the remount, because a user namespace may not clear them on an
+	// inherited mount.
 	locked := uintptr(stat.Flags) & (unix.MS_NOSUID | unix.MS_NODEV | unix.MS_NOEXEC)
 	return unix.Mount("", path, "", unix.MS_REMOUNT|unix.MS_BIND|unix.MS_RDONLY|locked, "")
 }

@@ -61,8 +61,9 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	causes := map[protection]error{}
 	wanted := supported
 	landlockSuffices, err := landlockProtects(path, s.privateDirs)
-	if err != nil {
-		wanted, causes[landlock] = wanted&^landlock, err
+	if err != nil { // Landlock is unusable, so go on without it and report why
+		wanted &^= landlock
+		causes[landlock] = err
 	}
 	active := wanted
 	if landlockSuffices {
@@ -79,7 +80,8 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 			if wanted&bit == 0 || isRedundant {
 				continue
 			}
-			if causes[bit] = s.runVersion(ctx, path, active|bit); causes[bit] == nil {
+			causes[bit] = s.runVersion(ctx, path, active|bit)
+			if causes[bit] == nil {
 				active |= bit
 			}
 		}

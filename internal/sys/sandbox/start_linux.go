@@ -93,6 +93,8 @@ func (p *Process) restrictAndStart(l Limits, protections protection, privateDirs
 	if err := dropInheritedCapabilities(); err != nil {
 		return fmt.Errorf("drop capabilities: %w", err)
 	}
+	// A mount namespace is set up by a launcher process, which applies the remaining restrictions
+	// itself after mounting. Without one, apply them to this thread.
 	if protections&mountNamespace != 0 {
 		err = launcher{Protections: protections, Limits: l, Inputs: len(cmd.ExtraFiles), Private: privateDirs}.wrap(cmd)
 	} else {
@@ -104,6 +106,7 @@ func (p *Process) restrictAndStart(l Limits, protections protection, privateDirs
 	if err := cmd.Start(); err != nil {
 		return err
 	}
+	// If the limits could not be set before the start, try to set them on the running process.
 	if protections&rlimits == 0 {
 		setRlimits(cmd.Process.Pid, l)
 	}

@@ -4,7 +4,8 @@ package spelling
 // Nearest returns the known word closest to word, or "" if none is close. A word is close if the
 // edit distance is at most a third of the mistyped word's length. One edit is always allowed.
 func Nearest(word string, known []string) string {
-	best, bestDistance := "", max(1, len(word)/3)+1
+	maxDistance := max(1, len(word)/3)
+	best, bestDistance := "", maxDistance+1
 	for _, k := range known {
 		if d := distance(word, k); d < bestDistance {
 			best, bestDistance = k, d

@@ -36,7 +36,7 @@ var spreadsheetValue = regexp.MustCompile(`(?i)^\s*(true|false|` +
 func Text(cell string) string {
 	cell = spreadsheetFormula.ReplaceAllString(cell, "$1'$2")
 	_, parseErr := strconv.ParseFloat(cell, 64)
-	if cell == "" || cell[0] == '\'' {
+	if cell == "" || cell[0] == '\'' { // a leading apostrophe already marks the cell as text
 		return cell
 	}
 	isNumber := parseErr == nil

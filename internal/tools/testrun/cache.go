@@ -40,7 +40,7 @@ func runCached(command []string) error {
 		return err
 	}
 	entries, ok := strings.CutPrefix(string(logged), inputLogHeader)
-	if !ok {
+	if !ok { // the format is unknown, so write no log, and nothing is cached
 		return nil
 	}
 	dir, err := os.Getwd()
@@ -67,8 +67,9 @@ func unloggedInputs(dir string) (string, error) {
 		return "", err
 	}
 	var log strings.Builder
+	// This program decides which tests run, so a change to it must invalidate the result.
 	fmt.Fprintln(&log, "stat", self)
-	// Tests may read these before logging starts.
+	// List these variables explicitly, because tests may read them before logging starts.
 	fmt.Fprintln(&log, "getenv TEST_SUITE")
 	fmt.Fprintln(&log, "getenv CI")
 
@@ -82,7 +83,7 @@ func unloggedInputs(dir string) (string, error) {
 		fmt.Fprintln(&log, "stat", filepath.Join(dir, name))
 	}
 
-	// Child processes read test data too.
+	// List all test data, because the log misses the files that a test's child processes read.
 	err = filepath.WalkDir(filepath.Join(dir, "testdata"), func(path string, _ fs.DirEntry, err error) error {
 		fmt.Fprintln(&log, "stat", path)
 		if errors.Is(err, fs.ErrNotExist) {

@@ -110,6 +110,8 @@ const maxReruns = 8
 // whether the failure depends on load. It never excuses the failure, because boards are under load.
 func runAlone(out io.Writer, f failure, flags []string) string {
 	fmt.Fprintf(out, "Running %s %s again, alone\n", f.pkg, f.test)
+	// go test passes everything after -args to the test binary, so the added flags must come before
+	// it.
 	end := slices.Index(flags, "-args")
 	if end < 0 {
 		end = len(flags)
@@ -134,7 +136,7 @@ func execTestBinary(marks string, command []string) error {
 		const skipFlag = "-test.skip="
 		pattern := "^(" + strings.Join(p.omitted, "|") + ")$"
 		if i := slices.IndexFunc(command, func(arg string) bool { return strings.HasPrefix(arg, skipFlag) }); i >= 0 {
-			command[i] += "|" + pattern
+			command[i] += "|" + pattern // extend the user's -skip flag, because only one counts
 		} else {
 			command = slices.Insert(command, 1, skipFlag+pattern)
 		}

@@ -124,7 +124,7 @@ func (r *report) add(e event) {
 			r.output[e.Package] = map[string][]string{}
 		}
 		lines := r.output[e.Package][e.Test]
-		if !strings.HasPrefix(e.Output, "=== ") {
+		if !strings.HasPrefix(e.Output, "=== ") { // omit go test's own lines, such as "=== RUN"
 			lines = append(lines, e.Output)
 		}
 		r.output[e.Package][e.Test] = lines
@@ -165,6 +165,7 @@ func (r *report) endTest(e event) {
 			r.failures = append(r.failures, f)
 		}
 	case "skip":
+		// Count every skipped top-level test, but a subtest only if it lacked a prerequisite.
 		if reason := skipReason(lines); topLevel {
 			r.skips[reason]++
 		} else if strings.HasPrefix(reason, "missing prerequisite") {

@@ -25,6 +25,8 @@ func bucketIndex(us int64) int {
 	if us < subBuckets {
 		return int(us)
 	}
+	// Keep the value's top seven bits, which give a number from 64 to 127. exponent is the number
+	// of bits dropped, and each of them moves the index on by one group of subBuckets.
 	exponent := bits.Len64(uint64(us)) - subBits - 1
 	return min(exponent*subBuckets+int(us>>uint(exponent)), buckets-1)
 }

@@ -93,7 +93,7 @@ func DialHTTP2(ctx context.Context, addr string, cfg *tls.Config) (*HTTP2, error
 	_, err = conn.Write([]byte(http2.ClientPreface))
 	err = errors.Join(err, c.framer.WriteSettings(
 		http2.Setting{ID: http2.SettingHeaderTableSize, Val: headerTable},
-		http2.Setting{ID: http2.SettingEnablePush},
+		http2.Setting{ID: http2.SettingEnablePush}, // the value 0 turns server push off
 		http2.Setting{ID: http2.SettingInitialWindowSize, Val: streamWindow},
 	), c.framer.WriteWindowUpdate(0, sessionWindow-65535))
 	if err != nil {
@@ -144,7 +144,7 @@ func (c *HTTP2) request(target string, s *stream) error {
 		_ = c.encoder.WriteField(f) // to memory
 	}
 	id := c.nextID
-	c.nextID += 2
+	c.nextID += 2 // a client's stream IDs are odd
 	c.streams[id] = s
 	return c.framer.WriteHeaders(http2.HeadersFrameParam{
 		StreamID: id, BlockFragment: c.block.Bytes(), EndStream: true, EndHeaders: true,
@@ -179,6 +179,7 @@ func (c *HTTP2) read() error {
 func (c *HTTP2) handle(frame http2.Frame) error {
 	id := frame.Header().StreamID
 	s, ended := c.streams[id], false
+	// Ignore frames of streams that have ended. ID 0 is the connection itself.
 	if s == nil && id != 0 {
 		return nil
 	}

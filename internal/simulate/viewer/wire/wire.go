@@ -136,12 +136,12 @@ func (c *Client) exchange(target string, deadline time.Time, sink func([]byte)) 
 	}
 	res.Status = h.status
 	switch {
-	case h.status == 204 || h.status == 304:
+	case h.status == 204 || h.status == 304: // these responses have no body
 	case h.chunked:
 		err = readChunked(c.r, &res, sink)
 	case h.length >= 0:
 		err = copyBody(c.r, &res, sink, h.length)
-	default: // until the connection ends
+	default: // no length is given, so read until the server closes the connection
 		h.closing = true
 		if err = copyBody(c.r, &res, sink, 1<<62); errors.Is(err, io.EOF) {
 			err = nil

@@ -53,7 +53,7 @@ type result struct {
 // wrap returns a conditional without conditions, or state.ErrNotYet if the registry has no such command.
 func wrap(reg *state.Registry, c state.Command) (wrapper *conditional, err error) {
 	wrapper = &conditional{command: c}
-	if reg.Since(wrapper.Kind()) == 0 {
+	if isRegistered := reg.Since(wrapper.Kind()) != 0; !isRegistered {
 		return nil, state.ErrNotYet
 	}
 	// Encode needs a time, but Unpack discards it: the command runs in the wrapper's transaction.
@@ -71,7 +71,7 @@ func Unwrap(c state.Command) state.Command {
 
 func (*conditional) Kind() string { return "precondition.command.apply/1" }
 
-// Declare describes only the wrapper; see Unwrap.
+// Declare describes only the wrapper. To learn what the inner command changes, call Unwrap first.
 func (*conditional) Declare() effect.Declaration { return effect.Online(effect.Cluster, effect.Never) }
 
 // Unpack implements state.Container.
@@ -88,6 +88,7 @@ func (c *conditional) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// command is nil if the log entry had no inner command. There is nothing to apply then.
 	if c.command == nil || slices.Contains(changed, true) {
 		return nil, errChanged
 	}

@@ -77,7 +77,8 @@ func evaluate(ctx context.Context, r state.Reader, all []*requirement) ([]condit
 	})
 }
 
-// releaseChanged ends each requirement whose rows a command has changed; see Require.
+// releaseChanged ends each requirement whose rows a command has changed, so that a request's own
+// change does not block its later commands.
 func releaseChanged(all []*requirement, changed []bool) {
 	for i := range changed {
 		if changed[i] {
@@ -100,6 +101,7 @@ func (p Proposer) Propose(ctx context.Context, c state.Command) (value any, err 
 	if len(all) == 0 {
 		return p.Commit(ctx, c)
 	}
+	// errChanged means that someone changed the checked rows before the commit, so check again.
 	for range maxAttempts {
 		value, err = p.attempt(ctx, c, all)
 		if !errors.Is(err, errChanged) {
@@ -153,7 +155,8 @@ func Locally(ctx context.Context, r state.Reader, c state.Command, apply func() 
 	if err := apply(); err != nil {
 		return err
 	}
-	// If this read fails, the change is still made, and the checks stay.
+	// End the requirements whose rows apply has changed. A failed read is ignored, because the change
+	// has been made already. All requirements then simply stay active.
 	changed, _ := state.Get(ctx, r, func(q state.Querier) ([]bool, error) { return findChanged(ctx, q, conditions) })
 	releaseChanged(all, changed)
 	return nil
