@@ -11,8 +11,9 @@ import (
 	"shoal/firmware/helper"
 )
 
-// boardService handles the node's calls for sensors, power, logs and the clock. It also saves the
-// current time periodically, for restoreClock, and the last warnings.
+// boardService handles the node's calls for sensors, power, logs and the clock. It also starts two
+// loops. One saves the current time periodically, so that restoreClock can use it at the next boot.
+// The other saves the latest warnings to a file.
 func boardService(*flag.FlagSet) func(*server) error {
 	return func(s *server) error {
 		clock := newClock(s.stateDir, s.run, s.log)

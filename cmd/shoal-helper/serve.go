@@ -72,10 +72,11 @@ func serve(ctx context.Context, log *slog.Logger, args []string) error {
 	for _, loop := range s.loops {
 		g.Go(func() error { return loop(ctx) })
 	}
-	if err := g.Wait(); !errors.Is(err, context.Canceled) {
-		return err
+	err := g.Wait()
+	if errors.Is(err, context.Canceled) {
+		return nil // a normal shutdown
 	}
-	return nil
+	return err
 }
 
 // createSocketDir creates a directory that the group can enter but not modify.
@@ -91,5 +92,5 @@ func createSocketDir(dir, group string) error {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return err
 	}
-	return os.Chown(dir, -1, gid)
+	return os.Chown(dir, -1, gid) // -1 leaves the owner unchanged
 }

@@ -19,7 +19,8 @@ func updateService(flags *flag.FlagSet) func(*server) error {
 		"confirm an update once the node has been healthy for this long (SHOAL_TRIAL_SETTLE)")
 	offline := flags.Bool("trial-offline", os.Getenv("SHOAL_TRIAL_OFFLINE") == "1",
 		"confirm an update even if the board has lost its network (SHOAL_TRIAL_OFFLINE=1)")
-	// The flags are parsed later, so they override the environment.
+	// Copy the environment variables into the flags. The command line is parsed later, so it
+	// overrides them. This function cannot fail, so the returned function reports an invalid value.
 	var envErr error
 	for name, variable := range map[string]string{"trial-timeout": "SHOAL_TRIAL_TIMEOUT", "trial-settle": "SHOAL_TRIAL_SETTLE"} {
 		if value := os.Getenv(variable); value != "" && flags.Set(name, value) != nil {

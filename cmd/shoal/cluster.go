@@ -14,13 +14,16 @@ import (
 	"shoal/internal/network/control"
 )
 
+// withoutHash is the argument of Status that skips the checksum of the replicated state.
+const withoutHash = false
+
 // runOnNamedNode runs an action on the node that the command's argument names. On success, it
 // prints the node's name and the given message.
 func (c *invocation) runOnNamedNode(ctx context.Context, action func(context.Context, string) error, doneMessage string) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected one node name or ID prefix; \"shoal cluster status\" lists them", errUsage)
 	}
-	s, err := c.node.Status(ctx, false)
+	s, err := c.node.Status(ctx, withoutHash)
 	if err != nil {
 		return err
 	}
@@ -126,7 +129,8 @@ func clusterAdd(ctx context.Context, c *invocation) error {
 	if len(c.args) < 1 || len(c.args) > 2 {
 		return fmt.Errorf("%w: expected a code and at most one address; get the code with \"shoal cluster pair\" on the new node", errUsage)
 	}
-	req := control.AddRequest{Code: c.args[0], Address: strings.Join(c.args[1:], ""), Role: c.opts["role"]}
+	address := strings.Join(c.args[1:], "") // the second argument, or "" if there is none
+	req := control.AddRequest{Code: c.args[0], Address: address, Role: c.opts["role"]}
 	if err := c.node.Add(ctx, req); err != nil {
 		return err
 	}
@@ -254,7 +258,7 @@ func clusterRemove(ctx context.Context, c *invocation) error {
 // clusterRevoke removes stolen nodes, replaces the cluster's secrets, and prints a checklist of the
 // secrets that the operator must replace by hand.
 func clusterRevoke(ctx context.Context, c *invocation) error {
-	s, err := c.node.Status(ctx, false)
+	s, err := c.node.Status(ctx, withoutHash)
 	if err != nil {
 		return err
 	}

@@ -124,6 +124,8 @@ func (c *command) parse(call *invocation, args, environ []string) (err error) {
 	if call.cfg, call.args, err = config.Load(args, environ); err != nil {
 		return err
 	}
+	// If the user has named neither a file nor a data directory, load the configuration again with
+	// the installed file, provided that it exists.
 	if c.useInstalledConfig && call.cfg.File() == "" && !call.cfg.IsSet("data") {
 		if _, err := os.Stat(installedConfig); err == nil {
 			if call.cfg, _, err = config.Load(append([]string{"--config", installedConfig}, args...), environ); err != nil {
@@ -131,6 +133,7 @@ func (c *command) parse(call *invocation, args, environ []string) (err error) {
 			}
 		}
 	}
+	// The commands that use the whole configuration take no positional arguments.
 	if c.config == wholeConfig && len(call.args) > 0 {
 		return fmt.Errorf("%w: unexpected argument %q; flags start with --", errUsage, call.args[0])
 	}

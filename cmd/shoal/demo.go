@@ -31,7 +31,7 @@ func runDemo(ctx context.Context, c *invocation) error {
 		nodes = 1
 	}
 	if text, ok := c.opts["nodes"]; ok {
-		nodes, _ = strconv.Atoi(text)
+		nodes, _ = strconv.Atoi(text) // an invalid number fails the check below
 		if !slices.Contains([]int{1, 3, 5}, nodes) {
 			return fmt.Errorf("%w: --nodes is %q: must be 1, 3 or 5", errUsage, text)
 		}

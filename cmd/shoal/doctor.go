@@ -18,7 +18,9 @@ var doctorCommand = command{
 	flags:   []option{{"capacity", "", "instead, load the CPU for two minutes to see how many viewers it can serve"}},
 }
 
+// runDoctor checks this machine, or with --capacity measures how many viewers it can serve.
 func runDoctor(ctx context.Context, c *invocation) error {
+	// Add the network settings that the node has stored on top of its configuration.
 	cfg := netconfig.ConfirmedConfig(c.cfg)
 	if c.opts["capacity"] != "true" {
 		return doctor.Run(ctx, c.out, cfg)
@@ -27,5 +29,7 @@ func runDoctor(ctx context.Context, c *invocation) error {
 	if err != nil {
 		return err
 	}
-	return doctor.CapacityTest{Program: executable, MaxViewers: 800, Step: 10 * time.Second, HTTPS: cfg.HTTPS != ""}.Run(ctx, c.out)
+	// The test doubles its audience up to MaxViewers, and measures each audience for one Step.
+	test := doctor.CapacityTest{Program: executable, MaxViewers: 800, Step: 10 * time.Second, HTTPS: cfg.HTTPS != ""}
+	return test.Run(ctx, c.out)
 }

@@ -33,13 +33,13 @@ func (c *command) printHelp(w io.Writer) {
 	table := tabwriter.NewWriter(w, 0, 0, 3, ' ', 0)
 	defer table.Flush()
 	switch {
-	case c.run == nil:
+	case c.run == nil: // a group of subcommands
 		fmt.Fprintln(table, "\nCommands:")
 		for _, sub := range c.subcommands {
 			fmt.Fprintf(table, "  %s\t%s\n", strings.TrimPrefix(sub.name, c.name+" "), sub.summary)
 		}
 		fmt.Fprintf(table, "\nRun \"%s COMMAND --help\" for details.\n", c.name)
-	case c.config == wholeConfig && c.flags == nil:
+	case c.config == wholeConfig && c.flags == nil: // no flags of its own, so list those of the configuration
 		fmt.Fprintln(w)
 		_ = config.Usage(w)
 	case c.config != noConfig:

@@ -28,6 +28,7 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	case len(args) > 0 && args[0] == "--version":
 		args = []string{"version"}
 	}
+	// Descend through the groups of subcommands, which have no run function, to the named command.
 	c := &root
 	for c.run == nil {
 		if len(args) == 0 {

@@ -13,16 +13,21 @@ import (
 
 // resetPassword sets a user's password to a generated one, or to a line of standard input.
 func resetPassword(ctx context.Context, c *invocation) error {
-	if len(c.args) == 0 || len(c.args) > 2 || len(c.args) == 2 && c.args[1] != "-" {
+	fromStdin := len(c.args) == 2 && c.args[1] == "-"
+	if len(c.args) != 1 && !fromStdin {
 		return fmt.Errorf("%w: expected a username, optionally followed by -", errUsage)
 	}
 	p := control.Password{User: c.args[0]}
-	if len(c.args) == 2 {
+	if fromStdin {
+		// A line without a final newline comes with io.EOF, so a read error is reported only if
+		// no password was read.
 		line, err := bufio.NewReader(os.Stdin).ReadString('\n')
-		if p.Password = strings.TrimRight(line, "\r\n"); p.Password == "" {
+		p.Password = strings.TrimRight(line, "\r\n")
+		if p.Password == "" {
 			return errors.Join(errors.New("no password on the first line of standard input"), err)
 		}
 	}
+	// If p has no password, the node generates one and returns it.
 	generated, err := c.node.Password(ctx, p)
 	if err != nil {
 		return err

@@ -116,6 +116,6 @@ func restartIfRequested(log *slog.Logger, err error) error {
 	if err != nil {
 		return fmt.Errorf("restart: %w", err)
 	}
-	// Exec keeps the PID, so a supervisor does not notice the restart.
+	// Exec keeps the PID, so a supervisor does not notice the restart. It returns only if it fails.
 	return fmt.Errorf("restart: %w", syscall.Exec(executable, os.Args, os.Environ()))
 }

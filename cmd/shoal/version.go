@@ -22,10 +22,12 @@ var (
 
 func init() { version = cmp.Or(version, tree.Version()) }
 
-// updateKeyring returns the value of app.Options.UpdateKeyring. An appliance trusts the same keys for
-// the manifest as for bundles.
+// updateKeyring returns the PEM certificates that verify the update manifest. An appliance uses the
+// keyring with which RAUC, its update installer, verifies system images. Other nodes use the
+// certificate that is built into the program.
 func updateKeyring(cfg *config.Config) []byte {
-	if cfg.Appliance.Helper != "" {
+	isAppliance := cfg.Appliance.Helper != ""
+	if isAppliance {
 		// If the file cannot be read, the keyring is empty and the node offers no check for
 		// updates.
 		keyring, _ := os.ReadFile("/etc/rauc/keyring.pem")

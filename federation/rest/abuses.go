@@ -111,13 +111,15 @@ func (q *abusesQuery) filter() moderation.ReportFilter {
 }
 
 func (a *API) getAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Abuse], error) {
-	return c.listAbuses(q, q.filter(), true)
+	const asModerator = true
+	return c.listAbuses(q, q.filter(), asModerator)
 }
 
 func (a *API) getMyAbuses(c *call, q *abusesQuery, _ *None) (shape.Page[shape.Abuse], error) {
 	f := q.filter()
 	f.Reporter = c.User.Name
-	return c.listAbuses(q, f, false)
+	const asModerator = false
+	return c.listAbuses(q, f, asModerator)
 }
 
 // listAbuses returns a page of reports. If asModerator is true, it includes the fields that only
@@ -229,7 +231,7 @@ func (c *call) abuseVideo(report *moderation.Report, n moderation.Counts) (*shap
 		return s, err
 	}
 	channel := c.channelOf(&v.Channel)
-	s.ID, s.Name, s.NSFW, s.ThumbnailPath, s.Channel = v.ID, v.Name, v.NSFW, c.thumbnailPath(&v, false), &channel
+	s.ID, s.Name, s.NSFW, s.ThumbnailPath, s.Channel = v.ID, v.Name, v.NSFW, c.thumbnailPath(&v, thumbnailSize), &channel
 	return s, nil
 }
 
@@ -266,6 +268,7 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 		if err := c.checkCanReportComment(b.Comment.ID); err != nil {
 			return reply, err
 		}
+		// The last argument is an ActivityPub ID. Leaving it empty selects a lookup by number.
 		if report.About, err = a.Moderator.Flags.Comment(c.Context(), b.Comment.ID, ""); err != nil {
 			return reply, api.ConvertNotFound(err, "Comment not found")
 		}
@@ -284,6 +287,7 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 	default:
 		return reply, api.Invalid("video", "is required unless comment or account is set; specify exactly one of the three")
 	}
+	// Reports count toward the same rate limit as comments.
 	if err := a.commentLimiter.allow(c.User.ID, c.Now); err != nil {
 		return reply, err
 	}
@@ -311,6 +315,7 @@ func (c *call) checkCanReportComment(id int64) error {
 
 func (a *API) putAbuse(c *call, _ *None, b *shape.AbuseChange) (None, error) {
 	if b.State != nil {
+		// Set the audit log entry's text. The empty target defaults to the report in the path.
 		c.Audit("", strings.ToLower(shape.Moderated[*b.State])+": "+c.report.About.Title)
 	}
 	// Judge updates the report's state and the moderators' note.
@@ -325,7 +330,7 @@ func (a *API) deleteAbuse(c *call, _ *None, _ *None) (None, error) {
 func (a *API) getMessages(c *call, _ *None, _ *None) (shape.Page[shape.AbuseMessage], error) {
 	all, err := a.Moderator.Moderation.Messages(c.Context(), c.report.ID)
 	// This list is not paginated. Any Count above 0 makes pageReply return all of its items.
-	reply := pageReply(&page{Count: 1}, false, len(all), all, func(m *moderation.Message) shape.AbuseMessage {
+	reply := pageReply(&page{Count: 1}, withTotal, len(all), all, func(m *moderation.Message) shape.AbuseMessage {
 		account, e := c.accountOrStub(m.Writer)
 		err = errors.Join(err, e)
 		return shape.AbuseMessage{ID: m.ID, Message: m.Text, ByModerator: m.Moderator, Account: account, CreatedAt: m.Created}

@@ -37,7 +37,7 @@ func (a *API) getAccounts(c *call, q *page, _ *None) (shape.Page[shape.Account],
 	p := catalog.Page{}
 	p.Start, p.Count = q.bounds()
 	accounts, total, err := a.catalog.Accounts(c.Context(), p)
-	return pageReply(q, false, total, accounts, c.accountOf), err
+	return pageReply(q, withTotal, total, accounts, c.accountOf), err
 }
 
 func (a *API) getAccount(c *call, _ *None, _ *None) (shape.Account, error) {

@@ -189,6 +189,7 @@ func (a *API) allOperations() []api.Operation {
 		api.Native(cluster.ServerOperations(a.Servers)...),
 		api.Native(appliance.UpdateRoutes{Node: a.nodeID, Updates: a.Updates}.Operations()...),
 		api.Native(a.Podcasts.Operations()...),
+		// The function applies the per-user rate limit for creating content.
 		api.Native(a.Plugins.Operations(func(c *api.Call) error { return a.createLimiter.allow(c.User.ID, c.Now) })...),
 		api.Native(a.Webhooks.Operations()...),
 		a.thumbnailOperations(),

@@ -39,6 +39,7 @@ func (a *API) avatarOperations() []api.Operation {
 		}
 	}
 	instance := func(k avatars.Kind) func(*call) avatars.Slot {
+		// A slot without an owner belongs to the instance.
 		return func(*call) avatars.Slot { return avatars.Slot{Kind: k} }
 	}
 	return []api.Operation{
@@ -208,6 +209,7 @@ func (c *call) localImageSizes(img avatars.Image) []shape.Image {
 	all := make([]shape.Image, len(sizes))
 	for i, size := range sizes {
 		path := links.ActorImage(img, size.Width)
+		// Sizes lists the largest size first, so fill the result from its end.
 		all[len(sizes)-1-i] = shape.Image{
 			Path:      path,
 			FileURL:   c.absolute(path),
@@ -224,6 +226,7 @@ func (c *call) localImageSizes(img avatars.Image) []shape.Image {
 // remote, and "" otherwise.
 func (c *call) imageSizes(slot avatars.Slot, remoteURL string, updated time.Time) []shape.Image {
 	if remoteURL != "" {
+		// A remote image is offered in one size only, and is described as the largest local size.
 		path, size := remoteImagePath(slot, remoteURL), slot.Kind.Sizes()[0]
 		return []shape.Image{{
 			Path:      path,
@@ -283,7 +286,9 @@ func remoteImagePath(slot avatars.Slot, url string) string {
 }
 
 var (
-	localImageName  = regexp.MustCompile(`^([a-z0-9]{20,40})-(\d{2,4})\.jpg$`)
+	// localImageName captures an image's name and width.
+	localImageName = regexp.MustCompile(`^([a-z0-9]{20,40})-(\d{2,4})\.jpg$`)
+	// remoteImageName captures the owner's kind and ID from a name that remoteImagePath has built.
 	remoteImageName = regexp.MustCompile(`^(account|channel)-(\d{1,18})-[0-9a-f]{8}$`)
 )
 

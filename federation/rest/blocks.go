@@ -12,9 +12,20 @@ import (
 	"shoal/internal/network/httpd"
 )
 
+// Values of the "personal" argument, which selects between blocks and mutes.
+const (
+	instanceWide = false
+	personalMute = true
+)
+
+// Values of the arguments that say whether a block or mute applies to a host.
+const (
+	accountTarget = false
+	hostTarget    = true
+)
+
 // blockOperations lists the routes for blocks and mutes. A block is set by a moderator and applies
-// to the whole instance. A mute is a user's personal block. Both share their handlers, whose first
-// argument is true for a mute. The second argument of deleteBlock is true for a host.
+// to the whole instance. A mute is a user's personal block. Both share their handlers.
 func (a *API) blockOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
@@ -23,14 +34,14 @@ func (a *API) blockOperations() []api.Operation {
 			Path:    "/server/blocklist/accounts",
 			Access:  api.Moderator,
 			Summary: "List blocked accounts.",
-		}, a.getAccountBlocks(false)),
+		}, a.getAccountBlocks(instanceWide)),
 		handle(api.Operation{
 			ID:      "blockAccount",
 			Method:  "POST",
 			Path:    "/server/blocklist/accounts",
 			Access:  api.Moderator,
 			Summary: "Block a remote account, removing its videos and ignoring its activities.",
-		}, a.postAccountBlock(false)),
+		}, a.postAccountBlock(instanceWide)),
 		handle(api.Operation{
 			ID:      "unblockAccount",
 			Method:  "DELETE",
@@ -38,21 +49,21 @@ func (a *API) blockOperations() []api.Operation {
 			Subject: blockedSubject,
 			Access:  api.Moderator,
 			Summary: "Unblock an account.",
-		}, a.deleteBlock(false, false)),
+		}, a.deleteBlock(instanceWide, accountTarget)),
 		handle(api.Operation{
 			ID:      "listServerBlocks",
 			Method:  "GET",
 			Path:    "/server/blocklist/servers",
 			Access:  api.Moderator,
 			Summary: "List blocked instances.",
-		}, a.getServerBlocks(false)),
+		}, a.getServerBlocks(instanceWide)),
 		handle(api.Operation{
 			ID:      "blockServer",
 			Method:  "POST",
 			Path:    "/server/blocklist/servers",
 			Access:  api.Moderator,
 			Summary: "Block an instance, removing its videos and follows and ignoring its activities.",
-		}, a.postServerBlock(false)),
+		}, a.postServerBlock(instanceWide)),
 		handle(api.Operation{
 			ID:      "unblockServer",
 			Method:  "DELETE",
@@ -60,21 +71,21 @@ func (a *API) blockOperations() []api.Operation {
 			Subject: hostSubject,
 			Access:  api.Moderator,
 			Summary: "Unblock an instance. Previous follows are not restored.",
-		}, a.deleteBlock(false, true)),
+		}, a.deleteBlock(instanceWide, hostTarget)),
 		handle(api.Operation{
 			ID:      "listMutedAccounts",
 			Method:  "GET",
 			Path:    "/users/me/blocklist/accounts",
 			Access:  api.User,
 			Summary: "List your muted accounts.",
-		}, a.getAccountBlocks(true)),
+		}, a.getAccountBlocks(personalMute)),
 		handle(api.Operation{
 			ID:      "muteAccount",
 			Method:  "POST",
 			Path:    "/users/me/blocklist/accounts",
 			Access:  api.User,
 			Summary: "Mute an account, hiding its videos from your lists.",
-		}, a.postAccountBlock(true)),
+		}, a.postAccountBlock(personalMute)),
 		handle(api.Operation{
 			ID:      "unmuteAccount",
 			Method:  "DELETE",
@@ -82,21 +93,21 @@ func (a *API) blockOperations() []api.Operation {
 			Subject: blockedSubject,
 			Access:  api.User,
 			Summary: "Unmute an account.",
-		}, a.deleteBlock(true, false)),
+		}, a.deleteBlock(personalMute, accountTarget)),
 		handle(api.Operation{
 			ID:      "listMutedServers",
 			Method:  "GET",
 			Path:    "/users/me/blocklist/servers",
 			Access:  api.User,
 			Summary: "List your muted instances.",
-		}, a.getServerBlocks(true)),
+		}, a.getServerBlocks(personalMute)),
 		handle(api.Operation{
 			ID:      "muteServer",
 			Method:  "POST",
 			Path:    "/users/me/blocklist/servers",
 			Access:  api.User,
 			Summary: "Mute an instance, hiding its videos from your lists.",
-		}, a.postServerBlock(true)),
+		}, a.postServerBlock(personalMute)),
 		handle(api.Operation{
 			ID:      "unmuteServer",
 			Method:  "DELETE",
@@ -104,7 +115,7 @@ func (a *API) blockOperations() []api.Operation {
 			Subject: hostSubject,
 			Access:  api.User,
 			Summary: "Unmute an instance.",
-		}, a.deleteBlock(true, true)),
+		}, a.deleteBlock(personalMute, hostTarget)),
 	}
 }
 
@@ -142,10 +153,11 @@ func listBlocks[S any](
 	f := moderation.BlockFilter{Owner: c.blockOwner(personal), Hosts: listHosts, Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Moderator.Moderation.Blocks(c.Context(), f)
-	return pageReply(&q.page, false, total, all, func(b *moderation.Block) S {
-		setter, e := c.accountOrStub(b.Setter)
-		s, e2 := convert(b, setter, shape.BlockExtra{Name: b.Account + b.Host, Reason: b.Reason})
-		err = errors.Join(err, e, e2)
+	return pageReply(&q.page, withTotal, total, all, func(b *moderation.Block) S {
+		setter, lookupErr := c.accountOrStub(b.Setter)
+		targetName := b.Account + b.Host // only one of the two is set
+		s, convertErr := convert(b, setter, shape.BlockExtra{Name: targetName, Reason: b.Reason})
+		err = errors.Join(err, lookupErr, convertErr)
 		return s
 	}), err
 }
@@ -156,7 +168,7 @@ func (a *API) getAccountBlocks(personal bool) func(*call, *blocksQuery, *None) (
 			account, err := c.accountOrStub(b.Account)
 			return shape.AccountBlock{ByAccount: setter, BlockedAccount: *account, CreatedAt: b.Created, Shoal: extra}, err
 		}
-		return listBlocks(c, q, personal, false, convert)
+		return listBlocks(c, q, personal, accountTarget, convert)
 	}
 }
 
@@ -167,7 +179,7 @@ func (a *API) getServerBlocks(personal bool) func(*call, *blocksQuery, *None) (s
 			s.BlockedServer.Host = b.Host
 			return s, nil
 		}
-		return listBlocks(c, q, personal, true, convert)
+		return listBlocks(c, q, personal, hostTarget, convert)
 	}
 }
 
@@ -243,6 +255,8 @@ func (a *API) deleteBlock(personal, isHost bool) func(*call, *None, *None) (None
 			b.Account = c.LocalName(strings.TrimPrefix(c.Request.PathValue("id"), "@"))
 		}
 		c.Audit(blockTarget(&b), "")
+		// Office is the moderation service for federation. It is nil without federation, and a mute
+		// does not need it.
 		if m := c.api.Moderator; personal || m.Office == nil {
 			return None{}, m.Moderation.Unblock(c.Context(), b)
 		}

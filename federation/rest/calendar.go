@@ -60,6 +60,7 @@ func buildCalendar(v *catalog.Video, periods []recurrence.Period, pageURL string
 		e.SetSummary(calendarText(v.Name))
 		e.SetDescription(calendarText(strings.TrimSpace(v.Description + "\n\n" + pageURL)))
 		e.SetURL(strings.ReplaceAll(calendarText(pageURL), "\n", ""))
+		// A remote video is public, although it has a privacy value of its own (RemotePublic).
 		if v.Privacy != catalog.Public && v.Remote == nil {
 			e.SetClass(ics.ClassificationPrivate)
 		}

@@ -21,13 +21,13 @@ type call struct {
 	report       moderation.Report
 	registration moderation.Request
 
-	// shared is true if one reply is built for all anonymous viewers, so it must contain no token.
-	// See SharedStatus.
+	// shared is true while API.SharedStatus builds one reply for all anonymous viewers. Such a reply
+	// must contain no token.
 	shared bool
 
 	muted catalog.Muted // the caller's mutes, for listing streams
 
-	avatars map[avatars.Slot]avatars.Image // see loadAvatars
+	avatars map[avatars.Slot]avatars.Image // all local avatars and banners; nil until loadAvatars runs
 
 	// tallies holds the comment and rating counts of the videos in the reply; see loadTallies.
 	tallies map[string]comments.Tally

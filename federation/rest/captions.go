@@ -68,6 +68,7 @@ func (a *API) getCaptions(c *call, _ *None, _ *None) (reply shape.Page[shape.Cap
 	if err != nil {
 		return reply, err
 	}
+	// A remote video's captions are listed in its metadata instead of being stored here.
 	if r := c.Video.Remote; r != nil {
 		for _, caption := range r.Captions {
 			all = append(all, catalog.Caption{Language: caption.Language, Updated: c.Video.Updated})
@@ -75,7 +76,7 @@ func (a *API) getCaptions(c *call, _ *None, _ *None) (reply shape.Page[shape.Cap
 	}
 	query, err := c.tokenQuery(&c.Video)
 	// This list is not paginated. Any Count above 0 makes pageReply return all of its items.
-	return pageReply(&page{Count: 1}, false, len(all), all, func(caption *catalog.Caption) shape.Caption {
+	return pageReply(&page{Count: 1}, withTotal, len(all), all, func(caption *catalog.Caption) shape.Caption {
 		path := links.Caption(&c.Video, caption.Language) + query
 		return shape.Caption{Language: shape.Spoken(caption.Language), Path: path, FileURL: c.absolute(path), UpdatedAt: caption.Updated}
 	}), err
@@ -152,18 +153,19 @@ func (a *API) getCaptionFile(c *call, q *captionFileQuery, _ *None) (api.Raw, er
 	if m == nil {
 		return api.Raw{}, notFound
 	}
-	v, err := c.videoOfFile(m[1], notFound)
+	uuid, language := m[1], m[2]
+	v, err := c.videoOfFile(uuid, notFound)
 	if err != nil {
 		return api.Raw{}, err
 	}
 	if v.Remote != nil && a.Assets != nil {
-		text, err := a.Assets.Caption(c.Context(), v.Remote.CaptionURL(m[2]))
+		text, err := a.Assets.Caption(c.Context(), v.Remote.CaptionURL(language))
 		if err != nil {
 			return api.Raw{}, notFound
 		}
 		return api.Raw{Data: text, Cache: "public, no-cache"}, nil
 	}
-	packed, err := a.catalog.Caption(c.Context(), v.UUID, m[2])
+	packed, err := a.catalog.Caption(c.Context(), v.UUID, language)
 	if err != nil {
 		return api.Raw{}, api.ConvertNotFound(err, notFound.Detail)
 	}
@@ -209,5 +211,8 @@ func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
 	if t.Start == 0 && len(t.Gaps) == 0 {
 		return vtt, nil
 	}
-	return captions.Remap(captions.Shift(vtt, t.Start, 0), t.Gaps.ToRecordingTime), nil
+	// Add the time that was trimmed from the start, and then that of the sections cut from the middle.
+	const noEndLimit = 0
+	shifted := captions.Shift(vtt, t.Start, noEndLimit)
+	return captions.Remap(shifted, t.Gaps.ToRecordingTime), nil
 }

@@ -81,7 +81,7 @@ func (c *call) listChannels(q *channelsQuery, account string, locality catalog.L
 	if err == nil {
 		err = c.loadFollowerCounts(channels...)
 	}
-	return pageReply(&q.page, false, total, channels, c.channelOf), err
+	return pageReply(&q.page, withTotal, total, channels, c.channelOf), err
 }
 
 func (a *API) postChannel(c *call, _ *None, b *shape.NewChannel) (reply shape.CreatedChannel, err error) {

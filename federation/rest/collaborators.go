@@ -47,9 +47,10 @@ type collaborator struct {
 var collaboratorStates = map[int64]string{1: "Pending", 2: "Accepted"}
 
 func (c *call) collaboratorOf(m *catalog.CrewMember) collaborator {
-	state := int64(1)
+	const pending, accepted = 1, 2 // the keys of collaboratorStates
+	state := int64(pending)
 	if m.Accepted {
-		state = 2
+		state = accepted
 	}
 	return collaborator{
 		ID:        m.ID,
@@ -82,8 +83,8 @@ func (a *API) getCollaborators(c *call, _, _ *None) (collaboratorList, error) {
 // PeerTube, it rejects moderators, who could otherwise get stream keys by inviting themselves.
 func (c *call) checkCanChangeCrew(member string) error {
 	switch {
-	case auth.CanPublish(*c.User, &c.Channel):
-	case auth.CanAdminister(*c.User) && c.Channel.URL == "":
+	case auth.CanPublish(*c.User, &c.Channel): // the owner
+	case auth.CanAdminister(*c.User) && c.Channel.URL == "": // only a remote channel has a URL
 		c.Audit(c.Channel.Name, member)
 	default:
 		return api.Errorf(http.StatusForbidden, "Only the channel's owner or an administrator can change its crew.")
@@ -107,7 +108,8 @@ func (a *API) inviteCollaborator(c *call, _ *None, b *collaboratorInvitation) (r
 	if err != nil {
 		return reply, api.ConvertNotFound(err, "Account not found")
 	}
-	if account.UserID == 0 {
+	isRemote := account.UserID == 0
+	if isRemote {
 		return reply, api.Errorf(http.StatusForbidden, "Only a user of this instance can join a crew.")
 	}
 	if err := a.createLimiter.allow(c.User.ID, c.Now); err != nil {

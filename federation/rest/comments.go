@@ -200,7 +200,7 @@ func (c *call) commentOf(comment *comments.Comment, v *catalog.Video) shape.Comm
 	if comment.ReplyTo != 0 {
 		reply.InReplyTo = &comment.ReplyTo
 	}
-	if reply.URL == "" {
+	if reply.URL == "" { // a local comment has no stored URL
 		reply.URL = c.Origin.String() + "/videos/watch/" + comment.Video + "/comments/" + strconv.FormatInt(comment.ID, 10)
 	}
 	if reply.IsDeleted {
@@ -216,7 +216,8 @@ func (c *call) commentOf(comment *comments.Comment, v *catalog.Video) shape.Comm
 // catalog has the account, which is the case if this instance lists the author's videos.
 func (c *call) commentAuthor(author *comments.Author) *catalog.Account {
 	a := catalog.Account{ID: author.ID, Name: author.Name, DisplayName: author.Display, URL: author.URL}
-	if a.URL != "" {
+	isRemote := a.URL != ""
+	if isRemote {
 		if known, err := c.api.catalog.Account(c.Context(), a.Name); err == nil && known.URL == a.URL {
 			a.ID, a.Avatar, a.Updated = known.ID, known.Avatar, known.Updated
 		}
@@ -236,7 +237,8 @@ func (c *call) mayDelete(comment *comments.Comment, v *catalog.Video) bool {
 
 // auditIfModerating adds an audit log entry if the caller owns neither the comment nor the video.
 func (c *call) auditIfModerating(comment *comments.Comment) {
-	if (comment.Author.URL != "" || comment.Author.Name != c.User.Account.Name) && !auth.Owns(*c.User, &c.Video) {
+	isAuthor := comment.Author.URL == "" && comment.Author.Name == c.User.Account.Name // only remote authors have a URL
+	if !isAuthor && !auth.Owns(*c.User, &c.Video) {
 		c.Audit("comment "+strconv.FormatInt(comment.ID, 10), comment.Text)
 	}
 }
@@ -271,6 +273,7 @@ func (a *API) getThread(c *call, _ *None, _ *None) (shape.CommentTree, error) {
 	if err != nil {
 		return shape.CommentTree{}, err
 	}
+	// Group the comments by their parent's ID. The first comment is the top of the thread.
 	replies := map[int64][]*comments.Comment{}
 	for i := range all {
 		replies[all[i].ReplyTo] = append(replies[all[i].ReplyTo], &all[i])
@@ -291,7 +294,8 @@ func (c *call) commentTree(comment *comments.Comment, replies map[int64][]*comme
 }
 
 func (a *API) postThread(c *call, _ *None, b *shape.NewComment) (shape.CreatedComment, error) {
-	return c.postComment(b.Text, 0)
+	const noParent = 0
+	return c.postComment(b.Text, noParent)
 }
 
 func (a *API) postReply(c *call, _ *None, b *shape.NewComment) (shape.CreatedComment, error) {
@@ -401,7 +405,7 @@ func (c *call) listComments(q *commentsQuery, owner string) (shape.Page[shape.Co
 	}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Remarks.List(c.Context(), f)
-	return pageReply(&q.page, false, total, all, func(l *comments.ListItem) shape.Comment {
+	return pageReply(&q.page, withTotal, total, all, func(l *comments.ListItem) shape.Comment {
 		s := c.commentOf(&l.Comment, &catalog.Video{ID: l.VideoID, UUID: l.Video})
 		// This list is available only to moderators and to the owner of the videos, who may delete
 		// any comment in it. Comments on remote videos cannot be approved here.

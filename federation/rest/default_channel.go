@@ -19,10 +19,11 @@ func (c *call) makeDefault(ch *catalog.Channel) error {
 	if c.api.SiteConfig == nil {
 		return nil
 	}
-	if err := c.api.SiteConfig.Set(c.Context(), setUpChannelSetting, ch.ID); !errors.Is(err, state.ErrNotYet) {
-		return err
+	err := c.api.SiteConfig.Set(c.Context(), setUpChannelSetting, ch.ID)
+	if errors.Is(err, state.ErrNotYet) {
+		return nil // some nodes do not support the setting yet, but setup must still work
 	}
-	return nil // some nodes do not support the setting yet, but setup must still work
+	return err
 }
 
 // channelsOf lists a user's channels. The default channel comes first, and the others follow,
@@ -37,7 +38,7 @@ func (c *call) channelsOf(u *catalog.User) ([]catalog.Channel, error) {
 		return channels, nil
 	}
 	id, err := siteconfig.Get[int64](c.Context(), c.api.SiteConfig, setUpChannelSetting)
-	// Move the default channel to the front.
+	// Move the default channel to the front. id is nil if there is no default.
 	if i := slices.IndexFunc(channels, func(ch catalog.Channel) bool { return id != nil && ch.ID == *id }); i > 0 {
 		channels = slices.Concat(channels[i:i+1], channels[:i], channels[i+1:])
 	}

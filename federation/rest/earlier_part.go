@@ -25,7 +25,8 @@ func (a *API) UseCuts(await cutFinder) { a.awaitCut = await }
 // open argument is true if the owner has chosen to show them that part too.
 func (c *call) protectEarlierPart(newPrivacy *catalog.Privacy, open bool) error {
 	v := &c.Video
-	if open || newPrivacy == nil || v.Live == nil || !newPrivacy.MorePublicThan(v.Privacy) {
+	isLocalStream := v.Live != nil
+	if open || newPrivacy == nil || !isLocalStream || !newPrivacy.MorePublicThan(v.Privacy) {
 		return nil
 	}
 	err := c.closeEarlierPart()

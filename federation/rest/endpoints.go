@@ -41,6 +41,8 @@ func (c *call) endpoints() []shape.Endpoint {
 			if (f.Name == "play" || f.Name == "listen") && auth.NeedsToken(&c.Video) {
 				continue // the URL would not work without a token
 			}
+			// A passphrase is shown as it is and is always secret. Any other value is a template,
+			// and is secret only if it contains the stream key.
 			field := shape.EndpointField{Name: f.Name, Value: f.Value, Secret: true}
 			if f.Name != "passphrase" {
 				field.Value, field.Secret = c.expandTemplate(f, e.Listener), strings.Contains(f.Value, "{key}")

@@ -125,7 +125,8 @@ func (c *call) eventChange(b *shape.LiveChange, current catalog.Event) (*catalog
 	if s := b.AbsenceTimeout; s != nil && *s != seconds(current.Absence) {
 		change.Absence = new(time.Duration(*s) * time.Second)
 	}
-	if b.Schedules.Set && len(b.Schedules.Value)+len(current.Schedules) > 0 {
+	staysEmpty := len(b.Schedules.Value) == 0 && len(current.Schedules) == 0
+	if b.Schedules.Set && !staysEmpty {
 		starts := make([]time.Time, len(b.Schedules.Value))
 		for i, s := range b.Schedules.Value {
 			starts[i] = s.StartAt
@@ -138,8 +139,8 @@ func (c *call) eventChange(b *shape.LiveChange, current catalog.Event) (*catalog
 	if err := change.Validate(); err != nil {
 		return nil, err
 	}
-	ok, err := c.api.catalog.HasEvents(c.Context())
-	if err == nil && !ok {
+	isSupported, err := c.api.catalog.HasEvents(c.Context())
+	if err == nil && !isSupported { // a rolling upgrade has not finished
 		err = state.ErrNotYet
 	}
 	return &change, err
@@ -209,6 +210,7 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 		e.Paused, e.BreakMessage = p.OnBreak, p.BreakMessage
 		allowsBreaks = p.Interrupted && (e.Absence > 0 || e.Paused)
 	} else if lives, ok := c.api.Lives.(breakReporter); ok && allowsBreaks && lives.Interrupted(status) {
+		// If another node receives the stream, this node's own status may still say "live".
 		reply.State = broadcast.Interrupted.String()
 	}
 	if allowsBreaks && reply.State == broadcast.Interrupted.String() {
@@ -221,6 +223,7 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 			return err
 		}
 	}
+	// Take the end time from this node's status if it has one, and otherwise from the catalog.
 	switch {
 	case reply.State == stateEnded && status.State == broadcast.Ended:
 		reply.EndedAt = shape.Time(status.Since)
@@ -266,7 +269,9 @@ func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.S
 		return s, len(s.Vitals.Findings) > 0
 	}
 	last, _ := c.api.Lives.Get(v.LiveID())
-	return s, s.State == broadcast.Running || last.Started.IsZero() || s.Since.After(last.Since)
+	hasNoBroadcast := last.Started.IsZero()
+	isMoreRecent := s.State == broadcast.Running || hasNoBroadcast || s.Since.After(last.Since)
+	return s, isMoreRecent
 }
 
 // addRehearsalHealth adds the health of a rehearsal's encoder. It does not change the stream's
@@ -282,7 +287,8 @@ func (c *call) addRehearsalHealth(studio *shape.Studio, status *broadcast.Status
 	}
 	c.addBroadcastHealth(studio, status)
 	studio.RehearsalRunning = status.State == broadcast.Running
-	// Unless a rehearsal before the broadcast is running, keep showing the broadcast's own details.
+	// Restore the saved fields if the rehearsal has stopped, or if it only fills a break in a
+	// broadcast. The studio then shows the broadcast's own times and recording.
 	if !studio.RehearsalRunning || studio.Paused {
 		studio.Since, studio.Session, studio.Recording = since, session, recording
 	}

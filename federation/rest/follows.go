@@ -110,7 +110,7 @@ func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[sha
 	var total int
 	f, empty := c.followFilter(q)
 	switch {
-	case empty || c.api.Follows == nil:
+	case empty || c.api.Follows == nil: // the list stays empty
 	case outgoing:
 		// Omit the "quiet" follows, which are private and exist only for users' subscriptions.
 		f.Quiet = new(false)
@@ -118,7 +118,7 @@ func (c *call) listFollows(q *followsQuery, outgoing bool) (reply shape.Page[sha
 	default:
 		list, total, err = c.api.Follows.Followers(c.Context(), f)
 	}
-	return pageReply(&q.page, false, total, list, func(f *follows.Follow) shape.Follow { return c.followOf(f, outgoing) }), err
+	return pageReply(&q.page, withTotal, total, list, func(f *follows.Follow) shape.Follow { return c.followOf(f, outgoing) }), err
 }
 
 func (a *API) getFollowing(c *call, q *followsQuery, _ *None) (shape.Page[shape.Follow], error) {
@@ -189,12 +189,13 @@ func (a *API) postFollowing(c *call, _ *None, b *shape.NewFollows) (None, error)
 	follow := func(all []string, send func(context.Context, string) (follows.Follow, error)) error {
 		for _, item := range all {
 			_, err := send(c.Context(), item)
-			if err != nil && !errors.As(err, &lastRefusal) {
+			if err == nil {
+				continue
+			}
+			if !errors.As(err, &lastRefusal) {
 				return err
 			}
-			if err != nil {
-				refused = append(refused, lastRefusal.Text)
-			}
+			refused = append(refused, lastRefusal.Text)
 		}
 		return nil
 	}
@@ -264,12 +265,14 @@ func (a *API) postReject(c *call, _ *None, _ *None) (None, error) {
 
 func (a *API) deleteFollower(c *call, _ *None, _ *None) (None, error) {
 	return a.forEachFollow(c, func(f *follows.Follow) error {
+		// Reject the follow first, which notifies the follower that it has ended.
 		if f.State != follows.Rejected {
 			if err := a.Flows.Reject(c.Context(), f.ID); err != nil {
 				return err
 			}
 		}
-		// Delete the record, so that the follower can send a new request.
+		// Delete the record, so that the follower can send a new request. The last argument is the
+		// ID of the Follow activity, which is optional.
 		return a.Follows.Unfollowed(c.Context(), f.Remote.URL, f.Local, "")
 	})
 }

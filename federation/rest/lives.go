@@ -77,11 +77,13 @@ func (a *API) postLive(c *call, _ *None, b *shape.NewLive) (shape.CreatedVideo, 
 	}
 	details.Original, details.Poster = b.OriginallyAt.Pointer(), change.Poster
 	v, err := a.catalog.CreateLive(c.Context(), details)
-	if err != nil && v.UUID != "" {
+	wasCreated := v.UUID != ""
+	if err != nil && wasCreated {
 		// The stream was created, but saving its rehearsal and schedule settings failed. Delete the
 		// stream, because it would otherwise publish media that was meant as a private rehearsal.
 		return shape.CreatedVideo{}, errors.Join(err, a.endAndDelete(context.WithoutCancel(c.Context()), &v))
 	} else if err != nil {
+		// No stream was created, so delete the thumbnail that was stored for it.
 		a.removeFiles(catalog.Removed{Videos: []string{details.UUID}})
 		return shape.CreatedVideo{}, err
 	}
@@ -219,6 +221,7 @@ func (c *call) rtmpURLs() []string {
 	} else if c.api.Hosts != nil {
 		names = append(names, c.api.Hosts()...)
 	}
+	// If the list starts with a local address, also offer the instance's public host name.
 	if c.encoderOrigin() != c.Origin {
 		names = append(names, c.Origin.Hostname())
 	}

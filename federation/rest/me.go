@@ -56,6 +56,7 @@ func (a *API) getMe(c *call, _ *None, _ *None) (shape.User, error) {
 }
 
 func (a *API) putMe(c *call, _ *None, b *shape.MeChange) (None, error) {
+	// Ignore an unchanged email address, so that sending it does not require the password.
 	if b.Email != nil && *b.Email == c.User.Email {
 		b.Email = nil
 	}

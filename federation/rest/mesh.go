@@ -91,6 +91,7 @@ func (c *call) sharingOffers() (*shape.Mesh, *shape.Swarm) {
 	}
 	line := c.lineAccess()
 	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(v.UUID))
+	// In the mode "auto", only a viewer who is asked now, or may have agreed earlier, gets an offer.
 	if path == "" || line.Automatic && !line.Ask && !line.MayShare {
 		return nil, nil
 	}

@@ -53,7 +53,8 @@ func (a *API) getMirroredVideos(c *call, q *mirroredQuery, _ *None) (shape.Page[
 	if q.Sort == "-name" {
 		slices.Reverse(all)
 	}
-	return pageReply(&q.page, false, len(all), all[min(q.Start, len(all)):min(q.Start+q.Count, len(all))], c.mirroredVideo), err
+	shown := sliceRange(all, q.Start, q.Count)
+	return pageReply(&q.page, withTotal, len(all), shown, c.mirroredVideo), err
 }
 
 // mirroredVideo converts a video and its mirrors to their API form. Only a remote video has a URL;
@@ -82,7 +83,8 @@ func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, 
 	if b.Allowed == nil {
 		return None{}, api.Invalid("redundancyAllowed", "is required")
 	}
-	// These phrases are stored in the audit log. logPhrases converts them for display.
+	// followsFromPath returns at least one follow, and all of them have the same host.
+	// The phrases below are stored in the audit log, which rewords them for display.
 	host, auditText := all[0].Remote.Host, "its videos are carried here"
 	if !*b.Allowed {
 		auditText = "its videos are carried here no more"

@@ -125,7 +125,7 @@ func (c *call) audit() error {
 		return nil
 	}
 	switch c.Op.Access {
-	case api.Moderator, api.Admin:
+	case api.Moderator, api.Admin: // always logged
 	case api.Owner:
 		if c.User.Crew.Contains(c.Video.Channel.ID) && c.Op.ID != "deleteVideo" {
 			return nil // running a stream is not moderation, and must work without quorum
@@ -136,7 +136,7 @@ func (c *call) audit() error {
 		if ownsVideo || ownsChannel || ownsPlaylist {
 			return nil
 		}
-	default:
+	default: // open to any user, and logged only if the handler has set a target
 		if c.AuditTarget == "" {
 			return nil
 		}
@@ -233,7 +233,8 @@ func (a *API) postPurge(c *call, _ *None, b *shape.Purge) (removed shape.Purged,
 	defer cancel()
 	account, err := a.catalog.Account(ctx, name)
 	isRemote := strings.Contains(name, "@")
-	if err != nil && (!isRemote || !errors.Is(err, catalog.ErrNotFound)) {
+	isUnknownRemote := isRemote && errors.Is(err, catalog.ErrNotFound)
+	if err != nil && !isUnknownRemote {
 		return removed, err
 	}
 	inCatalog := err == nil
@@ -314,7 +315,8 @@ func (a *API) putRules(c *call, _ *None, b *shape.ModerationRules) (None, error)
 	if err != nil {
 		return None{}, err
 	}
-	if b.NewHosts && !previous.NewHosts {
+	startsReviewingHosts := b.NewHosts && !previous.NewHosts
+	if startsReviewingHosts {
 		if err := c.acceptFollowedHosts(); err != nil {
 			return None{}, err
 		}
@@ -359,7 +361,7 @@ func (c *call) acceptFollowedHosts() error {
 func (a *API) getWaitingHosts(c *call, _ *None, _ *None) (shape.Page[shape.WaitingHost], error) {
 	all, err := a.Moderator.Moderation.Hosts(c.Context(), moderation.Pending)
 	// This list is not paginated. Any Count above 0 makes pageReply return all of its items.
-	return pageReply(&page{Count: 1}, false, len(all), all, func(h *moderation.Host) shape.WaitingHost {
+	return pageReply(&page{Count: 1}, withTotal, len(all), all, func(h *moderation.Host) shape.WaitingHost {
 		return shape.WaitingHost{Host: h.Host, State: shape.Named(shape.Moderated, int64(h.State)), CreatedAt: h.Created}
 	}), err
 }
@@ -395,7 +397,7 @@ func (a *API) getAuditLog(c *call, q *auditLogQuery, _ *None) (shape.Page[shape.
 	f := moderation.AuditFilter{Who: q.Who, About: q.About, Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := a.Moderator.Moderation.AuditLog(c.Context(), f)
-	return pageReply(&q.page, false, total, all, func(entry *moderation.AuditEntry) shape.Deed {
+	return pageReply(&q.page, withTotal, total, all, func(entry *moderation.AuditEntry) shape.Deed {
 		return shape.Deed{ID: entry.ID, At: entry.At, Who: entry.Who, Deed: entry.Deed, About: entry.About, Text: logEntryText(entry)}
 	}), err
 }

@@ -43,7 +43,8 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 		Language: settings.Language, SetUp: settings.SetUp, SecureOrigin: c.secureOrigin(),
 		Avatar: c.imagePath(avatars.Slot{Kind: avatars.Avatar}, ""), Banner: c.imagePath(avatars.Slot{Kind: avatars.Banner}, ""),
 	}
-	if a.Flows != nil {
+	isFederated := a.Flows != nil
+	if isFederated {
 		reply.Host = c.Origin.Host
 	}
 	if mode := a.sharing.Mode(c.Context()); mode != catalog.SharingOff {
@@ -114,7 +115,8 @@ func (a *API) getLives(c *call, _ *None, _ *None) (shape.Lives, error) {
 	}
 	running := a.Lives.Running()
 	for i := range running {
-		if err := a.addLive(c, &all, string(running[i].ID), &running[i], true); err != nil {
+		const hasStatus = true
+		if err := a.addLive(c, &all, string(running[i].ID), &running[i], hasStatus); err != nil {
 			return all, err
 		}
 	}
@@ -164,6 +166,7 @@ func (a *API) getPlayback(c *call, q *shownQuery, _ *None) (shape.Live, error) {
 	c.refreshIfStale()
 	reply, err := c.renderPlayback(q.Preview)
 	reply.Mesh, reply.Swarm = c.sharingOffers()
+	// A CDN delivers only local videos that need no token, and never a rehearsal.
 	if a.cdn != nil && !q.Preview && c.Video.Remote == nil && !auth.NeedsToken(&c.Video) {
 		reply.CDN = a.cdn.URLFor(c.Request)
 	}
@@ -194,6 +197,7 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 		reply.Rooms, err = c.rooms()
 	}
 	if err == nil && !c.Video.IsLive && c.Video.Remote == nil {
+		// The video is an upload, rather than a replay, if the catalog has an upload record for it.
 		_, uploadErr := a.catalog.Upload(c.Context(), c.Video.UUID)
 		reply.Uploaded, reply.Partial = uploadErr == nil, c.isPartial(&c.Video)
 	}

@@ -93,11 +93,12 @@ func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err 
 	var v *shape.NoticedVideo
 	// Look up the notification's video, unless the notification reports that video's deletion.
 	if n.Video != "" && n.Kind != notices.Removed {
-		v, err = c.notificationVideo(n.Video, false)
+		const isReport = false
+		v, err = c.notificationVideo(n.Video, isReport)
 		if err != nil {
 			return reply, err
 		}
-		if v == nil {
+		if v == nil { // deleted or hidden, so the notification has no details
 			return reply, nil
 		}
 	}
@@ -170,17 +171,18 @@ func (c *call) notificationAbuse(id int64) (*shape.NoticedAbuse, error) {
 	if err != nil {
 		return nil, err
 	}
+	const isReport = true
 	reply := &shape.NoticedAbuse{ID: report.ID, State: int64(report.State)}
 	switch report.About.Kind {
 	case moderation.OfVideo:
-		reply.Video, err = c.notificationVideo(report.About.Ref, true)
+		reply.Video, err = c.notificationVideo(report.About.Ref, isReport)
 	case moderation.OfComment:
 		commentID, _ := strconv.ParseInt(report.About.Ref, 10, 64) // Ref is a formatted number
 		comment, lookupErr := c.api.Remarks.Comment(c.Context(), commentID)
 		if errors.Is(lookupErr, comments.ErrNotFound) {
 			return reply, nil
 		}
-		v, err := c.notificationVideo(report.About.Video, true)
+		v, err := c.notificationVideo(report.About.Video, isReport)
 		if v != nil {
 			reply.Comment = &shape.NoticedAbuseComment{ThreadID: comment.Thread, Video: *v}
 		}
@@ -213,6 +215,7 @@ func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, erro
 	if n.Name == activitypub.InstanceName {
 		return reply, nil
 	}
+	// The name is that of an account or else of a channel.
 	reply.Following.Type = "account"
 	a, err := c.api.catalog.Account(c.Context(), n.Name)
 	if errors.Is(err, catalog.ErrNotFound) {
@@ -269,6 +272,7 @@ func (c *call) notificationSettings() (*shape.Notifications, error) {
 	unwanted, err := c.api.Notices.Unwanted(c.Context(), c.User.ID)
 	s := &shape.Notifications{}
 	for _, item := range notificationSettingFields(s) {
+		// A setting's kinds are turned off together, so checking the first one is enough.
 		value := int64(0)
 		if len(item.kinds) > 0 && !slices.Contains(unwanted, item.kinds[0]) {
 			value = notifyWeb

@@ -51,11 +51,13 @@ func (c *call) plannedEnd(v *catalog.Video, start time.Time) (time.Time, error) 
 // nextStart is like Event.NextStart, but allows for a program of talks that was broadcast ahead of
 // its plan. Once no talk is left, start times before the program's planned end are not announced.
 func (c *call) nextStart(v *catalog.Video, e catalog.Event) (*time.Time, error) {
-	if c.api.programs != nil && e.LastBroadcast != "" && len(e.Schedules) > 0 {
+	hasBeenLive := e.LastBroadcast != ""
+	if c.api.programs != nil && hasBeenLive && len(e.Schedules) > 0 {
 		until, err := c.api.programs.FinishedUntil(c.Context(), v.ID)
 		if err != nil {
 			return nil, err
 		}
+		// Drop the start times before until. If talks are left, until is zero and none is dropped.
 		e.Schedules = slices.DeleteFunc(slices.Clone(e.Schedules), until.After)
 	}
 	return shape.Time(e.NextStart(c.Now)), nil

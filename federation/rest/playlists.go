@@ -123,6 +123,12 @@ func (a *API) playlistOperations() []api.Operation {
 	}
 }
 
+// PeerTube's types of playlists.
+const (
+	playlistRegular    = 1
+	playlistWatchLater = 2
+)
+
 // playlistsQuery is the query for listing playlists.
 type playlistsQuery struct {
 	page
@@ -173,7 +179,7 @@ func (c *call) findPlaylist(ref string) error {
 func (c *call) listPlaylists(q *playlistsQuery, f playlists.Filter) (shape.Page[shape.Playlist], error) {
 	f.Search, f.Sort = q.Search, q.Sort
 	if q.Type != 0 {
-		f.Later = new(q.Type == 2) // 2 is Watch later
+		f.Later = new(q.Type == playlistWatchLater)
 	}
 	f.Start, f.Count = q.bounds()
 	all, total, err := c.api.Playlists.List(c.Context(), f)
@@ -188,7 +194,9 @@ func (a *API) getPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shap
 }
 
 func (a *API) getAccountPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shape.Playlist], error) {
-	return c.listPlaylists(q, playlists.Filter{Account: c.Account.ID, Hidden: c.User != nil && c.User.Account.ID == c.Account.ID})
+	// Hidden includes the playlists that are not public.
+	isOwner := c.User != nil && c.User.Account.ID == c.Account.ID
+	return c.listPlaylists(q, playlists.Filter{Account: c.Account.ID, Hidden: isOwner})
 }
 
 func (a *API) getChannelPlaylists(c *call, q *playlistsQuery, _ *None) (shape.Page[shape.Playlist], error) {
@@ -213,7 +221,7 @@ func (c *call) playlistOf(p *playlists.Playlist) (reply shape.Playlist, err erro
 		DisplayName:  p.Name,
 		Description:  shape.Text(p.Description),
 		Privacy:      shape.Named(shape.PlaylistPrivacies, int64(p.Privacy)),
-		Type:         shape.Named(shape.PlaylistKinds, 1),
+		Type:         shape.Named(shape.PlaylistKinds, playlistRegular),
 		VideosLength: p.Videos,
 		EmbedPath:    "/video-playlists/embed/" + p.UUID,
 		OwnerAccount: c.accountActor(&account),
@@ -221,11 +229,12 @@ func (c *call) playlistOf(p *playlists.Playlist) (reply shape.Playlist, err erro
 		CreatedAt:    p.Created,
 		UpdatedAt:    p.Updated,
 	}
+	// Only a remote playlist has a URL. Its privacy is an internal value that clients know as public.
 	if p.URL != "" {
 		reply.URL, reply.IsLocal, reply.Privacy = p.URL, false, shape.Named(shape.PlaylistPrivacies, int64(catalog.Public))
 	}
 	if p.Later {
-		reply.Type = shape.Named(shape.PlaylistKinds, 2)
+		reply.Type = shape.Named(shape.PlaylistKinds, playlistWatchLater)
 	}
 	if p.Channel != 0 {
 		ch, err := c.api.catalog.ChannelByID(c.Context(), p.Channel)
@@ -237,7 +246,7 @@ func (c *call) playlistOf(p *playlists.Playlist) (reply shape.Playlist, err erro
 	// The playlist's thumbnail is that of its first video, if the caller may watch that video.
 	v, err := c.api.catalog.Video(c.Context(), strconv.FormatInt(p.First, 10))
 	if err == nil && auth.CanWatch(c.Caller(), &v) == auth.Open {
-		path := links.Thumbnail(&v, false)
+		path := links.Thumbnail(&v, thumbnailSize)
 		url := c.absolute(path)
 		reply.ThumbnailPath, reply.ThumbnailURL = &path, &url
 	}
@@ -304,7 +313,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 		case isAccountMuted || isHostMuted:
 			kinds[i] = elementUnavailable
 		default:
-			videos[i] = v
+			videos[i] = v // kinds[i] stays elementRegular
 		}
 	}
 	if err := c.loadTallies(videos); err != nil {
@@ -320,7 +329,7 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 			v.State, replies[i].Video = &state, &v
 		}
 	}
-	return pageReply(q, false, c.playlist.Videos, replies, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
+	return pageReply(q, withTotal, c.playlist.Videos, replies, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
 }
 
 func (a *API) postPlaylistVideo(c *call, _ *None, b *shape.NewPlaylistElement) (reply shape.CreatedPlaylistElement, err error) {

@@ -33,11 +33,12 @@ func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 		return addr, false
 	}
 	name := c.Origin.Hostname()
-	// Of IP addresses, keep only a public one, and only if the floating IP is private. Of names,
-	// replace only those that work on the local network alone.
+	// The floating IP replaces an IP address, unless that would swap a public address for a private one.
 	if host, err := netip.ParseAddr(name); err == nil {
-		return addr, !host.IsGlobalUnicast() || host.IsPrivate() || !addr.IsPrivate()
+		hostIsPublic := host.IsGlobalUnicast() && !host.IsPrivate()
+		return addr, !hostIsPublic || !addr.IsPrivate()
 	}
+	// It replaces a name only if that name works on the local network alone.
 	return addr, isLoopback(name) || strings.HasSuffix(name, ".local") || !strings.Contains(name, ".")
 }
 
@@ -47,6 +48,7 @@ func (c *call) shareOrigin() api.Origin {
 	if !ok {
 		return c.Origin
 	}
+	// Keep the origin's port. If it has none, JoinHostPort leaves a trailing colon, which is removed.
 	_, port, _ := net.SplitHostPort(c.Origin.Host)
 	return api.Origin{Scheme: c.Origin.Scheme, Host: strings.TrimSuffix(net.JoinHostPort(addr.String(), port), ":")}
 }
@@ -133,6 +135,7 @@ func (c *call) publishURLs() []string {
 		servers = c.api.Ways()
 	}
 	var localURLs, otherURLs []string
+	// A standalone node has an empty list. In a cluster, this node is missing from it while draining.
 	listSelf := len(servers) == 0
 	for _, server := range servers {
 		listSelf = listSelf || server.Self

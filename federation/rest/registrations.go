@@ -197,7 +197,7 @@ func (a *API) getRegistrations(c *call, q *registrationsQuery, _ *None) (shape.P
 	f := moderation.RequestFilter{State: moderation.State(q.State), Search: q.Search}
 	f.Start, f.Count = q.bounds()
 	all, total, err := a.Moderator.Moderation.Requests(c.Context(), f)
-	return pageReply(&q.page, false, total, all, registrationOf), err
+	return pageReply(&q.page, withTotal, total, all, registrationOf), err
 }
 
 func (a *API) acceptRegistration(c *call, _ *None, b *shape.Decision) (None, error) {

@@ -52,7 +52,7 @@ func (c *call) renderRemote(v *catalog.Video) shape.Live {
 		Views:       v.Views,
 		Host:        remote.Host,
 		URL:         remote.Page,
-		Poster:      c.thumbnailPath(v, true),
+		Poster:      c.thumbnailPath(v, previewSize),
 		Duration:    v.Duration.Seconds(),
 		StartedAt:   shape.Time(v.Published),
 	}
@@ -97,7 +97,8 @@ func (a *API) remoteThumbnail(c *call, v *catalog.Video, preview bool, cache str
 			return api.Raw{Data: data, Cache: cache, Type: contentType}, nil
 		}
 	}
-	data, err := a.Posters.Get(v, 0, preview)
+	const placeholderVersion = 0
+	data, err := a.Posters.Get(v, placeholderVersion, preview)
 	if err != nil {
 		return api.Raw{}, fmt.Errorf("generate placeholder thumbnail for %s: %w", v.UUID, err)
 	}

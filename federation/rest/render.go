@@ -102,8 +102,8 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		Duration:              int64(v.Duration.Round(time.Second) / time.Second),
 		Views:                 v.Views,
 		Viewers:               c.viewers(v),
-		ThumbnailPath:         c.thumbnailPath(v, false),
-		PreviewPath:           c.thumbnailPath(v, true),
+		ThumbnailPath:         c.thumbnailPath(v, thumbnailSize),
+		PreviewPath:           c.thumbnailPath(v, previewSize),
 		EmbedPath:             links.Embed(v),
 		CreatedAt:             v.Created,
 		UpdatedAt:             v.Updated,
@@ -121,6 +121,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 	b.Likes, b.Dislikes, b.Comments = tally.Likes, tally.Dislikes, tally.Comments
 	if v.Remote != nil {
 		b.URL, b.IsLocal = v.Remote.URL, false
+		// The catalog gives remote videos an internal privacy value, which clients know as public.
 		b.Privacy = shape.Named(shape.Privacies, int64(catalog.Public))
 	}
 	// The catalog stores the aspect ratio multiplied by 10,000.
@@ -159,6 +160,7 @@ func (c *call) videoSummary(v *catalog.Video) shape.Video {
 // managedVideo is like videoSummary, with the fields for users who can manage the video.
 func (c *call) managedVideo(v *catalog.Video) shape.Video {
 	s := c.videoSummary(v)
+	// Shoal always reports PeerTube's flags waitTranscoding and blacklisted as false.
 	state, off := shape.Named(shape.States, int64(v.State)), false
 	s.State, s.WaitTranscoded, s.Blacklisted = &state, &off, &off
 	return s
@@ -272,6 +274,7 @@ func (c *call) streamingPlaylists(v *catalog.Video) []shape.StreamingPlaylist {
 		p.Files = append(p.Files, c.videoFile(v, c.api.Downloads.Size(v)))
 		for _, q := range c.qualities(v) {
 			f := c.videoFile(q.Of(v), q.Size)
+			// Each file needs its own ID, so put its height in the bits above the video's ID.
 			f.ID += int64(q.Height) << qualityIDShift
 			p.Files = append(p.Files, f)
 		}

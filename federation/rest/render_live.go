@@ -45,7 +45,7 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 		Tags:    api.EmptyIfNil(v.Tags), NSFW: v.NSFW,
 		State: stateOf(v, status, hasStatus), IsLive: v.IsLive,
 		Viewers: c.viewers(v), Views: v.Views,
-		Poster:   c.thumbnailPath(v, true),
+		Poster:   c.thumbnailPath(v, previewSize),
 		Duration: v.Duration.Seconds(),
 	}
 	if reply.State == stateEnded && c.isReopened(v, status) {
@@ -92,6 +92,7 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, playlistDir, query string) error {
 	// Rewind needs a recording. Only the ingest node knows whether recording works, so other nodes
 	// assume that it does if recording is enabled. Any node can serve the recording.
+	// A node's short ID is a prefix of its full ID, and is "" outside a cluster.
 	ingestedElsewhere := c.api.shortNodeID() != "" && status.Node != "" && !strings.HasPrefix(status.Node, c.api.shortNodeID())
 	isRecording := status.Recording.On || status.Record && ingestedElsewhere
 	if isRecording && (status.State == broadcast.Running || status.State == broadcast.Interrupted) {
@@ -108,7 +109,7 @@ func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, 
 	// Media that crosses a venue's uplink may arrive late, unless a safety delay absorbs that.
 	reply.FromVenue = status.Playout == nil && c.api.AtVenue != nil && c.api.AtVenue(status.Node)
 	init := status.Info.Init
-	if init == nil {
+	if init == nil { // no media has arrived, so the tracks are unknown
 		return nil
 	}
 	if _, ok := init.Data[media.AudioOnly]; ok {

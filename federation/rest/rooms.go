@@ -47,7 +47,7 @@ func (c *call) addRoomDetails(reply *shape.Live, v *catalog.Video) error {
 		return nil
 	}
 	if reply.State != broadcast.Running.String() && reply.State != broadcast.Interrupted.String() {
-		lineup.Now = nil
+		lineup.Now = nil // a room that is off the air has no current talk
 	}
 	reply.Lineup = lineup
 	return nil
@@ -61,10 +61,12 @@ func (c *call) rooms() (rooms []shape.Room, err error) {
 	}
 	streams, err := c.api.catalog.Rooms(c.Context(), c.Video.Channel.Name, c.Now)
 	streams = slices.DeleteFunc(streams, func(v *catalog.Video) bool { return !c.CanList(v) })
-	if len(streams) < 2 || !slices.ContainsFunc(streams, func(v *catalog.Video) bool { return v.UUID == c.Video.UUID }) {
-		return nil, err
+	includesCurrent := slices.ContainsFunc(streams, func(v *catalog.Video) bool { return v.UUID == c.Video.UUID })
+	if len(streams) < 2 || !includesCurrent {
+		return nil, err // err is nil unless reading the list has failed
 	}
 	for _, v := range streams {
+		// Use an empty list entry only to learn whether the broadcast is interrupted.
 		var listed shape.VideoBase
 		c.addInterruption(&listed, v)
 		rooms = append(rooms, shape.Room{UUID: v.UUID, Name: v.Name, Live: c.onAir(v) && !listed.Interrupted})

@@ -114,7 +114,8 @@ func (c *call) findVideoByURL(text string) (string, error) {
 	}
 	// VideoElsewhere looks up a remote video that is already in the catalog.
 	v, err := c.api.catalog.VideoElsewhere(c.Context(), text)
-	if c.User == nil || c.api.Finder == nil || !errors.Is(err, catalog.ErrNotFound) {
+	shouldImport := errors.Is(err, catalog.ErrNotFound) && c.User != nil && c.api.Finder != nil
+	if !shouldImport {
 		return orNilUUID(v.UUID, err)
 	}
 	if err := c.api.lookupLimiter.allow(c.User.ID, c.Now); err != nil {
@@ -150,7 +151,7 @@ func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.P
 	ch, err := c.findChannel(q.Search)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):
-		return pageReply(&q.page, false, 0, nil, c.channelOf), nil
+		return pageReply(&q.page, withTotal, 0, nil, c.channelOf), nil
 	case err != nil:
 		return shape.Page[shape.Channel]{}, err
 	}
@@ -158,7 +159,7 @@ func (a *API) searchCatalogChannels(c *call, q *channelsQuery, _ *None) (shape.P
 		return shape.Page[shape.Channel]{}, err
 	}
 	// There is one result, so a page that starts after it is empty.
-	return pageReply(&q.page, false, 1, []catalog.Channel{ch}[min(q.Start, 1):], c.channelOf), nil
+	return pageReply(&q.page, withTotal, 1, []catalog.Channel{ch}[min(q.Start, 1):], c.channelOf), nil
 }
 
 // parseHandle parses "name", "name@host" or a URL. The returned host is "" for this instance.
@@ -183,7 +184,9 @@ func (c *call) findChannel(text string) (catalog.Channel, error) {
 		return c.api.catalog.Channel(c.Context(), name)
 	}
 	ch, err := c.api.catalog.Channel(c.Context(), name+"@"+host)
-	if !errors.Is(err, catalog.ErrNotFound) || c.User == nil || c.api.Finder == nil {
+	// An unknown remote channel is fetched from its instance, but only for a logged-in user.
+	shouldFetch := errors.Is(err, catalog.ErrNotFound) && c.User != nil && c.api.Finder != nil
+	if !shouldFetch {
 		return ch, err
 	}
 	if err := c.api.lookupLimiter.allow(c.User.ID, c.Now); err != nil {

@@ -67,6 +67,7 @@ func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q 
 	}
 	signer, items, total, err := c.searchIndex(kind, &q)
 	if err != nil {
+		// The index is off or unavailable. Drop its error, and mark the results as local instead.
 		page, err := searchLocal()
 		page.SearchTarget = targetLocal
 		return page, err
@@ -96,7 +97,8 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner,
 	if err != nil {
 		return nil, nil, 0, err
 	}
-	// A user's mutes are private, so they are not sent to the index.
+	// Send only the instance's blocks to the index, because a user's mutes are private. The loop
+	// below filters the results by both.
 	q.BlockedAccounts, q.BlockedHosts = c.fullHandles(accounts), hosts
 	accounts, hosts = c.fullHandles(slices.Concat(accounts, muted.Accounts)), slices.Concat(hosts, muted.Hosts)
 	page, err := c.api.SearchIndex.Search(c.Context(), kind, q)

@@ -59,7 +59,8 @@ func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	}
 	// A remote playlist must come from the host in the URL, and a local URL must name a public
 	// playlist.
-	if activitypub.SameHost(p.URL, canonicalURL) || isLocal && (p.Privacy == catalog.Public || p.Privacy == catalog.RemotePublic) {
+	isPublic := p.Privacy == catalog.Public || p.Privacy == catalog.RemotePublic
+	if activitypub.SameHost(p.URL, canonicalURL) || isLocal && isPublic {
 		return p, nil
 	}
 	return playlists.Playlist{}, playlists.ErrNotFound

@@ -20,7 +20,8 @@ func (a *API) SharedStatus(ctx context.Context, v *catalog.Video) (shape.Live, e
 		Video:   *v,
 	}
 	c := &call{Call: anonymous, api: a, shared: true}
-	return c.renderPlayback(false)
+	const previewRehearsal = false
+	return c.renderPlayback(previewRehearsal)
 }
 
 // pushOffer tells the caller where changes to c.Video's playback details are pushed. It returns nil
@@ -37,5 +38,6 @@ func (c *call) pushOffer() (*shape.Push, error) {
 	if endpoint == nil {
 		return nil, nil
 	}
+	// The pushed details are those for guests. Partial tells a logged-in user that they may see more.
 	return &shape.Push{MoQ: *endpoint, Partial: c.User != nil}, nil
 }

@@ -41,6 +41,7 @@ func (a *API) getStats(c *call, _ *None, _ *None) (shape.Stats, error) {
 	if stats.TotalVideoComments, stats.TotalLocalVideoComments, err = a.Remarks.Count(c.Context()); err != nil {
 		return stats, err
 	}
+	// Only the total is needed, so request the smallest page.
 	_, stats.TotalLocalPlaylists, err = a.Playlists.List(c.Context(), playlists.Filter{LocalOnly: true, Count: 1})
 	if err != nil {
 		return stats, err

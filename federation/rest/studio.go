@@ -82,6 +82,7 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 	if c.CanHoldKey(v) {
 		studio.StreamKey = v.Live.Key
 	}
+	// Even without a broadcast there can be findings, which explain why an encoder was rejected.
 	if hasStatus || len(status.Vitals.Findings) > 0 {
 		c.addBroadcastHealth(&studio, &status)
 	}
@@ -152,6 +153,7 @@ func (c *call) addBroadcastHealth(studio *shape.Studio, status *broadcast.Status
 		studio.Recording.Error = status.Recording.Err.Error()
 	}
 	health := &status.Vitals
+	// This function may run again for a rehearsal. Keep the first report on the Internet connection.
 	studio.Internet = cmp.Or(studio.Internet, health.Internet)
 	studio.BitRate, studio.FrameRate, studio.KeyInterval = health.BitRate, health.FrameRate, health.KeyInterval.Seconds()
 	for _, p := range health.Samples {

@@ -63,7 +63,10 @@ func (c *call) addInterruption(b *shape.VideoBase, v *catalog.Video) {
 	}
 	s, hasStatus := c.api.Lives.Get(v.LiveID())
 	live := shape.Live{State: stateOf(v, &s, hasStatus)}
-	if live.State == broadcast.Running.String() && (s.Node == "" || time.Since(s.Info.Updated) < time.Second) {
+	// Another node's broadcast can still be marked as running here after it was interrupted. Trust
+	// that state only if the status names no ingest node, or if media has just arrived.
+	isStateReliable := s.Node == "" || time.Since(s.Info.Updated) < time.Second
+	if live.State == broadcast.Running.String() && isStateReliable {
 		return // the media is flowing, so the list needs no further read
 	}
 	_ = c.addEventStatus(&live, v, &s) // after an error, a break is shown as an interruption

@@ -109,7 +109,7 @@ func (a *API) getSubscriptions(c *call, q *subscriptionsQuery, _ *None) (shape.P
 	start, count := q.bounds()
 	total := len(channels)
 	shown, err := c.subscriptionsOf(channels[min(start, total):min(start+count, total)]...)
-	return pageReply(&q.page, false, total, shown, func(s *shape.Subscription) shape.Subscription { return *s }), err
+	return pageReply(&q.page, withTotal, total, shown, func(s *shape.Subscription) shape.Subscription { return *s }), err
 }
 
 // subscribedChannels returns the channels of subscriptions, with stubs for remote channels that are
@@ -129,10 +129,12 @@ func (c *call) subscribedChannels(all ...subscriptions.Subscription) ([]catalog.
 	}
 	channels := make([]catalog.Channel, len(all))
 	for i := range all {
-		s, ok := &all[i], false
-		if channels[i], ok = known[strings.ToLower(s.Name)]; !ok {
-			channels[i] = stubChannel(s.Name, "", s.URL, s.Since)
+		s := &all[i]
+		ch, inCatalog := known[strings.ToLower(s.Name)]
+		if !inCatalog {
+			ch = stubChannel(s.Name, "", s.URL, s.Since) // the display name is derived from the name
 		}
+		channels[i] = ch
 	}
 	return channels, nil
 }
@@ -142,6 +144,7 @@ func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscriptio
 	if err := c.loadFollowerCounts(channels...); err != nil {
 		return nil, err
 	}
+	// Only remote channels have a URL. Subscriptions to local channels are always accepted.
 	var remote []string
 	for i := range channels {
 		if channels[i].URL != "" {
@@ -202,9 +205,10 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 	case remote != nil && remote.Type == activitypub.TypeGroup:
 		// The actor is a channel. Subscribe even if importing its videos failed.
 		return subscriptions.Channel{Name: remote.PreferredUsername + "@" + activitypub.HostOf(remote.ID), URL: remote.ID}, nil
-	case c.Context().Err() != nil:
+	case c.Context().Err() != nil: // the caller's request has ended
 		return found, err
 	case errors.Is(err, activitypub.ErrRefused) || !fetch.Temporary(err) && !errors.Is(err, context.DeadlineExceeded):
+		// The failure is permanent, or the actor is not a channel. Trying again would not help.
 		return found, api.CodeErrorf(http.StatusNotFound, subscriptions.ErrChannelNotFound.Code,
 			"Channel %s was not found on %s. Check the spelling.", name, host)
 	}

@@ -17,6 +17,12 @@ import (
 	"shoal/internal/media/poster"
 )
 
+// Each video has an image in two sizes. These are the values of the "preview" argument that selects one.
+const (
+	thumbnailSize = false // 280 x 157
+	previewSize   = true  // 850 x 480
+)
+
 func (a *API) thumbnailOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
@@ -26,7 +32,7 @@ func (a *API) thumbnailOperations() []api.Operation {
 			CORS:      true,
 			ReplyType: api.TypeJPEG,
 			Summary:   "Get a video's thumbnail (280 x 157).",
-		}, a.thumbnailHandler(false)),
+		}, a.thumbnailHandler(thumbnailSize)),
 		handle(api.Operation{
 			ID:        "getPreview",
 			Method:    "GET",
@@ -34,7 +40,7 @@ func (a *API) thumbnailOperations() []api.Operation {
 			CORS:      true,
 			ReplyType: api.TypeJPEG,
 			Summary:   "Get a video's preview image (850 x 480).",
-		}, a.thumbnailHandler(true)),
+		}, a.thumbnailHandler(previewSize)),
 	}
 }
 
@@ -53,6 +59,7 @@ func (c *call) thumbnailPath(v *catalog.Video, preview bool) string {
 // see the video, it returns the given not-found error, so that the video's existence stays secret.
 func (c *call) videoOfFile(uuid string, notFound *api.Error) (catalog.Video, error) {
 	v, err := c.api.catalog.Video(c.Context(), uuid)
+	// A caller whose login does not give access to a restricted video must present a media token.
 	if err == nil && auth.NeedsToken(&v) && auth.CanWatch(c.Caller(), &v) != auth.Open {
 		err = c.api.auth.CheckMediaToken(c.Context(), &v, c.UnverifiedMediaToken())
 		if errors.Is(err, auth.ErrInvalidMediaToken) {
@@ -84,7 +91,8 @@ func (a *API) thumbnailHandler(preview bool) func(*call, *None, *None) (api.Raw,
 			return api.Raw{}, errNoImage
 		}
 		// If the requested version is outdated or not yet replicated to this node, serve the
-		// current version (the video's Poster field) with a short cache lifetime.
+		// current version (the video's Poster field) with a short cache lifetime. Version 0 is a
+		// generated placeholder, which is also cached only briefly.
 		cache := cacheForever
 		if version != v.Poster || version == 0 {
 			version, cache = v.Poster, "public, max-age=60"
@@ -113,12 +121,12 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	// An automatic frame never replaces a thumbnail (Poster is 0 for none). It must not show a
-	// stream that is not public, or a talk that is not to be recorded, which the cutoff knows
-	// about.
+	// An automatically captured frame is accepted only if the video has no thumbnail (Poster is 0).
+	// It is refused for a stream that is not public. It is also refused if it might show a talk that
+	// must not be recorded, which ForbidsThumbnail reports.
 	acceptsAuto := c.Video.Poster == 0 && c.Video.AllowsFrameCapture() && !cutoff.ForbidsThumbnail()
 	if q.Auto && !acceptsAuto {
-		return shape.Poster{Poster: links.Thumbnail(&c.Video, true)}, nil
+		return shape.Poster{Poster: links.Thumbnail(&c.Video, previewSize)}, nil
 	}
 	version, err := c.storeThumbnail(c.Video.UUID, *b, "", q.Auto)
 	if err != nil {
@@ -127,13 +135,13 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	// While the frame was being stored, an upload may have got the cover image in its file as a
 	// thumbnail. Check again, so that an automatic frame does not replace that cover.
 	if v, err := a.catalog.Video(c.Context(), c.Video.UUID); q.Auto && err == nil && v.Poster != 0 {
-		return shape.Poster{Poster: links.Thumbnail(&v, true)}, nil
+		return shape.Poster{Poster: links.Thumbnail(&v, previewSize)}, nil
 	}
 	v, err := a.catalog.UpdateVideo(c.Context(), c.Video.UUID, catalog.VideoChange{Poster: &version})
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	return shape.Poster{Poster: links.Thumbnail(&v, true), Changed: true}, nil
+	return shape.Poster{Poster: links.Thumbnail(&v, previewSize), Changed: true}, nil
 }
 
 // frameStore is implemented by an Options.Posters that distinguishes captured frames from uploaded

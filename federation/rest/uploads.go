@@ -227,6 +227,7 @@ func (c *call) uploadID() (string, error) {
 }
 
 var (
+	// uploadName matches ID.NODE, or only the ID, and captures the ID.
 	uploadName = regexp.MustCompile(`^([0-9a-f-]{36})(?:\..*)?$`)
 	// contentRange matches a Content-Range header (RFC 9110, section 14.4). A range of "*" queries
 	// progress.
@@ -279,6 +280,9 @@ func (a *API) putUpload(c *call) error {
 		c.Writer.WriteHeader(http.StatusPermanentRedirect)
 		return nil
 	}
+	// Either the whole file has arrived, or Have has failed, for example because the upload has
+	// already become a video. Complete decides the reply in both cases. It needs no metadata, because
+	// that was sent when the upload began.
 	return c.completeUpload(id, nil)
 }
 
@@ -356,10 +360,11 @@ func (a *API) postMultipartUpload(c *call) error {
 				return c.receiveError(err)
 			}
 		case part.FormName() == "previewfile", part.FormName() == "thumbnailfile" && len(thumbnail) == 0:
+			// Only one image is kept, and previewfile takes precedence.
 			if thumbnail, err = api.ReadAtMost(part, api.MaxImageBytes); err != nil {
 				return err
 			}
-		case part.FileName() != "":
+		case part.FileName() != "": // any other file is skipped
 			if _, err := io.Copy(io.Discard, io.LimitReader(part, api.MaxImageBytes)); err != nil {
 				return api.ConvertReadError(err)
 			}

@@ -79,7 +79,7 @@ func (a *API) getUsers(c *call, q *usersQuery, _ *None) (shape.Page[shape.User],
 	f := catalog.UserFilter{Search: q.Search, Blocked: q.Blocked, Sort: q.Sort}
 	f.Start, f.Count = q.bounds()
 	users, total, err := a.catalog.Users(c.Context(), f)
-	return pageReply(&q.page, false, total, users, c.userOf), err
+	return pageReply(&q.page, withTotal, total, users, c.userOf), err
 }
 
 // userOf converts a user, without channels.
@@ -114,7 +114,7 @@ func (c *call) fullUser(u *catalog.User) (shape.User, error) {
 		return reply, err
 	}
 	for _, p := range special {
-		reply.SpecialPlaylists = append(reply.SpecialPlaylists, shape.SpecialPlaylist{ID: p.ID, Name: p.Name, Type: 2}) // Watch later
+		reply.SpecialPlaylists = append(reply.SpecialPlaylists, shape.SpecialPlaylist{ID: p.ID, Name: p.Name, Type: playlistWatchLater})
 	}
 	total, today, err := c.api.catalog.UsedBytes(c.Context(), u.ID)
 	reply.VideoQuotaUsed, reply.VideoQuotaUsedDaily = &total, &today
@@ -188,6 +188,7 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 		if err != nil {
 			return None{}, err
 		}
+		// A password that someone else has set is only temporary.
 		mustChange := c.TargetUser.ID != c.User.ID
 		change.PasswordHash, change.MustChange = &hash, &mustChange
 	}
@@ -253,7 +254,7 @@ func (a *API) block(c *call, b *shape.Block) (outcome grants.Outcome, err error)
 	if c.TargetUser.ID == c.User.ID {
 		return outcome, api.CodeErrorf(http.StatusBadRequest, codeBlockSelf, "You cannot block yourself.")
 	}
-	c.Audit("", b.Reason)
+	c.Audit("", b.Reason) // the empty target defaults to the user in the path
 	ctx, cancel := c.detachedContext()
 	defer cancel()
 	blocked := true

@@ -21,6 +21,9 @@ type page struct {
 // catalog would replace 0 with its default of 15.
 func (p *page) bounds() (start, count int) { return p.Start, max(p.Count, 1) }
 
+// withTotal is the value of pageReply's skipCount argument for a reply that includes the total.
+const withTotal = false
+
 // pageReply builds the reply to a list request, passing each item to convert. The list holds the
 // page's items. The total is the number of all matches, and is omitted if skipCount is set. A query
 // with count=0 gets only the total.
@@ -90,6 +93,7 @@ func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, e
 		f.States, f.OnlyScheduled = []catalog.VideoState{catalog.Published, catalog.WaitingForLive}, true
 	}
 	f.Locality = localityFilter(q.IsLocal)
+	// The filter's Host matches remote instances, so this instance's own host becomes LocalOnly.
 	if host := strings.ToLower(q.Host); host == c.Origin.Host && f.Locality != catalog.RemoteOnly {
 		f.Locality = catalog.LocalOnly
 	} else if host != "" {
@@ -152,7 +156,7 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 // tryPageReply is like pageReply, for a conversion that can fail.
 func tryPageReply[T, S any](p *page, total int, list []T, convert func(*T) (S, error)) (shape.Page[S], error) {
 	var failed error
-	result := pageReply(p, false, total, list, func(item *T) S {
+	result := pageReply(p, withTotal, total, list, func(item *T) S {
 		s, err := convert(item)
 		failed = errors.Join(failed, err)
 		return s

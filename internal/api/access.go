@@ -24,13 +24,14 @@ func (c *Call) authenticate() error {
 		return nil
 	}
 	u, err := c.Server.Auth.Check(c.Context(), token)
-	switch _, isBearer := auth.BearerToken(c.Request); {
+	_, isBearer := auth.BearerToken(c.Request)
+	switch {
 	case err == nil:
 		c.User = &u
 		c.readOnly = auth.IsReadOnly(token)
 		return c.checkScope()
 	case !errors.Is(err, auth.ErrInvalidToken) && !errors.Is(err, auth.ErrBlocked):
-		return err
+		return err // the token could not be checked
 	case isBearer && auth.IsAPIToken(token):
 		return CodeErrorf(http.StatusUnauthorized, CodeInvalidToken,
 			"The API token is invalid or has been revoked. Create a new one on your account page.")
@@ -73,6 +74,7 @@ func (c *Call) userLostAccess() bool {
 	if err != nil {
 		return errors.Is(err, catalog.ErrNotFound)
 	}
+	// Crew lists the channels that the user helps to run. A user who had none cannot have lost one.
 	crewChanged := c.User.Crew != "" && u.Crew != c.User.Crew
 	return u.Blocked || u.Role != c.User.Role || crewChanged
 }

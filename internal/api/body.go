@@ -76,8 +76,8 @@ func (c *Call) readBody(dst any) (done func(), err error) {
 	}
 	err = c.decodeBody(contentType, params["boundary"], dst)
 	if err == nil && hasImages {
-		// net/http cancels the request if the deadline passes while the images are processed.
-		// Clearing the deadline is safe once the whole body has been read.
+		// Read the rest of the body, and then clear the deadline. Otherwise net/http would cancel
+		// the request if the deadline passed while the handler was processing the images.
 		if _, err = io.Copy(io.Discard, c.Request.Body); err == nil {
 			c.setReadDeadline(time.Time{})
 		}
@@ -114,6 +114,7 @@ func (c *Call) decodeBody(contentType, boundary string, dst any) error {
 		*image = data
 		return err
 	}
+	// Shoal's own ("native") routes accept only strict JSON. PeerTube's routes also accept forms.
 	mode := schema.Mode{Strict: c.Op.Native, Lenient: !c.Op.Native}
 	var tree any
 	var err error

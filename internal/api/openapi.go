@@ -186,7 +186,7 @@ func describeResponses(o *Operation, gen *schema.Generator) schema.Object {
 		{http.StatusNotFound, strings.Contains(o.Path, "{")},
 		{http.StatusRequestEntityTooLarge, o.Body != nil},
 		{http.StatusUnsupportedMediaType, o.Body != nil},
-		{http.StatusTooManyRequests, o.SkipAuth},
+		{http.StatusTooManyRequests, o.SkipAuth}, // SkipAuth includes the login routes, which are rate-limited
 	} {
 		if p.applies {
 			responses[strconv.Itoa(p.status)] = problem

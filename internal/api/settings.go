@@ -112,7 +112,7 @@ func (s Setting[In, Stored, Out]) get(c *Call, _, _ *None) (settingReply[Out], e
 		return reply, err
 	}
 	stored, err := streamconfig.Get[Stored](c.Context(), c.Server.Settings, c.Video.LiveID(), s.Name)
-	if stored == nil {
+	if stored == nil { // the setting is off, or reading it has failed
 		return reply, err
 	}
 	reply.Value = redactSetting(s.Show, *stored)

@@ -51,6 +51,7 @@ func (c Cluster) Validate() error {
 	default:
 		errs = append(errs, fmt.Errorf("timing is %q: must be lan, wifi or wan", truncate(c.Timing)))
 	}
+	// The rtmp address and the advertised addresses follow the same rule.
 	for _, a := range append([]string{c.RTMP}, c.Advertise...) {
 		if a == "" {
 			continue

@@ -79,7 +79,7 @@ type Config struct {
 	Demo bool `yaml:"-"`
 
 	origins      origins
-	installed    map[string]string // values that the installer wrote, by key; see installerComment
+	installed    map[string]string // values that the installer wrote into the file, by key
 	file         string
 	warnings     []string // found while loading
 	hostWithPort string   // "host:443" if public_url explicitly included that port

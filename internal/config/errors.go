@@ -47,6 +47,7 @@ func (o origins) sourceOf(key string) string {
 		if source, ok := o[key]; ok {
 			return source
 		}
+		// Remove the last ".name" or "[index]". A key without either becomes "".
 		key = key[:max(0, strings.LastIndexAny(key, ".["))]
 	}
 	return ""

@@ -40,7 +40,7 @@ func checkOptionalAddress(report reportFunc, key, address string, taken map[stri
 	_, port, _ := net.SplitHostPort(address)
 	if n, err := strconv.ParseUint(port, 10, 16); err != nil {
 		report(key, "is %q: must be host:port or :port, with a port from 0 (any free port) to 65535", truncate(address))
-	} else if other, ok := taken[address]; ok && n != 0 {
+	} else if other, ok := taken[address]; ok && n != 0 { // port 0 means any free port, so it never conflicts
 		report(key, "is %s, which %s already uses: choose a different port", address, other)
 	}
 }

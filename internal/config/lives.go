@@ -66,6 +66,7 @@ func checkLives(lives []Live, report func(key, format string, args ...any)) {
 		} else if first, duplicate := keys[l.Key]; duplicate {
 			report(keyPath("key"), "is already used by lives[%d]: stream keys must be unique", first)
 		}
+		// A UUID may be omitted. A duplicate is not reported for an entry whose name is a duplicate too.
 		if _, err := media.ParseLiveID(l.UUID); err != nil && l.UUID != "" {
 			report(keyPath("uuid"), "is %q: %v; omit it to generate one", l.UUID, err)
 		} else if first, duplicate := ids[l.ID()]; duplicate && l.UUID != "" && !sameName {

@@ -122,7 +122,7 @@ func (ld *loader) parseArgs(args []string, known map[string]key) (flags []argume
 		case !ok && name != configFlag:
 			ld.addProblem("", "", "unknown flag %s%s", truncate(name), didYouMean(name, sortedKeys(known, configFlag)))
 			continue
-		case inline:
+		case inline: // --key=value
 		case ok && k.value.Kind() == reflect.Bool:
 			value = "true"
 		case len(args) == 0 || strings.HasPrefix(args[0], "--"):
@@ -192,6 +192,7 @@ func (ld *loader) parseFile(text []byte, name string, c *Config) {
 	case errors.Is(err, io.EOF):
 		return
 	case err != nil && strings.Contains(err.Error(), "UTF-8"):
+		// Find the first line that is not valid UTF-8, so that the message can name it.
 		line := slices.IndexFunc(bytes.Split(text, []byte("\n")), func(b []byte) bool { return !utf8.Valid(b) })
 		ld.addProblem(sourceOf(line+1), "", "unsupported text encoding: save the file as UTF-8")
 		return
@@ -199,6 +200,7 @@ func (ld *loader) parseFile(text []byte, name string, c *Config) {
 		ld.addProblem(name, "", "invalid YAML: %v%s", strings.TrimPrefix(err.Error(), "yaml: "), pasteHint(string(text)))
 		return
 	}
+	// Decoding again must reach the end of the file. Any other result means a second document.
 	if err := dec.Decode(&second); !errors.Is(err, io.EOF) {
 		ld.addProblem(name, "", "the file must contain only one YAML document")
 		return

@@ -29,7 +29,9 @@ func (ld *loader) normalize(key, value string) (string, error) {
 		return strings.Trim(value, "\r\n"), nil
 	}
 	value = strings.TrimSpace(value)
-	switch list, _, _ := strings.Cut(key, "["); list {
+	// Convert international host names to ASCII. A list item has a key such as "tls.hosts[0]".
+	keyWithoutIndex, _, _ := strings.Cut(key, "[")
+	switch keyWithoutIndex {
 	case "public_url", "cluster.url", "s3.endpoint":
 		if u, err := url.Parse(value); err == nil {
 			host, err := asciiHost(u.Host)
@@ -51,7 +53,9 @@ func (ld *loader) expandPath(key, path string) (string, error) {
 	}
 	_, err := os.Lstat(path)
 	// A permission error inside an existing directory named "~" also counts as an existing path.
-	if _, dirErr := os.Lstat("~"); err == nil || dirErr == nil && errors.Is(err, fs.ErrPermission) {
+	_, dirErr := os.Lstat("~")
+	existsAsWritten := err == nil || dirErr == nil && errors.Is(err, fs.ErrPermission)
+	if existsAsWritten {
 		if tilde {
 			warning := key + " refers to ./" + path + ", which exists in the working directory, " +
 				"and not to the home directory: use an absolute path"
@@ -72,7 +76,8 @@ func (ld *loader) expandPath(key, path string) (string, error) {
 
 // asciiHost converts an international host or host:port to its xn-- form.
 func asciiHost(address string) (string, error) {
-	if utf8.RuneCountInString(address) == len(address) {
+	isASCII := utf8.RuneCountInString(address) == len(address)
+	if isASCII {
 		return address, nil
 	}
 	host, _, err := net.SplitHostPort(address)
@@ -96,7 +101,7 @@ func (c *Config) dropDefaultPort() {
 	host := strings.ToLower(u.Host)
 	switch u.Scheme + ":" + u.Port() {
 	case "https:443":
-		c.hostWithPort = host
+		c.hostWithPort = host // for IsLegacyDomain
 		fallthrough
 	case "http:80":
 		c.PublicURL = u.Scheme + "://" + strings.TrimSuffix(host, ":"+u.Port())

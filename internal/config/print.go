@@ -25,6 +25,7 @@ func (c *Config) Print(w io.Writer) error {
 
 // annotate adds each value's source as a line comment.
 func (c *Config) annotate(n *yaml.Node, prefix string) {
+	// A mapping's Content alternates between keys and values.
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
 		path := prefix + name.Value
@@ -36,6 +37,7 @@ func (c *Config) annotate(n *yaml.Node, prefix string) {
 		switch {
 		case !set:
 		case value.Kind == yaml.SequenceNode && len(value.Content) > 0:
+			// The items are printed on lines of their own, so the comment goes on the key's line.
 			name.LineComment = source
 		default:
 			value.LineComment = source

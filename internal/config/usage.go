@@ -176,8 +176,10 @@ func (k key) format() string {
 	case v.Kind() == reflect.String:
 		return v.String()
 	case v.Kind() == reflect.Slice:
+		// Turn "[a b]" into "a, b".
 		return strings.ReplaceAll(strings.Trim(text, "[]"), " ", ", ")
 	case v.Type() == reflect.TypeFor[time.Duration]():
+		// Shorten "1h0m0s" to "1h", and "5m0s" to "5m".
 		return strings.NewReplacer("h0m0s", "h", "m0s", "m").Replace(text)
 	case isBytes(k.path) && v.Int()%(1<<20) == 0:
 		return fmt.Sprintf("%dMiB", v.Int()>>20)

@@ -56,6 +56,7 @@ func (c *Config) check(knownProblems Problems) (found Problems) {
 	}
 	checkLives(c.Lives, report)
 
+	// Each section that has a Validate method checks its own keys.
 	for _, f := range fields(reflect.ValueOf(c).Elem()) {
 		v, ok := f.value.Interface().(interface{ Validate() error })
 		if !ok {
@@ -96,18 +97,20 @@ func (c *Config) checkAddresses(report func(key, format string, args ...any)) {
 		if a.address == "" && a.optional {
 			continue
 		}
-		_, n, err := parseHostPort(a.address)
+		_, port, err := parseHostPort(a.address)
 		if err != nil {
 			report(a.key, "is %q: must be host:port or :port, with a port from 0 (any free port) to 65535", truncate(a.address))
 			continue
 		}
-		if a.key == "webtransport" { // it uses UDP, so it conflicts only with other UDP listeners
+		// WebTransport uses UDP, so replace the TCP addresses collected so far with those of the
+		// other UDP listeners. This relies on its being last in the list.
+		if a.key == "webtransport" {
 			taken = map[string]string{c.WebRTC: "webrtc", c.Cluster.Listen: "cluster.listen"}
 			if c.HTTP3 && c.Cluster.Listen == "" {
 				taken[c.HTTPS] = "http3"
 			}
 		}
-		if other, duplicate := taken[a.address]; duplicate && n != 0 {
+		if other, duplicate := taken[a.address]; duplicate && port != 0 { // 0 means any free port
 			report(a.key, "is %s, which %s already uses: choose a different port", a.address, other)
 		}
 		taken[a.address] = a.key

@@ -24,7 +24,7 @@ type loader struct {
 	home     string          // the value of HOME
 	seen     map[string]bool // keys set by the current source, in dotted or nested form
 
-	installed map[string]string // see noteInstalled
+	installed map[string]string // values that the installer wrote into the file, by key
 }
 
 func (ld *loader) addProblem(source, key, format string, args ...any) {
@@ -105,7 +105,7 @@ func (ld *loader) set(n *yaml.Node, v reflect.Value, path string, source func(li
 	if value == "" && n.Value != "" && v.Kind() != reflect.String {
 		value = n.Value // report a whitespace-only value as invalid instead of reading it as zero
 	}
-	n = new(*n) // an alias may share the node with another key
+	n = new(*n) // change a copy, because a YAML alias may share the node with another key
 	n.Value = value
 	// Templates put numbers and booleans in quotes, which makes them strings. Clear the tag and the
 	// quoting, so that the decoder infers the type. A quoted null stays a string and is rejected.
@@ -143,6 +143,7 @@ func (ld *loader) setSection(n *yaml.Node, v reflect.Value, path string, source 
 			candidates = append(candidates, field{k.path, k.value})
 		}
 	}
+	// A mapping's Content alternates between keys and values.
 	for i := 0; i+1 < len(n.Content); i += 2 {
 		name, value := n.Content[i], n.Content[i+1]
 		var target reflect.Value

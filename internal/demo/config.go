@@ -16,7 +16,7 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 	cfg.Data = filepath.Join(dir, strconv.Itoa(index+1))
 	cfg.RootPassword = config.Secret(d.password)
 	if !cfg.IsSet("storage.reserve_percent") {
-		cfg.Storage.ReservePercent = 0 // a share of a laptop's disk may be all that it has left
+		cfg.Storage.ReservePercent = 0 // a nearly full laptop could otherwise record nothing
 	}
 
 	// The demo turns on these protocols, which are off by default. Only the first node may use a
@@ -41,6 +41,7 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 	if index == 0 {
 		avoidBusyPorts(cfg)
 	} else {
+		// The configured ports, streams and node addresses belong to the first node only.
 		for _, address := range []*string{&cfg.HTTP, &cfg.HTTPS, &cfg.RTMP, &cfg.RTMPS, &cfg.Cluster.Listen} {
 			*address = anyPort(*address)
 		}
@@ -53,8 +54,8 @@ func (d *demo) nodeConfig(dir string, index int) (*config.Config, error) {
 			cfg.Cluster.Name = fmt.Sprintf("server-%d", index+1)
 		}
 		if !cfg.IsSet("recordings.copies") {
-			// The visitor can stop any minority of the nodes, so a majority keeps one copy
-			// available.
+			// The visitor can stop any minority of the nodes. Store each recording on a majority,
+			// so that at least one copy stays available.
 			cfg.Recordings.Copies = d.opts.Nodes/2 + 1
 		}
 		if err := advertise(&cfg.Cluster); err != nil {

@@ -91,7 +91,7 @@ func Run(ctx context.Context, o Options) error {
 	}
 	d.workers.Wait()
 	if ctx.Err() != nil {
-		return nil
+		return nil // the user has stopped the demo
 	}
 	return context.Cause(running)
 }
@@ -129,6 +129,7 @@ func (d *demo) start(ctx context.Context, dir string) error {
 		}
 		d.nodes = append(d.nodes, &node{cfg: cfg, resume: make(chan struct{}, 1)})
 	}
+	// The printed links lead to the first node, so another node answers there while it is stopped.
 	d.nodes[0].takeOver = d.takeOver
 	handler := d.handler()
 	for i, n := range d.nodes {
@@ -136,7 +137,7 @@ func (d *demo) start(ctx context.Context, dir string) error {
 			Encoder:    rest.Encoder{Live: media.LiveID(d.yours.UUID), Key: d.yours.Key},
 			Handler:    handler,
 			Loops:      []media.LiveID{media.LiveID(d.stage.UUID), media.LiveID(d.radio.UUID)},
-			SkipDoctor: i > 0,
+			SkipDoctor: i > 0, // the nodes share one machine, so only the first reports its faults
 		}
 		build := func(cfg *config.Config) (*app.Node, error) {
 			return d.opts.NewNode(ctx, cfg, app.Options{Log: d.opts.Log, Demo: hooks})

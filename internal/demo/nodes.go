@@ -18,6 +18,9 @@ import (
 // because the RTMP URL that the demo prints leads only to the first node.
 const maxDowntime = time.Minute
 
+// withoutHash is the argument of Status that skips the checksum of the replicated state.
+const withoutHash = false
+
 // node is a node that can be stopped and started again, on the same ports.
 type node struct {
 	cfg      *config.Config
@@ -38,7 +41,7 @@ type instance struct {
 func (n *node) run(ctx context.Context, build func(*config.Config) (*app.Node, error)) error {
 	cfg := *n.cfg
 	for ctx.Err() == nil {
-		built, err := build(new(cfg))
+		built, err := build(new(cfg)) // each run gets its own copy of the configuration
 		if err != nil {
 			return err
 		}
@@ -76,6 +79,7 @@ func (n *node) serve(ctx context.Context, built *app.Node) error {
 	if err != nil {
 		return err
 	}
+	// The node was stopped. Save its ports for the next run, and wait until it should start again.
 	built.KeepPorts()
 	select {
 	case <-ctx.Done():
@@ -91,8 +95,10 @@ func (n *node) stop() {
 	if running == nil {
 		return
 	}
+	// Discard any start request that was made while the node was running, because that request would
+	// restart the node at once.
 	select {
-	case <-n.resume: // left over from a repeated start
+	case <-n.resume:
 	default:
 	}
 	running.stop()
@@ -125,7 +131,7 @@ func (n *node) awaitRunning(ctx context.Context) (built *app.Node, err error) {
 			return errors.New("a node has not started")
 		}
 		built = running.Node
-		_, err := client.Status(ctx, false)
+		_, err := client.Status(ctx, withoutHash)
 		return err
 	})
 	return built, err
@@ -164,7 +170,7 @@ func join(ctx context.Context, newcomer, member *control.Client) error {
 // promote asks the leader to let a new node vote, which would otherwise take 30 s. It returns nil
 // once the node knows that it votes.
 func promote(ctx context.Context, newcomer, leader *control.Client) error {
-	status, err := newcomer.Status(ctx, false)
+	status, err := newcomer.Status(ctx, withoutHash)
 	if err != nil {
 		return err
 	}
@@ -176,5 +182,6 @@ func promote(ctx context.Context, newcomer, leader *control.Client) error {
 			return nil
 		}
 	}
+	// Return an error even if the request succeeds, so that the caller checks again.
 	return errors.Join(errors.New("a node does not vote yet"), leader.Promote(ctx, status.Node))
 }

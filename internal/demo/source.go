@@ -89,6 +89,8 @@ func (s *source) packets(yield func(encoder.Packet) bool) {
 	nextCue := int((from + cueLength/2) / cueLength)
 	for p := range s.clip.Loop() {
 		position := p.Due
+		// Skip the frames before that keyframe, and shift the times of the rest to start at zero.
+		// Packets other than frames are always sent.
 		if p.IsFrame() {
 			if position < from {
 				continue

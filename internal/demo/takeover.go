@@ -13,6 +13,7 @@ func (d *demo) takeOver(ctx context.Context, address string) {
 	if !d.ready.Load() { // the other nodes may not have joined yet
 		return
 	}
+	// serveAt returns if the address is still in use or the serving node stops, so keep trying.
 	for range retry.Poll(ctx, pollInterval) {
 		err := d.serveAt(ctx, address)
 		d.opts.Log.Debug("no demo node answers for a stopped one", "address", address, "error", err)

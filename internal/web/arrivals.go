@@ -24,7 +24,8 @@ type arrivals chan struct{}
 
 // wait returns when it is a viewer's turn, or ctx has ended.
 func (a arrivals) wait(ctx context.Context, busy func() bool) {
-	if len(a) == 0 && !busy() {
+	isAnotherViewersTurn := len(a) > 0
+	if !isAnotherViewersTurn && !busy() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, maxArrivalWait)

@@ -43,8 +43,8 @@ type customization struct {
 	head        string // replaces the title element
 	stylesheets string // link elements
 	origin      string
-	pushPath    string // see UsePush
-	preload     bool   // see mayPreload
+	pushPath    string // the endpoint to which the page connects for media while its scripts load
+	preload     bool   // the page may also request media before its scripts have loaded
 	article     string // a page of the manual, as HTML
 }
 
@@ -112,6 +112,7 @@ func (c *customization) apply(page []byte) []byte {
 		}
 		replace(iconElement, icons)
 	}
+	// If / redirects to another page, reveal the link to the list of streams.
 	if c.FrontPage != "" {
 		page = bytes.Replace(page, []byte(`<a hidden href="/streams"`), []byte(`<a href="/streams"`), 1)
 	}

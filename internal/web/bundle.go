@@ -125,6 +125,8 @@ func indexBundle(archive []byte) (*bundle, error) {
 			return nil, fmt.Errorf("missing page %s", name)
 		}
 	}
+	// Every page has the same inline boot script, so one page supplies its hash for the
+	// Content-Security-Policy.
 	b.bootSource = bootSource(templates["home"].data)
 	return b, nil
 }
@@ -164,7 +166,7 @@ func (f *file) plain() ([]byte, error) {
 	return expand(f.data, texts, f.assetNames)
 }
 
-// encode compresses the file once. The requests of a crowd wait for the first one's result.
+// encode compresses the file on its first call. Concurrent calls wait for that result.
 func (f *file) encode() (*encodedFile, error) {
 	f.once.Do(func() {
 		f.encoded.contentType = contentTypes[path.Ext(f.path)]
@@ -175,7 +177,8 @@ func (f *file) encode() (*encodedFile, error) {
 		var plain []byte
 		plain, f.err = f.plain()
 		f.encoded.gzipped = compress(plain)
-		if f.texts != nil {
+		isPage := f.texts != nil
+		if isPage {
 			f.encoded.etag = fmt.Sprintf(`W/"%.12x"`, sha256.Sum256(plain)) // weak: the same for both encodings
 		}
 	})

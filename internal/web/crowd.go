@@ -36,7 +36,10 @@ func newCrowdDetector(setGCPercent func(int) int) *crowdDetector {
 // count records a viewer's arrival. If a crowd is arriving, it makes garbage collection less
 // frequent for crowdDuration, unless that has already been done.
 func (d *crowdDetector) count() {
-	if d.usual.Allow() || d.relaxed.Swap(true) {
+	if d.usual.Allow() {
+		return // not a crowd
+	}
+	if alreadyRelaxed := d.relaxed.Swap(true); alreadyRelaxed {
 		return
 	}
 	previous := d.setGCPercent(crowdGCPercent)

@@ -12,7 +12,8 @@ import (
 
 // contentSecurityPolicy returns the Content-Security-Policy. The policy forbids other origins and
 // inline content except the boot script, but allows media from and connections to the given origins
-// (see AllowMediaFrom). It allows blob: for the player's MediaSource.
+// of other servers. The sockets are further WebSocket and WebTransport addresses, which may only be
+// connected to. The policy also allows blob: for the player's MediaSource.
 func (h *Handler) contentSecurityPolicy(origins []string, sockets ...string) string {
 	// The empty first element gives each origin a leading space.
 	originList := strings.Join(append([]string{""}, origins...), " ")
@@ -128,6 +129,7 @@ func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, refs ...str
 		return
 	}
 	csp := h.policy(r, urls)
+	// Keep the ban on framing if the policy that is being replaced has it.
 	if strings.HasSuffix(w.Header().Get("Content-Security-Policy"), noFraming) {
 		csp += noFraming
 	}

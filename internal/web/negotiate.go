@@ -29,7 +29,7 @@ func parseAccept(header string) []weighted {
 			if q, err = strconv.ParseFloat(w, 64); err != nil {
 				continue
 			}
-			if !(q >= 0 && q <= 1) {
+			if !(q >= 0 && q <= 1) { // also rejects NaN
 				continue
 			}
 		}

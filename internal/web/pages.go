@@ -70,7 +70,9 @@ func (h *Handler) localizedPage(w http.ResponseWriter, r *http.Request, name str
 
 func (h *Handler) servePage(w http.ResponseWriter, r *http.Request, name string, status int) {
 	f := h.localizedPage(w, r, name)
-	if c := h.customize(r, ""); c != (customization{}) {
+	c := h.customize(r, "") // "" keeps the page's own title
+	isCustomized := c != customization{}
+	if isCustomized {
 		h.sendCustomized(w, r, f, c, nil, status)
 		return
 	}
@@ -109,7 +111,8 @@ func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 	// A sandboxed frame has an opaque origin, so it loads even its own modules with CORS.
 	w.Header().Set("Access-Control-Allow-Origin", "*")
 	if kind := path.Ext(r.URL.Path); kind == ".js" || kind == ".css" {
-		// These apply only to documents and workers, and would add 0.6 kB to each viewer's arrival.
+		// Remove two headers that apply only to documents and workers. They would add 0.6 kB to what
+		// each new viewer downloads.
 		w.Header().Del("Content-Security-Policy")
 		w.Header().Del("Permissions-Policy")
 	}

@@ -52,7 +52,9 @@ func newRenderedPage(page []byte) (*renderedPage, error) {
 	if at < 0 {
 		at = len(page)
 	}
-	// The stateless mode needs little memory, and ends its output on a byte boundary.
+	// Compress the part before </body>. The stateless mode needs little memory, and ends its output
+	// on a byte boundary, so that gzipped can append blocks. The last two arguments mean that more
+	// data follows and that there is no dictionary.
 	compressed := bytes.NewBufferString(gzipHeader)
 	if err := flate.StatelessDeflate(compressed, page[:at], false, nil); err != nil {
 		return nil, err

@@ -66,7 +66,10 @@ func (s *stateSource) element(r *http.Request, ref string) (element []byte, stat
 	state := pageState{Path: r.URL.EscapedPath(), StatusPath: "/api/v1/shoal/lives/" + url.PathEscape(ref)}
 	// After an error, the page makes the request itself and reports the result.
 	state.Site, _ = s.site(r)
-	if auth.AccessTokenFromRequest(r) == "" { // a user may see more than a guest
+	// Include the status only for a guest. A logged-in user may see more, so that user's page
+	// requests the status itself.
+	isGuest := auth.AccessTokenFromRequest(r) == ""
+	if isGuest {
 		state.Status, _ = s.getAsGuest(r, state.StatusPath)
 	}
 	if s.hall != nil {

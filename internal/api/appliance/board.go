@@ -67,14 +67,18 @@ func (r BoardRoutes) Operations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
 		return api.Operation{ID: id, Method: method, Path: "/appliance/board" + path, Access: api.Admin, Summary: summary}
 	}
+	const comesBack, staysOff = false, true // the last argument of power
 	logs := op("getBoardLogs", "GET", "/logs", "Download the newest lines of the appliance's system log, at most 4 MiB.")
 	logs.ReplyType = api.TypeText
 	return []api.Operation{
 		api.Handle(op("getBoard", "GET", "", "Get the machine's sensors, clock and versions."), r.getBoard),
-		api.Handle(op("rebootBoard", "POST", "/reboot", "Reboot the appliance."), applianceOnly(r, r.power(BoardControl.Reboot, false))),
+		api.Handle(
+			op("rebootBoard", "POST", "/reboot", "Reboot the appliance."),
+			applianceOnly(r, r.power(BoardControl.Reboot, comesBack)),
+		),
 		api.Handle(
 			op("shutDownBoard", "POST", "/shutdown", "Shut the appliance down."),
-			applianceOnly(r, r.power(BoardControl.Shutdown, true)),
+			applianceOnly(r, r.power(BoardControl.Shutdown, staysOff)),
 		),
 		api.Handle(logs, applianceOnly(r, r.getBoardLogs)),
 		api.Handle(
@@ -186,7 +190,9 @@ func renewExpiredSession(c *api.Call) {
 	if _, isBearer := auth.BearerToken(c.Request); isBearer || auth.IsAPIToken(token) {
 		return
 	}
-	if _, err := c.Server.Auth.Check(c.Context(), token); !errors.Is(err, auth.ErrInvalidToken) {
+	_, checkErr := c.Server.Auth.Check(c.Context(), token)
+	hasExpired := errors.Is(checkErr, auth.ErrInvalidToken)
+	if !hasExpired {
 		return
 	}
 	tokens, err := c.Server.Auth.Reissue(c.Context(), *c.User)

@@ -43,6 +43,7 @@ func (r ClaimRoutes) Operations() []api.Operation {
 }
 
 func (r ClaimRoutes) getClaim(c *api.Call, _ *api.None, _ *api.None) (api.None, error) {
+	// A node that is not an appliance gets its password at the first start, so it counts as claimed.
 	if r.FirstAdmin == nil {
 		return api.None{}, claimError(auth.ErrClaimed)
 	}

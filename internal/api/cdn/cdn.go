@@ -49,7 +49,8 @@ func validateSetting(_ context.Context, in Setting, _ *Setting) (Setting, error)
 	isHTTP := u.Scheme == "http" || u.Scheme == "https"
 	// IPv6 addresses are rejected, because a Content-Security-Policy cannot name them.
 	isIPv6 := strings.Contains(u.Hostname(), ":")
-	if !isHTTP || !httpd.IsHost(u.Host) || isIPv6 || !strings.EqualFold(text, u.Scheme+"://"+u.Host) {
+	isOnlyOrigin := strings.EqualFold(text, u.Scheme+"://"+u.Host) // no path, query or credentials
+	if !isHTTP || !httpd.IsHost(u.Host) || isIPv6 || !isOnlyOrigin {
 		return Setting{}, invalid
 	}
 	return Setting{strings.ToLower(text)}, nil
@@ -68,7 +69,9 @@ func New(store *siteconfig.Store) *CDN {
 // ReachableURL returns the proxy's URL (Setting.URL), or "" if there is no proxy or the client that
 // sent r cannot reach it.
 func (c *CDN) ReachableURL(r *http.Request) string {
+	// A setting that cannot be read counts as no proxy.
 	if s, _ := c.setting(r.Context()); s != nil {
+		// Apply the rule that decides whether a viewer can reach a node's URL.
 		return nodes.ViewerOf(r).URL(&nodes.Route{URL: s.URL})
 	}
 	return ""

@@ -39,7 +39,7 @@ type Manager interface {
 }
 
 // ForceRemover is a Manager that can remove a node even if recordings are lost. The method is not in
-// Manager, because that interface is released.
+// Manager, because adding a method would break the implementations written for earlier releases.
 type ForceRemover interface {
 	ForceRemove(ctx context.Context, node string) error
 }
@@ -196,7 +196,7 @@ func toNodeState(n *nodes.Node) NodeState {
 		RTMPPort: int(n.Soft.RTMPPort), HTTPPort: int(n.Soft.HTTPPort), HTTPSPort: int(n.Soft.HTTPSPort), Viewers: n.Soft.Viewers,
 		Traffic: TrafficOf(n.Soft),
 	}
-	if t := n.Soft.Temperature; !math.IsNaN(t) {
+	if t := n.Soft.Temperature; !math.IsNaN(t) { // NaN means that there is no sensor
 		load.Temperature = &t
 	}
 	// Count the streams that the node ingests (Owned) and relays (Followed).

@@ -54,7 +54,7 @@ func ServerOperations(assigner Assigner) []api.Operation {
 			if assigner == nil {
 				return ServerChoice{}, nil
 			}
-			current := *cmp.Or(b.Current, new(""))
+			current := *cmp.Or(b.Current, new("")) // "" if the request omits it
 			if s, ok := assigner.(swarmAssigner); ok {
 				return ServerChoice{Node: s.assign(&c.Video, b.Reachable, current, q.Sharing)}, nil
 			}
@@ -79,6 +79,7 @@ type Balancer struct {
 
 // Self implements Assigner.
 func (b *Balancer) Self() string {
+	// Routes lists the media nodes. This node comes first, provided that it is one of them.
 	if routes := b.Board.Routes(); len(routes) > 1 && routes[0].Self {
 		return routes[0].Short
 	}
@@ -97,7 +98,9 @@ func (b *Balancer) List(r *http.Request) Servers {
 		if b.Excluded != nil && b.Excluded(route.Node) {
 			continue
 		}
-		if url := viewer.URL(&route); url != "" && route.Alive && len(routes) > 1 && len(list.Servers) < maxServers {
+		url := viewer.URL(&route) // "" if this viewer cannot reach the node
+		hasChoice := len(routes) > 1
+		if url != "" && route.Alive && hasChoice && len(list.Servers) < maxServers {
 			list.Servers = append(list.Servers, Server{Node: route.Short, URL: url, OtherVersion: route.OtherVersion})
 		}
 	}

@@ -25,6 +25,7 @@ func TrafficOf(s *nodes.SoftState) *NodeTraffic {
 	for _, feed := range s.Traffic.Feeds {
 		t.Feeds = append(t.Feeds, NodeFeed(feed))
 	}
+	// Add up the peer-to-peer traffic of all the streams that the node has in memory (Held).
 	for _, h := range s.Held {
 		t.Shared += int64(h.Delivery.SavedBitrate)
 	}

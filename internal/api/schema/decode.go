@@ -110,6 +110,7 @@ func (d *decoder) field(path string, in any, exists bool, out reflect.Value, f *
 		if !exists {
 			return
 		}
+		// target marks the field as set. Null or "" leaves its value zero, which means "cleared".
 		target := c.target()
 		if in != nil && in != "" {
 			d.value(path, in, target, f)
@@ -195,6 +196,7 @@ func (d *decoder) list(path string, in any, out reflect.Value, f *field) {
 		return
 	}
 	list := reflect.MakeSlice(out.Type(), len(items), len(items))
+	// The items are checked against the "item" tag, and against the list's "enum" tag.
 	itemField := field{rule: f.item}
 	itemField.rule.enum = f.rule.enum
 	for i, item := range items {
@@ -209,6 +211,7 @@ func (d *decoder) list(path string, in any, out reflect.Value, f *field) {
 }
 
 func (d *decoder) text(path string, in any, out reflect.Value, r *rule) {
+	// A Ref is a string that also accepts a numeric ID.
 	if n, ok := in.(json.Number); ok && out.Type() == refType {
 		in = n.String()
 	}

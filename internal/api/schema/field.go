@@ -73,7 +73,7 @@ func flatten(all []field, t reflect.Type, parentIndex []int) []field {
 		}
 		f := field{
 			name: name, index: index, typ: sf.Type,
-			omitempty: strings.Contains(options, "omit"),
+			omitempty: strings.Contains(options, "omit"), // omitempty or omitzero
 			rule:      parseRule(t, sf, "rule"), item: parseRule(t, sf, "item"),
 			defaultText: sf.Tag.Get("default"), format: sf.Tag.Get("format"), doc: sf.Tag.Get("doc"),
 		}

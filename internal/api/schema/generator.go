@@ -112,7 +112,7 @@ func nullable(s Object) Object {
 	if len(s) == 0 || s["anyOf"] != nil {
 		return s
 	}
-	if _, ok := s["type"]; ok {
+	if _, ok := s["type"]; ok { // a list of types is left as it is
 		return s
 	}
 	return Object{"anyOf": []any{s, Object{"type": "null"}}}
@@ -139,7 +139,9 @@ func (g *Generator) reference(t reflect.Type, isRequest bool) Object {
 	if g.entries == nil {
 		g.entries = map[string]entry{}
 	}
-	g.entries[name] = entry{typ: t, isRequest: isRequest} // placeholder for recursive types
+	// Store an entry without a schema first, so that a type that contains itself finds the entry
+	// above instead of recursing forever.
+	g.entries[name] = entry{typ: t, isRequest: isRequest}
 	g.entries[name] = entry{t, g.object(t, isRequest), isRequest}
 	return ref
 }

@@ -54,7 +54,8 @@ func measureJSON(data []byte) (depth, separators int) {
 		case escaped:
 			escaped = false
 		case inString:
-			escaped, inString = c == '\\', c != '"'
+			escaped = c == '\\'
+			inString = c != '"'
 		case c == '"':
 			inString = true
 		case c == '{', c == '[':
@@ -76,7 +77,8 @@ func FromValues(values url.Values) (any, error) {
 	var root formNode
 	keyCount := 0
 	for _, name := range slices.Sorted(mapKeys(values)) {
-		if keyCount += max(1, len(values[name])); keyCount > maxKeys {
+		keyCount += max(1, len(values[name])) // a name without values counts as one field
+		if keyCount > maxKeys {
 			return nil, invalid("must not have more than %d fields", maxKeys)
 		}
 		path, ok := splitName(name)
@@ -194,6 +196,7 @@ func (n *formNode) value() (any, bool) {
 // isList reports whether all children have a numeric index ("a[0]") or an empty one ("a[]").
 func (n *formNode) isList() bool {
 	for step := range n.children {
+		// An index is a non-negative number that fits in an int32.
 		if _, err := strconv.ParseUint(step, 10, 31); err != nil && step != "" {
 			return false
 		}
@@ -220,6 +223,7 @@ func (n *formNode) list() (any, bool) {
 		if !ok {
 			return nil, false
 		}
+		// Each value of a repeated "a[]" is an item of its own.
 		if many, isMany := v.([]any); isMany && step == "" {
 			items = append(items, many...)
 		} else {
