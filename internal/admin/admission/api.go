@@ -6,7 +6,7 @@ import (
 	"shoal/internal/live/capacity"
 )
 
-// lineReport describes the line and a stream's sharing for the studio.
+// lineReport describes the node's Internet line and a stream's P2P sharing for the studio.
 type lineReport struct {
 	capacity.LineStatus
 	Sharing      string `json:"sharing" enum:"off,local,on,auto" doc:"The instance's setting."`

@@ -7,7 +7,8 @@ import (
 	"shoal/relay"
 )
 
-// Counter adds admitted viewers to the audience. A language's listeners count for its parent.
+// Counter adds admitted viewers to the audience. An interpreter's audio (a language) is a
+// separate stream, whose listeners count for the stream that it translates (its parent).
 type Counter struct {
 	Audience  *audience.Audience
 	Crew      limits.Crew

@@ -47,7 +47,8 @@ func (l *Line) Sample(ctx context.Context, policy linemeter.Policy) capacity.Lin
 		Reading:   l.Meter.Reading(),
 		Automatic: l.isAutomatic(),
 		Entered:   l.EnteredSpeed(ctx),
-		Sharers:   l.Mesh.Get().Census("").Viewers + l.Tracker.Get().Sockets(),
+		// The empty stream ID makes Census count the viewers of all streams.
+		Sharers: l.Mesh.Get().Census("").Viewers + l.Tracker.Get().Sockets(),
 	}
 }
 

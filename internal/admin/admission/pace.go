@@ -20,6 +20,7 @@ func (p *Policy) Pace(next http.Handler) http.Handler {
 			next.ServeHTTP(w, r)
 			return
 		}
+		// Mark the connection as bulk traffic now, and remove the mark when the response ends.
 		defer p.Line.Meter.Mark(peerOf(r), linemeter.Bulk)()
 		if p.Crew.IsAdmin(httpd.SenderOf(r)) {
 			p.Line.Meter.Favor(from)

@@ -31,7 +31,9 @@ func (d Videos) Access(r *http.Request, v *catalog.Video) rest.LineAccess {
 	a.StillSharing = p.isStillSharing() && p.IsListed(id)
 	a.MayShare = a.StillSharing && p.Line.Meter.IsOutside(api.RemoteAddr(r))
 	if status.UplinkBudget == 0 && !status.Line.Filling && !status.Full {
-		return a // the video's bit rate is not needed
+		// The node has no uplink budget and is neither full nor filling up. The remaining fields
+		// stay false, which saves looking up the video's bit rate.
+		return a
 	}
 	newcomer := relay.Newcomer{Video: id, BitRate: d.bitRate(v), From: api.RemoteAddr(r)}
 	viewer := p.classify(newcomer)

@@ -42,7 +42,8 @@ func (m *Monitor) observeEmail(ctx context.Context) ([]health.Result, error) {
 	if setting == nil {
 		return nil, nil
 	}
-	if m.working.Load() != setting {
+	isProven := m.working.Load() == setting // the last email used this setting, and was accepted
+	if !isProven {
 		return []health.Result{outage.Waiting("", "This server has not sent an email with these settings lately.")}, nil
 	}
 	return []health.Result{health.Kept("")}, nil
@@ -55,6 +56,7 @@ func (m *Monitor) recordTest(tested, saved *Setting, err error) {
 	}
 	if err != nil {
 		m.working.Store(nil)
+		// A failed test is only a warning, so it must not replace a failure that is already stored.
 		m.failure.CompareAndSwap(nil, &emailFailure{err: err, isWarning: true, setting: saved, at: time.Now()})
 		return
 	}

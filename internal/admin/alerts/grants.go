@@ -12,7 +12,7 @@ import (
 	"shoal/internal/catalog/siteconfig"
 )
 
-// storedSetting adds the authors to a Setting; see grants.Grant.Author.
+// storedSetting is a Setting with the IDs of the users who added its server and each recipient.
 type storedSetting struct {
 	Setting
 	ServerAddedBy     int64            `json:"serverAddedBy,omitempty"`
@@ -69,6 +69,7 @@ func removeRecipient(ctx context.Context, r grants.Revocation) error {
 		s.To = slices.DeleteFunc(s.To, func(to string) bool { return to == r.Grant.Item })
 		delete(s.RecipientsAddedBy, r.Grant.Item)
 		if len(s.To) == 0 {
+			// Abort the update, so that the setting is deleted below instead.
 			return *s, errLastRecipient
 		}
 		return *s, nil

@@ -7,8 +7,8 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// Healthy reports whether no reachable node has a failure that calls for an alert, or a promise that
-// it cannot check.
+// Healthy reports whether no reachable node has a failure that calls for an alert, and no
+// health check is left without a result (health.Unchecked).
 func (m *Monitor) Healthy(ctx context.Context) bool {
 	return !slices.ContainsFunc(m.collect(ctx, query{}).Problems, m.isOngoingFailure)
 }

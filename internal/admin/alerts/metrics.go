@@ -28,6 +28,7 @@ func (m *Monitor) Collect(ch chan<- prometheus.Metric) {
 	}
 	results, problems := map[series]float64{}, map[string]float64{}
 	for _, r := range m.localResults() {
+		// Elsewhere marks a placeholder for a result that another node reports.
 		if r.Elsewhere || r.Dismissed {
 			continue
 		}

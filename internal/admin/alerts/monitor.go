@@ -121,9 +121,11 @@ func (m *Monitor) reason(p Problem) *health.Reason { return m.opts.Checks.Reason
 
 // localResults returns this node's results, and marks those that have been dismissed.
 func (m *Monitor) localResults() []health.Result {
-	results := append([]health.Result{}, m.opts.Checks.Results()...) // never nil; see report.Results
+	// The copy is never nil, because other nodes take nil results to mean an older release.
+	results := append([]health.Result{}, m.opts.Checks.Results()...)
 	dismissed := m.dismissed.list()
 	for i := range results {
+		// Only a result with an Event, which identifies one occurrence, can be dismissed.
 		if r := &results[i]; r.Event != "" {
 			r.Dismissed = slices.Contains(dismissed, problemOf(r).key())
 		}

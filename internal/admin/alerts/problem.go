@@ -64,7 +64,7 @@ func problemsOf(results []health.Result) []Problem {
 		}
 		p := problemOf(&results[i])
 		if p.Kind == health.Unchecked.Code {
-			p.Item = ""
+			p.Item = "" // the combined problem covers all items of its subject
 			if j := slices.IndexFunc(problems, func(other Problem) bool { return other.key() == p.key() }); j >= 0 {
 				problems[j].Detail += "\n" + p.Detail
 				continue
@@ -83,6 +83,7 @@ func (p Problem) age() time.Duration { return time.Duration(p.Seconds) * time.Se
 // merge sorts problems, failures first and then events, and removes the duplicates that arise when
 // several nodes report the same problem.
 func merge(all []Problem) []Problem {
+	// Sort false before true. Among duplicates the oldest comes first, and so is the one kept.
 	rank := map[bool]int{false: 0, true: 1}
 	slices.SortStableFunc(all, func(a, b Problem) int {
 		return cmp.Or(

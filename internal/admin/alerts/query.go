@@ -60,6 +60,7 @@ type report struct {
 
 // kindSetOf returns the "kind set" of a release: a number for the kinds of problems that the
 // release sends by email. A higher set includes the lower ones.
+// Release 0.3.0, the first that sent emails, has set 0.
 func kindSetOf(r health.Release) int { return int(r - health.Release030) }
 
 // cannotSend reports whether the node's last email reached nobody.
@@ -91,7 +92,9 @@ func (m *Monitor) report(q query) report {
 	if q.KindSet {
 		r.KindSet = kindSetOf(health.LatestRelease)
 	}
-	r.DiskForgotten = q.ForgetDisk != "" && q.ForgetDisk == m.opts.Self && m.forgetDisk()
+	if q.ForgetDisk != "" && q.ForgetDisk == m.opts.Self {
+		r.DiskForgotten = m.forgetDisk()
+	}
 	if !q.ConfirmClock.IsZero() {
 		r.ClockDiffers = !m.confirmClock(q.ConfirmClock)
 	}
@@ -149,6 +152,8 @@ func (m *Monitor) collect(ctx context.Context, q query) report {
 	all := m.report(q)
 	hasOlderNode := false
 	for _, r := range reports {
+		// A node that did not answer has left the zero report. A node with an older release answers
+		// with problems, but without results.
 		hasAnswered := r.Problems != nil
 		hasOlderNode = hasOlderNode || hasAnswered && r.Results == nil
 		all.Results = append(all.Results, r.Results...)

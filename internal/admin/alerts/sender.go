@@ -35,6 +35,7 @@ func (m *Monitor) runSender(ctx context.Context) {
 		if err != nil {
 			continue
 		}
+		// Once the last failure is forgotten, as after a change of the setting, stop backing off.
 		if m.clearFailure(setting) {
 			notBefore, backoff = time.Time{}, minInterval
 		}
@@ -99,7 +100,8 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int
 	})
 }
 
-// confirmedRecipients returns the recipients that do not wait for review.
+// confirmedRecipients returns the recipients that may get alerts. After a restore from a backup,
+// a recipient gets none while it waits for review.
 func (m *Monitor) confirmedRecipients(ctx context.Context, s *Setting) []string {
 	waiting := m.opts.Review.Waiting(ctx)
 	return slices.DeleteFunc(slices.Clone(s.To), func(to string) bool { return waiting.Has(RecipientGrants.Name, "", to) })
@@ -111,7 +113,7 @@ func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem)
 	confirmed.To = m.confirmedRecipients(ctx, s)
 	err := m.send(ctx, &confirmed, m.compose(ctx, s, problems))
 	if ctx.Err() != nil && err != nil {
-		return false
+		return false // the node is stopping, so this is not recorded as the mail server's failure
 	}
 	failure, _ := errors.AsType[*sendError](err)
 	delivered := err == nil || failure != nil && failure.partial

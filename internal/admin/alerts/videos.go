@@ -133,6 +133,8 @@ func (m *Monitor) listChecks(c *api.Call, _, _ *api.None) (checkList, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), firstAnswerTimeout)
 	defer cancel()
 	results := []health.Result{}
+	// VideoResults has the other nodes asked in the background. Poll until all have answered, or
+	// until the timeout. Completeness is tested first, so that the results include those answers.
 	for range retry.Poll(ctx, firstAnswerTimeout/20) {
 		isComplete := m.videos.hasHeardFrom(m.opts.Peers())
 		results = m.VideoResults()

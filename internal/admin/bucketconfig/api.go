@@ -68,6 +68,7 @@ func (s *Service) Operations() []api.Operation {
 	}
 	put := op("setBucket", "PUT", "", "Test and save the S3 bucket. Each node restarts once it has no live streams.")
 	// An older node would neither upload its recordings nor delete those of deleted videos.
+	// So the operation is available only once all nodes run release 0.5.0 or later.
 	put.Since = state.CommandSet050
 	return []api.Operation{
 		api.Handle(op("getBucket", "GET", "", "Get the S3 bucket, without its keys."), s.get),

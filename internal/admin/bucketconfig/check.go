@@ -81,7 +81,7 @@ func (s *Service) check(ctx context.Context, current Location, next setting) (te
 		target = bucket
 	}
 	if next.sameObjects(current) {
-		return testResult{}, nil
+		return testResult{}, nil // the recordings stay where they are
 	}
 	change, err := s.Replicas.PlanBucketChange(ctx, target)
 	if err != nil {
@@ -125,6 +125,8 @@ func probe(ctx context.Context, bucket *objects.Bucket, l Location) (err error) 
 	}
 	defer func() {
 		removeErr := bucket.Remove(ctx, name)
+		// Fail if the test object cannot be deleted. It is acceptable that the bucket has deleted
+		// the object but kept its old versions.
 		if err == nil && !errors.Is(removeErr, objects.ErrVersionsKept) {
 			err = removeErr
 		}

@@ -12,7 +12,7 @@ import (
 
 type storedSetting struct {
 	setting
-	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy int64 `json:"addedBy,omitempty"` // the ID of the user who saved the setting
 }
 
 var errStranded = api.CodeErrorf(http.StatusConflict, "bucket_test_failed",

@@ -89,7 +89,7 @@ func Apply(ctx context.Context, cfg *config.Config, store *siteconfig.Store, log
 func IsRevoked(ctx context.Context, applied config.S3, store *siteconfig.Store) bool {
 	stored, err := siteconfig.Get[setting](ctx, store, settingName)
 	if err != nil {
-		return true
+		return true // if in doubt, send nothing to the bucket
 	}
 	return !orNone(stored).sameObjects(locationOf(applied))
 }
@@ -109,10 +109,12 @@ func ApplyCopy(cfg *config.Config) {
 	}
 }
 
+// saveCopy writes the setting to path unless the file is current. Without a bucket, it removes the
+// file.
 func saveCopy(path string, s setting) error {
-	old, err := os.ReadFile(path)
+	old, readErr := os.ReadFile(path) // an unreadable file is simply replaced
 	if s.Endpoint == "" {
-		if errors.Is(err, fs.ErrNotExist) {
+		if errors.Is(readErr, fs.ErrNotExist) {
 			return nil
 		}
 		return os.Remove(path)

@@ -68,7 +68,8 @@ func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
 	if err != nil {
 		return hallcheck.Cost{}, err
 	}
-	n, err := startScratchNode(ctx, program, false)
+	const https = false
+	n, err := startScratchNode(ctx, program, https)
 	if err != nil {
 		return hallcheck.Cost{}, fmt.Errorf("start a temporary node: %w", err)
 	}
@@ -133,10 +134,12 @@ func (c CapacityTest) growAudience(ctx context.Context, n *scratchNode, w io.Wri
 					counters.Errors.Add(1)
 				}
 			})
+			// Spread the arrivals over half a step.
 			_ = retry.Sleep(ctx, c.Step/2/time.Duration(joining))
 		}
-		_ = retry.Sleep(ctx, c.Step/4)
-		if last = c.measure(ctx, n.pid, viewerCount, &counters); ctx.Err() != nil {
+		_ = retry.Sleep(ctx, c.Step/4) // for the last viewers to start playing
+		last = c.measure(ctx, n.pid, viewerCount, &counters)
+		if ctx.Err() != nil {
 			return nil, ctx.Err()
 		}
 		steps = append(steps, last)
@@ -160,7 +163,8 @@ func (c CapacityTest) measure(ctx context.Context, pid, viewers int, counters *v
 	errorCount := counters.Errors.Swap(0)
 	stalled := float64(counters.StallTime.Swap(0)) / float64(usage.Wall) / float64(viewers)
 	// A stall is counted when it ends, so viewers who receive nothing show only in the bit rate.
-	m.smooth = errorCount == 0 && stalled <= maxStalledShare && m.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
+	receivedEnough := m.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
+	m.smooth = errorCount == 0 && stalled <= maxStalledShare && receivedEnough
 	return m
 }
 

@@ -26,6 +26,8 @@ const (
 
 // checkDisk checks the file system that holds the recordings, or that will hold them.
 func (c *checker) checkDisk() []result {
+	// Only a running node skips the test, and it monitors its free space itself. So nothing is left
+	// to check.
 	if c.skipSpeedTest {
 		return nil
 	}
@@ -44,7 +46,8 @@ func (c *checker) checkDisk() []result {
 	usable := free - max(float64(c.cfg.Storage.Reserve), total*c.cfg.Storage.ReservePercent/100)
 	const advice = "Delete recordings under Admin > System > Storage, or use a larger disk."
 	switch {
-	// A running node already monitors its free space, so only the write speed is reported.
+	// A running node already monitors its free space, so only the write speed is reported. That
+	// test needs room to write.
 	case c.inNode && usable <= 0:
 		return nil
 	case c.inNode:

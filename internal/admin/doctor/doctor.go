@@ -178,7 +178,8 @@ func (c *checker) checkOldLimits() (results []result) {
 func (c *checker) checkNode(ctx context.Context) result {
 	ctx, cancel := context.WithTimeout(ctx, networkTimeout)
 	defer cancel()
-	status, err := control.Dial(c.cfg.Data).Status(ctx, false)
+	const withHash = false
+	status, err := control.Dial(c.cfg.Data).Status(ctx, withHash)
 	if err == nil {
 		c.running, c.floating = true, status.FloatingIP
 		c.addrs, err = readAddresses(c.cfg.Data)

@@ -32,7 +32,8 @@ func checkFFmpeg(ctx context.Context) result {
 	var version string
 	var major, minor int
 	_, _ = fmt.Sscanf(string(out), "ffmpeg version %s", &version)
-	// Development builds have no version number, so they skip this check.
+	// Some builds write the version as "n4.4". Development builds have no version number, so they
+	// skip this check.
 	_, err = fmt.Sscanf(strings.TrimPrefix(version, "n"), "%d.%d", &major, &minor)
 	if err == nil && (major < 4 || major == 4 && minor < 4) {
 		return newResult(levelWarning, "version %s is too old", version).withAdvice(advice)

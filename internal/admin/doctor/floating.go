@@ -21,10 +21,11 @@ var floatingAdvice = map[string]string{
 // node holds) as the running node sees it. If no such status is available, it checks the configured
 // address.
 func (c *checker) checkFloatingIP() (results []result) {
-	configured, err := listen.ParseFloatingIP(c.cfg.Cluster.VirtualIP)
+	configured, parseErr := listen.ParseFloatingIP(c.cfg.Cluster.VirtualIP)
+	isConfigured := parseErr == nil
 	status := c.floating
 	switch {
-	case status == nil && err != nil:
+	case status == nil && !isConfigured:
 		return []result{newResult(levelSkipped, "none is set")}
 	case status == nil:
 		if err := floating.Check(configured); err != nil {
@@ -40,7 +41,7 @@ func (c *checker) checkFloatingIP() (results []result) {
 	for _, p := range status.Problems {
 		results = append(results, newResult(levelWarning, "%s: %s", p.Node, p.Text).withAdvice("%s", floatingAdvice[p.Code]))
 	}
-	if err == nil && configured.String() != status.Address {
+	if isConfigured && configured.String() != status.Address {
 		results = append(results, newResult(levelWarning, "cluster.virtual_ip is %s, but the cluster uses %s", configured, status.Address).
 			withAdvice("Set the key on one node only, and restart the nodes whose configuration you changed."))
 	}

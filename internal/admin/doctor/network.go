@@ -69,6 +69,8 @@ func (c *checker) checkPorts() (results []result) {
 func (c *checker) checkPort(l listener) result {
 	name := l.key + " " + l.address + "/" + l.network
 	_, configuredPort, _ := net.SplitHostPort(l.address)
+	// The node lists its listeners under their configuration keys, except that "cluster.listen" is
+	// listed as "cluster". A configured port of 0 stands for any port.
 	_, listeningPort, _ := net.SplitHostPort(c.addrs[strings.TrimSuffix(l.key, ".listen")])
 	if listeningPort != "" && (listeningPort == configuredPort || configuredPort == "0") {
 		return newResult(levelOK, "%s: the node is listening", name)

@@ -91,7 +91,9 @@ func startScratchNode(ctx context.Context, program string, https bool) (_ *scrat
 		err := cmd.Wait()
 		cancel(fmt.Errorf("the node exited (%v): %s", err, &log))
 	})
-	defer time.AfterFunc(2*time.Minute, func() { cancel(errors.New("timed out")) }).Stop()
+	startTimeout := time.AfterFunc(2*time.Minute, func() { cancel(errors.New("timed out")) })
+	defer startTimeout.Stop()
+	// The node writes its addresses to a file once it is listening.
 	var addrs map[string]string
 	for addrs == nil {
 		if retry.Sleep(ctx, 50*time.Millisecond) != nil {
@@ -111,7 +113,7 @@ func startScratchNode(ctx context.Context, program string, https bool) (_ *scrat
 	// The node has just created its certificate, and sends only the test clip, so the certificate
 	// is not verified.
 	unverified := &tls.Config{InsecureSkipVerify: true}
-	return &scratchNode{cmd.Process.Pid, origin + moq.Prefix + string(id), unverified, stop}, nil
+	return &scratchNode{pid: cmd.Process.Pid, streamURL: origin + moq.Prefix + string(id), tls: unverified, stop: stop}, nil
 }
 
 // paddedClip returns the demo clip, raised to testBitRate with NAL units of an unspecified type

@@ -27,7 +27,9 @@ type Source struct {
 	recorded memo.Cache[replayVersion, *shape.RecordedTalk]
 }
 
-// replayVersion includes the description, because the caller may have read it at an earlier index.
+// replayVersion is the cache's key. It includes the description, because the caller may have read
+// the video before the last change of the state. A result that is derived from such an outdated
+// description must not be served for the current one.
 type replayVersion struct{ uuid, description string }
 
 // New returns a Source. The store must read from the queue.

@@ -89,7 +89,8 @@ func (s *Service) Operations() []api.Operation {
 	}
 }
 
-// status also renews the link's lease if the user is its author.
+// status describes the latest check. If the user has created the check, status also extends the
+// lifetime (lease) of the link through which the volunteers' phones join.
 func (s *Service) status(user, bitRate int64) Status {
 	broadcasts := s.o.Broadcasts()
 	status := Status{
@@ -125,6 +126,7 @@ func (s *Service) status(user, bitRate int64) Status {
 	phones := c.phones
 	if c.phase != Waiting {
 		phones = c.measured
+		// The total time is an estimate, so stay below 100% until the result is there.
 		status.Progress = min(0.99, time.Since(c.startedAt).Seconds()/s.timing.total(len(phones)).Seconds())
 	}
 	for _, p := range phones {

@@ -73,13 +73,14 @@ func (c CPU) usageWithTranscoding(ctx context.Context, qualities []int64) (proc.
 	for _, height := range qualities {
 		command := transcodeTestPattern(c.Encoders.Best(ctx), height)
 		transcoders.Go(func() error {
+			// The transcoder runs until stop is called, so only an earlier error is a failure.
 			if err := ffmpeg.Run(ctx, c.Sandbox, command); ctx.Err() == nil {
 				return err
 			}
 			return nil
 		})
 	}
-	_ = retry.Sleep(ctx, time.Second) // the caller checks ctx
+	_ = retry.Sleep(ctx, time.Second) // for the transcoders to start; the caller checks ctx
 	ownBefore := capacity.ProcessCPU()
 	sampler := proc.Start(os.Getpid())
 	_ = retry.Sleep(ctx, 2*time.Second)
@@ -96,6 +97,7 @@ func transcodeTestPattern(encoder ffmpeg.Encoder, height int64) ffmpeg.Command {
 		Args: slices.Concat(
 			encoder.Global,
 			strings.Fields("-re -f lavfi -i testsrc2=size=1280x720:rate=30"),
+			// The height is rounded down to an even number, and -2 selects a matching even width.
 			[]string{"-vf", fmt.Sprintf("scale=-2:%d:flags=bilinear,%s", height/2*2, encoder.Filter)},
 			encoder.Args(int(ReferenceBitRate*height/720)),
 			strings.Fields("-f null -"),

@@ -44,7 +44,8 @@ func (r *Result) Limits(bitRate int64) []Limit {
 }
 
 func (r *Result) cpuLimit(bitRate int64) Limit {
-	// Most of the cost is for each frame, so a lower bit rate saves little.
+	// A bit rate above the reference reduces the audience in proportion. A lower one does not
+	// raise it, because most of the CPU cost is per frame and not per byte.
 	scale := min(1, ReferenceBitRate/float64(bitRate))
 	return Limit{
 		Kind:         "cpu",
@@ -85,7 +86,8 @@ func roundDown(phones float64) int {
 	return int(phones) / step * step
 }
 
-// inCrowd returns how many phones an access point carries, given how many streams it can send to a
+// inCrowd allows for the throughput that each further phone costs an access point.
+// It returns how many phones an access point carries, given how many streams it can send to a
 // few phones. It solves phones = streams * (1 - lossPerPhone*(phones-fewPhones)).
 func inCrowd(streams float64) float64 {
 	phones := streams * (1 + lossPerPhone*fewPhones) / (1 + lossPerPhone*streams)
@@ -101,8 +103,10 @@ func networkCause(spots []Spot) (kind, spot string) {
 	fastestThere := slices.MaxFunc(spotsNamed(spots, slowest.Name), bySpeed)
 	keptItsSpeed := slowest.Together >= slowest.Alone*8/10
 	switch {
+	// The slowest phone was limited by its own browser, and hardly by the other downloads.
 	case slowest.Busy && keptItsSpeed:
 		return "phones", slowest.Name
+	// Even the best phone at that place was less than half as fast as the best in the hall.
 	case fastestThere.Alone < fastest.Alone/2 && !slowest.Busy:
 		return "spot", slowest.Name
 	case keptItsSpeed:

@@ -147,7 +147,7 @@ func (s *Service) start(qualities []int64) error {
 	}
 	select {
 	case s.requests <- c:
-	default:
+	default: // Run has not picked up the previous request yet
 		return errNotReady
 	}
 	c.measured = slices.Clone(c.phones)
@@ -191,8 +191,11 @@ func (s *Service) measureOffAir(ctx context.Context, c *check) (*Result, error) 
 	return result, err
 }
 
+// finish stores the outcome of a measurement. Success ends the link. After a failure the phones
+// stay connected, so that the measurement can be repeated.
 func (s *Service) finish(c *check, result *Result, err error) {
 	failure, expected := errors.AsType[*Failure](err)
+	// Problems with the phones are already a Failure, so any other error is from measuring the CPU.
 	if err != nil && !expected && !errors.Is(err, context.Canceled) {
 		s.o.Log.Warn("failed to measure the CPU for a hall check", "error", err)
 		failure = &Failure{Reason: "server"}

@@ -89,7 +89,7 @@ func (s *Service) measure(ctx context.Context, c *check) (*Result, error) {
 }
 
 func (s *Service) measureAlone(ctx context.Context, p *phone) error {
-	defer retry.Wake(p.wake)
+	defer retry.Wake(p.wake) // so that the phone is sent its result
 	busyBefore := p.busyMilliseconds.Load()
 	rate, err := s.download(ctx, s.timing.alone, p)
 	if s.excludeLost(err) {
@@ -152,6 +152,7 @@ func (s *Service) excludeLost(err error) bool {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// A browser on the node's own computer is already excluded, and keeps that reason.
 	if lost.phone.spot.Excluded != OnServer {
 		lost.phone.spot.Excluded = Lost
 	}
@@ -193,8 +194,8 @@ type download struct {
 	offsets   []int64 // what each phone had received before
 	startedAt time.Time
 
-	least      int64 // see progress
-	advancedAt time.Time
+	least      int64     // bytes that the slowest phone has received
+	advancedAt time.Time // when least last grew
 }
 
 // progress returns the slowest phone, the bytes that it has received, and the mean of all phones.

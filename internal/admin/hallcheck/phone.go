@@ -42,7 +42,7 @@ var (
 		// Access needs the key, not a cookie.
 		CheckOrigin: func(*http.Request) bool { return true },
 	}
-	block [blockSize]byte
+	block [blockSize]byte // the filler that phones download: all zeros
 )
 
 // phone is a volunteer's connection.
@@ -75,6 +75,8 @@ func (p *phone) clearResult() {
 	p.spot.Alone = 0
 	p.spot.Together = 0
 	p.spot.Busy = false
+	// Running on the node's own computer is not a result of the measurement, so that exclusion
+	// stays.
 	if p.spot.Excluded != OnServer {
 		p.spot.Excluded = ""
 	}

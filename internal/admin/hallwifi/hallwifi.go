@@ -40,6 +40,7 @@ func (b Board) sharesLine(guest netip.Addr) bool {
 	if !nodes.IsPublic(guest) {
 		return false
 	}
+	// The prefix is the whole address for IPv4 (32 bits), and the /64 subnet for IPv6.
 	line := netip.PrefixFrom(guest, min(64, guest.BitLen()))
 	return slices.ContainsFunc(b.Addresses, func(text string) bool {
 		address, err := netip.ParseAddrPort(text)

@@ -57,6 +57,7 @@ func redact(s storedSetting) shownSetting { return shownSetting{Host: grants.Hos
 
 func (s *Sender) status(c *api.Call, _, _ *api.None) (heartbeatStatus, error) {
 	setting, err := s.Setting(c.Context())
+	// The setting is also nil if it could not be read, in which case err is set.
 	if setting == nil {
 		return heartbeatStatus{State: "off"}, err
 	}

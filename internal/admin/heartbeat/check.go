@@ -36,6 +36,8 @@ func (s *Sender) observe(ctx context.Context) ([]health.Result, error) {
 	switch last := s.last.Load(); {
 	case last == nil || last.setting != *setting || time.Since(last.at) > maxAge:
 		r = outage.Waiting("", "No heartbeat has been sent lately.")
+	// The heartbeat was deliberately not sent because of another problem, and the last request that
+	// was sent has not failed.
 	case last.status.State == "withheld" && last.failures.Err == nil:
 		r = health.NotDue("")
 	default:

@@ -4,7 +4,7 @@ import "shoal/internal/catalog/grants"
 
 type storedSetting struct {
 	Setting
-	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy int64 `json:"addedBy,omitempty"` // the ID of the user who saved the setting
 }
 
 // Grants declares the monitor's URL.

@@ -77,6 +77,8 @@ func (s *Sender) retryRefused(ctx context.Context) {
 	}
 }
 
+// waitsForReview reports whether the URL comes from a restored backup and has not been confirmed
+// yet. The empty arguments match any grant of this kind.
 func (s *Sender) waitsForReview(ctx context.Context) bool {
 	return s.Review.Waiting(ctx).Has(Grants.Name, "", "")
 }
@@ -122,7 +124,7 @@ func request(ctx context.Context, address string) error {
 	client := http.Client{
 		Timeout: requestTimeout,
 		Transport: &http.Transport{
-			DialContext:            fetch.Dialer(true).DialContext, // only administrators set the URL
+			DialContext:            fetch.Dialer(true).DialContext, // allows private addresses: only administrators set the URL
 			DisableKeepAlives:      true,
 			MaxResponseHeaderBytes: 64 << 10,
 		},

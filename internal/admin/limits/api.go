@@ -89,9 +89,13 @@ func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, erro
 	request := peerRequest{Stream: c.Video.LiveID(), Lift: body.Kind}
 	if body.Kind == capacity.UplinkLimit || body.Kind == capacity.EnteredLine {
 		// A node without quorum cannot change the setting, but must still let its guests in. So
-		// after these two errors, go on to suspend the limit instead.
+		// in that case, go on to suspend the limit instead.
 		err := s.removeUplink(c, node, body.Kind)
-		if !errors.Is(err, state.ErrUnavailable) && !errors.Is(err, state.ErrUnknownOutcome) {
+		if err == nil {
+			return api.None{}, nil
+		}
+		lacksQuorum := errors.Is(err, state.ErrUnavailable) || errors.Is(err, state.ErrUnknownOutcome)
+		if !lacksQuorum {
 			return api.None{}, err
 		}
 	}
@@ -104,6 +108,7 @@ func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, erro
 
 // removeUplink removes the instance's uplink setting, unless that would not lift the node's limit.
 func (s *Service) removeUplink(c *api.Call, node string, kind capacity.Kind) error {
+	// An empty request only reads the node's limits.
 	limits, err := s.ask(c.Context(), node, peerRequest{})
 	switch {
 	case err != nil:
@@ -117,7 +122,8 @@ func (s *Service) removeUplink(c *api.Call, node string, kind capacity.Kind) err
 }
 
 func (s *Service) countWaiting(c *api.Call, _ *api.None, body *waitingBody) (api.None, error) {
-	if c.Video.Remote == nil {
+	isLocalVideo := c.Video.Remote == nil
+	if isLocalVideo {
 		s.Limiter.CountWaiting(s.Viewers.Viewer(c.Request, &c.Video), body.SessionID)
 	}
 	return api.None{}, nil

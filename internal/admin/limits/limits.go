@@ -82,7 +82,7 @@ func (s *Service) ServePeer(_ string, stream net.Conn) {
 // answer handles a request on this node.
 func (s *Service) answer(request peerRequest) (NodeLimits, error) {
 	switch request.Lift {
-	case "":
+	case "": // nothing to lift
 	case capacity.HallLimit:
 		if err := s.Hall.Remove(); err != nil {
 			return NodeLimits{}, fmt.Errorf("remove the hall's limit: %w", err)

@@ -113,7 +113,7 @@ func (s *Service) Operations() []api.Operation {
 
 // State returns the settings with which the node runs.
 func (s *Service) State(ctx context.Context) (State, error) {
-	domain, err := s.node.Domain(ctx)
+	domain, domainErr := s.node.Domain(ctx) // returned at the end, with the rest of the state
 	defer s.lock()()
 	cfg, wanted := s.node.Config, s.store.wanted()
 	st := State{
@@ -145,10 +145,12 @@ func (s *Service) State(ctx context.Context) (State, error) {
 	if s.needsConfirmation() {
 		st.ConfirmWithin = max(1, int(math.Ceil(time.Until(s.deadline).Seconds())))
 	}
+	// While a change is on trial, the file already calls it undone, in case the node crashes. So
+	// report an undone change only if there is no trial.
 	if s.store.trial == nil {
 		st.Undone = s.store.saved.Undone
 	}
-	return st, err
+	return st, domainErr
 }
 
 // listenerState reports the state of an optional listener. A listener that failed to open counts as

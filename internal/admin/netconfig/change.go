@@ -126,6 +126,7 @@ func (s *Service) merge(c Change) (next settings, err error) {
 func (s *Service) check(next settings) error {
 	base := s.store.base
 	invalidURL := invalid("publicUrl", codeInvalidURL, "must be an http or https URL without a path, such as https://live.example.org")
+	// First apply the public URL alone, so that an error can be attributed to it.
 	cfg, err := settings{PublicURL: next.PublicURL}.apply(base)
 	if err != nil {
 		return invalidURL
@@ -149,7 +150,7 @@ func (s *Service) check(next settings) error {
 	_, err = next.apply(base)
 	problems, ok := errors.AsType[config.Problems](err)
 	if !ok {
-		return err
+		return err // nil if the configuration is valid
 	}
 	p := problems[0]
 	if _, isPort := next.Ports[p.Key]; isPort {
@@ -189,7 +190,8 @@ func hasPublicDomain(address string) bool {
 		return false
 	}
 	_, err = netip.ParseAddr(u.Hostname())
-	return err != nil && !listen.IsLocalName(u.Hostname())
+	isIPAddress := err == nil
+	return !isIPAddress && !listen.IsLocalName(u.Hostname())
 }
 
 // checkPorts tests that the newly requested ports can be opened. It holds them all open together,
@@ -198,6 +200,7 @@ func (s *Service) checkPorts(next settings) error {
 	current := s.store.wanted()
 	for _, l := range listeners {
 		port := next.Ports[l.name]
+		// Skip a listener that is off or takes any port (0), and one whose port does not change.
 		if port == 0 || port == current.Ports[l.name] || port == int(s.node.Port(l.name)) {
 			continue
 		}

@@ -37,6 +37,8 @@ func (s *Service) CheckURL(ctx context.Context) (Reachability, error) {
 	return r, err
 }
 
+// requestPublicURL fetches the OAuth client ID through the public URL. The ID is unique to an
+// instance, so a match shows that the URL leads here.
 func (s *Service) requestPublicURL(ctx context.Context) (Reachability, error) {
 	cfg := s.node.Config
 	if cfg.PublicURL == "" {
@@ -64,6 +66,8 @@ func (s *Service) requestPublicURL(ctx context.Context) (Reachability, error) {
 	}
 	res, err := client.Do(req)
 	if err != nil {
+		// A failed request is a result, and not an error. Unwrap removes the method and URL from
+		// the text.
 		return Reachability{Result: failureResult(err), Detail: errors.Unwrap(err).Error()}, nil
 	}
 	defer res.Body.Close()

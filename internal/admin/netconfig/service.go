@@ -79,7 +79,7 @@ func (s *Service) resolveTrial() (done bool) {
 	defer s.lock()()
 	t := s.store.trial
 	switch {
-	case t == nil || s.restarting:
+	case t == nil || s.restarting: // nothing to decide
 	case !s.needsConfirmation():
 		if err := s.confirmSettings(); err != nil {
 			s.store.log.Error("the network change will last only until the next start", "error", err)
@@ -89,7 +89,7 @@ func (s *Service) resolveTrial() (done bool) {
 		return false
 	default:
 		s.store.log.Warn("network change was not confirmed; undoing it")
-		s.restart() // the next start uses the confirmed settings; see settingsFile
+		s.restart() // the next start uses the confirmed settings
 	}
 	return true
 }

@@ -101,7 +101,7 @@ func (s settings) withoutInstalled(base *config.Config) settings {
 	s = s.clone()
 	for _, l := range protocols {
 		switch port, on := s.Ports[l.name]; {
-		case base.InstallerValue(l.name) == "":
+		case base.InstallerValue(l.name) == "": // not the installer's, so it is stored as it is
 		case !on:
 			s.Ports[l.name] = portOff
 		case port == l.defaultPort(base):
@@ -119,7 +119,7 @@ func (s settings) apply(base *config.Config) (*config.Config, error) {
 		if port, on := s.Ports[l.name]; on {
 			values[l.name] = l.address(base, port)
 		} else if base.InstallerValue(l.name) != "" {
-			values[l.name] = ""
+			values[l.name] = "" // turns off a protocol that the installer had turned on
 		}
 	}
 	if s.PublicURL != "" {
@@ -156,6 +156,7 @@ func (s settings) applyValid(base *config.Config) (*config.Config, map[string]er
 			cfg, valid = c, next
 		}
 	}
+	// Add the settings one at a time, and keep each that leaves the configuration valid.
 	try("federation.enabled", valid)
 	next := valid
 	next.PublicURL = s.PublicURL
@@ -197,6 +198,8 @@ func (l listener) defaultPort(base *config.Config) int {
 	_, rtmp, _ := net.SplitHostPort(base.RTMP)
 	_, http, _ := net.SplitHostPort(base.HTTP)
 	switch {
+	// A node whose RTMP port is 0 picks free ports. HTTP on its standard port suggests the same for
+	// HTTPS.
 	case rtmp == "0":
 		return 0
 	case l == https && http == "80":

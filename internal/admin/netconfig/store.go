@@ -73,6 +73,7 @@ func Open(base *config.Config, log *slog.Logger) *Store {
 	}
 	if t := s.saved.Trial; t != nil {
 		s.trial = t
+		// Record the change as undone before trying it. A confirmation overwrites that record.
 		if err := s.save(settingsFile{Settings: s.saved.Settings, Undone: &Undone{Reason: "unconfirmed"}}); err != nil {
 			s.undoTrial(err)
 		}
@@ -143,6 +144,8 @@ func (s *Store) Config() *config.Config {
 func (s *Store) Recover(key string, cause error) bool {
 	port, isConfirmed := s.saved.Settings.Ports[key]
 	switch {
+	// The listener has its confirmed port, is not skipped already, and is not set by the
+	// configuration. So the change on trial is not to blame, and skipping the listener can help.
 	case isConfirmed && port == s.wanted().Ports[key] && s.failed[key] == "" && s.base.LockedBy(key) == "":
 		s.skipSetting(key, cause)
 	case s.trial != nil:

@@ -65,6 +65,7 @@ func (m Media) Caption(ctx context.Context, v *catalog.Video, language string) (
 	if err != nil {
 		return text, err
 	}
+	// Without a recording, there is no trim to apply.
 	if len(v.Recordings) == 0 {
 		return text, nil
 	}

@@ -76,6 +76,8 @@ func (r Routes) list(c *api.Call, _, _ *api.None) (backupList, error) {
 
 func (r Routes) restore(c *api.Call) error {
 	ctx := context.WithoutCancel(c.Context()) // a restore can outlast the request's deadline
+	// If the disk or the bucket fails, list still returns the other's backups. So its error matters
+	// only if the backup is not among those.
 	all, err := r.Store.list(ctx)
 	i := slices.IndexFunc(all, func(e entry) bool { return e.id() == c.Request.PathValue("name") })
 	if i < 0 && err != nil {
@@ -100,7 +102,8 @@ func (s *Scheduler) Operations() []api.Operation {
 		ID: "createStoredBackup", Method: http.MethodPost, Path: "/backups", Access: api.Admin, Status: http.StatusNoContent,
 		Summary: "Back up to this node's recordings disk and the bucket now, unless nothing has changed.",
 		Run: func(c *api.Call) error {
-			if err := s.backUp(context.WithoutCancel(c.Context()), true); err != nil {
+			const force = true // even if no backup is due
+			if err := s.backUp(context.WithoutCancel(c.Context()), force); err != nil {
 				status := http.StatusServiceUnavailable
 				if errors.Is(err, errNew) {
 					status = http.StatusConflict

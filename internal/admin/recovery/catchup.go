@@ -45,6 +45,7 @@ func MarkBehind(dataDir string, p Position) error {
 	if err != nil {
 		return err
 	}
+	// Empty locations suffice, because a marker's path depends only on the kind of location.
 	locations := []location{diskLocation(""), bucketLocation{}}
 	if p.Joined {
 		// Mark only the disk. The cluster that the node joins has the bucket anyway.

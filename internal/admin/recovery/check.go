@@ -53,7 +53,8 @@ func (s *Scheduler) result() health.Result {
 	return health.Kept("")
 }
 
-// needsAttention excludes a venue's board that cannot reach the bucket while its line is down.
+// needsAttention reports whether a failure is a problem. It is not if the node is meant to work
+// offline, as a venue's board is, and an Internet outage explains the failure.
 func (s *Scheduler) needsAttention(err error) bool {
 	worksOffline := s.src.WorksOffline != nil && s.src.WorksOffline()
 	return !worksOffline || !outage.Explains(err)

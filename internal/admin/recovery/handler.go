@@ -73,6 +73,7 @@ func NewHandler(o Options) (http.Handler, error) {
 	}
 	server.Mount(&handler{Options: o, token: rand.Text()})
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
+		// Only the catch-all pattern matches, so this route does not exist during recovery.
 		if server.Pattern(r) == "/" {
 			return &httpd.Error{
 				Status:  http.StatusServiceUnavailable,
@@ -105,6 +106,7 @@ func (h *handler) Operations() []api.Operation {
 		api.Handle(public("unlockRecovery", http.MethodPost, "/recovery/unlock"), h.unlock),
 		h.ownerOnly(api.Handle(api.Operation{ID: "resetNode", Method: http.MethodPost, Path: "/recovery/reset"}, h.reset)),
 	}
+	// Only a new node may restore a backup, and a damaged node counts as one.
 	alwaysNew := func(context.Context) (bool, error) { return true, nil }
 	files := &backup.Routes{Target: h.Store.target, IsNew: alwaysNew, Restart: h.finishRestore}
 	routes := Routes{Store: h.Store, Files: files, Auth: h.Auth}
@@ -132,6 +134,8 @@ func (h *handler) ownerOnly(op api.Operation) api.Operation {
 			return api.CodeErrorf(http.StatusConflict, api.CodeServerBusy, "The node is already being recovered.")
 		}
 		err := run(c)
+		// After a failure, allow another attempt. After a success, the flag stays set until the
+		// restart.
 		h.replacing.Store(err == nil)
 		return err
 	}
@@ -192,8 +196,8 @@ func (h *handler) finishRestore() {
 	h.Restart()
 }
 
-// setAside moves the state, its thumbnails and the damaged file into a new directory. Package holds
-// looks for its file there.
+// setAside moves the state, its thumbnails and the damaged file into a new directory. The package
+// named "holds" later looks for its own file in that directory.
 func (h *handler) setAside() error {
 	t := h.Store.target
 	kept, err := os.MkdirTemp(t.Data, damage.DamagedDirPrefix)

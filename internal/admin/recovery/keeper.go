@@ -45,12 +45,14 @@ type keeper struct {
 	expectsChange bool
 }
 
+// run updates the list at each tick outside a rest, and at once on request, until ctx ends.
 func (k *keeper) run(ctx context.Context) {
 	if backups, _ := k.store.listIn(ctx, k.location, backupSuffix); len(backups) > 0 {
 		k.needed.Store(true)
 	}
 	if lists, _ := k.store.listIn(ctx, k.location, restrictionsSuffix); slices.ContainsFunc(lists, k.isOwn) {
-		k.needed.Store(true) // for a backup that was downloaded
+		// An earlier run kept a list, so a backup may exist elsewhere, such as a downloaded one.
+		k.needed.Store(true)
 	}
 	k.running.Store(true)
 	defer k.running.Store(false)

@@ -39,6 +39,9 @@ func (l lineage) precedes(list entry, p Position) bool {
 // hasCommitted reports whether a state of the given generation includes all that a list's node had committed.
 func (l lineage) hasCommitted(list entry, p Position, generation uint64) bool {
 	if p.Joined {
+		// A joined state has no position of its own. It includes a list from its current branch,
+		// and a list from an earlier branch that was written before the state forked from that
+		// branch.
 		return list.sequence == l.branch(generation) || list.index < l.Forks[list.sequence]
 	}
 	return l.precedes(list, p)

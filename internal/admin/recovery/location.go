@@ -164,7 +164,7 @@ func (r *objectReader) Read(p []byte) (n int, err error) {
 	}
 	if len(r.unread) == 0 {
 		if r.unread, err = r.bucket.Get(r.ctx, r.name, r.offset, min(downloadSize, r.size-r.offset)); err != nil {
-			// Unwrapped, because io.ErrUnexpectedEOF would mark the backup itself as truncated.
+			// Keep only the text, because a wrapped io.ErrUnexpectedEOF would mark the backup itself as truncated.
 			return 0, errors.New(err.Error())
 		}
 	}

@@ -70,6 +70,8 @@ func (s Source) keepingLogin(ctx context.Context, revoke func() error) error {
 	}
 	hasPassword := func(a admin) bool { return a.hash == l.Hash }
 	lostChosenLogin := !l.IsFallback && slices.ContainsFunc(before, hasPassword) && !slices.ContainsFunc(after, hasPassword)
+	// Give root the password if revoke has disabled the one that the person chose, or has left no
+	// administrator who can log in.
 	if lostChosenLogin || len(after) == 0 {
 		err = auth.ResetRoot(ctx, s.State.Catalog, l.Hash, l.Temporary)
 	}
@@ -83,7 +85,7 @@ type admin struct {
 }
 
 func readAdmins(ctx context.Context, c *catalog.Catalog) (admins []admin, err error) {
-	// Administrators have the lowest role number.
+	// Administrators have the lowest role number, so sorting by role lists them first.
 	users, _, err := c.Users(ctx, catalog.UserFilter{Blocked: new(false), Sort: "role", Count: 100})
 	for _, u := range users {
 		if u.Role != catalog.Admin {

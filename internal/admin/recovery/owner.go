@@ -40,7 +40,9 @@ func (s *Store) CheckClaim(ctx context.Context, a *auth.Auth, password string, m
 	diskErr := media.Err() // first, because the disk can be mounted at any moment
 	recordings, err := media.Sessions()
 	diskErr = errors.Join(diskErr, err)
-	if all, err := s.list(ctx); err == nil && len(all) == 0 && len(recordings) == 0 && diskErr == nil {
+	backups, listErr := s.list(ctx)
+	hasNoEarlierData := listErr == nil && len(backups) == 0 && len(recordings) == 0 && diskErr == nil
+	if hasNoEarlierData {
 		return nil
 	}
 	// All visitors share one limit, because anyone on the local network can change address.
@@ -83,7 +85,7 @@ func (s *Store) isAdminPassword(ctx context.Context, a *auth.Auth, password stri
 			s.owners[e.id()] = found
 		}
 		if found == nil {
-			continue
+			continue // the backup is damaged, so try the next older one
 		}
 		hashes, err := s.currentHashes(ctx, found, e.location)
 		if err != nil {

@@ -73,6 +73,7 @@ type heldReply struct {
 
 var _ httpd.ResponseWrapper = (*heldReply)(nil)
 
+// await calls sync if the handler has proposed a withdrawal since the last call.
 func (h *heldReply) await() {
 	if h.proposed.Swap(false) {
 		h.sync()

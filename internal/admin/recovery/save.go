@@ -113,6 +113,7 @@ func (w *reserveWriter) Write(p []byte) (int, error) {
 func expired(own []entry) (remove []entry) {
 	days, kept := map[string]bool{}, 0
 	for _, e := range own {
+		// Keep the newest backups, and then one per day until keepTotal are kept.
 		if day := e.made.Format(time.DateOnly); kept < keepNewest || kept < keepTotal && !days[day] {
 			days[day] = true
 			kept++

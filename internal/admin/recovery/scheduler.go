@@ -82,7 +82,8 @@ func NewScheduler(store *Store, src Source) *Scheduler {
 // Run makes backups until ctx ends. While the state is unchanged, it touches no disk or bucket.
 func (s *Scheduler) Run(ctx context.Context) {
 	for retry.Sleep(ctx, checkInterval) == nil {
-		if err := s.backUp(ctx, false); err != nil && ctx.Err() == nil && !errors.Is(err, errNew) {
+		const force = false
+		if err := s.backUp(ctx, force); err != nil && ctx.Err() == nil && !errors.Is(err, errNew) {
 			s.Store.log.Error("automatic backup failed", "error", err)
 		}
 	}
@@ -161,8 +162,10 @@ func (s *Scheduler) runJob(ctx context.Context, j *job, force bool) (err error) 
 		j.saved, err = s.Store.save(ctx, j.location, s.src)
 	}
 	if err != nil {
-		j.saved, j.due, err = 0, time.Now().Add(retryInterval), fmt.Errorf("back up to the %s: %w", j.location, err)
-	} else if !force {
+		j.saved = 0 // no index matches, so the backup is repeated even if the state is unchanged
+		j.due = time.Now().Add(retryInterval)
+		err = fmt.Errorf("back up to the %s: %w", j.location, err)
+	} else if !force { // a manual backup leaves the schedule as it is
 		j.due, j.interval = time.Now().Add(j.interval), min(2*j.interval, maxInterval)
 	}
 	j.err = err

@@ -58,7 +58,7 @@ func parseName(name string) (e entry, ok bool) {
 	if len(fields) != 4 || strings.Contains(name, "/") {
 		return e, false
 	}
-	// An invalid field does not survive the round trip.
+	// Parse errors are ignored, because an invalid field makes the final comparison of names fail.
 	e.sequence, _ = strconv.ParseUint(fields[0], 10, 63)
 	e.made, _ = time.Parse(nameTimeFormat, fields[1])
 	e.node = fields[2]

@@ -64,7 +64,7 @@ func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 	status := c.Agent.Node().Status()
 	var results []health.Result
 	switch err := session.CheckWritable(c.Data); {
-	case diskio.IsReadOnly(err): // a restart would end the streams, and repair nothing
+	case diskio.IsReadOnly(err): // blame the disk, because restarting the node would not repair it
 		results = blob.DataDiskFailed.IfError(errors.Unwrap(err))
 	case status.Stalled:
 		results = blob.DataDiskFailed.IfError(diskio.ErrHanging)
@@ -127,6 +127,8 @@ func (c Cluster) observePeer(ctx context.Context, node string) health.Result {
 
 // mayBeOff reports whether a node is a venue's board that was not broadcasting when it disappeared.
 func (c Cluster) mayBeOff(ctx context.Context, node string) bool {
+	// The absence is a problem if the node is not at a venue, if this node is at a venue too, or if
+	// a broadcast is waiting for the node.
 	if !c.Agent.AtVenue(node) || c.Agent.AtVenue(c.Agent.ID()) || c.Lives.Awaits(node) {
 		return false
 	}

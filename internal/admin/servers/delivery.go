@@ -35,7 +35,7 @@ func (c Cluster) observeDelivery(ctx context.Context) ([]health.Result, error) {
 	var results []health.Result
 	for _, s := range c.Lives.Running() {
 		switch {
-		case s.RehearsalOf != "":
+		case s.RehearsalOf != "": // rehearsals are not checked
 		case s.Node == c.Agent.ID():
 			results = append(results, c.expectedDeliveries(&s)...)
 		case c.Agent.Alive(s.Node):
@@ -84,6 +84,8 @@ func (c Cluster) reception(ctx context.Context, s *broadcast.Status) health.Resu
 	}
 	ctx, cancel := context.WithTimeout(ctx, inspectTimeout)
 	defer cancel()
+	// Ask the ingest node whether there is any media to deliver. Without an answer, the source
+	// counts as not running.
 	source, _ := c.Controller.Inspect(ctx, s.ID)
 	if source.State != broadcast.Running || source.Vitals.BitRate == 0 && !source.Fallback {
 		return health.NotDue(id) // the source has its own check

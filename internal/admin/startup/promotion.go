@@ -20,6 +20,8 @@ func (s *State) RecordPromotion() error {
 		return nil
 	}
 	node := s.Agent.Node()
+	// The promotion has begun a new generation, so the state's last position is in the previous
+	// one.
 	last := recovery.Position{Generation: node.Generation() - 1, Index: node.Index(), Promoted: true}
 	if err := recovery.MarkBehind(s.Config.Data, last); err != nil {
 		return fmt.Errorf("record the promotion: %w", err)
@@ -32,7 +34,7 @@ func (s *State) RecordPromotion() error {
 func (s *State) removeLostVoter(ctx context.Context) error {
 	id, err := s.Agent.RemoveLostVoter(ctx)
 	if id == "" {
-		return err
+		return err // nil if there is no voter to remove
 	}
 	return replica.Forget(ctx, s.Agent.Node(), id)
 }
@@ -67,7 +69,7 @@ func KeepUnsavedSessions(ctx context.Context, c *catalog.Catalog) error {
 		}
 	}
 	if errors.Is(err, state.ErrNotYet) {
-		return nil // such a state has no talks
+		return nil // the state is from a release that had no talks, so there is nothing to keep
 	}
 	return err
 }

@@ -62,6 +62,7 @@ func (r *reception) update(f *Flow, mustFollow bool, now time.Time) vitals.Recep
 		r.degraded = vitals.LowerQuality
 	case f.Withheld:
 		r.degraded = vitals.AudioOnly
+	// Keep reporting the last degradation until the line has kept up for recoveryTime.
 	case now.Sub(r.degradedAt) < recoveryTime:
 		return r.degraded
 	case hasDropped:
@@ -86,6 +87,7 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 		// With a safety delay, the server plays from a buffer. The reserve is what is left of that
 		// buffer, so the rest of the delay is media that has not arrived yet.
 		if hasMedia && isDelayed {
+			// If no node is sending the stream to the server, treat it as a stalled flow.
 			f = cmp.Or(f, &Flow{Stalled: true})
 			f.Backlog = delay - reserve
 			// The reserve hides lateness from viewers, but not the video that is left out to catch
@@ -103,11 +105,13 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 	in.Viewers = in.Line
 	if isDelayed {
 		in.Delay, in.Reserve = delay.Seconds(), max(0, reserve).Round(time.Second).Seconds()
+		// Viewers notice nothing for as long as the server still has buffered media.
 		if reserve > 0 && (in.Line == vitals.Nothing || in.Line == vitals.Gaps) {
 			in.Viewers = vitals.Everything
 		}
 	}
-	// The advice is for a stream that does not fit, whatever the line carried earlier.
+	// The advised bit rate is needed when the stream does not fit the line. So derive it from the
+	// stream's own rate, and lower it below if the line has a current measurement.
 	in.Advised = recommend(int64(max(s.Vitals.BitRate, s.Info.Rates[media.Main].Average)))
 	// A rate that was measured on a full line says nothing once the stream fits again, and a test
 	// says nothing once it no longer fits.
@@ -147,6 +151,7 @@ func (m *Monitor) sampleTraffic(server string) int64 {
 	}
 	sent, _ := m.o.Traffic(server)
 	latest := counter{Bytes: sent, At: time.Since(m.started)}
+	// Keep only the last trafficSamples readings.
 	m.traffic = append(m.traffic[max(0, len(m.traffic)+1-trafficSamples):], latest)
 	return latest.rateSince(m.traffic[0])
 }

@@ -58,6 +58,7 @@ func (m *Monitor) lineRate() lineRate {
 // recommend returns the bit rate for an encoder on a line of the given rate, as a round number.
 func recommend(line int64) int64 {
 	bits, step := min(line*recommendedPercent/100, maxRecommended), int64(100_000)
+	// Round down to 100 kbit/s, or to 16 kbit/s on a very slow line.
 	if bits < 3*step {
 		step = 16_000
 	}
@@ -76,12 +77,14 @@ func (m *Monitor) testLine(ctx context.Context, server string) (int64, error) {
 	defer cancel()
 	for {
 		bits, err := m.testCarrier(ctx, server)
+		if errors.Is(err, errSuperseded) {
+			continue
+		}
 		if err == nil {
-			m.setLineRate(bits, true)
+			const tested = true
+			m.setLineRate(bits, tested)
 		}
-		if !errors.Is(err, errSuperseded) {
-			return bits, err
-		}
+		return bits, err
 	}
 }
 
@@ -110,6 +113,7 @@ func (m *Monitor) testCarrier(ctx context.Context, server string) (int64, error)
 		}
 		_ = c.SetWriteDeadline(time.Now()) // interrupts a blocked write in fill
 	})
+	// Read the server's count of received bytes after the warm-up, and again at the end.
 	var readings [2]answer
 	for i, wait := range []time.Duration{testWarmup, testLength} {
 		err = retry.Sleep(ctx, wait)

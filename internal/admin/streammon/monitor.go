@@ -91,6 +91,7 @@ func (m *Monitor) Run(ctx context.Context) error {
 		m.sample(ctx)
 	}
 	saving.Wait()
+	// The node is stopping. Write the unsaved problems to a file, so that the next run saves them.
 	m.problems.update(m.o.Lives.Local(), m.o.Lives.Get)
 	m.problems.writeFile()
 	return nil
@@ -101,7 +102,7 @@ func (m *Monitor) sample(ctx context.Context) {
 	open := m.o.Lives.Local()
 	m.problems.update(open, m.o.Lives.Get)
 	sentRate := m.sampleTraffic(server)
-	receptions := map[media.LiveID]*reception{}
+	receptions := map[media.LiveID]*reception{} // rebuilt each time, which drops the ended streams
 	for i := range open {
 		s := &open[i]
 		d := vitals.Delivery{DeadAir: m.o.DeadAir.Active()[s.ID] == deadair.Silence, IngestLost: lostNode(s, m.o.Self) != ""}

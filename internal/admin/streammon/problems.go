@@ -53,6 +53,7 @@ type entry struct {
 func (r report) equal(other report) bool { return reflect.DeepEqual(r, other) }
 
 func openProblemLog(o Options) *problemLog {
+	// "null" is the JSON for no reports, so no file is created until there is a report to write.
 	l := &problemLog{o: o, written: []byte("null")}
 	text, err := os.ReadFile(filepath.Join(o.DataDir, problemsFile))
 	if err != nil {
@@ -142,12 +143,13 @@ func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 
 // save stores the reports that are due. Those that the cluster cannot accept go to a file.
 func (l *problemLog) save(ctx context.Context) {
-	all, changed := l.due()
-	if len(all) == 0 || !changed && time.Now().Before(l.retryAt) {
+	all, hasNew := l.due()
+	if len(all) == 0 || !hasNew && time.Now().Before(l.retryAt) {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
+	savedAny := false
 	for e, r := range all {
 		// A broadcast that began without quorum is not in the catalog yet.
 		if ok, _ := hasSession(ctx, l.o.Reader, r.Session); !ok {
@@ -162,11 +164,11 @@ func (l *problemLog) save(ctx context.Context) {
 			break
 		}
 		l.mu.Lock()
-		e.saved, changed = r, true
+		e.saved, savedAny = r, true
 		l.mu.Unlock()
 	}
 	l.retryAt = time.Now().Add(retryDelay)
-	if changed {
+	if hasNew || savedAny {
 		l.writeFile()
 	}
 }

@@ -57,6 +57,7 @@ func (m *Monitor) chooseServer(all []nodes.Vertex, previous string) (server stri
 		switch isPublic := outside && connected; {
 		case isPublic && v.ID == previous:
 			return previous
+		// Take any public node. Keep the unreachable previous choice only if none was found.
 		case isPublic, !connected && v.ID == previous && server == "":
 			server = v.ID
 		}

@@ -134,7 +134,7 @@ func (m *Monitor) Uploads(ctx context.Context) (n int) {
 		}
 	}
 	if m.o.Lives.EndDelayed() { // the server may still need its last seconds, even without a replay
-		return max(n, 1)
+		return max(n, 1) // so report at least one upload
 	}
 	return n
 }

@@ -75,7 +75,7 @@ func (s *Service) status(c *api.Call, _, _ *api.None) (updateCheck, error) {
 	case !s.IsAvailable():
 		return updateCheck{State: "unavailable"}, nil
 	case setting == nil:
-		return updateCheck{State: "off", Host: s.opts.Host}, err
+		return updateCheck{State: "off", Host: s.opts.Host}, err // err is set if the setting is unreadable
 	case s.waitsForReview(ctx):
 		return updateCheck{State: "review", Host: s.opts.Host}, nil
 	}

@@ -8,7 +8,8 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// maxRefusals is how many checks in a row the download host must refuse. They are an hour apart.
+// maxRefusals is how many checks in a row the download host must refuse before that is reported
+// as a problem. The checks are an hour apart.
 const maxRefusals = 6
 
 var (

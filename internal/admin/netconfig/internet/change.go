@@ -138,6 +138,7 @@ func (s *settings) setAccount(a dyndns.Account) {
 	s.Hall = s.Hall && a.Token != ""
 }
 
+// close closes an open node to the Internet, and forgets how the Internet has reached it.
 func (s *settings) close() {
 	if s.Access == accessOpen {
 		s.Access = accessClosed

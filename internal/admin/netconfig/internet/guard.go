@@ -19,7 +19,10 @@ var localPaths = []string{"/metrics", carrier.Path, "/welcome", "/setup", "/api/
 // opened, because the router may still forward the port. That protects a node that is starting or
 // in recovery. A running Service removes the filter if the node is open.
 func Shield(cfg *config.Config, https *listen.TCP) {
-	if stored, _ := readSettings(cfg.Data); stored.Access != "" && cfg.TLS.LocalCA {
+	stored, _ := readSettings(cfg.Data) // after an error, these are the settings of a closed node
+	wasOpened := stored.Access != ""
+	// A node that does not use its own certificate authority is published by its operator instead.
+	if wasOpened && cfg.TLS.LocalCA {
 		https.Refuse(isOutside)
 	}
 }
@@ -28,7 +31,8 @@ func Shield(cfg *config.Config, https *listen.TCP) {
 // HTTPS. It checks the source too, because the client chooses the name.
 func (s *Service) Guard(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if r.TLS != nil && s.access() != "" && slices.Contains(localPaths, path.Clean(r.URL.Path)) && !s.isDirect(r) {
+		mayBeForwarded := r.TLS != nil && s.access() != "" // access is "" unless the node was ever opened
+		if mayBeForwarded && slices.Contains(localPaths, path.Clean(r.URL.Path)) && !s.isDirect(r) {
 			httpd.WriteError(w, &httpd.Error{Status: http.StatusForbidden, Message: "This address is available only on the local network."})
 			return
 		}

@@ -43,6 +43,7 @@ func classifyLine(router, observed netip.Addr, routerErr error) *Line {
 		line.Kind = lineUnknown
 	case sharedSpace.Contains(router), dsLiteSpace.Contains(router):
 		line.Kind = lineCarrier
+	// The router's outer address is not the one that the Internet sees, so there is a second NAT.
 	case !isPublic(router), observed.IsValid() && observed != router:
 		line.Kind = lineNested
 	}

@@ -17,6 +17,8 @@ type linkOrigins struct {
 	Hall    string `json:"hall" doc:"The origin for the local network, if the request used the other one. On the Internet, only administrators get it."`
 }
 
+// linkOrigins returns the origins for the caller's links. A caller who has come through the router
+// learns the node's private address only if they are an administrator.
 func (s *Service) linkOrigins(c *api.Call) (origins linkOrigins) {
 	name, _ := s.Names()
 	if name == "" || !s.public.hasCertificate(name) {

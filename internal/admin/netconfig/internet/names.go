@@ -64,7 +64,7 @@ func (s *Service) report(n *managedName, host string, err error) {
 func (s *Service) LoadCertificates(ctx context.Context) {
 	load := func(n *managedName, host string) {
 		if m := s.serveStored(ctx, n, acme.Config{Hosts: []string{host}}); m != nil {
-			m.Close()
+			m.Close() // a closed manager still serves its certificate
 		}
 	}
 	public, hall := s.Names()
@@ -133,6 +133,8 @@ func (s *Service) runPublicName(ctx context.Context) {
 			}
 			next.PublicRecord = record
 		})
+		// After the first successful update, wait until DNS serves the address, and then let
+		// certify order the certificate.
 		if err == nil && isWaiting {
 			client.AwaitAddress(ctx, host, record.Address)
 			ready.send()
@@ -175,6 +177,8 @@ func (s *Service) runHallName(ctx context.Context) {
 	for record, err := range client.Follow(ctx, host, current.HallRecord, findLocalAddress) {
 		s.report(&s.hall, host, err)
 		s.record(current.Account, func(next *settings) { next.HallRecord = record })
+		// This certificate is validated through a TXT record, so certify need not wait for the
+		// address.
 		if err == nil && served != record.Address {
 			ready.send()
 			client.AwaitAddress(ctx, host, record.Address)
@@ -215,6 +219,7 @@ type Failure struct {
 func (s *Service) Failures() (all []Failure) {
 	check := func(n *managedName, host string) {
 		addressErr, certErr, valid := n.addressError(), n.certificateError(host), n.hasCertificate(host)
+		// The name is on (it has a manager), but an address error keeps it from being certified.
 		isMissing := !valid && addressErr != nil && n.manager.Load() != nil
 		failure := Failure{Host: host, Err: errors.Join(certErr, addressErr), StillValid: valid}
 		if certErr != nil {

@@ -68,8 +68,8 @@ type Service struct {
 	restartPort    signal
 	restartUDPPort signal
 	visited        signal // a client on the Internet has connected
-	sawConnection  signal // see router.NoteConnection
-	sawSTUN        signal // see router.NoteSTUN
+	sawConnection  signal // a client has connected with WebRTC through the router
+	sawSTUN        signal // a packet from the Internet has reached the UDP port
 
 	line        atomic.Pointer[Line]            // nil until the router has been asked
 	mapping     atomic.Pointer[portmap.Mapping] // likewise
@@ -163,7 +163,7 @@ func (s *Service) access() string {
 func (s *Service) runPort(ctx context.Context) {
 	switch s.access() {
 	case accessOpen:
-		s.node.HTTPS.Refuse(nil)
+		s.node.HTTPS.Refuse(nil) // removes the filter
 		portmap.RunTCP(ctx, s.node.HTTPSPort, publicPort, func(m portmap.Mapping) { s.mapping.Store(&m) })
 		s.mapping.Store(nil)
 	case accessClosed:
@@ -177,6 +177,7 @@ func (s *Service) runPort(ctx context.Context) {
 	}
 }
 
+// recordVisits stores when the Internet first reached the open node in each way, until ctx ends.
 func (s *Service) recordVisits(ctx context.Context) {
 	for {
 		var edit func(*settings)

@@ -64,6 +64,8 @@ func readSettings(dataDir string) (*settings, error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return &settings{Access: accessClosed}, fmt.Errorf("read %s: %w", fileName, err)
 	}
+	// The file is missing. If it was lost to damage, the node may have been open, so treat it as
+	// closed.
 	if err != nil && wasLost(dataDir) {
 		s.Access = accessClosed
 	}

@@ -88,7 +88,7 @@ func parseLine(line []byte) (r Restriction, err error) {
 	kind, _, _ := bytes.Cut(rest, []byte(`"`))
 	r = Restriction{Kind: Kind(kind), line: line}
 	if !startsWithKind || r.Kind == Site || r.Kind == Grant || r.Kind == Revoked {
-		r.Kind = ""
+		r.Kind = "" // discard the guess, and decode the whole line
 		err = json.Unmarshal(line, &r)
 	}
 	return r, err
