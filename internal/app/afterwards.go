@@ -49,7 +49,7 @@ func (n *streams) downloadTags(ctx context.Context, uuid string) (*recording.Tag
 	}
 	talk, err := n.talks.Details(ctx, v)
 	if talk == nil {
-		return nil, err
+		return nil, err // err is nil if the video is not a talk, and so gets no tags
 	}
 	return &recording.Tags{
 		Title:       v.Name,

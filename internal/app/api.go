@@ -174,6 +174,8 @@ func (n *outputs) moqEndpoint(r *http.Request, id media.LiveID, query string) *s
 		return nil
 	}
 	e := &shape.MoQ{URL: moq.Prefix + string(id) + query}
+	// A viewer who has come through the router cannot reach the WebTransport port, which is not
+	// forwarded.
 	if n.webtransport != nil && n.capacity.HasSpareCPU() && !n.internet.IsForwarded(r) {
 		e.WebTransportURL, e.CertificateHash = n.webtransport.Origin(r)+e.URL, n.webtransport.Hash(r)
 	}

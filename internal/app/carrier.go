@@ -39,6 +39,7 @@ func (n *database) carrierHandler() http.Handler {
 // serveCarrierEarly lets other nodes connect through the web ports while this node waits for the
 // cluster's state. The caller must call stop before the HTTP server starts.
 func (n *database) serveCarrierEarly(ctx context.Context) (stop func(), err error) {
+	// A node that is alone, and has not just joined a cluster, expects no connections.
 	if !n.agent.Joined() && !n.agent.Several() {
 		return func() {}, nil
 	}
@@ -62,6 +63,7 @@ func (n *database) serveCarrierEarly(ctx context.Context) (stop func(), err erro
 func classifyReplays(h http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if strings.HasPrefix(r.URL.Path, "/static/") || strings.HasPrefix(r.URL.Path, "/download/") {
+			// Classify fails while replays are held back, as they are on the spare Internet line.
 			if err := uplink.Classify(forward.Conn(r), uplink.Replay); err != nil {
 				w.Header().Set("Retry-After", "60")
 				http.Error(w, "This recording has not been uploaded to the server yet.", http.StatusServiceUnavailable)

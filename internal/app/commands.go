@@ -113,7 +113,7 @@ func markEssential(reg *state.Registry) {
 	names := slices.Clone(essentialCommands)
 	for kind, d := range effect.ByKind(reg) {
 		if d.Withdraws.Possible() || d.Withdraws == effect.FreesSpace {
-			name, _, _ := strings.Cut(kind, "/")
+			name, _, _ := strings.Cut(kind, "/") // a kind is "name/version"
 			names = append(names, name)
 		}
 	}

@@ -35,16 +35,16 @@ type core struct {
 	started time.Time
 	bootID  string // identifies this run
 	clock   *clock.Clock
-	restart chan struct{}  // see requestRestart
+	restart chan struct{}  // signals that the node must restart
 	helper  *helper.Client // nil unless this is an appliance
 
-	networkFailures string // see netconfig.Store.Failures
+	networkFailures string // why network settings were left out of this run, one per line
 
 	mux           recordingMux
-	apiRoutes     []api.Routes        // see mount
-	endpoints     []rest.Endpoint     // see advertise
+	apiRoutes     []api.Routes        // for the REST API
+	endpoints     []rest.Endpoint     // the connection details that the studio shows
 	addrs         map[string]net.Addr // by listener name
-	previousPorts map[string]uint16   // see openPreferringLastPort
+	previousPorts map[string]uint16   // before the restart, by listener name
 	urlOnTrial    bool                // the new public URL reverts unless an admin confirms it
 	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics

@@ -53,6 +53,8 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		n.updateTrial = rollout.NewTrial(n.helper, n.log, n.metrics)
 		o.HoldVersions = n.updateTrial.Held
 	}
+	// A prepared join is about to replace this node's state with the cluster's. Leave a marker, so
+	// that the restrictions that this node had stored are applied to the new state.
 	if staging := agent.PreparedJoin(n.cfg.Data); staging != "" {
 		if err := recovery.MarkBehind(staging, recovery.Position{Joined: true}); err != nil {
 			return nil, fmt.Errorf("record the join: %w", err)

@@ -23,6 +23,7 @@ func (n *services) attachEdge() (*edge.Proxy, error) {
 		Fetch:   fetch.Options{UserAgent: "Shoal/" + n.opts.Version, Roots: roots, Private: private},
 		Cache:   n.edgeCache, Disk: n.edgeDisk, LookupIP: net.DefaultResolver.LookupNetIP,
 		CertificateValid: func(host string) bool {
+			// A certificate counts as invalid only if ACME has failed and there is no earlier one.
 			return n.acme == nil || n.acme.RenewalErrors()[host] == nil || n.acme.HasCertificate(host)
 		},
 		Cluster: edgeCluster{n.agent}, TotalsFile: filepath.Join(n.cfg.Data, "edge-totals.json"), Log: n.log,

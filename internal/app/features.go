@@ -115,6 +115,7 @@ func (n *database) captureNodes() (nodes []capture.Node) {
 	if n.agent.Carries() { // this node serves media
 		nodes = append(nodes, capture.Node{ID: n.agent.ID(), Name: n.agent.Name()})
 	}
+	// MediaNodes returns two lists: the online nodes and the offline ones.
 	for _, m := range slices.Concat(n.agent.MediaNodes()) {
 		if m.ID != n.agent.ID() {
 			nodes = append(nodes, capture.Node{ID: m.ID, Name: m.Name})

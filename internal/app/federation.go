@@ -77,5 +77,5 @@ func (n *services) listedSegments(ctx context.Context, uuid string) (int, bool) 
 	if w := stream.Window(media.Main); w != nil && !w.Ended {
 		return len(w.Classic()), true
 	}
-	return 0, true
+	return 0, true // the stream is available, but has no running playlist
 }

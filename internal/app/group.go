@@ -60,6 +60,8 @@ func (g *group) run(ctx context.Context, timeout time.Duration) error {
 		if err := a.stop(stopCtx); err != nil {
 			errs = append(errs, fmt.Errorf("stop %s: %w", a.name, err))
 		}
+		// Wait for this actor to return, and record the results of any others that return
+		// meanwhile.
 		for !returned[i] && stopCtx.Err() == nil {
 			select {
 			case r := <-ended:

@@ -22,6 +22,8 @@ func (n *services) hallBoards() (boards []hallwifi.Board) {
 		return nil
 	}
 	for _, link := range n.agent.Transport().Status() {
+		// A board is a reachable node whose private network this node is outside of. It must also
+		// be able to take viewers: it is neither being emptied (draining) nor full.
 		outside, _ := n.statusBoard.Outside(n.agent.ID(), link.ID)
 		if !outside || !link.Alive {
 			continue

@@ -54,6 +54,8 @@ func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
 	if n.cfg.HTTP3 {
 		s.h3 = httpd.NewHTTP3Acceptor(n.cfg.Listen.MaxConnections, n.listenMetrics)
 	}
+	// A cluster node serves HTTP/3 on the cluster's UDP socket. Only a standalone node needs a
+	// socket and a transport of its own, which has no peers and so no credentials.
 	if !n.cfg.HTTP3 || n.cfg.Cluster.Listen != "" {
 		return s, nil
 	}

@@ -56,9 +56,13 @@ func (n *site) newIcecastServer(limiter *limit.Limiter) *icecast.Server {
 // "" for an interpreter, because a language has no titles.
 func (n *site) streamForTitles(ctx context.Context, password string) (media.LiveID, error) {
 	id, err := n.station.StreamByPassword(ctx, password)
+	if err == nil {
+		return id, nil
+	}
 	if !errors.Is(err, broadcast.ErrUnknownKey) {
 		return id, err
 	}
+	// No stream has this password, but it may be an interpreter's key.
 	isInterpreter, lookupErr := n.languages.Store.HasKey(ctx, password)
 	if isInterpreter {
 		return "", nil

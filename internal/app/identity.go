@@ -41,6 +41,7 @@ func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
 func (n *identity) inheritDomain(ctx context.Context) error {
 	host, unconfirmed, err := n.follows.Domain(ctx)
 	// Several reports whether the cluster has other nodes.
+	// A restored domain is unconfirmed, because it may belong to an instance that still runs.
 	inherits := !n.hasOwnDomain && host != "" && !unconfirmed && (n.agent.Joined() || n.agent.Several())
 	if inherits || n.cfg.IsLegacyDomain(host) {
 		n.cfg.PublicURL = "https://" + host
@@ -71,7 +72,8 @@ func (n *storage) restartOnDomainChange(ctx context.Context) error {
 		}
 		lastIndex = index
 		host, unconfirmed, err := n.follows.Domain(ctx)
-		if err == nil && host != "" && !unconfirmed && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
+		hasConfirmedDomain := err == nil && host != "" && !unconfirmed
+		if hasConfirmedDomain && "https://"+host != n.cfg.PublicURL && n.agent.Several() {
 			n.log.Info("instance domain changed; restarting", "name", host)
 			return ErrRestart
 		}

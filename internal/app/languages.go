@@ -28,6 +28,8 @@ func (n *features) attachLanguages() {
 	n.mount(routes)
 }
 
+// isLanguage reports whether a stream is an interpreter's audio. Any other stream is its own
+// parent.
 func (n *streams) isLanguage(id media.LiveID) bool { return n.languages.Store.Parent(id) != id }
 
 // newCutter implements broadcast.NewCutter. The listeners of a language (an interpreter's audio)

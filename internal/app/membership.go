@@ -38,6 +38,7 @@ func (n *database) announcedSite() discover.Site {
 		return discover.Site{}
 	}
 	pristine, _ := n.catalog.IsPristine(ctx)
+	// The node is unused: it has no content, has not been set up, and has no other members.
 	if pristine && !settings.SetUp && !n.agent.Several() {
 		return discover.Site{}
 	}

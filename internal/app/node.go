@@ -123,7 +123,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 			return node, nil
 		}
 		core.Close()
-		if errors.Is(err, ErrRestart) { // see awaitRepair
+		if errors.Is(err, ErrRestart) { // the operator has forced a promotion during the start
 			continue
 		}
 		failed, _ := errors.AsType[listenError](err) // its name is "" unless a listener has failed

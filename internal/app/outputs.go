@@ -149,6 +149,8 @@ func (n *services) attachRadio() *icecast.Server {
 		Public:   stations.Public,
 		Cover: func(c titles.Cover, large bool) ([]byte, error) {
 			v, ok := n.library.Video(c.Video)
+			// Refuse a cover whose video has been deleted, has another poster, or is less public
+			// than when it played.
 			if !ok || v.Poster != c.Version || c.Privacy.MorePublicThan(v.Privacy) {
 				return nil, fs.ErrNotExist // withdrawn since it played
 			}

@@ -13,7 +13,8 @@ import (
 // bounds each check.
 const unlistInterval = 5 * time.Second
 
-// attachPullUnlisting keeps other servers' streams from being federated. It must be called before the
+// attachPullUnlisting unlists the streams that are pulled from other servers, so that they are
+// not federated. It must be called before the
 // instance's domain is recorded. The returned channel is closed once the node may send activities.
 func (n *services) attachPullUnlisting(ctx context.Context) (<-chan struct{}, error) {
 	ready := make(chan struct{})

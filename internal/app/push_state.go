@@ -48,6 +48,7 @@ func (n *site) readPushState(ctx context.Context, id media.LiveID) (moq.State, e
 	if err != nil {
 		return moq.State{}, err
 	}
+	// Only this instance's own streams have a state, and id must be the stream's exact ID.
 	if !v.IsLive || v.Remote != nil || v.LiveID() != id {
 		return moq.State{}, relay.ErrNotLive
 	}

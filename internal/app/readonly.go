@@ -27,7 +27,7 @@ func awaitWritable(ctx context.Context, cfg *config.Config, o Options) error {
 	}
 	n.serve(untilCanceled("read-only disk", func(ctx context.Context) error {
 		if startup.AwaitWritable(ctx, cfg.Data) != nil {
-			return nil
+			return nil // ctx has ended
 		}
 		return ErrRestart // stops the group below, so that the node can start
 	}))

@@ -153,7 +153,9 @@ func (n *core) tlsWithoutState() (*tls.Config, error) {
 		return nil, err
 	}
 	n.onClose(func() { _ = os.RemoveAll(dir) })
-	return source.ServerTLS(dir, func(_, generated string) (string, error) { return generated, nil }, n.log)
+	// There is no state in which to share the CA's secret, so use the one that was just generated.
+	keepGenerated := func(_, generated string) (string, error) { return generated, nil }
+	return source.ServerTLS(dir, keepGenerated, n.log)
 }
 
 // Run serves until ctx ends. It returns ErrRestart once the owner has replaced the damaged state.

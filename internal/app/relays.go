@@ -27,6 +27,7 @@ func (n *services) attachRelays(meshServer *mesh.Server) {
 		Streams: n.streamsForRelays, Gate: n.source.Gate, Mesh: meshServer, Obstacle: n.relayObstacle, Log: n.log, Metrics: n.metrics,
 	}
 	o.ServeCaptions = n.captions.ServeRelay
+	// STUN expects a viewer's request, so make one up for the host that the relay has dialed.
 	o.STUN = func(dialed string) string { return meshServer.STUN(&http.Request{Host: dialed}) }
 	if !n.agent.Standalone() {
 		o.Port, o.ServeMedia = n.agent.Addr().Port, n.relay.ServeGuest
@@ -114,7 +115,7 @@ type relayTaskStore struct{ store *volunteer.Store }
 
 func (r relayTaskStore) Apply(ctx context.Context, task setupfile.RelayTask) error {
 	if task.Stop {
-		return r.store.Save(ctx, nil)
+		return r.store.Save(ctx, nil) // without settings, the machine is no longer a relay
 	}
 	return r.store.Update(ctx, volunteer.RelaySettings{Invitation: task.Invitation, UploadLimit: task.UploadLimit})
 }

@@ -30,13 +30,15 @@ func (n *outputs) attachRestream() {
 func (n *streams) privacyOf(id media.LiveID) catalog.Privacy {
 	v, ok := n.library.Video(string(id))
 	if !ok {
-		return catalog.Private
+		return catalog.Private // the safest assumption for an unknown video
 	}
 	return v.Privacy
 }
 
 // breakMessage implements restream.Options.Break.
 func (n *streams) breakMessage(ctx context.Context, id media.LiveID) (string, bool) {
+	// With a safety delay, go by the break that viewers currently see, and not by the source's
+	// state.
 	if p, ok := n.delays.Playout(id); ok {
 		return p.BreakMessage, p.OnBreak && p.Interrupted
 	}
@@ -78,7 +80,7 @@ func (t jobTopology) Gateway(owner, current string) (gateway string, settled boo
 		linked = linked && v.Connectivity != nil
 		isOutside = isOutside && linked
 		switch {
-		case v.Draining || v.ID == owner:
+		case v.Draining || v.ID == owner: // not a candidate
 		// Keep the current gateway even while it is unreachable.
 		case v.ID == current && (isOutside || !linked):
 			return current, true

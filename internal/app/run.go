@@ -138,9 +138,10 @@ func (n *Node) readinessActor() actor {
 		n.log.Info("listening", attrs...)
 		<-ctx.Done()
 		n.log.Info("stopping")
-		if err := listen.RemoveAddresses(n.cfg.Data); !diskio.IsReadOnly(err) {
-			return err
+		err := listen.RemoveAddresses(n.cfg.Data)
+		if diskio.IsReadOnly(err) {
+			return nil // the file cannot be removed, which must not make the stop fail
 		}
-		return nil
+		return err
 	})
 }

@@ -42,7 +42,7 @@ type services struct {
 
 	keyRollover   *acme.Rollover // replaces the ACME account keys
 	updateCheck   *updatecheck.Service
-	pullsUnlisted <-chan struct{} // see attachPullUnlisting
+	pullsUnlisted <-chan struct{} // closed once the streams pulled from other servers are unlisted
 }
 
 func newServices(ctx context.Context, s *streams) (_ *services, err error) {

@@ -116,7 +116,8 @@ func cacheMetadata(describe func(*http.Request, string) string, c *catalog.Catal
 	}
 }
 
-// pushPath is the function for web.Handler.UsePush.
+// pushPath returns the path at which a watch page can play a video over Media over QUIC. It returns
+// "" unless the video is running on this node and can be watched without a token.
 func (n *outputs) pushPath(ctx context.Context, ref string) string {
 	if n.moq == nil || n.moq.Full() {
 		return ""

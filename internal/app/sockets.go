@@ -64,6 +64,8 @@ func (n *core) listenWebRTC(ctx context.Context) (*webrtc.Endpoint, error) {
 		}
 		_, port, _ := net.SplitHostPort(udp.LocalAddr().String())
 		tcp, err := n.listenTCP(ctx, "webrtc", net.JoinHostPort(host, port), maxICETCPConnections)
+		// If any port will do (port 0), try up to ten times to find one that is free for both
+		// protocols.
 		if errors.Is(err, syscall.EADDRINUSE) && strings.HasSuffix(n.cfg.WebRTC, ":0") && attempt < 10 {
 			_ = udp.Close() // the kernel chose a port that is free only for UDP
 			continue

@@ -38,6 +38,7 @@ func (n *storage) chooseLine(ctx context.Context) {
 // publicServers lists the other nodes that have a public address. On a venue's node, it also lists
 // the chosen voter, which is the only node that is not at the venue.
 func (n *database) publicServers() []members.Node {
+	// MediaNodes returns two lists: the online nodes and the offline ones.
 	return slices.DeleteFunc(slices.Concat(n.agent.MediaNodes()), func(m members.Node) bool {
 		isVoter := n.atVenue() && !n.agent.AtVenue(m.ID)
 		return m.ID == n.agent.ID() || !isVoter && !nodes.HasPublicAddress(m.Addresses)

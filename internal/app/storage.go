@@ -102,7 +102,7 @@ func (n *database) recordingRecovery() *lifecycle.Recovery {
 	return &lifecycle.Recovery{
 		Ready: func(ctx context.Context) (bool, error) {
 			if later.Get() == nil {
-				return false, nil
+				return false, nil // the node is still being built
 			}
 			return n.mayRecover(ctx)
 		},
@@ -139,6 +139,7 @@ func (n *database) mayRecover(ctx context.Context) (bool, error) {
 		return false, nil // a conflict may yet change which sessions the catalog knows
 	}
 	isNew, err := n.isNew(ctx)
+	// Carries is false for a witness, which only votes and has no recordings.
 	return !isNew && (n.agent.Standalone() || n.agent.Carries()), err
 }
 

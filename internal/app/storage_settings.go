@@ -49,6 +49,7 @@ func (n *storage) bucketUploadsWait(ctx context.Context) bool {
 	if n.hasConfiguredBucket {
 		return false
 	}
+	// The empty arguments match any grant of this kind.
 	awaitsReview := n.review.Waiting(ctx).Has(bucketconfig.KindName, "", "")
 	return awaitsReview || bucketconfig.IsRevoked(ctx, n.cfg.S3, n.siteConfig)
 }

@@ -171,7 +171,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	return n, nil
 }
 
-// newLibrary returns the library. Its fields are part of the released API of lookup.Gate.
+// newLibrary returns the library, in which the outputs look up videos and their access rules. The
+// fields that it sets are part of the released API of lookup.Gate.
 func (n *database) newLibrary() *library.Library {
 	lib := library.New(n.catalog, n.auth, n.log)
 	lib.Attached = n.later.languageAccessRules
@@ -242,14 +243,18 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		InUnrecordedTalk: n.library.InUnrecordedTalk,
 		TalkHolds:        n.talkHolds,
 		NextSegment:      n.claims.NextSegment,
+		// OnAir starts a stream's safety delay, if it has one, and the features that follow its
+		// source.
 		OnAir: func(s broadcast.Status) {
 			if n.relay != nil {
 				defer n.relay.StartDelay(s.ID)
 			}
+			// An interpreter's audio has no thumbnail, titles or play log.
 			if s.LanguageOf != "" {
 				return
 			}
 			n.gallery.Want(string(s.ID))
+			// Continues means that the source has joined a broadcast that was already open.
 			if s.Continues {
 				n.titles.Continue(s.ID, s.Session)
 			}
@@ -352,6 +357,7 @@ func (c jobCluster) IngestNode(id media.LiveID) string {
 	return ""
 }
 
+// NodeName returns a node's name, or "" if the cluster has no other nodes.
 func (c jobCluster) NodeName(id string) string {
 	if m, _ := c.MediaNode(id); c.Several() {
 		return m.Name

@@ -48,6 +48,7 @@ func (n *streams) forwardToIngestNode(c *api.Call) (forwarded bool, err error) {
 	if node == "" || node == n.agent.ID() || n.proxy == nil {
 		return false, nil
 	}
+	// A request that has already been forwarded is not passed on again, so that it cannot loop.
 	if forward.IsForwarded(c.Request) || n.proxy.Pass(c.Writer, c.Request, node) != nil {
 		return false, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeUnavailable,
 			"The server that receives this stream cannot be reached. Try again in a moment.")

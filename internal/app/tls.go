@@ -72,6 +72,7 @@ func (n *identity) redirectToHTTPS(next http.Handler) http.Handler {
 	case n.acme != nil:
 		return httpd.RedirectToHTTPS(n.cfg.PublicURL, n.acme.HasCertificate, next)
 	case n.tls != nil:
+		// Without ACME the certificate is always there, so no function is needed to test for it.
 		return httpd.RedirectToHTTPS(n.cfg.PublicURL, nil, next)
 	}
 	return next

@@ -21,9 +21,13 @@ import (
 
 // newUploads builds the part that receives files and turns them into videos.
 func (n *services) newUploads() (*uploads.Uploads, error) {
+	hasSpace := func() bool {
+		_, isAboveReserve := n.store.Free() // also false if the disk is unavailable
+		return isAboveReserve
+	}
 	return uploads.New(uploads.Options{
 		Folder: filepath.Join(n.cfg.Data, "uploads"), Self: n.agent.ID(), Catalog: n.catalog, Store: n.store, Sandbox: n.sandbox,
-		Record:         packageUpload(func() bool { _, ok := n.store.Free(); return ok }),
+		Record:         packageUpload(hasSpace),
 		DiscardAttempt: n.replicas.Lifecycle.DiscardAttempt,
 		IsUntracked:    n.replicas.Lifecycle.IsUntracked,
 		Alive:          n.agent.Alive,
@@ -57,7 +61,7 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 // upload would then be recovered as a private video.
 func (n *services) runUploads(ctx context.Context) error {
 	if n.setupPending && agent.RetryCommit(ctx, n.cluster.Consistent) != nil {
-		<-ctx.Done()
+		<-ctx.Done() // returning earlier would stop the whole node
 		return nil
 	}
 	return n.uploads.Run(ctx)
@@ -67,7 +71,7 @@ func (n *services) runUploads(ctx context.Context) error {
 // a live recording.
 func packageUpload(hasSpace func() bool) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
 	return func(ctx context.Context, r io.Reader, dir string, progress func(time.Duration)) (recording.Summary, error) {
-		epoch := media.Epoch{N: 1}
+		epoch := media.Epoch{N: 1} // a file is recorded in one run, so it has only the first epoch
 		fileRecorder, err := recorder.NewFileRecorder(dir, epoch, recorder.Config{Room: hasSpace})
 		if err != nil {
 			return recording.Summary{}, err

@@ -41,6 +41,7 @@ func (n *database) queuesChanges() bool { return n.atVenue() || n.agent.Promotio
 
 // venueNodes lists the nodes that can reach a venue's cameras, whether or not they are online.
 func (n *database) venueNodes() (ids []string) {
+	// MediaNodes returns two lists: the online nodes and the offline ones.
 	for _, m := range slices.Concat(n.agent.MediaNodes()) {
 		if n.agent.AtVenue(m.ID) && !m.Draining && !nodes.HasPublicAddress(m.Addresses) {
 			ids = append(ids, m.ID)

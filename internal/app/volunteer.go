@@ -108,6 +108,7 @@ func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *vo
 		return err
 	}
 	listener.EvictIdle(idleLimit)
+	// A relay has no recordings, so the handler for those is nil.
 	streams, err := hls.New(relay.Streams, relay, nil, n.cfg.HLS, n.metrics)
 	if err != nil {
 		return err

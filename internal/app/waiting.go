@@ -55,11 +55,15 @@ func (n *database) awaitRepair(ctx context.Context) error {
 		name: "control socket",
 		run:  func() error { return cli.Serve(socket) },
 		stop: func(ctx context.Context) error {
+			// Also shut the HTTP server down here, because that must precede the borrowed
+			// listeners' stop.
 			return errors.Join(server.Shutdown(ctx), cli.Close(ctx, n.cfg.Data))
 		},
 	})
 	g.add(untilCanceled("restart", n.awaitRestart))
 
+	// Serve the page while waiting for the state to be ready. Whichever ends first cancels the
+	// other.
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	served := make(chan error, 1)

@@ -132,6 +132,7 @@ func (c Cluster) mayBeOff(ctx context.Context, node string) bool {
 	if !c.Agent.AtVenue(node) || c.Agent.AtVenue(c.Agent.ID()) || c.Lives.Awaits(node) {
 		return false
 	}
+	// If the cluster had to end a broadcast of the unreachable node, that node was broadcasting.
 	abandoned, err := c.Catalog.HasAbandoned(ctx, node)
 	return err == nil && !abandoned
 }

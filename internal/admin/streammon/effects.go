@@ -2,5 +2,6 @@ package streammon
 
 import "shoal/internal/sys/effect"
 
-// Declare implements the declaration that package effect requires of every replicated command.
+// Declare says that storing a report needs quorum, only records what has happened, and never takes
+// content or access away.
 func (*putReport) Declare() effect.Declaration { return effect.Online(effect.Log, effect.Never) }

@@ -2,6 +2,7 @@ package updatecheck
 
 import "shoal/internal/catalog/grants"
 
+// keepConsent is the rule that leaves the consent in place, with the reason why that is safe.
 var keepConsent = grants.Keep("it gives nobody access, and only signed releases are installed")
 
 // Grants declares the consent to check for updates, and to install them.

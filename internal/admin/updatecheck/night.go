@@ -83,7 +83,8 @@ func (s *Service) install(ctx context.Context) error {
 		return nil
 	}
 	s.lastDownload = time.Now()
-	return s.opts.Rollouts.Download(ctx, "")
+	const thisNode = ""
+	return s.opts.Rollouts.Download(ctx, thisNode)
 }
 
 // wasTriedTonight reports whether the latest rollout is running, or has recently failed or been canceled.

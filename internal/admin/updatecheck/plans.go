@@ -53,6 +53,7 @@ func (p Plans) hasRecurringTime(ctx context.Context, from, to time.Time) (bool, 
 			}
 			zone, _ := recurrence.Zone(schedule.TimeZone) // it was valid when it was saved
 			for _, rule := range append(schedule.Times, schedule.Slots...) {
+				// The first occurrence in the range is enough.
 				for range rule.Between(from, to, zone) {
 					return true, nil
 				}

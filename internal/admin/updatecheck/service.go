@@ -124,6 +124,8 @@ func (s *Service) consent(ctx context.Context) *Setting {
 	return setting
 }
 
+// waitsForReview reports whether the consent comes from a restored backup and has not been
+// confirmed yet. The empty arguments match any grant of this kind.
 func (s *Service) waitsForReview(ctx context.Context) bool {
 	return s.opts.Review.Waiting(ctx).Has(Grants.Name, "", "")
 }
@@ -145,6 +147,7 @@ func (s *Service) check(ctx context.Context) {
 	}
 }
 
+// readSystem refreshes the appliance's status. It keeps the previous one if none is available.
 func (s *Service) readSystem(ctx context.Context) {
 	if s.opts.Rollouts == nil {
 		return

@@ -107,8 +107,9 @@ func run(ctx context.Context, node interface{ Run(context.Context) error }, cfg 
 	for {
 		err := node.Run(ctx)
 		if !errors.Is(err, app.ErrRestart) {
-			return err
+			return err // nil after an orderly stop
 		}
+		// Finish building the node even if ctx has just ended. Its Run then stops it in order.
 		if node, err = app.New(context.WithoutCancel(ctx), cfg, o); err != nil {
 			return err
 		}
