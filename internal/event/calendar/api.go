@@ -129,8 +129,8 @@ func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarRep
 	if v == nil {
 		v = new(view)
 		v.now, v.confirmed = s.opts.Clock.read()
-		// A broadcast that ended during a break before the calendar existed counts as handled, so that
-		// applyEnds does not skip a period because of it.
+		// When a broadcast ends during a break, applyEnds skips the current period. A broadcast that
+		// ended before the calendar existed must not have that effect, so it is marked as handled.
 		v.AppliedBreak, err = s.opts.Catalog.EndedBreak(c.Context(), c.Video.UUID)
 		if err != nil {
 			return calendarReply{}, err
@@ -187,8 +187,11 @@ func (s *Service) checkStream(c *api.Call, in *StreamCalendar) error {
 
 func (s *Service) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 	v, err := s.loadFor(c)
-	if v == nil {
+	if err != nil {
 		return api.None{}, err
+	}
+	if v == nil {
+		return api.None{}, nil // there is no calendar to remove
 	}
 	if s.isOpen(c.Video.LiveID()) {
 		return api.None{}, api.CodeErrorf(http.StatusConflict, "already_live",

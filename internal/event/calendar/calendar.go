@@ -85,7 +85,8 @@ func (c *calendar) skippedPeriods(now time.Time) []recurrence.Period {
 	return c.periods(now, last, math.MaxInt, true)
 }
 
-// isSkipped matches by overlap, so that editing a period's times does not put it back on the air.
+// isSkipped reports whether End stream was pressed during p, or p overlaps a skipped period. An overlap
+// is enough, so that editing a period's times does not put it back on the air.
 func (c *calendar) isSkipped(p recurrence.Period) bool {
 	return p.Contains(c.Ended) || slices.ContainsFunc(c.Skipped, overlaps(p))
 }
@@ -127,10 +128,10 @@ type view struct {
 	unsaved   change // the change that was applied to stored, if any
 	now       time.Time
 	confirmed bool                // now can be trusted
-	coming    []recurrence.Period // see calendar.upcoming
+	coming    []recurrence.Period // the current and the next periods that are not skipped
 	// manualIsOld is set if calendar.Manual dates from before the node started.
 	manualIsOld bool
-	endedBreak  string            // see offline.Store.EndedBreak
+	endedBreak  string            // the session that has ended during a break, or ""
 	waiting     []recurrence.Rule // those of Times that wait for review
 	mustSave    bool              // applyEnds has made a change that a later view could not repeat
 }
@@ -197,13 +198,17 @@ func (v *view) goLive() {
 		return
 	}
 	v.EndPending = false
+	// An earlier broadcast that ended during a break is marked as handled, so that Service.applyEnds
+	// does not end the new one because of it.
 	v.AppliedBreak = v.endedBreak
 	v.Manual = recurrence.Period{Start: v.now, End: v.now.Add(manualLength)}
+	// A removed calendar no longer appears to the user, so the broadcast gets the longest allowed
+	// time.
 	if v.isRemoved() {
-		v.Manual.End = v.now.Add(maxRemaining) // the user expects no end
+		v.Manual.End = v.now.Add(maxRemaining)
 	}
 	if !v.confirmed {
-		return
+		return // the scheduled periods cannot be compared with a time that may be wrong
 	}
 	skipped := v.periods(v.now, v.now, 1, true)
 	if len(skipped) > 0 && skipped[0].End.Before(v.Manual.End) {
@@ -223,7 +228,7 @@ func (v *view) end() {
 	}
 	if p, onAir := v.current(); onAir {
 		v.skip(p, v.now)
-		v.coming = v.coming[1:]
+		v.coming = v.coming[1:] // removes p, which is now skipped
 	}
 	v.Ended = v.now
 }

@@ -81,6 +81,7 @@ func (c *checker) observe(ctx context.Context) ([]health.Result, error) {
 
 // loadActive is like load, but returns nil for a stream that is deleted, or is a one-time stream that is over.
 func (c *checker) loadActive(ctx context.Context, id media.LiveID) (*view, error) {
+	// The zero time leaves out the prediction of the quota, which is not needed here.
 	stream, err := c.facts.stream(ctx, c.opts.Catalog.Catalog, id, time.Time{})
 	if errors.Is(err, catalog.ErrNotFound) {
 		return nil, nil
@@ -114,6 +115,7 @@ func (c *checker) resultsOf(ctx context.Context, id media.LiveID, active map[med
 	if !v.isDueWithin(sourceLeadTime) || c.isRehearsing(id) {
 		return []health.Result{start}
 	}
+	// The start is near, and no source is connected.
 	results := []health.Result{sourceMissing.Broken(subject, "")}
 	if start.State == health.Bad { // it may be why the source is refused
 		results = append(results, start)

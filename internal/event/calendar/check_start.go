@@ -103,7 +103,7 @@ func (c *checker) nextStart(ctx context.Context, id media.LiveID, all map[media.
 	if stream.Live == nil {
 		return health.NotDue(subject), nil
 	}
-	if start.Before(v.now) {
+	if start.Before(v.now) { // the period has begun, so the streams that are on the air now count
 		start = v.now
 	}
 	total, own, err := c.countOnAir(ctx, stream, start, all)

@@ -83,6 +83,7 @@ func (s *Service) all(ctx context.Context) iter.Seq2[media.LiveID, *view] {
 // calendars that follow from confirming or correcting the clock.
 func (s *Service) endBroadcasts(ctx context.Context) {
 	var last clock.Reading
+	// This starts as true so that the first round, which has no earlier reading, adjusts nothing.
 	wasConfirmed := true
 	for range retry.Poll(ctx, checkInterval) {
 		reading := clock.Read(s.opts.Clock.Now)
@@ -95,6 +96,8 @@ func (s *Service) endBroadcasts(ctx context.Context) {
 				s.followStep(ctx, id, v, step)
 			}
 			if v.mustSave {
+				// The save is made for the user who pressed End stream, because only a user's changes
+				// can wait for quorum.
 				s.saveAdjusted(auth.WithUser(ctx, v.EndedBy), id, v)
 			}
 			if s.isOver(ctx, id, v) {
@@ -137,7 +140,8 @@ func (s *Service) isOver(ctx context.Context, id media.LiveID, v *view) bool {
 	}
 	period, onAir := v.current()
 	if !onAir {
-		// After a reboot, an interrupted broadcast waits for the clock.
+		// No period is on the air. After a reboot, that may only be because the clock is wrong, so an
+		// interrupted broadcast is not ended until the clock is confirmed.
 		return v.confirmed || status.State == broadcast.Running
 	}
 	// A broadcast from an earlier period must not share its replay with this one.
@@ -183,6 +187,7 @@ func (s *Service) finishRemoval(ctx context.Context, id media.LiveID, v *view) e
 	if err := s.opts.Catalog.UpdateEvent(ctx, string(id), withoutCalendar()); err != nil {
 		return err
 	}
+	// Replacing the calendar with nil deletes it, unless it has changed since it was read.
 	return s.opts.Settings.Replace(ctx, id, settingName, v.stored, nil)
 }
 

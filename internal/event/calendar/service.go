@@ -161,6 +161,7 @@ func (s *Service) store(ctx context.Context, id media.LiveID, v *view) error {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
+	// A newer unsaved change may have been made since v was read. That one must stay.
 	if s.unsaved[id] == v.unsaved {
 		delete(s.unsaved, id)
 	}
@@ -190,7 +191,8 @@ func (s *Service) Has(ctx context.Context, uuid string) (bool, error) {
 	return v != nil, err
 }
 
-// Apply implements offline.Calendar.
+// Apply implements offline.Calendar. If the stream has a calendar, it changes event so that the stream
+// rehearses, and is released to viewers only while a period is on the air.
 func (s *Service) Apply(ctx context.Context, uuid string, event *catalog.Event) error {
 	v, err := s.load(ctx, media.LiveID(uuid))
 	if v == nil {
@@ -204,7 +206,8 @@ func (s *Service) Apply(ctx context.Context, uuid string, event *catalog.Event) 
 	return nil
 }
 
-// SetReleased implements offline.Calendar.
+// SetReleased implements offline.Calendar. It applies Go live if released is true, and otherwise End
+// stream. It reports whether the stream has a calendar.
 func (s *Service) SetReleased(ctx context.Context, uuid string, released bool) (bool, error) {
 	id := media.LiveID(uuid)
 	for attempt := 1; ; attempt++ {

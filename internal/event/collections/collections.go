@@ -88,7 +88,8 @@ func group(entries []entry, f Filter) []*Collection {
 			k = e.streamKey()
 		}
 		c := latest[k]
-		if c == nil || e.isTalk && e.date.Sub(c.Last) > EventGap {
+		startsNextEvent := c != nil && e.isTalk && e.date.Sub(c.Last) > EventGap
+		if c == nil || startsNextEvent {
 			c = newCollection(k, &e)
 			latest[k] = c
 			all = append(all, c)
@@ -109,6 +110,8 @@ func group(entries []entry, f Filter) []*Collection {
 func seriesSizes(entries []entry, f Filter) map[key]int {
 	sizes := map[key]int{}
 	for _, e := range entries {
+		// A series reveals the name of its stream or show, so the stream must be listed too. For a
+		// video without a show, showKey equals streamKey.
 		if !e.isTalk && f.lists(e.streamPrivacy) {
 			sizes[e.showKey()]++
 		}

@@ -62,6 +62,7 @@ func (s *Store) load(ctx context.Context, index uint64) ([]entry, error) {
 }
 
 func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
+	// The tables of talks and episodes may not exist. The query then uses constants in their place.
 	hasTalks, err := state.HasTable(ctx, q, "talk_replay")
 	if err != nil {
 		return nil, err

@@ -90,6 +90,7 @@ func (r Routes) register(c *api.Call, _ *api.None, b *crewRegistration) (none ap
 // join uses up a link and adds a user to the crew. The link is removed first, so that it cannot create
 // two accounts. It is restored if the account is refused, for example because its name is taken.
 func (r Routes) join(c *api.Call, l link, getUser func(context.Context) (catalog.User, error)) error {
+	// The steps continue if the client disconnects, so that the link is not used up for nothing.
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(c.Context()), joinTimeout)
 	defer cancel()
 	all := linksOf(r.Store, c)

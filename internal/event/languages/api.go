@@ -20,7 +20,7 @@ const sourceTimeout = 2 * time.Second
 type API struct {
 	Register Register
 	Lives    *broadcast.Lives
-	// Interrupted is remote.Controller.Interrupted.
+	// Interrupted reports whether a stream's source is interrupted; see remote.Controller.Interrupted.
 	Interrupted func(*broadcast.Status) bool
 	// WHEP, Push and Listen are the path prefixes of those outputs. Each is empty if its output is
 	// off.
@@ -189,7 +189,7 @@ type interpreterStatus struct {
 
 func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) (reply interpreterStatus, err error) {
 	l, ok, err := a.Register.Store.byKey(c.Context(), in.Key)
-	var live broadcast.Live
+	var live broadcast.Live // the stream that the interpreter must feed now
 	if ok {
 		live, err = a.Register.current(c.Context(), l)
 	}

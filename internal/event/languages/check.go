@@ -80,15 +80,19 @@ func (i Interpreters) observeRehearsal(id media.LiveID, languages []language) (r
 func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.LiveID, parent *broadcast.Status) (health.Result, bool) {
 	subject := string(l.parent)
 	s, _ := i.Lives.Get(id)
+	// The language has a receiver if it is open on a running node. Without a node's ID, that can only
+	// be this node.
 	hasReceiver := s.State.IsOpen() && (s.Node == "" && i.Lives.IsLocal(id) || s.Node != "" && i.Lives.Cluster.Alive(s.Node))
 	switch {
-	case hasReceiver && i.Lives.IsLocal(id):
+	case hasReceiver && i.Lives.IsLocal(id): // this node receives the language, and judges it below
 	case !i.Lives.IsLocal(l.parent):
 		return health.Result{}, false
-	case hasReceiver:
+	case hasReceiver: // the node that receives the language is expected to report it
 		return health.Expected(subject), true
 	}
 
+	// Find out why the interpreter is not heard, and for how long. gap is the time since the last
+	// media.
 	gap, isConnected := i.Lives.Feeding(id)
 	reason, unheard := interpreterLost, time.Since(s.Since)
 	switch {
@@ -98,7 +102,7 @@ func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.
 		return health.Kept(subject), true
 	case isConnected:
 		reason, unheard = interpreterSilent, s.Vitals.Silence
-	case s.State.IsOpen():
+	case s.State.IsOpen(): // the source has disconnected, which the initial values describe
 	case l.Input != nil: // the sound card's job leaves the alarm to this check
 		unheard = time.Since(parent.Started)
 	case l.Code == roomCode: // guests hear the encoder's audio
@@ -119,6 +123,7 @@ func (i Interpreters) judgeMissing(ctx context.Context, l language) health.Resul
 		return health.NotDue(string(l.parent))
 	}
 	r := interpreterMissing.Broken(string(l.parent), "")
+	// The problem stays listed, but is quiet while no speech is being missed.
 	r.Quiet = !i.Speech.IsMissed(ctx, l.parent, 0)
 	return r
 }

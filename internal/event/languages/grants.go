@@ -30,6 +30,7 @@ var Grants = &grants.Kind{
 
 func listKeys(s grants.Stored[setting]) (all []grants.Grant) {
 	for _, l := range s.Value.Languages {
+		// The grant has no item name. The key is its version, by which replaceKey finds the language.
 		g := s.Grant("", l.Key)
 		g.Label = cmp.Or(l.Name, l.Code)
 		g.Author = l.AddedBy
@@ -46,7 +47,7 @@ func replaceKey(ctx context.Context, r grants.Revocation) error {
 			return false
 		}
 		s.Languages[i].Key = newKey()
-		s.Languages[i].AddedBy = 0
+		s.Languages[i].AddedBy = 0 // no user has created the new key
 		return true
 	})
 	return err

@@ -70,7 +70,8 @@ func (r Register) current(ctx context.Context, l language) (broadcast.Live, erro
 		return broadcast.Live{}, err
 	}
 	live := liveOf(l.offAirID(), l.parent, parent.Name+" ("+l.Code+")")
-	if parent.RehearsalOf == "" && r.isOpen(l.parent) {
+	isParentOnAir := parent.RehearsalOf == "" && r.isOpen(l.parent)
+	if isParentOnAir {
 		live.ID = r.Store.onAirID(l, lastWithheld)
 	}
 	live.Owner, live.Limits.BitRate = parent.Owner, parent.Limits.BitRate

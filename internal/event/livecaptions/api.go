@@ -105,6 +105,7 @@ func Routes() api.Routes {
 
 // linkOf returns the caption link of a stream or its rehearsal, or nil. Every page view calls it, so
 // the links are cached until the replicated state changes.
+// It also returns nil if the links cannot be read.
 func (s *Service) linkOf(ctx context.Context, id media.LiveID) *captionLink {
 	cache := s.links.Load()
 	if index := s.opts.Catalog.Index(); cache == nil || cache.index != index {

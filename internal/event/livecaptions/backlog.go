@@ -107,6 +107,8 @@ func (all positions) add(p position) positions {
 // entryBefore returns an entry for text that was written some time before the current position. It
 // has the session of that time, so a backlog stays with its own talk.
 func (all positions) entryBefore(now position, age time.Duration) entry {
+	// next is the first known position at or after the time of writing. Its offset is then moved back
+	// to that time.
 	written, next := now.at.Add(-age), now
 	i, _ := slices.BinarySearchFunc(all, written, func(p position, t time.Time) int { return p.at.Compare(t) })
 	if age > 0 && i < len(all) {

@@ -56,11 +56,12 @@ func (a *activity) note(p *post, session string) {
 // fault returns why there are no captions, or nil, and for how long the captioner has not been heard.
 func (a *activity) fault() (*health.Reason, time.Duration) {
 	sinceText, sincePage := time.Since(a.textAt), time.Since(a.pageAt)
+	// The last text counts as typed if a typing page was open when it arrived, or has been since.
 	wasTyped := a.textAt.Sub(a.pageAt) < pageTimeout
 	switch {
 	case sinceText < pageTimeout:
 		return nil, 0
-	case wasTyped && sincePage >= pageTimeout:
+	case wasTyped && sincePage >= pageTimeout: // the page was closed or has lost its connection
 		return captionerLost, min(sinceText, sincePage)
 	case wasTyped && sinceText < maxTypingGap, sinceText < maxTextGap:
 		return nil, 0

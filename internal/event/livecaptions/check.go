@@ -36,7 +36,10 @@ func (s *Service) observeLosses(context.Context) ([]health.Result, error) {
 			r = captionsDropped.Broken(loss.Stream, "")
 			r.Event = loss.Session
 		}
-		isListed := slices.ContainsFunc(results, func(newer health.Result) bool { return newer.Reason == r.Reason && newer.Subject == r.Subject })
+		// The losses come newest first, and only the newest of each kind is reported for a stream.
+		isListed := slices.ContainsFunc(results, func(newer health.Result) bool {
+			return newer.Reason == r.Reason && newer.Subject == r.Subject
+		})
 		if !isListed {
 			results = append(results, r)
 		}

@@ -34,7 +34,8 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 		language := s.guessLanguage(ctx, stream.ID())
 		stream.SetCaptionLanguage(language)
 		frames, d := stream.TakeCaptionFrames(), decoders[stream]
-		if len(frames) == 0 && d == nil || !s.opts.Lives.IsLocal(stream.ID()) {
+		hasNothingToDecode := len(frames) == 0 && d == nil
+		if hasNothingToDecode || !s.opts.Lives.IsLocal(stream.ID()) {
 			continue
 		}
 		p := post{Stream: stream.ID(), Language: language, embedded: true}
@@ -53,6 +54,8 @@ func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]
 				d = &decoder{id: newID(), last: &f}
 				decoders[stream] = d
 			}
+			// The decoder is told how much time has passed since the previous frame, because a pause
+			// can complete a piece of text.
 			add(d.Pause(f.PTS - d.last.PTS))
 			d.last, d.dataAt = &f, time.Now()
 			add(d.Decode(f.Pairs, f.PTS))

@@ -204,6 +204,8 @@ func (fs *Feeds) leave(id media.LiveID, f *feed) {
 	defer fs.mu.Unlock()
 	fs.readers--
 	f.readers--
+	// A relay can fetch the lines again, but a node cannot. A node therefore keeps a feed with lines
+	// after its last reader has left.
 	holdsOnlyCopy := fs.fill == nil && len(f.lines) > 0
 	if f.readers == 0 && !holdsOnlyCopy && fs.feeds[id] == f {
 		f.stop()
@@ -248,7 +250,9 @@ func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, hi
 		u, changed := fs.snapshot(f)
 		firstUnsent := sort.Search(len(u.Lines), func(i int) bool { return u.Lines[i].Number >= next })
 		unsent := u.Lines[max(len(u.Lines)-history, firstUnsent):]
-		for u.Lines = nil; len(unsent) > 0 && len(u.Lines) < maxBatch; unsent = unsent[1:] {
+		// The message gets only the next batch of visible lines.
+		u.Lines = nil
+		for ; len(unsent) > 0 && len(u.Lines) < maxBatch; unsent = unsent[1:] {
 			next = unsent[0].Number + 1
 			if fs.isVisible(unsent[0]) {
 				u.Lines = append(u.Lines, unsent[0])
@@ -300,7 +304,7 @@ func (fs *Feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			w.Header().Set("X-Accel-Buffering", "no")
 		}
 		if r.Method == http.MethodHead {
-			return http.ErrBodyNotAllowed
+			return http.ErrBodyNotAllowed // ends the reading, because HEAD needs only the headers
 		}
 		data, err := json.Marshal(u)
 		if err != nil {
@@ -311,6 +315,7 @@ func (fs *Feeds) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 		return http.NewResponseController(w).Flush()
 	})
+	// Once the event stream has started, an error can no longer be sent as a response.
 	if !started {
 		httpd.WriteError(w, err)
 	}

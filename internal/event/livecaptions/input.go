@@ -103,6 +103,8 @@ func (s *Service) submit(ctx context.Context, p post) (r receipt, err error) {
 		p.Stream = catalog.RehearsalID(p.Stream)
 		status, _ = s.opts.Lives.Get(p.Stream)
 	}
+	// If no other node receives the stream, accept handles the post here or reports that it is off the
+	// air.
 	if !status.State.IsOpen() || status.Node == "" || s.opts.Lives.IsLocal(p.Stream) {
 		return s.accept(p), nil
 	}
@@ -142,6 +144,7 @@ func (s *Service) accept(p post) receipt {
 	}
 	late := p.lateness(s.recentPosts(p.Stream))
 	if !p.embedded {
+		// Remember the post, and drop the oldest one beyond maxRecent.
 		in.recent = append(in.recent[max(0, len(in.recent)+1-maxRecent):], acceptedPost{
 			post: p,
 			at:   time.Now(),

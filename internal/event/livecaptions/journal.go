@@ -206,9 +206,11 @@ func (j *journals) carry(id journalID, nextSession string, selects func(cue) boo
 		return nil
 	}
 	rest, err := os.ReadFile(j.path(next, journalExt))
-	alreadyCopied := bytes.HasPrefix(rest, tail)
-	if err != nil && !errors.Is(err, fs.ErrNotExist) || alreadyCopied {
+	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
+	}
+	if alreadyCopied := bytes.HasPrefix(rest, tail); alreadyCopied {
+		return nil
 	}
 	return atomicfile.Write(j.path(next, journalExt), append(tail, rest...), 0o600)
 }

@@ -70,6 +70,7 @@ func parseTimed(lines []string) (all []fragment, _ error) {
 	}
 	for i, at := range times {
 		all[i].Written = at.UnixMilli()
+		// A fragment's age is how long before the post's last time it was written.
 		all[i].Age = min(max(times[len(times)-1].Sub(at), 0), maxFragmentAge)
 	}
 	return all, nil

@@ -47,7 +47,8 @@ func NewRelay(isOffered func(media.LiveID) bool, open func(context.Context, medi
 		}
 		c := rpc.Service{Timeout: relayTimeout, MaxSize: maxMessageBytes, Streaming: true}.Attach(f.ctx, stream)
 		defer c.Close()
-		for err = c.Send(relayRequest{id}); err == nil; {
+		err = c.Send(relayRequest{id})
+		for err == nil {
 			var u update
 			err = c.Receive(&u)
 			if err == nil {

@@ -72,7 +72,7 @@ func (o *outbox) expire() bool {
 		o.entries, o.first = o.entries[1:], o.first+1
 	}
 	if len(o.entries) == 0 {
-		o.entries = nil
+		o.entries = nil // frees the array
 	}
 	return o.entries != nil
 }
@@ -111,7 +111,7 @@ func (o *outbox) finish(node string, next int64) {
 
 // replicate sends each node what it lacks. A slow node does not hold up the others.
 func (s *Service) replicate(ctx context.Context, tasks *sync.WaitGroup) {
-	if !s.outbox.expire() {
+	if hasEntries := s.outbox.expire(); !hasEntries {
 		return
 	}
 	for _, node := range s.opts.Peers() {
@@ -125,7 +125,7 @@ func (s *Service) replicate(ctx context.Context, tasks *sync.WaitGroup) {
 				next += int64(len(b.Entries))
 			} else { // expected if the node runs an older release
 				s.opts.Log.Debug("failed to send captions", "node", node, "error", err)
-				_ = retry.Sleep(ctx, 2*time.Second)
+				_ = retry.Sleep(ctx, 2*time.Second) // delays the next attempt
 			}
 			s.outbox.finish(node, next)
 			signal(s.wake)

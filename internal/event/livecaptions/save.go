@@ -69,10 +69,13 @@ func (s *Service) runSaver(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-s.saveNow:
-			sweptAt = time.Time{}
+			sweptAt = time.Time{} // makes a sweep due
 		case <-flush.Next():
 		}
-		if err := s.journals.flush(); time.Since(sweptAt) >= sweepInterval {
+		// An error is logged only with a sweep. Cues that could not be written stay queued, so a
+		// lasting failure recurs then.
+		err := s.journals.flush()
+		if time.Since(sweptAt) >= sweepInterval {
 			sweptAt = time.Now()
 			err = errors.Join(err, sv.sweep(ctx))
 			if ctx.Err() == nil {
@@ -122,7 +125,8 @@ func (s *saver) process(ctx context.Context, id journalID) error {
 		return nil
 	}
 	from := sources{journalBytes: s.journals.size(id), duration: status.Recording.Duration}
-	// A rollover cuts in the past, so the last cues may belong to the next session.
+	// A rollover splits a broadcast into two sessions at a segment that has already passed. The cues
+	// from that segment on are in this journal, so they are copied to the next session's.
 	if status.EndSegment != catalog.NoEndSegment && s.carried[id] != from.journalBytes {
 		pastCut := func(c cue) bool { return c.Segment >= status.EndSegment }
 		if err := s.journals.carry(id, broadcast.NextSession(id.Session), pastCut); err != nil {
@@ -157,7 +161,7 @@ func isOlder(path string, age time.Duration) bool {
 // save gives a session's replay the captions from a journal.
 func (s *saver) save(ctx context.Context, id journalID, from sources) error {
 	timeline, err := s.opts.Timeline(ctx, id.Session)
-	if timeline == nil {
+	if timeline == nil { // err is nil if this node has no copy of the recording
 		return err
 	}
 	cues, err := s.place(ctx, id, timeline)

@@ -207,6 +207,8 @@ func (s *Service) add(e entry, delayed bool) {
 	if e.Save {
 		s.journals.add(e.Session, e.Cue)
 	}
+	// Under a safety delay, the entry waits until its media has played. It also waits behind any
+	// earlier entries, to keep their order. The oldest one beyond maxLines is dropped.
 	if delayed || len(st.held) > 0 {
 		st.held = append(st.held[max(0, len(st.held)+1-maxLines):], e)
 	} else {
@@ -250,7 +252,7 @@ func (s *Service) updateStreams() (holding bool) {
 		if time.Since(st.activeAt) > forgetAfter {
 			delete(s.streams, id)
 			s.forget(id)
-			s.opts.Hub.ExpectClosedCaptions(id, "")
+			s.opts.Hub.ExpectClosedCaptions(id, "") // no language: none are expected anymore
 		}
 		s.mu.Unlock()
 	}
@@ -314,8 +316,13 @@ func (s *Service) isVisible(l *line) bool {
 	v, ok := s.opts.Library.Video(string(e.Stream))
 	// These are the first segments that the stream may serve from memory and from its recordings.
 	buffered, recorded := s.opts.Library.FirstSegment(e.Stream)
+	// Anyone with the link could read an unlisted stream's text, so making that public widens nothing.
 	wasWidened := ok && e.Privacy != catalog.Unlisted && v.Privacy.MorePublicThan(e.Privacy)
-	if !ok || wasWidened || e.Cue.Segment < buffered || !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, session == "") {
+	if !ok || wasWidened || e.Cue.Segment < buffered {
+		return false
+	}
+	hasEnded := session == ""
+	if !s.opts.Library.AdmitEpoch(e.Stream, e.Cue.Epoch, hasEnded) {
 		return false
 	}
 	// Text that may belong to an unrecorded talk is only shown live. kept is the first segment after

@@ -29,6 +29,8 @@ func (s *saver) firstSafeTime(ctx context.Context, session string) (time.Duratio
 	successors, err := s.opts.Talks.AfterUnrecorded(ctx)
 	for _, next := range successors {
 		if next.Session == session {
+			// The session began next.Since after the unrecorded talk ended, so that much of maxLag had
+			// passed.
 			return maxLag - next.Since, err
 		}
 	}
@@ -62,6 +64,7 @@ func (s *saver) redactReplays(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
 	successors, failure := s.opts.Talks.AfterUnrecorded(ctx)
+	// done replaces s.redacted at the end, which forgets the tracks that no longer exist.
 	done := map[redaction]bool{}
 	for _, next := range successors {
 		if next.Replay == "" || next.Since >= maxLag {
@@ -74,7 +77,8 @@ func (s *saver) redactReplays(ctx context.Context) error {
 			done[r] = s.redacted[r]
 			if !done[r] {
 				err := s.redact(ctx, r)
-				done[r], failure = err == nil, errors.Join(failure, err)
+				done[r] = err == nil
+				failure = errors.Join(failure, err)
 			}
 		}
 	}

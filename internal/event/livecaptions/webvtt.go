@@ -52,7 +52,10 @@ func improves(stored []byte, cues int, duration time.Duration) bool {
 	if err == nil {
 		_, err = fmt.Fscanf(bytes.NewReader(text), header, &oldCues, &oldSeconds)
 	}
-	return err == nil && cmp.Or(cmp.Compare(cues, oldCues), cmp.Compare(int(duration.Seconds()), oldSeconds)) > 0
+	if err != nil {
+		return false // the file is unreadable, or lacks the header because it was uploaded
+	}
+	return cmp.Or(cmp.Compare(cues, oldCues), cmp.Compare(int(duration.Seconds()), oldSeconds)) > 0
 }
 
 // encodeTrack returns compressed WebVTT. If that exceeds the catalog's limit, it uses longer blocks,
@@ -73,7 +76,7 @@ func encodeTrack(cues []placedCue, duration time.Duration) (body []byte, omitted
 			return body, len(cues) - kept, nil
 		}
 		if shortest == minDisplay {
-			shortest = 10 * time.Second
+			shortest = 10 * time.Second // fewer blocks need fewer timestamps
 		} else {
 			// Shrink in proportion to the limit that is exceeded most, with a margin of 2%.
 			kept = int(0.98 * float64(kept) * min(catalog.MaxCaptionBytes/float64(len(body)), captions.MaxTrackSize/float64(len(vtt))))
@@ -89,6 +92,8 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 		if c.text == noText {
 			continue
 		}
+		// A cue starts early enough to be read before the video ends, but never before the previous
+		// cue.
 		at := max(min(c.at, duration-minDisplay), previous)
 		end := min(at+max(holdTime, time.Duration(utf8.RuneCountInString(c.text))*timePerCharacter), duration)
 		paused := at-previous > maxPause
@@ -98,7 +103,7 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 			b := &blocks[n-1]
 			complete := paused || sentenceEnd.MatchString(b.text) || utf8.RuneCountInString(b.text+c.text) >= blockLength
 			switch {
-			case c.text == "":
+			case c.text == "": // clears the block, but not before it has shown for a moment
 				b.end = min(b.end, max(at, b.start+minDisplay/2))
 			case at-b.start < shortest || !complete || c.text == "\n":
 				if !attached.MatchString(c.text) {
@@ -124,6 +129,7 @@ func dropBefore(vtt []byte, until time.Duration) []byte {
 	if !isLive {
 		return vtt
 	}
+	// Remap writes a plain WEBVTT header, so the live header and its counts are put back afterwards.
 	counts, _, _ := bytes.Cut(rest, []byte("\n"))
 	kept := captions.Remap(captions.DropLiveAcross(vtt, until), func(t time.Duration) time.Duration { return max(t, until) })
 	return slices.Concat([]byte(captions.LiveHeader), counts, bytes.TrimPrefix(kept, []byte("WEBVTT")))

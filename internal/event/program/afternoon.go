@@ -71,6 +71,8 @@ func (g *halfDayGuesser) isAfternoon(clock time.Duration, r *row) bool {
 	continuesRoom := before > clock && before <= later && later-before <= maxGap
 	isPadded := strings.HasPrefix(r.cells[startColumn], "0")
 	end, hasEnd := parseClock(r.cells[endColumn])
+	// before is the room's previous start, and g.previous is the start in the row above, in any room.
+	// The hours below are rules of thumb: hardly any talk starts before 6:00, and few before 8:00.
 	switch {
 	case hasEnd && end > later && strings.ContainsAny(r.cells[endColumn], "pP"): // 7:00 to 8:00 PM
 		return true

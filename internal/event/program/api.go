@@ -49,6 +49,7 @@ type Routes struct {
 // NewRoutes returns the routes.
 func NewRoutes(o Options) *Routes {
 	const maxUsers = 1024
+	// Each limiter allows a user a burst of requests, and then one per interval.
 	return &Routes{
 		o:         o,
 		changes:   keyed.NewLimiter[int64](30, time.Second, maxUsers),
@@ -272,8 +273,8 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 	return r.list(c, nil, nil)
 }
 
-// stopRecordingIfMarked follows an edit that could not be saved. If that marks the running talk as
-// DoNotRecord, recording stops all the same.
+// stopRecordingIfMarked is called after an edit could not be saved. If the edit marks the running talk
+// as DoNotRecord, it starts that talk again with the mark, which stops the recording all the same.
 func (r *Routes) stopRecordingIfMarked(c *api.Call, edited []talks.Talk) error {
 	p, err := r.load(context.WithoutCancel(c.Context()), c.Video.ID)
 	if err != nil {

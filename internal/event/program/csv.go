@@ -34,8 +34,8 @@ func newCSVReader(text string, separator rune) *csvReader {
 func newStrictReader(source io.Reader, separator rune) *csv.Reader {
 	r := csv.NewReader(source)
 	r.Comma = separator
-	r.FieldsPerRecord = -1
-	r.TrimLeadingSpace = separator != '\t'
+	r.FieldsPerRecord = -1                 // rows may differ in length
+	r.TrimLeadingSpace = separator != '\t' // trimming tabs would drop empty cells
 	r.ReuseRecord = true
 	return r
 }

@@ -70,6 +70,7 @@ func parseDate(text string) (d writtenDate, ok bool) {
 			d.month = month // the last one, because "mar." is also a Tuesday
 		}
 	}
+	// So far, d.month is set only if the text names a month. A number above 31 must be a year.
 	switch count := len(numbers); {
 	case count == 1 && numbers[0] > 1000_00_00: // YYYYMMDD
 		return writtenDate{year: numbers[0] / 10000, month: numbers[0] / 100 % 100, day: numbers[0] % 100}, true
@@ -83,7 +84,7 @@ func parseDate(text string) (d writtenDate, ok bool) {
 	case count == 2 && d.month > 0 && !dayRange.MatchString(text):
 		d.day, d.year = numbers[0], numbers[1]
 	case !numericDate.MatchString(text), d.month > 0 && !fullDate.MatchString(text):
-		return d, false
+		return d, false // the remaining forms are all numeric
 	case count == 3 && numbers[0] > 31:
 		d.year, d.month, d.day = numbers[0], numbers[1], numbers[2]
 	case count == 2, count == 3:
@@ -173,9 +174,12 @@ func cutOffset(text string) (clock string, zone *time.Location) {
 	if m == nil {
 		return text, nil
 	}
-	// Only one of the pattern's alternatives has matched. An offset without digits is 0.
-	offset, _ := time.ParseDuration(m[3] + m[6] + "h0" + m[4] + m[7] + "m")
-	return m[1] + m[2] + m[5], time.FixedZone("", int(offset.Seconds()))
+	// Only one of the pattern's alternatives has matched, so the groups of the others are empty.
+	clock = m[1] + m[2] + m[5]
+	hours, minutes := m[3]+m[6], m[4]+m[7]
+	// The "0" stands in for missing minutes. For UTC, which has no hours, parsing fails and returns 0.
+	offset, _ := time.ParseDuration(hours + "h0" + minutes + "m")
+	return clock, time.FixedZone("", int(offset.Seconds()))
 }
 
 // parseLength reads a duration such as 45, "45 min", 1:30 or "1.5 h".
@@ -184,6 +188,8 @@ func parseLength(text string) (time.Duration, error) {
 		return time.ParseDuration(m[1] + "m")
 	}
 	if m := hoursLength.FindStringSubmatch(text); m != nil {
+		// m[1] is the hours, perhaps with a decimal comma. The "0" keeps the text valid without
+		// minutes.
 		length, err := time.ParseDuration(strings.Replace(m[1], ",", ".", 1) + "h0" + m[2] + "m")
 		if length < 10*time.Hour || !strings.Contains(text, ":") { // 45:00 may be minutes and seconds
 			return length, err

@@ -54,7 +54,9 @@ func parseRelativeDay(text string) (d relativeDay, ok bool) {
 		return d, false
 	}
 	if m := portugueseWeekday.FindStringSubmatch(text); m != nil {
-		return relativeDay{weekday: weekdayNames[len(weekdayNames)-1][m[1][0]-'1']}, true
+		portuguese := weekdayNames[len(weekdayNames)-1]
+		daysAfterSunday := m[1][0] - '1' // Sunday is day 1
+		return relativeDay{weekday: portuguese[daysAfterSunday]}, true
 	}
 	words := dateToken.FindAllString(text, -1)
 	for i := range words {
@@ -63,6 +65,7 @@ func parseRelativeDay(text string) (d relativeDay, ok bool) {
 	d.isCounted = slices.ContainsFunc(words, func(word string) bool { return slices.Contains(dayWords, word) })
 	for i, word := range words {
 		n, err := strconv.Atoi(word)
+		// spelled is the number that the word spells out, or 0.
 		spelled := 1 + slices.IndexFunc(numberWords, func(names []string) bool { return slices.Contains(names, word) })
 		switch {
 		case err == nil && (d.hasNumber || n > 31):
@@ -84,7 +87,9 @@ func parseRelativeDay(text string) (d relativeDay, ok bool) {
 	// An abbreviated weekday may be an ordinary word, as in "Do it yourself". Like a bare number, it
 	// counts only if the text has no other words.
 	const longestAbbreviation = 3
-	return d, d.isCounted || len(d.weekday) > longestAbbreviation || !d.hasOthers && (d.weekday != "" || d.hasNumber)
+	isUnambiguous := d.isCounted || len(d.weekday) > longestAbbreviation
+	standsAlone := !d.hasOthers && (d.weekday != "" || d.hasNumber)
+	return d, isUnambiguous || standsAlone
 }
 
 // isNamed reports whether the text was more than a number, which could be anything.
@@ -164,7 +169,7 @@ func (s dayStyle) resolve(d relativeDay, first time.Time) (time.Time, bool) {
 		date := first.AddDate(0, 0, i)
 		fitsNumber := !d.hasNumber || date.Day() == d.number
 		if d.isCounted {
-			fitsNumber = i >= d.number-1
+			fitsNumber = i >= d.number-1 // "Day 2, Monday" is the first Monday from the second day on
 		}
 		fitsWeekday := func(week []string) bool { return isDayIn(week[date.Weekday()], d.weekday) }
 		if fitsNumber && (d.weekday == "" || slices.ContainsFunc(s.weeks, fitsWeekday)) {

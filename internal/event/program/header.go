@@ -87,6 +87,7 @@ func newHeader(sample []record, i int, separator rune) header {
 // guessHeader chooses among the rows above the first time. It prefers one that names the times, and
 // then the one with the most cells.
 func guessHeader(sample []record, separator rune) (h header, ok bool) {
+	// first is the index of the first row that has a time and another cell, or -1.
 	first := slices.IndexFunc(sample, func(r record) bool { return countFilled(r.cells) > 1 && timeIndex(r.cells) >= 0 })
 	bestScore := 0
 	for i := range sample[:min(len(sample), maxTitleRows)] {
@@ -162,6 +163,7 @@ func (h *header) findTimes() {
 	}
 	cells := h.below[i].cells
 	start := timeIndex(cells)
+	// claim gives a position the meaning c if its content fits, and neither is assigned yet.
 	claim := func(c column, position int, fits bool) {
 		if fits && !h.columns.has(c) && position < len(h.cells) && !h.columns.uses(position) {
 			h.columns[c] = position
@@ -232,7 +234,10 @@ func (h *header) guessTitleColumn() (number int, sure bool) {
 			unknown = append(unknown, i)
 		}
 	}
-	repeatsHeadings := counts[speakersColumn] > 1 && len(unknown) > 1 && counts[titleColumn] == 0 || h.repeatsTitle()
+	// A grid repeats headings: "Speakers" beside each room's name, or "Title" below each. A list has
+	// a row for each talk, and so has one column for the speakers or the room.
+	repeatsSpeakers := counts[speakersColumn] > 1 && len(unknown) > 1 && counts[titleColumn] == 0
+	repeatsHeadings := repeatsSpeakers || h.repeatsTitle()
 	isList := counts[speakersColumn] > 0 || counts[roomColumn] > 0
 	title, hasTitle := h.columns[titleColumn]
 	switch {
@@ -242,7 +247,7 @@ func (h *header) guessTitleColumn() (number int, sure bool) {
 		return title + 1, isList || len(unknown) == 0
 	case !isList && len(unknown) > 0, len(positions) == 0:
 		return everyColumn, false
-	case len(unknown) == 0 && counts[speakersColumn] > 0:
+	case len(unknown) == 0 && counts[speakersColumn] > 0: // the speakers' names serve as titles
 		return h.columns[speakersColumn] + 1, false
 	case len(unknown) == 0:
 		unknown = positions

@@ -106,6 +106,7 @@ type calendarReader struct {
 // calendar, which bounds the memory and ignores faults in properties that a program does not need.
 func (im *importer) readCalendar(data []byte) error {
 	im.note(noteNoOptOut)
+	// open holds the components that have begun but not ended, the outermost first.
 	var open, events []component
 	var zone string
 	// Unfold before decoding, because a fold can split a character.
@@ -135,7 +136,7 @@ func (im *importer) readCalendar(data []byte) error {
 				}
 			}
 		case name == "X-WR-TIMEZONE":
-			zone = rest[1:]
+			zone = rest[1:] // without the colon
 		case slices.Contains(usedProperties, name):
 			if isDateList(name) {
 				im.listedDates += 1 + strings.Count(rest, ",")
@@ -220,6 +221,7 @@ func (c *calendarReader) time(name string, p property) (time.Time, error) {
 	if err != nil {
 		return local, fmt.Errorf("invalid %s %q", name, cleanText(value))
 	}
+	// A name without a slash is looked up in the file's own time zone rules first.
 	// For a name such as Europe/Berlin, the database is more complete than most files.
 	zone := cmp.Or(p.zone, c.zoneName)
 	if !strings.Contains(zone, "/") {

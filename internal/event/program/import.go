@@ -130,6 +130,8 @@ func parse(data []byte, d defaults) (importedProgram, error) {
 // readText recognizes a file's format by its content, and reads it.
 func (im *importer) readText(data []byte) error {
 	const calendarHeader = "BEGIN:VCALENDAR"
+	// Drop NUL padding, the end-of-file character of DOS, and byte order marks. A table keeps its
+	// white space, because leading tabs are empty cells.
 	data = bytes.Trim(charset.DecodeUnicode(data), "\x00\x1a\ufeff")
 	trimmed := bytes.Trim(data, " \t\r\n\x00\x1a\ufeff")
 	switch {
@@ -147,12 +149,12 @@ func (im *importer) readText(data []byte) error {
 func (im *importer) readScheduleOrTable(data []byte) error {
 	before := im.count
 	err := im.readSchedule(data)
-	if err == nil || im.count > before {
+	if err == nil || im.count > before { // a file with talks was XML, even if it has an error later
 		return err
 	}
 	text := charset.Decode(data)
-	if _, noTable := findHeader(lineEndings.Replace(text)); noTable != nil {
-		return err
+	if _, tableErr := findHeader(lineEndings.Replace(text)); tableErr != nil {
+		return err // it is no table either, so the XML error is the more useful one
 	}
 	return im.readTable(text)
 }
@@ -194,6 +196,7 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 		// without DoNotRecord, its organizer must therefore have decided that it is no break.
 		id = "break " + id
 	}
+	// The hash includes how often this ID has occurred, so that repeated entries get different IDs.
 	im.ids[id]++
 	t.ID = fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%d %s", im.ids[id], id)))
 	im.isBreak[t.ID] = isPause
@@ -203,7 +206,8 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 	}
 	i := slices.IndexFunc(im.Rooms, func(r importedRoom) bool { return r.Name == room })
 	if i < 0 {
-		i, im.Rooms = len(im.Rooms), append(im.Rooms, importedRoom{Name: room})
+		i = len(im.Rooms)
+		im.Rooms = append(im.Rooms, importedRoom{Name: room})
 	}
 	im.Rooms[i].Talks = append(im.Rooms[i].Talks, t)
 	return nil

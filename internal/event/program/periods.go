@@ -34,7 +34,7 @@ func (r *Routes) Period(ctx context.Context, stream int64, after time.Time, gap 
 // DayEnd returns the end of the day's talks for a broadcast that begins at start. It returns the zero
 // time if that day has no talk left.
 func (r *Routes) DayEnd(ctx context.Context, stream int64, start time.Time) (time.Time, error) {
-	const night = 6 * time.Hour
+	const night = 6 * time.Hour // a longer pause separates two days
 	day, err := r.Period(ctx, stream, start, night)
 	if err != nil {
 		return time.Time{}, err

@@ -28,6 +28,7 @@ func (im *importer) shareEntries() error {
 		case meansAllRooms(room.Name), !slices.ContainsFunc(room.Talks, isTalk):
 			shared = append(shared, room.Talks...)
 			continue
+		// The unnamed room keeps its talks, and its breaks are offered to all rooms.
 		case room.Name == "":
 			shared = append(shared, slices.DeleteFunc(slices.Clone(room.Talks), isTalk)...)
 		}
@@ -74,5 +75,6 @@ func roomsInUse(rooms []importedRoom, entry talks.Talk) []*importedRoom {
 // get the break. Breaks are unrecorded, and a talk that runs into the time of an unrecorded entry gets
 // a private replay; see talks.Store.Withheld.
 func occupies(t, pause talks.Talk) bool {
-	return t.Start.Equal(pause.Start) || t.Start.Before(pause.Start) && t.End.After(pause.Start) && !t.End.Before(pause.End)
+	spansPause := t.Start.Before(pause.Start) && t.End.After(pause.Start) && !t.End.Before(pause.End)
+	return t.Start.Equal(pause.Start) || spansPause
 }

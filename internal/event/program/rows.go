@@ -124,6 +124,8 @@ func dayInRecord(cells []string) (day string, ok bool) {
 
 // hasHeadings reports whether a grid's record names the rooms again, which can differ from day to day.
 func (r *rowReader) hasHeadings(cells []string, afterDay bool) bool {
+	// corner is the record's cell in the column of the times. In a row of headings, it holds a day or
+	// repeats the header's cell, or is empty if the day has a row of its own above.
 	corner := cell(cells, r.timePosition())
 	if corner == "" {
 		return afterDay && timeIndex(cells) < 0
@@ -143,6 +145,7 @@ func (r *rowReader) readHeadings(rec record) {
 		if blocks := h.gridBlocks(); len(blocks) >= min(2, len(r.blocks)) {
 			r.blocks = blocks
 		}
+		// Pad the header to the width of the new headings, so that read accepts rows of that width.
 		r.cells = append(r.cells, make([]string, max(0, len(rec.cells)-len(r.cells)))...)
 	}
 }

@@ -143,6 +143,7 @@ func (r *scheduleReader) end(path string, content []byte) error {
 		r.fields[field] = text()
 	case "abstract", "description":
 		r.fields[field] = importAbstract(string(content))
+	// The limit only bounds memory. importer.add later shortens the list to maxText.
 	case "persons/person":
 		if name := text(); name != "" && len(r.talk.Speakers) < 4*maxText {
 			r.talk.Speakers = strings.TrimPrefix(r.talk.Speakers+", "+name, ", ")

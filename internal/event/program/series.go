@@ -123,7 +123,8 @@ func (c *calendarReader) expandRule(e component, first time.Time) (starts []prop
 	starts = []property{e["DTSTART"]}
 	r, ok := parseRule(e.text("RRULE"), first.Weekday())
 	if !ok || c.rescheduled[e.text("UID")] {
-		return starts, e.text("RRULE") == ""
+		hasNoRule := e.text("RRULE") == "" // the first start is then the only one
+		return starts, hasNoRule
 	}
 	until, err := c.time("UNTIL", property{value: r.until, zone: e["DTSTART"].zone})
 	hasUntil := err == nil
@@ -137,7 +138,8 @@ func (c *calendarReader) expandRule(e component, first time.Time) (starts []prop
 		start := first.AddDate(0, 0, days)
 		p := e.startOn(start.Format(calendarDateLayout))
 		if hasUntil && until.Sub(start) < day {
-			// The file's own zone may have changed its offset since the first start.
+			// start still has the first start's offset from UTC, which may have changed since. Near
+			// the end of the series, the time is therefore resolved again in the file's zone.
 			if exact, _ := c.time("DTSTART", p); exact.After(until) {
 				return starts, true
 			}

@@ -97,6 +97,7 @@ func (r *row) separateTimes() {
 		} else if d, rest, ok := cutDate(*date); ok {
 			*date, *clock = d, cmp.Or(*clock, rest)
 		}
+		// Remove the words around the time, as in "from 18:00" or "18:00-".
 		if strings.Contains(*clock, " ") || strings.HasSuffix(*clock, "-") {
 			*clock = clockRemark.ReplaceAllString(*clock, "")
 		}
@@ -137,6 +138,7 @@ func (t *table) chooseDateOrder(rows []row) {
 	for _, r := range rows {
 		for _, text := range []string{r.cells[dateColumn], r.cells[endDateColumn]} {
 			if d, ok := parseDate(text); ok && d.swappable && max(d.day, d.month) > 12 {
+				// parseDate has put the day first. If that gives an impossible month, the order is reversed.
 				t.monthFirst, t.orderKnown = d.month > 12, true
 				return
 			}
@@ -147,7 +149,7 @@ func (t *table) chooseDateOrder(rows []row) {
 func (t *table) addRow(r *row) (err error) {
 	c := &r.cells
 	if c[dateColumn] != "" && c[dateColumn] != t.date {
-		t.date, t.slot = c[dateColumn], row{}
+		t.date, t.slot = c[dateColumn], row{} // a new day inherits no time from the rows above
 	}
 	c[roomColumn] = t.room(c[roomColumn])
 	t.fillMergedTime(r)
@@ -325,6 +327,7 @@ func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
 		}
 	}
 	date := time.Date(d.year, time.Month(d.month), d.day, 0, 0, 0, 0, time.UTC)
+	// time.Date turns a date that does not exist, such as 31 April, into a later one.
 	if date.Day() != d.day || int(date.Month()) != d.month {
 		return date, fmt.Errorf("the date %q does not exist, or has day and month in another order than the other dates", text)
 	}

@@ -19,6 +19,7 @@ var (
 
 // cleanText returns s as one line of at most maxText UTF-16 code units.
 func cleanText(s string) string {
+	// The prefix is generous, because a character can take several bytes and white space is collapsed.
 	return truncate(oneLine(validPrefix(s, 16*maxText)), maxText)
 }
 
@@ -55,6 +56,7 @@ func oneLine(s string) string {
 
 // truncate shortens s to a number of UTF-16 code units, including the ellipsis.
 func truncate(s string, limit int) string {
+	// cut is the last byte offset that leaves room for the ellipsis.
 	length, cut := 0, 0
 	for i, r := range s {
 		if length < limit {

@@ -36,7 +36,7 @@ func parseObservance(zone string, c component) (o observance, ok bool) {
 	if month, day := ruleMonth.FindStringSubmatch(rule), ruleDay.FindStringSubmatch(rule); month != nil && day != nil {
 		o.month, _ = strconv.Atoi(month[1]) // the patterns match only numbers
 		o.nth, _ = strconv.Atoi(day[1])
-		o.weekday = strings.Index("SU MO TU WE TH FR SA", day[2]) / 3
+		o.weekday = strings.Index("SU MO TU WE TH FR SA", day[2]) / 3 // each name takes three characters
 	}
 	if until := ruleUntil.FindStringSubmatch(rule); until != nil {
 		o.lastYear, _ = strconv.Atoi(until[1])
@@ -63,6 +63,7 @@ func (o *observance) onset(year int) time.Time {
 func offsetAt(rules []observance, zone string, local time.Time) (offset int, ok bool) {
 	var latest time.Time
 	for i := range rules {
+		// The year before counts too, because the rule in effect in January began then.
 		for year := local.Year() - 1; year <= local.Year() && rules[i].zone == zone; year++ {
 			if onset := rules[i].onset(year); onset.After(latest) && !onset.After(local) {
 				latest, offset, ok = onset, rules[i].offset, true

@@ -59,7 +59,7 @@ func (r Routes) getLimit(c *api.Call, _, _ *api.None) (streamLimit, error) {
 	if err != nil {
 		return streamLimit{}, err
 	}
-	own, all, err := r.countStreams(c.Context(), c.Channel.Account.UserID)
+	own, all, err := r.countStreams(c.Context(), c.Channel.Account.UserID) // err is returned below
 	limits := []streamLimit{
 		{Limit: r.MaxStreams(), Reason: "memory", Streams: all},
 		{Limit: settings.Live.MaxLives, Reason: "instance", Streams: all},

@@ -37,7 +37,7 @@ func Find[T Link](ctx context.Context, settings *streamconfig.Store, name, key s
 
 // Authorship is embedded in a stored link.
 type Authorship struct {
-	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy int64 `json:"addedBy,omitempty"` // the user who created the key, or 0
 }
 
 // List returns the grants.Kind.List of a link's setting.

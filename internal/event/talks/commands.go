@@ -21,11 +21,16 @@ var (
 // Abstracts are refused with state.ErrNotYet until all nodes can store them.
 func (s *Store) Save(ctx context.Context, stream, revision int64, talks []Talk) error {
 	save := saveProgram{Stream: stream, Revision: revision, Talks: talks}
-	// Try to propose only the changed talks. ErrNotYet means that the whole program must be sent.
-	if err := s.proposeEdit(ctx, save); !errors.Is(err, state.ErrNotYet) {
+	// Try to propose only the changed talks.
+	err := s.proposeEdit(ctx, save)
+	if err == nil {
+		return nil
+	}
+	if !errors.Is(err, state.ErrNotYet) {
 		return err
 	}
-	_, err := s.proposer.Propose(ctx, save.oldestForm())
+	// ErrNotYet means that the whole program must be sent instead.
+	_, err = s.proposer.Propose(ctx, save.oldestForm())
 	return err
 }
 
@@ -76,6 +81,8 @@ func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 			}
 		}
 	}
+	// A talk may have become unrecorded, so update what viewers can reach of the open session. The
+	// empty argument means that no ended session is included.
 	err = hideUnrecorded(tx, c.Stream, "")
 	if err != nil {
 		return nil, err

@@ -71,7 +71,7 @@ func (s *Store) Details(ctx context.Context, v *catalog.Video) (*Details, error)
 	if err != nil {
 		return nil, err
 	}
-	if room == "" {
+	if room == "" { // talk_replay has no row for the video
 		return nil, nil
 	}
 	d := &Details{Room: room, Date: v.Original}

@@ -46,7 +46,7 @@ func (s *Store) proposeEdit(ctx context.Context, save saveProgram) error {
 	if err != nil {
 		return err
 	}
-	if old.Revision != save.Revision {
+	if old.Revision != save.Revision { // the difference would be from another version than the edited one
 		return state.ErrNotYet
 	}
 	for _, t := range save.Talks {

@@ -42,8 +42,9 @@ func (c *saveProgram) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	return effect.NothingWithdrawn, err
 }
 
-// Declare passes a copy of the stream's ID as the target. A merge writes through that pointer, and
-// merges have never changed this command's ID.
+// Declare passes a copy of the stream's ID as the target. When an offline queue is merged into the
+// cluster's state, the merge may write another ID through that pointer. Merges have never changed this
+// command's ID, and the copy keeps it so.
 func (c *startTalk) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Sometimes, Offline: &effect.Offline{
 		Target:     effect.Target{ID: new(c.Stream)},

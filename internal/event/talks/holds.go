@@ -83,7 +83,7 @@ func (h *Holds) load(id media.LiveID) {
 func (h *Holds) Inherit(id media.LiveID, first uint64) {
 	isKnown := h.library.InUnrecordedTalk(id) || h.library.TalkStart(id) >= first
 	if !isKnown {
-		h.add(id, nil, first-1)
+		h.add(id, nil, first-1) // the talk is unknown, and any mark from first on ends the hold
 	}
 }
 
@@ -127,6 +127,7 @@ func (h *Holds) add(id media.LiveID, talk *Talk, segment uint64) *hold {
 		replaced.resume()
 	}
 	h.save(id)
+	// Wake Starter.Run, which stores the marks of held talks.
 	select {
 	case h.added <- struct{}{}:
 	default:
@@ -162,10 +163,11 @@ func (h *Holds) save(id media.LiveID) {
 // writeHold removes the file if held is nil. It writes in place, so that a failure leaves the file.
 func writeHold(path string, held *hold) error {
 	if held == nil {
-		if err := os.Remove(path); !errors.Is(err, fs.ErrNotExist) {
-			return err
+		err := os.Remove(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil
 		}
-		return nil
+		return err
 	}
 	text, err := json.Marshal(held)
 	if err != nil {

@@ -36,9 +36,10 @@ func (c startTalk) Apply(tx *state.Tx) (any, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	// The talk has left the program, or the stream has gone live since the command was made.
 	case talk.ID != c.Talk, live && c.At.Session == "":
 		return nil, errChanged
-	case talk.ID == current.ID && talk.DoNotRecord == current.DoNotRecord:
+	case talk.ID == current.ID && talk.DoNotRecord == current.DoNotRecord: // a repeated press
 		return nil, nil
 	}
 	mark := Mark{
@@ -66,6 +67,9 @@ func hideUnrecorded(tx *state.Tx, stream int64, session string) error {
 	if upgraded {
 		return nil
 	}
+	// For each affected session t, hidden_from becomes the segment of the first unrecorded mark after
+	// the session's own (t.mark), unless it is already lower. t.saves means that the stream saves
+	// replays.
 	_, err = tx.Exec(`UPDATE talk_session AS t SET
 		hidden_from = (SELECT min(segment) FROM (SELECT t.hidden_from AS segment UNION ALL
 			SELECT segment FROM talk_mark WHERE video_id = ?1 AND number > t.mark AND unrecorded AND t.saves))

@@ -45,6 +45,7 @@ type Session struct {
 func (s *Store) Session(ctx context.Context, session string) (*Session, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (*Session, error) {
 		found := Session{UUID: session}
+		// If the session has no row, RowError returns nil, and so the result is nil without an error.
 		row := q.QueryRowContext(ctx, `SELECT s.video_id, coalesce(m.talk, ''), iif(m.unrecorded, '', coalesce(m.title, '')),
 			coalesce(m.unrecorded, 0), s.save_replay`+sessionTables+` WHERE s.uuid = ?`, session)
 		err := row.Scan(&found.Stream, &found.Talk, &found.Title, &found.Unrecorded, &found.SavesReplay)

@@ -46,6 +46,7 @@ func (s *Store) Start(ctx context.Context, stream *catalog.Video, talk Talk, at 
 		Follows:     current,
 		CutsOffline: at.CutsOffline,
 	}
+	// Newest proposes the fallback if the cluster does not support the newer command yet.
 	fallback := startTalk{Stream: stream.ID, Talk: talk.ID, At: at}
 	_, err = state.Newest(ctx, s.proposer, command, fallback)
 	return err
@@ -103,6 +104,7 @@ func (c startTalkV2) Apply(tx *state.Tx) (any, error) {
 	if err == nil && resumes {
 		err = resumeUnrecorded(tx, stream, current)
 	}
+	// A node that cuts without quorum has made the cut itself, so its replay needs no withdrawal.
 	if err == nil && !c.CutsOffline {
 		err = c.withdrawIfEnded(tx)
 	}
@@ -176,7 +178,7 @@ func resumeUnrecorded(tx *state.Tx, stream int64, m Mark) error {
 	// Adding the mark as recorded makes addLateMark change it afterwards, which is what flags it as
 	// late.
 	m.Unrecorded = false
-	return addLateMark(tx, stream, m, "", true)
+	return addLateMark(tx, stream, m, "", true) // no title; true: it becomes unrecorded
 }
 
 // withdrawIfEnded makes the session's replay private if the cluster has ended the session without

@@ -79,6 +79,8 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	if err != nil && talk.DoNotRecord {
 		return fmt.Errorf("%w: %w", ErrHeld, err)
 	}
+	// An unrecorded talk's mark is stored now, and takes over from its hold. For any other talk, the
+	// crew has moved on, so the previous hold ends even after an error.
 	holds.release(id, held)
 	return err
 }
@@ -133,8 +135,9 @@ func (s *Starter) settle(ctx context.Context, id media.LiveID, held *hold) {
 		return
 	}
 	if err != nil {
-		return
+		return // Run tries again
 	}
+	// A mark cannot be stored for an unknown talk, and is not needed if a press has replaced the hold.
 	if held.Talk == nil || holds.get(id) != held {
 		return
 	}
@@ -151,7 +154,7 @@ func (s *Starter) settle(ctx context.Context, id media.LiveID, held *hold) {
 
 func (s *Starter) position(ctx context.Context, id media.LiveID) (Position, error) {
 	at, err := s.opts.Lives.Position(ctx, id)
-	if at.Session == "" {
+	if at.Session == "" { // the stream is not live, or err says why the position is unknown
 		return Position{}, err
 	}
 	cutsOffline := s.opts.Lives.Queue.AcceptsSessions()

@@ -78,7 +78,7 @@ func readProgram(ctx context.Context, q state.Querier, stream int64) (p Program,
 	var text []byte
 	if err := q.QueryRowContext(ctx, `SELECT revision, talks FROM talk_program WHERE video_id = ?`, stream).
 		Scan(&p.Revision, &text); err != nil {
-		return p, state.RowError(err, "program", nil)
+		return p, state.RowError(err, "program", nil) // no error if there is no program
 	}
 	if err := json.Unmarshal(text, &p.Talks); err != nil {
 		return p, err

@@ -54,10 +54,12 @@ func (s *Store) AfterUnrecorded(ctx context.Context) ([]Successor, error) {
 // The spans must be sorted by stream, and then by time.
 func successors(spans []sessionSpan) (found []Successor) {
 	var previous sessionSpan
-	follows := false
+	follows := false // some earlier session of this stream was unrecorded
 	for _, s := range spans {
 		follows = s.stream == previous.stream && (follows || previous.unrecorded)
 		if follows {
+			// Since is the gap after the previous session. If that was a successor too, its own Since
+			// and its length are added.
 			s.Since = time.Duration(max(s.start-previous.end, 0)) * time.Millisecond
 			if !previous.unrecorded {
 				s.Since += previous.Since + previous.length

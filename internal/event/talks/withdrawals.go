@@ -127,5 +127,5 @@ func (s *Store) resumeUnrecordedTalk(ctx context.Context, key string, _, newer *
 		return nil
 	}
 	newer.DoNotRecord = true
-	return s.Start(ctx, stream, *newer, Position{})
+	return s.Start(ctx, stream, *newer, Position{}) // no position, because the stream is not live
 }

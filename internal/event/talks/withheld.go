@@ -81,11 +81,13 @@ func (s *Session) ranPast(m *Mark, r Recording) bool {
 func (s *Store) overlapsUnrecorded(ctx context.Context, session *Session, length time.Duration) (bool, error) {
 	p, err := s.Get(ctx, session.Stream)
 	i := p.index(session.Talk)
-	if i < 0 {
+	if i < 0 { // the program could not be read, or no longer has the talk
 		return false, err
 	}
 	for _, later := range p.Talks[i+1:] {
 		if later.DoNotRecord {
+			// The tolerance is at most half of the unrecorded talk, so that a short one cannot fit
+			// within it.
 			tolerance := min(overrunTolerance, later.End.Sub(later.Start)/2)
 			// A length of 0 may mean that it is unknown, and then counts as an overlap.
 			return length == 0 || length-tolerance > later.Start.Sub(p.Talks[i].Start), err

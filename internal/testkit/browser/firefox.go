@@ -95,6 +95,7 @@ type bidiTab struct {
 
 // call sends a command and decodes its result, recording the events that arrive meanwhile.
 func (b *bidiTab) call(method string, params object, result any) error {
+	// The ID can be constant, because only one command is under way at a time.
 	if err := b.conn.WriteJSON(object{"id": 1, "method": method, "params": params}); err != nil {
 		return err
 	}

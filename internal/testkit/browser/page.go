@@ -259,7 +259,7 @@ func (p *Page) Reveal(selector string) {
 		}
 		return steps.join(' > ');
 	})()`
-	for range 10 {
+	for range 10 { // each round opens one level of nested sections
 		summary := Eval[string](p, findClosed)
 		if summary == "" {
 			return
@@ -338,7 +338,7 @@ func (p *Page) Screenshot() []byte {
 // Errors lists the page's errors so far: exceptions, console and log errors (including
 // Content-Security-Policy violations) and failed requests.
 func (p *Page) Errors() []string {
-	p = cmp.Or(p.parent, p)
+	p = cmp.Or(p.parent, p) // a frame's events are recorded by its tab
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return slices.Clone(p.pageErrors)

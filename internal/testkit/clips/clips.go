@@ -35,6 +35,7 @@ func Encode(tb testing.TB, args string) []byte {
 // Convert is like Encode, but ffmpeg can read input from a file named "input".
 func Convert(tb testing.TB, input []byte, args string) []byte {
 	tb.Helper()
+	// This only checks that a suitable ffmpeg is installed.
 	testenv.Program(tb, "ffmpeg", strings.Fields(args)...)
 	data, err := load(input, strings.Fields(args))
 	assert.NoError(tb, err)

@@ -95,6 +95,8 @@ func (s *Services) startPebble(tb testing.TB, dir string, lifetime time.Duration
 	path := filepath.Join(dir, "pebble.json")
 	assert.NoError(tb, os.WriteFile(path, config, 0o600))
 	cmd := exec.Command(foreign.Tool(tb, "pebble@v2.10.0"), "-config", path, "-dnsserver", s.Host.Addr.String()+":53")
+	// Turn off Pebble's random delays, its random rejection of nonces, and its reuse of
+	// authorizations.
 	cmd.Env = []string{"PEBBLE_VA_NOSLEEP=1", "PEBBLE_WFE_NONCEREJECT=0", "PEBBLE_AUTHZREUSE=0"}
 	s.Host.StartDaemon(tb, cmd)
 

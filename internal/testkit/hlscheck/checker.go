@@ -49,13 +49,15 @@ func (c *checker) checkPlaylist(p *playlist) {
 	} else {
 		c.checkControl(p)
 	}
-	if want := uint64(targetDuration / time.Second); p.targetSeconds < want || p.targetSeconds > want && !c.classic {
+	// A classic playlist may have a longer target duration, because it merges segments.
+	want := uint64(targetDuration / time.Second)
+	if p.targetSeconds < want || p.targetSeconds > want && !c.classic {
 		c.recordViolation(ruleTarget, "", "TARGETDURATION is %d", p.targetSeconds)
 	}
 	minVersion := uint64(6) // EXT-X-MAP
 	for i := range p.segments {
 		if p.segments[i].gap {
-			minVersion = 8
+			minVersion = 8 // EXT-X-GAP
 		}
 	}
 	if p.version < minVersion {

@@ -110,6 +110,8 @@ func (c *classicFollower) compareWith(f, main *follower) {
 	for i := range f.fetcher.segments {
 		byURI[f.fetcher.segments[i].uri] = &f.fetcher.segments[i]
 	}
+	// commonCount counts the classic segments whose low-latency segments were all fetched. longest is
+	// the most low-latency segments in one classic segment.
 	commonCount, longest := 0, 1
 	for _, s := range c.segments {
 		names := s.split()
@@ -119,6 +121,7 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		}
 		commonCount++
 		first := byURI[names[0].String()]
+		// Build the expected classic segment by joining its low-latency segments.
 		want := first.segment
 		for _, n := range names[1:] {
 			next := byURI[n.String()]

@@ -40,7 +40,8 @@ type client struct {
 
 var gzipReaders = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
-// get fetches a URL. It returns an error only if there is no readable response.
+// get fetches a URL. It returns an error only if there is no readable response. The header arguments
+// are pairs of a name and a value.
 func (c *client) get(ctx context.Context, u string, useGzip bool, header ...string) (*response, error) {
 	return c.do(ctx, http.MethodGet, u, useGzip, header...)
 }

@@ -24,6 +24,7 @@ func (sess *session) crossChecks(ctx context.Context) {
 			}
 		}
 	}
+	// The first follower is that of the main rendition.
 	for i := 1; i < len(sess.followers); i++ {
 		if !sess.variants[i].hasVideo() {
 			sess.checkAudioRendition(sess.followers[0], sess.followers[i])
@@ -79,7 +80,10 @@ func (sess *session) checkRenditionReports(f *follower) {
 					sess.rec.recordViolation(ruleReport, r.uri, "segment %d was complete %v before the report", r.segment+1, late)
 				}
 			}
-			if last := seen[len(seen)-1]; r.segment > last.segment+1+uint64(max(0, r.at.Sub(last.at)/time.Second)) {
+			// The stream may have gained up to a segment a second since the last sighting.
+			last := seen[len(seen)-1]
+			unseen := uint64(max(0, r.at.Sub(last.at)/time.Second))
+			if r.segment > last.segment+1+unseen {
 				sess.rec.recordViolation(ruleReport, r.uri, "segment %d never existed; the last was %d", r.segment, last.segment)
 			}
 			continue
@@ -95,7 +99,7 @@ func (sess *session) checkRenditionReports(f *follower) {
 			if early := seen[n].at.Sub(r.at); early > sess.opts.Tolerance {
 				sess.rec.recordViolation(ruleReport, where, "reported %v before it was listed", early)
 			}
-		case n == len(seen):
+		case n == len(seen): // the reported part is newer than all that were seen
 			last := seen[n-1]
 			// The stream continues after the other follower has stopped, by up to a segment a
 			// second.
@@ -184,6 +188,7 @@ func (sess *session) checkVariants(ctx context.Context) {
 	}
 	if init := sess.followers[0].lastInit(); init != nil {
 		hasVideoAndAudio := init.video() != nil && len(init.tracks) > 1
+		// A stream with video and audio must have exactly one audio-only variant, and any other none.
 		audioOnly := 0
 		for i := 1; i < len(current); i++ {
 			if !current[i].hasVideo() {

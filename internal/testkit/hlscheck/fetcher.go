@@ -22,10 +22,10 @@ type fetcher struct {
 	inits   map[string]*initSegment
 
 	// The position in the stream, and what has been fetched of the current segment.
-	started         bool
+	started         bool   // the first segment with parts was found
 	segment         uint64 // the segment that the next part belongs to
 	part            int
-	begun           bool
+	begun           bool   // beginSegment has run for the segment
 	partMissing     bool   // one of its parts could not be fetched
 	bytes           []byte // the concatenated parts fetched so far
 	chunks          []chunk
@@ -59,7 +59,8 @@ func (f *fetcher) fetchNew(ctx context.Context, v playlistVersion) {
 		if !f.started || s.number < f.segment {
 			continue
 		}
-		if f.pauses && (s.number > f.segment || s.complete() && len(s.parts) == 0 && !s.gap) {
+		missedParts := s.number > f.segment || s.complete() && len(s.parts) == 0 && !s.gap
+		if f.pauses && missedParts {
 			// A resuming encoder can send a burst that is longer than the playlist's window of
 			// parts. Resynchronize at the next part.
 			f.resetTimeline()
@@ -101,7 +102,7 @@ func (f *fetcher) beginSegment(ctx context.Context, s *segment) {
 	if _, ok := f.inits[s.init]; ok {
 		return
 	}
-	f.inits[s.init] = nil
+	f.inits[s.init] = nil // stays nil after a failure, which is then reported only once
 	res := f.fetch(ctx, s.init)
 	if res == nil {
 		return
@@ -237,8 +238,9 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 	if video == 0 {
 		duration, reached = audio, audioEnd
 		// In a stream with video, count only the audio beyond the end of the previous part.
-		if n := audioEnd - f.previousPartEnd; init.video() != nil && f.previousPartEnd > 0 && n > 0 && n <= target {
-			duration = n
+		beyond := audioEnd - f.previousPartEnd
+		if init.video() != nil && f.previousPartEnd > 0 && beyond > 0 && beyond <= target {
+			duration = beyond
 		}
 		// Audio is independent only in an audio-only stream.
 		hasKeyframe = init.video() == nil
@@ -267,6 +269,7 @@ func (f *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 		f.resetTimeline()
 		return
 	}
+	// The segment can be compared with its parts only if all of them were fetched.
 	if f.partMissing || f.part == 0 || f.part != len(s.parts) {
 		return
 	}
@@ -279,7 +282,7 @@ func (f *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 		f.checker.recordViolation(ruleSegmentBytes, segmentLabel(s), "its %d bytes differ from the %d bytes of its parts",
 			len(res.body), len(f.bytes))
 	}
-	if f.stats.Segments == 1 {
+	if f.stats.Segments == 1 { // one segment is enough to test range requests
 		f.checkRanges(ctx, s.uri, res.body)
 	}
 	f.segments = append(f.segments, fetchedSegment{*s, f.chunks})

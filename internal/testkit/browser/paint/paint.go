@@ -101,6 +101,7 @@ func (p *frameSource) draw(n int) {
 			}
 		}
 	}
+	// The bar is light gray and 20 pixels wide, and moves 4 pixels per frame.
 	barX := n * 4 % (width - 20)
 	for y := 2 * block; y < height; y++ {
 		for x := range 20 {
@@ -160,12 +161,13 @@ func Read(p *browser.Page) Playback {
 	}](p, "window.paintSeen")
 	s := Playback{Stalls: raw.Stalls}
 	for _, f := range raw.Frames {
-		n := int(f[0]) >> checkBits
-		if withChecksum(n) != int(f[0]) {
+		code, shownAtMillis := int(f[0]), f[1]
+		n := code >> checkBits
+		if withChecksum(n) != code {
 			s.Unreadable++
 			continue
 		}
-		s.Frames = append(s.Frames, Frame{n, time.UnixMicro(int64(f[1] * 1000))})
+		s.Frames = append(s.Frames, Frame{n, time.UnixMicro(int64(shownAtMillis * 1000))})
 	}
 	return s
 }
