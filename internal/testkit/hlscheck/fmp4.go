@@ -61,7 +61,7 @@ func parseInit(data []byte) (*initSegment, error) {
 				t.avc = true
 				t.codec = fmt.Sprintf("avc1.%02x%02x%02x", c.AVCProfileIndication, c.ProfileCompatibility, c.AVCLevelIndication)
 				// RESOLUTION is the display size, which differs from the coded size if pixels are
-				// not square.
+				// not square. The header has it in 16.16 fixed point.
 				t.width, t.height = int(trak.Tkhd.Width>>16), int(trak.Tkhd.Height>>16)
 			}
 		case "soun":
@@ -96,6 +96,7 @@ type chunk struct {
 
 func (c *chunk) length() time.Duration { return ticks(c.duration, c.timescale) }
 
+// ticks converts n ticks to a duration. It converts whole seconds separately, to avoid an overflow.
 func ticks(n uint64, timescale uint32) time.Duration {
 	ts := uint64(timescale)
 	return time.Duration(n/ts)*time.Second + time.Duration(n%ts*uint64(time.Second)/ts)
@@ -175,7 +176,7 @@ func parseChunk(init *initSegment, f *mp4.Fragment) (c chunk, err error) {
 			if idr && !key || key && !idr && !recovery {
 				return c, fmt.Errorf("sample %d: IDR picture %v, recovery point %v, sync sample %v", i, idr, recovery, key)
 			}
-			key = idr
+			key = idr // in H.264, a recovery point is independent, but no keyframe
 		}
 		c.key = c.key || key
 		c.independent = c.independent || key || recovery

@@ -111,7 +111,7 @@ func (f *follower) run(ctx context.Context, deadline time.Time) error {
 // reload reloads the playlist part by part, and sends each version to the fetching goroutine. It
 // also requests the preload hints, on goroutines that it adds to the given WaitGroup.
 func (f *follower) reload(ctx context.Context, deadline time.Time, versions chan<- playlistVersion, hinting *sync.WaitGroup) error {
-	p, res, err := f.load(ctx, "", false)
+	p, res, err := f.load(ctx, "", false) // the first request has no query, and does not block
 	if err != nil {
 		return err
 	}
@@ -176,7 +176,7 @@ func (f *follower) awaitNext(ctx context.Context, deadline time.Time) (*playlist
 		segment, part := f.latest.next()
 		f.requestCount++
 		query := fmt.Sprintf("?_HLS_msn=%d&_HLS_part=%d", segment, part)
-		skip := f.requestCount%2 == 0
+		skip := f.requestCount%2 == 0 // every other request asks for a delta update
 		if skip {
 			query += "&_HLS_skip=YES"
 		}
@@ -319,7 +319,12 @@ func (f *follower) accept(p *playlist, res *response) {
 		}
 		for n := range s.parts {
 			// Record each part once, when it first appears.
-			if k := len(f.seen); k == 0 || f.seen[k-1].segment < s.number || f.seen[k-1].segment == s.number && f.seen[k-1].part < n {
+			isNew := true
+			if len(f.seen) > 0 {
+				last := f.seen[len(f.seen)-1]
+				isNew = last.segment < s.number || last.segment == s.number && last.part < n
+			}
+			if isNew {
 				f.seen = append(f.seen, partSighting{s.number, n, res.answered})
 			}
 		}

@@ -21,6 +21,7 @@ func tagLines(text string) ([]string, error) {
 	case !strings.HasSuffix(text, "\n"):
 		return nil, errors.New("no final newline")
 	}
+	// The result leaves out #EXTM3U, so lines[n] is line n+2 of the file.
 	lines := strings.Split(strings.TrimSuffix(text, "\n"), "\n")[1:]
 	for n, l := range lines {
 		if l == "" || strings.TrimSpace(l) != l {
@@ -48,7 +49,7 @@ func cutAttribute(s string) (name, value, rest string, ok bool) {
 		if closing < 0 {
 			return "", "", "", false
 		}
-		end = closing + 2
+		end = closing + 2 // includes both quotes
 	} else if i := strings.IndexAny(s, "\", \t\n\f\r"); i >= 0 {
 		end = i
 	}
@@ -111,6 +112,7 @@ func parseSeconds(s string) (time.Duration, error) {
 		return 0, fmt.Errorf("%q is not a number of seconds", s)
 	}
 	whole, _ := strconv.ParseInt(m[1], 10, 64)
+	// Padded to nine digits, the fraction is a number of nanoseconds.
 	nanos, _ := strconv.ParseInt((m[2] + "000000000")[:9], 10, 64)
 	return time.Duration(whole)*time.Second + time.Duration(nanos), nil
 }

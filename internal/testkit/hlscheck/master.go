@@ -38,7 +38,8 @@ func parseMaster(text string) ([]variant, error) {
 		return nil, err
 	}
 	var variants []variant
-	var next *variant
+	var next *variant // an EXT-X-STREAM-INF that waits for its URI
+	// lines leaves out #EXTM3U, so lines[n] is line n+2 of the file.
 	for n, l := range lines {
 		fail := func(err error) error { return fmt.Errorf("line %d, %q: %w", n+2, l, err) }
 		tag, value, _ := strings.Cut(l, ":")

@@ -94,6 +94,7 @@ func parsePlaylist(text string) (*playlist, error) {
 		return nil, err
 	}
 	pp := playlistParser{p: &playlist{}, seenTags: map[string]bool{}}
+	// lines leaves out #EXTM3U, so lines[n] is line n+2 of the file.
 	for n, l := range lines {
 		if pp.p.ended {
 			return nil, fmt.Errorf("line %d follows EXT-X-ENDLIST", n+2)

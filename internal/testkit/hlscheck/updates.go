@@ -42,7 +42,7 @@ func (c *checker) checkUpdate(before, after *playlist) {
 
 // checkUnchanged checks that a segment is unchanged between two versions of a playlist. The first
 // argument is the earlier version of the segment.
-func (c *checker) checkUnchanged(before, after *segment, b *playlist) {
+func (c *checker) checkUnchanged(before, after *segment, _ *playlist) {
 	switch {
 	case before.discSeq != after.discSeq || before.discontinuity != after.discontinuity:
 		c.recordViolation(ruleDiscontinue, segmentLabel(before), "its number went from %d to %d, its tag from %v to %v",
@@ -55,7 +55,8 @@ func (c *checker) checkUnchanged(before, after *segment, b *playlist) {
 	if len(after.parts) == 0 {
 		return // checkListedParts checks this
 	}
-	if len(after.parts) < len(before.parts) || before.complete() && len(before.parts) > 0 && len(after.parts) != len(before.parts) {
+	hadAllParts := before.complete() && len(before.parts) > 0
+	if len(after.parts) < len(before.parts) || hadAllParts && len(after.parts) != len(before.parts) {
 		c.recordViolation(ruleChanged, segmentLabel(before), "the part count went from %d to %d", len(before.parts), len(after.parts))
 		return
 	}

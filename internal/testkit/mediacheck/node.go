@@ -86,6 +86,7 @@ func Parse(ctx context.Context, playlists []Playlist, movies []FragmentedMP4) (*
 	if _, err := os.Stat(filepath.Join(dir, "node_modules")); errors.Is(err, fs.ErrNotExist) {
 		return nil, ErrNotInstalled
 	}
+	// A nil slice would reach the script as null instead of an empty array.
 	if playlists == nil {
 		playlists = []Playlist{}
 	}

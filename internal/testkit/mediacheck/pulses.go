@@ -129,6 +129,8 @@ func readTrack(path string) (data []byte, times []time.Duration, err error) {
 	if err != nil {
 		return nil, nil, err
 	}
+	// The list is in ffmpeg's framecrc format: a "#tb" line with the time base in seconds, and then a
+	// line for each frame with its stream, DTS and PTS.
 	var numerator, denominator float64
 	for line := range strings.Lines(string(list)) {
 		if _, err := fmt.Sscanf(line, "#tb 0: %f/%f", &numerator, &denominator); err == nil {

@@ -76,13 +76,17 @@ func (c *Client) Groups(track string) (groups [][][]byte) {
 		r := bytes.NewBuffer(c.streams[id])
 		// A stream starts with its type (0 for a group), the header's length, the subscription ID
 		// and the group's number. Each frame then starts with a timestamp and a size.
-		kind, _, subscription, _ := readVarint(r), readVarint(r), readVarint(r), readVarint(r)
+		kind := readVarint(r)
+		readVarint(r) // the header's length
+		subscription := readVarint(r)
+		readVarint(r) // the group's number
 		if kind != 0 || c.tracks[subscription] != track {
 			continue
 		}
 		var frames [][]byte
 		for {
-			_, size := readVarint(r), int(readVarint(r))
+			readVarint(r) // the timestamp
+			size := int(readVarint(r))
 			if size == 0 || size > r.Len() {
 				break
 			}

@@ -41,6 +41,7 @@ func (c *Client) dialWebTransport(ctx context.Context, url string) (*http.Respon
 				return
 			}
 			go func() {
+				// Record the stream's data until it ends.
 				for n, buf := 0, make([]byte, 4096); err == nil; {
 					n, err = stream.Read(buf)
 					c.record(uint64(stream.StreamID()), buf[:n])
@@ -64,6 +65,7 @@ func (c *Client) dialWebSocket(ctx context.Context, url string) (*http.Response,
 	// 2^30-1.
 	parameters := []byte("\xffQS0\r\n\r\n\x18")
 	for _, id := range []byte{4, 5, 7, 9} {
+		// Each parameter is its ID, the length 4, and the value as a four-byte varint.
 		parameters = append(parameters, id, 4, 0xbf, 0xff, 0xff, 0xff)
 	}
 	next := uint64(0) // the client's bidirectional streams have the IDs 0, 4, 8 and so on

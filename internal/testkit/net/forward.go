@@ -24,7 +24,8 @@ func Forward(tb testing.TB, l net.Listener, target string) *atomic.Int64 {
 		if err != nil {
 			return
 		}
-		defer context.AfterFunc(tb.Context(), func() { _ = client.Close() })()
+		cancelClose := context.AfterFunc(tb.Context(), func() { _ = client.Close() })
+		defer cancelClose()
 		relays.Go(func() {
 			defer server.Close()
 			_, _ = io.Copy(server, client)

@@ -61,11 +61,13 @@ func (n *Network) sendIPv6(from *Host, p []byte, now time.Time) {
 	if i < 0 || !from.IPv6.IsValid() || !isAllowed {
 		return
 	}
-	to, fromPort, toPort := n.hosts[i], [2]byte(p[ipv6HeaderSize:]), [2]byte(p[ipv6HeaderSize+2:])
+	to := n.hosts[i]
+	fromPort, toPort := [2]byte(p[ipv6HeaderSize:]), [2]byte(p[ipv6HeaderSize+2:])
 	for _, departure := range from.uplink.arrivalTimes(now, len(p)) {
 		outgoing := ipv6Flow{protocol: protocol, remote: to, localPort: fromPort, remotePort: toPort}
 		incoming := ipv6Flow{protocol: protocol, remote: from, localPort: toPort, remotePort: fromPort}
 		from.ipv6Flows[outgoing] = true
+		// A host behind a NAT has a firewall, which admits only the flows on which that host has sent.
 		if to.nat != nil && !to.ipv6Flows[incoming] {
 			n.refused++
 			return

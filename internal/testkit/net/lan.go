@@ -31,6 +31,7 @@ func NewLAN(tb testing.TB) *LAN {
 	testenv.Root(tb, "network namespaces", testenv.Bridges, testenv.IPv6)
 	l := &LAN{tb: tb}
 	l.bridge = newNamespace(tb, "switch")
+	// Hosts start on br0. Isolate moves them to br1.
 	for _, name := range []string{"br0", "br1"} {
 		l.IP(l.bridge, "link add "+name+" up type bridge mcast_snooping 0 forward_delay 0")
 	}

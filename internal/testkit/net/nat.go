@@ -72,9 +72,9 @@ func portsOffset(p []byte) (offset int, ok bool) {
 	}
 	switch p[9] {
 	case tcp:
-		return offset, len(p) >= offset+20
+		return offset, len(p) >= offset+20 // a whole TCP header
 	case udp:
-		return offset, len(p) >= offset+8
+		return offset, len(p) >= offset+8 // a whole UDP header
 	}
 	return 0, false
 }
@@ -104,7 +104,7 @@ func (n *nat) translateOut(p []byte, now time.Time) bool {
 	}
 	m.lastUsed = now
 	m.contacted[to] = true
-	rewrite(p, offset, 12, offset, n.outside, m.outside)
+	rewrite(p, offset, 12, offset, n.outside, m.outside) // the source address and port
 	return true
 }
 
@@ -121,13 +121,14 @@ func (n *nat) translateIn(p []byte, now time.Time) bool {
 	if m == nil || now.Sub(m.lastUsed) > natIdleTimeout || !m.contacted[from] {
 		return false
 	}
-	rewrite(p, offset, 16, offset+2, n.inside, m.inside)
+	rewrite(p, offset, 16, offset+2, n.inside, m.inside) // the destination address and port
 	return true
 }
 
 // rewrite replaces an address and a port in packet p, and corrects the checksums. The integer
 // arguments are the offsets of the transport header, the address and the port.
 func rewrite(p []byte, headerOffset, addrOffset, portOffset int, to [4]byte, number uint16) {
+	// The checksum is at byte 6 of a UDP header, and at byte 16 of a TCP header.
 	checksumOffset := headerOffset + 6
 	if p[9] == tcp {
 		checksumOffset = headerOffset + 16
@@ -137,7 +138,7 @@ func rewrite(p []byte, headerOffset, addrOffset, portOffset int, to [4]byte, num
 	change := func(at int, replacement []byte) {
 		for i := 0; i < len(replacement); i += 2 {
 			old := p[at+i : at+i+2]
-			if at < headerOffset {
+			if at < headerOffset { // the IP header's checksum covers the address, but not the port
 				adjustChecksum(p[10:12], old, replacement[i:i+2])
 			}
 			if !noChecksum {

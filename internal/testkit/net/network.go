@@ -85,7 +85,8 @@ func (n *Network) add(tb testing.TB, name string, behindNAT bool) *Host {
 		tb.Fatalf("host %s: the network is full or closed", name)
 	}
 	h := &Host{Name: name, number: number, Addr: netip.AddrFrom4([4]byte{n.subnet[0], n.subnet[1], n.subnet[2], byte(number)})}
-	h.ExternalAddr, h.uplink = h.Addr, *newDirection(n.seed, number, 0)
+	h.ExternalAddr = h.Addr
+	h.uplink = *newDirection(n.seed, number, 0) // no host has the number 0
 	if behindNAT {
 		h.Addr = netip.AddrFrom4([4]byte{192, 168, byte(number), 2})
 		h.nat = newNAT(h.Addr.As4(), h.ExternalAddr.As4())
@@ -250,6 +251,7 @@ func (n *Network) read(h *Host) {
 func (n *Network) send(from *Host, p []byte, now time.Time) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	// The packet first passes the sender's uplink, which may delay or drop it.
 	departures := from.uplink.arrivalTimes(now, len(p))
 	if len(departures) == 0 || from.noUDP && p[9] == udp {
 		return
@@ -263,6 +265,7 @@ func (n *Network) send(from *Host, p []byte, now time.Time) {
 	}
 	if multicast {
 		for _, h := range n.hosts {
+			// A host that is still being set up is not in byAddr yet, and gets nothing.
 			if h != from && h.nat == nil && n.byAddr[h.ExternalAddr.As4()] == h {
 				n.schedule(from, h, p, now)
 			}
@@ -285,7 +288,7 @@ func (n *Network) schedule(from, to *Host, p []byte, now time.Time) {
 	for _, at := range n.direction(from, to).arrivalTimes(now, len(p)) {
 		n.sequence++
 		heap.Push(&n.queue, packet{at, n.sequence, to, p})
-		if n.queue[0].sequence == n.sequence {
+		if n.queue[0].sequence == n.sequence { // it is due first, so deliver must reset its timer
 			select {
 			case n.wake <- struct{}{}:
 			default:

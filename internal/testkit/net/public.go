@@ -19,6 +19,7 @@ func (n *Network) AddPublicAddress(tb testing.TB, h *Host) netip.Addr {
 	n.byAddr[addr.As4()] = h
 	hosts := n.hosts
 	n.mu.Unlock()
+	// h gets the address, and every other host gets a route to it.
 	for _, host := range hosts {
 		cmd := exec.Command(program, "route", "add", addr.String(), "dev", device, "congctl", "cubic")
 		if host == h {

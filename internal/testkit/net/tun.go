@@ -157,6 +157,8 @@ func addRoute(index uint32, to netip.Prefix, controller string) error {
 	if err != nil {
 		return err
 	}
+	// This is a struct rtmsg: the family, the lengths of the destination and source prefixes, the type
+	// of service, the table, the protocol, the scope, the type, and four bytes of flags.
 	rtmsg := []byte{
 		unix.AF_INET, byte(to.Bits()), 0, 0, unix.RT_TABLE_MAIN, unix.RTPROT_BOOT,
 		unix.RT_SCOPE_LINK, unix.RTN_UNICAST, 0, 0, 0, 0,

@@ -63,7 +63,8 @@ func (n *Node) Pair(ctx context.Context, member *Node) {
 func (n *Node) AwaitVoter(ctx context.Context) {
 	n.tb.Helper()
 	if err := assert.Await(ctx, "the vote has moved", func() error {
-		s, err := control.Dial(n.Data).Status(ctx, false)
+		const withHash = false
+		s, err := control.Dial(n.Data).Status(ctx, withHash)
 		for _, m := range s.Nodes {
 			shouldVote := m.ID == s.ChosenVoter
 			if s.ChosenVoter != "" && (!s.Quorum || m.Voter != shouldVote) {

@@ -60,6 +60,7 @@ func NewDisk(tb testing.TB, bytes int64) *Disk {
 // startCleanupScript runs cleanupScript until the test ends.
 func (d *Disk) startCleanupScript() {
 	d.tb.Helper()
+	// "guard" is the script's $0, and the mount point is its $1.
 	c := exec.Command("sh", "-c", cleanupScript, "guard", d.root)
 	c.SysProcAttr = &syscall.SysProcAttr{Setsid: true} // keep Ctrl-C from reaching it
 	in, err := c.StdinPipe()

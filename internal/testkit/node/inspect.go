@@ -113,6 +113,7 @@ func (n *Node) Metric(ctx context.Context, name string, labels ...string) (float
 			matches = matches && values[labels[i]] == labels[i+1]
 		}
 		if matches {
+			// A sample has only one of these types, and the others count as 0.
 			sum += m.GetCounter().GetValue() + m.GetGauge().GetValue() + m.GetUntyped().GetValue()
 		}
 	}

@@ -206,7 +206,8 @@ func (n *Node) Stop() time.Duration {
 		n.tb.Fatalf("the node did not end within %v of SIGTERM\n%s", stopTimeout, n.log)
 	}
 	took := time.Since(began)
-	if n.err != nil && !(n.mayDropRequests && strings.Contains(n.Log(), "shoal: stop http: wait for HTTP requests")) {
+	isExcused := n.mayDropRequests && strings.Contains(n.Log(), "shoal: stop http: wait for HTTP requests")
+	if n.err != nil && !isExcused {
 		n.tb.Errorf("the node ended with %v\n%s", n.err, n.log)
 	}
 	if _, err := os.Stat(filepath.Join(n.Data, listen.AddressesFile)); !os.IsNotExist(err) {

@@ -49,7 +49,7 @@ type Fault int
 const (
 	None      Fault = iota
 	Cut             // the connection breaks halfway through the request
-	LostReply       // the request takes effect
+	LostReply       // the request takes effect, but the connection breaks before the reply
 	TooMany         // 429
 	ProxyDown       // an HTML page with the status 404
 	Damaged         // a chunk arrives with a wrong byte
@@ -114,6 +114,7 @@ func New(initial State) *Server {
 		"POST video-playlists/{playlist}/videos/reorder":     reorder,
 		"DELETE video-playlists/{playlist}/videos/{element}": removeElement,
 	} {
+		// Insert the prefix of the API between the method and the path.
 		s.mux.HandleFunc(strings.Replace(pattern, " ", " /api/v1/", 1), func(w http.ResponseWriter, r *http.Request) { s.serve(w, r, h) })
 	}
 	return s
@@ -153,6 +154,7 @@ func (s *Server) serve(w http.ResponseWriter, r *http.Request, h handler) {
 	switch {
 	case fault == Cut:
 		_, _ = io.CopyN(io.Discard, r.Body, r.ContentLength/2)
+		// This panic makes net/http drop the connection without a reply.
 		panic(http.ErrAbortHandler)
 	case fault == TooMany:
 		w.Header().Set("Retry-After", "1")

@@ -43,7 +43,7 @@ func (c *chunk) Write(p []byte) (int, error) {
 func (s *Server) readChunk(r *http.Request, damage bool) (c chunk, err error) {
 	var first, last, stored int64
 	if n, _ := fmt.Sscanf(r.Header.Get("Content-Range"), "bytes %d-%d/", &first, &last); n < 2 {
-		return c, nil
+		return c, nil // a request without a byte range only asks how much is stored
 	}
 	s.Do(func(state *State) {
 		if u := state.Uploads[r.URL.Query().Get("upload_id")]; u != nil {
@@ -86,6 +86,7 @@ func (s *Server) beginUpload(x *exchange) (int, any) {
 	case s.state.QuotaUsed:
 		return problem(413, "quota_reached")
 	}
+	// The ID depends only on the file, so a repeated request continues an unfinished upload.
 	id := fmt.Sprintf("%x", sha256.Sum256(fmt.Appendln(nil, v.Name, v.Size, v.LastModified)))
 	x.header.Set("Location", "//"+x.Host+x.URL.Path+"?upload_id="+id)
 	if u := s.state.Uploads[id]; u != nil && u.finishedAt.IsZero() {
@@ -106,14 +107,14 @@ func (s *Server) continueUpload(x *exchange) (int, any) {
 	case u == nil || !u.finishedAt.IsZero():
 		return problem(404, "")
 	case x.chunk.mismatch:
-		return problem(460, "")
+		return problem(460, "") // a nonstandard status for a checksum mismatch
 	case x.chunk.end > u.stored:
 		u.stored, u.video.Checksum = x.chunk.end, x.chunk.checksum
 	}
 	s.state.Received += x.ContentLength
 	if u.stored < u.video.Size {
 		x.header.Set("Range", fmt.Sprint("bytes=0-", u.stored-1))
-		return 308, nil
+		return 308, nil // the upload is incomplete
 	}
 	u.finishedAt = time.Now()
 	if s.state.Corrupt {

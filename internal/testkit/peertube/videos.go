@@ -71,6 +71,7 @@ func hasLength(text string, least, most int) bool {
 
 func isLanguage(code string) bool { return len(code) == 2 || code == "pt-PT" }
 
+// valid applies PeerTube's limits on a video's fields. Privacy 5 requires a password.
 func (f *Fields) valid() bool {
 	return hasLength(strings.TrimSpace(f.Name), 3, 120) &&
 		(f.Description == nil || hasLength(*f.Description, 3, 10_000)) &&
@@ -166,6 +167,8 @@ func (f *Fields) change(body []byte) error {
 	if isNull("language") {
 		f.Language = ""
 	}
+	// Unmarshal would overwrite the array that f shares with the stored video, even if the update is
+	// refused.
 	f.Tags = slices.Clone(f.Tags)
 	f.VideoPasswords = nil // required in every update
 	return json.Unmarshal(body, f)

@@ -30,7 +30,8 @@ func Write(ctx context.Context, dir string, packets iter.Seq[encoder.Packet]) er
 	defer r.Close()
 	go func() { w.CloseWithError(writeFLV(w, packets)) }()
 	segmenter := cutter.New(out.Live(), epoch, out.Position(), out, cutter.DefaultConfig())
-	err = file.Play(ctx, r, func(time.Duration) {}, normalize.New(segmenter, normalize.Config{}))
+	ignoreProgress := func(time.Duration) {}
+	err = file.Play(ctx, r, ignoreProgress, normalize.New(segmenter, normalize.Config{}))
 	err = errors.Join(err, segmenter.Close())
 	_, closeErr := out.Close()
 	return errors.Join(err, closeErr)

@@ -18,5 +18,6 @@ func NewCutter(id media.LiveID, epoch media.Epoch, at media.Position, out cutter
 
 // Chunk returns a CMAF chunk with one frame at which decoding can start.
 func Chunk(track uint32, dts, duration int64, payload []byte) []byte {
-	return cmaf.Chunk(nil, 1, track, dts, []cmaf.Sample{{Duration: duration, Sync: true, Payload: payload}})
+	const sequenceNumber = 1
+	return cmaf.Chunk(nil, sequenceNumber, track, dts, []cmaf.Sample{{Duration: duration, Sync: true, Payload: payload}})
 }

@@ -164,6 +164,7 @@ func (d *Disk) Freeze() (thaw func()) {
 	if d.dir == "" {
 		d.t.Fatal("loop disk: not plugged in")
 	}
+	// The script waits in cat until its input is closed or the time is up, and then thaws the disk.
 	thawer := exec.Command("sh", "-c", `timeout 300 cat; "$0" --unfreeze "$1"`, fsfreeze, d.dir)
 	hold, err := thawer.StdinPipe()
 	d.check(err)

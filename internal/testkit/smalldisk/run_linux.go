@@ -50,6 +50,7 @@ func inChild(t *testing.T, namespaces uintptr) bool {
 	})
 	c.Env = append(os.Environ(), childEnv+"="+t.Name())
 	c.SysProcAttr = &syscall.SysProcAttr{Unshareflags: namespaces, Pdeathsig: syscall.SIGKILL}
+	// Without root, the child gets a user namespace in which it is root, and so may mount.
 	if os.Geteuid() != 0 {
 		c.SysProcAttr.Cloneflags = syscall.CLONE_NEWUSER
 		c.SysProcAttr.UidMappings = []syscall.SysProcIDMap{{ContainerID: 0, HostID: os.Getuid(), Size: 1}}

@@ -37,6 +37,7 @@ func Path(name string) string {
 func track(path string) {
 	untracked := []string{filepath.Join(root, ".git"), filepath.Join(root, "build")}
 	_ = filepath.WalkDir(path, func(name string, entry fs.DirEntry, err error) error {
+		// A missing file is an input too, because it may appear later.
 		if err != nil {
 			_, _ = os.Stat(name)
 			return nil

@@ -38,7 +38,7 @@ func NewCrowd(tb testing.TB, hosts, accountsPerHost int) *Crowd {
 		instance := actorstest.New(tb)
 		for i := range accountsPerHost {
 			a := instance.Person(activitypub.ActorFacts{Name: fmt.Sprint("fan", i), PublicKey: instance.Account.PublicKey.PEM})
-			a.Endpoints = nil
+			a.Endpoints = nil // no shared inbox, so each account gets its own deliveries
 			c.followers = append(c.followers, follower{a, instance})
 			c.delivered[a.Inbox] = map[string]int{}
 			instance.ServeObject(a.ID, a)
@@ -98,7 +98,7 @@ func (c *Crowd) Follow(node, actor string) {
 	for i, f := range c.followers {
 		r := actorstest.Signed(c.tb, "https://"+host+"/inbox", f.ID, f.instance.Follow(f.ID, actor, "1"), actorstest.Key(), time.Now())
 		r.Host, r.URL.Scheme, r.URL.Host = host, "http", node
-		// avoid the per-address rate limit
+		// Each follower gets its own address, to avoid the per-address rate limit.
 		r.Header.Set("X-Forwarded-For", fmt.Sprintf("198.51.%d.%d", i/250, i%250))
 		res, err := http.DefaultClient.Do(r)
 		assert.NoError(c.tb, err)

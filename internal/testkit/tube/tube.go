@@ -100,7 +100,7 @@ func New(tb testing.TB, roots string) *Tube {
 			Private:   []netip.Prefix{netip.MustParsePrefix("127.0.0.0/8")},
 		}),
 	}
-	close(t.processed)
+	close(t.processed) // nothing has been received yet
 	tb.Cleanup(t.client.Close)
 	transport := &http.Transport{TLSClientConfig: &tls.Config{RootCAs: pool}, MaxIdleConnsPerHost: 64}
 	tb.Cleanup(transport.CloseIdleConnections)
@@ -265,6 +265,7 @@ func (t *Tube) serveInbox(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(http.StatusForbidden)
 		return
 	}
+	// Each goroutine waits for the one before it, so activities are processed in order of arrival.
 	previous, done := t.processed, make(chan struct{})
 	t.processed = done
 	go func() {
@@ -353,7 +354,7 @@ func isForwarded(a *activitypub.Activity) bool {
 func (t *Tube) checkActivity(ctx context.Context, a *activitypub.Activity, inbox string) (*activitypub.Video, error) {
 	switch a.Type {
 	case activitypub.TypeAccept, activitypub.TypeReject:
-		if inbox == "/inbox" {
+		if inbox == "/inbox" { // the shared inbox
 			return nil, fmt.Errorf("PeerTube wants an %s in the follower's own inbox", a.Type)
 		}
 	case activitypub.TypeAnnounce:

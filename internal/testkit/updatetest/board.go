@@ -242,6 +242,7 @@ func (b *Board) run(ctx context.Context, name string, args ...string) ([]byte, e
 
 // install stands in for rauc install, and prints lines in its format.
 func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...string) error {
+	// args[1] is the bundle's path. The real rauc verifies it and reports its version.
 	out, err := b.run(ctx, "rauc", "info", "--output-format=json", args[1])
 	var info struct{ Version string }
 	if err = errors.Join(err, json.Unmarshal(out, &info)); err == nil {
@@ -268,6 +269,8 @@ func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...stri
 }
 
 // serveInstall is the part of an installation that RAUC's service performs.
+// It marks the other slot as bad ("0" boot attempts) while writing it, and then as newly installed
+// ("2").
 func (b *Board) serveInstall(version string) error {
 	slot := otherSlot[b.booted]
 	if err := b.mark(slot, "0"); err != nil {

@@ -60,7 +60,9 @@ func (b *Board) chooseSlot() string {
 	for slot := range strings.FieldsSeq(state["BOOT_ORDER"]) {
 		key := "BOOT_" + slot + "_LEFT"
 		left, _ := strconv.Atoi(state[key])
-		if content, _ := os.ReadFile(filepath.Join(b.root, partitions[slot])); left == 0 || !bytes.Equal(content, superblock) {
+		content, _ := os.ReadFile(filepath.Join(b.root, partitions[slot]))
+		hasFileSystem := bytes.Equal(content, superblock)
+		if left == 0 || !hasFileSystem {
 			continue
 		}
 		b.booted = slot
@@ -122,7 +124,7 @@ func (b *Board) writeState(offset int64, state bootState) {
 	for _, key := range slices.Sorted(maps.Keys(state)) {
 		text = fmt.Appendf(text, "%s=%s\x00", key, state[key])
 	}
-	text = append(text, make([]byte, 508-len(text))...)
+	text = append(text, make([]byte, 508-len(text))...) // fills the sector after the 4-byte CRC
 	b.writeDisk(offset, append(binary.LittleEndian.AppendUint32(nil, crc32.ChecksumIEEE(text)), text...))
 }
 

@@ -195,6 +195,8 @@ func (t *Track) Time(p *rtp.Packet) time.Duration {
 	if t.report == nil {
 		return 0
 	}
+	// The report pairs an NTP time, in 32.32 fixed point, with an RTP timestamp. The packet's distance
+	// from that timestamp is converted to int32, so that it survives a wraparound.
 	seconds := float64(t.report.NTPTime)/(1<<32) + float64(int32(p.Timestamp-t.report.RTPTime))/float64(t.clockRate)
 	return time.Duration(seconds * float64(time.Second))
 }

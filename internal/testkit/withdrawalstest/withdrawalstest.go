@@ -36,6 +36,7 @@ func (s Scenario) Restore(t *testing.T) *fsmtest.State {
 		assert.NoError(t, site.Read(t.Context(), func(q state.Querier) error {
 			return withdrawals.Registry(s.Kinds(site)).Write(t.Context(), &list, q, lines)
 		}))
+		// Group the new list by kind, for the next round and for Apply.
 		lines = withdrawals.Lines{}
 		for line := range bytes.Lines(list.Bytes()) {
 			var head struct{ Kind string }
