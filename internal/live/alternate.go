@@ -318,11 +318,15 @@ func groupsCover(groups []Group, last *media.Segment) bool {
 func (s *Stream) isTooFarBehind(w *Window, relayed bool) bool {
 	last := w.Last()
 	// A relayed alternate can arrive before the main rendition, so it may be ahead.
-	if last.Init.Epoch.Compare(s.epoch) > 0 || last.Number >= s.position.Segment && last.Init.Epoch == s.epoch {
+	hasLaterEpoch := last.Init.Epoch.Compare(s.epoch) > 0
+	hasLaterSegment := last.Number >= s.position.Segment && last.Init.Epoch == s.epoch
+	if hasLaterEpoch || hasLaterSegment {
 		return false
 	}
 	mainSegment := s.main.segmentByNumber(last.Number)
-	if mainSegment == nil || mainSegment.Init.Epoch != last.Init.Epoch || w.Ended && last.Init.Epoch != s.epoch {
+	isInMain := mainSegment != nil && mainSegment.Init.Epoch == last.Init.Epoch
+	endedInEarlierEpoch := w.Ended && last.Init.Epoch != s.epoch
+	if !isInMain || endedInEarlierEpoch {
 		return true
 	}
 	// The lag is the main rendition's media from that segment on, minus what the alternate has of

@@ -147,7 +147,10 @@ func (b *Backlog) Read(index uint64) (BacklogEntry, bool) {
 		return *b.entry(index), true
 	}
 	from := b.Now() - b.Delay - backlogPreroll
-	return b.entries[sort.Search(len(b.entries)-1, func(i int) bool { return b.entries[i].At >= from })], true
+	// If all entries are older than from, the search returns its limit, which is the newest entry.
+	newest := len(b.entries) - 1
+	firstDue := sort.Search(newest, func(i int) bool { return b.entries[i].At >= from })
+	return b.entries[firstDue], true
 }
 
 // add numbers and appends an entry. It then frees the oldest bytes beyond maxBytes, and removes the
@@ -182,6 +185,7 @@ func (b *Backlog) add(e BacklogEntry) {
 			b.freeOldest()
 		}
 		if c := b.entries[0].Chunk; c != nil {
+			// The backlog now starts in c's segment, so the mark of the segment before it can go.
 			delete(b.unrecorded, c.Segment-1)
 		}
 		b.entries[0] = BacklogEntry{}
@@ -294,6 +298,7 @@ func (s *Stream) Replay(e *BacklogEntry) error {
 		return target.begin(e.Init)
 	case e.Chunk != nil:
 		return target.append(e.Chunk)
+	// An entry without any content means that the alternate was dropped.
 	case target != s:
 		target.drop()
 	}

@@ -2,6 +2,7 @@ package live
 
 import (
 	"cmp"
+	"math"
 	"slices"
 	"sort"
 	"time"
@@ -62,6 +63,7 @@ func (b *breakState) recordArrival(now time.Time) {
 // ingest node pads the end of the run with a short burst of chunks. Those chunks do not come from
 // the encoder, so silence ignores them.
 func (b *breakState) silence(now time.Time) time.Duration {
+	// Less than half a second of arrivals since the last gap is taken to be that burst.
 	if b.lastChunkAt.Sub(b.resumedAt) < time.Second/2 {
 		return now.Sub(b.stalledAt)
 	}
@@ -192,7 +194,7 @@ func (b *Breaks) raiseFillerCount(first, total uint64) {
 	b.fillerCounts = append(b.fillerCounts[max(0, n+1-maxBreaks):n:n], fillerCount{first, total})
 }
 
-func (b *Breaks) totalFillers() uint64 { return b.fillersBefore(^uint64(0)) }
+func (b *Breaks) totalFillers() uint64 { return b.fillersBefore(math.MaxUint64) }
 
 // fillersBefore returns the number of fillers in the stream before a segment.
 func (b *Breaks) fillersBefore(number uint64) uint64 {
@@ -225,7 +227,8 @@ func (b *Breaks) Version() [3]uint64 {
 // FinishLastGroup returns w with its last group finished, if a break has ended that group.
 func (b *Breaks) FinishLastGroup(w *Window) *Window {
 	last := w.Last()
-	if !last.Complete || last.Number+1 != b.finalBelow && b.FillersAfter(last.Number) == 0 {
+	precedesBreak := last.Number+1 == b.finalBelow || b.FillersAfter(last.Number) > 0
+	if !last.Complete || !precedesBreak {
 		return w
 	}
 	view := *w

@@ -120,7 +120,8 @@ func cutSEINumber(b []byte) (n int64, rest []byte) {
 func appendField1(pairs, ccData []byte) []byte {
 	const validField1 = 0b100
 	for count, b := ccData[0]&0x1f, ccData[2:]; count > 0 && len(b) >= 3; count, b = count-1, b[3:] {
-		if b[0]&0b111 == validField1 && (b[1]|b[2])&0x7f != 0 {
+		isPadding := (b[1]|b[2])&0x7f == 0 // both bytes are zero, apart from their parity bits
+		if b[0]&0b111 == validField1 && !isPadding {
 			pairs = append(pairs, b[1], b[2])
 		}
 	}
@@ -155,6 +156,7 @@ func (s *Stream) TakeCaptionFrames() (ready []CaptionFrame) {
 	defer s.mu.Unlock()
 	cc := &s.captions
 	slices.SortStableFunc(cc.frames, func(a, b CaptionFrame) int { return cmp.Compare(a.PTS, b.PTS) })
+	// A frame is never presented before it is decoded, so no future frame has a PTS below lastDTS.
 	for len(cc.frames) > 0 && cc.frames[0].PTS <= cc.lastDTS {
 		ready, cc.frames = append(ready, cc.frames[0]), cc.frames[1:]
 	}

@@ -44,7 +44,7 @@ func (s *Stream) Fill(id media.RenditionID, epoch media.Epoch, segment uint64, p
 // fill implements Stream.Fill. Segments and parts are immutable, so it replaces them with copies.
 func (r *rendition) fill(epoch media.Epoch, segment uint64, partNumber uint32, chunks []*media.Chunk) error {
 	i := slices.IndexFunc(r.retained, func(s *media.Segment) bool { return s.Number == segment })
-	old := r.segment
+	old := r.segment // the open segment, unless the number belongs to a complete one
 	if i >= 0 {
 		old = r.retained[i]
 	}

@@ -63,9 +63,10 @@ func IsExtensible(s *media.Segment, find func(uint64) *media.Segment) bool {
 	next := s
 	for range checkedSegments {
 		previous := find(next.Number - 1)
+		// The duration of s itself is not compared, because s may still be growing.
 		if previous == nil || !previous.Independent || next.Discontinuity ||
 			next != s && (previous.Duration-next.Duration).Abs() > tolerance {
-			return s.Independent
+			return s.Independent // the interval is not fixed, so a group with a keyframe may grow
 		}
 		next = previous
 	}
@@ -201,6 +202,7 @@ func (s *Stream) addToGroup(segment *media.Segment) {
 	case segment.Number < g.End()-1:
 		return
 	}
+	// The segment is the last one of g. Once g is complete, its target duration must cover it.
 	if merged := g.Merge(s.main.retained); merged != nil && g.Count > 1 {
 		const margin = 250 * time.Millisecond // other renditions are slightly longer or shorter
 		g.Target = max(g.Target, (merged.Duration + margin).Round(time.Second))
@@ -220,7 +222,7 @@ func (s *Stream) startGroup(segment *media.Segment) {
 		InitEpoch: init.Epoch, InitIndex: init.Index,
 	}
 	if previous := s.main.segmentByNumber(segment.Number - 1); previous == nil {
-		s.groups = nil
+		s.groups = nil // a playlist must not skip numbers, so the groups before a gap are dropped
 	} else if len(s.groups) > 0 {
 		last := s.groups[len(s.groups)-1]
 		// Players stay several target durations behind, so one late keyframe must not raise the

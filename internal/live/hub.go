@@ -15,7 +15,7 @@ type Hub struct {
 	// windowLimit is the time.Duration that LimitWindows has set, or 0. The streams read it through
 	// a pointer.
 	windowLimit atomic.Int64
-	captioned   sync.Map // languages by stream ID; see ExpectClosedCaptions
+	captioned   sync.Map // by stream ID, the language of the closed captions that it is known to have
 
 	mu      sync.RWMutex
 	streams map[media.LiveID]*Stream

@@ -125,6 +125,7 @@ func (r *Reader) push(e Event, at time.Time) bool {
 	if r.err != nil {
 		return false
 	}
+	// The queue may hold as many bytes as the largest window: floorBytesFactor times Config.Bytes.
 	full := len(r.queue) >= maxReaderEvents || r.queuedBytes/floorBytesFactor > r.stream.cfg.Bytes
 	if full || len(r.queue) > 0 && at.Sub(r.queue[0].At) > readerStallTimeout {
 		r.failLocked(ErrReaderStalled)

@@ -26,9 +26,9 @@ type rendition struct {
 	firstListed     uint64           // number of the first listed segment; never decreases
 	listFrom        uint64           // segments below this number must not be listed; 0 if none
 	window          *Window
-	skipped         *Window // see Stream.Skipped
+	skipped         *Window // the segments kept for the recorder when the stream last skipped numbers
 
-	recordable time.Duration // see Window.Recordable
+	recordable time.Duration // total duration of the complete segments so far that may be recorded
 
 	measureFrom uint64 // the first segment that the usage method includes in its bit rate
 
@@ -69,7 +69,8 @@ func (r *rendition) add(c *media.Chunk, newPart bool) {
 		return
 	}
 	hasTrack := r.init.Carries(r.id, c.Track)
-	if r.id != media.Main && r.video() == nil {
+	isAudioOnly := r.id != media.Main && r.video() == nil
+	if isAudioOnly {
 		if hasTrack {
 			r.addAudio(c)
 		}
@@ -321,6 +322,7 @@ func (r *rendition) dropBefore(first uint64) {
 	}
 	if n > 0 {
 		// Copy, because windows share the old array and it would keep the dropped segments alive.
+		// The spare capacity is for the next few segments.
 		r.retained = append(make([]*media.Segment, 0, len(r.retained)+8), r.retained[n:]...)
 	}
 }

@@ -16,7 +16,11 @@ func (o *frameOrder) observe(init *media.Init, c *media.Chunk) {
 		return
 	}
 	for s := range c.Samples() {
-		o.reordered = o.init == init && (o.reordered || s.PTS < o.lastPTS)
+		if o.init != init {
+			o.reordered = false
+		} else if s.PTS < o.lastPTS {
+			o.reordered = true
+		}
 		o.init, o.lastPTS = init, s.PTS
 	}
 }

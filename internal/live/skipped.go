@@ -7,7 +7,8 @@ import (
 )
 
 // skipSegments drops all segments, because the stream continues at a higher number and a playlist
-// must not skip numbers. The segments that Retain protects remain available from Skipped.
+// must not skip numbers. The segments that a consumer such as the recorder has pinned with Retain
+// remain available from Skipped, but without the media of those that must not be recorded.
 func (s *Stream) skipSegments() {
 	first := s.firstPinned()
 	for _, r := range s.renditions {
@@ -51,7 +52,7 @@ func (s *Stream) releaseSkipped() {
 	}
 }
 
-// firstPinned returns the lowest segment number that Retain protects.
+// firstPinned returns the lowest segment number that Retain protects, or math.MaxUint64 if none.
 func (s *Stream) firstPinned() uint64 {
 	first := uint64(math.MaxUint64)
 	for _, from := range s.root().pins {

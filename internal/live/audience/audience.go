@@ -102,12 +102,14 @@ func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 
 	key := a.key(heartbeat)
 	v := a.viewers.find(key)
-	admitted := a.limiter.admit(heartbeat.From, v == nil, a.cfg.MaxPerAddress, a.cfg.MaxViewers)
-	if !admitted || v == nil && a.viewers.len() >= a.cfg.MaxViewers {
+	isUnknown := v == nil
+	maxAddresses := a.cfg.MaxViewers // at most one address per viewer needs to be tracked
+	admitted := a.limiter.admit(heartbeat.From, isUnknown, a.cfg.MaxPerAddress, maxAddresses)
+	if !admitted || isUnknown && a.viewers.len() >= a.cfg.MaxViewers {
 		a.refused.Inc()
 		return false
 	}
-	if v == nil {
+	if isUnknown {
 		a.viewers.add(&viewer{
 			key:           key,
 			video:         heartbeat.Video,

@@ -10,9 +10,10 @@ const (
 	// HeartbeatInterval is the interval between a player's heartbeats. The REST API's configuration
 	// announces it as views.videos.watchingInterval, and it matches PeerTube's default.
 	HeartbeatInterval = 5 * time.Second
-	// viewerTTL is how long a viewer counts after a heartbeat. PeerTube's player can lose one
-	// heartbeat, and Shoal's, which reports half as often, can be a second late. A longer time would
-	// inflate the listener hours of players that leave without notice.
+	// viewerTTL is how long a viewer counts after a heartbeat. It covers two intervals, so that
+	// PeerTube's player may lose one heartbeat. Shoal's player sends only one heartbeat per two
+	// intervals, and the extra second lets that one be late. A longer time would inflate the
+	// listener hours of players that leave without notice.
 	viewerTTL = 2*HeartbeatInterval + time.Second
 	// minWatchTime is the watch time that counts as a view, PeerTube's default for
 	// views.videos.count_view_after. A shorter video counts as viewed once more than half of it has

@@ -33,6 +33,7 @@ func (a *Audience) Run(ctx context.Context, store ViewStore, log *slog.Logger) e
 		if len(views) == 0 {
 			continue
 		}
+		// The last write happens after ctx has ended, so it must not inherit the cancellation.
 		writeCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), flushTimeout)
 		if err := store.AddViews(writeCtx, views); err != nil {
 			log.Warn("failed to save view counts; retrying", "videos", len(views), "error", err)

@@ -40,6 +40,7 @@ func ParseTransport(name string) Transport {
 }
 
 // Delivery returns a video's viewer counts by transport.
+// HLS viewers are not listed. The result also counts the viewers whose playback is freezing.
 func (a *Audience) Delivery(video string, at time.Time) nodes.Delivery {
 	count := func(t Transport) int { return a.CountUsing(video, t, at) }
 	return nodes.Delivery{

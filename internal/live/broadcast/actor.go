@@ -78,7 +78,7 @@ type actor struct {
 	standingIn    bool   // this node holds the broadcast open because its owner is unreachable
 	owner         string // the ID of that unreachable node
 	abandoned     string // the last broadcast that was ended because that node stayed unreachable
-	endedForOwner string // like abandoned, for any reason and any unreachable owner
+	endedForOwner string // the last broadcast that this node ended, for any reason, in place of an unreachable owner
 	uncommitted   bool   // the broadcast is not in the register yet
 	takenOver     bool   // another node took over, so this node must not end the broadcast
 	busy          bool   // a goroutine is settling the claim or reopening the broadcast
@@ -108,7 +108,7 @@ func (a *actor) status() Status {
 		s.Info = stream.Info()
 	}
 	if recording != nil {
-		s.Recording = RecordingStatus{true, recording.Progress()}
+		s.Recording = RecordingStatus{On: true, Progress: recording.Progress()}
 		if holds := a.lives.TalkHolds; holds != nil && holds.InUnknownTalk(a.id) {
 			s.Recording.Err = errUnknownTalk
 		}
@@ -364,8 +364,10 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	switch {
 	// The end is left to the next process, or to the node that has taken over.
 	case a.stopped, a.takenOver:
+	// A rehearsal does not wait for its encoder to reconnect, however the encoder left.
 	case a.settings.RehearsalOf != "":
 		a.scheduleEnd(0, ReasonCleanStop)
+	// Even after a clean stop, the broadcast stays open long enough for its fallback to start.
 	case hasFallback:
 		a.scheduleEnd(max(a.lives.Config.Grace, fallbackGrace), ReasonLost)
 	case departure == CleanStop:

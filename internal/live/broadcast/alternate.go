@@ -30,9 +30,10 @@ var _ AlternateOutput = output{}
 // track that exceeds the budget is withdrawn, and the session continues.
 func (s *Session) Alternate(t *media.Track, u media.Unit) {
 	c, ok := s.cutter.(AlternateCutter)
+	bits := int64(len(u.Payload)) * 8
 	switch {
-	case !ok, s.refusesMedia(), !s.skippingSince.IsZero(): // drop the frame
-	case s.alternateLimiter.allow(int64(len(u.Payload))*8, time.Now()):
+	case !ok, s.refusesMedia(), s.awaitsKeyframe(): // drop the frame
+	case s.alternateLimiter.allow(bits, time.Now()):
 		c.Alternate(t, u)
 		if c.Misaligned(t.ID) {
 			s.actor.vitals.Misaligned(time.Now())

@@ -4,6 +4,7 @@ package broadcast
 func (l *Lives) IngestBitRate() (total int64) {
 	const seconds = 4
 	for _, s := range l.localStatuses() {
+		// There is one sample per second. Add the average of the newest ones to the total.
 		samples := s.Vitals.Samples
 		recent := samples[max(0, len(samples)-seconds):]
 		for _, sample := range recent {

@@ -9,8 +9,8 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// maxUnsynced is how much media may wait for the disk. Up to 13 s is normal (see
-// Progress.Unsynced), which leaves a slow SD card 7 s for a sync.
+// maxUnsynced is how much media may wait for the disk. Up to 13 s is normal (10 s between two
+// syncs, one segment and one poll), which leaves a slow SD card 7 s for a sync.
 const maxUnsynced = 20 * time.Second
 
 var (
@@ -37,7 +37,8 @@ func (l *Lives) RecordingCheck() health.Check {
 func (l *Lives) observeRecordings(context.Context) ([]health.Result, error) {
 	var results []health.Result
 	for _, s := range l.Local() {
-		isForReplay := s.Record && s.Keep == 0 // otherwise it is recorded for rewind at most
+		// Keep is 0 if the whole recording is kept. Otherwise it only serves rewind (DVR).
+		isForReplay := s.Record && s.Keep == 0
 		if isForReplay && s.RehearsalOf == "" {
 			results = append(results, recordingResult(&s))
 		}

@@ -31,7 +31,8 @@ func (a *actor) rolloverPolicy(ctx context.Context, session string, length time.
 	return a.lives.Rollovers.Policy(ctx, a.id)
 }
 
-// splitPoint returns the first complete segment in memory at which the cut can be made.
+// splitPoint returns the first complete segment in memory at which the cut can be made. due is
+// false if there is none, or if the recording, whose progress is p, is still empty or is failing.
 func (c *Cut) splitPoint(w *live.Window, p Progress) (segment uint64, due bool) {
 	candidates := w.Retained()
 	var buffered time.Duration

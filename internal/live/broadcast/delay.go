@@ -76,7 +76,10 @@ func (l *Lives) EndDelayed() bool {
 // CommitDelayedEnd commits the end of a stream's broadcast without waiting for its delayed viewers.
 // It also commits an end that waits for quorum, if the register has that broadcast as open.
 func (l *Lives) CommitDelayedEnd(ctx context.Context, id media.LiveID) error {
-	isDue := func(e journalEntry) bool { return e.Opened || !e.Outcome.notBefore.IsZero() }
+	isDue := func(e journalEntry) bool {
+		hasSafetyDelay := !e.Outcome.notBefore.IsZero()
+		return e.Opened || hasSafetyDelay
+	}
 	if !slices.ContainsFunc(l.journal.listEnded(id), isDue) {
 		return nil
 	}
@@ -104,6 +107,7 @@ func (l *Lives) takeOverEarly(ctx context.Context, id media.LiveID) error {
 	if !isResponsible(c, owner) {
 		return nil
 	}
+	// After an error the list is empty, so nothing is taken over and the error is returned below.
 	open, err := l.cachedOpen(ctx, c)
 	if i := slices.IndexFunc(open, func(o OpenBroadcast) bool { return o.Live.ID == id }); i >= 0 {
 		if a, ok := l.ensureActor(&open[i].Live); ok {

@@ -120,8 +120,10 @@ type Outcome struct {
 	// Epoch is the last epoch of the broadcast. The journal stores it separately.
 	Epoch media.Epoch `json:"-"`
 
-	notBefore  time.Time // when delayed viewers have reached the end; zero without a safety delay
-	unfinished Recording // is still waiting for its disk, and will replace Recorded and Error; usually nil
+	notBefore time.Time // when delayed viewers have reached the end; zero without a safety delay
+	// unfinished is set only if the recording is still waiting for its disk. Once it finishes, its
+	// result replaces Recorded and Error.
+	unfinished Recording
 }
 
 // Recorder records broadcasts. It must be safe for concurrent use.
@@ -152,7 +154,7 @@ type Progress struct {
 	Bytes    int64
 	Duration time.Duration
 	Gaps     int  // how often a rendition has continued after missing segments
-	Fallback bool `json:",omitempty"` // as in Recorded
+	Fallback bool `json:",omitempty"` // some of the media is the fallback's
 	// Unrecorded is the duration of the media that was left out, because it must not be recorded.
 	Unrecorded time.Duration `json:",omitempty"`
 	// Received is the media time that the stream has received for this recording, and Synced is how

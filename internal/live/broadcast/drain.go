@@ -22,7 +22,7 @@ const (
 	handOverTimeout = 2 * time.Second
 )
 
-// drain is like evict, but first takes all media that has reached this machine.
+// drain disconnects the source, as evict does, but first takes all media that has reached this machine.
 //
 // A busy node can be seconds behind its source. That backlog is spread over the queues of the
 // kernel, of libraries and of child processes, so drain recognizes it by its pace: the source stays
@@ -44,6 +44,7 @@ func (s *Session) awaitBacklog(ctx context.Context) {
 		s.wait(ctx, paceStep)
 		waited += min(max(time.Since(start), paceStep), maxPaceStep)
 	}
+	// First wait for the next frame. If none comes within quietTimeout, there is no backlog.
 	before := s.receivedNanos.Load()
 	for s.receivedNanos.Load() == before {
 		if waited >= quietTimeout {
@@ -51,6 +52,7 @@ func (s *Session) awaitBacklog(ctx context.Context) {
 		}
 		sleep()
 	}
+	// Then compare the media time received with the time waited, until the source slows down.
 	for waited < backlogTimeout {
 		start := waited
 		for range paceSteps {

@@ -11,7 +11,7 @@ import (
 // frames are flagged as unrecorded, and the cut before it is postponed. A source that returns
 // therefore continues the same recording, which holds none of the fallback on any node.
 
-// maxDropout allows for a router or a laptop to restart.
+// maxDropout is how long the source is expected back. It allows for a router or a laptop to restart.
 const maxDropout = 2 * time.Minute
 
 // startsDropout reports whether a new session is a fallback that interrupts a live show.
@@ -41,7 +41,7 @@ func (a *actor) endDropoutIfDue(ctx context.Context, s *Session, session string)
 	defer a.unlockTransition()
 	a.mu.Lock()
 	isPlaying := a.session == s && !a.stopped && !a.takenOver
-	isClaimCommitted := a.epoch.P == 0
+	isClaimCommitted := a.epoch.P == 0 // P is nonzero only for a provisional claim
 	a.mu.Unlock()
 	if !isPlaying || a.isPaused() {
 		return nil

@@ -121,7 +121,8 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 	retention := endedRetention
 	// If the encoder was rejected before it sent any media, keep the actor longer, so that the
 	// owner can still see the reason.
-	if a.vitals.RejectionText() != "" && a.neverStarted(&Outcome{}) {
+	noRecording := &Outcome{} // decide from the stream alone
+	if a.vitals.RejectionText() != "" && a.neverStarted(noRecording) {
 		retention = rejectionRetention
 	}
 	a.mu.Lock()
@@ -195,6 +196,8 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 			return nil
 		}
 		a.lives.Log.Warn("failed to commit end of broadcast; retrying", "live", a.liveName(), "error", err)
+		// If only ctx was canceled, by a waiting encoder, the next round moves the end to the
+		// journal.
 		if backoff.Wait(ctx) != nil && nodeCtx.Err() != nil {
 			return err
 		}

@@ -36,7 +36,7 @@ func (l *Lives) IsLocal(id media.LiveID) bool {
 	return a != nil && a.isOpen()
 }
 
-// LocalStreams lists the streams for which IsLocal is true, except rehearsals.
+// LocalStreams lists the streams for which IsLocal is true, except rehearsals and languages.
 func (l *Lives) LocalStreams() (ids []media.LiveID) {
 	for _, a := range l.openActors() {
 		a.mu.Lock()
@@ -131,6 +131,7 @@ func (a *actor) claimForFallback(ctx context.Context, c Cluster) (media.Epoch, m
 	switch {
 	case errors.Is(err, errOwnerAlive), errors.Is(err, ErrSuperseded):
 		err = ErrFallbackNotNeeded
+	// Without quorum, claim provisionally, unless the stream belongs to another node.
 	case isQuorumError(err) && ctx.Err() == nil && a.lives.Provisional && (!standingIn || owner == ""):
 		return c.Provisional(ctx, a.id)
 	}

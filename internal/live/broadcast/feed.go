@@ -98,6 +98,8 @@ func (f *Feed) Split(canStart bool) (bool, error) {
 	if since.IsZero() {
 		return current.isSwitchDue(canStart, now), nil
 	}
+	// The session is dropping media until a keyframe. A new run begins at that keyframe, or at any
+	// frame once the wait has lasted too long.
 	f.stopsSkipping = canStart || now.Sub(since) > keyframeWait
 	return f.stopsSkipping, nil
 }
@@ -123,7 +125,7 @@ func (f *Feed) openNext(current *Session) error {
 	switch {
 	case err == nil:
 		f.next = next
-	case errors.Is(err, errWithdrawn):
+	case errors.Is(err, errWithdrawn): // the move is no longer wanted, so the feed stays
 	case errors.Is(err, ErrKeyInUse), errors.Is(err, ErrStopping), errors.Is(err, errDraining):
 		return err
 	case !f.rehearsing: // a paused broadcast must not stay on the air
@@ -198,6 +200,7 @@ func (f *Feed) shouldMove(current *Session) (bool, error) {
 // must not start the next broadcast.
 func (f *Feed) endedDuringBreak() bool {
 	s, _ := f.lives.Get(f.stream)
+	// Remember the pause in f.onBreak, because an ended broadcast no longer reports it.
 	f.onBreak = f.onBreak || s.State.IsOpen() && f.lives.isPaused(f.stream, s.Session)
 	return f.onBreak && !s.State.IsOpen()
 }

@@ -135,7 +135,9 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 		return "", err
 	}
 	if conflict {
-		return "", nil // the broadcast must stay out of the register; see Register.ReplayConflicts
+		// The broadcast would get replay settings that it was not made with, so it stays out of the
+		// register. Its recording becomes a private video, or is deleted if it was not to be saved.
+		return "", nil
 	}
 	settings := entry.Live
 	opened, err := l.Register.Begin(ctx, &settings, entry.Session, entry.Start)
@@ -152,9 +154,10 @@ func (l *Lives) openAndEnd(ctx context.Context, entry *journalEntry) (mergeTarge
 		return "", nil
 	case err != nil:
 		return "", err
+	// Another broadcast of the stream is open, so this one is merged into it.
 	case opened.Session != entry.Session:
 		return opened.Session, nil
-	case opened.Ended:
+	case opened.Ended: // an earlier attempt has already committed the end
 		return "", nil
 	}
 	return "", l.Register.End(ctx, entry.Session, entry.Outcome)

@@ -6,11 +6,13 @@ import (
 	"shoal/internal/sys/damage"
 )
 
-// CommitPendingEnds calls end with those of the open sessions that carried media and whose end waits
-// in the journal in the given Options.Folder. It can be called again after an error or a crash.
+// CommitPendingEnds commits the ends of broadcasts that wait in the journal in folder. open lists
+// the UUIDs of the sessions that are still open in the catalog. Those that have ended according to
+// the journal, and carried media, are passed to end. It can be repeated after an error or a crash.
 //
-// Their entries first move to a file that 0.3.0 does not read. After a rollback, that release would
-// otherwise end the sessions again, and delete each recording that has no replay yet.
+// Their entries first move to a second journal file, with the suffix ".ending", which Shoal 0.3.0
+// does not read. After a rollback, that release would otherwise end the sessions again, and delete
+// each recording that has no replay yet.
 func CommitPendingEnds(folder string, open []string, end func(sessions []string) error) error {
 	j, moved := newJournal(folder), newJournal(folder)
 	moved.path += ".ending"

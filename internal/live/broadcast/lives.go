@@ -285,6 +285,8 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		if changed {
 			continue // the broadcast may have been ended or paused, so look up the key again
 		}
+		// This source replaces the current one if the stream's setting or the request says so. The
+		// request counts only for a new connection, not for a move to or from the rehearsal.
 		winsBySetting := settings.NewestWins && !r.Yield
 		winsByRequest := r.Replace && r.previous == nil
 		settings.NewestWins = winsBySetting || winsByRequest
@@ -367,6 +369,7 @@ func (l *Lives) end(ctx context.Context, id media.LiveID, reason EndReason) erro
 				return RemoteNodeError{node}
 			}
 		}
+		// The stream was taken over, but no other node runs it now, so nothing is left to end.
 		if errors.Is(err, ErrSuperseded) {
 			return nil
 		}

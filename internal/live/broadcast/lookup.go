@@ -206,8 +206,10 @@ func (l *Lives) remoteStatus(c Cluster, open *OpenBroadcast, owner Owner) Status
 	}
 	if stream, ok := l.Hub.Stream(open.Live.ID); ok {
 		s.Info = stream.Info()
-		if u := s.Info.Updated; !u.IsZero() && time.Since(u) > staleAfter {
-			s.State, s.Since = Interrupted, u
+		lastChunkAt := s.Info.Updated
+		receivesMedia := !lastChunkAt.IsZero()
+		if receivesMedia && time.Since(lastChunkAt) > staleAfter {
+			s.State, s.Since = Interrupted, lastChunkAt
 		}
 	}
 	if p, ok := l.Delays.Playout(s.ID); ok {
@@ -276,6 +278,7 @@ func (l *Lives) Feeding(id media.LiveID) (silence time.Duration, ok bool) {
 		return 0, false
 	}
 	if s.request.Fallback {
+		// Report a long silence, so that an encoder on another node replaces the fallback at once.
 		return fallbackSilence, true
 	}
 	return s.silence(), true

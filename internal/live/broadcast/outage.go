@@ -18,8 +18,8 @@ func (a *actor) awaitsVenue() bool {
 }
 
 // outageRemaining returns how long this node must still leave the stream to its unreachable owner.
-// A claim would disconnect the owner's encoder when the line returns. One more grace period follows,
-// in which a fallback can start. The caller must hold a.mu.
+// A claim would disconnect the owner's encoder when its uplink returns. The last of the outageGraces
+// periods is left out, so that a fallback can start in it. The caller must hold a.mu.
 func (a *actor) outageRemaining() time.Duration {
 	if !a.awaitsVenue() {
 		return 0

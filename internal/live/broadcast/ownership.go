@@ -177,7 +177,9 @@ func (a *actor) isClaimOutdated(ctx context.Context, c Cluster) bool {
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return current.Epoch.N > a.epoch.N || a.owner != "" && current.Node == ""
+	wasClaimedAgain := current.Epoch.N > a.epoch.N
+	wasReleased := a.owner != "" && current.Node == ""
+	return wasClaimedAgain || wasReleased
 }
 
 // errOwnerAlive means that the stream's owner or an encoder is still active, so this node must not

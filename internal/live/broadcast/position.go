@@ -28,7 +28,7 @@ func (l *Lives) Position(ctx context.Context, id media.LiveID) (Position, error)
 	if stream, ok := l.Hub.Stream(id); ok {
 		window = stream.Window(media.Main)
 	}
-	if window == nil { // as after a restart
+	if window == nil { // this node has no media of the stream in memory, as after a restart
 		next, err := l.NextSegment(ctx, id)
 		return Position{Session: status.Session, Current: next, Next: next}, err
 	}

@@ -30,7 +30,8 @@ func (s *Session) presenterHasStopped(reason DisconnectReason) bool {
 	return reason == CleanStop
 }
 
-// isHandingOver implements Status.HandsOver. The caller must hold a.mu.
+// isHandingOver reports whether a presenter has just pressed Stop and the fallback is about to
+// follow. The caller must hold a.mu.
 func (a *actor) isHandingOver() bool {
 	return a.state == Interrupted && !a.sourceLost && a.lastPresenter.HasStopped && time.Since(a.lastPresenter.At) < fallbackStartTimeout
 }

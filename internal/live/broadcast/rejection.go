@@ -35,7 +35,9 @@ func (a *actor) reportRefusal(err error) {
 
 // neverStarted reports whether the stream is known not to have carried any media.
 func (a *actor) neverStarted(o *Outcome) bool {
-	if o.Error != "" || o.Recorded != nil && o.Recorded.Duration+o.Recorded.Lost > 0 {
+	isRecordingUnknown := o.Error != "" // it could not be finished, so it may hold media
+	recorderGotMedia := o.Recorded != nil && o.Recorded.Duration+o.Recorded.Lost > 0
+	if isRecordingUnknown || recorderGotMedia {
 		return false
 	}
 	a.mu.Lock()

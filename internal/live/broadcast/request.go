@@ -75,7 +75,8 @@ type Request struct {
 	previous *Session // set when a Feed moves: the encoder's session before the move
 }
 
-// isFiller reports whether the source's media is marked as media.ReasonFallback.
+// isFiller reports whether the source is a fallback that only fills in for a missing encoder,
+// rather than playing a scheduled show. Its media is marked as media.ReasonFallback.
 func (r *Request) isFiller() bool { return r.Fallback && !r.Show }
 
 // Reasons for rejecting a Request. Their text is safe to show to the sender.

@@ -88,7 +88,9 @@ func (a *actor) beginRestart(records absence.Records) *restart {
 	if settings.leavesNoRecord() || isOutdated || !isKnown && ranElsewhere {
 		return nil
 	}
-	if !isKnown { // as after an upgrade from 0.6.0
+	// Without a record, as after an upgrade from 0.6.0, assume that the source was sending until the
+	// last write to the recording, or else until now.
+	if !isKnown {
 		record = absence.Record{At: a.lives.Restarts.Now(), Source: absence.Sending, Epoch: epoch.N}
 		if at := a.lives.Restarts.LastRecorded(session); !at.IsZero() {
 			record.At = absence.Moment{Wall: at}

@@ -116,6 +116,7 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	if recording == nil {
 		return nil
 	}
+	// pending is set if an earlier call has split the recording, but failed to commit the rollover.
 	pending, _ := recording.(*splitRecording)
 	var policy RolloverPolicy
 	if pending == nil {
@@ -124,7 +125,8 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if policy == (RolloverPolicy{}) {
+		neverRollsOver := policy == RolloverPolicy{}
+		if neverRollsOver {
 			return nil
 		}
 		if _, due := splitPoint(stream, recording.Progress(), policy); !due {
@@ -162,7 +164,7 @@ func (a *actor) canRollOver(recording Recording) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	isRunning := a.recording == recording && a.state == Running && !a.stopped && !a.takenOver
-	isClaimCommitted := a.epoch.P == 0
+	isClaimCommitted := a.epoch.P == 0 // P is nonzero only for a provisional claim
 	canCommit := isClaimCommitted || a.lives.acceptsWithoutQuorum(&a.settings)
 	inDropout := a.session != nil && a.session.inDropout.Load()
 	return isRunning && canCommit && !a.uncommitted && !inDropout
@@ -292,6 +294,7 @@ func (a *actor) adoptRollover(ctx context.Context) {
 	if !isPending {
 		return
 	}
+	// After an error the list is empty, and the error is logged below.
 	open, err := a.lives.Register.ListOpen(ctx)
 	for i := range open {
 		if r := a.uncommittedRollover(&open[i]); r != nil {
@@ -319,6 +322,8 @@ func (l *Lives) switchRecording(
 		r, err = l.Recorder.Record(ctx, stream, &open.Live, open.Session, from)
 		return r, from, err
 	}
+	// The previous recording is finished even if the next one fails to start. That error is
+	// returned at the end.
 	r, err = l.Recorder.Record(ctx, stream, &open.Live, open.Session, open.Segment)
 	ctx, cancel := context.WithTimeout(ctx, minTakeoverWait)
 	defer cancel()

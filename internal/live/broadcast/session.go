@@ -57,8 +57,8 @@ type Session struct {
 	key              string
 	keyCheckedIndex  uint64 // the state index at which key was last valid; owned by the watcher
 	presenter        string // the presenter who logged in with key, if any
-	program          string // see Lives.SetProgram; guarded by the actor's mutex
-	planned          bool   // see Lives.SetProgram; guarded by the actor's mutex
+	program          string // the program that the fallback is playing; guarded by the actor's mutex
+	planned          bool   // the fallback is playing as scheduled; guarded by the actor's mutex
 	delivered        mediaTally
 	bitRateLimiter   windowLimiter
 	alternateLimiter windowLimiter // limits the total bit rate of the alternate video tracks
@@ -69,7 +69,7 @@ type Session struct {
 	claimedAt        time.Time     // when the claim began
 	closed           bool          // Close has been called
 	begun            bool          // Begin has been called
-	resumed          bool          // see Resumed
+	resumed          bool          // the broadcast was already open, and the stream has carried media
 	flushing         bool          // Flush is running
 	paused           bool          // the encoder has moved to the rehearsal for a break
 	run              media.Begin   // the current run
@@ -85,7 +85,7 @@ type Session struct {
 	draining       atomic.Bool  // a user has ended the broadcast; see drain
 	openedAt       time.Time
 	disconnectOnce *sync.Once
-	done           chan struct{} // see Done
+	done           chan struct{} // closed when the server ends the session
 	ended          chan struct{} // closed when the session has ended
 
 	writeMu sync.Mutex // held while the session adds to the stream
@@ -134,7 +134,7 @@ func (s *Session) Begin(b media.Begin) error {
 	s.actor.lives.Log.Info("media started", "live", s.Name(), "epoch", s.epoch.String(), "reason", b.Reason, "tracks", len(b.Tracks))
 	s.actor.vitals.Begin(b, time.Now())
 	s.run = b
-	if !s.skippingSince.IsZero() {
+	if s.awaitsKeyframe() {
 		return nil
 	}
 	pending := s.pendingSwitch.Load()
@@ -170,7 +170,7 @@ func (s *Session) Unit(u media.Unit) error {
 	if isMetered && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, now) {
 		return fmt.Errorf("more than %d bits in %v: %w", s.bitRateLimiter.limit, bitRateWindow, ErrBitRate)
 	}
-	if !s.skippingSince.IsZero() {
+	if s.awaitsKeyframe() {
 		return nil
 	}
 	u.Unrecorded = s.isUnrecorded(now) || s.inDropout.Load()
@@ -179,6 +179,9 @@ func (s *Session) Unit(u media.Unit) error {
 	}
 	return nil
 }
+
+// awaitsKeyframe reports whether the session is dropping its media until the next keyframe.
+func (s *Session) awaitsKeyframe() bool { return !s.skippingSince.IsZero() }
 
 // Close flushes the cutter and ends the session. Later calls do nothing.
 func (s *Session) Close(d DisconnectReason) {

@@ -36,7 +36,7 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	}
 	l.mu.Unlock()
 	if shadow == nil {
-		return
+		return // the node is shutting down
 	}
 	if isNew && l.Shadows != nil {
 		l.Shadows.Hold(open.Live.ID)
@@ -85,17 +85,17 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 // backfill fetches, in the background, what the owner has recorded and this node has missed.
 // Otherwise rewinding would stop at the gap, and the media would be lost with the owner.
 func (l *Lives) backfill(shadow *shadowState, session, owner string, gaps int) {
-	backfiller, ok := l.Recorder.(Backfiller)
+	backfiller, canBackfill := l.Recorder.(Backfiller)
 	l.mu.Lock()
 	isIncomplete := !shadow.backfilled || gaps > shadow.filledGaps
 	isDue := !shadow.backfilling && time.Since(shadow.lastAttempt) >= retryInterval
-	ok = ok && isIncomplete && isDue
-	if ok {
+	shouldFetch := canBackfill && isIncomplete && isDue
+	if shouldFetch {
 		shadow.backfilling, shadow.lastAttempt = true, time.Now()
 	}
 	from := shadow.firstSegment
 	l.mu.Unlock()
-	if !ok {
+	if !shouldFetch {
 		return
 	}
 	l.goBackground(func(ctx context.Context) {
@@ -106,6 +106,7 @@ func (l *Lives) backfill(shadow *shadowState, session, owner string, gaps int) {
 		l.mu.Lock()
 		defer l.mu.Unlock()
 		shadow.backfilling = false
+		// Ignore the result if a different recording has started during the fetch.
 		if shadow.session == session && shadow.firstSegment == from {
 			shadow.backfilled, shadow.filledGaps = err == nil, gaps
 		}

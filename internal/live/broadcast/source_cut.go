@@ -39,7 +39,7 @@ type cutPoint struct {
 // and then releases a.transition.
 func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 	done := make(chan struct{})
-	isClaimCommitted := s.epoch.P == 0
+	isClaimCommitted := s.epoch.P == 0 // P is nonzero only for a provisional claim
 	canCommit := isClaimCommitted || a.acceptsWithoutQuorum()
 	ctx = context.WithoutCancel(ctx)
 	cuts := a.lives.Rollovers
@@ -97,6 +97,8 @@ func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (
 	a.mu.Lock()
 	r, settings, session, uncommitted := a.recording, a.settings, a.broadcastUUID, a.uncommitted
 	a.mu.Unlock()
+	// No cut is made for a broadcast that is not in the register yet, or for a recording that only
+	// serves rewind (Keep > 0) and so has no replay.
 	if r == nil || uncommitted || settings.Keep > 0 {
 		return nil, nil
 	}

@@ -62,6 +62,8 @@ func (l *Lives) runSourceLog(context.Context) {
 		case <-l.sourceLog.changed:
 		case <-refresh:
 		}
+		// Read the records before checking for a stop. If the check then finds none, they were read
+		// before the node began to disconnect its sources.
 		records := l.sourceRecords()
 		if l.isStopping() {
 			save(l.sourceLog.final)

@@ -80,6 +80,7 @@ func (a *actor) deferTakeover(ctx context.Context, settings *Live) error {
 		return err
 	}
 	if a.lives.responsibleNode(ctx, a.id) != "" {
+		// Another node runs the broadcast. With ErrDeferred as abortErr, no claim is made.
 		_, _, err := a.claimFromEncoders(ctx, a.lives.cluster(), settings, ErrDeferred)
 		return cmp.Or(err, ErrDeferred)
 	}

@@ -41,6 +41,8 @@ func (s *Session) initTalkFlag(ctx context.Context, settings *Live) {
 		return
 	}
 	s.actor.mu.Lock()
+	// If the last segment came from a session on this node, this node set its flag itself and has
+	// nothing to inherit.
 	isOwnDecision := w.Last().Init.Epoch == s.actor.decidedEpoch
 	s.actor.mu.Unlock()
 	if isOwnDecision || !w.Last().Unrecorded || s.actor.isDropout(ctx, w.Last()) {

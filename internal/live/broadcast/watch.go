@@ -53,7 +53,7 @@ func (l *Lives) Run(ctx context.Context) error {
 // confirmIfUnsettled commits what a single node could not write when its encoder connected.
 func (a *actor) confirmIfUnsettled() {
 	a.mu.Lock()
-	isProvisional := a.epoch.P > 0
+	isProvisional := a.epoch.P > 0 // P is nonzero only for a claim made without quorum or disk
 	isUnsettled := isProvisional || a.uncommitted
 	a.mu.Unlock()
 	if isUnsettled && a.trySetBusy() {
@@ -153,6 +153,7 @@ func (a *actor) checkClaim(ctx context.Context, c Cluster) {
 // false if a change to the replicated state did.
 func (w *watcher) checkAll(ctx context.Context, c Cluster, actors []*actor, timerFired bool) error {
 	var broadcasts []OpenBroadcast
+	// Skip the read if the state has not changed since it last showed no open broadcast.
 	if w.emptyIndex == 0 || w.emptyIndex != w.index {
 		var err error
 		if broadcasts, err = w.Register.ListOpen(ctx); err != nil {
@@ -230,6 +231,8 @@ func (w *watcher) updateResponsibility(open *OpenBroadcast, owner Owner, c Clust
 	switch {
 	case a != nil && a.isStandingIn() && !responsibleHere:
 		a.relinquish("ingest node is back or another node has taken over")
+	// Nothing to take over: another node is responsible, the broadcast is already open here, or
+	// this node can still play delayed media.
 	case !responsibleHere, a != nil && a.isOpen(), w.hasReserve(open.Live.ID):
 	default:
 		if a, ok := w.ensureActor(&open.Live); ok {
@@ -427,6 +430,7 @@ func (a *actor) reopen(ctx context.Context) error {
 	}
 	if hasEncoder {
 		var refusal *Refusal
+		// Because local is marked as Ended, switchBroadcast opens a new broadcast in its place.
 		if err = a.switchBroadcast(ctx, &local, local.Session); errors.As(err, &refusal) {
 			return ErrSuperseded // for example, a one-time stream has ended
 		}

@@ -64,7 +64,9 @@ func RemoveUplink(ctx context.Context, settings *siteconfig.Store, kind Kind) er
 	if err != nil {
 		return err
 	}
-	if u == nil || u.InternetOnly != (kind == EnteredLine) {
+	// The stored setting is an EnteredLine if it has InternetOnly, and otherwise an UplinkLimit.
+	removesEnteredLine := kind == EnteredLine
+	if u == nil || u.InternetOnly != removesEnteredLine {
 		return nil
 	}
 	return settings.Delete(ctx, uplinkSetting)

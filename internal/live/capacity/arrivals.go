@@ -33,7 +33,8 @@ func (l *Limiter) NeedsBudget() bool {
 	defer l.mu.Unlock()
 	proxied := bits.OnesCount16(l.arrivals.proxied)
 	isBehindProxy := proxied > 0 && 2*proxied >= l.arrivals.count
-	// An entered speed does not apply to the guests of an untrusted proxy, who seem to be local.
+	// The line speed that the owner has entered limits only viewers on the Internet. Guests behind
+	// an untrusted proxy seem to be local, so it counts only if the latest guest was seen as outside.
 	hasBudget := l.status.UplinkBudget > 0 || l.line.Entered > 0 && l.arrivals.isLatestOutside
 	_, isLifted := l.lifts[UplinkLimit]
 	return isBehindProxy && !hasBudget && !isLifted

@@ -139,7 +139,8 @@ func (l *Limiter) sample(ctx context.Context) {
 	window := l.fitWindow(streams)
 	overBudget := streams.totalBytes > l.o.Memory/100*streamsPercent
 	if !overBudget {
-		// While memory allows, shrink gradually; see windowStep.
+		// While memory allows, shrink gradually, so that a segment stays available for a while
+		// after it has left the playlist.
 		window = max(window, l.Status().Window-windowStep)
 	}
 	l.shrinkUnused(overBudget)
@@ -217,7 +218,8 @@ func (l *Limiter) AdmitViewer(v Viewer) bool {
 	}
 	l.mu.Unlock()
 	if budget != "" {
-		l.refusals.add(kind, v.From, "")
+		const noPage = "" // the viewer requested media, not a page
+		l.refusals.add(kind, v.From, noPage)
 		l.refuse("viewer", budget)
 	}
 	return budget == ""

@@ -43,8 +43,9 @@ func (l *Limiter) downloadBudget() int64 {
 // because they may be on the local network. The caller holds mu.
 func (l *Limiter) updateDownloadRate() {
 	budget, viewers := l.downloadBudget(), l.viewerRate()
-	var limit int64
+	var limit int64 // 0 means no limit
 	if budget > 0 && viewers >= minViewerBitRate {
+		// Even if viewers leave nothing, each download may run at the bit rate of its video.
 		limit = max(budget-viewers, l.downloads.bitRates.Load(), minViewerBitRate)
 	}
 	l.downloads.pacer.setBitRate(limit)

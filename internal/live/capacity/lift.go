@@ -50,6 +50,8 @@ func (l *Limiter) expireLifts() {
 // unlessLifted returns a setting's bit rate, or 0 while it is lifted. If the setting has changed
 // since it was lifted, unlessLifted also ends the lift. The caller holds mu.
 func (l *Limiter) unlessLifted(kind Kind, bitRate int64) int64 {
+	// Without a lift, the map yields a bit rate of 0, which matches only a setting that is 0
+	// anyway.
 	if l.lifts[kind].bitRate == bitRate {
 		return 0
 	}

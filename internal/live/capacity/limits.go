@@ -74,6 +74,7 @@ func (l *Limiter) describe(kind Kind, bitRate int64) (Limit, bool) {
 		}
 		return Limit{PlacesLeft: placesLeft(0, l.isUnwatched())}, true
 	}
+	// The remaining kinds, EnteredLine and MeasuredLine, describe the Internet line.
 	line := l.lineStatus()
 	if !l.isLimitedByLine(Viewer{Outside: true}) || l.lineKind() != kind || line.Speed == 0 {
 		return Limit{}, false
@@ -122,7 +123,7 @@ func (l *Limiter) linePlacesLeft(bitRate int64) int64 {
 		return l.lineLimit(Viewer{BitRate: int64(others+1) * bitRate, Outside: true}) != ""
 	}))
 	if l.line.Automatic && l.reservesForMesh() {
-		places -= meshCopies
+		places -= meshCopies // the copies that are kept free to feed the peer-to-peer mesh
 	}
 	return places
 }

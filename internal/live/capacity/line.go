@@ -84,15 +84,15 @@ type LineStatus struct {
 // line is the part of the uplink budget that concerns outside viewers. It is guarded by Limiter.mu.
 type line struct {
 	LineSample
-	all       rateMeter
-	sustained rateMeter
-	downloads *downloads // see PaceOnLine
+	all       rateMeter  // measures LineSample.Delivered
+	sustained rateMeter  // measures LineSample.Sustained, plus the reservations of newcomers
+	downloads *downloads // the paced pages and downloads that cross the line
 	bitRate   int64      // of the latest outside newcomer's video
 
 	// needsSharing is true if the line cannot send each viewer a copy, at the speed that it last had.
 	needsSharing bool
 	filling      bool      // needsSharing, while that speed is current
-	yieldedAt    time.Time // see YieldLine
+	yieldedAt    time.Time // when those were last slowed to their minimum for waiting viewers
 	roomAt       time.Time // when the line last had room
 	neededAt     time.Time // when sharing was last needed
 }

@@ -46,12 +46,12 @@ func (l *Limiter) updateLineDownloadRate() {
 	isWatched := status.Used-l.line.downloads.meter.rate >= minViewerBitRate
 	isLimited := l.isLimitedByLine(Viewer{Outside: true}) && status.Speed > 0
 	if !isLimited || !isWatched {
-		pacer.setBitRate(0)
+		pacer.setBitRate(0) // no limit
 		return
 	}
 	bitRate := status.Speed / minDownloadDivisor
 	switch {
-	case time.Since(l.line.yieldedAt) < yieldPeriod: // stay at the minimum; see YieldLine
+	case time.Since(l.line.yieldedAt) < yieldPeriod: // viewers are waiting for media, so stay at the minimum
 	case l.measurement().Retesting:
 		bitRate = max(bitRate, l.spareLine(status)+status.Speed/100*(retestPercent-usablePercent))
 	default:

@@ -76,6 +76,7 @@ func (p *pacer) enqueue(visitor netip.Addr, bytes int) *turn {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	v, _ := p.visits.Get(visitor)
+	// A new visitor, or one who has used up visitBytes, gets the last place in the queue.
 	if v.bytesLeft <= 0 {
 		p.lastPlace++
 		v = visit{place: p.lastPlace, bytesLeft: visitBytes}
@@ -128,7 +129,7 @@ type pacedWriter struct {
 	http.ResponseWriter
 	ctx       context.Context
 	downloads *downloads
-	visitor   netip.Addr // see pacer.enqueue
+	visitor   netip.Addr // determines the place in the queue; the zero address goes to its end
 }
 
 var _ httpd.ResponseWrapper = (*pacedWriter)(nil)

@@ -56,7 +56,7 @@ func (l *Limiter) shedStreamsOverBudget(usage hubUsage) {
 		if now.Sub(l.firstSeen[id]) > trialPeriod {
 			percent = establishedPercent
 		}
-		neededBytes := l.streamSize(u, 0)
+		neededBytes := l.streamSize(u, shortestWindow)
 		isOldest := totalBytes == 0
 		fits := totalBytes+neededBytes <= l.o.Memory/100*percent
 		if !isOldest && !fits && l.shedOne(id, u) {

@@ -22,6 +22,8 @@ const (
 	// startTimeout is how long memory stays reserved for an admitted stream that has not
 	// started yet.
 	startTimeout = 10 * time.Second
+	// shortestWindow makes totalSize and streamSize assume the shortest possible window.
+	shortestWindow time.Duration = 0
 )
 
 // hubUsage is a snapshot of the memory use and bit rates of this node's streams.
@@ -60,7 +62,7 @@ func (l *Limiter) totalSize(all hubUsage, window time.Duration) int64 {
 	return total
 }
 
-// streamSize is like totalSize for one stream. A window of 0 means the shortest possible.
+// streamSize is like totalSize for one stream.
 func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	cfg := l.o.Window
 	secondsAtByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
@@ -73,6 +75,7 @@ func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 // but at least Config.Floor.
 func (l *Limiter) fitWindow(all hubUsage) time.Duration {
 	cfg := l.o.Window
+	// Find the fewest seconds that must be cut from the configured window.
 	cutSeconds := sort.Search(int((cfg.Window-cfg.Floor)/time.Second), func(seconds int) bool {
 		return l.totalSize(all, cfg.Window-time.Duration(seconds)*time.Second) <= l.o.Memory/100*windowsPercent
 	})
@@ -100,9 +103,9 @@ func (l *Limiter) MaxStreams() int {
 	all := l.measureHub()
 	all.endedBytes = 0
 	if len(all.running) == 0 {
-		all.running[""] = assumedUsage
+		all.running[""] = assumedUsage // an imaginary stream, so that there is an average
 	}
-	average := max(1, l.totalSize(all, 0)/int64(len(all.running)))
+	average := max(1, l.totalSize(all, shortestWindow)/int64(len(all.running)))
 	return int(min(max(1, l.o.Memory/100*streamsPercent/average), math.MaxInt32))
 }
 
@@ -120,10 +123,10 @@ func (l *Limiter) reserveStream(id media.LiveID, usage hubUsage) bool {
 	}
 	usage.endedBytes = 0 // the buffers of ended streams are freed if the memory is needed
 	if n := int64(len(usage.running)); n > 0 {
-		usedBytes := l.totalSize(usage, 0)
+		usedBytes := l.totalSize(usage, shortestWindow)
 		neededBytes := usedBytes / n
 		if s, ok := l.shedStreams[id]; ok && time.Since(s.at) < shedRateTTL {
-			neededBytes = l.streamSize(s.usage, 0)
+			neededBytes = l.streamSize(s.usage, shortestWindow)
 		}
 		if usedBytes+neededBytes > l.o.Memory/100*streamsPercent {
 			return false

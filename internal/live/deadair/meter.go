@@ -41,7 +41,7 @@ func ffmpegArgs(format string) []string {
 // Meter measures audio levels with ffmpeg.
 type Meter struct{ Sandbox *sandbox.Sandbox }
 
-// Measure implements Options.Measure.
+// Measure decodes segments that share one init segment, and returns their audio level.
 func (m Meter) Measure(ctx context.Context, id media.RenditionID, segments []*media.Segment) (Level, error) {
 	input := []io.Reader{bytes.NewReader(segments[0].Init.Data[id])}
 	for _, s := range segments {
@@ -104,6 +104,8 @@ func audible(block []byte) bool {
 		squares[i%channels] += v * v
 	}
 	for c := range channels {
+		// The left side is n times the variance, so the right side is n times the squared
+		// threshold.
 		if squares[c]-sum[c]*sum[c]/n > silenceThreshold*silenceThreshold*n {
 			return true
 		}

@@ -95,6 +95,7 @@ func New(o Options) *Monitor {
 		total:  f.CounterVec("shoal_deadair_incidents_total", "Times that dead air was detected, by reason.", "reason"),
 	}
 	for _, r := range []Reason{NoSource, Silence} {
+		// Create the series now, so that they are exported as 0 before the first incident.
 		m.active.WithLabelValues(string(r))
 		m.total.WithLabelValues(string(r))
 	}
@@ -151,7 +152,7 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 		if now.Sub(st.absentSince) >= s.Threshold {
 			return NoSource
 		}
-		return st.reason
+		return st.reason // until the threshold is reached, keep any earlier finding
 	}
 	st.absentSince = time.Time{}
 	if st.nextSample.IsZero() {

@@ -13,6 +13,7 @@ import (
 // Silent reports whether a stream is known to have been silent for the given time.
 func (m Meter) Silent(ctx context.Context, hub *live.Hub, id media.LiveID, span time.Duration) bool {
 	w := audioWindow(hub, id)
+	// Silence is measured in whole blocks, so fetch one block more than the span.
 	segments := newestSegments(w, span+blockDuration)
 	if _, loud := sinceLoudMP3(segments); loud || len(segments) == 0 {
 		return false

@@ -55,9 +55,11 @@ func (d *Delays) recentSessions(id media.LiveID) []string {
 	return sessions
 }
 
-// ReadSegment implements peer.Delays.
+// ReadSegment implements peer.Delays. It reads a chunk's segment from the recordings of the stream's
+// recent sessions.
 func (d *Delays) ReadSegment(_ context.Context, r media.RenditionID, c *media.Chunk) ([]byte, error) {
-	name := m3u8.SegmentName(r, c.Epoch, c.Segment, 1)
+	const segmentCount = 1
+	name := m3u8.SegmentName(r, c.Epoch, c.Segment, segmentCount)
 	for _, session := range d.recentSessions(c.Live) {
 		data, found, err := d.opts.ReadRecorded(session, name)
 		if found {

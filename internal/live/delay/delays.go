@@ -99,17 +99,21 @@ func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool
 // Applies implements broadcast.Delays. It reports whether this node delays a stream already, or
 // will because the stream has a delay and this node is outside the venue of its ingest node.
 func (d *Delays) Applies(id media.LiveID, owner string) bool {
-	if _, ok := d.opts.Relay.Get().Playout(id); ok || d.Setting(id) == 0 {
-		return ok
+	if _, isDelaying := d.opts.Relay.Get().Playout(id); isDelaying {
+		return true
 	}
+	if d.Setting(id) == 0 {
+		return false
+	}
+	// During an outage the answer is unknown, so the last known one is stored and used.
 	if outside, known := d.opts.Nodes.Outside(d.opts.Self, owner); known {
 		d.outsideOf.Store(owner, outside)
 	}
 	outside, _ := d.outsideOf.Load(owner)
-	return outside == true
+	return outside == true // outside is nil if no answer was ever stored
 }
 
-// InEffect implements broadcast.Delays.
+// InEffect returns the delay with which this or another node is playing a stream, or 0.
 func (d *Delays) InEffect(id media.LiveID) time.Duration {
 	relay := d.opts.Relay.Get()
 	if relay == nil {
@@ -139,7 +143,7 @@ func (d *Delays) Playout(id media.LiveID) (live.Playout, bool) {
 	return p, ok
 }
 
-// PlaysHere implements library.Library.Delays.
+// PlaysHere reports whether this node plays a stream with a delay.
 func (d *Delays) PlaysHere(id media.LiveID) bool {
 	_, ok := d.unfilteredPlayout(id)
 	return ok

@@ -9,7 +9,8 @@ import (
 // watchTimeout is how long a request for its status keeps a dormant job running.
 const watchTimeout = time.Minute
 
-// isDormant reports whether a plan's jobs are neither needed nor watched; see Options.Dormant.
+// isDormant reports whether a plan's jobs may stay stopped: Options.Dormant reports that they are
+// not needed, and nobody has requested their status within watchTimeout.
 func (s *Supervisor) isDormant(ctx context.Context, p plan) bool {
 	if s.dormant == nil || !s.dormant(ctx, p.Stream, p.Name) {
 		return false

@@ -41,11 +41,11 @@ const (
 
 // Status describes a job to the stream's owner.
 type Status struct {
-	Part   string    `json:"part"` // see Spec.Split
+	Part   string    `json:"part"` // which of the setting's jobs, such as one restream destination
 	State  State     `json:"state"`
 	Since  time.Time `json:"since"`
 	Node   string    `json:"node"`   // display name; empty on a standalone node
-	Reason string    `json:"reason"` // see NewError
+	Reason string    `json:"reason"` // a code for Error, such as "unauthorized", which the web UI translates
 	Error  string    `json:"error"`
 	// Standby reports that this node leaves an outbound job to another node.
 	Standby bool `json:"standby,omitempty"`

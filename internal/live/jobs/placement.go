@@ -28,7 +28,7 @@ const (
 	onAnyNode placement = iota
 	onIngestNode
 	onNamedNode
-	outbound // see gateway.go
+	outbound // on the ingest node, or on a gateway node that sends the stream out in its place
 )
 
 // nodeOf returns the node that should run a plan's jobs, or "".

@@ -9,6 +9,8 @@ import (
 // Unconfirmed returns the grants that wait for review, for a job that uses more than Spec.Grants.
 func (s *Supervisor) Unconfirmed(ctx context.Context) grants.Waiting { return s.review.Waiting(ctx) }
 
+// awaitsReview reports whether one of a plan's jobs must not run yet, because its grant (a key,
+// link or address that gives access or receives data) waits for an administrator's review.
 func (s *Supervisor) awaitsReview(ctx context.Context, p plan, part string) bool {
 	return p.grants != nil && s.Unconfirmed(ctx).Has(p.grants.Name, string(p.Stream), part)
 }

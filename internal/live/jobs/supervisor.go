@@ -113,7 +113,7 @@ type Supervisor struct {
 	jobs   map[jobID]*Job
 	routes map[jobID]route // the IDs have no part
 
-	watchedAt map[jobID]time.Time // likewise; see noteWatched
+	watchedAt map[jobID]time.Time // when the status was last requested; the IDs have no part
 }
 
 type jobID struct {
@@ -127,8 +127,8 @@ type plan struct {
 	promise    *Promise
 	placement  placement
 	pinnedNode string       // the node's ID if placement is onNamedNode
-	localHost  bool         // see Spec.Host
-	grants     *grants.Kind // see Spec.Grants
+	localHost  bool         // the job connects to a host on a local network
+	grants     *grants.Kind // the kind of grant that the setting holds, or nil
 	parts      map[string]part
 }
 
@@ -175,6 +175,8 @@ func Register[T any](s *Supervisor, spec Spec[T]) {
 			values = spec.Split(setting)
 		}
 		for name, value := range values {
+			// The job restarts when its version changes: its value, the stream key or the admin
+			// flag.
 			version, err := json.Marshal([]any{value, e.Key, e.Admin})
 			if err != nil {
 				return p, fmt.Errorf("encode %s setting: %w", e.Name, err)

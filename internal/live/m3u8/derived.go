@@ -18,7 +18,8 @@ const (
 // UsesTS reports whether classic and replay playlists list media with these codecs as MPEG-TS. They
 // do so for MP3 without video, because Chromium's Media Source Extensions reject it in MP4.
 func UsesTS(r media.RenditionID, codecs string) bool {
-	return r == media.Main && codecs == "mp4a.40.34"
+	const mp3 = "mp4a.40.34" // RFC 6381
+	return r == media.Main && codecs == mp3
 }
 
 // DerivedName is the name of a file in a playlist without parts. The file is either the stored file
@@ -62,6 +63,8 @@ func ParseDerivedName(s string) (d DerivedName, ok bool) {
 	if d.Name, ok = ParseName(s); ok {
 		return d, true
 	}
+	// Remove the extension, which is ".ts" or ".mp4", and the filler's number. The rest must be the
+	// name of a stored segment.
 	if s, d.TS = strings.CutSuffix(s, tsExtension); !d.TS {
 		if s, ok = strings.CutSuffix(s, extension); !ok {
 			return DerivedName{}, false

@@ -236,7 +236,7 @@ func sameInit(r media.RenditionID, a, b *media.Init) bool {
 
 func appendMap(dst []byte, r media.RenditionID, e media.Epoch, index uint32) []byte {
 	dst = append(dst, `#EXT-X-MAP:URI="`...)
-	dst = Name{InitFile, r, e, uint64(index), 0}.Append(dst)
+	dst = Name{Sort: InitFile, Rendition: r, Epoch: e, Number: uint64(index)}.Append(dst)
 	return append(dst, "\"\n"...)
 }
 
@@ -265,7 +265,7 @@ func appendParts(dst []byte, r media.RenditionID, s *media.Segment) []byte {
 
 func appendSegment(dst []byte, r media.RenditionID, s *media.Segment) []byte {
 	dst = appendExtinf(appendDropped(dst, s), s.Duration)
-	dst = Name{SegmentFile, r, s.Init.Epoch, s.Number, 0}.Append(dst)
+	dst = Name{Sort: SegmentFile, Rendition: r, Epoch: s.Init.Epoch, Number: s.Number}.Append(dst)
 	return append(dst, '\n')
 }
 

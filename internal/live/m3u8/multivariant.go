@@ -25,7 +25,7 @@ type Variant struct {
 func AppendMultivariant(dst []byte, variants ...Variant) []byte {
 	dst = appendCaptions(append(dst, multivariantHead...), variants)
 	for i := range variants {
-		dst = variants[i].append(dst, &Pathway{})
+		dst = variants[i].append(dst, &Pathway{}) // an empty pathway, because there is no content steering
 	}
 	return dst
 }

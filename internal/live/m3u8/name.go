@@ -43,7 +43,7 @@ func SegmentName(r media.RenditionID, e media.Epoch, first uint64, count uint32)
 	if count > 1 {
 		return Name{MergedFile, r, e, first, count}
 	}
-	return Name{SegmentFile, r, e, first, 0}
+	return Name{Sort: SegmentFile, Rendition: r, Epoch: e, Number: first}
 }
 
 // Split returns the names of a MergedFile's segments. For any other kind of file, it returns only
@@ -88,7 +88,7 @@ const extension = ".mp4"
 // appendEpoch is like media.Epoch.String but does not allocate.
 func appendEpoch(dst []byte, e media.Epoch) []byte {
 	dst = strconv.AppendUint(dst, e.N, 10)
-	if e.P != 0 {
+	if e.P != 0 { // a provisional epoch, which was claimed without quorum
 		dst = append(dst, '.')
 		dst = strconv.AppendUint(dst, uint64(e.P), 10)
 		dst = append(dst, '.')
@@ -143,6 +143,7 @@ func ParseName(s string) (n Name, ok bool) {
 	return n, ok
 }
 
+// parseEpoch parses "N", or "N.P.node" for a provisional epoch.
 func parseEpoch(s string) (e media.Epoch, ok bool) {
 	claims, s, provisional := strings.Cut(s, ".")
 	if e.N, ok = ParseNumber(claims, math.MaxUint64); !ok || !provisional {

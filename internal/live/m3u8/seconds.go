@@ -13,6 +13,7 @@ func appendSeconds(dst []byte, d time.Duration) []byte {
 	dst = strconv.AppendInt(dst, micros/1e6, 10)
 	dst = append(dst, '.')
 	rest := micros % 1e6
+	// Append the decimals, at least one, and stop as soon as only zeros remain.
 	for unit := int64(1e5); ; unit /= 10 {
 		dst = append(dst, byte('0'+rest/unit))
 		if rest %= unit; rest == 0 {

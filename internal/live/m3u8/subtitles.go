@@ -49,7 +49,9 @@ func AppendSubtitles(dst []byte, periods []Period, uri func(Period) string) []by
 	for _, p := range periods {
 		longest = max(longest, p.End-p.Start)
 	}
-	dst = appendHead(dst, 6, longest)
+	const version = 6 // EXT-X-VERSION
+	dst = appendHead(dst, version, longest)
+	// Both sequence numbers start at 0, and no discontinuity precedes the first segment.
 	dst = appendSequenceTags(dst, 0, 0, false)
 	dst = append(dst, "#EXT-X-PLAYLIST-TYPE:VOD\n"...)
 	for i, p := range periods {

@@ -87,6 +87,7 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 	}
 	// Durations are truncated to microseconds in the playlist too.
 	dst = appendHead(dst, version, max(longest.Truncate(time.Microsecond), time.Second))
+	// Both sequence numbers start at 0, and no discontinuity precedes the first segment.
 	dst = append(appendSequenceTags(dst, 0, 0, false), "#EXT-X-PLAYLIST-TYPE:VOD\n"...)
 	if allIndependent {
 		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
@@ -99,6 +100,8 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 			if !first && f.breaksBefore(j) {
 				dst = append(dst, "#EXT-X-DISCONTINUITY\n"...)
 			}
+			// hasMap is true while an EXT-X-MAP for MP4 is in effect. MPEG-TS must override it, and
+			// MP4 needs a new one if there is none or the init segment changes.
 			if f.TS {
 				if j == 0 && hasMap {
 					dst = appendTSMap(dst, f.appendTSName(nil, s))

@@ -26,6 +26,8 @@ func endReason(o *broadcast.Outcome) catalog.EndReason {
 
 // replayFault returns why a replay is missing or incomplete, and the message for the stream's owner.
 func replayFault(o *broadcast.Outcome) (fault catalog.ReplayFault, message string) {
+	// Lost is the duration that could not be written. It is reported only if there is a replay for
+	// it to be missing from.
 	lostMedia := o.Recorded != nil && o.Recorded.Duration > 0 && o.Recorded.Lost > 0
 	switch {
 	case o.Error != "":

@@ -258,7 +258,8 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 // ReplayConflicts implements broadcast.Register. A one-time stream is a single event, so all of it
 // follows the stream's settings.
 func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, session string) (bool, error) {
-	if l.ReplayPrivacy == 0 || !l.Permanent {
+	isPrivacyUnknown := l.ReplayPrivacy == 0
+	if isPrivacyUnknown || !l.Permanent {
 		return false, nil
 	}
 	conflict, err := r.joinsOtherTalk(ctx, l, session)
@@ -323,7 +324,10 @@ func (r *Register) FindOverlapping(ctx context.Context, l *broadcast.Live, from,
 	}
 	for i := range all {
 		s := &all[i]
-		if s.End.IsZero() || s.Replay == "" || l.Permanent && (s.Start.After(to) || s.End.Before(from)) {
+		endedWithReplay := !s.End.IsZero() && s.Replay != ""
+		// A stream that is not permanent has only one broadcast, which matches at any time.
+		isOutsidePeriod := l.Permanent && (s.Start.After(to) || s.End.Before(from))
+		if !endedWithReplay || isOutsidePeriod {
 			continue
 		}
 		status, err := r.catalog.RecordingStatus(ctx, s.UUID)

@@ -31,6 +31,8 @@ type Rehearsals struct {
 // rehearsalOf returns the settings of a stream's rehearsal.
 func rehearsalOf(l broadcast.Live) broadcast.Live {
 	l.RehearsalOf, l.ID = l.ID, catalog.RehearsalID(l.ID)
+	// A rehearsal is never recorded, and is permanent so that it can be started again after it
+	// ends.
 	l.Permanent, l.Record, l.Keep = true, false, 0
 	return l
 }
@@ -48,6 +50,7 @@ func (r Rehearsals) ByKey(ctx context.Context, key string) (broadcast.Live, erro
 	if event.Rehearsing() || event.Paused {
 		return rehearsalOf(l), nil
 	}
+	// The stream is on the air. If it uses rehearsals, its owner must have pressed "Go live".
 	l.Released = event.Rehearsal
 	return l, nil
 }
@@ -115,7 +118,7 @@ func (r Rehearsals) ListOpen(ctx context.Context) ([]broadcast.OpenBroadcast, er
 	return all, nil
 }
 
-// BreakTimeout implements broadcast.Options.BreakTimeout.
+// BreakTimeout returns how long a stream's broadcast stays open without an encoder.
 func (r Rehearsals) BreakTimeout(ctx context.Context, id media.LiveID) (time.Duration, error) {
 	e, err := r.Catalog.Event(ctx, string(id))
 	return e.Absence, err

@@ -182,7 +182,7 @@ func (r *Register) withContinuation(ctx context.Context, o broadcast.OpenBroadca
 	// The recorder keeps running during a talk without a replay, so that the next talk loses nothing.
 	talk, err := r.talk(ctx, o.Session)
 	if talk != nil && talk.RollsOver {
-		o.Live.Record, o.Live.Keep = true, 0
+		o.Live.Record, o.Live.Keep = true, 0 // a Keep of 0 keeps the whole recording
 	}
 	return o, err
 }

@@ -15,8 +15,9 @@ func (r *Register) clusterTime(t time.Time) time.Time {
 	}
 	now := r.Now()
 	date := now.Add(-time.Since(t))
+	isInFuture := date.Sub(now) > clock.Tolerance
 	switch {
-	case date.Sub(now) > clock.Tolerance, !clock.Plausible(date) && clock.Plausible(now):
+	case isInFuture, !clock.Plausible(date) && clock.Plausible(now):
 		return now // an earlier process recorded t while its clock was wrong
 	case date.Sub(t.Round(0)).Abs() <= clock.Tolerance: // Round(0) strips the monotonic reading
 		return t // this node's clock agrees with the cluster's

@@ -8,8 +8,8 @@ import (
 )
 
 // withholdReplay causes a session's replay to be created private if Talks or Shows requires that.
-// After an error, the session must not end until the call has been repeated. For partial, see
-// broadcast.Outcome.
+// After an error, the session must not end until the call has been repeated. partial is true if
+// another node may have recorded more of the session than this one.
 func (r *Register) withholdReplay(ctx context.Context, session string, recorded broadcast.Recorded, partial bool) error {
 	withheld, err := r.withheld(ctx, session, recorded, partial)
 	if withheld && err == nil {
@@ -21,6 +21,8 @@ func (r *Register) withholdReplay(ctx context.Context, session string, recorded 
 	return nil
 }
 
+// withheld reports whether a session's replay must be private. Talks decides for a session that has
+// a talk. Otherwise Shows decides, and is also notified that the session is about to end.
 func (r *Register) withheld(ctx context.Context, session string, recorded broadcast.Recorded, partial bool) (bool, error) {
 	talk, err := r.talk(ctx, session)
 	switch {

@@ -34,7 +34,9 @@ type breakEntry struct {
 // Interrupted reports whether a broadcast is waiting for its encoder. For another node's broadcast
 // without recent media, it asks that node.
 func (ctl *Controller) Interrupted(s *broadcast.Status) bool {
-	if s.State != broadcast.Running || s.Node == "" || s.Node == ctl.o.Self || time.Since(s.Info.Updated) < breakCacheTime {
+	isRemote := s.Node != "" && s.Node != ctl.o.Self
+	hasRecentMedia := time.Since(s.Info.Updated) < breakCacheTime
+	if s.State != broadcast.Running || !isRemote || hasRecentMedia {
 		return s.State == broadcast.Interrupted
 	}
 	node, id, session := s.Node, s.ID, s.Session

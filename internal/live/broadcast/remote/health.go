@@ -40,7 +40,7 @@ type health struct {
 	RecordingError    string
 	DiskFree          *int64 `json:",omitempty"`
 
-	Received, Synced, Lost time.Duration `json:",omitempty"` // see broadcast.Progress
+	Received, Synced, Lost time.Duration `json:",omitempty"` // media time received, synced to disk and never written
 }
 
 // Inspect is like Get, but adds information from other nodes. For a live stream, it adds the health
@@ -124,7 +124,7 @@ func (ctl *Controller) fetchHealth(ctx context.Context, node string, id media.Li
 	if err := healthService.Call(ctx, ctl.o.Open, node, rpc.Line(healthRequest+" "+id), &h); err != nil {
 		return health{}, err
 	}
-	if h.State > broadcast.Ended {
+	if h.State > broadcast.Ended { // Ended is the highest state that this release knows
 		return health{}, fmt.Errorf("unknown stream state %d", h.State)
 	}
 	return h, nil

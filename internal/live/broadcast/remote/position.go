@@ -40,6 +40,8 @@ func (ctl *Controller) AwaitCut(ctx context.Context, id media.LiveID) (segment u
 	if start.Session == "" {
 		return 0, false, nil
 	}
+	// Poll for a keyframe segment from start.Next on. If the media stops or the deadline passes
+	// first, start.Next is the result.
 	deadline := time.Now().Add(keyframeTimeout)
 	for at := start; at.Current < at.Next && time.Now().Before(deadline); {
 		if err := retry.Sleep(ctx, keyframePollInterval); err != nil {

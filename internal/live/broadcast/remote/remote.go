@@ -133,6 +133,7 @@ func (ctl *Controller) isOverOrHasEncoder(ctx context.Context, id media.LiveID) 
 // is connected.
 func (ctl *Controller) requestEndInterrupted(ctx context.Context, id media.LiveID) error {
 	if s, _ := ctl.Get(id); s.Node != "" && s.Node != ctl.o.Self {
+		// Passing a RemoteNodeError makes forwardIfRemote send the request to that node.
 		if ctl.forwardIfRemote(ctx, "end-interrupted", id, broadcast.RemoteNodeError{Node: s.Node}) == nil {
 			return nil
 		}
