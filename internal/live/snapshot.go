@@ -123,7 +123,9 @@ func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 	now := time.Now()
 	for _, c := range chunks {
 		// Backdate each event by its distance from the newest chunk, up to maxResumeLag.
-		r.push(Event{Chunk: c}, now.Add(-max(0, min(chunks[len(chunks)-1].Start()-c.Start(), maxResumeLag))))
+		behindNewest := chunks[len(chunks)-1].Start() - c.Start()
+		age := max(0, min(behindNewest, maxResumeLag))
+		r.push(Event{Chunk: c}, now.Add(-age))
 	}
 	switch {
 	case s.ended:
@@ -160,7 +162,8 @@ func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
 		}
 	}
 	collect(s.main.chunks)
-	// A lower count means that some chunks are no longer in memory.
+	// A lower count means that some chunks are no longer in memory. The chunks may fill at most half
+	// of the reader's queue, which leaves room for the events that follow.
 	if uint64(len(all)) != s.nextChunkSeq-cursor.Chunk || len(all) > maxReaderEvents/2 {
 		return nil, false
 	}
@@ -192,11 +195,14 @@ func (s *Stream) seed(snap *Snapshot) error {
 	case epochOrder < 0:
 		return fmt.Errorf("snapshot of epoch %v: %w", snap.Epoch, ErrStaleEpoch)
 	case epochOrder == 0 && s.init != nil && !snap.isAheadOf(s):
+		// The snapshot has no new media. If it is at exactly the same point, it may still report an
+		// interruption or the end.
 		if snap.Chunks == s.nextChunkSeq && snap.Init != nil && snap.Init.Index == s.init.Index {
 			s.applyEnd(snap)
 		}
 		return nil
 	}
+	// A new epoch closes the open segment, unless the snapshot brings more parts of that segment.
 	if epochOrder > 0 && !snap.continues(s.main.segment) {
 		s.endSegment()
 	}
@@ -407,6 +413,7 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 		return incoming
 	}
 	first, next := local[0].Number, local[len(local)-1].Number+1
+	// The snapshot has no segments, or ends with a gap before the local ones, so only those remain.
 	if len(incoming) == 0 || incoming[len(incoming)-1].Number+1 < first {
 		local[len(local)-1] = completedCopy(local[len(local)-1])
 		return local
@@ -447,6 +454,7 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 			merged = append(merged, completedCopy(localSegment))
 		}
 	}
+	// Keep the local segments that follow the snapshot's last one.
 	if end := incoming[len(incoming)-1].Number + 1; end < next {
 		merged = append(merged, local[max(end, first)-first:]...)
 		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])

@@ -68,7 +68,7 @@ type Stream struct {
 	changed      chan struct{}
 	readers      []*Reader
 	viewers      []*Viewer
-	requestedAt  time.Time // see RequestWindow; used only in the root stream
+	requestedAt  time.Time // when RequestWindow was last called; used only in the root stream
 	frameOrder   frameOrder
 	captions     closedCaptions
 	breaks       breakState
@@ -90,6 +90,7 @@ func newStream(id media.LiveID, cfg Config, at media.Position) *Stream {
 		mu:           new(sync.Mutex),
 		renditionIDs: []media.RenditionID{media.Main},
 	}
+	// Discontinuity means that the stream has carried media before, under the lower numbers.
 	if at.Discontinuity {
 		s.firstListable = at.Segment
 	}
@@ -240,10 +241,11 @@ func (s *Stream) begin(init *media.Init) error {
 		s.position.PartTarget, s.position.AudioPartTarget = init.PartTarget, init.AudioPartTarget
 	}
 	// Two inits with no segment between them count as one discontinuity.
-	if alreadyCounted := s.main.awaitingSegment && s.init != nil && s.init.Discontinuity; init.Discontinuity && !alreadyCounted {
+	alreadyCounted := s.main.awaitingSegment && s.init != nil && s.init.Discontinuity
+	if init.Discontinuity && !alreadyCounted {
 		s.position.DiscontinuitySequence++
 	}
-	s.position.Discontinuity = true
+	s.position.Discontinuity = true // the next epoch must start with a discontinuity
 	s.main.partTarget = s.position.PartTarget
 	s.main.begin(init, s.position.DiscontinuitySequence)
 	for _, described := range init.Renditions() {
@@ -414,7 +416,8 @@ func (s *Stream) publish() {
 		}
 		changed = true
 		root.version++
-		r.publish(root.version, s.cfg.Listed, s.ended, s.alt != nil && s.alt.dropped, s.listedGroups())
+		isDroppedAlternate := s.alt != nil && s.alt.dropped
+		r.publish(root.version, s.cfg.Listed, s.ended, isDroppedAlternate, s.listedGroups())
 	}
 	if changed {
 		close(root.changed)

@@ -30,6 +30,8 @@ func (s *Stream) Usage() Usage {
 	u.Bytes, u.MainBitRate = s.main.usage()
 	u.BitRate, u.Floor = u.MainBitRate, s.retention().Floor
 	if u.MainBitRate > 0 {
+		// The floor applies only up to floorBytesFactor times Config.Bytes. At this bit rate, that
+		// size holds the following number of seconds.
 		seconds := floorBytesFactor * float64(s.cfg.Bytes) * 8 / float64(u.MainBitRate)
 		u.Floor = time.Duration(min(u.Floor.Seconds(), seconds) * float64(time.Second))
 	}

@@ -52,7 +52,7 @@ type Viewer struct {
 	opts    ViewerOptions
 	wake    chan struct{}
 	epoch   media.Epoch // of the last item queued; guarded by the stream's lock
-	nextSeq uint64      // follows that item; guarded likewise
+	nextSeq uint64      // follows that item; guarded by the stream's lock
 
 	mu          sync.Mutex // taken under the stream's lock
 	queue       []queuedItem
@@ -142,7 +142,7 @@ func latestStart(chunks []*media.Chunk) (latest time.Duration) {
 }
 
 // sinceKeyframe returns the chunks from a rendition's latest keyframe on, or nil if any of them is
-// not in memory. For backlog, see ViewerOptions.
+// not in memory. If that keyframe is younger than backlog, it starts at an earlier one if possible.
 func (s *Stream) sinceKeyframe(id media.RenditionID, backlog time.Duration) (since []*media.Chunk) {
 	if s.init == nil || s.runClosed {
 		return nil

@@ -21,7 +21,8 @@ func (s *Stream) RequestWindow(id media.RenditionID) *Window {
 }
 
 // IsWatched reports whether anything waits for the stream's newest media: a Viewer, another node or
-// a recent caller of RequestWindow. A recorder does not count.
+// a recent caller of RequestWindow. A safety delay counts, because its backlog feeds another node. A
+// recorder does not.
 func (s *Stream) IsWatched() bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

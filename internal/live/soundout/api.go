@@ -28,8 +28,8 @@ type Setting struct {
 // promise is the check that the sound card plays the stream.
 var promise = &jobs.Promise{
 	Check:    "sound_output",
-	Failed:   jobs.NewReason("sound_output_failed", false),
-	Degraded: jobs.NewReason("sound_output_degraded", true),
+	Failed:   jobs.NewReason("sound_output_failed", false),  // an error
+	Degraded: jobs.NewReason("sound_output_degraded", true), // only a warning
 	Delivers: true,
 }
 

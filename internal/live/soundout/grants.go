@@ -4,7 +4,7 @@ import "shoal/internal/catalog/grants"
 
 type storedSetting struct {
 	Setting
-	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy int64 `json:"addedBy,omitempty"` // ID of the user who saved the setting
 }
 
 // Grants declares the sound cards that play streams. A grant is anything that gives access or
@@ -14,7 +14,9 @@ var Grants = &grants.Kind{
 	Name:         "sound output",
 	ActsByItself: true,
 	List: grants.InStreams(settingName, func(s grants.Stored[storedSetting]) []grants.Grant {
-		g := s.Grant("", s.Value.Device) // without the node, whose ID changes in a restore
+		// The grant is identified by the device alone, because the node's ID changes in a restore.
+		const item = "" // a stream has only one sound output
+		g := s.Grant(item, s.Value.Device)
 		g.Label = s.Value.Device
 		g.Author = s.Value.AddedBy
 		return []grants.Grant{g}

@@ -31,6 +31,8 @@ type resampler struct {
 func newResampler(gainDB int) *resampler {
 	gain := math.Pow(10, float64(gainDB)/20)
 	r := &resampler{gain: int64(gain * (1 << gainBits))}
+	// Each filter is a sinc function under a Blackman window. Its center lies in the middle of its
+	// phase, between two taps, so x is never 0.
 	for phase := range phases {
 		center := taps/2 - 1 + (float64(phase)+0.5)/phases
 		for tap := range taps {
@@ -47,6 +49,7 @@ func newResampler(gainDB int) *resampler {
 func (r *resampler) convert(out, in []alsa.Frame, speed float64) (consumed, produced int) {
 	step := uint64(speed * (1 << positionBits))
 	for ; produced < len(out) && consumed+taps <= len(in); produced++ {
+		// The top phaseBits bits of the fraction select the filter.
 		filter := &r.filters[r.fraction>>(positionBits-phaseBits)]
 		window := (*[taps]alsa.Frame)(in[consumed:])
 		var left, right int32

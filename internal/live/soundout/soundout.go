@@ -69,6 +69,7 @@ func (svc *Service) play(ctx context.Context, job *jobs.Job, s Setting) error {
 	defer stop(nil)
 	audio := newBuffer(card.Rate(), time.Duration(s.Buffer)*time.Millisecond, s.Gain)
 	f := &feed{Service: svc, id: job.Stream, buffer: audio}
+	// If the feed fails, its error cancels ctx and is returned below as the cause.
 	feeding.Go(func() { stop(f.run(ctx)) })
 
 	block := make([]alsa.Frame, blockFrames)
@@ -81,7 +82,8 @@ func (svc *Service) play(ctx context.Context, job *jobs.Job, s Setting) error {
 			return err
 		}
 		if hasAudio {
-			job.Delivered(0)
+			const lateness = 0 // the card is not reported as behind the stream
+			job.Delivered(lateness)
 		}
 		switch {
 		case !hasAudio:

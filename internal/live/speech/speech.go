@@ -24,7 +24,8 @@ const (
 	maxLead = 8 * time.Second
 )
 
-// NewReason returns a reason for a person who is not heard. Its grace is long enough for a hand-over.
+// NewReason returns a reason for a person who is not heard. The problem is reported only after a grace
+// period that is long enough for one person to hand over to the next.
 func NewReason(code string, isWarning bool) *health.Reason {
 	return &health.Reason{
 		Code:         code,
@@ -73,7 +74,9 @@ func (d Detector) IsMissed(ctx context.Context, id media.LiveID, unheard time.Du
 	if !hasEncoder {
 		return false
 	}
-	if silence >= minPause && unheard-silence < maxLead {
+	isPause := silence >= minPause
+	unheardBeforePause := unheard - silence
+	if isPause && unheardBeforePause < maxLead {
 		return false
 	}
 	return !d.Program.IsBetweenTalks(ctx, id)

@@ -59,7 +59,7 @@ func (s *Store) sweep() (updates []update) {
 	for id, h := range streams {
 		owner, live := s.opts.Owner(id)
 		if live && owner == s.opts.Self {
-			updates = append(updates, update{Stream: id})
+			updates = append(updates, update{Stream: id}) // without a title, it only resends the history
 		}
 		s.mu.Lock()
 		// A new history may arrive before this node learns that its stream is live.

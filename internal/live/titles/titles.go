@@ -209,7 +209,8 @@ func (h history) withCurrent(text string, track Track) history {
 	h.Current = text
 	// Sources repeat the title when they reconnect, and some do so every few seconds.
 	sameText := len(h.Recent) > 0 && h.Recent[0].Text == text
-	repeated := sameText && (track == Track{} || track == h.Recent[0].Track)
+	isFromLiveSource := track == Track{}
+	repeated := sameText && (isFromLiveSource || track == h.Recent[0].Track)
 	if text == "" || repeated {
 		return h
 	}
@@ -277,7 +278,9 @@ func (s *Store) Accepts(id media.LiveID) bool {
 // target returns the stream that receives the titles sent for id, and its ingest node. A rehearsal
 // is a private stream of its own, so its titles stay private.
 func (s *Store) target(id media.LiveID) (stream media.LiveID, owner string, ok bool) {
-	if owner, ok = s.opts.Owner(id); !ok || s.opts.Paused != nil && s.opts.Paused(id) {
+	// The titles go to the rehearsal if the stream is not live or is paused.
+	owner, ok = s.opts.Owner(id)
+	if !ok || s.opts.Paused != nil && s.opts.Paused(id) {
 		id = catalog.RehearsalID(id)
 		owner, ok = s.opts.Owner(id)
 	}

@@ -59,12 +59,14 @@ type collapseDetector struct {
 // current and usual rates. The last argument is the first whole second since the encoder connected.
 func (d *collapseDetector) update(s *secondRing, firstSecond int64) (low bool, actual, usual float64) {
 	actual = float64(s.sum(collapseSpan).bytes) * 8 / collapseSpan
+	// During a collapse, compare with the rate from before it, until the low rate becomes the norm.
 	if d.usual > 0 {
 		if s.currentSecond-d.since < newNormalSeconds {
 			return actual < recoveryRatio*d.usual, actual, d.usual
 		}
 		d.usual = 0
 	}
+	// The usual rate is the median of the n seconds before the last collapseSpan seconds.
 	n := min(s.currentSecond-collapseSpan-firstSecond+1, usualSpan)
 	if n < minUsualSpan {
 		return false, actual, 0
@@ -92,6 +94,7 @@ func (s *secondRing) isLate(runStart int64) bool {
 	if n <= collapseSpan {
 		return false
 	}
+	// The lead is how far media time is ahead of real time. It falls when media arrives late.
 	peakLead, recentLead := s.maxLead(s.currentSecond-n+1, n), s.maxLead(s.currentSecond-collapseSpan+1, collapseSpan)
 	return recentLead == noLead || int64(peakLead)-int64(recentLead) > lateMillis
 }

@@ -21,6 +21,8 @@ func (m *Monitor) ReportChecks(c Checked, at time.Time) {
 	c.Findings = slices.Clone(c.Findings)
 	for i := range c.Findings {
 		f := &c.Findings[i]
+		// A new finding counts as one occurrence, and includes the seconds since it began. One that
+		// the previous call also had only adds this second.
 		p := Problem{Count: 1, Seconds: 1 + int(at.Sub(f.Since)/time.Second)}
 		if j := slices.IndexFunc(m.checked.Findings, func(old Finding) bool { return old.Code == f.Code }); j >= 0 {
 			f.Since = m.checked.Findings[j].Since // it continues

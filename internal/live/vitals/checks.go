@@ -61,7 +61,8 @@ func (m *Monitor) secondEnd() time.Duration {
 	return time.Duration(m.seconds.currentSecond+1) * time.Second
 }
 
-// evaluate records whether rule i holds in this second.
+// evaluate records whether rule i holds in this second. The values are those of its finding, in
+// the order in which rules[i].values names them.
 func (m *Monitor) evaluate(i ruleIndex, holds bool, values ...float64) {
 	m.conditions[i].update(&rules[i], holds, m.secondEnd(), values...)
 }
@@ -90,7 +91,8 @@ func (m *Monitor) checkFrames() {
 	t := m.seconds.sum(min(frameSpan, m.connectedSeconds()-warmupSeconds))
 	frameCount := float64(t.frames)
 	isIrregular, hasOddIntervals := float64(t.irregular) > irregularRatio*frameCount, float64(t.nonMultiple) > oddRatio*frameCount
-	m.evaluate(frameRateVariable, t.frames >= frameSpan && isIrregular, m.timing.rate(), percent(t.irregular, t.frames))
+	hasEnoughFrames := t.frames >= frameSpan // at least one per second
+	m.evaluate(frameRateVariable, hasEnoughFrames && isIrregular, m.timing.rate(), percent(t.irregular, t.frames))
 	ratio := float64(t.missingFrames) / max(1, frameCount+float64(t.missingFrames))
 	hasMissingFrames := ratio >= missingRatio && t.lossySeconds >= missingSeconds || ratio >= severeMissingRatio
 	m.evaluate(framesMissing, hasMissingFrames && !hasOddIntervals, float64(t.missingFrames), 100*ratio)

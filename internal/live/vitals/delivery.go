@@ -88,7 +88,8 @@ func (m *Monitor) checkDelivery() {
 	m.evaluate(viewersFreezing, d.Freezing >= minFreezing && share >= minFreezingPercent, float64(d.Freezing), share)
 	m.evaluate(ingestLost, d.IngestLost)
 	if !m.connected { // a fallback can be silent too
-		m.evaluate(audioSilent, d.DeadAir, 1) // 1: too long for a pause
+		const isLong = 1 // dead air has lasted too long to be a pause
+		m.evaluate(audioSilent, d.DeadAir, isLong)
 	}
 }
 
@@ -97,5 +98,7 @@ func (m *Monitor) checkInternet(in *Internet) {
 	m.evaluate(internetGaps, in.Viewers == Gaps, float64(in.Advised))
 	m.evaluate(internetAudioOnly, in.Viewers == AudioOnly, float64(in.Advised))
 	m.evaluate(internetReduced, in.Viewers == LowerQuality, float64(in.Advised))
+	// Viewers still get everything although the line does not carry it, so the public server is
+	// playing its reserve of delayed media.
 	m.evaluate(internetReserve, in.Viewers == Everything && in.Line != Everything && in.Line != Idle)
 }

@@ -70,7 +70,7 @@ type Finding struct {
 	Code     string
 	Severity Severity
 	Since    time.Time
-	Values   map[string]float64 // see the codes
+	Values   map[string]float64 // measurements, under the keys that the comment on each code lists
 	Format   string             // the codec or pixel format at fault, such as "MP3" or "4:4:4"
 
 	// FromCheck is set if the finding is the problem of a check, and not a Monitor's own measurement.

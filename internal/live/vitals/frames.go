@@ -90,7 +90,8 @@ func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 	previousMedian := int64(t.medianInterval)
 	t.medianInterval = t.median()
 	usual := int64(t.medianInterval)
-	changed = previousMedian > 0 && (usual > previousMedian*5/4 || usual < previousMedian*3/4) && t.isSteady()
+	differsByQuarter := usual > previousMedian*5/4 || usual < previousMedian*3/4
+	changed = previousMedian > 0 && differsByQuarter && t.isSteady()
 	for i := range pending {
 		interval := t.recentInterval(i)
 		if t.isRegular(interval) {
@@ -125,7 +126,8 @@ func (t *frameTiming) median() uint32 {
 }
 
 // tolerance returns the tolerance around the usual interval. Rounding to milliseconds causes up to
-// 1 ms of jitter, and encoders that timestamp frames on arrival cause more.
+// 1 ms of jitter, and encoders that timestamp frames on arrival cause more. The tolerance is
+// therefore a fifth of the interval, but at least 2.5 ms (1/400 s).
 func (t *frameTiming) tolerance() int64 { return max(int64(t.medianInterval)/5, t.timescale/400) }
 
 func (t *frameTiming) isRegular(d int64) bool {
@@ -133,7 +135,7 @@ func (t *frameTiming) isRegular(d int64) bool {
 	return deviation <= t.tolerance() && deviation >= -t.tolerance()
 }
 
-// isSteady reports whether nearly all recent intervals match the usual interval.
+// isSteady reports whether at least 7 in 8 of the recent intervals match the usual interval.
 func (t *frameTiming) isSteady() bool {
 	samples, n := min(t.count, intervalSamples/2), 0
 	for i := range samples {

@@ -40,7 +40,8 @@ func AddProblem(history []Problem, p Problem) []Problem {
 	return all
 }
 
-// ClearHistory forgets the problems of earlier broadcasts. Those that continue are listed again.
+// ClearHistory starts an empty history for a new broadcast. The old one remains available as
+// Report.Cleared. Problems that continue are listed again.
 func (m *Monitor) ClearHistory() {
 	m.mu.Lock()
 	defer m.mu.Unlock()

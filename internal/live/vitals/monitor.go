@@ -132,6 +132,7 @@ func (m *Monitor) reset() {
 	m.connected = false
 	m.timing, m.collapse, m.run, m.format = frameTiming{}, collapseDetector{}, runState{}, formatState{}
 	for i := range firstDeliveryRule {
+		// The finding about reconnects spans several connections, so it is kept.
 		if i != encoderReconnecting {
 			m.conditions[i] = condition{}
 		}
@@ -173,6 +174,8 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 	}
 	m.advance(at)
 	if u.Repeat { // the server repeated a frame because the encoder's video has paused
+		// The next real frame counts the pause as missing frames, and measures no interval across
+		// it.
 		r.late, m.timing.hasPrevious, m.timing.hasKeyframe = true, false, false
 		return
 	}
@@ -233,6 +236,7 @@ func (m *Monitor) recordLead(dts int64, timescale uint32, s *secondStats) {
 		r.started, r.firstUnitAt, r.startSecond = true, m.now, m.seconds.currentSecond
 	}
 	ms := dts*1000/int64(timescale) - (m.now - r.firstUnitAt).Milliseconds()
+	// Clamp the lead to an int32, but above noLead, which marks a second without media.
 	s.leadMillis = max(s.leadMillis, int32(min(max(ms, noLead+1), 1<<31-1)))
 }
 

@@ -71,6 +71,7 @@ func (m *Monitor) Reject(r Rejection, at time.Time) {
 func (m *Monitor) RejectionText() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// A warning is about a second encoder that tried the same key, not about the accepted one.
 	if m.rejection.Severity != Error {
 		return ""
 	}

@@ -46,7 +46,7 @@ type Report struct {
 func (m *Monitor) Report(at time.Time) Report {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.base.IsZero() {
+	if m.base.IsZero() { // nothing has been measured yet
 		return Report{Findings: m.rejections(at), History: m.history, Cleared: m.cleared}
 	}
 	m.advance(at)
@@ -71,6 +71,7 @@ func (m *Monitor) Report(at time.Time) Report {
 	}
 	r.Limit, r.Silence = int(m.bitRateLimit), m.silence()
 	r.FrameRate, r.KeyInterval = m.timing.rate(), m.timing.currentKeyframeInterval()
+	// Average the bit rate over the encoder's last complete seconds, at most five.
 	if n := min(5, m.seconds.currentSecond-m.firstSecond); n > 0 {
 		for _, s := range r.Samples[max(0, len(r.Samples)-int(n)):] {
 			r.BitRate += s.BitRate

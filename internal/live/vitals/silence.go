@@ -32,9 +32,10 @@ func hasSound(u *media.Unit, c media.Codec) bool {
 	return !isMP3 || !mpegaudio.IsSilent(u.Payload)
 }
 
-// silence returns the value of Report.Silence.
+// silence returns how long the encoder has sent no sound, or 0 if it has no audio track.
 func (m *Monitor) silence() time.Duration {
-	if m.run.audio.ID == 0 {
+	hasAudioTrack := m.run.audio.ID != 0
+	if !hasAudioTrack {
 		return 0
 	}
 	return m.now - max(m.soundAt, m.connectedAt)

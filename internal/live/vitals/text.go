@@ -204,6 +204,8 @@ var formatters = map[string]func(float64) string{
 	"limit":   formatBitRate,
 }
 
+// formatBitRate formats a rate in bit/s. Its thresholds are the values that round up to 10 Mbit/s
+// and to 1 Mbit/s.
 func formatBitRate(v float64) string {
 	switch {
 	case v >= 9.95e6:

@@ -36,7 +36,8 @@ const (
 type Reason struct {
 	// Code is the problem's kind in the API, so it must never change. It also selects the texts.
 	Code string
-	// Warning means that nothing has failed yet. A warning does not stop the heartbeat.
+	// Warning means that nothing has failed yet. A warning does not stop the heartbeat, the
+	// periodic signal that tells an outside monitoring service that all is well.
 	Warning bool
 	// Grace is how long a result may be other than Good before it is reported. Until then it is Unknown.
 	Grace time.Duration

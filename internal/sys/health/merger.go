@@ -26,6 +26,7 @@ func NewMerger(m *Monitor) *Merger { return &Merger{monitor: m} }
 func (g *Merger) Merge(results []Result, hasOlderNode bool) []Result {
 	isListed := map[promise]bool{}
 	for i := range results {
+		// Elsewhere marks an Expected result. All others are real reports.
 		if r := &results[i]; !r.Elsewhere {
 			isListed[r.promise()] = true
 		}
@@ -47,7 +48,9 @@ func (g *Merger) Merge(results []Result, hasOlderNode bool) []Result {
 		isListed[p] = true
 		missingSince[p] = orElse(g.missingSince[p], now)
 		r.Quiet = r.Quiet || hasOlderNode
-		merged = append(merged, g.missing(r, min(r.Age(), now.Sub(missingSince[p]))))
+		// The report is overdue only for as long as it has been both expected and missing.
+		overdue := min(r.Age(), now.Sub(missingSince[p]))
+		merged = append(merged, g.missing(r, overdue))
 	}
 	g.missingSince = missingSince
 	return merged
@@ -57,7 +60,8 @@ func (g *Merger) Merge(results []Result, hasOlderNode bool) []Result {
 func (g *Merger) missing(r Result, age time.Duration) Result {
 	r.Seconds = int64(age / time.Second)
 	r.Detail = fmt.Sprintf("The server that runs the check %q has not reported.", r.Check)
-	// The node's last report still counted for StaleAfter, so that much of the patience is used up.
+	// A result becomes a problem once it has been unknown for the duration patience. The node's last
+	// report still counted for StaleAfter after the node fell silent, so that time is subtracted.
 	if age >= patience-StaleAfter {
 		r.Reason, r.Warning = Unchecked.Code, true
 		g.monitor.describe(&r)

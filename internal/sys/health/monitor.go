@@ -151,8 +151,8 @@ func (m *Monitor) complete(c *Check, found []Result) ([]Result, error) {
 		}
 		r.Check, r.Scope = c.Name, c.Scope
 		switch {
-		case r.Name != "":
-		case r.Subject == "":
+		case r.Name != "": // the check has named the subject itself
+		case r.Subject == "": // the result is about this node
 			r.Subject, r.Name = m.node.ID(), m.node.Name()
 		case c.Scope != OfSite:
 			title, exists := m.videos.Title(r.Subject)
@@ -175,7 +175,7 @@ func (m *Monitor) Results() []Result {
 	}
 	for i := range all {
 		r := &all[i]
-		if r.AllSubjects {
+		if r.AllSubjects { // the whole check has not reported, which is attributed to this node
 			r.Subject, r.Name = m.node.ID(), m.node.Name()
 		}
 		m.describe(r)

@@ -97,8 +97,9 @@ func (t *tracker) continued(found []Result, now time.Time) []tracked {
 	return all
 }
 
-// withHeld adds the previous problems that are gone but must still be held; see Reason.Hold. They
-// replace the Good results of their promises.
+// withHeld adds the previous problems that are no longer observed, but stay listed for the duration
+// Reason.Hold. They replace the Good results of their promises. A problem that never outlasted its
+// grace period was not reported, and is not added.
 func (t *tracker) withHeld(current []tracked, now time.Time) []tracked {
 	for _, old := range t.results {
 		if old.State != Bad || t.isInGrace(&old, old.observedAt) || now.Sub(old.observedAt) > t.reason(old.Reason).Hold {
@@ -113,6 +114,7 @@ func (t *tracker) withHeld(current []tracked, now time.Time) []tracked {
 	return current
 }
 
+// isInGrace reports whether a problem is younger than Reason.Grace, and so is not reported yet.
 func (t *tracker) isInGrace(r *tracked, now time.Time) bool {
 	return r.State == Bad && r.isTroubled() && now.Sub(r.troubledAt) < t.reason(r.Reason).Grace
 }
@@ -123,7 +125,7 @@ func (t *tracker) appendResults(all []Result, now time.Time) []Result {
 	defer t.mu.Unlock()
 	isStale := !now.Before(t.validUntil)
 	for _, r := range t.results {
-		if isStale && r.Event == "" {
+		if isStale && r.Event == "" { // an event has happened, so it stays true
 			r = t.stale(r)
 		}
 		all = append(all, t.show(r, now))
