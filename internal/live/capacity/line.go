@@ -92,7 +92,7 @@ type line struct {
 	// needsSharing is true if the line cannot send each viewer a copy, at the speed that it last had.
 	needsSharing bool
 	filling      bool      // needsSharing, while that speed is current
-	yieldedAt    time.Time // when those were last slowed to their minimum for waiting viewers
+	yieldedAt    time.Time // when downloads were last slowed to their minimum for waiting viewers
 	roomAt       time.Time // when the line last had room
 	neededAt     time.Time // when sharing was last needed
 }
