@@ -43,7 +43,8 @@ type Service struct {
 	Open func(ctx context.Context, node, service string) (net.Conn, error)
 }
 
-// promise is the check that the device can be captured.
+// promise declares the health check that the device can be captured. A failure is an error and not
+// just a warning (the false argument).
 var promise = &jobs.Promise{Check: "capture", Failed: jobs.NewReason("capture_failed", false), Feeds: true}
 
 // Register adds the capture job and returns the setting's routes.
@@ -72,8 +73,10 @@ func (svc *Service) run(ctx context.Context, job *jobs.Job, s Setting) error {
 
 // publish captures the devices into the stream with the given key, until ctx ends or capture fails.
 func (svc *Service) publish(ctx context.Context, job *jobs.Job, key string, s Setting) error {
+	// If the last attempt found a device unplugged, wait for it here. Polling detects its return
+	// sooner than the job's retries would.
 	if job.Status().Reason == "not_connected" {
-		Wait(ctx, s) // polling detects a reconnected device sooner than the job's retries
+		Wait(ctx, s)
 	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

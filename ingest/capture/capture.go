@@ -52,9 +52,9 @@ type Setting struct {
 	Gain     int    `json:"gain,omitempty"`     // added to the audio, in dB
 	Channels string `json:"channels,omitempty"` // "mono", "left" or "right"; otherwise stereo
 
-	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy int64 `json:"addedBy,omitempty"` // ID of the user who saved the setting
 
-	speech bool // see Service.RunSpeech
+	speech bool // encode mono Opus for low latency, instead of AAC in FLV
 }
 
 // Capturer runs captures. It is safe for concurrent use.
@@ -108,7 +108,8 @@ func (c *Capturer) Run(ctx context.Context, s Setting, target Target) error {
 		plan.encoder = c.Encoders.Best(ctx)
 	}
 	started, err := c.runFFmpeg(ctx, plan, plan.inputArgs, target)
-	if started || ctx.Err() != nil || errors.Is(err, ffmpeg.ErrNotInstalled) || errors.Is(err, errClockStep) {
+	isUnrelatedToSettings := errors.Is(err, ffmpeg.ErrNotInstalled) || errors.Is(err, errClockStep)
+	if started || ctx.Err() != nil || isUnrelatedToSettings {
 		return err
 	}
 	// ffmpeg produced no media, so retry with basic settings. The warning is logged from Open,
@@ -162,7 +163,9 @@ func (c *Capturer) runFFmpeg(
 	} else if r.session != nil {
 		r.session.Close(broadcast.Lost)
 	}
-	return len(r.lastPacket) > 0, cmp.Or(plan.checkDevices(), err)
+	started = len(r.lastPacket) > 0
+	// An unplugged device explains the failure better than ffmpeg's error, so it takes precedence.
+	return started, cmp.Or(plan.checkDevices(), err)
 }
 
 // captureRun is the state of one ffmpeg process.
@@ -191,6 +194,7 @@ func (r *captureRun) loop(ctx context.Context, tags <-chan encoder.Tag, exited <
 			// With two devices, ffmpeg continues after losing one.
 			err = cmp.Or(r.checkDevices(), r.checkStalled(time.Now()))
 		case err = <-exited:
+			// A live device has no end, so even a clean exit means that it has stopped delivering.
 			err = cmp.Or(err, ErrStalled)
 		case <-disconnected:
 			err = broadcast.ErrExpelled

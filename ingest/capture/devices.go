@@ -47,7 +47,8 @@ func newDevice(name, serial, port string, input int) Device {
 	if input > 0 {
 		d.Name += fmt.Sprintf(" #%d", input+1)
 	}
-	if d.model = d.Name; serial != "" {
+	d.model = d.Name
+	if serial != "" {
 		d.model += " (" + serial + ")"
 	}
 	return d
@@ -62,9 +63,12 @@ func assignIDs(devices []Device) {
 	}
 	for i := range devices {
 		d := &devices[i]
-		if d.ID = d.model; models[d.model] > 1 {
+		d.ID = d.model
+		if models[d.model] > 1 {
 			d.ID += portSeparator + d.port
 		}
+		// Show the ID instead of a name that several devices share, so that users can tell them
+		// apart.
 		if names[d.Name] > 1 {
 			d.Name = d.ID
 		}
@@ -101,9 +105,11 @@ type cameraMode struct {
 // formats, H.264 is best because it needs no encoding, followed by raw formats, which need no
 // decoding.
 func bestMode(modes []cameraMode, height, frameRate int) cameraMode {
+	// The elements of a rank are compared in order, and higher is better.
 	rank := func(m cameraMode) []int {
 		size, rate, format := m.height, frameRate, 1
 		if m.height > height {
+			// A negative size ranks below every mode that fits, and prefers the smallest.
 			size = -m.height
 		}
 		if m.frameRate > 0 {

@@ -157,7 +157,8 @@ func listModes(fd int, fourCC [4]byte, format string) (modes []cameraMode) {
 		// The camera reports one range of sizes instead of a list. Offer the common 16:9 sizes,
 		// each clamped to that range.
 		for _, height := range []uint32{180, 360, 720, 1080} {
-			add(min(max(height*16/9, s.size[0]), s.size[1]), min(max(height, s.size[3]), s.size[4]))
+			minWidth, maxWidth, minHeight, maxHeight := s.size[0], s.size[1], s.size[3], s.size[4]
+			add(min(max(height*16/9, minWidth), maxWidth), min(max(height, minHeight), maxHeight))
 		}
 		break
 	}
@@ -174,6 +175,7 @@ func maxFrameRate(fd int, fourCC [4]byte, width, height uint32) (rate int) {
 		if ioctl(fd, iocReadWrite, 'V', 75, &v) != nil || v.numerator == 0 {
 			break
 		}
+		// The frame rate is the inverse of the interval, rounded to the nearest integer.
 		rate = max(rate, int((v.denominator+v.numerator/2)/v.numerator))
 	}
 	return rate
@@ -205,6 +207,7 @@ const (
 	iocReadWrite = 3 << 30
 )
 
+// ioctl encodes a request number as the kernel's _IOC macro does, and sends the request.
 func ioctl[T any](fd int, direction, group, number uintptr, arg *T) error {
 	request := direction | unsafe.Sizeof(*arg)<<16 | group<<8 | number
 	if _, _, errno := unix.Syscall(unix.SYS_IOCTL, uintptr(fd), request, uintptr(unsafe.Pointer(arg))); errno != 0 {

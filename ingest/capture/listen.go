@@ -14,9 +14,12 @@ func (svc *Service) Listen(ctx context.Context, s Setting, emit func(frame []byt
 	return withReason(svc.Capturer.Run(ctx, s, listener(emit).target()))
 }
 
-// listener is the session behind Listen.
+// listener adapts Listen's callback to ingest.Session, so that a capture delivers its frames to the
+// callback instead of a broadcast.
 type listener func(frame []byte, at time.Time)
 
+// target returns a Target that publishes to l. It asks for each packet's age in Packet.Delay, from
+// which Packet computes the recording time. Close ignores the reason that Departure returns.
 func (l listener) target() Target {
 	return Target{
 		Open:      func(context.Context) (ingest.Session, error) { return l, nil },
@@ -25,24 +28,33 @@ func (l listener) target() Target {
 	}
 }
 
+// A listener has no broadcast to announce or close. Only the capture can end it, so Done returns a
+// nil channel, which is never ready.
 func (listener) Announce(ingest.Announcement)     {}
 func (listener) Close(broadcast.DisconnectReason) {}
 func (listener) Done() <-chan struct{}            { return nil }
 
+// Packet passes a frame to the callback. It skips the packet that declares the codec, because the
+// format is always the same.
 func (l listener) Packet(p ingest.Packet) error {
-	if p.Codec == nil {
-		l(p.Data, p.Arrival.Add(-p.Delay))
+	isFrame := p.Codec == nil
+	if isFrame {
+		recordedAt := p.Arrival.Add(-p.Delay)
+		l(p.Data, recordedAt)
 	}
 	return nil
 }
 
 // timestampZero returns the system time that is timestamp 0 for an ffmpeg that started at origin.
-// inputArgs passes it to ffmpeg as the input offset.
+// It is a whole second, because inputArgs passes it to ffmpeg in seconds. It lies at least one
+// second before origin, so a packet that is stamped slightly before origin still has a positive
+// timestamp.
 func timestampZero(origin time.Time) time.Time { return time.Unix(origin.Unix()-1, 0) }
 
 // ageOf returns how long before its arrival a packet was recorded.
 func ageOf(p ingest.Packet, origin time.Time) time.Duration {
-	const wrap = 1 << 31 * time.Millisecond // of ffmpeg's FLV timestamps, after 25 days
+	// ffmpeg's FLV timestamps have 31 bits, so they return to 0 after about 25 days.
+	const wrap = 1 << 31 * time.Millisecond
 	age := p.Arrival.Sub(timestampZero(origin)) - time.Duration(p.Time)*time.Millisecond
 	// Each time that the timestamp wraps, age grows by wrap. Remove those multiples.
 	return age - age.Round(wrap)

@@ -9,8 +9,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// OpenOutput opens one of this node's Devices.Outputs for a job. Once the job has reported that
-// the card is not connected, OpenOutput waits for it, which is sooner than the job's next retry.
+// OpenOutput opens the playback device with the given ID, from this node's Devices.Outputs. If the
+// sound card is unplugged, the first call fails, so that the job reports the problem. Later calls
+// poll until the card returns, which notices it sooner than the job's next retry would.
 func (svc *Service) OpenOutput(ctx context.Context, job *jobs.Job, id string) (alsa.Output, error) {
 	for {
 		all := List()
@@ -18,7 +19,8 @@ func (svc *Service) OpenOutput(ctx context.Context, job *jobs.Job, id string) (a
 		if err == nil {
 			return alsa.Open(device.files[0])
 		}
-		if !errors.Is(err, ErrNotConnected) || job.Status().Reason != "not_connected" {
+		isReportedAsUnplugged := errors.Is(err, ErrNotConnected) && job.Status().Reason == "not_connected"
+		if !isReportedAsUnplugged {
 			return nil, withReason(err)
 		}
 		if err := retry.Sleep(ctx, pollInterval); err != nil {

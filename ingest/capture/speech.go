@@ -18,7 +18,7 @@ const (
 	speechArgs = "-map 0:a -ac 1 -c:a libopus -b:a 48k -vbr off -application lowdelay -frame_duration 20 " +
 		"-compression_level 3 -flush_packets 1 -f data pipe:1"
 	speechPacketMillis = 20
-	speechPacketSize   = 48 * speechPacketMillis / 8
+	speechPacketSize   = 48 * speechPacketMillis / 8 // in bytes, at 48 kbit/s
 )
 
 // RunSpeech publishes a sound card as mono Opus, which WebRTC plays without conversion. For
@@ -36,8 +36,9 @@ func readSpeech(r io.Reader, emit func(encoder.Tag) error) error {
 		if err == io.EOF {
 			return nil
 		}
-		if err == nil && tag.Data == nil {
-			err = emit(tag)
+		isFirstPacket := tag.Data == nil
+		if err == nil && isFirstPacket {
+			err = emit(tag) // the tag is still empty
 		}
 		tag.Data = packet
 		if err == nil {
@@ -52,8 +53,9 @@ func readSpeech(r io.Reader, emit func(encoder.Tag) error) error {
 // parseSpeech is like flv.Parser.Audio for the tags of readSpeech.
 func parseSpeech(data []byte, millis uint32, arrival time.Time) (p ingest.Packet, ok bool, err error) {
 	p = ingest.Packet{Kind: media.Audio, Time: millis, Data: data, Arrival: arrival}
-	if data == nil {
-		p.Codec, err = codec.NewOpus(1)
+	if data == nil { // the empty first tag declares the codec
+		const channels = 1
+		p.Codec, err = codec.NewOpus(channels)
 	}
 	return p, true, err
 }

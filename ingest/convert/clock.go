@@ -35,7 +35,7 @@ type sampleClock struct {
 	silence        []byte   // one sample of every channel
 	writtenSamples int64    // input samples so far
 	anchors        []anchor // oldest first; the first one applies to the current output
-	driftCredit    int64    // input samples that have not yet paid for a step in followDrift
+	driftCredit    int64    // input samples left over from followDrift's last division
 }
 
 // anchor records that the input sample at position has the timestamp pts.
@@ -94,6 +94,8 @@ func (c *sampleClock) followDrift(gap, count int64) {
 	if max(gap, -gap) <= c.sampleCount(minDrift) {
 		return
 	}
+	// The anchor may move by one sample for every driftDivisor input samples. The remainder is
+	// saved for the next call.
 	c.driftCredit += count
 	limit := c.driftCredit / driftDivisor
 	c.driftCredit %= driftDivisor
@@ -127,5 +129,7 @@ func (c *sampleClock) sampleCount(d time.Duration) int64 {
 
 // toOutput converts a number of input samples to samples at the output's rate.
 func (c *sampleClock) toOutput(n int64) int64 {
+	// Whole seconds and the remainder are converted separately, so that the product cannot
+	// overflow.
 	return n/c.rate*c.outputRate + n%c.rate*c.outputRate/c.rate
 }

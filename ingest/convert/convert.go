@@ -291,9 +291,10 @@ func (s *Stream) Close() error {
 	}
 	s.closed = true
 	defer s.cancel()
+	// Kill ffmpeg if it has not finished within stallTimeout.
 	defer time.AfterFunc(stallTimeout, s.cancel).Stop()
 	close(s.input)
-	neverWritten := !s.declared
+	neverWritten := !s.declared // the first write declares the codec
 	if neverWritten {
 		s.cancel() // do not wait for ffmpeg to start
 	}
@@ -342,6 +343,7 @@ func (s *Stream) emitFrame(frame []byte) {
 func (s *Stream) send(p ingest.Packet, position int64) {
 	p.Kind, p.Arrival, p.Timescale = media.Audio, time.Now(), uint32(s.clock.outputRate)
 	p.DTS = s.clock.timestamp(position)
+	// Delay is how far the converter's input is ahead of this packet.
 	p.PTS, p.Delay = p.DTS, media.TicksToDuration(max(s.lastInputPTS-p.DTS, 0), p.Timescale)
 	s.emit(p)
 }

@@ -51,7 +51,8 @@ type Options struct {
 	Deck func(media.LiveID) *playout.Deck
 }
 
-// promise is the check that the fallback plays when it is needed.
+// promise declares the health check that the fallback plays when it is needed. A failure is an
+// error and not just a warning (the false argument).
 var promise = &jobs.Promise{Check: "fallback", Failed: jobs.NewReason("fallback_failed", false)}
 
 // Register adds the job that plays a stream's fallback, and returns the setting's routes.
@@ -104,6 +105,8 @@ func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.
 	p.OnPlay = func(title string) { o.SetTitle(id, title) }
 	p.onProblem = func(problem error) {
 		reasons := map[string]error{"empty_playlist": ErrEmptyProgram, "unreadable": ErrUnreadable, "relay_failed": errRelayFailed}
+		// If the scheduled program is on the air despite the problem, as after a skipped track,
+		// report the problem as past. Otherwise report it as current. Degraded(nil) clears it.
 		if problem != nil && !p.isOffSchedule() {
 			job.Recovered(jobs.WithReason(problem, reasons))
 			return

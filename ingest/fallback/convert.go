@@ -92,7 +92,8 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 				return
 			}
 			isAsWanted := got == want && gain == 0
-			if isAsWanted || got.encoder == "" {
+			hasNoAudio := got.encoder == ""
+			if isAsWanted || hasNoAudio {
 				if !yield(f, nil) {
 					return
 				}
@@ -129,6 +130,7 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 			cancel()
 			feeder.Wait()
 			if runErr != nil {
+				// If the consumer has stopped the loop, yield must not be called again.
 				if !stopped {
 					yield(recording.Fragment{}, runErr)
 				}

@@ -75,8 +75,8 @@ type Player struct {
 	MediaMissing func(*catalog.Video) bool
 	Log          *slog.Logger
 
-	deck  *playout.Deck
-	relay *playout.Relay // nil unless one is scheduled
+	deck  *playout.Deck  // the playing track and the history, shared with the station
+	relay *playout.Relay // another server's stream; nil unless one is scheduled
 	// isSubstitute is set while other music plays because the scheduled playlist cannot.
 	isSubstitute bool
 	problem      problem
@@ -99,7 +99,10 @@ func (p *Player) Run(ctx context.Context) error {
 			return err
 		}
 		err := p.playSession(ctx)
-		if !errors.Is(err, broadcast.ErrExpelled) && !errors.Is(err, broadcast.ErrFallbackNotNeeded) && !errors.Is(err, errNoPrograms) {
+		// A session ends normally if an encoder or the schedule takes over, or the broadcast ends.
+		isNoLongerNeeded := errors.Is(err, broadcast.ErrExpelled) || errors.Is(err, broadcast.ErrFallbackNotNeeded) ||
+			errors.Is(err, errNoPrograms)
+		if !isNoLongerNeeded {
 			return err
 		}
 		p.OnIdle()
@@ -204,6 +207,8 @@ func (p *Player) playSpan(ctx context.Context, item *item, s span, out *sender, 
 		}
 		if !started {
 			started = true
+			// Remove the silence that encoders add at both ends of a track, which would be heard as
+			// a gap between two tracks.
 			if out.audioOnly && audible.start == 0 {
 				out.dropLeadIn(parts)
 			}

@@ -32,7 +32,7 @@ type Setting struct {
 	Playlist string   `json:"playlist,omitempty"`
 	Consent  *Consent `json:"consent,omitempty"`
 	Shuffle  bool     `json:"shuffle,omitempty"`
-	AddedBy  int64    `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy  int64    `json:"addedBy,omitempty"` // ID of the user who saved the setting
 }
 
 // sourceID identifies the setting's videos.
@@ -69,7 +69,8 @@ type Library struct {
 // be public or belong to the stream's owner. Videos that are not public also need consent, which
 // only that owner can give.
 func (l Library) Choose(ctx context.Context, stream *catalog.Video, user int64, video, playlist string, consent bool) (Setting, error) {
-	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, false)
+	const isStation = false
+	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, isStation)
 }
 
 // ChooseForStation is like Choose, but consent to one of the owner's playlists also covers the
@@ -81,7 +82,8 @@ func (l Library) ChooseForStation(
 	video, playlist string,
 	consent bool,
 ) (Setting, error) {
-	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, true)
+	const isStation = true
+	return l.choose(ctx, stream, user, Setting{Video: video, Playlist: playlist}, consent, isStation)
 }
 
 // choose implements Choose and ChooseForStation.
@@ -131,6 +133,7 @@ func (l Library) choose(
 		return Setting{}, ErrNotOwner
 	case hasConsent:
 		setting.Consent = &Consent{Videos: restricted, Stream: stream.Privacy, Replay: stream.Live.ReplayPrivacy}
+	// Without consent only the public videos play, so there must be at least one.
 	case !hasPublic:
 		return Setting{}, ErrConsent
 	}
@@ -230,6 +233,8 @@ func (s *Setting) allows(stream *catalog.Video, e tracks.Entry) bool {
 	if privacy, listed := s.Consent.Videos[e.UUID]; listed {
 		return privacy == e.Privacy
 	}
+	// The video is not listed by itself, so only consent to its whole playlist can cover it. Making
+	// the video private after that consent withdraws the consent for it.
 	withdrawn := e.Privacy == catalog.Private && s.Consent.NotPrivate.Has(e.Video)
 	return !withdrawn && slices.Contains(s.Consent.Playlists, s.Playlist)
 }

@@ -40,11 +40,12 @@ type item struct {
 func (p *Player) checkPrograms(ctx context.Context) error {
 	programs, err := p.programs(ctx)
 	if errors.Is(err, errNoPrograms) {
+		// The schedule's Player is in charge, so check only this Player's own setting.
 		programs = []Program{{Setting: p.Setting}}
 	} else if err != nil {
 		return err
 	} else if programs[0].Relay != nil {
-		return nil
+		return nil // a relayed stream needs no stored videos
 	}
 	found := false
 	err = p.Library.Plan(ctx, p.Stream, func(plan func([]Program) rotation.Plan) {
@@ -136,16 +137,19 @@ func (p *Player) playOne(ctx context.Context, out *sender, programs []Program, p
 		if started {
 			p.deck.End(out.end-before, interrupted)
 		}
+		// An interruption is not an error, unless the ingest session has ended too.
 		if interrupted {
 			return out.err
 		}
 		if cause == nil && p.reportUnreadable(it, err) {
 			cause = err
 		}
-		if out.end > before {
+		hasSentMedia := out.end > before
+		if hasSentMedia {
 			return nil
 		}
 		p.deck.Update(func(h *rotation.History) { h.Omit(it.Choice) })
+		// A requested track belongs to no program, and has the Source -1.
 		if i := it.Choice.Source; i >= 0 {
 			// Give up on a program by replacing its list with an empty one. That takes up to twice
 			// its length in failures, because a shuffle may need the rest of one round and all of
@@ -172,7 +176,8 @@ func (p *Player) choose(programs []Program, plan rotation.Plan, failed bool) *it
 	}
 	hasLostShow := failed && scheduled.Show != "" && c.Kind != rotation.Show
 	p.isSubstitute = scheduled.sourceID() != "" && (empty || hasLostShow)
-	it := &item{Playing: playout.Playing{Choice: c, AfterShow: scheduled.Show != "" && c.Kind != rotation.Show && !empty && !failed}}
+	hasShowFinished := scheduled.Show != "" && c.Kind != rotation.Show && !empty && !failed
+	it := &item{Playing: playout.Playing{Choice: c, AfterShow: hasShowFinished}}
 	if c.Program >= 0 {
 		it.Program = programs[c.Program].Name
 	}
@@ -223,6 +228,7 @@ func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) f
 		if it.Choice.Kind == rotation.Requested {
 			programs = []Program{{Setting: it.setting}}
 		}
+		// Stop unless a program with the item's video or playlist still allows the video.
 		return !slices.ContainsFunc(programs, func(other Program) bool {
 			if other.sourceID() != it.setting.sourceID() {
 				return false

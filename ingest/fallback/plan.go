@@ -33,6 +33,7 @@ func (l Library) Plan(ctx context.Context, id media.LiveID, f func(func([]Progra
 				if lists[p.Setting] == nil {
 					list, listErr := l.list(ctx, &stream, p.Setting)
 					lists[p.Setting] = cmp.Or(list, new(rotation.List))
+					// A deleted or forbidden playlist counts as empty, and is not an error.
 					if !errors.Is(listErr, ErrNotFound) {
 						err = errors.Join(err, listErr)
 					}
@@ -82,6 +83,7 @@ func (s *Setting) filter(stream *catalog.Video, entries []tracks.Entry) *rotatio
 	allowed := make([]rotation.Track, 0, len(entries))
 	for _, e := range entries {
 		if s.allows(stream, e) {
+			// A Stop of 0 means the end of the video.
 			length := max(min(cmp.Or(e.Stop, e.Duration), e.Duration)-e.Start, 0)
 			t := rotation.Track{Video: e.Video, Start: e.Start, Stop: e.Stop, Length: length, Artist: rotation.ArtistKey(e.Artist)}
 			allowed = append(allowed, withoutSilence(t, e.Duration, e.Silence))

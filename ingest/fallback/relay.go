@@ -38,9 +38,9 @@ func (p *Player) tune(ctx context.Context, scheduled *Program) {
 		p.relay = nil
 	}
 	switch {
-	case scheduled.Relay == nil:
+	case scheduled.Relay == nil: // nothing to connect to
 	case p.relay == nil:
-		p.relay = playout.StartRelay(ctx, *scheduled.Relay, nil, 0)
+		p.relay = playout.StartRelay(ctx, *scheduled.Relay, nil, 0) // no earlier failure, no delay
 	case !p.relay.Ready() && p.relay.Err() != nil:
 		p.reportProblem(p.relay.ID, fmt.Errorf("%q: %w: %w", scheduled.Name, errRelayFailed, p.relay.Err()))
 		if p.onProblem != nil {
@@ -60,11 +60,12 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 	if err := out.connect(audioAnnouncement); err != nil {
 		return err
 	}
-	var last playout.Frame
+	var last playout.Frame // its Codec is nil until the first frame
 	titleStart, lastFrameAt := out.end, time.Now()
 	endTitle := func() {
 		if last.Codec != nil {
-			p.deck.End(out.end-titleStart, false)
+			const interrupted = false
+			p.deck.End(out.end-titleStart, interrupted)
 		}
 		titleStart = out.end
 	}

@@ -105,7 +105,8 @@ func (r *resampler) write(dts int64, frame []byte) error {
 // close passes the remaining frames to the session, and stops ffmpeg.
 func (r *resampler) close() {
 	if r.stream != nil {
-		_ = r.stream.Close() // write has reported a failure that lost more than the last frames
+		// An error here loses only the last frames. write has already returned any earlier one.
+		_ = r.stream.Close()
 	}
 	r.stream, r.input, r.err = nil, convert.Input{}, nil
 }

@@ -29,12 +29,12 @@ var errNoTracks = errors.New("the video has no usable track")
 // clock.
 type sender struct {
 	open      func(show bool) (ingest.Session, error)
-	deficit   func() time.Duration // see Player.MediaDeficit; may be nil
+	deficit   func() time.Duration // how much audio listeners have missed; may be nil
 	audioOnly bool
-	format    audioFormat // target format of the conversion; used only if audioOnly
-	resampler resampler   // used only if not audioOnly
-	gain      float64     // in dB; applied here to MP3, and to other formats during conversion
-	show      string      // the Program.Show of the next media, or "" for music
+	format    audioFormat // to which playSpan converts the audio, if audioOnly
+	resampler resampler   // converts a video's AAC to the broadcast's; unused if audioOnly
+	gain      float64     // in dB; sendChunk applies it to MP3, and ffmpeg to other formats
+	show      string      // ID of the radio show that the next media belongs to, or "" for music
 
 	session   ingest.Session // nil until there is something to send
 	inShow    string         // the show for which the session was opened
@@ -43,7 +43,7 @@ type sender struct {
 	end       time.Duration  // end time of the media sent so far
 
 	tracks      map[int]track // tracks of the current run
-	offsetKnown bool          // offset is known
+	offsetKnown bool          // false until the run's first chunk
 	offset      time.Duration // offset from the run's clock to the session's
 }
 
@@ -60,7 +60,7 @@ func (s *sender) begin(ctx context.Context, initSegment []byte) error {
 	}
 	s.tracks, s.offsetKnown = map[int]track{}, false
 	var announcement ingest.Announcement
-	var audio media.Codec // of a video broadcast
+	var audio media.Codec // for the resampler; stays nil if audioOnly, which turns the resampler off
 	for _, t := range init.Tracks {
 		if s.audioOnly && t.Codec.IsVideo() {
 			continue
@@ -101,11 +101,14 @@ func (s *sender) connect(announcement ingest.Announcement) error {
 		return nil
 	}
 	s.close()
-	s.session, s.err = s.open(s.show != "")
+	isShow := s.show != ""
+	s.session, s.err = s.open(isShow)
 	if s.err != nil {
 		return s.err
 	}
-	s.inShow, s.startTime = s.show, time.Now().Add(-s.end)
+	s.inShow = s.show
+	// Timestamps continue from the previous session, so set the clock such that s.end is due now.
+	s.startTime = time.Now().Add(-s.end)
 	if s.audioOnly && s.deficit != nil {
 		// Start the clock in the past, so that the audio that listeners have missed is sent at
 		// once.
@@ -143,10 +146,12 @@ func (s *sender) send(ctx context.Context, parts fmp4.Parts, interrupted func() 
 		for _, chunk := range part.Tracks {
 			t, ok := s.tracks[chunk.ID]
 			if !ok {
-				continue
+				continue // a track that begin left out, such as video in an audio-only broadcast
 			}
 			start := media.TicksToDuration(int64(chunk.BaseTime), t.timescale)
-			if !s.offsetKnown { // chunks are stored in order of their start
+			// The run's first chunk is also its earliest. Shift the run so that this chunk starts
+			// where the media sent so far ends.
+			if !s.offsetKnown {
 				s.offsetKnown, s.offset = true, s.end-start
 			}
 			s.err = s.wait(ctx, start+s.offset)
@@ -165,6 +170,7 @@ func (s *sender) send(ctx context.Context, parts fmp4.Parts, interrupted func() 
 	return nil
 }
 
+// sendChunk sends the frames of one chunk, the first of them at dts, and advances s.end.
 func (s *sender) sendChunk(t track, dts int64, samples []*fmp4.Sample) error {
 	now := time.Now()
 	_, isMP3 := t.codec.(*codec.MP3)
@@ -219,7 +225,9 @@ func (s *sender) sleep(ctx context.Context, delay time.Duration) error {
 	}
 }
 
-// close ends the session. The broadcast then waits for a source as usual.
+// close ends the session, and the broadcast then waits for a source as usual. The reason is
+// Expelled, which means "closed by the server". CleanStop would mean that an encoder has finished
+// the broadcast.
 func (s *sender) close() {
 	s.resampler.close()
 	if s.session != nil {

@@ -54,6 +54,7 @@ func spansOf(t rotation.Track, pauses []tracks.Pause, played time.Duration) (spa
 	} else if len(spans) == 0 {
 		spans = []span{{start: t.Start, stop: t.Stop}}
 	}
+	// Skip the spans that have been played, and the played beginning of the next one.
 	for len(spans) > 1 && played >= spans[0].stop-spans[0].start {
 		played -= spans[0].stop - spans[0].start
 		spans = spans[1:]
@@ -62,7 +63,8 @@ func spansOf(t rotation.Track, pauses []tracks.Pause, played time.Duration) (spa
 	return spans
 }
 
-// audioRange cuts audio to the frame, where reading alone can only choose whole segments.
+// audioRange cuts audio at the frames where a span starts and stops. The reader of a recording can
+// only select whole segments.
 type audioRange struct {
 	span
 	position time.Duration // of the next frame in the video
@@ -92,10 +94,11 @@ func (r *audioRange) cutChunk(chunk *fmp4.PartTrack, t track) {
 		frameStart := r.position
 		r.position += media.TicksToDuration(int64(frame.Duration), t.timescale)
 		switch {
-		case r.position <= r.start:
+		case r.position <= r.start: // the frame is before the span, so the chunk starts later
 			chunk.BaseTime += uint64(frame.Duration)
 		case r.stop == 0 || frameStart < r.stop:
 			if isMP3 {
+				// Silence the frame if it depends on data in the frames that were cut off.
 				r.splice.Add(frame.Payload)
 			}
 			kept = append(kept, frame)

@@ -68,11 +68,12 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 		switch {
 		case p.Codec != nil && p.Kind == media.Video:
 			videoCodec = p.Codec
-		case p.Codec != nil:
+		case p.Codec != nil: // audio parameters need no check
 		case p.Kind == media.Video:
 			videoTime = timestamp
 			if err := checkFrame(videoCodec, p.Data); err != nil {
-				if corruptFrames++; corruptFrames > maxCorruptFrames || errors.Is(err, errOpenGOP) {
+				corruptFrames++
+				if corruptFrames > maxCorruptFrames || errors.Is(err, errOpenGOP) {
 					return err
 				}
 			}
@@ -80,7 +81,7 @@ func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), n
 			audioTime = timestamp
 		}
 		if uneven {
-			return nil
+			return nil // the rest is read only to find the file's duration
 		}
 		err = normalizer.Packet(p)
 		// The normalizer starts a second run at a timestamp jump or a change of codec parameters.

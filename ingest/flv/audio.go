@@ -76,5 +76,6 @@ func G711(body []byte) (law string, channels int, samples []byte) {
 	case body[0]>>4 == soundMuLaw:
 		law = "mulaw"
 	}
-	return law, 1 + int(body[0]&1), body[1:]
+	channels = 1 + int(body[0]&1) // the lowest bit of the header is set for stereo
+	return law, channels, body[1:]
 }

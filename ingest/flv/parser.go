@@ -210,7 +210,10 @@ func (tr *track) parseVideoHeader(record []byte) error {
 	if tr.format == fourCCHEVC {
 		lengthSizeOffset, countMask = 21, 255
 	}
-	clone, empty := bytes.Clone(record), len(record) == 4 // for AV1: no sequence header follows
+	clone := bytes.Clone(record)
+	// An AV1 record without a sequence header has 4 bytes. A record of H.264 or H.265 is empty if
+	// it has version 1 and a count of 0.
+	empty := len(record) == 4
 	if tr.format != fourCCAV1 {
 		if len(record) <= lengthSizeOffset {
 			return malformed("truncated video sequence header")

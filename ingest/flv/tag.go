@@ -3,7 +3,7 @@ package flv
 // tag is the part of an audio or video tag that belongs to one track. Legacy tags are converted to
 // the packet types and FourCCs of enhanced tags.
 type tag struct {
-	packetType byte // packet type
+	packetType byte // exSequenceStart, exCodedFrames, and so on
 	codec      fourCC
 	trackID    byte  // the encoder's track ID
 	offset     int32 // composition time offset in milliseconds, if it is not part of data
@@ -58,6 +58,7 @@ func skipModEx(kind byte, b []byte) (byte, []byte, error) {
 		}
 		size := int(b[0]) + 1
 		b = b[1:]
+		// The largest 8-bit size means that the real size follows in 16 bits.
 		if size == 256 {
 			if len(b) < 2 {
 				return 0, nil, malformed("truncated modifier in enhanced tag")

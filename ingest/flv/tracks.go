@@ -38,6 +38,7 @@ func appendEnhanced(tags []tag, kind byte, multitrack bool, b []byte) (_ []tag, 
 			t.trackID, b = b[0], b[1:]
 		}
 		size := len(b)
+		// With several tracks in one tag, each track's data follows its 24-bit size.
 		if layout != oneTrack {
 			var ok bool
 			if len(b) >= 3 {
@@ -80,6 +81,7 @@ func (l *trackList) find(kind media.Kind, t tag) (int, *track, error) {
 		*l = append(*l, &track{id: t.trackID})
 	}
 	state := (*l)[index]
+	// If the codec has changed, forget the parameters of the previous one.
 	if state.format != t.codec {
 		*state = track{id: t.trackID, format: t.codec}
 	}

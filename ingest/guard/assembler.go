@@ -3,10 +3,10 @@ package guard
 import "encoding/binary"
 
 const (
-	maxChunkStreams  = 16      // per connection; encoders use up to 6
-	defaultChunkSize = 128     // bytes (RTMP, section 5.4.1)
-	maxChunkSize     = 4 << 20 // bytes; no message is larger, so larger chunk sizes are equivalent
-	extendedMarker   = 0xffffff
+	maxChunkStreams  = 16       // per connection; encoders use up to 6
+	defaultChunkSize = 128      // bytes (RTMP, section 5.4.1)
+	maxChunkSize     = 4 << 20  // bytes; no message is larger, so larger chunk sizes are equivalent
+	extendedMarker   = 0xffffff // a timestamp field with this value is followed by a 32-bit one
 )
 
 // messageHeaderSizes is the size of the message header of each chunk format (RTMP, section
@@ -60,6 +60,7 @@ func (a *assembler) readChunk() (*chunkStream, error) {
 		return nil, err
 	}
 	format, id, basicHeaderSize := b[0]>>6, int(b[0]&0x3f), 1
+	// The values 0 and 1 are not IDs. They mean that the ID follows in one or two more bytes.
 	if id < 2 {
 		basicHeaderSize += id + 1
 	}
@@ -234,7 +235,8 @@ func (a *assembler) readPayload(s *chunkStream, n int) error {
 // length.
 func (a *assembler) grow(s *chunkStream) error {
 	size := min(s.length, max(2*cap(s.buf), a.limits.initialSize))
-	if a.memoryBytes += size - cap(s.buf); a.memoryBytes > a.limits.total {
+	a.memoryBytes += size - cap(s.buf)
+	if a.memoryBytes > a.limits.total {
 		return violation(ReasonMemory, "incomplete messages exceed the memory limit of %d bytes", a.limits.total)
 	}
 	buf := make([]byte, s.received, size)

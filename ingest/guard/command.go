@@ -51,6 +51,8 @@ func (c *Conn) handleCommand(stream uint32, b []byte) error {
 	}
 	args := arguments(values)
 	name, _ := args.at(0).(string)
+	// Argument 2 is the command object, which only connect uses. Argument 3 is the stream's name or
+	// ID.
 	switch name {
 	case "connect":
 		o, _ := args.at(2).(amf0.Object)
@@ -101,7 +103,8 @@ func (c *Conn) handlePublish(stream uint32, args arguments) error {
 // library fail. A non-numeric ID, as sent by GStreamer's rtmp2sink, means the published stream.
 func (c *Conn) deleteStream(args arguments) {
 	id, isNumber := args.at(3).(float64)
-	if c.publishedStream == 0 || c.deleted || isNumber && id != float64(c.publishedStream) {
+	namesOtherStream := isNumber && id != float64(c.publishedStream)
+	if c.publishedStream == 0 || c.deleted || namesOtherStream {
 		c.watcher.Dropped(DropCommand)
 		return
 	}

@@ -134,7 +134,9 @@ func (c *Conn) readHandshake(p []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	if c.handshakeLeft == handshakeSize && b[0] != 3 {
+	const rtmpVersion = 3
+	isFirstByte := c.handshakeLeft == handshakeSize
+	if isFirstByte && b[0] != rtmpVersion {
 		return 0, notRTMP(b[0])
 	}
 	n := min(len(p), c.handshakeLeft, c.in.w-c.in.r)
@@ -253,6 +255,8 @@ func (c *Conn) timeoutAt() time.Time {
 	if c.cleanStop {
 		return c.lastMediaAt.Add(unpublishTimeout)
 	}
+	// The bytes of incomplete messages extend the timeout by the time that they take at minRate, so
+	// that a large frame on a slow uplink does not count as idleness.
 	return c.lastMediaAt.Add(c.cfg.IdleTimeout + time.Duration(c.chunks.partialBytes)*time.Second/minRate)
 }
 

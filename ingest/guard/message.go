@@ -70,7 +70,8 @@ func (c *Conn) handleMessage(kind byte, stream, timestamp uint32, b []byte) erro
 			c.watcher.Dropped(DropType)
 			return nil
 		}
-		if b = b[1:]; kind == typeCommandAMF3 {
+		b = b[1:]
+		if kind == typeCommandAMF3 {
 			return c.handleCommand(stream, b)
 		}
 		return c.handleMedia(Data, timestamp, b)
@@ -82,7 +83,7 @@ func (c *Conn) handleMessage(kind byte, stream, timestamp uint32, b []byte) erro
 func (c *Conn) handleControl(kind byte, value uint32) error {
 	switch kind {
 	case typeSetChunkSize:
-		size := value & 0x7fffffff
+		size := value & 0x7fffffff // the top bit is reserved
 		if size == 0 {
 			return violation(ReasonChunk, "invalid chunk size 0")
 		}
@@ -118,6 +119,7 @@ func (c *Conn) handleAggregate(timestamp uint32, b []byte) error {
 			c.watcher.Dropped(DropMalformed)
 			return nil
 		}
+		// The header has the type, a 24-bit size, and a timestamp whose highest byte comes last.
 		kind, size := b[0], int(b[1])<<16|int(b[2])<<8|int(b[3])
 		stamp := uint32(b[7])<<24 | uint32(b[4])<<16 | uint32(b[5])<<8 | uint32(b[6])
 		if first {

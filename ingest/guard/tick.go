@@ -29,7 +29,8 @@ func (c *Conn) awaitTick() {
 	}
 	c.bytesAtTick = c.in.totalBytes
 
-	// Go's poller wakes a thread for every packet, even while no goroutine is reading.
+	// Go's poller wakes a thread for every packet, even while no goroutine is reading. Raise the
+	// socket's threshold to prevent that, and sleep until the next multiple of tick.
 	c.setWakeThreshold(quietBytes)
 	time.Sleep(tick - time.Duration(time.Now().UnixNano())%tick)
 	c.setWakeThreshold(1)

@@ -81,7 +81,7 @@ func Chunked(id, kind byte, stream uint32, body []byte) []byte {
 	b = binary.LittleEndian.AppendUint32(b, stream)
 	for len(body) > defaultChunkSize {
 		b = append(b, body[:defaultChunkSize]...)
-		b = append(b, 3<<6|id)
+		b = append(b, 3<<6|id) // a format 3 header, which continues the message
 		body = body[defaultChunkSize:]
 	}
 	return append(b, body...)

@@ -75,7 +75,7 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 		tags = opusTags
 	}
 	switch {
-	case !isOpus && !bytes.HasPrefix(header, vorbisHead):
+	case !isOpus && !bytes.HasPrefix(header, vorbisHead): // reject a known format, and ignore others
 		return checkSignature(header)
 	case c.canTranscode():
 		c.startTranscoder(ctx, "ogg") // restart for each link: ffmpeg fails on some chains
@@ -96,7 +96,7 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 	}
 	c.started, c.serial, c.commentSignature, c.packets, c.packetCount = true, page.Serial(), tags, ogg.Assembler{}, 0
 	if c.vorbis != nil {
-		c.vorbis.Header = nil
+		c.vorbis.Header = nil // readPage collects the header pages of the new link
 	}
 	return nil
 }
@@ -117,6 +117,7 @@ func (c *oggChain) readPage(page ogg.Page) error {
 			title := joinTitle(ogg.Comment(comments, "artist"), ogg.Comment(comments, "title"))
 			c.setTitle(charset.Decode([]byte(title)))
 		} else if c.vorbis == nil && c.transcoder == nil && page.Flags()&ogg.First == 0 {
+			// This is Opus audio that needs no conversion. The first page has only a header.
 			if err := c.send(packet, opus.PacketDuration2(packet)); err != nil {
 				return err
 			}

@@ -66,10 +66,13 @@ func readLine(in *bufio.Reader, budget *int) (string, error) {
 	var line []byte
 	for {
 		chunk, err := in.ReadSlice('\n')
-		if *budget -= len(chunk); *budget < 0 {
+		*budget -= len(chunk)
+		if *budget < 0 {
 			return "", errHeadSize
 		}
-		if line = append(line, chunk...); !errors.Is(err, bufio.ErrBufferFull) {
+		line = append(line, chunk...)
+		lineContinues := errors.Is(err, bufio.ErrBufferFull)
+		if !lineContinues {
 			return strings.TrimRight(string(line), "\r\n"), err
 		}
 	}

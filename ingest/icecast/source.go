@@ -62,6 +62,7 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
+	// If the server ends the session, close the connection to interrupt the demuxer's read.
 	watchDone := make(chan struct{})
 	go func() {
 		defer close(watchDone)

@@ -66,6 +66,8 @@ func (d *demuxer) startTranscoder(ctx context.Context, inputFormat string) {
 				}
 			},
 		})
+		// Only write reads t.err, and only while there is more input. An exit of ffmpeg is then a
+		// failure even if err is nil.
 		t.err = emitErr
 		if emitErr == nil {
 			t.err = conversionFailed(errors.Join(errors.New("convert to the station's format"), err))

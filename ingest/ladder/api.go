@@ -25,8 +25,8 @@ const (
 
 type setting = payload.LadderSetting
 
-// promise is the check that each lower quality is produced. A rung compares its output with the source,
-// and fails if it falls behind.
+// promise declares the health check that each lower quality is produced in real time. A failure is
+// only a warning (the true argument).
 var promise = &jobs.Promise{Check: "qualities", Failed: jobs.NewReason("quality_failed", true)}
 
 // Register adds a job for each of a stream's rungs (lower qualities), and returns the setting's
@@ -40,6 +40,7 @@ func (l *Ladder) Register(s *jobs.Supervisor, reg prometheus.Registerer, onDropp
 	}, func() float64 { return float64(l.opts.Worker.Running()) }))
 	jobs.Register(s, jobs.Spec[setting]{
 		Name: settingName, OnIngestNode: true, Promise: promise,
+		// Split creates one job for each size, so Label and Run get a setting with a single size.
 		Label: func(s setting) string { return fmt.Sprint(s.Sizes[0], "p") },
 		Split: func(s setting) map[string]setting {
 			rungs := map[string]setting{}

@@ -104,6 +104,8 @@ type Status interface {
 func (l *Ladder) Run(ctx context.Context, stream media.LiveID, size int, status Status) error {
 	for ctx.Err() == nil {
 		source, changed := l.currentRun(stream)
+		// Wait while there is no video that is larger than the rung. Otherwise transcode, and start
+		// over if the source changes.
 		if source == nil || size >= min(source.track.Width, source.track.Height) {
 			status.Waiting()
 			select {

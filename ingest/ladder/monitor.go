@@ -55,6 +55,7 @@ func (m *monitor) check(now time.Time, sent, received int, lag time.Duration) er
 	if received == 0 {
 		timeout = startTimeout
 	}
+	// Before the first frame, ffmpeg is still starting, which does not count as an overload.
 	if !behind || received == 0 {
 		m.lastOnTime = now
 	}

@@ -64,7 +64,8 @@ func newRequest(source *videoRun, size int) request {
 // returns errRestart.
 func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, status Status) error {
 	request := newRequest(source, size)
-	r := &rung{source: source, queue: source.subscribe(), request: request, trackID: 1000 + size}
+	const trackIDBase = 1000 // above the indexes of the encoder's own tracks
+	r := &rung{source: source, queue: source.subscribe(), request: request, trackID: trackIDBase + size}
 	defer source.unsubscribe(r.queue)
 	worker, err := l.assignWorker(ctx, request)
 	if err != nil {
@@ -90,7 +91,7 @@ func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, stat
 	}
 	select {
 	case source.tap.output <- ingest.Packet{Kind: media.Video, Track: r.trackID, End: true}:
-	default: // the stream drops a rendition that gets no frames
+	default: // no room for the end marker, but the stream also drops a rendition that gets no frames
 	}
 	if err = context.Cause(runCtx); !errors.Is(err, errRestart) && ctx.Err() == nil {
 		l.markFailed(worker.node)
@@ -115,7 +116,7 @@ func (r *rung) send(ctx context.Context) error {
 	for sequence := uint32(1); err == nil; sequence++ {
 		select {
 		case u, ok := <-r.queue.units:
-			if !ok {
+			if !ok { // the queue is closed when it overflows
 				return ErrOverloaded
 			}
 			err = write(&fmp4.Part{SequenceNumber: sequence, Tracks: []*fmp4.PartTrack{{
@@ -157,7 +158,7 @@ func (r *rung) receive(ctx context.Context, status Status) error {
 		// Remove ptsBias, and convert FLV's milliseconds to ticks of the source's track.
 		pts := unwrapFLVTime(p.Time-ptsBias*1000, lastSourceDTS*1000/int64(timescale)) * int64(timescale) / 1000
 		p.Track, p.Timescale, p.DTS, p.PTS = r.trackID, timescale, r.source.origin+pts, r.source.origin+pts
-		if p.Codec == nil {
+		if isFrame := p.Codec == nil; isFrame {
 			r.lastPTS.Store(pts)
 			if r.frameCount.Add(1) == 1 {
 				status.Running()

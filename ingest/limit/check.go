@@ -18,7 +18,7 @@ func (m *Mistakes) Check() health.Check {
 func (m *Mistakes) observe(context.Context) ([]health.Result, error) {
 	mistake, ok := m.Latest()
 	if !ok {
-		return []health.Result{health.Kept("")}, nil
+		return []health.Result{health.Kept("")}, nil // the check passes
 	}
 	detail := fmt.Sprintf("Incorrect %s over %s", mistake.Cause, mistake.Protocol)
 	if mistake.IsEncoder {

@@ -185,14 +185,16 @@ func (p *Peer) Refuse(reason string, err error) {
 	if op, ok := errors.AsType[*net.OpError](err); ok {
 		err = op.Err
 	}
-	p.limiter.Mistakes.record(p, reason, false)
+	const isEncoder = false
+	p.limiter.Mistakes.record(p, reason, isEncoder)
 	p.limiter.refuse("connection rejected", reason, "why", err)
 }
 
 // RefuseEncoder is like Refuse for a client that cannot be a viewer, such as one that has presented
 // a stream key. It logs the address and attrs too.
 func (p *Peer) RefuseEncoder(reason string, err error, attrs ...any) {
-	p.limiter.Mistakes.record(p, reason, true)
+	const isEncoder = true
+	p.limiter.Mistakes.record(p, reason, isEncoder)
 	p.limiter.refuse("encoder rejected", reason, append([]any{"why", err, "remote", p.remote}, attrs...)...)
 }
 

@@ -31,6 +31,8 @@ func (p *Peer) Authorize(ctx context.Context, r broadcast.Request) (s ingest.Ses
 		s, err = l.open(ctx, r)
 		return err
 	})
+	// The key is valid, but the current source stays on the air until this one sends media. Return
+	// a session that repeats the request at its first packet.
 	if errors.Is(err, broadcast.ErrDeferred) {
 		s, err = deferred.New(func() (ingest.Session, error) { return p.takeOver(ctx, r) }), nil
 	}
@@ -139,6 +141,7 @@ func (s *Session) Packet(p ingest.Packet) error {
 		err = s.Session.Packet(p)
 	}
 	switch {
+	// These errors are not the encoder's fault, so there is nothing to tell the stream's owner.
 	case err == nil, errors.Is(err, live.ErrStaleEpoch), errors.Is(err, broadcast.ErrExpelled), errors.Is(err, broadcast.ErrStopping):
 	case errors.Is(err, deferred.ErrRefused): // there is no broadcast to report it to
 	case errors.Is(err, broadcast.ErrBitRate):

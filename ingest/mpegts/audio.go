@@ -58,7 +58,7 @@ func parseFrame(data []byte) (audioFrameInfo, bool) {
 		if err != nil {
 			return audioFrameInfo{}, false
 		}
-		size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5)
+		size := int(data[3]&3)<<11 | int(data[4])<<3 | int(data[5]>>5) // the 13-bit aac_frame_length
 		return audioFrameInfo{"AAC", size, 1024, c.SampleRate()}, size > 0
 	case len(data) >= loasHeaderSize && data[0] == 0x56 && data[1] >= 0xe0:
 		// ISO/IEC 14496-3, section 1.7.2, defines the LOAS header.
@@ -120,7 +120,8 @@ func (a *audioTrack) write(pts int64, data []byte) error {
 // writeFrames handles a payload whose first whole frame has the time pts.
 func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 	// Count the payload as unreadable for now. A usable frame resets the count.
-	if a.unreadableCount++; a.unreadableCount > maxUnreadablePayloads {
+	a.unreadableCount++
+	if a.unreadableCount > maxUnreadablePayloads {
 		return reject(vitals.RejectedAudioConfig, errors.New("the audio track has no usable frames"))
 	}
 	continuesFrame := len(a.partial) > 0
@@ -157,7 +158,7 @@ func (a *audioTrack) writeFrame(info audioFrameInfo, data []byte) (err error) {
 	switch current, _ := c.(*codec.AAC); {
 	case info.name == "LATM":
 		return a.writeLATM(data[loasHeaderSize:])
-	case info.samples == 0:
+	case info.samples == 0: // an E-AC-3 substream with extra channels
 		return nil
 	case info.name == "AAC":
 		c, err = codec.ADTSParameters(data, current)
@@ -239,7 +240,9 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 
 // convert passes a frame to ffmpeg. It starts a new conversion if the format has changed.
 func (a *audioTrack) convert(info audioFrameInfo, data []byte) (err error) {
-	if in := (convert.Input{Format: ffmpegFormats[info.name], SampleRate: info.rate, Channels: 2}); a.conversion == nil || in != a.input {
+	// For compressed input, Channels sets only the output, which is always stereo.
+	in := convert.Input{Format: ffmpegFormats[info.name], SampleRate: info.rate, Channels: 2}
+	if a.conversion == nil || in != a.input {
 		if a.conversionLimiter == nil {
 			a.conversionLimiter = rate.NewLimiter(rate.Every(conversionInterval), conversionBurst)
 		}

@@ -39,6 +39,7 @@ type interleaver struct {
 
 // setExpectAudio sets whether the program has audio.
 func (il *interleaver) setExpectAudio(audio bool) {
+	// If the program had no audio so far, audioMillis is out of date.
 	il.hasAudioTime = il.hasAudioTime && il.expectAudio
 	il.expectAudio = audio
 }
@@ -46,7 +47,8 @@ func (il *interleaver) setExpectAudio(audio bool) {
 func (il *interleaver) writeVideo(p ingest.Packet) error {
 	t := decodeMillis(p)
 	if !il.hasAudioTime {
-		// The first frame waits too, so that the broadcast starts with both tracks.
+		// Assume that the audio is just too far behind for this frame to be released. The first
+		// frame then waits too, so that the broadcast starts with both tracks.
 		il.hasAudioTime, il.audioMillis = true, t-videoLeadMillis-1
 	}
 	jumpedBack := len(il.held) > 0 && t < decodeMillis(il.held[len(il.held)-1])

@@ -68,7 +68,7 @@ func demultiplex(ctx context.Context, r io.Reader, sink Sink, converter *convert
 		if err == nil {
 			err = d.route(p)
 		} else if errors.Is(err, io.EOF) {
-			err = d.endStreams(nil)
+			err = d.endStreams(nil) // the input has ended normally, so keep no stream
 			break
 		} else {
 			_ = d.endStreams(nil) // the input's error says more
@@ -103,7 +103,8 @@ func (d *demuxer) route(p packet) error {
 		d.tables.write(pid, p.startsPayloadUnit(), payload)
 		return d.followTables()
 	case !d.tablesComplete:
-		if d.waiting = append(d.waiting, p...); len(d.waiting) > maxUnfinishedBytes {
+		d.waiting = append(d.waiting, p...)
+		if len(d.waiting) > maxUnfinishedBytes {
 			return reject(vitals.RejectedMalformed, errors.New("the program table is missing"))
 		}
 	case d.streams[pid] != nil:

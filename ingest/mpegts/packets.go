@@ -44,12 +44,14 @@ func (r *packetReader) next() (packet, error) {
 		}
 		_, _ = r.r.Discard(packetSize) // the bytes stay valid until the next Peek
 		// Random data has sync bytes too, but not in consecutive packets.
-		if r.consecutivePackets++; r.consecutivePackets > 4 {
+		r.consecutivePackets++
+		if r.consecutivePackets > 4 {
 			r.skippedBytes = 0
 		} else {
 			r.skippedBytes += packetSize
 		}
-		if corrupt, hasPayload := p[1]&0x80 != 0, p[3]&0x10 != 0; packet(p).pid() != nullPID && !corrupt && hasPayload {
+		corrupt, hasPayload := p[1]&0x80 != 0, p[3]&0x10 != 0
+		if packet(p).pid() != nullPID && !corrupt && hasPayload {
 			return p, nil
 		}
 	}
@@ -74,6 +76,8 @@ func (p packet) split() (adaptation, payload []byte) {
 
 // hasStuffing reports whether an adaptation field contains stuffing bytes that pad its packet.
 func hasStuffing(field []byte) bool {
+	// A field that is present but has no flags can only be padding. Otherwise, look for a final
+	// stuffing byte (0xff) that is not the last byte of the clock reference.
 	if len(field) == 0 || field[0] == 0 {
 		return field != nil
 	}
@@ -158,7 +162,8 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 		return int64(b[0]>>1&7)<<30 | int64(binary.BigEndian.Uint16(b[1:])>>1)<<15 | int64(binary.BigEndian.Uint16(b[3:])>>1)
 	}
 	pts = readStamp(pes[fixedHeaderSize:])
-	if dts = pts; pes[7]&0x40 != 0 && pes[8] >= 2*stampSize {
+	dts = pts
+	if pes[7]&0x40 != 0 && pes[8] >= 2*stampSize {
 		dts = readStamp(pes[fixedHeaderSize+stampSize:])
 	}
 	return pts, dts, pes[fixedHeaderSize+int(pes[8]):], true

@@ -85,6 +85,7 @@ func (t *programTables) write(pid uint16, start bool, payload []byte) {
 			t.appendSection(pid, payload)
 		}
 	} else if len(payload) > 0 && int(payload[0]) < len(payload) {
+		// The first byte counts the bytes that still belong to the previous section.
 		next := 1 + int(payload[0]) // the pointer field
 		t.write(pid, false, payload[1:next])
 		t.partial[pid] = nil
@@ -95,6 +96,7 @@ func (t *programTables) write(pid uint16, start bool, payload []byte) {
 // appendSection appends to the PID's partial section, and parses each section that is now complete.
 func (t *programTables) appendSection(pid uint16, payload []byte) {
 	data := append(t.partial[pid], payload...)
+	// A section starts with 3 bytes: its table ID and the length of the rest.
 	for len(data) >= 3 && len(data) >= 3+sectionLength(data[1:]) {
 		size := 3 + sectionLength(data[1:])
 		t.parseSection(pid, data[:size])
@@ -171,7 +173,8 @@ func (t *track) applyDescriptors(descriptors []byte) {
 		case tag == registration && bytes.HasPrefix(data, []byte("Opus")):
 			t.kind = opusTrack
 		case tag == extension && len(data) >= 2 && data[0] == opusExtension:
-			if t.channels = int(data[1]); t.channels&0x7f == 0 { // dual mono
+			t.channels = int(data[1])
+			if t.channels&0x7f == 0 { // dual mono
 				t.channels = 2
 			} else if t.channels == 0x81 && len(data) > 2 { // an explicit count follows
 				t.channels = int(data[2])

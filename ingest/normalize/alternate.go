@@ -20,7 +20,7 @@ type AlternateSink interface {
 
 // alternateTrack is the state of an additional video track.
 type alternateTrack struct {
-	index     int // see ingest.Packet.Track
+	index     int // the Track of its packets; 0 if this slot is free
 	track     *media.Track
 	framer    codec.H264Framer
 	framer265 codec.H265Framer
@@ -57,7 +57,8 @@ func (n *Normalizer) handleAlternate(p ingest.Packet, correction int64) {
 	}
 	millis, offset := p.Millis()
 	if n.hasPacket {
-		millis = n.lastTime + int64(int32(millis-n.lastTime)) // see unwrapTime
+		// Undo a 32-bit wraparound by choosing the value nearest to the primary tracks' time.
+		millis = n.lastTime + int64(int32(millis-n.lastTime))
 	}
 	millis -= correction
 	alt.estimator.add(millis - alt.time)

@@ -74,15 +74,15 @@ type sample struct {
 	codec    media.Codec // parameters needed to decode it
 	time     int64       // decode time on the encoder's clock, unwrapped, in milliseconds
 	offset   int32       // presentation minus decode time, in milliseconds
-	samples  int64       // see media.ParsedUnit.Samples
+	samples  int64       // audio samples in the frame; 0 for the codec's usual number
 	key      bool
 	recovery bool
 	payload  []byte
 	arrival  time.Time
-	delay    time.Duration // see ingest.Packet.Delay
+	delay    time.Duration // latency that audio conversion has added
 
 	correction int64 // the audioClock.correction that was subtracted from time
-	filler     bool  // see media.Unit.Filler
+	filler     bool  // inserted silence
 }
 
 // independent reports whether decoding can start at s.
@@ -109,9 +109,10 @@ func (n *Normalizer) Packet(p ingest.Packet) error {
 		return nil
 	}
 	if p.End {
-		return nil
+		return nil // a primary track lasts until the session ends
 	}
 	t := n.unwrapTime(p)
+	// Later steps read only Offset, so fill it in for a packet that is timed by DTS and PTS.
 	_, p.Offset = p.Millis()
 	if p.Codec != nil {
 		n.setCodec(p.Codec)

@@ -45,6 +45,7 @@ func (n *Normalizer) Flush() error {
 		// this run's. Any difference would add up, so shorten the repeated frames to fit exactly.
 		end = max(end, a.end*videoTimescale/rate)
 		remaining := end - v.dts - v.duration
+		// Divide the remaining time evenly among the frames that are needed to cover it.
 		step = remaining / ((remaining + step - 1) / step)
 	}
 	return n.repeatUntil(n.run.origin+end/ticksPerMilli, step, v.arrival)

@@ -39,6 +39,7 @@ func (n *Normalizer) reframe(p ingest.Packet, t int64) error {
 func (n *Normalizer) splitADTS(p ingest.Packet, millis int64) error {
 	current, _ := n.audio.codec.(*codec.AAC)
 	c, err := codec.ADTSParameters(p.Data, current)
+	// micros is the frame's offset within the packet. It is rounded to milliseconds for each frame.
 	for rest, micros := p.Data, int64(0); err == nil && len(rest) > 0; micros += c.FrameTicks(1e6) {
 		if p.Data, rest, err = codec.CutADTS(rest); err != nil {
 			break

@@ -18,6 +18,8 @@ func (n *Normalizer) splitIfRequested(s *sample) error {
 	}
 	origin, canStart := s.time, s.independent()
 	if s.kind == media.Audio {
+		// Playback can start at an audio frame only if there is no video, which would need a
+		// keyframe.
 		origin, canStart = s.time+n.audio.shift, n.run.video == nil
 	}
 	split, err := sink.Split(canStart)

@@ -25,6 +25,8 @@ func (n *Normalizer) handleBeforeStart(s sample) error {
 			return err
 		}
 	}
+	// If the queue was full, s is not in it yet. Handle s now, or queue it at the cost of older
+	// samples.
 	switch {
 	case full && n.run.open:
 		return n.handleSample(s)

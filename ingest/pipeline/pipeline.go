@@ -66,7 +66,8 @@ func (s session) Packet(p ingest.Packet) error {
 // Close ends the session. If the encoder may reconnect, it first pads the tracks to equal length.
 func (s session) Close(d broadcast.DisconnectReason) {
 	s.tap.Close(s.Transcoded)
-	if d != broadcast.CleanStop || s.StaysOpen() {
+	mayReconnect := d != broadcast.CleanStop || s.StaysOpen()
+	if mayReconnect {
 		s.Feed.Flush(s.Normalizer.Flush)
 	} else {
 		s.Feed.Flush(s.Normalizer.Drain)

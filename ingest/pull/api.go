@@ -19,7 +19,8 @@ func Register(s *jobs.Supervisor, limiter *limit.Limiter, converter *convert.Con
 	return RegisterOn(nil, s, limiter, converter)
 }
 
-// promise is the check that the camera or URL can be received.
+// promise declares the health check that the camera or URL can be received. The boolean of each
+// reason says whether it is only a warning.
 var promise = &jobs.Promise{
 	Check:    "camera",
 	Failed:   jobs.NewReason("camera_failed", false),
@@ -55,6 +56,7 @@ func (p *Puller) save(ctx context.Context, r api.SettingRequest, in Request, old
 	} else {
 		s.Authorship = old.Authorship
 	}
+	// Only administrators may pull from a private address.
 	if err == nil && !r.Admin {
 		err = fetch.CheckHost(s.Host())
 	}

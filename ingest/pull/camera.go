@@ -321,6 +321,7 @@ func tlsConfig(host, fingerprint string) *tls.Config {
 			if _, err := leaf.Verify(x509.VerifyOptions{DNSName: host, Intermediates: intermediates}); err != nil {
 				return jobs.NewError("certificate", &certificateError{got})
 			}
+			// The certificate is valid for the host, but is not the one that was pinned.
 			if fingerprint != "" {
 				return jobs.NewError("certificate", &certificateError{got})
 			}

@@ -39,6 +39,7 @@ func (c *cameraClock) observe(timestamp, arrival time.Duration) {
 func (c *cameraClock) convert(timestamp time.Duration) time.Duration {
 	correction := min(c.transit[0], c.transit[1]) - c.shift
 	if c.converted {
+		// After the first frame, approach the new shift gradually, so that the video does not jump.
 		limit := max(timestamp-c.timestamp, 0) / slewDivisor
 		correction = min(max(correction, -limit), limit)
 	}

@@ -31,7 +31,8 @@ type authenticator struct {
 // credentials that it accepted earlier. That happens when a nonce expires.
 func (a *authenticator) observe(r *base.Response) (expired bool) {
 	if r.StatusCode != base.StatusUnauthorized || a.user == nil {
-		a.accepted = a.fallback != nil
+		hasBeenChallenged := a.fallback != nil
+		a.accepted = hasBeenChallenged
 		return false
 	}
 	password, _ := a.user.Password()

@@ -74,7 +74,7 @@ func (d *dubber) Reject(r vitals.Rejection) {
 
 // Packet accepts a video packet, and sends whatever is ready of both tracks.
 func (d *dubber) Packet(p ingest.Packet) error {
-	if p.Codec == nil {
+	if isFrame := p.Codec == nil; isFrame {
 		d.clock.observe(media.TicksToDuration(p.DTS, p.Timescale), p.Arrival.Sub(d.origin))
 	}
 	d.video = append(d.video, p)
@@ -116,7 +116,7 @@ func (d *dubber) release(now time.Time, timeout time.Duration) error {
 }
 
 func (d *dubber) sendVideo(p ingest.Packet, now time.Time) error {
-	if p.Codec != nil {
+	if p.Codec != nil { // codec parameters take the time of the last frame
 		return d.send(p, d.videoTime, 0, now)
 	}
 	d.videoTime = d.clock.convert(media.TicksToDuration(p.DTS, p.Timescale))

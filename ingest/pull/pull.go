@@ -148,6 +148,7 @@ func (a *attempt) run() (err error) {
 	if a.dubber != nil {
 		a.listening.Go(a.listen)
 	}
+	// If the attempt was stopped, the error is the cause of that, and is not about the media.
 	if err = a.feed.Wait(a.ctx); a.ctx.Err() != nil {
 		return err
 	}
@@ -165,7 +166,7 @@ func (a *attempt) play() error {
 		// camera refuses it if the track really is a back channel.
 		optional := t.Media.IsBackChannel && len(a.tracks) > 0
 		t.Media.IsBackChannel = false
-		response, err := cam.Setup(cam.description.BaseURL, t.Media, 0, 0)
+		response, err := cam.Setup(cam.description.BaseURL, t.Media, 0, 0) // TCP needs no UDP ports
 		if optional && statusOf(err) != 0 {
 			continue
 		} else if err != nil {

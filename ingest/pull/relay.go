@@ -56,8 +56,10 @@ func (p *Puller) runRelay(ctx context.Context, job *jobs.Job, s Setting) error {
 		if !errors.Is(err, remote.ErrOffline) && !errors.Is(err, remote.ErrEnded) {
 			return err
 		}
+		// If the stream was published before it stopped, this attempt has succeeded. Returning nil
+		// resets the job's retry delay. Otherwise keep polling until the stream starts.
 		if out.session != nil {
-			return nil // resets the job's retry delay
+			return nil
 		}
 		job.Waiting()
 		if err := poll.Wait(ctx); err != nil {

@@ -30,7 +30,7 @@ func (f *Framer) Frames(p ingest.Packet) ([]byte, error) {
 		return p.Data, nil
 	case *codecs.MPEG4Audio:
 		if h, ok := mpegaudio.ParseHeader(p.Data); ok && h.Codec == mpegaudio.AAC {
-			return p.Data, nil
+			return p.Data, nil // it already has an ADTS header
 		}
 		return mpeg4audio.ADTSPackets{{
 			Type: mpeg4audio.ObjectTypeAACLC, SampleRate: c.Config.SampleRate, ChannelConfig: c.Config.ChannelConfig, AU: p.Data,

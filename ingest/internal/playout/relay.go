@@ -107,7 +107,7 @@ func (r *Relay) read(ctx context.Context, source *remote.Source) error {
 		in.CloseWithError(icecast.Demux(ctx, in, icecast.DemuxOptions{
 			Converter: r.Options.Converter, Format: r.Options.Format(ctx), Sandbox: r.Options.Sandbox, SetTitle: func(string) {},
 			Packet: func(p ingest.Packet) error {
-				if p.Codec != nil {
+				if p.Codec != nil { // not a frame, but the parameters of the following ones
 					codec = p.Codec
 					return nil
 				}
@@ -122,6 +122,7 @@ func (r *Relay) read(ctx context.Context, source *remote.Source) error {
 	})
 	defer demuxer.Wait()
 	defer out.Close()
+	// The source writes its frames into the pipe, from which the demuxer above reads them.
 	return cmp.Or(source.Run(ctx, &relaySink{relay: r, out: out}), remote.ErrEnded)
 }
 

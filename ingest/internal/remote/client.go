@@ -122,7 +122,8 @@ func isHTTP(u *url.URL) bool { return u.Host != "" && (u.Scheme == "http" || u.S
 // isOwn reports whether text has the UUID of one of this instance's streams. Unlike a comparison
 // of addresses, that also recognizes other nodes, proxies, relays and mirrors.
 func (c *client) isOwn(ctx context.Context, text string) bool {
-	for _, id := range uuidPattern.FindAllString(strings.ToLower(text), 4) {
+	const maxUUIDs = 4 // each one costs a lookup
+	for _, id := range uuidPattern.FindAllString(strings.ToLower(text), maxUUIDs) {
 		if c.opts.IsOwn != nil && c.opts.IsOwn(ctx, media.LiveID(id)) {
 			return true
 		}
@@ -187,7 +188,8 @@ func (c *conn) Read(p []byte) (int, error) {
 	if c.rewritten.Len() == 0 {
 		_ = c.SetReadDeadline(time.Now().Add(idleTimeout))
 		n, err := c.Conn.Read(p)
-		if n == 0 || !c.requested.Swap(false) || !bytes.HasPrefix(p[:n], []byte("ICY")) {
+		startsResponse := n != 0 && c.requested.Swap(false)
+		if !startsResponse || !bytes.HasPrefix(p[:n], []byte("ICY")) {
 			return n, err
 		}
 		c.rewritten.WriteString(icyProtocol)
@@ -213,6 +215,7 @@ func (j *jar) SetCookies(u *url.URL, cookies []*http.Cookie) {
 			j.names = map[[4]string]bool{}
 		}
 		scope := c.Path
+		// A cookie without a valid path applies to the directory of the request.
 		if !strings.HasPrefix(scope, "/") {
 			scope = path.Dir(u.Path)
 		}

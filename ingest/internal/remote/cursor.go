@@ -48,6 +48,7 @@ func (s segment) identity() segment {
 
 // unread returns the segments at which to continue.
 func (f *follower) unread(ctx context.Context) ([]segment, error) {
+	// The last segment came from another playlist, or none has been read yet.
 	if f.playlist != f.url().String() {
 		return f.join(), nil
 	}
@@ -56,6 +57,7 @@ func (f *follower) unread(ctx context.Context) ([]segment, error) {
 	// it. If the playlist ends before that segment, i is the index of its final entry.
 	i := min(f.last.sequence, f.list.tail().sequence) - all[0].sequence
 	continues := i == -1 || i >= 0 && sameSegment(all[i], f.last)
+	// The numbering was different a moment ago and is now back, so several servers take turns.
 	if continues && !f.renumberedAt.IsZero() {
 		f.balanced = true
 	}
@@ -116,6 +118,7 @@ func (f *follower) sinceLast() []segment {
 	for start > 0 && totalDuration(all[start:]) < elapsed-f.list.target/4 {
 		start--
 	}
+	// start is now the estimate by time. Prefer the segment with the next number if it is nearby.
 	offset := f.received + 1 - all[start].sequence
 	if max(offset, -offset) <= maxVariantOffset {
 		start = min(max(start+int(offset), 0), len(all))

@@ -124,6 +124,8 @@ func (f *follower) explain(playlistErr, segmentErr error) error {
 		return f.segmentError(segmentErr)
 	}
 	_, progress := f.selector.state()
+	// Index 0 is the main playlist and 1 is separate audio. If the other one works, name this one
+	// in the error.
 	other := progress[1-f.index]
 	otherWorks := f.count > 1 && other.playlistErr == nil && !other.ended
 	if playlistErr == nil && other.isFailing() { // both playlists have stopped growing
@@ -166,7 +168,7 @@ func (f *follower) reload(ctx context.Context) error {
 	}
 	list, err := parsePlaylist(text)
 	if err == errRecording && len(f.list.segments) > 0 {
-		return ErrEnded
+		return ErrEnded // the live playlist has turned into a recording
 	} else if err != nil {
 		return err
 	}
@@ -178,6 +180,8 @@ func (f *follower) reload(ctx context.Context) error {
 	if len(list.segments) > 0 {
 		f.pending, err = f.unread(ctx)
 	}
+	// An unchanged playlist is reloaded after half the target duration, and a changed one after the
+	// duration of its newest segment.
 	if n := len(f.pending); n > 0 {
 		f.reloadAt = began.Add(max(f.pending[n-1].duration, retryDelay))
 	}
@@ -188,6 +192,8 @@ func (f *follower) reload(ctx context.Context) error {
 func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	d = &download{segment: f.pending[0]}
 	d.discontinuity = d.discontinuity || f.interrupted
+	// Schedule the segment so that the playlist's end plays lead() after the playlist was loaded.
+	// Playback may deviate by a third of that before the pacer adjusts its speed.
 	d.schedule = schedule{due: f.loadedAt.Add(f.lead() - totalDuration(f.pending)), early: f.lead() / 3, late: f.lead() / 3}
 	if !d.gap {
 		d.initData, err = f.loadInit(ctx, d.segment)

@@ -89,8 +89,10 @@ func (r *hlsReader) read(ctx context.Context) (err error) {
 // advance queues the current segment's events and waits for the next segment.
 func (r *hlsReader) advance(ctx context.Context) {
 	if r.current != nil {
-		r.follower.seen.add(r.current.data)                                         // only now is it known to be valid
-		_ = r.queue.put(ctx, batch{events: r.events, schedule: r.current.schedule}) // next reports the end of ctx
+		// Remember the segment as read only now that it has been demuxed without an error.
+		r.follower.seen.add(r.current.data)
+		// put fails only if ctx has ended, which follower.next reports below.
+		_ = r.queue.put(ctx, batch{events: r.events, schedule: r.current.schedule})
 		r.events = make([]event, 0, len(r.events)+len(r.events)/8)
 	}
 	r.current, r.err = r.follower.next(ctx)
@@ -212,6 +214,8 @@ func (r *hlsReader) SetOrigin(stamp int64) { r.origin = r.shared.unwrap(stamp) }
 
 // Announce implements mpegts.Sink.
 func (r *hlsReader) Announce(a ingest.Announcement) {
+	// A second playlist always provides audio. Only the reader of the main playlist (index 0)
+	// announces the tracks.
 	a.Audio = a.Audio || r.follower.count > 1
 	if r.follower.index == 0 && len(r.events) < maxSegmentFrames {
 		r.events = append(r.events, event{announcement: &a})
@@ -240,7 +244,8 @@ func (r *hlsReader) Packet(p ingest.Packet) error {
 
 // add puts a packet into the batch in order of time. Segments often hold all of their video first.
 func (r *hlsReader) add(p ingest.Packet) error {
-	if r.follower.count > 1 && (p.Kind == media.Audio) != (r.follower.index > 0) {
+	hasSeparateAudio, isAudioPlaylist := r.follower.count > 1, r.follower.index > 0
+	if hasSeparateAudio && (p.Kind == media.Audio) != isAudioPlaylist {
 		return nil // the other playlist provides this track
 	}
 	if len(r.events) >= maxSegmentFrames {

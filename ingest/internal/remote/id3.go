@@ -38,6 +38,7 @@ func findID3(d *download) (tags []byte) {
 	// Collect the payloads of the MPEG-TS stream (PID) whose private PES packets start with a tag.
 	tagPID := -1
 	for p := range slices.Chunk(d.media[:len(d.media)-len(d.media)%tsPacketSize], tsPacketSize) {
+		// The 4-byte header has a 13-bit PID. In p[1], 0x40 marks the start of a PES packet.
 		pid, payload := int(binary.BigEndian.Uint16(p[1:])&0x1fff), p[4:]
 		if p[3]&0x20 != 0 { // an adaptation field
 			payload = payload[min(1+int(p[4]), len(payload)):]

@@ -98,6 +98,8 @@ func (r *reservation) release() {
 // reserves memory before it allocates any.
 func (r *reservation) read(kind fileKind, body io.Reader, size int64, buf []byte) ([]byte, error) {
 	for buf = buf[:0]; size <= kind.maxSize; {
+		// Grow the buffer unless it has room for more than size bytes. size is the declared size or
+		// the number of bytes read so far, whichever is larger.
 		if int64(cap(buf)) <= max(size, 0) {
 			// Allow one byte more than the limit, so that a file that is too large is noticed.
 			capacity := min(size+int64(len(buf)/2)+minBufferSize, kind.maxSize+1)

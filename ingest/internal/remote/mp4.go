@@ -51,7 +51,8 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 	for _, box := range boxes(firstBox(firstBox(data, "moov"), "mvex"), "trex") {
 		trex := newFields(box)
 		if t := tracks[trex.next()]; t != nil {
-			_, t.defaultDuration, t.defaultSize = trex.next(), trex.next(), trex.next()
+			trex.next() // default_sample_description_index
+			t.defaultDuration, t.defaultSize = trex.next(), trex.next()
 		}
 	}
 	return tracks, nil
@@ -122,7 +123,7 @@ func boxes(data []byte, name string) iter.Seq2[int64, []byte] {
 	return func(yield func(int64, []byte) bool) {
 		for rest := data; len(rest) >= 8; {
 			size, header := uint64(binary.BigEndian.Uint32(rest)), uint64(8)
-			if size == 1 && len(rest) >= 16 {
+			if size == 1 && len(rest) >= 16 { // a 64-bit size follows the name
 				size, header = binary.BigEndian.Uint64(rest[8:]), 16
 			}
 			if size < header || size > uint64(len(rest)) {

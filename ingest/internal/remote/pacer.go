@@ -87,6 +87,7 @@ func (q *queue) grow(capacity int64) {
 
 func (q *queue) put(ctx context.Context, b batch) error {
 	for i := range b.events {
+		// Count at most the queue's capacity, or Acquire would wait forever for a larger batch.
 		b.size = min(b.size+int64(len(b.events[i].packet.Data)), q.capacity)
 	}
 	q.hadFrames = q.hadFrames || b.size > 0
@@ -161,7 +162,7 @@ func (p *pacer) peek(in *input) *event {
 		if len(in.events) == 0 {
 			in.space.Release(in.size)
 			in.batch, in.fresh = <-in.batches
-			if !in.fresh {
+			if !in.fresh { // the reader has closed the queue
 				break
 			}
 		} else if in.events[0].isFrame() {

@@ -104,6 +104,7 @@ func parsePlaylist(text string) (p playlist, err error) {
 			}
 			next.uri, rangeEnd, hasDuration = line, next.offset+next.length, false
 			p.segments = append(p.segments, next)
+			// Raise a target duration that is missing or shorter than a segment.
 			p.target = max(p.target, next.duration.Round(time.Second))
 			next = segment{sequence: next.sequence + 1, init: next.init}
 		}

@@ -43,12 +43,14 @@ func newRadioReader(s *Source, stream *audioStream) *radioReader {
 func (r *radioReader) output() *queue { return r.queue }
 
 func (r *radioReader) read(ctx context.Context) error {
-	if err := r.source.client.memory.grow(segmentFile, 0); err != nil { // for the queue
+	// Radio has no segments. Reserving for a segment of size 0 covers just the smallest queue.
+	if err := r.source.client.memory.grow(segmentFile, 0); err != nil {
 		r.stream.close()
 		return err
 	}
 	_ = r.put(ctx, event{announcement: &ingest.Announcement{Audio: true}})
 	err := r.readStream(ctx, r.stream)
+	// Reconnect after temporary errors, until there has been no audio for too long.
 	for isTemporary(err) && time.Since(r.lastFrameAt) < radioDelay+offlineDelay && retry.Sleep(ctx, retryDelay) == nil {
 		var t target
 		t, err = r.source.resolve(ctx)

@@ -153,6 +153,7 @@ func (s *Source) runHLS(ctx context.Context, sink Sink, shared *hlsState) error 
 		if final {
 			return err
 		}
+		// After errNewLayout, the selector has already chosen the next variant.
 		if err != errNewLayout && !selector.replace(ctx) {
 			return cmp.Or(context.Cause(ctx), err)
 		}
@@ -195,6 +196,8 @@ func play(ctx context.Context, sink Sink, readers []reader, supervise func(conte
 		})
 	}
 	if err := p.run(playing); err != nil && playing.Err() == nil {
+		// The pacer or the sink has failed. Another variant can help only if the media was
+		// malformed.
 		return !hasReason(err, reasonFormat), err
 	}
 	err = cmp.Or(context.Cause(playing), context.Cause(reading), ErrEnded)

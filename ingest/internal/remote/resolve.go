@@ -65,6 +65,7 @@ func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
 		return target{}, errOwn
 	}
 	if api := videoAPI(u); api != nil {
+		// The URL looks like a watch link. If the server has no video API, treat it as any other URL.
 		if t, err := r.followVideo(ctx, api); err != errNoAPI {
 			return t, err
 		}
@@ -84,6 +85,8 @@ func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
 	case strings.TrimSpace(text) == "", strings.Contains(text, "#EXT-X-") && !strings.Contains(text, "://"):
 		return target{}, ErrOffline // the encoder has not written the playlist yet
 	}
+	// What remains is an M3U or PLS list of URLs. Use the first that works, or report the first
+	// error.
 	for _, entry := range parseStationList(final, text) {
 		t, entryErr := r.follow(ctx, entry)
 		if entryErr == nil {

@@ -67,7 +67,8 @@ func (p progress) isFailing() bool {
 
 func newSelector(source *Source) *selector {
 	s := &selector{source: source, failures: map[string]int{}, upgradeInterval: minUpgradeInterval}
-	s.choose(source.variants[0], false)
+	const verified = false // the best variant is tried first, without a probe
+	s.choose(source.variants[0], verified)
 	return s
 }
 
@@ -207,6 +208,8 @@ func (s *selector) search(ctx context.Context, needed func() bool, eligible func
 				return nil
 			case result == advancing && !waiting:
 				return v
+			// Do not wait for the current variant, which the followers are already retrying, unless
+			// it has turned out to list further variants.
 			case result == undecided && (v != current.variant || v.nested != nil):
 				waiting = true
 			case result == failing:

@@ -58,6 +58,7 @@ func isMultivariant(text string) bool { return strings.Contains(text, "#EXT-X-ST
 
 // loadPlaylist downloads one of a variant's playlists.
 func (s *Source) loadPlaylist(ctx context.Context, v *variant, index int) (text string, at location, err error) {
+	// The empty resource resolves to the base URL itself.
 	data, final, err := s.client.download(ctx, location{base: v.playlists[index]}, resource{}, playlistFile.forReader(index), nil)
 	if err != nil {
 		return "", location{}, err
@@ -151,6 +152,7 @@ func (v streamInfo) rank(maxHeight, maxBitRate int) []int {
 		rank[2] = 1
 	}
 	if v.exceeds(maxHeight, maxBitRate) {
+		// Mark the variant as outside the limits, and negate the rest so that the smallest wins.
 		rank = append(rank[:3], 0, -v.height, -v.bitRate)
 	}
 	return rank

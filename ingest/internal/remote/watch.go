@@ -46,7 +46,7 @@ type video struct {
 	IsLive, IsLocal    bool
 	Privacy, State     struct{ ID int }
 	StreamingPlaylists []struct{ PlaylistURL string }
-	Shoal              *struct{}
+	Shoal              *struct{} // set only if the server is Shoal
 
 	api *url.URL
 }
@@ -60,6 +60,8 @@ func (s *Source) getVideo(ctx context.Context, api *url.URL) (*video, error) {
 		return nil, err
 	}
 	defer response.Body.Close()
+	// "Not found" and "denied" mean that the video is not public, but only if the API itself says
+	// so.
 	switch err := statusError(response); {
 	case err != nil && err != ErrOffline && !isDenied(err):
 		return nil, err

@@ -92,6 +92,7 @@ func (h *History) Dequeue(video int64) {
 
 func (h *History) advance(c Choice) {
 	h.SetTurns(map[int64]uint32{c.Video: h.Turn + 1})
+	// Save the position in the track's list. Requests and unshuffled shows have no such list.
 	if c.source != "" {
 		others := slices.DeleteFunc(slices.Clone(h.Cursors), func(old Cursor) bool { return old.List == c.source })
 		h.Cursors = prepend(c.cursor, others, maxCursors)
@@ -145,7 +146,7 @@ func (h *History) TurnsAfter(after uint32) map[int64]uint32 {
 // turnReader remembers the last page that it has looked up.
 type turnReader struct {
 	turns turns
-	next  int64 // the page's number plus one
+	next  int64 // the page's number plus one, so that 0 means no page
 	page  *[pageSize]uint32
 }
 

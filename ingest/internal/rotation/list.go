@@ -54,6 +54,7 @@ func (l *List) after(c Cursor) int {
 	if i := l.Index(c.Video); i >= 0 {
 		return i + 1
 	}
+	// The cursor's video was removed, so its successor has moved up to its index.
 	return min(c.Index, l.Len())
 }
 
@@ -137,6 +138,7 @@ func (l *List) shuffle(h *History, c Cursor, nextRound uint32) (_ Cursor, ok boo
 
 // penalty rates a track as the next one. Each rule outweighs all those below it.
 func (r *remainder) penalty(h *History, artist, turn uint32) (p int) {
+	// distance is the number of tracks since the artist last played, or -1 if that was not recent.
 	distance := -1
 	if artist != 0 {
 		distance = slices.Index(h.Artists, artist)

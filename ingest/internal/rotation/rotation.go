@@ -105,7 +105,7 @@ func (j *Jingles) due(h *History, now time.Time) bool {
 	if j.Every > 0 && h.SinceJingle >= j.Every {
 		return true
 	}
-	const hour = "2006010215-0700"
+	const hour = "2006010215-0700" // a time layout of date, hour and UTC offset
 	return j.OnTheHour && now.In(j.Zone).Format(hour) != h.At.In(j.Zone).Format(hour)
 }
 
@@ -129,6 +129,7 @@ func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 	// that has passed since it began, which may cover further tracks.
 	if !a.Began.IsZero() && i > 0 && list.tracks[i-1].Video == a.Cursor.Video {
 		i, c.Offset = i-1, max(now.Sub(a.Began), 0)
+		// Skip each track that would be over by now, or would have less than minRemainder left.
 		for ; i < list.Len() && c.Offset > 0 && c.Offset+minRemainder > list.tracks[i].Length; i++ {
 			c.Offset = max(c.Offset-list.tracks[i].Length, 0)
 		}
