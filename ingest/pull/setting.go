@@ -46,9 +46,11 @@ type Setting struct {
 	CreditName   string `json:"creditName,omitempty"`
 	CreditURL    string `json:"creditUrl,omitempty"`
 	KeepSettings bool   `json:"keepSettings,omitempty"`
-	// UnlistPending means that the setting was saved while the instance did not federate; see Unlister.
+	// UnlistPending means that the setting was saved while the instance did not federate. Unlister
+	// makes the stream unlisted once it does.
 	UnlistPending bool `json:"unlistPending,omitempty"`
-	// Credit is CreditName and CreditURL with their defaults; see payload.Credit.
+	// Credit is what viewers are told about the origin: CreditName and CreditURL with their
+	// defaults.
 	Credit payload.Credit `json:"credit,omitzero"`
 
 	Sound Sound `json:"sound,omitzero"`
@@ -134,7 +136,9 @@ func (r Request) Apply(old *Setting) (s Setting, err error) {
 	}
 	// openssl prints "sha256 Fingerprint=AB:CD:...".
 	digits := r.Fingerprint[strings.LastIndex(r.Fingerprint, "=")+1:]
-	s.Mute, s.Fingerprint = r.Mute, strings.ToLower(strings.Join(strings.Fields(strings.ReplaceAll(digits, ":", "")), ""))
+	digitGroups := strings.Fields(strings.ReplaceAll(digits, ":", ""))
+	s.Fingerprint = strings.ToLower(strings.Join(digitGroups, ""))
+	s.Mute = r.Mute
 	invalid := api.Invalid("fingerprint", "must be a SHA-256 checksum of 64 hexadecimal digits")
 	sum, err := hex.DecodeString(s.Fingerprint)
 	if err != nil {
@@ -186,6 +190,7 @@ func parseURL(text string) (s Setting, err error) {
 	} else if _, err := netip.ParseAddr(strings.Trim(m[1], "[]")); err != nil && m[2] != "" && userInfoEnd(rest) >= 0 {
 		return s, errAmbiguous // "first.last:123/x@host" could also start with credentials
 	}
+	// In an HTTP URL, # starts a fragment, which is not sent. In other URLs it is kept as text.
 	if strings.HasPrefix(scheme, "http") {
 		rest, _, _ = strings.Cut(rest, "#")
 	}

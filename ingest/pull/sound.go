@@ -69,6 +69,7 @@ func (a *attempt) listen() {
 	backoff := retry.Backoff{Min: time.Second, Max: 10 * time.Second}
 	for {
 		err := a.node.SoundCards.Listen(a.ctx, input, func(frame []byte, at time.Time) {
+			// A frame shows that the card works, so clear any failure that was reported.
 			backoff.Reset()
 			a.job.Running()
 			a.dubber.addAudio(frame, at)

@@ -24,5 +24,5 @@ func (s Setting) activeParts() map[string]Setting {
 	if s.Suspended {
 		return nil
 	}
-	return map[string]Setting{"": s}
+	return map[string]Setting{"": s} // the only job needs no name
 }

@@ -18,8 +18,9 @@ type Unlister struct {
 	OnUnlisted func(context.Context, media.LiveID)
 }
 
-// Unlist must succeed before a node federates. It needs quorum only if there is a stream to change.
-// The neverFederated argument covers the settings of 0.4.0, which lack Setting.UnlistPending.
+// Unlist makes the pending streams unlisted. It must succeed before a node federates, and needs
+// quorum only if there is a stream to change. Version 0.4.0 did not save Setting.UnlistPending, so
+// if neverFederated is set, every restricted stream counts as pending.
 func (u Unlister) Unlist(ctx context.Context, neverFederated bool) error {
 	entries, err := u.Settings.List(ctx, Name)
 	if err != nil {

@@ -2,10 +2,10 @@ package pull
 
 import "shoal/internal/catalog/streamconfig"
 
-// Withdrawals implements streamconfig.Withdrawer. It returns what s takes away from the stored
-// setting, which applies even if s was saved offline and loses a conflict. If s replaces or
-// suspends the source, the withdrawal suspends the old URL. If s mutes the source, it mutes that
-// URL.
+// Withdrawals implements streamconfig.Withdrawer. A withdrawal is the part of a change that takes
+// access away. It is applied even if s was saved offline and is later discarded in a conflict with
+// another change. If s replaces or suspends the stored source, the withdrawal suspends the old URL.
+// If s mutes the source, the withdrawal mutes that URL.
 func (s Setting) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
 	var old Setting
 	if err := stored.Decode(&old); err != nil {

@@ -67,13 +67,14 @@ func (b *builtinConn) handshake() error {
 		return err
 	}
 	var s0s1s2 [1 + 2*handshakeBlockSize]byte
-	s0s1s2[0] = 3
+	s0s1s2[0] = 3 // the RTMP version
 	// The random bytes follow four bytes of time and four zeros. Read never fails.
 	_, _ = rand.Read(s0s1s2[1+8 : 1+handshakeBlockSize])
 	copy(s0s1s2[1+handshakeBlockSize:], c0c1[1:])
 	if _, err := b.rw.Write(s0s1s2[:]); err != nil {
 		return err
 	}
+	// Read and discard C2, the client's echo.
 	_, err := io.ReadFull(b.rw, c0c1[:handshakeBlockSize])
 	return err
 }
@@ -90,7 +91,7 @@ func (b *builtinConn) serveCommand() error {
 	if _, err := io.ReadFull(b.rw, body); err != nil {
 		return err
 	}
-	if head[7] != typeCommand { // Set Chunk Size
+	if head[7] != typeCommand { // the guard's only other message is Set Chunk Size, which needs no reply
 		return nil
 	}
 	values, err := amf0.Decode(body)
@@ -109,7 +110,8 @@ func (b *builtinConn) serveCommand() error {
 		}
 		return b.replyConnect()
 	case "createStream":
-		if b.streamCount++; b.streamCount >= maxStreams {
+		b.streamCount++
+		if b.streamCount >= maxStreams {
 			return b.sendCommand(0, "_error", transaction, nil, nil)
 		}
 		return b.sendCommand(0, "_result", transaction, nil, float64(b.streamCount))
@@ -134,7 +136,7 @@ func (b *builtinConn) replyConnect() error {
 	window := binary.BigEndian.AppendUint32(nil, ackWindow)
 	control := bytes.Join([][]byte{
 		guard.Chunked(protocolChunkStream, typeWindowAckSize, 0, window),
-		guard.Chunked(protocolChunkStream, typePeerBandwidth, 0, append(window, 2)), // dynamic
+		guard.Chunked(protocolChunkStream, typePeerBandwidth, 0, append(window, 2)), // 2 is the limit type "dynamic"
 		// Stream Begin for stream 0
 		guard.Chunked(protocolChunkStream, typeUserControl, 0, make([]byte, 6)),
 	}, nil)
@@ -152,6 +154,8 @@ func successInfo(code, description string) amf0.Object {
 	}
 }
 
+// sendCommand sends a command on a message stream. Stream 0 is for commands about the connection.
+// The values are the name, the transaction ID, the command object and any arguments.
 func (b *builtinConn) sendCommand(stream uint32, values ...any) error {
 	_, err := b.rw.Write(guard.Chunked(commandChunkStream, typeCommand, stream, amf0.Append(nil, values...)))
 	return err

@@ -90,6 +90,7 @@ func (w waitingConn) Write(p []byte) (int, error) {
 	// A chunk's first byte holds its header format in the top two bits, and its chunk stream below.
 	const firstChunk, continuationChunk = commandChunkStream, 3<<6 | commandChunkStream
 	switch {
+	// The library starts its reply to connect. Send Shoal's reply instead.
 	case len(p) > 0 && p[0] == firstChunk && w.adapter.connectReplyDue.CompareAndSwap(true, false):
 		w.adapter.discardingReply = true
 		_, err := w.ReadWriteCloser.Write(guard.Chunked(commandChunkStream, typeCommand, 0, amf0.Append(nil, connectResult()...)))
@@ -97,6 +98,7 @@ func (w waitingConn) Write(p []byte) (int, error) {
 	// Discard the remaining chunks of the library's own reply.
 	case len(p) > 0 && p[0] == continuationChunk && w.adapter.discardingReply:
 		return len(p), nil
+	// Any other chunk on the command chunk stream starts a new message, so that reply is over.
 	case len(p) > 0 && p[0]&63 == commandChunkStream:
 		w.adapter.discardingReply = false
 	}

@@ -132,7 +132,7 @@ func (c *connection) onClose() {
 		cause = errProtocol
 	}
 	switch reason := reasonOf(cause); {
-	case reason == "":
+	case reason == "": // the client closed the connection or went idle
 		c.closeSession(broadcast.Lost, cause)
 	case c.session == nil:
 		c.peer.RefuseEncoder(reason, cause, "encoder", c.encoder)
@@ -185,7 +185,8 @@ func (c *connection) refuse(r *refusal) error {
 // Received implements guard.Watcher. It enforces the bit rate limit.
 func (c *connection) Received(n int, at time.Time) error {
 	c.server.metrics.Bytes.Add(float64(n))
-	if c.sessionClosed != nil && !c.meter.AllowN(at, n) {
+	isPublishing := c.sessionClosed != nil
+	if isPublishing && !c.meter.AllowN(at, n) {
 		return c.refuse(&refusal{"bit_rate", codeRejected, errBitRate})
 	}
 	return nil
@@ -211,7 +212,8 @@ func (c *connection) recoverPanic(err *error) {
 // Media implements guard.Watcher. It parses a message and passes its packets to the session.
 func (c *connection) Media(m guard.Message) (err error) {
 	defer c.recoverPanic(&err)
-	if c.sessionClosed == nil {
+	isPublishing := c.sessionClosed != nil
+	if !isPublishing {
 		return nil
 	}
 	if m.Kind == guard.Data {
@@ -227,6 +229,7 @@ func (c *connection) Media(m guard.Message) (err error) {
 	}
 	c.packets, err = parse(c.packets[:0], m.Payload, m.Timestamp, m.Arrival)
 	defer clear(c.packets)
+	// Pass on the packets that were parsed, even if a later part of the message had an error.
 	for _, p := range c.packets {
 		c.server.packets[m.Kind].Inc()
 		if err := c.session.Packet(p); err != nil {
@@ -246,7 +249,8 @@ func (c *connection) handleParseError(err error) error {
 		return c.refuse(r)
 	}
 	c.drop("malformed_tag")
-	if c.malformedCount++; c.malformedCount > maxMalformedTags {
+	c.malformedCount++
+	if c.malformedCount > maxMalformedTags {
 		return c.refuse(&refusal{"malformed", codeRejected, errMalformed})
 	}
 	return nil

@@ -20,6 +20,8 @@ func connectResult() []any {
 	for _, f := range codec.Formats {
 		codecs[f.Kind] = append(codecs[f.Kind], amf0.Member{Name: f.FourCC, Value: float64(canForward)})
 	}
+	// A connect command always has transaction ID 1. The first three properties are the customary
+	// values of Adobe's Flash Media Server.
 	return []any{"_result", 1.0, amf0.Object{
 		{Name: "fmsVer", Value: "FMS/3,5,7,7009"},
 		{Name: "capabilities", Value: 31.0},

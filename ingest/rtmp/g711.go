@@ -27,7 +27,8 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 		return false, nil
 	}
 	conversion := &c.g711
-	if in := (convert.Input{Format: law, SampleRate: flv.G711Rate, Channels: channels}); conversion.stream == nil {
+	in := convert.Input{Format: law, SampleRate: flv.G711Rate, Channels: channels}
+	if conversion.stream == nil {
 		// Server shutdown must not cancel the conversion, because closeSession still has to flush
 		// it.
 		stream, err := c.server.Converter.Start(context.WithoutCancel(c.server.ctx), in, c.sendConverted)
@@ -37,12 +38,16 @@ func (c *connection) convertG711(m guard.Message) (bool, error) {
 		}
 		*conversion = g711Conversion{stream: stream, input: in, time: int64(m.Timestamp)}
 	} else if in != conversion.input {
+		// The running conversion has a fixed input format, so a tag in another one counts as
+		// malformed.
 		return true, c.handleParseError(flv.ErrMalformed)
 	}
 	// Extend the 32-bit timestamp to 64 bits by adding its signed difference from the last one.
 	conversion.time += int64(int32(m.Timestamp - uint32(conversion.time)))
 	c.malformedCount = 0
-	if err := errors.Join(conversion.stream.WriteSamples(conversion.time*flv.G711Rate/1000, samples), conversion.err); err != nil {
+	writeErr := conversion.stream.WriteSamples(conversion.time*flv.G711Rate/1000, samples)
+	// WriteSamples calls sendConverted, which leaves the session's error in conversion.err.
+	if err := errors.Join(writeErr, conversion.err); err != nil {
 		return true, c.refuse(packetRefusal(err))
 	}
 	return true, nil

@@ -18,6 +18,7 @@ func rejectionOf(cause error) (r vitals.Rejection) {
 	parameters, _ := errors.AsType[*flv.ParametersError](cause)
 	violation, _ := errors.AsType[*guard.Error](cause)
 	switch {
+	// The encoder left by itself, or was disconnected through no fault of its own.
 	case reasonOf(cause) == "", errors.Is(cause, errSuperseded), errors.Is(cause, live.ErrStaleEpoch),
 		errors.Is(cause, broadcast.ErrExpelled), errors.Is(cause, broadcast.ErrStopping):
 	case unsupported != nil && unsupported.Multitrack():

@@ -126,5 +126,5 @@ func (s *Server) accept(conn net.Conn) {
 	}
 	s.running.Add(1)
 	c.stopShutdownHook = context.AfterFunc(s.ctx, func() { c.guard.Abort(keyRefusal(broadcast.ErrStopping)) })
-	s.backend.start(c, c)
+	s.backend.start(c, c) // c is both the connection and the handler of its commands
 }

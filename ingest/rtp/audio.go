@@ -142,6 +142,7 @@ func newLATM(f *format.MPEG4AudioLATM) (audioSyntax, error) {
 		} else if frames, err = splitLATM(data); err != nil {
 			return nil, nil, err
 		}
+		// Parse the codec parameters at the first frame, and whenever the stream has sent new ones.
 		if config != current {
 			current = config
 			c, err = aacCodec(config.Programs[0].Layers[0].AudioSpecificConfig)

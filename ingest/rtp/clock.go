@@ -65,6 +65,7 @@ type senderReport struct {
 }
 
 func newClock(rate int) clock {
+	// Until the usual step is known, longestStep gives the most tolerant threshold for a jump.
 	return clock{rate: uint32(rate), longestStep: maxJump / 2, transit: [2]time.Duration{unknownTime, unknownTime}}
 }
 
@@ -113,7 +114,7 @@ func (c *clock) setReport(r senderReport) {
 	// NTP time has 32 bits of seconds and 32 of fraction (RFC 3550, section 4).
 	wall := time.Duration(r.ntp>>32)*time.Second + time.Duration((r.ntp&math.MaxUint32)*1e9>>32)
 	c.reportZero = wall - media.TicksToDuration(c.ticks+int64(int32(r.stamp-c.stamp)), c.rate)
-	c.hasReport = r.ntp != 0
+	c.hasReport = r.ntp != 0 // a sender without a wall clock sends 0
 }
 
 // observe records that media with the given decode time arrived at the given time since the

@@ -101,7 +101,9 @@ func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 	isDeclaredType := p.PayloadType == d.declared.PayloadType()
 	if p.PayloadType != d.payloadType {
 		f := d.formatOf(p.PayloadType)
-		if f == nil || len(p.Payload) == 0 || !isDeclaredType && at.Sub(d.lastMatchAt) < typeTimeout {
+		// The declared type may return at once. Another must wait until the current type is absent.
+		isTooSoon := !isDeclaredType && at.Sub(d.lastMatchAt) < typeTimeout
+		if f == nil || len(p.Payload) == 0 || isTooSoon {
 			// If the ignored packet shares the track's sequence numbers, keep it as padding, so
 			// that it does not look like a lost packet.
 			sharesSequence := !d.lastMatchAt.IsZero() && p.SSRC == d.ssrc && p.SequenceNumber == d.sequence+1
@@ -135,11 +137,11 @@ func (d *detector) formatOf(payloadType uint8) format.Format {
 	}
 	switch declared := d.declared.(type) {
 	case *format.G711: // a camera may confuse A-law and mu-law, but its declared rate is right
-		if payloadType == 0 || payloadType == 8 {
+		if payloadType == 0 || payloadType == 8 { // mu-law or A-law
 			return &format.G711{MULaw: payloadType == 0, SampleRate: declared.SampleRate, ChannelCount: declared.ChannelCount}
 		}
 	case *format.LPCM:
-		if payloadType == 10 || payloadType == 11 {
+		if payloadType == 10 || payloadType == 11 { // the static types of 16-bit PCM
 			return declared
 		}
 	}

@@ -77,7 +77,7 @@ func Select(session *description.Session, kinds ...media.Kind) (selected []Selec
 		switch i := slices.IndexFunc(candidates, func(s Selection) bool { return kindOf(s.Format) == kind }); {
 		case i >= 0:
 			selected = append(selected, candidates[i])
-		case len(regular) == 0:
+		case len(regular) == 0: // the sender does not offer this kind, which is no error
 		case nameOf(regular[0].Format) == InvalidAACEncoding:
 			return nil, &ParametersError{kind, errors.New("the AAC parameters in the SDP are missing or invalid")}
 		default:
@@ -109,7 +109,7 @@ func nameOf(f format.Format) string {
 		return "AAC"
 	case *format.G711:
 		return "G.711"
-	case *format.Generic:
+	case *format.Generic: // unknown to the library; its name is taken from the SDP below
 	default:
 		return f.Codec()
 	}
@@ -149,7 +149,8 @@ func newDepacketizer(ctx context.Context, t *Track, f format.Format) (depacketiz
 		if f.MULaw {
 			in.Format = "mulaw"
 		}
-		return newPCM(ctx, t, in, 8)
+		const bitsPerSample = 8
+		return newPCM(ctx, t, in, bitsPerSample)
 	case *format.LPCM:
 		in := convert.Input{Format: linearFormats[f.BitDepth], SampleRate: f.SampleRate, Channels: f.ChannelCount}
 		return newPCM(ctx, t, in, f.BitDepth)

@@ -31,8 +31,10 @@ func newPCM(ctx context.Context, t *Track, in convert.Input, bits int) (*pcmDepa
 func (d *pcmDepacketizer) write(p *rtp.Packet, pts int64, _ bool, at time.Time) error {
 	// For other codecs, a packet's arrival time is paired with the start time of its last frame.
 	// PCM has no frames, so assume that the last frame is as long as a video frame.
-	last := int64(len(p.Payload)/d.sampleSize) - assumedFrameTicks*int64(d.track.clock.rate)/videoClockRate
-	d.track.observe(pts+max(last, 0), at)
+	packetSamples := int64(len(p.Payload) / d.sampleSize)
+	frameSamples := assumedFrameTicks * int64(d.track.clock.rate) / videoClockRate
+	lastFrameStart := pts + max(packetSamples-frameSamples, 0)
+	d.track.observe(lastFrameStart, at)
 	err := d.stream.WriteSamples(pts, p.Payload)
 	return cmp.Or(d.err, err)
 }

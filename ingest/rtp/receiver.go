@@ -101,7 +101,7 @@ func NewReceiver(ctx context.Context, sink Sink, formats []format.Format, opts O
 			return nil, err
 		}
 	}
-	r.announce(vitals.Mismatch{})
+	r.announce(vitals.Mismatch{}) // no problem with the audio is known yet
 	return r, nil
 }
 
@@ -115,7 +115,8 @@ func (r *Receiver) addTrack(f format.Format) error {
 	if t.kind == media.Video {
 		slot = &r.sync.video
 	}
-	if t.kind == 0 || *slot != nil || f.ClockRate() <= 0 {
+	isUnsupported, isDuplicate := t.kind == 0, *slot != nil
+	if isUnsupported || isDuplicate || f.ClockRate() <= 0 {
 		return fmt.Errorf("unsupported or duplicate track %s", nameOf(f))
 	}
 	if err := t.setFormat(f); err != nil {

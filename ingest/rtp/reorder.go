@@ -41,8 +41,9 @@ func (r *reorderer) push(received receivedPacket) {
 		r.started, r.next = true, seq
 	}
 	if ahead := int16(seq - r.next); ahead < 0 {
-		if r.staleCount++; r.staleCount < maxStalePackets && ahead > -maxMisorder {
-			return
+		r.staleCount++
+		if r.staleCount < maxStalePackets && ahead > -maxMisorder {
+			return // a duplicate, or a packet that came too late
 		}
 		// The sender has restarted. Expecting the previous number makes pop report one lost packet.
 		r.next, r.waiting = seq-1, nil

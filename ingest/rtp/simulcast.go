@@ -49,6 +49,7 @@ func (r *Receiver) AddLayer() (*Track, error) {
 	if err := t.setFormat(s.video.format); err != nil {
 		return nil, err
 	}
+	// The first call also turns the existing video track into a layer.
 	for _, t := range []*Track{s.video, t} {
 		if video, ok := t.depacketizer.(*videoDepacketizer); ok && t.layer == nil {
 			t.layer = &layer{track: t, video: video, number: len(s.layers) + 1, declaredTrack: undeclared}
@@ -91,6 +92,7 @@ func (s *synchronizer) observeLayer(l *layer, at time.Time) {
 // bestLayer returns the layer that should be the main layer. If two layers have the same
 // dimensions, the layer with the larger first frame is assumed to have the higher bit rate.
 func (s *synchronizer) bestLayer(at time.Time) *layer {
+	// Active layers rank highest, then those that have only just resumed, and then silent ones.
 	rank := func(l *layer) int {
 		switch {
 		case l.firstFrameBytes == 0 || l.isPaused():
@@ -111,7 +113,7 @@ func (s *synchronizer) bestLayer(at time.Time) *layer {
 func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	l.firstFrameBytes = cmp.Or(l.firstFrameBytes, len(p.Data))
 	switch best := s.bestLayer(p.Arrival); {
-	case !s.released:
+	case !s.released: // nothing has been sent yet, so a switch interrupts nobody
 		s.video = best.track
 	// Keep the current main layer.
 	case l != best || l.track == s.video:
@@ -155,6 +157,8 @@ func (s *synchronizer) emitLayer(l *layer, p ingest.Packet) error {
 // exact than using sender reports.
 func layerSkew(a, b *clock) (d, precision time.Duration, ok bool) {
 	d, precision, ok = skew(a, b)
+	// Assuming that the layers share their RTP timestamps, convert a's last timestamp to b's media
+	// time, and compare it with a's own media time.
 	timestampSkew := media.TicksToDuration(b.ticks+int64(int32(a.stamp-b.stamp))-a.ticks, videoClockRate)
 	if ok && (timestampSkew-d).Abs() <= maxReportError {
 		return timestampSkew, 0, true

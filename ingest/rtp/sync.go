@@ -125,6 +125,7 @@ func (s *synchronizer) release() error {
 			parameters = append(parameters, p)
 		case p.Kind == media.Video && keyframe == nil:
 			keyframe = append(keyframe, p)
+			// Drop the audio frames that arrived long before the first video frame.
 			rest = slices.DeleteFunc(rest, func(q ingest.Packet) bool { return q.Codec == nil && p.Arrival.Sub(q.Arrival) > maxAudioLead })
 		default:
 			rest = append(rest, p)
@@ -172,7 +173,7 @@ func (s *synchronizer) interleave(packets []ingest.Packet) []ingest.Packet {
 }
 
 func (s *synchronizer) emit(t *Track, p ingest.Packet) error {
-	if p.Codec == nil {
+	if isFrame := p.Codec == nil; isFrame {
 		s.updateOffset(t, media.TicksToDuration(p.DTS, p.Timescale))
 	}
 	offset := toTicks(t.offset, p.Timescale)
@@ -202,6 +203,7 @@ func (s *synchronizer) updateOffset(t *Track, dts time.Duration) {
 		return
 	}
 	measuredSkew, precision, ok := measure(&t.clock, &reference.clock)
+	// The first frame sets the offset at once. Afterwards only video is corrected, and gradually.
 	switch deviation := reference.offset + measuredSkew - t.offset; {
 	case isFirstFrame && !ok:
 		t.offset = t.clock.arrivalZero()

@@ -63,6 +63,7 @@ type videoDepacketizer struct {
 
 func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.Time) error {
 	v.damaged = v.damaged || lost
+	// A new timestamp ends the current frame, unless that holds only parameter sets so far.
 	if pts != v.pts && (v.hasPicture || v.damaged) {
 		if err := v.endFrame(at); err != nil {
 			return err
@@ -81,7 +82,8 @@ func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 		v.damaged = true
 		v.track.countMalformed()
 	}
-	if v.size += len(p.Payload); v.size > maxFrameSize {
+	v.size += len(p.Payload)
+	if v.size > maxFrameSize {
 		return ErrFrameSize
 	}
 	for _, u := range units {
@@ -104,6 +106,8 @@ func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 // add appends a unit to the current frame.
 func (v *videoDepacketizer) add(u []byte, at time.Time) error {
 	isPicture, key := v.syntax.inspect(u)
+	// A slice follows a marker with the same timestamp. Either the camera marks every slice, or
+	// this is a new picture.
 	if isPicture && v.marked && v.track.detector != nil {
 		if v.syntax.isContinuationSlice(u) {
 			// If the frame has no picture yet, its first slices are gone.
@@ -132,6 +136,7 @@ func (v *videoDepacketizer) endFrame(at time.Time) error {
 	if err != nil {
 		v.damaged = true
 	}
+	// Wait for a keyframe at the start of the stream and after a damaged frame.
 	if (v.damaged || !v.started) && v.awaitingKeySince.IsZero() {
 		v.started, v.awaitingKeySince = true, at
 	}

@@ -72,7 +72,7 @@ type h264Syntax struct {
 
 func newH264(f *format.H264) (videoSyntax, error) {
 	d, err := f.CreateDecoder()
-	return &h264Syntax{parameterSets{[][]byte{f.SPS, f.PPS}, true}, d}, err
+	return &h264Syntax{parameterSets{sets: [][]byte{f.SPS, f.PPS}, changed: true}, d}, err
 }
 
 func (s *h264Syntax) decode(p *rtp.Packet) ([][]byte, error) {
@@ -118,7 +118,7 @@ type h265Syntax struct {
 
 func newH265(f *format.H265) (videoSyntax, error) {
 	d, err := f.CreateDecoder()
-	return &h265Syntax{parameterSets{[][]byte{f.VPS, f.SPS, f.PPS}, true}, d}, err
+	return &h265Syntax{parameterSets{sets: [][]byte{f.VPS, f.SPS, f.PPS}, changed: true}, d}, err
 }
 
 func (s *h265Syntax) decode(p *rtp.Packet) ([][]byte, error) {
@@ -176,6 +176,8 @@ func (s *av1Syntax) decode(p *rtp.Packet) ([][]byte, error) {
 }
 
 func (s *av1Syntax) inspect(u []byte) (isPicture, key bool) {
+	// A sequence header precedes each keyframe, so it marks one. Every other unit counts as picture
+	// data.
 	key = av1.OBUType(u[0]>>3&0xf) == av1.OBUTypeSequenceHeader
 	if key {
 		s.set(0, u)

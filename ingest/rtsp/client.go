@@ -58,7 +58,8 @@ func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
 func (c *client) readLimited(p []byte) (int, error) {
 	n, err := c.BatchConn.Read(p)
 	if !c.authenticated.Load() {
-		if c.receivedBytes += n; c.receivedBytes > maxUnauthenticatedBytes {
+		c.receivedBytes += n
+		if c.receivedBytes > maxUnauthenticatedBytes {
 			c.peer.Refuse("request_size", errRequestSize)
 			return 0, errRequestSize
 		}
@@ -76,7 +77,9 @@ func (c *client) roles() (*publisher, *player) {
 // statusResponse returns a response with an explanation in its reason phrase, which clients
 // display.
 func statusResponse(code base.StatusCode, text string) *base.Response {
-	return &base.Response{StatusCode: code, StatusMessage: strings.Map(func(r rune) rune { return max(r, ' ') }, text)}
+	// Replace control characters with spaces, so that the text cannot break the status line.
+	message := strings.Map(func(r rune) rune { return max(r, ' ') }, text)
+	return &base.Response{StatusCode: code, StatusMessage: message}
 }
 
 func okResponse() *base.Response { return &base.Response{StatusCode: base.StatusOK} }
@@ -143,6 +146,7 @@ func (handler) OnSetup(r *gortsplib.ServerHandlerOnSetupCtx) (*base.Response, *g
 			// After this status, players retry over TCP.
 			return &base.Response{StatusCode: base.StatusUnsupportedTransport}, nil, nil
 		}
+		// A player may skip DESCRIBE, so SETUP goes through the same admission.
 		return c.describe(r.Request, r.Path, r.Query)
 	}
 	p, _ := c.roles()

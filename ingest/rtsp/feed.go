@@ -71,6 +71,7 @@ func (f *Feed) WriteRTP(track int, p *pion.Packet, at time.Time) {
 			close(f.failed)
 		}
 	}()
+	// Received enforces the bit rate limit.
 	if f.err = f.session.Received(p.MarshalSize()); f.err == nil {
 		f.err = f.receiver.Tracks[track].WriteRTP(p, at)
 	}

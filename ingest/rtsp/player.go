@@ -83,7 +83,9 @@ func (p *player) play(r *gortsplib.ServerHandlerOnPlayCtx) *base.Response {
 	p.session, p.stop = r.Session, func() { cancel(); <-done }
 	go func() {
 		defer close(done)
-		if _ = p.playback.Run(ctx, r.Session); ctx.Err() == nil {
+		// Unless it was paused or closed, playback has ended or failed. Either way, disconnect.
+		_ = p.playback.Run(ctx, r.Session)
+		if ctx.Err() == nil {
 			time.AfterFunc(lingerDelay, c.disconnect) // first allow the last packets to be sent
 		}
 	}()

@@ -113,6 +113,7 @@ func (p *publisher) run() {
 		case <-c.ctx.Done():
 		}
 	}
+	// The connection has ended. Wait for the UDP packets that are still on their way.
 	time.Sleep(lingerDelay)
 	c.server.udp.remove(p.queue)
 	p.drain()

@@ -112,6 +112,7 @@ func (r *Reader) next() error {
 
 func (r *Reader) readFrame(channel byte, size int) error {
 	handle := r.channels[channel].Load()
+	// The channel is not diverted, so pass the frame to the library unchanged.
 	if handle == nil {
 		r.rawBytes = frameHeaderSize + size
 		return nil
@@ -128,6 +129,8 @@ func (r *Reader) readFrame(channel byte, size int) error {
 	return nil
 }
 
+// readLine reads and repairs one line of a message's start or header, and queues it for the
+// library.
 func (r *Reader) readLine() error {
 	line, err := r.in.ReadSlice('\n')
 	if err != nil {
@@ -136,12 +139,12 @@ func (r *Reader) readLine() error {
 	line = bytes.TrimRight(line, " \r\n")
 	r.buffer = append(r.buffer[:0], line...)
 	switch name, value, _ := bytes.Cut(line, []byte(":")); {
-	case !r.inHeader:
+	case !r.inHeader: // the request line or status line
 		r.inHeader, r.bodySize = true, 0
 		if len(line) == len("RTSP/1.0 200") && bytes.HasPrefix(line, []byte("RTSP/")) {
 			r.buffer = append(r.buffer, " -"...) // the library requires a reason phrase
 		}
-	case len(line) == 0:
+	case len(line) == 0: // the header ends, and the body is passed on unchanged
 		r.inHeader, r.rawBytes = false, r.bodySize
 	case bytes.EqualFold(name, []byte("Content-Length")):
 		// The error is ignored, because the library refuses an invalid length.

@@ -133,6 +133,8 @@ func repairMedia(m *psdp.MediaDescription) error {
 		deleteAttribute(m, "fmtp")
 	}
 	if !libraryCanParse(m) {
+		// Replace the track's formats with a placeholder that the library accepts as an unknown
+		// codec.
 		m.MediaName.Formats = []string{sparePayloadType}
 		deleteAttribute(m, "rtpmap")
 		deleteAttribute(m, "key-mgmt")
@@ -161,7 +163,9 @@ func repairFormat(m *psdp.MediaDescription) string {
 	switch staticClock, isStatic := staticClocks[payloadType]; {
 	case isStatic && clock != "" && strings.TrimSuffix(clock, "/1") != staticClock &&
 		!slices.Contains(m.MediaName.Formats, sparePayloadType):
-		// The library ignores the rate and channels of a static payload type.
+		// The library ignores the rate and channels of a static payload type. If the camera
+		// declares unusual ones, add a copy of the format under a dynamic type, for which the
+		// library reads them.
 		m.MediaName.Formats = slices.Insert(m.MediaName.Formats, 0, sparePayloadType)
 		prepend("rtpmap", sparePayloadType+" "+rtpmap)
 	case name == "mpeg4-generic":
@@ -185,7 +189,8 @@ func formatAttribute(m *psdp.MediaDescription, key string) (found string) {
 			found = strings.TrimSpace(value)
 		}
 	}
-	if n, _ := strconv.Atoi(formats[0]); n < 96 || found == "" {
+	const firstDynamicType = 96
+	if n, _ := strconv.Atoi(formats[0]); n < firstDynamicType || found == "" {
 		return ""
 	}
 	m.WithValueAttribute(key, formats[0]+" "+found)

@@ -56,7 +56,7 @@ func (u *udpRouter) writeOnly() (net.PacketConn, error) {
 	if err != nil {
 		return nil, err
 	}
-	return c, c.SetReadDeadline(time.Unix(1, 0))
+	return c, c.SetReadDeadline(time.Unix(1, 0)) // a deadline in the past makes every read fail
 }
 
 // add routes the packets from an address to a publisher. It returns false if another publisher

@@ -48,7 +48,8 @@ func Call(ctx context.Context, udp *net.UDPConn, o CallOptions) (io.ReadCloser, 
 	// A private Server with this one connection provides the socket loop.
 	s := &Server{opts: Options{Passphrase: o.Passphrase}, conns: map[uint32]*conn{}}
 	id, remote, start := s.newID(), limit.AddrPort(udp.RemoteAddr()), time.Now()
-	response, keys, err := callHandshake(udp, id, s.newID(), o)
+	firstSequence := s.newID() // any random number will do
+	response, keys, err := callHandshake(udp, id, firstSequence, o)
 	if err != nil {
 		return nil, err
 	}
@@ -74,6 +75,8 @@ func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (respon
 	if len(o.StreamID) > maxStreamIDSize {
 		return nil, nil, fmt.Errorf("the SRT stream ID is longer than %d bytes", maxStreamIDSize)
 	}
+	// The first request (induction) always claims version 4. The reply has the listener's real
+	// version.
 	hs := &packet.CIFHandshake{
 		IsRequest: true, Version: 4, HandshakeType: packet.HSTYPE_INDUCTION, SRTSocketId: id,
 		InitialPacketSequenceNumber: circular.New(sequence, packet.MAX_SEQUENCENUMBER),
@@ -101,6 +104,7 @@ func callHandshake(udp *net.UDPConn, id, sequence uint32, o CallOptions) (respon
 		}
 	}
 	response, err = exchange(udp, hs)
+	// KM is the key material. Both sides must use encryption, or neither.
 	if err == nil && response.HasKM != hs.HasKM {
 		err = ErrDenied
 	}
@@ -169,7 +173,7 @@ type callReader struct {
 func (r *callReader) Read(p []byte) (int, error) {
 	if len(r.rest) == 0 {
 		r.rest = <-r.conn.payload
-		if r.rest == nil {
+		if r.rest == nil { // the channel is closed
 			return 0, io.EOF
 		}
 		r.conn.queuedBytes.Add(-int64(len(r.rest)))

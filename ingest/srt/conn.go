@@ -81,11 +81,12 @@ func (c *conn) send(h packet.PacketHeader, body packet.CIF) {
 // handle takes ownership of a packet. An error ends the connection.
 func (c *conn) handle(p packet.Packet, now time.Time) error {
 	if c.response.Load() == nil {
-		return nil
+		return nil // the encoder has not been accepted yet
 	}
 	c.lastPacketAt = now
 	h := p.Header()
 	if !h.IsControlPacket {
+		// Decrypt the payload in place if there is encryption, and drop the packet if that fails.
 		if c.keys == nil || c.keys.EncryptOrDecryptPayload(p.Data(), h.KeyBaseEncryptionFlag, h.PacketSequenceNumber.Val()) == nil {
 			c.receiver.push(p, now.Sub(c.start))
 		}
@@ -145,7 +146,7 @@ func (c *conn) deliver(data []byte) error {
 }
 
 func (c *conn) close(cause error) {
-	if c.response.Load() != nil {
+	if wasAccepted := c.response.Load() != nil; wasAccepted {
 		_ = c.deliver(c.receiver.drain()) // the connection ends either way
 		c.send(packet.PacketHeader{ControlType: packet.CTRLTYPE_SHUTDOWN}, nil)
 	}

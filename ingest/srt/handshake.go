@@ -53,10 +53,12 @@ func (s *Server) handshake(ctx context.Context, p packet.Packet, from route, now
 	hs.PeerIP.FromNetIP(from.remote.Addr().AsSlice())
 	client := caller{from.remote, hs.SRTSocketId}
 	switch existing := s.callers[client]; {
+	// Answer the first request with the server's version and a cookie.
 	case hs.HandshakeType == packet.HSTYPE_INDUCTION:
 		hs.Version, hs.EncryptionField, hs.ExtensionField = handshakeVersion, 0, handshakeMagic
 		hs.SynCookie = s.cookies.Get(from.remote.String())
 		s.socket.send(from, handshakePacket(client.id, hs))
+	// Ignore anything but a second request with the right cookie.
 	case hs.HandshakeType != packet.HSTYPE_CONCLUSION || !s.cookies.Verify(hs.SynCookie, from.remote.String()):
 	case existing != nil:
 		if response := existing.response.Load(); response != nil { // the first response was lost
@@ -107,6 +109,8 @@ func (c *conn) authorize(ctx context.Context, peer *limit.Peer, hs *packet.CIFHa
 		peer.Refuse(label, err)
 		return nil, code
 	}
+	// In the handshake, HS is the extension with SRT's options, and KM is the encryption key
+	// material.
 	passphrase := c.server.opts.Passphrase
 	key, err := streamKey(hs.StreamId)
 	switch {
@@ -124,7 +128,7 @@ func (c *conn) authorize(ctx context.Context, peer *limit.Peer, hs *packet.CIFHa
 		return refuse(rejectUnsecure, "passphrase", errors.New("the encoder has no passphrase"))
 	case hs.HasKM:
 		// Each guess costs a key derivation, so guesses are throttled like wrong stream keys.
-		if peer.Verify(ctx, func(context.Context) (err error) {
+		verifyErr := peer.Verify(ctx, func(context.Context) (err error) {
 			if c.keys, err = crypto.New(int(hs.SRTKM.KLen)); err != nil {
 				return limit.ErrPassphrase
 			}
@@ -132,7 +136,8 @@ func (c *conn) authorize(ctx context.Context, peer *limit.Peer, hs *packet.CIFHa
 				return limit.ErrPassphrase
 			}
 			return nil
-		}) != nil {
+		})
+		if verifyErr != nil {
 			if ctx.Err() != nil { // evicted or stopping before the check
 				return nil, rejectOverload
 			}

@@ -84,6 +84,8 @@ func (r *receiver) push(p packet.Packet, now time.Duration) {
 	}
 	r.now = now
 	h := p.Header()
+	// A packet that is not the newest was retransmitted, reordered or duplicated, and such packets
+	// are rate limited. The limiter needs a time.Time, for which any fixed origin will do.
 	if h.PacketSequenceNumber.Gt(r.newestSequence) {
 		r.newestSequence, r.newestTimestamp, r.newestArrival = h.PacketSequenceNumber, h.Timestamp, now
 	} else if !r.lateLimiter.AllowN(time.Unix(0, 0).Add(now), 1) {
@@ -116,6 +118,7 @@ func (r *receiver) acknowledge(next circular.Number, _ bool) {
 	if isConfirmed || isTooSoon {
 		return
 	}
+	// ACK numbers count from 1, and skip 0 when they wrap.
 	r.ackNumber = r.ackNumber%packet.MAX_SEQUENCENUMBER + 1
 	r.ackTimes[r.ackNumber%uint32(len(r.ackTimes))] = r.now
 	r.ackedSequence, r.ackConfirmed, r.lastACKAt = next, false, r.now

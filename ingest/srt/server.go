@@ -137,6 +137,7 @@ func (s *Server) handle(ctx context.Context, datagram []byte, from route, now ti
 	}
 	h := p.Header()
 	if h.IsControlPacket && h.ControlType == packet.CTRLTYPE_HANDSHAKE && !s.socket.connected {
+		// The connection keeps the route, but the next read overwrites the socket's buffer.
 		from.packetInfo = bytes.Clone(from.packetInfo)
 		s.handshake(ctx, p, from, now)
 	} else if c := s.conns[h.DestinationSocketId]; c != nil && (s.socket.connected || c.route.remote == from.remote) {

@@ -46,8 +46,11 @@ type route struct {
 func newSocket(udp *net.UDPConn) (*socket, error) {
 	defer udp.Close()
 	_ = udp.SetReadBuffer(socketBufferSize)
-	if udp.LocalAddr().(*net.UDPAddr).IP.IsUnspecified() && ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true) != nil {
-		// Without this control message, the kernel picks the source address of replies.
+	// On a socket that listens on all addresses, ask for each datagram's destination address (see
+	// route.packetInfo). Try IPv6 first, which fails on an IPv4 socket. If both fail, the kernel
+	// picks the source address of replies.
+	listensOnAll := udp.LocalAddr().(*net.UDPAddr).IP.IsUnspecified()
+	if listensOnAll && ipv6.NewPacketConn(udp).SetControlMessage(ipv6.FlagDst, true) != nil {
 		_ = ipv4.NewPacketConn(udp).SetControlMessage(ipv4.FlagDst, true)
 	}
 	raw, err := udp.SyscallConn()
@@ -68,6 +71,7 @@ func (s *socket) wait(ctx context.Context) error {
 	}
 	f := os.NewFile(uintptr(fd), "srt")
 	defer f.Close()
+	// When ctx ends, a deadline in the past interrupts the read.
 	defer context.AfterFunc(ctx, func() { _ = f.SetReadDeadline(time.Unix(1, 0)) })()
 	raw, err := f.SyscallConn()
 	if err != nil {

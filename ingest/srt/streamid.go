@@ -43,7 +43,8 @@ func streamKey(id string) (string, error) {
 	if mode != "publish" {
 		return "", errPlayback
 	}
-	if key = ingest.TrimKey(key[strings.LastIndexByte(key, '/')+1:]); key == "" {
+	key = ingest.TrimKey(key[strings.LastIndexByte(key, '/')+1:]) // without a prefix such as live/
+	if key == "" {
 		return "", errNoKey
 	}
 	return key, nil

@@ -58,7 +58,7 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	airing, block := stream.Schedule.At(s.opts.Now()), st.refusals.renew(name)
 	show := airing.EpisodeName()
 	switch block.Reason {
-	case reasonSilent:
+	case reasonSilent: // accept the connection, but keep it off the air until it sends sound
 		return s.audition(ctx, st, name, r, open), nil
 	case reasonDisconnected, reasonOverrun:
 		// The stream key may be a permanent link to a studio, which must return after the show.
@@ -75,7 +75,8 @@ func (s *Service) admit(ctx context.Context, r broadcast.Request, open ingest.Op
 	// one is blocked with outcome as the reason.
 	contested, outcome := isLive(sourceOf(&current)) && current.SourceName != name, reasonReplaced
 	switch {
-	case !isLive(sourceOf(&current)):
+	case !isLive(sourceOf(&current)): // no presenter or encoder is on the air
+	// A presenter of the current show replaces anyone who is not.
 	case presents(airing, name) && !presents(airing, current.SourceName):
 		r.Replace, outcome = true, reasonOverrun
 	case s.isSilent(ctx, &current):

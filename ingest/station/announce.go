@@ -14,7 +14,7 @@ func (s *Service) announce(id media.LiveID, title string) {
 	var track titles.Track
 	_, p := s.state(id).deck.State()
 	switch {
-	case p == nil:
+	case p == nil: // nothing is playing, so there are no tags
 	case p.Choice.Kind == rotation.Jingle:
 		track.Jingle = true
 	default:

@@ -35,6 +35,7 @@ func (s *Service) Operations() []api.Operation {
 	exportHours.Status, exportHours.Run = http.StatusOK, s.exportListenerHours
 	withdrawMusic := op("publishOnlyShows", "POST", "music-replays/withdraw",
 		"Publish only a station's shows, and make its other replays private. Repeat until none is left.")
+	// Offer the operation only once every node has been upgraded.
 	withdrawMusic.Since = state.CommandSet040 // an older node would publish the music
 	return slices.Concat(
 		[]api.Operation{
@@ -108,6 +109,8 @@ func (s *Service) saveStation(
 	if errors.Is(err, stations.ErrName) || errors.Is(err, stations.ErrNameTaken) {
 		err = api.Invalid("name", err.Error())
 	}
+	// If the request does not say what to publish, keep the saved choice. A new station publishes
+	// only shows.
 	publish := stations.PublishShows
 	if old != nil {
 		publish = old.Publish

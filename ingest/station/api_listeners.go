@@ -43,10 +43,11 @@ func (s *Service) getListeners(c *api.Call, q *listenersQuery, _ *api.None) (lis
 
 // groupListening adds up a month's audience by day, hour and show.
 func groupListening(rows []stations.Listened, month time.Time, zone *time.Location) listeningDetails {
+	daysInMonth := month.AddDate(0, 1, -1).Day()
 	d := listeningDetails{
 		Month:    month.Format(monthLayout),
 		TimeZone: zone.String(),
-		Days:     make([]listeningTotal, month.AddDate(0, 1, -1).Day()),
+		Days:     make([]listeningTotal, daysInMonth),
 		Hours:    make([]listeningTotal, 24),
 		Shows:    []showListening{},
 	}

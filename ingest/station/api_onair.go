@@ -44,12 +44,14 @@ func (s *Service) getOnAir(c *api.Call, _, _ *api.None) (onAirReply, error) {
 	status, _ := s.opts.Broadcasts.Inspect(c.Context(), id)
 	if sourceOf(&status) != "" {
 		reply.Source, reply.Name, reply.Title = sourceOf(&status), status.SourceName, s.opts.Title(id)
+		// status.Since is on this node's clock. Convert it to the cluster's time.
 		reply.Since = new(now.Add(-time.Since(status.Since)).UTC().Round(time.Second))
 	}
 	var tracks response
 	reply.Refused = []refusal{}
 	if reply.Station || stream.Schedule != nil || stream.Fallback != "" {
-		tracks, _ = s.call(c.Context(), ingestNode(&status), request{Op: opTracks, Stream: id}) // an older node has none
+		// The call fails if the ingest node runs an older release. The reply then lists no tracks.
+		tracks, _ = s.call(c.Context(), ingestNode(&status), request{Op: opTracks, Stream: id})
 		reply.Refused = s.listRefusals(c.Context(), id)
 	}
 	reply.Relay, reply.Track, reply.UpNext = tracks.Relay, tracks.Track, api.EmptyIfNil(tracks.UpNext)
@@ -117,6 +119,8 @@ func (s *Service) listRefusals(ctx context.Context, id media.LiveID) []refusal {
 		if i := slices.IndexFunc(merged, func(m refusal) bool { return m.Name == r.Name }); i < 0 {
 			merged = append(merged, r)
 		} else if r.At.Equal(merged[i].At) {
+			// Several nodes have this refusal. The source is blocked if any of them still blocks
+			// it.
 			merged[i].Blocked = merged[i].Blocked || r.Blocked
 		}
 	}
@@ -226,6 +230,7 @@ func (s *Service) isPlanned(ctx context.Context, id media.LiveID, video int64) (
 
 func (s *Service) unqueueTrack(c *api.Call, _, _ *api.None) (api.None, error) {
 	v, err := s.opts.Catalog.Video(c.Context(), c.Request.PathValue("video"))
+	// Removing a video that is unknown or not queued succeeds, and has no effect.
 	if err != nil && !errors.Is(err, catalog.ErrNotFound) {
 		return api.None{}, err
 	}

@@ -24,6 +24,7 @@ type playList struct {
 }
 
 func (s *Service) listPlays(c *api.Call, _, _ *api.None) (playList, error) {
+	// Save the newest entries first, so that the store has them.
 	s.opts.PlayLog.flush(c.Context())
 	plays, err := s.opts.Store.Recent(c.Context(), c.Video.LiveID(), recentPlays)
 	slices.Reverse(plays)
@@ -45,6 +46,7 @@ func (q exportQuery) period(zone *time.Location) (from, to time.Time, err error)
 		}
 		return t
 	}
+	// A missing date leaves that end of the period open.
 	from, to = parse("from", q.From, "1900-01-01"), parse("to", q.To, "9000-01-01").AddDate(0, 0, 1)
 	if invalid == nil && !from.Before(to) {
 		invalid = schema.FieldErrors{{Field: "to", Text: "must not be before from"}}

@@ -63,7 +63,7 @@ func (s *Service) deletePresenter(c *api.Call, _, _ *api.None) (api.None, error)
 	stream, err := s.opts.Store.Get(ctx, id)
 	i := slices.IndexFunc(stream.Presenters, func(p stations.Presenter) bool { return p.ID() == c.Request.PathValue("presenter") })
 	if i < 0 {
-		return api.None{}, err
+		return api.None{}, err // nil if the presenter is already gone
 	}
 	if err := s.opts.Store.RemovePresenter(ctx, id, stream.Presenters[i]); err != nil {
 		return api.None{}, err
@@ -95,6 +95,7 @@ func (s *Service) getPresenterStatus(c *api.Call, _ *api.None, in *presenterKey)
 		return presenterStatus{}, err
 	}
 	v, err := s.opts.Catalog.LiveByKey(ctx, key)
+	// Login returns no name if the password belongs to no presenter.
 	if name == "" || errors.Is(err, catalog.ErrNotFound) {
 		return presenterStatus{}, api.Errorf(http.StatusNotFound, "This link is not valid, or was revoked.")
 	} else if err != nil {

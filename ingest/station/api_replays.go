@@ -68,7 +68,9 @@ func (s *Service) keepingMusicPrivate(operations []api.Operation) []api.Operatio
 		if err != nil {
 			return err
 		}
-		if status, _ := s.opts.Lives.Get(id); stream.Station.ShowsOnly() && (status.State.IsOpen() || HasFallback(s.opts.Store)(id)) {
+		status, _ := s.opts.Lives.Get(id)
+		// Refuse if the music is private now, and is playing or could start to play.
+		if stream.Station.ShowsOnly() && (status.State.IsOpen() || HasFallback(s.opts.Store)(id)) {
 			return api.CodeErrorf(http.StatusConflict, "station_has_music",
 				"This would publish the station's music. First end the stream, and remove its schedule and fallback.")
 		}

@@ -48,6 +48,7 @@ func (s *Service) getListenerHours(c *api.Call, _, _ *api.None) (listeningReport
 		return listeningReport{}, err
 	}
 	year, month, _ := s.opts.Now().In(zone).Date()
+	// months[0] is the current month. oldest is the index of the earliest month that had listeners.
 	months, oldest := make([]listeningMonth, maxReportMonths), 0
 	for i := range months {
 		first := time.Date(year, month-time.Month(i), 1, 0, 0, 0, 0, time.UTC)

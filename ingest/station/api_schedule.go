@@ -91,7 +91,9 @@ func checkSlot(slot *stations.Slot, index int, stream *stations.Stream) error {
 			return strings.EqualFold(p.Name, strings.TrimSpace(name))
 		})
 		switch {
-		case i < 0 && !hasShow(stream.Schedule, name): // a presenter who was revoked since is dropped
+		// An unknown name is an error, unless the saved schedule has it. That presenter has been
+		// revoked since, and is silently dropped.
+		case i < 0 && !hasShow(stream.Schedule, name):
 			return api.Invalid(slotField(index, "presenters"), fmt.Sprintf("includes %q, who is not a presenter of this station", name))
 		case i >= 0 && !slices.Contains(names, stream.Presenters[i].Name):
 			names = append(names, stream.Presenters[i].Name)
@@ -116,6 +118,8 @@ func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, r a
 		return api.Invalid(field, "can be relayed only by a radio station")
 	}
 	if old.Schedule != nil && old.Schedule.Origins[slot.URL].URL != "" {
+		// The URL was saved before. Keep its old origin, unless an earlier slot of this request has
+		// already set one, perhaps with a new password.
 		if _, changed := schedule.Origins[slot.URL]; !changed {
 			schedule.Origins[slot.URL] = old.Schedule.Origins[slot.URL]
 		}
@@ -163,7 +167,8 @@ func (s *Service) choosePlaylists(ctx context.Context, r api.SettingRequest, sch
 			*playlist = uuid
 			return nil
 		}
-		choice, err := s.opts.Fallback.Player.Library.ChooseForStation(ctx, r.Video, r.User.ID, "", *playlist, includePrivate)
+		const noVideo = ""
+		choice, err := s.opts.Fallback.Player.Library.ChooseForStation(ctx, r.Video, r.User.ID, noVideo, *playlist, includePrivate)
 		switch {
 		case errors.Is(err, fallback.ErrNotFound):
 			return api.Invalid(field, "must be on this instance, and be public or belong to the stream's owner")

@@ -40,6 +40,7 @@ var (
 func (s *Service) audition(ctx context.Context, st *streamState, name string, r broadcast.Request, open ingest.Open) *audition {
 	// The request's context ends once the source has its reply, but the audition lasts longer.
 	ctx = context.WithoutCancel(ctx)
+	// Let the source look up its stream once, although it is not on the air (see StreamByPassword).
 	st.auditioning.Store(name, true)
 	r.AwaitsMedia = false // media will have arrived by the time the request is repeated
 	admit := func() (ingest.Session, error) {
@@ -78,7 +79,8 @@ func (a *audition) hasSound(p ingest.Packet) bool {
 	}
 	frames, err := a.framer.Frames(p)
 	if len(frames) == 0 {
-		return err != nil
+		cannotMeasure := err != nil // the codec is neither MP3 nor AAC
+		return cannotMeasure
 	}
 	a.frames = append(a.frames, frames...)
 	if time.Since(a.measuredAt) < a.interval && len(a.frames) < maxAuditionBytes {

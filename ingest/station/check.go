@@ -12,7 +12,7 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// maxPause is how long a presenter may send digital silence before the reason's grace starts.
+// maxPause is how long a presenter may send digital silence before the check counts as broken.
 const maxPause = 8 * time.Second
 
 var (
@@ -65,6 +65,8 @@ func (s *Service) judgeAbsence(status *broadcast.Status, schedule *stations.Sche
 		return health.NotDue(id)
 	}
 	last, removal := status.LastPresenter, s.removalOf(status, airing)
+	// The last presenter belongs to this show if they were on the air after it started, unless they
+	// were removed for running over from the previous one.
 	hasPresented := time.Since(last.At) < now.Sub(airing.Start) && removal != reasonOverrun
 	isOnPurpose := last.HasStopped || removal == reasonDisconnected
 	switch {

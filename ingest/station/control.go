@@ -61,7 +61,7 @@ func (s *Service) Serve(_ string, conn net.Conn) {
 		if reply, err := s.handle(ctx, r); err == nil {
 			return reply
 		}
-		return nil
+		return nil // the request has failed
 	})
 }
 
@@ -111,6 +111,7 @@ func (s *Service) handle(ctx context.Context, r request) (reply response, err er
 	case opSkip:
 		_, playing := st.deck.State()
 		reply.Done = playing != nil && !playing.Relay
+		// If the named track has ended by now, the request succeeds without skipping its successor.
 		if reply.Done && (r.Video == "" || r.Video == playing.Track.UUID) {
 			st.deck.Skip(playing)
 		}

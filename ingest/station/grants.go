@@ -16,7 +16,8 @@ var ScheduleGrants = &grants.Kind{
 	Name:         "station schedule",
 	ActsByItself: true,
 	List: grants.InStreams(stations.ScheduleSetting, func(s grants.Stored[stations.Schedule]) []grants.Grant {
-		g := s.Grant("", "")
+		const noItem, noVersion = "", "" // a stream has one schedule, which stays the same grant when edited
+		g := s.Grant(noItem, noVersion)
 		g.Author = s.Value.AddedBy
 		return []grants.Grant{g}
 	}),

@@ -140,6 +140,7 @@ func (l *PlayLog) trackStarted(id media.LiveID, p playout.Playing, deck *playout
 	}
 	l.enqueueEvent(id, func(ctx context.Context, s *streamLog, at time.Time) {
 		s.deck = deck
+		// A stored track is saved at once. A relayed title waits if a save is already scheduled.
 		if l.add(id, s, play, at) && (!p.Relay || l.saveTimer == nil) {
 			l.save(ctx)
 		}
@@ -191,6 +192,7 @@ func (l *PlayLog) enqueueEvent(id media.LiveID, f func(context.Context, *streamL
 	at := time.Now()
 	l.enqueue(func(ctx context.Context) {
 		if stream, err := l.store.Get(context.WithoutCancel(ctx), id); stream.Station == nil {
+			// Forget a stream that is no longer a station, but not after a failure to read it.
 			if err == nil {
 				delete(l.streams, id)
 			}
@@ -277,6 +279,7 @@ func (l *PlayLog) save(ctx context.Context) {
 		l.saveTimer = time.After(saveInterval)
 		if complete, err := l.store.SavePlayout(ctx, id, s.unsaved, s.ended, position); err == nil {
 			s.unsaved, s.ended = nil, nil
+			// Mark the deck's position as saved only if the store has taken all of it.
 			if complete {
 				saved()
 			}

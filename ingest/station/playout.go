@@ -32,7 +32,8 @@ func HasFallback(store *stations.Store) func(media.LiveID) bool {
 	}
 }
 
-// schedulePromise is the check that a station plays what its schedule says.
+// schedulePromise declares the health check that a station plays what its schedule says. A failure
+// is an error and not just a warning (the false argument).
 var schedulePromise = &jobs.Promise{Check: "playout", Failed: jobs.NewReason("playout_failed", false)}
 
 // Register adds the jobs that play schedules and fallbacks, and returns the fallback's routes.
@@ -62,7 +63,9 @@ func isPlayed(schedule *stations.Schedule) bool {
 // hasMusic reports whether a stream has something to play now without a live source.
 func (s *Service) hasMusic(stream *stations.Stream) bool {
 	return slices.ContainsFunc(programsAt(stream.Schedule, fallbackOf(stream), s.opts.Now()), func(p fallback.Program) bool {
-		return p.Jingles == nil && p.Name+p.Video+p.Playlist != ""
+		// A slot that only relays a URL has just a Name. An unset fallback has none of the three.
+		hasContent := p.Name != "" || p.Video != "" || p.Playlist != ""
+		return p.Jingles == nil && hasContent
 	})
 }
 

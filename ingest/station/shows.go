@@ -54,7 +54,7 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 	name, known, err := s.Store.Episode(ctx, status.Session)
 	scheduledName, showsOnly := stream.Schedule.At(s.Now()).EpisodeName(), stream.Station.ShowsOnly()
 	switch {
-	case !showsOnly:
+	case !showsOnly: // the schedule alone decides
 	case status.Filler: // music is filling in, whatever the schedule says
 		scheduledName = ""
 	case name != "" && name == stream.Schedule.At(s.Now().Add(-live.TargetDuration)).EpisodeName():
@@ -63,6 +63,8 @@ func (s Shows) Recording(ctx context.Context, id media.LiveID) (isShow, showChan
 		scheduledName = name
 	}
 	hasMusic := showsOnly && status.Recording.Fallback
+	// Assign the recording now: to the scheduled show if it has only just begun, and otherwise to
+	// music.
 	if err == nil && !known && stream.Schedule != nil {
 		if status.Recording.Duration < maxNewRecordingDuration && !hasMusic {
 			name = scheduledName
@@ -85,7 +87,9 @@ func (s Shows) ReplayName(ctx context.Context, session string) string {
 // SeparatesFallback implements broadcast.SourceCuts. It reports whether a station publishes only
 // its shows, so that its music must be recorded apart from them.
 func (s Shows) SeparatesFallback(ctx context.Context, id media.LiveID) bool {
-	stream, _ := s.Store.Get(ctx, id) // without a cut, Finish withholds the episode
+	// After an error the result is false, and music may be recorded into an episode. That is safe,
+	// because Finish keeps such an episode private.
+	stream, _ := s.Store.Get(ctx, id)
 	return stream.Station.ShowsOnly()
 }
 
@@ -134,6 +138,7 @@ func (s Shows) Finish(ctx context.Context, session string, recorded broadcast.Re
 	name, known, err := s.Store.Episode(ctx, session)
 	if err == nil && !known && stream.Schedule != nil {
 		if !withheld && recorded.Duration < maxNewRecordingDuration {
+			// Use the show that was scheduled at the middle of the recording.
 			name = stream.Schedule.At(entry.Start.Add(recorded.Duration / 2)).EpisodeName()
 		}
 		if s.Store.SetEpisode(ctx, session, name) != nil {

@@ -16,7 +16,8 @@ import (
 type streamState struct {
 	deck     *playout.Deck
 	refusals refusals
-	// auditioning holds the names of the sources whose audition has only just begun.
+	// auditioning holds the names of the sources that have just reconnected after being
+	// disconnected for silence, and are kept off the air until they send sound.
 	auditioning sync.Map
 
 	admitting chan struct{} // a lock that is held while a source is admitted or disconnected
@@ -56,6 +57,7 @@ func isIntended(p *playout.Playing, schedule *stations.Schedule, now time.Time) 
 	if schedule == nil {
 		return false
 	}
+	// The programs are in order of preference, so index 0 is the scheduled slot if it has a name.
 	isFirstChoice := p.Program != "" && p.Choice.Program == 0
 	airing := schedule.At(now)
 	isFreeTime := airing == nil || airing.Playlist+airing.URL == ""

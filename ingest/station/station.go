@@ -114,6 +114,8 @@ func (s *Service) Format(ctx context.Context, id media.LiveID) mpegaudio.Format 
 // that the presenter's software does not announce tracks that are only being prepared.
 func (s *Service) StreamByPassword(ctx context.Context, password string) (media.LiveID, error) {
 	presenter, key, err := s.opts.Store.Login(ctx, password)
+	// Login returns the stream key for a presenter's password. Any other password may be a key
+	// itself.
 	if presenter == "" {
 		key = password
 	}

@@ -54,6 +54,8 @@ func (l *PlayLog) listTitles(ctx context.Context, video string) error {
 	// If this replay continues an earlier one, it starts with the title that was playing at the
 	// rollover.
 	if continuation.Previous != "" {
+		// Find the first entry after the rollover. The entry before it moves to the start of this
+		// replay.
 		start := slices.IndexFunc(plays, func(p stations.Play) bool {
 			return p.Session == session.UUID || p.Session == broadcast.NextSession(session.UUID)
 		})

@@ -50,6 +50,7 @@ func (s *Service) listTracks(ctx context.Context, id media.LiveID, deck *playout
 		return reply, err
 	}
 	history, p := deck.State()
+	// at is the time at which the next predicted track starts.
 	at := s.opts.Now()
 	reply.Relay = p != nil && p.Relay
 	if reply.Relay {
@@ -130,7 +131,7 @@ func nextStart(schedule *stations.Schedule, kind rotation.Kind, start time.Time,
 		switch running := !a.Start.After(start); {
 		case running && kind == rotation.Show && a.End.Before(end):
 			end = a.End // a show cuts off its own last track
-		case running, a.Start.After(end):
+		case running, a.Start.After(end): // this airing does not interrupt the track
 		case a.URL != "":
 			return a.End // a relayed URL takes over, and tracks resume after it
 		case a.Show && a.Playlist != "":

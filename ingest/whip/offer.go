@@ -54,7 +54,7 @@ func parseOffer(body []byte) (*offer, error) {
 	seen := map[pion.RTPCodecType]bool{}
 	for _, m := range o.description.MediaDescriptions {
 		kind := pion.NewRTPCodecType(m.MediaName.Media)
-		if kind == 0 || seen[kind] {
+		if kind == 0 || seen[kind] { // 0 is neither audio nor video
 			return nil, httpError(http.StatusUnprocessableEntity, "the offer may have only one video track and one audio track")
 		}
 		seen[kind] = true
@@ -102,7 +102,8 @@ func acceptSimulcast(kind pion.RTPCodecType, m *sdp.MediaDescription) (rids []st
 			if fields[0] == "" || slices.Contains(rids, fields[0]) {
 				return nil, httpError(http.StatusBadRequest, "every simulcast layer must have its own rid")
 			}
-			if rids = append(rids, fields[0]); len(rids) > maxLayers {
+			rids = append(rids, fields[0])
+			if len(rids) > maxLayers {
 				message := fmt.Sprintf("the offer may have at most %d simulcast layers", maxLayers)
 				return nil, httpError(http.StatusUnprocessableEntity, message)
 			}
@@ -142,6 +143,7 @@ func chooseCodec(kind pion.RTPCodecType, m *sdp.MediaDescription) (offeredTrack,
 		case "audio/opus":
 			offered.format, capability.ClockRate, capability.Channels = &format.Opus{ChannelCount: 2}, 48000, 2
 		default:
+			// If no codec is supported, the rejection names the one that the client prefers.
 			if i == 0 && len(name) <= maxCodecName {
 				rejection.Format = strings.ToValidUTF8(name, "")
 			}

@@ -202,6 +202,7 @@ const maxReadFailures = 100
 // run receives media until the connection ends, and then closes the session.
 func (sess *session) run() {
 	err := sess.receive()
+	// A DELETE that follows the closed connection shows that the encoder stopped on purpose.
 	if errors.Is(err, errClosed) {
 		select {
 		case <-sess.deleted:

@@ -49,7 +49,7 @@ type layout struct {
 
 func newLayout(samples []Sample) layout {
 	l := layout{tfhdFlags: tfhdDefaultBaseIsMoof | tfhdDefaultDuration | tfhdDefaultFlags, trunFlags: trunDataOffset | trunSize}
-	perSample := 4
+	perSample := 4 // bytes of a trun entry, which always has the sample's size
 	for i := range samples {
 		s, first := &samples[i], &samples[0]
 		l.payloadSize += len(s.Payload)
@@ -101,7 +101,7 @@ func Chunk(dst []byte, seq, track uint32, dts int64, samples []Sample) []byte {
 	b := appendBoxHeader(dst, l.moofSize, "moof")
 
 	b = appendBoxHeader(b, mfhdSize, "mfhd")
-	b = appendUint32s(b, 0, seq)
+	b = appendUint32s(b, 0, seq) // version and flags are 0
 
 	b = appendBoxHeader(b, l.trafSize, "traf")
 
@@ -120,6 +120,7 @@ func Chunk(dst []byte, seq, track uint32, dts int64, samples []Sample) []byte {
 
 	b = appendBoxHeader(b, l.trunSize, "trun")
 	b = appendUint32s(b, 1<<24|l.trunFlags) // version 1: signed offsets
+	// The sample count, and the offset of the first payload from the start of the moof box.
 	b = appendUint32s(b, uint32(len(samples)), uint32(l.moofSize+boxHeader))
 	for i := range samples {
 		b = samples[i].appendTrunEntry(b, l.trunFlags)

@@ -21,6 +21,7 @@ func withConfig(boxes, record []byte) (out []byte) {
 		case "moov", "trak", "mdia", "minf", "stbl":
 			body = withConfig(body, record)
 		case "stsd":
+			// The entries follow 8 bytes of version, flags and count.
 			body = slices.Concat(body[:8], withConfig(body[8:], record))
 		case "hvc1", "av01":
 			body = slices.Concat(body[:visualEntrySize], withConfig(body[visualEntrySize:], record))

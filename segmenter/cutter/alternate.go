@@ -166,12 +166,13 @@ func (c *Cutter) addToHistory(chunk *media.Chunk, u *media.Unit) {
 	if chunk.Track != c.video.ID {
 		p.audio = append(p.audio, chunk)
 	} else {
-		if p.start == p.end {
+		if p.start == p.end { // the part's first video chunk
 			p.start, p.videoSeq = chunk.DTS, chunk.Seq
 		}
 		p.end = chunk.DTS + chunk.Duration
 		if !u.Repeat {
-			if p.frameCount++; p.frameCount == 1 {
+			p.frameCount++
+			if p.frameCount == 1 {
 				p.startsWithKeyframe, p.firstDTS, p.firstPTS, p.maxPTS = u.Independent(), origin+u.DTS, origin+u.PTS, origin+u.PTS
 			}
 			p.endDTS, p.maxPTS = origin+u.DTS+c.video.frameTicks, max(p.maxPTS, origin+u.PTS)
@@ -218,6 +219,8 @@ func (c *Cutter) advanceAlternate(a *alternate) {
 		if !complete && !c.closed {
 			return
 		}
+		// Count the consecutive parts in which the main rendition has video but the alternate has
+		// none.
 		a.emptyParts++
 		if n > 0 || p.start == p.end {
 			a.emptyParts = 0
@@ -283,6 +286,7 @@ func (a *alternate) ticks(d time.Duration) int64 { return ticks(d, a.track.Times
 // alignedKey returns the index of the queued keyframe that matches a part's first frame, or -1.
 func (a *alternate) alignedKey(p *mainPart) int {
 	tolerance := a.ticks(keyTolerance)
+	// The first frame after a discontinuity may have been moved to be presented at its decode time.
 	if p.segment == p.init.Segment && p.init.Discontinuity && p.firstPTS == p.firstDTS {
 		tolerance = a.ticks(firstKeyTolerance)
 	}
@@ -354,6 +358,7 @@ func (c *Cutter) emitAlternate(a *alternate, p *mainPart, frames []media.Unit) e
 			nextDTS = min(max(frames[i+1].DTS+a.dtsShift+p.clockOffset, dts+1), p.end-framesLeft)
 		}
 		offset := u.PTS + p.clockOffset - dts
+		// An offset that is due only to rounding becomes 0.
 		if slack := a.ticks(videoSlack) + 1; -slack <= offset && offset <= slack {
 			offset = 0
 		}

@@ -53,9 +53,11 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 	c.queueAudio(u, min(length, target))
 	c.audioSinceVideo += audio.lastSampleTicks
 	if c.videoIsPaused() || c.audioQueue.length > audio.ticks(maxPendingAudio) {
-		return c.emitAudioParts(false)
+		const final = false
+		return c.emitAudioParts(final)
 	}
-	return c.addAudio(false)
+	const endsPart = false
+	return c.addAudio(endsPart)
 }
 
 // videoIsPaused reports whether video has been missing for so long that audio must continue without
@@ -111,6 +113,8 @@ func (c *Cutter) emitAudioOnly(u *media.Unit, length, target int64) error {
 	if len(c.audioQueue.samples) < c.framesPerAudioOnlyChunk && !full {
 		return nil
 	}
+	// End the part if no further frame fits, or if it is long enough and no further whole chunk
+	// fits.
 	endsPart := full || isLongEnough(filled, target) && filled+int64(c.framesPerAudioOnlyChunk)*audio.frameTicks > target
 	ends := endFlags{part: endsPart, segment: endsPart && c.segmentEnds(audio.duration(filled))}
 	return c.emitAudio(len(c.audioQueue.samples), c.framesPerAudioOnlyChunk, ends)
@@ -151,7 +155,8 @@ func (c *Cutter) dueAudioFrames(videoTime int64) int {
 			return i
 		}
 		length := c.audioQueue.samples[i].Duration
-		if room -= length; room <= 0 {
+		room -= length
+		if room <= 0 {
 			c.segment.full = true
 			return i
 		}

@@ -231,16 +231,17 @@ func (c *Cutter) Close() error {
 
 // finishRun closes the current run.
 func (c *Cutter) finishRun() error {
+	const final, endsSegment = true, true
 	var err error
 	switch {
 	case c.audio == nil || !c.audio.started: // nothing is held
 	case c.video == nil:
-		err = c.endAudioOnly(true)
+		err = c.endAudioOnly(final)
 	default:
-		err = c.emitAudioParts(true)
+		err = c.emitAudioParts(final)
 	}
 	c.closeSegment()
-	c.closeHistoryPart(true)
+	c.closeHistoryPart(endsSegment)
 	return err
 }
 

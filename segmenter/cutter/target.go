@@ -37,6 +37,8 @@ func audioFramesPerChunk(frame, target time.Duration) int {
 	if frame <= 0 {
 		return 1
 	}
+	// filled is how much of the target the best length so far fills. It starts negative, so that
+	// the first length is tried even if it is below the minimum.
 	best, filled := 1, time.Duration(-1)
 	for n := max(1, limit/frame); n >= 1 && (filled < 0 || n*frame >= minimum); n-- {
 		chunk := n * frame

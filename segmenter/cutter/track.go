@@ -51,6 +51,7 @@ func newTrack(t media.Track, runStart time.Duration) *track {
 	for media.TicksToDuration(base, t.Timescale) < runStart {
 		base++
 	}
+	// The slack gets one more tick, because ticks rounds down.
 	return &track{
 		Track: t, slack: ticks(slack, t.Timescale) + 1,
 		base: base, written: base, frameTicks: t.Codec.FrameTicks(t.Timescale),

@@ -23,7 +23,8 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 	var err error
 	switch filled := c.part.videoTicks; {
 	case isKeyframe && c.keyframeEndsSegment():
-		err = c.endPart(true)
+		err = c.endPart(true) // and the segment
+	// End only the part, so that a keyframe starts a new one or because the frame does not fit.
 	case isKeyframe && isLongEnough(filled, target), overflows(filled, length, target, video.allowedLag(target)):
 		err = c.endPart(false)
 	}

@@ -54,6 +54,7 @@ func (fr *FileRecorder) Begin(i *media.Init) error {
 	if err := fr.stream.Begin(i); err != nil {
 		return err
 	}
+	// Renditions are only ever appended, so those beyond the writers are new.
 	for _, id := range fr.stream.Renditions()[len(fr.writers):] {
 		fr.writers = append(fr.writers, &renditionWriter{id: id, dir: fr.dir, cfg: &fr.cfg})
 	}
@@ -73,7 +74,7 @@ func (fr *FileRecorder) Append(c *media.Chunk) error {
 	return fr.poll(false)
 }
 
-// poll writes the complete segments.
+// poll writes the complete segments. final is true only for the last call, from Close.
 func (fr *FileRecorder) poll(final bool) error {
 	for _, rw := range fr.writers {
 		rw.poll(fr.stream.Window(rw.id), time.Now(), final)
@@ -93,7 +94,7 @@ func (fr *FileRecorder) Close() (recording.Summary, error) {
 	fr.stream.End(fr.epoch)
 	err := fr.poll(true)
 	for _, rw := range fr.writers {
-		err = errors.Join(err, rw.finish(nil))
+		err = errors.Join(err, rw.finish(nil)) // nil: no other recording takes over any segments
 	}
 	if err != nil {
 		return recording.Summary{}, fmt.Errorf("record: %w", err)

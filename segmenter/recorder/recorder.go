@@ -61,7 +61,7 @@ type Recorder struct {
 	done     chan struct{} // closed when the goroutine has ended
 
 	maxEpoch       atomic.Pointer[uint64] // set by LimitEpoch; nil means no limit
-	handedOver     atomic.Pointer[uint64] // see HandOver
+	handedOver     atomic.Pointer[uint64] // first segment that another recording has; nil if none
 	finalView      atomic.Pointer[view]   // set by Stop
 	firstUnwritten atomic.Uint64          // the first segment that has yet to be written
 
@@ -99,7 +99,10 @@ func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*
 		}
 	}
 	r.addWriters(r.view())
-	r.writers[0].passed = r.writers[0].passedIn(cmp.Or(stream.Window(media.Main), new(live.Window)))
+	// The first writer is always the main rendition's. Note how much media precedes the recording,
+	// so that it is not counted as lost later.
+	mainWindow := cmp.Or(stream.Window(media.Main), new(live.Window))
+	r.writers[0].passed = r.writers[0].passedIn(mainWindow)
 	r.updateProgress()
 	cfg.Metrics.addRunning(1)
 	opened := make(chan struct{})
@@ -156,6 +159,8 @@ func (r *Recorder) run(opened chan<- struct{}, release func()) {
 		changed := r.stream.Changed()
 		now := time.Now()
 		newMedia += r.poll(now, false)
+		// Measure once per poll interval. The margin allows for a previous poll that ran slightly
+		// late.
 		if now.Sub(measuredSince) >= pollInterval-pollInterval/10 {
 			// Stay in fast mode while the stream is idle or sends media much faster than real time.
 			// After a pause, stay in fast mode for one more interval, so that the rate is measured
@@ -272,7 +277,8 @@ func (r *Recorder) updateProgress() {
 	if fault != nil {
 		r.lastFault = fault
 	}
-	if (previous == nil) != (fault == nil) && r.onFault != nil {
+	hasStartedOrEnded := (previous == nil) != (fault == nil)
+	if hasStartedOrEnded && r.onFault != nil {
 		r.onFault(fault)
 	}
 }
@@ -287,6 +293,7 @@ func (r *Recorder) isPastLimit(e media.Epoch) bool {
 	if limit == nil {
 		return false
 	}
+	// A provisional epoch has the N of the epoch that it builds on, and a P above 0.
 	return e.N > *limit || e.N == *limit && e.P > 0
 }
 

@@ -32,7 +32,7 @@ type renditionWriter struct {
 	partsWritten int    // how many of that segment's parts were passed to w
 	// hasGap is set if the next segment is not contiguous with what was recorded.
 	hasGap      bool
-	hasFallback bool // see Progress.HasFallback
+	hasFallback bool // some of the media is from the stream's fallback
 	// runsAfterGap counts the runs that began after a gap, and gaps those that have a segment.
 	runsAfterGap, gaps int
 	// recordedEnd is the end time of the last segment that was recorded or skipped. seenEnd is the
@@ -41,11 +41,11 @@ type renditionWriter struct {
 	timeline             *media.Init
 	recordedEnd, seenEnd time.Duration
 	lost                 time.Duration
-	unrecorded           time.Duration // see Progress.Unrecorded
+	unrecorded           time.Duration // media that was left out on purpose
 	// synced and unsynced are the durations of the segments written before and after the last sync.
 	synced, unsynced time.Duration
-	unreceived       time.Duration // see Progress.Unreceived
-	passed           time.Duration // the result of passedIn at the last poll
+	unreceived       time.Duration // the part of lost that this node never had in full
+	passed           time.Duration // recordable media before nextSegment, at the last poll
 	awaitsMedia      bool          // the next segment's bytes are only on another node
 
 	fault       error     // why recording is paused; nil while it runs
@@ -219,7 +219,8 @@ func (rw *renditionWriter) omit(s *media.Segment) error {
 	rw.nextSegment = s.Number + 1
 	rw.timeline, rw.recordedEnd = s.Init, s.Start+s.Duration
 	rw.seenEnd = rw.recordedEnd
-	rw.hasGap = rw.hasGap || rw.duration > 0
+	hasRecorded := rw.duration > 0 // omitting the very start of a recording leaves no gap
+	rw.hasGap = rw.hasGap || hasRecorded
 	if rw.fault != nil && rw.cfg.hasRoom() {
 		rw.fault = nil // there is nothing to retry
 	}
@@ -379,6 +380,7 @@ func (rw *renditionWriter) close() error {
 	w := rw.w
 	rw.w, rw.init = nil, nil
 	err := w.Close()
+	// Closing syncs the files, unless it fails or the disk has failed before.
 	rw.latest.unsynced = rw.filesFailed
 	if err != nil {
 		rw.latest.unsynced = true

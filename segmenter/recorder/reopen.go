@@ -64,7 +64,8 @@ func (r *Recorder) checkFiles(now time.Time, final bool) {
 		}
 		rw.partsWritten, rw.filesFailed = 0, false
 	}
-	r.openErr = r.open(true)
+	const repair = true // the files may be half written
+	r.openErr = r.open(repair)
 	if r.openErr == nil {
 		return
 	}
@@ -128,6 +129,7 @@ func (rw *renditionWriter) follow(w *live.Window) {
 func (rw *renditionWriter) resume(rec *recording.Recording) {
 	rw.dir, rw.bytes, rw.duration, rw.retryAt = rec.Dir(), 0, 0, time.Time{}
 	written := &rw.latest
+	// This writer has written nothing yet, so the runs on the disk are from an earlier recorder.
 	if written.init == nil && len(rec.Runs(rw.id)) > 0 {
 		rw.hasGap = true
 	}
@@ -151,6 +153,7 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 	}
 	rw.passed -= written.end - end
 	rw.nextSegment, rw.timeline, rw.recordedEnd = next, written.init, end
+	// If a run that followed a gap has lost all of its segments, the next run must mark that gap.
 	rw.hasGap = rw.hasGap || count == 0 && written.run.Discontinuity
 	// Repair may have ended the run with the first chunks of a segment.
 	s := rw.window.Segment(next - 1)

@@ -26,6 +26,8 @@ func viewOf(stream *live.Stream) view {
 // view returns what there is to record. After Stop, that is what the stream held then: the next
 // broadcast may be running by the time that a hanging disk responds.
 func (r *Recorder) view() view {
+	// Read the stream before checking for Stop. In the other order, Stop could come in between, and
+	// the view could include media from after it.
 	current := viewOf(r.stream)
 	if final := r.finalView.Load(); final != nil {
 		return *final

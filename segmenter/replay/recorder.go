@@ -130,7 +130,11 @@ func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
-	if _, err := r.Catalog.Session(ctx, next); !errors.Is(err, catalog.ErrNotFound) {
+	_, err = r.Catalog.Session(ctx, next)
+	if err == nil {
+		return nil // the catalog has the next session, so the rollover was committed
+	}
+	if !errors.Is(err, catalog.ErrNotFound) {
 		return err
 	}
 	status, err := r.Catalog.RecordingStatus(ctx, session)
@@ -161,6 +165,8 @@ func (r Recorder) longestReplica(ctx context.Context, session string) (*broadcas
 	if lookupErr == nil && (local == nil || best.Duration > local.Duration) {
 		return toRecorded(best), nil
 	}
+	// This node has no replica, and the lookup failed. Another node may have one, so report the
+	// failure instead of an empty recording.
 	if local == nil && err == nil && !errors.Is(lookupErr, blob.ErrNotFound) {
 		return nil, lookupErr
 	}
@@ -322,6 +328,7 @@ func (a *activeRecording) FinishBefore(ctx context.Context, n uint64) (*broadcas
 	if errors.Is(cutErr, lifecycle.ErrNoCopy) {
 		cutErr = nil // a later sweep moves the segments
 	}
+	// Describe only the segments before n, but report what the whole recording has lost.
 	whole, err := a.Finish(context.WithoutCancel(ctx))
 	runs, listErr := files.Listings(a.session)
 	r := toRecorded(recording.SummaryOf(recording.Slice(runs, 0, n)))
