@@ -87,7 +87,7 @@ type demuxer struct {
 	converter     *convert.Converter
 	stationFormat mpegaudio.Format // the radio station's fixed format; zero for other streams
 	sandbox       *sandbox.Sandbox
-	skip          func([]byte) bool // see DemuxOptions.Skip
+	skip          func([]byte) bool // reports whether to leave out a frame or Ogg page; may be nil
 
 	transcoder     *transcoder      // nil unless the source is being converted to stationFormat
 	declaredFormat mpegaudio.Format // format of the last frame

@@ -15,6 +15,7 @@ import (
 // maxPause is how long a presenter may send digital silence before the check counts as broken.
 const maxPause = 8 * time.Second
 
+// The reasons for which the check can fail. The boolean says whether a reason is only a warning.
 var (
 	presenterLost   = speech.NewReason("presenter_lost", false)
 	presenterSilent = speech.NewReason("presenter_silent", false)
@@ -22,7 +23,8 @@ var (
 	presenterMissing = speech.NewReason("presenter_missing", true)
 )
 
-// PresenterCheck reports whether the presenters of this node's stations are heard when they should be.
+// PresenterCheck reports whether the presenters of this node's stations are heard when they should
+// be. Each result is about one stream, and For labels it with the presenter's name.
 func (s *Service) PresenterCheck() health.Check {
 	return health.Check{
 		Name:    "presenter",

@@ -279,7 +279,8 @@ func (l *PlayLog) save(ctx context.Context) {
 		l.saveTimer = time.After(saveInterval)
 		if complete, err := l.store.SavePlayout(ctx, id, s.unsaved, s.ended, position); err == nil {
 			s.unsaved, s.ended = nil, nil
-			// Mark the deck's position as saved only if the store has taken all of it.
+			// Until all nodes are upgraded, the store does not save the deck's position, and
+			// complete is false. The position then stays unsaved.
 			if complete {
 				saved()
 			}

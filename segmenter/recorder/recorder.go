@@ -210,6 +210,8 @@ func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
 	r.addWriters(v)
 	for i, rendition := range v {
 		rw, w, skipped := r.writers[i], rendition.window, rendition.skipped
+		// If the stream's segment numbers have jumped, first record what remains from before the
+		// jump.
 		if skipped != nil && skipped.Last().Number >= rw.nextSegment {
 			r.pollWindow(rw, skipped, now, final)
 		}

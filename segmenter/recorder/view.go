@@ -9,8 +9,10 @@ import (
 type view []renditionView
 
 type renditionView struct {
-	id              media.RenditionID
-	window, skipped *live.Window // either may be nil
+	id media.RenditionID
+	// window holds the recent segments. skipped holds those that the stream dropped when its
+	// segment numbers last jumped, and that a recorder still needs. Either may be nil.
+	window, skipped *live.Window
 }
 
 func viewOf(stream *live.Stream) view {
