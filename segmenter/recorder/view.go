@@ -9,8 +9,10 @@ import (
 type view []renditionView
 
 type renditionView struct {
-	id              media.RenditionID
-	window, skipped *live.Window // either may be nil
+	id media.RenditionID
+	// window holds the recent segments. skipped holds those that the stream dropped when its
+	// segment numbers last jumped, and that a recorder still needs. Either may be nil.
+	window, skipped *live.Window
 }
 
 func viewOf(stream *live.Stream) view {
@@ -26,6 +28,8 @@ func viewOf(stream *live.Stream) view {
 // view returns what there is to record. After Stop, that is what the stream held then: the next
 // broadcast may be running by the time that a hanging disk responds.
 func (r *Recorder) view() view {
+	// Read the stream before checking for Stop. In the other order, Stop could come in between, and
+	// the view could include media from after it.
 	current := viewOf(r.stream)
 	if final := r.finalView.Load(); final != nil {
 		return *final
