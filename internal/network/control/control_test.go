@@ -35,7 +35,8 @@ func (f *fakeNode) Token(_ context.Context, q TokenRequest) (Token, error) {
 	return Token{Token: "T-" + q.Role, Expires: time.Unix(int64(q.TTL/time.Second), 0).UTC()}, f.record("token")
 }
 
-func (f *fakeNode) Join(_ context.Context, j JoinRequest) error   { return f.record("join " + j.Token) }
+func (f *fakeNode) Join(_ context.Context, j JoinRequest) error { return f.record("join " + j.Token) }
+
 func (f *fakeNode) Promote(_ context.Context, n string) error     { return f.record("promote " + n) }
 func (f *fakeNode) PromoteAlone(context.Context) error            { return f.record("alone") }
 func (f *fakeNode) ForceRemove(_ context.Context, n string) error { return f.record("force " + n) }
