@@ -12,12 +12,25 @@ import (
 
 // An alternate is a rendition with its own video track, such as "360p". Its frames may arrive later
 // than the main rendition's, so it is a child Stream with its own chunk sequence. It shares the
-// parent's lock, segment numbers, discontinuity sequence and groups.
+// parent's lock, segment numbers, discontinuity sequence and groups (the segments from one keyframe
+// to the next). "Child" and "alternate" mean the same in this file.
+//
+// Because a child is a whole Stream, it has a main field too. child.main holds the alternate's own
+// media, whereas the parent's main field holds the stream's main rendition.
+//
+// An alternate gets its media in one of two ways:
+//
+//   - This node produces the media, and calls BeginAlternate and AppendAlternate.
+//   - Another node sends the media. RelayAlternate starts that transfer, Release marks that the
+//     transfer has stopped, and ResumeAlternate continues it.
+//
+// A "dropped" alternate is no longer offered to players, and any other alternate is "active". A
+// dropped alternate stays in Stream.children until a new alternate with the same ID replaces it.
 
 const (
 	// maxAlternateLag is how much media an alternate may be behind before it is dropped.
 	maxAlternateLag = 3 * time.Second
-	// maxAlternateNames bounds the renditions of a stream over its lifetime.
+	// maxAlternateNames is how many different alternate IDs a stream may have over its lifetime.
 	maxAlternateNames = 24
 	// alternateStartTimeout is how long a new alternate counts as starting.
 	alternateStartTimeout = time.Second
@@ -31,9 +44,14 @@ type alternate struct {
 	parent    *Stream
 	id        media.RenditionID
 	createdAt time.Time
-	relayed   bool // fed by another node, which also reports its interruptions and its end
-	copied    bool // its chunks have another node's numbers, so that node can continue it
-	dropped   bool
+	// relayed is true while another node is sending this alternate. That node then also reports the
+	// alternate's interruptions and its end, so the parent's are not applied to it.
+	relayed bool
+	// copied is true if the alternate's chunks have the sequence numbers that another node gave
+	// them. Unlike relayed, it stays true after Release, so that ResumeAlternate knows that the
+	// other node can continue from the last chunk.
+	copied  bool
+	dropped bool
 }
 
 // Variant is a rendition that players may choose, together with its init segment.
@@ -92,13 +110,17 @@ func (s *Stream) Alternate(id media.RenditionID) *Stream {
 	return s.activeChild(id)
 }
 
-// BeginAlternate starts or continues the alternate that the given init describes. The init's
-// Alternates must have exactly one entry, and the main rendition must already have the init's first
-// segment.
+// BeginAlternate starts or continues an alternate that this node produces. init.Alternates must
+// have exactly one entry, which names the alternate. BeginAlternate overwrites init.Discontinuity
+// with the main rendition's value, so that both playlists agree.
+//
+// It returns ErrOutOfOrder unless the main rendition's segment with the number init.Segment is in
+// memory, belongs to the same epoch as init, and may be listed in playlists.
 func (s *Stream) BeginAlternate(init *media.Init) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	id, mainSegment := init.Alternates[0].ID, s.main.segmentByNumber(init.Segment)
+	// Segments below listFrom reuse numbers that playlists have listed before, so they stay hidden.
 	if mainSegment == nil || mainSegment.Init.Epoch != init.Epoch || init.Segment < s.main.listFrom {
 		return fmt.Errorf("rendition %s at segment %d: %w", id, init.Segment, ErrOutOfOrder)
 	}
@@ -109,6 +131,9 @@ func (s *Stream) BeginAlternate(init *media.Init) error {
 		previousSeq--
 	}
 	child := s.activeChild(id)
+	// The existing child is kept only if init follows directly on its media: the child expects this
+	// segment number next, it has counted the same discontinuities, and its previous init was
+	// followed by at least one segment. Otherwise a new child replaces it.
 	continuesChild := child != nil && child.position.Segment == init.Segment &&
 		child.position.DiscontinuitySequence == previousSeq && !child.main.awaitingSegment
 	if !continuesChild {
@@ -117,6 +142,7 @@ func (s *Stream) BeginAlternate(init *media.Init) error {
 			return err
 		}
 	}
+	// This node now produces and numbers the chunks, even if another node sent the earlier ones.
 	child.alt.relayed, child.alt.copied = false, false
 	return child.begin(init)
 }
@@ -169,8 +195,9 @@ func (s *Stream) RelayAlternate(id media.RenditionID, snap *Snapshot) (*Stream, 
 	return child, s.attach(child)
 }
 
-// ResumeAlternate returns an active alternate that came from RelayAlternate, or nil. The caller
-// feeds it from its cursor on, and calls Release when it stops.
+// ResumeAlternate marks an alternate as relayed again after Release, and returns it. The caller
+// feeds it from its Cursor on, and calls Release when it stops. The result is nil if the alternate
+// is not active, did not come from RelayAlternate, or is in a different epoch from its parent.
 func (s *Stream) ResumeAlternate(id media.RenditionID) *Stream {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -233,6 +260,7 @@ func (s *Stream) attach(c *Stream) error {
 	case old != nil:
 		old.drop()
 		s.children[slices.Index(s.children, old)] = c
+	// The ID already names one of the parent's own renditions, or the limit on IDs is reached.
 	case s.findRendition(c.alt.id) != nil || len(s.children) >= maxAlternateNames:
 		return fmt.Errorf("add rendition %s: %w", c.alt.id, ErrAlternateInactive)
 	default:
@@ -256,7 +284,8 @@ func (s *Stream) isStarting() bool {
 	return !s.alt.dropped && s.alternateWindow() == nil && time.Since(s.alt.createdAt) < alternateStartTimeout
 }
 
-// drop withdraws s, which must be an alternate. Its last window stays available to the recorder.
+// drop withdraws s, which must be an alternate, and ends its readers and viewers. Its last window
+// stays available to the recorder.
 func (s *Stream) drop() {
 	if s.alt.dropped {
 		return
@@ -264,6 +293,7 @@ func (s *Stream) drop() {
 	s.alt.dropped = true
 	// An empty entry tells the nodes that read the backlog that the alternate was dropped.
 	s.addToBacklog(BacklogEntry{})
+	// Marking the renditions as dirty makes closeRun publish new windows, which report the drop.
 	for _, r := range s.renditions {
 		r.dirty = true
 	}
@@ -271,13 +301,15 @@ func (s *Stream) drop() {
 	for _, r := range s.readers {
 		r.fail(ErrAlternateInactive)
 	}
+	// An Ended event needs neither an init nor a time.
 	for _, v := range s.viewers {
 		v.push(nil, Event{Ended: true}, time.Time{})
 	}
 	s.readers = nil
 }
 
-// finishAlternates propagates the stream's interruption or end to its alternates.
+// finishAlternates applies the stream's interruption or end to its active alternates. It skips a
+// relayed alternate, whose sending node reports these events, and an alternate that has not begun.
 func (s *Stream) finishAlternates() {
 	for _, c := range s.children {
 		if !c.alt.dropped && !c.alt.relayed && c.init != nil {
@@ -286,8 +318,10 @@ func (s *Stream) finishAlternates() {
 	}
 }
 
-// pruneChildren drops the alternates that have fallen behind, and frees the dropped alternates
-// whose media has expired.
+// pruneChildren does three things. It drops the alternates that never started or have fallen
+// behind. It republishes an alternate that was ahead of its parent, once the parent has caught up.
+// And it frees a dropped alternate once the main rendition no longer has that alternate's last
+// segment.
 func (s *Stream) pruneChildren() {
 	for i, child := range s.children {
 		switch w := child.alternateWindow(); {
@@ -296,7 +330,9 @@ func (s *Stream) pruneChildren() {
 			if neverStarted || w != nil && s.isTooFarBehind(w, child.alt.relayed) {
 				child.drop()
 			} else if w != nil && !groupsCover(w.Groups, w.Last()) && groupsCover(s.groups, w.Last()) {
-				// The parent has caught up, so the child can list its last group.
+				// A child lists its parent's groups. When the child published this window, the
+				// parent had no group for the child's last segment yet. Now it has one, so publish
+				// the window again.
 				child.findRendition(child.alt.id).dirty = true
 				child.publish()
 			}
@@ -314,7 +350,8 @@ func groupsCover(groups []Group, last *media.Segment) bool {
 }
 
 // isTooFarBehind reports whether an alternate's window is too far behind the main rendition. A
-// relayed alternate may lag further, because it catches up separately after an interruption.
+// relayed alternate may lag by an extra maxResumeLag, because after a lost connection the other
+// node may resend that much of it, separately from the main rendition.
 func (s *Stream) isTooFarBehind(w *Window, relayed bool) bool {
 	last := w.Last()
 	// A relayed alternate can arrive before the main rendition, so it may be ahead.
@@ -326,11 +363,13 @@ func (s *Stream) isTooFarBehind(w *Window, relayed bool) bool {
 	mainSegment := s.main.segmentByNumber(last.Number)
 	isInMain := mainSegment != nil && mainSegment.Init.Epoch == last.Init.Epoch
 	endedInEarlierEpoch := w.Ended && last.Init.Epoch != s.epoch
+	// The alternate cannot catch up if the main rendition no longer has its last segment, or if the
+	// alternate has ended and the stream has since moved on to another epoch.
 	if !isInMain || endedInEarlierEpoch {
 		return true
 	}
-	// The lag is the main rendition's media from that segment on, minus what the alternate has of
-	// it.
+	// The lag is the duration of the main rendition from mainSegment to its end, minus the duration
+	// that the alternate already has of that first segment.
 	lag := -last.Duration
 	for segment := mainSegment; segment != nil; segment = s.main.segmentByNumber(segment.Number + 1) {
 		lag += segment.Duration

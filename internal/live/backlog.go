@@ -121,8 +121,9 @@ func (b *Backlog) HasPendingMedia() bool {
 	return false
 }
 
-// Update adds the stream's condition with the given notes, and sets a new limit. If the stream is
-// being recorded, it also frees the bytes that the recording has.
+// Update stores the notes and the new memory limit, and appends an entry with the stream's current
+// Condition. If recorded is true, it also frees the bytes of the chunks that readers can get from
+// the recording instead.
 func (b *Backlog) Update(notes Notes, recorded bool, maxBytes int64) {
 	b.Stream.mu.Lock()
 	defer b.Stream.mu.Unlock()
@@ -143,6 +144,7 @@ func (b *Backlog) Read(index uint64) (BacklogEntry, bool) {
 	switch {
 	case index >= b.next:
 		return BacklogEntry{}, false
+	// The entry has not expired.
 	case index >= b.entries[0].Index:
 		return *b.entry(index), true
 	}
@@ -181,6 +183,7 @@ func (b *Backlog) add(e BacklogEntry) {
 		b.freeOldest()
 	}
 	for len(b.entries) > maxBacklogEntries || e.At-b.entries[0].At > b.Delay+backlogMargin {
+		// Free the entry's bytes before removing it, unless that has been done already.
 		if b.entries[0].Index == b.firstHeld {
 			b.freeOldest()
 		}
@@ -208,7 +211,8 @@ func (b *Backlog) freeRecorded() {
 	}
 }
 
-// freeOldest advances firstHeld by one entry.
+// freeOldest frees the bytes of the entry at firstHeld, which is the oldest entry that may still
+// have any, and advances firstHeld past it.
 func (b *Backlog) freeOldest() {
 	b.free(b.entry(b.firstHeld))
 	b.firstHeld++
@@ -234,6 +238,8 @@ func (s *Stream) addToBacklog(e BacklogEntry) {
 	}
 }
 
+// addEventToBacklog adds an event's init or chunk. Any event other than a chunk may change whether
+// the stream is interrupted or ended, so the new Condition is added too, except for an alternate.
 func (s *Stream) addEventToBacklog(e Event) {
 	if e.Init != nil || e.Chunk != nil {
 		s.addToBacklog(BacklogEntry{Init: e.Init, Chunk: e.Chunk, IsVideo: e.Chunk != nil && s.init.IsVideo(e.Chunk)})
@@ -284,6 +290,7 @@ func (s *Stream) Replay(e *BacklogEntry) error {
 		target = s.activeChild(e.Rendition)
 	}
 	switch {
+	// This node does not have the alternate yet, and a checkpoint is enough to create it.
 	case target == nil && e.Checkpoint != nil:
 		child := s.newChild(e.Rendition, media.Position{})
 		if err := child.seed(e.Checkpoint); err != nil {

@@ -10,6 +10,11 @@ import (
 	"shoal/internal/media"
 )
 
+// A break is a period in which a broadcast has no encoder. During a break, some playlists keep
+// growing with "fillers": generated segments that show a still frame and play silence. Each filler
+// takes a media sequence number, so all nodes must agree on how many fillers a break had. This file
+// counts the fillers and inserts them into playlists.
+
 // FillerDuration is the duration of a filler segment. Playlists for remote instances list fillers
 // while the encoder is disconnected. Fillers are derived from the segment before the break when a
 // player requests them, so they are neither in the windows nor in the recording.
@@ -33,8 +38,8 @@ type Breaks struct {
 	// fillerCounts is sorted by segment. The first entry also applies to all earlier segments.
 	fillerCounts []fillerCount
 	finalBelow   uint64 // groups that end at or below this segment number cannot grow
-	// refillFrom is the first segment after the latest long break without fillers, or 0.
-	// See InsertFillers.
+	// refillFrom is the first segment after the latest long break without fillers, or 0. The
+	// segments from there on are withheld until there are enough to refill a player's buffer.
 	refillFrom uint64
 }
 
@@ -80,6 +85,7 @@ func (s *Stream) Breaks() Breaks {
 // breaksAt is like Breaks at the given time. The caller must hold s.mu.
 func (s *Stream) breaksAt(now time.Time) Breaks {
 	b := s.breaks.Breaks
+	// No break is in progress while the encoder sends, after the end, or before the first segment.
 	if !s.runClosed || s.ended || len(s.main.retained) == 0 {
 		return b
 	}
@@ -118,6 +124,8 @@ func FillersSince(counts media.Omitted, elapsed time.Duration) uint64 {
 	if counts.Away == 0 {
 		return counts.Fillers
 	}
+	// Add the fillers that have become due since the collection. Half of listingDelay is a margin
+	// for a node whose measure of the break is slightly ahead.
 	return counts.Fillers + fillersListedAfter(counts.Away+elapsed+listingDelay/2) - fillersListedAfter(counts.Away)
 }
 
@@ -127,6 +135,8 @@ func (s *Stream) FillersOnReconnect() uint64 {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	total, now := s.breaks.totalFillers(), time.Now()
+	// If the break was long enough and this node can generate its fillers, cover the whole break,
+	// rounded to the nearest filler.
 	if away := s.breaks.silence(now); !s.ended && away >= minBreakDuration && s.fillable() && s.hasFillerKeyframe() {
 		return total + uint64(away.Round(FillerDuration)/FillerDuration)
 	}
@@ -174,6 +184,8 @@ func (s *Stream) endBreak(inits ...*media.Init) {
 	drained := len(s.groups) > 0 && !s.ended && s.breaks.silence(now) >= listedTargets*s.groups[len(s.groups)-1].Target
 	for _, init := range inits {
 		breaks.raiseFillerCount(init.Segment, init.Fillers)
+		// If this init ends that long break, and no fillers bridged the break, players must refill
+		// their buffers from the init's first segment on.
 		if drained && init.Segment == s.position.Segment && breaks.FillersAfter(init.Segment-1) == 0 {
 			breaks.refillFrom = init.Segment
 		}
@@ -215,6 +227,8 @@ func (b *Breaks) FillersAfter(number uint64) uint64 {
 func (b *Breaks) HasFiller(number uint64, n uint32) bool {
 	const maxAhead = 3
 	listed := b.FillersAfter(number)
+	// A break follows the segment if fillers are listed after it, or if it is the last segment
+	// before a break that is still too short for fillers.
 	return (listed > 0 || number+1 == b.finalBelow) && uint64(n) <= listed+maxAhead
 }
 
@@ -277,6 +291,8 @@ func (b *Breaks) InsertFillers(segments []MergedSegment, ended bool, maxDuration
 // withoutRefill omits the segments after a long break until they can fill a player's buffer.
 func (b *Breaks) withoutRefill(segments []MergedSegment) []MergedSegment {
 	i, found := slices.BinarySearchFunc(segments, b.refillFrom, func(m MergedSegment, n uint64) int { return cmp.Compare(m.First, n) })
+	// Withhold nothing if the first segment after the break is not listed, if the playlist would
+	// become empty, or if another break has begun since.
 	if !found || i == 0 || b.finalBelow > b.refillFrom {
 		return segments
 	}

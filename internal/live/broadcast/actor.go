@@ -149,6 +149,7 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	if err := a.lockTransitionForEncoder(ctx); err != nil {
 		return nil, err
 	}
+	// On success, cutAndUnlock releases a.transition, after any rollover that the new source needs.
 	s, err := a.startSession(ctx, settings, r)
 	if err != nil {
 		a.unlockTransition()
@@ -158,7 +159,9 @@ func (a *actor) publish(ctx context.Context, settings *Live, r Request) (*Sessio
 	return s, nil
 }
 
-// startSession implements publish. The caller must hold a.transition.
+// startSession implements publish. It displaces the current source if that is allowed, claims the
+// stream, opens or resumes the broadcast, starts the recording and sets the state to Running. The
+// caller must hold a.transition.
 func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*Session, error) {
 	if err := a.checkStillOnAir(ctx, settings, r.Key); err != nil {
 		return nil, err
@@ -281,6 +284,7 @@ func (a *actor) beginBroadcast(ctx context.Context, settings *Live, now time.Tim
 func (a *actor) openStream(ctx context.Context, claimed media.Position) (*live.Stream, media.Position) {
 	stream := a.lives.Hub.Open(a.id, claimed)
 	current := stream.Position()
+	// cluster returns nil if there are no other nodes.
 	if a.lives.cluster() == nil {
 		// If the stream is still in memory, its own position is more exact than the position in the
 		// claim.
@@ -362,7 +366,8 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 		a.pausedAt = a.stateChangedAt
 	}
 	switch {
-	// The end is left to the next process, or to the node that has taken over.
+	// No end is scheduled. After a shutdown the next process ends the broadcast, and after a
+	// takeover the other node does.
 	case a.stopped, a.takenOver:
 	// A rehearsal does not wait for its encoder to reconnect, however the encoder left.
 	case a.settings.RehearsalOf != "":
@@ -377,8 +382,9 @@ func (a *actor) sessionEnded(s *Session, departure DisconnectReason) {
 	}
 }
 
-// handleUnknownOpen handles an encoder that was rejected after its broadcast may have been opened.
-// Such a broadcast must still be ended.
+// handleUnknownOpen handles an encoder that was rejected after its broadcast may have been opened
+// in the register. Such a broadcast must still be ended, so an end or a later check is scheduled.
+// Nothing is needed if the node is stopping or the actor already has an open broadcast.
 func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -386,6 +392,7 @@ func (a *actor) handleUnknownOpen(open *OpenBroadcast, reason error) {
 	switch {
 	case a.stopped, a.state == Running, a.state == Interrupted:
 	case a.lives.cluster() != nil: // the node that is responsible for the stream ends the broadcast
+	// The broadcast is known to be open. It ends unless an encoder arrives in time.
 	case open.Session != "":
 		a.awaitEncoder(open)
 	// Unlike a refusal, any other error leaves open whether the write was applied.

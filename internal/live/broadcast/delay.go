@@ -58,6 +58,8 @@ func (s *Status) PlaysPrevious() bool { return s.Playout != nil && s.Playout.Pre
 // remote instances. The caller must hold a.transition.
 func (a *actor) delayEnd(ctx context.Context, session string, o Outcome) bool {
 	delay := a.lives.Delays.InEffect(a.id)
+	// The end need not wait if no node delays the stream, if this node is itself the one that plays
+	// it with a delay, or if the stream never carried media.
 	if _, playsHere := a.lives.Delays.Playout(a.id); delay == 0 || playsHere || o.Empty {
 		return false
 	}

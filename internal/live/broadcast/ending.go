@@ -17,7 +17,9 @@ const (
 	maxBackoff = 5 * time.Second
 	// finishRetryTimeout is how long finishing a recording is retried.
 	finishRetryTimeout = 30 * time.Second
-	// finishTimeout is how long an end waits for a recorder's disk before it moves to the journal.
+	// finishTimeout is how long ending a broadcast waits for the disk to finish the recording.
+	// After that, the end is saved in the journal (this node's file of uncommitted starts and ends)
+	// and committed later.
 	finishTimeout = 15 * time.Second
 )
 
@@ -90,6 +92,8 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 		return err
 	}
 	a.adoptRollover(ctx)
+	// If the end was requested, keep the media that has already reached this machine. Otherwise the
+	// encoder gets one second to flush.
 	if s != nil && reason.isRequested() {
 		s.drain(ctx)
 	} else if s != nil {
@@ -110,6 +114,7 @@ func (a *actor) end(ctx context.Context, reason EndReason) error {
 	a.sourceLost = a.sourceLost && reason == ReasonLost
 	settings, broadcastUUID, started, endedAt := a.settings, a.broadcastUUID, a.startedAt, a.stateChangedAt
 	a.mu.Unlock()
+	// Rehearsals and languages (interpreters' audio) are not counted as broadcasts.
 	if settings.RehearsalOf != "" {
 		a.lives.Log.Info("rehearsal ended", "live", settings.Name)
 	} else if settings.LanguageOf == "" {
@@ -152,6 +157,7 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 	}
 	outcome.Reason = reason
 	outcome.Rejection, outcome.Empty = a.vitals.RejectionText(), a.neverStarted(&outcome)
+	// If viewers behind a safety delay are still watching, delayEnd journals the end for later.
 	if a.delayEnd(nodeCtx, broadcastUUID, outcome) {
 		return nil
 	}
@@ -178,6 +184,9 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 		if err == nil {
 			a.mu.Lock()
 			outcome.Epoch, outcome.Rehearsal = a.epoch, a.settings.leavesNoRecord()
+			// endedForOwner names a broadcast that this node ends in place of its unreachable
+			// ingest node. abandoned names it too if the reason is that a venue's node never came
+			// back.
 			outcome.Partial = a.endedForOwner == broadcastUUID
 			if a.abandoned == broadcastUUID {
 				outcome.UnreachableNode = a.owner
@@ -188,6 +197,9 @@ func (a *actor) commitEnd(ctx context.Context, broadcastUUID string, at time.Tim
 		if err == nil || nodeCtx.Err() != nil {
 			return err
 		}
+		// Stop retrying and journal the end in three cases: the cluster has no quorum, the disk has
+		// failed and the node may work without it, or a waiting encoder has canceled ctx. An error
+		// that may be a brief outage counts as no quorum only after minTakeoverWait.
 		noQuorum := errors.Is(err, state.ErrNoQuorum) || isQuorumError(err) && time.Since(start) > minTakeoverWait
 		diskFailed := errors.Is(err, state.ErrDiskFailed) && a.lives.Provisional
 		if noQuorum && a.lives.cluster() != nil || diskFailed || ctx.Err() != nil {
@@ -246,6 +258,7 @@ func (a *actor) finishWithRetry(waitCtx, ctx context.Context, broadcastUUID stri
 			// stays in the journal only if the node restarts before that.
 			return Outcome{At: at, Error: finishFailure(diskio.ErrHanging), unfinished: running}, nil
 		}
+		// Do not retry if a partial recording was returned with the error, or if the time is up.
 		if outcome.Recorded != nil || time.Now().After(deadline) {
 			a.lives.Log.Error("failed to finalize recording; keeping partial recording",
 				"live", a.liveName(), "session", broadcastUUID, "error", err)

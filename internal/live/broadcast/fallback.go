@@ -71,10 +71,12 @@ func (l *Lives) NeedsFallback(id media.LiveID) bool {
 	s, err := a.currentSession()
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	// currentSession fails only if the node is stopping or the actor has been dropped.
 	if err != nil {
 		return false
 	}
-	// While a venue's node is only cut off, a fallback here would take the stream from its encoder.
+	// The ingest node is at a venue and may only have lost its Internet connection. Wait for it,
+	// because a fallback here would claim the stream and later disconnect that node's encoder.
 	if a.outageRemaining() != 0 {
 		return false
 	}

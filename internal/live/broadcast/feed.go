@@ -38,7 +38,8 @@ type Feed struct {
 	request Request
 	session atomic.Pointer[Session]
 
-	// Split sets these for the next Begin. Until then, the padding of the current run may follow.
+	// Split sets these two fields, and the next Begin acts on them. They cannot take effect sooner,
+	// because the caller may still send frames that pad the end of the current run.
 	next          *Session
 	stopsSkipping bool // see Session.skippingSince
 
@@ -112,11 +113,14 @@ func (f *Feed) mayMove(canStart bool, now time.Time) bool {
 	case canStart, !f.rehearsing: // leaving the air needs no keyframe
 		return true
 	}
-	// A recording that starts without a keyframe cannot be decoded, so only a break stops waiting.
+	// The feed is going on the air, and the next frame is not a keyframe. A new broadcast waits for
+	// one indefinitely, because its recording could not be decoded otherwise. A broadcast that
+	// resumes after a break waits for at most keyframeWait.
 	return f.onBreak && now.Sub(f.moveDueSince) > keyframeWait
 }
 
-// openNext sets f.next, unless the feed stays where it is for now.
+// openNext opens a session on the stream to which the encoder's key now belongs, and stores it in
+// f.next. If it returns nil without setting f.next, the feed keeps its current session for now.
 func (f *Feed) openNext(current *Session) error {
 	ctx, cancel := context.WithTimeout(f.lives.workCtx, goLiveTimeout)
 	defer cancel()
@@ -192,6 +196,7 @@ func (f *Feed) shouldMove(current *Session) (bool, error) {
 	if isRevoked || f.rehearsing && f.endedDuringBreak() {
 		return false, ErrExpelled
 	}
+	// After any other error the feed stays where it is, and the next poll tries again.
 	return err == nil && settings.ID != current.StreamID(), nil
 }
 

@@ -11,6 +11,12 @@ import (
 	"shoal/internal/media"
 )
 
+// The journal is this node's file of broadcasts whose start or end could not be written to the
+// register (the cluster's record of broadcasts), usually for lack of quorum. This file commits
+// those entries later. If another node has broadcast the same stream at the same time, the
+// journaled broadcast is not committed, and its recording is merged into that of the other
+// broadcast.
+
 // retryInterval is the interval between attempts to commit journaled broadcasts.
 const retryInterval = 2 * time.Second
 
@@ -62,6 +68,7 @@ func (l *Lives) commitJournal(ctx context.Context, id media.LiveID) error {
 		if entry.Into != "" {
 			continue // commitJournalAsync merges its recording
 		}
+		// Viewers behind a safety delay have not reached the end yet.
 		if id == "" && entry.isDelayed() {
 			continue
 		}
@@ -101,6 +108,7 @@ func (l *Lives) commitEntry(ctx context.Context, entry *journalEntry) (mergeTarg
 			return "", err
 		}
 	}
+	// Opened means that the register has the broadcast's start.
 	if entry.Outcome.Rehearsal && !entry.Opened {
 		return "", nil // there is nothing to keep
 	}
@@ -266,8 +274,9 @@ func (l *Lives) beginWithoutQuorum(
 func (a *actor) resumeUncommitted(entry *journalEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// This node must claim the stream before it ends the broadcast, just as it must when it holds a
-	// broadcast open for an unreachable owner.
+	// In a cluster, this node must claim the stream again before it ends the broadcast. Setting
+	// standingIn enforces that, and the empty owner says that there is no other node to wait for.
+	// The epoch keeps only its count of committed claims (N), and loses its provisional part.
 	a.standingIn, a.owner, a.epoch = a.lives.cluster() != nil, "", media.Epoch{N: entry.Epoch.N}
 	a.uncommitted = true
 	a.awaitEncoder(&entry.OpenBroadcast)
@@ -300,6 +309,7 @@ func (a *actor) journalEnd(o Outcome) error {
 	err := a.lives.journal.put(entry)
 	a.mu.Lock()
 	defer a.mu.Unlock()
+	// The journal entry is now responsible for committing the start, so the actor must not do it.
 	a.uncommitted = false
 	return err
 }

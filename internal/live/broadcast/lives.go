@@ -191,11 +191,13 @@ func (l *Lives) Recover(ctx context.Context) error {
 			a.resumeAfterRestart(&open[i])
 		}
 		// Report the restart if the broadcast ran on this node. It has no owner after a clean
-		// shutdown, which releases the claim.
+		// shutdown, which releases the claim. On a single node, owner is empty too, so the nil c is
+		// not used.
 		if owner.Node == "" || owner.Node == c.Self() {
 			a.vitals.Restarted(time.Now())
 		}
 	}
+	// The journal's remaining open entries are broadcasts whose start was never committed.
 	for _, entry := range l.journal.list() {
 		if entry.Over {
 			continue
@@ -278,6 +280,8 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		case r.previous != nil && settings.ID == r.previous.StreamID():
 			return nil, errWithdrawn
 		}
+		// A broadcast that was left open before a restart may belong to an earlier event. Decide
+		// that before this encoder joins it.
 		changed, err := l.judgeBeforeSource(ctx, settings.ID)
 		if err != nil {
 			return nil, err
@@ -294,8 +298,10 @@ func (l *Lives) Publish(ctx context.Context, r Request) (*Session, error) {
 		if !ok {
 			return nil, ErrStopping
 		}
-		// Going live needs no more memory, because the broadcast replaces the rehearsal.
-		// A language needs far less than a new stream is assumed to.
+		// Memory is checked for a new stream, and for one that was disconnected for lack of memory
+		// (wasShed). It is not checked for an encoder that moves to or from its rehearsal
+		// (r.previous), because one stream replaces the other. Nor is it checked for a new
+		// language, which is only audio.
 		isNewStream := !a.isOpen() && settings.LanguageOf == ""
 		needsMemory := r.previous == nil && (isNewStream || a.wasShed.Load())
 		lacksMemory := needsMemory && l.HasMemory != nil && !l.HasMemory(settings.ID)

@@ -24,6 +24,7 @@ const (
 // recently.
 func (l *Lives) Get(id media.LiveID) (Status, bool) {
 	a := l.findActor(id)
+	// Unless the broadcast is open on this node, another node's open broadcast takes precedence.
 	if a == nil || !a.isOpen() || a.ownerIsBack() {
 		for _, s := range l.remoteStatuses() {
 			if s.ID == id {

@@ -13,6 +13,15 @@ import (
 	"shoal/internal/sys/diskio"
 )
 
+// This file decides which node may run or end a broadcast. It uses these terms:
+//
+//   - A claim makes a node the stream's owner, and starts a new epoch. A claim is provisional
+//     (Epoch.P > 0) if it was made without quorum or a working disk, and must be committed later.
+//   - A broadcast is uncommitted while the register (the cluster's record of broadcasts) lacks its
+//     start.
+//   - A node is standing in if it keeps a broadcast open without holding the claim, usually
+//     because the owner is unreachable. actor.owner is then that owner, or "" if there is none.
+
 const (
 	// openTimeout is how long an encoder waits for its broadcast to be committed before it proceeds
 	// without quorum.
@@ -87,6 +96,7 @@ func (l *Lives) openBroadcast(ctx context.Context, settings *Live, now time.Time
 		open, err = l.begin(ctx, *settings, session, now)
 		return open, false, err
 	}
+	// mayProceed reports whether an error allows the broadcast to start uncommitted.
 	timeout, mayProceed := openTimeout, isQuorumError
 	if l.cluster() == nil {
 		timeout, mayProceed = diskTimeout, isDiskError
@@ -128,6 +138,8 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 	if owner == "" || c.Dead(ctx, owner) {
 		epoch, _, err = c.ClaimIf(ctx, a.id, ClaimConditions{Last: &epoch, May: requireNoEncoders})
 	}
+	// Without quorum, a broadcast that ran here before a restart can still be ended under a
+	// provisional claim.
 	if isQuorumError(err) {
 		epoch, err = a.claimAfterRestart(ctx, c, owner, err)
 	}
@@ -154,6 +166,9 @@ func (a *actor) checkMayEnd(ctx context.Context, reason EndReason) error {
 		return fmt.Errorf("claim stream %s from unreachable node: %w", name, err)
 	}
 	a.mu.Lock()
+	// commitEnd uses the next two fields to tell the register that the unreachable owner may still
+	// be broadcasting (abandoned), and that it may have recorded more than this node
+	// (endedForOwner).
 	if reason == ReasonLost && a.awaitsVenue() {
 		a.abandoned = a.broadcastUUID
 	}
@@ -308,6 +323,9 @@ func (a *actor) commitOpen(ctx context.Context) error {
 		return err // otherwise the register would resume the previous broadcast
 	}
 	session, start := local.Session, local.Start
+	// There is a conflict if the stream's replay settings no longer suit the media that was
+	// recorded without quorum. That media must then stay out of the register. Without an encoder,
+	// there is nothing else to commit. The empty session ID stands for a new session.
 	switch conflict, err := a.lives.Register.ReplayConflicts(ctx, &local.Live, ""); {
 	case err != nil:
 		return err
@@ -330,6 +348,7 @@ func (a *actor) commitOpen(ctx context.Context) error {
 		a.mu.Unlock()
 		return a.lives.journal.drop(local.Session)
 	}
+	// The register returned a different broadcast, or reports that this one has already ended.
 	return a.switchBroadcast(ctx, &opened, local.Session)
 }
 

@@ -12,6 +12,12 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// After a restart, a broadcast may still be open although its event ended long ago. A source that
+// connects now must not be added to that old event. To "judge" such a broadcast is to ask
+// absence.Decide whether to continue it, pause it, end it, or withhold its replay (make it
+// private). Judging is repeated, because the length of the downtime is only a guess until the
+// node's clock has been confirmed. The question is "settled" once no more judging is needed.
+
 const (
 	// restartPollInterval is how often a recovered broadcast is judged again. The interval grows
 	// later, because the clock may never be confirmed.
@@ -85,6 +91,8 @@ func (a *actor) beginRestart(records absence.Records) *restart {
 	a.mu.Unlock()
 	record, isKnown := records[session]
 	isOutdated := isKnown && record.Epoch < epoch.N
+	// Do not judge a rehearsal or a language, a broadcast that has been claimed again since the
+	// record was written, or one that has no record here and belongs to another node.
 	if settings.leavesNoRecord() || isOutdated || !isKnown && ranElsewhere {
 		return nil
 	}
@@ -155,6 +163,8 @@ func (r *restart) watch(ctx context.Context) {
 			l.Log.Warn("failed to check a broadcast from before the restart; retrying", "live", r.actor.liveName(), "error", err)
 		}
 		delay = restartPollInterval
+		// Keep polling quickly while a late end is still likely to be possible. Back off
+		// afterwards.
 		isUrgent := err == nil && time.Since(r.began) <= lateEndWindow
 		if !isUrgent {
 			delay = backoff.Next()
@@ -191,6 +201,7 @@ func (r *restart) judge(ctx context.Context, connecting bool) (settled bool, err
 // resume it. The caller must hold r.lock.
 func (r *restart) isOpenQuestion() bool {
 	isPaused := r.actor.isPaused()
+	// A break that was seen earlier and is now over shows that the owner has resumed the broadcast.
 	isResumed := r.sawBreak && !isPaused
 	r.sawBreak = isPaused
 	return !isResumed && r.actor.isOpen() && r.actor.currentBroadcast() == r.session
@@ -222,6 +233,7 @@ func (r *restart) decideAndAct(ctx context.Context, connecting bool) (settled bo
 func (r *restart) admit(ctx context.Context, s absence.Situation, action absence.Action) (settled bool, err error) {
 	if action != absence.Continue {
 		err := r.apply(ctx, s, action)
+		// Success, a cancellation and any error other than a lack of quorum are final.
 		if !isQuorumError(err) || ctx.Err() != nil {
 			return true, err
 		}
@@ -257,9 +269,12 @@ func (r *restart) review(ctx context.Context, s absence.Situation, action absenc
 	if action != absence.End || s.Unattended { // an unattended stream is meant to be on the air
 		return true, nil
 	}
+	// The broadcast should have been ended, so its replay now mixes two events. Make it private.
 	if err := r.apply(ctx, s, absence.Withhold); err != nil {
 		return false, err
 	}
+	// Also end the broadcast, unless the stream cannot start another one, or the source has been on
+	// the air for so long that a real event may be running.
 	if !s.Permanent || time.Since(*r.rejoinedAt.Load()) > lateEndWindow {
 		return true, nil
 	}

@@ -110,6 +110,8 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	recording, stream, session := a.recording, a.stream, a.broadcastUUID
 	source := a.session
 	a.mu.Unlock()
+	// In a dropout, the fallback plays unrecorded because a show's source may still return. The
+	// only thing to check then is whether that wait is over.
 	if source != nil && source.inDropout.Load() {
 		return a.endDropoutIfDue(ctx, source, session)
 	}
@@ -134,6 +136,8 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 		}
 	}
 
+	// Splitting waits for the disk while it holds a.transition, so it must not start if the disk
+	// hangs.
 	if pending == nil && !diskResponds(ctx, recording) {
 		return nil
 	}
@@ -198,6 +202,8 @@ func splitPoint(stream *live.Stream, p Progress, policy RolloverPolicy) (segment
 	}
 	length := p.Duration - tail
 	tooLarge := policy.MaxBytes > 0 && p.Bytes >= policy.MaxBytes && length >= minRolloverLength
+	// The rollover is due if a complete segment was found, the recorder is working, and the
+	// recording before that segment has reached its length or size limit.
 	return segment, tail > 0 && p.Err == nil && (length >= policy.Length || tooLarge)
 }
 
@@ -315,6 +321,8 @@ func (l *Lives) switchRecording(
 	open *OpenBroadcast,
 	stream *live.Stream,
 ) (r Recording, from uint64, err error) {
+	// Unless this broadcast follows the shadow's current recording by a rollover, there is nothing
+	// to split: finish any old recording and start a new one.
 	if shadow.recording == nil || shadow.session != open.Previous || shadow.stream != stream {
 		l.finishShadow(ctx, shadow)
 		// A stream that has just been relayed may start before the last rollover.

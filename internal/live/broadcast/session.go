@@ -137,6 +137,7 @@ func (s *Session) Begin(b media.Begin) error {
 	if s.awaitsKeyframe() {
 		return nil
 	}
+	// If this node has claimed the stream again, the new run starts in the new epoch.
 	pending := s.pendingSwitch.Load()
 	if pending != nil {
 		if err := s.switchEpoch(pending); err != nil {
@@ -155,6 +156,8 @@ func (s *Session) Begin(b media.Begin) error {
 
 // Unit accepts the next audio or video frame.
 func (s *Session) Unit(u media.Unit) error {
+	// The last frames, which Flush passes on, are accepted even after the server has ended the
+	// session.
 	if s.refusesMedia() && !s.flushing {
 		return ErrExpelled
 	}
@@ -167,6 +170,7 @@ func (s *Session) Unit(u media.Unit) error {
 	if isMetered {
 		s.actor.vitals.Unit(&u, now)
 	}
+	// A repeated frame comes from the server, not from the encoder, so it does not count either.
 	if isMetered && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, now) {
 		return fmt.Errorf("more than %d bits in %v: %w", s.bitRateLimiter.limit, bitRateWindow, ErrBitRate)
 	}
@@ -256,6 +260,8 @@ func (o output) Begin(i *media.Init) error {
 	if o.request.isFiller() {
 		i.Reason = media.ReasonFallback
 	}
+	// The stream has an earlier init if this session resumes a broadcast or this is not its first
+	// run.
 	if o.resumed || i.Index > 0 {
 		reuseInit(i, o.stream.Info().Init)
 	}
@@ -264,6 +270,7 @@ func (o output) Begin(i *media.Init) error {
 	local := o.stream.Position().Omitted
 	canFill := o.actor.lives.SupportsFillers
 	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, local.Fillers), canFill == nil || canFill()
+	// This is the first run after a break, so the fillers of that break must be added.
 	if o.resumed && i.Index == 0 {
 		i.Fillers = max(i.Fillers, o.stream.FillersOnReconnect())
 		if local.Away == 0 { // this node has not seen the break itself

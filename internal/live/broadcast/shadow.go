@@ -61,6 +61,8 @@ func (l *Lives) shadowStream(ctx context.Context, open *OpenBroadcast, owner str
 	if a := l.findActor(open.Live.ID); a != nil && a.hasRecording() {
 		return
 	}
+	// If this node plays the stream with a safety delay, the register is ahead of the stream's
+	// media. The new recording must wait until the media has caught up.
 	switch p, delayed := l.Delays.Playout(open.Live.ID); {
 	case !delayed:
 	case !p.Started, p.Previous: // the stream may still carry the previous broadcast

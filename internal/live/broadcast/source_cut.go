@@ -10,6 +10,11 @@ import (
 	"shoal/internal/media"
 )
 
+// A "cut" is a rollover at a change of source: it ends the current replay and starts the next, so
+// that a live show and the fallback (stored media that plays without an encoder) get separate
+// replays. A cut is "pending" from the start of the next recording until the register has committed
+// it. The canCommit arguments say whether this node may write to the register now.
+
 const (
 	// sourceCutWait is how long a new source waits for its cut. After that, its media is buffered in
 	// the stream until the next recording has started.
@@ -48,6 +53,8 @@ func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 		a.unlockTransition()
 		return
 	}
+	// If the fallback only bridges a gap in a show whose source may return, no cut is made, and the
+	// fallback is left out of the recording.
 	if a.startsDropout(ctx, s) {
 		s.inDropout.Store(true)
 		a.unlockTransition()
@@ -71,8 +78,9 @@ func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 	}
 }
 
-// commitPending commits an earlier rollover, if there is one, and reports whether another may follow.
-// The new source must wait for all of it, or its media would reach the recording before the cut.
+// commitPending commits an earlier rollover, if one is pending, and reports whether none is pending
+// any more. The new source waits for this call without a time limit, because its media would
+// otherwise reach the recording before the cut.
 func (a *actor) commitPending(ctx context.Context, canCommit bool) bool {
 	a.mu.Lock()
 	pending, isPending := a.recording.(*splitRecording)
@@ -91,8 +99,9 @@ func (a *actor) cut(ctx context.Context, s *Session, at cutPoint, canCommit bool
 	return a.commitRollover(ctx, pending)
 }
 
-// restartRecording finishes the recording, which is the only way to learn all that it holds. It then
-// resumes it and returns nil, or starts and returns the next one.
+// restartRecording finishes the recording, because only a finished recording reports all that it
+// holds. If no cut is needed, it resumes that recording and returns nil. Otherwise it starts the
+// next session's recording, and returns it as a rollover that has yet to be committed.
 func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (pending *splitRecording, err error) {
 	a.mu.Lock()
 	r, settings, session, uncommitted := a.recording, a.settings, a.broadcastUUID, a.uncommitted

@@ -103,6 +103,8 @@ func (a *actor) sourceRecord() (session string, record absence.Record, ok bool) 
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	record = absence.Record{At: now, Source: absence.Sending, Epoch: a.epoch.N}
+	// left is when the source's absence began. A pause does not count, so it moves that time
+	// forward.
 	left := a.stateChangedAt
 	if a.pausedAt.After(left) {
 		left = a.pausedAt

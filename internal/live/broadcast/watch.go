@@ -9,6 +9,14 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// The watcher keeps this node's broadcasts in line with the cluster's replicated state, whose
+// "index" changes with every write. It uses these terms:
+//
+//   - The owner is the node with the latest claim on a stream, and the shadow is its backup node.
+//   - A node is standing in if it keeps a broadcast open for an unreachable owner.
+//   - A claim is provisional (Epoch.P > 0), and a broadcast is uncommitted, if it was made without
+//     quorum. To settle or confirm them is to commit them.
+
 const (
 	// fenceInterval is the interval at which a node with encoders checks whether another node has
 	// claimed their streams.
@@ -286,9 +294,10 @@ func (a *actor) takeOver(open *OpenBroadcast, owner Owner, standingIn bool) {
 	defer a.unlockTransition()
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	// The list of open broadcasts may be older than this node's end of the broadcast. However, if
-	// another node holds the claim, that end was never committed and the broadcast is still open,
-	// unless the end is queued.
+	// The list of open broadcasts may have been read before this node ended the broadcast, and an
+	// ended broadcast must not be reopened. The exception is when another node holds the claim
+	// (standingIn): this node's end was then never committed, so the broadcast is really still
+	// open, unless the end is waiting in the Queue.
 	endedHere := a.state == Ended && a.broadcastUUID == open.Session
 	ended := endedHere && (!standingIn || a.lives.Queue.HasSession(open.Session))
 	if a.stopped || a.dropped || a.state == Running || a.state == Interrupted || ended {
@@ -313,8 +322,10 @@ func (a *actor) reconcile(ctx context.Context, c Cluster, openSessions map[strin
 	uncommitted := a.uncommitted
 	endedInRegister := !uncommitted && !openSessions[a.broadcastUUID]
 	shouldRelease := endedInRegister && a.standingIn && a.session == nil
+	// isOwner is also false while the node is stopping, or while an earlier check is still running.
 	isOwner := !a.standingIn && !a.stopped && !a.busy
 	checkShadow := isOwner && timerFired && a.session != nil && !provisional
+	// A commit is retried only on the timer, but an end by another node is handled at once.
 	shouldConfirm := isOwner && ((provisional || uncommitted) && timerFired || endedInRegister)
 	a.busy = a.busy || shouldConfirm
 	a.mu.Unlock()

@@ -238,6 +238,8 @@ func (r *Register) End(ctx context.Context, session string, outcome broadcast.Ou
 		known = broadcast.Recorded{}
 	}
 	var replay *catalog.Video
+	// withholdReplay makes the replay private if its content requires that, before the replay
+	// exists.
 	err := r.withholdReplay(ctx, session, known, outcome.Partial)
 	if err == nil {
 		request.ReplayName = r.ReplayName(ctx, session)
@@ -277,6 +279,7 @@ func (r *Register) ReplayConflicts(ctx context.Context, l *broadcast.Live, sessi
 	if err != nil {
 		return false, catalog.IgnoreNotFound(err)
 	}
+	// A nonzero Keep means that the recording only served rewind.
 	wasToBeSaved := l.Record && l.Keep == 0
 	isMorePublic := saves && privacy.MorePublicThan(catalog.Privacy(l.ReplayPrivacy))
 	return saves != wasToBeSaved || isMorePublic, nil
@@ -338,7 +341,8 @@ func (r *Register) FindOverlapping(ctx context.Context, l *broadcast.Live, from,
 		case errors.Is(err, catalog.ErrNotFound): // the replay was deleted
 		case err != nil:
 			return "", fmt.Errorf("look up a replay: %w", err)
-		// Nothing may be merged into an untracked session, whose real end the catalog has missed.
+		// A session is untracked if the catalog has missed its real end. Nothing may be merged into
+		// such a session, so the search continues past it.
 		case !status.Untracked:
 			return s.UUID, nil
 		}

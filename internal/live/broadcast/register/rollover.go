@@ -40,6 +40,8 @@ type Rollovers struct {
 }
 
 // Policy implements broadcast.Rollovers.
+// It returns the zero policy, which never rolls over, if the stream saves no replay or the catalog
+// does not allow rollovers now.
 func (r *Rollovers) Policy(ctx context.Context, id media.LiveID) (policy broadcast.RolloverPolicy, err error) {
 	v, err := r.Register.catalog.Video(ctx, string(id))
 	if err != nil {
@@ -99,6 +101,8 @@ func (r *Rollovers) PendingCut(ctx context.Context, session string) (*broadcast.
 		}
 		cut = (*broadcast.Cut)(atTalk)
 	}
+	// AudienceCut returns the segment at which the stream became more public, or 0. The earlier of
+	// the two cuts comes first.
 	segment, err := r.Catalog.AudienceCut(ctx, session)
 	if segment > 0 && (cut == nil || segment < cut.Segment) {
 		cut = &broadcast.Cut{Segment: segment}

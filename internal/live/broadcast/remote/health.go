@@ -65,6 +65,7 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 		s.Vitals.Findings = unknownHealth(s.Since)
 		return s, true
 	}
+	// The ingest node has described a different broadcast, so its report does not apply.
 	if h.Session != s.Session {
 		s.Vitals.Findings = unknownHealth(s.Since)
 		return s, true

@@ -144,6 +144,8 @@ func (ctl *Controller) requestEndInterrupted(ctx context.Context, id media.LiveI
 	})
 }
 
+// endUnlessRunning calls end, unless this node does not know the stream or sees its encoder as
+// connected. A fallback does not count as an encoder.
 func (ctl *Controller) endUnlessRunning(ctx context.Context, id media.LiveID, end func(context.Context, media.LiveID) error) error {
 	if s, ok := ctl.Get(id); !ok || s.State == broadcast.Running && !s.Fallback {
 		return nil
@@ -201,6 +203,8 @@ func (ctl *Controller) Drain(ctx context.Context, node string) error {
 	if err := ctl.awaitDraining(ctx); err != nil {
 		return err
 	}
+	// remaining counts the uncommitted broadcasts and the running ones. It starts at 1 only to
+	// enter the loop.
 	for remaining := 1; remaining > 0; {
 		remaining = ctl.Pending()
 		for _, s := range ctl.Running() {
