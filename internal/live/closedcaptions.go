@@ -40,6 +40,8 @@ type closedCaptions struct {
 	frames   []CaptionFrame
 }
 
+// observe collects the caption data in a video chunk, and ignores other chunks. A new init discards
+// the waiting frames, because its timestamps may be unrelated. Data beyond the limits is dropped.
 func (cc *closedCaptions) observe(init *media.Init, c *media.Chunk) {
 	v := init.Track(media.Video)
 	if v == nil || v.ID != c.Track || c.Data == nil {
@@ -73,6 +75,7 @@ func captionPairs(codec interface{ Name() string }, sample []byte) (pairs []byte
 		}
 		nal := sample[4 : 4+size]
 		sample = sample[4+size:]
+		// Keep only SEI units, and remove their NAL header: one byte in H.264, and two in H.265.
 		switch {
 		case len(nal) < len(a53Header):
 			continue
@@ -118,6 +121,8 @@ func cutSEINumber(b []byte) (n int64, rest []byte) {
 // The structure has a count, a reserved byte, and then three bytes for each pair: flags and the
 // pair.
 func appendField1(pairs, ccData []byte) []byte {
+	// The low three bits of the flags are cc_valid (1) and cc_type (00 for field 1). The count is
+	// the low five bits of the first byte.
 	const validField1 = 0b100
 	for count, b := ccData[0]&0x1f, ccData[2:]; count > 0 && len(b) >= 3; count, b = count-1, b[3:] {
 		isPadding := (b[1]|b[2])&0x7f == 0 // both bytes are zero, apart from their parity bits

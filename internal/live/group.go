@@ -128,6 +128,7 @@ func (w *Window) Merged() []MergedSegment {
 		}
 		s := g.Merge(w.Retained())
 		// Stop at the first missing group, because a playlist must not skip numbers.
+		// The loop runs backwards, so all[n] is the group that must directly follow g.
 		if n := len(all) - 1; s == nil || n >= 0 && (all[n].Sequence != g.Sequence+1 || all[n].First != g.End()) {
 			break
 		}
@@ -145,6 +146,8 @@ func (w *Window) Classic() []MergedSegment {
 		// The count of omitted discontinuities restarts if a new ingest node could not obtain it
 		// from the other nodes. The playlist then starts after that point.
 		recounted := i+1 < len(all) && all[i+1].Omitted < m.Omitted
+		// The playlist also starts after a group that has left the low-latency playlist, if the
+		// later groups already last for listedTargets target durations.
 		if recounted || m.End() <= w.First().Number && durationAfter >= listedTargets*m.Target {
 			return all[i+1:]
 		}
@@ -178,6 +181,7 @@ func (s *Stream) regroup() {
 	if s.main.hasOpenSegment() && len(s.main.segment.Parts) > 0 {
 		s.addToGroup(s.main.segment)
 	}
+	// Drop the groups whose segments have all left memory, but always keep the latest group.
 	for len(s.groups) > 1 && len(s.main.retained) > 0 && s.groups[0].End() <= s.main.retained[0].Number {
 		s.groups = s.groups[1:]
 	}
@@ -196,6 +200,7 @@ func (s *Stream) addToGroup(segment *media.Segment) {
 	case g.Accepts(segment):
 		g.Count++
 		s.position.Omitted.Segments++
+	// The segment is new, but cannot continue g.
 	case segment.Number >= g.End():
 		s.startGroup(segment)
 		return
@@ -230,6 +235,8 @@ func (s *Stream) startGroup(segment *media.Segment) {
 		if slices.ContainsFunc(s.groups, func(g Group) bool { return g.Count > 1 }) {
 			g.Target = last.Target
 		}
+		// If the init's bytes are unchanged, keep its old name, and hide a discontinuity at which
+		// the video simply continues.
 		if maps.EqualFunc(previous.Init.Data, init.Data, bytes.Equal) {
 			g.InitEpoch, g.InitIndex = last.InitEpoch, last.InitIndex
 			g.Seamless = segment.Discontinuity && segment.Independent && IsSeamless(previous.Start+previous.Duration, segment.Start)
@@ -246,6 +253,8 @@ func (s *Stream) startGroup(segment *media.Segment) {
 // called after the snapshot's segments have been adopted. A snapshot from a node that runs Shoal's
 // first release has no groups, and regroup then derives them.
 func (s *Stream) adoptGroups(snap *Snapshot) {
+	// Drop a local group if its last segment is gone or now belongs to another epoch, or if it
+	// overlaps the snapshot's groups.
 	kept := slices.DeleteFunc(slices.Clone(s.groups), func(g Group) bool {
 		last := s.main.segmentByNumber(g.End() - 1)
 		return last == nil || last.Init.Epoch != g.Epoch || len(snap.Groups) > 0 && g.End() > snap.Groups[0].First

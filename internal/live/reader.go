@@ -125,7 +125,8 @@ func (r *Reader) push(e Event, at time.Time) bool {
 	if r.err != nil {
 		return false
 	}
-	// The queue may hold as many bytes as the largest window: floorBytesFactor times Config.Bytes.
+	// The queue may hold as many bytes as the stream itself may keep in memory, which is
+	// floorBytesFactor times Config.Bytes.
 	full := len(r.queue) >= maxReaderEvents || r.queuedBytes/floorBytesFactor > r.stream.cfg.Bytes
 	if full || len(r.queue) > 0 && at.Sub(r.queue[0].At) > readerStallTimeout {
 		r.failLocked(ErrReaderStalled)

@@ -8,6 +8,11 @@ import (
 	"shoal/internal/media"
 )
 
+// Media arrives in chunks of one video frame or a little audio. Chunks form parts of about 0.2 s,
+// and parts form segments of about 2 s. The part and the segment that are still growing are "open".
+// A segment is "retained" while it is in memory, and "listed" while it is in the playlist. A Window
+// is an immutable copy of that state for readers.
+
 // rendition assembles chunks into the parts and segments of one rendition. It is guarded by its
 // stream's lock.
 type rendition struct {
@@ -55,6 +60,8 @@ func (r *rendition) isNextChunk(c *media.Chunk, nextSegment uint64) bool {
 	}
 	switch part := uint32(len(r.segment.Parts)); {
 	case c.Segment == r.segment.Number:
+		// The chunk either belongs to the open part, or starts the next part if the open one is not
+		// empty.
 		return c.Part == part || c.Part == part+1 && len(r.chunks) > 0
 	case c.Segment == r.segment.Number+1:
 		return c.Part == 0
@@ -129,6 +136,8 @@ func (r *rendition) endPart() {
 	s := *r.segment
 	start, length := r.openPartSpan()
 	p := r.buildPart(s.Number, uint32(len(s.Parts)), length)
+	// The first part sets the segment's start. Its first video chunk, or its first chunk if it has
+	// no video, decides whether playback can start at the segment.
 	if len(s.Parts) == 0 {
 		first := p.Chunks[0]
 		if v := slices.IndexFunc(p.Chunks, r.isVideo); v >= 0 {
@@ -139,6 +148,7 @@ func (r *rendition) endPart() {
 		s.Independent = first.Independent
 	}
 	s.Unrecorded = s.Unrecorded || slices.ContainsFunc(p.Chunks, isUnrecorded)
+	// A chunk with a RemoteSize has no bytes here, because another node dropped them on the way.
 	if slices.ContainsFunc(p.Chunks, func(c *media.Chunk) bool { return c.RemoteSize > 0 }) {
 		p.Chunks, p.Dropped = nil, true // an incomplete part is useless, so it is fetched as a whole
 	}
@@ -166,6 +176,7 @@ func (r *rendition) buildPart(segment uint64, number uint32, length time.Duratio
 			p.Independent = p.Independent || c.Independent
 		}
 	}
+	// Playback can start at a part without video only if the whole rendition has no video.
 	if !hasVideo {
 		p.Independent = r.video() == nil
 	}
@@ -210,6 +221,7 @@ func (r *rendition) openPartSpan() (start, length time.Duration) {
 	if hasVideo || r.video() == nil {
 		return start, length
 	}
+	// The rendition has video, but this part has only audio, as when the video pauses.
 	return media.AudioPartSpan(start, length, r.lastPartEnd, r.partTarget)
 }
 
@@ -290,7 +302,7 @@ func (r *rendition) openSize() int {
 }
 
 // expire drops the oldest segments that exceed the limits, and returns the number of the first
-// segment that is kept.
+// segment that is kept. It returns 0 and drops nothing if no segment would remain.
 func (r *rendition) expire(cfg Config) uint64 {
 	var length time.Duration
 	for _, s := range r.retained {
@@ -341,12 +353,15 @@ func (r *rendition) publish(version uint64, listedDuration time.Duration, ended,
 		return
 	}
 	// Segments must stay available after they leave the playlist (RFC 8216, section 6.2.2), so list
-	// at most half of what is kept. Delta updates need 12 s.
+	// only half of what is kept.
 	var total time.Duration
 	for _, s := range all {
 		total += s.Duration
 	}
+	// List at least six target durations (12 s), which delta updates need, unless the caller asks
+	// for less.
 	listedDuration = min(listedDuration, max(6*TargetDuration, total/2))
+	// Extend the list backwards while it fits. A segment that has left the playlist never returns.
 	first := len(all) - 1
 	for length := all[first].Duration; first > 0; first-- {
 		previous := all[first-1]
@@ -378,6 +393,7 @@ func (r *rendition) dropRelisted(all []*media.Segment) []*media.Segment {
 	}
 	s := *all[i]
 	s.Discontinuity = true
+	// Segments are immutable, so the marked copy replaces the original, whether open or complete.
 	if r.hasOpenSegment() && r.segment == all[i] {
 		r.segment = &s
 	}

@@ -139,6 +139,8 @@ func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 // chunksSince returns the chunks from a cursor onward, if all are in memory and the cursor is
 // recent enough.
 func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
+	// A cursor is usable only within the current epoch and init, and must not be ahead of the
+	// stream.
 	if cursor == nil || s.init == nil || s.init.Epoch != s.epoch ||
 		cursor.Epoch != s.epoch || cursor.Init != s.init.Index || cursor.Chunk > s.nextChunkSeq {
 		return nil, false
@@ -282,6 +284,7 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 		lastListed = s.main.retained[n-1]
 		firstUnused = lastListed.Number + 1
 	}
+	// Numbers can conflict only if the epoch changes and this node has already used some.
 	if !isNewerEpoch || firstUnused == 0 {
 		return plan
 	}
@@ -303,6 +306,7 @@ func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
 	if lastListed == nil {
 		return plan
 	}
+	// sequence is the discontinuity sequence number with which this node would list the new epoch.
 	sequence := snap.Position.DiscontinuitySequence
 	if firstNew != nil && !plan.reusesNumbers {
 		sequence = firstNew.DiscontinuitySequence
@@ -340,6 +344,7 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 	}
 	for _, r := range s.renditions {
 		i := slices.IndexFunc(snap.Renditions, func(incoming RenditionSnapshot) bool { return incoming.ID == r.id })
+		// The snapshot lacks this rendition, so the rendition gets no more chunks.
 		if i < 0 {
 			r.endSegment()
 			r.init = nil
@@ -366,6 +371,8 @@ func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
 		if !plan.reusesNumbers {
 			segments = r.dropConflicting(r.mergeSegments(segments))
 		}
+		// Check that the next segment will follow the last merged one directly, in both its segment
+		// number and its discontinuity sequence number.
 		if n := len(segments); n > 0 && r.init != nil && segments[n-1].Complete {
 			last := segments[n-1]
 			skipsSegments := last.Number+1 < nextSegment
@@ -422,6 +429,7 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 		return incoming // there is a gap, and a playlist must not skip numbers
 	}
 	merged := make([]*media.Segment, 0, len(incoming)+len(local))
+	// Keep the local segments that precede the snapshot's first one.
 	if incoming[0].Number > first {
 		merged = append(merged, local[:incoming[0].Number-first]...)
 		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])
@@ -437,6 +445,8 @@ func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
 			merged = append(merged, incomingSegment)
 			continue
 		}
+		// Both sides have this segment number. The discontinuity values that were listed here must
+		// stay.
 		localSegment := local[incomingSegment.Number-first]
 		if localSegment.Init.Epoch == incomingSegment.Init.Epoch {
 			incomingSegment.Discontinuity = localSegment.Discontinuity

@@ -237,6 +237,7 @@ func (s *Stream) begin(init *media.Init) error {
 		s.skipSegments()
 		s.position.Segment = init.Segment
 	}
+	// The first init fixes the part targets, because a playlist's part target must never change.
 	if s.position.PartTarget == 0 {
 		s.position.PartTarget, s.position.AudioPartTarget = init.PartTarget, init.AudioPartTarget
 	}
@@ -288,6 +289,7 @@ func (s *Stream) append(c *media.Chunk) error {
 		return fmt.Errorf("chunk %d when %d is next: %w", c.Seq, s.nextChunkSeq, ErrOutOfOrder)
 	case !s.main.isNextChunk(c, s.position.Segment):
 		return fmt.Errorf("chunk %d for segment %d part %d: %w", c.Seq, c.Segment, c.Part, ErrOutOfOrder)
+	// Only a chunk of the main rendition may start a segment.
 	case !s.init.Carries(media.Main, c.Track) && (!s.main.hasOpenSegment() || c.Segment != s.main.segment.Number):
 		return fmt.Errorf("chunk %d opens segment %d ahead of the main rendition: %w", c.Seq, c.Segment, ErrOutOfOrder)
 	case slices.ContainsFunc(s.renditions, func(r *rendition) bool { return r.openSize()+c.Size() > s.cfg.Bytes }):
@@ -308,6 +310,7 @@ func (s *Stream) append(c *media.Chunk) error {
 		s.endSegment()
 	}
 	s.addCheckpoint(c)
+	// The open part's number is the count of closed parts. Any other number starts a new part.
 	newPart := s.main.hasOpenSegment() && int(c.Part) != len(s.main.segment.Parts)
 	for _, r := range s.renditions {
 		r.add(c, newPart)
@@ -400,7 +403,9 @@ func (s *Stream) ensureRendition(id media.RenditionID, partTarget time.Duration)
 	}
 }
 
-// publish expires old segments and creates a new window for each rendition that has changed.
+// publish expires old segments and creates a new window for each rendition that has changed. If
+// there was a change, it also wakes the callers of Changed and drops the alternates that have
+// fallen behind.
 func (s *Stream) publish() {
 	changed, root := false, s.root()
 	if s.main.dirty {

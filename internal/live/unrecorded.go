@@ -7,6 +7,9 @@ import (
 	"shoal/internal/media"
 )
 
+// "Unrecorded" media is shown live but must not be kept, such as a talk whose speaker does not
+// allow recording. This file removes such media from memory soon after it has been shown.
+
 // UnrecordedLifetime is how long unrecorded segments (see media.Segment.Unrecorded) stay in memory
 // after the last of them has arrived. Other segments leave only when newer ones replace them, which
 // does not happen during a break or after the end.
@@ -81,6 +84,8 @@ func (s *Stream) expireUnrecorded() {
 	}
 }
 
+// expireUnrecorded removes the unrecorded media from the rendition's complete segments, its open
+// segment and part, and its latest window.
 func (r *rendition) expireUnrecorded() {
 	r.retained = slices.Clone(r.retained) // windows share the array
 	for i, segment := range r.retained {

@@ -84,6 +84,8 @@ func (s *Stream) Shrink() {
 		if len(retained) == 0 {
 			continue
 		}
+		// first is the first segment to keep. The bit rate is measured again from the next new
+		// segment.
 		first := retained[len(retained)-1].Number
 		stream.main.measureFrom = first + 1
 		first = min(first, s.firstPinned())

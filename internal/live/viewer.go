@@ -171,6 +171,7 @@ func (s *Stream) sinceKeyframe(id media.RenditionID, backlog time.Duration) (sin
 			break
 		}
 	}
+	// Renditions share chunks, so sort them and remove the duplicates.
 	slices.SortFunc(chunks, func(a, b *media.Chunk) int { return cmp.Compare(a.Seq, b.Seq) })
 	chunks = slices.CompactFunc(chunks, func(a, b *media.Chunk) bool { return a.Seq == b.Seq })
 	// Start at the latest usable keyframe, and move to earlier ones while the backlog is too short.
@@ -179,6 +180,7 @@ func (s *Stream) sinceKeyframe(id media.RenditionID, backlog time.Duration) (sin
 		if !isKey(c) || uint64(len(chunks)-i) != s.nextChunkSeq-c.Seq {
 			continue
 		}
+		// Keep the keyframe already chosen if it is old enough, or if this one is too old.
 		if since != nil && (suffices(since[0]) || edge-c.Start() > backlog+MaxExtraBacklog) {
 			break
 		}
@@ -250,7 +252,8 @@ func (v *Viewer) cannotDecode(c *media.Chunk) bool {
 	return c.Data == nil || v.videoPaused && !c.Independent
 }
 
-// push applies a stream event to the viewer. init is the stream's current init.
+// push applies a stream event to the viewer. init is the stream's current init. init and now are
+// used only for a chunk, so they may be zero for an Ended event.
 func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
 	v.mu.Lock()
 	defer v.mu.Unlock()

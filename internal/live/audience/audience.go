@@ -105,6 +105,8 @@ func (a *Audience) Watch(heartbeat Heartbeat, at time.Time) (isNewViewer bool) {
 	isUnknown := v == nil
 	maxAddresses := a.cfg.MaxViewers // at most one address per viewer needs to be tracked
 	admitted := a.limiter.admit(heartbeat.From, isUnknown, a.cfg.MaxPerAddress, maxAddresses)
+	// Ignore the heartbeat if its address is over its limit, or if a new viewer would exceed the
+	// total.
 	if !admitted || isUnknown && a.viewers.len() >= a.cfg.MaxViewers {
 		a.refused.Inc()
 		return false

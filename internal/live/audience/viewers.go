@@ -28,7 +28,8 @@ func (v *viewer) addWatchTime(position time.Duration, at time.Time) {
 	v.position = position
 }
 
-// countsAsView reports whether the watch time counts as a view.
+// countsAsView reports whether the viewer has watched for minWatchTime, or for more than half of a
+// video that is shorter than that. duration is the video's length, or 0 for a live stream.
 func (v *viewer) countsAsView(duration time.Duration) bool {
 	if duration > 0 && duration < minWatchTime {
 		return v.watchTime > duration/2

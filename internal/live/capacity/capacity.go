@@ -166,6 +166,8 @@ func (l *Limiter) sample(ctx context.Context) {
 	l.cpu.sample(ProcessCPU(), now)
 	l.status.MemoryUsed, l.status.Window = used, window
 	l.status.UplinkBudget, l.status.UplinkUsed = l.unlessLifted(UplinkLimit, uplink), l.uplink.rate
+	// Entered is the line's speed as the owner typed it in. The owner can lift (suspend) a limit,
+	// and unlessLifted then replaces the limit's value with 0, which means no limit.
 	line.Entered = l.unlessLifted(EnteredLine, line.Entered)
 	l.updateDownloadRate()
 	l.sampleLine(line, now)
@@ -194,9 +196,10 @@ func (l *Limiter) Status() Status {
 	return s
 }
 
-// IsFullFor reports whether a newcomer should wait instead of calling AdmitViewer. The first
-// newcomer who does not fit the line is not told to wait: the refusal by AdmitViewer is what shows
-// that more viewers want to watch, and marks the line as filling.
+// IsFullFor reports whether a new viewer should wait instead of calling AdmitViewer. It makes one
+// exception: the first viewer who does not fit on the Internet line is not told to wait. That
+// viewer must be refused by AdmitViewer, because the refusal marks the line as "filling" (too slow
+// to send each viewer a copy).
 func (l *Limiter) IsFullFor(v Viewer) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -205,6 +208,8 @@ func (l *Limiter) IsFullFor(v Viewer) bool {
 }
 
 // AdmitViewer reports whether there is room for a new viewer. If so, it reserves that bandwidth.
+// Otherwise it counts the refusal and, if the Internet line was the limit, marks the line as
+// filling.
 func (l *Limiter) AdmitViewer(v Viewer) bool {
 	l.mu.Lock()
 	kind := l.refusingLimit(v)

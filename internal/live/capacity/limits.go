@@ -2,6 +2,11 @@ package capacity
 
 import "sort"
 
+// This file decides which limit refuses a new viewer, and describes the limits for the API. The
+// "hall" is the venue's local network, and a hall check measures how many phones it carries. The
+// "line" is the node's Internet connection, and "outside" viewers are reached through it. "Crew"
+// run the stream, and "guests" are all other viewers. A "place" is room for one more guest.
+
 // Kind names a limit on the audience.
 type Kind string
 
@@ -72,14 +77,18 @@ func (l *Limiter) describe(kind Kind, bitRate int64) (Limit, bool) {
 		if !l.isMemoryFull() {
 			return Limit{}, false
 		}
+		// With full memory there are no places, except for the first guest of a node that has none.
 		return Limit{PlacesLeft: placesLeft(0, l.isUnwatched())}, true
 	}
 	// The remaining kinds, EnteredLine and MeasuredLine, describe the Internet line.
 	line := l.lineStatus()
+	// The limit is active only if the line decides about outside viewers, its speed comes from this
+	// kind of source, and that speed is known.
 	if !l.isLimitedByLine(Viewer{Outside: true}) || l.lineKind() != kind || line.Speed == 0 {
 		return Limit{}, false
 	}
 	limit := Limit{BitRate: line.Speed, Slowed: line.Slowed}
+	// Places cannot be counted without a bit rate, and a tentative measurement refuses nobody.
 	if bitRate > 0 && !l.measurement().Tentative {
 		mayAdmitFirst := kind == EnteredLine && l.isUnwatched()
 		limit.PlacesLeft = placesLeft(l.linePlacesLeft(bitRate), mayAdmitFirst)
@@ -93,6 +102,8 @@ func (l *Limiter) describeHall(bitRate int64) (Limit, bool) {
 		return Limit{}, false
 	}
 	limit := Limit{Phones: l.hall.limit, BitRate: budget / int64(l.hall.limit)}
+	// The stream's bit rate is unknown, so assume that each phone uses its whole share. The minimum
+	// of 1 avoids a division by zero.
 	if bitRate == 0 {
 		bitRate = max(1, limit.BitRate)
 	}
@@ -106,6 +117,7 @@ func (l *Limiter) describeUplink(bitRate int64) (Limit, bool) {
 		return limit, limit.BitRate > 0
 	}
 	places := (limit.BitRate - l.committedRate()) / bitRate
+	// Assume that the next viewer comes from the same side, Internet or hall, as the latest one.
 	if l.isLimitedByLine(Viewer{Outside: l.arrivals.isLatestOutside}) {
 		places = l.linePlacesLeft(bitRate) // the line's rules leave a margin
 	}
@@ -113,7 +125,8 @@ func (l *Limiter) describeUplink(bitRate int64) (Limit, bool) {
 	return limit, true
 }
 
-// linePlacesLeft returns how many more outside viewers fit without sharing. The caller holds mu.
+// linePlacesLeft returns how many more outside viewers fit if each gets its own copy of the stream,
+// instead of sharing it peer to peer. The result may be negative. The caller holds mu.
 func (l *Limiter) linePlacesLeft(bitRate int64) int64 {
 	const maxPlaces = 1 << 30
 	speed, _ := l.lineUsage()
@@ -128,7 +141,8 @@ func (l *Limiter) linePlacesLeft(bitRate int64) int64 {
 	return places
 }
 
-// placesLeft returns the value of Limit.PlacesLeft. The first guest always has a place.
+// placesLeft returns the value of Limit.PlacesLeft, which is never negative. isEmpty means that
+// there is no guest yet. The result is then at least 1, because the first guest is always admitted.
 func placesLeft(places int64, isEmpty bool) *int64 {
 	if isEmpty {
 		return new(max(1, places))
@@ -150,6 +164,7 @@ func (l *Limiter) refusingLimit(v Viewer) Kind {
 	return kind
 }
 
+// exhaustedLimit is like refusingLimit, but makes no exception for the crew or the first guest.
 func (l *Limiter) exhaustedLimit(v Viewer) Kind {
 	switch budget := l.status.UplinkBudget; {
 	case l.isMemoryFull():

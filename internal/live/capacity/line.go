@@ -13,16 +13,20 @@ import (
 // The line is "filling" while it is too slow to send each viewer a copy.
 
 const (
-	// lineSamples is shorter than meterSamples, so that the room that sharing makes is used soon.
+	// lineSamples is how many one-second samples the line's meters average. It is lower than
+	// meterSamples, so that bandwidth that viewers free by sharing is soon offered to newcomers.
 	lineSamples = 4
 	// Push viewers may use pushPercent of the line. The rest is for keyframes and pages.
 	pushPercent = 90
-	// The line is filling after it has been that full for fillDelay, which outlasts a page's download.
+	// The line counts as filling once its use has exceeded pushPercent for fillDelay. The delay is
+	// longer than a page's download, which must not trigger it.
 	fillDelay = 6 * time.Second
-	// It is calm again once push would have needed less than calmPercent for calmDelay.
+	// The line stops filling once sending every viewer a copy would have needed less than
+	// calmPercent of its speed for calmDelay.
 	calmPercent = 70
 	calmDelay   = 30 * time.Second
-	// While viewers share a filling line, push viewers must leave meshCopies for the mesh's roots and repairs.
+	// While viewers share on a filling line, the bandwidth for meshCopies copies of the stream is
+	// kept free for the mesh's roots and for repairs.
 	meshCopies = 2
 	// A viewer who is fed by others needs 1/fedDivisor of a copy, for signaling and repairs.
 	fedDivisor = 8
@@ -116,7 +120,8 @@ func (l *Limiter) lineUsage() (speed, committed int64) {
 	return l.line.Speed, l.line.sustained.expectedRate()
 }
 
-// measurement returns the meter's reading. It is empty if the owner has given a speed, which is believed.
+// measurement returns the line meter's reading. It is empty if the owner has entered a speed or an
+// uplink budget, because those take precedence over a measurement.
 func (l *Limiter) measurement() linemeter.Reading {
 	if !l.isLineMeasured() {
 		return linemeter.Reading{}
@@ -146,10 +151,13 @@ func (l *Limiter) fitsLine(v Viewer) bool {
 	isIdle := committed < minViewerBitRate
 	needed := committed + v.cost()
 	switch {
+	// Admit the viewer if the speed is unknown or only a tentative estimate, or if the line is
+	// unused.
 	case speed == 0, isIdle, measured.Tentative:
 		return true
 	case v.Sharing >= Seeds: // has agreed to share, and may use the whole line
 		return needed <= speed
+	// The line already has more viewers than it can carry.
 	case measured.Surplus > 0:
 		return false // those who are slowed down come first
 	case v.Sharing == MayShare && l.reservesForMesh():
@@ -169,6 +177,8 @@ func (l *Limiter) sampleLine(s LineSample, now time.Time) {
 	l.updateLineDownloadRate()
 
 	speed, committed := l.lineUsage()
+	// The line has room if its speed is unknown or it is at most pushPercent full. The first sample
+	// also sets roomAt, so that fillDelay counts from then.
 	if speed == 0 || committed <= speed/100*pushPercent || l.line.roomAt.IsZero() {
 		l.line.roomAt = now
 	}
@@ -178,6 +188,7 @@ func (l *Limiter) sampleLine(s LineSample, now time.Time) {
 	if speed == 0 && s.Sharers >= minSharers {
 		lastSpeed = s.LastSpeed
 	}
+	// withoutSharing estimates the bit rate that the line would carry if nobody shared.
 	withoutSharing := max(committed, int64(s.Sharers)*l.viewerBitRate())
 	switch {
 	case lastSpeed == 0:

@@ -15,7 +15,8 @@ import (
 )
 
 const (
-	// A burst makes up for timers that fire late. A longer one would fill a slow router's queue.
+	// The pacer may send a twentieth of a second's data at once, to make up for timers that fire
+	// late. A longer burst would fill a slow router's queue.
 	burstsPerSecond = 20
 	minChunkBytes   = 4 << 10
 	maxChunkBytes   = 16 << 10
@@ -95,8 +96,9 @@ func (p *pacer) enqueue(visitor netip.Addr, bytes int) *turn {
 	return t
 }
 
-// grant starts turns until the rate is used up. The pause follows a turn, so that its writer can
-// queue the next chunk meanwhile. The caller holds mu.
+// grant lets the waiting chunks be sent, in order, until the rate limit requires a pause. A chunk
+// is granted before the pause that pays for it. Its writer can therefore queue its next chunk
+// during the pause, and stays ahead of later visitors. The caller holds mu.
 func (p *pacer) grant() {
 	for !p.isPausing && len(p.waiting) > 0 {
 		t := p.waiting[0]

@@ -45,6 +45,8 @@ func (l *Limiter) shedStreamsOverBudget(usage hubUsage) {
 			l.firstSeen[id] = now
 		}
 	}
+	// Add up the streams from the oldest to the newest, so that the newest are the ones that do not
+	// fit.
 	var totalBytes int64
 	for _, id := range slices.SortedFunc(maps.Keys(l.firstSeen), func(a, b media.LiveID) int {
 		return cmp.Or(l.firstSeen[a].Compare(l.firstSeen[b]), cmp.Compare(a, b))

@@ -66,6 +66,8 @@ func (l *Limiter) totalSize(all hubUsage, window time.Duration) int64 {
 func (l *Limiter) streamSize(u live.Usage, window time.Duration) int64 {
 	cfg := l.o.Window
 	secondsAtByteLimit := float64(cfg.Bytes) * 8 / float64(u.MainBitRate)
+	// The window is cut to the byte limit, but is never shorter than the floor, its minimum
+	// duration.
 	seconds := max(cmp.Or(u.Floor, cfg.Floor).Seconds(), min(window.Seconds(), secondsAtByteLimit))
 	// The extra target duration accounts for the open segment.
 	return int64(float64(u.BitRate) / 8 * (seconds + live.TargetDuration.Seconds()))
@@ -114,6 +116,8 @@ func (l *Limiter) MaxStreams() int {
 func (l *Limiter) reserveStream(id media.LiveID, usage hubUsage) bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	// Forget the reservations of streams that have started or timed out, and this stream's own
+	// earlier one. The remaining reservations count as running streams.
 	maps.DeleteFunc(l.starting, func(other media.LiveID, since time.Time) bool {
 		_, running := usage.running[other]
 		return running || other == id || time.Since(since) > startTimeout
@@ -124,6 +128,8 @@ func (l *Limiter) reserveStream(id media.LiveID, usage hubUsage) bool {
 	usage.endedBytes = 0 // the buffers of ended streams are freed if the memory is needed
 	if n := int64(len(usage.running)); n > 0 {
 		usedBytes := l.totalSize(usage, shortestWindow)
+		// Assume that the new stream is average, unless it was recently disconnected for lack of
+		// memory ("shed"), in which case its bit rate is known.
 		neededBytes := usedBytes / n
 		if s, ok := l.shedStreams[id]; ok && time.Since(s.at) < shedRateTTL {
 			neededBytes = l.streamSize(s.usage, shortestWindow)

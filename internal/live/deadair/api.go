@@ -78,6 +78,8 @@ func (sel *Selector) List(ctx context.Context) (all []Stream, err error) {
 		}
 	}
 	for id, config := range sel.configs {
+		// Only the leader checks for a missing broadcast, so that it is reported once. A stream
+		// that is live on this node was handled above.
 		if !config.Always || config.Seconds == 0 || sel.Lives.IsLocal(id) || !sel.Cluster.Leads() {
 			continue
 		}

@@ -81,6 +81,7 @@ type levelWriter struct {
 	pending bytes.Buffer
 }
 
+// Write measures each complete block of audio. An audible block resets the trailing silence.
 func (w *levelWriter) Write(p []byte) (int, error) {
 	w.pending.Write(p)
 	for w.pending.Len() >= blockBytes {

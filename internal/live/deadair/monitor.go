@@ -155,6 +155,7 @@ func (m *Monitor) diagnose(ctx context.Context, s Stream, st *streamState) Reaso
 		return st.reason // until the threshold is reached, keep any earlier finding
 	}
 	st.absentSince = time.Time{}
+	// The first sample is taken after one interval, when there is enough audio to measure.
 	if st.nextSample.IsZero() {
 		st.nextSample = now.Add(min(s.Threshold, maxSampleInterval))
 	}
@@ -182,12 +183,14 @@ func (m *Monitor) sample(ctx context.Context, s Stream, st *streamState, now tim
 	silentSince := st.silentSince
 	st.silentSince, st.silentFor = time.Time{}, 0
 	interval := min(s.Threshold, maxSampleInterval)
-	// Loud MP3 is recognized without decoding. The next sample is then due one interval after it.
+	// Loud MP3 is recognized without decoding. If there was any within the interval, the stream is
+	// not silent, and the next sample is due one interval after that loud audio.
 	if sinceLoud, ok := sinceLoudMP3(newestSegments(s.Window, interval)); ok && sinceLoud < interval {
 		st.nextSample = now.Add(interval - sinceLoud)
 		return nil
 	}
 	var level Level
+	// Measure the last second first, and the whole interval only if that second is entirely silent.
 	for _, span := range []time.Duration{time.Second, interval + checkInterval} {
 		segments := newestSegments(s.Window, span)
 		if len(segments) == 0 {

@@ -86,9 +86,12 @@ func (d *Delays) Setting(id media.LiveID) time.Duration {
 }
 
 // Origin implements peer.Delays. It returns the ingest node if this node must delay what it would
-// get from the given source, and otherwise "".
+// get from the given source node, and otherwise "". known is false while it is unknown whether this
+// node is outside the source's venue.
 func (d *Delays) Origin(id media.LiveID, source string) (node string, known bool) {
-	// A source that is outside the venue too has delayed the stream already.
+	// This node delays the stream only if it is outside the source's venue. If both nodes are at
+	// the venue no delay is needed, and if both are outside it the source has delayed the stream
+	// already.
 	if outside, known := d.opts.Nodes.Outside(d.opts.Self, source); !outside {
 		return "", known
 	}
@@ -137,6 +140,8 @@ func (d *Delays) Playout(id media.LiveID) (live.Playout, bool) {
 		p.Started, p.Condition = false, live.Condition{}
 	}
 	p.Previous = p.Started && d.opts.Library.IsPreviousBroadcast(id, p.Epoch)
+	// Media that was meant for a smaller audience is presented as an interruption, without its
+	// title or break message.
 	if d.Withholds(id, p.Notes) {
 		p.Interrupted, p.Notes = true, live.Notes{}
 	}
@@ -201,6 +206,8 @@ func (d *Delays) indirectPlayout(id media.LiveID) (p live.Playout, ok bool) {
 // for a smaller audience than the stream has now.
 func (d *Delays) Withholds(id media.LiveID, notes live.Notes) bool {
 	privacyThen := catalog.Privacy(notes.Privacy)
+	// A privacy of 0 is unknown. Public and unlisted media was already open to anyone with the
+	// link.
 	if privacyThen == 0 || privacyThen == catalog.Public || privacyThen == catalog.Unlisted {
 		return false
 	}

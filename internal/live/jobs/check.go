@@ -12,14 +12,19 @@ import (
 	"shoal/internal/sys/health"
 )
 
+// Each kind of job has a health check, which its Promise declares. The check gives each job one
+// result: Kept (it works), Broken, Pending (it is still starting), NotDue (it need not work now),
+// or Expected (another node must report on it).
+
 const (
 	// maxLateness is how far behind its stream a job's delivery may be.
 	maxLateness = 5 * time.Second
-	// maxStartTime is how long a job may take to start. It ends just before the result would count as
-	// unchecked, which gives less useful advice.
+	// maxStartTime is how long a job may take to start before it counts as broken. It is just below
+	// the time after which package health would report the job as unchecked, with less useful
+	// advice.
 	maxStartTime = 17 * time.Second
-	// A job is unstable if it has failed twice within dropInterval after it had worked. It counts as
-	// working again after dropMemory.
+	// A "drop" is a failure of a job that was working. A job is unstable if its last two drops were
+	// less than dropInterval apart. It counts as working again dropMemory after the last drop.
 	dropInterval = time.Minute
 	dropMemory   = 20 * time.Second
 )
@@ -28,8 +33,9 @@ const (
 type Promise struct {
 	// Check is the check's name.
 	Check string
-	// Failed is the reason of a job that does not work, and Degraded that of one that works with a
-	// problem. If Degraded is nil, such a job has Failed as a warning.
+	// Failed is the reason that is reported for a job that does not work. Degraded is the reason
+	// for a job that works but has a problem. If Degraded is nil, Failed is reported instead, as a
+	// warning.
 	Failed, Degraded *health.Reason
 	// Delivers means that the job passes on the stream's media. It must call Job.Delivered whenever the
 	// stream has any.
@@ -89,6 +95,7 @@ func (s *Supervisor) observe(ctx context.Context, promise *Promise) (results []h
 			switch {
 			case job != nil && !job.Status().Standby:
 				r = job.result(promise, s.media.HasMedia(p.Stream))
+			// The job runs only during a broadcast, and there is none.
 			case ingestNode == "" && p.placement != onAnyNode && p.placement != onNamedNode:
 				r = health.NotDue(string(p.Stream))
 			case ingestNode != s.cluster.Self():
@@ -115,6 +122,8 @@ func (j *Job) result(p *Promise, hasMedia bool) health.Result {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	stream, status := string(j.Stream), j.status
+	// While the stream has no media, keep restarting this clock, so that the job is not blamed for
+	// it.
 	if !hasMedia || j.mediaSince.IsZero() {
 		j.mediaSince = time.Now()
 	}

@@ -65,8 +65,11 @@ func (s *Supervisor) updateRoute(p plan) route {
 	if r.gateway == "" || slices.Contains(online, r.gateway) || s.leaseExpired(r) {
 		r.gateway = p.Node
 	}
+	// A revocation lasts only while the gateway is unreachable. A lost gateway that is no longer
+	// among the candidates has been removed or drained, which revokes its lease too.
 	isLost := r.gateway != "" && !slices.Contains(online, r.gateway)
 	r.revoked = isLost && (r.revoked || !slices.Contains(candidates, r.gateway))
+	// The lease is renewed whenever both the ingest node and the gateway are reachable.
 	if slices.Contains(online, r.owner) && slices.Contains(online, r.gateway) {
 		r.renewed = time.Now()
 	}
@@ -126,7 +129,8 @@ func (s *Supervisor) reaches(node string) bool {
 	return node == s.cluster.Self() || slices.Contains(s.topology.OnlinePeers(), node)
 }
 
-// wantedGateway returns the gateway that the leader should assign.
+// wantedGateway returns the gateway that the leader should assign. If there is no reachable ingest
+// node, it keeps the current assignment.
 func (s *Supervisor) wantedGateway(p plan) (gateway string, settled bool) {
 	if owner := s.topology.Owner(p.Stream); s.reaches(owner) {
 		return s.topology.Gateway(owner, p.Node)
@@ -195,6 +199,8 @@ func (s *Supervisor) awaitPeers(ctx context.Context, id jobID, j *Job, local boo
 				// so does not stand by. Only a peer that really sends counts.
 				return status.State == Running
 			}
+			// A peer that has the job must report that it stands by. The ingest node must do so
+			// even if it has not created the job yet, or did not answer.
 			return (exists || peer == owner) && !status.Standby
 		}
 		switch peers := s.topology.OnlinePeers(); {
@@ -221,6 +227,7 @@ func waitUntil(ctx context.Context, done func() bool) {
 // outboundStatus combines the gateway's status with that of the jobs that the ingest node runs.
 func (s *Supervisor) outboundStatus(ctx context.Context, p plan) []Status {
 	r := s.route(jobID{stream: p.Stream, name: p.Name})
+	// Without a broadcast, there is no need to ask an unreachable gateway.
 	if r.owner == "" && !s.reaches(r.sender) {
 		r.sender = ""
 	}
@@ -233,6 +240,8 @@ func (s *Supervisor) outboundStatus(ctx context.Context, p plan) []Status {
 		}
 	}
 	for i, status := range all {
+		// Without a broadcast, a job that is not sending is only waiting. During a broadcast, the
+		// reason "gateway" marks a job that this node could take over from its unreachable gateway.
 		if r.owner == "" && status.State != Running {
 			all[i] = Status{Part: status.Part, State: Waiting}
 		} else if status.State == Offline && s.canTakeOver(r) {

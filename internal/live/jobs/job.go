@@ -111,8 +111,8 @@ func (j *Job) Running() { j.setStatus(Running, nil) }
 // Degraded reports that the job works, but has a problem that the owner should see.
 func (j *Job) Degraded(err error) { j.setStatus(Running, err) }
 
-// Recovered reports that the job works as intended again. Its status shows the past problem, but its
-// check does not.
+// Recovered reports that the job works as intended again after the given problem. The job's status
+// still shows that problem to the owner, but its health check passes.
 func (j *Job) Recovered(err error) { j.setStatus(Running, pastError{err}) }
 
 // pastError is the argument of Job.Recovered.
@@ -123,6 +123,8 @@ func (e pastError) Unwrap() error { return e.error }
 // Waiting reports that the job is idle until something happens to the stream.
 func (j *Job) Waiting() { j.setStatus(Waiting, nil) }
 
+// setStatus sets the job's state and error. It also records a change from Running to Retrying in
+// j.drops, from which the health check recognizes a job that keeps failing.
 func (j *Job) setStatus(state State, err error) {
 	j.mu.Lock()
 	defer j.mu.Unlock()

@@ -37,8 +37,9 @@ func (s *Supervisor) nodeOf(p plan) string {
 	case onIngestNode:
 		return s.cluster.IngestNode(p.Stream)
 	case outbound:
-		// The job exists on both the sender and the ingest node (owner), so each of them names
-		// itself. Without a broadcast, only a sender keeps the job, and other nodes return "".
+		// r.owner is the ingest node, or "" without a broadcast. The job exists on both the ingest
+		// node and the sender, so each of those two nodes returns its own ID. Without a broadcast,
+		// the sender keeps the job, and all other nodes return "".
 		r := s.updateRoute(p)
 		if r.owner == "" && r.sender != s.cluster.Self() || r.owner == s.cluster.Self() {
 			return r.owner
@@ -88,6 +89,8 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 				moves = append(moves, reassignment{Entry: p.Entry, targetNode: gateway})
 			}
 		}
+		// The rest of the loop moves an onAnyNode job whose node has been unavailable for
+		// failoverDelay.
 		available := reachable
 		if venue := s.venueOf(p); len(venue) > 0 {
 			available = slices.DeleteFunc(venue, func(id string) bool { return !slices.Contains(reachable, id) })
@@ -105,6 +108,8 @@ func (s *Supervisor) reassignments(plans []plan) (moves []reassignment) {
 				continue
 			}
 		}
+		// Prefer the stream's ingest node. Otherwise choose an available node by hashing the
+		// stream's ID.
 		target := s.cluster.IngestNode(p.Stream)
 		if !slices.Contains(available, target) {
 			target = rendezvous.Rank(string(p.Stream), available)[0]

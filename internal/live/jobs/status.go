@@ -30,6 +30,7 @@ func (s *Supervisor) Status(ctx context.Context, stream media.LiveID, name strin
 	if len(p.parts) == 0 {
 		return nil
 	}
+	// An outbound job sends the stream out of the cluster, and may run on either of two nodes.
 	if p.placement == outbound {
 		return s.markUnconfirmed(ctx, p, s.outboundStatus(ctx, p))
 	}
@@ -78,6 +79,8 @@ func (s *Supervisor) plan(stream media.LiveID, name string) plan {
 	return plan{}
 }
 
+// localStatus returns the status of a setting's jobs on this node, by part. It also notes the
+// request, because a dormant job runs only while someone asks for its status.
 func (s *Supervisor) localStatus(stream media.LiveID, name string) map[string]Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -256,6 +256,8 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 	isPlaced := map[jobID]bool{} // whether the job is placed on this or any other node
 	for _, p := range plans {
 		node := s.nodeOf(p)
+		// A job that the leader may reassign stops after quorumTimeout without quorum, because the
+		// majority may have started it on another node.
 		local := node == s.cluster.Self() && (!s.needsQuorum(p) || time.Since(s.lastQuorum) < quorumTimeout)
 		local = local && !s.isDormant(ctx, p)
 		for name, part := range p.parts {

@@ -10,6 +10,8 @@ import (
 	"shoal/internal/media"
 )
 
+// "The draft" and the section numbers refer to the HLS specification, draft-pantos-hls-rfc8216bis.
+
 // Values that are the same in all live playlists.
 const (
 	// HoldBack is three target durations, the minimum allowed (the draft, section 4.4.3.8).
@@ -231,6 +233,7 @@ func sameInit(r media.RenditionID, a, b *media.Init) bool {
 			return false
 		}
 	}
+	// No rendition differs. That proves equality only if both inits have data for this rendition.
 	return len(a.Data[r]) > 0 && len(b.Data[r]) > 0
 }
 

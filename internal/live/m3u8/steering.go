@@ -5,6 +5,8 @@ import (
 	"strconv"
 )
 
+// "The draft" is the HLS specification, draft-pantos-hls-rfc8216bis.
+
 // Pathway is one of several servers that offer the same variants (the draft, section 7).
 type Pathway struct {
 	ID   string // must satisfy IsPathwayID
@@ -59,10 +61,12 @@ func (p *Pathway) append(dst []byte) []byte {
 // a variant's URI is not in the playlist's directory.
 func AppendPathways(dst, playlist []byte, serverURI string, pathways []Pathway) ([]byte, bool) {
 	body, ok := bytes.CutPrefix(playlist, []byte(multivariantHead))
+	// Skip the EXT-X-MEDIA lines, which declare the captions. The variants follow them.
 	variants := body
 	for bytes.HasPrefix(variants, []byte(mediaTag)) {
 		_, variants, _ = bytes.Cut(variants, []byte("\n"))
 	}
+	// ok is false if the playlist does not start with the header that this package writes.
 	if !ok || len(variants) == 0 {
 		return dst, false
 	}

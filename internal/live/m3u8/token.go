@@ -6,6 +6,8 @@ import (
 	"shoal/internal/media"
 )
 
+// "The draft" is the HLS specification, draft-pantos-hls-rfc8216bis.
+
 // TokenKey is the query parameter that carries the access token for non-public media. The name is
 // PeerTube's.
 const TokenKey = media.TokenKey

@@ -9,6 +9,8 @@ import (
 	"shoal/internal/media"
 )
 
+// "The draft" is the HLS specification, draft-pantos-hls-rfc8216bis.
+
 // File is a recorded file: an init segment followed by segments, which are listed as byte ranges.
 type File struct {
 	URI      string

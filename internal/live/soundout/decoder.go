@@ -17,7 +17,8 @@ import (
 )
 
 const (
-	// queueLength holds a minute of chunks, because ffmpeg's first start on a board is slow.
+	// queueLength is the number of chunks that may wait for ffmpeg, about a minute of audio. That
+	// much is needed because ffmpeg's first start on a single-board computer is slow.
 	queueLength  = 1024
 	flushTimeout = 5 * time.Second
 )

@@ -43,14 +43,16 @@ func Describe(f vitals.Finding) StreamFinding {
 	}
 }
 
-// Of returns the status of a stream. The rehearsal is nil unless it is more recent than any
-// broadcast, or belongs to a break.
+// Of returns the status of a stream whose broadcast has the status s. The rehearsal is the stream's
+// private preview, which the encoder also feeds during a pause. The caller passes nil for it unless
+// it is more recent than any broadcast, or belongs to a pause.
 func Of(s, rehearsal *broadcast.Status, paused bool) StreamStatus {
 	findings := s.Vitals.Findings
 	if rehearsal != nil {
 		findings = slices.Concat(rehearsal.Vitals.Findings, findings)
 	}
 	status := phaseOf(s, rehearsal, paused, findings)
+	// The findings come from the ingest node, so there is nothing to add while it is unreachable.
 	if status.Phase == "unreachable" {
 		return status
 	}
@@ -82,6 +84,7 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "break", Level: "warning"}
 	case s.State == broadcast.Interrupted && isUnknown:
 		return StreamStatus{Phase: "unreachable", Level: "error"}
+	// The gap is expected: a source is handing over to the fallback, or is returning from a pause.
 	case s.State == broadcast.Interrupted && (s.HandsOver || isLeavingBreak(rehearsal)):
 		return StreamStatus{Phase: "starting", Level: "warning"}
 	case s.State == broadcast.Interrupted:
@@ -114,6 +117,7 @@ func matters(f vitals.Finding, phase string, isFallback bool) bool {
 	case isFallback && (isRejection || f.Code == vitals.EncoderReconnecting): // viewers get no encoder now
 		return false
 	}
+	// While the stream is offline, only the reason for rejecting an encoder is of interest.
 	return phase != "offline" || isRejection
 }
 

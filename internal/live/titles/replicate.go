@@ -62,8 +62,9 @@ func (s *Store) sweep() (updates []update) {
 			updates = append(updates, update{Stream: id}) // without a title, it only resends the history
 		}
 		s.mu.Lock()
-		// A new history may arrive before this node learns that its stream is live.
-		// It is therefore kept until it is resendInterval old. Version is a time in nanoseconds.
+		// Drop the history of a stream that is not live, unless it has changed since the copy
+		// above. A new history may also arrive before this node learns that its stream is live, so
+		// it is kept until it is resendInterval old. Version is a Unix time in nanoseconds.
 		if !live && s.streams[id].Version == h.Version && time.Since(time.Unix(0, h.Version)) > resendInterval {
 			delete(s.streams, id)
 		}

@@ -223,7 +223,7 @@ func (h history) withCurrent(text string, track Track) history {
 	return h
 }
 
-// before returns h without the titles that this node has had for less than the given time.
+// before returns h as it was lag ago: without the titles that this node has received since then.
 func (h history) before(lag time.Duration) history {
 	for len(h.Recent) > 0 && time.Since(h.Recent[0].received) < lag {
 		h.Current, h.Recent = "", h.Recent[1:]
@@ -234,7 +234,8 @@ func (h history) before(lag time.Duration) history {
 	return h
 }
 
-// markReceived dates the titles of a history that has just arrived and replaces the old one.
+// markReceived sets the time at which this node received each title of h, which has just arrived to
+// replace old. Titles that old already had keep their earlier time.
 func (h history) markReceived(old history) {
 	for i, title := range h.Recent {
 		h.Recent[i].received = time.Now()

@@ -81,6 +81,8 @@ func (d *collapseDetector) update(s *secondRing, firstSecond int64) (low bool, a
 	for i := range int64(collapseSpan) {
 		maxBytes = max(maxBytes, s.at(s.currentSecond-i).bytes)
 	}
+	// There is no collapse if the usual rate is tiny, if the average has not fallen far enough, or
+	// if one of the last seconds was nearly normal.
 	if usual < minCollapseRate || actual >= collapseRatio*usual || float64(maxBytes)*8 >= recoveryRatio*usual {
 		return false, actual, usual
 	}

@@ -44,6 +44,7 @@ func (m *Monitor) evaluateSecond() {
 	defer m.updateHistory()
 	m.checkReconnects()
 	m.checkDelivery()
+	// The remaining checks need a whole second of the encoder's media.
 	if !m.connected || s.currentSecond < m.firstSecond {
 		return
 	}
@@ -99,6 +100,9 @@ func (m *Monitor) checkFrames() {
 	m.evaluate(bFrames, t.reorderMillis > maxReorderMillis, float64(t.reorderMillis)/1000)
 }
 
+// checkTracks reports video or audio that is missing, unreadable or silent in the last quietSpan
+// seconds. A "run" is the media since the last media.Begin, and run.open is false until the first
+// one. "Announced" tracks are those that the encoder has declared, whether or not they arrive.
 func (m *Monitor) checkTracks() {
 	if m.connectedSeconds() < quietSpan {
 		return
@@ -127,6 +131,9 @@ func (m *Monitor) checkTracks() {
 	isVideoOnly := !hasAudio && recent.frames > 0
 	audioAbsent := run.open && (isSilent || isVideoOnly)
 	mismatch := announced.Mismatch.Format != ""
+	// The encoder announced audio, but there is no audio track: either video arrives alone, or an
+	// audio-only encoder has sent nothing. The three findings below exclude each other, and the
+	// most specific one is reported.
 	announcedAudioAbsent := announced.Audio && !hasAudio && (audioAbsent || announcedAudioOnly && !run.open)
 	m.evaluate(audioMismatch, mismatch, float64(announced.Mismatch.PayloadType))
 	m.evaluate(audioMissing, announcedAudioAbsent && !badAudio && !mismatch, boolToFloat(hasVideo))
@@ -163,6 +170,8 @@ func (m *Monitor) checkClock() {
 
 func (m *Monitor) checkBitRate() {
 	s := &m.seconds
+	// The collapse finding also says whether media is late or missing, which points to the network
+	// rather than to a static scene.
 	low, actual, usual := m.collapse.update(s, m.firstSecond)
 	late := s.isLate(m.run.startSecond) || s.sum(frameSpan).missingFrames > 0
 	m.evaluate(bitRateCollapsed, low, actual, usual, boolToFloat(late))
@@ -175,6 +184,7 @@ func (m *Monitor) checkBitRate() {
 		return
 	}
 	rate := s.rate(min(limitSpan, m.connectedSeconds()), m.run.startSecond)
+	// Until limitSpan seconds have been measured, only a rate far above the limit is reported.
 	if m.connectedSeconds() < limitSpan && rate < earlyExcess*limit {
 		return
 	}

@@ -282,6 +282,7 @@ func (c *condition) update(r *rule, holds bool, now time.Duration, values ...flo
 	}
 }
 
+// finding describes the condition. base is the time from which c.since is measured.
 func (c *condition) finding(r *rule, base time.Time) Finding {
 	f := Finding{Code: r.code, Severity: r.severity(c.values), Since: base.Add(c.since), Values: make(map[string]float64, len(r.values))}
 	for i, name := range r.values {

@@ -97,6 +97,7 @@ func (t *frameTiming) countIrregular(s *secondStats) (changed bool) {
 		if t.isRegular(interval) {
 			continue
 		}
+		// The 16-bit counters stop at their maximum instead of overflowing.
 		addSaturating(&s.irregular, 1)
 		// An interval of about n times the usual one means that n-1 frames are missing.
 		multiple := (interval + usual/2) / usual
@@ -146,7 +147,9 @@ func (t *frameTiming) isSteady() bool {
 	return n*8 >= samples*7
 }
 
-// framesLostIn estimates the number of frames lost in a gap of length d between two runs.
+// framesLostIn estimates the number of frames lost in a gap of length d between two frames. A gap
+// of n usual intervals lacks n-1 frames. The result is capped at 1<<16, because the caller's
+// counter has 16 bits.
 func (t *frameTiming) framesLostIn(d time.Duration) int {
 	if t.medianInterval == 0 || t.timescale == 0 {
 		return 0

@@ -147,10 +147,14 @@ func (m *Monitor) Begin(b media.Begin, at time.Time) {
 		return
 	}
 	m.advance(at)
+	// The reason "late" means that the encoder's clock advanced during a pause. That counts as
+	// missing frames, unless no video had arrived before it.
 	r := runState{
 		open: true, startSecond: m.seconds.currentSecond, videoExpected: b.VideoExpected,
 		lastVideoAt: m.run.lastVideoAt, late: b.Reason == "late" && m.timing.started,
 	}
+	// Measure the first video track and the first audio track. A track without a timescale is
+	// skipped.
 	for _, t := range b.Tracks {
 		switch {
 		case t.Timescale == 0:
@@ -224,6 +228,7 @@ func (m *Monitor) observeVideo(u *media.Unit, s *secondStats) {
 	}
 	r.lastVideoAt = m.now
 	m.timing.add(u.DTS, u.Independent(), m.seconds.currentSecond)
+	// A frame that is presented later than it is decoded shows the delay that B-frames cause.
 	if d := u.PTS - u.DTS; d > 0 {
 		s.reorderMillis = max(s.reorderMillis, uint16(min(d*1000/m.timing.timescale, 1<<16-1)))
 	}

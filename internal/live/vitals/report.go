@@ -63,6 +63,8 @@ func (m *Monitor) Report(at time.Time) Report {
 			r.Findings = append(r.Findings, m.finding(ruleIndex(i)))
 		}
 	}
+	// Both sorts are stable, so findings of the same severity stay in order of age, followed by the
+	// findings that addChecked appends from the stream's health checks.
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return a.Since.Compare(b.Since) })
 	m.addChecked(&r, at) // after the stream's own findings, which may be their cause
 	slices.SortStableFunc(r.Findings, func(a, b Finding) int { return cmp.Compare(a.Severity.rank(), b.Severity.rank()) })
