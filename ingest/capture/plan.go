@@ -36,6 +36,8 @@ func (p commandPlan) mode() cameraMode { return bestMode(p.video.modes, p.Height
 // This keeps them in sync, although the devices start at different moments and have their own
 // clocks.
 func (p commandPlan) inputArgs(origin time.Time) (args []string) {
+	// The first two options keep ffmpeg from buffering input to analyze it. -itsoffset subtracts
+	// the start time, so that timestamps count from about origin instead of from 1970.
 	common := strings.Fields(fmt.Sprintf("-probesize 32 -analyzeduration 0 -itsoffset -%d", timestampZero(origin).Unix()))
 	if p.video != nil {
 		m := p.mode()
@@ -68,6 +70,8 @@ func (p commandPlan) alsaName() string {
 		"rate 48000 period_time 20000 buffer_time 2000000}}}", ipcKey+card<<8+pcm, card, pcm)
 }
 
+// outputArgs returns the options that write H.264 and AAC as FLV to standard output, or only Opus
+// if p.speech is set. -copyts keeps the timestamps that inputArgs has set up.
 func (p commandPlan) outputArgs() []string {
 	args := []string{"-copyts", "-filter_threads", "1"}
 	if p.speech {

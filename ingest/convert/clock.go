@@ -5,6 +5,13 @@ import (
 	"time"
 )
 
+// Converted audio must keep the source's timestamps, but ffmpeg gets only bare samples. This file
+// remembers the timestamps and puts them back on ffmpeg's output.
+//
+// A position is a count of samples since the start. An anchor ties one position to a timestamp, and
+// the following samples are timed by counting from it. Each jump in the source's timestamps adds an
+// anchor. Input timestamps (pts) are in samples at the input's rate.
+
 const (
 	// maxJitter is how far a timestamp may differ from the time that the sample count implies.
 	// Beyond it, samples are added or cut.

@@ -249,6 +249,8 @@ func (s *Stream) WriteSamples(pts int64, samples []byte) error {
 	}
 	// Limit the queue to as many packets of this length as fit into rawQueueDuration.
 	maxPackets := s.clock.sampleCount(rawQueueDuration) / max(sampleCount, 1)
+	// The limit is never below inputQueueLength packets, and never above the channel's capacity, so
+	// that sending to the channel cannot block.
 	limit := int(min(max(maxPackets, inputQueueLength), int64(cap(s.input))))
 	return s.enqueue(pts, limit, func() []byte { return s.clock.align(pts, samples) })
 }
@@ -265,7 +267,9 @@ func (s *Stream) WriteFrame(pts int64, samples int, frame []byte) error {
 }
 
 // enqueue calls the given function and queues its result for ffmpeg. If the queue has already
-// reached the limit, the input is dropped and the function is not called.
+// reached the limit, the input is dropped and the function is not called. It returns errStalled
+// once the queue has been full for stallTimeout. Otherwise it also emits the frames that ffmpeg has
+// finished.
 func (s *Stream) enqueue(pts int64, limit int, prepare func() []byte) error {
 	if s.closed {
 		return io.ErrClosedPipe
@@ -331,6 +335,8 @@ func (s *Stream) emitReady() error {
 	}
 }
 
+// emitFrame passes on one AAC frame from ffmpeg. It drops the first frame of each ffmpeg process,
+// which holds the encoder's start-up delay instead of the source's audio.
 func (s *Stream) emitFrame(frame []byte) {
 	// The first frame only primes the encoder.
 	if s.primed {

@@ -73,8 +73,10 @@ func stationFormat(f mpegaudio.Format) audioFormat {
 
 // convertAudio re-encodes audio that is not in the wanted format, because a station's replays and
 // podcast episodes would not play across a format change. It decides separately for each run (a
-// stretch with one init segment). It also applies a gain in dB. MP3 is exempt, because the sender
-// changes its gain without re-encoding.
+// stretch with one init segment).
+//
+// It also re-encodes audio to apply a gain in dB. It ignores the gain if it is below minGain, or if
+// the wanted format is MP3, whose volume the sender changes without re-encoding.
 func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want audioFormat, gain float64) fragments {
 	if want.encoder == mp3Encoder || math.Abs(gain) < minGain {
 		gain = 0
@@ -140,7 +142,9 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 	}
 }
 
-// ffmpegArgs converts to f, without the first skip samples.
+// ffmpegArgs returns the command line that converts fragmented MP4 audio to format f and applies a
+// gain in dB. It cuts off the first skip samples, which are the silence that the input's encoder
+// added at the start.
 func (f audioFormat) ffmpegArgs(skip int, gain float64) []string {
 	channels := min(max(f.channels, 1), 2)
 	kbps := 64 * channels

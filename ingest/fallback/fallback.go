@@ -155,8 +155,9 @@ func (p *Player) playSession(ctx context.Context) error {
 	return ctx.Err()
 }
 
-// play sends one item, and reports whether it went on the air. It returns errStopped as soon as the
-// interrupted callback returns true.
+// play sends one item (a chosen video), and reports whether it went on the air. For a radio
+// station, it first sets the sender to the station's audio format and the video's gain. It returns
+// errStopped as soon as the interrupted callback returns true.
 func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted func() bool) (started bool, _ error) {
 	out.gain, out.show = 0, item.show
 	if p.Station != nil {
@@ -227,8 +228,9 @@ func (p *Player) playSpan(ctx context.Context, item *item, s span, out *sender, 
 	return nil
 }
 
-// readFragments yields an item's segments from the first keyframe in a span. Before the first
-// one, it sets *skipped to the duration of those that it has left out.
+// readFragments yields an item's segments from the first keyframe in a span, which is a time range
+// of the video. Before it yields the first segment, it sets *skipped to the total duration of the
+// earlier segments that it has left out.
 func (p *Player) readFragments(ctx context.Context, item *item, s span, rendition media.RenditionID, skipped *time.Duration) fragments {
 	return func(yield func(recording.Fragment, error) bool) {
 		var position time.Duration

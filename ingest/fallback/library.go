@@ -15,8 +15,14 @@ import (
 	"shoal/internal/media"
 )
 
-// maxListed bounds Consent.Videos for a playlist that is covered as a whole, because settings are
-// decoded often. Consent.NotPrivate holds the rest.
+// A stream's fallback broadcasts stored videos, so it must not reveal a video that its owner wants
+// to keep from the stream's audience. Two checks apply. A video is "eligible" if it is public or
+// belongs to the stream's owner. An eligible video is "allowed" if it is public, or if the owner
+// has agreed to broadcast it (see Consent).
+
+// maxListed is the most videos that Consent.Videos names when the owner consents to a whole
+// playlist. The limit keeps the setting small, because it is decoded often. The videos of a longer
+// playlist are recorded in Consent.NotPrivate, which is more compact.
 const maxListed = 1000
 
 // Errors of Library.Choose.
@@ -140,8 +146,9 @@ func (l Library) choose(
 	return setting, nil
 }
 
-// chooseWhole records consent to one of the owner's playlists, which covers its private videos. It
-// lists the others, so that they stop playing if they are made private.
+// chooseWhole records the owner's consent to a whole playlist, including its private videos and
+// videos that are added later. It also records which videos are not private now. If one of those is
+// made private later, the change counts as withdrawing the consent for that video.
 func (l Library) chooseWhole(ctx context.Context, stream *catalog.Video, playlist *playlists.Playlist) (Setting, error) {
 	if first, err := l.Tracks.Find(ctx, playlist.ID, playlist.Account, tracks.Any, 1); len(first) == 0 {
 		return Setting{}, cmp.Or(err, ErrNothingToPlay)

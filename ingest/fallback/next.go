@@ -14,6 +14,14 @@ import (
 	"shoal/internal/catalog/tracks"
 )
 
+// This file chooses what the Player plays next, and decides when to interrupt it.
+//
+// A program is a video or playlist that may be played now. programs[0] is the scheduled program,
+// and the others replace it if it has nothing playable. A plan holds the track list of each
+// program, at the same index. A show is a program that plays its tracks once and overrides the
+// music. A relay is another server's live stream, which a program plays instead of stored videos.
+// The deck holds the playing track and the history.
+
 const (
 	// checkInterval is how often the Player checks that the playing video is still scheduled and
 	// that its privacy still allows it to be broadcast.
@@ -105,6 +113,8 @@ func (p *Player) playNext(ctx context.Context, out *sender) error {
 			err = p.playOne(ctx, out, programs, plan(programs), maxAttempts)
 		}
 	})
+	// No video can be played, but the scheduled relay may still connect. Open the ingest session
+	// and wait a second, after which the caller tries again.
 	if errors.Is(err, ErrNothingToPlay) && p.relay != nil {
 		err = out.connect(audioAnnouncement)
 		if err == nil { // keep the broadcast open for the relay
@@ -163,9 +173,13 @@ func (p *Player) playOne(ctx context.Context, out *sender, programs []Program, p
 	return ctx.Err()
 }
 
-// choose returns the next item, or nil. failed is set if a video of the first program just failed.
+// choose returns the next item, or nil if there is none. failed is true if a video of the scheduled
+// program has just failed to play. choose also reports a scheduled playlist that is empty, and sets
+// p.isSubstitute if other music has to replace the scheduled program.
 func (p *Player) choose(programs []Program, plan rotation.Plan, failed bool) *item {
 	scheduled, empty := &programs[0], plan[0].List().Len() == 0
+	// After a failure the list may be empty only because playOne has given up on it. A program
+	// without a name is not a slot of the schedule, and one without a sourceID has no playlist.
 	if empty && !failed && scheduled.Name != "" && scheduled.sourceID() != "" {
 		p.reportProblem(scheduled.sourceID(), fmt.Errorf("%q: %w", scheduled.Name, ErrEmptyProgram))
 	}

@@ -15,6 +15,10 @@ import (
 	"shoal/internal/media/mpegaudio"
 )
 
+// A slot of a station's schedule can name another server's live audio stream. The connection to
+// that stream is called a relay. This file plays the relay, and gives way to the station's stored
+// music while the relay delivers no audio.
+
 const (
 	// relayStallTimeout is short enough for the music to start before listeners hear silence.
 	relayStallTimeout = 3 * time.Second
@@ -31,7 +35,8 @@ var (
 	audioAnnouncement = ingest.Announcement{Audio: true}
 )
 
-// tune connects to the relay of the scheduled program, and disconnects from any other.
+// tune connects to the relay of the scheduled program, and disconnects from any other. If the relay
+// is already running but has failed, tune reports that as a problem.
 func (p *Player) tune(ctx context.Context, scheduled *Program) {
 	if p.relay != nil && !p.isTunedTo(scheduled) {
 		p.relay.Close()
@@ -53,7 +58,9 @@ func (p *Player) isTunedTo(program *Program) bool {
 	return program.Relay != nil && program.Relay.ID == p.relay.ID
 }
 
-// playRelay forwards the relay until it fails or its slot ends.
+// playRelay forwards the relay's frames until the relay fails or its slot ends. It reports each new
+// title as a track of its own. If the relay stalls or is silent, playRelay schedules a reconnect
+// and returns nil, so that the caller plays music meanwhile.
 func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) error {
 	p.isSubstitute = false
 	out.audioOnly, out.show = true, program.Show
@@ -93,6 +100,7 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 			switch {
 			case !p.isTunedTo(&programs[0]) || programs[0].Name != program.Name:
 				return nil
+			// Users cannot skip a relay. The station skips it only when it has detected silence.
 			case p.deck.Skipped():
 				return reconnectAfter(errRelaySilent, silentRelayDelay)
 			case !p.relay.Ready() && time.Since(lastFrameAt) >= relayStallTimeout:

@@ -115,6 +115,8 @@ func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_
 		p.Codec = tr.codec
 		return append(packets, p), nil
 	case exCodedFrames, exFramesX:
+		// An exCodedFrames packet starts with a 3-byte composition time offset, except for AV1. An
+		// exFramesX packet has no offset.
 		if t.packetType == exCodedFrames && t.codec != fourCCAV1 {
 			if len(t.data) < 3 {
 				return packets, malformed("truncated composition time in enhanced video tag")

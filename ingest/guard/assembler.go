@@ -2,6 +2,12 @@ package guard
 
 import "encoding/binary"
 
+// RTMP splits each message into chunks, and interleaves the chunks of several chunk streams on one
+// connection. A chunk's format (0 to 3) says how much of the header it repeats. Format 0 has the
+// full header with an absolute timestamp. Format 1 has a timestamp delta, the length and the type.
+// Format 2 has only the delta, and format 3 has nothing. Omitted fields keep the values from the
+// chunk stream's previous header.
+
 const (
 	maxChunkStreams  = 16       // per connection; encoders use up to 6
 	defaultChunkSize = 128      // bytes (RTMP, section 5.4.1)

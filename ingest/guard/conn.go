@@ -148,6 +148,8 @@ func (c *Conn) readHandshake(p []byte) (int, error) {
 
 // processChunk reads one chunk and handles the message that it completes, if any.
 func (c *Conn) processChunk() error {
+	// If a publishing encoder has no data waiting, sleep until the next tick. Reading its data in
+	// batches takes less CPU than waking up for every network packet.
 	if c.accepted && c.cfg.Tick > 0 && c.in.drained() {
 		c.awaitTick()
 	}

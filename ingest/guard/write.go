@@ -94,8 +94,9 @@ func (c *Conn) setWindow(size uint32) {
 }
 
 // acknowledge reports the received byte count to the client (RTMP, section 5.4.3). Like other
-// servers it does so twice per window, so that the client never waits. Nothing is acknowledged
-// before Accept, when an encoder sends less than any window.
+// servers it does so twice per window, so that the client never waits. It sends nothing if the
+// client has not set a window. It also sends nothing before Accept, because until then an encoder
+// sends fewer bytes than the smallest window.
 func (c *Conn) acknowledge() error {
 	if c.window == 0 || !c.accepted || c.in.totalBytes-c.ackedBytes < c.window/2 {
 		return nil

@@ -67,7 +67,9 @@ func (d *demuxer) readOgg(ctx context.Context, pages *ogg.Reader) error {
 }
 
 // startLink begins a link at its first page. It ignores links of unknown type, such as Ogg
-// Skeleton.
+// Skeleton. It also chooses how the link's audio is handled. For a radio station with a fixed
+// format, c.transcoder converts it to that format. Otherwise Opus is passed on unchanged, and
+// c.vorbis converts Vorbis to AAC.
 func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 	header := page.Body()
 	isOpus, tags := bytes.HasPrefix(header, opusHead), vorbisComments

@@ -48,6 +48,7 @@ func newRequest(source *videoRun, size int) request {
 	scale := float64(size) / float64(shortSide)
 	even := func(n int) int { return 2 * int(math.Round(float64(n)*scale/2)) }
 	frameRate := int(cmp.Or(t.FrameRate, 30))
+	// Parallel lets ffmpeg decode with several threads, which only a large and fast source needs.
 	r := request{
 		Width: even(t.Width), Height: even(t.Height), BitRate: ffmpeg.BitRate(size, frameRate),
 		Parallel: shortSide >= 720 && frameRate >= 20,
@@ -93,6 +94,7 @@ func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, stat
 	case source.tap.output <- ingest.Packet{Kind: media.Video, Track: r.trackID, End: true}:
 	default: // no room for the end marker, but the stream also drops a rendition that gets no frames
 	}
+	// If the rung has really failed, avoid its node for a while when workers are chosen.
 	if err = context.Cause(runCtx); !errors.Is(err, errRestart) && ctx.Err() == nil {
 		l.markFailed(worker.node)
 	}

@@ -74,7 +74,9 @@ func (t *Tap) Begin(b media.Begin) {
 	t.ladder.notifyChanged()
 }
 
-// Unit passes a frame to the rungs.
+// Unit passes a frame to the rungs. It ignores audio, and the repeated frames that the normalizer
+// inserts during a pause. It also counts the frame for bitRate, and keeps the frames of the first
+// initialSpan for rungs that start late. A rung whose queue has overflowed gets no more frames.
 func (t *Tap) Unit(u media.Unit) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -133,6 +133,8 @@ func (l *Limiter) add(p *Peer) (evicted *Peer, reason string) {
 	case len(l.pending) >= l.cfg.MaxPending:
 		evicted, reason = l.pending[0], "too_many_pending"
 	}
+	// At a limit, the oldest pending connection makes room for p. If that connection has not had
+	// evictAfter to authenticate yet, p is refused instead.
 	if evicted != nil && p.admittedAt.Sub(evicted.admittedAt) < evictAfter {
 		return nil, reason
 	}

@@ -125,6 +125,8 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 		return reject(vitals.RejectedAudioConfig, errors.New("the audio track has no usable frames"))
 	}
 	continuesFrame := len(a.partial) > 0
+	// Join the payload to the incomplete frame from the previous payload. If the payload starts
+	// with a frame header of its own, the incomplete frame is dropped instead.
 	if _, aligned := parseFrame(data); continuesFrame && !aligned {
 		data = slices.Concat(a.partial, data)
 	} else {
@@ -202,6 +204,8 @@ func (a *audioTrack) writeOpus(pts int64, data []byte) error {
 	if err != nil {
 		return reject(vitals.RejectedAudioConfig, err)
 	}
+	// A control header starts with 0x7f and three set bits. In the rest of its second byte, 0x10
+	// and 0x08 each announce a 2-byte trim count, and 0x04 announces an extension.
 	for a.nextPTS = pts; len(data) > 2 && data[0] == 0x7f && data[1] >= 0xe0; {
 		// The size follows the two header bytes. It is the sum of n bytes of 255 and one smaller
 		// byte.

@@ -44,6 +44,9 @@ func (il *interleaver) setExpectAudio(audio bool) {
 	il.expectAudio = audio
 }
 
+// writeVideo holds a video frame until the audio has caught up with it. It sends all held frames at
+// once if waiting is pointless: there is no audio, the audio has stalled, the video's clock has
+// jumped back, or too much is held.
 func (il *interleaver) writeVideo(p ingest.Packet) error {
 	t := decodeMillis(p)
 	if !il.hasAudioTime {

@@ -104,7 +104,9 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		if counter == s.counter && bytes.HasSuffix(s.pes, payload) {
 			return nil // a packet may be sent twice
 		}
-		// The PES packet may still be complete, because a source that restarts resets its counters.
+		// The continuity counter has skipped. That means packet loss, or a source that has
+		// restarted and reset its counters. Use the current PES packet only if it looks complete:
+		// its last transport packet was padded, and this one starts a new PES packet.
 		err = d.finishPES(s, s.padded && p.startsPayloadUnit())
 		s.lost = true
 	} else if p.startsPayloadUnit() {
@@ -151,6 +153,8 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 	if len(pes) < fixedHeaderSize || !bytes.HasPrefix(pes, []byte{0, 0, 1}) {
 		return 0, 0, nil, false
 	}
+	// Cut the PES packet to its declared length, unless that length is implausible: too small to
+	// hold the header, or short by a whole transport packet or more.
 	if size := int(binary.BigEndian.Uint16(pes[4:])); size > fixedHeaderSize && len(pes)-pesPrefixSize-size < packetSize {
 		pes, _ = splitAt(pes, pesPrefixSize+size) // some muxers fill the last packet's payload
 	}

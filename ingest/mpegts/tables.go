@@ -109,7 +109,8 @@ func (t *programTables) appendSection(pid uint16, payload []byte) {
 }
 
 func (t *programTables) parseSection(pid uint16, section []byte) {
-	// Use only the intact first section of a table that is marked as current.
+	// Use only the intact first section of a table that is marked as current. The lowest bit of
+	// byte 5 is current_next_indicator, and byte 6 is section_number.
 	if len(section) < sectionHeaderSize+crcSize || section[5]&1 == 0 || section[6] != 0 || crc(section) != 0 {
 		return
 	}
@@ -117,6 +118,8 @@ func (t *programTables) parseSection(pid uint16, section []byte) {
 	if pid == patPID && section[0] == patTable {
 		t.readPrograms(entries)
 	}
+	// Byte 0 of a section is its table ID. In a program map table, bytes 3 and 4 are the program's
+	// number.
 	for i, p := range t.programs {
 		if section[0] == pmtTable && p.pid == pid && p.number == binary.BigEndian.Uint16(section[3:]) {
 			t.programs[i].hasMapTable, t.programs[i].tracks = true, readTracks(entries)

@@ -104,7 +104,8 @@ func (d *Deck) State() (rotation.History, *Playing) {
 	return d.history, d.playing
 }
 
-// Update changes the history. The function must do nothing else.
+// Update calls change to modify the history, and marks the history as unsaved. change runs under
+// the Deck's lock, so it must not block or call the Deck.
 func (d *Deck) Update(change func(*rotation.History)) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -128,7 +129,9 @@ func (d *Deck) Start(p Playing) {
 	}
 }
 
-// End records how much was played. A show resumes an interrupted track, unless it was skipped.
+// End records that the playing track has stopped after the given time. If the track was
+// interrupted, the history keeps it as unfinished, so that a show can resume it later. A track that
+// was skipped on purpose counts as finished.
 func (d *Deck) End(played time.Duration, interrupted bool) {
 	d.mu.Lock()
 	if d.playing != nil && (!interrupted || d.skipped) {
@@ -141,7 +144,8 @@ func (d *Deck) End(played time.Duration, interrupted bool) {
 	}
 }
 
-// Skip asks the player to stop p, a result of State, unless it has ended already.
+// Skip asks the player to stop the track p, which must be a pointer that State has returned. It
+// does nothing if another track is playing by now.
 func (d *Deck) Skip(p *Playing) {
 	d.mu.Lock()
 	defer d.mu.Unlock()

@@ -6,6 +6,16 @@ import (
 	"time"
 )
 
+// An HLS media playlist is a sliding list of numbered segments. After each reload, the follower
+// (which downloads the segments of one playlist) must find the segments that it has not read yet.
+// Usually the sequence numbers tell. They do not if the encoder has restarted, if another variant
+// (quality) was selected, or if a load balancer alternates between servers that number their
+// segments differently. This file handles those cases.
+//
+// A playlist "continues" if its numbering agrees with the last segment that was read. f.lead() is
+// the playback delay, which is also how long the buffered media lasts. f.list.target is the
+// playlist's target segment duration.
+
 const (
 	// maxBacklog is how much media is caught up on after an outage. More is skipped.
 	maxBacklog = 30 * time.Second
@@ -65,6 +75,8 @@ func (f *follower) unread(ctx context.Context) ([]segment, error) {
 		// Only the content tells a restarted encoder from an outdated copy of the playlist, or from
 		// new URLs for the same segments.
 		data, err := f.downloadSegment(ctx, all[i])
+		// A segment that is gone, empty or marked as a gap is no error here. It only fails to show
+		// that the playlist continues.
 		if err != nil && err != ErrOffline && err != errNoMedia && !all[i].gap {
 			return nil, f.segmentError(err)
 		}
@@ -76,6 +88,7 @@ func (f *follower) unread(ctx context.Context) ([]segment, error) {
 	if f.renumberedAt.IsZero() {
 		f.renumberedAt = time.Now()
 	}
+	// Ignore this playlist and reload it soon, in case the server with the old numbering answers.
 	if f.awaitsOldNumbers() {
 		f.source.client.http.CloseIdleConnections() // a balancer may choose by connection
 		f.list.ended, f.reloadAt = false, time.Now().Add(recheckInterval)
@@ -87,7 +100,9 @@ func (f *follower) unread(ctx context.Context) ([]segment, error) {
 	return f.liveEdge(), nil
 }
 
-// awaitsOldNumbers reports whether to ignore a playlist that does not continue the last segment.
+// awaitsOldNumbers reports whether to ignore a playlist whose numbering has changed, and wait for
+// the old numbering to return. The wait lasts recheckTimeout, or longer if a load balancer has been
+// detected. It always ends when less than a second of buffered media is left.
 func (f *follower) awaitsOldNumbers() bool {
 	hasBuffer := time.Since(f.receivedAt) < f.lead()-time.Second
 	return hasBuffer && (f.balanced || time.Since(f.renumberedAt) < recheckTimeout)
@@ -106,8 +121,9 @@ func (f *follower) join() []segment {
 	return f.sinceLast()
 }
 
-// sinceLast returns the segments that follow the last one, which came from another playlist. It
-// goes by their numbers if those agree with the time that has passed, and otherwise by that time.
+// sinceLast returns the segments that follow the last received segment, when that segment came from
+// a playlist whose numbering may differ. It estimates the position from the time that has passed,
+// and uses the sequence numbers only if they roughly agree with that estimate.
 func (f *follower) sinceLast() []segment {
 	all, elapsed := f.list.segments, time.Since(f.receivedAt)
 	if elapsed > f.lead()+maxBacklog {
@@ -115,6 +131,8 @@ func (f *follower) sinceLast() []segment {
 	}
 	f.interrupted = true
 	start := len(all) - 1
+	// Go back from the end until the segments cover the elapsed time. A quarter of a segment is
+	// allowed for imprecise timing.
 	for start > 0 && totalDuration(all[start:]) < elapsed-f.list.target/4 {
 		start--
 	}

@@ -9,6 +9,12 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file follows one live HLS media playlist: it reloads the playlist and downloads each new
+// segment. A variant is one quality of the stream. It has a main playlist (index 0), and may have a
+// second playlist with separate audio (index 1). Each playlist has its own follower. The followers
+// report their progress to the selector, which switches them to another variant if the current one
+// fails. The selected variant is called the choice.
+
 const (
 	retryDelay = 500 * time.Millisecond
 	// offlineDelay is how long a stream may be without new media once the buffer is used up.
@@ -96,6 +102,7 @@ func (f *follower) await(ctx context.Context, start time.Time) (*download, error
 			segmentErr = cmp.Or(err, segmentErr)
 		case f.list.ended:
 			return nil, ErrEnded
+		// Give up, but first allow a variant that was only just selected some time to load.
 		case time.Since(start) > f.lead()+offlineDelay && time.Since(selectedAt) > retryDelay:
 			return nil, f.explain(playlistErr, segmentErr)
 		default:
@@ -118,6 +125,8 @@ func (f *follower) await(ctx context.Context, start time.Time) (*download, error
 
 // explain returns the error for a wait that has timed out, given its latest failures.
 func (f *follower) explain(playlistErr, segmentErr error) error {
+	// Blame the segments if the playlist loads but they do not. The exception is a missing segment
+	// of a playlist that has stopped growing, which only means that the stream is offline.
 	isAdvancing := time.Since(f.changedAt) < f.lead()
 	onlySegmentFailed := playlistErr == nil && segmentErr != nil
 	if onlySegmentFailed && (isAdvancing || segmentErr != ErrOffline) {
@@ -151,7 +160,8 @@ func (f *follower) segmentError(cause error) error {
 	return partError(reasonSegments, "the segments", cause)
 }
 
-// reloadAfter forgets the unread segments, whose URLs may have expired.
+// reloadAfter schedules the next reload of the playlist. It also forgets the unread segments, whose
+// URLs may have expired by then.
 func (f *follower) reloadAfter(delay time.Duration) {
 	f.pending, f.list.ended, f.reloadAt = nil, false, time.Now().Add(delay)
 }
@@ -188,7 +198,8 @@ func (f *follower) reload(ctx context.Context) error {
 	return err
 }
 
-// fetch downloads the first pending segment. It returns nil if that fails or the segment is skipped.
+// fetch downloads the first pending segment and moves the cursor past it. It returns nil and an
+// error if the download fails, and nil without an error if the segment is skipped.
 func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	d = &download{segment: f.pending[0]}
 	d.discontinuity = d.discontinuity || f.interrupted
@@ -241,7 +252,9 @@ func (f *follower) downloadSegment(ctx context.Context, s segment) ([]byte, erro
 	return data, nil
 }
 
-// loadInit returns a segment's init segment, or nil. A restarted encoder may reuse its name.
+// loadInit returns a segment's init segment, or nil if it has none. It downloads the init segment
+// if its URI has changed, and also at each discontinuity, because a restarted encoder may serve a
+// different init segment under the same name.
 func (f *follower) loadInit(ctx context.Context, s segment) ([]byte, error) {
 	if s.init.uri == "" {
 		return nil, nil

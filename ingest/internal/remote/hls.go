@@ -86,7 +86,10 @@ func (r *hlsReader) read(ctx context.Context) (err error) {
 	return r.err
 }
 
-// advance queues the current segment's events and waits for the next segment.
+// advance queues the current segment's events and waits for the next segment. It stores the segment
+// in r.current, or the failure in r.err. It also enlarges the queue to suit the segment's size, and
+// adds an event if the track title has changed. A title from the origin's API takes precedence over
+// an ID3 tag, and an ID3 tag over the playlist's title.
 func (r *hlsReader) advance(ctx context.Context) {
 	if r.current != nil {
 		// Remember the segment as read only now that it has been demuxed without an error.
@@ -125,6 +128,9 @@ func (r *hlsReader) readTS(ctx context.Context) error {
 	}
 	return mpegts.Demux(ctx, readerFunc(func(p []byte) (int, error) {
 		if len(rest) == 0 && !done {
+			// Some servers cut segments in the middle of a transport packet. tail is the incomplete
+			// packet at the end of this segment, and the next segment's head completes it. It is
+			// copied because the next download reuses the buffer.
 			tail := bytes.Clone(r.current.tail)
 			r.advance(ctx)
 			if r.err != nil {
@@ -186,6 +192,8 @@ func (r *hlsReader) readPackedAudio(ctx context.Context) error {
 	return nil
 }
 
+// readMP4 reads a fragmented MP4 segment and advances to the next segment. If the init segment has
+// changed, it first declares and announces the tracks.
 func (r *hlsReader) readMP4(ctx context.Context) (err error) {
 	if !bytes.Equal(r.current.initData, r.initData) {
 		if r.tracks, err = parseInit(r.current.initData); err != nil {
@@ -222,7 +230,8 @@ func (r *hlsReader) Announce(a ingest.Announcement) {
 	}
 }
 
-// Packet implements mpegts.Sink.
+// Packet implements mpegts.Sink. It converts a packet's timestamps to the origin's 90 kHz clock and
+// adds the packet to the batch. For audio, it also sets how fast readTS may read.
 func (r *hlsReader) Packet(p ingest.Packet) error {
 	// The demuxer's audio converter drops what comes in a burst, so readTS must slow down for it: to
 	// half of real time while the converter starts or lags, and otherwise to twice real time.

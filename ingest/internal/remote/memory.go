@@ -80,6 +80,8 @@ func (r *reservation) grow(kind fileKind, size int64) error {
 	return nil
 }
 
+// setPlaying records that the stream has started. From then on it may also use the share of the
+// pool that new streams must leave free.
 func (r *reservation) setPlaying() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -60,6 +60,10 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 
 // parseFragments emits copies of a segment's samples (ISO/IEC 14496-12, section 8.8). The parser in
 // mediacommon ignores the init segment's defaults, and does not bound a segment's samples.
+//
+// Each moof box has one traf box per track. In a traf, tfhd holds the track ID and sample defaults,
+// tfdt the first decode time, and each trun a list of samples. The hexadecimal numbers below are
+// the flags that say whether an optional field is present.
 func parseFragments(data []byte, tracks map[uint32]*mp4Track, emit func(ingest.Packet) error) error {
 	// unused limits the total size of the samples to that of the segment. Otherwise, samples that
 	// all point to the same bytes could make the copies far larger than the input.

@@ -13,6 +13,14 @@ import (
 	"shoal/internal/media"
 )
 
+// A remote server delivers media in bursts, such as whole HLS segments. The pacer turns the bursts
+// back into a steady stream. Each reader puts batches of events into a queue, and the pacer sends
+// every frame when its timestamp is due on the wall clock.
+//
+// There is one input, or two if the audio has its own playlist. A jump is a break in the
+// timestamps, as after a restart of the encoder. Slewing is playing slightly faster or slower, so
+// that the buffer neither empties nor grows when the origin's clock drifts.
+
 const (
 	// sendAhead is how early a frame may be sent. Wake-ups are a third of the CPU cost, and push
 	// viewers already get audio in chunks of this length.
@@ -156,7 +164,9 @@ func (p *pacer) run(ctx context.Context) error {
 	}
 }
 
-// peek waits for an input's next frame, and returns nil at its end.
+// peek waits for an input's next frame. It moves the events before that frame, such as titles and
+// codec parameters, to p.held. It returns nil at the end of the input, or if more than
+// maxHeldEvents events are held.
 func (p *pacer) peek(in *input) *event {
 	for len(p.held) <= maxHeldEvents {
 		if len(in.events) == 0 {
@@ -196,8 +206,11 @@ func (p *pacer) choose() (*input, error) {
 		return audio, nil
 	case b == nil:
 		return main, nil
+	// One input has fallen too far behind the other.
 	case p.millis-min(main.lastMillis, audio.lastMillis) > maxSkewMillis:
 		return nil, errSkew
+	// Audio goes first if both frames are on the same side of a jump and the audio is earlier, or
+	// if only the main input has jumped.
 	case p.jumps(a) == p.jumps(b) && b.millis < a.millis, p.jumps(a) && !p.jumps(b):
 		return audio, nil // both inputs finish the old clock before either starts the new one
 	}

@@ -7,6 +7,11 @@ import (
 	"time"
 )
 
+// When the current variant (quality) of an HLS stream fails, the selector probes the others to find
+// one that is live. A probe downloads a variant's playlists once. A playlist is "advancing" if it
+// has been seen to gain a segment. It is "failing" if it cannot be loaded, has ended or has stayed
+// unchanged for too long. It is "undecided" until a later probe shows which applies.
+
 const (
 	// probeTimeout bounds the first probe of a playlist, so that a server that hangs does not use up
 	// the buffer. A slow server gets idleTimeout at every other attempt.
@@ -53,6 +58,9 @@ func (s *selector) probe(ctx context.Context, v *variant) verdict {
 	return worst
 }
 
+// probePlaylist probes one playlist of a variant: index 0 is the main playlist, and 1 is separate
+// audio. If the main playlist turns out to list further variants, probePlaylist stores them in
+// v.nested, and the caller probes those later.
 func (s *selector) probePlaylist(ctx context.Context, v *variant, index int) (verdict, error) {
 	text, at, err := s.source.loadPlaylist(ctx, v, index)
 	if err != nil {
@@ -83,8 +91,10 @@ func (s *selector) probePlaylist(ctx context.Context, v *variant, index int) (ve
 	return result, nil
 }
 
-// isAhead reports whether a playlist of the current quality ends just after the last segment that
-// was read. That shows at once that it is live.
+// isAhead reports whether v has the same quality (rank) as the current variant, and its playlist
+// ends a few segments after the last segment that was read. Such a variant is a backup that has
+// continued after the current variant stopped, so it is known to be live without a second probe.
+// last is 0 if no segment has been read.
 func (s *selector) isAhead(v *variant, index int, list playlist) bool {
 	current, progress := s.state()
 	last := progress[index].sequence

@@ -20,7 +20,9 @@ const (
 	radioDelay = 2 * time.Second
 	// maxQueuedFrames holds about 45 s of audio.
 	maxQueuedFrames = 2048
-	// burstTimeout bounds the search for the end of repeated audio, since silent frames are all equal.
+	// burstTimeout limits how long after a reconnect frames are skipped as repeats of earlier
+	// audio. Silent frames are all equal, so without a limit a silent stream would be skipped
+	// forever.
 	burstTimeout = 5 * time.Second
 	// maxRadioBitRate bounds all input, including whatever is not audio.
 	maxRadioBitRate = 10_000_000

@@ -59,7 +59,8 @@ type Source struct {
 	cursors [2]cursor // of the main HLS playlist and of separate audio
 	frames  history   // of an Icecast stream
 
-	// variants outlast a Run, because their session may outlast the entered URL's token.
+	// variants are the HLS qualities that the URL has led to. They are kept for the next Run,
+	// because their URLs may keep working after the access token in Options.URL has expired.
 	variants       []*variant
 	isLowerQuality atomic.Bool
 }
@@ -120,8 +121,10 @@ func (s *Source) Run(ctx context.Context, sink Sink) error {
 	return s.runHLS(ctx, sink, shared)
 }
 
-// resume returns the variants of an earlier Run if one still answers, although the entered URL has
-// failed with entryErr. An access token often only opens a session, and expires long before it.
+// resume is called when the URL that the user entered has failed with entryErr. If a variant from
+// an earlier Run is still live, resume returns the earlier variants. That helps because the entered
+// URL's access token is often needed only to start playback, and expires long before the variants'
+// URLs do.
 func (s *Source) resume(ctx context.Context, entryErr error) (target, error) {
 	for _, v := range leaves(s.variants) {
 		limited, cancel := context.WithTimeout(ctx, 2*probeTimeout)

@@ -19,9 +19,11 @@ const (
 	// maxLookups bounds the URLs that are tried to find a stream, since playlists can nest.
 	maxLookups = 10
 	sniffSize  = (syncPackets + 1) * tsPacketSize
-	// minNominalLength is the smallest Content-Length that may stand for an endless stream.
+	// Some radio servers declare a huge, made-up Content-Length for an endless stream.
+	// minNominalLength is the smallest length, in bytes, that may be such a "nominal" length.
 	minNominalLength = 8 << 20
-	// maxBurstSize is more than a radio server sends within burstTimeout.
+	// maxBurstSize (1.5 MiB) is more than a radio server sends within burstTimeout of connecting. A
+	// response that arrives faster is a file.
 	maxBurstSize = 3 << 19
 )
 
@@ -56,6 +58,8 @@ type resolver struct {
 	lookups int
 }
 
+// follow requests u and returns the stream that it leads to. It calls itself for the URLs that it
+// finds on the way, such as the entries of an M3U list.
 func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
 	r.lookups++
 	if r.lookups > maxLookups {
@@ -140,6 +144,8 @@ func (r *resolver) open(ctx context.Context, u *url.URL) (audio *audioStream, te
 		return nil, charset.Decode(data), final, err
 	}
 	stream := &audioStream{body: body, header: response.Header, close: cancel}
+	// Tell a file from a live stream by its download speed, unless the URL has delivered live radio
+	// before.
 	if mayBeFile(response) && !r.isRadio() {
 		if stream.body, err = checkEndless(body); err != nil {
 			return nil, "", final, err

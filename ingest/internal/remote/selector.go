@@ -10,6 +10,15 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// An HLS stream can have several variants: different qualities, or backups of one quality. The
+// selector starts with the best, switches to another when it fails, and returns to a better one
+// when that works again.
+//
+// A follower downloads the segments of one playlist of the current variant. There are two followers
+// if the audio has its own playlist. To probe a variant is to check whether its playlists still
+// gain segments ("advance"). The entered URL is the one that the user gave, from which the variants
+// were found. A Run is one call of Source.Run.
+
 const (
 	// searchInterval is the pause after a search in which no variant worked.
 	searchInterval = time.Second

@@ -37,7 +37,8 @@ func (s *Source) runSRT(ctx context.Context, sink Sink) error {
 		return jobs.NewError(reasonUnreachable, err)
 	}
 	defer stream.Close()
-	// The stream ends with ctx. Audio conversion outlasts it, to finish the payload that is left.
+	// Reading stops by itself when ctx ends. Demux gets a context that is not canceled, so that its
+	// audio conversion can finish the data that has already arrived.
 	err = mpegts.Demux(context.WithoutCancel(ctx), stream, &keyframeGate{Sink: sink}, s.opts.Converter)
 	if _, ok := errors.AsType[*mpegts.Error](err); ok {
 		return formatError(err)
@@ -49,8 +50,10 @@ func (s *Source) runSRT(ctx context.Context, sink Sink) error {
 // keyframeTimeout ends the wait for video that was announced.
 const keyframeTimeout = 10 * time.Second
 
-// keyframeGate drops media until video can be decoded. A caller joins at any point, and a broadcast
-// that starts with audio alone makes players reload when the video follows.
+// keyframeGate drops all media until video can be decoded, or until keyframeTimeout has passed. An
+// SRT connection starts at an arbitrary point of the stream, usually between two keyframes. Without
+// the gate, the broadcast would start with audio alone, and players would reload when the video
+// follows.
 type keyframeGate struct {
 	Sink
 	open       bool

@@ -33,6 +33,8 @@ type variant struct {
 	err      error // of the latest probe
 }
 
+// isBetterThan compares two variants by rank (see streamInfo.rank). A nested variant's rank is its
+// parent's rank followed by its own, so only the length that both ranks have is compared.
 func (v *variant) isBetterThan(other *variant) bool {
 	n := min(len(v.rank), len(other.rank))
 	return slices.Compare(v.rank[:n], other.rank[:n]) > 0
@@ -188,6 +190,8 @@ func parseVariants(text string, maxHeight, maxBitRate int) ([]streamInfo, error)
 	if len(variants) == 0 {
 		return nil, ErrOffline
 	}
+	// Give each variant the separate audio playlist of its group, unless the variant is that
+	// playlist itself or has only audio.
 	for i, v := range variants {
 		if uri := audio[v.audioGroup]; uri != v.uri && !v.isAudioOnly() {
 			variants[i].audioURI = uri

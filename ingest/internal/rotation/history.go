@@ -38,7 +38,8 @@ type Cursor struct {
 	Count uint64 // shuffled tracks
 }
 
-// Airing is the progress of the last show.
+// Airing is the progress of the most recent show. A show is a scheduled playlist that plays its
+// tracks once.
 type Airing struct {
 	ID     string
 	Turn   uint32 // before its first track
@@ -90,6 +91,8 @@ func (h *History) Dequeue(video int64) {
 	h.Queue = slices.DeleteFunc(slices.Clone(h.Queue), func(r Request) bool { return r.Video == video })
 }
 
+// advance records that a track was chosen, whether or not it could be played. It gives the track
+// the next turn, moves the cursor of its list, and updates the show's progress or the queue.
 func (h *History) advance(c Choice) {
 	h.SetTurns(map[int64]uint32{c.Video: h.Turn + 1})
 	// Save the position in the track's list. Requests and unshuffled shows have no such list.
@@ -113,7 +116,8 @@ func prepend[T any](first T, rest []T, limit int) []T {
 // it is cheap to copy and to read in the order of a playlist.
 type turns map[int64]*[pageSize]uint32
 
-// SetTurns records the turns in which videos were last played.
+// SetTurns records the turns in which videos were last played. It also raises h.Turn to the highest
+// of them.
 func (h *History) SetTurns(byVideo map[int64]uint32) {
 	next := make(turns, len(h.turns)+1)
 	maps.Copy(next, h.turns)

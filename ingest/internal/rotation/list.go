@@ -8,6 +8,12 @@ import (
 	"strings"
 )
 
+// The shuffle in this file plays every track of a list once before it repeats any, and keeps the
+// tracks of one artist apart. It stores no shuffled order. Instead, the History numbers all played
+// tracks 1, 2, 3 and so on, and remembers each video's latest number, called its turn (0 if it has
+// never played). A round is one pass through the list, and is identified by the last turn before it
+// began. A track has therefore yet to play in a round if turn <= round.
+
 // List is an immutable sequence of tracks.
 type List struct {
 	tracks       []Track
@@ -136,7 +142,10 @@ func (l *List) shuffle(h *History, c Cursor, nextRound uint32) (_ Cursor, ok boo
 	return l.moveTo(c, best), true
 }
 
-// penalty rates a track as the next one. Each rule outweighs all those below it.
+// penalty rates a track as the next one; lower is better. From worst to least bad, a track is
+// penalized if its artist has just played, if it is not by the majority artist, if the track itself
+// played recently, and if its artist played recently. The weights make each rule outweigh all later
+// rules together.
 func (r *remainder) penalty(h *History, artist, turn uint32) (p int) {
 	// distance is the number of tracks since the artist last played, or -1 if that was not recent.
 	distance := -1
