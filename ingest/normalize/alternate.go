@@ -28,9 +28,10 @@ type alternateTrack struct {
 	time      int64 // decode time of the last frame, in milliseconds
 }
 
-// handleAlternate handles a packet of a track other than the first of its kind. Such a packet can
-// never end the session or change the clock of the primary tracks. correction is subtracted from
-// its timestamp.
+// handleAlternate handles a packet of an additional video track, and ignores additional audio
+// tracks. Such a packet can never end the session or change the clock of the primary tracks.
+// correction is the drift correction in milliseconds (see audioClock), and is subtracted from the
+// packet's timestamp.
 func (n *Normalizer) handleAlternate(p ingest.Packet, correction int64) {
 	sink, ok := n.sink.(AlternateSink)
 	if !ok || p.Kind != media.Video {
@@ -40,6 +41,7 @@ func (n *Normalizer) handleAlternate(p ingest.Packet, correction int64) {
 	if slot < 0 {
 		return
 	}
+	// The track IDs of alternates follow those of the primary video and audio tracks.
 	alt, id := &n.alternates[slot], AudioTrack+1+uint32(slot)
 	if p.End {
 		*alt = alternateTrack{}

@@ -6,6 +6,14 @@ import (
 	"shoal/internal/media"
 )
 
+// This file decides what to do with each audio frame, by comparing its timestamp with the audio so
+// far and with the video.
+//
+// A run is a stretch of continuous media with fixed codec parameters. If audio timestamps jump, the
+// frames are "held" until it is clear whether the video jumps too, which starts a new run. If it
+// does not, the audio is shifted onto the video's clock. If audio is missing while video continues,
+// silence is inserted, and real frames that arrive later for that time are dropped.
+
 const (
 	// minSilenceThreshold is the lower bound of audioTrack.silenceThreshold, in ms. Silence is
 	// inserted when video is further ahead of the audio than that threshold.
@@ -125,12 +133,16 @@ func (n *Normalizer) timestampOffset(s *sample) int64 {
 // video, its clock is the reference, and classifyAudio never returns audioDiscontinuous.
 func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	a, v := &n.audio, &n.video
+	// aheadMillis is positive for a gap before the frame, and negative for an overlap. Below
+	// minAheadMillis, the timestamp has jumped back.
 	aheadMillis := n.timestampOffset(s)
 	minAheadMillis := int64(-jumpThresholdMillis)
 	if a.inSilence || !a.started {
 		// Audio may resume this far back into silence or an empty track.
 		minAheadMillis = -maxTrackSkewMillis
 	}
+	// A frame that is earlier than this limit overlaps the audio before it. Real audio is allowed
+	// some jitter, but inserted silence may be overlapped by only half a frame.
 	overlapLimitMillis := int64(-maxJitterMillis)
 	if a.inSilence {
 		overlapLimitMillis = -a.frameTicks * 500 / int64(n.run.audioRate) // half a frame

@@ -3,8 +3,8 @@ package normalize
 import "math"
 
 const (
-	// maxDrift is the largest rate at which the encoder's timestamps are corrected. Shoal's player
-	// can slow down by 4 %, so it keeps its buffer if the audio is slow by this much.
+	// maxDrift (2 %) is the largest rate at which the encoder's timestamps are corrected. Shoal's
+	// player can slow down by 4 %, so it keeps its buffer even if the audio is 2 % too slow.
 	maxDrift = 0.02
 	// driftToleranceMillis is the drift that is left uncorrected. Rounding timestamps to 1 ms never
 	// exceeds it, so the video of an exact encoder keeps its timestamps.
@@ -12,13 +12,14 @@ const (
 	// maxSyncErrorMillis is how far the correction may fall behind before audio frames are inserted
 	// or dropped instead. It leaves a margin to the 40 ms that lip sync tolerates (EBU R37).
 	maxSyncErrorMillis = 25
-	// meanMillis is the time constant of audioClock.mean. Under a drift of 1 %, the mean lags by
-	// less than minStepFrames.
+	// meanMillis is the time constant of the moving average audioClock.mean. It is short enough
+	// that a drift of 1 % never puts a frame's lead minStepFrames away from the mean, where the
+	// drift would be mistaken for a gap.
 	meanMillis = 450
-	// warmupMillis is how long it takes to measure the jitter.
+	// warmupMillis is how much audio is needed at the start of a run to measure the jitter.
 	warmupMillis = 320
-	// minWarmupGapMillis is the smallest gap that is filled during that time. The video follows
-	// smaller ones.
+	// minWarmupGapMillis is the smallest gap that is filled with silence during the warm-up. A
+	// smaller gap is treated as drift, so the video's timestamps are moved instead.
 	minWarmupGapMillis = 40
 	// minStepJitter is the smallest gap or overlap, as a multiple of the jitter's spread.
 	minStepJitter = 1.25
@@ -91,6 +92,8 @@ func (c *audioClock) isStep(lead, duration float64) bool {
 }
 
 // confirms reports whether a later frame's lead has stayed on the same side of the mean as a step.
+// step is the lead of the frame at which the lead changed abruptly. The later lead must be at least
+// half as far from the mean, and further than jitter explains.
 func (c *audioClock) confirms(step, later float64) bool {
 	if c.isWarmingUp() {
 		return math.Abs(later-step) <= roundingMillis // the jitter is unknown, so allow none

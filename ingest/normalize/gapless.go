@@ -112,8 +112,10 @@ func (n *Normalizer) placeAudio(s *sample, timing audioTiming) error {
 	return n.appendAudio(s)
 }
 
-// appendInSync appends a frame. If moving the video is too slow to keep the tracks together, it
-// inserts silence before the frame, or drops it.
+// appendInSync appends a frame that follows the previous one without a gap. Drift between audio and
+// video is normally corrected by moving the video's timestamps, at a limited rate. If that
+// correction has fallen behind, appendInSync drops the frame (if the audio plays too late) or
+// inserts a silent frame before it (if the audio plays too early).
 func (n *Normalizer) appendInSync(s *sample) error {
 	a := &n.audio
 	if !a.clock.isBehind(n.audioMillis(max(a.duration(s), a.frameTicks))) {
@@ -131,7 +133,8 @@ func (n *Normalizer) appendInSync(s *sample) error {
 	return n.appendAudio(s)
 }
 
-// appendAudio emits a frame at the end of the track.
+// appendAudio emits a frame at the end of the track. It also updates the drift and lag
+// measurements, and repeats the last video frame if the video has paused.
 func (n *Normalizer) appendAudio(s *sample) error {
 	a := &n.audio
 	dts, duration := a.end, a.duration(s)

@@ -146,6 +146,7 @@ func (n *Normalizer) handleAccessUnit(p ingest.Packet, millis int64) error {
 		n.drop(p.Kind, DropDamaged)
 		return nil
 	}
+	// The frame carries new codec parameters in band.
 	if access.Next != nil {
 		n.setCodec(access.Next)
 		codec = n.declaredCodec(p.Kind)
@@ -179,7 +180,8 @@ func (n *Normalizer) unwrapTime(p ingest.Packet) int64 {
 }
 
 // setCodec activates codec parameters. Unchanged parameters have no effect, which matters because
-// GStreamer resends them with every tag change.
+// GStreamer resends them with every tag change. New parameters discard the track's queued frames,
+// which need the old parameters.
 func (n *Normalizer) setCodec(c media.Codec) {
 	// If the parameters return to those of the open run, the run's codec value is reused. Frames
 	// are compared with it by identity, so an equal copy would start a new run.

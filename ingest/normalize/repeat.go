@@ -78,6 +78,7 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	if s.key && (!fill.hasReorderDelay || pts-dts < fill.reorderDelay) {
 		fill.reorderDelay, fill.hasReorderDelay = pts-dts, true
 	}
+	// The frame's presentation delay is longer than frame reordering can explain.
 	if n.audio.started && pts-dts-fill.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli) {
 		// With B-frames, the first frames after a pause have decode times from before the pause.
 		// Present them right after their decode times. Otherwise hls.js would stretch their segment
@@ -110,6 +111,8 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		fill.pausing, fill.arrivedLate = false, false
 	}
 	fill.realTime, fill.lag = s.time, 0
+	// Measure how far the audio is ahead only from a frame that starts the run or closely follows
+	// the previous frame.
 	if n.audio.started && (contiguous || dts == 0) { // muxers may hold back a still indefinitely
 		fill.lag = max(0, n.audio.lastTime-s.time)
 	}
@@ -136,7 +139,8 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 	return n.repeatUntil(fill.overdueUntil, v.repeatDuration(), s.arrival)
 }
 
-// resumeVideo fills the rest of a pause before the real frame that ends it.
+// resumeVideo fills the rest of a pause before the real frame that ends it. It does nothing if no
+// frames were repeated, or if the frame is so far ahead of the audio that its timestamp has jumped.
 func (n *Normalizer) resumeVideo(s *sample) error {
 	if !n.fill.repeated || s.time > n.audio.lastTime+jumpThresholdMillis {
 		return nil
@@ -153,6 +157,8 @@ func (v *videoTrack) repeatDuration() int64 {
 // given duration in ticks.
 func (n *Normalizer) repeatUntil(until, duration int64, arrival time.Time) error {
 	fill, v := &n.fill, &n.video
+	// Do not fill a gap that exceeds the allowed skew between tracks, or a gap of more than a
+	// second in which nothing has been repeated yet.
 	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > 2*jumpThresholdMillis && !fill.repeated {
 		return nil // the segmenter has already continued with audio alone
 	}
@@ -162,6 +168,7 @@ func (n *Normalizer) repeatUntil(until, duration int64, arrival time.Time) error
 			Track: VideoTrack, DTS: dts, PTS: dts + fill.reorderDelay, Duration: duration,
 			Payload: fill.repeater.Frame(), Arrival: arrival, Repeat: true,
 		}
+		// The repeater cannot build a frame for this video, for example because it is not H.264.
 		if u.Payload == nil {
 			return nil
 		}
@@ -170,6 +177,7 @@ func (n *Normalizer) repeatUntil(until, duration int64, arrival time.Time) error
 		if u.PTS <= fill.lastPTS && fill.lastPTS-u.PTS < videoTimescale {
 			u.PTS = fill.lastPTS + 1
 		}
+		// Every stillInterval, resend the keyframe instead of a repeat, so that viewers can join.
 		if fill.still != nil && fill.repeated && arrival.Sub(fill.stillAt) >= stillInterval {
 			u.Payload, u.Key, fill.stillAt = fill.still, true, arrival
 		}

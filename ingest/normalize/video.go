@@ -7,6 +7,12 @@ import (
 	"shoal/internal/media/codec"
 )
 
+// This file handles the frames of the primary video track. A run is a stretch of continuous media
+// with fixed codec parameters, and its timestamps count from n.run.origin. A new run begins when
+// the parameters change or the timestamps jump. The strings "track", "parameters", "clock" and
+// "late" are the reasons that are reported for a new run. A random access point is a frame at which
+// decoding can start, such as a keyframe.
+
 const (
 	// jumpThresholdMillis is the deviation from the expected timestamp, in ms, above which a track
 	// is discontinuous.
@@ -66,7 +72,8 @@ func codecFrameRate(c media.Codec) float64 {
 	return 0
 }
 
-// mayStart reports whether s is a random access point or the wait for one has timed out.
+// mayStart reports whether s is a random access point or the wait for one has timed out. The first
+// call that returns false starts that wait.
 func (n *Normalizer) mayStart(s *sample) bool {
 	v := &n.video
 	if s.independent() || !v.awaitingKeySince.IsZero() && s.arrival.Sub(v.awaitingKeySince) >= keyframeWait {
@@ -84,6 +91,7 @@ func (n *Normalizer) handleVideo(s sample) error {
 	if err := n.restartOnCodecChange(&s); err != nil {
 		return err
 	}
+	// The frame has new parameters, but their run has not started because it awaits a keyframe.
 	if n.run.video != s.codec {
 		v.intact = false
 		n.drop(media.Video, DropParameters)
@@ -141,7 +149,8 @@ func changeReason(previous media.Codec) string {
 	return "parameters"
 }
 
-// videoJump returns the reason for a discontinuity before s, or "" if there is none.
+// videoJump returns the reason for a discontinuity before s, or "" if there is none. It also passes
+// the interval since the last frame to the frame duration estimator.
 func (n *Normalizer) videoJump(s *sample) string {
 	v, a := &n.video, &n.audio
 	if !v.started {

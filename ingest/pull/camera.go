@@ -115,6 +115,7 @@ func describeWithRedirects(ctx context.Context, dialer dialer, s Setting, passwo
 		if err != nil {
 			return nil, errRedirect
 		}
+		// A redirect may keep the scheme or upgrade to TLS, but never downgrade.
 		if next.Scheme != "rtsps" && next.Scheme != target.Scheme {
 			return nil, errRedirect
 		}
@@ -190,6 +191,10 @@ func (c *camera) resend() {
 }
 
 // onResponse repairs each response before the library acts on it.
+//
+// CSeq is the number that pairs a response with its request. Requests are renumbered on the wire,
+// because resend adds requests that the library does not know about. onResponse restores the number
+// that the library expects.
 func (c *camera) onResponse(r *base.Response) {
 	_ = c.conn.SetReadDeadline(time.Time{}) // the handshake is over
 	if c.request == nil {

@@ -50,6 +50,8 @@ func (p *Puller) runRelay(ctx context.Context, job *jobs.Job, s Setting) error {
 	for poll := (retry.Backoff{Min: time.Second, Max: maxPollInterval}); ; {
 		out := &publisher{Puller: p, relay: r, job: job, mute: s.Mute}
 		err := out.run(ctx)
+		// The origin has withdrawn its video. End the broadcast that it fed so that viewers cannot
+		// rewind it, unless another source or a fallback continues that broadcast.
 		if errors.Is(err, remote.ErrNotPublic) && p.node != nil {
 			p.node.endBroadcast(ctx, job.Stream, r.broadcast)
 		}
@@ -84,6 +86,9 @@ type publisher struct {
 	session      *limit.Session
 }
 
+// run reads the remote stream until it stops, and then closes the session if one was opened. The
+// close is a clean stop if the origin has ended its broadcast or the user has removed the URL.
+// Otherwise the source counts as lost, and the broadcast waits for it to return.
 func (p *publisher) run(ctx context.Context) error {
 	p.ctx, p.stop = context.WithCancelCause(ctx)
 	p.stop(p.source.Run(p.ctx, p))

@@ -100,7 +100,9 @@ func (s Setting) Host() string { return s.url().Hostname() }
 
 func (s Setting) isCamera() bool { return strings.HasPrefix(s.URL, "rtsp") }
 
-// isRestricted reports whether s names another server's stream that the owner may not republish.
+// isRestricted reports whether s pulls another server's stream, and the user has not set
+// KeepSettings. Saving such a URL turns off the replay and makes a public stream unlisted (see
+// Request.KeepSettings), because the owner may lack the right to republish the content.
 func (s Setting) isRestricted() bool { return !s.isCamera() && !s.KeepSettings }
 
 func (s Setting) url() *url.URL {

@@ -145,7 +145,8 @@ func (c *connection) onClose() {
 	}
 }
 
-// closeSession closes the session if it is still open.
+// closeSession closes the session if it is still open. It also reports a rejection to the stream's
+// owner, updates the metrics and logs the cause, which may be nil.
 func (c *connection) closeSession(d broadcast.DisconnectReason, cause error) {
 	if c.sessionClosed == nil {
 		return

@@ -87,7 +87,10 @@ func (c *clock) unwrap(stamp uint32, at, origin time.Time, reordered bool) int64
 	// after a clock jump, its packets do not arrive earlier than their timestamps predict.
 	arrivedEarly := c.arrivalZero() != unknownTime && at.Sub(origin)-c.mediaTime()-stepDuration < c.arrivalZero()-minJump
 	switch {
-	// The sender's clock has jumped backward or forward, so its earlier reports no longer apply.
+	// The sender's clock has jumped, so its earlier reports no longer apply. The four conditions
+	// are: a large step back; a smaller step back on a track without B-frames (reordered is false);
+	// a step forward that far exceeds the time that has passed; and a smaller step forward whose
+	// packet arrived too early to be skipped media.
 	case stepDuration < -jumpThreshold,
 		stepDuration < -minJump && !reordered,
 		stepDuration > elapsed+maxJump,

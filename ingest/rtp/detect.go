@@ -95,7 +95,9 @@ func (t *Track) EnableFormatDetection(offered []format.Format) {
 	t.detector = &detector{declared: t.format, offered: offered, payloadType: t.format.PayloadType()}
 }
 
-// admit reports whether a packet belongs to the track, and adapts the track to its payload type.
+// admit reports whether a packet belongs to the track, and switches the track's format if the
+// payload type has changed. It may also admit an unusable packet with its payload removed, so that
+// the sequence numbers have no gap.
 func (t *Track) admit(p *rtp.Packet, at time.Time) (bool, error) {
 	d := t.detector
 	isDeclaredType := p.PayloadType == d.declared.PayloadType()
@@ -145,6 +147,9 @@ func (d *detector) formatOf(payloadType uint8) format.Format {
 			return declared
 		}
 	}
+	// Prefer the SDP's format for this payload type to the standard one. If the SDP does not list
+	// it, both types are dynamic and the declared type has never been seen, assume that the camera
+	// sends the declared format under another number.
 	f := staticFormats[payloadType]
 	if i := slices.IndexFunc(d.offered, func(f format.Format) bool { return f.PayloadType() == payloadType }); i >= 0 {
 		f = d.offered[i]
@@ -242,6 +247,7 @@ func (t *Track) measureRate(at time.Time) error {
 	if d.suspectedRate == 0 || d.suspectedRate != previousSuspectedRate {
 		return nil
 	}
+	// The clock restarts at the new rate, so make the next packet begin a new window.
 	d.windowStart = time.Time{}
 	switch f := t.format.(type) { // the clock of PCM is its sample rate
 	case *format.G711:

@@ -74,6 +74,8 @@ func (l *layer) pixels() int {
 }
 
 // observeLayer records the arrival of a frame, even if packet loss has made the frame undecodable.
+// It adds the time since the previous frame to the absence of all other layers. If the layer was
+// paused, its layerResumeDelay starts now.
 func (s *synchronizer) observeLayer(l *layer, at time.Time) {
 	if l.isPaused() && l.firstFrameBytes > 0 {
 		l.stableAt = at.Add(layerResumeDelay)
@@ -124,6 +126,7 @@ func (s *synchronizer) selectLayer(l *layer, p ingest.Packet) error {
 	default:
 		l.track.requestKeyframe(p.Arrival)
 	}
+	// End the additional track of each layer that has paused or has become the main layer.
 	for _, l := range s.layers {
 		if l.declaredTrack == l.number && (l.isPaused() || l.track == s.video) {
 			l.declaredTrack = undeclared

@@ -81,6 +81,7 @@ func (s *synchronizer) send(t *Track, p ingest.Packet) error {
 	if t == s.audio && p.Codec == nil {
 		s.hasAudio = t.clock.mediaTime()-media.TicksToDuration(p.DTS, p.Timescale) <= maxConversionLag
 	}
+	// Stop holding at the first frame for which the tracks are ready, or when too much is held.
 	if p.Codec == nil && s.ready(p.Arrival) || s.heldBytes > maxHeldBytes || len(s.held) > maxHeldPackets {
 		return s.release()
 	}
@@ -109,6 +110,8 @@ func (s *synchronizer) ready(now time.Time) bool {
 	if !s.hasAudio && s.audio.clock.arrivalZero() != unknownTime {
 		return waited >= conversionTimeout
 	}
+	// Video is ready. Start without audio after audioTimeout. With audio, wait up to reportTimeout
+	// for the sender reports, which align the tracks exactly.
 	return waited >= audioTimeout || s.hasAudio && (hasReports || waited >= reportTimeout)
 }
 

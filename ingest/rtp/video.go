@@ -96,6 +96,9 @@ func (v *videoDepacketizer) write(p *rtp.Packet, pts int64, lost bool, at time.T
 	}
 	// Some cameras also set the marker on parameter sets, which belong to the next picture.
 	v.marked = v.marked || marker && v.hasPicture
+	// A marker ends the frame if the frame has a picture and the sender's markers are trusted. It
+	// always ends a damaged frame, which is dropped anyway. Without format detection (no detector),
+	// markers are always trusted.
 	trusted := v.track.detector == nil || v.sawKeyframe && !v.markerBetweenSlices
 	if marker && (v.hasPicture && trusted || v.damaged) {
 		return v.endFrame(at)

@@ -177,6 +177,8 @@ func (handler) OnSessionOpen(r *gortsplib.ServerHandlerOnSessionOpenCtx) {
 func (handler) OnSessionClose(r *gortsplib.ServerHandlerOnSessionCloseCtx) {
 	c := r.Session.UserData().(*client)
 	_, tornDown := errors.AsType[liberrors.ErrServerSessionTornDown](r.Error)
+	// A session that ends without TEARDOWN, as after a timeout, takes its connection with it. After
+	// TEARDOWN a publisher is disconnected shortly, but a player keeps its connection.
 	switch publisher, player := c.roles(); {
 	case !tornDown:
 		c.disconnect()

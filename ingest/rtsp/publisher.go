@@ -133,6 +133,7 @@ func (p *publisher) drain() {
 	}
 }
 
+// stop disconnects the publisher after lingerDelay.
 func (p *publisher) stop() { time.AfterFunc(lingerDelay, p.client.disconnect) }
 
 // setUp handles a publisher's SETUP request. If the track uses UDP, it adds a route for the track's
@@ -146,6 +147,8 @@ func (p *publisher) setUp(r *gortsplib.ServerHandlerOnSetupCtx) *base.Response {
 		return nil
 	}
 	chosen := slices.IndexFunc(transports, func(t headers.Transport) bool { return t.ClientPorts != nil && !t.Secure })
+	// No UDP route is needed for a track that is not ingested, and none is added without an
+	// unencrypted client port. The library still answers the request.
 	if track < 0 || chosen < 0 {
 		return nil
 	}

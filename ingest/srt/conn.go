@@ -134,6 +134,8 @@ func (c *conn) tick(now time.Time) error {
 	return c.deliver(c.receiver.tick(now.Sub(c.start)))
 }
 
+// deliver queues payload for the session's goroutine without blocking. It returns errQueueFull if
+// the session has fallen too far behind.
 func (c *conn) deliver(data []byte) error {
 	if len(data) == 0 {
 		return nil

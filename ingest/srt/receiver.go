@@ -11,6 +11,11 @@ import (
 	"golang.org/x/time/rate"
 )
 
+// SRT's control packets: an ACK tells the sender which data packets have arrived. The sender
+// answers each ACK with an ACKACK, from which the round-trip time (RTT) is measured. A NAK requests
+// lost packets again. Every data packet is delivered a fixed latency after it should have arrived,
+// which leaves time for those retransmissions.
+
 const (
 	// receiveWindow is how many packets may wait for delivery. It is enough to buffer maxLatency of
 	// a stream at over 15 Mbit/s.
@@ -91,6 +96,8 @@ func (r *receiver) push(p packet.Packet, now time.Duration) {
 	} else if !r.lateLimiter.AllowN(time.Unix(0, 0).Add(now), 1) {
 		return
 	}
+	// age is how long before the newest packet this packet was first sent. PktTsbpdTime is the time
+	// at which the queue delivers it.
 	age := time.Duration(max(0, int32(r.newestTimestamp-h.Timestamp))) * time.Microsecond
 	h.PktTsbpdTime = microseconds(max(0, r.newestArrival-age+r.latency))
 	r.queue.Push(p)
@@ -111,7 +118,8 @@ func (r *receiver) tick(now time.Duration) (payload []byte) {
 func (r *receiver) drain() []byte { return r.tick(r.now + r.latency) }
 
 // acknowledge sends an ACK for all packets before the given sequence number. It sends nothing if
-// the sender has already confirmed that ACK.
+// the sender has already confirmed that ACK. It also sends at most one ACK per ackInterval, once
+// the round-trip time is known.
 func (r *receiver) acknowledge(next circular.Number, _ bool) {
 	isConfirmed := next.Equals(r.ackedSequence) && r.ackConfirmed
 	isTooSoon := r.now-r.lastACKAt < ackInterval && r.hasRTT // the first round trip is measured at once

@@ -127,6 +127,9 @@ func (s *Server) receive(ctx context.Context) (count int) {
 // Close releases the socket. Run must have returned, if it was called.
 func (s *Server) Close() error { return unix.Close(s.socket.fd) }
 
+// handle passes a datagram to the handshake or to its connection. A datagram for a connection must
+// come from that connection's address. A connected socket (see Call) has finished its handshake,
+// and the kernel checks the sender's address for it.
 func (s *Server) handle(ctx context.Context, datagram []byte, from route, now time.Time) {
 	if len(datagram) < headerSize {
 		return

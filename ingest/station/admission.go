@@ -12,6 +12,16 @@ import (
 	"shoal/internal/media"
 )
 
+// Only one live source can be on a station's air at a time. This file decides which one. A live
+// source is a presenter, who connects with a personal password, or an encoder that uses the stream
+// key. An airing is one occurrence of a slot in the schedule, and a show's airing may name its
+// presenters.
+//
+// Encoders reconnect automatically, so a source that is taken off the air is also blocked for a
+// while. The block records its reason: the source was silent (reasonSilent), was disconnected by a
+// user (reasonDisconnected), was still on the air when someone else's show began (reasonOverrun),
+// or was replaced by a newer connection (reasonReplaced).
+
 const (
 	// yieldSilence is how long a source must have been silent for any other to replace it.
 	yieldSilence = 10 * time.Second
@@ -142,8 +152,9 @@ func (s *Service) block(ctx context.Context, id media.LiveID, name, reason strin
 	}})
 }
 
-// takeOffAir disconnects and blocks the live source on this node, if there is one and the function
-// agrees. No source can connect meanwhile.
+// takeOffAir disconnects and blocks the stream's live source, and reports whether it did. It does
+// nothing unless a live source is connected to this node and should returns true. No source can
+// connect while it runs.
 func (s *Service) takeOffAir(ctx context.Context, id media.LiveID, reason string, should func(*streamState, *broadcast.Status) bool) bool {
 	st := s.state(id)
 	select {
@@ -196,7 +207,8 @@ func (s *Service) Run(ctx context.Context) {
 }
 
 // watchSource reports whether a station has a live source on this node. When a show starts that
-// belongs to others, it disconnects that source.
+// does not name that source as a presenter, watchSource may disconnect the source. If there is no
+// live source, it ends the last source's entry in the play log.
 func (s *Service) watchSource(ctx context.Context, id media.LiveID) (live bool) {
 	s.takeOffAir(ctx, id, reasonOverrun, func(st *streamState, status *broadcast.Status) bool {
 		stream, _ := s.opts.Store.Get(ctx, id)
@@ -210,8 +222,11 @@ func (s *Service) watchSource(ctx context.Context, id media.LiveID) (live bool) 
 			return false
 		}
 		hasOwnProgram := airing.Playlist != "" || airing.URL != ""
-		// A presenter whom no show names may be early for this one.
+		// A show without presenters takes the air only to play its own playlist or URL, and only
+		// from a presenter of some other show. A source that no show names stays on the air,
+		// because it may have come early for this show.
 		holdsUpProgram := hasOwnProgram && hasShow(stream.Schedule, status.SourceName)
+		// Never disconnect a source if there is no music to replace it.
 		return (len(airing.Presenters) > 0 || holdsUpProgram) && s.hasMusic(&stream)
 	})
 	if !live {

@@ -194,7 +194,9 @@ func (s *Service) queueTrack(c *api.Call, _ *api.None, body *queueRequest) (api.
 	return s.control(c, request{Op: opEnqueue, Track: r}, api.Invalid("video", "cannot be added, because at most 50 tracks can wait"))
 }
 
-// newRequest checks that a user may have a video played. The owner's request is consent to that.
+// newRequest checks that a user may queue a video, and returns the entry for the queue. If the
+// stream's owner queues a video that is not public, that counts as consent to broadcast it. The
+// consent is stored in the entry's Permission.
 func (s *Service) newRequest(ctx context.Context, stream *catalog.Video, user int64, ref string) (r rotation.Request, err error) {
 	library, id := s.opts.Fallback.Player.Library, stream.LiveID()
 	v, err := s.opts.Catalog.Video(ctx, ref)
@@ -237,8 +239,8 @@ func (s *Service) unqueueTrack(c *api.Call, _, _ *api.None) (api.None, error) {
 	return s.control(c, request{Op: opDequeue, Track: rotation.Request{Track: rotation.Track{Video: v.ID}}}, nil)
 }
 
-// startingPlayout makes the PUT among a schedule's operations put a station on the air, if it had
-// nothing scheduled before.
+// startingPlayout wraps the PUT operation that saves a schedule. If the saved schedule is the
+// station's first with something to play, the wrapper also starts the broadcast.
 func (s *Service) startingPlayout(operations []api.Operation) []api.Operation {
 	put := &operations[slices.IndexFunc(operations, func(o api.Operation) bool { return o.Method == http.MethodPut })]
 	save := put.Run

@@ -76,7 +76,8 @@ func (s *Service) saveSchedule(
 
 func slotField(index int, name string) string { return fmt.Sprintf("slots[%d].%s", index, name) }
 
-// checkSlot normalizes a slot's name and presenters.
+// checkSlot validates a slot's name and presenters. It trims the name, gives each presenter's name
+// its saved spelling, and removes duplicates and revoked presenters.
 func checkSlot(slot *stations.Slot, index int, stream *stations.Stream) error {
 	slot.Name = strings.TrimSpace(slot.Name)
 	if slot.Name == "" {
@@ -106,8 +107,10 @@ func checkSlot(slot *stations.Slot, index int, stream *stations.Stream) error {
 // hiddenPassword replaces the password of a URL in replies.
 const hiddenPassword = "xxxxx"
 
-// addOrigin validates a slot's URL, and moves its password to the schedule's origins. An unchanged
-// URL keeps its password and the privileges of the user who entered it.
+// addOrigin validates a slot's URL, if it has one. The schedule is shown to users, so addOrigin
+// replaces the password in slot.URL with hiddenPassword. It stores the real URL and password as an
+// "origin" in schedule.Origins, with slot.URL as the key. An unchanged URL keeps its saved password
+// and the privileges of the user who entered it.
 func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, r api.SettingRequest) error {
 	slot, field := &schedule.Slots[index], slotField(index, "url")
 	slot.URL = strings.TrimSpace(slot.URL)
@@ -158,7 +161,9 @@ func addOrigin(schedule *stations.Schedule, index int, old *stations.Stream, r a
 	return nil
 }
 
-// choosePlaylists checks each of a schedule's playlists once.
+// choosePlaylists checks that the stream may play the playlists of the schedule's slots and
+// jingles. It replaces each reference with the playlist's UUID, and adds any consent for non-public
+// videos to the schedule. It also rejects a slot that has nothing to play and is not a show.
 func (s *Service) choosePlaylists(ctx context.Context, r api.SettingRequest, schedule *stations.Schedule, includePrivate bool) error {
 	// uuids maps the references that have been checked to their UUIDs. "" means no playlist.
 	uuids := map[string]string{"": ""}

@@ -19,8 +19,9 @@ import (
 
 const (
 	// saveInterval is the minimum time between two writes for a live source, to reduce wear on the
-	// SD card. A power cut loses only titles that it sent within this time after the previous write.
-	// A stored track is always saved when it starts, together with the station's position.
+	// SD card. A power cut therefore loses at most the last minute of that source's titles. A
+	// stored track is always saved when it starts, together with the station's position in its
+	// playlists.
 	saveInterval = time.Minute
 	saveTimeout  = 2 * time.Second
 	// maxUnsavedEntries bounds a stream's entries while the cluster cannot save them.
@@ -111,7 +112,8 @@ func (l *PlayLog) sourceEvent(id media.LiveID, title string, connected bool) {
 	})
 }
 
-// sourceLeft ends the entry of a live source that nothing has replaced.
+// sourceLeft ends the last entry if it belongs to a live source that is no longer on the air. It is
+// needed when nothing follows that source, because normally the next entry ends the previous one.
 func (l *PlayLog) sourceLeft(id media.LiveID) {
 	l.enqueueEvent(id, func(_ context.Context, s *streamLog, at time.Time) {
 		if isLive(s.last.Source) && !s.lastSince.IsZero() && at.Sub(s.lastSince) > 0 {

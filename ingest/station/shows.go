@@ -13,6 +13,12 @@ import (
 	"shoal/internal/media"
 )
 
+// A station's broadcast is recorded as a series of sessions, each of which becomes one replay. A
+// rollover ends one session and starts the next. This file decides when to roll over, so that each
+// scheduled show gets a session of its own, called an episode. Everything between shows is "music",
+// and has the episode name "". A station may publish only its shows (ShowsOnly). Any replay that
+// contains music must then stay private ("withheld").
+
 // maxNewRecordingDuration is the maximum length of a recording that counts as new when
 // Shows.Recording first sees it. A longer recording began before the schedule was saved.
 const maxNewRecordingDuration = time.Minute
@@ -174,7 +180,8 @@ func (s Shows) ExcludesMusic(ctx context.Context, session string) (bool, error) 
 }
 
 // MusicRecovered makes a session's replay private if its station publishes only shows. It is called
-// before a replay grows, if it then holds music, which a node that was cut off may have recorded.
+// before recovered media that contains music is added to the replay. Such media can come from a
+// node that kept recording while it was cut off from the cluster.
 func (s Shows) MusicRecovered(ctx context.Context, session string) error {
 	entry, stream, err := s.lookUp(ctx, session)
 	if err == nil && stream.Station.ShowsOnly() && entry.Replay != "" {

@@ -153,6 +153,7 @@ func sourceOf(s *broadcast.Status) string {
 	switch {
 	case s.State != broadcast.Running:
 		return ""
+	// For the fallback player, SourceName is the name of the scheduled slot that it is playing.
 	case s.Fallback && s.SourceName != "":
 		return stations.SourceSchedule
 	case s.Fallback, s.Protocol == fallback.Protocol:

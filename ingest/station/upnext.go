@@ -124,7 +124,9 @@ func (s *Service) sameOwner(ctx context.Context, id media.LiveID, video string) 
 	return streamErr == nil && err == nil && v.Channel.Account.ID == stream.Channel.Account.ID
 }
 
-// nextStart returns when the track after one that plays from start for the given time begins.
+// nextStart returns the time at which the next track begins, if the current track plays from start
+// for the given length. That is normally the track's end, but the schedule can cut the track short
+// or put a relayed URL in between.
 func nextStart(schedule *stations.Schedule, kind rotation.Kind, start time.Time, length time.Duration) time.Time {
 	end := start.Add(length)
 	for _, a := range schedule.Between(start, end) {

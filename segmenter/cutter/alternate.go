@@ -9,6 +9,15 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
+// An alternate is an additional video track, such as a lower quality. Players can switch to it only
+// if its parts and segments start where those of the main rendition do. Its frames arrive later
+// than the main ones, so the Cutter keeps a history of the main rendition's recent parts, and cuts
+// each alternate to match them.
+//
+// Two clocks appear here. The encoder's clock has the timestamps with which frames arrive. The
+// written clock has the timestamps that go into the segments. A group is the stretch from one
+// keyframe to the next.
+
 const (
 	// historySpan is how much of the main rendition is remembered for alternates that lag.
 	historySpan = 5 * time.Second

@@ -8,6 +8,12 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
+// This file packs audio frames into chunks, and chunks into parts (the pieces of a segment that
+// LL-HLS players request). The part target is the longest allowed duration of a part. With video,
+// audio waits in a queue and joins the open part whose video covers its time. Without video, or
+// while video pauses, audio forms parts of its own. A track's written clock (the field written) is
+// the timestamp that its next sample will get. For audio, it includes the queued frames.
+
 const (
 	// videoPauseThreshold decides when video counts as paused. Once the audio extends past the last
 	// video frame by videoPauseThreshold plus one part target, audio forms parts on its own. The

@@ -292,9 +292,10 @@ func (c *Cutter) emit(t *track, dts int64, samples []cmaf.Sample, u *media.Unit,
 	return nil
 }
 
-// updateUnrecorded decides whether a track's next chunk, which starts at dts, must not be recorded.
-// The flag stays set until a segment that can be decoded without the flagged ones, so that all
-// renditions of a recording resume together, at a keyframe.
+// updateUnrecorded sets c.unrecorded, which marks a track's next chunk as not to be recorded. The
+// chunk starts at dts. Once set, the flag stays set until a new segment starts with a keyframe or
+// has no video. All renditions of a recording therefore resume together, at a point where they can
+// be decoded.
 func (c *Cutter) updateUnrecorded(t *track, dts int64) {
 	startsSegment := c.segment.number != c.lastChunkSegment
 	isIndependent := c.segment.startsWithKeyframe || c.part.videoTicks == 0

@@ -6,6 +6,11 @@ import (
 	"shoal/internal/media"
 )
 
+// A sample is a frame as it is written to a segment. Samples normally follow each other without
+// gaps, so a late frame is absorbed by giving its sample a longer duration. A sample must fit into
+// a part, however. If it cannot be made long enough, the written timestamps fall behind the
+// encoder's. That difference is the lag, and the following samples are lengthened to recover it.
+
 const (
 	// videoSlack is how far a video frame may deviate from the written clock before its sample
 	// duration is adjusted. RTMP timestamps are whole milliseconds, and uniform durations matter

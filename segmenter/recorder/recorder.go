@@ -16,6 +16,11 @@ import (
 	"shoal/internal/storage/recording"
 )
 
+// The recorder polls the stream's windows, which hold the recent segments of each rendition in
+// memory, and writes the new segments to disk. The stream never waits for it. While writing fails
+// (a fault), segments may leave memory unwritten, and then count as lost. "Unrecorded" media is
+// different: it is left out on purpose. A view is a snapshot of all renditions' windows.
+
 // Progress is the current state of a recording.
 type Progress struct {
 	Bytes    int64         // size of the recording's directory
@@ -34,8 +39,9 @@ type Progress struct {
 	// With a healthy disk, Received exceeds Synced by at most 13 s: the 10 s between two syncs,
 	// one segment and one poll.
 	Received, Synced time.Duration
-	// Unreceived is the part of Lost that this node never had in full, so that the disk is not to
-	// blame. The stream came from another node, which records it too. It does not count in Received.
+	// Unreceived is the part of Lost that never fully arrived on this node, so that the disk is not
+	// to blame. That happens if the stream comes from another node, which records it too. This
+	// media does not count in Received.
 	Unreceived time.Duration
 	// Writing is how long the recorder has been waiting for the disk, or 0.
 	Writing time.Duration
@@ -93,6 +99,8 @@ type Recorder struct {
 // recorder's goroutine and must not block.
 func Record(stream *live.Stream, dir string, cfg Config, onFault func(error)) (*Recorder, error) {
 	r := &Recorder{stream: stream, dir: dir, cfg: cfg, onFault: onFault, stop: make(chan struct{}), done: make(chan struct{})}
+	// With cfg.Storage, the goroutine opens the directory instead (see openStorage). The false
+	// argument means that the existing files are not repaired.
 	if cfg.Storage == nil {
 		if err := r.open(false); err != nil {
 			return nil, err

@@ -11,6 +11,13 @@ import (
 	"shoal/internal/storage/recording"
 )
 
+// A window holds a rendition's recent segments in memory. This file copies them to disk, and
+// accounts for the media that does not get there. Media is "lost" if it left the window before it
+// was written. Lost media is also "unreceived" if its bytes never fully arrived from another node,
+// so that the disk is not to blame. "Unrecorded" media is left out on purpose and is not lost.
+// Complete segments that are not unrecorded are "recordable", and Window.Recordable is their total
+// duration since the stream began.
+
 // ErrNoRoom means that the disk is full or has reached its usage limit.
 var ErrNoRoom = errors.New("the disk is full: delete recordings to free up space; " +
 	"the stream continues, and recording resumes when space is available")
@@ -74,6 +81,8 @@ func (rw *renditionWriter) poll(w *live.Window, now time.Time, final bool) (newM
 		return 0
 	}
 	var err error
+	// Look for parts to write if the window is new, a failed write is due for a retry, no run is
+	// open, or this is the last poll.
 	if changed || rw.fault != nil || rw.w == nil || final {
 		newMedia, err = rw.writeParts(w, final)
 	}
@@ -114,7 +123,9 @@ func (rw *renditionWriter) seekStart(w *live.Window) {
 		}
 	case oldest.Number > rw.nextSegment:
 		lost := rw.skip(oldest)
-		// Only segments that this node held, and could have written, have expired because of the disk.
+		// Split the loss by its cause. expired is the recordable media that has left the window
+		// since the last poll, which the disk was too slow to take. The rest never reached this
+		// node.
 		var expired time.Duration
 		if !rw.awaitsMedia {
 			expired = max(0, rw.passedIn(w)-rw.passed)
@@ -395,8 +406,8 @@ func (rw *renditionWriter) close() error {
 	return err
 }
 
-// finish counts the unwritten media before segment end, or all if end is nil, as lost. It then
-// closes the run.
+// finish counts the media that is still unwritten as lost, and closes the run. If end is not nil,
+// the segments from number *end onwards belong to another recording and are not counted.
 func (rw *renditionWriter) finish(end *uint64) error {
 	if rw.window != nil && rw.started {
 		for s := rw.window.Segment(rw.nextSegment); s != nil && (end == nil || s.Number < *end); s = rw.window.Segment(s.Number + 1) {

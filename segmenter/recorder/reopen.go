@@ -13,6 +13,11 @@ import (
 	"shoal/internal/storage/recording"
 )
 
+// A recording's disk can fail, or be unplugged and return. This file closes the files, opens the
+// directory again, and works out where each rendition's writer must continue. A run is one set of
+// files with contiguous segments. A window holds a rendition's recent segments in memory, from
+// which segments that the disk has lost can be written again.
+
 // Storage locates a recording on a disk that can disappear and return. A recorder makes one call
 // at a time.
 type Storage interface {
@@ -151,11 +156,13 @@ func (rw *renditionWriter) resume(rec *recording.Recording) {
 		rw.addLost(max(0, written.end-end)) // skip has counted the rest
 		return
 	}
+	// Move the writer back to where the run ends on the disk, so that it writes the rest again.
 	rw.passed -= written.end - end
 	rw.nextSegment, rw.timeline, rw.recordedEnd = next, written.init, end
 	// If a run that followed a gap has lost all of its segments, the next run must mark that gap.
 	rw.hasGap = rw.hasGap || count == 0 && written.run.Discontinuity
-	// Repair may have ended the run with the first chunks of a segment.
+	// Repair may have kept only the first chunks of the run's last segment. In that case the rest
+	// of that segment is lost, and the next run follows a gap.
 	s := rw.window.Segment(next - 1)
 	endsWithSegment := s != nil && s.Complete && s.Start+s.Duration == end
 	if count > 0 && !endsWithSegment {

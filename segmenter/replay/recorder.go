@@ -141,9 +141,10 @@ func (r Recorder) undoRollover(ctx context.Context, session string) error {
 	if err != nil {
 		return err
 	}
-	// Do not join in two cases. An untracked session may have rolled over without the catalog's
-	// knowledge. A discarded session would take the joined media with it when it is deleted.
-	// Package lifecycle recovers the next recording as a private video instead.
+	// Do not join in two cases. If the session is untracked, the catalog does not know all of its
+	// rollovers, so the missing next session proves nothing. If the session is discarded, the
+	// joined media would be deleted with it. In both cases, package lifecycle recovers the next
+	// recording as a private video instead.
 	if status.Untracked || status.State == catalog.RecordingDiscarded {
 		return nil
 	}
@@ -280,8 +281,9 @@ func (a *activeRecording) finish() (*broadcast.Recorded, error) {
 	}
 	a.owner.Replicas.Wake()
 	if fault := cmp.Or(s.Err, err, a.owner.Store.Err()); r == nil && fault != nil {
-		// A result that is not nil stops the caller's retries. Package lifecycle creates the replay if
-		// the media turns up.
+		// A fault has left no readable media. Return an empty result with the error, because the
+		// caller would keep retrying after a nil result. If the media turns up later, package
+		// lifecycle creates the replay.
 		r, err = &broadcast.Recorded{}, fault
 	}
 	if r != nil {
@@ -322,6 +324,7 @@ func (a *activeRecording) FinishBefore(ctx context.Context, n uint64) (*broadcas
 	cutCtx, cancel := context.WithTimeout(ctx, cutTimeout)
 	defer cancel()
 	cutErr := files.CutAtRollover(a.session, n)
+	// ErrNoCopy means that the next session's recorder has not written these segments yet.
 	for errors.Is(cutErr, lifecycle.ErrNoCopy) && retry.Sleep(cutCtx, 20*time.Millisecond) == nil {
 		cutErr = files.CutAtRollover(a.session, n)
 	}

@@ -8,6 +8,11 @@ import (
 	"time"
 )
 
+// A Plan lists the playlists (sources) that may play now, and the History says what has played.
+// Music repeats endlessly. A show is a scheduled playlist that overrides the music and plays its
+// tracks once; one occurrence of it is an airing. A cursor is the position in one playlist, and a
+// turn is the sequence number of a played track.
+
 // minRemainder is the shortest end of an interrupted track that a show still plays.
 const minRemainder = time.Second
 
@@ -91,6 +96,8 @@ func Next(plan Plan, h History, now time.Time) (Choice, bool) {
 	s := &plan[index]
 	list, cursor := s.List(), h.cursor(s.ID)
 	if s.Shuffle {
+		// This cannot fail: the list is not empty, and a new round that starts at the current turn
+		// includes every track.
 		cursor, _ = list.shuffle(&h, cursor, h.Turn)
 	} else {
 		cursor = list.moveTo(cursor, list.after(cursor)%list.Len())
@@ -98,6 +105,8 @@ func Next(plan Plan, h History, now time.Time) (Choice, bool) {
 	return Choice{Track: list.tracks[cursor.Index], Kind: kind, Source: index, Program: program, source: s.ID, cursor: cursor}, true
 }
 
+// due reports whether a jingle should play next. j may be nil. A jingle never directly follows
+// another one.
 func (j *Jingles) due(h *History, now time.Time) bool {
 	if j == nil || h.SinceJingle == 0 {
 		return false
@@ -118,6 +127,8 @@ func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 	}
 	c = Choice{Kind: Show}
 	if s.Shuffle {
+		// A new round includes only the tracks that were last played before the airing began. The
+		// show therefore ends (ok is false) once it has played each track.
 		c.cursor, ok = list.shuffle(h, h.cursor(s.ID), a.Turn)
 		if ok {
 			c.Track, c.source, c.airing = list.tracks[c.cursor.Index], s.ID, a
