@@ -27,6 +27,7 @@ type Rules struct {
 // validation collects a document's invalid fields.
 type validation struct{ invalid []string }
 
+// require records the field as invalid unless ok is true.
 func (v *validation) require(ok bool, field string) {
 	if !ok {
 		v.invalid = append(v.invalid, field)

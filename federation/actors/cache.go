@@ -125,8 +125,8 @@ func (c *cache[V]) cachedLocked(name string, refresh bool) (value V, _ error, ok
 	}
 	now := c.now()
 	needsFetch := refresh || e.stale || !e.hasValue || now.Sub(e.storedAt) >= cacheTTL
-	// Fetches are rate-limited. Until the next one is allowed, the cached result is returned even
-	// if it is out of date.
+	// Fetches of one name are rate-limited. If a fetch is needed and allowed, report a cache miss.
+	// Otherwise continue with the cached result, even if it is out of date.
 	if needsFetch && now.Sub(e.attemptedAt) >= e.minFetchInterval() {
 		return value, nil, false
 	}

@@ -186,9 +186,10 @@ func (a *Assets) findOrAdd(key cacheKey) (file *cachedFile, isFetcher bool) {
 
 // fetch downloads and validates file.url, stores the result in file and evicts old entries.
 func (a *Assets) fetch(ctx context.Context, file *cachedFile) {
-	// A failure is cached too, with an empty content type. The lifetime depends on how far the
-	// fetch gets: busyTTL without a slot, failureTTL without a valid file, and otherwise the
-	// lifetime of the file's class.
+	// A failure is cached too, and is marked by an empty content type. The entry's lifetime (ttl)
+	// depends on how far the fetch gets. It is busyTTL if no fetch slot became free, and failureTTL
+	// if the download failed or the file is invalid. After a success it is the lifetime for that
+	// type of file.
 	data, contentType, ttl := []byte(nil), "", busyTTL
 	if release, ok := a.acquire(file.url); ok {
 		defer release()

@@ -2,6 +2,11 @@ package delivery
 
 import "time"
 
+// The scheduler tracks delivery progress in memory. A checkpoint is the Raft command that saves
+// this progress, so that the next leader can resume from it. It holds cursors (each inbox's
+// position in the change log) and the failure states of hosts and inboxes. A value is dirty if it
+// has changed since it was last put into a checkpoint.
+
 // uncommittedSince returns the time of the oldest uncommitted change, or the zero time if there is
 // none. The urgent result is true if delivery to a host is blocked until the next checkpoint.
 func (s *scheduler) uncommittedSince() (since time.Time, urgent bool) {
@@ -23,8 +28,9 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 	cp.Well, s.recovered = s.recovered, nil
 	hasMore := false
 	for _, h := range s.hosts {
-		// A host or inbox is urgent if it has not been told of a running stream. It is then retried
-		// sooner, which the stored time of its next attempt must reflect.
+		// An inbox is urgent if it has not yet been notified of a live stream that is running, and
+		// a host is urgent if any of its inboxes is. Urgent ones are retried sooner, so addFailure
+		// needs this flag to store the right time for the next attempt.
 		urgent := false
 		for _, in := range h.inboxes {
 			urgent = urgent || s.missesStream(in)

@@ -17,6 +17,14 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// Only the cluster's leader sends activities. Its main loop (lead) polls the replicated state for
+// work, starts one worker per remote host and saves the progress.
+//
+// There are two kinds of work. Public changes come from the change log and go to the audience,
+// which is the list of all followers' inboxes. Each inbox has a cursor, its position in that log. A
+// direct activity goes to a single inbox. A checkpoint is the Raft command that saves the cursors
+// and the failures.
+
 const (
 	// pollInterval is the interval for polling for state changes and due retries. Polling pauses
 	// while there is nothing to deliver.
@@ -145,6 +153,7 @@ func (l *leader) poll(ctx context.Context) {
 	l.metrics.waiting.Set(float64(waiting))
 	l.metrics.failing.Set(float64(failing))
 	// Warn once about an unset clock, and only if it is holding up a delivery.
+	// Sane reports whether the system clock is set.
 	if clockOK := l.o.Sane(); clockOK || waiting > 0 {
 		if !clockOK && !l.waitingForClock {
 			l.o.Log.Warn("federation delivery paused until the system clock is set")
@@ -199,7 +208,9 @@ func (l *leader) refresh(ctx context.Context) error {
 		return fmt.Errorf("read latest outbox position: %w", err)
 	}
 	start := time.Now()
-	// Skip the listing if the last listing was too recent (see listingDutyDivisor).
+	// Listing the followers is expensive, so skip it if the last listing was too recent (see
+	// listingDutyDivisor). It is never skipped on the first poll, nor if there are new direct
+	// activities, because one of those may accept a new follower.
 	if l.loaded && len(direct) == 0 && start.Sub(l.listedAt) < listingDutyDivisor*l.listingDuration {
 		l.scheduler.setLogPosition(logEnd)
 		return nil // l.index is unchanged, so a later poll lists the audience

@@ -18,11 +18,20 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// After this instance's signing key is replaced, remote instances still have the old public key and
+// would reject every activity. This file sends them the new key, inside an Update of each local
+// actor.
+//
+// A retired key is an old key that is kept for signing those Updates. To offer the new key is to
+// send the Updates signed with the retired keys. To confirm it is to send them again signed with
+// the new key. A round is one offer followed by one confirmation.
+
 const (
 	// keyUpdateDelay gives a remote instance time to apply an Update, which it only queues at first.
 	keyUpdateDelay = 3 * time.Second
-	// maxKeyRejections is how many rounds, over about four minutes, an inbox may reject the new key.
-	// By then it has had the Update, or does not accept the old key either.
+	// maxKeyRejections is the number of rounds in which an inbox may reject the new key before the
+	// leader gives up. These rounds take about four minutes. By then, the inbox has either applied
+	// the Update or does not accept the old key either.
 	maxKeyRejections   = 4
 	keyCleanupInterval = 10 * time.Second
 )
@@ -96,8 +105,9 @@ func (l *leader) offerKey(ctx context.Context, work *item, retired []catalog.Ret
 	return result{outcome: outcomeLocalError, minRetryDelay: keyUpdateDelay}
 }
 
-// confirmKey sends each actor's Update, signed with the new key. The actors that are refused remain
-// for another round, until they would hold up the inbox's other activities for too long.
+// confirmKey sends each actor's Update, signed with the new key, and removes the accepted actors
+// from the list. The done result is true if no actor is left. It is also true after too many failed
+// rounds, so that the inbox's other activities are not held up forever.
 func (l *leader) confirmKey(ctx context.Context, work *item) (refusal result, done bool) {
 	progress := work.rekeying
 	for i := 0; i < len(progress.actors); {
@@ -118,8 +128,9 @@ func (l *leader) confirmKey(ctx context.Context, work *item) (refusal result, do
 	// Some actors were refused, so the next round offers them again with the old keys.
 	progress.offered = 0
 	progress.failedRounds++
-	// A 401 or 403 rejects the key itself. Any other refusal may have another cause, so it is
-	// retried for more rounds.
+	// Try another round unless the limit is reached. A 401 or 403 rejects the key itself, and the
+	// limit is then maxKeyRejections. Any other refusal may have an unrelated cause, and gets the
+	// higher limit maxRefusals.
 	if progress.failedRounds < maxKeyRejections || !refusal.unauthorized && progress.failedRounds < maxRefusals {
 		return refusal, false
 	}

@@ -11,6 +11,11 @@ import (
 	"shoal/internal/catalog"
 )
 
+// To render a change log entry is to build the ActivityPub messages that announce it. The subject
+// of an entry is the object that changed, such as a video. Many inboxes need the same messages, so
+// they are rendered once and cached. There are two versions per entry: one for inboxes that already
+// know the subject, and one for inboxes that do not.
+
 const (
 	// renderCacheSize is the number of cached renderings. A video's messages take 10 to 30 kB.
 	renderCacheSize = 64
@@ -55,7 +60,8 @@ type rendering struct {
 }
 
 // wait returns the messages, or errNotReady if they are not ready within renderWaitTimeout of the
-// start of rendering.
+// start of rendering. It checks r.ready a second time, so that finished messages are returned even
+// if the timeout has also expired.
 func (r *rendering) wait(ctx context.Context) ([]publish.Message, error) {
 	timeout := time.NewTimer(renderWaitTimeout - time.Since(r.startedAt))
 	defer timeout.Stop()
@@ -94,8 +100,9 @@ func (r *renderer) render(ctx context.Context, change catalog.News, isNewToInbox
 	r.cache[key] = entry
 	r.mu.Unlock()
 
-	// Tell treats the subject as new to an inbox if the inbox's cursor is below change.Since. It
-	// uses the cursor for nothing else, so Since and Since-1 produce the messages for every inbox.
+	// Tell takes an inbox's cursor (its position in the log), but only checks whether the cursor is
+	// below change.Since, in which case the subject is new to the inbox. A made-up cursor therefore
+	// selects the version: Since-1 for a new subject, and Since for a known one.
 	cursor := change.Since
 	if isNewToInbox {
 		cursor--

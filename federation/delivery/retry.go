@@ -12,6 +12,11 @@ import (
 	"shoal/internal/catalog"
 )
 
+// A host or inbox that fails is in backoff: it is not tried again until a stored time. This file
+// ends a backoff early in three cases. A caller asks for it (Retry), the host contacts this
+// instance (RetryOnContact), or a live stream is running that the inbox has not been notified of
+// (findStreams).
+
 const (
 	// maxStreamBackoff is the longest backoff for an inbox that has not been notified of a running
 	// stream.
@@ -116,6 +121,7 @@ func (s *scheduler) failureOf(subject string) *failureState {
 
 // findStreams finds the running streams that have not been announced to failing inboxes, and passes
 // their change log entries to the scheduler.
+// It does nothing if it has run within the last streamsInterval.
 func (l *leader) findStreams(ctx context.Context) error {
 	if time.Since(l.streamsCheckedAt) < streamsInterval {
 		return nil
@@ -146,7 +152,8 @@ func (l *leader) findStreams(ctx context.Context) error {
 	return nil
 }
 
-// oldestFailingCursor returns the lowest cursor of the failing inboxes that are not lost. The ok
+// oldestFailingCursor returns the lowest cursor (position in the change log) of the failing
+// inboxes. It ignores lost inboxes, which have failed for a week and are retried only daily. The ok
 // result is false if there is no such inbox.
 func (s *scheduler) oldestFailingCursor() (seen int64, ok bool) {
 	s.mu.Lock()

@@ -10,6 +10,18 @@ import (
 	"shoal/internal/catalog"
 )
 
+// The scheduler decides which remote inbox is sent what next. This file uses these terms:
+//
+//   - The change log is the numbered list of public changes, such as a new video. An inbox is
+//     subscribed if it belongs to a follower, and its cursor is the number of the last entry that
+//     it has received. The audience is the list of subscribed inboxes.
+//   - A direct activity is a message for one inbox only, such as the Accept of a Follow.
+//   - A checkpoint saves cursors and failures in the replicated state. Progress is dirty, or
+//     uncommitted, until a checkpoint has saved it.
+//   - A host or inbox is lost when it has failed for a week (lostAfter). It is then retried daily.
+//   - An extra attempt is a retry that comes before the backoff has ended, for example because an
+//     admin asked for it.
+
 const (
 	// maxRefusals is how many times a reachable inbox may refuse a message, over about an hour,
 	// before the message is skipped. This keeps one message from blocking the rest forever.
@@ -169,6 +181,8 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 		inAudience[r.Inbox] = true
 		in := s.ensureInbox(r.Inbox)
 		in.follows = r.Locals
+		// The inbox is new in the audience. Its first cursor must be committed before its host is
+		// sent anything (see dueInbox).
 		if !in.subscribed {
 			in.subscribed = true
 			in.seen, in.caughtUpSeq = logEnd, logEnd
@@ -178,6 +192,7 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 		}
 	}
 	for url, in := range s.inboxes {
+		// The inbox has left the audience, so the next checkpoint deletes its cursor.
 		if in.subscribed && !inAudience[url] {
 			if !in.committed {
 				s.uncommittedInboxes--
@@ -240,6 +255,8 @@ func (s *scheduler) enqueueDue(now time.Time) (waiting, failing int) {
 	return waiting, failing
 }
 
+// enqueueIfDue queues a host for a worker, unless the host has a worker, is already queued or has
+// no work due. The caller must hold s.mu.
 func (s *scheduler) enqueueIfDue(h *host, now time.Time) {
 	if h.busy || h.queued || s.dueInbox(h, now) == nil {
 		return
@@ -369,13 +386,15 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 		s.advance(in, work, res, now)
 	case outcomeGone:
 		s.recordSuccess(&h.failure, now) // the host has responded; only the inbox has failed
-		// The inbox counts as deleted only if the previous failure was a 410 too.
+		// The inbox counts as deleted only if the previous failure was a 410 too, and the full
+		// retry delay has passed since then.
 		deleted = !isExtraAttempt && in.failure.failures > 0 && in.failure.error == res.error
 		lost = in.failure.recordFailure(now, res.error, lostRetryInterval, s.random())
 		s.dropDirect(in, now)
 	case outcomeRefused:
 		s.recordSuccess(&h.failure, now) // the host has responded; only the inbox has failed
 		lost = in.failure.recordFailure(now, res.error, res.minRetryDelay, s.random())
+		// Only scheduled attempts count, so that early retries do not use up maxRefusals.
 		if !isExtraAttempt {
 			in.refusals[work.refusalIndex()]++
 		}
@@ -402,6 +421,7 @@ func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) 
 	return lost, deleted
 }
 
+// recordSuccess clears the failure state of a host or inbox, if it was failing.
 func (s *scheduler) recordSuccess(failure *failureState, now time.Time) {
 	if failure.failures > 0 {
 		failure.clear()
@@ -435,9 +455,9 @@ func (s *scheduler) dropDirect(in *inbox, now time.Time) {
 	s.removeIfUnused(in, now)
 }
 
-// recordResponse records a response from any host. If no host has responded for a while, the local
-// network was probably down. The hosts that began to fail during that period are then retried at
-// once.
+// recordResponse records a response from any host. If no host had responded for at least
+// minBackoff, this node's own network was probably down. Each host that began to fail during that
+// silence is then retried at once, provided that it has been failing for at least minBackoff.
 func (s *scheduler) recordResponse(now time.Time) {
 	previousResponse := s.lastResponse
 	s.lastResponse = now

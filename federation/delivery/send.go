@@ -20,6 +20,12 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file sends one item of work to a remote inbox and classifies the outcome. An item is either
+// a direct activity, which is queued for that inbox alone, or the next entry of the change log
+// after the inbox's cursor. The subject of an entry is the object that changed, such as a video. A
+// forwarded activity was written on another instance, such as a remote comment that this instance
+// passes on to its followers.
+
 const (
 	// mediaType is the Content-Type that PeerTube sends, without a charset.
 	mediaType = "application/activity+json"
@@ -59,6 +65,7 @@ type result struct {
 
 // deliverItem delivers one item to its inbox.
 func (l *leader) deliverItem(ctx context.Context, work *item) result {
+	// If the signing key was replaced, the inbox must learn the new key before anything else.
 	if r, done := l.rekey(ctx, work); !done {
 		return r
 	}
@@ -198,7 +205,8 @@ func (l *leader) sendSigned(ctx context.Context, inbox string, m publish.Message
 		return result{outcome: outcomeLocalError}
 	}
 	timedOut := forwarded && errors.Is(err, context.DeadlineExceeded)
-	// A forward whose timeout expired while it waited for signLock is handled as a timeout below.
+	// A signing error is a local failure. The exception is a forwarded activity whose timeout
+	// expired while it waited for signLock, which is handled like any other timeout below.
 	var signErr signError
 	if errors.As(err, &signErr) && !timedOut {
 		return l.localFailure(ctx, err)
@@ -222,6 +230,8 @@ func (l *leader) yieldCPU(ctx context.Context, elapsed time.Duration) {
 	if l.o.Busy == nil || !l.o.Busy() {
 		return
 	}
+	// Pause for eight times as long as the signature took, but for at most 15 ms. The caller still
+	// holds signLock, so the pause also delays all other signatures.
 	_ = retry.Sleep(ctx, min(8*elapsed, 15*time.Millisecond))
 }
 
@@ -246,6 +256,7 @@ func classify(err error) result {
 		switch {
 		case s.Status == http.StatusGone:
 			r.outcome = outcomeGone
+		// 429 and 502 to 504 concern the whole host, not just this inbox.
 		case s.Status == http.StatusTooManyRequests, s.Status >= http.StatusBadGateway && s.Status <= http.StatusGatewayTimeout:
 			r.outcome = outcomeUnreachable
 		case fetch.Temporary(err):

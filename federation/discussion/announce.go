@@ -73,8 +73,9 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	if err != nil {
 		return nil, err
 	}
-	// Skip the deletion of a comment that the inbox never received, and any comment that is not
-	// visible.
+	// Gone means that the entry announces the comment's deletion. Send nothing if the inbox never
+	// received the deleted comment. For any other entry, send nothing unless the comment is visible
+	// now.
 	neverReceived := change.Since > cursor
 	if change.Gone && neverReceived || !change.Gone && c.State != comments.Visible {
 		return nil, nil

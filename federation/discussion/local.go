@@ -144,6 +144,7 @@ func (d *Discussion) Delete(ctx context.Context, id int64) (comments.Comment, er
 	if err != nil {
 		return c, err
 	}
+	// The calls of sendDirect below pass nil as the error, because building a Delete cannot fail.
 	if !isFederated(&v) {
 		return c, nil
 	}

@@ -11,6 +11,11 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
+// This file handles comments and ratings that arrive from remote instances. The actor of an
+// activity is its author, and the sender is whoever delivered it. They differ if the video's
+// origin, the instance that hosts the video, forwards someone else's comment. A comment is held
+// while it awaits the approval of the video's owner.
+
 // Take processes an authenticated activity and reports whether it concerned a comment or rating.
 // The sender is the actor that delivered the activity. An activity without effect returns nil or an
 // error that wraps activitypub.ErrRefused.
@@ -152,9 +157,11 @@ func (d *Discussion) handleComment(ctx context.Context, sender string, a *activi
 	if err != nil && !isUnknown {
 		return err
 	}
-	// A comment on a local video is forwarded to followers only if its author signed it. It is
-	// forwarded again when it is edited or carries the approval. Storing the raw activity causes
-	// the forwarding.
+	// Setting c.Activity stores the raw activity, which makes delivery forward it to followers.
+	// Only comments on local videos are forwarded, and only with the author's linked-data
+	// signature, because followers could not verify them otherwise. A known comment is forwarded
+	// again if it was edited or carries an approval. If the sender exceeds the forwarding limit,
+	// the comment is stored but not forwarded.
 	isNewOrChanged := isUnknown || note.ReplyApproval != "" || existing.Text != text
 	isSigned := a.Creator != ""
 	shouldForward := isNewOrChanged && isSigned && v.Remote == nil

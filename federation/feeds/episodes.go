@@ -50,9 +50,10 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 	hasVideo := slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return r.HasVideo })
 	if !hasVideo {
 		audioSize = size // the main file is the audio file
-		// The codec of an unreadable episode, such as one that is stored only in a bucket, is
-		// unknown. Assume MP3 if the previous item in the channel's feed, the next newer episode,
-		// is MP3. If that guess is wrong, the episode's URL redirects.
+		// If the episode's file cannot be read, for example because it is stored only in a bucket,
+		// its codec is unknown. Guess that it is MP3 if the item that was added to this channel's
+		// feed just before it is MP3. A wrong guess is harmless, because the episode's URL then
+		// redirects.
 		n := len(f.items)
 		previousIsMP3 := f.channel != nil && n > 0 && f.items[n-1].media.contentType == typeMP3
 		if unreadable && previousIsMP3 {

@@ -38,7 +38,8 @@ func (f *Follows) Followed(ctx context.Context, remote Actor, local, activity st
 	return result.Follow, err
 }
 
-// afterRequest returns the state of a follow after a repeated request.
+// afterRequest returns the state of a follow after the remote actor has sent its Follow again. A
+// rejected follow stays rejected, and a decided follow never goes back to Pending.
 func (s State) afterRequest(requested State) State {
 	if s == Rejected || requested == Pending {
 		return s
@@ -110,12 +111,14 @@ func (p putFollower) Apply(tx *state.Tx) (any, error) {
 	return putFollowerResult{Follow: stored}, err
 }
 
-// checkLimits returns ErrFull if the follower exceeds a limit. The number of followers from one
-// host may not exceed the remaining capacity, either for the local actor or in total. This keeps a
-// few hosts from using up a limit.
+// checkLimits returns ErrFull if the new follower would exceed a limit. A host may add a follower
+// only while it has fewer followers than there are free places left. A single host can therefore
+// fill at most half of the available places, and a few hosts cannot lock out all others.
 func (p putFollower) checkLimits(tx *state.Tx) error {
-	// The rows with ours = 0 are the incoming follows. The first comparison counts the host's
-	// followers of all local actors, and the second counts its followers of this local actor.
+	// The rows with ours = 0 are the incoming follows. The first comparison takes the host's (?1)
+	// followers of all local actors, and compares their number with maxPerHost (?2) and with what
+	// is left of maxIncoming (?5). The second takes the host's followers of this local actor (?3),
+	// and compares their number with what is left of maxPerLocalActor (?4).
 	full, err := queryInt(tx, `SELECT (SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1)
 		>= min(?2, ?5 - (SELECT count(*) FROM follow WHERE ours = 0)) OR
 		(SELECT count(*) FROM follow WHERE ours = 0 AND host = ?1 AND local = ?3)
@@ -185,8 +188,9 @@ func (u undoFollower) storeEarlyUndo(tx *state.Tx) error {
 		id, u.Activity, u.Host, tx.Now().UnixMilli()); err != nil {
 		return err
 	}
-	// Evict expired and excess entries, oldest first. Because of the limit per host, one host
-	// cannot evict other hosts' entries until the total is very large.
+	// Delete the entries that are older than undoneTTL (?1), those that are not among the last
+	// maxUndone IDs (?2), and all but this host's newest maxUndonePerHost (?4). The limit per host
+	// keeps one host from filling the table.
 	_, err = tx.Exec(`DELETE FROM follow_undone WHERE at < ?1 OR id <= ?2
 		OR id IN (SELECT id FROM follow_undone WHERE host = ?3 ORDER BY id DESC LIMIT -1 OFFSET ?4)`,
 		tx.Now().Add(-undoneTTL).UnixMilli(), id-maxUndone, u.Host, maxUndonePerHost)

@@ -52,6 +52,8 @@ func (p putFollowing) Apply(tx *state.Tx) (any, error) {
 		if err != nil {
 			return nil, err
 		}
+		// An admin's follows are limited by maxOutgoing. Quiet follows are limited only by
+		// maxSubscriberFollows, which is higher.
 		if !p.Quiet && n >= maxOutgoing || n >= maxSubscriberFollows {
 			return nil, ErrFull
 		}
@@ -97,6 +99,7 @@ type answerFollowing struct {
 func (answerFollowing) Kind() string { return "follows.following.answer/1" }
 
 func (a answerFollowing) Apply(tx *state.Tx) (any, error) {
+	// The rows with ours = 1 are the outgoing follows.
 	query := `UPDATE follow SET state = ? WHERE remote = ? AND local = ? AND ours = 1`
 	if _, err := tx.Exec(query, a.State, a.Remote, a.Local); err != nil {
 		return nil, err

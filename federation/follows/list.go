@@ -151,7 +151,9 @@ func (f *Follows) HowMany(ctx context.Context, locals ...string) (map[string]int
 func (f *Follows) Stands(ctx context.Context, actors ...string) (map[string]State, error) {
 	states := make(map[string]State, len(actors))
 	err := f.reader.Read(ctx, func(q state.Querier) (err error) {
-		// The order puts Accepted first. The other states follow by value, Pending before Rejected.
+		// The subquery finds the outgoing follows on the actor's host (?1) whose target is the
+		// actor itself (?2) or the instance actor (type ?3). It sorts Accepted (?4) first, and then
+		// by value, Pending before Rejected. Without a follow, the result is Pending (?5).
 		query := `SELECT coalesce((SELECT state FROM follow WHERE ours = 1 AND host = ?1 AND (remote = ?2 OR type = ?3)
 			ORDER BY state <> ?4, state LIMIT 1), ?5)`
 		for _, a := range actors {

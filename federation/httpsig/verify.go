@@ -81,6 +81,8 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 func (v *Verifier) parseSignature(r *http.Request) (Header, error) {
 	values := r.Header.Values("Signature")
 	if len(values) == 0 {
+		// The signature may also be sent as "Authorization: Signature ...". The scheme name and its
+		// space are 10 bytes long.
 		if a := r.Header.Get("Authorization"); len(a) > 10 && strings.EqualFold(a[:10], "Signature ") {
 			values = []string{a}
 		}

@@ -12,6 +12,11 @@ import (
 	"shoal/internal/network/fetch"
 )
 
+// An activity can have two signatures. The HTTP signature proves who delivered the request (the
+// sender). The optional linked-data signature inside the body proves who wrote the activity (the
+// actor), and a.Creator is set if there is one. The sender and the actor differ if one instance
+// forwards the activity of another.
+
 // errActor means that an activity could not be proven to come from its actor.
 var errActor = errors.New("activity was not signed by its actor")
 

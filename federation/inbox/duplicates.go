@@ -87,10 +87,13 @@ func isCommentOrRating(a *activitypub.Activity) bool {
 	return false
 }
 
-// unlessDuplicate calls process unless the activity is a duplicate. It is a duplicate if the same
-// signed request was processed before. It is also a duplicate if its body equals the actor's last
-// activity about the same object, within duplicateWindow. The signature argument is a hash of the
-// request's signature, and subjectKey is a hash of the sender, actor and object.
+// unlessDuplicate calls process unless the activity is a duplicate. There are two kinds of
+// duplicate, and both are remembered in the same cache:
+//
+//   - The same signed HTTP request was processed before. The signature argument is a hash of the
+//     request's signature.
+//   - The body equals that of the actor's last activity about the same object, within
+//     duplicateWindow. The subjectKey argument is a hash of the sender, actor and object.
 func (in *Inbox) unlessDuplicate(signature, subjectKey uint64, body []byte, process func() error) (duplicate bool, _ error) {
 	now, hash := in.o.Now(), maphash.Bytes(in.seed, body)
 	if in.dedup.has(signature, signature, now) || in.dedup.has(subjectKey, hash, now) {
@@ -99,8 +102,9 @@ func (in *Inbox) unlessDuplicate(signature, subjectKey uint64, body []byte, proc
 	if err := process(); err != nil {
 		return false, err
 	}
-	// A signed request is valid from Skew before its date until Skew after it, so remember it for
-	// that long. The signature alone identifies it, and serves as both the key and the hash.
+	// A signature is accepted from httpsig.Skew before its date until httpsig.Skew after it, so the
+	// request could be replayed for up to twice that time. No body hash is needed to recognize it,
+	// so the signature is stored as both the key and the hash.
 	in.dedup.add(signature, signature, now.Add(2*httpsig.Skew))
 	in.dedup.add(subjectKey, hash, now.Add(duplicateWindow))
 	return false, nil

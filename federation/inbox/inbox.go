@@ -157,8 +157,9 @@ func (in *Inbox) handle(r *http.Request) (outcome string, _ error) {
 	defer release()
 	hasUnknownLength := r.ContentLength < 0
 	if hasUnknownLength || r.ContentLength > largeBodySize {
-		// Large bodies have their own counters, under the key addressKey+1 for this address and the
-		// key 0 for the total.
+		// A large body needs two more slots, which are counted in the same table under keys of
+		// their own. Keys are hashes, so addressKey+1 is in practice unused, and counts this
+		// address's large bodies. The key 0 counts the large bodies of all addresses.
 		release, ok := acquireAll(&in.bodySlots, slotKey{addressKey + 1, maxLargePerAddress}, slotKey{0, maxLargeTotal})
 		if !ok {
 			return refuse(http.StatusServiceUnavailable, "too many concurrent large activities; retry later", nil)
@@ -204,8 +205,9 @@ func (in *Inbox) isBlocked(ctx context.Context, a *activitypub.Activity) (bool, 
 	return in.o.Muted(ctx, activitypub.HostOf(a.Actor))
 }
 
-// process passes an activity to the handler. It first waits for earlier activities about the same
-// object, and for a free slot of the sender's host.
+// process passes an authenticated activity to the handler, unless it exceeds a rate limit or is a
+// duplicate. It first waits until earlier activities about the same object have finished, and until
+// the sender's host has fewer than maxActivePerHost activities in progress.
 func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, sender string) (outcome string, _ error) {
 	// The key includes the sender, so that a forwarded copy cannot displace the actor's own
 	// delivery.

@@ -60,8 +60,10 @@ func (f keyFetcher) reserve(ctx context.Context, name string) (release func(), _
 		return nil, err
 	}
 	hostKey, now := f.in.hash("host", host), f.in.o.Now()
-	// The slot with key 0 counts all fetches. Related hosts may use the capacity between
-	// keyFetchesUnrelated and keyFetchesTotal.
+	// A fetch needs four slots: one each for the client's address, the client's site and the key's
+	// host, and one under the key 0, which counts all fetches together. That total is normally
+	// limited to keyFetchesUnrelated. A related host, which follows or is followed by this
+	// instance, gets a second try with the higher limit keyFetchesTotal.
 	tryAcquire := func(limit int) (func(), bool) {
 		return acquireAll(
 			&f.in.keyFetches,

@@ -17,7 +17,9 @@ const (
 	writeBufferSize = 500
 )
 
-// writeBuffer holds the latest uncommitted version of each remote video.
+// writeBuffer collects changes to remote videos, so that many of them can be committed to the
+// catalog in one write. It keeps only the latest version of each video. A change starts in the
+// waiting map, and moves to the writing map while it is being committed.
 type writeBuffer struct {
 	mu        sync.Mutex
 	waiting   map[string]*catalog.Video // by ActivityPub ID; nil means delete

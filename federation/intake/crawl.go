@@ -42,6 +42,8 @@ func (i *Intake) runCrawler(ctx context.Context) {
 }
 
 // crawlOutbox crawls one actor's outbox and logs the result.
+// It then passes the accounts of the crawled videos to Options.Crawled, even if the crawl failed
+// partway.
 func (i *Intake) crawlOutbox(ctx context.Context, actor *activitypub.Actor) {
 	seen := map[string]bool{}
 	videoCount, err := i.importOutbox(ctx, actor, seen)
@@ -167,9 +169,10 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 			if videoCount >= maxVideos {
 				return videoCount, nil
 			}
-			// A stored video is refreshed when it is viewed. Streams are refetched, because they
-			// may have ended. Videos that were stored only by a user's lookup (Remote.Found) are
-			// refetched so that they count as followed.
+			// Skip a video that is already stored, because it is refreshed whenever someone views
+			// it. There are two exceptions. A live stream is fetched again because it may have
+			// ended. A video that was stored only because a user looked it up (Remote.Found) is
+			// fetched again to clear that flag, now that its owner is followed.
 			if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil && !v.IsLive && !v.Remote.Found {
 				videoCount++
 				continue

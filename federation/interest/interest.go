@@ -13,6 +13,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// When a local user subscribes to a remote channel, the instance must follow that channel to
+// receive its videos. Such a follow is called quiet, because it is not listed publicly. The leader
+// regularly compares the subscriptions with the follows, starts the missing quiet follows and ends
+// those that are no longer needed.
+
 // Subscriptions lists the remote channels that have local subscribers. subscriptions.Subscriptions
 // implements it.
 type Subscriptions interface {
@@ -200,6 +205,7 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 	p.follow = map[string][]string{}
 	for _, c := range subscribed {
 		host := activitypub.HostOf(c.URL)
+		// The follow of the whole instance already delivers this channel's videos.
 		if followedHosts[host] {
 			continue
 		}

@@ -12,6 +12,16 @@ import (
 	"github.com/piprate/json-gold/ld"
 )
 
+// A linked-data signature does not cover the JSON text. It covers the document's meaning as a set
+// of RDF statements, each of which has a subject, a property and a value. The algorithm URDNA2015
+// writes these statements in a canonical order, in the text format N-Quads, and that text is
+// hashed. An IRI is the full URL that a short property name stands for, and a blank node is a JSON
+// object without an ID.
+//
+// This creates two risks, which the checks in this file address. Someone who forwards a document
+// could change its JSON without changing its statements (checkNames and checkCovered). A crafted
+// document could also make URDNA2015 extremely slow (checkComplexity).
+
 const (
 	maxDepth  = 32
 	maxValues = 2500 // a Video of ten resolutions in two forms has 1,200
@@ -21,9 +31,11 @@ const (
 	maxBlankNodes = 1024 // blank nodes (nodes without an ID)
 
 	// maxAmbiguous limits the work of URDNA2015, which tries all permutations of ambiguous blank
-	// nodes. A blank node is ambiguous if it is indistinguishable from another blank node, and is
-	// adjacent to a node that is also indistinguishable. Blank nodes form trees here, so ambiguous
-	// nodes come in at least two identical groups. Twelve of them therefore cost at most 5! = 120
+	// nodes. A blank node is indistinguishable if another blank node has the same statements. It is
+	// ambiguous if it is also linked to a node that is itself indistinguishable.
+	//
+	// Blank nodes form trees here, so ambiguous nodes come in at least two identical subtrees. With
+	// twelve nodes, the worst case is two parents with five children each, which costs 5! = 120
 	// permutations.
 	maxAmbiguous = 12
 )

@@ -11,6 +11,14 @@ import (
 	"github.com/piprate/json-gold/ld"
 )
 
+// In JSON-LD, a document's @context maps short names (terms), such as "name", to full URLs (IRIs).
+// A signature covers the IRIs, whereas the rest of Shoal reads the terms. By editing the @context,
+// someone who forwards a document could therefore rename its properties without breaking the
+// signature. This file rejects contexts that would allow that.
+//
+// An embedded context is a standard context that is compiled into the program. An inline context is
+// written out in the document. The vocabulary holds PeerTube's own terms.
+
 //go:embed contexts/activitystreams.json contexts/security-v1.json
 var files embed.FS
 
@@ -214,6 +222,8 @@ func checkDefinition(term string, definition any) error {
 				if text != "@list" && text != "@set" && text != "@language" {
 					return invalid("has an unsupported container")
 				}
+				// A container changes how a term's values are read, so a known term may not get
+				// one.
 				if _, isKnown := embeddedContexts().termIRIs[term]; isKnown {
 					return invalid("has a custom container")
 				}

@@ -22,8 +22,9 @@ const (
 	// an error.
 	pollInterval, retryDelay = time.Second, 30 * time.Second
 	// offersPerStream is the number of offers sent for a live stream. For each segment, PeerTube's
-	// player chooses randomly among the origin and all offers. With one offer, this mirror serves a
-	// fifth of the segments. With three offers, it serves almost half.
+	// player picks a source at random, and every offer counts as a separate source. Repeating the
+	// offer therefore moves more load to this mirror: it serves a fifth of the segments with one
+	// offer, and almost half with three.
 	offersPerStream = 3
 )
 

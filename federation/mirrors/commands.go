@@ -10,6 +10,11 @@ import (
 	"shoal/internal/catalog"
 )
 
+// These commands store the mirrors that remote instances offer. A mirror is a copy of a video's
+// files on another instance. The activity that offered or withdrew a mirror is also stored, in the
+// mirror_letter table, so that it can be forwarded to this instance's followers. In that table,
+// undone is 0 for an offer and 1 for its Undo.
+
 // Put adds or updates a mirror. Only its actor may update it. The activity argument is the raw
 // activity to forward to followers, or nil. Put may return ErrInvalid, ErrVideo or ErrFull.
 func (m *Mirrors) Put(ctx context.Context, mirror Mirror, activity []byte) error {
@@ -99,10 +104,13 @@ func (p putMirror) Apply(tx *state.Tx) (any, error) {
 	return true, storeActivity(tx, p.Video, p.URL, host, p.Letter)
 }
 
-// storeActivity stores a mirror's activity so that it can be forwarded. Each video has maxPerVideo
-// numbered slots for such activities (the "place" column), which bounds its change log entries. The
-// function prefers the mirror's current slot, then an unused slot, and finally a slot whose mirror
-// no longer exists.
+// storeActivity stores a mirror's activity so that it can be forwarded. It does nothing if the
+// activity is empty.
+//
+// Each video has maxPerVideo numbered slots for such activities (the "place" column). Each slot has
+// one entry in the change log, so mirrors that come and go cannot make the log grow without limit.
+// The function prefers the mirror's current slot, then an unused slot, and finally a slot whose
+// mirror no longer exists.
 func storeActivity(tx *state.Tx, video, url, host string, activity []byte) error {
 	if len(activity) == 0 {
 		return nil

@@ -12,6 +12,11 @@ import (
 	"shoal/internal/catalog"
 )
 
+// This file is about the remote videos that this instance mirrors for other instances. The admin
+// chooses the hosts, which the table mirror_helped and the method Helped list. For each mirrored
+// video there is an offer, which tells the video's origin that viewers can also load the files from
+// here.
+
 // Limits on mirroring remote instances.
 const (
 	maxMirroredHosts = 20
@@ -121,10 +126,13 @@ func (m *Mirrors) offers(ctx context.Context) ([]offer, error) {
 	})
 }
 
-// wantedOffers lists the offers that should exist, with URL unset. For each mirrored host, it takes
-// the newest playable videos as candidates, and then prefers live streams among them. The inbox
-// comes from the accepted outgoing follow (ours = 1, state = 1) of the host's instance actor. The
-// elsewhere_ tables describe remote videos and accounts.
+// wantedOffers lists the offers that should exist, with URL and Told unset.
+//
+// For each mirrored host, the inner query takes the newest maxCandidates published videos that have
+// an HLS playlist. It joins each video (v) with its remote details (e) and those of its account
+// (a). The outer query keeps maxMirroredPerHost of them, live streams first. Its columns match
+// offerColumns. The inbox comes from the accepted outgoing follow (ours = 1, state = 1) of the
+// host's instance actor, and is the shared inbox if there is one.
 func (m *Mirrors) wantedOffers(ctx context.Context) (all []offer, err error) {
 	hosts, err := m.Helped(ctx) // the mirrored hosts
 	if err != nil {

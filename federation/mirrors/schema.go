@@ -17,6 +17,14 @@ func Register(reg *state.Registry) {
 // (for a stream, live), and privacy 1, 2 and 9 are public, unlisted and remote. In the follow
 // table, ours = 1 is an outgoing follow and state 1 is accepted. In moderation_block, owner 0 is an
 // instance-wide block.
+//
+// The triggers on mirror_letter add a change log entry, which causes the forwarding. The other
+// triggers delete a mirror when its video is deleted or hidden, when the broadcast ends, or when
+// its host is blocked or no longer followed.
+//
+// The key of such a change log entry (news.video) is "UUID/mirrors/SLOT". The range comparison in
+// mirror_video_gone matches all slots of a video, because ':' is the character after '9'. That
+// trigger spares the newest entry of the log, because the next sequence number is derived from it.
 const tables = `
 CREATE TABLE mirror (
 	url TEXT PRIMARY KEY, -- id of the CacheFile
@@ -75,6 +83,8 @@ CREATE TRIGGER mirror_refused AFTER UPDATE OF state ON follow WHEN OLD.ours = 1 
 
 // logChangeSQL adds a change log entry for a mirror activity if the video is public. All followers
 // get the new activity, whether or not they knew the mirror.
+// The value n is the next sequence number. It fills seq, first and since, and gone is 0. If the
+// slot already has an entry, that entry moves to the end of the log.
 const logChangeSQL = `
 	INSERT INTO news (video, seq, first, since, gone, account, channel)
 		SELECT NEW.video || '` + subjectSeparator + `' || NEW.place, n, n, n, 0, a.name, c.name
@@ -121,6 +131,9 @@ END;
 // Exchange.Tell passes such entries to Options.Publisher. This instance does not know about mirrors
 // that it did not accept, so the step also adds entries for the newest 100 public audio-only
 // replays. Adding more entries would delay the announcements of live streams.
+//
+// In the SQL, "age" ranks the replays from the newest (1) to the oldest, and n is the sequence
+// number of each new entry.
 const mp3ResetSQL = `
 INSERT INTO news (video, seq, first, since, gone, account, channel)
 	SELECT uuid || '` + subjectSeparator + `0', n, n, n, 0, account, channel FROM (

@@ -153,6 +153,7 @@ func (p putReport) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	now := tx.Now().UnixMilli()
+	// A new report has an empty note and has not been forwarded (passed = 0).
 	if _, err := tx.Exec(`INSERT INTO moderation_report
 		(id, state, reporter, origin, activity, text, categories, kind, ref, title, account, video, url,
 		start, until, note, passed, created, updated) VALUES (?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, ?, '', 0, ?, ?)`,
@@ -163,9 +164,13 @@ func (p putReport) Apply(tx *state.Tx) (any, error) {
 	return reportByID(tx, id)
 }
 
-// makeRoom makes room for a report or returns ErrFull. When remote reports reach their total limit,
-// it deletes the oldest report of the host that has the most reports. That way, a sender with many
-// hosts cannot keep other reports out.
+// makeRoom makes room for a report or returns ErrFull. A report's origin is the reporter's host, or
+// "@name" for a local user. Two limits apply:
+//
+//   - If the origin has maxPerOrigin reports, its oldest resolved report is deleted.
+//   - If all remote hosts together have maxRemoteReports, the oldest report of the host that has
+//     the most reports is deleted. That way, a sender with many hosts cannot keep other reports
+//     out.
 func (p putReport) makeRoom(tx *state.Tx) error {
 	ctx := context.Background()
 	n, err := state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_report WHERE origin = ?`, p.Origin)
@@ -180,7 +185,8 @@ func (p putReport) makeRoom(tx *state.Tx) error {
 	if strings.HasPrefix(p.Origin, "@") { // local reports have no total limit
 		return nil
 	}
-	// The range condition selects the remote origins, which do not start with "@".
+	// The range condition selects the remote origins. They are those that do not start with "@",
+	// and 'A' is the character after '@'.
 	n, err = state.Value[int](ctx, tx, "moderation data", `SELECT count(*) FROM moderation_report WHERE origin >= 'A' OR origin < '@'`)
 	if err != nil {
 		return err

@@ -49,6 +49,8 @@ func (m *Moderation) Request(ctx context.Context, r Request) (Request, error) {
 	return request, err
 }
 
+// Apply deletes the expired pending requests, and then adds the new request as version 2 of the
+// command does.
 func (p putRequest) Apply(tx *state.Tx) (any, error) {
 	cutoff := tx.Now().Add(-requestTTL).UnixMilli()
 	if _, err := tx.Exec(`DELETE FROM moderation_request WHERE state = ? AND created < ?`, Pending, cutoff); err != nil {
@@ -57,8 +59,8 @@ func (p putRequest) Apply(tx *state.Tx) (any, error) {
 	return putRequestV2(p).Apply(tx)
 }
 
-// putRequestV2 is like putRequest but deletes no old requests, because the clock may be wrong.
-// Package expiry deletes them.
+// putRequestV2 is like putRequest, but does not delete expired requests. If the clock were wrong,
+// that would delete requests that are still recent. Package expiry deletes them instead.
 type putRequestV2 putRequest
 
 func (putRequestV2) Kind() string { return "moderation.request.put/2" }

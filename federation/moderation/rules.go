@@ -170,7 +170,8 @@ func (cmd decideHost) Apply(tx *state.Tx) (any, error) {
 	return true, err
 }
 
-// Hosts lists the hosts in state s, or all hosts if s is 0, sorted by name.
+// Hosts lists the hosts in state s, or all hosts if s is 0, sorted by name. It returns at most
+// maxHosts. In the SQL, "?1 IN (0, state)" is true if s is 0 or equals the host's state.
 func (m *Moderation) Hosts(ctx context.Context, s State) ([]Host, error) {
 	return state.Get(ctx, m.reader, func(q state.Querier) ([]Host, error) {
 		return queryMany(ctx, q, func(s scanner) (h Host, err error) {

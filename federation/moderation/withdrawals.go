@@ -10,13 +10,20 @@ import (
 )
 
 // Withdrawals declares the moderators' decisions that must survive the restore of an older backup.
-// The service, which is nil if federation is off, also ends a blocked server's follows and removes
-// its videos.
+// For example, restoring last week's backup must not unblock a server that was blocked yesterday.
+// Such decisions are therefore kept in a list outside the database, and applied again after a
+// restore.
 //
-// Each List selects an item's key, its owner (none here) and its value. In the SQL, state 2 is
-// Rejected and a block with owner 0 is instance-wide. Apply gets an item from the restored state
-// and from the newer state, with nil for a state that lacks it. An Additive kind also applies items
-// that only the newer state has.
+// Each returned Kind describes one type of decision:
+//
+//   - List is a query with three columns: an item's key, the video that it belongs to (always empty
+//     here) and its value as JSON. In the SQL, state 2 is Rejected.
+//   - Apply receives an item's key, its value in the restored state and its value in the newer
+//     state. A value is nil if that state lacks the item.
+//   - Additive means that Apply is also called for the items that only the newer state has.
+//
+// If svc is not nil, blocking a server again also ends its follows and removes its videos. It is
+// nil if federation is off.
 func (m *Moderation) Withdrawals(svc *Service) []withdrawals.Kind {
 	block, admit := m.Block, m.Admit
 	if svc != nil {
@@ -68,6 +75,9 @@ type listedBlock struct {
 	Setter  string `json:"setter"`
 }
 
+// blockWithdrawals returns the Kind for blocks and mutes. Its query lists the instance-wide blocks
+// (owner 0) and the mutes of users (u) that still exist. A block that the newer state lacks stays
+// in place.
 func (m *Moderation) blockWithdrawals(block func(context.Context, Block) (Block, error)) withdrawals.Kind {
 	return withdrawals.Content[listedBlock]{
 		Info:     withdrawals.Info{Name: "block", Table: "moderation_block", Commands: []string{"moderation.block.put"}},

@@ -9,6 +9,16 @@ import (
 	"shoal/cluster/state"
 )
 
+// A user's list of notifications is merged from two sources:
+//
+//   - Stored notifications are rows of the notice table, such as "someone commented on your video".
+//     storedSQL reads them.
+//   - New-video notifications are not stored. publishedSQL computes them from the user's
+//     subscriptions each time that the list is read.
+//
+// The ID of a stored notification is 2 × its row ID, and that of a new-video notification is 2 ×
+// the video's ID + 1. The even and odd IDs keep the two sources apart in one list.
+
 // Limits on the number and age of new-video notifications.
 const (
 	maxVideos   = 200
@@ -66,10 +76,14 @@ func (n *Notices) listAll(ctx context.Context, user Reader) (all []Notice, err e
 		all = append(stored, videos...)
 		return err
 	})
+	// Sort by time and then by ID, both descending. If a query failed, the caller gets the error
+	// and must ignore the list.
 	slices.SortFunc(all, func(a, b Notice) int { return cmp.Or(b.At.Compare(a.At), cmp.Compare(b.ID, a.ID)) })
 	return all, err
 }
 
+// queryNotices runs storedSQL or publishedSQL. Both return the same ten columns, in the order in
+// which they are scanned here.
 func queryNotices(ctx context.Context, q state.Querier, query string, args ...any) ([]Notice, error) {
 	return state.List(ctx, q, "notifications", func(r state.Row) (notice Notice, err error) {
 		var at int64
@@ -80,20 +94,50 @@ func queryNotices(ctx context.Context, q state.Querier, query string, args ...an
 	}, query, args...)
 }
 
-// The ID of a stored notification is 2 × its row ID, and that of a new-video notification is 2 ×
-// the video's ID + 1. The even and odd IDs keep the two sources apart in one list.
+// Both queries use three tables of per-user state:
 //
-// A notification is read if it is no newer than the user's time in notice_reader, or is listed in
-// notice_read. The notice_unwanted table holds the kinds that a user has turned off.
+//   - notice_reader holds the time at which the user last marked everything as read. A notification
+//     that is no newer than that time is read.
+//   - notice_read holds the IDs of the notifications that the user has marked as read one by one.
+//   - notice_unwanted holds the kinds that the user has turned off. They are not listed.
 
-// storedSQL selects the stored notifications whose subject still exists. An item that another
-// moderator has handled counts as read. The numbers compared with n.kind are Kind values. The
-// parameters are the user's ID, the user's name, whether the user is a moderator, and the oldest
-// time to list.
+// storedSQL selects a user's stored notifications. Its parameters are the user's ID (?1), the
+// user's name (?2), whether the user is a moderator (?3), and the oldest time to list (?4).
 //
-// The joins find the subject: a comment (r), video (v), follow (f), report (m), registration
-// request (q), host (h), user (u) or audit log entry (l). State 1 of a report, request or host is
-// pending. Comment state 2 is deleted, and privacy 3 is private.
+// Each notification (n) has a subject, such as a comment, whose ID is in n.ref. The kind of the
+// notification decides which join finds the subject. The numbers are Kind values:
+//
+//   - r, a comment (table remark), unless its state is 2 (deleted): 2 NewComment and 11 Answer.
+//   - v, a video: 6 Ready, 8 Failed, and 101 to 107, which are warnings for the video's owner, such
+//     as NoSource. For a comment, v is the video that was commented on.
+//   - f, a follow: 10 NewFollower, 13 NewInstance and 14 FollowedBack.
+//   - m, an abuse report: 3 NewReport, 15 ReportJudged and 16 ReportMessage.
+//   - q, a registration request: 20 NewRequest.
+//   - h, a remote host that awaits review, found by its name: 100 HostWaiting.
+//   - u, a user: 9 NewUser.
+//   - l, the audit log entry about a deleted video: 4 Removed.
+//
+// The columns are the fields of Notice. Each coalesce takes its value from whichever join matched:
+//
+//   - ID and Kind.
+//   - Read, which spans the three conditions joined by OR. The third makes a new report, request or
+//     host count as read once any moderator has decided it, so that its state is no longer 1
+//     (pending).
+//   - At, Who and Ref.
+//   - State, the state of the subject. For a user, it says whether the user is blocked.
+//   - Video, a UUID. A deleted video has no row, so its UUID is taken from l.about, which has the
+//     form "video UUID". The UUID starts at the seventh character.
+//   - Thread, the comment's thread.
+//   - Name: the followed local actor, the requested username, the host, the new user's name or the
+//     deleted video's title.
+//
+// The WHERE clause has these conditions, in order:
+//
+//   - The notification is addressed to this user, or to all moderators (n.user is NULL). A
+//     moderator does not see the shared notifications that they caused themselves.
+//   - It is newer than ?4, and the user has not turned its kind off.
+//   - Its subject still exists, which means that one of the joins matched.
+//   - It is not an Answer (11) on a private video (privacy 3).
 const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read WHERE user = ?1 AND id = n.id * 2)
 		OR n.kind IN (3, 20, 100) AND coalesce(m.state, q.state, h.state) <> 1,
@@ -115,13 +159,32 @@ const storedSQL = `SELECT n.id * 2, n.kind, n.at <= coalesce((SELECT at FROM not
 		AND coalesce(v.id, f.id, m.id, q.id, h.created, u.id, l.id) IS NOT NULL
 		AND (n.kind <> 11 OR v.privacy <> 3)`
 
-// publishedSQL selects the videos that appeared in a user's subscribed channels since the user
-// subscribed. It omits the user's own videos and the videos of muted accounts. A remote video may
-// be imported later than it was published, so the later of the two times is used. The numbers in
-// the t.class list are the values of video.class for published videos that are public, internal or
-// remote. The tally table says which of those classes a channel has (see the catalog's schema). The
-// parameters are the user's ID, the oldest and newest publication times, and the maximum number of
-// rows.
+// publishedSQL computes a user's new-video notifications: one for each video that was published in
+// a subscribed channel after the user subscribed. Its parameters are the user's ID (?1), the oldest
+// and newest publication times (?2 and ?3), and the maximum number of rows (?4).
+//
+// The inner query, named "new", goes from each subscription (s) to its channel (c), the channel's
+// account (a) and the channel's videos (v). In SQLite, CROSS JOIN is an ordinary join that fixes
+// this order.
+//
+//   - The kind is 1 (NewVideo), or 21 (NewLive) for a live stream.
+//   - The time is the later of v.published and v.created, because a remote video may be imported
+//     long after it was published.
+//   - video.class packs four columns into one number: privacy*256 + state*4 + is_live*2 + nsfw. The
+//     listed classes are those of published videos (state 1) that are public (260 to 263), internal
+//     (1028 to 1031) or remote (2308 to 2311).
+//   - The tally table (t) counts videos per class. Its rows with kind 2 belong to the channel whose
+//     ID is in t.of. Joining it means that the index of videos is searched only for the classes
+//     that occur in the channel.
+//   - The WHERE clause omits the user's own videos, the kinds that the user has turned off, and the
+//     videos of an account or host that the user has muted in moderation_block. The host is the
+//     part of the account's name after the @. A local account has none, so '@' is used, which
+//     matches no host.
+//   - ORDER BY 3 DESC, 1 DESC sorts by time and then by ID, so that the limit keeps the newest.
+//
+// The outer query adds the Read column, and 0 as the Thread. A mark in notice_read (r) counts only
+// if it is no older than the notification. A stream keeps its ID when it goes live again, and its
+// notification must then be unread again.
 const publishedSQL = `SELECT id, kind, at <= coalesce((SELECT at FROM notice_reader WHERE user = ?1), 0)
 		OR EXISTS (SELECT 1 FROM notice_read r WHERE r.user = ?1 AND r.id = new.id AND r.at >= new.at),
 		at, who, ref, state, uuid, 0, channel

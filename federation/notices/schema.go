@@ -8,6 +8,10 @@ import (
 	"shoal/federation/activitypub"
 )
 
+// SQL triggers create the stored notifications. For example, inserting a comment also inserts a row
+// into the notice table for the video's owner. This file defines the tables and generates those
+// triggers. In a trigger, NEW is the inserted or updated row, and OLD is the row before the update.
+
 // Limits on stored notifications, which take about 60 bytes each. They apply to each user, and
 // separately to the notifications that all moderators share. Triggers enforce them, so changing a
 // released limit requires a new schema step.
@@ -29,6 +33,15 @@ func Register(reg *state.Registry) {
 // user's "read all" time, notice_read holds individual read marks, and notice_unwanted holds the
 // disabled kinds. The triggers skip disabled kinds and blocked or muted actors, and enforce the
 // limits.
+//
+//   - notice_spared cancels the insertion of a notification if its kind is disabled, or if its
+//     actor or the actor's host is in moderation_block. There, owner 0 marks a block for the whole
+//     instance, and any other owner is the user who has muted the actor.
+//   - notice_come saves the new ID in the counter table, so that IDs are never reused. It then
+//     deletes the user's notifications that exceed retention, maxPerUser or maxPerHost. "LIMIT -1
+//     OFFSET n" selects all rows except the first n.
+//   - notice_muted and notice_blocked delete the existing notifications from an actor or host that
+//     has just been muted or blocked.
 var tables = fmt.Sprintf(`
 CREATE TABLE notice (
 	id INTEGER PRIMARY KEY, -- it grows, and none is given twice
@@ -92,8 +105,10 @@ CREATE TRIGGER notice_come AFTER INSERT ON notice BEGIN
 END;
 `, maxPerUser, maxPerHost)
 
-// audioBatchTrigger is schema version 3. Music is uploaded by the thousand, so only the first of a
-// series of audio files keeps its Ready notification. A series ends after an hour without a file.
+// audioBatchTrigger is schema version 3. Users upload music files by the thousand, and should not
+// get a Ready notification for each. When an uploaded audio-only recording is added, the trigger
+// looks for another one (r) that the same account uploaded in the preceding hour. If there is one,
+// it deletes the new file's notification.
 var audioBatchTrigger = fmt.Sprintf(`
 CREATE TRIGGER notice_audio_batch AFTER INSERT ON recording
 WHEN NEW.has_video = 0 AND EXISTS (SELECT 1 FROM upload WHERE video_id = NEW.video_id)
@@ -113,16 +128,20 @@ type triggerSpec struct {
 	recipients  string // FROM and WHERE text that selects recipients as "a"; "" for all moderators
 }
 
-// triggers holds the SQL triggers that create the notifications. The remark table holds comments. A
-// comment may arrive late, and a broadcast's end may be recorded long afterwards. The triggers
-// therefore never date a notification before the user's previous notification or the user's "read
-// all" mark.
+// triggers holds the SQL triggers that create the notifications. Each entry lists the fields of a
+// triggerSpec in order: name, event, kind, ref, actor, timestamp and recipients.
 //
-// The SQL uses numeric values from other packages. A comment's state is 0 if visible and 1 if it
-// awaits approval. A follow has ours = 0 if it is incoming, and state 2 if it was rejected. A
-// video's state is 1 if published and 7 if processing failed, and its privacy is 9 if it is remote.
-// State 1 of a report, request or host is pending. Role 2 is a regular user, and lower roles are
-// staff.
+// The SQL uses tables and numeric values from other packages:
+//
+//   - The remark table holds comments. A comment's state is 0 if it is visible and 1 if it awaits
+//     approval.
+//   - A follow has ours = 0 if it is incoming and ours = 1 if it is outgoing. Its state is 2 if it
+//     was rejected.
+//   - A video's state is 1 if it is published and 7 if processing failed. Its privacy is 9 if it is
+//     remote.
+//   - State 1 of a report, registration request or host is pending.
+//   - Role 2 is a regular user, and lower roles are moderators and admins.
+//   - The moderation_log table is the audit log, in which "deed" is the action.
 var triggers = func() (all string) {
 	for _, spec := range []triggerSpec{
 		{
@@ -150,7 +169,8 @@ var triggers = func() (all string) {
 			"instance", `INSERT ON follow WHEN NEW.ours = 0 AND NEW.state <> 2 AND NEW.local = '` + activitypub.InstanceName + `'`,
 			NewInstance, `NEW.id`, `NEW.name || '@' || NEW.host`, `NEW.created`, ``,
 		},
-		// An automatic follow-back comes right after the incoming follow.
+		// An outgoing follow counts as an automatic follow-back if the same remote actor began to
+		// follow this instance within the last minute (60000 ms).
 		{
 			"followed_back", `INSERT ON follow WHEN NEW.ours = 1 AND NEW.local = '` + activitypub.InstanceName + `'
 				AND EXISTS (SELECT 1 FROM follow WHERE remote = NEW.remote AND local = NEW.local AND ours = 0 ` +
@@ -191,7 +211,9 @@ var triggers = func() (all string) {
 		},
 		{"reply", `INSERT ON moderation_message WHEN NEW.moderator = 0`, ReportMessage, `NEW.report_id`, `NEW.writer`, `NEW.created`, ``},
 		{"request", `INSERT ON moderation_request`, NewRequest, `NEW.id`, `''`, `NEW.created`, ``},
-		// Skip users that a moderator approved or an admin created.
+		// Notify only about users who registered on their own. A user that an admin created must
+		// change the password (must_change), and a user that a moderator is approving still has a
+		// pending request.
 		{
 			"user", `INSERT ON user WHEN NEW.role = 2 AND NEW.must_change = 0 ` +
 				`AND NOT EXISTS (SELECT 1 FROM moderation_request WHERE state = 1 AND name = NEW.name)`,
@@ -206,6 +228,7 @@ var triggers = func() (all string) {
 }()
 
 const (
+	// ownerSQL selects the account that owns the video NEW.
 	ownerSQL = `account a WHERE a.id = NEW.account_id`
 	// addresseesSQL selects the parent comment's author and the mentioned accounts. It omits the
 	// video's owner, who gets NewComment instead.
@@ -213,9 +236,16 @@ const (
 		WHERE a.name IN (SELECT who FROM remark WHERE id = NEW.reply_to AND host = '' UNION ALL SELECT * FROM (` + mentionedSQL + `))
 		AND a.name <> NEW.name AND a.id <> v.account_id`
 
-	// mentionedSQL selects the local accounts that a comment mentions, as @name or, in remote
-	// comments, as @name@host. The text is split at each @. The name characters after an @ are a
-	// mention unless name characters also precede it.
+	// mentionedSQL selects up to ten names of local accounts that a comment mentions.
+	//
+	// SQLite has no split function, so the text is split at each @ by turning it into a JSON array.
+	// For each piece ("said"), "before" and "after" are the neighbouring pieces. The name
+	// characters at the start of a piece are the mentioned name, without any trailing dots.
+	//
+	// The piece before must not end in a name character, which rules out e-mail addresses. The CASE
+	// then tells two forms apart. A plain @name counts only in a local comment (NEW.host is empty).
+	// In @name@host, the name fills the whole piece, and the next piece must start with this
+	// instance's domain.
 	mentionedSQL = `SELECT rtrim(substr(said, 1, length(said) - length(ltrim(said, ` + nameChars + ` || '.'))), '.')
 		FROM (SELECT value AS said, lag(value) OVER parts AS before, lead(value) OVER parts AS after
 			FROM json_each('[' || replace(json_quote(lower(NEW.text)), '@', '","') || ']') WINDOW parts AS (ORDER BY key))
@@ -232,6 +262,8 @@ func (t triggerSpec) sql() string {
 	// Without recipients, the trigger adds one notification with a NULL user, which all moderators
 	// share. Otherwise it adds one per recipient, dated no earlier than that user's previous
 	// notification and after that user's "read all" time, so that it starts unread.
+	// The event's own time is not enough, because a comment may arrive late, and the end of a
+	// broadcast may be recorded long afterwards.
 	user, at, from, order := `NULL`, t.timestamp, ``, ``
 	if t.recipients != `` {
 		user, order = `a.user_id`, `ORDER BY a.id`

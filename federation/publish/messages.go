@@ -71,6 +71,8 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 	if err := p.awaitPropagation(ctx, v.Updated); err != nil {
 		return nil, err
 	}
+	// An Announce is a share, which makes the recipient fetch the video. It is sent for a video
+	// that is new to the inbox, and again when a replay takes the place of its stream.
 	if !inboxKnowsSubject || replacesStream {
 		batch.addAnnounces()
 	}
@@ -95,8 +97,9 @@ func (p *Publisher) awaitPropagation(ctx context.Context, changedAt time.Time) e
 	return retry.Sleep(ctx, propagationDelay-max(p.now().Sub(changedAt), 0))
 }
 
-// deleteVideo builds the Deletes for a video that was deleted or is no longer public, and for its
-// posts.
+// deleteVideo builds the Deletes for a video that was deleted or is no longer public. For a stream,
+// it also deletes the "is live" posts that announced its broadcasts. Each post is identified by the
+// UUID of its broadcast's session.
 func (p *Publisher) deleteVideo(ctx context.Context, change *catalog.News) ([]Message, error) {
 	batch := messageBatch{publisher: p}
 	batch.addDeletes(change, p.At().Video(change.Video))

@@ -115,8 +115,9 @@ func (p *Publisher) addSharing(
 		input.HLS.Hashes = p.absoluteURL(links.Hashes(v)) + query
 	}
 	if allowsP2P {
-		// Each variant of the playlist has its own swarm. A replay lists one file per variant. A
-		// stream lists no files, so at least two swarms are given, for video and for audio only.
+		// A swarm is the group of P2P viewers who play the same variant (quality) of the playlist,
+		// and an infohash is its ID. A replay lists one file per variant. A stream lists no files,
+		// so at least two swarms are given: one for video and one for audio only.
 		for variant := range max(2, len(input.HLS.Files)) {
 			input.HLS.Infohashes = append(input.HLS.Infohashes, wire.SwarmOf(input.HLS.Playlist, variant).String())
 		}

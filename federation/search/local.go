@@ -125,7 +125,8 @@ func (l *localIndex) updateList(ctx context.Context) error {
 	if list.Error != "" {
 		interval = listRetryInterval
 	}
-	// Nothing is due if the URL is unchanged and is either empty or was checked recently.
+	// A changed URL always needs an update. With an unchanged URL, there is nothing to do if the
+	// URL is empty, or if the list was checked recently and no reload was requested.
 	reload := l.reloadList.Swap(false)
 	if list.URL == settings.ListURL && (list.URL == "" || !reload && time.Since(list.Checked) < interval) {
 		return nil

@@ -75,6 +75,7 @@ func (s *Service) ServePeer(_ string, conn net.Conn) {
 	ctx, cancel := context.WithTimeout(context.Background(), searchTimeout)
 	defer cancel()
 	rpc.Serve(peerService, conn, func(req request) any {
+		// The kind comes from another node, so do not run a request with an unknown kind.
 		if !slices.Contains(sepia.Kinds[:], req.Kind) {
 			return nil
 		}

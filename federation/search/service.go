@@ -109,8 +109,8 @@ func (s *Service) Prepare(ctx context.Context, settings Settings, old *Settings)
 	if settings.Node == "" {
 		settings.Node = s.o.Self
 	}
-	// owner replaces a node that is not in the cluster. That is an error only if the caller has
-	// requested that node.
+	// s.owner returns a different node if settings.Node is not a member of the cluster. That is an
+	// error if the caller named the node explicitly. Otherwise the replacement is used.
 	var err error
 	settings.Node, err = s.owner(ctx, &settings)
 	if err == nil && requested != "" && requested != settings.Node {
@@ -199,7 +199,9 @@ func (s *Service) clearOutdatedFailure(ctx context.Context) {
 	}
 }
 
-// reconcile opens the index if this node should store it, and otherwise deletes it.
+// reconcile makes this node's index match the settings, and returns the configured mode. If this
+// node should store the index, reconcile opens it, or wakes its crawler if it is already open.
+// Otherwise it deletes the index. It also deletes a damaged index, which the next call rebuilds.
 func (s *Service) reconcile(ctx context.Context) (mode string, err error) {
 	settings, err := s.settings(ctx)
 	if err != nil {

@@ -323,6 +323,7 @@ func (s *Syncer) fetchElement(ctx context.Context, id string, t *fetchTask) (*pl
 		return nil, nil
 	}
 	v, err := s.findVideo(ctx, e.URL)
+	// For a user's lookup, import a video that is not stored yet, and then look for it again.
 	if errors.Is(err, catalog.ErrNotFound) && t.importVideos && s.importVideo(ctx, e.URL) {
 		v, err = s.findVideo(ctx, e.URL)
 	}

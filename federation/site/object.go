@@ -181,7 +181,8 @@ func (h *Handler) serveOutbox(w http.ResponseWriter, r *http.Request, actor *act
 	})
 }
 
-// serveVideo serves a video or a resource below it.
+// serveVideo serves a video or a resource below it. p.Below holds the path segments after the
+// video's ID, such as {"posts", "ID", "activity"}, and p.At(i) returns one of them.
 func (h *Handler) serveVideo(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
 	if p.At(0) == "comments" && len(p.Below) > 1 {
 		return h.serveComment(w, r, p)
@@ -207,6 +208,8 @@ func (h *Handler) serveVideo(w http.ResponseWriter, r *http.Request, p activityp
 	case len(p.Below) == 1:
 		return h.serveVideoResource(w, r, &v, object, p.At(0))
 	case len(p.Below) == 2 && p.At(0) == "announces":
+		// sendActivity returns a function that takes an activity and an error, and sends the
+		// activity unless the error is set.
 		return sendActivity(w, r)(h.Publisher.Announce(&v, p.At(1)))
 	case len(p.Below) == 2 && p.At(0) == "posts":
 		note, err := h.Publisher.Post(r.Context(), &v, p.At(1))

@@ -9,6 +9,11 @@ import (
 	"shoal/internal/network/nodes"
 )
 
+// Remote instances send three kinds of numbers in View activities. For a local video, they report
+// their current viewers, which count until they expire, and views, which are added to the video's
+// permanent count. For a remote video, its origin reports the total of the current viewers on all
+// instances. None of these numbers can be verified, so each is capped.
+
 const (
 	// maxPerInstance caps the viewers that one instance may report for a video. It also caps the
 	// views that the instance may report per hour, over all videos. PeerTube has no such limit.

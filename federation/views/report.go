@@ -18,6 +18,15 @@ import (
 	"shoal/internal/network/fetch"
 )
 
+// This file tells a remote video's origin how many people watch the video on this instance. It
+// reports two numbers: viewers are the people watching now, and views are added to the video's
+// permanent count.
+//
+// PeerTube expects one View activity per viewer, and forgets the viewer unless the activity is
+// resent regularly. To limit the traffic, a video gets at most numSlots such activities, which are
+// called slots. The first slot has a weight, the number of viewers that it stands for. For example,
+// 20 viewers are reported as one slot with weight 9 and eleven slots with weight 1.
+
 const (
 	// numSlots is the number of a video's viewers that are reported individually. The first slot
 	// also carries the number of remaining viewers, which is called its weight.
@@ -49,6 +58,7 @@ type report struct {
 }
 
 // dueSlots returns the slots to send now, given the number of viewers.
+// It also extends r.sentAt to cover any slots that are used for the first time.
 func (r *report) dueSlots(viewers int, now time.Time) (slots []int) {
 	for i := range min(viewers, numSlots) {
 		if i == len(r.sentAt) {
@@ -96,7 +106,8 @@ func (v *Views) sendReports(ctx context.Context) {
 		dueSlots, viewsDue := r.dueSlots(n, now), r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
 		if len(dueSlots) == 0 && !viewsDue {
 			if n == 0 && r.views == 0 && (len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL) {
-				// Nothing is left to report or renew.
+				// Nobody is watching, all views are reported, and the origin has forgotten any
+				// viewers that were reported to it, so the report is no longer needed.
 				delete(v.reports, video)
 			}
 			continue

@@ -92,6 +92,8 @@ type sendTest struct {
 
 func (sendTest) Kind() string { return "webhooks.test/1" }
 
+// Apply inserts a delivery with the next free ID. Its payload is the webhook's name, and the
+// current time (?2) fills both "at" and "version".
 func (c sendTest) Apply(tx *state.Tx) (any, error) {
 	return nil, execChange(tx, catalog.ErrNotFound, `INSERT INTO webhook_delivery (id, webhook, event, data, at, version)
 		SELECT 1 + `+lastDeliveryID+`, id, ?1, json_object('name', name), ?2, ?2 FROM webhook WHERE id = ?3`,
@@ -107,8 +109,10 @@ type reportDeadAir struct {
 
 func (reportDeadAir) Kind() string { return "webhooks.deadair/1" }
 
-// Apply queues the event for each subscribed webhook (w), unless that already has a delivery (d)
-// with the same payload about the stream (v) from the last deadAirInterval.
+// Apply queues the event for each webhook (w) that subscribes to it. It skips a webhook that
+// already has a delivery (d) with the same payload from the last deadAirInterval. The parameters
+// are the current time (?1), the UUID (?2) of the stream (v), the reason (?3) and the interval
+// (?4).
 func (c reportDeadAir) Apply(tx *state.Tx) (any, error) {
 	data := videoDataSQL("v", `, 'reason', ?3`)
 	return nil, execChange(tx, nil, enqueueSQL(DeadAir, `?1`, data, `, video v`, ` AND v.uuid = ?2 AND NOT EXISTS
@@ -130,6 +134,8 @@ func (c setNodeState) Apply(tx *state.Tx) (any, error) {
 	if !c.Lost {
 		return nil, execChange(tx, nil, `DELETE FROM webhook_lost_node WHERE id = ?`, c.ID)
 	}
+	// Queue the event unless webhook_lost_node already lists the node, and then add the node to
+	// that table. The empty argument means that no other table is joined.
 	if err := execChange(tx, nil, enqueueSQL(NodeLost, `?1`, `json_object('id', ?2, 'name', ?3, 'url', '/admin/nodes')`, ``,
 		` AND NOT EXISTS (SELECT 1 FROM webhook_lost_node WHERE id = ?2)`), tx.Now().UnixMilli(), c.ID, c.Name); err != nil {
 		return nil, err

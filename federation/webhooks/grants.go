@@ -86,8 +86,12 @@ func (s *Store) grant(ctx context.Context, id string) (grants.Grant, error) {
 	return found[0], nil
 }
 
-// recordAuthor makes the caller the author of a webhook that has got a new URL, or was enabled again.
-// If that fails, it disables the webhook, which would otherwise outlast its author's departure.
+// recordAuthor records the calling user as a webhook's author, if the webhook has a new URL or was
+// enabled again. The before argument is the webhook before the change.
+//
+// When an administrator leaves, the webhooks that they authored are disabled. A webhook without a
+// recorded author would escape that, so recordAuthor disables the webhook if it cannot store the
+// author.
 func (s *Store) recordAuthor(c *api.Call, id string, before grants.Grant) error {
 	ctx := context.WithoutCancel(c.Context())
 	after, err := s.grant(ctx, id)

@@ -14,6 +14,9 @@ func Register(reg *state.Registry) {
 }
 
 // tables is schema version 1. Times are Unix milliseconds.
+// The webhook_delivery table is both the queue and the history of events. Its trigger saves the
+// highest ID, so that IDs are not reused, and keeps only the newest 500 deliveries of each webhook.
+// The webhook_lost_node table lists the nodes whose current outage has been reported.
 const tables = `
 CREATE TABLE webhook (
 	id TEXT PRIMARY KEY,
@@ -59,6 +62,9 @@ CREATE TABLE webhook_lost_node (id TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 // The division converts the duration from nanoseconds to seconds. The trigger for a deleted stream
 // cannot know the time and passes 0, which the first delivery attempt replaces.
 // A report of kind 1 (moderation.OfVideo) names its video in the column ref.
+//
+// The arguments of enqueueSQL are the event, its time, its payload, extra tables and extra
+// conditions. The last two are empty except in the replay trigger.
 var triggers = triggerSQL("started", `AFTER UPDATE OF state ON video WHEN `+onAirSQL("NEW")+` AND OLD.state <> 1`,
 	enqueueSQL(StreamStarted, `NEW.updated`, videoDataSQL("NEW", ``), ``, ``)) +
 	triggerSQL("ended", `AFTER UPDATE OF state, is_live ON video WHEN `+onAirSQL("OLD")+` AND NOT (`+onAirSQL("NEW")+`)`,

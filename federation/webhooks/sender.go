@@ -67,6 +67,8 @@ func (s *Sender) Run(ctx context.Context) error {
 	}
 	for range retry.WhileBusy(ctx, pollInterval, isBusy, state.Changes(ctx, s.Store.reader)) {
 		if !s.Cluster.Leads() {
+			// Only the leader watches for lost nodes. Forget since when nodes have been offline,
+			// because those times would be outdated if this node led again.
 			clear(watcher.offlineSince)
 			continue
 		}

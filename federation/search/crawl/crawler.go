@@ -199,8 +199,9 @@ func (c *Crawler) addInstances(ctx context.Context, plan *Plan) error {
 }
 
 // claim assigns due tasks to the free workers, starting with the tasks that have waited longest. It
-// marks them as busy and returns copies of them. It also returns the time until the next task is
-// due.
+// marks them as busy and returns copies of them. For a claimed task, it also starts the deletion if
+// the instance has left the plan, and starts a new pass if one is due. The wait result is the time
+// until the next task is due.
 func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -237,8 +238,9 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 	return claimed, wait
 }
 
-// dueAt returns the time of the task's next step. For an idle instance, this is the start of its
-// next pass.
+// dueAt returns the time of the task's next step. An instance is idle if no pass is running or
+// requested, and no video is waiting for its details. It is then due at the start of its next pass.
+// No step is ever due before NotBefore, which enforces the pause between requests.
 func (t *task) dueAt(interval time.Duration) time.Time {
 	isIdle := !t.Running && !t.requested && t.hasAllDetails
 	if next := t.Finished.Add(interval); isIdle && next.After(t.NotBefore) {

@@ -15,6 +15,11 @@ import (
 	"shoal/internal/network/fetch"
 )
 
+// A pass is one complete crawl of an instance. It reads three lists in order, page by page: videos,
+// channels and playlists. A step is a single request. The video list omits each video's tags and
+// full description, which are called its details. A video is incomplete until a later step has
+// fetched them.
+
 // Agent is the crawler's name in robots.txt, and the start of its User-Agent.
 const Agent = "ShoalSearch"
 
@@ -173,6 +178,8 @@ func (c *Crawler) fetchPage(ctx context.Context, s *site) (page sepia.Page, err 
 	if s.Kind == sepia.Videos {
 		s.Disallowed = errors.Is(err, errDisallowed)
 	}
+	// An instance need not have lists of channels and playlists. A missing first page of such a
+	// list therefore means that the list is empty.
 	lacksOptionalList := fetch.IsGone(err) && s.Kind != sepia.Videos && s.Start == 0
 	switch {
 	case errors.Is(err, errDisallowed), lacksOptionalList:
@@ -197,9 +204,10 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 		return err
 	}
 	s.clearFailures()
-	// Deletions move items to pages that were already read. New items appear at the top and shift
-	// the rest toward later pages. Moving the offset back by the decrease in the total is therefore
-	// enough to avoid missing an item.
+	// The list can change between two requests. If the instance deletes items, later items move up
+	// into pages that were already read, and would be missed. The offset is therefore moved back by
+	// the amount by which the total has shrunk. New items need no correction: they appear at the
+	// top, and only cause some items to be read twice.
 	removed := s.Total - page.Total
 	s.Total = page.Total
 	s.Pages++

@@ -13,6 +13,12 @@ import (
 	"shoal/internal/catalog"
 )
 
+// A search applies its conditions in two ways. Most conditions become facets: artificial words in
+// the full-text index that stand for an attribute, such as "the language is English". The others
+// become SQL on the item's ID, which is text.rowid in the query. From the highest bits down, that
+// ID holds the item's kind, its age, its instance and a sequence number. The age is maxAge minus
+// the Unix time of publication.
+
 // Scope says which instances a search covers.
 type Scope struct {
 	Visible map[string]int64 // instance IDs by host
@@ -112,8 +118,10 @@ func (f *filter) requireFlag(term string, set bool) {
 	}
 }
 
-// requireRange limits a column to the range [minimum, limit], inclusive. The facets of the buckets
-// that cover the range narrow the search first, and SQL checks the exact value.
+// requireRange limits a column to the range [minimum, limit], inclusive. A facet can match only one
+// exact value, so the values are grouped into coarse buckets, such as one per year, and each bucket
+// has a facet. Requiring one of the buckets from firstBucket to lastBucket narrows the search, and
+// SQL then checks the exact value.
 func (f *filter) requireRange(column string, minimum, limit, firstBucket, lastBucket int64) {
 	buckets := []int64{firstBucket}
 	for b := firstBucket + 1; b <= lastBucket; b++ {

@@ -15,6 +15,14 @@ import (
 	"shoal/federation/search/sepia"
 )
 
+// A common word can match too many items to rank them all. A search therefore first collects a
+// limited set of matches, the candidates, and sorts only those.
+//
+// The candidates come from two full-text tables: "text" has all items, and "popular" has only the
+// much-viewed ones. Besides words, these tables hold title words (with titlePrefix) and facets,
+// which are artificial words for attributes. One facet is the views bucket, a number that grows by
+// one each time that the view count quadruples.
+
 const (
 	// MaxResults caps the reported total of a search. Pagination also ends at this offset.
 	MaxResults = 1000
@@ -140,8 +148,8 @@ func (s *search) collect(terms []string, field string, descending bool) error {
 	if field != "match" {
 		return s.addMostViewed(terms, 0, MaxResults)
 	}
-	// For relevance, add the newest title matches. If there are more of them, also add the popular
-	// ones.
+	// For relevance, add the newest items that have all the words in their title. If there are too
+	// many to take them all, also add the most viewed of them.
 	titleTerms := make([]string, len(terms))
 	for i, term := range terms {
 		titleTerms[i] = titlePrefix + term
@@ -181,6 +189,9 @@ func (s *search) addCandidates(table string, terms []string, limit int, oldestFi
 	if oldestFirst {
 		order = "DESC"
 	}
+	// "table(?)" is SQLite's syntax for a full-text match. The table is always given the alias
+	// "text", because the filter's conditions use that name. Those conditions each start with AND,
+	// so they are appended to "WHERE true".
 	query := fmt.Sprintf(`SELECT item.id, document, name, language, views, likes, duration, created, original
 		FROM %s(?) AS text CROSS JOIN item ON item.id = text.rowid WHERE true%s ORDER BY text.rowid %s LIMIT %d`,
 		table, s.filter.where, order, limit)

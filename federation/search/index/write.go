@@ -12,6 +12,17 @@ import (
 	"shoal/federation/search/sepia"
 )
 
+// An item (a video, channel or playlist) is stored in several tables, which this file keeps
+// consistent:
+//
+//   - document holds the item's JSON, and item holds the columns that ranking needs.
+//   - text is the full-text index of its search terms. popular repeats that row for a much-viewed
+//     item.
+//   - source maps the item's key, such as its UUID, to those rows. It also holds hashes of the JSON
+//     and the terms, to detect changes, and the number of the last crawl (pass) that listed the
+//     item.
+//   - total counts the items per instance and kind.
+
 // deleteBatch is how many items one transaction deletes.
 const deleteBatch = 500
 
@@ -128,7 +139,8 @@ func (b *batch) put(e Entry, pass int64) {
 		return
 	}
 	key, rec := e.Item.Key(), newRecord(b.instance, b.kind, e.Item)
-	// The item's ID must lie in the range for its kind, publication time and instance.
+	// An item's ID encodes its kind, its publication time and its instance. Only the lowest bits
+	// are free, so the ID must lie between minID and maxID.
 	minID := firstID(b.kind, rec.published) | b.instance<<instanceShift
 	maxID := minID | (1<<instanceShift - 1)
 	oldRow, exists := b.find(key)
@@ -184,7 +196,8 @@ func (x *Index) Delete(ctx context.Context, instance int64, kind sepia.Kind, key
 	})
 }
 
-// Sweep deletes the items that have not been listed since before the given crawl pass.
+// Sweep deletes an instance's items of one kind that were last listed by a pass earlier than the
+// given one. It deletes them in batches, in the order of their keys.
 func (x *Index) Sweep(ctx context.Context, instance int64, kind sepia.Kind, pass int64) error {
 	for after := ""; ; {
 		var keys []string
