@@ -91,7 +91,8 @@ func (c Capacity) AdmitCPUIntensive(r Request) (release func(), ok bool) {
 	if c.ReserveCPU == nil {
 		return func() {}, true
 	}
-	// Only Shoal's player, which can fall back, omits Transport.
+	// A request without a Transport comes from Shoal's own player. That player can fall back to a
+	// cheaper transport, so its session is optional.
 	return c.ReserveCPU(r.Transport == "")
 }
 

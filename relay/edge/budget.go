@@ -71,6 +71,7 @@ func (p *Proxy) chargeFunc(ctx context.Context, bitRate *int64) func(n, remainin
 				return errDeclined
 			}
 		}
+		// Each write uses up prepaid bytes. Once none are left, the loop below charges the write.
 		if prepaid -= n; prepaid >= 0 {
 			return nil
 		}

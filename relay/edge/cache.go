@@ -9,12 +9,17 @@ import (
 	"shoal/internal/network/httpd"
 )
 
+// This file implements the memory cache for files of other servers. It has two users: an Edge
+// serves mirrored videos of remote instances, and a Proxy serves the files of configured origin
+// servers. An entry counts its readers, which are the requests and the fetch that currently use it.
+// An entry with readers is never evicted, so each reader must call release when it is done.
+
 const (
 	// MaxCacheSize is the size of the cache on a node with enough memory, in bytes.
 	MaxCacheSize = 128 << 20
 
-	// entryOverhead is the number of bytes added to each entry's size. It also bounds the number of
-	// cached failures.
+	// entryOverhead is the number of bytes added to each entry's size. A cached failure has no
+	// data, so without this overhead the cache could hold any number of failures.
 	entryOverhead = 4 << 10
 	sweepInterval = time.Minute
 )

@@ -47,10 +47,10 @@ type diskState struct {
 	dir string
 }
 
-// diskCache keeps blocks of replays below the memory cache. Each version of a file has a directory,
-// whose modification time is its last use. Block 0 is never stored, so the origin confirms that a
-// file is still public before anything is read from disk. Block 0 is requested without a version, so
-// the check for a validator in locate excludes it.
+// diskCache is a second cache level for replays, which is consulted when a block (a piece of a
+// file) is not in memory. Each version of a file has a directory with one file per block. The
+// directory's modification time records its last use. Block 0 is never stored, so every download
+// first asks the origin, which confirms that the file is still public.
 type diskCache struct {
 	opts     *ProxyOptions
 	used     atomic.Int64
@@ -75,6 +75,7 @@ func (c *diskCache) status(ctx context.Context) diskState {
 		limit = *setting.DiskCache
 	}
 	s.dir = disk.Dir
+	// The cache may take half of the space that would be spare if the cache were empty.
 	allowedBySpace := (disk.Spare + s.Used) / 2
 	switch {
 	case s.dir == "":
@@ -94,7 +95,10 @@ func (c *diskCache) status(ctx context.Context) diskState {
 	return s
 }
 
-// locate returns the path of a block, or "" if it does not belong on disk.
+// locate returns the path of a block and the cache's size limit in bytes. The path is "" if the
+// cache has no space or the block does not belong on disk. Only blocks of replays that have a
+// validator (a checksum of ETag and Last-Modified) belong there. That rules out block 0, which is
+// requested without a version.
 func (c *diskCache) locate(ctx context.Context, u *upstream, b block) (path string, limit int64) {
 	if b.Version.Validator == 0 || !isReplay(b.Name) { // without a validator, a change would go unnoticed
 		return "", 0
@@ -164,6 +168,7 @@ func (p *Proxy) Run(ctx context.Context) error {
 // trim removes expired files. Once the cache is nine tenths full, it also removes the least recently
 // used ones, so that there is room for the writes before the next call.
 func (c *diskCache) trim(ctx context.Context) {
+	// An empty cache needs no trimming, but the counter is reliable only after the first scan.
 	if c.used.Load() == 0 && !c.scannedAt.IsZero() {
 		return
 	}

@@ -140,7 +140,9 @@ func (e *Edge) Path(uuid string) string {
 	return Prefix + uuid + "/" + path.Base(playlistURL.Path)
 }
 
-// video returns the state of a mirrored video, creating it if necessary.
+// video returns the state of a mirrored video, and marks the video as used. It creates a new state
+// if there is none, or if the video's URL or broadcast has changed. If maxVideos are cached
+// already, that evicts the least recently used video.
 func (e *Edge) video(uuid string) (*video, *failure) {
 	current, ok := e.opts.Video(uuid)
 	if !ok {

@@ -86,11 +86,11 @@ func (e *Edge) serve(w http.ResponseWriter, r *http.Request) *failure {
 	if !fileNamePattern.MatchString(name) {
 		return errNotFound
 	}
-	// PeerTube's players request file names with m3u8.MirrorSuffix. A mirror fetches playlists
-	// without m3u8.MirrorQuery, so the names in its playlists lack that suffix. Its playlists also
-	// list no fillers (placeholder segments for breaks), so a request for a filler can fail without
-	// waiting.
+	// PeerTube's players add m3u8.MirrorSuffix to file names. The playlists that this mirror
+	// fetches list the names without that suffix, so remove it.
 	name = m3u8.TrimMirrorSuffix(name)
+	// A filler is a placeholder segment for a break. The playlists that this mirror fetches never
+	// list fillers, so fail at once instead of waiting for the file to be listed.
 	if d, ok := m3u8.ParseDerivedName(name); ok && d.Filler > 0 {
 		return errNotFound
 	}

@@ -7,6 +7,11 @@ import (
 	"time"
 )
 
+// This file loads blocks, the pieces in which files are cached, for a Proxy. An upstream is this
+// node's state for one origin server. To spare the origin, only one node of the cluster, the owner,
+// fetches a stream's blocks from it. The other nodes get them from the owner. Block 0 of a file
+// determines the file's version, so expiring block 0 makes the next request check the whole file.
+
 // Limits on concurrent fetches, so that one stalled stream cannot use all of its origin's
 // connections.
 const (
@@ -84,6 +89,7 @@ func (p *Proxy) load(u *upstream, e *entry, expired object, owner string) object
 	p.mu.Unlock()
 	obj := p.disk.load(p.ctx, u, b, func() object { return p.fetchBlock(u, b, expired, owner) })
 	if isText(b.Name) && obj.Failure == nil {
+		// Reuse the compressed form of the previous copy, unless the file has changed.
 		obj.gzipped = expired.gzipped
 		if obj.Version != expired.Version {
 			obj.gzipped = p.gzip.Compress(obj.data)
@@ -111,6 +117,7 @@ func (p *Proxy) load(u *upstream, e *entry, expired object, owner string) object
 // expire if the playlist has byte ranges, because such a live stream appends to its files.
 func (p *Proxy) expireListed(u *upstream, name string, oldPlaylist, newPlaylist []byte) {
 	expire := func(file string) bool { return p.expire(u.key(block{Name: file})) }
+	// The list of segment hashes in the playlist's directory changes along with the playlist.
 	expire(path.Join(path.Dir(name), hashesName))
 	previouslyListed, listed := u.listedFiles(name, oldPlaylist), u.listedFiles(name, newPlaylist)
 	stale := bytes.Contains(newPlaylist, []byte("#EXT-X-BYTERANGE"))

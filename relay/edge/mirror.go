@@ -11,6 +11,10 @@ import (
 	"shoal/internal/network/fetch"
 )
 
+// This file fetches the files of mirrored videos from their origin instance, in pieces called
+// blocks. A file is "listed" if one of the video's playlists names it. Only listed files are
+// fetched, so that a viewer cannot make this node request arbitrary files from the origin.
+
 const (
 	// liveBlockSize is the block size for live streams. It holds 4 s at 8 Mbit/s, which is almost
 	// always a whole segment. A recording's blocks are smaller, because a viewer who needs only a
@@ -47,6 +51,7 @@ func (e *Edge) get(ctx context.Context, v *video, b block) (*entry, *failure) {
 	}
 	for {
 		cached, f := r.awaitBlock(b)
+		// Do not retry if this node is overloaded or shutting down, or if the file has changed.
 		if f == nil || f == errOverloaded || f == errReplaced || f == errShutdown {
 			return cached, f
 		}
@@ -200,6 +205,7 @@ func (e *Edge) loadPlaylist(v *video, b block) object {
 		v.playlists = p.playlists
 	}
 	v.files.merge(p.files)
+	// The playlist's age counts from the start of the fetch, so the TTL is reduced by that time.
 	return object{Version: version{Size: int64(len(data))}, TTL: ttl - time.Since(start), data: data}
 }
 

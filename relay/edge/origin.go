@@ -69,6 +69,8 @@ func (s Setting) Normalize(allowHTTP bool) (Setting, *SettingError) {
 	return s, nil
 }
 
+// normalize validates o and returns its canonical form: a lower-case URL without a default port,
+// and a path that begins and ends with a slash. HTTPS is assumed if the URL has no scheme.
 func (o Origin) normalize(allowHTTP bool) (Origin, *SettingError) {
 	text := strings.TrimSpace(o.URL)
 	if !strings.Contains(text, "://") {

@@ -127,6 +127,8 @@ func (p *Proxy) ServePeer(_ string, stream net.Conn) {
 		return
 	}
 	t, f := p.resolve(p.ctx, request.Route+request.Block.Name)
+	// Refuse a file that this node's settings do not allow. The names differ if this node assigns
+	// the path to another origin directory than the requesting node does.
 	if f != nil || t.name != request.Block.Name {
 		return
 	}
@@ -137,6 +139,8 @@ func (p *Proxy) ServePeer(_ string, stream net.Conn) {
 	}
 	defer e.release()
 	p.mu.Lock()
+	// If this node is itself still fetching the block from another node, do not wait for that
+	// fetch.
 	forwarded := !e.isLoaded() && e.owner != ""
 	p.mu.Unlock()
 	if forwarded {

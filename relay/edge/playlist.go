@@ -73,6 +73,8 @@ func parsePlaylist(base *url.URL, text string) (p playlist, err error) {
 		}
 		name = strings.Clone(name) // do not keep the whole URL in memory
 		switch {
+		// The first two cases record a media file or a playlist as mirrored. A file of another
+		// type, or one that exceeds the limit for its kind, is left to the origin.
 		case mediaTypes[path.Ext(name)] != "" && p.files.add(name): // add fails if the set is full
 		case path.Ext(name) == ".m3u8" && (slices.Contains(p.playlists, name) || len(p.playlists) < maxMediaPlaylists):
 			if !slices.Contains(p.playlists, name) {

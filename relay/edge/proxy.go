@@ -17,6 +17,12 @@ import (
 	"shoal/relay/hls"
 )
 
+// This file implements edge mode, in which this instance takes load off another server, the origin.
+// The origin's nginx configuration redirects its viewers here, and the Proxy serves them from its
+// cache. If the Proxy cannot or should not serve a request, it redirects the viewer back to the
+// origin. Failures such as errDeclined and errReplaced stand for that redirect. Files are cached in
+// pieces called blocks, and block 0 determines a file's size and version.
+
 const (
 	// directQuery marks a request that the proxy has redirected back to the origin. The origin's
 	// nginx rules do not redirect requests that have a query.
@@ -185,8 +191,10 @@ func (p *Proxy) serve(w http.ResponseWriter, r *http.Request, t target) *failure
 	if f != nil {
 		return f
 	}
-	// A live stream with byte ranges appends to its file, so the cached size may be out of date.
-	// If the range ends beyond that size, errReplaced redirects the viewer back to the origin.
+	// A live stream with byte ranges appends to its file, so the cached size may be out of date. If
+	// the range ends beyond that size, errReplaced redirects the viewer back to the origin. This
+	// applies only to requests with checkedQuery, which the origin redirected here after a health
+	// check.
 	_, last, _ := strings.Cut(r.Header.Get("Range"), "-")
 	if n, err := strconv.ParseInt(last, 10, 64); err == nil && n >= firstBlock.Version.Size && r.URL.RawQuery == checkedQuery {
 		firstBlock.release()

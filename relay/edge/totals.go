@@ -28,6 +28,8 @@ type Totals struct {
 	Fetched   int64 // bytes, from the origin
 	Returned  int64 // requests that were redirected back to the origin
 	Problem   *Problem
+	// Before it redirects a viewer, an origin with the current nginx configuration asks this
+	// instance whether it can serve the viewer. That request is the health check.
 	Checked   bool `json:",omitempty"` // the origin has used the health check
 	Unchecked bool `json:",omitempty"` // a request has recently come without a health check
 }
@@ -103,6 +105,7 @@ func (p *Proxy) reportProblem(u *upstream, name string, f *failure) {
 	}
 	now := time.Now().Unix()
 	problem := &Problem{f.Reason, cmp.Or(f.Detail, f.Message), name, now}
+	// Dividing a Unix time by problemTTLSeconds gives the number of its minute.
 	if last := u.problem.Swap(problem); last == nil || last.Time/problemTTLSeconds != now/problemTTLSeconds {
 		p.opts.Log.Warn("cannot serve a file of an edge origin", "origin", u.Base(), "reason", f.Reason, "error", problem.Detail)
 	}
@@ -144,6 +147,8 @@ func (p *Proxy) loadTotals() {
 	}
 }
 
+// saveTotals writes this node's counters, if there are any, to the totals file. Problems are left
+// out, because they count as current for only a minute.
 func (p *Proxy) saveTotals() {
 	all := p.localTotals()
 	if len(all) == 0 {

@@ -47,6 +47,7 @@ func (t *transfer) serve(r *http.Request, size int64) *failure {
 	case t.started:
 		panic(http.ErrAbortHandler) // the only way to signal a truncated response
 	default:
+		// Nothing has been sent. Remove the file's headers, so that the caller can send an error.
 		for _, name := range []string{"Content-Length", "Content-Range", "Content-Type", "Etag"} {
 			t.Header().Del(name)
 		}
@@ -61,6 +62,7 @@ func (t *transfer) release() {
 	}
 }
 
+// WriteHeader only records the status. begin sends it later.
 func (t *transfer) WriteHeader(status int) { t.status = status }
 
 func (t *transfer) Write(b []byte) (int, error) {

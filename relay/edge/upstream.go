@@ -18,6 +18,11 @@ import (
 	"shoal/internal/network/fetch"
 )
 
+// This file fetches files from an origin server for a Proxy. A hash list is PeerTube's JSON file
+// with the SHA-256 of each segment. "Text" means a playlist or a hash list, which are fetched
+// whole. To revalidate an expired copy is to check with a HEAD request that the file's size and
+// validator (see version) are unchanged, which saves downloading it again.
+
 const (
 	// Files are fetched in blocks, so that a large file never has to fit in memory.
 	blockSize   = 1 << 20
@@ -27,7 +32,9 @@ const (
 	// A playlist or hash list up to this size is fetched again instead of being revalidated.
 	smallTextSize = 64 << 10
 
-	// A removed file is served for at most fetchTimeout + mediaTTL, plus viewerMaxAge in browsers.
+	// mediaTTL is how long media is served before the origin is asked again. A file that the origin
+	// has removed is thus served for at most fetchTimeout + mediaTTL. Browsers may cache it for
+	// another viewerMaxAge seconds.
 	mediaTTL     = 20 * time.Second
 	viewerMaxAge = "10"
 	// segmentTTL applies to segments that can be revalidated. It is short, because the next broadcast
@@ -149,8 +156,10 @@ func (u *upstream) fetch(ctx context.Context, b block, expired object) (object, 
 
 // maxTTL returns how long the object may be served as block b before it is revalidated.
 func (o object) maxTTL(b block) time.Duration {
-	// Block 0 of a live segment is revalidated soon, because the next broadcast reuses its name. For
-	// everything else the result is the longest TTL, which leaves the caller's own TTL in effect.
+	// Block 0 of a live segment is revalidated soon, because the next broadcast reuses its name.
+	// That requires a validator. A file of a replay's type that exceeds one block is not treated as
+	// a segment. In all other cases the result is the longest TTL, which leaves the caller's own
+	// TTL in effect.
 	isLargeReplayFile := isReplay(b.Name) && o.Version.Size > blockSize
 	if b.Number == 0 && o.Version.Validator != 0 && !isLargeReplayFile {
 		return segmentTTL

@@ -77,6 +77,8 @@ func Replan(members []Member, rtt RTT, previous []int) (parents []int) {
 		return n
 	}
 	parents = plan(members, rtt, previous)
+	// While the root has too many children, try plans that keep fewer of the previous parents:
+	// first only those of members that can feed others, and then none (nil).
 	for _, keptParents := range [][]int{uploaderParents, nil} {
 		if rootChildren(parents) <= members[0].Slots {
 			break
@@ -101,8 +103,10 @@ func plan(members []Member, rtt RTT, previous []int) (parents []int) {
 				t.positions[parent].previousChildren = append(t.positions[parent].previousChildren, child)
 			}
 		}
+		// Restore as much of the previous tree as fits, starting from the root (member 0).
 		t.reattach(0)
-		// Members that have lost their parent go first, and bring their descendants along.
+		// Place the members that have no previous parent first. Placing a member also reattaches
+		// its previous descendants.
 		t.placeAll(slices.DeleteFunc(slices.Clone(waiting), func(i int) bool { return previous[i] != None }), slotVacancy)
 	}
 	for limit := slotVacancy; len(waiting) > 0 && limit <= overflowVacancy; limit++ {

@@ -16,6 +16,10 @@ import (
 	"shoal/internal/media/repack"
 )
 
+// Some files are derived from a stream's original fragmented MP4 segments instead of being stored.
+// They are MPEG-TS versions of segments, and fillers. A filler is a placeholder segment that keeps
+// players going during a break in the stream.
+
 // Limits of a Deriver's caches.
 const (
 	maxDerivedBytes = 4 << 20 // four minutes of MP3 at 128 kbit/s
@@ -162,6 +166,8 @@ func (d *Deriver) buildFiller(
 	if f, ok := d.fillers.Get(cacheKey); ok {
 		return f.Segment(name.Filler, live.FillerDuration)
 	}
+	// Search backwards for a segment that starts with a keyframe, for at most MaxGroupSegments
+	// segments.
 	keySegment, ok := beforeBreak, true
 	for earlier := name.Name; !keySegment.Independent; {
 		earlier.Number--

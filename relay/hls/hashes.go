@@ -44,6 +44,8 @@ func (s *Server) answerHashes(ctx context.Context, t *target) Answer {
 		if w == nil {
 			continue
 		}
+		// Besides the plain segments below, list the merged files, which join several segments, and
+		// the derived files, which are MPEG-TS segments and fillers (placeholders for a break).
 		missing, b = appendMergedHashes(missing, b, w)
 		b = s.appendDerivedHashes(hashCtx, b, stream, w)
 		for seg := w.Last(); seg != nil; seg = w.Segment(seg.Number - 1) {

@@ -12,6 +12,12 @@ import (
 	"shoal/internal/media"
 )
 
+// This file renders and caches the playlists of live streams. A rendition is one quality of a
+// stream, and its window is the list of its recent segments in memory. A "master" (multivariant)
+// playlist lists the renditions. A "classic" playlist is for players without low-latency HLS, and a
+// "delta" playlist omits old segments. Pathways are the nodes among which a master playlist lets a
+// player choose (content steering).
+
 // playlistForm identifies one of the playlists that can be rendered from a rendition's window.
 type playlistForm uint8
 
@@ -34,8 +40,8 @@ func (form playlistForm) isMaster() bool { return form >= masterForm }
 // times larger.
 type playlistCache struct {
 	version uint64 // the window's version
-	// first is the number of the window's oldest segment. The gate can raise it without a
-	// new version.
+	// first is the number of the window's oldest segment. The access rules can hide old segments,
+	// which raises this number although the version stays the same.
 	first uint64
 
 	mu    sync.Mutex                                    // held while rendering, so that each text is rendered once
@@ -199,6 +205,8 @@ func appendRenditionReports(dst []m3u8.RenditionReport, s *live.Stream, w *live.
 			continue
 		}
 		otherWindow := s.Window(r.ID)
+		// Skip a rendition that has no media yet. A rendition that is listed without parts has
+		// nothing to report until its first segment is complete.
 		if otherWindow == nil || partsTooLong(init, r) && !otherWindow.First().Complete {
 			continue
 		}
@@ -261,6 +269,7 @@ func arrivingVariants(s *live.Stream, w *live.Window) []live.Variant {
 	return arriving
 }
 
+// describeVariants returns the multivariant playlist's entry for each of the given renditions.
 func describeVariants(s *live.Stream, all []live.Variant, uri func(media.RenditionID) string) []m3u8.Variant {
 	rates := s.Info().Rates
 	var variants []m3u8.Variant

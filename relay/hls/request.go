@@ -116,7 +116,8 @@ func parseRequest(req *Request) (t target, refused *refusal) {
 		t.kind, t.form, t.rewind = classicKind, classicForm, m3u8.HasRewindQuery(req.Query)
 		t.rendition = media.RenditionID(file[len(classicPrefix) : len(file)-len(playlistSuffix)])
 	case strings.HasSuffix(file, playlistSuffix) && strings.IndexByte(file, '-') < 0 && file != rewindFile:
-		// This is a rendition's low-latency playlist. Other playlist names are left to the archive.
+		// This is a rendition's low-latency playlist. Names with a hyphen and rewindFile are not
+		// served from memory. They get noFile, so that the archive (relay/vod) can serve them.
 		t.kind, t.form = playlistKind, fullForm
 		t.rendition = media.RenditionID(file[:len(file)-len(playlistSuffix)])
 		if t.directives, refused = parseDirectives(req.Query); refused != nil {

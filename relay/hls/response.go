@@ -48,6 +48,8 @@ func (b *Body) Len() int64 { return b.to - b.from }
 
 // Append appends the body's pieces, for a vectored write.
 func (b *Body) Append(dst [][]byte) [][]byte {
+	// add appends the bytes of a piece that lie within the selected range. offset is the position
+	// of that piece in the whole content.
 	offset := int64(0)
 	add := func(piece []byte) {
 		from, to := max(b.from-offset, 0), min(b.to-offset, int64(len(piece)))

@@ -13,6 +13,11 @@ import (
 	"shoal/relay"
 )
 
+// A request is "held" while it waits, for example for a part that does not exist yet or for bytes
+// from another node. Each held request takes one of a limited number of slots. A window is the list
+// of a rendition's recent segments in memory. An Answer with tryArchive set is an error that the
+// HTTP handler sends only if the archive (see New) cannot serve the request.
+
 // Hub is an alias for [relay.Lives].
 type Hub = relay.Lives
 
@@ -79,6 +84,8 @@ func (s *Server) Answer(ctx context.Context, req *Request) Answer {
 		a = serverFull.answer(masterKind)
 	}
 	a.tryArchive = a.tryArchive && s.archive != nil
+	// An answer that is passed on to the archive is not the final response, so it is not counted
+	// here.
 	if !a.tryArchive {
 		s.metrics.count(&a)
 	}
@@ -90,6 +97,7 @@ func (s *Server) answer(ctx context.Context, req *Request) Answer {
 		return preflightAnswer
 	}
 	t, refused := parseRequest(req)
+	// Check access first, even if parsing has refused the request.
 	if s.gate != nil && t.live != "" {
 		var denied *refusal
 		if t.token, denied = s.admit(t.live, req.Query); denied != nil {
@@ -104,6 +112,8 @@ func (s *Server) answer(ctx context.Context, req *Request) Answer {
 	if t.kind == steeringKind {
 		return s.answerSteering(&t)
 	}
+	// If the request has waited for the broadcast to start, access may have changed meanwhile, so
+	// check again. Otherwise, start to relay the stream if it is on another node.
 	if waited := s.awaitStart(ctx, &t); waited {
 		refused = s.checkAfterWait(&t, req.Query)
 	} else {
@@ -288,6 +298,8 @@ func (s *Server) part(t *target, w *live.Window) (_ Answer, wait bool) {
 		}
 		return mediaAnswer(t, fieldsFor(seg.Init, w.Rendition), partsBody(parts)), false
 	}
+	// Wait only for the part that the preload hint announces, and only while the rendition
+	// continues.
 	if !w.Ended && !w.Dropped && n.Number == w.HintSegment && n.Part == w.HintPart && n.Epoch == w.Last().Init.Epoch {
 		return Answer{}, true
 	}

@@ -112,6 +112,8 @@ func (st *Steering) candidates(show *SteeringInput) []candidate {
 			candidates = append(candidates, candidate{p, show.Holds != nil && show.Holds(&p)})
 		}
 	}
+	// Steering needs two nodes with a URL, two pathways that this player can use, and this node
+	// among the pathways.
 	if urlCount < 2 || len(candidates) < 2 || !hasSelf {
 		return nil
 	}
@@ -262,6 +264,7 @@ func (st *Steering) rank(candidates []candidate, current string) []candidate {
 			leaving = append(leaving, c)
 		}
 	}
+	// A full node refuses only new viewers, so the player's current node never counts as full.
 	compare := func(a, b candidate) int {
 		return cmp.Or(
 			trueFirst(!a.Full || a.ID == current, !b.Full || b.ID == current),
@@ -281,6 +284,7 @@ func (st *Steering) rank(candidates []candidate, current string) []candidate {
 	// Move the current pathway to the front if it ranks lower only because of its load, unless this
 	// player is chosen to leave a busy node.
 	if i > 0 && up[i].hasStream == up[0].hasStream && up[i].Near == up[0].Near {
+		// Moving the player helps only if its node is busy and the best node is not.
 		needsNoRelief := up[i].Load < busyLoad || up[0].Load >= busyLoad
 		stays := needsNoRelief || st.busyRequests.Add(1)%steerAwayRatio != 0
 		if stays {

@@ -102,6 +102,7 @@ func converterArgs(demuxer string, to mpegaudio.Format) []string {
 		demuxer, to.SampleRate, to.Channels, kbps, encoder))
 }
 
+// read collects the frames of ffmpeg's output for takeFrames, until the output ends.
 func (c *converter) read(r io.Reader) error {
 	frames := mpegaudio.NewReader(r)
 	for {
@@ -122,7 +123,8 @@ func (c *converter) add(chunk *media.Chunk) {
 	}
 }
 
-// flush passes the buffered chunks to ffmpeg without blocking.
+// flush passes the buffered chunks to ffmpeg without blocking. If ffmpeg has exited, flush first
+// restarts it. It fails if no restart is allowed, or if the input queue is full.
 func (c *converter) flush() error {
 	select {
 	case <-c.done:

@@ -12,6 +12,11 @@ import (
 	"shoal/relay"
 )
 
+// A feed collects audio in blocks, which are short runs of frames, and publishes them to its ring.
+// The ring is a buffer of recent blocks from which all listeners read. A new listener first gets a
+// burst of recent audio (burstDuration) that fills the receiver's buffer. An epoch is a number that
+// increases when a new encoder connection takes over the stream.
+
 const (
 	// sendInterval is the time between writes to a listener. Receivers buffer much more than this,
 	// so the added latency does not matter.
@@ -62,6 +67,8 @@ func newFeed(s *Server, key feedKey, c media.Codec) *feed {
 	}
 }
 
+// run publishes audio every sendInterval until the feed fails, has no listeners for idleTimeout, or
+// the server stops. It then removes the feed from the server.
 func (f *feed) run() {
 	s := f.server
 	defer s.remove(f)

@@ -52,6 +52,8 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
+// serveStream checks access to a stream, and serves what the path asks for: the audio, a playlist
+// file that points to the audio, the track titles as JSON, or a track's cover art.
 func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	// Ignore everything from the first ";". Players and directories append "/;" or "/;stream.mp3",
 	// which makes SHOUTcast servers send audio.
@@ -85,6 +87,8 @@ func (s *Server) serveStream(w http.ResponseWriter, r *http.Request) error {
 	if cover != "" {
 		return s.serveCover(w, r, id, cover)
 	}
+	// The Stream-Id header lets this instance recognize its own station when it pulls a URL as a
+	// source.
 	w.Header().Set("Stream-Id", string(id)) // keeps this instance from pulling its own station
 	station := s.opts.Describe(id)
 	address := s.listenURL(r, station)

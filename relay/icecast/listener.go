@@ -110,8 +110,9 @@ func (l *listener) serveResponse(ctx context.Context, w http.ResponseWriter) {
 // a stream's bit rate may include video.
 const maxAudioBitRate = 320_000
 
-// admit checks access and limits. A probe is neither a viewer nor a part of the uplink budget. The
-// caller must close the listener.
+// admit checks access and limits, and joins the stream's feed. A probe is the short test request of
+// Apple's players. It does not count as a viewer and reserves no uplink bandwidth. The caller must
+// close the listener.
 func (s *Server) admit(ctx context.Context, request relay.Request, mp3Only, probe bool) (*listener, error) {
 	// bitRate estimates the listener's bandwidth. It also sets track, which is used below.
 	var track *media.Track
@@ -260,6 +261,7 @@ func (l *listener) copyBlocks(cancel <-chan struct{}, write func(*net.Buffers) (
 // appendBlocks appends the audio that the listener may receive. It skips blocks from an earlier
 // broadcast, which may have had stricter privacy, and blocks from a withdrawn replay.
 func (l *listener) appendBlocks(out net.Buffers, blocks []block) net.Buffers {
+	// This is the last argument of AdmitEpoch. A feed is always checked as a running stream.
 	const streamHasEnded = false
 	firstAllowed, _ := relay.FirstSegment(l.server.opts.Source.Gate, l.request.Stream)
 	for i := range blocks {

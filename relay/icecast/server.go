@@ -148,6 +148,7 @@ func (s *Server) removeIfIdle(f *feed) bool {
 	return idle
 }
 
+// remove unregisters a feed that has ended, unless a new feed has already taken its key.
 func (s *Server) remove(f *feed) {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -39,8 +39,8 @@ type recentTitle struct {
 	Cover  string    `json:"cover,omitempty"` // a path, which needs the same token as the stream
 }
 
-// visibleTitles returns nothing for a stream that has ended, because its privacy may have changed
-// since.
+// visibleTitles returns a stream's current title, recent titles and program. It returns nothing for
+// a stream that has ended, because the stream's privacy may have changed since.
 func (s *Server) visibleTitles(id media.LiveID) (current string, recent []titles.Title, program titles.Program) {
 	current, recent = s.opts.Titles.Get(id)
 	program = s.opts.Titles.Program(id)
@@ -50,7 +50,8 @@ func (s *Server) visibleTitles(id media.LiveID) (current string, recent []titles
 	return current, recent, program
 }
 
-// plainURL returns a station's URL without HTTPS, or with it if the sender of r can reach no other.
+// plainURL returns a station's plain HTTP URL, for receivers that cannot use HTTPS. An HTTPS URL is
+// kept if there is no plain port, or if the sender of r cannot reach that port.
 func (s *Server) plainURL(r *http.Request, station Station) string {
 	u := s.listenURL(r, station)
 	hasOnlyHTTPS := s.opts.PlainPort == 0 || s.opts.HasOnlyHTTPS != nil && s.opts.HasOnlyHTTPS(r)
@@ -107,8 +108,8 @@ func splitCover(path string) (stream, cover string) {
 	return stream, cover
 }
 
-// serveCover responds with the cover of a current or recent track. The track may be private, so its
-// place in that list is the only permission.
+// serveCover responds with the cover of a current or recent track. The track itself may be private.
+// Its cover is served anyway, but only while the track is in the stream's list of recent titles.
 func (s *Server) serveCover(w http.ResponseWriter, r *http.Request, id media.LiveID, name string) error {
 	_, recent, _ := s.visibleTitles(id)
 	i := slices.IndexFunc(recent, func(t titles.Title) bool { return coverName(t.Track.Cover) == name })

@@ -51,6 +51,9 @@ func (r *windowReader) next(ctx context.Context) (chunks []audioChunk, isLive bo
 	return chunks, !w.Ended
 }
 
+// window returns the window of the audio-only rendition, or of the main rendition if there is no
+// audio-only one. It starts to relay the stream if that is on another node, and returns nil if the
+// stream is not found.
 func (r *windowReader) window(ctx context.Context) *live.Window {
 	if f, ok := r.source.Lives.(relay.Follower); ok {
 		_, _ = f.Follow(ctx, r.id) // after a failure, the lookup below finds no stream
@@ -88,6 +91,7 @@ func (r *windowReader) unreadChunks(w *live.Window) (chunks []audioChunk) {
 		if len(s.Parts) == 0 {
 			continue // a gap
 		}
+		// Stop at the first segment that the access rules hide from listeners.
 		if s.Number < firstAllowed || !r.source.Gate.AdmitEpoch(r.id, s.Init.Epoch, w.Ended) {
 			return chunks
 		}

@@ -14,6 +14,11 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
+// A peer is a viewer or a volunteer's relay that shares a live stream's parts with other peers. A
+// swarm is the group of peers of one rendition, and one goroutine owns its state (swarm.do runs a
+// function there). The node tells each peer its route, which names its parents and children, and
+// forwards the WebRTC session descriptions (SDP) between them.
+
 const (
 	idleTimeout  = 20 * time.Second // peers report every two seconds
 	writeTimeout = 3 * time.Second

@@ -12,6 +12,11 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
+// A swarm is the group of peers that share one rendition. The node announces each new part to them,
+// and a peer that cannot get a part from other peers may fetch it over its WebSocket. This file
+// queues those requests and limits the rate at which they are served. That limit is called the
+// ration. A shortage means that requests have to wait because the ration is used up.
+
 const (
 	// fetchPeriod is how long after its announcement a part can be fetched over the socket.
 	fetchPeriod = 3 * time.Second

@@ -40,8 +40,9 @@ func (s *Server) Offer(r *http.Request, id media.LiveID) (path string, preferred
 // STUN returns the URI of the node's STUN server for a viewer, or "".
 func (s *Server) STUN(r *http.Request) string { return s.opts.STUN(r) }
 
-// isPublic reports whether a stream needs no token. Other streams are never shared: the node could
-// not stop a peer from forwarding to a viewer whose access was revoked.
+// isPublic reports whether a stream may be shared among peers. It must need no token, because the
+// node could not stop a peer from forwarding to a viewer whose access was revoked. In the scope
+// Asked, it must also be listed.
 func (s *Server) isPublic(id media.LiveID) bool {
 	if s.opts.Scope() == Asked && !s.opts.IsListed(id) {
 		return false

@@ -67,7 +67,10 @@ func (s *Server) ServeRelay(conn net.Conn, need Need, host string) error {
 		return err
 	}
 	defer s.release(sw)
+	// A relay that reaches this node by a local host name is on the node's private network.
 	loc := location{isRelay: true, isOwnRelay: nodes.IsLocalHost((&url.URL{Host: host}).Hostname())}
+	// The STUN callback expects a viewer's HTTP request. A relay has none, so pass only its host
+	// name.
 	c := newClient(sw, socket, loc, s.opts.STUN(&http.Request{Host: host}))
 	c.run()
 	if reason, ok := errors.AsType[*websocket.CloseError](context.Cause(c.ctx)); ok && reason.Code == websocket.ClosePolicyViolation {

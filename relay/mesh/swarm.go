@@ -13,6 +13,11 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
+// The peers of a swarm pass a stream's parts to each other along trees, which a tree.Planner
+// arranges. A peer's route names its parent and children in each tree, and a slot is room for one
+// child in one tree. Signaling is the exchange of WebRTC session descriptions through the node,
+// which two peers need to open a link. A relay is a volunteer's server that joins as a peer.
+
 const (
 	// rateInterval is the period over which the saved bit rate is averaged.
 	rateInterval = 4 * time.Second
@@ -107,6 +112,8 @@ func (sw *swarm) refresh() {
 		// previous update to the peers for which it was deferred, because this one builds on it.
 		sw.announceToLeaves()
 		update := sw.feed.advance(window)
+		// Send the new parts to the peers that have asked for them in advance, keep the parts for
+		// later Fetch requests, and announce them to the peers.
 		sw.push(update.Parts)
 		sw.remember(update.Parts)
 		sw.announce(update)
@@ -155,6 +162,8 @@ func (sw *swarm) maxMoves() int {
 	return 1 + len(sw.clients)/peersPerMove
 }
 
+// join gives a new peer its ID, adds it to the planner of its network, and sends it the welcome
+// message with the current playlist or init segment.
 func (sw *swarm) join(c *client) {
 	sw.lastID++
 	c.id, c.creditedBytes = sw.lastID, sw.feed.announcedBytes

@@ -30,7 +30,8 @@ import (
 const (
 	nodeTimeout = 5 * time.Second
 	maxUpdate   = 1 << 20 // bytes
-	// maxFetching is more than the number of parts that a node keeps for fetching.
+	// maxFetching limits the list peer.fetching. It exceeds the number of parts that a node keeps
+	// available, so the list covers every request that can still be canceled.
 	maxFetching = 32
 )
 
@@ -214,6 +215,7 @@ func (p *peer) update(u wire.Update) {
 
 // Request implements scheduler.Host.
 func (p *peer) Request(r wire.Request) {
+	// A relay reports no more slots (places for children) than its Admit callback allows.
 	if r.Report != nil && p.relay.Admit != nil {
 		r.Report.Slots = min(r.Report.Slots, p.relay.Admit(p.usedSlots))
 	}
@@ -232,7 +234,9 @@ func (p *peer) Deliver(part wire.Part, data []byte, from wire.PeerID) {
 	p.opts.OnPart(part, data, from)
 }
 
-// Fetch implements scheduler.Host. After a failure, the part can still arrive from a peer.
+// Fetch implements scheduler.Host. With SpareNode, it requests the part over the socket if the node
+// supports that, so that the node can limit the rate. Otherwise it downloads the part in the
+// background. A failure is ignored, because the part can still arrive from a peer.
 func (p *peer) Fetch(part wire.Part) {
 	if p.opts.SpareNode && p.welcome.Fetch {
 		p.fetching = append(p.fetching[max(0, len(p.fetching)-maxFetching):], part.Seq)

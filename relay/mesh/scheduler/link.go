@@ -7,6 +7,11 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
+// Neighbors exchange four kinds of frames. Data carries one fragment of a part, and Ack confirms a
+// complete part. Pull asks a neighbor for a part. Miss says that the sender does not have a part.
+// The node (the server) announces each part with its sequence number and hash. A part is "early" if
+// its data arrives from a neighbor before that announcement.
+
 // Limits on what one neighbor may send.
 const (
 	maxEarlyParts    = 16                   // parts ahead of the node's announcements
@@ -119,6 +124,7 @@ func (s *Scheduler) handle(now time.Duration, l *link, f wire.Frame) bool {
 			s.verify(now, l, p)
 		} else {
 			// The node has not announced the part yet, so its hash is unknown. Announce verifies it.
+			// Record how many upcoming announcements must check for data that has already arrived.
 			s.earlyParts = max(s.earlyParts, f.Seq-s.nextSeq+1)
 		}
 	case wire.Ack:
@@ -187,6 +193,8 @@ func (s *Scheduler) verify(now time.Duration, l *link, p *part) {
 	}
 }
 
+// send sends a part to a neighbor. It does nothing if the part was already sent on this link, or if
+// uploading is not allowed.
 func (s *Scheduler) send(now time.Duration, l *link, p *part) {
 	t := l.transfer(p.Seq)
 	if t.sent || !s.upload.allowed {

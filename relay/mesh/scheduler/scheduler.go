@@ -15,6 +15,12 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
+// The parts of a stream are spread over several trees of peers. A route gives this peer's parent
+// and children in each tree, and a root is a peer without a parent. A slot is room for one child in
+// one tree. A Pull frame asks a neighbor for a part, and a Miss frame says that the sender lacks
+// it. A parent that sends a Miss has "promised" to push the part later. A parent gets a strike for
+// each part that it fails to push.
+
 const (
 	// TickInterval is how often the host calls Tick.
 	TickInterval = 50 * time.Millisecond
@@ -303,6 +309,8 @@ func (s *Scheduler) repair(now time.Duration, p *part) {
 	case now >= p.fetchAt:
 		s.Hurry(p.Seq)
 	case now >= p.fetchAt-pullLead && (p.pullingFrom == nil || !p.pullingFrom.open):
+		// Ask the next neighbor that has not been asked yet. Skip the parent, which pushes the part
+		// anyway, and this tree's children, which expect the part from this peer.
 		for _, l := range s.links {
 			if !l.open || l == p.parent || slices.Contains(s.position(p).Children, l.id) || l.transfer(p.Seq).pullSent {
 				continue

@@ -6,6 +6,12 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
+// This file decides how many slots a peer offers. A slot is room for one child in one of the trees
+// that distribute the stream. A transfer is one part sent to one child. If too many transfers are
+// acknowledged late, the peer "cuts" its slots. After a delay it "probes", by offering more slots
+// again. A peer is either a viewer or a relay, which is a volunteer's server with a fast uplink. A
+// Pull is a neighbor's request for a missing part.
+
 const (
 	initialSlots = wire.Trees
 	ackTimeout   = 400 * time.Millisecond // a slower transfer counts as late
@@ -42,8 +48,10 @@ type upload struct {
 	probeDelay           time.Duration
 }
 
-// ackTimeout returns how long a transfer may take. A relay is a root, so it can use most of the time
-// that its children wait. One lost packet on a phone's link must not look like a full uplink.
+// ackTimeout returns how long a transfer may take before it counts as late. A relay gets twice the
+// time, so that one lost packet on a phone's link does not look like a full uplink. It can afford
+// that because it gets parts straight from the node, long before its children stop waiting for
+// them.
 func (u *upload) ackTimeout() time.Duration {
 	if u.isRelay {
 		return 2 * ackTimeout
@@ -124,7 +132,9 @@ func (u *upload) grow(now time.Duration, usedSlots int) {
 	}
 }
 
-// shrink gives up a third of the slots after a late report interval.
+// shrink gives up a third of the slots in use after a report interval with too many late transfers,
+// and doubles the delay until the next probe. A relay that has not been cut recently ignores the
+// first relayPatience such intervals.
 func (u *upload) shrink(now time.Duration, usedSlots int) {
 	u.lateIntervals++
 	wasCutRecently := u.probeDelay != 0

@@ -8,6 +8,10 @@ import (
 	"shoal/relay/mesh/wire"
 )
 
+// This file arranges one distribution tree. A root is a peer without a parent, which gets its parts
+// from the node (the server). A slot is room for one child, and an uploader is a peer with at least
+// one slot in this tree. A peer with seeksLocal set prefers a parent on its own network.
+
 const (
 	// Moving to another parent costs a new connection. A peer that has a parent therefore moves at
 	// most once per moveInterval, and only if it gets at least minGain levels closer to the root.
@@ -158,6 +162,8 @@ func (vs *vacancies) offer(v *vertex) {
 // improve gives v a parent if it has none. If v has a parent, improve may move it to a parent on
 // its own network or to a parent much closer to the root.
 func (vs *vacancies) improve(now time.Duration, v *vertex) {
+	// maxDepth is the deepest level to which v may move. A peer with a parent must gain minGain
+	// levels. A root may go to any level at which its subtree stays within wire.MaxDepth.
 	maxDepth := v.depth() - minGain
 	if v.parent == nil {
 		maxDepth = wire.MaxDepth - v.height()
@@ -168,7 +174,9 @@ func (vs *vacancies) improve(now time.Duration, v *vertex) {
 	case v.seeksLocal && v.hasLocalParent():
 		parent = v.network.vacancies.find(v, maxDepth)
 	case v.seeksLocal:
-		// Keep an uploader off the deepest level, where it could not have children.
+		// A first parent on v's own network is worth a move even to a deeper level. Leave room
+		// below v for its subtree, and at least one level if v can upload. If there is no such
+		// parent, search all networks.
 		parent = v.network.vacancies.find(v, wire.MaxDepth-max(v.height(), min(v.capacity(), 1)))
 		if parent != nil {
 			break

@@ -208,8 +208,9 @@ func (m *member) applyDropLimits(now time.Duration) {
 		}
 	}
 	m.slots, m.isolated = m.offeredSlots, failures >= maxFailures
-	// The limit grows with the number of slots, because a few of a relay's many children always
-	// fail.
+	// A peer also loses its slots if too many children have dropped it. The limit is maxChildDrops,
+	// or a third of the peer's slots per tree if that is more, because a few of a relay's many
+	// children always fail.
 	if m.isolated || childDrops >= max(maxChildDrops, m.offeredSlots/(maxChildDrops*wire.Trees)) {
 		m.slots = 0
 	}
