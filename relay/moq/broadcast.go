@@ -16,6 +16,11 @@ import (
 	"shoal/relay"
 )
 
+// A broadcast reads a live stream once and turns its chunks into the frames of moq-lite tracks.
+// Each viewer has a session that sends those frames, and the pacer decides when the sessions send.
+// The timeline shifts the stream's timestamps so that they keep increasing across encoder
+// reconnects. An alternate is an additional quality of the stream.
+
 const (
 	// checkInterval is how often the sessions' tokens and progress are checked.
 	checkInterval = 500 * time.Millisecond
@@ -108,7 +113,8 @@ func (b *broadcast) subscribe(rendition media.RenditionID, backlog time.Duration
 				s.authorize()
 			}
 		}
-		// Store this last, so that no other track passes a chunk before the checks end.
+		// Store the new value only after the checks above. Otherwise another track's subscription
+		// could skip those checks, and deliver a private chunk to sessions that are not closed yet.
 		b.public.Store(public)
 		return nil
 	})
@@ -203,8 +209,9 @@ func (b *broadcast) addCatalogs(ctx context.Context, t *track) {
 	}
 }
 
-// addMedia adds chunks to a track, starting at a keyframe that gives the backlog. It returns when
-// the track is no longer in the catalog.
+// addMedia adds chunks to a track as frames. It starts at a keyframe in the past, so that new
+// viewers get about backlog of earlier media. It returns when the subscription ends, or when the
+// encoder's configuration changes so that the track no longer exists under its name.
 func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duration) {
 	sub := b.subscribe(t.key.rendition, backlog)
 	defer sub.Close()
@@ -227,6 +234,8 @@ func (b *broadcast) addMedia(ctx context.Context, t *track, backlog time.Duratio
 				return
 			}
 			inGroup = false
+			// An alternate takes its offset from the main rendition's timeline. The other
+			// renditions extend that timeline themselves, with each chunk (see place below).
 			if isAlternate(t.key.rendition) {
 				offset, onTimeline = b.timeline.alternateOffset(ctx, item.Init)
 			}

@@ -48,6 +48,7 @@ type pacer struct {
 	sinceFirstHalf time.Duration // time since firstHalf was last woken
 }
 
+// add puts a session with shortInterval into everyTick, and any other into the smaller half.
 func (p *pacer) add(s *session) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -92,7 +93,8 @@ func (p *pacer) deferFrame(audioEnd time.Duration) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.pending = [cohorts]bool{true, true, true}
-	// A second audio track, or a very short chunk, must not multiply the ticks.
+	// Tick only if the audio has advanced by half of shortInterval. Otherwise a second audio track,
+	// or very short chunks, would cause extra ticks.
 	if step := audioEnd - p.audioEnd; step >= shortInterval/2 {
 		p.audioEnd = audioEnd
 		p.timer.Reset(shortInterval * 3 / 2) // the next chunk may be late

@@ -11,6 +11,11 @@ import (
 	"shoal/relay/moq/qmux"
 )
 
+// Preloading starts a viewer's subscriptions before the viewer has asked for them. The server and
+// Shoal's player use fixed subscription IDs for that. When the player's SUBSCRIBE request with such
+// an ID arrives, it "claims" the running subscription instead of starting a new one. Subscriptions
+// that are not claimed within requestTimeout are ended.
+
 // preloadKey is the query parameter that asks for the catalog and the main tracks before any
 // request. Media then arrives while the page's scripts still load.
 const preloadKey = "preload"
@@ -25,8 +30,9 @@ const (
 // preloadBacklog is about what Shoal's player requests on a link that it does not know yet.
 const preloadBacklog = time.Second
 
-// preloadCredit is what a client grants with preloadKey. The byte limit is enough for a first
-// second of most streams, and is all that a page costs if its scripts never run.
+// preloadCredit holds the flow-control limits that a client implicitly grants by sending
+// preloadKey. The byte limit is enough for the first second of most streams. It also bounds what is
+// wasted on a page whose scripts never run.
 var preloadCredit = qmux.Credit{Bytes: 256 << 10, UniStreams: 16, UniWindow: 4 << 20}
 
 var errPreloadMismatch = errors.New("tracks have changed since they were preloaded")

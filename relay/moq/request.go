@@ -67,6 +67,8 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 		return fmt.Errorf("read request: %w", err)
 	}
 	s.requestTimer.Stop()
+	// The state track reports the stream's status. It is available before the stream is live, so it
+	// is served before s.admit, which reserves capacity for sending media.
 	if req.kind == streamSubscribe && req.path == broadcastName && req.track == stateTrack && s.server.readState != nil {
 		return s.subscribeState(ctx, stream, req.id)
 	}
@@ -78,6 +80,7 @@ func (s *session) serve(ctx context.Context, stream Stream) error {
 		return s.announce(stream, req.path)
 	}
 	if req.kind == streamSubscribe && req.path == broadcastName {
+		// The server may have started this subscription in advance, to save a round trip.
 		if sub := s.takePreloaded(req.id); sub != nil {
 			return s.claim(stream, req.track, sub)
 		}

@@ -164,6 +164,8 @@ func (s *Server) accept(r *http.Request, transport string, upgrade func() (Conn,
 	if !query.Has("heartbeat") {
 		viewer.Transport = transport
 	}
+	// With "wait", a page connects before the stream is live, and follows only its state until
+	// then.
 	if query.Has("wait") && transport == WebSocket && s.readState != nil {
 		return s.acceptWaiting(r, viewer, upgrade)
 	}
@@ -197,6 +199,8 @@ func (s *Server) newSession(conn Conn, viewer relay.Request, transport string, q
 		wake:         make(chan struct{}, 1),
 		choosesStart: query.Has("start"),
 	}
+	// With "advice", the player wants to be told if it should move to WebSocket. That needs a
+	// connection that reports its link statistics.
 	if _, ok := conn.(LinkReporter); ok && query.Has("advice") {
 		sess.link = &linkMonitor{sampledAt: time.Now()}
 	}

@@ -13,6 +13,10 @@ import (
 	"shoal/relay/moq/qmux"
 )
 
+// A session sends in batches: each time it is woken, it writes the new frames of all its
+// subscriptions. The frames come from a broadcast, which all viewers of a stream share. The
+// broadcast's pacer wakes the session, on a busy node only once per interval.
+
 const (
 	// requestTimeout is how long a new session may hold a connection slot without a request.
 	requestTimeout = 10 * time.Second
@@ -182,6 +186,7 @@ func (s *session) checkAccess(f *frame) {
 		// A catalog or state frame always needs a check, because broadcast.public is current only
 		// while media flows.
 		s.authorize()
+	// The access rules now hide this chunk's segment or encoder connection.
 	case !s.broadcast.admits(f.chunk):
 		s.fail(relay.ErrNotLive)
 	case !s.broadcast.public.Load():

@@ -13,20 +13,22 @@ import (
 	"shoal/relay"
 )
 
-// stateTrack tells a page what it would otherwise poll. Each group starts with State.Details, and
-// its other frames are State.Figures.
+// stateTrack is the name of the track that pushes a stream's State to a page, which would otherwise
+// have to poll for it. Each group of frames starts with State.Details, and its other frames are
+// State.Figures.
 const stateTrack = "state.json"
 
 const (
-	// stateInterval is how often a stream's state is read. The state has too many origins for an
-	// event: the catalog, the encoder, other nodes and the clock.
+	// stateInterval is how often a stream's state is read. The state is polled because no single
+	// event signals a change: it depends on the catalog, the encoder, other nodes and the clock.
 	stateInterval = retry.Grid
 	// figuresInterval is the least time between two frames that only update the figures.
 	figuresInterval = 5 * time.Second
 	// keepAliveInterval is the longest time between two frames. It lets a page that receives no media
 	// notice a dead connection.
 	keepAliveInterval = 10 * time.Second
-	// maxStateFrames limits a group, all of which a new subscriber receives.
+	// maxStateFrames limits the frames with figures in one group, because a new subscriber receives
+	// the whole latest group.
 	maxStateFrames = 12
 	// mediaTimeout is how long the start of a stream is withheld while it has no media.
 	mediaTimeout = 5 * time.Second
@@ -69,7 +71,8 @@ type stateFeed struct {
 }
 
 // joinState returns a stream's feed, starting it for the first subscriber. The caller must call
-// leave. The channel is closed once the track is newer than any status that the viewer has polled.
+// leave. The channel is closed once the feed has completed a read that began after this call.
+// Waiting for that ensures that the viewer gets no state older than one it has already polled.
 func (s *Server) joinState(sess *session) (f *stateFeed, current <-chan struct{}) {
 	id := sess.viewer.Stream
 	s.mu.Lock()
@@ -146,6 +149,7 @@ func (f *stateFeed) finish() {
 // update reads the state, and publishes what is due.
 func (f *stateFeed) update(ctx context.Context) error {
 	f.server.mu.Lock()
+	// Subscribers who have joined so far wait for this read. Later ones must wait for the next.
 	done := f.nextRead
 	f.nextRead = make(chan struct{})
 	f.server.mu.Unlock()
@@ -184,6 +188,8 @@ func (f *stateFeed) awaitMedia(ctx context.Context) {
 	}
 }
 
+// publish adds the state to the track if its details have changed, or if the figures or a
+// keep-alive are due. New details, or a full group, start a new group.
 func (f *stateFeed) publish(state State) {
 	changed := !bytes.Equal(state.Details, f.sent.Details)
 	interval := keepAliveInterval

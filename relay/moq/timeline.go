@@ -71,6 +71,8 @@ func (t *timeline) alternateOffset(ctx context.Context, alternate *media.Init) (
 		runs, changed := t.runs, t.changed
 		t.mu.Unlock()
 		newest := runs[len(runs)-1].init
+		// The alternate is ahead if it comes from a newer encoder connection (epoch), or has had a
+		// discontinuity at a later segment than the start of the newest run.
 		ahead := alternate.Epoch.Compare(newest.Epoch) > 0 || alternate.Discontinuity && alternate.Segment > newest.Segment
 		if !ahead {
 			for _, r := range slices.Backward(runs) {

@@ -76,6 +76,8 @@ type batch struct {
 	isLast  bool // the track ends after this batch
 }
 
+// add appends a frame. It evicts the oldest frames while the track exceeds maxQueueBytes, or while
+// they are older than retention and not in the latest group.
 func (t *track) add(f *frame) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -117,9 +119,10 @@ func (t *track) read(c *cursor, limit int) (b batch) {
 	now := time.Now()
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	// If the viewer's next frame has been evicted or the viewer lags by more than maxLag, skip to
-	// the latest group. If that group is already behind the cursor or incomplete in the buffer,
-	// skip to the end instead.
+	// If the viewer's next frame has been evicted or is too old, skip to the latest group. If that
+	// group is already behind the cursor or incomplete in the buffer, skip to the end instead. A
+	// viewer who has moved within the last maxLag (c.since) is not skipped for being late, because
+	// the frames at the new position may have been old already.
 	isEvicted := c.next < t.firstNumber
 	isLate := !isEvicted && c.next < t.end() && now.Sub(t.frames[c.next-t.firstNumber].addedAt) > max(maxLag, c.tolerance)
 	if isEvicted || isLate && now.Sub(c.since) > maxLag {

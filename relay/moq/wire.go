@@ -58,6 +58,7 @@ func readRequest(r quicvarint.Reader, protocol string) (req request, err error) 
 	if req.kind, err = quicvarint.Read(r); err != nil {
 		return req, err
 	}
+	// Announce and subscribe requests exist in all versions, and track requests only in version 05.
 	if req.kind != streamAnnounce && req.kind != streamSubscribe && (req.kind != streamTrack || protocol != lite05) {
 		return req, errUnsupported
 	}

@@ -129,7 +129,9 @@ func (a *alternateFollower) start(ids []media.RenditionID, resumable bool) {
 		}
 		mainStream := a.followed.ensureStream()
 		mainStream.ExpectAlternate(id)
-		// Claim the alternate before the main rendition catches up, or it would be dropped as late.
+		// Resume this node's existing copy of the alternate, unless the source cannot resume or the
+		// last attempt diverged from it. This must happen here and not in the goroutine: once the
+		// main rendition has caught up, an alternate that nobody has resumed is dropped as late.
 		var resumed *live.Stream
 		if _, diverged := a.diverged.LoadAndDelete(id); resumable && !diverged {
 			resumed = mainStream.ResumeAlternate(id)
@@ -154,7 +156,8 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 		}
 	}()
 	req, feed := alternateRequest{live: mainStream.ID(), rendition: id}, feeder{followedStream: a.followed}
-	// This method value copies req now, so it encodes a request without the position set below.
+	// fromLiveEdge encodes the request for a parent, which is a relay that supplies chunks in place
+	// of the source. The method value copies req now, so it lacks the position that is set below.
 	fromLiveEdge := req.append
 	if alternate != nil {
 		if position, ok := alternate.Cursor(); ok {
@@ -171,6 +174,7 @@ func (a *alternateFollower) receive(mainStream, alternate *live.Stream, id media
 	conn.patient = func() bool { return true }
 	stopParents := a.followed.useParents(a.ctx, conn, id, alternateFrame, fromLiveEdge)
 	defer stopParents()
+	// started becomes true with the first frame other than a heartbeat.
 	for started := false; ; {
 		kind, body, err := conn.next()
 		switch {

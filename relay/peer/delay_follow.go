@@ -10,6 +10,12 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file is the receiving side of a safety delay, which lets viewers keep watching while the
+// ingest node's uplink is down. The ingest node (the origin) keeps a backlog: a log of entries,
+// each of which holds media or the broadcast's condition (such as its title and privacy). This node
+// reads the backlog into a playout, which plays each entry once the delay has passed. The reserve
+// is the duration of the media that has arrived but has not been played yet.
+
 // Playout describes a stream that this node delays. It returns false for any other stream.
 func (r *Relay) Playout(id media.LiveID) (live.Playout, bool) {
 	if p := r.playout(id); p != nil {
@@ -61,9 +67,10 @@ func (f *followedStream) relayWithDelay(source string) (received bool, err error
 	if origin != "" {
 		received, err = f.relayBacklog(origin, source)
 	}
-	// Keep the delay if the stream is or may be configured for one, or if the playout can continue.
-	// Otherwise relay without a delay: the reserve (the media not yet played) is used up, and the
-	// ingest node has changed or has no backlog.
+	// Keep the delay if the stream is or may be configured for one, if a backlog has just been
+	// received, or if the playout can continue. The playout continues while it has a reserve, or
+	// while the source is still its ingest node and has not denied having a backlog. Otherwise
+	// relay without a delay.
 	unreachable := origin == source && !errors.Is(err, errNotFound)
 	keepsPlaying := f.playout != nil && (f.playout.status().Reserve > 0 || unreachable)
 	if configured || received || keepsPlaying {
@@ -99,12 +106,14 @@ func (f *followedStream) play(p *playout, e *live.BacklogEntry) {
 		return
 	}
 	r.mu.Lock()
+	// Do not create the stream in the hub if f has been removed or the playout has been replaced.
 	if r.follows[f.id] != f || f.playout != p {
 		r.mu.Unlock()
 		return
 	}
 	s := r.Hub.Open(f.id, media.Position{})
 	r.mu.Unlock()
+	// Errors for single chunks are not logged.
 	if err := s.Replay(e); err != nil && e.Chunk == nil {
 		r.Log.Debug("skipped part of a delayed stream", "live", f.id, "rendition", e.Rendition, "error", err)
 	}
@@ -156,6 +165,8 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 	return true, f.receiveEntries(ctx, conn, p)
 }
 
+// receiveEntries adds the backlog's entries to the playout until the connection fails or a better
+// connection to the node is available. It stops reading while the playout is full.
 func (f *followedStream) receiveEntries(ctx context.Context, conn *upstreamConn, p *playout) error {
 	maxBytes := f.relay.Delays.MaxBytes()
 	var unrecorded unrecordedList
@@ -171,6 +182,8 @@ func (f *followedStream) receiveEntries(ctx context.Context, conn *upstreamConn,
 			return fmt.Errorf("read from node %s: %w", p.origin, err)
 		}
 		if kind == heartbeatFrame {
+			// A heartbeat can list segments that must not be recorded. markChunk below marks their
+			// chunks.
 			if err := unrecorded.update(body); err != nil {
 				return err
 			}

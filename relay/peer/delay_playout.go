@@ -10,7 +10,13 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// driftDivisor bounds the drift between two nodes' clocks at one part in this many.
+// A stream with a safety delay is played later than it arrives, so that viewers can keep watching
+// while the ingest node is unreachable. The ingest node (the origin) sends a backlog, which is a
+// log of entries with media or with the broadcast's condition. An entry's At field is its time on
+// the backlog's own clock, and the entry is due one delay after that time.
+
+// driftDivisor bounds the assumed drift between two nodes' clocks: at most 1/2000 of the elapsed
+// time, or 0.5 ms per second.
 const driftDivisor = 2000
 
 // playout holds the entries of a delayed stream until they are due.

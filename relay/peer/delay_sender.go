@@ -15,6 +15,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A backlog is the ingest node's log of a stream with a safety delay. Its entries hold chunks, the
+// broadcast's condition (such as its title and privacy), and checkpoints, which are snapshots from
+// which a receiver can start. The follower is the node that receives the backlog. The scheduler
+// (uplink.Flow) decides how much may be sent over this node's uplink.
+
 // backlogSender sends a backlog to one follower, oldest first.
 type backlogSender struct {
 	relay      *Relay
@@ -74,6 +79,8 @@ func (snd *backlogSender) run(ctx context.Context) error {
 // drain sends entries for as long as the scheduler allows.
 func (snd *backlogSender) drain(ctx context.Context) error {
 	for {
+		// Record the time of the newest acknowledged entry, which shows how far the follower is
+		// behind.
 		for len(snd.unacked) > 0 && snd.unacked[0].end <= snd.ackedBytes.Load() {
 			snd.backlog.ackedAt.Store(int64(snd.unacked[0].at))
 			snd.unacked = snd.unacked[1:]
@@ -101,6 +108,7 @@ func (snd *backlogSender) drain(ctx context.Context) error {
 	}
 }
 
+// send writes an entry. A chunk is sent without its data if the uplink has no room for it.
 func (snd *backlogSender) send(ctx context.Context, e *live.BacklogEntry) error {
 	if e.Chunk != nil {
 		event := live.Event{

@@ -48,9 +48,11 @@ type servedBacklog struct {
 	ackedAt  atomic.Int64 // time of the last acknowledged entry
 }
 
-// StartDelay starts the backlog of a stream that has a safety delay, unless its broadcast has one
-// already or continues that of the previous broadcast. The ingest node calls it before each encoder's
-// first chunk. It does not block.
+// StartDelay starts the backlog of a stream that has a safety delay. It keeps the existing backlog
+// if the broadcast is still running, or if a follower (a node that reads the backlog) still needs
+// the end of the previous broadcast. Otherwise it discards the old backlog, even if the stream no
+// longer has a delay. The ingest node calls it before each encoder's first chunk. It does not
+// block.
 func (r *Relay) StartDelay(id media.LiveID) {
 	s, ok := r.Hub.Stream(id)
 	if !ok || r.Delays == nil {

@@ -16,6 +16,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A node that relays a stream may know of parts whose bytes it has not received, for example those
+// from before it began to relay. Such parts are "absent". This file fetches their bytes from other
+// nodes when they are needed.
+
 const (
 	// fetchTimeout limits the duration of a fetch. After this long, the viewer who needed the media
 	// has stopped waiting.
@@ -155,6 +159,7 @@ func (r *Relay) transfer(f *followedStream, req *partsRequest, wanted map[uint32
 	}
 	defer f.fetchSlots.release()
 	r.mu.Lock()
+	// Ask the current source first, if there is one, and then the other possible sources.
 	nodes := []string{f.source}
 	if f.source == "" {
 		nodes = nil
@@ -334,8 +339,9 @@ func (r *Relay) readPart(br *bufio.Reader, req *partsRequest, p *media.Part, cou
 	return chunks, nil
 }
 
-// backfill fetches the missing media of a held stream (see Relay.Hold), newest first. It fetches
-// one segment at a time so as not to delay viewers' requests.
+// backfill fetches the missing media of a stream of which this node keeps a complete copy as its
+// standby (see Relay.Hold), newest first. It fetches one segment at a time so as not to delay
+// viewers' requests.
 func (f *followedStream) backfill(ctx context.Context) {
 	for range retry.Every(ctx, sourceCheckInterval) {
 		s, ok := f.relay.Hub.Stream(f.id)

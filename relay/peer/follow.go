@@ -13,6 +13,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// To follow a stream is to receive it from another node, the source. The ingest node is the node
+// that receives the stream from the encoder. Followers are the nodes that in turn get the stream
+// from this node. A stream is "held" if this node is its standby, and must keep following it even
+// without viewers.
+
 // followedStream tracks a stream that is requested or held on this node. It relays the stream from
 // another node, unless this node is the ingest node.
 type followedStream struct {
@@ -94,6 +99,7 @@ func (f *followedStream) run() {
 // until the connection ends. It reports whether a node supplied the stream for longer than
 // retryDelay.
 func (f *followedStream) trySources(nodes []string) (lasted bool) {
+	// Move the source that has just timed out to the end of the list.
 	if i := slices.Index(nodes, f.timedOutSource); i >= 0 {
 		nodes = append(slices.Delete(nodes, i, i+1), f.timedOutSource)
 	}
@@ -138,6 +144,7 @@ func (f *followedStream) removeIfDone() bool {
 	} else {
 		f.endedAt = time.Time{}
 	}
+	// A stream expires lingerTimeout after it has ended, or after it last had a source.
 	expired := !f.endedAt.IsZero() && now.Sub(f.endedAt) > lingerTimeout || now.Sub(f.lastSourceAt) > lingerTimeout
 	neverStarted := f.stream == nil && now.Sub(f.lastSourceAt) > setupTimeout
 	f.relay.mu.Lock()

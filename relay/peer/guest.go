@@ -105,8 +105,8 @@ func (g *guest) restrict(id string, req *streamRequest) {
 	req.from = g.resumeFrom(req.live, req.from)
 }
 
-// resumeFrom returns the position that a follower has requested, or nil if it may be in media that
-// the follower is not allowed to receive.
+// resumeFrom returns the position from which a follower may resume. For a guest, it returns nil if
+// the gate hides the stream's earlier segments, because the requested position might lie in them.
 func (g *guest) resumeFrom(id media.LiveID, from *cursor) *cursor {
 	if g != nil {
 		if first, _ := relay.FirstSegment(g.gate, id); first > 0 {

@@ -15,6 +15,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file lets a follower (a machine that receives a stream) take most of the stream's bytes from
+// a parent, which is another, untrusted relay. That spares the uplink of the source, the trusted
+// node. The source then sends only a digest (a hash) of each chunk, against which the follower
+// verifies the parent's chunks. A parent is "proven" once it has passed its trial (see Parents).
+
 const (
 	// Connecting to a parent is retried, because the parent may need a moment to get the stream or
 	// to learn that this follower is its child.
@@ -130,6 +135,8 @@ func (f *followedStream) useParents(
 // delays therefore cannot add up unnoticed.
 func (d *digestResolver) readSource(conn *upstreamConn) {
 	var ackedBytes uint64
+	// requestedPrompt is true if the last request asked for digests without batching, which a
+	// follower with children needs. Whether it has children is looked up again only on heartbeats.
 	for digestsRequested, requestedPrompt := false, false; ; {
 		kind, body, err := conn.read()
 		hasChildren := requestedPrompt
@@ -231,6 +238,8 @@ func (d *digestResolver) readParents(dial func(id string) (*upstreamConn, error)
 			return // digestResolver.next reports the error if a chunk is missing
 		}
 		d.feed.Store(nil)
+		// Report the parent after parentAttempts failures, or at once if it was too slow for its
+		// trial.
 		if failures++; failures == parentAttempts || errors.Is(err, errParentSlow) {
 			failures = 0
 			d.parents.Failed(parent.ID, err)

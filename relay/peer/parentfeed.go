@@ -8,6 +8,11 @@ import (
 	"time"
 )
 
+// A parent is an untrusted relay that supplies a stream's chunks in place of the source, a trusted
+// node. During the parent's trial, both send every chunk, and parentFeed checks that the parent
+// keeps up. After that the parent is "proven", and the source sends only a digest (a hash) of each
+// chunk.
+
 const (
 	// trialDuration is the maximum length of a parent's trial (see Parents). To pass, the parent
 	// must deliver one chunk at most half of Parent.Timeout later than the source does.

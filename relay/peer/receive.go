@@ -17,6 +17,11 @@ import (
 	"shoal/internal/network/carrier"
 )
 
+// This file is the receiving side of the relay protocol. The follower is this node, and the source
+// is the trusted node from which it gets a stream. A parent is an untrusted relay that may supply
+// the chunks instead, while the source sends only their digests (hashes). The hop list, or route,
+// names the nodes that the stream passes through, and is used to detect loops.
+
 const (
 	// openTimeout limits connecting to a source. The same limit then applies to sending the
 	// request.
@@ -282,7 +287,8 @@ type feeder struct {
 
 // applyHeartbeat keeps what the body of a heartbeat says about the following frames.
 func (f *feeder) applyHeartbeat(body []byte) error {
-	// The heartbeat just before a snapshot holds its segment groups. Other bodies are never read as such.
+	// The heartbeat just before a snapshot holds that snapshot's segment groups. Keep every
+	// heartbeat's body, because only decodeSnapshot reads it, and by then it is the right one.
 	f.groups = body
 	return f.unrecorded.update(body)
 }

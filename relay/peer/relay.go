@@ -38,7 +38,8 @@ const (
 	lingerTimeout = 2 * time.Minute
 )
 
-// ErrNowhere is the "no source" error. It means that the stream has no reachable ingest node.
+// ErrNowhere means that no node can supply the stream, for example because its ingest node is
+// unreachable.
 var ErrNowhere = errors.New("stream has no reachable origin node")
 
 // Network opens connections to other nodes. transport.Transport implements it.
@@ -113,6 +114,8 @@ func (r *Relay) Following() map[media.LiveID]string {
 	defer r.mu.Unlock()
 	all := make(map[media.LiveID]string, len(r.follows))
 	for id, f := range r.follows {
+		// Leave out streams that this node ingests, and those that no node has supplied or is being
+		// asked for.
 		if !f.isIngest && (f.supplied || f.source != "") {
 			all[id] = f.source
 		}

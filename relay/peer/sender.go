@@ -16,6 +16,11 @@ import (
 	"shoal/internal/network/uplink"
 )
 
+// A follower is a node or volunteer's relay that receives a stream from this node. A follower that
+// gets its chunks from another relay, its parent, is sent only their digests (hashes). The
+// scheduler (uplink.Flow) decides how much may be sent over this node's uplink. The hop list names
+// the nodes that the stream has passed through.
+
 // sender sends a stream to one follower.
 type sender struct {
 	relay        *Relay
@@ -110,6 +115,7 @@ func (snd *sender) pump() {
 // stopped it.
 func (snd *sender) drain() (blocked bool, err error) {
 	_ = snd.conn.SetWriteDeadline(time.Now().Add(writeTimeout))
+	// Digests are small, so a connection that carries only digests bypasses the scheduler.
 	digestsOnly := snd.digestsOnly.Load()
 	for digestsOnly || snd.flow.CanSend() {
 		e, ok, err := snd.reader.Next()
@@ -169,6 +175,8 @@ func (snd *sender) keepAlive() bool {
 	}
 	snd.relay.mu.Lock()
 	hops := snd.relay.hops(snd.followed)
+	// There is a loop if this node gets the stream from the follower, directly or through other
+	// nodes.
 	loop := slices.Contains(hops, snd.node) || snd.followed.source == snd.node && !snd.followed.isIngest
 	snd.relay.mu.Unlock()
 	if loop {

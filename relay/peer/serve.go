@@ -14,6 +14,11 @@ import (
 	"shoal/internal/network/uplink"
 )
 
+// This file answers the requests of followers, which are the nodes and volunteers' relays (guests)
+// that get a stream from this node. Two lists prevent loops. A request's path names the nodes that
+// are waiting for the stream, and the hop list names the nodes that the stream has passed through.
+// No node may be in both.
+
 const (
 	// heartbeatInterval is the interval between a source's heartbeats.
 	heartbeatInterval = 250 * time.Millisecond

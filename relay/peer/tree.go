@@ -134,6 +134,7 @@ func (g graph) privateNetwork(index int, behindNAT []bool) string {
 func (g graph) rtt(parent, child int) (time.Duration, bool) {
 	outbound, hasOutbound := g[parent].Neighbor(g[child].ID)
 	inbound, hasInbound := g[child].Neighbor(g[parent].ID)
+	// Connectivity is nil for a node that has not reported its neighbors.
 	confirmed := (hasOutbound || g[parent].Connectivity == nil) && (hasInbound || g[child].Connectivity == nil)
 	return max(outbound.RTT, inbound.RTT), confirmed && (hasOutbound || hasInbound)
 }

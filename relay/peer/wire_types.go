@@ -92,6 +92,7 @@ func (r *reader) init(id media.LiveID) *media.Init {
 		Discontinuity: r.flag(), Reason: r.text(64), Date: time.Unix(0, r.signed()).UTC(), Start: r.duration(maxTime),
 		Data: map[media.RenditionID][]byte{},
 	}
+	// Split off the filler count that reasonWithFillers has appended to the reason.
 	if reason, count, ok := strings.Cut(init.Reason, fillersMark); ok {
 		if n, ok := m3u8.ParseNumber(count, math.MaxInt64); ok {
 			init.Reason, init.Fillers, init.CountsFillers = reason, n, true
@@ -118,6 +119,7 @@ func (r *reader) track() media.Track {
 	t.Width, t.Height = int(r.number(1<<16)), int(r.number(1<<16))
 	t.FrameRate = math.Float64frombits(r.number(math.MaxUint64))
 	t.Channels, t.Bitrate = int(r.number(64)), int(r.number(1<<30))
+	// The frame rate test is negated so that it also rejects NaN.
 	if r.failed || !known || t.ID == 0 || t.Timescale == 0 || !(t.FrameRate >= 0 && t.FrameRate <= 1000) {
 		r.fail()
 		return media.Track{Codec: unknownCodec{}}

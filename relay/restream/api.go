@@ -61,6 +61,8 @@ func Register(s *jobs.Supervisor, streams relay.Lives, capacity relay.Capacity, 
 // Register adds the jobs that forward a stream to its targets, and returns the setting's routes.
 func (f *Forwarder) Register(s *jobs.Supervisor, o Options) api.Routes {
 	f.opts = o
+	// Targets come from two settings, which run the same kind of job. Split gives each job a
+	// setting with exactly one target, so Targets[0] is that job's target.
 	for _, name := range []string{SettingName, accountsSettingName} {
 		jobs.Register(s, jobs.Spec[Setting]{
 			Name: name, OnIngestNode: true, Split: Setting.Split, Grants: Grants, Run: f.Run,

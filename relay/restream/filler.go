@@ -11,6 +11,11 @@ import (
 	"shoal/internal/media/codec"
 )
 
+// Streaming services end a broadcast that stops sending. While the stream has no media, the muxer
+// therefore fills the gap with silence and a still: one picture, sent as a keyframe followed by
+// frames that repeat it. The still shows either the last real keyframe or a card, which is a
+// picture of the message that the owner has set for a break.
+
 const (
 	// fillStep is the length of the pieces in which a still and silence are interleaved.
 	fillStep = 100 * time.Millisecond
@@ -21,8 +26,8 @@ const (
 	stillLag = 500 * time.Millisecond
 )
 
-// silentTrack is added to video without audio, which YouTube does not accept. It is AAC-LC, 48 kHz
-// stereo. No chunk has its ID of 0.
+// silentTrack is the audio track that is added to a stream without audio, because YouTube does not
+// accept video alone. It is AAC-LC, 48 kHz stereo. Its ID is 0, which matches no real chunk.
 var silentTrack = func() *media.Track {
 	aac, _ := codec.ParseAAC([]byte{0x11, 0x90}) // cannot fail
 	return &media.Track{Codec: aac, Timescale: 48000, Channels: 2}
@@ -32,8 +37,9 @@ var silentTrack = func() *media.Track {
 type still struct {
 	codec    media.Codec
 	keyframe []byte
-	// repeats are the tiny frames that follow the keyframe, if the codec has any. Each has its own
-	// order count, or MediaMTX would drop its viewers.
+	// repeats are the tiny frames that follow the keyframe and show the same picture. They are nil
+	// for codecs other than H.264. Each has its own H.264 picture order count, because a MediaMTX
+	// server would otherwise disconnect its viewers.
 	repeats [][]byte
 }
 

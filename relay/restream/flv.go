@@ -78,6 +78,8 @@ type muxTrack struct {
 	reconfigured bool        // they have changed during the connection
 }
 
+// write sends a chunk's frames as FLV tags. An item with Restart set is the first one, or follows a
+// reconnect or skipped media. The media from one restart to the next is called a run.
 func (m *muxer) write(item live.Item) error {
 	c := item.Chunk
 	// After a restart, or a gap that was filled with a still, continue the clock where it stopped.

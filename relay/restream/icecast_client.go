@@ -46,7 +46,8 @@ func (s statusError) Error() string {
 	return fmt.Sprintf("the server answered %d %s", int(s), http.StatusText(int(s)))
 }
 
-// refusal gives the status of a source's request a reason.
+// refusal converts the status with which a server has refused the audio into a job error. Status
+// 401 means a wrong password, and any other status is blamed on the mount point.
 func (s statusError) refusal() error {
 	if s == http.StatusUnauthorized {
 		return jobs.NewError(reasonPassword, s)

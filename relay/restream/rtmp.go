@@ -20,6 +20,11 @@ import (
 	"shoal/relay"
 )
 
+// This file sends a stream to one RTMP server, the target. While the stream has no media, the
+// connection sends silence and a still picture, so that the target does not end the broadcast.
+// During a break (the owner has paused the stream), that picture is a card, which shows the break's
+// message.
+
 const (
 	// A target that falls behind by more than these limits skips to the next keyframe.
 	maxLag        = 5 * time.Second
@@ -194,6 +199,8 @@ func (c *connection) fillGap(ctx context.Context) error {
 	if min(gap, time.Since(c.breakCheckedAt)) >= breakInterval {
 		c.checkBreak(ctx)
 	}
+	// During a break, the job still counts as running. Otherwise report it as waiting for media,
+	// unless the connection has only just opened or is still being reported as slow.
 	if c.paused && c.init != nil {
 		c.reportProgress()
 	} else if gap > idleDelay && time.Since(c.openedAt) > idleDelay && time.Since(c.lastSkipAt) > slowPeriod {
@@ -217,11 +224,14 @@ func (c *connection) checkBreak(ctx context.Context) {
 	var spec cardSpec
 	spec.message, c.paused = c.breakMessage(ctx, c.job.Stream)
 	c.breakCheckedAt = time.Now()
+	// A card is needed only during a break, for a target that allows cards and receives video. If
+	// one is already being encoded, wait for it first.
 	if !c.paused || c.keepFrame || c.mux.video == nil || c.nextCard != nil {
 		return
 	}
 	spec.frameCount = c.mux.stillFrameCount()
 	video, ok := c.mux.video.Codec.(*codec.H264)
+	// Cards are encoded only as H.264. Without a card, the last keyframe is shown.
 	if !ok || spec.message == "" {
 		c.shownCard = encodedCard{}
 		return

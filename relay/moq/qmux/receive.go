@@ -83,7 +83,8 @@ func (c *Conn) setParameters(b []byte) error {
 	return nil
 }
 
-// openUpTo opens a client's stream and all streams with lower numbers (RFC 9000, section 3.2).
+// openUpTo opens a client's bidirectional stream and all such streams with lower numbers (RFC 9000,
+// section 3.2). It does nothing for other types of streams.
 func (c *Conn) openUpTo(id uint64) error {
 	// The low two bits of a stream ID are the stream's type, and the other bits are its number.
 	if id&3 != clientBidi {

@@ -90,7 +90,10 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 	for _, b := range buffers {
 		total += len(b)
 	}
+	// credit returns how many bytes flow control allows in the next frame. It needs c.mu.
 	credit := func() int { return int(min(c.maxSent-c.sentBytes, s.maxSent-s.sentBytes, maxPayload)) }
+	// Wait for credit, and then queue as many STREAM frames as it allows. commit runs its function
+	// with the connection locked.
 	for n < total && err == nil {
 		c.mu.Lock()
 		err = c.waitForCredit(context.Background(), func() bool { return credit() > 0 || s.stopped || s.closed })
@@ -114,6 +117,7 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 		})
 	}
 	if fin && err == nil {
+		// Queue the FIN behind the data.
 		c.commit(flushLater, func() { s.end(endWithFIN) })
 	}
 	return n, err
