@@ -188,6 +188,8 @@ func (s *Subscription) Poll() (live.Item, bool, error) {
 	}
 }
 
+// pollAuthorized returns the next chunk if one is ready and the viewer may still receive it. Once
+// per refreshInterval, it also checks that the stream has not been replaced.
 func (s *Subscription) pollAuthorized() (live.Item, bool, error) {
 	item, ok, err := s.viewer.Next()
 	if !ok {

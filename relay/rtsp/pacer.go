@@ -93,6 +93,8 @@ func (p *pacer) fill() {
 	}
 }
 
+// add inserts a chunk into the queue in timestamp order. A chunk that follows a discontinuity is
+// set aside in p.restart until the queue has been played.
 func (p *pacer) add(item live.Item) {
 	if item.Restart {
 		p.restart = &item
@@ -101,6 +103,8 @@ func (p *pacer) add(item live.Item) {
 	start := item.Chunk.Start()
 	p.newestStart = max(p.newestStart, start)
 	p.lag = min(max(p.lag, p.newestStart-start), maxTrackLag)
+	// Drop audio that starts before the first keyframe. Its timestamp would precede the start time
+	// announced in the RTP-Info header or, after a restart, overlap audio that was already sent.
 	if start < p.firstStart {
 		return // audio from before the keyframe would precede RTP-Info, or overlap what was sent
 	}

@@ -175,6 +175,8 @@ func (p *Playback) Run(ctx context.Context, s *gortsplib.ServerSession) error {
 func (p *Playback) restart(item live.Item) (err error) {
 	for _, t := range p.tracks {
 		source := item.Init.Track(t.codec.Kind())
+		// Every track must keep its codec. Audio must also keep its configuration, which the player
+		// learns only from the session description.
 		if source == nil || source.Codec.Name() != t.codec.Name() ||
 			source.Kind() == media.Audio && !bytes.Equal(source.Codec.Config(), t.codec.Config()) {
 			return errTracksChanged
@@ -184,6 +186,8 @@ func (p *Playback) restart(item live.Item) (err error) {
 			return err
 		}
 	}
+	// The first chunk starts the timeline at 0. Later ones follow after a gap as long as the real
+	// pause.
 	start := time.Duration(0)
 	if p.origin.IsZero() {
 		p.origin = time.Now()

@@ -16,6 +16,11 @@ import (
 	"shoal/relay/hls"
 )
 
+// This file serves classic playlists that reach back over a stream's rewind (DVR) window. Such a
+// playlist lists merged segments: each joins the segments of one group, which runs from one
+// keyframe to the next. During a break it lists fillers, which are placeholder segments. A hash
+// list is a JSON object with the SHA-256 of each listed file, which PeerTube's player verifies.
+
 // classicState is a snapshot of a running stream. It is used to render the stream's classic
 // playlists when a request has m3u8.RewindQuery. Classic playlists are for players without
 // low-latency HLS.
@@ -38,6 +43,7 @@ func (s *Server) serveClassic(ex *exchange, res *resource) error {
 	}
 	state, err := s.classicState(res)
 	if err != nil {
+		// This node cannot list the stream, so forward the request if another node records it.
 		if remoteSession := s.remoteRewindSession(res); remoteSession != "" && s.cluster.Pass(ex.w, ex.r, []string{remoteSession}) {
 			return errForwarded
 		}
@@ -78,6 +84,7 @@ func (s *Server) classicState(res *resource) (*classicState, error) {
 		w = state.breaks.FinishLastGroup(w)
 		if merged := recentMerged(w); len(merged) > 0 {
 			state.windows = append(state.windows, w)
+			// The sum of the renditions' last segment numbers changes whenever any of them grows.
 			state.version.segments += merged[len(merged)-1].End()
 			state.version.ended = state.version.ended || w.Ended
 		}

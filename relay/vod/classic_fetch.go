@@ -39,9 +39,11 @@ func (s *Server) classicText(
 	if cached := s.cache.cached(key, state.version); cached != nil {
 		return cached, nil
 	}
-	// state.Live is zero if the stream cannot be rewound.
+	// Look up the rewind settings. The error is ignored: state.Live is then zero, which means that
+	// the stream cannot be rewound.
 	_, _, state.Live, _ = s.rewindableStream(res, media.Main)
-	// Even then, list a short span of recent segments.
+	// state.Back is how far back the playlist reaches. List a short span of recent segments even if
+	// the stream cannot be rewound.
 	state.Back = min(max(state.Back, hls.MinHashListSpan/2), m3u8.MaxRewind)
 	remoteSession := s.remoteRewindSession(res)
 	if remoteSession == "" {

@@ -96,8 +96,9 @@ func (s *Server) rewindableStream(res *resource, r media.RenditionID) (*live.Str
 	return stream, w, rewind, nil
 }
 
-// remoteRewindSession returns the session of a rewindable stream if its recording is not on this
-// node, and otherwise "".
+// remoteRewindSession returns the session (the ID of the recording) of a rewindable stream if that
+// recording is not on this node, and otherwise "". It also returns "" for a stream with a safety
+// delay, so that rewind requests for such a stream are not forwarded.
 func (s *Server) remoteRewindSession(res *resource) (session string) {
 	rewind, ok := s.library.Live(res.uuid)
 	if !ok || rewind.Back <= 0 || rewind.Delayed {
@@ -125,8 +126,9 @@ func (s *Server) serveRewindMaster(ex *exchange, res *resource) error {
 	return s.serveSteered(ex, steering, m3u8.AppendMultivariant(nil, s.rewindVariants(stream, w, rewind)...))
 }
 
-// firstKept returns the first segment after a talk that must not be recorded. The end of that talk is
-// still in memory for live viewers, but is not offered for rewinding.
+// firstKept returns the number of the first segment that may be offered for rewinding, or 0 for no
+// limit. In a conference, a talk can be marked as not to be recorded. The end of such a talk is
+// still in memory for live viewers, so rewinding must start after it.
 func (s *Server) firstKept(id media.LiveID) uint64 {
 	if g, ok := s.gate.(relay.RewindGate); ok {
 		return g.FirstKept(id)

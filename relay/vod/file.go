@@ -19,6 +19,12 @@ import (
 	"shoal/relay"
 )
 
+// A session identifies the recording of one broadcast. A recording consists of runs, which are
+// files with an init segment followed by consecutive segments of one rendition. A merged segment
+// joins the segments from one keyframe to the next. The "retimed" view of a trimmed recording
+// shifts its timestamps to start at 0. cluster.Pass forwards a request to a node that has the given
+// sessions, and reports whether that node has answered.
+
 // Cache-Control values for media.
 const (
 	// cacheForever is for files whose content never changes.
@@ -69,6 +75,8 @@ const rewindMargin = 2 * time.Minute
 // serveSegment responds with a segment or init segment, requested by the name that it had in
 // memory.
 func (s *Server) serveSegment(ex *exchange, res *resource) error {
+	// Collect the recordings that may hold the segment: the running stream's current and previous
+	// sessions, limited to the rewind window, and then the video's finished recordings.
 	sources := make([]segmentSource, 0, 4)
 	_, firstAllowed := relay.FirstSegment(s.gate, media.LiveID(res.uuid))
 	withheld := res.kind == segmentKind && res.name.Number < firstAllowed
@@ -99,6 +107,8 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 			continue
 		case err != nil:
 			return err
+		// Another node has a more complete copy. Try the local one first, and that node if it
+		// fails.
 		case s.cluster.Better(source.session):
 			remoteSessions = append(remoteSessions, source.session)
 		}
@@ -116,6 +126,8 @@ func (s *Server) serveSegment(ex *exchange, res *resource) error {
 			rec = views[0]
 		}
 		merged, ok := rec.FindMerged(res.name.Name)
+		// The recording must have the segment's bytes, with the time shift that the requested name
+		// states.
 		if !ok || merged.Size() == 0 || rec.Shift(merged[0].Run) != res.shift {
 			continue
 		}
@@ -293,6 +305,7 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	if len(recs) > 1 {
 		return errMultipleBroadcasts
 	}
+	// A height of 0 requests the audio only. plan lays out the file without reading the media yet.
 	plan, suffix, contentType := recs[0].MP4, ".mp4", mediaType(res.height > 0)
 	if res.mp3 {
 		plan, suffix, contentType = recs[0].MP3, ".mp3", "audio/mpeg"

@@ -47,6 +47,9 @@ func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4
 				s.log.Error("omitting unreadable recording file from playlist", "video", res.uuid, "session", rec.session, "error", err)
 				continue
 			}
+			// aligned.Timeline holds the segments that determine this entry's timing, and
+			// aligned.Own the requested rendition's segments for the same time. For an alternate (a
+			// lower quality), the timing comes from the main rendition.
 			first, last := &aligned.Timeline[0], aligned.Timeline[len(aligned.Timeline)-1]
 			continues := len(files) > 0 && (first.Follows(&previous) || isSeamless(rec, &previous, first))
 			if !continues && isUndecodable(rec, first) {
@@ -61,8 +64,11 @@ func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4
 			run := merged[0].Run
 			isTS := run.UsesTS() && !forceMP4
 			uri, offset := locate(res.uuid, rec, merged, isTS)
+			// Consecutive segments in the same file share one entry, in which they are byte ranges.
 			if len(files) == 0 || files[len(files)-1].URI != uri {
 				init, err := rec.Init(*run)
+				// Fail if remote storage cannot be read. For a local file, the error only clears
+				// SameInit.
 				if err != nil && rec.IsRemote() {
 					return nil, errors.Join(errUnavailable, err)
 				}

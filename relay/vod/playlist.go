@@ -103,6 +103,7 @@ func (s *Server) serveMaster(ex *exchange, res *resource) error {
 		return err
 	}
 	steering := s.steeringInfo(ex, res, steeringFile(res.uuid), video.Recordings)
+	// This node lacks some of the recordings, so try to get the playlist from a node that has them.
 	if missingErr != nil {
 		if done, err := s.serveRemoteMaster(ex, steering, video.Recordings); done {
 			return err
@@ -121,6 +122,8 @@ func (s *Server) serveMaster(ex *exchange, res *resource) error {
 				vr.URI += "?" + m3u8.MirrorQuery
 			}
 			variants = append(variants, vr)
+			// Also offer MPEG-TS audio as MP4, except in the playlist for mirrors, which has a
+			// tsSuffix.
 			if m3u8.UsesTS(r, vr.Codecs) && ex.tsSuffix() == "" {
 				variants = append(variants, mp4Variant(vr))
 			}

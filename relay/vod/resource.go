@@ -139,6 +139,8 @@ func parsePath(path string) (res resource, ok bool) {
 		res.kind, res.classic = hashesKind, true
 		return res, true
 	}
+	// What remains must be a rendition's rewind playlist: dvr-RENDITION.m3u8 or
+	// classic-RENDITION.m3u8.
 	r, ok := strings.CutPrefix(file, rewindPrefix)
 	if !ok {
 		if r, res.classic = strings.CutPrefix(file, classicPrefix); !res.classic {

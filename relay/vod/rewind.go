@@ -13,6 +13,11 @@ import (
 	"shoal/relay"
 )
 
+// This file builds the rewind (DVR) playlist of a live stream. The window holds a rendition's
+// recent segments in memory, and older ones come from the recording, whose files are called runs.
+// The playlist lists merged segments. Each joins one group: the segments from a keyframe to the
+// next.
+
 // indexBatchSize is the number of index entries read at once, about five minutes' worth.
 const indexBatchSize = 128
 
@@ -94,8 +99,9 @@ func (s *Server) earlierSegments(
 		if rec, err = s.open(session); err == nil {
 			err = b.read(rec, r)
 		}
-		// A stream with a safety delay reaches a rollover after the catalog does, so the newest session
-		// may have no recording here yet. In that case, continue with the previous session.
+		// A long broadcast rolls over into a new session (recording). With a safety delay, the
+		// catalog names the new session before its media has been played here, so it may have no
+		// recording yet. In that case, continue with the previous session.
 		isPending := rewind.Delayed && errors.Is(err, fs.ErrNotExist)
 		failed := err != nil && !isPending
 		if failed || b.remaining <= 0 {
@@ -121,6 +127,8 @@ type backwardCollector struct {
 
 // add collects the segment that precedes b.oldest, and derives its discontinuity sequence number.
 func (b *backwardCollector) add(seg media.Segment) {
+	// A recording marks a segment after missing media as a discontinuity. If the preceding segment
+	// has turned up after all, with the same init segment, that mark no longer applies.
 	if len(b.found) > 0 && seg.Init.Epoch == b.oldest.Init.Epoch && seg.Init.Index == b.oldest.Init.Index {
 		b.oldest.Discontinuity = false // it was recorded after a gap that has been filled
 	}
@@ -138,6 +146,8 @@ func (b *backwardCollector) read(rec *sessionRecording, r media.RenditionID) err
 		if run.First >= b.oldest.Number {
 			continue // already collected
 		}
+		// earlierCount is how many segments this run must have to reach the oldest one collected.
+		// If it has fewer, the recording has a gap.
 		earlierCount := b.oldest.Number - run.First
 		if b.remaining <= 0 || earlierCount > uint64(rec.Len(run)) {
 			return nil

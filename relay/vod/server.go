@@ -272,6 +272,8 @@ func (s *Server) localRecordings(res *resource) (video Video, recs []*sessionRec
 			continue
 		case err != nil:
 			return video, nil, nil, err
+		// Another node has a more complete copy. Prefer that node, but keep this copy as a
+		// fallback.
 		case s.cluster.Better(session):
 			setMissing(errNoVideo)
 		}

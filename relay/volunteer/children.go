@@ -74,6 +74,9 @@ func (r *Relay) acceptChildren(ctx context.Context, listener *quic.Listener) {
 	}
 }
 
+// serveChild serves a child, which is another relay that gets streams through this one. It refuses
+// a relay that the primary node has not assigned, replaces the child's earlier connection, and
+// disconnects the child once it is no longer assigned.
 func (r *Relay) serveChild(ctx context.Context, conn link.Conn) {
 	defer conn.Close(link.CodeNoError, "the cluster has not assigned this relay")
 	gate := childGate{r, link.PeerID(conn.ConnectionState().TLS)}

@@ -18,6 +18,10 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
+// A relay connects to every node of the cluster that it can reach. On each connection's control
+// stream, the relay sends status reports, and the node sends directives, which list the other nodes
+// and the streams that the relay may serve. The node that was connected first is the primary node.
+
 const (
 	checkInterval = 250 * time.Millisecond
 	helloTimeout  = 10 * time.Second
@@ -119,8 +123,9 @@ func (r *Relay) noteProblem(ctx context.Context, err error) {
 	}
 }
 
-// connect dials a node. If the peer's ID is "", any node may answer. It returns once the node has
-// sent a directive.
+// connect dials a node, and returns once the node has sent its first directive. If target.ID is "",
+// any node may answer. It then starts the tasks that join swarms of viewers, send reports and read
+// further directives, which run until the connection ends.
 func (r *Relay) connect(ctx context.Context, config *tls.Config, target link.Peer) error {
 	conn, err := r.dial(ctx, config, target)
 	if err != nil {
@@ -172,6 +177,9 @@ func (r *Relay) greet(n *node) (err error) {
 	return err
 }
 
+// readDirectives applies a node's directives until the connection fails. After each one, it drops
+// the streams that are no longer allowed and updates the caption languages. The first directive
+// that reports packet loss starts a TCP connection for the media.
 func (r *Relay) readDirectives(n *node, config *tls.Config) error {
 	var useTCP sync.Once
 	for {
@@ -203,6 +211,7 @@ func (r *Relay) report(n *node) link.Report {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
+	// Without any connected node, n is the first one and is about to become the primary.
 	report.Primary = len(r.nodes) == 0 || r.nodes[0] == n
 	return report
 }

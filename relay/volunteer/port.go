@@ -18,6 +18,12 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
+// A relay is usually behind a home router. This file finds the public addresses at which viewers
+// can reach its UDP port. It asks a node's STUN server which address the relay's packets come from
+// (the "seen" address), and can ask the router to forward the port (the "granted" address). A probe
+// tests whether an unsolicited packet from the Internet arrives. A link is a connection to one
+// viewer.
+
 const (
 	probeInterval = 30 * time.Second
 	// externalTTL is how long links share one answer from a STUN server. It is shorter than any
@@ -75,6 +81,7 @@ func (p *viewerPort) candidates(ctx context.Context, n *node, stunURI string) (a
 		last := p.external
 		p.mu.Unlock()
 		if last.stunURI != stunURI || !last.addr.IsValid() || time.Since(last.at) > externalTTL {
+			// After a failed lookup the address is invalid, so the next call tries again.
 			last.addr, _, _ = p.Lookup(ctx, p.stunServers(ctx, n, stunURI, "ip4"))
 			last.stunURI, last.at = stunURI, time.Now()
 			p.mu.Lock()

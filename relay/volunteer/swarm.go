@@ -22,6 +22,10 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
+// A swarm is a group of viewers who share a stream's parts with each other over WebRTC. A node asks
+// the relay to join a swarm that lacks uploaders. A link is the relay's connection to one viewer,
+// and the slots that the relay offers determine how many viewers the node assigns to it.
+
 const (
 	// burstSeconds is the burst size of the upload limiter, in seconds at the full rate. A burst is
 	// needed because all viewers receive each keyframe at the same time.
@@ -40,8 +44,9 @@ func (r *Relay) linkAPI(bitRate int) *pion.API {
 	if r.port != nil {
 		s.SetICEUDPMux(r.port.Port)
 	}
-	// SCTP takes a radio link's random loss for congestion: at 80 ms and 1%, it would carry 1.5 Mbit/s.
-	// The window therefore always holds a third of a second of the stream. The stream's own rate limits
+	// SCTP mistakes a radio link's random packet loss for congestion. With a round trip of 80 ms
+	// and 1% loss, it would carry only 1.5 Mbit/s. The congestion window is therefore never smaller
+	// than a third of a second of the stream. That is safe because the stream's own rate limits
 	// what is sent, and a viewer closes a link that cannot keep up.
 	window := uint32(min(max(bitRate/8/3, minWindow), maxWindow))
 	s.SetSCTPMinCwnd(window)

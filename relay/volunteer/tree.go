@@ -16,6 +16,10 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
+// Relays pass a stream on to each other along a tree that the relay's primary node plans. That
+// node's directive names this relay's parent and children for each stream. The parent supplies the
+// stream's chunks, while a node sends only a digest (a hash) of each chunk, to verify it.
+
 const (
 	// failureTTL is how long a failed parent is avoided, and reported to the node.
 	failureTTL = 2 * time.Minute

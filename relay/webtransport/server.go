@@ -37,6 +37,7 @@ const (
 	// closeTimeout lets the reason for closing a session arrive before its connection is closed.
 	closeTimeout = time.Second
 	// unverifiedRate is how many handshakes per second may start without address validation.
+	// Further clients must first prove their address with a QUIC Retry, which costs a round trip.
 	unverifiedRate = 4
 )
 

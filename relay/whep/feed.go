@@ -144,8 +144,8 @@ func (f *feed) writeVideo(t *media.Track, c *media.Chunk) {
 	}
 }
 
-// writeAudio passes Opus through. For AAC it runs ffmpeg for as long as a connected session
-// receives audio.
+// writeAudio passes Opus through. It converts AAC to Opus with ffmpeg, which runs only for as long
+// as a connected session receives audio, and is restarted if the AAC configuration changes.
 func (f *feed) writeAudio(t *media.Track, c *media.Chunk) {
 	if isOpus(t) {
 		f.stopAudio()
@@ -221,6 +221,9 @@ func (f *feed) queueForListeners(sessions []*session, fr *frame) {
 	}
 }
 
+// addToGOP keeps a video frame for new viewers. A keyframe starts a new group of pictures. A group
+// that exceeds the limits is discarded, and nothing is kept until the next keyframe. The caller
+// holds f.mu.
 func (f *feed) addToGOP(fr *frame) {
 	f.gopPackets += len(fr.payloads)
 	switch {

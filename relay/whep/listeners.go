@@ -40,8 +40,9 @@ func countListeners(sessions []*session) (n int) {
 	return n
 }
 
-// serveListeners passes frames to send until ctx ends, and joins those for a crowd. A joined packet
-// goes to the sessions of its first frame, so that nobody hears audio from before they connected.
+// serveListeners passes audio frames to send until ctx ends. While there are at least minCrowd
+// listeners, it joins consecutive frames into one packet. A joined packet goes only to the sessions
+// that were connected at its first frame, so that nobody hears audio from before they connected.
 func serveListeners(ctx context.Context, frames <-chan listenerFrame, send func([]*session, *frame)) {
 	var waiting joiner
 	var sessions []*session
@@ -73,9 +74,9 @@ func serveListeners(ctx context.Context, frames <-chan listenerFrame, send func(
 	}
 }
 
-// sendToListeners sends an audio frame to the sessions without video. They have no queue, because
-// waking a goroutine for each small packet is costly. A slow listener cannot block a write. Calls
-// must not overlap.
+// sendToListeners sends an audio frame to the sessions without video. These sessions have no queue
+// or sending goroutine of their own, because waking a goroutine for each small packet is costly.
+// That is safe because a slow listener cannot block a write. Calls must not overlap.
 func sendToListeners(sessions []*session, fr *frame) {
 	// More writers would only wait for the socket, which they share.
 	writers := min(len(sessions)/minListenersPerWriter, runtime.GOMAXPROCS(0)/2)
@@ -97,6 +98,8 @@ func writeToListeners(sessions []*session, fr *frame) {
 		if sess.kinds.video || sess.ctx.Err() != nil {
 			continue
 		}
+		// Skip the access check if the last session that passed it has the same query, and thus
+		// token.
 		if (admitted == nil || admitted.request.Query != sess.request.Query) && !sess.checkActive() {
 			continue
 		}

@@ -89,6 +89,8 @@ func (sess *session) track(kind media.Kind) *track {
 	return sess.audio
 }
 
+// run waits for the viewer to connect, and sends the feed's frames until the session ends. A viewer
+// with video first catches up from the latest keyframe.
 func (sess *session) run() {
 	defer sess.close()
 	select {

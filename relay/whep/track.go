@@ -130,6 +130,7 @@ func (t *track) readFeedback() {
 	}
 }
 
+// retransmit sends a packet again, if it is still in the history and enough credit is left.
 func (t *track) retransmit(sequence uint16) {
 	t.mu.Lock()
 	p := t.history[int(sequence)%len(t.history)]

@@ -117,7 +117,6 @@ func (s *Stream) Queue(buffers [][]byte, fin bool) (n int, err error) {
 		})
 	}
 	if fin && err == nil {
-		// Queue the FIN behind the data.
 		c.commit(flushLater, func() { s.end(endWithFIN) })
 	}
 	return n, err

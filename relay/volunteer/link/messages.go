@@ -212,7 +212,8 @@ func ChildSlots(budget, bitRate int64) int { return int(min(budget/bitRate, MaxC
 const overhead = 1.15
 
 // Slots returns how many mesh slots an upload budget can serve at a stream's bit rate. Both
-// arguments are in bit/s.
+// arguments are in bit/s. A slot is one viewer in one of the mesh's trees, and each tree carries
+// 1/wire.Trees of the stream.
 func Slots(budget int64, bitRate int) int {
 	if bitRate <= 0 {
 		return 0

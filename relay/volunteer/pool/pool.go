@@ -144,8 +144,9 @@ func (p *Pool) Run(ctx context.Context) error {
 	return nil
 }
 
-// review disconnects revoked relays, replans the trees when due, sends the directives and adds
-// relays to swarms.
+// review disconnects revoked relays, and replans the trees in which relays feed each other when
+// that is due. It then sends each relay its directive (the list of nodes, streams, parents and
+// children), and adds relays to swarms.
 func (p *Pool) review(ctx context.Context, sessions []*session) {
 	invited, err := p.setting(ctx)
 	knowsInvitations := err == nil // if the list cannot be read, no relay is disconnected
@@ -157,6 +158,8 @@ func (p *Pool) review(ctx context.Context, sessions []*session) {
 		if knowsInvitations && !invited.has(s.id) {
 			s.conn.Close(link.CodeRevoked, revokedMessage)
 		}
+		// Once packet loss has limited the relay's QUIC connection, every directive asks it to use
+		// TCP.
 		if s.lossySince.Load() == nil && s.monitor.NeedsTCP(s.conn.ConnectionStats(), time.Now()) {
 			s.lossySince.Store(new(time.Now()))
 		}

@@ -99,6 +99,8 @@ func (p *Pool) noteRejection(id string, cause error) {
 	}
 }
 
+// run waits for the relay's first report, registers the session in place of any earlier one, and
+// then serves the relay for as long as it keeps reporting.
 func (s *session) run() {
 	ctx := s.conn.Context()
 	acceptCtx, cancel := context.WithTimeout(ctx, controlTimeout)
@@ -170,8 +172,9 @@ func (s *session) acceptRequests(conn link.Conn, tasks *sync.WaitGroup) {
 	}
 }
 
-// serveRequest tells the requests apart by their first byte. One for captions is a JSON object, and one
-// for media starts with the high byte of a small length.
+// serveRequest serves a relay's request for captions or media, and tells them apart by their first
+// byte. A request for captions is a JSON object, so it starts with "{". A request for media starts
+// with a four-byte big-endian length, which is too small for its first byte to be "{".
 func (s *session) serveRequest(ctx context.Context, stream net.Conn) {
 	first := make([]byte, 1)
 	_ = stream.SetReadDeadline(time.Now().Add(firstByteTimeout))
@@ -216,6 +219,8 @@ func (s *session) write(control *rpc.Conn, tasks *sync.WaitGroup) {
 	}
 }
 
+// serveSwarm asks the relay to join a swarm of viewers, and carries its mesh messages until it
+// leaves. The relay is not added to the same swarm again for rejoinDelay.
 func (s *session) serveSwarm(need mesh.Need) {
 	join := joinOf(need)
 	defer func() { s.swarms.Store(join, time.Now().Add(rejoinDelay)) }()

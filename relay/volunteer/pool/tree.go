@@ -12,6 +12,11 @@ import (
 	"shoal/relay/volunteer/link"
 )
 
+// Relays pass a stream on to each other along a tree whose root is this node, so that the node does
+// not have to send a copy to each. The node sends the other relays only digests (hashes) with which
+// they verify the media. A slot is room for one child. A complaint is a relay's report that a
+// parent has failed to supply it.
+
 const (
 	planInterval = time.Second
 	// rootSlots is how many relays the node feeds directly. It leaves bandwidth worth about one
