@@ -21,15 +21,15 @@ import (
 // origin's problems are logged.
 const problemTTLSeconds = 60
 
-// Totals holds the traffic counters of one origin on one node.
+// Totals holds the traffic counters of one origin on one node. The health check is a request with
+// which an origin's nginx asks this instance whether it can serve a viewer, before redirecting the
+// viewer here. An origin with an outdated configuration omits it.
 type Totals struct {
 	Origin    Origin
 	Sent      int64 // bytes, to viewers
 	Fetched   int64 // bytes, from the origin
 	Returned  int64 // requests that were redirected back to the origin
 	Problem   *Problem
-	// Before it redirects a viewer, an origin with the current nginx configuration asks this
-	// instance whether it can serve the viewer. That request is the health check.
 	Checked   bool `json:",omitempty"` // the origin has used the health check
 	Unchecked bool `json:",omitempty"` // a request has recently come without a health check
 }

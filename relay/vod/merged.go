@@ -47,9 +47,9 @@ func (s *Server) playlistFiles(res *resource, recs []*sessionRecording, forceMP4
 				s.log.Error("omitting unreadable recording file from playlist", "video", res.uuid, "session", rec.session, "error", err)
 				continue
 			}
-			// aligned.Timeline holds the segments that determine this entry's timing, and
-			// aligned.Own the requested rendition's segments for the same time. For an alternate (a
-			// lower quality), the timing comes from the main rendition.
+			// Each entry covers one keyframe interval. aligned.Timeline holds the segments that
+			// determine its timing, and aligned.Own the requested rendition's segments for the same
+			// period. For an alternate (a lower quality), the timing comes from the main rendition.
 			first, last := &aligned.Timeline[0], aligned.Timeline[len(aligned.Timeline)-1]
 			continues := len(files) > 0 && (first.Follows(&previous) || isSeamless(rec, &previous, first))
 			if !continues && isUndecodable(rec, first) {
