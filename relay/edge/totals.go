@@ -21,7 +21,9 @@ import (
 // origin's problems are logged.
 const problemTTLSeconds = 60
 
-// Totals holds the traffic counters of one origin on one node.
+// Totals holds the traffic counters of one origin on one node. The health check is a request with
+// which an origin's nginx asks this instance whether it can serve a viewer, before redirecting the
+// viewer here. An origin with an outdated configuration omits it.
 type Totals struct {
 	Origin    Origin
 	Sent      int64 // bytes, to viewers
@@ -103,6 +105,7 @@ func (p *Proxy) reportProblem(u *upstream, name string, f *failure) {
 	}
 	now := time.Now().Unix()
 	problem := &Problem{f.Reason, cmp.Or(f.Detail, f.Message), name, now}
+	// Dividing a Unix time by problemTTLSeconds gives the number of its minute.
 	if last := u.problem.Swap(problem); last == nil || last.Time/problemTTLSeconds != now/problemTTLSeconds {
 		p.opts.Log.Warn("cannot serve a file of an edge origin", "origin", u.Base(), "reason", f.Reason, "error", problem.Detail)
 	}
@@ -144,6 +147,8 @@ func (p *Proxy) loadTotals() {
 	}
 }
 
+// saveTotals writes this node's counters, if there are any, to the totals file. Problems are left
+// out, because they count as current for only a minute.
 func (p *Proxy) saveTotals() {
 	all := p.localTotals()
 	if len(all) == 0 {
