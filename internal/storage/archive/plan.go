@@ -42,6 +42,8 @@ type plan struct {
 	missing  []string // titles
 }
 
+// plan lists the files of the ZIP file for the requested videos: each video, its captions and
+// finally the index, videos.csv. The ZIP file is named after the first video's channel.
 func (r Routes) plan(c *api.Call, q *archiveQuery) (*plan, error) {
 	videos, err := q.load(c)
 	if err != nil {

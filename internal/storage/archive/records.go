@@ -120,7 +120,8 @@ func (e entry) descriptor() record {
 }
 
 func (e entry) directoryHeader() record {
-	// Strict readers accept only the values that do not fit in the header.
+	// A size or offset that does not fit in its 32-bit header field goes into the ZIP64 field.
+	// Strict ZIP readers reject a ZIP64 field that also has values that would have fit.
 	var zip64 []int64
 	for _, v := range []int64{e.size, deflatedSize(e.size), e.offset} {
 		if v >= inZIP64 {

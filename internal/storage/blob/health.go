@@ -99,7 +99,8 @@ func (s *Store) checkDisk() error {
 	}
 	previous := h.err
 	h.dir, h.err = dir, err
-	// The disk has just been attached or has just failed, so the caches are stale.
+	// Clear the cache of open recordings and the cached free space if the disk has just been
+	// attached (err is nil) or has just failed (previous is nil).
 	if err == nil || previous == nil {
 		s.openCache.Purge()
 		s.diskCheckedAt = time.Time{}

@@ -17,7 +17,8 @@ import (
 )
 
 // SpoolDir is the subdirectory of the data directory for recordings that began while the recordings
-// disk was unavailable. In the empty mount point, the disk would hide them when it returns.
+// disk was unavailable. Such a recording is "spooled" until it has been moved to that disk. It
+// cannot be written to the disk's empty mount point, because mounting the disk would hide it.
 const SpoolDir = "recordings-spool"
 
 // moveRetryDelay is the wait after a failed move, unless the disk is reconnected first.
@@ -80,13 +81,15 @@ func (s *Store) sharesDevice() bool {
 // move moves a spooled recording to the disk. If the recording is growing, move copies what exists
 // so far, and its recorder completes the move in Target.Open.
 func (s *Store) move(ctx context.Context, session string) error {
+	// s.copied marks a growing recording that an earlier call has copied as far as it could.
 	s.mu.Lock()
 	awaitsRecorder := s.growing[session] && s.copied[session]
 	s.mu.Unlock()
 	if awaitsRecorder {
 		return nil
 	}
-	// Copy the bulk without the lock. Within one file system, finishMove only has to rename.
+	// Copy most of the recording before taking s.moveMu, because copying is slow. No copy is needed
+	// if the spool and the recordings share a file system, where finishMove only has to rename.
 	if !s.sharesDevice() {
 		if err := s.copyToDisk(ctx, session); err != nil {
 			return err

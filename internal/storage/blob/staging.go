@@ -141,6 +141,8 @@ func listIDs(dir, prefix string) ([]string, error) {
 	}
 	defer d.Close()
 	var all []string
+	// Read the directory in batches and keep only the names, which need less memory than the
+	// entries.
 	for {
 		files, err := d.ReadDir(256) // an entry takes more memory than its name
 		if errors.Is(err, io.EOF) {

@@ -164,8 +164,8 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if v.Poster != 0 {
 		return nil
 	}
-	// A live stream in the Published state is on air. It may still become public, so the capture is
-	// postponed instead of dropped.
+	// A frame must not be captured from this video at present. If it is on air (the Published
+	// state), it may still become public, so the capture is postponed instead of dropped.
 	if !v.AllowsFrameCapture() {
 		if v.State == catalog.Published {
 			return errNotPublic
@@ -176,6 +176,7 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if v.IsLive {
 		clip, err = g.awaitFirstSegment(ctx, v.LiveID(), v.State == catalog.Published)
 	} else {
+		// A replay may have several recordings. Use the first one that has video.
 		for _, r := range v.Recordings {
 			if clip.Init, clip.Segment, err = g.clips.Clip(ctx, r.Session); err != nil {
 				break
@@ -278,6 +279,8 @@ func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, isList
 			if window != nil {
 				window = window.From(firstAllowed)
 			}
+			// Use the clip only if the cutoff allows the broadcast that the window holds, which the
+			// epoch of its last segment identifies. Otherwise keep waiting.
 			switch c, done := clipOf(window); {
 			case done && cutoff.Allows(window.Last().Init.Epoch, window.Ended):
 				return c, nil

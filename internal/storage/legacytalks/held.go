@@ -80,8 +80,10 @@ func (s *Service) ReleaseHeld(ctx context.Context) {
 	}
 }
 
-// releaseHeldRecording makes a session's replay private. Once the session has ended, it moves the
-// recording in dir back among the other recordings. It returns nil if it has to wait.
+// releaseHeldRecording makes a session's replay private, and notes that in the private map so that
+// it is done only once. When the session has ended, it moves the recording in dir back among the
+// other recordings. It also returns nil if it has to wait: while this node may not recover
+// recordings yet, or while the session is uncommitted or still open.
 func (s *Service) releaseHeldRecording(ctx context.Context, dir string, private map[string]bool) error {
 	session := filepath.Base(dir)
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)

@@ -28,8 +28,11 @@ type talkHold struct {
 	Sessions   []string
 }
 
-// ConvertPostponed replaces PostponedFile. It needs no quorum, and must run before any
-// recording is served, continued or deleted. After an error, the next start repeats it.
+// ConvertPostponed carries out what PostponedFile describes, and then deletes that file. It copies
+// out the ordinary talks that were hidden with an unrecorded one (the "rescues"), moves the
+// recordings of each talkHold to where nothing serves them, and starts the talk that the crew chose
+// last. It needs no quorum, and must run before any recording is served, continued or deleted.
+// After an error, the next start repeats it.
 func (s *Service) ConvertPostponed(ctx context.Context) error {
 	path := filepath.Join(s.DataDir, PostponedFile)
 	text, err := os.ReadFile(path)

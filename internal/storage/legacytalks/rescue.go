@@ -54,7 +54,8 @@ func (s *Service) copyHidden(ctx context.Context, dir, session string, hidden ui
 		return err
 	}
 	to := min(r.To, status.EndSegment)
-	// The next session has a part if its rollover was never committed.
+	// If the rollover to the next session was never committed, some of this session's segments are
+	// stored under the next session's ID, so look in both recordings.
 	for _, source := range []string{session, broadcast.NextSession(session)} {
 		if s.Store.Size(source) == 0 {
 			continue
@@ -86,8 +87,10 @@ func (s *Service) copyHidden(ctx context.Context, dir, session string, hidden ui
 	return nil
 }
 
-// firstKeyframe returns the first independent segment at or after from, or catalog.NoEndSegment. It
-// ignores the runs that start before firstRun.
+// firstKeyframe returns the number of the first segment at or after from that starts with a
+// keyframe, or catalog.NoEndSegment. A run is a series of consecutive segments in the recording.
+// The runs that start before segment firstRun are ignored, because they may show the unrecorded
+// talk.
 func firstKeyframe(rec *recording.Recording, firstRun, from uint64) (uint64, error) {
 	for _, run := range rec.Runs(media.Main) {
 		segments, err := rec.Segments(run, 0, rec.Len(run))

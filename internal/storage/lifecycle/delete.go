@@ -13,6 +13,15 @@ import (
 	"shoal/internal/storage/recording"
 )
 
+// This file deletes local recordings without losing media that is still wanted. Its terms:
+//
+//   - A recording is "discarded" if its deletion is recorded in the replicated state.
+//   - At a "rollover", a broadcast continues in a new session. The parameter end is the number of
+//     the first segment that belongs to that next session.
+//   - A recording's "tail" is its segments from end on. A node has a tail if it missed the
+//     rollover.
+//   - A "run" is a series of consecutive segments of one rendition.
+
 // Reasons for keeping media.
 var (
 	// ErrInUse means that a video uses the recording.
@@ -33,6 +42,8 @@ func (m *Manager) Purge(ctx context.Context, session string) (bool, error) {
 	if status.State != catalog.RecordingDiscarded {
 		return false, nil
 	}
+	// Mark the session as unchecked, so that the next Sweep examines it even if its size is the
+	// same.
 	m.sweep.settled.forget(session) // if the files remain, Sweep tries again
 	m.Rescan()
 	if m.opts.Store.IsGrowing(session) || m.hasViewers(session) || m.mayHaveCorruptTail(session, status.EndSegment) {
@@ -195,8 +206,9 @@ func (m *Manager) DeleteDuplicate(session string, copies [][]recording.Listing, 
 	return m.opts.Store.EraseRecording(session)
 }
 
-// isRewindOnly reports whether a recording was made for a broadcast that saves no replay. The last
-// run decides, because the first seconds after a rollover have the previous session's setting.
+// isRewindOnly reports whether a recording was made for a broadcast that saves no replay. Only the
+// last run of the main rendition is examined, because the first seconds after a rollover still have
+// the previous session's setting.
 func isRewindOnly(runs []recording.Listing) bool {
 	main := mainRuns(runs)
 	return len(main) > 0 && main[len(main)-1].Run.RewindOnly

@@ -146,7 +146,9 @@ func (m *Manager) Status(ctx context.Context, session string) (catalog.Recording
 	return status, err
 }
 
-// IsUntracked reports whether the catalog has neither a session nor a record of its deletion.
+// IsUntracked reports whether the catalog has neither a session nor a record of its deletion. It
+// returns false while the catalog does not track deletions, because a missing record then proves
+// nothing.
 func (m *Manager) IsUntracked(ctx context.Context, session string) (bool, error) {
 	status, err := m.Status(ctx, session)
 	return status.State == catalog.RecordingUnknown && status.TracksDeletions, err

@@ -16,9 +16,10 @@ import (
 
 var errNoSpace = errors.New("not enough disk space to merge recordings")
 
-// Merge moves the media of session src into the recording of session dst. Part of a broadcast has a
-// session of its own if it ran without quorum, or after a rollover that was never committed. After an
-// error, neither recording has lost any segments.
+// Merge moves the media of session src into the recording of session dst. This is needed when part
+// of a broadcast was recorded under a separate session ID, because it ran without quorum or
+// followed a rollover that was never committed. If src was recorded only for rewinding, Merge
+// deletes it instead. After an error, neither recording has lost any segments.
 func (m *Manager) Merge(ctx context.Context, src, dst string) error {
 	if src == dst {
 		return fmt.Errorf("cannot append recording %s to itself", src)
@@ -65,7 +66,8 @@ func (m *Manager) Merge(ctx context.Context, src, dst string) error {
 	return err
 }
 
-// purgeDamaged deletes the parts that were set aside, once their recording is discarded.
+// purgeDamaged deletes the unreadable files that Store.SetAside has kept, once the recording that
+// they belong to is discarded.
 func (m *Manager) purgeDamaged(ctx context.Context) {
 	for _, session := range m.opts.Store.DamagedSessions() {
 		status, err := m.Status(ctx, session)
@@ -78,6 +80,8 @@ func (m *Manager) purgeDamaged(ctx context.Context) {
 	}
 }
 
+// checkSpace fails if a positive number of bytes does not fit on the disk, or the free space is
+// unknown. If the disk itself has an error, it returns that error instead of errNoSpace.
 func (m *Manager) checkSpace(bytes int64) error {
 	if free, ok := m.opts.Store.Free(); bytes > 0 && (!ok || free < bytes) {
 		return cmp.Or(m.opts.Store.Err(), errNoSpace)

@@ -41,9 +41,10 @@ type sweepState struct {
 // Rescan makes the next Sweep list the store even if its size is unchanged.
 func (m *Manager) Rescan() { m.sweep.rescan.Store(true) }
 
-// Sweep brings the local recordings in line with the catalog. It deletes the discarded ones, gives a
-// video to those that have none, and reports media that a video lacks. It writes nothing, and reads
-// little, if there is nothing to do. It logs the failure of a single recording, and retries next time.
+// Sweep brings the local recordings in line with the catalog. It deletes the discarded recordings,
+// creates a video for each recording that has none, and updates a video whose recording has gained
+// media. If there is nothing to do, it writes nothing and reads little. If a single recording
+// fails, Sweep logs the error and retries that recording next time.
 func (m *Manager) Sweep(ctx context.Context) error {
 	s, usage := &m.sweep, m.opts.Store.Usage()
 	isProvisional := m.revisitProvisional()
@@ -56,6 +57,8 @@ func (m *Manager) Sweep(ctx context.Context) error {
 		m.Rescan() // the disk may return with the same size
 	}
 	sessions, err := m.opts.Store.Sessions()
+	// watchBoundaries and revisitReplaced run even if listing the sessions has failed. The first of
+	// the three errors is returned.
 	if err := cmp.Or(err, m.watchBoundaries(ctx), m.revisitReplaced(ctx)); err != nil {
 		return err
 	}
@@ -126,7 +129,10 @@ type pass struct {
 	previous map[string]string // the session from which each one rolled over; nil until needed
 }
 
-// settle does what a recording's status requires.
+// settle does what a recording's status requires: it deletes a discarded recording, updates the
+// video of a saved one, and otherwise tries to recover the recording as a video. It returns
+// errLater while the recording is in use: uncommitted, being written, watched by rewinding viewers,
+// or being processed as an upload on this node.
 func (p *pass) settle(ctx context.Context, session string) error {
 	if p.Recovery != nil && p.Recovery.Uncommitted(session) {
 		return errLater
@@ -141,6 +147,7 @@ func (p *pass) settle(ctx context.Context, session string) error {
 	case status.State == catalog.RecordingDiscarded:
 		return p.settleDiscarded(ctx, session, status.EndSegment)
 	case status.State == catalog.RecordingSaved:
+		// Untracked means that the session may have rolled over without the catalog knowing.
 		if status.Untracked {
 			if err := p.recoverRollover(ctx, session, &status); err != nil {
 				return err
@@ -161,6 +168,8 @@ func (p *pass) settle(ctx context.Context, session string) error {
 			return err
 		}
 	}
+	// Repair the recording and create a video from it, unless it is empty, or the catalog does not
+	// know it and it was recorded only for rewinding.
 	runs, err := p.repairAndList(session)
 	switch {
 	case err != nil:
@@ -190,6 +199,7 @@ func (p *pass) repairAndList(session string) ([]recording.Listing, error) {
 	if store.Size(session) != size {
 		return nil, errLater
 	}
+	// Repair the files, unless the previous sweep has done so and their size is unchanged since.
 	if previous, ok := p.sweep.repaired[session]; !ok || previous != size {
 		_, err := p.Repair(session)
 		if err := errors.Join(err, store.MarkFinished(session)); err != nil {
@@ -201,6 +211,7 @@ func (p *pass) repairAndList(session string) ([]recording.Listing, error) {
 }
 
 // completeVideo updates a video whose local recording has media that the catalog has not counted.
+// It also moves any segments that were recorded past the session's end into the following sessions.
 func (p *pass) completeVideo(ctx context.Context, session string, status *catalog.RecordingStatus) error {
 	size := p.opts.Store.Size(session)
 	if size == status.Recording.Bytes {
@@ -214,6 +225,8 @@ func (p *pass) completeVideo(ctx context.Context, session string, status *catalo
 	if err != nil {
 		return err
 	}
+	// own describes only the segments before the session's end, which are the ones that the video
+	// shows.
 	if own := recording.SummaryOf(recording.Slice(runs, 0, status.EndSegment)); own.Duration > status.Recording.Duration {
 		if err := p.opts.OnExtended(ctx, session); err != nil {
 			return err
@@ -258,7 +271,9 @@ func (p *pass) predecessor(ctx context.Context, session string) (string, error) 
 // It returns nil only if the predecessor was deleted. Then next must become a video of its own,
 // because the user who deleted that replay has not seen this media.
 func (p *pass) undoRollover(ctx context.Context, previous, next string) error {
-	// In this order, a rollover that is committed between the two reads is not mistaken for an end.
+	// Read the status of previous before that of next. If the rollover is committed between the two
+	// reads, next is then already known, so previous is not mistaken for the broadcast's last
+	// session.
 	before, err1 := p.Status(ctx, previous)
 	after, err2 := p.Status(ctx, next)
 	switch err := errors.Join(err1, err2); {

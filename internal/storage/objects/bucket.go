@@ -245,6 +245,8 @@ func (b *Bucket) List(ctx context.Context, prefix string, visit func(name string
 // incomplete multipart uploads. It is not an error if no object matches. Remove returns
 // ErrVersionsKept if the server deletes the objects but refuses to delete the versions.
 func (b *Bucket) Remove(ctx context.Context, prefix string) error {
+	// Delete the versions first. If the server refuses that, still delete the current objects, and
+	// report the refusal at the end.
 	versionsErr := b.removeVersions(ctx, prefix)
 	if versionsErr != nil && !errors.Is(versionsErr, ErrVersionsKept) {
 		return versionsErr

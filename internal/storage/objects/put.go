@@ -224,6 +224,7 @@ func (u *upload) verify(wantETag string) error {
 	}
 	encrypted := strings.HasPrefix(info.Metadata.Get("X-Amz-Server-Side-Encryption"), "aws:kms") ||
 		info.Metadata.Get("X-Amz-Server-Side-Encryption-Customer-Algorithm") != ""
+	// wantETag is empty after a multipart upload, which has no checksum to compare.
 	if wantETag != "" && isMD5(info.ETag) && !strings.EqualFold(info.ETag, wantETag) && !encrypted {
 		return fmt.Errorf("%w: checksum mismatch", ErrDamaged)
 	}

@@ -140,7 +140,8 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 	return none, q.Store.request(c.Context(), d, in, videos)
 }
 
-// request records what the user wants of some videos' copies.
+// request records what the user wants of some videos' copies. It then raises the destination's
+// Revision, which makes the queue retry at once instead of waiting after an earlier failure.
 func (s *Store) request(ctx context.Context, d *destination, in *copiesRequest, videos []catalog.Video) error {
 	keepOld := s.canKeepOld(ctx)
 	for _, v := range videos {
@@ -151,8 +152,9 @@ func (s *Store) request(ctx context.Context, d *destination, in *copiesRequest, 
 	return s.updateDestination(ctx, d.ID, func(d *destination) { d.Revision++ })
 }
 
-// subject returns the caller's video. If the destination lists a video that is gone or is now another
-// user's, it returns one without recordings, whose copy can only be removed.
+// subject returns the caller's video that ref names. If that video is gone or now belongs to
+// another user, but the destination still has a record of it, subject returns a placeholder without
+// recordings. The user can then remove the copy, but cannot publish it again.
 func (q *Queue) subject(c *api.Call, d *destination, ref string) (catalog.Video, error) {
 	v, err := q.ownVideo(c, ref)
 	it, itemErr := q.Store.item(c.Context(), d.ID, ref)
@@ -162,7 +164,8 @@ func (q *Queue) subject(c *api.Call, d *destination, ref string) (catalog.Video,
 	return v, err
 }
 
-// isReadable reads the end of a video's file, because its size alone may come from a cache.
+// isReadable reports whether a video's MP4 can be read. It reads the last 256 KiB and discards
+// their checksum, because the file's size alone may come from a cache.
 func (q *Queue) isReadable(ctx context.Context, v *catalog.Video) bool {
 	file, err := openDownload(ctx, q.Media, v)
 	if err != nil {
@@ -173,6 +176,8 @@ func (q *Queue) isReadable(ctx context.Context, v *catalog.Video) bool {
 	return err == nil
 }
 
+// check rejects a request to publish or replace videos that have no finished recording, or that are
+// not public without the user's confirmation. A removal is always allowed.
 func (in *copiesRequest) check(videos []catalog.Video) error {
 	switch {
 	case in.Action == "remove":

@@ -35,6 +35,8 @@ type connectReply struct {
 	ID string `json:"id"`
 }
 
+// connect logs in to a remote account or folder, and saves it as one of the caller's destinations.
+// The ID is derived from the user and the account, so connecting again renews the same destination.
 func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply connectReply, err error) {
 	d := &destination{User: c.User.ID, Kind: in.Kind, Username: strings.TrimSpace(in.Username), Admin: c.User.Role == catalog.Admin}
 	d.URL, err = normalizeURL(in.URL, d.Kind, d.Admin)
@@ -66,6 +68,7 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 		return reply, api.CodeErrorf(http.StatusConflict, "destination_limit",
 			"You can connect at most %d accounts and folders.", maxDestinations)
 	}
+	// If this account was connected before, take up the records of its copies again.
 	if isNew {
 		if err := q.Store.resumeCopies(c.Context(), d); err != nil {
 			return reply, err

@@ -108,9 +108,10 @@ func (d *destination) status() DestinationStatus {
 	}
 }
 
-// activityOf returns the state of a subject's task, or what holds up the whole destination. The
-// subject is a video or a remote live. all is the leader's report, by task key or destination ID,
-// and is nil if the leader is unreachable.
+// activityOf returns what to show the user about the work on a subject, which is a video or a
+// remote live stream. That is the state of the subject's own task if it is sending or the
+// destination has no failure, and otherwise the destination's failure. all is the leader's report,
+// indexed by task key or destination ID. It is nil if the leader is unreachable.
 func (d *destination) activityOf(subject string, all map[string]activity) activity {
 	own := all[task{to: d, subject: subject}.key()]
 	switch {
@@ -124,6 +125,8 @@ func (d *destination) activityOf(subject string, all map[string]activity) activi
 	return all[d.ID]
 }
 
+// status describes a video's copy for the API. While a step is left, the reason comes from a, the
+// activity of that step. Otherwise it explains why the copy stays as it is.
 func (it *item) status(a activity) CopyStatus {
 	s := CopyStatus{
 		UUID:    it.uuid,
@@ -154,9 +157,9 @@ func (it *item) status(a activity) CopyStatus {
 	return s
 }
 
-// isPrivate returns CopyStatus.Private. It normally requires the server's confirmation. An outdated
-// copy on PeerTube gets none after a replacement was given up, so there it is enough that no step
-// is left.
+// isPrivate returns CopyStatus.Private. A copy normally counts as private only once the server has
+// confirmed its privacy. There is one exception on PeerTube: after a replacement was given up, the
+// outdated copy never gets that confirmation, so it is enough that no step is left.
 func (it *item) isPrivate() bool {
 	isSettled := it.Confirmed || it.to.Kind == kindPeerTube && it.nextStep() == stepNone
 	return isSettled && it.Privacy == catalog.Private
@@ -194,6 +197,8 @@ func (it *item) state(a activity) string {
 	return "published"
 }
 
+// liveStatuses describes the streams that also go live at a destination. If only is not empty, it
+// describes just the stream with that UUID.
 func (q *Queue) liveStatuses(c *api.Call, d *destination, only string, activities map[string]activity) ([]LiveStatus, error) {
 	all := []LiveStatus{}
 	for _, l := range d.Lives {

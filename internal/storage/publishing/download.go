@@ -75,6 +75,9 @@ type download struct {
 	written int64
 }
 
+// run calls the download handler in this process, with d as its response writer. It fails unless
+// the response has the wanted status and length. The handler aborts a response by panicking with
+// http.ErrAbortHandler, which run turns into an error.
 func (d *download) run(ctx context.Context, m Media, v *catalog.Video, method string, header http.Header) (err error) {
 	defer func() {
 		if p := recover(); p == http.ErrAbortHandler { // the node with the recording was lost

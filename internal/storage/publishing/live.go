@@ -12,6 +12,17 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
+// This file sends local streams to a PeerTube account. A "remote live" is a permanent live stream
+// on that account, which is reused for one local stream after another. To "prepare" it is to give
+// it a stream's texts and privacy and to set up the restream. To "release" it is to end the
+// restream and make it private. The fields of remoteLive are:
+//
+//   - Stream: the local stream that the user has assigned to it.
+//   - Chosen: that stream's privacy when the user turned it on, or 0 while it is off.
+//   - UsedBy: the stream whose viewers know its link. It lags behind Stream after a reassignment.
+//   - InUse: it may not be private on the server, so it has yet to be released.
+//   - Details: a digest of what it was prepared with, or "" if it is not prepared.
+
 // Restreams sends streams to accounts; restream.Accounts implements it.
 type Restreams interface {
 	// Set adds or replaces a target, which gets the stream unless it is restricted beyond privacy.
@@ -58,7 +69,8 @@ func (l remoteLive) isSettled(d *destination, stream *catalog.Video) bool {
 	return l.Details == liveDetails(d, stream)
 }
 
-// mustRelease reports whether the next step takes a stream away, given the result of streamOf.
+// mustRelease reports whether the remote live must be released next: either no stream is to be sent
+// to it (stream, the result of streamOf, is nil), or it is still in use for a previous stream.
 func (l remoteLive) mustRelease(stream *catalog.Video) bool {
 	return stream == nil || l.InUse && l.UsedBy != l.Stream
 }
@@ -143,6 +155,9 @@ func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *c
 	if err := q.checkChannel(ctx, t.to); err != nil {
 		return err
 	}
+	// Record the use before changing anything on the server, so that the remote live is released
+	// later even if this step is interrupted. Leave Chosen alone if the user has changed it
+	// meanwhile.
 	err := q.saveLive(ctx, t, func(saved *remoteLive) {
 		saved.UsedBy, saved.InUse = l.Stream, true
 		if saved.Stream == l.Stream && saved.Chosen == l.Chosen {

@@ -49,7 +49,8 @@ func (q *Queue) anonymous(d *destination) *peertube.Client {
 	return &peertube.Client{HTTP: q.client(d), URL: d.URL, Channel: d.Channel}
 }
 
-// account returns a client that renews the login, which only the leader may do.
+// account returns a PeerTube client that is logged in to d and renews its access token when the
+// server rejects it. Only the leader may renew a login.
 func (q *Queue) account(d *destination) *peertube.Client {
 	c := q.anonymous(d)
 	c.Token = d.Tokens.Access
@@ -60,8 +61,10 @@ func (q *Queue) account(d *destination) *peertube.Client {
 // renewal holds tokens until they are committed.
 type renewal struct{ previous, next peertube.Tokens }
 
-// renew returns an access token other than the rejected one. A refresh token works only once, so
-// renewals take turns, and their results survive a cancellation and a failed commit.
+// renew returns an access token for destination id other than the rejected one. A refresh token
+// works only once, so losing the new tokens would end the login. Therefore only one renewal runs at
+// a time, it continues briefly after task is canceled, and tokens that could not be committed are
+// kept in q.unsaved for the next call.
 func (q *Queue) renew(task context.Context, id, rejected string) (string, error) {
 	select {
 	case q.renewing <- struct{}{}:
@@ -112,7 +115,9 @@ func loginError(err error) error {
 	return &remote.Error{Reason: remote.LoginNeeded, Detail: refusal}
 }
 
-// expire stops a destination's work until the user logs in again, unless they just have.
+// expire marks a destination's login as expired, which stops its work until the user logs in again.
+// It does nothing if Revision has changed since the failed task began, because the user may just
+// have logged in.
 func (q *Queue) expire(ctx context.Context, failed *destination) error {
 	return q.Store.updateDestination(ctx, failed.ID, func(d *destination) {
 		if d.Revision == failed.Revision {

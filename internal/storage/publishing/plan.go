@@ -6,6 +6,16 @@ import (
 	"shoal/internal/catalog"
 )
 
+// This file decides the next step for a "copy", which is a local video's upload on another server.
+// It compares the copy's stored record (videoCopy) with the local video (source). Its terms:
+//
+//   - "Freed": a storage limit deleted the local video. The copy stays, with the privacy in Kept.
+//   - "Deleted": a person deleted the local video, so the copy must be removed.
+//   - "Restricted": the video is less public than when the user chose to publish it (Chosen).
+//   - "Outdated": the video's media has changed since the upload, for example by a trim.
+//   - "Unmatched": restoring a backup has lost the local video, which may yet be recovered.
+//   - "Retrieved": the copy was the only one left, and was downloaded as a private local video.
+
 // item is a video at a destination.
 type item struct {
 	videoCopy
@@ -78,6 +88,8 @@ func (it *item) nextStep() step {
 func (it *item) nextCopyStep() step {
 	switch {
 	case it.Discard:
+		// The record must move to another video that now has the recording, or it comes from a
+		// restore and its video exists again.
 		return stepRemove
 	case it.source.movedTo != "", it.Restored != nil && it.source.privacy != 0:
 		return stepAdopt
@@ -142,6 +154,9 @@ func (it *item) isWanted() bool {
 	return isChosen && it.source.privacy != 0 && !it.Excluded && !it.isRestricted()
 }
 
+// nextUploadStep returns the next step for a video that has no finished copy. An unfinished upload
+// is removed if it is unwanted or outdated. The record of an unwanted video is forgotten, unless it
+// must keep the video excluded or tell the user what happened. A refused upload is not repeated.
 func (it *item) nextUploadStep() step {
 	isWanted := it.isWanted()
 	switch {
@@ -193,6 +208,9 @@ func (it *item) copyPrivacy() catalog.Privacy {
 // hasRemovedPart reports whether the copy may show something that a trim or a moved cut has removed.
 func (it *item) hasRemovedPart() bool { return it.source.hasRemovedPartOf(&it.transfer) }
 
+// hasRemovedPartOf reports whether the finished upload t shows something that the local video no
+// longer does: the video exists, its media has changed, and its excerpt does not cover the uploaded
+// one.
 func (s *source) hasRemovedPartOf(t *transfer) bool {
 	return s.privacy != 0 && t.Ref.ID != "" && t.Media != s.media && !s.excerpt.contains(t.Excerpt)
 }

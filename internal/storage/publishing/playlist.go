@@ -16,7 +16,8 @@ type event struct {
 	Date    int64  `json:"date"` // Unix milliseconds
 }
 
-// listedIn returns the event in whose playlist a transfer of this video may be, or the zero value.
+// listedIn returns the event whose playlist may contain t, or the zero value if there is none. t is
+// the item's current copy, or the old copy that it replaces.
 func (it *item) listedIn(t *transfer) event {
 	// Shoal 0.5.0 set Listed without recording the event, so assume the video's current one.
 	if t.Event.Channel == 0 && t.Listed {
@@ -75,7 +76,9 @@ func (q *Queue) list(ctx context.Context, it *item) error {
 	return q.save(ctx, it, func(c *videoCopy) { c.Listed = true })
 }
 
-// preparePlaylist finds, renames or creates the playlist of an item's event. Its last known ID may be "".
+// preparePlaylist returns the ID of the playlist for an item's event. It creates the playlist if
+// there is none, and renames it if the event's name has changed since this item was added. known is
+// the playlist's last known ID, or "".
 func (q *Queue) preparePlaylist(ctx context.Context, it *item, known string) (string, error) {
 	account, name := q.account(it.to), it.source.event.Name
 	playlist, err := account.FindPlaylist(ctx, known, name)

@@ -12,7 +12,7 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// The reasons for waiting that lie on this side.
+// The reasons for waiting that arise in this cluster rather than on the remote server.
 const (
 	reasonBoard     remote.Reason = "board"
 	reasonMedia     remote.Reason = "media"
@@ -32,7 +32,8 @@ const (
 	maxPromptDelay = time.Minute
 )
 
-// repeatIntervals has the steps that are never finished.
+// repeatIntervals has the steps that are repeated indefinitely, and the wait between two runs of
+// each.
 var repeatIntervals = map[step]time.Duration{stepWatchOnAir: 10 * time.Second, stepWatchIdle: time.Minute}
 
 // promptReasons lists the failures to which maxPromptDelay applies in every step.
@@ -65,7 +66,9 @@ type progress struct {
 	tasks   []task // those that are needed
 }
 
-// entry returns the attempts since the step or the user's request last changed.
+// entry returns the record of the attempts under key. It starts a new record, without any backoff,
+// if the step has changed or the user has made a new request, which raises the destination's
+// revision.
 func (p *progress) entry(key string, s step, revision int) *attempt {
 	a := p.entries[key]
 	if a == nil || a.step != s || a.revision < revision {
@@ -90,7 +93,9 @@ func (p *progress) start(t task) bool {
 	return own.running
 }
 
-// advance records an upload's position. An upload that gets further than before is retried promptly.
+// advance records an upload's position, and clears the reported failure of its server if that
+// server's wait is over. If the upload has got further than ever before, both backoffs are reset,
+// so that it is retried promptly after the next failure.
 func (p *progress) advance(t task, percent int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -143,6 +148,8 @@ func (p *progress) finish(t task, err error) bool {
 	return own.fail(failure)
 }
 
+// fail records a failure and sets the time of the next attempt. It reports whether the reason
+// differs from that of the previous failure.
 func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 	delay := a.backoff.Next()
 	// The steps up to stepLive are urgent, such as removals and restrictions, and are retried

@@ -80,8 +80,9 @@ type task struct {
 
 func (t task) key() string { return t.to.ID + "/" + t.subject }
 
-// lane names the tasks that run one at a time. Uploads share a lane, as do retrievals. Each destination
-// has one for the rest, so that a deletion waits neither for a transfer nor for another server.
+// lane returns the name of the task's lane. Only one task in each lane runs at a time. All uploads
+// share one lane, and all downloads of copies share another. The remaining tasks have one lane per
+// destination, so that a deletion waits neither for a transfer nor for another server.
 func (t task) lane() string {
 	switch t.step {
 	case stepUpload:
@@ -148,6 +149,8 @@ type schedule struct {
 	readAt time.Time
 }
 
+// reschedule updates s if the replicated state has changed or rescanInterval has passed. It empties
+// s if this node is not the leader or the state cannot be read.
 func (q *Queue) reschedule(ctx context.Context, s *schedule) {
 	if !q.Cluster.Node.Leads() {
 		*s = schedule{}
@@ -177,6 +180,8 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 		if d.Expired {
 			continue
 		}
+		// While the destination awaits a review of its grant, nothing new is published there.
+		// Releasing a remote live and removing or updating copies are still allowed.
 		waits := q.awaitsReview(ctx, d)
 		if d.Kind == kindPeerTube && q.Cluster.Node.Now().Sub(d.RenewedAt).Abs() > renewInterval {
 			tasks = append(tasks, task{to: d, subject: "login", step: stepRenew})

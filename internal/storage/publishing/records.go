@@ -10,6 +10,11 @@ import (
 
 const kindPeerTube, kindWebDAV = "peertube", "webdav"
 
+// This file has the replicated records of publishing. A "copy" is a local video's upload on another
+// server, and a "transfer" is the state of one such upload. When a copy is replaced, its record has
+// two transfers: the new one, and the old one in Replaced. Many fields say what the server "may"
+// have, because they are saved before a request whose reply can be lost.
+
 // destination is a user's account on another server. It holds secrets, so it must not be logged.
 type destination struct {
 	ID       string `json:"id"`
@@ -49,7 +54,8 @@ type videoCopy struct {
 	Kept catalog.Privacy `json:"kept,omitempty"`
 	// Restored is set if the record comes from a list of withdrawals, until the catalog has its video.
 	Restored *restoredCopy `json:"restored,omitempty"`
-	// Replaced is the old copy, until the new one works. Its Confirmed means that it is private or hidden.
+	// Replaced is the old copy, which is kept until the new one works. Replaced.Confirmed means
+	// that the old copy has been made private or hidden.
 	Replaced transfer `json:"replaced,omitzero"`
 
 	transfer
@@ -90,21 +96,24 @@ type transfer struct {
 
 	Details   string   `json:"details,omitempty"`   // source.details when they were last sent
 	Languages []string `json:"languages,omitempty"` // of the captions that the copy may have
-	// Privacy is the widest audience that the copy may have, and Confirmed means that it has it.
+	// Privacy is the widest audience that the copy may have on the server. Confirmed means that the
+	// server has confirmed exactly that privacy.
 	Privacy   catalog.Privacy `json:"privacy,omitempty"`
 	Confirmed bool            `json:"confirmed,omitempty"`
 	Playable  bool            `json:"playable,omitempty"`
 	// RemovedPart is item.hasRemovedPart for an old copy, as of when videoCopy.Kept was set.
 	RemovedPart bool `json:"removedPart,omitempty"`
-	// Hidden is where a copy on WebDAV may be instead of at Ref. Confirmed means that it is there.
+	// Hidden is the secret location to which a copy on WebDAV may have been moved from Ref. On
+	// WebDAV, Confirmed means that this move is complete.
 	Hidden remote.Ref `json:"hidden,omitzero"`
 	// Retrieving means that a withdrawn copy on WebDAV may be the only one. Retrieved is the UUID of the
 	// private video that is made from it, and stays after the copy is erased.
 	Retrieving bool   `json:"retrieving,omitempty"`
 	Retrieved  string `json:"retrieved,omitempty"`
 
-	// The copy may be in Playlist, which is that of Event, and Listed means that it has its place there.
-	// Shoal 0.5.0 set only Listed, and did so for every public video.
+	// Playlist is the ID of the remote playlist for Event, and may contain the copy. Listed means
+	// that the copy has been added and sorted into place. Shoal 0.5.0 set only Listed, and did so
+	// for every public video.
 	Event    event  `json:"event,omitzero"`
 	Playlist string `json:"playlist,omitempty"`
 	Listed   bool   `json:"listed,omitempty"`
@@ -123,7 +132,8 @@ type remoteLive struct {
 	// Chosen is the stream's privacy when the user turned the switch on, or 0 while it is off.
 	Chosen catalog.Privacy `json:"chosen,omitempty"`
 	Ref    remote.Ref      `json:"ref,omitzero"`
-	// UsedBy is the stream whose viewers know Ref's link, and InUse means that Ref may not be private.
+	// UsedBy is the local stream whose viewers know the remote live's link. InUse means that the
+	// remote live may be visible to viewers, and must be made private when it is released.
 	UsedBy  string `json:"usedBy,omitempty"`
 	InUse   bool   `json:"inUse,omitempty"`
 	Details string `json:"details,omitempty"` // see liveDetails; "" until the restream is set up

@@ -49,9 +49,11 @@ func (q *Queue) erase(ctx context.Context, it *item, t *transfer) error {
 	return err
 }
 
-// checkOriginal fails if the local recording is unreadable, so that removing the copy would destroy
-// the last one. Only a person's removal or deletion may do that, and not a restriction: a restore
-// restricts the videos whose media is gone.
+// checkOriginal fails with reasonOnlyCopy if the local recording is unreadable, because removing
+// the copy would then destroy the last version of the video. The check is skipped if the removal is
+// already decided (Discard), if there is no finished copy, or if a person has deleted the video. It
+// is not skipped for a restricted video, because restoring a backup restricts the videos whose
+// media is gone.
 func (q *Queue) checkOriginal(ctx context.Context, it *item) error {
 	if it.Discard || it.Ref.ID == "" || it.isDeleted() {
 		return nil

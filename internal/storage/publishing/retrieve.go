@@ -37,6 +37,8 @@ func (q *Queue) retrieve(ctx context.Context, it *item) (isSafe bool, err error)
 	if it.isOutdated() { // the original may have grown since the upload
 		minDuration = 0
 	}
+	// The copy has been downloaded before. Download it again if the resulting video was deleted,
+	// and otherwise check that this video is processed, long enough and readable.
 	v, err := q.Catalog.Video(ctx, it.Retrieved)
 	switch {
 	case errors.Is(err, catalog.ErrNotFound):

@@ -110,8 +110,9 @@ func (q *Queue) forget(ctx context.Context, it *item) error {
 	})
 }
 
-// confirmGone excludes a video whose copy was deleted on the server, so that it does not come back
-// unless the user asks for that.
+// confirmGone handles a step that has failed with remote.ErrGone. If the copy really was deleted on
+// the server, it schedules a new upload if the user has asked for a retry, or returns to the old
+// copy during a replacement. Otherwise it excludes the video, so that the copy does not come back.
 func (q *Queue) confirmGone(ctx context.Context, it *item) error {
 	err := q.account(it.to).CheckPlayable(ctx, it.Ref)
 	if !errors.Is(err, remote.ErrGone) { // something else is missing, such as the channel
@@ -155,6 +156,8 @@ func (q *Queue) video(ctx context.Context, it *item) (*remote.Video, error) {
 	return v, err
 }
 
+// describe sends a video's texts, thumbnail and captions, and deletes the captions that the video
+// no longer has. If the server refuses a detail, the refusal is stored and the step counts as done.
 func (q *Queue) describe(ctx context.Context, it *item) error {
 	v, err := q.video(ctx, it)
 	if err != nil {
@@ -210,6 +213,8 @@ func (q *Queue) setPrivacy(ctx context.Context, it *item, s step) error {
 		return q.unhide(ctx, it)
 	}
 	privacy, account := it.copyPrivacy(), q.account(it.to)
+	// A restriction only narrows the audience, so the old privacy is the widest. Revealing widens
+	// it, and must wait until the server has processed the video, unless the copy stays private.
 	send, widest := account.SetPrivacy, privacy
 	if s == stepRestrict {
 		send, widest = account.Restrict, it.Privacy

@@ -119,7 +119,21 @@ func (s *Store) destination(ctx context.Context, id string) (*destination, error
 //
 // "automatic" has the channels that are copied automatically, and "listed" (l) the videos to return.
 // In the main SELECT, c is the copy's record and v the local video, either of which may be missing.
-// Privacy 1 is catalog.Public.
+// Privacy 1 is catalog.Public. The columns are, in order:
+//
+//  1. The video's UUID.
+//  2. The copy's record as JSON.
+//  3. The video's name.
+//  4. Its privacy, or 0 if the video is missing.
+//  5. Whether its channel is copied automatically.
+//  6. Whether a person has deleted it.
+//  7. The UUID of another video that now has the copy's recording.
+//  8. A text that changes with the media: each recording's session, audio format, duration and
+//     trim.
+//  9. The excerpt of the first recording that the video shows.
+//  10. A text that changes with the details that are sent. It includes the comments policy only if
+//     that is not 1 (enabled).
+//  11. The event, if the video is a conference talk.
 const itemsQuery = `
 automatic (channel) AS (
 	SELECT c.id FROM publishing_destination d, json_each(d.value, '$.automatic') j
@@ -157,7 +171,8 @@ const copiedSession = `coalesce(c.value ->> '$.restored.session', c.value ->> '$
 	(SELECT s.uuid FROM video stream CROSS JOIN session s ON s.video_id = stream.id
 		WHERE stream.uuid = l.uuid AND stream.is_live AND s.replay <> '' ORDER BY s.id DESC))`
 
-// isRestoredRecordingDeleted covers a recovered recording that was deleted before its copy was adopted.
+// isRestoredRecordingDeleted is true if copy c's record comes from a restore, and its recording was
+// deleted before a video took the record over. Deletions that only freed space do not count.
 const isRestoredRecordingDeleted = `EXISTS (SELECT 1 FROM deleted_recording d
 	WHERE d.session = c.value ->> '$.restored.session' AND d.session NOT IN (SELECT session FROM freed_recording))`
 
@@ -195,7 +210,8 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 	return state.List(ctx, q, "copies", scan, query, d.ID, video)
 }
 
-// videosIn returns a query for the video IDs in a table that may not exist yet.
+// videosIn returns a query for the video IDs in a table. If the table does not exist yet, it
+// returns a query without rows.
 func videosIn(ctx context.Context, q state.Querier, table string) (string, error) {
 	exists, err := state.HasTable(ctx, q, table)
 	if exists {

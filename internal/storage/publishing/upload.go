@@ -19,6 +19,8 @@ func (q *Queue) upload(ctx context.Context, t task, it *item) error {
 	return q.save(ctx, it, func(c *videoCopy) { c.Refusal = refusal })
 }
 
+// send begins or resumes the upload of an item's file, and saves the finished copy's Ref. It first
+// checks, by pacing zero bytes, that the current Internet line may be used for transfers.
 func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	if _, err := q.pace(ctx, 0); err != nil {
 		return err

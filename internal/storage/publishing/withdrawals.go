@@ -17,8 +17,9 @@ type listedCopy struct {
 	Copy videoCopy `json:"copy"`
 }
 
-// Withdrawals carries the records of copies across a restore, because a withdrawal cannot reach a copy
-// that is forgotten. It must be applied after the videos' audiences.
+// Withdrawals adds the records of copies to the list of withdrawals, which is applied again after a
+// backup is restored. Otherwise the restore would forget newer copies, and deleting or restricting
+// their videos would leave them online. This kind must be applied after the videos' audiences.
 func (s *Store) Withdrawals() withdrawals.Kind {
 	return withdrawals.Content[listedCopy]{
 		Info:     withdrawals.Info{Name: "copy", Table: copyTable, Commands: []string{"publishing.set"}},
@@ -48,7 +49,9 @@ func listCopies(ctx context.Context, q state.Querier, visit func(withdrawals.Ite
 	return nil
 }
 
-// listed adds to a record what an older catalog cannot derive from its own version of the video.
+// listed returns the item's record as it is stored in a list of withdrawals. It adds what a catalog
+// from an older backup would not know: that a person has deleted the video, or else which recording
+// the copy shows and whether the video was restricted.
 func (it *item) listed() videoCopy {
 	c := it.videoCopy
 	switch {
@@ -68,8 +71,10 @@ func (it *item) listed() videoCopy {
 	return c
 }
 
-// restoreCopy replaces a record. It gives an account that was connected after the backup the remainder
-// that Disconnect leaves, so that the records apply once its user connects it again.
+// restoreCopy replaces a copy's record with newer, or deletes it if newer is nil. If the account
+// was connected after the backup, the catalog lacks its destination. restoreCopy then creates a
+// disconnected one without a login, so that the records apply once the user connects the account
+// again.
 func (s *Store) restoreCopy(ctx context.Context, key string, _, newer *listedCopy) error {
 	id, video, _ := strings.Cut(key, "/")
 	if newer == nil {
@@ -101,7 +106,9 @@ func (s *Store) restoreCopy(ctx context.Context, key string, _, newer *listedCop
 	return s.adopt(ctx, items[0])
 }
 
-// adopt gives a record to the video that has its recording, after a restore or catalog.Reopen.
+// adopt moves a copy's record to the video that now has the copy's recording, after a restore or
+// catalog.Reopen. That may be the same video. If the video already has a different copy, that one
+// is kept, and this item's copy is marked for removal.
 func (s *Store) adopt(ctx context.Context, it *item) error {
 	uuid := cmp.Or(it.source.movedTo, it.uuid)
 	c := it.videoCopy
@@ -149,8 +156,10 @@ func (s *Store) adopt(ctx context.Context, it *item) error {
 	})
 }
 
-// acceptRestored keeps what a restore has done to the video from reaching the copy. A recovered
-// recording is private and has no title, but nobody has withdrawn anything.
+// acceptRestored keeps the side effects of a restore from changing the copy. A recovered recording
+// is private and has no title, although nobody has withdrawn it. Unless the video was restricted
+// before, Chosen is therefore lowered to the video's privacy, so that it does not count as
+// restricted now.
 func (c *videoCopy) acceptRestored(local source, wasRestricted bool) {
 	if !wasRestricted && cmp.Or(c.Chosen, catalog.Public).MorePublicThan(local.privacy) {
 		c.Chosen = local.privacy

@@ -47,6 +47,8 @@ func (r *Recording) Qualities() (all []Quality) {
 				summary.add(&run, e.Duration)
 			}
 		}
+		// The cap of half the duration keeps a very short recording from offering a nearly empty
+		// file.
 		maxShortfall := min(max(maxMissing, main.Duration*maxMissingPercent/100), main.Duration/2)
 		hasSameHeight := func(q Quality) bool { return q.Height == summary.Height }
 		isDuplicateHeight := summary.Height == main.Height || slices.ContainsFunc(all, hasSameHeight)

@@ -64,7 +64,8 @@ func assemblySize(t tally, trackCount, paramSetBytes int) int64 {
 	return t.mediaSegments*overheadPerFragment + t.samples*trunEntrySize + t.payloadBytes + t.keyframes*int64(paramSetBytes)
 }
 
-// read builds the assembly of a segment from its chunks' headers.
+// read builds the assembly of the segment with index entry e from its chunks' headers, after any
+// silence that precedes them. It returns ErrDamaged if the chunks do not match the entry's counts.
 func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 	a.begin(piece)
 	a.addSilence(piece, e)
@@ -91,6 +92,7 @@ func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 	if found != e.counts {
 		return fmt.Errorf("chunks do not match the index: %w", ErrDamaged)
 	}
+	// A bare download is an MP3 file, which has only the samples and needs no moof box.
 	if piece.bare {
 		a.placeBare()
 		return nil
@@ -176,6 +178,7 @@ func (a *assembly) buildHeader(piece *downloadPiece, e *entry) error {
 // predictable.
 func (t *assembledTrack) appendTraf(b []byte, piece *downloadPiece, dataOffset int64) ([]byte, error) {
 	entriesSize := int64(len(t.samples)) * trunEntrySize
+	// A free box is padding that players skip.
 	if len(t.samples) == 0 || t.mapping.track == mutedTrack {
 		b = appendBoxHeader(b, trafBytes+entriesSize, "free")
 		return append(b, make([]byte, trafBytes+entriesSize-boxHeaderSize)...), nil

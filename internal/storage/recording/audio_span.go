@@ -10,8 +10,8 @@ import (
 // media, because the index has only the times of both tracks together.
 type audioSpan struct {
 	start, end int64
-	// segments counts the segments up to and including the first one with audio, except for gaps.
-	// It is 0 if the run has no audio.
+	// segments is the number of the run's segments, not counting gaps, up to and including the
+	// first one with audio. It is 0 if the run has no audio.
 	segments int64
 }
 
@@ -21,9 +21,12 @@ type cachedSpan struct {
 	last [sha256.Size]byte
 }
 
-// audioSpanOf returns the span of a piece that has an audio track.
+// audioSpanOf returns the period that a piece's audio covers. A piece is one run (a file of
+// consecutive segments) within a download, and must have an audio track here. The result is cached
+// until the run's last segment changes.
 func (r *Recording) audioSpanOf(p *downloadPiece) (audioSpan, error) {
-	// The cache is in the whole recording, because a section lasts for only one request.
+	// Keep the cache in the whole recording, because r may be a trimmed view of it (a section),
+	// which lasts for only one request.
 	whole := r.Whole()
 	whole.mu.Lock()
 	cached, ok := whole.audioSpans[p.run.Name]
@@ -94,6 +97,7 @@ func segmentAudio(x *index, scan *scanner, i int, track uint32) (span audioSpan,
 		}
 		if span.segments == 0 {
 			span.start = c.dts
+			// Count the segments so far that are not gaps.
 			span.segments = min(e.total().mediaSegments, int64(i+1))
 		}
 		span.end = c.dts + c.duration

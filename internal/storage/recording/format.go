@@ -83,8 +83,9 @@ func (r *Run) aacConfig() (c AACConfig) {
 	return c
 }
 
-// downloadAudio returns the AAC configuration of a download of the given runs. It is the source's,
-// or that of the first run if there is only the fallback.
+// downloadAudio returns the AAC configuration for a download of the given runs. That is the
+// configuration of the first AAC run from the stream's source. If all AAC runs are from the
+// fallback video, which plays while the source is disconnected, it is that of the first of them.
 func (r *Recording) downloadAudio(runs []Run) (fallback AACConfig) {
 	for _, run := range runs {
 		c := run.aacConfig()
@@ -99,8 +100,9 @@ func (r *Recording) downloadAudio(runs []Run) (fallback AACConfig) {
 	return fallback
 }
 
-// isMutedIn reports whether a download with the given configuration has silence instead of the run's
-// audio. That applies to a fallback that would be decoded wrongly and spoil the rest of the file.
+// isMutedIn reports whether a download with the given AAC configuration has silence instead of the
+// run's audio. That applies to a run of the fallback video with a different configuration, because
+// players would decode its audio wrongly, and the rest of the file too.
 func (r *Run) isMutedIn(download AACConfig) bool {
 	return r.Feed == FeedFallback && !matches(r.aacConfig(), download)
 }
@@ -132,6 +134,9 @@ func (f Format) with(o Format) Format {
 func (r *Recording) Formats() (all []Format) {
 	for _, run := range r.Runs(media.Main) {
 		f := run.format()
+		// f is already listed if an earlier format agrees with it and has every value that f has.
+		// Otherwise f either fills in the missing values of a format that it fits, or is a new
+		// format.
 		isListed := slices.ContainsFunc(all, func(o Format) bool { return o.with(f) == o && o.Fits(f) })
 		if isListed || r.Len(run) == 0 {
 			continue

@@ -71,6 +71,8 @@ func parseFragment(b []byte) (f fragment, err error) {
 // parse fills in f from the moof box b.
 func (f *fragment) parse(b []byte) error {
 	// Accept only moof{mfhd traf{tfhd tfdt trun}}, the layout that a download can rewrite.
+	// Each box starts with a 4-byte size and a 4-byte name. The moof is at offset 0, the mfhd at 8,
+	// the traf at 24, and the traf's first child at 32.
 	if len(b) < minMoof || string(b[4:8]) != "moof" || string(b[12:16]) != "mfhd" || string(b[28:32]) != "traf" {
 		return errLayout
 	}
@@ -154,6 +156,7 @@ func (f *fragment) parseTrun(b []byte, moofSize int) error {
 	u32 := binary.BigEndian.Uint32
 	f.trunFields = u32(b[8:]) & 0xffffff
 	count := u32(b[12:])
+	// Require a data offset that points just past the mdat header, and a plausible sample count.
 	if f.trunFields&trunDataOffset == 0 || count == 0 || count > maxMoof || u32(b[16:]) != uint32(moofSize+boxHeaderSize) {
 		return errLayout
 	}

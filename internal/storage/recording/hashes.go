@@ -125,6 +125,7 @@ func (r *Recording) Hasher() *Hasher {
 // the media if the hash is not cached.
 func (h *Hasher) Sum(m Merged) ([sha256.Size]byte, error) {
 	shift := h.rec.Shift(m[0].Run)
+	// A single segment that is served unchanged has its hash in the index.
 	if len(m) == 1 && shift == 0 && !m[0].Run.UsesTS() {
 		return m[0].SHA256, nil
 	}
@@ -132,6 +133,7 @@ func (h *Hasher) Sum(m Merged) ([sha256.Size]byte, error) {
 	if sum, ok := h.cached()[key]; ok {
 		return sum, nil
 	}
+	// Concurrent requests for the same hash share one computation.
 	sum, err, _ := h.flights.Do(string(key[:]), func() (any, error) {
 		if sum, ok := h.computed.Load(key); ok {
 			return sum, nil
@@ -180,6 +182,8 @@ func (h *runningHash) add(s RunSegment, segmentHash hash.Hash, file io.ReaderAt)
 		}
 		return
 	}
+	// If s starts a new merged segment, finish the previous one. Otherwise add its bytes to the
+	// hash. After a read error the hash is abandoned, and Hasher.Sum computes it when it is needed.
 	if !h.segments.accepts(&s) {
 		h.flush()
 		h.state = segmentHash

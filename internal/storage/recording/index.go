@@ -10,7 +10,9 @@ import (
 	"sort"
 )
 
-// index is an open index file. It is safe for concurrent use.
+// index is a run's open index file, which has a header and then one fixed-size entry per segment.
+// If run.cut is set, the run is only a range of a recorded run, and the index shows only that range
+// of the recorded run's file. An index is safe for concurrent use.
 type index struct {
 	run        Run
 	file       *os.File

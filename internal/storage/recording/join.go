@@ -9,6 +9,10 @@ import (
 	"shoal/internal/media/repack"
 )
 
+// This file keeps audio in sync with video where a download joins recorded files. A "piece" is one
+// run of consecutive segments within the download. A "hole" is a period without audio between two
+// pieces. A "gap" is a segment without any media.
+
 // silence is the silent audio that a download inserts before a piece's own audio. It is spread
 // evenly over the piece's first segments. Times are in the timescale of the piece's audio.
 type silence struct {
@@ -66,7 +70,7 @@ func (r *Recording) joinAudio(m *MP4) error {
 	return nil
 }
 
-// hasJoins reports whether the download has more than one stretch of media.
+// hasJoins reports whether any piece of the download does not directly continue the previous one.
 func (m *MP4) hasJoins() bool {
 	for i := 1; i < len(m.pieces); i++ {
 		if !m.pieces[i].continues(&m.pieces[i-1]) {
@@ -84,7 +88,10 @@ type audioJoiner struct {
 	codecs   map[uint32]media.Codec // by sample_description_index
 }
 
-// add places the next piece's audio. The init segment describes its codec.
+// add places the next piece's audio, by setting its time offset and the silence that precedes it.
+// span is the period that the piece's audio covers, and the init segment describes its codec. Two
+// timescales are in use: span is in the recorded one (audio.timescale), and j.end, shift and
+// audio.offset are in the download's (timescale).
 func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 	audio := p.audio()
 	timescale := audio.track.timescale

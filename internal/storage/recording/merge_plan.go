@@ -108,6 +108,7 @@ func (r *runPrefix) bytes(from int) int64 { return r.entries[r.count-1].end() - 
 
 // planForInit plans the merge for the runs that share one init segment.
 func (m *MergePlan) planForInit(local, remote []runPrefix) {
+	// Sort by first segment. Among runs with the same start, the longer one comes first.
 	byFirst := func(a, b runPrefix) int {
 		return cmp.Or(cmp.Compare(a.Run.First, b.Run.First), cmp.Compare(b.count, a.count), cmp.Compare(a.Run.Piece, b.Run.Piece))
 	}
@@ -133,7 +134,9 @@ func (m *MergePlan) planForInit(local, remote []runPrefix) {
 	}
 	for i := range local {
 		if prefix := &local[i]; prefix.count < len(prefix.entries) {
-			// An emptied run needs no cut if a piece of the same name replaces it.
+			// Planning has shortened this local run, so it must be cut. The exception is a run with
+			// no segments left whose files a new piece of the same name overwrites: a cut would
+			// delete that piece.
 			if prefix.count > 0 || !slices.ContainsFunc(m.Pieces, func(p Piece) bool { return p.Run.Name == prefix.Run.Name }) {
 				m.Cuts = append(m.Cuts, Cut{prefix.Run, prefix.count})
 			}

@@ -25,7 +25,9 @@ type RunSegment struct {
 	Segment
 }
 
-// Follows reports whether s continues the media of previous without a break.
+// Follows reports whether s continues the media of previous without a break: it has the next
+// number, the same epoch and init segment (Run.Index), and no discontinuity that leaves time
+// missing.
 func (s *RunSegment) Follows(previous *RunSegment) bool {
 	return (!s.Discontinuity || previous.endsAt(s.Start)) && s.Number == previous.Number+1 &&
 		s.Run.Epoch == previous.Run.Epoch && s.Run.Index == previous.Run.Index

@@ -221,6 +221,7 @@ func (m *movie) addInit(parsed *movieInit, mute bool) ([]trackMapping, error) {
 			m.tracks = append(m.tracks, &outTrack{id: uint32(trackIndex + 1), handler: t.handler, timescale: t.timescale, template: t})
 		}
 		output := m.tracks[trackIndex]
+		// A run may have only one track of each kind, with distinct IDs and one sample entry each.
 		duplicate := slices.ContainsFunc(mappings, func(mapping trackMapping) bool { return mapping.track == output || mapping.id == t.id })
 		if duplicate || len(t.entries) != 1 {
 			return nil, fmt.Errorf("read init segment: more than one track or sample entry of a kind: %w", ErrDamaged)
@@ -295,6 +296,7 @@ func parameterSets(entry []byte) ([]byte, error) {
 			if lengthSize == 1 && length > math.MaxUint8 {
 				return nil, errTruncated
 			}
+			// Write the length in lengthSize bytes, which are the low bytes of its 32-bit form.
 			paramSets = append(paramSets, binary.BigEndian.AppendUint32(nil, uint32(length))[4-lengthSize:]...)
 			paramSets = append(paramSets, b[2:2+length]...)
 			b = b[2+length:]

@@ -51,6 +51,7 @@ func (r *Recording) planMP3(id media.RenditionID) (m *MP4, info mpegaudio.Info, 
 		if !p.run.isMP3() { // recorded since the check above
 			return nil, info, ErrNotMP3
 		}
+		// A bare piece is served without MP4 boxes, so its size is just that of its samples.
 		p.bare, p.offset, p.size = true, info.Bytes, p.last.total().payloadBytes
 		info.Bytes += p.size
 		info.Duration += p.mp3Duration(p.last.total())
@@ -93,6 +94,7 @@ func (m *MP4) seekTable(info mpegaudio.Info) (*[100]int64, error) {
 		}
 		deviation := offset - info.Bytes*int64(percent)/100
 		offsets[percent] = offset
+		// The bit rate is even if each offset is within half a table step of the linear estimate.
 		even = even && max(deviation, -deviation) <= info.Bytes/512
 	}
 	if even {

@@ -191,6 +191,8 @@ func (r *Reader) seekSegment(offset int64) error {
 	if err := r.openPiece(piece); err != nil {
 		return err
 	}
+	// A sequential read continues with the next segment. After a seek, search the index for the
+	// last segment that starts at or before the offset.
 	i := r.segmentIndex + 1
 	if r.segmentIndex < 0 || offset != r.segmentOffset+r.assembly.size { // not a sequential read
 		n, err := r.index.search(piece.segmentCount, func(e *entry) bool { return piece.offsetOf(e) > offset })

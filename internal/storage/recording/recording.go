@@ -65,6 +65,8 @@ func (r *Recording) refresh() error {
 	if err != nil {
 		return fmt.Errorf("open recording: %w", err)
 	}
+	// Skip the listing if the directory's timestamp is unchanged, and the last listing was made
+	// long enough after that timestamp that any later change would have altered it.
 	if at := info.ModTime(); at.Equal(r.dirModTime) && r.listedAt.Sub(at) > mtimeGranularity {
 		return nil
 	}

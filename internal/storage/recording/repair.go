@@ -57,6 +57,8 @@ func Repair(dir string) (RepairReport, error) {
 		stem, isIndex := strings.CutSuffix(f.Name(), indexExt)
 		name, ok := ParseName(stem)
 		if !isIndex || !ok {
+			// The file is not a run's index. Report it, unless it is a media file that has an
+			// index.
 			if mediaStem, isMedia := strings.CutSuffix(f.Name(), mediaExt); !isMedia || !hasIndex(files, mediaStem) {
 				report.Damaged = append(report.Damaged, f.Name())
 			}
@@ -189,6 +191,8 @@ func (w *Writer) findValidPrefix(s *scanner, count int, mediaSize int64) error {
 	}
 	for ; w.entryCount < count; w.entryCount++ {
 		e, err := idx.readEntry(w.entryCount)
+		// An entry that does not start where the previous one ends, or does not match its chunks,
+		// ends the valid prefix. That is not an error, because the caller rebuilds the rest.
 		if err == nil && w.last != nil && e.Offset != w.last.end() {
 			return nil
 		}
@@ -283,6 +287,8 @@ func (s *recoveredSegment) addChunk(c *trackChunk, offset int64) {
 		s.partial.Offset, s.partial.minDTS, s.partial.maxEnd = offset, c.start, c.start+c.length
 		s.start, s.independent = c.start, c.independent
 	}
+	// The segment's first video chunk overrides the start and keyframe flag taken from earlier
+	// audio.
 	if c.isVideo && !s.hasVideo {
 		s.hasVideo = true
 		s.start, s.duration, s.independent = c.start, 0, c.independent

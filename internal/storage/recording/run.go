@@ -88,8 +88,9 @@ func RunOf(rendition media.RenditionID, s *media.Segment) Run {
 	if s.Init.Reason == media.ReasonFallback {
 		run.Feed = FeedFallback
 	} else if s.Init.CountsFillers {
-		// Older releases set neither CountsFillers nor ReasonFallback. CountsFillers therefore
-		// proves that fallback media would have been marked.
+		// Mark the run as coming from the source only if the release that segmented it would have
+		// marked fallback media. CountsFillers shows that, because older releases set neither it
+		// nor ReasonFallback.
 		run.Feed = FeedSource
 	}
 	for i := range s.Init.Tracks {
@@ -102,6 +103,8 @@ func RunOf(rendition media.RenditionID, s *media.Segment) Run {
 			Width: t.Width, Height: t.Height, FrameRate: t.FrameRate, Channels: t.Channels,
 		})
 	}
+	// Init.Segment is the first segment that uses this init segment. A run that starts later needs
+	// a piece number, so that its name differs from that of the first run.
 	if s.Number != s.Init.Segment {
 		run.Piece = pieceAt(s.Number)
 	}

@@ -27,6 +27,7 @@ func (c *runCut) parse(b []byte, i int) (entry, error) {
 	if c.skipped == 0 {
 		return e, nil
 	}
+	// Count the totals, the file offset and the lowest decode time from the range's first segment.
 	t, o := e.priorCounts, c.first.priorCounts
 	e.priorCounts = tally{
 		payloadBytes:  t.payloadBytes - o.payloadBytes,

@@ -61,7 +61,8 @@ func planSidx(pieces []downloadPiece, tracks []*outTrack, limit int) []sidx {
 func (s *sidx) ticks(d time.Duration) int64 {
 	const second = int64(time.Second)
 	d = max(d, 0)
-	// Add a nanosecond, because d has already been rounded down once.
+	// This is (d + 1 ns) * timescale / 1 s, split so that the product does not overflow. The extra
+	// nanosecond is needed because d was itself rounded down from ticks, and would lose a tick.
 	return int64(d)/second*int64(s.timescale) + (int64(d)%second*int64(s.timescale)+int64(s.timescale))/second
 }
 
@@ -96,7 +97,8 @@ func (s *sidx) append(dst []byte, p *downloadPiece, x *index, from, to int) ([]b
 	return dst, nil
 }
 
-// nthNonGap returns the position of a piece's nth segment that is not a gap.
+// nthNonGap returns the position of a piece's nth segment that is not a gap, counting from 0. A gap
+// is a segment without media, and has no sidx reference.
 func (p *downloadPiece) nthNonGap(x *index, n int) (int, error) {
 	// Fast path: there are usually no gaps.
 	if n < p.segmentCount {
@@ -116,6 +118,7 @@ func (s *sidx) appendReference(dst []byte, p *downloadPiece, x *index, i, from, 
 	if err != nil {
 		return nil, err
 	}
+	// The reference extends to the start of segment to, or else to the end of the piece.
 	size, end := p.offset+p.size-p.offsetOf(&e), p.end
 	if to < p.segmentCount {
 		next, err := x.readEntry(to)

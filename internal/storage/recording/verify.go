@@ -123,6 +123,8 @@ func Patch(dir string, runs []Listing, position int, donor Donor) error {
 	return errors.New("the corrupt segment is no longer listed")
 }
 
+// patchSegment overwrites segment i with the donor's copy, once that has the right checksum. It
+// also replaces the run's init segment if that is damaged.
 func (l *Listing) patchSegment(dir string, i int, donor Donor) (err error) {
 	e := &l.entries[i]
 	run, offset, ok := l.findIn(donor.Runs(), e)

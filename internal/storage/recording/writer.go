@@ -73,6 +73,8 @@ func (w *Writer) create(dir string) error {
 		return err
 	}
 	for _, n := range names {
+		// n has the same init segment if its rendition, epoch and init segment number (Index)
+		// match.
 		if name := w.run.name(); n.Rendition == name.Rendition && n.Epoch == name.Epoch && n.Index == name.Index && n.Piece >= name.Piece {
 			w.run.Piece = n.Piece + 1
 		}

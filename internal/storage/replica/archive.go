@@ -91,7 +91,8 @@ type archive struct {
 	lastAudit    time.Time // zero while another node handles audits and deletions
 	unregistered []string  // recordings from the last audit that wait for recovery
 	deletedUpTo  int64     // deletions are done up to this time, in Unix milliseconds
-	// deletedAtCursor holds the finished deletions that a query from deletedUpTo may return again.
+	// deletedAtCursor holds the UUIDs whose objects have already been deleted. The next query for
+	// deletions includes the time deletedUpTo itself, and so may return them again.
 	deletedAtCursor   map[string]bool
 	deletionsIndex    uint64 // the Raft index when deletions were last applied
 	lastPass          passInputs
@@ -138,7 +139,7 @@ func newArchive(o Options) *archive {
 // errLocal marks a failure of this node's disk, as opposed to the bucket.
 var errLocal = errors.New("local replica is unreadable")
 
-// wakeUp wakes RunArchive without blocking.
+// wakeUp wakes RunArchive without blocking. The archive is nil if no bucket is configured.
 func (a *archive) wakeUp() {
 	if a == nil {
 		return
@@ -149,7 +150,8 @@ func (a *archive) wakeUp() {
 	}
 }
 
-// queueThumbnail queues a thumbnail for upload without blocking.
+// queueThumbnail queues a thumbnail for upload without blocking. It does nothing if no bucket is
+// configured or the queue is full.
 func (a *archive) queueThumbnail(thumb thumbnail) {
 	if a == nil {
 		return
@@ -178,6 +180,8 @@ func (a *archive) put(ctx context.Context, name string, data []byte) error {
 	})
 }
 
+// remove deletes the objects whose names start with prefix. If the bucket keeps their old versions,
+// that counts as success, and is logged only once.
 func (a *archive) remove(ctx context.Context, prefix string) error {
 	return a.do(ctx, opDelete, func(ctx context.Context) error {
 		err := a.bucket.Remove(ctx, prefix)

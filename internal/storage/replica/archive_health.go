@@ -52,8 +52,11 @@ func (a *archive) do(ctx context.Context, op operation, f func(context.Context) 
 	switch {
 	case errors.Is(ctx.Err(), context.Canceled),
 		errors.Is(err, ErrGone), errors.Is(err, errLocal), errors.Is(err, errBackingOff), errors.Is(err, uplink.ErrHeld):
-		// The bucket is not at fault.
+		// The bucket is not at fault: the request was canceled, the recording was deleted or is
+		// unreadable locally, a nested request is backing off, or the uplink does not allow
+		// transfers.
 	case err == nil, op != opWrite && errors.Is(err, fs.ErrNotExist):
+		// The bucket has answered, if only that the object is missing, so reads work.
 		a.markWorking(opRead)
 	default:
 		a.markFailed(op, err)

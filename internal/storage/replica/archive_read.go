@@ -104,6 +104,7 @@ func (a *archive) open(session string, replicaUpdatedAt time.Time) (*recording.R
 	mustLoad, evicted := entry == nil, ""
 	if mustLoad {
 		entry = &bucketRecording{archive: a, session: session, replicaUpdatedAt: replicaUpdatedAt, ready: make(chan struct{})}
+		// If the cache is full, evict the oldest recording here, to learn whose indexes to delete.
 		if !cached && a.opened.Len() == maxOpenRecordings {
 			evicted, _, _ = a.opened.RemoveOldest()
 		}

@@ -82,6 +82,7 @@ func (m *Manager) archivePass(ctx context.Context) error {
 	if err := m.applyBucketDeletions(ctx); err != nil {
 		return err
 	}
+	// While uploads must wait, skip them, but still test whether earlier failures are over.
 	if m.uploadsWait != nil && m.uploadsWait(ctx) {
 		return a.confirmRecovery(ctx)
 	}
@@ -153,6 +154,7 @@ func (m *Manager) deleteFromBucket(ctx context.Context, uuid string) error {
 	if err := m.archive.remove(ctx, recordingPrefix(uuid)); err != nil {
 		return err
 	}
+	// The UUID may name a recording or a video. Delete thumbnails only if no such video exists.
 	if _, err := m.catalog.Video(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
 		return m.archive.remove(ctx, postersPrefix+uuid+"/")
 	}
@@ -187,6 +189,8 @@ func (m *Manager) uploadThumbnails(ctx context.Context) error {
 // read, it is skipped and retried later. A failure of the bucket ends the pass.
 func (m *Manager) uploadDue(ctx context.Context, nodes []string) error {
 	a := m.archive
+	// Skip the pass if the last one found nothing to upload, is recent, and neither the replicated
+	// state nor the eligible nodes have changed since.
 	inputs := passInputs{index: m.state.Index(), nodes: strings.Join(nodes, " "), at: m.now()}
 	last := a.lastPass
 	unchanged := last.index == inputs.index && last.nodes == inputs.nodes

@@ -187,6 +187,8 @@ func (a *archive) putMedia(
 	throttle func(context.Context, int) error,
 ) error {
 	if a.uploaded[name] == outline {
+		// This process has uploaded the same run before. Skip the upload if the object is still
+		// there with the right size.
 		found := false
 		err := a.list(ctx, name, func(listed string, n int64) error {
 			found = found || listed == name && n == size

@@ -93,7 +93,8 @@ func (m *Manager) isGrowing(session string) bool {
 	return backfilling || m.store.IsGrowing(session)
 }
 
-// firstSegmentFrom returns the lowest local segment number that is not below the given number.
+// firstSegmentFrom returns the lowest local segment number that is not below minNumber. ok is false
+// if there is no such segment.
 func firstSegmentFrom(local []recording.Listing, minNumber uint64) (first uint64, ok bool) {
 	first = math.MaxUint64
 	for i := range local {
@@ -105,9 +106,10 @@ func firstSegmentFrom(local []recording.Listing, minNumber uint64) (first uint64
 	return first, ok
 }
 
-// missedPieces plans a merge that only adds pieces that the local recorder has passed: those before
-// the segment at which it joined, and those before a later run of their rendition. The merge never
-// truncates existing runs.
+// missedPieces plans a merge that adds only the ranges of segments (pieces) that the local recorder
+// will never write itself. Those are the pieces that end before segment joinedAt, and the pieces
+// after which a local run of the same rendition has already begun. The merge never truncates
+// existing runs.
 func missedPieces(local, remote []recording.Listing, joinedAt uint64) recording.MergePlan {
 	pieces := slices.DeleteFunc(recording.PlanMerge(local, remote).Pieces, func(p recording.Piece) bool {
 		end := p.Run.First + uint64(p.Len())

@@ -27,7 +27,9 @@ var (
 // deleted recordings for longer.
 const tombstoneTTL = 180 * 24 * time.Hour
 
-// Register adds the package's tables and commands to reg.
+// Register adds the package's tables and commands to reg. The SQL uses older terms: the table copy
+// has the replicas, its column whole is Replica.Complete, and the table copy_gone has the
+// tombstones.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "copies", Steps: []string{
 		`CREATE TABLE copy (
@@ -100,6 +102,7 @@ func (cmd dropReplica) Apply(tx *state.Tx) (any, error) {
 		if err != nil && !errors.Is(err, sql.ErrNoRows) {
 			return nil, fmt.Errorf("read replica: %w", err)
 		}
+		// The replica that is being removed cannot count as one of those that remain.
 		if !complete || node == cmd.Node {
 			return nil, ErrTooFewReplicas
 		}
@@ -166,6 +169,7 @@ func (m *Manager) deletedSince(ctx context.Context, since int64) (all []string, 
 	last = since
 	err = m.state.Read(ctx, func(q state.Querier) error {
 		all, err = state.List(ctx, q, "deletion records", func(r state.Row) (uuid string, err error) {
+			// The rows are sorted by time, so last ends up as the time of the latest deletion.
 			err = r.Scan(&uuid, &last)
 			return uuid, err
 		}, `SELECT uuid, at FROM copy_gone WHERE at >= ? ORDER BY at, uuid`, since)

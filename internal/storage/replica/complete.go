@@ -43,7 +43,8 @@ func (m *Manager) OpenFullLength(ctx context.Context, session string) (*recordin
 	if err != nil {
 		return nil, err
 	}
-	// The length of an abandoned broadcast is only what had reached the other nodes.
+	// A node is offline, so compare the replica's length with the catalog's. That proves nothing
+	// for an abandoned broadcast, whose cataloged length is only what had reached the other nodes.
 	abandoned, err := m.catalog.IsAbandoned(ctx, session)
 	if err != nil {
 		return nil, err
@@ -55,7 +56,8 @@ func (m *Manager) OpenFullLength(ctx context.Context, session string) (*recordin
 	return rec, nil
 }
 
-// openMerged opens a finished recording that has all the segments of the reachable nodes.
+// openMerged opens a finished recording. It returns ErrIncomplete if the recording is still being
+// written, or if a reachable node may have segments that are missing here.
 func (m *Manager) openMerged(session string) (*recording.Recording, error) {
 	if m.store.IsGrowing(session) || m.Truncated(session) {
 		return nil, ErrIncomplete

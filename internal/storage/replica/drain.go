@@ -52,8 +52,9 @@ func (m *Manager) Drain(ctx context.Context, progress func(Remaining)) error {
 		remaining.Recordings, remaining.Thumbnails, ctx.Err())
 }
 
-// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. The map
-// remembers, across calls, which thumbnails are already stored elsewhere.
+// countRemaining counts the recordings and thumbnails that are not yet stored elsewhere. It also
+// offers those thumbnails to other nodes. offered remembers, across calls, which ones were
+// accepted.
 func (m *Manager) countRemaining(ctx context.Context, offered map[thumbnail]bool) (remaining Remaining, err error) {
 	members, err := m.nodes(ctx)
 	if err != nil {
@@ -75,6 +76,7 @@ func (m *Manager) countRemaining(ctx context.Context, offered map[thumbnail]bool
 	}
 	remaining.Recordings = len(growing)
 	for _, only := range onlyCopies {
+		// Growing recordings were counted above.
 		if only.Seen && !only.Growing {
 			remaining.Recordings++
 			remaining.Bytes += only.Bytes

@@ -9,7 +9,8 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// maxHealDelay is long, so that damage that cannot be repaired lets the disks sleep.
+// maxHealDelay is the longest wait between two attempts to repair a recording. It is long, so that
+// repeated attempts at damage that cannot be repaired do not keep the hard disks spinning.
 const maxHealDelay = 6 * time.Hour
 
 // healDamaged repairs the damaged local recordings from other replicas. If a recording's files
@@ -96,6 +97,9 @@ func (m *Manager) patch(ctx context.Context, session, dir string, position int, 
 	return err
 }
 
+// patchFrom verifies the local media from the given segment position on, and overwrites each
+// corrupt segment with the holder's. It returns errTimeSliceUsed if that takes longer than
+// fetchTimeSlice.
 func (m *Manager) patchFrom(ctx context.Context, session, dir string, position int, holder string) error {
 	local, err := recording.CheckFiles(dir)
 	if err != nil {

@@ -17,8 +17,9 @@ const (
 	maxInventory = 16 << 20
 )
 
-// inventory lists the recordings that a node has on its disk now. The replicated state cannot tell:
-// it lacks new replicas, and keeps those of a disk that is missing.
+// inventory lists the recordings that a node has on its disk now. The replicated state is no
+// substitute, because it lacks replicas that are not registered yet, and still lists those on a
+// missing disk.
 type inventory struct {
 	DiskFailed bool                   `json:"diskFailed,omitempty"` // the node may have more than it lists
 	Recordings map[string]storedFiles `json:"recordings"`           // by session
@@ -56,7 +57,8 @@ func (m *Manager) localInventory() *inventory {
 	return inv
 }
 
-// directorySize returns the size of a recording's directory, or 0 if it cannot be read.
+// directorySize returns the size of a recording's directory, or 0 if it cannot be read. It takes
+// both results of a call that returns the directory, and also returns 0 if that call has failed.
 func directorySize(dir string, err error) int64 {
 	if err != nil {
 		return 0

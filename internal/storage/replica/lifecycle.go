@@ -32,7 +32,8 @@ func (m *Manager) Remove(session string) error {
 		_, err = m.Lifecycle.Purge(ctx, session)
 		return errors.Join(err, m.announceDeletion(session))
 	}
-	// The catalog has never known the session, or is not migrated yet.
+	// The catalog has not recorded the deletion, because it has never known the session or has not
+	// been migrated to track deletions. Record it with a tombstone, which Purge also accepts.
 	if _, err := m.proposer.Propose(ctx, putTombstone{[]string{session}}); err != nil {
 		return fmt.Errorf("record deletion: %w", err)
 	}
@@ -86,9 +87,9 @@ func (m *Manager) Join(ctx context.Context, src, dst string) error {
 	return nil
 }
 
-// markChanged registers the local replica as incomplete after its files have changed. The next
-// pass then compares it with the other replicas and registers it again, which makes their holders
-// compare too.
+// markChanged registers the local replica as incomplete after its files have changed, if it is
+// registered as complete. The next reconciliation pass then compares it with the other replicas and
+// registers it again, which makes the other nodes compare their replicas too.
 func (m *Manager) markChanged(ctx context.Context, session string) error {
 	all, err := m.replicasOf(ctx, session)
 	if slices.ContainsFunc(all, func(r Replica) bool { return r.Node == m.self && r.Complete }) {

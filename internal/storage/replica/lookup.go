@@ -112,7 +112,9 @@ func (m *Manager) Holders(sessions []string) []string {
 			ids = append(ids, id)
 		}
 	}
-	// All nodes prefer the same holder, which then has the recording's index in memory.
+	// Rank the holders in the same order on every node, so that requests reach a holder that
+	// already has the recording's index in memory. Then move those with more complete replicas to
+	// the front.
 	ids = rendezvous.Rank(sessions[0], ids)
 	slices.SortStableFunc(ids, func(a, b string) int { return found[b].complete - found[a].complete })
 	return ids
@@ -147,8 +149,8 @@ func (m *Manager) Best(ctx context.Context, session string) (node string, best r
 	if rec, err := m.store.Open(session); err == nil {
 		node, best = m.self, rec.Summary()
 	}
-	// From here on, err is a reason why the recording may exist although no replica was found. It is
-	// returned only in that case.
+	// From here on, err holds a reason why the recording may exist even if no replica is found. It
+	// is returned only if none is found.
 	peers, offline, err := m.mediaPeers(ctx)
 	if len(offline) > 0 {
 		err = fmt.Errorf("node %s is offline and may have the recording", offline[0])

@@ -75,9 +75,10 @@ func (c *Client) elements(ctx context.Context, playlist string) (all []element, 
 	return all, err
 }
 
-// Arrange gives a playlist the talks in their order. It removes the leaving video, which may be zero,
-// duplicates, and videos that are not public. Other videos stay: they were added by hand, or have
-// outlived their recordings.
+// Arrange adds the missing talks to a playlist and sorts the talks into the given order. It removes
+// duplicates, videos that are not public, and the video leaving, which may be the zero Ref. All
+// other videos stay, because they were added by hand or their local recordings no longer exist.
+// Entries that the server reports as unavailable stay too.
 func (c *Client) Arrange(ctx context.Context, playlist string, talks []remote.Ref, leaving remote.Ref) error {
 	all, err := c.elements(ctx, playlist)
 	if err != nil {

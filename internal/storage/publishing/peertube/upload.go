@@ -15,8 +15,9 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
-// A chunk that is cut is lost whole, but every chunk counts against the rate limit. Chunks therefore
-// take about chunkDuration.
+// A file is uploaded in chunks. Large chunks waste more data when a connection breaks, because the
+// whole chunk is sent again. Small chunks need more requests, which count against the server's rate
+// limit. Send therefore adjusts the size so that a chunk takes about chunkDuration.
 const (
 	minChunkBytes = 256 << 10
 	maxChunkBytes = 64 << 20
@@ -43,7 +44,8 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 		return u, err
 	}
 	if existing.UUID != "" {
-		// Return an upload without an ID. Send then finds this video instead of uploading.
+		// Return an upload without an ID. Send then looks for the video instead of uploading. It
+		// considers only video IDs above u.After, so set that just below this video's ID.
 		u.After = existing.ID - 1
 		return u, nil
 	}
@@ -57,7 +59,9 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 		"filename":  u.Name,
 		"privacy":   catalog.Private,
 		"nsfw":      v.NSFW,
-		// The server joins uploads that agree in name, size and this number.
+		// The server treats uploads with the same name, size and lastModified as one upload.
+		// Sending a checksum instead of a time keeps a changed file from continuing an earlier
+		// upload.
 		"lastModified": crc32.ChecksumIEEE([]byte(v.Key + f.Fingerprint)),
 	}
 	reply, err := c.do(ctx, "POST", "videos/upload-resumable", header, fields.body())
@@ -80,8 +84,8 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 	return u, nil
 }
 
-// Send implements remote.Server. It always continues where the server says, because the server
-// silently accepts a gap.
+// Send implements remote.Server. Each chunk starts at the number of bytes that the server reports
+// as stored, because the server would silently accept a gap in the file.
 func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remote.Ref, error) {
 	ref, stored, err := c.query(ctx, u)
 	chunkBytes := int64(minChunkBytes)
@@ -129,8 +133,9 @@ func (c *Client) query(ctx context.Context, u remote.Upload) (ref remote.Ref, st
 	return c.put(ctx, u, http.Header{"Content-Range": {fmt.Sprint("bytes */", u.Size)}}, remote.Body{})
 }
 
-// sendChunk has the results of query. It reads the chunk twice, because the digest precedes it and
-// memory is scarce.
+// sendChunk uploads length bytes from offset, and returns the same results as query. It reads the
+// chunk twice instead of holding it in memory: first for the checksum in the header, then to send
+// it.
 func (c *Client) sendChunk(ctx context.Context, u remote.Upload, f remote.File, offset, length int64) (remote.Ref, int64, error) {
 	sum, err := f.SHA256(offset, length)
 	if err != nil {

@@ -26,7 +26,8 @@ func trim(text string) string {
 	return strings.TrimFunc(text, func(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' })
 }
 
-// fit shortens or pads a text that the server requires. The least length is at most 3.
+// fit makes a text between least and most characters long, as the server requires. It truncates a
+// long text, and pads a short one with three dots, so least must not exceed 3.
 func fit(text string, least, most int) string {
 	text = trim(truncate(trim(text), most))
 	if length(text) < least {
@@ -86,8 +87,9 @@ func (c *Client) update(ctx context.Context, ref remote.Ref, body remote.Body) e
 	return c.call(ctx, "PUT", "videos/"+ref.ID, body, nil)
 }
 
-// Describe implements remote.Server. A part that is refused does not keep the others from being
-// sent.
+// Describe implements remote.Server. It sends the texts, chapters, language, thumbnail and captions
+// in separate requests. If the server refuses one, the rest are still sent, and the first refusal
+// is returned.
 func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) error {
 	fields := texts(&v.Video)
 	fields["originallyPublishedAt"] = v.Date.UTC().Format(time.RFC3339)
@@ -99,8 +101,9 @@ func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) 
 			return c.update(ctx, ref, fileBody("thumbnailfile", "thumbnail.jpg", "image/jpeg", v.Thumbnail))
 		})
 	}
-	// A refused "en-US" is sent again as "en". Going backwards sends the real "en" captions later,
-	// so that they replace it.
+	// If the server refuses the language "en-US", those captions are sent again as "en". Going
+	// through the languages backwards sends any real "en" captions afterwards, so that they take
+	// precedence.
 	for _, language := range slices.Backward(v.Languages) {
 		parts = append(parts, func() error { return c.putCaption(ctx, ref, v, language) })
 	}

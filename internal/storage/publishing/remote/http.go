@@ -20,7 +20,8 @@ const (
 	// stallTimeout ends a request that has neither sent data nor been answered.
 	stallTimeout  = 90 * time.Second
 	maxReplyBytes = 4 << 20
-	// A short rate limit is awaited in place, so that a series of requests need not start over.
+	// If the server asks for a wait of at most maxInlineWait (status 429), Do sleeps and repeats
+	// the request, up to maxInlineRetries times. A series of requests then need not start over.
 	maxInlineWait    = 15 * time.Second
 	maxInlineRetries = 3
 )
