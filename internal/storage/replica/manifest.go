@@ -15,8 +15,8 @@ import (
 // is read from the bucket.
 const blockSize = 1 << 20
 
-// maxManifest is the maximum size of a manifest. A day at 20 Mbit/s has 206,000 blocks, which take
-// 5.4 bytes each.
+// maxManifest is the maximum size of a manifest in bytes. A day of media at 20 Mbit/s has 206,000
+// blocks, and the checksum of each block takes 5.4 bytes of JSON.
 const maxManifest = 8 << 20
 
 // manifest describes a recording in the bucket. It is uploaded last, and the replica counts as
@@ -49,7 +49,8 @@ func parseManifest(session string, b []byte) (*manifest, error) {
 	}
 	for i := range m.Runs {
 		r := &m.Runs[i]
-		// Each block has a checksum of 4 bytes. The limit on their number prevents an overflow.
+		// Each block has a checksum of 4 bytes in r.Sums. Limit the number of blocks before
+		// computing that length, so that the arithmetic cannot overflow.
 		_, isValidName := recording.ParseName(r.Run)
 		if !isValidName || r.Bytes < 0 || r.Bytes/blockSize > maxManifest || int64(len(r.Sums)) != 4*r.blocks() {
 			return nil, fmt.Errorf("manifest of recording %s, run %d: %w", session, i, errBadResponse)

@@ -10,6 +10,11 @@ import (
 	"shoal/internal/storage/recording"
 )
 
+// This file finds out which recordings would be lost if a "holder" went away. A holder is a node or
+// the S3 bucket. What it has is known from two sources: a "registered" replica is a record in the
+// replicated state, and a "reported" one is in the inventory of its disk that a node has just sent.
+// The bucket sends no inventory.
+
 // OnlyCopy is a recording that would be lost, or become shorter, without one of its holders.
 type OnlyCopy struct {
 	Session string
@@ -184,8 +189,9 @@ func (c *comparison) onlyCopy(ctx context.Context, r *catalog.Recording, replica
 	return only, true
 }
 
-// contains reads the indexes to find out whether another holder has all of the holder's media. If the
-// holder's indexes cannot be read, the other replica must have the replay's length and the given size.
+// contains reports whether the holder named other has all of c.holder's media, by comparing their
+// indexes. isSeen means that c.holder has just listed its files. If c.holder's indexes cannot be
+// read, other's replica must instead have the catalog's duration and about the given size.
 func (c *comparison) contains(ctx context.Context, other string, r *catalog.Recording, isSeen bool, size int64) bool {
 	theirs, err := c.listings(ctx, other, r.Session, nil)
 	if err != nil {

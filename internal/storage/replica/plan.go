@@ -94,8 +94,11 @@ func (in *planInput) plan() step {
 		s.action = actionSync
 	case in.hasFiles:
 		in.planRemoval(&s)
+	// This node has no files, but is a public server that needs every recording.
 	case in.mustHold() && len(s.sourceNodes) > 0:
 		s.action = actionFetch
+	// There are too few replicas. Note the nodes that rank before this one, which get the first
+	// chance to fetch.
 	case s.missingReplicas > 0 && len(s.sourceNodes) > 0 && !selfNode.Draining:
 		s.action = actionFetch
 		couldFetch := func(n *nodeStatus) bool {
@@ -112,10 +115,11 @@ func (in *planInput) plan() step {
 	return s
 }
 
-// mustHold reports whether this node needs a replica however many there are. That applies to a
-// public server, which must play every recording while the venue's nodes are off, unless the
-// bucket has the recording. Such a node still has its ordinary rank, because nodes that disagreed
-// about ranks could each remove their replica in favor of the other's.
+// mustHold reports whether this node needs a replica no matter how many other replicas exist. That
+// applies to a public server, which must play every recording while the venue's nodes are off,
+// unless it is draining or the bucket has the recording. Such a node does not move up in the
+// ranking of holders: if nodes disagreed about that ranking, two of them could each remove their
+// replica in favor of the other's.
 func (in *planInput) mustHold() bool {
 	self := in.node(in.self)
 	return self.publicServer && !self.Draining && !in.archived()

@@ -40,7 +40,8 @@ type Transfer struct {
 	whole     Stored
 }
 
-// sizeTolerance allows for the headers of the further runs in which a repaired replica is stored.
+// sizeTolerance is how many bytes two complete replicas may differ in size. A replica that was
+// completed from other nodes is stored in more files, each of which has its own header.
 const sizeTolerance = 16 << 10
 
 // TransferTo describes the transfer of a recording to the given node, which is a public server. It

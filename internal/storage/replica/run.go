@@ -106,6 +106,7 @@ func (m *Manager) reconcile(ctx context.Context) (runAgain bool, err error) {
 		return false, err
 	}
 	nodes, nodesText := m.nodeStatuses(members)
+	// A single node without a bucket has nothing to replicate.
 	if len(nodes) < 2 && m.archive == nil {
 		return false, nil
 	}
@@ -191,8 +192,9 @@ type plannedStep struct {
 	step
 }
 
-// planAll plans the steps for all recordings. The idle result is true if no further step will
-// become due merely because time passes.
+// planAll plans the steps for all recordings, given the sessions that are stored on this node. It
+// also cleans up after recordings that belong to no video, and drops outdated retry state. The idle
+// result is true if no further step will become due merely because time passes.
 func (m *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []string) (steps []plannedStep, idle bool, err error) {
 	local := map[string]bool{}
 	for _, session := range stored {
@@ -236,6 +238,8 @@ func (m *Manager) planAll(ctx context.Context, nodes []nodeStatus, stored []stri
 				idle = false
 				continue
 			case next.action == actionFetch:
+				// Wait for replicateDelay before fetching, because another node may be about to
+				// register its replica. A single node has no others to wait for.
 				since, ok := m.underReplicatedSince[session]
 				if !ok {
 					since = m.now()
@@ -419,6 +423,8 @@ func (m *Manager) recordAttempt(session string, err error) {
 		m.retries[session] = backoffState
 	}
 	m.mu.Unlock()
+	// Tell the health survey whether the transfer has stalled. A lost quorum clears any stall, and
+	// a busy node leaves it as it was.
 	if err == nil || isOffline {
 		m.survey.noteTransfer(session, m.now(), nil)
 		return

@@ -129,6 +129,7 @@ func (m *Manager) buildResponse(r *request) ([]byte, error) {
 		}
 		return os.ReadFile(path)
 	}
+	// The other node asks this one to store a thumbnail. Poster fetches it if it is missing.
 	if r.Type == requestFetchThumbnail {
 		_, err := m.Poster(r.Video, r.Version, blob.PosterSize(r.PosterSize))
 		return nil, err

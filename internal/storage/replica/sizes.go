@@ -26,7 +26,8 @@ type FileSizes struct {
 	MP3 bool `json:"mp3,omitempty"`
 	// MP3File is the size of the audio as an MP3 file. It is 0 for other codecs.
 	MP3File int64 `json:"mp3File,omitempty"`
-	// Mixed reports that the recording has several formats, so that it is yet to be split.
+	// Mixed reports that the recording has several formats, and has yet to be split into one video
+	// per format.
 	Mixed bool `json:"mixed,omitempty"`
 }
 

@@ -63,6 +63,7 @@ func (s *bucketSource) manifest(session string) (*manifest, error) {
 	return s.cached, err
 }
 
+// listings implements source.
 func (s *bucketSource) listings(session string, local []recording.Listing) ([]recording.Listing, error) {
 	m, err := s.manifest(session)
 	if err != nil {
@@ -104,6 +105,8 @@ func (s *bucketSource) listing(
 	return l, err
 }
 
+// media implements source. It downloads whole blocks of blockSize bytes, which the manifest's
+// checksums cover, and passes the requested range on in pieces of at most maxBlock bytes.
 func (s *bucketSource) media(session, run string, offset, size int64, consume func([]byte) error) error {
 	m, err := s.manifest(session)
 	if err != nil {

@@ -75,6 +75,8 @@ func (m *Manager) updateSurvey(ctx context.Context) {
 	}
 }
 
+// trySurvey updates the survey. It does nothing while the recordings disk is unavailable, or if the
+// last survey was less than minSurveyInterval ago.
 func (m *Manager) trySurvey(ctx context.Context) error {
 	s, now := m.survey, m.now()
 	isDiskAway := m.store.Err() != nil
@@ -95,9 +97,9 @@ func (m *Manager) trySurvey(ctx context.Context) error {
 		return err
 	}
 	inputs := passInputs{index: m.state.Index(), nodes: nodesText, local: strings.Join(local, " "), at: now}
-	// Most changes of the state concern no recording, and a music library takes a while to read. A
-	// large collection without shortfalls is therefore surveyed for them only once per
-	// fullPassInterval.
+	// Most changes of the replicated state concern no recording, and surveying many recordings
+	// takes a while. If there are many and none had a shortfall, a change of the state alone
+	// therefore causes a new survey only once per fullPassInterval.
 	mayWait := len(local) > batchSize && len(previous) == 0 && now.Sub(s.inputs.at) < fullPassInterval
 	isStateDue := inputs.index != s.inputs.index && !mayWait
 	found := previous
@@ -118,6 +120,8 @@ func (m *Manager) trySurvey(ctx context.Context) error {
 	return nil
 }
 
+// findShortfalls returns the recordings that have too few replicas, by session. local is the sorted
+// list of this node's recordings, and previous is the result of the last survey.
 func (m *Manager) findShortfalls(
 	ctx context.Context,
 	nodes []nodeStatus,

@@ -11,8 +11,9 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// durationTolerance covers the overlap of audio and video at the ends of runs, which makes the
-// durations of complete replicas differ slightly.
+// durationTolerance is how much the durations of complete replicas may differ. Replicas may be
+// divided into files at different places, and audio and video overlap slightly at the end of each
+// file.
 const durationTolerance = 500 * time.Millisecond
 
 // Truncated reports whether this node lacks segments of a finished recording that another node may
@@ -48,6 +49,8 @@ func (m *Manager) Truncated(session string) bool {
 	hasLargerReplica := slices.ContainsFunc(replicas, func(replica Replica) bool {
 		return replica.Node != m.self && replica.Bytes > localSummary.Bytes
 	})
+	// A short replica is truncated if a larger one is registered, or if it has some media but is
+	// not registered as complete.
 	if isShort && (hasLargerReplica || !isRegisteredComplete && localSummary.Duration > 0) {
 		return true
 	}

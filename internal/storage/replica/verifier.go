@@ -13,8 +13,9 @@ import (
 )
 
 const (
-	// verifyStep is how many bytes of a recording are verified each time that it is requested. Players
-	// send a request every few seconds, so verification runs ahead of a viewer, and stops with the last.
+	// verifyStep is how many bytes of a recording are verified each time that a viewer requests it.
+	// Players send a request every few seconds, so the verification stays ahead of the viewer. It
+	// stops when the last viewer leaves.
 	verifyStep = 16 << 20
 	// verifyRestFactor is how many times longer the verifier rests than it has worked.
 	verifyRestFactor = 9
@@ -23,7 +24,8 @@ const (
 	// reverifyRate limits how often unchanged files are verified again, in bytes per second. An hour
 	// of 6 Mbit/s video is verified at most every three hours.
 	reverifyRate = 256 << 10
-	// maxVerifyRequests bounds the queue. A dropped request returns with the viewer's next one.
+	// maxVerifyRequests bounds the queue. If a recording does not fit, the viewer's next request
+	// queues it again.
 	maxVerifyRequests = 64
 	// maxVerified is the number of intact recordings whose progress is remembered.
 	maxVerified = 1024
@@ -180,6 +182,8 @@ func (m *Manager) nextVerification(ctx context.Context, session, dir string, pre
 		return verification{stamp: result.stamp, damage: err}
 	}
 	summary := recording.SummaryOf(runs)
+	// A recording that is shorter than the catalog says is damaged, unless it is still being
+	// copied.
 	if summary.Duration+durationTolerance < cataloged.Duration && !m.isStillCopying(ctx, session, summary) {
 		err := fmt.Errorf("only %s of %s are stored", summary.Duration.Round(time.Second), cataloged.Duration.Round(time.Second))
 		return verification{stamp: result.stamp, damage: err}
@@ -192,7 +196,9 @@ func (m *Manager) nextVerification(ctx context.Context, session, dir string, pre
 	return result
 }
 
-// isStillCopying reports whether a local recording is short only because the rest is still to be copied.
+// isStillCopying reports whether a local recording may be short only because the rest is still to
+// be copied. That is so if a node is offline or may have more segments, unless the local files have
+// become smaller than this node has registered.
 func (m *Manager) isStillCopying(ctx context.Context, session string, local recording.Summary) bool {
 	if local.Bytes+sizeTolerance < replicaOn(m.cachedReplicas(session), m.self).Bytes {
 		return false // it once had more

@@ -116,8 +116,8 @@ func (e *Enforcer) FreeDisk(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// diskCandidates lists the sessions whose replays FreeDisk may delete: first music and then ordinary
-// replays, each oldest first.
+// diskCandidates lists the sessions whose replays FreeDisk may delete: first a radio station's
+// music and then ordinary replays, each oldest first. A station's episodes are left out.
 func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog.Session, error) {
 	running, err := e.running.Catalog.OpenSessions(ctx)
 	if err != nil {
@@ -148,10 +148,14 @@ func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog
 	return slices.Concat(byContent[stations.Music], byContent[stations.Ordinary]), nil
 }
 
-// deletableSessions lists a stream's sessions that may be deleted for disk space, oldest first. A
-// stream that is not permanent keeps its newest replay. If an event ran for just over a day, that
-// replay may contain most of the event. Whatever was recorded with a program is kept too, including
-// the time between talks, which holds the start of a talk if the crew was late.
+// deletableSessions lists the sessions of a stream's continuous broadcasts whose replays may be
+// deleted for disk space, oldest first. It leaves out:
+//
+//   - all sessions, if KeepsAllReplays says so;
+//   - the newest one of a stream that is not permanent, because after an event of just over a day,
+//     that replay may contain most of the event;
+//   - sessions that were recorded with a conference program, including the time between talks,
+//     which holds the start of a talk if the crew was late.
 func (e *Enforcer) deletableSessions(ctx context.Context, stream string, now time.Time) ([]catalog.Session, error) {
 	keepsAll, err := e.running.KeepsAllReplays(ctx, stream)
 	if err != nil {

@@ -87,8 +87,9 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	}), nil
 }
 
-// applyLimits returns the replays that exceed a limit, and the episodes that exceed one or soon
-// will. The replays must be sorted oldest first. Running recordings need the reserved bytes.
+// applyLimits returns the replays that exceed the age limit or the size limit. It also returns, as
+// atRisk, the radio stations' episodes that exceed a limit or soon will. The replays must be sorted
+// oldest first. reserved is the part of the size limit that running recordings need.
 func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) (due []deletion, atRisk []replay) {
 	tooOld := func(age time.Duration) bool { return limits.MaxAge > 0 && age > limits.MaxAge }
 	tooLarge := func(bytes int64) bool { return limits.MaxBytes != catalog.Unlimited && bytes > limits.MaxBytes }
@@ -124,8 +125,8 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 		case tooLarge(needed):
 			due = append(due, deletion{replay: r, reason: "replays exceeded this instance's storage limit"})
 		}
-		// An episode counts as gone even while it is spared, so that no newer replay is deleted in
-		// its place.
+		// The caller spares an episode until its station has been warned. Subtract its size anyway,
+		// so that no newer replay is deleted in its place.
 		stored -= r.bytes
 	}
 	return due, atRisk

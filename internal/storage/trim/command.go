@@ -18,8 +18,11 @@ func Register(reg *state.Registry) {
 }
 
 // tables is the schema. A row is kept when its trim is undone, so that the video's modification
-// time never decreases. The catalog updates a video's duration when a longer replica is found, and
-// the trigger reverts that update for a trimmed video, whose duration Splitter.followGrowth corrects.
+// time never decreases.
+//
+// The catalog updates a video's duration when a longer replica is found. For a trimmed video, where
+// start_at + end_at > 0, the trigger sets the duration back to the trimmed one.
+// Splitter.followGrowth later computes the new trimmed duration.
 const tables = `
 CREATE TABLE trim (
 	session TEXT PRIMARY KEY REFERENCES recording ON DELETE CASCADE,
@@ -89,7 +92,8 @@ func (c setTrim) Apply(tx *state.Tx) (any, error) {
 		exec(`UPDATE video SET poster = 0 WHERE id = ? AND poster = ?`, t[0], t[1])
 	}
 	// Make remote instances fetch the video and its captions again, even if the duration is the
-	// same. The news table is the log of changes that are sent to remote instances.
+	// same. The news table is the log of changes that are sent to remote instances, and the highest
+	// seq moves the video to its end. gone = 0 leaves out the entries of removed videos.
 	exec(`UPDATE caption SET updated = ? WHERE video_id = ?`, now, video)
 	exec(`UPDATE news SET seq = (SELECT max(seq) + 1 FROM news) WHERE gone = 0 AND video = (SELECT uuid FROM video WHERE id = ?)`, video)
 	// Nodes may still hold the end of the broadcast in memory, including media that was just

@@ -41,7 +41,8 @@ type side struct {
 
 func (s *side) session() string { return s.video.Recordings[0].Session }
 
-// findCut returns the cut at the start of a replay.
+// findCut returns the cut at the start of a replay. It fails if the cut cannot be moved, because
+// either replay was split by format or is trimmed at the cut.
 func (e *Editor) findCut(ctx context.Context, replay string) (*cut, error) {
 	c := &cut{later: side{video: catalog.Video{UUID: replay}}}
 	err := e.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -77,7 +78,8 @@ func (e *Editor) findCut(ctx context.Context, replay string) (*cut, error) {
 	return c, nil
 }
 
-// open reads the indexes of both recordings.
+// open opens both recordings with the given function, and reads their cut points. It returns
+// errCutCodecs if their formats could not be joined in one file.
 func (c *cut) open(ctx context.Context, videos *catalog.Catalog, open func(session string) (*recording.Recording, error)) error {
 	var formats []recording.Format
 	for _, s := range []*side{&c.earlier, &c.later} {
@@ -110,8 +112,9 @@ func (c *cut) open(ctx context.Context, videos *catalog.Catalog, open func(sessi
 	return nil
 }
 
-// targets lists the keyframes to which the cut can move, with times relative to the cut. Each replay
-// keeps some of the media that it shows.
+// targets lists the keyframes to which the cut can move, in order. Their times are relative to the
+// cut, and so are negative in the earlier replay. Keyframes that would leave a replay without any
+// untrimmed media are omitted.
 func (c *cut) targets() (all []recording.CutPoint) {
 	for i, p := range c.earlier.points {
 		keepsMedia := i > 0 && p.Time > c.earlier.trim.Start

@@ -79,6 +79,8 @@ func (t Routes) forwardCut(c *api.Call) (forwarded bool, err error) {
 	return t.Replicas.Pass(c.Writer, c.Request, sessions), nil
 }
 
+// openCut finds and opens the cut at the start of the call's video. The caller must be allowed to
+// manage the earlier replay too.
 func (t Routes) openCut(c *api.Call, open func(session string) (*recording.Recording, error)) (*cut, error) {
 	cut, err := t.Editor.findCut(c.Context(), c.Video.UUID)
 	if err != nil {
@@ -148,8 +150,8 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	if err != nil {
 		return cutReply{}, err
 	}
-	// Before anything is copied, find out whether the cluster has quorum and knows the command. If it
-	// does, it refuses this empty one.
+	// Before anything is copied, propose an empty command to find out whether the cluster has
+	// quorum and supports moving cuts. A cluster that is ready refuses it with errCutChanged.
 	_, err = t.Editor.proposer.Propose(ctx, moveCutV2{})
 	if !errors.Is(err, errCutChanged) {
 		return cutReply{}, err

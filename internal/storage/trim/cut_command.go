@@ -117,7 +117,9 @@ func (r *movedReplay) apply(tx *state.Tx) (err error) {
 	return err
 }
 
-// cutVersion returns a text that changes with the recordings, trims and captions of two replays.
+// cutVersion returns a digest that changes with the recordings, trims and captions of two replays.
+// For each video v, it covers the session and duration of its recording r, the modification time of
+// its trim t, and the language and update time of each caption.
 func cutVersion(ctx context.Context, q state.Querier, earlier, later string) (string, error) {
 	text, err := state.Value[[]byte](ctx, q, "version of replays", `SELECT json_group_array(json_array(r.session, r.duration, t.modified,
 			(SELECT group_concat(language || updated ORDER BY language) FROM caption WHERE video_id = v.id)) ORDER BY v.id)

@@ -29,7 +29,9 @@ func (s *Splitter) moveCut(ctx context.Context, m move) error {
 	}
 	from, to := m.direction(m.target.Time)
 	cmd := moveCutV2{moveCut: moveCut{Version: m.version, From: from.video.UUID, To: to.video.UUID}}
-	// plan returns the new recording of a replay, which gets the segments in [first, end).
+	// plan returns the new recording of a replay, which gets the segments in [first, end). Its
+	// write function runs later, in createRecordings, and then fills in cmd.Replacements and
+	// *moved.
 	plan := func(old *side, moved *movedReplay, first, end uint64, offset time.Duration) newRecording {
 		session := uuid.NewString()
 		write := func(dir string) error {

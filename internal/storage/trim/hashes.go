@@ -76,6 +76,7 @@ func (s *Store) hashChanged(ctx context.Context, files Files, hashed map[string]
 			continue
 		}
 		hashed[session] = current
+		// An untrimmed track of a music library needs no hashes.
 		if current.modified == 0 && s.isPrivateTrack(ctx, session) {
 			continue
 		}

@@ -84,7 +84,9 @@ func (s *splitSource) timelineOf(format recording.Format) (tl timeline, err erro
 	}
 	tl.description = remapChapters(s.description, convert, s.length)
 
-	// Captions have the times of the whole broadcast, so the stored gaps include the earlier ones.
+	// A gap is a period that this timeline leaves out because it has another format. Captions keep
+	// the times of the whole broadcast, so the stored gaps must include those of earlier splits.
+	// Convert the source's points back to broadcast times before comparing them.
 	broadcast := slices.Clone(s.points)
 	for i := range broadcast {
 		broadcast[i].Time = s.trim.Gaps.ToRecordingTime(broadcast[i].Time)
@@ -170,6 +172,8 @@ func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd sp
 	// The new parts are private if they could reveal a hidden talk, or may consist of fallback media.
 	cmd.Private = current.Section.Limited || hasUnmarkedRuns
 	for _, format := range formats {
+		// Each other format becomes a part if it has media from the source that the kept format
+		// lacks.
 		tl, err := source.timelineOf(format)
 		if err == nil && format != kept && tl.view.SourceDuration(kept) > 0 {
 			err = source.addPart(&cmd, tl, label(format, kept, formats))
@@ -181,7 +185,8 @@ func planSplit(v *catalog.Video, rec *recording.Recording, current Trim) (cmd sp
 	return cmd, nil
 }
 
-// bounds returns Trim.Start and Trim.End for a section.
+// bounds returns Trim.Start and Trim.End for a section, as times in this timeline. Each is 0 if the
+// section does not trim that end.
 func (tl timeline) bounds(s recording.Section) (start, end time.Duration) {
 	inside := func(p recording.CutPoint) bool { return s.Contains(p.Position) }
 	first := max(slices.IndexFunc(tl.points, inside), 0)

@@ -79,8 +79,9 @@ func (c splitReplay) Apply(tx *state.Tx) (any, error) {
 		if p.Section == "" {
 			continue
 		}
-		// Copy the captions to the part. They keep the times of the whole recording, and the gaps
-		// are removed when the captions are served.
+		// Copy the captions from the original recording r to the part's video. They keep the times
+		// of the whole recording, and the periods in other formats are removed when they are
+		// served.
 		if _, err := tx.Exec(`INSERT INTO caption (video_id, language, updated, body) SELECT part.video_id, language, updated, body
 			FROM caption c JOIN recording r ON r.video_id = c.video_id, recording part
 			WHERE r.session = ? AND part.session = ? ORDER BY language`, c.Trim.Session, p.Session); err != nil {

@@ -164,8 +164,9 @@ func (s *Splitter) check(ctx context.Context, session string) {
 	s.failed[session] = failure
 }
 
-// isBackingOff reports whether a failed check must wait. One that lacked room waits only until there is
-// enough, so that its problem clears when an administrator has freed space.
+// isBackingOff reports whether a failed check must wait before it is repeated. A check that lacked
+// disk space waits only until there is enough, so that the reported failure clears soon after an
+// administrator has freed space.
 func (s *Splitter) isBackingOff(session string) bool {
 	failure := s.failed[session]
 	if failure.neededBytes > 0 {

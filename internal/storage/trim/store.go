@@ -156,6 +156,8 @@ func (s *Store) Parts(ctx context.Context) ([]Part, error) {
 		err = json.Unmarshal(format, &p.format)
 		return p, err
 	}
+	// t is a trim, r its recording and v its video. Only a part's section has the JSON key
+	// "origin".
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]Part, error) {
 		return state.List(ctx, q, "videos of parts", scan,
 			`SELECT v.uuid, t.session, t.section ->> 'origin', coalesce(t.section -> 'format', '{}')

@@ -125,7 +125,8 @@ func (u *Uploads) queuedFiles() []*file {
 			strings.Compare(a.path, b.path),
 		)
 	})
-	// Keep failed files only while they fit in the free space, newest first.
+	// Keep failed files, newest first, only while the disk has as much free space again as they
+	// take up, and for at most failedRetention.
 	slices.SortFunc(failed, func(a, b *file) int { return b.Failed.Compare(a.Failed) })
 	for _, f := range failed {
 		free -= f.received

@@ -69,6 +69,10 @@ func (s *probedStream) isHDR() bool { return hdrLuminance[s.Transfer] != "" }
 // toneMap returns the filters that convert HDR video to BT.709, with a leading comma. It returns ""
 // for other video. The filters use lookup tables because ffmpeg's tonemap filter needs zscale,
 // which many builds lack.
+//
+// The steps are: convert to 16-bit RGB, map the signal to linear light, convert the primaries,
+// apply a gamma of 2.4, and convert back to YUV. In ffmpeg's expressions, st(n,x) stores x in
+// variable n, and ld(n) loads it.
 func (s *probedStream) toneMap() string {
 	if !s.isHDR() {
 		return ""

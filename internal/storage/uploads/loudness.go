@@ -22,7 +22,8 @@ const (
 	silenceLoudness = -55
 	silenceDepth    = 40
 
-	// After each block, ffmpeg reports the momentary loudness of the last windowBlocks.
+	// After each block of blockDuration, ffmpeg reports the momentary loudness, which it measures
+	// over a window of the last windowBlocks blocks.
 	blockDuration = 100 * time.Millisecond
 	windowBlocks  = 4
 	// Some silence stays at each end. The start needs more, because an MP3 frame keeps data in the
@@ -30,8 +31,8 @@ const (
 	leadingMarginBlocks  = 2
 	trailingMarginBlocks = 1
 
-	// A pause inside a track is shortened from minPause on, which is longer than a pause between
-	// movements and shorter than dead air. pauseMargin stays on each side.
+	// A pause inside a track is shortened if it lasts at least minPause, which is longer than a
+	// pause between the movements of a piece. pauseMargin of silence stays on each side.
 	minPause    = 15 * time.Second
 	pauseMargin = time.Second
 	maxPauses   = 50
@@ -114,6 +115,7 @@ func (m measurement) silence() (s tracks.Silence) {
 		last--
 	}
 	if silentWindows := len(m.momentary) - 1 - last; silentWindows > 0 {
+		// The first silent window has windowBlocks silent blocks, and each further window adds one.
 		silentBlocks := silentWindows + windowBlocks - 1
 		s.Trailing = time.Duration(silentBlocks-trailingMarginBlocks) * blockDuration
 	}

@@ -206,7 +206,9 @@ func (s *probedStream) canCopyVideo() bool {
 	return isSupported && !rotated && isProgressive && hasSquarePixels && fits
 }
 
-// copiesVideo reports whether the video stream t is copied without transcoding.
+// copiesVideo reports whether the video stream t is copied without transcoding. That is ruled out
+// if full transcoding was requested after a failure, if the video is HDR, or if a copy would show
+// frames that the file marks as hidden: any at its start, or more than maxHiddenVideo in all.
 func (r *probeResult) copiesVideo(t *probedStream) bool {
 	return !r.transcodeAll && t.canCopyVideo() && !t.isHDR() && !r.hasHiddenPackets(t) && r.hidden[t.Index] <= maxHiddenVideo
 }
@@ -268,6 +270,7 @@ func (r *probeResult) ffmpegArgs(format string) (args []string, copiesAnyStream 
 	if r.padUntil > 0 && video != nil {
 		length, padding = r.padUntil, padFilter
 	}
+	// Limit the length, and drop subtitles (-sn), data streams (-dn), metadata and chapters.
 	args = append(args, "-t", strconv.FormatFloat(length.Seconds(), 'f', 3, 64), "-sn", "-dn", "-map_metadata", "-1", "-map_chapters", "-1")
 	if video != nil {
 		args = append(args, "-map", "0:"+strconv.Itoa(video.Index))

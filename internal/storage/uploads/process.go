@@ -60,6 +60,8 @@ func (u *Uploads) Run(ctx context.Context) error {
 				}
 			})
 		}
+		// Once per checkInterval, handle lost uploads, and replicate a file unless a replication is
+		// running.
 		if checkLost {
 			if err := errors.Join(u.takeOverLost(ctx), u.failLost(ctx)); err != nil && ctx.Err() == nil {
 				u.Log.Warn("failed to check for lost uploads; retrying in one minute", "error", err)
@@ -128,6 +130,7 @@ func (u *Uploads) wakeUp() {
 }
 
 // failLost marks uploads as failed if their file is missing from this node or their node is lost.
+// It also removes the failed files whose video has been deleted.
 func (u *Uploads) failLost(ctx context.Context) error {
 	all, err := u.Catalog.UnfinishedUploads(ctx)
 	if err != nil {
@@ -162,7 +165,8 @@ func (u *Uploads) failLost(ctx context.Context) error {
 	return nil
 }
 
-// isNodeLost reports whether a node has been unreachable for at least nodeLostAfter.
+// isNodeLost reports whether a node has been unreachable for at least nodeLostAfter. That time is
+// measured from the first call that finds the node unreachable.
 func (u *Uploads) isNodeLost(node string) bool {
 	if u.Alive(node) {
 		delete(u.unreachableSince, node)
@@ -197,6 +201,8 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	if meta.Video.Session == "" {
 		return u.rebuildMetadata(ctx, f, meta)
 	}
+	// "Untracked" means that the catalog knows neither the upload nor its deletion, as after the
+	// restore of an older backup.
 	if untracked, err := u.IsUntracked(ctx, meta.Video.Session); err != nil {
 		return err
 	} else if untracked {
@@ -227,6 +233,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 			return err
 		}
 	}
+	// meta.Film is the recording that the conversion produces.
 	if meta.Film == nil { // the file has not been converted yet
 		if err := u.probeOrConvert(ctx, f, l, &meta); err != nil {
 			return err
@@ -258,8 +265,9 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	return nil
 }
 
-// probeOrConvert probes a file, or converts it and stores the finished recording in meta.Film. If
-// the conversion fails or the video was deleted, probeOrConvert cleans up and leaves meta.Film nil.
+// probeOrConvert probes a file in laneUnprobed and assigns its lane. It converts any other file,
+// and stores the finished recording in meta.Film. If the conversion fails or must be repeated in
+// another lane, or if the video was deleted, probeOrConvert cleans up and leaves meta.Film nil.
 func (u *Uploads) probeOrConvert(ctx context.Context, f *file, l lane, meta *Metadata) (err error) {
 	jobCtx, done := u.cancelOnDelete(ctx, meta.Video)
 	var summary recording.Summary
@@ -393,8 +401,9 @@ var (
 	errUneven   = badFileError("The file has invalid timestamps. Convert it to a constant frame rate and upload it again.")
 )
 
-// convert converts a file to a recording. It copies streams where possible. If that fails, it
-// requeues the file for full transcoding.
+// convert converts a file to a recording, and then saves its cover art and track details. It copies
+// streams where possible. If that fails, or the timestamps are irregular, it requeues the file for
+// full transcoding and returns errRequeued.
 func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary recording.Summary, err error) {
 	file, format, err := f.open()
 	if err != nil {
@@ -409,6 +418,8 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 	u.mu.Lock()
 	f.startedAt = u.Now()
 	u.mu.Unlock()
+	// An MP4 or MOV file can hide packets with an edit list, and a copied stream would play them.
+	// Count them before the first attempt that copies a stream.
 	if copiesAnyStream && format == "mov" && f.probed.hidden == nil {
 		if f.probed.hidden, err = u.countHidden(ctx, file, meta.Size); err != nil {
 			return summary, err
@@ -437,6 +448,8 @@ func (u *Uploads) convert(ctx context.Context, f *file, meta *Metadata) (summary
 		if !copiesAnyStream && f.probed.padUntil > 0 {
 			return summary, errors.Join(errUneven, err)
 		}
+		// The next attempt repeats the last frame until the media's end, so that players do not
+		// stall.
 		f.probed.padUntil = uneven.End
 	case !copiesAnyStream:
 		return summary, err // everything was already transcoded
@@ -475,8 +488,8 @@ func (u *Uploads) record(
 	f.startedAt = u.Now()
 	u.mu.Unlock()
 	err = u.runScheduled(ctx, file, "ffmpeg", args, f.probed.timeLimit(), func(ctx context.Context, flv io.Reader) error {
-		// That filter is used for transcoded audio without video, whose timestamps must be made
-		// continuous.
+		// The arguments have closeGapsFilter only for transcoded audio without video. The
+		// timestamps of such output must be made continuous.
 		if slices.Contains(args, closeGapsFilter) {
 			flv = retimeAudio(bufio.NewReader(flv))
 		}

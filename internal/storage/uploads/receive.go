@@ -71,6 +71,7 @@ func (u *Uploads) Write(ctx context.Context, user int64, id string, offset int64
 	writerID := f.writerID
 	received = f.received
 	u.mu.Unlock()
+	// Whole means that the upload is already complete.
 	if offset != received || meta.Whole {
 		return received, ErrOffset
 	}
@@ -172,6 +173,8 @@ func (u *Uploads) Complete(ctx context.Context, user int64, id string, details *
 	}
 	u.mu.Lock()
 	f.writerID++ // stop any running Write
+	// With new details, an unfinished upload ends at the bytes received so far, and keeps its IDs.
+	// Otherwise all of the declared size must have arrived.
 	if received := f.received; details != nil && !meta.Whole {
 		details.UUID, details.Session, details.Node, details.Bytes = meta.Video.UUID, meta.Video.Session, u.Self, received
 		meta.Video, meta.Size = *details, received

@@ -220,7 +220,9 @@ func (u *Uploads) takeOverLost(ctx context.Context) error {
 	return nil
 }
 
-// takeOver is like takeOverLost for one replica.
+// takeOver decides what to do with one replica of another node's upload. If the owning node is
+// lost, this node takes the upload over and queues the file. If the replica is obsolete, it is
+// deleted. Otherwise it is kept.
 func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	meta, isOwnerLost := f.Metadata, u.isNodeLost(f.Of) // f.Of is the node that owns the upload
 	// If the catalog does not know the upload, keep the replica, and adopt it once its owner is
@@ -241,7 +243,8 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	if err == nil && upload.Node == meta.Of && isOwnerLost && v.State != catalog.Published {
 		upload, err = u.Catalog.TakeOverUpload(ctx, meta.Video.UUID, meta.Of, u.Self)
 	}
-	// If the owner is unreachable, a failure may only mean that another node declared it lost first.
+	// Trust a failed state only if the owner is reachable. Otherwise another node may have set that
+	// state just because it declared the owner lost first, and the replica is still needed.
 	failedOnOwner := err == nil && v.State == catalog.ProcessingFailed && upload.Node == meta.Of && u.Alive(meta.Of)
 	published := err == nil && v.State == catalog.Published
 	takenOver := err == nil && upload.Node != meta.Of && upload.Node != u.Self

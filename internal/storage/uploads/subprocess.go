@@ -91,6 +91,7 @@ func (u *Uploads) runScheduled(
 	j := &job{worker: process, timeLimit: timeLimit, cancel: cancel}
 	u.scheduler.add(j, u.Now())
 	consumeErr := consume(ctx, countingReader{out, j})
+	// Read the cause before canceling, so that it is the scheduler's reason, such as a time limit.
 	cause := context.Cause(ctx)
 	if consumeErr != nil {
 		cancel(consumeErr)

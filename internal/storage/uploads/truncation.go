@@ -70,7 +70,8 @@ func declaredSize(r io.ReaderAt, format string, head []byte, offset int64) int64
 	return 0
 }
 
-// mp4Size returns the end of the last moov or mdat box (ISO/IEC 14496-12, section 4.2).
+// mp4Size returns the end of the last moov or mdat box (ISO/IEC 14496-12, section 4.2). It returns
+// 0 for a fragmented file without a sidx index.
 func mp4Size(r io.ReaderAt, offset int64) (end int64) {
 	const maxBoxes = 100_000
 	hasSidx := false
@@ -83,6 +84,8 @@ func mp4Size(r io.ReaderAt, offset int64) (end int64) {
 		if size == 1 { // a 64-bit size follows the box's type
 			size = int64(binary.BigEndian.Uint64(header[8:]))
 		}
+		// Stop at a size that is invalid, unknown or a placeholder, or that would overflow the
+		// offset.
 		if size < 8 || size == math.MaxUint32 || size > math.MaxInt64-offset {
 			break
 		}
@@ -127,7 +130,9 @@ func (r *probeResult) checkDuration(format string, got time.Duration) error {
 		return nil
 	}
 	var want time.Duration
-	// Without video, gaps in the audio are removed, so the result may be shorter than declared.
+	// Each format declares the audio's duration in its own place. In all other cases, want stays 0
+	// and the check passes. That includes most files without video, because gaps in their audio are
+	// removed, so the result may rightly be shorter than declared.
 	switch hasVideo := r.defaultStream("video") != nil; {
 	case format == "flac", format == "mov" && hasVideo && audio.Frames != "":
 		// Fragmented MP4 has no frame count, so it does not match this case.
