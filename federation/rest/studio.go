@@ -101,8 +101,7 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 		return studio, err
 	}
 	var rehearsal *broadcast.Status
-	mayBeLeavingBreak := status.State == broadcast.Interrupted
-	if s, ok := c.rehearsalStatus(v, studio.Rehearsal || studio.Paused || mayBeLeavingBreak); ok {
+	if s, ok := c.rehearsalStatus(v, studio.Rehearsal || studio.Paused); ok {
 		rehearsal = &s
 		if err := c.addRehearsalHealth(&studio, rehearsal); err != nil {
 			return studio, err

@@ -46,11 +46,9 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 		}
 		s, _ := a.inspect(ctx, id)
 		var rehearsal *broadcast.Status
-		if rehearses || s.State == broadcast.Interrupted { // a break's rehearsal may have just ended
+		if rehearses {
 			r, _ := a.inspect(ctx, catalog.RehearsalID(id))
-			if rehearses || r.Since.After(s.Since) {
-				rehearsal = &r
-			}
+			rehearsal = &r
 		}
 		reply.Streams[v.UUID] = status.Of(&s, rehearsal, c.paused(&v))
 	}

@@ -34,7 +34,8 @@ type Status struct {
 	SourceName string
 	// LastPresenter describes how the last presenter left this node. It is zero if none has.
 	LastPresenter Departure `json:"-"`
-	// HandsOver reports that a presenter has just pressed Stop, and the fallback is about to start.
+	// HandsOver reports that a source is about to follow: the fallback after a presenter has pressed
+	// Stop, or the encoder after a break. Only remote.Controller.Inspect detects the latter.
 	HandsOver bool
 	// Playout is set if this node plays the broadcast with a safety delay.
 	Playout *live.Playout

@@ -85,7 +85,7 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 	case s.State == broadcast.Interrupted && isUnknown:
 		return StreamStatus{Phase: "unreachable", Level: "error"}
 	// The gap is expected: a source is handing over to the fallback, or is returning from a pause.
-	case s.State == broadcast.Interrupted && (s.HandsOver || isLeavingBreak(rehearsal)):
+	case s.State == broadcast.Interrupted && s.HandsOver:
 		return StreamStatus{Phase: "starting", Level: "warning"}
 	case s.State == broadcast.Interrupted:
 		return StreamStatus{Phase: "interrupted", Level: "error"}
@@ -97,13 +97,6 @@ func phaseOf(s, rehearsal *broadcast.Status, paused bool, findings []vitals.Find
 		return StreamStatus{Phase: "schedule", Level: "good"}
 	}
 	return StreamStatus{Phase: "live", Level: "good"}
-}
-
-// isLeavingBreak reports whether an encoder is on its way from the rehearsal of a break, which may be nil,
-// back to the broadcast. It moves at its next keyframe.
-func isLeavingBreak(rehearsal *broadcast.Status) bool {
-	const maxMoveTime = 10 * time.Second
-	return rehearsal != nil && (rehearsal.State == broadcast.Running || time.Since(rehearsal.Since) < maxMoveTime)
 }
 
 // matters reports whether a finding adds to what the phase says.

@@ -54,13 +54,3 @@ func TestOf(t *testing.T) {
 		}
 	}
 }
-
-func TestEndOfBreakIsNoInterruption(t *testing.T) {
-	stream := &broadcast.Status{State: broadcast.Interrupted}
-	if got := Of(stream, &broadcast.Status{State: broadcast.Running}, false); got.Phase != "starting" {
-		t.Errorf("with an encoder: got %+v, want the phase starting", got)
-	}
-	if got := Of(stream, &broadcast.Status{State: broadcast.Ended}, false); got.Phase != "interrupted" {
-		t.Errorf("without an encoder: got %+v, want the phase interrupted", got)
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
@@ -48,7 +49,7 @@ type health struct {
 // rejected the encoder. If the ingest node cannot be asked, the status has a vitals.HealthUnknown
 // finding.
 func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.Status, bool) {
-	s, known := ctl.Get(id)
+	s, known := ctl.getWithHandOver(id)
 	s.Playout = nil // the studio shows the stream as it is now, without the safety delay
 	ctx, cancel := context.WithTimeout(ctx, healthTimeout)
 	defer cancel()
@@ -66,7 +67,7 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 		return s, true
 	}
 	// The ingest node has described a different broadcast, so its report does not apply.
-	if h.Session != s.Session {
+	if !isSameBroadcast(h.Session, s.Session) {
 		s.Vitals.Findings = unknownHealth(s.Since)
 		return s, true
 	}
@@ -79,6 +80,27 @@ func (ctl *Controller) Inspect(ctx context.Context, id media.LiveID) (broadcast.
 		s.Recording.Err = errors.New(h.RecordingError)
 	}
 	return s, true
+}
+
+// getWithHandOver is like Get. It also sets HandsOver if a break has ended and the encoder still feeds
+// the break's rehearsal, which it leaves at its next keyframe.
+func (ctl *Controller) getWithHandOver(id media.LiveID) (broadcast.Status, bool) {
+	s, known := ctl.Get(id)
+	if s.State != broadcast.Interrupted {
+		return s, known
+	}
+	if rehearsal, _ := ctl.Get(catalog.RehearsalID(id)); rehearsal.State == broadcast.Running {
+		s.HandsOver = true
+		return s, known
+	}
+	// The encoder may have moved back between the two reads, so read the stream again.
+	return ctl.Get(id)
+}
+
+// isSameBroadcast reports whether two nodes' sessions belong to one broadcast. When a talk begins or a
+// recording rolls over, one node learns of the next session a moment before the other.
+func isSameBroadcast(a, b string) bool {
+	return a == b || a == broadcast.NextSession(b) || b == broadcast.NextSession(a)
 }
 
 // unknownHealth returns the findings of a stream whose node did not report on it.
@@ -143,7 +165,7 @@ func (ctl *Controller) diskFree() *int64 {
 }
 
 func (ctl *Controller) localHealth(id media.LiveID) health {
-	s, _ := ctl.Get(id)
+	s, _ := ctl.getWithHandOver(id)
 	h := health{
 		Session:          s.Session,
 		State:            s.State,
