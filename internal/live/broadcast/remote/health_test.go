@@ -13,10 +13,12 @@ import (
 
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/vitals"
+	"shoal/internal/media"
 )
 
 func TestInspect(t *testing.T) {
 	running := broadcast.Status{State: broadcast.Running, Session: "s", Node: "b"}
+	nextTalk := broadcast.Status{State: broadcast.Running, Session: broadcast.NextSession("s"), Node: "b"}
 	withFinding := func(s broadcast.Status, code string, at int64) broadcast.Status {
 		s.Vitals.Findings = []vitals.Finding{{Code: code, Since: time.Unix(at, 0)}}
 		return s
@@ -31,6 +33,7 @@ func TestInspect(t *testing.T) {
 	}{
 		"healthy":     {running, serving(running), ""},
 		"broken":      {running, serving(withFinding(running, vitals.NoAudio, 1)), vitals.NoAudio},
+		"next talk":   {running, serving(nextTalk), ""},
 		"unreachable": {running, nil, vitals.HealthUnknown},
 		"silent":      {running, func(c net.Conn) { _, _ = io.Copy(io.Discard, c) }, vitals.HealthUnknown},
 		"older release": {running, func(c net.Conn) {
@@ -66,5 +69,33 @@ func TestInspect(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+// movingLives is a stream whose encoder returns from a break's rehearsal after some reads.
+type movingLives struct {
+	scriptedLives
+	readsLeft int
+}
+
+func (l *movingLives) Get(id media.LiveID) (broadcast.Status, bool) {
+	l.readsLeft--
+	isRehearsing := l.readsLeft >= 0
+	if isRehearsal := id != stream; isRehearsal == isRehearsing {
+		return broadcast.Status{State: broadcast.Running}, true
+	}
+	return broadcast.Status{State: broadcast.Interrupted}, true
+}
+
+func TestEndOfBreakIsNoInterruption(t *testing.T) {
+	for reads := range 4 {
+		s, _ := New(&movingLives{readsLeft: reads}, Options{Self: "a"}).Inspect(t.Context(), stream)
+		if s.State != broadcast.Running && !s.HandsOver {
+			t.Errorf("the encoder moved after %d reads, and the stream is interrupted", reads)
+		}
+	}
+	lost := &scriptedLives{status: broadcast.Status{State: broadcast.Interrupted}}
+	if s, _ := New(lost, Options{Self: "a"}).Inspect(t.Context(), stream); s.HandsOver {
+		t.Error("a stream without an encoder is handing over")
 	}
 }
