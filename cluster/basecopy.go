@@ -33,8 +33,9 @@ func (n *Node) baseCopy() (path string, index uint64) {
 	return path, index
 }
 
-// coverWithBaseCopy renews the base copy unless it covers index, which must have been applied. It
-// reports whether it wrote a copy.
+// coverWithBaseCopy writes a new base copy and deletes the old one, unless the old one already
+// includes the log entry at index. That entry must have been applied. The function does nothing
+// while the node is starting or if it is not the only voter. It reports whether it wrote a copy.
 func (n *Node) coverWithBaseCopy(index uint64) (bool, error) {
 	if !n.started.Load() || !n.isOnlyVoter() {
 		return false, nil

@@ -84,8 +84,9 @@ func (n *Node) readIndex(ctx context.Context) (response, error) {
 	return response{index, term}, nil
 }
 
-// lastCommand returns the index of the last command at or before the given index. Entries that are
-// not commands never advance the state's index, so a reader must not wait for them.
+// lastCommand returns the index of the last command at or before upTo. The log also holds entries
+// that are not commands, such as barriers. Those never advance the state machine's applied index, so
+// a reader that waited for one could wait forever.
 func (n *Node) lastCommand(upTo uint64) (uint64, error) {
 	applied := n.machine.Applied()
 	for i := upTo; i > applied; i-- {
@@ -97,7 +98,8 @@ func (n *Node) lastCommand(upTo uint64) (uint64, error) {
 		if err != nil {
 			return 0, err
 		}
-		// A void command was appended in a term other than the proposer's, and is never applied.
+		// Skip a void command, which is never applied. A command is void if the leader appended it in
+		// a Raft term other than the term in which it was proposed.
 		if l.Type == raft.LogCommand && !isVoid(&l) {
 			return i, nil
 		}

@@ -12,6 +12,13 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file sends a proposed log entry to the Raft leader and finds out what became of it. Each
+// attempt carries a stamp, which identifies the attempt and holds the proposer's Raft term. If the
+// leader appends the entry in another term, the entry is void: every node skips it. When this node's
+// state machine applies the entry, it uses the stamp to deliver the result to the waiting caller.
+// An "unavailable" error means that the entry will never be applied, so it is safe to send again. An
+// "unknown outcome" error means that the entry may have been applied.
+
 var (
 	// errNotAccepted means that an entry will never be applied, because it is in no log or was
 	// appended in the wrong term (see stamp).
@@ -111,9 +118,10 @@ func (n *Node) submitAndWait(ctx context.Context, leader string, s stamp, entry 
 	return err
 }
 
-// announceCommit tells the local Raft instance that the leader has committed the entry at index. It
-// first waits for the entry to arrive, because a majority may have committed it without this node.
-// It gives up after maxCommitDelay, because by then the leader has announced the commit itself.
+// announceCommit tells the local Raft instance that the leader has committed the entry at index, so
+// that this node applies the entry without waiting for the leader's next message. It first waits for
+// the entry to arrive, because a majority may have committed it without this node. It gives up after
+// maxCommitDelay, because by then the leader has announced the commit itself.
 func (n *Node) announceCommit(ctx context.Context, leader string, term, index uint64) {
 	ctx, cancel := context.WithTimeout(ctx, maxCommitDelay)
 	defer cancel()
@@ -158,6 +166,7 @@ func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) b
 // is the leader in the stamp's term.
 func (n *Node) applyAsLeader(ctx context.Context, s stamp, entry []byte) (index uint64, err error) {
 	c, _, decodeErr := n.reg.Decode(entry)
+	// If decoding failed, c is nil. That error is returned below, after the checks of this node.
 	if err := n.checkWritable(c); err != nil {
 		return 0, err
 	}

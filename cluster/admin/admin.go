@@ -40,11 +40,12 @@ type Service struct {
 	Restart func()
 	Revoker *Revoker
 	Grants  *grants.Registry
-	// ReplaceLinks and RevokeRelays are not called.
+	// ReplaceLinks and RevokeRelays are unused fields: nothing calls these functions.
 	//
 	// Deprecated: Grants revokes links and relays.
 	ReplaceLinks, RevokeRelays func(context.Context) error
-	// Music returns the sessions of the recordings that a backup includes by default. It may be nil.
+	// Music returns the recordings that a backup includes by default, which are the uploaded audio.
+	// The keys are their session IDs, which name their directories. The field may be nil.
 	Music func(context.Context) (map[string]bool, error)
 	// Settings returns the value for backup.Source.Settings. It may be nil.
 	Settings func() string
@@ -77,7 +78,8 @@ func (s *Service) PromoteAlone(context.Context) error {
 	return nil
 }
 
-// Remove implements control.Node. It refuses to give up the only copy of a recording.
+// Remove removes a node from the cluster, unless that node stores the only copy of a recording. It
+// implements control.Node.
 func (s *Service) Remove(ctx context.Context, id string) error {
 	if err := s.checkOnlyCopies(ctx, id); err != nil {
 		return err
@@ -85,7 +87,8 @@ func (s *Service) Remove(ctx context.Context, id string) error {
 	return s.ForceRemove(ctx, id)
 }
 
-// ForceRemove implements control.Node.
+// ForceRemove removes a node from the cluster even if recordings are lost with it, and cleans up
+// after the node. It implements control.Node.
 func (s *Service) ForceRemove(ctx context.Context, id string) error {
 	remaining, err := s.Agent.Remove(ctx, id)
 	if err != nil {

@@ -18,7 +18,9 @@ import (
 	"shoal/internal/storage/replica"
 )
 
-// Backup implements control.Node.
+// Backup writes a backup of the replicated state to w. With includeRecordings, it adds all of the
+// cluster's recordings, and fails if some are unavailable. Otherwise it adds only the uploaded
+// audio ("music"). It implements control.Node.
 func (s *Service) Backup(ctx context.Context, w io.Writer, includeRecordings bool) error {
 	if !includeRecordings {
 		return s.backUpWithMusic(ctx, w)
@@ -40,7 +42,7 @@ func (s *Service) Backup(ctx context.Context, w io.Writer, includeRecordings boo
 	return nil
 }
 
-// BackupState implements control.Node.
+// BackupState writes a backup without any recordings, not even music. It implements control.Node.
 func (s *Service) BackupState(ctx context.Context, w io.Writer) error {
 	return s.writeBackup(ctx, w, backup.Source{})
 }
@@ -145,6 +147,7 @@ type thumbnailStore interface {
 func thumbnails(ctx context.Context, videos videoLister, store thumbnailStore) iter.Seq2[backup.Thumbnail, error] {
 	return func(yield func(backup.Thumbnail, error) bool) {
 		seen := map[string]bool{} // a new video can shift a listed video to the next page
+		// List the videos as an administrator and name every privacy level, so that none is hidden.
 		filter := catalog.VideoFilter{
 			Viewer: catalog.Viewer{LoggedIn: true, Role: catalog.Admin}, Sort: "-createdAt", Count: 100,
 			States:    []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded},

@@ -38,14 +38,15 @@ type Revoker struct {
 	Data  string // the data directory
 	// Forget releases the recordings and streams of a removed node.
 	Forget func(ctx context.Context, node string, remaining []string) error
-	// ReplaceSecrets replaces the secrets in the replicated state. It leaves out the cluster's CA
-	// and the cluster secret, which Agent.Rotate replaces.
+	// ReplaceSecrets replaces the secrets in the replicated state. It leaves out the cluster's
+	// certificate authority (CA) and the cluster secret, which Agent.Rotate replaces.
 	ReplaceSecrets func(ctx context.Context, keepStreamKeys bool) error
-	// Grants supplies the checklist's entries about grants.
+	// Grants lists the keys, links and tokens that give access. It supplies their entries in the
+	// checklist, which tells the administrator what remains to be done by hand after a revocation.
 	Grants *grants.Registry
-	// Uses is not called.
+	// Uses is an unused field: nothing calls this function.
 	//
-	// Deprecated: Grants decides which entries apply.
+	// Deprecated: Grants decides which checklist entries apply.
 	Uses    func(ctx context.Context, item string) bool
 	Restart func()
 	Log     *slog.Logger
@@ -99,6 +100,8 @@ func (r *Revoker) Revoke(ctx context.Context, req control.RevokeRequest) (contro
 	case r.wake <- struct{}{}:
 	default:
 	}
+	// Run has been woken to carry out the job. The result starts out as pending, and stays so if Run
+	// does not finish within revocationWait.
 	result := job.Result
 	select {
 	case err := <-job.outcome:

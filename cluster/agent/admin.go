@@ -97,7 +97,9 @@ func (a *Agent) Status(ctx context.Context, withHash bool) (control.Status, erro
 	return out, err
 }
 
-// Promote makes a node a voter. That ends the choice of a single voter (see ChooseVoter).
+// Promote makes a node a Raft voter. If an administrator had chosen one node as the only voter (see
+// ChooseVoter), Promote cancels that choice. The autopilot, which is the leader's background task
+// that adjusts the set of voters, then manages the voters again.
 func (a *Agent) Promote(ctx context.Context, id string) error {
 	if a.Standalone() {
 		return ErrStandalone
@@ -164,8 +166,8 @@ func (a *Agent) requestPromotion(lostVoter string) error {
 	return nil
 }
 
-// Remove removes a node from the cluster and returns the IDs of the remaining nodes. If that node is
-// the chosen voter, this node first takes its vote.
+// Remove removes a node from the cluster and returns the IDs of the remaining nodes. If an
+// administrator has made that node the only voter, this node first becomes the voter in its place.
 func (a *Agent) Remove(ctx context.Context, id string) (remaining []string, err error) {
 	if a.Standalone() {
 		return nil, ErrStandalone

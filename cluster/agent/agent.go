@@ -70,6 +70,8 @@ type Options struct {
 
 // Agent manages one node's membership of a cluster. It is safe for concurrent use.
 type Agent struct {
+	// promoted is true if this start completes a forced promotion, in which a node makes itself
+	// the only voter without a quorum.
 	promoted        bool
 	lostVoter       string // the node that the promotion replaced; see TakeOver
 	opts            Options
@@ -114,6 +116,7 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 		}
 	}()
 	c := cluster.Config{Data: opts.Data, Timing: opts.Timing, HoldVersions: opts.HoldVersions, Now: opts.Now}
+	// completeJoin also reports whether the previous run requested a forced promotion.
 	if c.Promote, err = completeJoin(opts.Data); err != nil {
 		return nil, err
 	}
@@ -144,6 +147,7 @@ func Open(ctx context.Context, opts Options) (_ *Agent, err error) {
 	marker, markerErr := os.ReadFile(filepath.Join(opts.Data, promotedFile))
 	a.promoted = !errors.Is(markerErr, fs.ErrNotExist)
 	a.lostVoter = string(marker)
+	// The Raft node is passed twice, because it both proposes changes and reads the state.
 	a.id, a.members = a.node.Status().ID, members.New(a.node, a.node)
 	a.voterChoice = siteconfig.Cached[string](siteconfig.New(a.node, a.node), voterSetting)
 	if !a.Standalone() {

@@ -10,7 +10,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// autopilotCluster adapts an Agent to autopilot.Cluster.
+// autopilotCluster adapts an Agent to autopilot.Cluster. The autopilot is the leader's background
+// task that adds, promotes, demotes and removes Raft servers.
 type autopilotCluster struct{ *Agent }
 
 // Leads implements autopilot.Cluster.
@@ -61,8 +62,9 @@ func (c autopilotCluster) Members(ctx context.Context) ([]autopilot.Member, erro
 	all := make([]autopilot.Member, 0, len(nodes))
 	for _, n := range nodes {
 		m := autopilot.Member{ID: n.ID, Name: n.Name, Witness: n.Role == members.Witness, Draining: n.Draining}
-		// An Expected node has not announced itself, so it may not have the state yet and must not
-		// become the only voter.
+		// Chosen means that an administrator wants this node to be the only voter. Ignore that choice
+		// while the node is Expected (admitted, but not connected yet), because it may have no copy
+		// of the replicated state.
 		m.Chosen = n.ID == chosen && !n.Expected
 		if l := links[n.ID]; l.Alive {
 			// Healthy is how long the node has been reachable. Use at least 1 ns, because 0 means

@@ -76,8 +76,9 @@ func (a *Agent) Join(ctx context.Context, j control.JoinRequest, hasData bool) e
 	})
 }
 
-// rejoins reports whether a token leads back to this node's own cluster, which rejects the node. The
-// node then keeps its recordings and the changes that it has made offline.
+// rejoins reports whether the token was issued by this node's own cluster, and that cluster now
+// rejects this node, for example because the node was removed. A node that joins again in this way
+// keeps its recordings and the changes that it has made offline.
 func (a *Agent) rejoins(token ca.Token) bool {
 	isOwn, _ := a.Issued(token.String()) // it fails only for a malformed token
 	return isOwn && a.Rejected()
@@ -96,6 +97,8 @@ func (a *Agent) checkCanJoin(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("list cluster members: %w", err)
 	}
+	// A node that joined another node's cluster counts as a member even if its list of members is
+	// still empty. A node that created a cluster and is alone in it may join another cluster.
 	if len(all) > 1 || creds.Joined {
 		return &state.Refusal{
 			Code: "in_cluster",
@@ -263,8 +266,9 @@ func requestJoinAt(ctx context.Context, token ca.Token, address string, key *ecd
 	return join.Ask(ctx, conn, token, key, self)
 }
 
-// PreparedJoin returns a directory whose subdirectory "cluster" replaces that of dataDir at the next
-// Open, or "" if no join is waiting for that.
+// PreparedJoin returns the staging directory of a join that has obtained its credentials, or "" if
+// there is no such join. At the next Open, the staging directory's subdirectory "cluster" replaces
+// dataDir/cluster.
 func PreparedJoin(dataDir string) string {
 	staging := filepath.Join(dataDir, joiningDir)
 	if _, err := os.Stat(filepath.Join(staging, "cluster", "joined.json")); errors.Is(err, fs.ErrNotExist) {
@@ -335,6 +339,7 @@ func moveRecordingsAside(dir, subdir string) error {
 		err = os.Mkdir(filepath.Join(dir, subdir), 0o700)
 	}
 	for _, e := range entries {
+		// Each recording's directory is named after a UUID. Leave all other entries in place.
 		if err == nil && uuid.Validate(e.Name()) == nil {
 			err = os.Rename(filepath.Join(dir, e.Name()), filepath.Join(dir, subdir, e.Name()))
 		}

@@ -144,8 +144,9 @@ func (a *Agent) cachedMembers() []members.Node {
 	return nil
 }
 
-// updatePeers passes the current list of members to the transport. A node that has just joined has
-// no replicated state yet, so it uses the peer list from its credentials instead.
+// updatePeers rereads the members and the administrator's choice of a single voter, caches both, and
+// passes the other members' addresses to the transport. A node that has just joined has no
+// replicated state yet, so it uses the peer list from its credentials instead.
 func (a *Agent) updatePeers(ctx context.Context) {
 	a.peersMu.Lock()
 	defer a.peersMu.Unlock()
@@ -170,6 +171,7 @@ func (a *Agent) updatePeers(ctx context.Context) {
 		known = creds.Peers
 	}
 	var peers []transport.Peer
+	// newestPeers substitutes the peer list saved on disk if that list is newer than the database.
 	for _, p := range a.newestPeers(index, known) {
 		peers = append(peers, transport.Peer{ID: p.ID, Addresses: p.Addresses})
 	}
@@ -184,8 +186,9 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 	// lastAnnounce to the zero time makes an announcement due at once.
 	var lastAnnounce, lastAddressCheck time.Time
 	addresses := a.addresses()
-	// While versions are held, the node hides its newer versions, so that the state is not migrated
-	// and the previous release can still open it.
+	// HoldVersions reports whether migrations must be postponed. While it returns true, the node does
+	// not announce its newer schema and command versions, so that the state is not migrated and the
+	// previous release can still open it.
 	versionsHeld := a.opts.HoldVersions != nil
 	for {
 		if versionsHeld && !a.opts.HoldVersions() {

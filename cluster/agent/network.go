@@ -32,8 +32,9 @@ func (a *Agent) listen(ctx context.Context) error {
 	}
 	opts := transport.Options{
 		ID: id, Conn: a.udp, Credentials: a.creds, Log: a.log, Metrics: a.opts.Metrics,
-		// The transport is created before the Raft node. Until that node is open, use the
-		// generation that is stored on the disk.
+		// The generation is a number that increases with each restore from a backup and each forced
+		// promotion, so that nodes from before that event can be rejected. The transport is created
+		// before the Raft node. Until that node is open, use the generation stored on the disk.
 		Generation: func() uint64 {
 			if a.node != nil {
 				return a.node.Generation()

@@ -21,6 +21,11 @@ import (
 	"shoal/internal/network/control"
 )
 
+// Pairing adds a node to a cluster without copying a join token to it. The new node shows a short
+// code (AwaitPairing). An administrator enters the code on a member of the cluster, which dials the
+// new node (Add). Once the code has been verified, the member sends a join token over that
+// connection, and the new node joins with it (servePairing).
+
 const (
 	// pairingCodeTTL is how long a pairing code is valid.
 	pairingCodeTTL = time.Hour
@@ -109,8 +114,9 @@ func (a *Agent) servePairing(c transport.JoinConn) {
 	keepsRecordings := a.rejoins(pairing.Token)
 	if !keepsRecordings {
 		err = errors.Join(a.checkCanJoin(ctx), offer.checkJoin(ctx))
-		// If the catalog is unused, the new cluster may import the recordings. Otherwise, or if the
-		// check fails, they are moved aside together with the catalog.
+		// If this node's catalog has no videos or users of its own, the new cluster may import the
+		// node's recordings. Otherwise, or if IsPristine fails, the recordings are moved aside
+		// together with the catalog.
 		keepsRecordings, _ = catalog.New(a.node, a.node).IsPristine(ctx)
 	}
 	if err == nil {

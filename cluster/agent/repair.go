@@ -14,8 +14,9 @@ import (
 )
 
 const (
-	// initializedFile marks a data directory that has held a node. It is outside the cluster
-	// directory, whose loss would otherwise leave a new node that anyone could claim.
+	// initializedFile marks a data directory in which a node has run before. The file is outside the
+	// cluster directory. If that directory is lost, the node therefore refuses to start, instead of
+	// starting as a new node that any visitor could set up.
 	initializedFile = "initialized"
 	peersFile       = "cluster/peers.json"
 )
@@ -81,6 +82,7 @@ func (a *Agent) newestPeers(index uint64, peers []join.Peer) []join.Peer {
 	if slices.EqualFunc(peers, a.savedPeers.Peers, samePeer) {
 		return peers
 	}
+	// Read the index again, because peers may include changes that were applied after index.
 	a.savedPeers, a.peersUnsaved = savedPeers{Index: a.node.Index(), Peers: peers}, true
 	return peers
 }

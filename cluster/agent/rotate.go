@@ -15,6 +15,11 @@ import (
 	"shoal/cluster/state"
 )
 
+// A rotation replaces the cluster's certificate authority (CA) after a node has been stolen. The
+// remaining members get certificates from the new CA, so that the stolen credentials stop working.
+// A command set is the numbered version of the Raft commands that a node's program supports. A
+// forced promotion makes this node the only voter without a quorum, and takes a restart.
+
 const (
 	// rotationService is the node-to-node service that prepares a member for a new CA.
 	rotationService = "rotate"
@@ -229,7 +234,8 @@ func (a *Agent) switchToCurrentCA(ctx context.Context) error {
 	return err
 }
 
-// CheckSecret fails if secret does not decrypt the key of the current CA.
+// CheckSecret fails if secret does not decrypt the key of the current CA. It checks nothing if the
+// secret is empty or there is no CA, as on a node that has never been in a cluster.
 func (a *Agent) CheckSecret(ctx context.Context, secret []byte) error {
 	if len(secret) == 0 {
 		return nil

@@ -58,9 +58,10 @@ func (a *Agent) AwaitState(ctx context.Context, setUp func(context.Context) erro
 	return true, nil
 }
 
-// hasLocalState reports whether the node is a cluster member that may serve its copy of the state
-// without quorum. A stale copy, which has lost changes to disk damage, does not qualify, because it
-// could show videos that have since been made private.
+// hasLocalState reports whether the node may serve its copy of the state without quorum. The cluster
+// must have other nodes, the node must not be completing a forced promotion, and it must have
+// applied at least one log entry. A stale copy, which has lost changes to disk damage, does not
+// qualify, because it could show videos that have since been made private.
 func (a *Agent) hasLocalState() bool {
 	return a.Several() && !a.promoted && a.node.Index() > 0 && !a.node.Status().Stale
 }
@@ -93,6 +94,7 @@ func (a *Agent) StartupStatus() string {
 		return "waiting for free disk space"
 	case s.Migrating:
 		return "migrating the database"
+	// A single node has no peers to wait for, so only its disk can delay it.
 	case s.Stalled || len(s.Servers) == 1:
 		return "writing to the disk"
 	case s.Quorum:

@@ -20,7 +20,8 @@ import (
 const (
 	// voterSetting is the site setting that holds the ID of the chosen voter.
 	voterSetting = "voter"
-	// voterCommandSet is the first command set whose nodes can run an event without their voter.
+	// voterCommandSet is the first version of the Raft commands with which a node can keep streaming
+	// an event while it is cut off from the only voter.
 	voterCommandSet = state.CommandSet040
 
 	handOverPollInterval = 100 * time.Millisecond
@@ -37,8 +38,9 @@ func (a *Agent) ChosenVoter(ctx context.Context) (string, error) {
 	return *id, nil
 }
 
-// ChooseVoter makes a node the only voter, so that it accepts changes while all others are off. The
-// vote moves within seconds. An empty ID lets the autopilot choose again.
+// ChooseVoter makes a node the only Raft voter, so that it accepts changes while all others are off.
+// It only stores the choice. The autopilot, which is the leader's background task that adjusts the
+// voters, carries it out within seconds. An empty ID lets the autopilot choose the voters again.
 func (a *Agent) ChooseVoter(ctx context.Context, id string) error {
 	settings := siteconfig.New(a.node, a.node)
 	all, err := a.Members(ctx)
@@ -101,8 +103,9 @@ func (a *Agent) votes(id string) bool {
 	return slices.Contains(a.node.Servers(), cluster.Server{ID: id, Voter: true})
 }
 
-// choosePublicServer is called when a node has been added at the given address. If a single node
-// without a public address has added a server on another network, that server becomes the voter.
+// choosePublicServer is called when a node has been added at the given address. It makes the new
+// node the only voter if that node looks like a server on the Internet: it is the only other member,
+// it is not a witness, it is outside this node's subnets, and this node has no public address.
 func (a *Agent) choosePublicServer(ctx context.Context, address net.Addr) error {
 	all, err := a.Members(ctx)
 	if err != nil {

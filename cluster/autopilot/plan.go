@@ -52,9 +52,13 @@ type Step struct {
 	Node string
 }
 
-// Plan returns the next step that the leader should take. self is the leader's node ID.
-// replaceAfter is how long a node must be healthy before it is promoted, and how long a voter must
-// be unreachable before it is replaced, so that a restarting node keeps its vote.
+// Plan returns the next step that the leader should take, or the zero Step if none is needed. Its
+// aim is that every member is in Raft's configuration (servers), and that an odd number of them, at
+// most maxVoters, are voters. Each call plans one change, so replacing a voter takes two calls.
+//
+// self is the leader's node ID. replaceAfter is how long a node must be healthy before it is
+// promoted, and how long a voter must be unreachable before it is replaced, so that a restarting
+// node keeps its vote.
 func Plan(self string, members []Member, servers []Server, replaceAfter time.Duration) Step {
 	members, servers = slices.Clone(members), slices.Clone(servers)
 	slices.SortFunc(members, func(a, b Member) int { return strings.Compare(a.ID, b.ID) })
@@ -112,6 +116,7 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 	}
 	var candidates []string // non-voters that could be promoted
 	for _, m := range members {
+		// Use the copy in byID, in which the leader's Healthy was raised above.
 		m = byID[m.ID]
 		if !isVoter[m.ID] && !m.Draining && m.Healthy >= max(replaceAfter, 1) {
 			candidates = append(candidates, m.ID)

@@ -24,7 +24,8 @@ func IsUpload(r *http.Request) bool {
 type Routes struct {
 	// Write writes a backup of the running node.
 	Write func(ctx context.Context, to io.Writer, recordings bool) error
-	// WriteState, if set, writes a backup without any media, not even music.
+	// WriteState, if set, writes a backup without any recordings. Unlike Write, it also leaves out
+	// uploaded audio ("music").
 	WriteState func(ctx context.Context, to io.Writer) error
 	Target     Target
 	// IsNew reports whether the node is unused, so that a restore would destroy no data.
@@ -77,6 +78,7 @@ func (r *Routes) download(c *api.Call) error {
 		c.Writer.Header().Set("Cache-Control", "no-store")
 		c.Writer.WriteHeader(http.StatusNoContent)
 		return nil
+	// The backup failed after the response began, so no error status can be sent any more.
 	case w.started:
 		if c.Context().Err() == nil {
 			c.Server.Log.ErrorContext(c.Context(), "failed to send backup", "error", err)

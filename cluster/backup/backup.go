@@ -133,7 +133,9 @@ func (bw *writer) writeBytes(s section, content []byte) error {
 	return err
 }
 
-// writeRecordings writes the list of recordings and the files that src asks for.
+// writeRecordings writes a list of all recording files, local and remote. It then writes the files
+// themselves: all of them if src.Include is set, and otherwise those in the src.Selected
+// directories. It adds the list and the totals to summary.
 func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 	isRemoteDir := map[string]bool{}
 	for _, r := range src.Remote {
@@ -241,6 +243,7 @@ func readBackup(ctx context.Context, r io.Reader, openSection func(section) (io.
 		return summary, err
 	}
 	summary.Header = h
+	// A section's rank is its position in sectionOrder. lastRank is -1 before the first section.
 	lastRank := -1
 	err = records.walk(func(s section) (io.WriteCloser, error) {
 		rank := slices.Index(sectionOrder, s.What)

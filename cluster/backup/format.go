@@ -33,7 +33,9 @@ const (
 	maxDataRecord  = 1 << 20
 )
 
-// Record kinds.
+// Record kinds. A backup consists of the magic bytes, a kindHeader record, the sections, and a
+// kindLast record with the SHA-256 of everything before it. Each section consists of a kindSection
+// record, any number of kindData records, and a kindEnd record (the trailer).
 const (
 	kindHeader  byte = 'H'
 	kindSection byte = 'S'
@@ -78,7 +80,8 @@ type sectionEnd struct {
 
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
-// recordHeaderSize is the length of a record's header.
+// recordHeaderSize is the length of a record's header: the kind (1 byte), the length of the content
+// (4 bytes), and a CRC-32C of the kind, the length and the content (4 bytes).
 const recordHeaderSize = 1 + 4 + 4
 
 // recordHeader returns a record's header.

@@ -40,7 +40,8 @@ type Target struct {
 	// Adopt, if set, makes further changes to the state before it is used. Its last argument lists
 	// the nodes of the old cluster.
 	Adopt func(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error
-	// Inherit, if set, follows Adopt if the backup is of a single node. It gets the new node's ID.
+	// Inherit, if set, is called after Adopt, but only if the old cluster had at most one node. It lets
+	// the new node, whose ID is the last argument, take the place of that node in the state.
 	Inherit func(ctx context.Context, p state.Proposer, r state.Reader, node string) error
 	// Staged, if set, can add files to the cluster directory in dataDir before it is moved into place.
 	Staged func(dataDir string, s Summary) error
@@ -213,7 +214,10 @@ func (s *secretBuffer) Write(p []byte) (int, error) {
 
 func (*secretBuffer) Close() error { return nil }
 
-// resetMembership starts the staged node briefly and makes it the only member of its cluster.
+// resetMembership starts the staged node briefly and makes it the only member of its cluster. It
+// removes the old members, runs pending migrations, revokes all join tokens, and calls t.Adopt and
+// t.Inherit. If the cluster has a certificate authority (CA), it also issues credentials to the
+// node. It returns the removed members.
 func (t Target) resetMembership(ctx context.Context, stage string, result Restored, secret []byte) (removed []members.Node, err error) {
 	log := t.Log
 	if log == nil {
@@ -326,7 +330,7 @@ func (t Target) registerSelf(
 	return nil
 }
 
-// laterOf returns the later of two times. The caller uses it so that a board without a real-time
+// laterOf returns the later of two times. The caller uses it so that a computer without a real-time
 // clock never uses a time before the backup's creation.
 func laterOf(a, b time.Time) time.Time {
 	if a.Before(b) {

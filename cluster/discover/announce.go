@@ -19,8 +19,8 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// rescanInterval is the interval between scans for new and removed interfaces. A board's Wi-Fi can
-// come up minutes after boot.
+// rescanInterval is the interval between scans for new and removed interfaces. The Wi-Fi of a small
+// computer can come up minutes after boot.
 const rescanInterval = 5 * time.Second
 
 // Node is the information that a node announces.
@@ -194,6 +194,8 @@ type zone struct {
 func (z *zone) Records(q dns.Question) []dns.RR {
 	n := z.node()
 	host := n.ID + "." + domain + "."
+	// isOurQuery matches the names of Shoal's service. Stay silent for any name other than those and
+	// the host name, and also if the node's details are invalid.
 	if !isOurQuery(q.Name) && !strings.EqualFold(q.Name, host) || n.validate() != nil {
 		return nil
 	}

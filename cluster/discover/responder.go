@@ -83,6 +83,8 @@ func (z *zone) reply(query *dns.Msg, from, group *net.UDPAddr) (reply *dns.Msg, 
 	wantsMulticast := false
 	for _, q := range query.Question {
 		records := z.Records(q)
+		// isOurQuery matches the names of Shoal's service. The only other name that has records is
+		// the node's host name.
 		isForHost := len(records) > 0 && !isOurQuery(q.Name)
 		// Each socket also receives the queries that arrive on other interfaces. Answer a query for
 		// the host name only if the client is on this interface, because a browser uses the first

@@ -12,7 +12,8 @@ import (
 	"shoal/internal/network/nodes"
 )
 
-// API reports and changes the floating IP.
+// API reports and changes the floating IP, which is an address that one node of the cluster holds at
+// a time and that moves to another node if the holder fails.
 type API struct {
 	*Manager              // nil on a standalone node
 	Board    *nodes.Board // the table of node statuses
@@ -74,6 +75,8 @@ func (a API) status(ctx context.Context) (payload.FloatingIPStatus, error) {
 			ID: route.Node, Name: a.Board.NameOf(route.Node), Holder: route.Node == s.Holder, Problem: p.Code, Detail: p.Detail,
 		})
 	}
+	// Name the node whose configuration file defines the floating IP. If this node's file defines it
+	// but that value has not been replicated yet, name this node.
 	stored, err := a.loadStored(ctx)
 	if a.isFromConfigFile(stored) {
 		reply.ConfiguredBy = a.Board.NameOf(stored.Node)

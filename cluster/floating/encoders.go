@@ -32,7 +32,8 @@ type encoderResetter struct {
 	manager    *Manager
 	node       Node
 	loadStored func(context.Context) (*[]encoderConn, error)
-	// remaining counts the resets still to send. It is 0 for this node's own encoders.
+	// remaining counts the resets still to send for each connection. The count is 0 for this node's
+	// own encoders. The map is nil until this node first takes the address.
 	remaining map[encoderConn]int
 }
 
@@ -83,7 +84,8 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 		remaining[c] = max(resets-1, 0)
 	}
 	s.remaining = remaining
-	// Replace the stored list only after all resets have been sent, and only if it has changed.
+	// Replace the stored list only after all resets have been sent, only if it has changed, and only
+	// if the cluster has the quorum to accept the write.
 	if sentReset || slices.Equal(localConns, stored) || !s.manager.agent.Node().Quorum() {
 		return
 	}
@@ -108,7 +110,9 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	s.manager.opts.Log.Debug("floating IP's encoders replicated", "count", len(localConns))
 }
 
-// localConns lists this node's encoders that may have connected to addr over TCP.
+// localConns lists this node's encoders that may have connected to addr over TCP. Their protocol
+// must have a TCP listener, and their address must be of addr's IP version and be neither loopback
+// nor link-local.
 func (s *encoderResetter) localConns(addr netip.Addr) (all []encoderConn) {
 	for _, r := range s.node.Lives.Encoders() {
 		remote := netip.AddrPortFrom(r.Remote.Addr().Unmap(), r.Remote.Port())

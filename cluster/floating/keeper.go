@@ -10,6 +10,12 @@ import (
 	"time"
 )
 
+// The floating IP is an address that moves between the nodes of a cluster. Each node regularly sends
+// the others a report of its activity, and computes from all reports whether it should be the
+// holder: the node that has the address on its network interface. An eligible node has no problem
+// that keeps it from holding the address. To probe is to ask by ARP or NDP whether another device
+// uses the address. To announce is to tell the local network that this node has it.
+
 const (
 	renewInterval = addressLifetime / 4
 	// settleDelay lets a node receive the other nodes' reports before it competes for a new
@@ -78,7 +84,8 @@ type election struct {
 	responderIndex int       // the responder's interface index, or 0 if none was started
 }
 
-// New returns a Keeper without an address. It uses the helper unless the process is privileged.
+// New returns a Keeper without an address. Changing an interface's addresses needs privileges. If
+// this process lacks them, the Keeper sends its requests to a privileged helper process.
 func New(o Options) *Keeper {
 	k := &Keeper{opts: o, device: &helperClient{socket: HelperSocket}, wakeup: make(chan struct{}, 1), received: map[string]message{}}
 	if privileged() {
@@ -153,8 +160,9 @@ func (k *Keeper) step(ctx context.Context) {
 		k.startResponder(iface)
 		k.checkConflicts(all)
 	}
-	// Update the local report. Record first whether this node holds the address, because all.holder
-	// reads that entry.
+	// Update the local report, whose Holder field names the node that this node believes to hold the
+	// address. First record only whether this node is the holder, because all.holder looks for a node
+	// that names itself. If this node is not the holder, then name the node that all.holder finds.
 	local.Holder = ""
 	if k.holding {
 		local.Holder = self

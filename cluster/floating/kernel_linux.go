@@ -30,6 +30,8 @@ func privileged() bool {
 	return sets[0].Effective&required == required
 }
 
+// do carries out one operation on the floating IP addr. opCheck only tests the process's privileges.
+// opAnnounce fails unless this device holds the address.
 func (k *kernelDevice) do(op operation, addr netip.Addr) error {
 	switch {
 	case op == opRelease:

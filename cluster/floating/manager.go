@@ -33,7 +33,9 @@ type storedSetting struct {
 	Node string `json:"node,omitempty"`
 }
 
-// Manager runs a cluster node's Keeper with the replicated setting.
+// Manager connects a node's Keeper to the cluster. The Keeper elects the node that holds the floating
+// IP, an address that moves to another node if its holder fails. The Manager gives the Keeper that
+// address from the replicated setting, and keeps it informed of this node's activity.
 type Manager struct {
 	*Keeper
 	configured Setting // from this node's configuration file; zero if not set there
@@ -188,6 +190,7 @@ func (m *Manager) sampleNode(n Node) {
 		sample.problem.Code = Removed
 	case !m.agent.Carries(): // the node carries no media
 		sample.problem.Code = Witness
+	// A listener that is bound to one address would not accept connections to the floating IP.
 	case isBoundToOneAddress("http") || isBoundToOneAddress("rtmp"):
 		sample.problem.Code = Listener
 	}

@@ -15,6 +15,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// The Machine applies Raft log entries to the SQLite database. An entry has one of three outcomes.
+// It succeeds. Or it is refused: its changes are rolled back, but it counts as applied. Or it stops
+// the machine, because the entry cannot be decoded or fails unexpectedly. A stopped machine applies
+// nothing more, because skipping the entry could make this node's state differ from the others'.
+
 // Bounds of the backoff between attempts to write a batch to a full disk.
 const (
 	minRetryDelay = 100 * time.Millisecond
@@ -50,6 +55,7 @@ func (m *Machine) Apply(l *raft.Log) any { return m.ApplyBatch([]*raft.Log{l})[0
 func (m *Machine) ApplyBatch(logs []*raft.Log) []any {
 	m.lockWriter()
 	defer m.writeMu.Unlock()
+	// An Upgrade command in this batch sets the flag, which must stay set until the batch has ended.
 	defer m.migrating.Store(false)
 	results := make([]any, len(logs))
 	entries := m.decodeEntries(logs, results)
@@ -185,6 +191,7 @@ func (b *batch) run(entries []entry, results []any) (err error) {
 		results[e.resultIndex] = r
 		b.checkpoints = append(b.checkpoints, b.checkpoint)
 	}
+	// There is nothing to commit if the very first entry stopped the machine.
 	if len(b.checkpoints) == 0 {
 		return nil
 	}
@@ -277,10 +284,12 @@ func (b *batch) execute(e entry, tx *state.Tx) (value any, err error) {
 	case *Upgrade:
 		return b.upgrade(*c, tx)
 	}
+	// Record that a command is running that is expected to take long.
 	if effect.Of(e.command).Lengthy {
 		b.m.inLengthyCommand.Store(true)
 		defer b.m.inLengthyCommand.Store(false)
 	}
+	// Restrict the SQL that the command may run. The deferred function lifts the restriction.
 	b.w.permissions = allowCommand
 	return e.command.Apply(tx)
 }

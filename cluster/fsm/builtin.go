@@ -113,6 +113,7 @@ func (b *batch) upgrade(c Upgrade, tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
+	// Create the table "active" if necessary. It has a single row, whose key "one" is always 1.
 	_, err := b.tx.Exec(activeTable)
 	if err == nil {
 		_, err = b.tx.Exec(`INSERT INTO active (one, commands, program) VALUES (1, ?, ?)
@@ -150,8 +151,8 @@ func (b *batch) migrate(c Raise) error {
 	return b.recordSchema(schema, c.Version)
 }
 
-// recomputeSum rereads the layout and recomputes the checksum, since a migration can change any
-// row.
+// recomputeSum rereads the list of tables and columns (the layout) and recomputes the checksum of
+// all rows, since a migration can change any row.
 func (b *batch) recomputeSum() error {
 	ctx := context.Background()
 	l, err := readLayout(ctx, b.tx)
@@ -166,8 +167,9 @@ func (b *batch) recomputeSum() error {
 	return nil
 }
 
-// recordSchema stores a schema's new version and its derived tables, and rejects SQL features that
-// a schema must not use.
+// recordSchema stores a schema's new version and the names of its derived tables, which are left out
+// of the state's checksum. It then rejects three SQL features that a schema must not use:
+// AUTOINCREMENT, deferred foreign keys, and virtual tables that are not declared as derived.
 func (b *batch) recordSchema(s state.Schema, version int) error {
 	_, err := b.tx.Exec(`INSERT INTO schema (package, version) VALUES (?, ?)
 		ON CONFLICT (package) DO UPDATE SET version = excluded.version`, s.Package, version)
@@ -197,7 +199,8 @@ WHERE schema = 'main' AND type = 'virtual' AND name NOT IN (SELECT name FROM der
 	return nil
 }
 
-// check applies Check.
+// check applies Check. It looks for this node's checksum at c.Index among the entries of the current
+// batch, and then among the recently committed entries.
 func (b *batch) check(c Check) (any, error) {
 	for _, cp := range b.checkpoints {
 		if cp.applied == c.Index {

@@ -25,7 +25,8 @@ const (
 	freezeRate = 50 << 20
 	// freezeMargin is the disk space in bytes that a frozen preview leaves for writes.
 	freezeMargin = 32 << 20
-	// frozenSuffix begins with outgoingSuffix, so that any release removes the file after a crash.
+	// frozenSuffix ends the name of a frozen preview's file. It begins with outgoingSuffix, because
+	// every version of Shoal deletes such files at startup, so a crash leaves nothing behind.
 	frozenSuffix = outgoingSuffix + "-preview"
 )
 
@@ -36,10 +37,10 @@ type frozenPreview struct {
 	db      *sql.DB
 }
 
-// ReadPreview is like Preview, but gets the command by calling latest once it holds the lock. While
-// RefreshPreviews runs, ReadPreview uses a frozen preview instead of waiting for writes and for a
-// slow command to be applied again. In that case f sees the command's effect on the state as it was
-// before those writes.
+// ReadPreview calls f with the state as it would be after the command that latest returns. It calls
+// latest only once it holds the preview's lock. While RefreshPreviews runs, ReadPreview may use a
+// frozen preview instead of waiting for writes and for a slow command to be applied again. In that
+// case f sees the command's effect on the state as it was before those writes.
 func (m *Machine) ReadPreview(latest func() state.Command, now time.Time, f func(state.Querier) error) error {
 	if done, err := m.readAvailable(latest, now, f); done {
 		return err
@@ -76,6 +77,7 @@ func (m *Machine) readAvailable(latest func() state.Command, now time.Time, f fu
 
 // isEquivalent reports whether c does exactly what the earlier command does.
 func isEquivalent(c, earlier state.Command) bool {
+	// remainder returns what c does in addition to earlier. ok is false if c does not continue earlier.
 	rest, ok := remainder(c, earlier)
 	return ok && rest == nil
 }
@@ -114,8 +116,10 @@ func (m *Machine) setOnFrozen(c chan time.Duration) {
 	m.dropFrozen()
 }
 
-// freezePreview copies the open preview, unless readers are better off waiting for the next one. The
-// caller must hold m.previewMu.
+// freezePreview copies the open preview to a file, and asks RefreshPreviews to rebuild the preview.
+// It does nothing if no preview is open, a frozen one exists, RefreshPreviews is not running, or the
+// machine has stopped. It also does nothing if applying the command again is quick or is faster than
+// copying, or if the disk lacks space. The caller must hold m.previewMu.
 func (m *Machine) freezePreview() {
 	p := m.preview
 	isWanted := p != nil && m.frozen == nil && m.onFrozen != nil && m.checkUsable() == nil

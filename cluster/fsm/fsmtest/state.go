@@ -136,6 +136,7 @@ func (s *State) verifyReplay(t testing.TB) {
 		t.Error(err)
 		return
 	}
+	// The test applied the entries one at a time. Replay them in batches of 7, an arbitrary size.
 	got, results := apply(t, s.base, s.reg, s.entries, 7)
 	if got != want {
 		t.Errorf("the same %d commands made another state in batches of 7: a command is not deterministic", len(s.entries))
