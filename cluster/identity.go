@@ -17,9 +17,10 @@ import (
 
 const (
 	identityVersion = 1
-	// resyncVersion replaces identityVersion while the node abstains, which means that it does not
-	// vote until the leader has refilled its damaged log. An earlier release then refuses to start,
-	// instead of voting or creating a new cluster with the incomplete log.
+	// resyncVersion is written to node.json instead of identityVersion while the node abstains, which
+	// means that it does not vote until the leader has refilled its damaged log. Older releases of
+	// Shoal do not know about abstaining, and would vote or create a new cluster with the incomplete
+	// log. The higher version number makes them refuse to start.
 	resyncVersion = 2
 	identityFile  = "node.json"
 )
@@ -36,7 +37,8 @@ type identity struct {
 type identityRecord struct {
 	identity
 	Begun bool `json:"begun,omitempty"` // the node's Raft log has been created
-	// Members tells a node that has lost its log whether it can repair it alone.
+	// Members is a copy of Raft's configuration. A node that has lost its log learns from it whether
+	// it was the only voter, and may therefore repair the log without a leader.
 	Members membership   `json:"members,omitzero"`
 	Resync  *resyncState `json:"resync,omitempty"`
 }
@@ -129,8 +131,8 @@ func (n *Node) updateRecord(change func(*identityRecord)) error {
 	return nil
 }
 
-// recordMembers stores Raft's configuration in node.json if it has changed. It ignores the old
-// configurations that an abstaining node receives again.
+// recordMembers stores Raft's configuration in node.json if it has changed. While the leader refills
+// an abstaining node's log, the node receives old configurations again. Those are ignored.
 func (n *Node) recordMembers(m membership) error {
 	old := n.record.Load().Members
 	if slices.Equal(old.Servers, m.Servers) || n.abstains() && m.Index < old.Index {

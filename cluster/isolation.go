@@ -49,8 +49,9 @@ func (n *Node) updateIsolation() {
 // disk. Attempts are limited because the other nodes' disks may be full too.
 const yieldInterval = 10 * time.Second
 
-// yieldLeadership transfers leadership, in the background, to a voter that has disk space, so that
-// the cluster can keep accepting changes.
+// yieldLeadership is called when this node's disk is full. It transfers leadership, in the
+// background, to a voter that has disk space, so that the cluster can keep accepting changes. It does
+// nothing unless this node leads other nodes, and tries at most once per yieldInterval.
 func (n *Node) yieldLeadership(reason error) {
 	if n.link == nil || n.raft.State() != raft.Leader || n.isOnlyMember() {
 		return
@@ -85,7 +86,8 @@ func (n *Node) tryTransferLeadership(id string) bool {
 }
 
 // handOverLeadership transfers leadership before shutdown, so that the other nodes need not wait
-// for a timeout.
+// for a timeout. It does nothing if this node is not the leader, has no other voter to hand over to,
+// or is disconnected or has failed. It waits for at most two of Raft's heartbeat timeouts.
 func (n *Node) handOverLeadership() {
 	if n.link == nil || n.raft.State() != raft.Leader || n.severed.Load() || n.Err() != nil || n.isOnlyVoter() {
 		return

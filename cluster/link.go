@@ -12,6 +12,11 @@ import (
 	"github.com/hashicorp/raft"
 )
 
+// This file adapts Raft's network transport. It uses three helpers from other files. The pacer delays
+// heartbeats and other idle messages until the next beat of a shared timer, to save CPU time. The
+// rpcFilter keeps a node with a damaged log out of elections. guardedLog wraps Raft's log store, and
+// ends the calling goroutine after a disk error on which Raft would panic.
+
 // Link connects a node to its peers, which are addressed by node ID. It must be safe for concurrent
 // use.
 type Link interface {
@@ -208,9 +213,10 @@ func (p *pipeline) AppendEntries(req *raft.AppendEntriesRequest, resp *raft.Appe
 	return p.AppendPipeline.AppendEntries(req, resp)
 }
 
-// awaitRepetition reports whether p.idle is due to be repeated. If the whole log is committed, only
-// a new entry can change the request, so awaitRepetition blocks Raft's sending goroutine until the
-// repetition is due or a new entry is stored.
+// awaitRepetition reports whether the request p.idle should be sent again now. While some entries are
+// uncommitted, it returns at once, because a new commit index must be sent without delay. If the whole
+// log is committed, only a new entry can change the request. In that case awaitRepetition blocks
+// Raft's sending goroutine until the repetition is due or a new entry is stored.
 func (p *pipeline) awaitRepetition() bool {
 	if p.idle.commitIndex < p.idle.lastIndex {
 		return time.Since(p.idleAt) >= idleRepeatInterval

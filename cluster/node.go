@@ -147,6 +147,7 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 	if err := os.Mkdir(n.dir, 0o700); err != nil && !errors.Is(err, fs.ErrExist) {
 		return nil, fmt.Errorf("open cluster: %w", err)
 	}
+	// The ballast is a file that only reserves disk space, and is shrunk when the disk fills up.
 	n.openBallast()
 	if err := n.openStores(); err != nil {
 		return nil, errors.Join(err, n.closeStores())
@@ -165,8 +166,9 @@ func open(cfg Config, reg *state.Registry, log *slog.Logger, metrics prometheus.
 }
 
 // expectsSlowWrite reports whether a slow write to target ("log" or "state") is expected, because
-// the disk is full or the state machine is busy. All nodes are busy at once, so disconnecting would
-// only leave the cluster without a leader.
+// the disk is full or the state machine is running a migration or a lengthy command. The watchdog
+// then does not treat the disk as hung, which would disconnect this node. All nodes apply the same
+// command at about the same time, so they would all disconnect and leave the cluster without a leader.
 func (n *Node) expectsSlowWrite(target string) bool {
 	return n.logFull.Load() || n.stateFull.Load() || target == "state" && n.machine.IsBusy()
 }
@@ -230,7 +232,9 @@ func (n *Node) fail(err error) {
 	})
 }
 
-// setFull sets flag if err is not nil, clears it otherwise, and logs the transition.
+// setFull records in flag whether a write is waiting for disk space, which it is if err is not nil. It
+// logs each change of the flag. When the disk becomes full, it also frees the space that the ballast
+// file reserves.
 func (n *Node) setFull(flag *atomic.Bool, err error) {
 	switch full := err != nil; {
 	case full == flag.Load():
@@ -327,7 +331,8 @@ func (n *Node) Close() error {
 		case <-time.After(wait):
 		}
 	}
-	// Stop delaying heartbeats for good, so that none of Raft's goroutines keeps waiting in the pacer.
+	// The pacer delays heartbeats to save CPU time. Turn it off for good, so that none of Raft's
+	// goroutines keeps waiting in it.
 	n.pacer.hurry()
 	n.handOverLeadership()
 	close(n.stop)

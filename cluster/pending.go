@@ -84,8 +84,8 @@ func (p *pendingProposals) unregister(s stamp) {
 	delete(p.waiting, s.nonce)
 }
 
-// deliver passes the results of an applied batch to the waiting proposers. The appliedIndex
-// parameter is the state's index after the batch.
+// deliver passes the results of an applied batch to the waiting proposers. It also records
+// appliedIndex, the state's index after the batch, and wakes the callers of awaitApplied.
 func (p *pendingProposals) deliver(appliedIndex uint64, logs []*raft.Log, results []any) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

@@ -51,7 +51,8 @@ func unknownOutcome(cause error) error { return fmt.Errorf("%w: %w", state.ErrUn
 // larger than 4 MiB or not registered causes an error that does not match any of the errors in
 // package state.
 func (n *Node) Propose(ctx context.Context, c state.Command) (any, error) {
-	// If the caller has asked through ctx, tell it whether c can take content or access away.
+	// A caller can attach a watcher to ctx, to learn whether its commands may have taken content or
+	// access away, as a deletion does. Report c to that watcher, if there is one.
 	watch.Note(ctx, c)
 	start := time.Now()
 	// This wrapper handles any precondition that the caller has attached, and then calls n.propose.
@@ -74,9 +75,10 @@ func (n *Node) propose(ctx context.Context, c state.Command) (any, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
-	// Reject a command whose command set is not active yet. The active version only increases, so a
-	// lagging node may reject a command for slightly too long, but never accepts it too early.
-	// If c wraps another command to add a precondition, both commands must be active.
+	// Each kind of command belongs to a numbered command set, which the cluster activates once all
+	// nodes support it. Reject a command whose set is not active yet. The active number only
+	// increases, so a lagging node may reject a command for slightly too long, but never accepts it
+	// too early. If c wraps another command to add a precondition, both commands must be active.
 	since := max(n.reg.Since(c.Kind()), n.reg.Since(precondition.Unwrap(c).Kind()))
 	if since > n.machine.Versions().Commands {
 		return nil, state.ErrNotYet

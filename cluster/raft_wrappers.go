@@ -52,8 +52,9 @@ func (g *guardedLog) recordFailure(err error, raftWouldPanic bool) error {
 	return err
 }
 
-// retryWhileFull retries write while the disk is full. It gives up if the node closes or another
-// voter could take over.
+// retryWhileFull retries write while the disk is full. It gives up if the node closes, or if this node
+// is the leader and another voter could take over. The watchdog times each attempt to detect a hung
+// disk.
 func (g *guardedLog) retryWhileFull(write func() error) error {
 	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 	for {
@@ -116,9 +117,10 @@ func (g *guardedLog) GetLog(index uint64, l *raft.Log) error {
 
 // DeleteRange implements raft.LogStore. After a failure, Raft retries at the next snapshot.
 func (g *guardedLog) DeleteRange(low, high uint64) error {
-	// Before the entries are deleted, make sure that the base copy (see basecopy.go) contains them.
-	// That can be slow, but it blocks no proposal: the only voter deletes entries only after a
-	// snapshot, on a separate goroutine. Only a damaged database stops the deletion. Any other
+	// A cluster's only voter keeps a compressed copy of the database (the base copy), from which it
+	// can rebuild a damaged database. Make sure that this copy includes the entries before they are
+	// deleted. That can be slow, but it blocks no proposal: the only voter deletes entries only after
+	// a snapshot, on a separate goroutine. Only a damaged database stops the deletion. Any other
 	// failure to write the copy has been logged, and is ignored.
 	if _, err := g.n.coverWithBaseCopy(high); errors.Is(err, fsm.ErrDamaged) {
 		return err // the next start rebuilds the database from these entries
@@ -147,8 +149,9 @@ func (g *guardedLog) SetUint64(key []byte, value uint64) error {
 	return g.Set(key, binary.BigEndian.AppendUint64(nil, value))
 }
 
-// watchedFSM wraps the state machine to detect hung writes, skip void entries (see stamp) and
-// deliver results to proposers. The machine handles its own errors.
+// watchedFSM wraps the state machine to detect hung writes, skip void entries and deliver results to
+// proposers. An entry is void if it was appended in a Raft term other than the one in which it was
+// proposed. The machine handles its own errors.
 type watchedFSM struct {
 	*fsm.Machine
 	watchdog  *watchdog
@@ -164,9 +167,9 @@ func (w *watchedFSM) ApplyBatch(logs []*raft.Log) []any {
 	done := w.watchdog.watch("state")
 	results := w.Machine.ApplyBatch(maskVoidEntries(logs))
 	if w.snapshots.n.checkReserve() != nil {
-		// The disk is nearly full. Taking a snapshot empties the WAL, which would otherwise grow by
-		// more than the reserve. The error can be ignored, because the machine records serious
-		// errors itself.
+		// The disk is nearly full. Taking a snapshot empties SQLite's write-ahead log, which could
+		// otherwise outgrow the free space that the node keeps in reserve. The error can be ignored,
+		// because the machine records serious errors itself.
 		_, _ = w.Machine.Snapshot()
 	}
 	done()

@@ -27,8 +27,9 @@ func (n *Node) Ready(ctx context.Context) error {
 		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
 			continue
 		}
-		// Retry after a timeout. Receiving the first copy of the state, or a slow write, can take
-		// longer than Consistent waits.
+		// Retry after a timeout, because receiving the first copy of the state, or a slow write, can
+		// take longer than Consistent waits. Do not retry if waiting cannot help: ctx has ended, or
+		// the node has failed, was removed or is closing.
 		canRetry := errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && n.Err() == nil &&
 			!n.removed.Load() && !errors.Is(err, errClosing)
 		if canRetry {
@@ -48,11 +49,11 @@ func (n *Node) Ready(ctx context.Context) error {
 		n.log.Info("state synchronized with the cluster", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
 		return nil
 	}
-	// Migrate now, but start with the old versions after either of two failures:
+	// Migrate now, but continue with the old versions after either of two failures:
 	//   - The migration is refused, because a member that is joining or leaving does not support the
-	//     new versions. The autopilot retries later.
-	//   - The disk is full, and a migration must not use up the reserve. A state without any schemas
-	//     cannot wait, because it is unusable until it has been migrated.
+	//     new versions. The leader retries the migration in the background.
+	//   - The disk is full, and a migration must not use up the reserved space. A new database, which
+	//     has no schemas yet, is the exception: it is unusable until it has been migrated.
 	err := n.Migrate(ctx)
 	if err != nil {
 		canWaitForSpace := errors.Is(err, ErrDiskFull) && len(n.Versions().Schemas) > 0
@@ -66,8 +67,9 @@ func (n *Node) Ready(ctx context.Context) error {
 	return nil
 }
 
-// awaitLogApplied waits until every command in the log has been applied. It inspects the log first,
-// because a barrier costs a write and is rarely needed.
+// awaitLogApplied waits until every command in the log has been applied. Waiting takes a Raft barrier,
+// which costs a disk write, so the function first searches the end of the log for an unapplied
+// command. Usually there is none.
 func (n *Node) awaitLogApplied(ctx context.Context) error {
 	first, err := n.store.FirstIndex()
 	if err != nil {

@@ -13,6 +13,17 @@ import (
 	"shoal/internal/sys/damage"
 )
 
+// This file repairs a node's Raft log from its database, or its database from its log. The new file is
+// built under scratchName. r.begin then sets the damaged file aside, and r.install renames the new
+// file into place. The terms are:
+//
+//   - Salvaged entries are those that could still be read from a damaged log.
+//   - The base copy is a compressed copy of the database, which covers the entries that have been
+//     deleted from the start of the log.
+//   - A span holds a log's first and last index, the index of its snapshot, and the index up to
+//     which that snapshot says the database was synced to disk (durable).
+//   - A node abstains (does not vote) while it waits for the leader to refill its log.
+
 const (
 	// scratchName is the file in which a log or a database is rebuilt.
 	scratchName = "repair.db"
@@ -76,11 +87,15 @@ func (r *repairer) rebuildLog() error {
 		}
 	}
 	switch last := r.salvaged.LastCommand; {
+	// There is nothing to rebuild from if no command has survived in either file, or if the database
+	// still lacks changes that it lost to earlier damage (stale).
 	case r.db.Applied == 0 && last == 0, r.isStale():
 		return fmt.Errorf("%w: the database is incomplete too", errUnrepairable)
 	case r.promote && r.db.Applied > 0: // the operator has accepted the loss of the latest changes
 	case reached < last:
 		return fmt.Errorf("%w: entry %d is in neither the log nor the database", errUnrepairable, reached+1)
+	// The database may lack the latest commands, and the log cannot rule that out: either its end is
+	// unreadable, or its last known command is even older than the database.
 	case r.databaseMayLag() && (!r.salvaged.TailKnown || last < r.db.Applied):
 		return fmt.Errorf("%w: the node did not stop cleanly, and the end of the log is lost", errUnrepairable)
 	}
@@ -94,6 +109,7 @@ func (r *repairer) rebuildLog() error {
 	if err := r.apply(m, tail); err != nil {
 		return errors.Join(err, m.Close())
 	}
+	// Sync the database. The result is the content of a Raft snapshot that refers to the database.
 	reference, err := takeReference(m)
 	if err := errors.Join(err, m.Close()); err != nil {
 		return err
@@ -127,6 +143,7 @@ func (r *repairer) rebuildDatabase() error {
 	}
 	// Replay only entries that are known to be committed. Raft applies the rest later.
 	committed := max(span.snapshot, span.durable)
+	// On the only voter, every entry in the log is or will be committed.
 	if r.decidesAlone() {
 		committed = span.last
 	}

@@ -18,6 +18,12 @@ import (
 	"shoal/internal/sys/damage"
 )
 
+// This file repairs a node's Raft log (log.db) or database (state.db) at startup. Either file can be
+// rebuilt from the other. A member of a larger cluster can also discard the files and receive them
+// again from the leader, which is called a resync. Until the resync has ended, a node that lost its
+// log "abstains" (does not vote), and a database that lost changes is "stale". A forced promotion
+// (n.promote) makes this node the only voter. New files are built in a scratch file.
+
 // errUnrepairable means that a repair would lose changes. No file has been changed.
 var errUnrepairable = errors.New("it cannot be repaired without losing changes")
 
@@ -39,9 +45,9 @@ func (n *Node) repair(d diagnosis) error {
 		r.report.Part, r.report.File = damage.Log, filepath.Join(dirName, logFile)
 	}
 	r.salvage()
-	// Make room for the repair. If the disk is short of space, adjustBallast shrinks the ballast, a
-	// file that only reserves space. It acts when less than half of wantFree is free, so wantFree is
-	// twice what the repair needs.
+	// Make room for the repair. The ballast is a file that only reserves disk space. adjustBallast
+	// shrinks that file when less than half of wantFree is free, so wantFree is twice what the repair
+	// needs.
 	wantFree := int64(2 * ballast.FullSize)
 	if info, err := os.Stat(n.path(stateName)); err == nil {
 		wantFree += 4 * info.Size() // twice the size of a new database and its WAL
@@ -132,6 +138,8 @@ func (r *repairer) salvage() {
 		var snap storedSnapshot
 		if json.Unmarshal(raw, &snap) == nil {
 			consider(snap.Meta.Index, snap.Meta.Configuration)
+			// A snapshot names the last command that the database had synced to disk, so the log must
+			// have reached at least that command.
 			durable, _ := fsm.ReferenceIndex(snap.Reference)
 			r.term, r.salvaged.LastCommand = max(r.term, snap.Meta.Term), max(r.salvaged.LastCommand, durable)
 		}
@@ -160,8 +168,10 @@ func (r *repairer) run() error {
 	// Only the database is damaged.
 	case r.logErr == nil:
 		err = r.rebuildDatabase()
-	// Only the log is damaged. The repair is reported as unverified if the log's last write may be
-	// lost, and neither the database nor a leader is sure to have it.
+	// Only the log is damaged. First try to replace a damaged bbolt meta page (useOtherMeta). If that
+	// is not enough and no leader can refill the log, rebuild the log from the database. The repair
+	// is reported as unverified if the log's last write may be lost, and neither the database nor a
+	// leader is sure to have it.
 	case r.dbErr == nil && (canResync || r.decidesAlone()):
 		mayLoseWrite := r.salvaged.MayHideWrite || !r.salvaged.TailKnown
 		r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && mayLoseWrite

@@ -87,7 +87,9 @@ func inspectCopy(path string, reg *state.Registry) (index uint64, reference []by
 	return index, reference, nil
 }
 
-// takeReference makes a database durable and returns a snapshot reference to it.
+// takeReference syncs a database to disk and returns a snapshot reference to it. A reference is the
+// content of a Raft snapshot. Instead of the data, it holds only the index of the last command that
+// is safely in the database file.
 func takeReference(m *fsm.Machine) ([]byte, error) {
 	var dst referenceSink
 	s, err := m.Snapshot()

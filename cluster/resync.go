@@ -13,10 +13,16 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A resync is the repair in which a node with a damaged log or database receives the data again from
+// the leader. A node that has lost its log may have forgotten a vote or an entry that it acknowledged,
+// and Raft is safe only if nodes remember both. Such a node therefore "abstains": it takes no part in
+// elections until the leader has refilled its log.
+
 const (
 	resyncRetryDelay = 250 * time.Millisecond
-	// abstainTimeout replaces Raft's timeouts, so that the node never starts an election. While its
-	// log is refilled, it can pass through an old configuration in which it was the only voter.
+	// abstainTimeout replaces Raft's timeouts while the node abstains, so that the node never starts
+	// an election. While its log is refilled, the node may receive an old configuration in which it
+	// was the only voter, and it would win an election at that point.
 	abstainTimeout = 10 * 365 * 24 * time.Hour
 )
 
@@ -82,8 +88,8 @@ func (f *rpcFilter) reject(rpc raft.RPC) bool {
 	return true
 }
 
-// startResync completes a member's repair in the background. The argument is the configuration
-// that Raft returns to.
+// startResync completes a member's repair in the background. The normal parameter holds Raft's usual
+// timeouts, which replace abstainTimeout when the repair is complete.
 func (n *Node) startResync(normal raft.ReloadableConfig) {
 	ctx, cancel := context.WithCancel(context.Background())
 	n.observers.Go(func() {
@@ -104,7 +110,8 @@ func (n *Node) startResync(normal raft.ReloadableConfig) {
 	})
 }
 
-// resync ends the repair if the node has caught up.
+// resync makes one attempt to end the repair. It waits until the node has caught up with the leader.
+// It then restores Raft's usual timeouts, lets the node vote again, and records the repair.
 func (n *Node) resync(ctx context.Context, normal raft.ReloadableConfig) error {
 	s := n.record.Load().Resync
 	if s.Abstain {

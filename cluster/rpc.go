@@ -81,9 +81,10 @@ func receive(c io.Reader, limit int) ([]byte, error) {
 func (n *Node) request(ctx context.Context, node string, parts ...[]byte) (response, error) {
 	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
-	// Cancel a proposal or a read index request as soon as the node is no longer the leader. An
-	// abstaining node's read index request is exempt: it is sent to confirm a leader that the local
-	// Raft instance does not know yet (see awaitWholeLog), so it would be canceled at once.
+	// Cancel a proposal or a read index request as soon as the receiver is no longer the leader. There
+	// is one exception. A node that abstains from voting, because its log was damaged, sends a read
+	// index request to confirm a leader that its own Raft instance does not know yet. That request
+	// would be canceled at once.
 	if kind := parts[0][0]; kind == requestPropose || kind == requestIndex && !n.abstains() {
 		watchDone := make(chan struct{})
 		defer func() { cancel(); <-watchDone }()

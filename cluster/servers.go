@@ -197,6 +197,8 @@ func (n *Node) retryMembershipChange(ctx context.Context, op byte, id string) er
 		default:
 			_, err = n.request(ctx, leader, []byte{requestServer, op}, []byte(id))
 		}
+		// Only ErrUnavailable guarantees that the change was not made, and so allows a retry. Also give
+		// up if this node has failed or is closing, or if ctx has ended.
 		if err == nil || !errors.Is(err, state.ErrUnavailable) || n.Err() != nil || ctx.Err() != nil || n.closing() {
 			return err
 		}
@@ -244,7 +246,8 @@ type failedFuture struct{ err error }
 // Error implements raft.Future.
 func (f failedFuture) Error() error { return f.err }
 
-// Generation returns this node's cluster generation; see Config.Promote.
+// Generation returns this node's cluster generation. The number increases with each forced promotion
+// (Config.Promote) or restore from a backup, so that nodes from before that event can be rejected.
 func (n *Node) Generation() uint64 { return n.generation }
 
 // Compare makes every node compare its state's checksum with this node's. A node whose state

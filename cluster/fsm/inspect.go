@@ -41,7 +41,8 @@ type Inspection struct {
 	WALHasGap bool
 }
 
-// Inspect verifies a database as Open does, without opening it for writing.
+// Inspect verifies a database as Open does, without opening it for writing, and also checks its
+// write-ahead log (WAL) for damage. Like Open, it first completes a restore that a crash interrupted.
 func Inspect(path string, reg *state.Registry) (Inspection, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -229,7 +230,9 @@ func verifyRows(ctx context.Context, q state.Querier, path string, cp checkpoint
 // errCheckpointChecksum means that the meta row does not match its checksum.
 var errCheckpointChecksum = errors.New("applied index does not match its checksum")
 
-// readCheckpoint reads the meta row and checks its checksum.
+// readCheckpoint reads the only row of the meta table: the last applied log index, the cluster's
+// time, and the checksum of all data rows ("sum"). It verifies the three against the row's own
+// checksum ("seal"). This checkpoint is unrelated to SQLite's WAL checkpoints.
 func readCheckpoint(ctx context.Context, q state.Querier) (cp checkpoint, err error) {
 	var applied int64
 	var rawSum, checksum []byte
@@ -247,7 +250,9 @@ func readCheckpoint(ctx context.Context, q state.Querier) (cp checkpoint, err er
 	return cp, nil
 }
 
-// readVersions reads the active versions.
+// readVersions reads the schema versions and the version of the Raft commands that the cluster uses.
+// The table "active" holds the latter. Until the first Upgrade creates that table, the commands are
+// those of the first release.
 func readVersions(ctx context.Context, q state.Querier) (v state.Versions, err error) {
 	v = state.Versions{Commands: state.CommandSetFirstRelease, Schemas: map[string]int{}}
 	if err := state.Each(ctx, q, "schema versions", func(r state.Row) error {

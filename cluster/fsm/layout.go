@@ -22,13 +22,15 @@ var baseTables = []string{
 	state.CounterTable,
 	// The schema version of each package.
 	`CREATE TABLE schema (package TEXT PRIMARY KEY, version INTEGER NOT NULL) STRICT, WITHOUT ROWID`,
-	// The derived tables that schemas have declared, which the checksum excludes.
+	// The names of the derived tables. Those are computed from other tables, so the checksum of the
+	// state leaves them out.
 	`CREATE TABLE derived (name TEXT PRIMARY KEY) STRICT, WITHOUT ROWID`,
 }
 
-// activeTable holds one row with the active command set and the program that last raised the
-// versions. The first Upgrade creates the table. It cannot be one of baseTables, because that would
-// change the checksums of states from older programs.
+// activeTable holds one row with the version of the Raft commands that the cluster uses, and the
+// version of the program that last upgraded the state. The first Upgrade command creates the table.
+// It cannot be one of baseTables: table definitions are part of the checksum, so a new database would
+// no longer have the same checksum as one that an older program created.
 const activeTable = `CREATE TABLE IF NOT EXISTS active (one INTEGER PRIMARY KEY CHECK (one = 1), commands INTEGER NOT NULL,
 	program TEXT NOT NULL) STRICT`
 

@@ -46,8 +46,11 @@ type Machine struct {
 	w       *writer
 	recent  recentHashes
 
+	// A preview is an open transaction that shows the effect of a command without committing it. A
+	// frozen preview is a file copy of a preview, which serves reads while the preview is rebuilt.
+	//
 	// previewMu guards the following fields, and the writer while a preview is open. It is locked
-	// after writeMu, and is not held while a whole command is applied.
+	// after writeMu. It is released while a preview is rebuilt, so that the frozen one can be read.
 	previewMu   sync.Mutex
 	preview     *preview      // must end before the writer is used; see lockWriter
 	previewCost time.Duration // how long it took to apply the latest preview
@@ -73,8 +76,9 @@ type Machine struct {
 	err       error // why the machine stopped; set before failed is closed
 }
 
-// stateSummary describes the state after a log entry: its checkpoint and its active versions. It is
-// immutable once it is stored in Machine.current.
+// stateSummary describes the state after a log entry: its checkpoint (log index, time and checksum;
+// unrelated to SQLite's WAL checkpoints) and the schema and command versions in use. It is immutable
+// once it is stored in Machine.current.
 type stateSummary struct {
 	checkpoint
 	versions state.Versions // active versions; the map is never modified
@@ -187,6 +191,9 @@ func (m *Machine) create() error {
 	if cp.rowSum, err = l.sumRows(ctx, tx); err != nil {
 		return err
 	}
+	// The meta table has one row, with ID 1. The applied index and the time start at 0. "sum" is the
+	// checksum of the data, and "seal" is the checksum of this row. "synced" is a dummy column that
+	// Machine.sync writes to force a commit.
 	const insert = `INSERT INTO meta (id, applied, time, sum, seal, synced) VALUES (1, 0, 0, ?, ?, 0)`
 	if _, err := tx.Exec(insert, cp.rowSum.bytes(), cp.checksum()); err != nil {
 		return err
@@ -240,9 +247,9 @@ func (m *Machine) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
 // Versions returns the active versions. The caller must not modify the result.
 func (m *Machine) Versions() state.Versions { return m.current.Load().versions }
 
-// Upgrade returns the command that raises the state to the highest versions that this program
-// supports, but no higher than the given versions. It returns false if the state already has those
-// versions. The proposerID parameter is the ID of the node that will propose the command.
+// Upgrade returns the command that migrates the state to the highest schema and command versions
+// that are covered both by this program and by the supported parameter. It returns false if the
+// state already has those versions. proposerID is the ID of the node that will propose the command.
 func (m *Machine) Upgrade(proposerID string, supported state.Versions) (Upgrade, bool) {
 	active, program := m.current.Load().versions, m.reg.Versions()
 	if supported = program.Common(supported); active.Covers(supported) {

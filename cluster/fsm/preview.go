@@ -9,6 +9,13 @@ import (
 	"shoal/cluster/state"
 )
 
+// A preview shows what the state would be after a command that has not been committed. The command is
+// applied in a transaction that stays open for later reads, and that the next real write rolls back.
+//
+// A previewed command may grow. If the open preview shows the changes A and B, and the next command
+// consists of A, B and C, only C is applied. C is called the remainder. A frozen preview is a file
+// copy of a slow preview, which serves reads while that preview is rebuilt.
+
 // preview is an open transaction in which a command has been applied. It is never committed.
 type preview struct {
 	batch
@@ -16,8 +23,8 @@ type preview struct {
 	result  Result
 }
 
-// An Extension is a command that may do what an earlier command does, and then more. Preview applies
-// only that remainder, so a command that grows costs no more each time.
+// An Extension is a command that may consist of an earlier command's changes followed by more. Preview
+// applies only the additional changes, so its cost does not grow with the length of the command.
 type Extension interface {
 	// After returns the remainder, or nil if there is none. It returns false if the command does not
 	// begin with the earlier one.
@@ -81,8 +88,9 @@ func (m *Machine) usePreview(now time.Time, f func(state.Querier) error) error {
 const writePause = 50 * time.Millisecond
 
 // awaitPauseInWrites lets a series of writes finish before a slow preview is applied again, because
-// each write discards the preview. It waits no longer than the preview takes, and unlocks m.writeMu
-// meanwhile.
+// each write discards the preview. It returns at once if a preview is still open, or if applying the
+// last preview took no more than two writePauses. It waits no longer than applying that preview took.
+// The caller must hold m.writeMu, which is unlocked during the wait.
 func (m *Machine) awaitPauseInWrites() {
 	m.previewMu.Lock()
 	isOpen, deadline := m.preview != nil, time.Now().Add(m.previewCost)
@@ -109,15 +117,18 @@ func remainder(c, earlier state.Command) (rest state.Command, ok bool) {
 	return nil, false
 }
 
-// reusePreview reports whether the open preview shows c, if necessary after applying c's remainder.
-// In that case it also returns the preview as it was, which must be passed to finishRemainder.
+// reusePreview tries to make the open preview show c, and reports whether it succeeded. If it had to
+// apply a remainder for that, it also returns a copy of the preview from before the remainder. The
+// caller must pass that copy to finishRemainder.
 func (m *Machine) reusePreview(c state.Command, now time.Time) (earlier *preview, ok bool) {
 	p := m.preview
 	if p == nil {
 		return nil, false
 	}
 	rest, ok := remainder(c, p.command)
-	// If the previewed command failed, it changed nothing, so a remainder cannot build on it.
+	// Give up if c does not continue the previewed command. Also give up if that command failed: it
+	// changed nothing, so a remainder cannot build on it. If c is that very command, however, the
+	// preview of its failure is still valid.
 	if !ok || p.command != c && p.result.Err != nil {
 		return nil, false
 	}

@@ -12,7 +12,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// referencePrefix is the prefix of a snapshot reference. The index and a newline follow.
+// A Raft snapshot normally contains the whole state. Here it is usually just a reference: one line of
+// text with the log index up to which the database file is durable. referencePrefix starts that
+// line. The index and a newline follow.
 const referencePrefix = "SHOALREF1 "
 
 func formatReference(index uint64) string { return fmt.Sprintf("%s%d\n", referencePrefix, index) }

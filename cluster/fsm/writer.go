@@ -15,8 +15,8 @@ import (
 	sqlite3 "modernc.org/sqlite/lib"
 )
 
-// Connection settings. Boards have little memory, so caches are small (a negative cache_size is in
-// KiB) and nothing is memory-mapped. The WAL is checkpointed at 4,000 pages (16 MB).
+// Connection settings. Small computers have little memory, so caches are small (a negative cache_size
+// is in KiB) and nothing is memory-mapped. The WAL is checkpointed at 4,000 pages (16 MB).
 var (
 	writerPragmas = []string{
 		"busy_timeout(5000)", "journal_mode(wal)", "synchronous(normal)", "wal_autocheckpoint(4000)", "foreign_keys(1)",
@@ -126,6 +126,8 @@ func openWriter(path string) (*writer, error) {
 		h.RegisterPreUpdateHook(w.onPreUpdate)
 		return a.RegisterAuthorizer(w.authorize)
 	})
+	// _txlock=immediate takes the write lock when a transaction begins. _defensive=1 turns on SQLite's
+	// defensive mode, which rejects statements that could corrupt the file.
 	w.db = openPool(1, d, dsn(path, writerPragmas, exclusiveVFS, "_txlock=immediate", "_defensive=1"))
 	// Pin one connection, so that the pool cannot silently replace it with a connection that the
 	// checksum does not track.
@@ -139,7 +141,9 @@ func openWriter(path string) (*writer, error) {
 // close checkpoints the WAL, if there is disk space, and closes the database.
 func (w *writer) close() error { return errors.Join(w.conn.Close(), w.db.Close()) }
 
-// onPreUpdate is SQLite's pre-update hook.
+// onPreUpdate is SQLite's pre-update hook, which runs before each change to a row. It updates the
+// checksum, unless the table is not covered by the checksum or an earlier call has failed. A hook
+// cannot return an error, so it leaves the error in w.err.
 func (w *writer) onPreUpdate(d sqlite.SQLitePreUpdateData) {
 	if w.err != nil {
 		return
@@ -199,7 +203,10 @@ var nondeterministicFuncs = []string{
 // internalTables lists the tables that only the machine may change.
 var internalTables = []string{"meta", "schema", "derived", "active"}
 
-// authorize is SQLite's authorizer, which checks statements when they are prepared.
+// authorize is SQLite's authorizer, which checks statements when they are prepared. It keeps commands
+// and migrations from controlling transactions, changing the machine's own tables, and doing anything
+// whose result could differ between nodes. arg1 is the name of the table or pragma, and arg2 is the
+// name of the function.
 func (w *writer) authorize(action sqlite.AuthorizerActionCode, arg1, arg2, _, _ string) sqlite.AuthorizerReturnCode {
 	if w.permissions == allowAll {
 		return sqlite.AuthorizerOK

@@ -10,8 +10,10 @@ import (
 	"shoal/cluster/members"
 )
 
-// Rotation is an ongoing replacement of the cluster's CA. BeginRotation creates the new CA, Prepare
-// gives each member credentials from it, and Commit activates it.
+// Rotation is an ongoing replacement of the cluster's certificate authority (CA). BeginRotation
+// creates the new CA, Prepare gives each member credentials from it, and Commit activates it. Until
+// then, a member keeps those credentials as the "successor" of its current ones. A CA's private key
+// is stored "sealed", which means encrypted with a secret that only the members have.
 type Rotation struct {
 	server    *Server
 	issuer    *ca.Authority

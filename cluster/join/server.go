@@ -64,7 +64,8 @@ func (s *Server) CreateCluster(ctx context.Context, self members.Node) error {
 			"Restore the data directory from a backup", authority.Cluster)
 	case hasCreds && creds.Joined:
 		return errNoState
-	// Credentials with a sealed CA key are left from an interrupted attempt, and are used again.
+	// Create new credentials, unless the node has some that hold an encrypted CA key (Sealed). Those
+	// are left from an interrupted call of CreateCluster, and are used again.
 	case !hasCreds || len(creds.Sealed) == 0:
 		if creds, err = s.createCredentials(self.ID); err != nil {
 			return err
@@ -167,6 +168,8 @@ var errTooManyFailures = &RefusedError{"Too many invalid tokens from this addres
 // admit reads and verifies a join request, adds the node to the members and returns its
 // credentials.
 func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
+	// Failures are counted per address prefix, so that a machine cannot evade the limit by changing
+	// its IPv6 address.
 	network := listen.ClientPrefix(listen.HostOf(c.RemoteAddr()), listen.MachineBits)
 	if !s.failures.allow(network, time.Now()) {
 		return nil, errTooManyFailures
@@ -180,6 +183,7 @@ func (s *Server) admit(ctx context.Context, c Conn) (*response, error) {
 	if err := uuid.Validate(req.Self.ID); err != nil {
 		return nil, members.ErrInvalid
 	}
+	// Reject a certificate request or token ID that is far longer than any real one.
 	if len(req.CSR) > 4<<10 || len(req.Token) > 64 {
 		return nil, members.ErrInvalid
 	}
@@ -320,7 +324,8 @@ func (s *Server) RenewSelf(ctx context.Context, node string) error {
 	if err != nil {
 		return err
 	}
-	// Do not store the time. It comes only from the local clock, which may be briefly ahead after
-	// power-on, and it would become a permanent lower bound.
+	// Pass the zero time, so that the stored issue time (Credentials.Now) stays as it is. No other
+	// node has confirmed the local clock, which may be briefly ahead after power-on, and a stored time
+	// is never lowered again.
 	return s.store.renew(leaf, key, time.Time{})
 }

@@ -21,8 +21,8 @@ import (
 // ErrNoCredentials means that the node has not founded or joined a cluster.
 var ErrNoCredentials = errors.New("node has not joined a cluster yet")
 
-// minTime is a lower bound for the current time, so that a board that boots in 1970 can verify
-// certificates.
+// minTime is a lower bound for the current time, so that a computer without a real-time clock, which
+// boots with the date set to 1970, can verify certificates.
 var minTime = time.Date(2026, 11, 1, 0, 0, 0, 0, time.UTC)
 
 // Peer is the ID and addresses of another member. A new node uses its list of peers until it has
@@ -106,8 +106,10 @@ func Open(dir string) (*Store, error) {
 	if creds.next, err = readSuccessor(dir); err != nil {
 		return nil, s.damagedError(successorFile, err)
 	}
-	// Save writes ca.pem first, so if that file holds the successor's CA, a SwitchAuthority was
-	// interrupted. In that case, use the successor's credentials.
+	// creds.next, the "successor", holds credentials from a new CA that is replacing the current one.
+	// SwitchAuthority completes the replacement by calling Save, which writes ca.pem first. If ca.pem
+	// already holds the new CA, that call may have been interrupted before it wrote the other files,
+	// so use the successor's credentials. Otherwise adoptSuccessor does nothing.
 	creds.adoptSuccessor(creds.Authority)
 	if err := s.activate(*creds); err != nil {
 		return nil, s.damagedError("node.pem", err)
@@ -300,7 +302,9 @@ func (s *Store) renewalRequest() (*ecdsa.PrivateKey, []byte, error) {
 	return ca.Request()
 }
 
-// renew replaces the node's certificate and key.
+// renew replaces the node's certificate and key, and advances the stored issue time to now if that is
+// later. While the CA is being replaced, it refuses a new key, because the certificate from the next
+// CA is valid only for the current key.
 func (s *Store) renew(leaf []byte, key *ecdsa.PrivateKey, now time.Time) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()

@@ -16,8 +16,9 @@ import (
 // rewritten the other credential files.
 const successorFile = "next.json"
 
-// successor is a node's credentials from a CA that may replace the current CA. Leaf certifies the
-// node's current key, so the node can present both certificates at once.
+// successor is a node's credentials from a new certificate authority (CA) that may replace the current
+// CA. One attempt at such a replacement is called a rotation. Leaf is a certificate for the node's
+// current key, so the node can present its old and its new certificate at once.
 type successor struct {
 	Authority []byte `json:"authority"`
 	Leaf      []byte `json:"leaf"`
@@ -96,6 +97,8 @@ func (s *Store) setSuccessor(next successor, committed func() (members.Authority
 	}
 	c, _ := s.Have()
 	switching := c.next != nil && bytes.Equal(c.next.Authority, authority.Certificate)
+	// Each rotation begins by storing a newly encrypted copy of the current CA's key (Sealed), and
+	// puts the same bytes in Replaces. If the two differ, another rotation has begun since.
 	if switching || !bytes.Equal(authority.Sealed, next.Replaces) {
 		return members.ErrRotationConflict
 	}

@@ -67,6 +67,7 @@ func decodeEntry(key, value []byte, l *raft.Log) error {
 	if err != nil {
 		return err
 	}
+	// The header's offsets are: 0 checksum, 4 format, 5 type, 6 term, 14 time, 22 extensions length.
 	if len(value) < entryHeaderSize {
 		return fmt.Errorf("entry %d is truncated (%d bytes)", index, len(value))
 	}

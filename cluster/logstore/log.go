@@ -24,7 +24,8 @@ func (s *Store) GetLog(index uint64, l *raft.Log) error {
 	if !errors.Is(err, raft.ErrLogNotFound) {
 		return err
 	}
-	// A concurrent write may have added or deleted the entry. Check again with writes locked out.
+	// The entry was not found. That means damage if the index is within the log's range, but a
+	// concurrent write may just have added or deleted the entry. Check again with writes locked out.
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	if first, last := s.first.Load(), s.last.Load(); first == 0 || index < first || index > last {

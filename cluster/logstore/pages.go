@@ -175,6 +175,9 @@ func parseElements(b []byte) (kind uint16, elements []element, err error) {
 		var e element
 		headerOffset := pageHeaderSize + i*elementSize
 		var dataOffset, keySize, valueSize uint64
+		// A branch element holds its data offset, key size and child page. A leaf element holds its
+		// flags, data offset, key size and value size. The offset is relative to the element, and the
+		// data must start where the previous element's data ended.
 		if kind == branchPage {
 			dataOffset = uint64(le.Uint32(b[headerOffset:]))
 			keySize = uint64(le.Uint32(b[headerOffset+4:]))

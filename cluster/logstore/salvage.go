@@ -15,6 +15,11 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
+// This file reads what is left of a damaged Raft log. The log is a bbolt file: a tree of pages, whose
+// root is named by two meta pages that transactions write in turn. bbolt never changes a tree page in
+// place, so free pages hold outdated copies of entries and values. Besides the entries, the file holds
+// the "stable" values, which are Raft's key-value store. The "tail" is the end of the log.
+
 // lastCommandKey is the stable store key of the last command's index. If the end of the log is
 // destroyed, Salvage learns from this value whether any commands were lost. Updating it costs no
 // extra page, because the stable store is inside the root page, which every change writes anyway.
@@ -28,10 +33,11 @@ type Salvaged struct {
 	Values map[string][][]byte
 	// LastCommand is the highest index at which the log is known to have held a command.
 	LastCommand uint64
-	// TailKnown is false if the log may have held a command after LastCommand.
+	// TailKnown is true if LastCommand really was the log's last command. It is false if later
+	// commands may have been lost.
 	TailKnown bool
-	// MayHideWrite is set if a damaged meta page may have belonged to a write of which no trace is
-	// left. TailKnown assumes that it did not, because that takes damage in several places.
+	// MayHideWrite is set if a damaged meta page may have belonged to a final write of which no other
+	// trace is left. TailKnown ignores this possibility, because it requires damage in several places.
 	MayHideWrite bool
 }
 
@@ -68,7 +74,8 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 	}
 	var term uint64
 	for _, index := range slices.Sorted(maps.Keys(s.byIndex)) {
-		// Terms never decrease within a log, so an entry of an earlier term has been deleted.
+		// Terms never decrease within a log. An entry with a lower term than its predecessor must
+		// therefore be a deleted entry from a free page, and is skipped.
 		if l := s.byIndex[index]; l.Term >= term {
 			s.Entries, term = append(s.Entries, l), l.Term
 			if l.Type == raft.LogCommand {
@@ -83,6 +90,8 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 			recorded = max(recorded, index)
 		}
 	}
+	// The tail is known if the current root page identifies the last command, or if every page that
+	// holds entries is intact.
 	if t, err := openTree(r, size); err == nil {
 		s.TailKnown = t.rootProvesTail() || t.hasAllLeaves()
 	} else {
@@ -91,6 +100,7 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 		s.TailKnown = damageEndsAtMeta(r, size) && recorded >= max(s.LastCommand, 1)
 	}
 	s.LastCommand = max(s.LastCommand, recorded)
+	// The values of recordTxKey are the IDs of the transactions that have left a trace.
 	s.MayHideWrite = mayHideWrite(r, s.Values[string(recordTxKey)])
 	return s.Salvaged
 }

@@ -201,8 +201,10 @@ func (s *Store) read(f func(*bbolt.Tx) error) error {
 	return s.catchPanic(func() error { return s.db.View(f) })
 }
 
-// write calls f in a transaction that adds about size bytes. On success the change is on disk. An
-// error from f is returned unchanged. The caller must hold s.writeMu.
+// write calls f in a transaction that adds about size bytes. The transaction also stores the values
+// that Stage has queued. On success the change is on disk. An error from f is returned unchanged. A
+// failed commit makes the store fail permanently, unless the disk is merely full. The caller must
+// hold s.writeMu.
 func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 	s.dbMu.RLock()
 	defer s.dbMu.RUnlock()
@@ -222,7 +224,8 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 			if err := s.allocate(sizeWithMargin); err != nil && (size > 0 || !IsFull(err)) {
 				return fmt.Errorf("allocate space for raft log: %w", err)
 			}
-			// Note that the stored index of the last command is still correct, for a later Salvage.
+			// The file stores the index of the last command, from which Salvage can tell after damage
+			// whether commands were lost. Mark that index as still valid in this transaction.
 			if err := renewRecord(tx); err != nil {
 				return err
 			}

@@ -11,12 +11,18 @@ import (
 	"go.etcd.io/bbolt"
 )
 
-// This file decides whether Salvage has seen the end of a log. Free pages hold earlier versions of
-// the root and of the last leaf, so only pages that are in use count as evidence.
+// This file decides whether Salvage, which scans a damaged Raft log, has found the log's last command
+// (the "tail"). The log is a bbolt file: a tree of pages, whose root is named by meta page 0 or 1. The
+// tree holds the log entries and the "stable store", which is Raft's key-value store. There, the key
+// lastCommandKey holds the index of the last command.
+//
+// Free pages hold earlier versions of the root and of the last leaf, so only pages that are in use
+// count as evidence.
 
-// recordTxKey is the stable store key of the last transaction in which lastCommandKey was correct.
-// It reveals an outdated lastCommandKey: after a downgrade, an earlier release appends commands
-// without updating either key.
+// recordTxKey is the stable store key for the ID of the last bbolt transaction in which the value of
+// lastCommandKey was known to be correct. After a downgrade, an older release of Shoal appends commands
+// without updating either key. The stored ID then lags behind the file's transaction ID, which reveals
+// that lastCommandKey is outdated. Like an index, the ID is encoded with entryKey.
 var recordTxKey = []byte("LastCommandTx")
 
 // recordLastCommand stores the index of the log's last command, and the ID of this transaction.
@@ -55,6 +61,7 @@ func (t *pageTree) rootProvesTail() bool {
 	if recorded {
 		return true
 	}
+	// checkResult.add verifies each entry. Only its error is of interest here.
 	allEntriesIntact := t.walkBucket(buckets[0], new(checkResult).add) == nil
 	entriesRootPage := binary.LittleEndian.Uint64(buckets[0].value)
 	return allEntriesIntact || t.lastLeafHasCommand(entriesRootPage)

@@ -12,7 +12,7 @@ import (
 )
 
 // connectTimeout is how long an admitted node may take to connect before it is removed. It leaves
-// time to carry a board from where it was set up to where it will run.
+// time to carry the computer from where it was set up to where it will run.
 const connectTimeout = 24 * time.Hour
 
 // storedNode is a node's stored record, which is JSON in the "facts" column of the member table.

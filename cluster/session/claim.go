@@ -14,10 +14,18 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// A claim makes a node the owner of a stream, and starts a new epoch. It also reserves a block of
-// HLS media sequence numbers. The cursor is the furthest position that the stream has reached, and
-// the shadow is the standby node that receives all of its media. A provisional claim is one that was
-// made without quorum.
+// A claim makes a node the owner of a live stream, and starts a new epoch, which is a numbered period
+// of ownership. HLS players need media sequence numbers that never go back, so the new owner must
+// continue after the last number that any node has used. For that purpose, each claim reserves a
+// block of numbers in the replicated state. The next claim skips the whole block, unless it can find
+// out exactly where the stream stopped. The other terms are:
+//
+//   - The cursor is the furthest position that the stream is known to have reached. It is "exact" if
+//     it comes from a node that has seen the whole last epoch.
+//   - The shadow is the standby node, which receives all of the stream's media.
+//   - A provisional claim is one that was made without quorum.
+//   - The nonce identifies a claim, so that a repeated proposal is recognized.
+//   - s.held has an entry for each stream that this process has claimed or tried to claim.
 
 const (
 	// claimTimeout limits each of a claim's waits for quorum: the read barrier, if it needs one, and
@@ -41,7 +49,8 @@ func (s *Store) Claim(ctx context.Context, live media.LiveID) (media.Epoch, medi
 // waits for as long as ctx allows. ClaimIf implements broadcast.Cluster.
 func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (media.Epoch, media.Position, error) {
 	nonce := uuid.NewString()
-	// terms.Last, if set, is the epoch that the caller expects to be the current one.
+	// terms.Last, if set, is the epoch that the caller expects to be the current one. The shortcut for
+	// a single node does not check it, so such a claim takes the general path below.
 	if s.Alone() && terms.Last == nil {
 		c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
 		s.mu.Lock()
@@ -94,8 +103,9 @@ func (s *Store) NextSegment(ctx context.Context, live media.LiveID) (uint64, err
 	return c.start(&row).Segment, nil
 }
 
-// prepareClaim builds a claim from what this node and its peers know about a stream. It also
-// returns the Omitted field of the peers' position, which is not part of the claim.
+// prepareClaim builds a claim from what this node and its peers know about a stream. It also returns
+// the Omitted counts of the position that the peers report. Those counts are not replicated, so the
+// caller adds them to the claim's result.
 func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (claimCommand, media.Omitted, error) {
 	row, err := s.cachedClaim(ctx, live)
 	if err != nil {
@@ -195,6 +205,8 @@ func (s *Store) proposeClaim(ctx context.Context, c claimCommand) (media.Epoch, 
 	for {
 		epoch, pos, err := s.propose(ctx, c)
 		if !errors.Is(err, state.ErrUnknownOutcome) || ctx.Err() != nil {
+			// If ctx ended before the proposal started, err is a plain context error. Mark it as
+			// ErrUnavailable, which tells the caller that the claim was definitely not committed.
 			if err != nil && ctx.Err() != nil && !errors.Is(err, state.ErrUnavailable) && !errors.Is(err, state.ErrUnknownOutcome) {
 				err = fmt.Errorf("%w: %w", state.ErrUnavailable, err) // the proposal never started
 			}
@@ -218,10 +230,12 @@ func (s *Store) propose(ctx context.Context, c claimCommand) (media.Epoch, media
 	if e := (media.Epoch{N: start.Epoch}); held.epoch.Compare(e) < 0 {
 		held.epoch, held.reservedBelow, held.nonce = e, start.Segment+reservationSize, ""
 	}
-	// The encoder being replaced may have advanced in the meantime.
+	// Move this node's position to the start of the new epoch, but never backward: the encoder that is
+	// being replaced may have advanced the position while the claim was being committed.
 	if held.position.Segment < start.Segment {
 		held.position = start.position()
 	}
+	// If the reserved sequence numbers are already running low, wake the loop that reserves more.
 	if held.needsReservation() {
 		s.wakeUp()
 	}

@@ -11,6 +11,11 @@ import (
 	"shoal/internal/media"
 )
 
+// A claim makes a node the owner of a live stream and starts a new epoch, which is a numbered period
+// of ownership. It also reserves a block of HLS media sequence numbers, so that the next owner can
+// continue after them without reusing a number. A streamMark is an epoch together with a position in
+// the stream: the next sequence number and the count of discontinuities.
+
 // claimRow is a stream's row in the claim table. The embedded streamMark holds the last epoch and
 // the position after its reserved sequence numbers.
 type claimRow struct {
@@ -93,10 +98,12 @@ func (c claimCommand) Apply(tx *state.Tx) (any, error) {
 	return m, err
 }
 
-// start returns the position at which the claim continues a stream.
+// start returns the position at which the claim continues a stream. That is c.Cursor if it is exact,
+// and otherwise the later of c.Cursor and the end of the last reservation.
 func (c claimCommand) start(r *claimRow) streamMark {
 	m := r.streamMark
-	// A cursor from before the start of the last epoch says nothing about that epoch.
+	// Ignore the cursor if it is missing, belongs to another epoch, or lies before the start of the
+	// last epoch. Such a cursor does not show how far the last epoch got.
 	if c.Cursor == nil || c.Cursor.Epoch != m.Epoch || c.Cursor.Segment < r.startSegment {
 		return m
 	}

@@ -10,6 +10,10 @@ import (
 	"shoal/internal/media"
 )
 
+// A claim makes a node the owner of a live stream and starts a new epoch, which is a numbered period
+// of ownership. The owner reserves HLS media sequence numbers ahead of their use, so that the next
+// epoch can start after them even if the owner crashes. "Spare" is the size of such a reservation.
+
 // Register adds the claim table and its commands to reg.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "session", Steps: []string{

@@ -16,6 +16,13 @@ import (
 	"shoal/internal/network/rpc"
 )
 
+// Before a node takes over (claims) a live stream, it asks the other nodes how far the stream has got,
+// so that it does not reuse an HLS media sequence number. That position is called the cursor. The
+// same service also answers whether a node can reach a third node.
+//
+// An epoch is a numbered period in which one node owns the stream. Its number N increases with each
+// committed claim. P is above 0 only for a provisional claim, which is one made without quorum.
+
 const (
 	// Service names the node-to-node service on which nodes ask each other for a stream's position.
 	Service = "cursor"

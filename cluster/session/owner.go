@@ -17,11 +17,12 @@ import (
 const shadowGrace = 5 * time.Second
 
 const (
-	// leadCheckInterval is the interval at which a stream's owner asks the other nodes for their
-	// positions.
+	// leadCheckInterval is the interval at which a stream's owner, which is the node that receives its
+	// source, checks whether another node is ahead of it in the stream's segment numbers.
 	leadCheckInterval = 10 * time.Second
 	// maxPeerLead is the number of segments by which another node may be ahead of the owner. That
-	// node's playlist stalls until the owner catches up, which is quicker than a new claim.
+	// node's playlist stalls until the owner catches up. For a small lead, that wait is shorter than
+	// claiming the stream again in order to continue at the higher segment number.
 	maxPeerLead = 5
 )
 
@@ -143,6 +144,8 @@ func (s *Store) AssignShadow(ctx context.Context, live media.LiveID) error {
 		return nil
 	}
 	nodes := s.shadowCandidates()
+	// Keep the shadow if it is still usable, if no node could replace it, or if it has been
+	// unreachable for less than shadowGrace.
 	if slices.Contains(nodes, row.shadow) || len(nodes) == 0 || s.waitForShadow(live, row.shadow) {
 		return nil
 	}
