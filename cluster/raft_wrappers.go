@@ -211,6 +211,7 @@ func (w *watchedFSM) Restore(rc io.ReadCloser) error {
 	}
 	// A snapshot has no results to deliver. This only tells waiting callers how far the database is.
 	w.pending.deliver(w.Applied(), nil, nil)
+	// Record the received copy of the database as this node's own snapshot.
 	return w.snapshots.adoptIncoming()
 }
 

@@ -15,6 +15,11 @@ import (
 	"golang.org/x/time/rate"
 )
 
+// A node's Raft snapshot is normally just a "reference": the log index up to which its database is
+// safely on disk. A node that lags too far behind needs the data itself, so the leader sends it a
+// compressed copy of the database (the outgoing copy). The receiver stores that in a file (the
+// incoming copy), replaces its database with it, and records a reference as its own snapshot.
+
 var (
 	// incomingKey is the stable store key that marks a received snapshot as about to be installed.
 	incomingKey  = []byte("incoming")
@@ -284,8 +289,9 @@ func (s snapshotStore) resumeInstall() error {
 	if err != nil {
 		return err
 	}
-	// The database can be ahead of the log only if the copy has replaced it, or the log was lost.
-	// A node that has lost its log abstains, which tells the two cases apart.
+	// The copy was installed if the database has reached the snapshot's index. It was also installed
+	// if the database is ahead of the log, unless the log was lost to damage, which has the same
+	// effect. A node that has lost its log abstains from voting, which tells the two cases apart.
 	applied := s.n.machine.Applied()
 	wasInstalled := applied > last && !s.n.abstains() || applied >= snap.Meta.Index
 	if wasInstalled {

@@ -31,9 +31,9 @@ type snapshotStore struct{ n *Node }
 type storedSnapshot struct {
 	Meta      raft.SnapshotMeta
 	Reference []byte
-	// Through, if nonzero, is the database's applied index when the snapshot was stored. The
-	// database may be ahead of the log up to this index, because a received copy can be newer than
-	// the snapshot that it represents.
+	// Through, if nonzero, is the database's applied index when the snapshot was stored. A database
+	// that is ahead of the log normally indicates a damaged log. Up to this index it does not, because
+	// a copy from another node can be newer than the snapshot for which it was sent.
 	Through uint64 `json:",omitempty"`
 }
 

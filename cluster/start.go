@@ -17,6 +17,7 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	}
 	// There are no results to deliver yet. This only tells awaitApplied how far the database is.
 	n.pending.deliver(n.machine.Applied(), nil, nil)
+	// A running single node may postpone writing its term and vote until its next log entry.
 	log := &guardedLog{Store: n.store, n: n, canDefer: func() bool { return n.started.Load() && n.isOnlyMember() }}
 	n.filter.active.Store(n.abstains())
 	var transport raft.Transport
@@ -53,6 +54,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 		if err := n.promoteAlone(c, machine, log, snapshots, transport); err != nil {
 			return err
 		}
+	// Make sure that the log is initialized. A node that has joined a cluster, or that waits for the
+	// leader to refill its log, must not create a cluster of its own, and skips this step.
 	case !n.joined && !n.abstains():
 		if err := n.bootstrap(c, log, snapshots, transport); err != nil {
 			return err
@@ -64,6 +67,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	n.started.Store(true)
 	servers := n.servers()
 	isMember := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == n.id })
+	// No other node can have removed a standalone node, so a log that lists only other nodes must come
+	// from another data directory.
 	if n.link == nil && len(servers) > 0 && !isMember {
 		mismatch := identityError(n.path(identityFile), fmt.Errorf("the Raft log does not belong to node %s", n.id))
 		return errors.Join(mismatch, n.raft.Shutdown().Error())
@@ -86,7 +91,8 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	return nil
 }
 
-// promoteAlone makes this node the only voter of a new generation.
+// promoteAlone carries out a forced promotion: it makes this node the only voter without a quorum. It
+// also increases the cluster's generation number, so that this node and its old peers reject each other.
 func (n *Node) promoteAlone(c *raft.Config, machine raft.FSM, log *guardedLog, s snapshotStore, t raft.Transport) error {
 	single := raft.Configuration{Servers: singleVoter(n.id)}
 	switch hasState, err := raft.HasExistingState(log, log, s); {

@@ -76,6 +76,8 @@ func (n *Node) openMachine(name string) (*fsm.Machine, error) {
 func (n *Node) diagnose() (d diagnosis, err error) {
 	var wg sync.WaitGroup
 	wg.Go(func() { d.db, d.dbErr = fsm.Inspect(n.path(stateName), n.reg) })
+	// A missing log is damage if node.json says that the log was created (Begun). The exception is a
+	// node that abstains from voting: it has discarded its log on purpose, to receive it again.
 	if n.record.Load().Begun && !n.abstains() && isMissing(n.path(logFile)) {
 		d.logErr = fmt.Errorf("%w: %s is missing from an initialized node", logstore.ErrDamaged, n.path(logFile))
 	} else {
@@ -116,6 +118,7 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 	case d.db.Applied < span.durable:
 		d.dbErr = fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d",
 			fsm.ErrBehind, n.path(stateName), d.db.Applied, span.durable)
+	// The database is empty, although the log or a damaged WAL shows that it had contents.
 	case d.db.Missing && hadLog, d.db.WALDamaged && d.db.Applied == 0:
 		d.dbErr = fmt.Errorf("%w: %s is missing or empty", fsm.ErrDamaged, n.path(stateName))
 	}
@@ -183,7 +186,10 @@ func readSpan(s *logstore.Store) (span logSpan, err error) {
 	return span, errors.Join(err, err1, err2, err3, err4)
 }
 
-// check returns an error if the log lacks entries, given the database's index.
+// check returns an error if the log lacks entries at its end or its start. It must reach both the
+// snapshot's index and applied, which is the database's index. A database that was received from
+// another node may be ahead of the log up to s.through. The log must also start no later than right
+// after the snapshot.
 func (s logSpan) check(applied uint64) error {
 	switch {
 	case s.installing: // the log need not match the database until the installation is complete

@@ -61,6 +61,7 @@ func (n *Node) withStallTimeout(ctx context.Context, request func(context.Contex
 	if ctx.Err() != nil && n.Isolated() { // the caller's own deadline came first
 		cause = fmt.Errorf("%w: %w", state.ErrNoQuorum, ctx.Err())
 	}
+	// If the request timed out while a disk write was slow, name the disk as the likely cause.
 	if errors.Is(err, context.DeadlineExceeded) && n.watchdog.slow() {
 		err = fmt.Errorf("%w: %w", err, errDiskStalled)
 	}
@@ -91,6 +92,9 @@ func (n *Node) awaitAbortReason(ctx context.Context) error {
 		writes = n.watchdog.finishedWrites.Load()
 		finishedWrite := writes != previousWrites
 		mayWaitForDisk := ctx.Value(noDiskTimeoutKey{}) != nil
+		// A running migration or lengthy command also counts as progress, and so does any wait on the
+		// only voter if the caller used WithoutDiskTimeout. Nothing counts while the disk is nearly
+		// full, which is when checkReserve returns an error.
 		progressing := n.machine.IsBusy() || onlyVoter && (finishedWrite || mayWaitForDisk)
 		switch {
 		case progressing && n.checkReserve() == nil:

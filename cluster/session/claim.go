@@ -104,8 +104,8 @@ func (s *Store) NextSegment(ctx context.Context, live media.LiveID) (uint64, err
 }
 
 // prepareClaim builds a claim from what this node and its peers know about a stream. It also returns
-// the Omitted counts of the position that the peers report. Those counts are not replicated, so the
-// caller adds them to the claim's result.
+// the peers' counts of the segments that some playlists have left out (media.Omitted). Those counts
+// are not replicated, so the caller adds them to the claim's result.
 func (s *Store) prepareClaim(ctx context.Context, live media.LiveID, terms broadcast.ClaimConditions) (claimCommand, media.Omitted, error) {
 	row, err := s.cachedClaim(ctx, live)
 	if err != nil {

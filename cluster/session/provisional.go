@@ -21,9 +21,14 @@ import (
 	"shoal/internal/sys/diskio"
 )
 
-// A provisional claim lets a node accept a stream without quorum, and is committed later. An epoch
-// has two numbers: N counts the stream's committed claims, and P the provisional claims since the
-// last of them. P is therefore 0 in a committed epoch.
+// A claim makes a node the owner of a live stream and starts a new epoch, which is a numbered period
+// of ownership. It also reserves a block of HLS media sequence numbers, so that none is used twice. A
+// provisional claim lets a node accept a stream without quorum. It is stored in a local file, and is
+// committed through Raft later.
+//
+// An epoch has two numbers: N counts the stream's committed claims, and P the provisional claims since
+// the last of them. P is therefore 0 in a committed epoch. A claim's nonce is a random ID by which the
+// node recognizes its own claim in the replicated state. The shadow is the stream's standby node.
 
 // silenceThreshold is how long an encoder must be silent before it counts as absent.
 const silenceThreshold = 3 * time.Second
@@ -84,6 +89,8 @@ func (s *Store) adoptLateClaim(live media.LiveID, row *claimRow) (media.Epoch, m
 	defer s.mu.Unlock()
 	held := s.held[live]
 	epoch := media.Epoch{N: row.Epoch}
+	// Continue only if this node has a claim with an unknown outcome (it has a nonce), the row shows
+	// that very claim, and the node does not use that epoch or a later one already.
 	if held == nil || held.nonce == "" || held.nonce != row.nonce || held.epoch.Compare(epoch) >= 0 {
 		return media.Epoch{}, media.Position{}, false
 	}
@@ -182,8 +189,9 @@ func (s *Store) tryCommitClaim(
 		}
 	} else {
 		c.Cursor.Epoch = held.epoch.N // Cursor is set, because this node holds the stream
-		// Only the owner's position is exact here. Any other node may be behind the committed
-		// epoch's reservation.
+		// An exact cursor lets the new epoch start inside the block that the last committed claim
+		// reserved. That is safe only if the owner of that claim has reported its position, because
+		// the owner may have used numbers that no other node has seen.
 		c.Exact = peers.sawEpoch(row.owner, held.epoch.N)
 	}
 	return s.proposeClaim(ctx, c)
@@ -274,8 +282,9 @@ func (f *provisionalFile) read(live media.LiveID) (provisionalRecord, error) {
 	return f.records[live], err
 }
 
-// write replaces a stream's record. It never lowers P within an epoch. If the disk hangs or refuses the
-// write, the record is kept in memory, because reusing a number after a crash is the lesser harm.
+// write replaces a stream's record. It never lowers P within an epoch. If the disk hangs or refuses
+// the write, the record is kept only in memory and write still succeeds. A crash could then cause a
+// sequence number to be reused, which is less harmful than refusing the stream.
 func (f *provisionalFile) write(record provisionalRecord) error {
 	if err := f.put(record); err != nil {
 		return err

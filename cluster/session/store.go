@@ -61,7 +61,8 @@ type Options struct {
 	Reader   state.Reader
 	Self     string // this node's ID
 	Log      *slog.Logger
-	// Local is an alternative to SetLocal, for a source that is built after the Store. It may be nil.
+	// Local is an alternative to calling SetLocal. It is a reference that the caller fills in later,
+	// once it has built the component that knows this node's streams. It may be nil.
 	Local *late.Ref[Local]
 
 	// Peers is nil for a standalone node.
@@ -171,7 +172,8 @@ func (s *Store) wakeUp() {
 	}
 }
 
-// marks returns the marks of the claims that match a predicate, sorted by stream.
+// marks returns the epoch and position (the "mark") of each held claim that matches a predicate,
+// sorted by stream.
 func (s *Store) marks(match func(*heldClaim) bool) []streamMark {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -67,7 +67,8 @@ func (t *Tx) Index() uint64 { return t.index }
 // least a millisecond after the previous command.
 func (t *Tx) Now() time.Time { return t.now }
 
-// SetNow sets the cluster's time if the command succeeds. Nothing else can move that time back.
+// SetNow sets the cluster's time, provided that the command succeeds. This is the only way to move
+// that time backward.
 func (t *Tx) SetNow(now time.Time) { t.now = now }
 
 // Versions returns the active versions. The caller must not modify the result.

@@ -19,7 +19,8 @@ func ScanColumn[T any](r Row) (v T, err error) {
 }
 
 // Get runs f on a consistent view of the state and returns its result. The value is zero if there
-// is an error, or if r does not call f (see TableReader).
+// is an error. It is also zero if r does not call f, which a TableReader does not while its table has
+// not been created yet.
 func Get[T any](ctx context.Context, r Reader, f func(Querier) (T, error)) (T, error) {
 	return Find(ctx, r, nil, f)
 }

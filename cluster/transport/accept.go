@@ -15,7 +15,8 @@ import (
 var errBusy = errors.New("too many connections")
 
 // admit applies the connection limits before the handshake. At this point the source address may
-// still be spoofed.
+// still be spoofed. A connection from any address other than a member's is a "guest". It occupies one
+// of a limited number of slots until it ends, and its context is marked with guestKey.
 func (t *Transport) admit(ctx context.Context, info *quic.ClientInfo) (context.Context, error) {
 	if t.isMemberAddr(info.RemoteAddr) {
 		// Members are exempt from the limits, so that a flood of other clients cannot lock them out.
@@ -74,8 +75,8 @@ func (t *Transport) serve(ctx context.Context, conn *quic.Conn) {
 	}
 }
 
-// serveCluster serves a connection of either carrier. It returns false if the protocol is not one
-// of the cluster's.
+// serveCluster serves a QUIC or TCP connection. It returns false if the protocol is not one of the
+// cluster's.
 func (t *Transport) serveCluster(ctx context.Context, conn carrier.Conn) bool {
 	alpn := conn.ConnectionState().TLS.NegotiatedProtocol
 	switch k := slices.Index(memberALPNs, alpn); {

@@ -110,6 +110,8 @@ func DialJoin(ctx context.Context, pc net.PacketConn, addr string, verify func(r
 // caller must authenticate the node with Export.
 func DialPair(ctx context.Context, pc net.PacketConn, addr string) (JoinConn, error) {
 	c, err := dialNonMember(ctx, pc, addr, ALPNPair, func([][]byte) error { return nil })
+	// A node that is not waiting to be paired fails the TLS handshake. Over QUIC that appears as a
+	// crypto error from the other end, and over TCP as carrier.ErrHandshake.
 	refused, ok := errors.AsType[*quic.TransportError](err)
 	rejectedByPeer := ok && refused.Remote && refused.ErrorCode.IsCryptoError()
 	if rejectedByPeer || errors.Is(err, carrier.ErrHandshake) {
@@ -153,8 +155,9 @@ func dialNonMember(ctx context.Context, pc net.PacketConn, addr, alpn string, ve
 	return c, nil
 }
 
-// dialEitherCarrier tries each address over QUIC and then the URLs. A failed QUIC handshake does not
-// prove that the node has refused, because a proxy such as Caddy serves HTTP/3 on its HTTPS port.
+// dialEitherCarrier tries each address over QUIC, and then the URLs of the node's web port over TCP.
+// It tries TCP even if the other end has rejected the QUIC handshake, because that rejection may come
+// from a reverse proxy such as Caddy, which serves HTTP/3 on its HTTPS port.
 func dialEitherCarrier(
 	ctx context.Context,
 	transport *quic.Transport,

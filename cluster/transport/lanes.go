@@ -8,9 +8,10 @@ import (
 	"shoal/internal/network/carrier"
 )
 
-// A lane is a TCP connection for one class of media: live streams or bulk transfers. Lanes exist
-// while UDP is blocked or the line (the network path to the peer) is lossy. Otherwise media shares
-// the peer connection, which carries the heartbeats and on which QUIC interleaves the streams.
+// Two nodes normally send media over their main QUIC connection (the "peer connection", kindPeer),
+// which also carries their heartbeats. If UDP is blocked, or if the network path between them (the
+// "line") loses so many packets that QUIC cannot keep up, media moves to lanes. A lane is an extra TCP
+// connection for one class of media: live streams or bulk transfers. A link is a connection of any kind.
 
 // lossyFor is how long a line still counts as lossy after its lanes were last used.
 const lossyFor = 10 * time.Minute
@@ -28,8 +29,10 @@ func (t *Transport) kindOf(ctx context.Context, service string) linkKind {
 	return kindPeer
 }
 
-// linkFor returns the link for a new stream that prefers lane k, or nil if there is none. If the
-// peer connection uses TCP, it waits for the lane, because media would delay the heartbeats.
+// linkFor returns the link for a new stream that prefers lane k. That is the lane if it is connected,
+// and otherwise the peer connection if that uses QUIC. Media on a TCP peer connection would delay the
+// heartbeats, so in that case linkFor waits up to dialTimeout for the lane. It returns nil if the
+// wait fails or the peer is not connected.
 func (p *peer) linkFor(ctx context.Context, k linkKind) *link {
 	for deadline := time.Now().Add(dialTimeout); ; {
 		_, changed := p.activeLink(k)
@@ -53,8 +56,8 @@ func (p *peer) linkFor(ctx context.Context, k linkKind) *link {
 	}
 }
 
-// Superseded reports whether a new stream to the same service would use a better carrier. This
-// stream keeps working, so the service can choose when to reopen it.
+// Superseded reports whether this stream prefers a lane, runs on the peer connection instead, and the
+// lane is now available. The stream keeps working, so the service can choose when to reopen it.
 func (c *stream) Superseded() bool {
 	return c.preferred.isLane() && !c.link.kind.isLane() && c.link.peer.usableLink(c.preferred) != nil
 }
@@ -69,7 +72,8 @@ func (c *stream) Switching() bool {
 	return !c.link.kind.isLane() && time.Since(p.lossySince) < 2*dialTimeout
 }
 
-// markLossy records that one side's QUIC connection cannot keep up because of packet loss.
+// markLossy records that one side's QUIC connection cannot keep up because of packet loss. The line
+// then counts as lossy for lossyFor. If it did not already, markLossy starts the dialing of lanes.
 func (p *peer) markLossy() {
 	now := time.Now()
 	p.mu.Lock()
@@ -91,8 +95,8 @@ const dialBackDelay = 2 * time.Second
 
 // mayDialBack reports whether this node may dial a link of kind k although it accepted the peer
 // connection. Normally the other side dials the lanes, but that fails if this node's web port is
-// closed. After dialBackDelay, this node therefore tries the opposite direction. The caller must
-// hold p.mu.
+// closed. After dialBackDelay, this node therefore tries the opposite direction. That is unnecessary
+// if the peer connection uses TCP, which shows that the port is open. The caller must hold p.mu.
 func (p *peer) mayDialBack(k linkKind) bool {
 	return k.isLane() && !p.onTCP() && time.Since(p.lossySince) >= dialBackDelay
 }

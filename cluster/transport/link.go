@@ -24,7 +24,12 @@ var (
 // codeNewGeneration closes the connection of a peer whose generation is newer than this node's.
 const codeNewGeneration quic.ApplicationErrorCode = 8
 
-// link is one connection with a peer.
+// link is one QUIC or TCP connection with another member of the cluster (a peer). Two nodes have
+// separate links for heartbeats and services (kindPeer), for Raft, and sometimes for media. Of several
+// links of one kind, only the "active" one carries new streams, and the others are "retired".
+//
+// A link begins with an exchange of hello frames, which includes the cluster's generation. That number
+// increases with each restore or forced promotion, and only nodes of the same generation may connect.
 type link struct {
 	t        *Transport
 	peer     *peer

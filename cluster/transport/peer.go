@@ -11,6 +11,12 @@ import (
 	"shoal/internal/network/carrier"
 )
 
+// A peer is another member of the cluster, and a link is one QUIC or TCP connection to it. The "peer
+// connection" is the link of kindPeer. The peer is alive while heartbeats arrive on that link. A lane
+// is an extra TCP link for media. Both nodes may dial at once, so there can be several links of one
+// kind. One of them is active and carries new streams. The others are retired, and are closed once
+// they are idle. A link's hello.instance is a random number that changes when the peer restarts.
+
 // linkKind distinguishes the connections between a pair of nodes.
 type linkKind int
 
@@ -103,7 +109,8 @@ func (p *peer) setAddresses(addresses []string) (replaced bool) {
 // connection, and false if it accepted the connection.
 func (p *peer) preferred(isDialer bool) bool { return isDialer == (p.t.opts.ID < p.id) }
 
-// add registers a link. It returns false if the peer has been removed.
+// add registers a link, chooses the active links again, and closes the links that the new one shows to
+// be dead. It returns false if the peer has been removed.
 func (p *peer) add(l *link) bool {
 	p.mu.Lock()
 	if p.removed {
@@ -129,8 +136,9 @@ func (p *peer) add(l *link) bool {
 	if l.kind == kindPeer {
 		p.err, p.tcpErr = nil, nil
 		p.lastHeartbeat = time.Now()
-		// An incoming link makes this node's own dial attempt unnecessary. Cancel the attempt only
-		// if the link has the preferred direction. Otherwise both sides could cancel.
+		// An incoming link makes this node's own dial attempt unnecessary. Cancel the attempt only if
+		// the link has the preferred direction. Otherwise both nodes could cancel their attempts at
+		// the same time, each because of the other's, and be left without a link.
 		if p.cancelDial != nil && !l.isDialer && p.preferred(l.isDialer) {
 			p.cancelDial()
 		}
@@ -223,7 +231,8 @@ func (p *peer) notifyLiveness(changed bool) {
 	p.t.notifyChange()
 }
 
-// watch detects overdue heartbeats and closes the links that are no longer needed.
+// watch detects overdue heartbeats and closes the links that are no longer needed. While the peer
+// connection uses TCP, it also wakes the dialer when it is time to try QUIC again.
 func (p *peer) watch(ctx context.Context) {
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -22,7 +22,9 @@ const (
 	outageDialTimeout = 1900 * time.Millisecond
 )
 
-// inOutage reports whether the connection of kind k must be dialed without backoff.
+// inOutage reports whether the connection of kind k must be dialed without backoff. That applies only
+// to the main connection (kindPeer) of a distant peer that was lost less than outageDuration ago. It
+// does not apply if the peer has rejected this node, because the network is then working.
 func (p *peer) inOutage(k linkKind) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -131,8 +133,9 @@ func (p *peer) dialTargets(k linkKind) []string {
 		}
 		return slices.Concat(p.hints, p.addresses)
 	}
-	// The side that dialed the peer connection also dials the others, so a node behind NAT dials
-	// them all.
+	// The side that dialed the main connection (kindPeer) also dials the others, so a node behind NAT
+	// dials them all. The exception is a lane, an extra TCP connection for media: if the other side has
+	// not connected it in time, mayDialBack lets this node try.
 	l := p.active[kindPeer]
 	mayDial := l != nil && (l.isDialer || p.mayDialBack(k))
 	if !mayDial || p.active[k] != nil {
@@ -190,8 +193,8 @@ func (p *peer) recordDialFailure(err error) {
 	p.t.opts.Log.Debug("failed to connect to node", "node", p.id, "error", err)
 }
 
-// Reconnect replaces the connections to a node. It is for a change of this machine's address, after
-// which they would take seconds to time out.
+// Reconnect closes the connections to a node and dials it again. Call it when this machine's address
+// has changed, because the old connections would take seconds to time out.
 func (t *Transport) Reconnect(node string) {
 	t.mu.Lock()
 	p := t.peers[node]

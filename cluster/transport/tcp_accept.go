@@ -20,7 +20,8 @@ import (
 const (
 	maxHandshakesPerAddr = 16
 	maxHandshakes        = 256
-	// liveWindow holds the backlog of a stream that resumes after a switch of carrier.
+	// liveWindow is the receive window in bytes for live streams. It is large enough for the media
+	// that has piled up when a stream resumes after a switch from QUIC to TCP.
 	liveWindow = 1 << 20
 )
 
@@ -73,9 +74,11 @@ func isInternal(a netip.Addr) bool {
 	return a.IsLoopback() || a.IsPrivate() || a.IsLinkLocalUnicast() || sharedAddressSpace.Contains(a)
 }
 
-// withinScope reports whether a request may reach a cluster port that is bound to the given
-// address. Binding it to a loopback or private address keeps out the Internet, and a public web
-// port must not undo that. Forwarded addresses can only deny access, so they need not be trusted.
+// withinScope reports whether a request to the web port may reach the cluster transport, whose UDP
+// socket is bound to the given address. An operator who binds that socket to a private or loopback
+// address wants to keep the Internet out. The client, and every address in the forwarding headers,
+// must then be private or loopback too. For a loopback socket, all must be loopback. The headers can
+// only deny access, so it does not matter if they are forged.
 func withinScope(bound netip.Addr, r *http.Request) bool {
 	if !isInternal(bound) {
 		return true
@@ -112,7 +115,8 @@ func (t *Transport) tcpTLS(h *tls.ClientHelloInfo) (*tls.Config, error) {
 	return t.clusterTLS(h)
 }
 
-// serveTCP serves an accepted TCP connection until it ends.
+// serveTCP serves an accepted TCP connection until it ends. A guest protocol is one for clients
+// outside the cluster, whose connections count against a limit.
 func (t *Transport) serveTCP(ctx context.Context, conn carrier.Conn) {
 	closeConn := func() { _ = conn.CloseWithError(codeBye, "") }
 	defer closeConn()

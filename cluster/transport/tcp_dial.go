@@ -11,6 +11,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// The "peer connection" is the main connection to another node, which carries the heartbeats. It uses
+// QUIC if possible, and keepConnected keeps dialing it that way. If UDP is blocked, the code in this
+// file dials it over TCP instead, through the other node's web port.
+
 const (
 	// quicHeadStart is how long QUIC may try alone, both before and after a TCP handshake.
 	quicHeadStart = time.Second
@@ -123,9 +127,10 @@ func (p *peer) onTCP() bool {
 	return l != nil && carrier.IsTCP(l.conn)
 }
 
-// needsQUIC reports whether to dial the peer connection over QUIC. A TCP connection is not replaced
-// while media flows, because some firewalls pass only the first packets of a UDP flow. The
-// caller must hold p.mu.
+// needsQUIC reports whether to dial the peer connection over QUIC: always while the peer is not
+// connected, and once per quicRetryInterval while it is connected over TCP. A TCP connection is not
+// replaced while media flows, because some firewalls pass only the first packets of a UDP flow, and
+// the media would then stall. The caller must hold p.mu.
 func (p *peer) needsQUIC(now time.Time) bool {
 	if !p.alive {
 		return true

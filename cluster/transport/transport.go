@@ -194,8 +194,9 @@ func (t *Transport) SetPeers(peers []Peer) {
 			p = newPeer(t, id)
 			t.peers[id] = p
 		}
-		// If the addresses have changed, a link from a formerly unknown address may now be a member's.
-		// Such a link still has a guest's low limits, so it is closed below and dialed again.
+		// A "guest" link is one that was accepted from an address that was not known as a member's, and
+		// therefore has low stream limits. If the member's addresses have changed, that address may
+		// now be known. Such a link is closed below, so that it is dialed again with a member's limits.
 		if p.setAddresses(member.Addresses) {
 			redial = append(redial, t.guestLinks(p)...)
 		}
@@ -242,6 +243,7 @@ func (t *Transport) Open(ctx context.Context, node, service string) (net.Conn, e
 	}
 	preferred := t.kindOf(ctx, service)
 	l := t.usableLink(node, kindPeer)
+	// A media service prefers a separate TCP connection (a lane), if the nodes are using lanes.
 	if l != nil && preferred.isLane() {
 		l = l.peer.linkFor(ctx, preferred)
 	}

@@ -17,7 +17,9 @@ const (
 	frameHeartbeat = 1
 	frameSoftState = 2
 	frameHello     = 3
-	frameLossy     = 4 // asks for lanes; has an empty body, and older nodes take it for a heartbeat
+	// frameLossy reports that packet loss limits QUIC, so that media should move to separate TCP
+	// connections (lanes).
+	frameLossy = 4 // has an empty body, and older nodes take it for a heartbeat
 
 	maxHelloSize       = 256
 	maxServiceNameSize = 64

@@ -13,7 +13,9 @@ import (
 	"shoal/tracker/wire"
 )
 
-// Service is the cluster transport service that carries tracker messages between nodes.
+// Service is the cluster transport service that carries tracker messages between nodes. A swarm is the
+// set of players that share a video with each other. One node hosts all of the cluster's swarms. The
+// other nodes forward their players' messages to it (hostLink), and it sends the replies back (Handle).
 const Service = "tracker"
 
 const (

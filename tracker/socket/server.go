@@ -188,7 +188,8 @@ func (s *Server) Run(ctx context.Context) error {
 		s.swarms.Expire(time.Now())
 		s.swarmsMu.Unlock()
 		// Disconnect the players when the tracker is turned off, and also on a change to Asked, because
-		// viewers who connected under the previous mode have not agreed to share.
+		// viewers who connected under the previous mode have not agreed to share. A change from Off to
+		// Asked needs no such step, because nobody could connect while the tracker was off.
 		mode := s.Mode()
 		changedToAsked := mode == Asked && previous != Asked && previous != Off
 		if mode == Off || changedToAsked {

@@ -8,6 +8,11 @@ import (
 	"shoal/tracker/wire"
 )
 
+// This file matches the players of a video with each other, as a WebTorrent tracker does. A player
+// regularly sends an "announce" with several WebRTC offers. The tracker passes each offer to another
+// peer of the same swarm, and passes that peer's answer back. The two then connect directly. A "scrape"
+// only asks for the number of peers. A seeder has the complete content, and a leecher does not.
+
 // These limits bound memory use. A peer uses less than a kilobyte. Swarm IDs are not checked
 // against an allowlist, because each player release derives them from different inputs (URLs, bit
 // rates, sizes, codecs). Any client can therefore create a swarm, within these limits.

@@ -27,7 +27,8 @@ type ID [idLength]byte
 // String returns the ID in hexadecimal.
 func (id ID) String() string { return hex.EncodeToString(id[:]) }
 
-// MarshalJSON writes the ID as a binary string.
+// MarshalJSON writes the ID as WebTorrent's "binary string", in which each byte becomes the character
+// with that code point (U+0000 to U+00FF).
 func (id ID) MarshalJSON() ([]byte, error) {
 	text := make([]rune, len(id))
 	for i, b := range id {
