@@ -19,14 +19,16 @@ type Audience struct {
 	Privacy   Privacy  `json:"privacy,omitempty"`
 	Passwords []string `json:"passwords,omitempty"` // hashes
 	Download  bool     `json:"download,omitempty"`
-	// These describe a stream's next replay. A replay describes itself.
+	// For a stream, SaveReplay and ReplayPrivacy are the settings of its next replay. For any other
+	// video, SaveReplay is true and ReplayPrivacy equals Privacy.
 	SaveReplay    bool    `json:"saveReplay,omitempty"`
 	ReplayPrivacy Privacy `json:"replayPrivacy,omitempty"`
 }
 
 // ReadAudience returns the audience of a session's media or, if session is empty, of a local video.
-// A session's replay is found even if another node has given it a different UUID than video, or
-// has replaced its recording to move a cut.
+// A session's replay is found even if another node has given it a different UUID than video, or has
+// replaced its recording to move a cut. The result has Deleted set if the video does not exist or
+// is remote.
 func ReadAudience(ctx context.Context, q state.Querier, video, session string) (Audience, error) {
 	var err error
 	if session != "" {
@@ -67,6 +69,8 @@ func audienceOfSession(ctx context.Context, q state.Querier, session string) (Au
 	if err != nil {
 		return Audience{Session: session, Deleted: true}, err
 	}
+	// Only a session that is running, or that has ended and still awaits its media, can get a
+	// replay.
 	if status.State != RecordingOpen && status.State != RecordingAwaited {
 		return Audience{Session: session, Deleted: true}, nil
 	}
@@ -154,7 +158,9 @@ func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 	return true, a.enforceOnVideo(tx, current)
 }
 
-// enforceOnSession withholds the replay that a session has yet to get.
+// enforceOnSession applies the limit a to a session that has no replay yet. If a is Deleted and the
+// session has ended, its media is marked for deletion. Unless the current audience is already
+// within a, the future replay is also withheld, which means that it will be private.
 func (a Audience) enforceOnSession(tx *state.Tx, current Audience) (changed bool, err error) {
 	current.Download = false // the replay's own limit covers this
 	switch {
@@ -177,6 +183,7 @@ func (a Audience) enforceOnSession(tx *state.Tx, current Audience) (changed bool
 func (a Audience) enforceOnVideo(tx *state.Tx, current Audience) error {
 	update := updateVideo{UUID: current.Video, Download: new(current.Download && a.Download)}
 	switch {
+	// The two sets of passwords admit different viewers, so only Private is within both.
 	case current.hasOtherPasswords(a):
 		update.Privacy = new(Private)
 	case current.Privacy.MorePublicThan(a.Privacy):

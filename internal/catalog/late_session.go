@@ -16,11 +16,13 @@ type SessionStep interface {
 	state.Command
 	// Sessions returns the UUIDs of the sessions that the command ends and begins. One may be empty.
 	Sessions() (ended, begun string)
-	// prepareLate adapts the command and the state to each other.
+	// prepareLate adds shift to the command's dates, and repairs what the cluster has done to the
+	// session meanwhile, so that Apply can follow.
 	prepareLate(tx *state.Tx, shift time.Duration) error
 }
 
-// ApplyLate applies a step that has already happened on its node, after adding shift to its dates.
+// ApplyLate applies a step that has already happened on its node. The shift argument is how far
+// that node's clock has been corrected since, and is added to the step's dates.
 func ApplyLate(tx *state.Tx, step SessionStep, shift time.Duration) (any, error) {
 	if err := step.prepareLate(tx, shift); err != nil {
 		return nil, err
@@ -70,8 +72,11 @@ func (e *endSession) prepareLate(tx *state.Tx, shift time.Duration) error {
 // Sessions implements SessionStep.
 func (r *rollOver) Sessions() (ended, begun string) { return r.End.UUID, r.Next }
 
-// prepareLate continues a broadcast that the cluster has ended.
+// prepareLate handles a rollover, which ends one session of a broadcast and begins the next. If the
+// cluster has already ended the first session, Apply would refuse the rollover. In that case,
+// prepareLate completes the session's replay and begins the next session itself.
 func (r *rollOver) prepareLate(tx *state.Tx, shift time.Duration) error {
+	// Check this first, because r.End.prepareLate replaces the duration that the check reads.
 	restricted, err := r.overlapsRestrictedReplay(tx)
 	if err != nil {
 		return err
@@ -140,14 +145,16 @@ func DiscardSessionTx(tx *state.Tx, session string) error {
 }
 
 // UntrackSessionTx is a step of a Raft command. It records that the catalog has missed a session's
-// rollover, so that the later recordings are recovered on their own.
+// rollover. The media that follows the session is then recovered as a separate video, instead of
+// being treated as part of this session.
 func UntrackSessionTx(tx *state.Tx, session string) error {
 	_, err := tx.Exec(`INSERT INTO untracked_session (session) VALUES (?) ON CONFLICT DO NOTHING`, session)
 	return err
 }
 
-// EndWithoutMediaTx is a step of a Raft command. It ends a session if its stream is permanent, and
-// reports whether it is. The node that has the media creates the replay, and continues in a new session.
+// EndWithoutMediaTx is a step of a Raft command. It reports whether a session's stream is permanent
+// and, only in that case, ends the session without a recording. The node that has the media then
+// creates the replay, and continues the broadcast in a new session.
 func EndWithoutMediaTx(tx *state.Tx, session string) (permanent bool, err error) {
 	permanent, err = state.Value[bool](context.Background(), tx, "the stream of a session",
 		`SELECT EXISTS (SELECT 1 FROM session s JOIN live l ON l.video_id = s.video_id WHERE s.uuid = ? AND l.permanent)`, session)

@@ -14,6 +14,13 @@ import (
 	"shoal/internal/sys/effect/precondition"
 )
 
+// This file adds a command to the queue of a node that has no quorum. The command is first tried in
+// the preview, which is the committed state with the queue applied on top. It is stored, as an
+// entry, only if it succeeds there.
+//
+// A withdrawal is a change that takes content or access away, such as making a video private. The
+// queue accepts a withdrawal even when it is too full for other changes.
+
 // addition is an entry on its way into the queue.
 type addition struct {
 	entry
@@ -60,14 +67,16 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	return a.value, nil
 }
 
-// A rebaser is a command that waits in another form, which records what its user has seen.
+// A rebaser is a command that is queued as a different command, which also records the values that
+// the user saw before the edit. The cluster later uses those values to detect a conflict.
 type rebaser interface {
 	// Queued returns that form for the given state, or nil if the command can wait as it is. The form
 	// must be a Newer whose Older is the command.
 	Queued(state.Querier) (state.Command, error)
 }
 
-// queuedForm returns the command and the rule with which a change waits. The caller must hold q.mu.
+// queuedForm returns the command to queue for c, and its rule. They are c and r, unless c is a
+// user's edit and a rebaser. The caller must hold q.mu.
 func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user int64) (state.Command, rule, error) {
 	edit, ok := c.(rebaser)
 	if !ok || user == 0 { // user 0 marks an automatic change
@@ -96,6 +105,8 @@ func (q *Queue) newAddition(ctx context.Context, c state.Command, r rule, user i
 		return nil, err
 	}
 	a := &addition{entry: e, rule: r}
+	// Try to allocate disk space for the command and a margin, because the entry's final size is
+	// not known yet.
 	a.room = q.store.files.room(len(e.Command) + growthBytes/2)
 	if err := q.readCurrent(ctx, func(db state.Querier) error { return a.readBefore(db, user) }); err != nil {
 		return nil, err
@@ -120,6 +131,8 @@ func (q *Queue) save(p priority) error {
 	return nil
 }
 
+// newEntry returns an entry that holds the encoded command. The entry gets an empty basis (the
+// record of the state that it relies on) only if every node's release understands one.
 func (q *Queue) newEntry(c state.Command) (e entry, err error) {
 	e.addedAt = clock.Read(q.Node.Now)
 	if q.hasEventCommands() {
@@ -135,7 +148,9 @@ func (q *Queue) newEntry(c state.Command) (e entry, err error) {
 	return e, e.prepare()
 }
 
-// readBefore reads the state to which the entry is added.
+// readBefore reads the state before the entry's command. It fills in the entry's video and what the
+// entry relies on, takes a snapshot of the audiences, and finds out whether the command is a
+// withdrawal.
 func (a *addition) readBefore(db state.Querier, user int64) (err error) {
 	if err := a.describe(db, a.rule, user); err != nil {
 		return err
@@ -151,7 +166,9 @@ func (a *addition) readBefore(db state.Querier, user int64) (err error) {
 	return err
 }
 
-// readAfter reads the state that the entry's command has left.
+// readAfter reads the state that the entry's command has left. It records the video's title and the
+// audiences that have changed, marks the entry as a withdrawal if it excludes any viewer, and
+// measures the entry's final size.
 func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) {
 	a.Title, err = state.One(ctx, db, "title", nil, state.ScanColumn[string], `SELECT name FROM video WHERE uuid = ?`, a.Video)
 	if err != nil {
@@ -196,7 +213,8 @@ func (q *Queue) extend(ctx context.Context, a *addition) error {
 	})
 }
 
-// lastResult returns the result of the last command of a previewed batch.
+// lastResult returns the result of the last command of a previewed batch. It returns errNeedsQuorum
+// if the preview as a whole has failed, and the command's refusal if only that command has failed.
 func lastResult(result any, failure error, r rule) (any, error) {
 	outcomes, _ := result.([]outcome)
 	if failure != nil || len(outcomes) == 0 {

@@ -11,7 +11,16 @@ import (
 	"shoal/internal/sys/clock"
 )
 
-// eventCommandSet is the command set from which a queue can hold everything that happens at an event.
+// A node without quorum (usually a venue's board) collects commands in a queue. Each queued command
+// is an entry with a sequence number. A batch is the Raft command that later commits those entries.
+// Until then, the node applies the same batch to a temporary view of the state, called the preview,
+// so that its users see their changes.
+//
+// A session is one recorded part of a broadcast. An entry's basis records the state on which its
+// command relied, so that conflicts with the cluster's changes can be detected.
+
+// eventCommandSet is the first version of the Raft commands in which a queue can also hold
+// broadcasts and changes to replays, and in which entries have a basis.
 const eventCommandSet = state.CommandSet050
 
 // Register adds the commands that commit a queue. catalog.RegisterEvents must be called first.
@@ -36,7 +45,8 @@ CREATE TABLE offline_dropped (
 	reg.AddSince(eventCommandSet, &batch{})
 }
 
-// RegisterStaging adds what commits a queue of any size, and keeps the recordings that a merge refuses.
+// RegisterStaging adds the tables and commands that send a large queue in several Raft commands. It
+// also adds the table that keeps the titles of recordings whose sessions the cluster has refused.
 func RegisterStaging(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: stagedTable, Steps: []string{stagedTables + titleTables}})
 	reg.AddSince(state.CommandSet060, &stageEntries{}, &stagedBatch{})
@@ -96,7 +106,8 @@ func (b *batch) lastSeq() int64 {
 	return b.Commands[len(b.Commands)-1].Seq
 }
 
-// forCommit returns a copy of b that is no preview, and whose dates follow the given clock.
+// forCommit returns a copy of b to propose to the cluster. In the copy, Preview is false, and each
+// entry records how far the clock has jumped between its addition and now.
 func (b batch) forCommit(now clock.Reading) batch {
 	b.Preview = false
 	b.Commands = slices.Clone(b.Commands)
@@ -106,7 +117,8 @@ func (b batch) forCommit(now clock.Reading) batch {
 	return b
 }
 
-// oldestForm returns the oldest command that can carry b, which more clusters understand.
+// oldestForm returns b as a batchV1, which older releases understand too, unless an entry has a
+// basis. In that case it returns b itself.
 func (b batch) oldestForm() state.Command {
 	old := &batchV1{Node: b.Node, Queue: b.Queue, Running: b.Running, Preview: b.Preview}
 	for _, e := range b.Commands {
@@ -148,6 +160,8 @@ func (b *batch) Apply(tx *state.Tx) (any, error) {
 			return nil, err
 		}
 	}
+	// The cluster may have ended this node's broadcasts while the node was unreachable. Reopen the
+	// streams of those that are still running, or that the node has continued in another session.
 	resumed, err := catalog.ResumeAbandoned(tx, b.Node, slices.Concat(b.Running, b.rolledOver()))
 	if err != nil {
 		return nil, err
@@ -157,6 +171,8 @@ func (b *batch) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	if b.Preview {
+		// A refused entry may have taken content or access away. After a real commit, the node
+		// repeats that part in a separate command. Show the effect in the preview too.
 		if err := b.previewLostWithdrawals(tx); err != nil {
 			return nil, err
 		}
@@ -189,6 +205,10 @@ func (b *batch) lastApplied(q state.Querier) (int64, error) {
 		`SELECT applied FROM offline_queue WHERE id = ?`, b.Queue)
 }
 
+// applyCommands applies the entries that are not committed yet, and returns their outcomes. A
+// refused entry is recorded for users to see, and does not stop the others. It then keeps the
+// running broadcasts' earlier media from a wider audience, and stores the last applied sequence
+// number.
 func (b *batch) applyCommands(tx *state.Tx) (outcomes []outcome, err error) {
 	applied, err := b.lastApplied(tx)
 	if err != nil {

@@ -8,6 +8,14 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// A node without quorum keeps its changes as entries in a queue, and writes them to a journal file.
+// This file decides whether there is room for another entry. Two limits apply. The budget limits
+// the number and size of the queue's entries. The reserve is disk space that the journal has
+// allocated in advance, which only urgent changes may use.
+//
+// A withdrawal is a change that takes content or access away. A bulky entry is a large one that can
+// wait, such as a caption file.
+
 // ErrFull means that the queue or the disk has no room for a change. It wraps state.ErrUnavailable
 // and state.ErrNoQuorum.
 var ErrFull = fmt.Errorf("too many changes are waiting: %w", errNeedsQuorum)
@@ -32,6 +40,8 @@ func (r *rule) priority(found effect.Finding) priority {
 		return withdrawal
 	case r.Bulky:
 		return bulky
+	// Commands that a node issues by itself, such as the start or end of a session, keep a
+	// broadcast going. Updates of a video can be automatic too, but they count as edits.
 	case r.Automatic && r.subject != effect.Video:
 		return broadcast
 	}
@@ -77,7 +87,9 @@ func (q *Queue) budget() budget {
 	return singleBudget
 }
 
-// used returns the share of the main or the bulky budget that some entries take.
+// used returns the fraction of the main budget that the entries take or, if isBulky is set, the
+// fraction of the bulky budget. Each entry counts towards only one of the two. The result is the
+// larger of the fractions by count and by size.
 func (b budget) used(entries []entry, isBulky bool) float64 {
 	var u usage
 	for i := range entries {
@@ -93,7 +105,8 @@ func (b budget) used(entries []entry, isBulky bool) float64 {
 	return max(float64(u.entries)/float64(limit.entries), float64(u.bytes)/float64(limit.bytes))
 }
 
-// recordOverhead is more than a journal's record adds to its entry.
+// recordOverhead is an upper bound on the bytes that a journal record needs besides the entry in
+// it.
 const recordOverhead = 4 << 10
 
 // checkRoom returns an ErrFull if the last of the entries does not fit in the queue, or in the given
@@ -126,6 +139,8 @@ func (b *batch) size() (bytes int64) {
 	return bytes
 }
 
+// size returns the bytes of the entries in this node's queue and in its copies of other nodes'
+// queues.
 func (c *changes) size() int64 {
 	bytes := c.Batch.size()
 	for i := range c.Copies {

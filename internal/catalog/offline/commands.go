@@ -9,6 +9,11 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// This file records what a command relies on when a node without quorum queues it as an entry. When
+// the entry is committed, the cluster uses those records to detect conflicts with its own changes.
+// The guard holds digests of the user's credentials, the stream's audience and one stream setting.
+// The basis holds the other facts, such as a replay's recording, audience and trim.
+
 // errNeedsQuorum refuses a change that cannot wait, such as making a video of the cluster more public.
 var errNeedsQuorum = errors.Join(state.ErrUnavailable, state.ErrNoQuorum)
 
@@ -35,17 +40,23 @@ func (c *queued) target() effect.Target {
 	return r.Target
 }
 
-// isGuarded reports whether the command relies on its user and on its stream; see guard.
+// isGuarded reports whether the cluster must refuse the command if its user or its stream has
+// changed meanwhile. Sessions and trims have no guard, because their conflicts are decided by the
+// basis.
 func (r *rule) isGuarded() bool {
 	return !r.Unguarded && r.subject != effect.Session && r.subject != effect.Trim
 }
 
-// needsStream reports whether the command works offline only on a stream, and not on a replay.
+// needsStream reports whether the command works offline only on a stream, and not on a replay. That
+// holds for stream settings, and for other changes to a stream unless they are declared Unguarded,
+// which means that they cannot widen an audience.
 func (r *rule) needsStream() bool {
 	return r.subject == effect.StreamSetting || r.subject == effect.Stream && !r.Unguarded
 }
 
-// describe fills in the video that an entry's command changes, and the state that it relies on.
+// describe fills in the video that an entry's command changes, and the state that it relies on. It
+// does nothing if the command names no video. It returns errNeedsQuorum if the command can be
+// queued only for a stream, and the video neither is a stream nor is created by the command.
 func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
 	hasNoVideo := r.Target == (effect.Target{})
 	if hasNoVideo {
@@ -105,7 +116,11 @@ func (e *entry) readBasis(q state.Querier, r rule) error {
 	if err != nil {
 		return err
 	}
+	// A video has a provisional ID if it was created without quorum, so the cluster does not know
+	// it.
 	b.New, b.IDField = id >= catalog.FirstProvisionalID, r.Target.IDField
+	// For a session, record the stream's epoch. A higher one later shows that a node has claimed
+	// the stream since.
 	if r.subject == effect.Session {
 		_, b.Epoch, err = readClaim(q, e.Video)
 		return err

@@ -10,6 +10,10 @@ import (
 	"shoal/internal/sys/clock"
 )
 
+// A node without quorum collects commands in a queue, and keeps copies of the queues of the venue's
+// other nodes (boards). This file proposes those queues to the cluster once it is reachable again.
+// A batch is the Raft command that carries a queue's entries.
+
 // commit proposes the other boards' queues and then this node's, unless it is empty and evenIfEmpty is
 // false. Repeated calls apply each command once.
 func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
@@ -42,6 +46,7 @@ func (q *Queue) commit(ctx context.Context, evenIfEmpty bool) error {
 // batch that is too large for a cluster that cannot stage it.
 func (q *Queue) send(ctx context.Context, b batch) error {
 	var outcomes []outcome
+	// If b is too large for one Raft command, stage sends its leading entries ahead.
 	command, err := q.stage(ctx, b)
 	if err == nil {
 		outcomes, err = state.Do[[]outcome](ctx, q.Node, command)
@@ -56,6 +61,7 @@ func (q *Queue) send(ctx context.Context, b batch) error {
 			return err
 		}
 		return q.send(ctx, second)
+	// The batch cannot be split further, so its entry is removed from the queue below.
 	case state.IsRefusal(err):
 		q.store.log.Error("dropping a change made without quorum", "error", err)
 	case err != nil:
@@ -74,6 +80,8 @@ func (q *Queue) send(ctx context.Context, b batch) error {
 	return nil
 }
 
+// removeCommitted removes the entries of b from this node's queue, and keeps those added since. It
+// removes nothing if b belongs to another queue, such as another board's.
 func (q *Queue) removeCommitted(b *batch) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
@@ -92,7 +100,8 @@ func (q *Queue) setRunning(sessions []string) {
 	}
 }
 
-// settle commits the queue, and resumes the streams that the cluster has ended in the node's absence.
+// settle commits the queue, and resumes the streams that the cluster has ended in the node's
+// absence. After a success, it clears the list of broadcasts that ran while the node was isolated.
 func (q *Queue) settle(ctx context.Context) error {
 	abandoned, err := q.store.HasAbandoned(ctx, q.Self)
 	if err == nil {

@@ -14,9 +14,13 @@ import (
 	"shoal/internal/sys/clock"
 )
 
-// A venue's boards relay and record each other's streams, so any of them can be the first to bring
-// media to the server. Each therefore keeps a copy of the others' queues, and commits those too
-// before it sends media. An entry applies once, whichever board commits it.
+// A board is a node at a venue. While it is cut off from the public server, it collects its changes
+// as entries in a queue. Those changes may restrict or delete media, so they must be committed
+// before that media leaves the venue.
+//
+// The boards relay and record each other's streams, so any of them can be the first to send media
+// to the server. Each board therefore keeps a copy of the other boards' queues, and commits those
+// too before it sends media. An entry applies once, whichever board commits it.
 
 // CopyService names the service that ServeCopy handles.
 const CopyService = "offline-queue"
@@ -43,6 +47,8 @@ type sentCopies struct {
 	stored  sync.Map      // by node, a storedCopy
 }
 
+// storedCopy describes the copy that another board has: its copyVersion, the ID of the queue, and
+// the sequence number of its last entry.
 type storedCopy struct {
 	version string // set once the copy is complete
 	queue   string
@@ -64,7 +70,8 @@ func (b *batch) lastVideoChange() int64 {
 func (b *batch) copyVersion() string { return fmt.Sprint(b.Queue, b.lastVideoChange(), b.Running) }
 
 // sendCopies sends the queue to the reachable boards whose copy is out of date. The next call
-// retries those that fail.
+// retries those that fail. It does nothing unless the queue changes a stream or replay, and this
+// node can queue broadcasts.
 func (q *Queue) sendCopies(ctx context.Context) {
 	if !q.ChangesVideos() || !q.AcceptsSessions() {
 		return
@@ -162,17 +169,21 @@ func (q *Queue) ServeCopy(node string, c net.Conn) {
 // continues reports whether t, the new part of a queue, can be applied to an earlier version of that
 // queue without leaving a gap in the sequence numbers.
 func (t tail) continues(old batch) bool {
+	// next is the first sequence number that old lacks and that is still in the sender's queue.
 	next := max(t.First, old.lastSeq()+1)
 	switch {
 	case t.First == 0: // t is the whole queue
 		return true
+	// t brings no entries, so it is only of use if the earlier entries are already here.
 	case len(t.Batch.Commands) == 0:
 		return len(old.Commands) > 0
 	}
 	return t.Batch.Commands[0].Seq <= next
 }
 
-// commitCopies commits the other boards' queues, unless they have done so themselves.
+// commitCopies commits the other boards' queues, unless those boards have already committed every
+// change to a stream or replay. It then deletes each copy, unless a newer version has arrived
+// meanwhile.
 func (q *Queue) commitCopies(ctx context.Context) error {
 	for _, b := range q.store.pending.Load().Copies {
 		applied, err := state.Get(ctx, q.Node, b.lastApplied)

@@ -11,6 +11,11 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// A node without quorum stores each command as an entry in its queue. When the node reaches the
+// cluster again, the entries are applied to the cluster's state, which may have changed meanwhile.
+// That step is the merge. Besides its command, an entry therefore records the state on which the
+// command relied: in its guard (the user and the stream) and in its basis (everything else).
+
 // entry is a command that waits for quorum.
 type entry struct {
 	queued
@@ -47,11 +52,13 @@ type basis struct {
 	// New is set if the cluster does not know the entry's video.
 	New bool `json:"new,omitempty"`
 
-	// The command is refused if one of these is set and has changed.
+	// Audience and Trim are the replay's values before the command. If one is set, and the cluster
+	// has a different value at the merge, the command is refused.
 	Audience *catalog.Audience `json:"audience,omitempty"` // of a replay; see guard for streams
 	Trim     string            `json:"trim,omitempty"`     // from readTrim
 
-	// Trimmed is the trim after the command, which the cluster has if only its reply was lost.
+	// Trimmed is the trim after the command. The cluster may already have this value, if it applied
+	// the command but its reply was lost, so this value is no conflict.
 	Trimmed string `json:"trimmed,omitempty"`
 
 	// Stream is the audience of the stream in which the command begins a session.
@@ -59,7 +66,7 @@ type basis struct {
 	// KeepMedia keeps the media of a session whose stream the cluster has deleted. Shoal 0.5.0 set it
 	// only for a one-time stream.
 	KeepMedia bool `json:"mayBeReplay,omitempty"`
-	// Epoch is the epoch of the stream's claim.
+	// Epoch is the stream's epoch on the node. It increases whenever a node takes over the stream.
 	Epoch int64 `json:"epoch,omitempty"`
 	// InTime is set if the command has a deadline after the end of a broadcast, and has met it.
 	InTime bool `json:"inTime,omitempty"`
@@ -76,7 +83,8 @@ func (c *queued) unpack(reg *state.Registry) (err error) {
 	return err
 }
 
-// prepare completes an unpacked entry that this node will hold.
+// prepare sets the size and the bulky flag of an entry whose command is decoded. For a command
+// about a session, it also sets Basis.KeepMedia.
 func (e *entry) prepare() error {
 	r, _ := ruleOf(e.command)
 	// Always keep a session's media. The flag is in the entry because the merge must treat the
@@ -95,7 +103,8 @@ func entriesFrom(entries []entry, seq int64) []entry {
 	return entries[i:]
 }
 
-// sessions is like catalog.SessionStep.Sessions, for any entry.
+// sessions returns the UUIDs of the sessions that the entry's command ends and begins. A rollover
+// has both. Both are empty for any other kind of command, and for an entry without a basis.
 func (e *entry) sessions() (ended, begun string) {
 	if step, ok := e.command.(catalog.SessionStep); ok && e.Basis != nil {
 		return step.Sessions()
@@ -104,7 +113,8 @@ func (e *entry) sessions() (ended, begun string) {
 }
 
 // correctDates adds to Basis.Shift how far the clock has jumped since the entry was added on this
-// node. It copies the basis, which the queue shares.
+// node. It copies the basis, which the queue shares. It does nothing if the entry has no basis, or
+// if a restart has lost the time of its addition.
 func (e *entry) correctDates(now clock.Reading) {
 	if e.Basis == nil || e.addedAt.Wall.IsZero() {
 		return

@@ -12,12 +12,19 @@ import (
 	"shoal/internal/sys/effect/precondition"
 )
 
-// While a node runs an older release, a queue holds only the commands of that release, and a merge drops
-// what some of them withdraw. Such an entry therefore also carries the newer command that it stands for.
-// If the merge refuses the entry, the board applies that command's restriction itself: at once in its
-// preview, and in the cluster before it sends any media.
+// A venue's node (a board) queues commands as entries while it has no quorum, and the cluster later
+// applies them in a merge. The merge refuses an entry that conflicts with the cluster's changes. If
+// that entry takes something away (a withdrawal, such as turning off a restream), that part must
+// still apply. The command that applies only that part is called the restriction.
+//
+// While any node runs an older release, the queue must use that release's commands, and for some of
+// them the merge applies no restriction. Such an entry therefore also carries the newer command
+// that it replaces. If the merge refuses the entry, the withdrawal is "lost", and the board applies
+// the newer command's restriction itself: at once in its local view of the state (the preview), and
+// in the cluster before it sends any media.
 
-// A Newer command is an effect.Restrictor that Shoal 0.5.0 lacks.
+// A Newer command is one that Shoal 0.5.0 lacks, and whose withdrawals must apply even if it is
+// refused. It also implements effect.Restrictor, whose method Restrict applies them.
 type Newer interface {
 	state.Command
 	successor
@@ -47,7 +54,8 @@ func (q *Queue) activeForm(c state.Command) state.Command {
 // 0.5.0 ignores it there, but keeps it in its files and in its copy of another board's queue.
 const newerField = "newer"
 
-// standFor returns r for an older command that withdraws what a newer one does.
+// standFor adapts r, the rule of an older command that is queued in place of c. The result
+// remembers c, and uses the declaration of c to decide whether the change is a withdrawal.
 func (r rule) standFor(c Newer) rule {
 	newer, _ := ruleOf(c)
 	r.newer, r.Find, r.withdraws = c, newer.Find, newer.withdraws
@@ -69,7 +77,8 @@ func (e *entry) attach(reg *state.Registry, c Newer) (err error) {
 	return err
 }
 
-// attached returns an entry's newer command for the given state, or nil if it has none.
+// attached decodes the newer command that attach has added to an entry. It returns nil if there is
+// none, or if the command names by ID a video that no longer exists in q.
 func (e *entry) attached(reg *state.Registry, q state.Querier) (Newer, error) {
 	var fields map[string]json.RawMessage
 	if err := json.Unmarshal(e.Command, &fields); err != nil {
@@ -144,8 +153,9 @@ func (b *batch) previewLostWithdrawals(tx *state.Tx) error {
 	return nil
 }
 
-// repeatLostWithdrawals follows the commit of a batch. Its entries stay in the queue until this has
-// succeeded, which keeps media from leaving the venue.
+// repeatLostWithdrawals proposes the restriction of each refused entry, after b has been committed.
+// A restriction that the cluster refuses too is only logged. The entries stay in the queue until
+// this function has succeeded, which keeps media from leaving the venue.
 func (q *Queue) repeatLostWithdrawals(ctx context.Context, b *batch) error {
 	lost, err := state.Get(ctx, state.TableReader(q.Node, "offline_dropped"), func(db state.Querier) ([]Newer, error) {
 		return b.lostWithdrawals(ctx, q.Registry, db)
@@ -153,6 +163,7 @@ func (q *Queue) repeatLostWithdrawals(ctx context.Context, b *batch) error {
 	if err != nil {
 		return err
 	}
+	// The preconditions of the request in ctx must not apply to these commands.
 	ctx = precondition.Without(ctx) // any user's request can cause the commit
 	for _, c := range lost {
 		err := q.restrict(ctx, c)

@@ -15,6 +15,11 @@ import (
 	"shoal/internal/sys/damage"
 )
 
+// The changes that wait for quorum are logins, presses of Go live (releases), this node's queue of
+// commands (a batch), and copies of other nodes' queues. This file stores them. The journal's
+// reserve is disk space that it has allocated in advance, so that urgent changes can be saved on a
+// full disk.
+
 // files keeps the changes on the disk: in a snapshot, which every release reads, and in a journal of
 // what has changed since. The snapshot is rarely written, because a long event's queue has megabytes.
 // It is safe for concurrent use.
@@ -42,7 +47,9 @@ type tail struct {
 	First int64 `json:"first,omitempty"`
 }
 
-// tailAfter returns the part of b that follows an earlier version.
+// tailAfter returns the entries of b that follow an earlier version, which has the given queue ID
+// and last sequence number. If that version belongs to another queue, or b is empty, it returns all
+// of b.
 func (b batch) tailAfter(queue string, lastSeq int64) tail {
 	if queue != b.Queue || len(b.Commands) == 0 {
 		return tail{Batch: b}
@@ -56,6 +63,7 @@ func (b batch) tailAfter(queue string, lastSeq int64) tail {
 func (t tail) applyTo(old batch) batch {
 	b := t.Batch
 	if t.First != 0 && old.Queue == b.Queue {
+		// Keep the old entries that are still in the queue, and append those that old lacks.
 		b.Commands = append(entriesFrom(old.Commands, t.First), entriesFrom(b.Commands, old.lastSeq()+1)...)
 	}
 	return b
@@ -69,6 +77,7 @@ func newRecord(old, next *changes) record {
 		// Copy into a non-nil slice, because JSON null would be read back as "unchanged".
 		r.Logins = new(append([]login{}, next.Logins...))
 	}
+	// release.equal ignores By and Access, but a change to them must be saved too.
 	isSame := func(a, b release) bool { return a.equal(b) && a.By == b.By && a.Access == b.Access }
 	if !slices.EqualFunc(old.Releases, next.Releases, isSame) {
 		r.Releases = new(append([]release{}, next.Releases...))
@@ -138,7 +147,9 @@ func (f *files) room(want int) int64 {
 	return f.journal.room(int64(want))
 }
 
-// save writes what has changed in the result of current, using no more of the reserve than p allows.
+// save writes the difference between the saved changes and those that current returns. The priority
+// p decides how much of the reserve it may use. If no changes are left, it deletes the snapshot and
+// clears the journal instead.
 func (f *files) save(current func() *changes, p priority) error {
 	if f.path == "" {
 		return nil
@@ -154,6 +165,7 @@ func (f *files) save(current func() *changes, p priority) error {
 	err := f.append(&next, ordinary)
 	if errors.Is(err, errDiskFull) && p != ordinary {
 		next.Copies = f.saved.Copies // the other boards have their own reserves
+		// Logins are urgent only if this change may be a logout, whose priority is ending.
 		if p != ending {
 			next.Logins = f.saved.Logins
 		}
@@ -172,6 +184,7 @@ func (f *files) append(next *changes, p priority) error {
 	if err != nil {
 		return err
 	}
+	// A record is never empty, so compare it with the record that describes no change.
 	unchanged, err := json.Marshal(newRecord(f.saved, f.saved))
 	if err != nil {
 		return err
@@ -200,6 +213,8 @@ func (f *files) compact(current func() *changes) error {
 	return f.writeSnapshot(current())
 }
 
+// writeSnapshot replaces the snapshot with c, or deletes it if c is empty, and then clears the
+// journal.
 func (f *files) writeSnapshot(c *changes) error {
 	if c.empty() { // unlike a write, this works on a full disk
 		if err := damage.RemoveFile(f.path); err != nil && !errors.Is(err, fs.ErrNotExist) {

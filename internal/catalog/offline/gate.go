@@ -10,6 +10,10 @@ import (
 	"shoal/internal/network/rpc"
 )
 
+// Changes that were queued without quorum may restrict or delete media. Nodes outside the venue do
+// not know of them until the queue is committed. The gate therefore keeps media inside the venue
+// until then.
+
 // gateTimeout is how long a request for media waits for the queue to be committed.
 const gateTimeout = 10 * time.Second
 
@@ -82,6 +86,8 @@ func (q *Queue) GatedOpen(open rpc.Open) rpc.Open {
 	}
 }
 
+// isOutside reports whether media for a node must pass the gate: this node can queue changes, and
+// the other node is not in its venue.
 func (q *Queue) isOutside(node string) bool { return q.Enabled() && !q.InVenue(node) }
 
 // ChangesVideos reports whether this board or another has queued changes to streams or replays.

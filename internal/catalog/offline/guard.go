@@ -11,7 +11,8 @@ import (
 
 var errConflict = &state.Refusal{Code: "constraint", Text: "The stream or the user was changed on another server."}
 
-// guard is the state on which a user based a change.
+// guard is the state on which a user based a change that was queued without quorum. It is read
+// again when the change is committed. If any part differs, the change is refused with errConflict.
 type guard struct {
 	By       credential `json:"by"`
 	Audience string     `json:"audience"` // digest of who can get the media; "" without a stream
@@ -34,6 +35,8 @@ func readGuard(q state.Querier, user int64, video, setting string) (guard, error
 	if err != nil {
 		return guard{}, err
 	}
+	// The channels in whose crew the user is are part of the credential, so leaving a crew changes
+	// it.
 	crew, err := catalog.CrewChannels(context.Background(), q, user)
 	return guard{
 		By:       credential{User: user, Digest: digest(login + string(crew))},
@@ -59,11 +62,14 @@ func (g *guard) checkCrew(tx *state.Tx, video string) error {
 		return nil
 	}
 	// Users with this role or a higher one (a lower number) need no crew, so a move does not affect
-	// them.
+	// them. A moderator may edit any video, but a stream's settings need an administrator.
 	leastRole := catalog.Moderator
 	if g.Setting != "" {
 		leastRole = catalog.Admin
 	}
+	// The query tests that user u has a lower role than leastRole (?3), that video v is in none of
+	// the user's crew channels (?4), and that v belongs to an account that owns one of those
+	// channels.
 	hasMoved, err := state.Value[bool](ctx, tx, "the video's channel", `SELECT EXISTS (SELECT 1 FROM video v, user u
 		WHERE v.uuid = ?1 AND u.id = ?2 AND u.role > ?3 AND v.channel_id NOT IN (SELECT value FROM json_each(?4))
 		AND v.account_id IN (SELECT account_id FROM channel WHERE id IN (SELECT value FROM json_each(?4))))`,
@@ -74,6 +80,7 @@ func (g *guard) checkCrew(tx *state.Tx, video string) error {
 	return err
 }
 
+// digest returns the SHA-256 of s in hexadecimal, or "" for an empty s.
 func digest(s string) string {
 	if s == "" {
 		return ""
@@ -93,7 +100,8 @@ func readTrim(q state.Querier, session string) (string, error) {
 	return digest(trim), err
 }
 
-// readClaim returns the node and the epoch of a stream's latest claim (see cluster/session).
+// readClaim returns the node that last claimed a stream in order to ingest it, and the epoch, which
+// increases with each claim. Both are zero if the stream has no claim.
 func readClaim(q state.Querier, stream string) (node string, epoch int64, err error) {
 	ok, err := state.HasTable(context.Background(), q, "claim")
 	if err != nil {

@@ -77,8 +77,8 @@ func (j *journal) withFile(use func(*os.File) error) error {
 	return errors.Join(use(f), f.Close())
 }
 
-// room returns the number of bytes that are allocated and unused. It first tries to allocate the
-// reserve and the given number of bytes more.
+// room returns the number of bytes that are allocated and unused. It first tries to grow the file,
+// so that reserveBytes plus extra bytes are free after the last record.
 func (j *journal) room(extra int64) int64 {
 	if want := j.end + extra + reserveBytes; j.size < want {
 		_ = j.grow(want + growthBytes) // the result tells the caller
@@ -86,6 +86,7 @@ func (j *journal) room(extra int64) int64 {
 	return j.size - j.end
 }
 
+// grow tries to extend the file to size bytes, and sets j.size to the size that it has reached.
 func (j *journal) grow(size int64) error {
 	return j.withFile(func(f *os.File) error {
 		err := j.allocate(f, size)
@@ -144,6 +145,8 @@ func (j *journal) clear() error {
 		if err := writeAndSync(f, []byte{0}, 0); err != nil {
 			return err
 		}
+		// Shrink the file to its initial size, and overwrite the records that remain in it with
+		// zeros.
 		size := min(j.size, reserveBytes+growthBytes)
 		used := min(j.end, size)
 		j.end = 0

@@ -9,8 +9,12 @@ import (
 	"shoal/internal/sys/effect"
 )
 
-// A limit is an audience that a queued command has changed or created. The merge enforces it even
-// if it refuses the command. This file finds an entry's limits.
+// An audience says who can get the media of a video or of a session. A node without quorum queues
+// each command as an entry, and records the audiences that the command has changed or created.
+// These are the entry's limits, stored in entry.Basis. When the queue is committed, the cluster
+// narrows its own audiences to the limits, even if it refuses the command.
+//
+// This file finds the limits by comparing the audiences before and after the command.
 
 // snapshot is the state of an entry's video before its command.
 type snapshot struct {
@@ -64,13 +68,16 @@ func sessionAudiences(q state.Querier, stream string) (all []catalog.Audience, e
 	return all, nil
 }
 
-// recordLimits compares the state after an entry's command with the snapshot, and records what has
-// changed. It reports whether a user has withdrawn something from viewers, and returns errNeedsQuorum
-// for a change that must wait.
+// recordLimits compares the state after an entry's command with the snapshot, and records the
+// limits in e.Basis. It also records there whether the command has met a deadline or widened an
+// audience, the stream's audience if it begins a session, and the new trim. It reports whether a
+// user has changed an audience or a trim, and returns errNeedsQuorum for a change that must not be
+// queued.
 func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdrawn bool, err error) {
 	if e.Basis == nil {
 		return false, checkAudienceUnchanged(q, e.queued)
 	}
+	// The command has succeeded on this node, so it has met its deadline if it has one.
 	e.Basis.InTime = r.HasDeadline
 	owner, err := readOwner(q, e.Video)
 	if err != nil {
@@ -86,6 +93,8 @@ func (e *entry) recordLimits(q state.Querier, r rule, before snapshot) (withdraw
 		if err != nil {
 			return false, err
 		}
+		// A session that the command ends gets a limit even if its audience is unchanged, so that
+		// the cluster cannot give its replay a wider one.
 		hasEnded := ended != "" && a.Session == ended
 		if a.Equal(old) && !hasEnded {
 			continue
@@ -126,6 +135,7 @@ func readLimit(q state.Querier, old catalog.Audience) (catalog.Audience, error) 
 	if err != nil {
 		return a, err
 	}
+	// Only a deleted session that has no replay video can be in spared_session.
 	if !a.Deleted || a.Video != "" {
 		return a, nil
 	}
@@ -162,8 +172,10 @@ func (e *entry) narrows(r rule, before snapshot) bool {
 	return false
 }
 
-// checkAudienceUnchanged refuses a command that has changed the audience of a committed stream. It
-// applies while the cluster has nodes that know no limits.
+// checkAudienceUnchanged returns errNeedsQuorum if a command has changed the audience of a stream
+// that the cluster knows. It replaces the limits while some nodes run a release that cannot enforce
+// them. A command without a guard cannot widen an audience, and a stream with a provisional ID
+// exists only on this node, so both pass.
 func checkAudienceUnchanged(q state.Querier, c queued) error {
 	if c.Guard == nil {
 		return nil

@@ -10,6 +10,13 @@ import (
 	"shoal/internal/sys/effect"
 )
 
+// A node without quorum queues its commands as entries. This file applies them to the cluster's
+// state when the node returns. Each entry records the state that it relied on: its guard covers the
+// user and the stream, and its basis covers the rest. The basis also has the entry's limits, which
+// are the audiences that the command chose on the node.
+//
+// A session step is a command that begins a session, ends one, or does both (a rollover).
+
 var errTakenOver = &state.Refusal{Code: "constraint", Text: "The broadcast has continued on another server."}
 
 // merge applies a node's entries to a state that the cluster may have changed. In a conflict, the
@@ -31,6 +38,7 @@ type begunSession struct {
 
 // apply returns the result of an entry's command. The state may have changed even after a refusal.
 func (m *merge) apply(e entry) (value any, err error) {
+	// An entry from an older release has no basis, so only its guard is checked.
 	if e.Basis == nil {
 		return m.run(e.queued)
 	}
@@ -45,6 +53,8 @@ func (m *merge) apply(e entry) (value any, err error) {
 	}
 	conflict := refusal != nil
 	if conflict {
+		// If the node will recover the refused entry's media as a private video, save that video's
+		// title. This may replace the refusal with one that tells the user so.
 		if refusal, err = m.keepUnknown(e, refusal); err != nil {
 			return nil, err
 		}
@@ -121,7 +131,7 @@ func (m *merge) restrict(e entry) error {
 		return nil
 	}
 	// The trim was refused, so the replay still has the part that the user cut away. Make it
-	// private.
+	// private. Download and SaveReplay are upper limits, so true leaves those settings as they are.
 	_, err := catalog.Audience{
 		Video:         e.Video,
 		Session:       e.Basis.Session,
@@ -153,6 +163,7 @@ func (m *merge) runInTime(e entry) (any, error) {
 // entry to the cluster's version of its replay.
 func (m *merge) checkBasis(e *entry) error {
 	b := e.Basis
+	// After an earlier conflict about this video, no entry may make it more public.
 	if b.Widens && m.contested[e.Video] {
 		return errConflict
 	}
@@ -173,6 +184,8 @@ func (m *merge) checkBasis(e *entry) error {
 		if err != nil {
 			return err
 		}
+		// The cluster's trim must be the one from before the command, or the one from after it, if
+		// the command has already been applied.
 		if trim != b.Trim && trim != b.Trimmed {
 			return errConflict
 		}
@@ -184,6 +197,9 @@ func (m *merge) checkBasis(e *entry) error {
 	return nil
 }
 
+// applySessionStep applies a session step, unless another node has taken over the broadcast. If the
+// step begins a session, it notes that session after a success, and protects its media after a
+// refusal.
 func (m *merge) applySessionStep(e entry, step catalog.SessionStep) (value any, err error) {
 	ended, begun := step.Sessions()
 	err = m.checkOwner(e, ended)
@@ -200,7 +216,8 @@ func (m *merge) applySessionStep(e entry, step catalog.SessionStep) (value any, 
 	return value, err
 }
 
-// noteBegun records that an entry has begun a session.
+// noteBegun records that an entry has begun a session, and whether the stream is more public in the
+// cluster than it was on the node.
 func (m *merge) noteBegun(e entry, session string) error {
 	s := new(begunSession)
 	m.begun[session] = s
@@ -217,6 +234,8 @@ func (m *merge) noteBegun(e entry, session string) error {
 
 // checkOwner returns errTakenOver if another node has claimed a session's stream and kept it open.
 func (m *merge) checkOwner(e entry, session string) error {
+	// Nothing can have been taken over if the entry ends no session, or one that this merge has
+	// begun.
 	if session == "" || m.begun[session] != nil {
 		return nil
 	}
@@ -224,6 +243,8 @@ func (m *merge) checkOwner(e entry, session string) error {
 	if err != nil {
 		return err
 	}
+	// Only a claim by another node counts, and only if it is newer than the claim that the entry
+	// saw.
 	if node == "" || node == m.node || epoch <= e.Basis.Epoch {
 		return nil
 	}
@@ -244,10 +265,12 @@ func (m *merge) protectUnknown(e entry, previous, session string) error {
 	switch {
 	case err != nil:
 		return err
+	// The cluster has deleted the stream, and the entry does not ask to keep the media.
 	case id == 0 && !e.Basis.New && !e.Basis.KeepMedia: // a board that runs Shoal 0.5.0
 		return catalog.DiscardSessionTx(m.tx, session)
 	case previous == "":
 		return nil
+	// The previous session has no replay to join, so have the later media recovered on its own.
 	case id == 0:
 		return catalog.UntrackSessionTx(m.tx, previous)
 	}

@@ -76,7 +76,8 @@ func Open(c *catalog.Catalog, path string, log *slog.Logger) *Store {
 	return s
 }
 
-// Close leaves all changes in the file that earlier releases read too, in case an update is rolled back.
+// Close moves the journal's changes into the snapshot file. Earlier releases read only that file,
+// so the changes then survive a rollback of the software.
 func (s *Store) Close() {
 	if err := s.files.compact(s.pending.Load); err != nil {
 		s.log.Warn("failed to compact changes made without quorum", "error", err)
@@ -115,8 +116,9 @@ func (s *Store) update(p priority, change func(*changes)) {
 	}
 }
 
-// save writes the changes to the disk. Until the cluster has migrated, an update can be rolled back
-// after a power cut, so they also go to the file that earlier releases read.
+// save writes the changes to the journal. Until all nodes run Shoal 0.6.0, this node's software can
+// be rolled back after a power cut, so save also writes the snapshot file, which earlier releases
+// read.
 func (s *Store) save(p priority) error {
 	err := s.files.save(s.pending.Load, p)
 	if err == nil && s.queue != nil && s.queue.Node.Versions().Commands < state.CommandSet060 {
@@ -149,6 +151,7 @@ func tryCommit(ctx context.Context, commit func(context.Context) error) (keepLoc
 	attempt, cancel := context.WithTimeout(ctx, diskTimeout)
 	defer cancel()
 	err = commit(attempt)
+	// timedOut is true if diskTimeout has expired, but the caller's own context has not.
 	timedOut := err != nil && attempt.Err() != nil && ctx.Err() == nil
 	if timedOut && !isCutOff(err) {
 		err = commit(ctx) // an election or a slow line gets the usual time
@@ -169,7 +172,9 @@ type Cluster interface {
 }
 
 // Run calls Commit whenever there are changes and the node has quorum, until ctx ends. It passes
-// endPending to Commit.
+// endPending to Commit. With a queue, it also keeps the queue's local view of the state up to date,
+// records the broadcasts that run while the node is isolated, and sends the queue to the venue's
+// other nodes.
 func (s *Store) Run(ctx context.Context, c Cluster, endPending func(video string) bool) error {
 	if s.queue != nil {
 		var refreshing sync.WaitGroup

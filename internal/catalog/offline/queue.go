@@ -101,8 +101,10 @@ func (q *Queue) NotifyChanges(ctx context.Context, c chan<- struct{}) bool {
 	return state.NotifyChanges(ctx, q.Node, c)
 }
 
-// Read implements state.Reader. While the node applies a long queue again, Read sees that queue on top
-// of an earlier state, and Index grows once more when that ends.
+// Read implements state.Reader. It reads the preview, which is the committed state with the queue
+// applied on top. After the committed state has changed, rebuilding the preview of a long queue
+// takes time. Until that is done, Read sees the previous preview, and Index increases again
+// afterwards.
 func (q *Queue) Read(ctx context.Context, f func(state.Querier) error) error {
 	if len(q.entries()) == 0 {
 		return q.Node.Read(ctx, f)
@@ -121,7 +123,8 @@ func (q *Queue) readCurrent(ctx context.Context, f func(state.Querier) error) er
 	return q.Node.Preview(q.latest(), func(db state.Querier, _ any, _ error) error { return f(db) })
 }
 
-// refreshPreviews keeps reads from waiting for a long queue, until ctx ends.
+// refreshPreviews rebuilds the preview in the background until ctx ends, so that reads need not
+// wait while a long queue is applied again.
 func (q *Queue) refreshPreviews(ctx context.Context) {
 	// Publishing an empty change raises Index, so that caches read the refreshed preview.
 	q.Node.RefreshPreviews(ctx, q.latest, func() { q.store.publish(func(*changes) {}) })
@@ -147,6 +150,7 @@ func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 	if !ok || !isAllowed {
 		return r, false
 	}
+	// Most commands are queued only on a node that is meant to work without the cluster's voter.
 	if !r.AnyCluster && !q.Enabled() {
 		return r, false
 	}
@@ -157,6 +161,7 @@ func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 // Propose implements state.Proposer. A user's change is queued only if the context names the user
 // (see auth.WithUser).
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
+	// Report the command to anything in ctx that observes the request's commands.
 	watch.Note(ctx, c)
 	// If some nodes do not know the command yet, use the older one that it has replaced.
 	newer, hasOlder := c.(Newer)
@@ -175,7 +180,8 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	if usesOlder {
 		r = r.standFor(newer)
 	}
-	// Try the cluster first, and queue the command only if the cluster does not answer.
+	// Try the cluster first, and queue the command only if the cluster does not answer. The
+	// variable failure holds the reason why the cluster has not taken it.
 	failure := errNeedsQuorum
 	if !q.Node.Isolated() {
 		attempt, cancel := context.WithTimeout(ctx, proposeTimeout)

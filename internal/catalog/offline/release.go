@@ -53,6 +53,8 @@ func (s *Store) Event(ctx context.Context, uuid string) (catalog.Event, error) {
 	return event, err
 }
 
+// eventWithRelease returns a stream's event, with Released overridden by an uncommitted change if
+// that change still applies.
 func (s *Store) eventWithRelease(ctx context.Context, uuid string) (catalog.Event, error) {
 	// Load this first, because Commit updates the catalog before it drops a release.
 	pending := s.pending.Load()
@@ -71,8 +73,9 @@ func (s *Store) eventWithRelease(ctx context.Context, uuid string) (catalog.Even
 	return event, err
 }
 
-// eventWithBreak is like Catalog.Event, and also knows whether the broadcast of a break is open if
-// its start or end is not committed.
+// eventWithBreak is like Catalog.Event, but corrects Paused and BreakMessage. A break lasts only
+// while its broadcast is open. If the start or end of that broadcast is not committed, the catalog
+// cannot tell whether it is open, so this node's own knowledge decides.
 func (s *Store) eventWithBreak(ctx context.Context, uuid string) (catalog.Event, error) {
 	event, err := s.Catalog.Event(ctx, uuid)
 	if err != nil {
@@ -93,7 +96,8 @@ func (s *Store) eventWithBreak(ctx context.Context, uuid string) (catalog.Event,
 	return event, nil
 }
 
-// EndedBreak returns the session of a stream's last break if it has ended during that break, or "".
+// EndedBreak returns the UUID of the session that ended during the stream's last break. It returns
+// "" if no break is stored, or if the break is still in progress.
 func (s *Store) EndedBreak(ctx context.Context, uuid string) (string, error) {
 	event, err := s.eventWithBreak(ctx, uuid)
 	if err != nil {
@@ -106,8 +110,9 @@ func (s *Store) EndedBreak(ctx context.Context, uuid string) (string, error) {
 }
 
 // applies reports whether r should override the stream's committed Event.Released. This requires
-// that no other broadcast has run since r was recorded. For Go live, the user's credential and the
-// stream's privacy and passwords must also be unchanged.
+// that r sets a value, that the stream has rehearsals turned on, and that no other broadcast has
+// run since r was recorded. For Go live, the user's credential and the stream's privacy and
+// passwords must also be unchanged, and the user must still be allowed to run the stream.
 func (s *Store) applies(ctx context.Context, r release, event catalog.Event) (bool, error) {
 	if r.Released == nil || !event.Rehearsal || !slices.Contains(r.Ended, event.LastBroadcast) {
 		return false, nil
@@ -164,8 +169,10 @@ func (s *Store) SetReleased(ctx context.Context, v *catalog.Video, user int64, r
 	return nil
 }
 
-// EndFailed undoes the return to rehearsal of a broadcast that continues on an unreachable node. A
-// calendar keeps the end instead, and that node carries it out when it returns.
+// EndFailed is called when a broadcast could not be ended because its node is unreachable. The
+// attempt has returned the stream to rehearsal, so EndFailed sets Go live again. It does nothing
+// for a stream with a calendar: the calendar remembers the end, and the node carries it out when it
+// returns.
 func (s *Store) EndFailed(ctx context.Context, v *catalog.Video, user int64) error {
 	if calendar := s.calendar.Get(); calendar != nil {
 		scheduled, err := calendar.Has(ctx, v.UUID)
@@ -180,7 +187,8 @@ func (s *Store) EndFailed(ctx context.Context, v *catalog.Video, user int64) err
 }
 
 // BroadcastEnded returns a stream to rehearsal after a broadcast whose end could not be committed,
-// as the catalog does when an end is committed.
+// as the catalog does when an end is committed. An unattended stream, such as a pulled camera,
+// stays live, and only the end is noted.
 func (s *Store) BroadcastEnded(ctx context.Context, video, session string) error {
 	event, err := s.Catalog.Event(ctx, video)
 	if err != nil {

@@ -8,10 +8,21 @@ import (
 	"shoal/internal/catalog"
 )
 
-// A session that the cluster refuses stays unknown to the catalog, and its node recovers the media as
-// a private video. This file has what a merge does for that media once no node is older than 0.6.0.
+// A venue's node (a board) can record sessions while it is cut off from the cluster. It queues its
+// commands as entries, and the cluster later applies them in a merge. If the merge refuses the
+// entry that begins a session, the session is "unknown": the catalog has no row for it. The board
+// later finds the session's media on its disk and recovers it as a private video.
+//
+// This file carries over to that video what the user did on the board: the replay's title, or its
+// deletion.
+//
+// Media that continues a session after a rollover is normally treated as part of that session if
+// the catalog has missed the rollover. Marking the earlier session as "untracked" prevents that, so
+// that the later media is recovered as a video of its own.
 
-// titleTables gives a recovered video the title that its replay had on the board.
+// titleTables gives a recovered video the title that its replay had on the board. The table holds
+// the title until the recovery inserts the session's row in the table upload. The trigger then
+// renames the video and forgets the title.
 const titleTables = `
 CREATE TABLE offline_title (session TEXT PRIMARY KEY, title TEXT NOT NULL) STRICT, WITHOUT ROWID;
 CREATE TRIGGER offline_title_used AFTER INSERT ON upload WHEN NEW.session IN (SELECT session FROM offline_title) BEGIN
@@ -25,9 +36,13 @@ var errKeptPrivate = &state.Refusal{
 		"The recording is kept as a private video in the first administrator's channel.",
 }
 
-// keepUnknown is called after an entry was refused. It keeps the title of the recording that the
-// node will recover, or applies a later change to it. It returns the refusal to show to the user.
+// keepUnknown is called after the merge has refused an entry. If the entry ends a session, it saves
+// the title for the video that will be recovered. If the entry changes a replay, it applies the
+// change to that future video. It returns the refusal to show to the user, and err if the database
+// has failed.
 func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
+	// The table offline_title is created together with stagedTable, once every node runs Shoal
+	// 0.6.0 or later. Until then, do nothing, as the older nodes do.
 	upgraded, err := state.HasTable(context.Background(), m.tx, stagedTable)
 	if err != nil {
 		return refusal, err
@@ -41,33 +56,40 @@ func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 		return refusal, m.followReplay(e)
 	}
 	if ended != "" {
+		// The replay's title is the one that the command names, or else the stream's title.
 		r, _ := ruleOf(e.command)
 		if err := m.saveTitle(ended, cmp.Or(r.ReplayName, e.Title)); err != nil {
 			return nil, err
 		}
 	}
 	if ended != "" && begun != "" {
-		// The entry is a rollover. If the ended session has no replay, mark it as untracked, so
-		// that the next session's media is recovered on its own instead of being discarded with it.
+		// The entry is a rollover. The query tests whether the ended session's recording was
+		// deleted, or whether the session has ended (end_at <> 0) without saving a replay. If so,
+		// mark the session as untracked, so that the next session's media is not discarded with it.
 		_, err = m.tx.Exec(`INSERT INTO untracked_session (session) SELECT ?1 WHERE ?1 IN deleted_recording
 			OR EXISTS (SELECT 1 FROM session WHERE uuid = ?1 AND end_at <> 0 AND NOT save_replay) ON CONFLICT DO NOTHING`, ended)
 	}
 	if err != nil {
 		return refusal, err
 	}
-	// If the cluster has refused the start of a session, tell the user where its recording will be.
+	// Keep the original refusal in two cases: the entry begins no session, or the stream was not
+	// changed but taken over by another node, which errTakenOver already explains. Otherwise the
+	// cluster has refused the start of a session, so tell the user where its recording will be.
 	if begun == "" || refusal == errTakenOver {
 		return refusal, nil
 	}
 	return errKeptPrivate, nil
 }
 
-// followReplay applies the deletion or the new title of a replay that the cluster does not have.
+// followReplay handles a refused change to a replay that the cluster may not have. If the user has
+// deleted the replay, it discards the media. Otherwise it updates the saved title, if there is one.
+// It does nothing if the entry's video has no recording.
 func (m *merge) followReplay(e entry) error {
 	session := e.Basis.Session
 	if session == "" {
 		return nil
 	}
+	// The limits are the audiences that the command has left on the board. They include a deletion.
 	for _, limit := range e.Basis.Limits {
 		if limit.Deleted && limit.Session == session {
 			return m.discard(session)
@@ -77,7 +99,8 @@ func (m *merge) followReplay(e entry) error {
 	return err
 }
 
-// discard erases the media of an unknown session, but not that of the sessions that follow it.
+// discard records that the media of an unknown session must be erased, and forgets its title. It
+// also marks the session as untracked, so that the media of the following sessions is kept.
 func (m *merge) discard(session string) error {
 	if _, err := m.tx.Exec(`DELETE FROM offline_title WHERE session = ?`, session); err != nil {
 		return err
@@ -88,6 +111,9 @@ func (m *merge) discard(session string) error {
 	return catalog.DiscardSessionTx(m.tx, session)
 }
 
+// saveTitle stores the title for the video that will be recovered from a session. It does nothing
+// if the title is empty, or if the session is not unknown: the catalog has the session or its
+// recording, or knows that the recording was deleted.
 func (m *merge) saveTitle(session, title string) error {
 	_, err := m.tx.Exec(`INSERT OR REPLACE INTO offline_title SELECT ?1, ?2 WHERE ?2 <> ''
 		AND ?1 NOT IN (SELECT uuid FROM session)
