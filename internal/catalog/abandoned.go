@@ -69,6 +69,8 @@ func (a abandonSession) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
+	// Read the access version after the end, which may have raised it. If it differs when the node
+	// returns, a user has changed the privacy or the passwords.
 	if saved.Access, err = state.Value[int64](ctx, tx, "access version", `SELECT access FROM video WHERE uuid = ?`, s.Video); err != nil {
 		return nil, err
 	}
@@ -79,8 +81,10 @@ func (a abandonSession) Apply(tx *state.Tx) (any, error) {
 	return replay, err
 }
 
-// savedStreamSQL is the result column and the FROM clause that select a savedStream as JSON. It is
-// part of a schema step, so it must not change once released.
+// savedStreamSQL is the result column and the FROM clause that select a savedStream as JSON. In it,
+// v is the video and l its live settings. Prefixing an empty string turns a JSON array into text,
+// so that it is stored as a string field. The SQL is part of a schema step, so it must not change
+// once released.
 const savedStreamSQL = `json_object('privacy', v.privacy, 'key', l.key,
 	'passwords', json(nullif((SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = v.id), '[]')),
 	'live', '' || json_array(json_array(l.replay_privacy, l.latency, l.takeover)),
@@ -200,7 +204,9 @@ func (saved savedStream) resume(tx *state.Tx, session string) (bool, error) {
 const breakOfSession = ` FROM stream_config WHERE name = 'break' AND value->>'session' = ?`
 
 // RehearseAfterBreak is a step of a Raft command that continues a stream after the given session. A
-// break ends with its broadcast, so a stream that was on one continues in rehearsal.
+// break ends with its broadcast, so a stream that was on one continues in rehearsal. That means
+// that its media stays private until the owner presses Go live (released = 0). Nothing changes if
+// the session had no break.
 func RehearseAfterBreak(tx *state.Tx, session string) error {
 	_, err := tx.Exec(`INSERT INTO live_event (video_id, rehearsal, released, absence)
 		SELECT video_id, 1, 0, 0`+breakOfSession+`
@@ -241,6 +247,7 @@ func detachReplay(tx *state.Tx, v Video, s Session) error {
 
 // restore turns a replay back into its stream. The caller writes v.
 func (saved savedStream) restore(tx *state.Tx, v *Video) error {
+	// Raising the access version invalidates the media tokens that were issued for the replay.
 	if v.Privacy != saved.Privacy {
 		v.Access++
 	}

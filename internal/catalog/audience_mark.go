@@ -8,10 +8,14 @@ import (
 	"shoal/cluster/state"
 )
 
-// audienceMarkTable records where a running stream was about to become more public. A mark has three
-// effects: the stream serves nothing from before it (Cutoff), the recording rolls over there
-// (AudienceCut), and a replay that has anything from before it keeps the old audience
-// (replayAudience). The last one holds even if the rollover never happens.
+// An owner can make a stream more public in the middle of a broadcast. What was broadcast before
+// that moment (the "earlier part") must not reach the new viewers. audienceMarkTable therefore
+// stores a mark: the segment at which the change happens, and the audience until then.
+//
+// A mark has three effects. The stream serves no media from before it (Cutoff). The recording rolls
+// over there, which means that one session ends and the next begins (AudienceCut). A replay with
+// any media from before the mark keeps the old audience (replayAudience), even if the rollover
+// never happens.
 const audienceMarkTable = `
 CREATE TABLE audience_mark (
 	video_id INTEGER NOT NULL REFERENCES video ON DELETE CASCADE,
@@ -37,9 +41,9 @@ func RegisterAudienceMarks(reg *state.Registry) {
 	reg.AddSince(state.CommandSet060, markAudience{})
 }
 
-// CloseEarlierPart keeps the media of a stream's latest broadcast before the given segment from any
-// audience that the stream gets later. It returns state.ErrNotYet during a rolling upgrade, and
-// ErrLiveEnded if the stream has become its replay.
+// CloseEarlierPart adds a mark to a stream's latest broadcast. The media before the given segment
+// then keeps the stream's current audience, even if the stream becomes more public. It returns
+// state.ErrNotYet during a rolling upgrade, and ErrLiveEnded if the stream has become its replay.
 func (c *Catalog) CloseEarlierPart(ctx context.Context, stream string, segment uint64) error {
 	_, err := c.proposer.Propose(ctx, markAudience{Video: stream, Segment: segment})
 	return err
@@ -63,6 +67,9 @@ func (m markAudience) Apply(tx *state.Tx) (any, error) {
 	if v.Live == nil {
 		return nil, ErrLiveEnded
 	}
+	// Store the stream's current privacy and passwords. In the query, s is the stream's latest
+	// session. The broadcast is identified by its first session, which is k.first after a rollover
+	// and s otherwise.
 	_, err = tx.Exec(`INSERT INTO audience_mark (video_id, broadcast, segment, privacy, passwords)
 		SELECT s.video_id, coalesce(k.first, s.uuid), ?2, ?3,
 			(SELECT json_group_array(hash ORDER BY position) FROM video_password WHERE video_id = ?1)
@@ -93,7 +100,8 @@ func audienceStart(ctx context.Context, q state.Querier, stream int64) (uint64, 
 		WHERE s.id = (SELECT max(id) FROM session WHERE video_id = ?)`, stream)
 }
 
-// earlierAudiences returns the audiences that the stream had before each mark that a session precedes.
+// earlierAudiences finds the marks that lie after the start of a session. For each, it returns the
+// audience that the stream had before that mark.
 func earlierAudiences(ctx context.Context, q state.Querier, session string) ([]audience, error) {
 	migrated, err := state.HasTable(ctx, q, "audience_mark")
 	if err != nil {

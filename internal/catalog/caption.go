@@ -136,8 +136,9 @@ type putReplayCaption struct {
 
 func (putReplayCaption) Kind() string { return "catalog.caption.put/2" }
 
-// PutReplayCaption is like PutCaption, for the replay of a session. If Reopen has meanwhile moved that
-// replay to another video, the captions follow it, because the stream may have a wider audience.
+// PutReplayCaption is like PutCaption, for the replay of a session. Reopen may meanwhile have
+// turned the video with the given UUID back into a stream, and moved the replay to a new video. The
+// captions then go to that new video, because the stream may have a wider audience than the replay.
 func (c *Catalog) PutReplayCaption(ctx context.Context, uuid, session, language string, body []byte) error {
 	put, err := c.newPutCaption(ctx, uuid, language, body)
 	if err != nil {
@@ -150,8 +151,9 @@ func (c *Catalog) PutReplayCaption(ctx context.Context, uuid, session, language 
 
 func (p putReplayCaption) Apply(tx *state.Tx) (any, error) {
 	// Look for the replay by its recording and then by its session, because either row can be
-	// missing: a recovered recording has no session, and a replay whose cut was moved has another
-	// recording.
+	// missing. A recording that was recovered from disk may have no session row. If a user has
+	// moved the boundary between two replays, the replay has a new recording under another session
+	// UUID.
 	replay, err := state.Value[string](context.Background(), tx, "the replay", `SELECT coalesce(
 		(SELECT v.uuid FROM recording r JOIN video v ON v.id = r.video_id WHERE r.session = ?1),
 		(SELECT replay FROM session WHERE uuid = ?1), '')`, p.Session)

@@ -14,7 +14,10 @@ import (
 // Triggers maintain the table, so every command that changes a video is covered, including future
 // ones. The row with the highest sequence number is never deleted, so a number is never reused. A
 // row stores the account and channel names, because deleting an account removes the account's row
-// before its videos.
+// before its videos. In the SQL, the column "first" is the sequence number at which the video first
+// became public, and "since" is the one at which it last became public. The column "gone" is 1 once
+// the video is deleted or no longer public. The final INSERT adds the videos that were public
+// before this version.
 const changeLogTables = `
 CREATE TABLE news (
 	video TEXT PRIMARY KEY, -- UUID
@@ -119,6 +122,8 @@ func (c *Catalog) News(ctx context.Context, afterSeq int64, limit int) ([]News, 
 		if !migrated {
 			return nil, nil
 		}
+		// former is the SQL for the last two columns: the accounts and channels that owned the
+		// video before.
 		former, err := formerOwnersColumns(ctx, q)
 		if err != nil {
 			return nil, err

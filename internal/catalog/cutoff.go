@@ -8,10 +8,20 @@ import (
 	"shoal/internal/media"
 )
 
+// Nodes keep a stream's recent media in memory and in recordings. This file decides how much of it
+// viewers may still get after a broadcast ends, the privacy changes or a replay is deleted. Media
+// that may not be served is "withheld". A replay is "withdrawn" if it was deleted, trimmed or
+// restricted after its creation.
+//
+// Whole broadcasts are withheld by epoch, and parts of a broadcast by segment number. A long
+// broadcast consists of several sessions, each with its own replay. The change from one to the next
+// is a rollover.
+
 // cutoffTables is schema version 10. It records the last epoch of each stream's two most recently
 // ended broadcasts. (An epoch is a number that increases each time a node starts to ingest the
 // stream.) Because the table is replicated, even a node that missed the end of a broadcast can tell
-// that the media in its memory is stale.
+// that the media in its memory is stale. The columns that end in _n and _p are the fields N and P
+// of a media.Epoch.
 const cutoffTables = `
 CREATE TABLE broadcast_end (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -113,6 +123,9 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		}
 		cut.firstBuffered = cut.audienceStart
 		cut.firstRecorded = max(cut.firstRecorded, cut.audienceStart)
+		// If an earlier session's replay was deleted, trimmed or restricted, viewers must not see
+		// that media by rewinding the stream. The stream then starts at the next session's first
+		// segment.
 		for _, r := range replays {
 			if r.withdrawn() {
 				cut.firstBuffered = max(cut.firstBuffered, r.nextSegment)
@@ -147,7 +160,9 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 	})
 }
 
-// talksCutoff reads the part of a Cutoff that comes from the tables of package talks.
+// talksCutoff reads the fields of a Cutoff that depend on a conference's talks: where the current
+// talk began, whether the program has a talk that must not be recorded, and the first segment that
+// may be kept.
 func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff, err error) {
 	migrated, err := state.HasTable(ctx, q, "talk_session")
 	if err != nil {
@@ -166,6 +181,8 @@ func talksCutoff(ctx context.Context, q state.Querier, stream *Video) (c Cutoff,
 	if err != nil {
 		return c, err
 	}
+	// The query reads whether the current talk must not be recorded, and the segment (rewind_from)
+	// from which the stream's latest session allows media to be kept.
 	var first uint64
 	var inUnrecordedTalk bool
 	row := q.QueryRowContext(ctx, `SELECT coalesce((SELECT unrecorded FROM talk_current WHERE video_id = ?1), 0),
@@ -200,8 +217,9 @@ func (r replayStatus) withdrawn() bool {
 	return r.deleted() || r.trimmed || restrictedLater
 }
 
-// deleted is only certain for a session that rolled over, because the last session of a broadcast may
-// have produced no replay. deletedReplayTrigger handles deletion of the last session's replay.
+// deleted reports whether the replay is known to have been deleted. A missing replay proves that
+// only for a session that rolled over, because the last session of a broadcast may have produced no
+// replay. deletedReplayTrigger handles deletion of the last session's replay.
 func (r replayStatus) deleted() bool { return r.missing && r.nextSegment > 0 }
 
 // previousReplayIntact reports whether the last replay of the broadcast before the running one has
@@ -245,7 +263,8 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 		return r, err
 	}
 	// In the query, s is a session, r is its separate replay, and k is its rollover to the next
-	// session.
+	// session. The columns are nextSegment, missing, trimmed, the replay's privacy and
+	// accessChanged.
 	return list(ctx, q, "recent replays", scan, `SELECT coalesce(k.segment, 0), s.save_replay AND s.replay = '',
 			`+trimmedSQL+`, coalesce(r.privacy, 0), coalesce(r.access, 0) > 0
 		FROM session s LEFT JOIN session_continuation k ON k.previous = s.uuid

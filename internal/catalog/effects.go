@@ -7,8 +7,16 @@ import (
 	"shoal/internal/sys/effect"
 )
 
-// The Declare methods say, for each Raft command, what it concerns, whether it withdraws content or
-// access, and whether a node may queue it while there is no quorum. See package effect.
+// The Declare methods describe each Raft command to package effect. Subject is the kind of thing
+// that the command changes. Withdraws says whether it takes content or access away. A command that
+// is declared with effect.Online needs quorum. One with an Offline field can wait in the queue of a
+// node that has no quorum.
+//
+// In Offline, Target names the video, and Label names the change to users if the cluster later
+// refuses it. An Unguarded command cannot widen an audience, so it applies whatever the cluster has
+// changed. An Automatic one is also proposed without a user. A Bulky one is refused first when the
+// queue fills up. Since040 allows queuing while nodes still run Shoal 0.4.0. HasDeadline marks a
+// command that must follow the end of a broadcast within some time.
 
 func (c *dropCaption) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Video, Withdraws: effect.Always, Offline: &effect.Offline{
@@ -107,6 +115,7 @@ func (c *updateVideo) Declare() effect.Declaration {
 
 func (c *updateVideoV3) Declare() effect.Declaration {
 	d := c.updateVideo.Declare()
+	// updateVideoV3 has its own findWithdrawal, which also counts a shortened text as a withdrawal.
 	d.Offline.Find = c.findWithdrawal
 	return d
 }

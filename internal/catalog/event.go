@@ -32,7 +32,9 @@ func RegisterEvents(reg *state.Registry) {
 // The triggers set Event.Released (the stream has gone live) when a session begins, and clear it
 // when the session ends. Clearing it returns the stream to rehearsal. A rollover (see RollOver)
 // fires both triggers, so it has no net effect. A stream that runs unattended, such as a pulled
-// camera, stays released, because nobody would press Go live after an outage.
+// camera, stays released, because nobody would press Go live after an outage. The trigger
+// event_ended recognizes such a stream by its settings: a pulled source, a capture device, a
+// fallback, or a dead-air setting with "always". An end_at of 0 marks an open session.
 const eventTables = `
 CREATE TABLE live_event (
 	video_id INTEGER PRIMARY KEY REFERENCES live ON DELETE CASCADE,
@@ -299,7 +301,9 @@ func (u updateEvent) applySettings(tx *state.Tx, v *Video) error {
 	if _, err := tx.Exec(`INSERT OR IGNORE INTO live_event VALUES (?, 0, 0, 0)`, v.ID); err != nil {
 		return err
 	}
-	// Turning rehearsal on does not take a running broadcast off the air.
+	// A NULL argument keeps the stored value. If the command turns rehearsal on (?1) and does not
+	// set released (?3), released becomes true exactly if a broadcast is running (?4). Turning
+	// rehearsal on therefore does not take that broadcast off the air.
 	_, err = tx.Exec(`UPDATE live_event SET rehearsal = coalesce(?1, rehearsal), absence = coalesce(?2, absence),
 		released = coalesce(?3, CASE WHEN ?1 AND NOT rehearsal THEN ?4 ELSE released END) WHERE video_id = ?5`,
 		u.Rehearsal, (*int64)(u.Absence), u.Released, running, v.ID)
@@ -319,7 +323,8 @@ func (u updateEvent) applySchedules(tx *state.Tx, v *Video) error {
 	if v.Live == nil {
 		return nil
 	}
-	// Remote instances get an Update if the stream is public.
+	// If the stream is public, it has a row in the change log (news). A new sequence number there
+	// makes federation send an update to remote instances.
 	if _, err := tx.Exec(`UPDATE news SET seq = (SELECT max(seq) + 1 FROM news) WHERE video = ? AND gone = 0`, v.UUID); err != nil {
 		return err
 	}

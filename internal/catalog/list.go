@@ -12,6 +12,11 @@ import (
 	"shoal/cluster/state"
 )
 
+// Lists are built from classes. A class is one combination of a video's privacy, state, is_live and
+// nsfw columns, stored in video.class as privacy*256 + state*4 + is_live*2 + nsfw. The table tally
+// holds the number of videos (n) in each class. Its column "kind" says whether a row counts all
+// videos, an account's or a channel's, and its column "of" is that account's or channel's ID, or 0.
+
 // Viewer identifies who is requesting a list. The zero Viewer is not logged in.
 type Viewer struct {
 	UserID   int64
@@ -203,6 +208,8 @@ func (l *lister) pageIDs() ([]int64, int, error) {
 	if len(classes) == 0 {
 		return nil, 0, nil
 	}
+	// Mutes do not apply to the list of one account or channel, and channelScope has already
+	// applied them to a list of several channels.
 	if listScope.kind == tallyAll {
 		if l.mutedAccountIDs, err = l.mutedAccounts(); err != nil {
 			return nil, 0, err
@@ -340,9 +347,12 @@ func (l *lister) classes(listScope scope, isOwner bool) ([]class, error) {
 		if remote {
 			privacy = Public // the video is public on its origin instance
 		}
+		// Drop the class if it is on the wrong side of the local or remote filter. A host implies
+		// remote.
 		if remote && f.Locality == LocalOnly || !remote && (f.Locality == RemoteOnly || f.Host != "") {
 			return true
 		}
+		// Drop it if its privacy was not requested, or if the viewer may not list that privacy.
 		if !slices.Contains(privacies, privacy) || !mayListAll && !slices.Contains(listable, privacy) {
 			return true
 		}

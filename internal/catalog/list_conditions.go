@@ -52,6 +52,8 @@ func (l *lister) buildConditions(listScope scope) (extra conditions, ok bool, er
 		query := `SELECT DISTINCT t.video_id AS id FROM video_tag t WHERE t.tag IN (` + placeholders(len(f.Tags)) + `)`
 		extra.addSubquery(query, toArgs(f.Tags)...)
 	}
+	// The tests for category 0 and for an empty language let SQLite use the partial indexes on
+	// those columns.
 	if len(f.Categories) > 0 {
 		extra.where += ` AND v.category <> 0 AND v.category IN (` + placeholders(len(f.Categories)) + `)`
 		extra.args = append(extra.args, toArgs(f.Categories)...)
@@ -83,8 +85,9 @@ func (l *lister) buildConditions(listScope scope) (extra conditions, ok bool, er
 	return extra, extra.where != "", nil
 }
 
-// omitTracks applies VideoFilter.ExceptTracks. A recovered recording counts as an upload, but may be a
-// broadcast, so it stays in the list.
+// omitTracks applies VideoFilter.ExceptTracks: it omits the private uploads that have no video,
+// which are the tracks of the music library. A recording that was recovered from disk is stored as
+// an upload too, but may be a broadcast, so it stays in the list.
 func (l *lister) omitTracks(extra *conditions) error {
 	if !l.filter.ExceptTracks {
 		return nil

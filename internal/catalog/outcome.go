@@ -47,7 +47,9 @@ type Outcome struct {
 	Fault  ReplayFault `json:"fault,omitempty"`
 }
 
-// outcomeTable has a row for every session. The triggers cover the commands that carry no Outcome.
+// outcomeTable has a row for every session. Older commands carry no Outcome, only an error text.
+// For those, the triggers derive the outcome from that text, with the subquery releasedOutcomes.
+// They also set the fault to "deleted" when a session loses its replay.
 const outcomeTable = `
 CREATE TABLE session_outcome (
 	session TEXT PRIMARY KEY REFERENCES session (uuid) ON DELETE CASCADE,
@@ -139,6 +141,8 @@ func (o Outcome) applyWith(tx *state.Tx, cmd state.Command, end endSession) (any
 
 // correctReason handles a second end of a session, at the given Unix milliseconds. A node that ends
 // the broadcast of an unreachable node can only guess the reason, so the later report replaces it.
+// Only the reasons that can be such a guess are replaced, and only by a definite one. It also
+// stores the overrun, which is how long the broadcast continued after its recorded end.
 func (o Outcome) correctReason(tx *state.Tx, s *Session, at int64) error {
 	if o.Reason == EndUnknown || o.Reason == EndNodeUnreachable {
 		return nil

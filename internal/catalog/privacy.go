@@ -44,6 +44,8 @@ func (v *Video) AllowsFrameCapture() bool { return !v.IsLive || v.Privacy == Pub
 // originally chose, even if the stream's privacy changes again later.
 func tightenReplay(v *Video, next Privacy) (updateLive, bool) {
 	l := v.Live
+	// Nothing is needed if v is no stream, if its replay inherits the stream's privacy anyway, if
+	// the change excludes no viewers, or if the replay is already within the new privacy.
 	if l == nil || !l.ReplayExplicit || !v.Privacy.MorePublicThan(next) || !l.ReplayPrivacy.MorePublicThan(next) {
 		return updateLive{}, false
 	}

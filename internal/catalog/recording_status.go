@@ -9,7 +9,12 @@ import (
 
 // lifecycleTables is schema version 15, which records what must happen to media that no video uses.
 // Triggers write each decision in the transaction that makes it, so a crash cannot separate them.
-// Decisions never expire, because a disk can return after years.
+// Decisions never expire, because a disk can return after years. The table deleted_recording lists
+// the sessions whose media must be erased. Its first INSERT recognizes earlier deletions by their
+// error texts. A replay_privacy of 0 means that the replay inherits the stream's privacy.
+// untrackedErrors lists the error texts of sessions that were ended by a restore or a promotion. A
+// rollover ends one session of a broadcast and begins the next, and the column "exact" is 1 if the
+// earlier session's replay ends exactly there.
 const lifecycleTables = `
 CREATE TABLE deleted_recording (session TEXT PRIMARY KEY) STRICT, WITHOUT ROWID;
 -- Earlier releases left a trace only of retention, and of deleting a replay that had rolled over.

@@ -111,6 +111,8 @@ type pruneRemote struct {
 
 // selectIDs returns the IDs of the videos to delete, oldest first.
 func (cmd pruneRemote) selectIDs(ctx context.Context, q state.Querier) ([]int64, error) {
+	// videosOf returns SQL for the videos of the accounts and channels whose URLs fill the given
+	// placeholders. The tables named elsewhere_* hold the fields of remote rows.
 	videosOf := func(actors string) string {
 		return `SELECT id FROM video WHERE account_id IN (SELECT account_id FROM elsewhere_account WHERE url IN (` + actors + `))
 			UNION SELECT id FROM video WHERE channel_id IN (SELECT channel_id FROM elsewhere_channel WHERE url IN (` + actors + `))`

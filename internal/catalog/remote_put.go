@@ -359,6 +359,7 @@ func (d remoteVideoData) put(tx *state.Tx, limits remoteLimits) (ok bool, err er
 		evicted, err := limits.evictSearched(tx)
 		return !slices.Contains(evicted, v.ID), err
 	}
+	// A new video, or one that has kept its channel and account, leaves nothing to clean up.
 	if stored.ID == 0 || stored.Channel.ID == v.Channel.ID && stored.Channel.Account.ID == v.Channel.Account.ID {
 		return true, nil
 	}

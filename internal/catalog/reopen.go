@@ -167,8 +167,9 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	if err != nil {
 		return err
 	}
-	// A trim also raises the access version, but leaves the privacy as planned, and so sets no
-	// limit.
+	// The replay's privacy limits the stream's only if a user has changed it since the end. A
+	// raised access version does not prove that, because a trim raises it too. The privacy must
+	// therefore also differ from the one that the session had planned for its replay.
 	limited := accessChanged && limit != e.last.ReplayPrivacy
 	if limited && e.saved.Privacy.MorePublicThan(limit) {
 		e.saved.Privacy, e.saved.Passwords = narrowTo(e.saved.Privacy, limit), nil
@@ -185,6 +186,7 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	if err := e.saved.restore(tx, v); err != nil {
 		return err
 	}
+	// Apply the same limit to the stream's next replay.
 	if limited && e.last.ReplayPrivacy.MorePublicThan(limit) {
 		if _, err := tx.Exec(`UPDATE live SET replay_privacy = ? WHERE video_id = ?`,
 			narrowTo(e.last.ReplayPrivacy, limit), v.ID); err != nil {
@@ -204,8 +206,8 @@ func narrowTo(p, limit Privacy) Privacy {
 	return limit
 }
 
-// ForgetEndedStreams keeps Reopen and ResumeAbandoned from restoring the keys of a channel, or of
-// all channels for 0.
+// ForgetEndedStreams discards the saved keys and settings of a channel's ended one-time streams, so
+// that neither Reopen nor ResumeAbandoned can restore them. A channel of 0 means all channels.
 func (c *Catalog) ForgetEndedStreams(ctx context.Context, channel int64) error {
 	_, err := state.TableProposer(c.proposer, c.reader, "ended_stream").Propose(ctx, forgetEnded{channel})
 	if errors.Is(err, state.ErrNotYet) {
@@ -232,7 +234,10 @@ func (cmd forgetEnded) Apply(tx *state.Tx) (any, error) {
 	if !migrated {
 		return nil, nil
 	}
-	// No video has access version -1, so these streams cannot resume.
+	// A broadcast that the cluster ended without its node (abandoned_session) resumes only if its
+	// saved access version still matches. No video has version -1, so storing that prevents it.
+	// This applies only to the streams that have become replays, and so have no row in the table
+	// live.
 	_, err = tx.Exec(`UPDATE abandoned_session SET stream = json_set(stream, '$.access', -1) WHERE session IN (
 		SELECT s.uuid FROM session s JOIN video v ON v.id = s.video_id
 		WHERE ? IN (0, v.channel_id) AND v.id NOT IN (SELECT video_id FROM live))`, cmd.Channel)

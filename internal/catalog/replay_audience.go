@@ -12,9 +12,13 @@ type audience struct {
 	passwords []string // hashes; set only for PasswordProtected
 }
 
-// replayAudience decides who may watch the replay of a session that has none yet. Every command that
-// creates a replay calls it, with the session as it was before that command. Other code only records
-// the facts that it reads. Released commands depend on it, so a new rule needs a new table.
+// replayAudience decides who may watch the replay of a session that has none yet. It starts from
+// the owner's choice, and narrows that to any audience that the stream had earlier during the
+// session.
+//
+// Every command that creates a replay calls it, with the session as it was before that command.
+// Released Raft commands must always give the same result, so a new rule may only depend on a new
+// table.
 func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (audience, error) {
 	viewers, err := chosenAudience(ctx, q, stream, s)
 	if err != nil {
@@ -27,7 +31,9 @@ func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 	return viewers, err
 }
 
-// chosenAudience is replayAudience without the limits of CloseEarlierPart.
+// chosenAudience returns the audience that the owner's settings give a session's replay. It is
+// Private if the replay was withheld (see WithholdReplay), or should be password-protected but has
+// no passwords.
 func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (audience, error) {
 	private := audience{privacy: Private}
 	withheld, err := isWithheld(ctx, q, s.UUID)
@@ -114,7 +120,10 @@ func readPendingReplay(ctx context.Context, q state.Querier, session string) (pe
 	return p, state.RowError(err, "a pending replay", ErrNotFound)
 }
 
-// isOutdated reports whether the owner has restricted the stream or its replays since the end.
+// isOutdated reports whether the owner has restricted the stream or its replays since the end. That
+// is so if the planned privacy is more public than the current setting for replays. It is also so
+// if the stream's privacy or passwords have changed, and the planned replay either relied on those
+// passwords or is more public than the stream now is.
 func (p pendingReplay) isOutdated(stream *Video) bool {
 	if stream.Live != nil && p.privacy.MorePublicThan(stream.Live.ReplayPrivacy) {
 		return true

@@ -30,7 +30,9 @@ CREATE TRIGGER continued_broadcast_hidden BEFORE UPDATE OF privacy ON video ` +
 	`WHEN OLD.privacy = 1 AND NEW.privacy <> 1` + withdrawFirstSessions + `
 CREATE TRIGGER continued_broadcast_gone BEFORE DELETE ON video WHEN OLD.privacy = 1` + withdrawFirstSessions
 
-// withdrawFirstSessions is like withdrawBroadcasts, but skips sessions that continue another one.
+// withdrawFirstSessions is a trigger body. It records the first sessions of the stream's last 20
+// broadcasts in withdrawn_broadcast, so that their posts can be deleted. Its triggers fire for a
+// stream that was public (privacy 1).
 const withdrawFirstSessions = ` BEGIN
 	INSERT INTO withdrawn_broadcast SELECT OLD.uuid, uuid FROM session
 		WHERE video_id = OLD.id AND uuid NOT IN (SELECT session FROM session_continuation)

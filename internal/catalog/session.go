@@ -180,8 +180,10 @@ func (c *Catalog) EndSession(ctx context.Context, e EndSession) (replay *Video, 
 		end.Recording = new(r.data())
 	}
 	v2 := endSessionV2{endSession: end, Epoch: e.Epoch.N, Provisional: e.Epoch.P}
-	// An empty or abandoned broadcast has its own command. During a rolling upgrade, that command
-	// can fail with ErrNotYet, and the broadcast then gets the ordinary end at the bottom.
+	// A broadcast without media, and one whose node is unreachable, each have their own command.
+	// During a rolling upgrade, that command can fail with ErrNotYet, and the broadcast then gets
+	// the ordinary end at the bottom. Each call of proposeEnd lists a command's versions from
+	// newest to oldest.
 	if e.Empty {
 		empty := endEmptySession{endSessionV2: v2}
 		replay, err = c.proposeEnd(ctx, endEmptySessionV2{endEmptySession: empty, Outcome: e.Outcome}, empty)

@@ -117,7 +117,9 @@ func (c *Catalog) Stats(ctx context.Context) (Stats, error) {
 	}
 	return readCached(ctx, c, c.stats, struct{}{}, func(q state.Querier) (Stats, error) {
 		// The rows of tally with kind 0 count all videos by class. class >> 8 is a video's privacy,
-		// and (class >> 2) & 63 is its state (see tables).
+		// and (class >> 2) & 63 is its state (see tables). The columns are in the order of the
+		// fields of Stats. The range of classes for Views covers every video whose privacy is ?5
+		// (Public).
 		return queryOne(ctx, q, "instance statistics", scan, `SELECT
 			(SELECT count(*) FROM user), (SELECT count(*) FROM user WHERE role = ?), (SELECT count(*) FROM user WHERE role = ?),
 			(SELECT COALESCE(SUM(n), 0) FROM tally WHERE kind = 0 AND class >> 8 = ? AND (class >> 2) & 63 = ?),

@@ -323,6 +323,7 @@ func (cmd failUpload) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	v, err := videoByUUID(context.Background(), tx, cmd.UUID)
+	// Do nothing if the video has been deleted or is already published.
 	if isNotFound(err) || err == nil && v.State != Processing && v.State != ProcessingFailed {
 		return nil, nil
 	}

@@ -264,9 +264,11 @@ func (deleteVideo) Kind() string { return "catalog.video.delete/1" }
 // and the caller must delete their files. It can return ErrNotFound, ErrLiveRunning, ErrDeclared or
 // ErrRemote.
 func (c *Catalog) DeleteVideo(ctx context.Context, uuid string) (recordings []string, err error) {
-	// During an upgrade, the deletion can remove sessions that still await their replay (see
-	// watchAwaited). Their media is deleted only with a one-time stream. After the deletion of a
-	// replay or a permanent stream it is kept, because the user has not seen those broadcasts.
+	// During an upgrade, the catalog does not record the deletion of sessions that still await
+	// their replay. watchAwaited notes those sessions now, and the function that it returns lists
+	// the ones that have disappeared since. Their media is deleted only together with a one-time
+	// stream. After the deletion of a replay or a permanent stream it is kept, because the user has
+	// not seen those broadcasts.
 	v, readErr := c.Video(ctx, uuid)
 	deleted := c.watchAwaited(ctx)
 	recordings, err = state.Do[[]string](ctx, c.proposer, deleteVideo{uuid})
@@ -331,6 +333,8 @@ func (dropRecording) Kind() string { return "catalog.recording.drop/1" }
 // does nothing if the video does not exist, or is a live stream or remote.
 func (c *Catalog) DropRecording(ctx context.Context, videoUUID, reason string) error {
 	drop := dropRecording{videoUUID, truncateUTF16(singleLine(reason), maxLongText)}
+	// dropRecordingV2 also records that the replay was deleted only for space. During a rolling
+	// upgrade, fall back to the older command.
 	_, err := state.TableProposer(c.proposer, c.reader, "freed_recording").Propose(ctx, dropRecordingV2{drop})
 	if errors.Is(err, state.ErrNotYet) {
 		_, err = c.proposer.Propose(ctx, drop)

@@ -13,8 +13,10 @@ var errTextChanged = &state.Refusal{Code: "constraint", Text: "The description o
 // RegisterQueuedEdits adds the command with which an edit of a video's texts waits for quorum.
 func RegisterQueuedEdits(reg *state.Registry) { reg.AddSince(state.CommandSet060, updateVideoV3{}) }
 
-// updateVideoV3 is an update that was made offline, with the texts on which it was based. Shortening
-// a text is a withdrawal, and neither side of a merge may bring back what the other has removed.
+// updateVideoV3 is an update of a video that a node has queued without quorum. It also holds the
+// description and support text as they were before the edit, because the cluster may change them
+// before the update arrives. Shortening a text counts as a withdrawal of content. When the two
+// changes meet, neither may bring back words that the other has removed.
 type updateVideoV3 struct {
 	updateVideoV2
 	OldDescription string `json:"oldDescription,omitempty"`
@@ -68,6 +70,8 @@ func (u updateVideoV3) Apply(tx *state.Tx) (any, error) {
 	return u.updateVideoV2.Apply(tx)
 }
 
+// findWithdrawal reports a withdrawal if the update shortens a text, or only makes the video
+// private.
 func (u *updateVideoV3) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	if u.description().shortens() || u.support().shortens() {
 		return effect.Withdrawn, nil
@@ -128,8 +132,9 @@ func (e textEdit) undoesRemoval(current string) bool {
 	return !strings.Contains(current, e.old)
 }
 
-// restrict returns the sentences of the current text that a shortening edit also has, or nil if nothing
-// changes. It adds no words, because the edit was refused.
+// restrict applies only the removals of an edit that the cluster has refused. It returns the
+// current text without the sentences that the edited text lacks, and adds no words. It returns nil
+// if the edit did not shorten the text, or if no sentence is removed.
 func (e textEdit) restrict(current string) *string {
 	if !e.shortens() {
 		return nil

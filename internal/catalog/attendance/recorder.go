@@ -22,8 +22,8 @@ const (
 	saveInterval = 10 * time.Minute
 	retryDelay   = 30 * time.Second
 	saveTimeout  = 2 * time.Second
-	// offlineMinutes is how many minutes a board collects before it queues them, since its queue
-	// has a limited number of entries.
+	// offlineMinutes is how many minutes of counts a venue's node (a board) collects while it is
+	// cut off, before it saves them. Each save then takes an entry in its limited queue of changes.
 	offlineMinutes = 30
 	// maxSampleGap is the longest time that one sample stands for. A longer gap is a clock step.
 	maxSampleGap = 15 * time.Second
@@ -126,6 +126,8 @@ func (r *Recorder) pending(session string) minutes {
 // counts are scheduled to be saved immediately.
 func (r *Recorder) sample(ctx context.Context, now time.Time) {
 	reading := clock.Read(func() time.Time { return now })
+	// The leader corrects the stored dates after a jump of its clock, so it moves its unsaved
+	// counts too.
 	if step := reading.StepSince(r.lastSample); step != 0 && r.opts.IsLeader() {
 		r.followStep(step, now)
 	}
@@ -239,8 +241,8 @@ func (r *Recorder) flushBatch(ctx context.Context, session string, b *batch, now
 	}
 }
 
-// save proposes the counts, or else checks which of them the leader has saved. It returns the last
-// minute that is in the replicated state.
+// save proposes the counts if propose is true. Otherwise it writes nothing, and only checks which
+// of them the leader has saved. It returns the last minute that is in the replicated state.
 func (r *Recorder) save(ctx context.Context, video, session string, counts minutes, propose bool) (lastSaved int64, err error) {
 	if len(counts) == 0 {
 		return 0, nil

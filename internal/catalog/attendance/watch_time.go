@@ -7,9 +7,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// watchTimeTable holds the audience of conference talks. Unlike the table attendance, it keeps a
-// talk that has no replay. It also holds the last days of stations (see saveListened), which
-// are the only rows that a clock correction moves.
+// watchTimeTable holds the viewers and the watch time of each minute of a conference talk. Unlike
+// the rows of the table attendance, these are kept even if the talk has no replay. The table also
+// holds the last few days of radio stations' listening time (see saveListened). When the clock is
+// corrected, only the stations' rows are moved.
 const watchTimeTable = `
 CREATE TABLE watch_time (
 	session TEXT NOT NULL REFERENCES session (uuid) ON DELETE CASCADE,
@@ -37,10 +38,12 @@ type saveCountsV2 struct {
 	Shows []string `json:"shows,omitempty"`
 }
 
+// keepHigherCount ends an INSERT. If the minute is already stored, it keeps the higher values.
 const keepHigherCount = ` ON CONFLICT DO UPDATE SET viewers = max(viewers, excluded.viewers), seconds = max(seconds, excluded.seconds)`
 
 func (saveCountsV2) Kind() string { return "attendance.save/2" }
 
+// withoutWatchTime returns the older command, which stores only each minute's viewers.
 func (c saveCountsV2) withoutWatchTime() saveCounts {
 	old := saveCounts{Session: c.Session}
 	for _, count := range c.Counts {
@@ -59,6 +62,7 @@ func (c saveCountsV2) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	for _, count := range c.Counts {
+		// Insert the minute (?2), viewers (?3) and seconds (?4), but only if the session is a talk.
 		_, err := tx.Exec(`INSERT INTO watch_time (session, minute, viewers, seconds) SELECT uuid, ?2, ?3, ?4 FROM session
 			WHERE uuid = ?1 AND EXISTS (SELECT 1 FROM talk_session WHERE session = ?1)`+keepHigherCount,
 			c.Session, count[0], count[1], count[2])
@@ -78,6 +82,7 @@ type Total struct {
 // Total returns the audience of a talk's session, including the counts that are not saved yet.
 func (r *Recorder) Total(ctx context.Context, session string) (total Total, err error) {
 	unsaved := r.pending(session) // read first, or a concurrent save could hide counts
+	// The query converts seconds to nanoseconds, the unit of time.Duration.
 	err = state.TableReader(r.opts.Reader, "watch_time").Read(ctx, func(q state.Querier) error {
 		return state.Each(ctx, q, "watch time", func(row state.Row) error {
 			var minute int64

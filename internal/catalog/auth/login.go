@@ -47,7 +47,9 @@ func (a *Auth) checkUnchanged(ctx context.Context, name, hash string) error {
 	return err
 }
 
-// authenticate returns the user with the given name and password, and the password's hash.
+// authenticate returns the user with the given name and password, and the password's hash. It
+// applies the login throttle, and records the result in the metrics. The throttle counts the
+// attempt as a failure unless cancel or succeeded is called.
 func (a *Auth) authenticate(ctx context.Context, name, password string, clientAddr netip.Addr) (catalog.User, string, error) {
 	name = strings.TrimSpace(name)
 	attempt, wait := a.logins.begin(strings.ToLower(name), clientAddr, a.now())

@@ -124,6 +124,8 @@ func (t *mediaToken) encode() string {
 func parseMediaToken(token string) (t mediaToken, ok bool) {
 	var b [expirySize + userSize + macSize]byte
 	size := base64.RawURLEncoding.DecodedLen(len(token))
+	// Accept only whole groups of four Base64 characters, and only the two sizes of a token: with
+	// and without a user ID.
 	if len(token)%4 != 0 || size != len(b) && size != len(b)-userSize {
 		return t, false
 	}

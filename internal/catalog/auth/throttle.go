@@ -12,6 +12,12 @@ import (
 	"shoal/internal/network/listen"
 )
 
+// This file slows down password guessing. Failures are counted in four ways: by name (a username or
+// a video's UUID), by client address, by the pair of both, and by site, which is the range of
+// addresses that one ISP customer may have. Each count decays over time. Once the count of a pair,
+// an address or a site reaches its free allowance, the client must wait between attempts. The count
+// by name only decides whether the name is under attack.
+
 // backoffPolicy determines how failures delay further attempts.
 type backoffPolicy struct {
 	freeFailures int           // failures allowed before delays start

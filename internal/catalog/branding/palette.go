@@ -125,6 +125,8 @@ func surfaceCSS(c color.RGBA) []byte {
 	for _, n := range neutrals {
 		light, dark = light+declare(n.name, n.light), dark+declare(n.name, n.dark)
 	}
+	// The two stage colours are the same in both themes, so only the default (light) rule sets
+	// them.
 	light += declare("stage-from", "16505e") + declare("stage-to", "04161c")
 	return fmt.Appendf(nil, "html{%s}\n%s{html{%s}}\n", light, darkTheme, dark)
 }
@@ -132,7 +134,8 @@ func surfaceCSS(c color.RGBA) []byte {
 // hideFishCSS removes Shoal's drawing from the cards of streams that have no thumbnail.
 const hideFishCSS = ".fish{display:none}\n"
 
-// stylesheet overrides the UI's accent colours and backgrounds.
+// stylesheet returns the CSS that overrides the UI's accent colours and backgrounds with shades of
+// c, in the light and the dark theme. Each shade is adjusted until it has enough contrast.
 func stylesheet(c color.RGBA) []byte {
 	theme := func(background color.RGBA) string {
 		background = tint(background, c)

@@ -9,6 +9,10 @@ import (
 	"shoal/cluster/state"
 )
 
+// In this file's SQL, a "remark" is a comment, "who" is its author, and a "letter" is the raw
+// ActivityPub activity of a remote comment, which is kept for forwarding. A held comment awaits
+// approval. A tombstone is the empty row that remains of a deleted comment.
+
 // NewComment describes a comment to store.
 type NewComment struct {
 	Video   string // UUID
@@ -98,7 +102,8 @@ func (p putComment) Apply(tx *state.Tx) (any, error) {
 		if !errors.Is(err, ErrNotFound) {
 			return nil, err
 		}
-		// Check whether the comment's deletion arrived first (see Retract).
+		// Check whether the comment's deletion arrived first (see Retract). It counts if it is
+		// recent (?2), and came from the author (?3) or from the video's host (?4).
 		undone, err := state.Value[bool](context.Background(), tx, "comments and ratings", `SELECT EXISTS (SELECT 1 FROM remark_undone
 			WHERE what = ?1 AND at >= ?2 AND (who = ?3 OR host = ?4))`, p.URL, oldestRetraction(tx), p.Who, p.Origin)
 		if err != nil {
@@ -207,8 +212,11 @@ func (p putComment) checkLimits(tx *state.Tx) error {
 	if !exists {
 		return ErrVideoNotFound
 	}
-	// The query checks the limits per video and per author. For a remote comment (?5 is its host),
-	// it also checks the limits per host and the limit on all remote comments. State 2 is Deleted.
+	// The query is true if any of these limits is reached. First, the video's comments that are not
+	// deleted (state 2), with a lower limit (?8) for a remote comment, whose host ?5 is not empty.
+	// Second, the author's comments on the video. Third, for a remote comment, its host's comments
+	// on the video and on all videos. The last limit shrinks to the room that is left for all
+	// remote comments (?9), so that one host cannot take all of that room.
 	full, err := state.Value[bool](ctx, tx, "comments and ratings",
 		`SELECT (SELECT count(*) FROM remark WHERE video = ?1 AND state <> 2) >= CASE ?5 WHEN '' THEN ?2 ELSE ?8 END
 		OR (SELECT count(*) FROM remark WHERE who = ?3 AND video = ?1) >= ?4
@@ -283,6 +291,7 @@ func pruneTombstones(tx *state.Tx) error {
 		return err
 	}
 	for _, id := range excessIDs {
+		// In the query, "here" is the tombstone and "above" is its parent.
 		if _, err := tx.Exec(`UPDATE remark SET reply_to = above.id FROM remark here JOIN remark above ON above.id = here.reply_to
 			WHERE remark.reply_to = ?1 AND here.id = ?1 AND above.state = 2`, id); err != nil {
 			return err

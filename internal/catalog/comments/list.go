@@ -72,6 +72,8 @@ type threadsPage struct {
 }
 
 func (s *Store) readThreads(ctx context.Context, t threadsQuery) (page threadsPage, err error) {
+	// A top-level comment r is its own thread. A deleted one is listed if its thread has a visible
+	// reply a.
 	const from = ` FROM remark r WHERE r.video = ?1 AND r.id = r.thread AND (` + visibleCondition + `
 		OR r.state = 2 AND EXISTS (SELECT 1 FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.state = 0))`
 	err = s.reader.Read(ctx, func(q state.Querier) (err error) {
@@ -142,6 +144,8 @@ type ListItem struct {
 // comments.
 func (s *Store) List(ctx context.Context, f Filter) (all []ListItem, total int, err error) {
 	conditions, args := []string{`r.state <> 2`}, []any{}
+	// add appends a condition if it is wanted. It numbers the placeholders, so that a condition can
+	// use its one argument several times.
 	add := func(wanted bool, condition string, arg any) {
 		if wanted {
 			args = append(args, arg)
@@ -206,6 +210,7 @@ func (s *Store) Public(ctx context.Context, video string, start, count int) (all
 			return err
 		}
 		all, err = queryComments(ctx, q,
+			// The two zeros take the place of the reply counts, which this list does not need.
 			`SELECT `+columns+`, 0, 0 FROM remark r WHERE r.video = ? AND r.state = 0 ORDER BY r.id LIMIT ? OFFSET ?`,
 			video, min(count, maxCount), max(start, 0))
 		return err
@@ -223,13 +228,17 @@ func (s *Store) Letter(ctx context.Context, id int64) (body []byte, err error) {
 	return body, err
 }
 
-// columns are scanned by scanComment, which also expects the two reply counts.
+// columns are scanned by scanComment, which also expects the two reply counts. A local comment has
+// an empty host, and its author's display name and ID come from the account o. For a remote
+// comment, r.who is the author's URL.
 const columns = `r.id, r.video, r.thread, r.reply_to, r.state, r.name, CASE r.host WHEN '' THEN '' ELSE r.who END,
 	coalesce((SELECT o.display FROM account o WHERE r.host = '' AND o.name = r.name), r.display),
 	coalesce(r.url, ''), r.approval, r.created, r.updated, r.text,
 	coalesce((SELECT o.id FROM account o WHERE r.host = '' AND o.name = r.name), 0)`
 
 // replyCountColumns selects Replies and OwnerReplies, which are 0 except for a top-level comment.
+// Both count the visible replies a in the thread of r. The second counts only those by the account
+// o that owns the video.
 const replyCountColumns = `, CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a
 	WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0) ELSE 0 END AS replies,
 	CASE r.thread WHEN r.id THEN (SELECT count(*) FROM remark a WHERE a.video = r.video AND a.thread = r.id AND a.id <> r.id AND a.state = 0

@@ -98,8 +98,9 @@ func (p putRating) Apply(tx *state.Tx) (any, error) {
 	if !exists {
 		return nil, ErrVideoNotFound
 	}
-	// The query checks the limit per video. For a remote rating, it also checks the limit per host
-	// and the limit on all ratings.
+	// The query checks the limit per video (?2). For a remote rating, whose host ?3 is not empty,
+	// it also checks that host's ratings. Their limit is ?4, or the room that is left for all
+	// ratings (?5) if that is less.
 	full, err := state.Value[bool](ctx, tx, "comments and ratings",
 		`SELECT coalesce((SELECT likes + dislikes FROM remark_tally WHERE video = ?1), 0) >= ?2
 		OR ?3 <> '' AND (SELECT count(*) FROM remark_rating WHERE host <> '' AND host = ?3)

@@ -10,7 +10,11 @@ func Register(reg *state.Registry) {
 
 // tables is schema version 1. Times are Unix milliseconds. A "remark" is a comment, a "letter" is a
 // remote activity kept for forwarding, and "news" is the change log (see catalog.News). A comment's
-// state is 0 (Visible), 1 (Held for approval) or 2 (Deleted). A video with privacy 1 is public.
+// state is 0 (Visible), 1 (Held for approval) or 2 (Deleted). A video with privacy 1 is public. The
+// table remark_undone holds the deletions that arrived before their comment or rating, and
+// remark_tally holds each video's counts. A comment's key in the change log is VIDEO/comments/ID.
+// The character "0" follows "/", so the range in remark_video_gone covers all keys that start with
+// VIDEO/. The change log's newest row is never deleted, so that its sequence number is not reused.
 var tables = `
 CREATE TABLE remark (
 	id INTEGER PRIMARY KEY,

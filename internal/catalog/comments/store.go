@@ -99,6 +99,7 @@ func (a Author) host() string {
 	return host
 }
 
+// valid checks the lengths, and that an author has a URL if and only if the name has a host.
 func (a Author) valid() bool {
 	return a.Name != "" && len(a.Name) <= maxName && len(a.URL) <= maxURL && (a.URL == "") == (a.host() == "")
 }

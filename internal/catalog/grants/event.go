@@ -13,6 +13,14 @@ import (
 	"shoal/internal/sys/effect/precondition"
 )
 
+// A grant is a key, link, role or address that gives access or receives data. An event, such as a
+// crew member leaving, may have to end some grants. Each kind of grant declares an Action for each
+// type of event. The action has three verdicts: for grants that the leaving person created (Own),
+// for those with no recorded author (Unknown), and for the rest (Others).
+//
+// From least to most strict, a verdict is Kept, Undecided (the grant still works, and its owner
+// should decide), Suspended (the owner can resume it) or Revoked.
+
 // EventType is a reason to end grants.
 type EventType string
 
@@ -124,6 +132,8 @@ func (r *run) apply(ctx context.Context, kind *Kind) error {
 	return err
 }
 
+// action returns the kind's action for the event, unless KeepStreamKeys leaves the kind to its
+// owners.
 func (e Event) action(kind *Kind) Action {
 	if e.KeepStreamKeys && kind.IsStreamSecret {
 		return AskOwner
@@ -131,6 +141,8 @@ func (e Event) action(kind *Kind) Action {
 	return kind.On(e.Type)
 }
 
+// concerns reports whether the event applies to a grant. A restore skips the grants that are turned
+// off or whose stream has ended.
 func (e Event) concerns(g Grant) bool {
 	switch {
 	case e.Type == CrewLeft && e.Stream != "":
@@ -179,6 +191,7 @@ func (e Event) verdictFor(u catalog.User, action Action, g Grant) Verdict {
 		return action.Own
 	case g.Author != 0:
 		return action.Others
+	// The grant has no recorded author, but this user cannot have been its author.
 	case action == SuspendOwn && !e.mayHaveEntered(u, g):
 		return action.Others
 	}
@@ -186,7 +199,9 @@ func (e Event) verdictFor(u catalog.User, action Action, g Grant) Verdict {
 }
 
 // mayHaveEntered reports whether a user may be the author of a grant that has no recorded author.
-// Shoal 0.4.0 and earlier recorded only whether an administrator had entered an address.
+// Shoal 0.4.0 and earlier recorded only whether an administrator had entered an address. A leaving
+// administrator may have entered those addresses. A leaving crew member may have entered the
+// others, or any address if that member is an administrator too.
 func (e Event) mayHaveEntered(u catalog.User, g Grant) bool {
 	if e.Type == AdminLeft {
 		return g.ByAdmin
@@ -221,6 +236,7 @@ func (r *run) execute(ctx context.Context, verdict Verdict, g Grant) error {
 		r.notices[notice{stream: g.Stream, verdict: verdict}] = true
 	}
 	switch {
+	// The outcome omits a grant that is kept, or that did not work before the event.
 	case verdict == Kept || !g.works():
 	case verdict == Undecided:
 		r.outcome.Undecided = append(r.outcome.Undecided, g)
@@ -230,12 +246,15 @@ func (r *run) execute(ctx context.Context, verdict Verdict, g Grant) error {
 	return nil
 }
 
+// end suspends or revokes a grant, according to the verdict.
 func (r *run) end(ctx context.Context, verdict Verdict, g Grant) error {
 	r.Log.Info("revoking access", "event", r.event.Type, "kind", g.Kind.Name, "subject", g.Subject)
 	revocation := Revocation{Registry: r.Registry, Grant: g, Event: r.event}
 	switch {
 	case g.Ended:
-		// Its settings cannot be changed, so the stream must not continue.
+		// The grant belongs to an ended one-time stream, whose saved settings cannot be edited.
+		// Forget the channel's ended streams instead, so that none can be reopened with its old
+		// grants.
 		return r.Catalog.ForgetEndedStreams(ctx, g.Channel)
 	case verdict == Suspended:
 		return g.Kind.Suspend(ctx, revocation)

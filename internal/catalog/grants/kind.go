@@ -23,7 +23,8 @@ var ErrKept = errors.New("the grant cannot be revoked")
 type Kind struct {
 	// Name identifies the kind in the API and in stored fingerprints, so it must never change.
 	Name string
-	// StoredAs replaces Name in fingerprints, for kinds that 0.5.0 did not tell apart.
+	// StoredAs, if set, replaces Name when a grant's ID is computed. Shoal 0.5.0 stored some kinds
+	// under one shared name, and their IDs must stay the same.
 	StoredAs string
 	// ActsByItself means that a grant broadcasts or sends data without anyone using it.
 	ActsByItself bool
@@ -38,6 +39,8 @@ type Kind struct {
 	// Suspend is like Revoke, but lets the stream's owner resume the grant. SuspendOwn needs it.
 	Suspend func(context.Context, Revocation) error
 
+	// These say what happens to the kind's grants when a crew member leaves, an administrator
+	// leaves, a node is stolen, or a backup is restored.
 	CrewLeft, AdminLeft, Theft, Restore Action
 
 	// AdviceIfRevoked and AdviceIfKept are the kind's entries in the checklist after a theft.
@@ -102,9 +105,9 @@ type Grant struct {
 	// ID is the grant's fingerprint. It is not secret, is the same on all nodes, and changes with Version.
 	ID string
 
-	// Subject names what the grant belongs to, such as a stream or a user. Item tells it from the
-	// subject's other grants. Version changes when the grant is replaced. Item and Version may be
-	// secret, so they must not be shown or logged.
+	// Subject names what the grant belongs to, such as a stream or a user. Item distinguishes the
+	// grant from the subject's other grants. Version changes when the grant is replaced. Item and
+	// Version may be secret, so they must not be shown or logged.
 	Subject, Item, Version string
 	// Label tells a person which grant this is, such as a name or a host. It may be empty.
 	Label string
@@ -141,7 +144,8 @@ type Revocation struct {
 	Event Event // zero if a person revokes the grant
 }
 
-// HasSameAuthor is the streamconfig.AuthorFilter of the addresses that an event treats like r.Grant.
+// HasSameAuthor reports whether an address in a stream's settings was entered by the same author as
+// r.Grant, so that an event treats both alike. It is a streamconfig.AuthorFilter.
 func (r Revocation) HasSameAuthor(addedBy int64, byAdmin bool) bool {
 	return addedBy == r.Grant.Author && byAdmin == r.Grant.ByAdmin
 }
@@ -151,7 +155,8 @@ func DeleteStreamSetting(name string) func(context.Context, Revocation) error {
 	return func(ctx context.Context, r Revocation) error { return r.Settings.Delete(ctx, r.Grant.Stream, name) }
 }
 
-// DeleteSiteSetting is a Kind.Revoke for the results of InSite.
+// DeleteSiteSetting is a Kind.Revoke that deletes the instance-wide setting that the grant's
+// Subject names, as in the grants that InSite lists.
 func DeleteSiteSetting(ctx context.Context, r Revocation) error {
 	return r.SiteConfig.Delete(ctx, r.Grant.Subject)
 }

@@ -10,6 +10,11 @@ import (
 	"shoal/internal/sys/late"
 )
 
+// A grant is a key, link, role or address that gives access or receives data. Some grants "act by
+// themselves": they broadcast or send data without anyone using them, as a restream or a webhook
+// does. After a backup is restored, those grants "wait": they do nothing until an administrator
+// confirms them.
+
 // WaitReason is the reason in the status of work that waits for review.
 const WaitReason = "review"
 

@@ -46,8 +46,9 @@ func (s Stored[T]) Grant(item, version string) Grant {
 	return Grant{Subject: string(s.Stream), Item: item, Version: version, Place: s.Place, ByAdmin: s.ByAdmin}
 }
 
-// VideoRows is like Rows, and adds each row's Place. The query selects a video's ID, and Stored's Name,
-// Value, ByAdmin and Ended. It can use the tables of catalog.WithSavedStreams.
+// VideoRows is like Rows, and adds each row's Place. The query selects a video's ID, and Stored's
+// Name, Value, ByAdmin and Ended. It can use the tables of catalog.WithSavedStreams. The query
+// becomes the table "found" (f), which is joined to its video v, channel c and account a.
 func VideoRows(ctx context.Context, v View, table, query string, args ...any) ([]Stored[string], error) {
 	with, err := catalog.WithSavedStreams(ctx, v.Querier)
 	if err != nil {
@@ -74,7 +75,9 @@ func ChannelPlace(ctx context.Context, v View, channel int64) (Place, error) {
 		`SELECT c.id, c.name, coalesce(a.user_id, 0) FROM channel c JOIN account a ON a.id = c.account_id WHERE c.id = ?`, channel)
 }
 
-// InStreams returns a Kind.List for the per-stream settings whose names match a GLOB pattern.
+// InStreams returns a Kind.List for the per-stream settings whose names match a GLOB pattern. It
+// includes the saved settings of ended one-time streams, for which the query's last column (Ended)
+// is 1. The grantsOf function returns the grants in one setting.
 func InStreams[T any](pattern string, grantsOf func(Stored[T]) []Grant) func(context.Context, View) ([]Grant, error) {
 	return func(ctx context.Context, v View) (all []Grant, err error) {
 		rows, err := VideoRows(ctx, v, "stream_config", `SELECT video_id, name, value, admin, 0 FROM stream_config WHERE name GLOB ?1

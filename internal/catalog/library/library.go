@@ -122,7 +122,8 @@ func (l *Library) lookup(uuid string) (*entry, error) {
 	return loaded.(*entry), err
 }
 
-// load reads a video from the catalog and caches it.
+// load reads a video from the catalog and caches it. The ID may also be that of a stream's
+// rehearsal, or of an attached stream.
 func (l *Library) load(uuid string, index uint64) (*entry, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()
@@ -236,8 +237,9 @@ func (l *Library) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) boo
 
 func (l *Library) delays(id media.LiveID) bool { return l.Delays != nil && l.Delays(id) }
 
-// LastWithheldHere returns the latest epoch that this node withholds from a stream's viewers. It is
-// earlier than the one from Stream if a safety delay lets them finish the previous broadcast.
+// LastWithheldHere returns the latest epoch whose media this node may not serve to a stream's
+// viewers. If this node plays the stream with a safety delay, its viewers may still finish the
+// previous broadcast, so the epoch can be earlier than the one that Library.Stream returns.
 func (l *Library) LastWithheldHere(id media.LiveID) (media.Epoch, error) {
 	e, err := l.lookup(string(id))
 	if err != nil {
@@ -288,7 +290,8 @@ func (l *Library) InUnrecordedTalk(id media.LiveID) bool {
 	return l.FirstKept(id) == math.MaxUint64
 }
 
-// TalkStart returns a stream's catalog.Cutoff.TalkStart, or 0 if the catalog cannot be read.
+// TalkStart returns the segment at which the crew last started or finished a talk in a stream. It
+// returns 0 if there is none, or if the catalog cannot be read.
 func (l *Library) TalkStart(id media.LiveID) uint64 {
 	e, err := l.lookup(string(id))
 	if err != nil {
@@ -297,8 +300,9 @@ func (l *Library) TalkStart(id media.LiveID) uint64 {
 	return e.cutoff.TalkStart()
 }
 
-// AudienceStart returns a stream's catalog.Cutoff.AudienceStart, or the highest number if the catalog
-// cannot be read.
+// AudienceStart returns the segment at which a stream's latest broadcast was last made more public,
+// or 0. If the catalog cannot be read, it returns math.MaxUint64, so that all media counts as
+// earlier.
 func (l *Library) AudienceStart(id media.LiveID) uint64 {
 	e, err := l.lookup(string(id))
 	if err != nil {

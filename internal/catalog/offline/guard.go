@@ -62,7 +62,8 @@ func (g *guard) checkCrew(tx *state.Tx, video string) error {
 		return nil
 	}
 	// Users with this role or a higher one (a lower number) need no crew, so a move does not affect
-	// them. A moderator may edit any video, but a stream's settings need an administrator.
+	// them. That role is moderator for a change to the video, and administrator for a stream
+	// setting.
 	leastRole := catalog.Moderator
 	if g.Setting != "" {
 		leastRole = catalog.Admin

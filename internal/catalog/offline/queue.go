@@ -161,7 +161,7 @@ func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
 // Propose implements state.Proposer. A user's change is queued only if the context names the user
 // (see auth.WithUser).
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
-	// Report the command to anything in ctx that observes the request's commands.
+	// If the command can withdraw content or access, set the flag in ctx that tells the caller so.
 	watch.Note(ctx, c)
 	// If some nodes do not know the command yet, use the older one that it has replaced.
 	newer, hasOlder := c.(Newer)

@@ -72,9 +72,9 @@ func (m *merge) keepUnknown(e entry, refusal error) (reported, err error) {
 	if err != nil {
 		return refusal, err
 	}
-	// Keep the original refusal in two cases: the entry begins no session, or the stream was not
-	// changed but taken over by another node, which errTakenOver already explains. Otherwise the
-	// cluster has refused the start of a session, so tell the user where its recording will be.
+	// Keep the original refusal in two cases: the entry begins no session, or another node has
+	// taken over the broadcast, which errTakenOver already explains. Otherwise the cluster has
+	// refused the start of a session, so tell the user where its recording will be.
 	if begun == "" || refusal == errTakenOver {
 		return refusal, nil
 	}

@@ -27,7 +27,8 @@ func Register(reg *state.Registry) {
 	reg.AddSince(state.CommandSet060, mark{})
 }
 
-// mark sets whether a replay is partial, and has a change sent to remote instances.
+// mark is the Raft command that sets whether a replay is partial. If that changes, remote instances
+// are notified.
 type mark struct {
 	Video   int64 `json:"video"`
 	Partial bool  `json:"partial"`
@@ -84,6 +85,8 @@ func (s *Store) Update(ctx context.Context, latest int, isPartial func(catalog.R
 		err = row.Scan(&r.video, &r.isMarked, &r.Session, &r.Bytes)
 		return r, err
 	}
+	// "checked" holds the IDs of the marked videos and of those with the newest recordings. For
+	// each, the query selects whether it is marked, and its recordings r.
 	replays, err := state.Get(ctx, s.reader, func(q state.Querier) ([]replay, error) {
 		return state.List(ctx, q, "latest replays", scan, `
 			WITH checked (id) AS (

@@ -29,14 +29,18 @@ type shift struct {
 func (shift) Kind() string { return "redate.shift/1" }
 
 const (
-	// SQL conditions for the entries of updates. ?1 and ?2 are shift.From and shift.To.
+	// SQL conditions for the entries of updates. ?1 and ?2 are shift.From and shift.To. localVideo
+	// excludes remote videos, whose dates come from other instances. sessionInRange also matches a
+	// running session (end_at = 0) that started before the range.
 	inRange        = ` BETWEEN ?1 AND ?2`
 	localVideo     = ` AND id NOT IN (SELECT video_id FROM elsewhere_video)`
 	sessionInRange = `(start_at` + inRange + ` OR end_at = 0 AND start_at <= ?2)`
 )
 
 // updates lists the SET and WHERE clauses of the shift command. Adding a table requires a new
-// version of the command. ?1 to ?4 are From, To, By and Now.
+// version of the command. ?1 to ?4 are From, To, By and Now. Dividing by 60000 converts
+// milliseconds to minutes. A "remark" is a comment, and an empty host marks a local one. In
+// session_continuation, first_start is the start of a broadcast that has several sessions.
 var updates = []struct{ table, change string }{
 	{"video", `created = created + ?3 WHERE created` + inRange + localVideo},
 	{"video", `updated = updated + ?3 WHERE updated` + inRange + localVideo},

@@ -125,7 +125,9 @@ func (w *Watcher) check(ctx context.Context) {
 		w.pending = w.pending[1:]
 	}
 	// If the cluster's time agrees with a confirmed system clock, all dates so far are correct. If
-	// the system clock is behind and can be trusted, move the cluster's time back.
+	// the system clock is behind and can be trusted, move the cluster's time back. Only the leader
+	// does that. The clock is trusted if its date is plausible, and either a time server has
+	// confirmed it or it was set back within rewindWindow.
 	switch offset := systemNow.StepSince(clusterNow); {
 	case offset == 0 && confirmed:
 		w.unconfirmedSince, w.earliest = time.Time{}, clusterNow
@@ -140,8 +142,9 @@ func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) 
 	// The shift's date range stays empty unless this node, as the leader, has written unconfirmed
 	// dates. With an empty range, the shift moves only the dates of running broadcasts.
 	s := shift{From: math.MaxInt64, To: w.lastCluster.At(now).UnixMilli(), By: step.Milliseconds()}
-	// The dates written from here on are unconfirmed. Their start is kept on the new clock, so the
-	// step is added below.
+	// If this node has written unconfirmed dates as the leader, the shift starts at the first of
+	// them. Otherwise the unconfirmed period begins at the last check. In both cases, the step is
+	// then added to unconfirmedSince, so that it is expressed on the new clock.
 	if w.unconfirmedSince.IsZero() || !leading {
 		w.unconfirmedSince = w.lastCluster.Wall
 	} else {
@@ -156,6 +159,7 @@ func (w *Watcher) noteStep(now clock.Reading, step time.Duration, leading bool) 
 // rewind moves the cluster's time back to the system's, along with all dates that lie in
 // the future.
 func (w *Watcher) rewind(ctx context.Context, system clock.Reading, offset time.Duration) {
+	// Move the dates that lie in the future, and also any earlier ones that are unconfirmed.
 	from := system.Wall.Add(clock.Tolerance)
 	if !w.unconfirmedSince.IsZero() && w.unconfirmedSince.Before(from) {
 		from = w.unconfirmedSince

@@ -77,6 +77,8 @@ func (c addPlays) Apply(tx *state.Tx) (any, error) {
 	// If this command is a retry, its entries can only be among the last len(c.Plays) rows.
 	repeatsAfterSeq := lastSeq - int64(len(c.Plays))
 	for _, p := range c.Plays {
+		// The values are in the order of the table's columns. The row is skipped if an entry after
+		// repeatsAfterSeq (?10) has the same time, title and source, and added is then 0.
 		added, err := tx.Exec(`INSERT INTO play SELECT ?1, ?2, ?3, ?4, ?5, ?6, ?7, coalesce((SELECT id FROM session WHERE uuid = ?8), 0), ?9
 			WHERE NOT EXISTS (SELECT 1 FROM play WHERE video_id = ?1 AND seq > ?10 AND at = ?3 AND title = ?4 AND source = ?5)`,
 			videoID, lastSeq+1, p.At, p.Title, p.Source, p.Name, p.Listeners, p.Session, p.Position, repeatsAfterSeq)

@@ -11,7 +11,9 @@ import (
 	"shoal/internal/media"
 )
 
-// maxLateEntries is how many entries another node may have logged before an entry's length is known.
+// maxLateEntries is how many extra entries of the play log are searched for the one that a detail
+// belongs to. A track's length is known only when it ends, and by then another node may have logged
+// more entries.
 const maxLateEntries = 10
 
 const playoutTables = `
@@ -49,9 +51,10 @@ type Position struct {
 	Turns map[int64]uint32
 }
 
-// SavePlayout does three things in one write: it appends plays like AddPlays, sets the length of the
-// earlier entries in ended, and stores position unless that is nil. Until all nodes are upgraded, it
-// only appends the plays, and complete is false.
+// SavePlayout does three things in one write. It appends plays to the play log, like AddPlays. It
+// stores how long the tracks in ended, which are already in the log, were on the air. It stores
+// position, unless that is nil. Until all nodes are upgraded, it only appends the plays, and
+// complete is false.
 func (s *Store) SavePlayout(ctx context.Context, id media.LiveID, plays, ended []Play, position *Position) (complete bool, err error) {
 	c := savePlayout{Log: newAddPlays(id, plays)}
 	for _, p := range slices.Concat(ended, plays) {

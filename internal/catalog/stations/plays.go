@@ -99,6 +99,8 @@ func (s *Store) Plays(ctx context.Context, id media.LiveID, from, to time.Time) 
 // argument must be the stream's UUID.
 func (s *Store) queryPlays(ctx context.Context, clauses string, args ...any) ([]Play, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "play"), func(q state.Querier) ([]Play, error) {
+		// The query joins each entry p to its details d. Until all nodes are upgraded, their table
+		// is missing, and a row of empty values takes its place. d.played is in milliseconds.
 		details := `play_detail d ON d.video_id = p.video_id AND d.seq = p.seq`
 		if ok, err := state.HasTable(ctx, q, "play_detail"); err != nil {
 			return nil, err

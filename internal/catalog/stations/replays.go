@@ -47,7 +47,8 @@ func (r replayRow) content(stream Stream) Content {
 		return Ordinary
 	case r.isRenamed:
 		return Episode
-	// Such a station saves its music as private, so any other replay was published by hand.
+	// A station that publishes only its shows saves its music as private. If such a replay is not
+	// private, the owner has published it by hand.
 	case stream.Station.ShowsOnly() && r.isPrivate:
 		return Music
 	case stream.Station.ShowsOnly():
@@ -66,7 +67,9 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 	}
 	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
 		// In the query, v is the replay and e names the show of its session. The name is empty
-		// between shows, and e is NULL if no show was recorded for the session.
+		// between shows, and e is NULL if no show was recorded for the session. The columns are in
+		// the order of replayRow's fields. A replay counts as renamed if its name does not match
+		// the pattern defaultName.
 		return state.List(ctx, q, "replays of stations", scan, `SELECT v.uuid, stream.uuid,
 				(SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
 				v.privacy = ?, v.name NOT GLOB ?, COALESCE(e.name <> '', FALSE), e.name IS ''

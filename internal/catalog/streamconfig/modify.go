@@ -22,8 +22,10 @@ var ErrConflict error = &state.Refusal{Code: "constraint", Text: "The setting wa
 // ErrUnchanged is returned by the callback of Modify to leave the setting as it is.
 var ErrUnchanged = errors.New("setting is unchanged")
 
-// Modify passes the results of Lookup to modify, and stores what that returns. A nil value deletes the
-// setting. If the setting changes meanwhile, Modify starts over, so it cannot undo a revocation.
+// Modify changes a stream's setting. The modify function receives the current value, or nil, and
+// whether an administrator saved it. It returns the new value and the new administrator flag. A nil
+// value deletes the setting. If the setting changes meanwhile, Modify starts over, so it cannot
+// undo a revocation.
 func Modify[T any](
 	ctx context.Context,
 	s *Store,
@@ -67,12 +69,15 @@ func Update[T any](
 	return changed, err
 }
 
-// Replace is like Set without an administrator's privileges. It returns ErrConflict unless the setting
-// still has oldJSON, which is "" if it must not exist. It needs command set 9.
+// Replace is like Set without an administrator's privileges. It returns ErrConflict unless the
+// setting still has oldJSON, which is "" if it must not exist. All nodes must run Shoal 0.5.0 or
+// later.
 func (s *Store) Replace(ctx context.Context, stream media.LiveID, name, oldJSON string, value any) error {
 	return s.replace(ctx, Entry{Stream: stream, Name: name, JSON: oldJSON}, value, false)
 }
 
+// modify implements Modify. After a conflict it reads the setting and calls edit again, up to
+// maxAttempts times in all.
 func (s *Store) modify(ctx context.Context, stream media.LiveID, name string, edit func(Entry) (value any, admin bool, err error)) error {
 	for attempt := 1; ; attempt++ {
 		old, err := s.current(ctx, stream, name)

@@ -72,6 +72,8 @@ func (w Withdrawal) apply(value any) any {
 	return value
 }
 
+// applyToObject descends along w.Path. At the end of the path, it removes the object or assigns
+// w.Set to it, provided that the object matches w.Where.
 func (w Withdrawal) applyToObject(object map[string]any) any {
 	if len(w.Path) > 0 {
 		name := w.Path[0]
@@ -111,7 +113,9 @@ func decode(text string) (tree any) {
 	return tree
 }
 
-// withdraw is a replace that takes something away.
+// withdraw is the Raft command for a change of a setting that takes something away. It applies like
+// replace. If it was queued without quorum and the cluster then refuses it, its Withdrawals are
+// still applied to the cluster's version of the setting (see Restrict).
 type withdraw struct {
 	replace
 	Withdrawals []Withdrawal `json:"withdrawals"`

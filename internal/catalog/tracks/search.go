@@ -21,7 +21,7 @@ type filter struct {
 // noPlaylist selects the tracks that are in none of their owner's playlists.
 const noPlaylist = -1
 
-// match is a track with its sort keys.
+// match is a track with its sort keys. Matches are compared by text, then by number, then by ID.
 type match struct {
 	id     int64
 	text   [2]string
@@ -32,7 +32,8 @@ type match struct {
 // order of upload, which for an album is usually that of its tracks.
 //
 // It scans the library, because folded text must not be stored in replicated rows, and a full-text
-// index would neither match parts of words nor sort.
+// index would neither match parts of words nor sort. Folded text has its case and accents removed
+// (see state.SearchFold).
 func (s *Store) search(ctx context.Context, f filter) (ids []int64, total time.Duration, err error) {
 	// The search text is either an ISRC or words, which may have the form "Artist - Title".
 	searchText := cmp.Or(parseISRC(f.search), strings.ReplaceAll(f.search, separator, " "))

@@ -169,6 +169,8 @@ func (s *Store) Playlist(ctx context.Context, playlist int64) (all []Entry, err 
 		if err != nil {
 			return err
 		}
+		// In the query, e is a playlist element, v its video, t its tags, and s the silence at its
+		// start and end.
 		all = make([]Entry, 0, length)
 		return state.Each(ctx, q, "playlist tracks", visit, `SELECT v.id, v.uuid, v.account_id, v.privacy,
 			coalesce(t.artist, ''), iif(t.title <> '', '', v.name), v.duration, coalesce(e.start, 0), coalesce(e.stop, 0),

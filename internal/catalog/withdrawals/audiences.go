@@ -28,16 +28,21 @@ type Limit struct {
 
 func (l Limit) subject() string { return cmp.Or(l.Session, l.UUID) }
 
-// Audiences is a Kind whose subjects are withdrawn by restricting or deleting them. An older state
-// hides a deleted subject, because a restore deletes nothing.
+// Audiences is a Kind for videos or playlists (its subjects), which are withdrawn by restricting or
+// deleting them. A node writes their limits to a list outside the database, which is later applied
+// to an older state, such as a restored backup. A subject that was deleted is only made private
+// there, because a restore deletes nothing.
 type Audiences struct {
 	Info
 	// List visits the subjects that are not entirely public.
 	List func(ctx context.Context, q state.Querier, visit func(Limit) error) error
-	// Existing and Freed are queries for Select, about UUIDs that List no longer visits. An existing
-	// subject has become public, a freed one keeps its last limit, and the others were deleted.
+	// Existing and Freed are queries for Select. They explain why List no longer visits a UUID.
+	// Existing selects the subjects that still exist, and so have become public. Freed selects
+	// those that were deleted only to free space, which keep their last limit. Any other subject
+	// was deleted by a user.
 	Existing, Freed string
-	// Apply restricts a subject whose own limit, which is zero if it is public, differs from the newer one.
+	// Apply restricts a subject to its newer limit. It is called if that differs from own, which is
+	// the subject's limit in the older state, or zero if it is public there.
 	Apply func(ctx context.Context, own, newer Limit) error
 }
 

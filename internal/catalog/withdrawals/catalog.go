@@ -10,6 +10,11 @@ import (
 	"shoal/internal/catalog"
 )
 
+// Each Kind in this file carries one sort of change from a newer state of the site to an older one,
+// such as a restored backup. A List query selects three columns: an item's key, the UUID of the
+// video that owns it (or an empty string), and its value as JSON. Apply receives the key, the older
+// value and the newer value. The newer value is nil if the item has been removed.
+
 // OfCatalog returns the kinds for the tables of package catalog, which cannot import this package.
 func OfCatalog(p state.Proposer, r state.Reader) []Kind {
 	c := catalogKinds{proposer: p, reader: r, catalog: catalog.New(p, r)}

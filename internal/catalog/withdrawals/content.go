@@ -11,12 +11,17 @@ import (
 )
 
 // Content is a Kind whose items are withdrawn by removing or replacing them, such as captions or a
-// description. A list holds a checksum of each item, and the checksums that it had before. It
-// therefore never affects an item that its node has not seen.
+// description. A node writes a list outside the database, with one line per item. The line holds
+// the checksum of the item's value (its version), and the checksums of its former values.
+//
+// When the list is applied to an older state, such as a restored backup, an item is replaced only
+// if its checksum there is one of the former ones. A value that the list's node has never seen is
+// left alone.
 type Content[T any] struct {
 	Info
 	List Lister
-	// Additive is set if a new item must reach the older state too, as a block must.
+	// Additive is set if an item that the older state lacks must be added to it, such as the block
+	// of an account.
 	Additive bool
 	// Apply replaces the older state's item with the newer one. It gets nil for an item that a state
 	// lacks; old is nil only if the kind is Additive.
@@ -48,6 +53,7 @@ func Query(query string) Lister {
 	}
 }
 
+// version returns the checksum of the item's value.
 func (it Item) version() string { return Checksum(it.Value) }
 
 // Checksum returns a short text that stands for content in a list.
@@ -120,6 +126,8 @@ func writeMissing(ctx context.Context, q state.Querier, missing []*contentLine, 
 			owners = append(owners, l.Owner)
 		}
 	}
+	// Find the owners that still exist as a video or a recording. The table "given" holds the
+	// owners.
 	exists, err := Select(ctx, q, `SELECT value FROM given
 		WHERE value IN (SELECT uuid FROM video) OR value IN (SELECT session FROM recording)`, owners)
 	if err != nil {

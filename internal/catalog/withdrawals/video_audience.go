@@ -27,9 +27,19 @@ func (*enforceAudience) Declare() effect.Declaration {
 
 func (c enforceAudience) Apply(tx *state.Tx) (any, error) { return c.Audience.Enforce(tx) }
 
-// In these queries, privacy 1 is catalog.Public, 3 is Private, 5 is PasswordProtected and 9 is
-// RemotePublic. The filter of videosQuery does not use the joined recording, so that it is read only
-// for listed videos. The table news has the public videos that were deleted before deleted_video existed.
+// These queries list the limits: the widest audience that each video may have in an older state,
+// such as a restored backup. In them, privacy 1 is catalog.Public, 3 is Private, 5 is
+// PasswordProtected and 9 is RemotePublic.
+//
+// videosQuery selects the local videos that are not public, forbid downloads, will have a
+// non-public replay, or are trimmed. Its columns are in the order in which listVideos scans them.
+// The column "replay" is the privacy of a stream's next replay: 0 if the video is no stream, and
+// Private if it saves none. The filter does not use the joined recording r, so that SQLite reads it
+// only for the selected videos.
+//
+// The other two queries list deleted videos and recordings as Private, except those that were
+// deleted only to free space (freed_recording). The change log (news) adds the public videos that
+// were deleted before the table deleted_video existed. Its keys that contain "/" are not videos.
 const (
 	videosQuery = `SELECT v.uuid, coalesce(r.session, ''), v.privacy, NOT v.download,
 			CASE v.privacy WHEN 5 THEN
@@ -65,8 +75,9 @@ func (c catalogKinds) videoAudiences() Kind {
 	}
 }
 
-// deletedRecordings returns the kind that hides a deleted replay by its recording instead of its
-// UUID. That is needed if the older state does not know the UUID, or if the replay's cut was moved.
+// deletedRecordings returns the kind that makes a deleted replay private by its recording instead
+// of its UUID. That is needed if the older state does not know the UUID, or if a user has moved the
+// boundary between two replays, which replaces their recordings.
 func (c catalogKinds) deletedRecordings() Kind {
 	return Audiences{
 		Info:  Info{Name: "deletedRecording", Table: "deleted_recording", Commands: []string{"catalog.video.delete", "trim.cut.move"}},
@@ -113,6 +124,9 @@ func findAudience(ctx context.Context, q state.Querier, l Limit) (catalog.Audien
 	return catalog.ReadAudience(ctx, q, "", l.Session)
 }
 
+// restrictVideo narrows a video's audience to the limit from the newer state. own is the video's
+// limit in this state. It does nothing if the video does not exist here, or is already within the
+// limit.
 func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error {
 	current, err := state.Get(ctx, c.reader, func(q state.Querier) (catalog.Audience, error) { return findAudience(ctx, q, limit) })
 	if err != nil {

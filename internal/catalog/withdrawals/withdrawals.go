@@ -18,6 +18,11 @@ import (
 	"shoal/internal/catalog"
 )
 
+// A list is a file with one JSON line for each item that a Kind tracks. A node rewrites its list
+// from its current state and its previous lists. When an older state comes into use, each Kind
+// compares it with the newer list, and plans the steps (changes) that withdraw the same content
+// again.
+
 // Kind is a Content or an Audiences.
 type Kind interface {
 	About() Info

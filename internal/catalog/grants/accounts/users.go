@@ -104,12 +104,15 @@ func demoteTo(role catalog.Role) func(context.Context, grants.Revocation) error 
 }
 
 // restrict blocks or demotes a user, and ends the grants that the user could use without a login,
-// such as links. It spares the last administrator, whose successor may not be in a restored backup.
+// such as links. It returns grants.ErrKept for the last administrator, because a restored backup
+// may not contain the administrator who replaced that one.
 func restrict(ctx context.Context, r grants.Revocation, change catalog.UserChange) error {
 	former, _, err := r.Catalog.UserByName(ctx, r.Grant.Subject)
 	if err != nil {
 		return err
 	}
+	// KeepAdmins is set when this state replaces that of a lost voter, whose last changes may have
+	// been made by a thief. They must not remove an administrator.
 	if former.Role == catalog.Admin && r.Event.KeepAdmins {
 		r.Log.Warn("keeping an administrator that the lost voter had removed", "user", former.Name)
 		return grants.ErrKept
