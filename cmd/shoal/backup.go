@@ -12,7 +12,9 @@ import (
 )
 
 // backUp writes a backup to a file, or to standard output for "-". The file gets its final name
-// only when it is complete.
+// only when it is complete and verified. By default, the backup holds the replicated state, the
+// thumbnails and the music. --recordings adds replays and uploaded videos, and --no-music leaves
+// the music out. After a successful backup, a note on standard error lists what was left out.
 func backUp(ctx context.Context, c *invocation) (err error) {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected a file name, or - for standard output", errUsage)
@@ -91,6 +93,8 @@ func restore(ctx context.Context, c *invocation) (err error) {
 		defer func() { _ = f.Close() }()
 		in = f
 	}
+	// With --new-password, the returned context carries a temporary password for root to
+	// app.Restore.
 	var password string
 	if c.opts["new-password"] == "true" {
 		if ctx, password, err = app.WithTemporaryPassword(ctx, c.cfg); err != nil {

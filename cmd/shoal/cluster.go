@@ -196,8 +196,11 @@ func clusterStatus(ctx context.Context, c *invocation) error {
 }
 
 // upgradeStatus describes a pending cluster upgrade and lists the nodes that still run an older
-// release. It returns "" if no upgrade is pending. The Commands fields hold versions of the
-// replicated command set: the active version in s, and the highest supported version in each node.
+// release. It returns "" if no upgrade is pending.
+//
+// The Commands fields are version numbers of the set of Raft commands, which the output calls the
+// "cluster version". s.Commands is the version that the cluster uses now, and m.Commands is the
+// highest version that node m supports. A newer version is activated once every node supports it.
 func upgradeStatus(s control.Status) string {
 	newest, outdatedNodes := s.Commands, []string(nil)
 	for _, m := range s.Nodes {

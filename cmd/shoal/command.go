@@ -57,7 +57,9 @@ type invocation struct {
 	errOut io.Writer
 }
 
-// splitFlags separates a command's own flags from its other arguments.
+// splitFlags separates a command's own flags (c.flags) from its other arguments. The returned rest
+// holds the positional arguments and the configuration flags, which config.Load parses. A boolean
+// flag without a value gets the value "true".
 func (c *command) splitFlags(args []string) (o options, rest []string, err error) {
 	o = options{}
 	for len(args) > 0 {
@@ -110,7 +112,9 @@ func (c *command) execute(ctx context.Context, args, environ []string, stdout, s
 	return 0
 }
 
-// parse fills in the flags, arguments and configuration of an invocation.
+// parse fills in the flags, arguments and configuration of an invocation, and its client for the
+// local node's control socket. For a command that uses no configuration, it only looks for a
+// request for help.
 func (c *command) parse(call *invocation, args, environ []string) (err error) {
 	if c.config == noConfig {
 		if slices.ContainsFunc(args, isHelp) {

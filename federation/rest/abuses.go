@@ -14,6 +14,11 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
+// This file serves abuse reports. A report's About field describes the reported video, comment or
+// account as it was at the time of the report. About.Ref identifies it: it is a video's UUID, a
+// comment's number or an account's name. For a route with reportSubject, the report in the path is
+// loaded into c.report, and the caller's access is checked, before the handler runs.
+
 // abuseOperations lists the routes for abuse reports, which PeerTube's API calls "abuses".
 func (a *API) abuseOperations() []api.Operation {
 	return []api.Operation{
@@ -206,7 +211,8 @@ func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape
 }
 
 // abuseVideo describes a reported video. A negative start or end time means that the reporter gave
-// no time.
+// no time. The counts are the number of reports about the same video (Same), and this report's
+// position among them (Nth).
 func (c *call) abuseVideo(report *moderation.Report, n moderation.Counts) (*shape.AbuseVideo, error) {
 	seconds := func(n int64) *int64 {
 		if n < 0 {
@@ -297,7 +303,8 @@ func (a *API) postAbuse(c *call, _ *None, b *shape.NewAbuse) (reply shape.Create
 }
 
 // checkCanReportComment rejects a comment that the caller cannot see, because comment IDs can be
-// guessed and the report would reveal the comment's text.
+// guessed and the report would reveal the comment's text. That is the case if the caller may not
+// watch the video, if the video's comments are off, or if the comment awaits approval.
 func (c *call) checkCanReportComment(id int64) error {
 	comment, err := c.api.Remarks.Comment(c.Context(), id)
 	if err != nil {
@@ -347,6 +354,7 @@ func (a *API) postMessage(c *call, _ *None, b *shape.NewAbuseMessage) (reply sha
 		return reply, err
 	}
 	// Say adds the message to the report.
+	// Only the reporter and moderators get here, so any writer but the reporter is a moderator.
 	m, err := a.Moderator.Moderation.Say(c.Context(), c.report.ID, moderation.Message{
 		Writer: c.User.Name, Moderator: c.report.Reporter != c.User.Name, Text: b.Message,
 	})

@@ -52,7 +52,8 @@ func (a *API) adminOperations() []api.Operation {
 
 func (a *API) getSettings(c *call, _ *None, _ *None) (shape.Settings, error) {
 	s, err := a.catalog.Settings(c.Context())
-	// The mode "auto" is stored outside the catalog's settings, so ask the sharing store.
+	// Sharing is the mode of peer-to-peer sharing between viewers. The catalog's settings cannot
+	// hold the mode "auto", so read the mode from the sharing store, which knows all modes.
 	s.Sharing = a.sharing.Mode(c.Context())
 	return settingsOf(&s), err
 }
@@ -104,6 +105,8 @@ func (a *API) putSettings(c *call, _ *None, b *shape.Settings) (shape.Settings, 
 	return settingsOf(&settings), nil
 }
 
+// putSetUp completes the initial setup. It creates the first channel and sets the admin's password
+// if the request has them, and then saves the instance's settings.
 func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 	settings, err := a.catalog.Settings(c.Context())
 	if err != nil {
@@ -114,6 +117,7 @@ func (a *API) putSetUp(c *call, _ *None, b *shape.SetUp) (None, error) {
 			"Setup is already complete. Make further changes in the settings.")
 	}
 	if b.Password != nil {
+		// Refuse a caller with an API token now, before anything has been changed.
 		if err := c.RequireLogin("set a password"); err != nil {
 			return None{}, err
 		}

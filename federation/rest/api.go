@@ -61,11 +61,13 @@ type API struct {
 // IsUpload). The HTTP server must allow this size.
 const MaxBody = api.MaxTextBytes + 2*api.MaxImageBytes + api.FormOverhead
 
-// passwordSlots limits the requests that hash video passwords at once. Each request hashes one
-// password at a time, so the rest of package auth's hashing queue stays free for logins.
+// passwordSlots is the number of requests that may hash video passwords at the same time. Logins
+// share package auth's hashing queue with these requests. Each request hashes one password at a
+// time, so this limit keeps the rest of the queue free for logins.
 const passwordSlots = 2
 
-// cachedSessionEnds is enough for the longest list of upcoming streams.
+// cachedSessionEnds is the number of broadcasts whose end times are cached. A list of upcoming
+// streams needs one end time per stream, and has at most 100 streams.
 const cachedSessionEnds = 128
 
 // Prefixes are the paths at which an API must be mounted.
@@ -113,8 +115,9 @@ func New(o Options) (*API, error) {
 	return a, nil
 }
 
-// Mount adds the routes of features. AnySetting is api.Routes, so a feature need not be a setting.
-// It must be called before the API serves requests.
+// Mount adds the routes of features under /api/v1/shoal. Despite its name, AnySetting is the
+// interface api.Routes, so any feature that lists operations can be mounted. Mount must be called
+// before the API serves requests.
 func (a *API) Mount(settings ...AnySetting) { a.server.Mount(settings...) }
 
 // ServeHTTP answers a request.

@@ -267,6 +267,7 @@ func (c *call) imagePath(slot avatars.Slot, remoteURL string) string {
 	case slot.Kind == avatars.Banner:
 		return all[len(all)-1].Path
 	}
+	// The sizes are sorted smallest first. A remote avatar has only one size.
 	return all[min(1, len(all)-1)].Path
 }
 
@@ -327,6 +328,8 @@ func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string
 	if c.api.Assets == nil {
 		return api.Raw{}, errNoImage
 	}
+	// Look up the image's URL on the remote instance. Accounts have no banners, so the URL stays
+	// empty if an account's banner is requested.
 	slot, url := avatars.Slot{OwnerType: avatars.Account, Owner: id, Kind: imageKind}, ""
 	if ownerKind == "channel" {
 		slot.OwnerType = avatars.Channel

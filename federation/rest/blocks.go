@@ -183,6 +183,9 @@ func (a *API) getServerBlocks(personal bool) func(*call, *blocksQuery, *None) (s
 	}
 }
 
+// postAccountBlock returns the handler that mutes an account if personal is set, and otherwise
+// blocks it for the whole instance. A local account must exist, and can only be muted here. A
+// remote account (name@host) need not be known yet.
 func (a *API) postAccountBlock(personal bool) func(*call, *None, *shape.NewAccountBlock) (None, error) {
 	return func(c *call, _ *None, b *shape.NewAccountBlock) (None, error) {
 		name := c.LocalName(strings.TrimPrefix(strings.TrimSpace(b.AccountName), "@"))

@@ -147,6 +147,9 @@ type captionFileQuery struct {
 	Segment string `json:"segment" rule:"max=64" doc:"Selects the part that an HLS playlist lists."`
 }
 
+// getCaptionFile serves a video's captions in one language as WebVTT. The captions of a remote
+// video are fetched from its instance. Local captions are adjusted to the video's trim and, if the
+// query names an HLS segment, reduced to that segment's time range.
 func (a *API) getCaptionFile(c *call, q *captionFileQuery, _ *None) (api.Raw, error) {
 	notFound := api.Errorf(http.StatusNotFound, "Captions not found")
 	m := captionName.FindStringSubmatch(c.Request.PathValue("file"))
@@ -208,6 +211,7 @@ func (c *call) untrimCaptions(vtt []byte) ([]byte, error) {
 	if err != nil {
 		return vtt, err
 	}
+	// Nothing was cut from the start or the middle, so the timestamps need no change.
 	if t.Start == 0 && len(t.Gaps) == 0 {
 		return vtt, nil
 	}

@@ -180,8 +180,9 @@ func (a *API) deleteCollaborator(c *call, q *removalQuery, _ *None) (None, error
 	if err != nil {
 		return None{}, err
 	}
-	// End the access that the member would keep after leaving, such as through secret links. Around
-	// does so both before and after the removal.
+	// A member may know secrets, such as secret links, that would still work after the removal.
+	// Around revokes them before the removal, so that a failed request can be repeated. It revokes
+	// again afterwards, to cover any secret that the member has read in between.
 	revoke := func() (grants.Outcome, error) { return a.grants.LeaveCrews(ctx, user, m) }
 	_, err = grants.Around(revoke, func() error { return a.catalog.RemoveCrew(ctx, m.ID) })
 	if err != nil {

@@ -14,6 +14,10 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
+// This file serves comments and ratings, whose store is API.Remarks. A "thread" is a top-level
+// comment with all its replies. A "held" comment awaits the approval of someone who manages the
+// video, and until then only those people and the comment's author can see it.
+
 // CommentStore is the store of comments and ratings. comments.Store implements it without
 // federation. discussion.Discussion implements it too, and sends the changes to remote instances.
 type CommentStore interface {

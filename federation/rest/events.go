@@ -13,14 +13,23 @@ import (
 	"shoal/internal/sys/memo"
 )
 
+// This file serves the routes and status details of planned broadcasts ("events").
+//
+// In a "rehearsal", the encoder's media goes to a separate private stream, which only the stream's
+// managers can watch. Pressing Go live ends the rehearsal, which the code calls "releasing" the
+// stream. A stream is "paused" during a break that its owner has started: the broadcast stays open,
+// and the encoder feeds the rehearsal. A "permanent" stream can be broadcast repeatedly.
+//
+// API.Lives has this node's in-memory status of broadcasts. API.Offline has the event settings in
+// the catalog, plus the changes made while this node was cut off from its cluster's quorum.
+
 const codeAlreadyLive = "already_live"
 
-// releaseTimeout bounds how long postEnd waits for the stream to return to rehearsal.
+// releaseTimeout limits how long the End stream handler (postEnd) waits for the stream to return to
+// rehearsal before it ends the broadcast.
 const releaseTimeout = 3 * time.Second
 
-// eventOperations lists the routes for planned broadcasts ("events"): rehearsals and start times.
-// In a rehearsal, only the stream's managers can watch the encoder's media. Pressing Go live ends
-// the rehearsal, which the code calls releasing the stream.
+// eventOperations lists the routes for rehearsals, start times and the archive of past events.
 func (a *API) eventOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
@@ -101,8 +110,9 @@ func (c *call) onAir(v *catalog.Video) bool {
 	return v.State == catalog.Published
 }
 
-// mayRehearse reports whether a rehearsal can be running for a stream. That is the case while the
-// stream waits for its next broadcast, and while it is paused.
+// mayRehearse reports whether a rehearsal can be running for a video. The video must be a local
+// stream (v.Live is set). It must also be paused, or else be off the air and able to start another
+// broadcast, because it is waiting for one or is permanent.
 func (c *call) mayRehearse(v *catalog.Video) bool {
 	return v.Live != nil && (c.paused(v) || !c.onAir(v) && (v.State == catalog.WaitingForLive || v.Live.Permanent))
 }
@@ -202,7 +212,7 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 		return err
 	}
 	// Viewers see an interruption as a break if the owner has paused the stream, or if the
-	// broadcast is set to wait for an absent encoder.
+	// broadcast is set to wait for an absent encoder. Absence is the length of that wait.
 	allowsBreaks := e.Absence > 0 || e.Paused
 	if p := status.Playout; p != nil {
 		// This node plays the broadcast with a safety delay. Describe the moment that its viewers
@@ -213,6 +223,8 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 		// If another node receives the stream, this node's own status may still say "live".
 		reply.State = broadcast.Interrupted.String()
 	}
+	// A break that the owner has not started means that the source was lost, unless the encoder is
+	// just returning from a break.
 	if allowsBreaks && reply.State == broadcast.Interrupted.String() {
 		reply.OnBreak, reply.BreakMessage = true, e.BreakMessage
 		reply.SourceLost = !e.Paused && !c.isResuming(v)
@@ -227,6 +239,7 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 	switch {
 	case reply.State == stateEnded && status.State == broadcast.Ended:
 		reply.EndedAt = shape.Time(status.Since)
+	// A permanent stream goes back to waiting after each broadcast, so it has an end time too.
 	case reply.State == stateEnded, reply.State == broadcast.Waiting.String() && reply.Permanent:
 		reply.EndedAt, err = c.sessionEnd(e.LastBroadcast)
 	}
@@ -253,9 +266,11 @@ func (c *call) sessionEnd(uuid string) (*time.Time, error) {
 	return shape.Time(end), err
 }
 
-// rehearsalStatus returns the status of a stream's rehearsal, if the rehearsal is more recent than
-// any broadcast. The last argument is true if rehearsals are on for the stream. If rehearsals are
-// off and this node knows of no rehearsal, other nodes are not queried.
+// rehearsalStatus returns the status of a stream's rehearsal, and reports whether the studio should
+// show it. It should if the rehearsal is running, is more recent than any broadcast, or has not
+// started because its encoder was rejected. rehearsalsOn is true if the stream's settings or state
+// let the caller expect a rehearsal. If it is false and this node knows of no rehearsal, other
+// nodes are not queried.
 func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
 	_, isKnownHere := c.api.Lives.Get(id)
@@ -264,8 +279,8 @@ func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.S
 	}
 	s, ok := c.api.inspect(c.Context(), id)
 	if !ok {
-		// No rehearsal has started. If there are findings, another node has rejected the encoder,
-		// and the caller should show why.
+		// No rehearsal has started. Findings are the problems detected with an encoder. If there
+		// are any, another node has rejected the encoder, and the studio should show why.
 		return s, len(s.Vitals.Findings) > 0
 	}
 	last, _ := c.api.Lives.Get(v.LiveID())
@@ -274,8 +289,9 @@ func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.S
 	return s, isMoreRecent
 }
 
-// addRehearsalHealth adds the health of a rehearsal's encoder. It does not change the stream's
-// state, which still shows what viewers see.
+// addRehearsalHealth replaces the broadcast's health data in the studio's reply with that of the
+// rehearsal's encoder. For a running rehearsal, it also sets the picture size and the codecs. It
+// does not change the stream's state, which still shows what viewers see.
 func (c *call) addRehearsalHealth(studio *shape.Studio, status *broadcast.Status) error {
 	// addBroadcastHealth overwrites these three fields with the rehearsal's values, so save them.
 	since, session, recording := studio.Since, studio.Session, studio.Recording

@@ -15,6 +15,10 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
+// This file serves the ActivityPub follows between this instance and remote actors. API.Follows
+// stores the follows. API.Flows changes a follow and notifies the remote actor. Both are nil if
+// federation is disabled. A "refusal" is an expected error with a code and a message for the user.
+
 func (a *API) followOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
@@ -88,6 +92,7 @@ var followStates = map[follows.State]string{follows.Pending: "pending", follows.
 // Callers other than admins see only the accepted follows of the actor that represents the instance
 // itself.
 func (c *call) followFilter(q *followsQuery) (f follows.Filter, empty bool) {
+	// Old sorts the oldest follow first.
 	f = follows.Filter{Search: q.Search, Type: q.ActorType, Old: !strings.HasPrefix(q.Sort, "-")}
 	f.Start, f.Count = q.bounds()
 	for s, name := range followStates {
@@ -240,7 +245,8 @@ func (a *API) deleteFollowing(c *call, _ *None, _ *None) (None, error) {
 	return None{}, err
 }
 
-// forEachFollow calls action for each follow by the remote actor that the path names.
+// forEachFollow calls action for each follow by the remote actor that the path names as name@host.
+// One actor may follow several local actors. It continues after an error, and returns all errors.
 func (a *API) forEachFollow(c *call, action func(*follows.Follow) error) (None, error) {
 	if a.Flows == nil {
 		return None{}, api.ErrNotFederated

@@ -13,6 +13,14 @@ import (
 	"shoal/internal/network/nodes"
 )
 
+// This file chooses the origin (scheme, host and port) for links that other devices open. The
+// origin that works in the caller's browser may not work on a viewer's phone. For example,
+// "https://shoal.local" needs a local name lookup and a private certificate authority, so viewers
+// get an origin such as "http://192.168.1.10:8080" instead.
+//
+// "Guests" are viewers with their own devices, and the "hall" is the venue's local network. The
+// "floating IP" is a local address that moves to whichever node of the cluster is working.
+
 // Listeners describes a node's web servers.
 type Listeners struct {
 	HTTP  netip.AddrPort
@@ -75,13 +83,17 @@ func (c *call) guestOrigin() api.Origin {
 	name := origin.Hostname()
 	ip, _ := netip.ParseAddr(name)
 	isLocalName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
-	// The certificate is known to be untrusted only on the node's own HTTPS port. Any other port
-	// belongs to a proxy, whose certificate the node cannot see. The hall's name counts as untrusted
-	// too, because it may fail without the Internet.
+	// The node can judge the certificate only on its own HTTPS port, because any other port belongs
+	// to a proxy. Phones do not trust the certificate if it comes from the cluster's own authority,
+	// or if the host is a local name or a private IP address, for which no public certificate
+	// exists. The hall name is treated as untrusted too, because it may fail without the Internet.
 	isOwnHTTPS := origin.Scheme == "https" && portOf(origin) == listeners.HTTPS.Port()
 	untrusted := isOwnHTTPS && (listeners.LocalCA || isHall || isLocalName || ip.IsPrivate())
 	failsForGuests := untrusted || isLocalName && origin.Scheme == "http"
 	isProxied := c.Request.Header.Get("X-Forwarded-For") != ""
+	// Keep the origin if it works for guests, or if there is no plain HTTP listener to offer
+	// instead. Also keep it behind a proxy, where the caller's connection says nothing about the
+	// node's own address.
 	if !failsForGuests || !listeners.HTTP.IsValid() || isProxied {
 		return origin
 	}
@@ -120,8 +132,9 @@ func (c *call) addressForGuests() netip.Addr {
 		}
 		return bound
 	}
-	// Prefer the IPv4 address to which the caller connected, and otherwise the node's first
-	// address.
+	// Prefer the address to which the caller connected, if it is an IPv4 address that other devices
+	// can use, or if the node has no list of its addresses. Otherwise use the first address in that
+	// list.
 	if local.Is4() && !local.IsLoopback() || c.api.Hosts == nil {
 		return local
 	}
@@ -146,6 +159,8 @@ func (c *call) secureOrigin() string {
 		return "https://" + host
 	}
 	ip, _ := netip.ParseAddr(host)
+	// With a certificate from the cluster's own authority, HTTPS works for the requested host. The
+	// node uses that authority either always (LocalCA), or as a fallback for local addresses.
 	usesFallback := c.api.certified.localFallback && (ip.IsPrivate() || strings.HasSuffix(host, ".local"))
 	if l := c.api.listeners; (l.LocalCA || usesFallback) && l.HTTPS.IsValid() {
 		return newOrigin("https", host, l.HTTPS.Port()).String()

@@ -119,6 +119,8 @@ func (a *API) fixedConfig() (config shape.Config) {
 	return config
 }
 
+// instanceImages returns all sizes of the instance's avatar and banner. A slot without an owner
+// belongs to the instance. The empty URL and the zero time are used only for remote images.
 func (c *call) instanceImages() (avatar, banner []shape.Image) {
 	avatar = c.imageSizes(avatars.Slot{Kind: avatars.Avatar}, "", time.Time{})
 	banner = c.imageSizes(avatars.Slot{Kind: avatars.Banner}, "", time.Time{})

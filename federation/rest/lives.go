@@ -114,8 +114,8 @@ func (c *call) newLive(b *shape.NewLive, settings *catalog.Settings) (details ca
 	if details.SaveReplay && !settings.Replays.Allowed {
 		return details, api.CodeErrorf(http.StatusForbidden, codeReplaysDisabled, "Replays are disabled on this instance.")
 	}
-	// A new stream has no previous privacy. Passing Public makes a password required if the stream
-	// is to be password protected.
+	// hashPasswords requires a password only if a video changes to password protected. A new stream
+	// has no previous privacy, so pass Public to make it count as such a change.
 	details.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, details.Privacy)
 	return details, err
 }
@@ -193,6 +193,7 @@ func (a *API) getLive(c *call, _ *None, _ *None) (shape.LiveVideo, error) {
 			return reply, err
 		}
 		reply.Shoal.RTMPURLs = c.publishURLs()
+		// publishURLs returns at least one URL, and the preferred one comes first.
 		reply.RTMPURL = &reply.Shoal.RTMPURLs[0]
 		if a.RTMPSPort != 0 { // use a host name that the certificate covers
 			reply.RTMPSURL = new("rtmps://" + net.JoinHostPort(c.shareOrigin().Hostname(), strconv.Itoa(a.RTMPSPort)) + "/live")
@@ -212,8 +213,9 @@ const maxRTMPURLs = 8
 func (c *call) rtmpURLs() []string {
 	names := []string{c.encoderOrigin().Hostname()}
 	if bound := c.api.RTMPAddr.Unmap(); bound.IsValid() && !bound.IsUnspecified() {
-		// The requested host may reach the listener through NAT or a proxy, but a loopback listener
-		// is reachable only at its own IP address.
+		// RTMP listens on one address. Keep the requested host in the list, because it may reach
+		// that address through NAT or a proxy. The exception is a requested IP address with a
+		// loopback listener, which no other IP address reaches.
 		if _, err := netip.ParseAddr(names[0]); err == nil && bound.IsLoopback() {
 			names = nil
 		}

@@ -9,6 +9,11 @@ import (
 	"shoal/internal/media"
 )
 
+// This file tells a player whether the node has room for it, and how it can share a video with
+// other viewers peer to peer. Viewers share a live stream in a "mesh". They share a replay or an
+// upload in a "swarm", whose members find each other through a tracker. Sharing reduces the load on
+// the node's Internet connection, which is called the "line".
+
 // Mesh is the node's signaling service for the viewer mesh, in which browsers share a stream peer
 // to peer.
 type Mesh interface {
@@ -91,7 +96,8 @@ func (c *call) sharingOffers() (*shape.Mesh, *shape.Swarm) {
 	}
 	line := c.lineAccess()
 	path, preferred := c.api.Mesh.Offer(c.Request, media.LiveID(v.UUID))
-	// In the mode "auto", only a viewer who is asked now, or may have agreed earlier, gets an offer.
+	// There is no offer if the viewer cannot join (the path is empty). In the sharing mode "auto",
+	// there is also none unless the viewer is asked to share now, or may have agreed earlier.
 	if path == "" || line.Automatic && !line.Ask && !line.MayShare {
 		return nil, nil
 	}
@@ -101,6 +107,7 @@ func (c *call) sharingOffers() (*shape.Mesh, *shape.Swarm) {
 	switch {
 	case v.IsLive:
 		return &shape.Mesh{URL: path, Preferred: preferred, Ask: line.Ask, Full: line.FullForSharers, Prefill: isOptional}, nil
+	// A swarm is identified by the video's playlist, so a video without a playlist has no swarm.
 	case links.Playlist(v) == "":
 		return nil, nil
 	}

@@ -83,8 +83,9 @@ func (a *API) putRedundancy(c *call, _ *None, b *shape.RedundancyChange) (None, 
 	if b.Allowed == nil {
 		return None{}, api.Invalid("redundancyAllowed", "is required")
 	}
-	// followsFromPath returns at least one follow, and all of them have the same host.
-	// The phrases below are stored in the audit log, which rewords them for display.
+	// followsFromPath returns at least one follow, and all of them have the same host. The two
+	// phrases below mean "mirroring enabled" and "mirroring disabled". The audit log stores them as
+	// they are, and logEntryText translates them for display.
 	host, auditText := all[0].Remote.Host, "its videos are carried here"
 	if !*b.Allowed {
 		auditText = "its videos are carried here no more"

@@ -117,8 +117,10 @@ func (a *API) moderationOperations() []api.Operation {
 	}
 }
 
-// audit writes the audit log entry for a moderator's or admin's action. Changes to the user's own
-// content are not logged. A read request is logged only if its handler has set an audit target.
+// audit writes the audit log entry for a moderator's or admin's action. It runs after the handler
+// has succeeded. It writes nothing for an anonymous caller, for changes to the user's own content,
+// or if there is no moderation store. A read request is logged only if its handler has set an audit
+// target.
 func (c *call) audit() error {
 	isRead := c.Request.Method == http.MethodGet || c.Request.Method == http.MethodHead
 	if isRead && c.AuditTarget == "" || c.User == nil || c.api.Moderator.Moderation == nil {
@@ -127,6 +129,8 @@ func (c *call) audit() error {
 	switch c.Op.Access {
 	case api.Moderator, api.Admin: // always logged
 	case api.Owner:
+		// A channel's crew are the users who run its streams. Their actions are not logged, except
+		// for deleting a video.
 		if c.User.Crew.Contains(c.Video.Channel.ID) && c.Op.ID != "deleteVideo" {
 			return nil // running a stream is not moderation, and must work without quorum
 		}
@@ -149,9 +153,9 @@ func (c *call) audit() error {
 	}
 	// The action has happened, so log it even if the client has disconnected.
 	err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), entry)
-	// A node that is cut off from its cluster queues its changes. A full queue still accepts actions
-	// that take content or access away, but not their log entries. Report success, so that the
-	// action does not seem to have failed.
+	// A node that is cut off from its cluster queues its changes. When that queue is full, it still
+	// accepts an action that removes content or access, but it refuses the action's log entry. The
+	// action itself has succeeded, so only warn about the lost entry.
 	if errors.Is(err, offline.ErrFull) {
 		c.api.log.Warn("no room for an audit log entry", "user", entry.Who, "action", entry.Deed, "target", entry.About)
 		return nil

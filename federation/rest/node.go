@@ -56,7 +56,9 @@ func (a *API) getNode(c *call, _ *None, _ *None) (shape.Node, error) {
 	if o := c.guestOrigin(); o != c.Origin {
 		reply.ShareOrigin = o.String()
 	}
-	// A browser on the node itself needs other addresses for links that other devices can open.
+	// A browser on the node itself uses a loopback address, so it needs the node's other addresses
+	// for links that other devices can open. Those addresses are of no use if the web server
+	// listens only on loopback.
 	if a.Hosts != nil && fromLoopback(c.Request) && !c.usesLoopbackListener() {
 		reply.Hosts = a.Hosts()
 	}
@@ -142,8 +144,9 @@ func (a *API) addLive(c *call, list *shape.Lives, id string, status *broadcast.S
 	if err != nil {
 		return catalog.IgnoreNotFound(err) // deleted in the meantime
 	}
-	// Skip rehearsals explicitly. They are not in the catalog, but a remote instance could give one
-	// of its videos the ID of a rehearsal.
+	// Skip rehearsals, streams that the caller may not list, and streams of muted accounts. A
+	// rehearsal is not in the catalog, so the lookup above normally fails for it. The explicit
+	// check is needed because a remote instance could give one of its videos a rehearsal's ID.
 	if status.RehearsalOf != "" || !c.CanList(&v) || slices.Contains(c.muted.Accounts, v.Channel.Account.Name) {
 		return nil
 	}
@@ -190,8 +193,10 @@ func (c *call) renderPlayback(preview bool) (shape.Live, error) {
 	reply.Discussion = c.discussion()
 	c.addDownloads(&reply, &c.Video)
 	reply.Credit, reply.Languages = c.credit(reply.State), c.hasLanguages()
+	// The "line" is the node's Internet connection, which may have no room for another viewer.
 	line := c.lineAccess()
 	reply.Full, reply.Line = line.Full, line.state()
+	// Those who manage a video are admitted even if the node is full.
 	reply.Exempt = c.CanManage(&c.Video)
 	if err == nil && !preview {
 		reply.Rooms, err = c.rooms()

@@ -17,6 +17,11 @@ import (
 	"shoal/internal/catalog/comments"
 )
 
+// This file converts stored notifications (notices.Notice) to PeerTube's form. A Notice has the
+// same few fields for every kind. Video is the UUID of the video concerned, if any. Depending on
+// the kind, Ref is the ID of a comment, report, follow or registration request, and Name is a
+// video's title, a user name or a host.
+
 func (a *API) notificationOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
@@ -64,6 +69,7 @@ func (c *call) recipient() notices.Reader {
 }
 
 func (a *API) getNotifications(c *call, q *notificationsQuery, _ *None) (reply shape.Page[shape.Notification], err error) {
+	// Old sorts the oldest notification first.
 	f := notices.Filter{Old: !strings.HasPrefix(q.Sort, "-"), Start: q.Start, Count: q.Count}
 	if q.Unread != nil {
 		f.Read = new(!*q.Unread)
@@ -107,6 +113,8 @@ func (c *call) notificationOf(n *notices.Notice) (reply shape.Notification, err 
 		notices.LinksReplaced, notices.PullUnlisted, notices.Suspended, notices.TrackLeftOut:
 		reply.Video = v
 	case notices.Failed:
+		// PeerTube has no notification for failed processing, so report a failed import. There is
+		// no source URL, so the video's title takes its place.
 		reply.VideoImport = &shape.NoticedImport{ID: v.ID, Video: v, TargetURL: v.Name}
 	case notices.Removed:
 		reply.VideoBlacklist = &shape.NoticedRemoval{ID: n.Ref, Video: shape.NoticedVideo{
@@ -201,6 +209,8 @@ func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, erro
 	if err != nil {
 		return nil, err
 	}
+	// This instance has automatically followed a remote instance back, so it is the follower. In
+	// all other cases, the remote actor is the follower.
 	if n.Kind == notices.FollowedBack {
 		instance, err := c.accountOrStub(activitypub.InstanceName)
 		return &shape.NoticedFollow{
@@ -230,7 +240,8 @@ func (c *call) notificationFollow(n *notices.Notice) (*shape.NoticedFollow, erro
 // notificationSetting is one of PeerTube's notification settings, with the kinds of notification
 // that it controls. If the list of kinds is empty, Shoal never sends such notifications.
 type notificationSetting struct {
-	name  string
+	name string
+	// value is the address of the setting's field, which is a *int64 that is nil if it was omitted.
 	value **int64
 	kinds []notices.Kind
 }

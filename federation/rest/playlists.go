@@ -162,6 +162,7 @@ func (c *call) findPlaylist(ref string) error {
 		return err
 	}
 	c.playlist = p
+	// p.Later is true for the built-in Watch later playlist.
 	canManage := c.User != nil && (c.User.Account.ID == p.Account || auth.CanModerate(*c.User) && !p.Later)
 	switch {
 	case p.URL != "" && c.Op.Access == api.Owner: // only a remote playlist has a URL
@@ -286,6 +287,8 @@ const (
 	elementUnavailable = 3
 )
 
+// getPlaylistVideos returns a page of a playlist's elements. An element whose video is deleted, not
+// open to the caller or muted keeps its position, but has only a type and no video.
 func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.PlaylistElement], error) {
 	empty := shape.Page[shape.PlaylistElement]{}
 	start, count := q.bounds()
@@ -337,6 +340,8 @@ func (a *API) postPlaylistVideo(c *call, _ *None, b *shape.NewPlaylistElement) (
 	if err != nil {
 		return reply, api.ConvertNotFound(err, "Video not found")
 	}
+	// A password-protected video may be added without its password. Any other video that the caller
+	// may not watch is reported as missing.
 	if access := c.VideoAccess(&v, string(b.VideoID)); access != auth.Open && access != auth.NeedsPassword {
 		return reply, api.Errorf(http.StatusNotFound, "Video not found")
 	}

@@ -24,9 +24,10 @@ func (c *call) floatingIP() (netip.Addr, bool) {
 	return addr, addr.IsValid()
 }
 
-// preferredFloatingIP returns the floating IP if it should replace the request's host in URLs for
-// other devices. A DNS name or a public address is not replaced, because clients that use it may be
-// outside the local network.
+// preferredFloatingIP returns the floating IP, and reports whether it should replace the request's
+// host in URLs for other devices. It never replaces a configured public URL. A DNS name or a public
+// address is not replaced with a private one, because clients that use it may be outside the local
+// network.
 func (c *call) preferredFloatingIP() (netip.Addr, bool) {
 	addr, ok := c.floatingIP()
 	if !ok || c.api.PublicURL != "" {
@@ -69,6 +70,8 @@ func (c *call) encoderOrigin() api.Origin {
 	isDomain := parseErr != nil && !listen.IsLocalName(name)
 	isPublicName := name == c.Origin.Hostname() || isDomain && !isHall
 	isProxied := r.Header.Get("X-Forwarded-For") != ""
+	// The request's host is of no use to a local encoder if it is malformed, is a public name,
+	// works only on this machine, or belongs to a proxy.
 	if !httpd.IsHost(r.Host) || isPublicName || isLoopback(name) || isProxied {
 		return c.Origin
 	}

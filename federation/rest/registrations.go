@@ -263,6 +263,8 @@ type addressLimiter struct {
 
 // allow reports whether an address may register now, and if so counts the registration.
 func (l *addressLimiter) allow(from netip.Addr, now time.Time) bool {
+	// For IPv6, network is the sender's own network, and site is the /48 that contains it. For
+	// IPv4, both are the address itself, which is then counted only once.
 	network, site := listen.ClientPrefix(from, listen.MachineBits), listen.ClientPrefix(from, listen.SiteBits)
 	l.mu.Lock()
 	defer l.mu.Unlock()

@@ -184,6 +184,7 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 		TrackerURLs:        []string{},
 	}
 	details.Description = shape.Text(v.Description)
+	// Mirrors are other instances that serve a copy of the video. PeerTube calls them redundancies.
 	if err := c.addMirrors(v, details.StreamingPlaylists); err != nil {
 		return details, err
 	}
@@ -207,6 +208,7 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 	if err := c.addSharing(v, &details); err != nil {
 		return details, err
 	}
+	// Take the URLs of the additional playlists from the form of the video that the web UI uses.
 	live, err := c.renderLive(v)
 	if err != nil {
 		return details, err

@@ -17,6 +17,13 @@ import (
 	"shoal/internal/media"
 )
 
+// This file builds shape.Live, which describes a stream, a replay or an upload to the web UI's
+// player. It combines two sources: the video in the catalog, and the in-memory status of its
+// current or most recent broadcast. A stream that has not been live recently has no such status.
+//
+// The "ingest node" is the node that receives the encoder's media. A "safety delay" holds the media
+// back for a fixed time before viewers get it. Status.Playout is set if there is such a delay.
+
 // Values of shape.Live.State in addition to the broadcast states.
 const (
 	stateReplay = "replay"
@@ -48,6 +55,8 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 		Poster:   c.thumbnailPath(v, previewSize),
 		Duration: v.Duration.Seconds(),
 	}
+	// The status still describes the ended broadcast, but the stream has been reopened for a new
+	// one.
 	if reply.State == stateEnded && c.isReopened(v, status) {
 		reply.State = broadcast.Waiting.String()
 	}
@@ -90,9 +99,12 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 // addBroadcastDetails adds the details of the current or most recent broadcast. playlistDir is the
 // directory of its playlists, and query holds any media token.
 func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, playlistDir, query string) error {
-	// Rewind needs a recording. Only the ingest node knows whether recording works, so other nodes
-	// assume that it does if recording is enabled. Any node can serve the recording.
-	// A node's short ID is a prefix of its full ID, and is "" outside a cluster.
+	// Offer rewind (DVR) only if the broadcast is being recorded. Any node can serve the recording,
+	// but only the ingest node knows whether the recorder works (Recording.On). Other nodes assume
+	// that it works if recording is enabled (Record).
+	//
+	// status.Node is the ingest node's full ID, or "" if it is unknown. This node's short ID is a
+	// prefix of its own full ID, and is "" outside a cluster.
 	ingestedElsewhere := c.api.shortNodeID() != "" && status.Node != "" && !strings.HasPrefix(status.Node, c.api.shortNodeID())
 	isRecording := status.Recording.On || status.Record && ingestedElsewhere
 	if isRecording && (status.State == broadcast.Running || status.State == broadcast.Interrupted) {
@@ -100,6 +112,8 @@ func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, 
 		if err != nil {
 			return err
 		}
+		// Rewind must be enabled. It is not offered while the safety delay keeps viewers in the
+		// previous broadcast, because the recording belongs to the new one.
 		if settings.Replays.DVR > 0 && !status.PlaysPrevious() {
 			reply.DVRURL, reply.DVRSeconds = playlistDir+"dvr.m3u8"+query, int64(settings.Replays.DVR/time.Second)
 		}
@@ -156,6 +170,8 @@ func (c *call) addReplayDetails(reply *shape.Live, v *catalog.Video, query strin
 // tokenQuery returns the query string to append to a video's media URLs, or "" if it needs no
 // token.
 func (c *call) tokenQuery(v *catalog.Video) (string, error) {
+	// c.shared means that this reply is built once for all anonymous viewers, so it must have no
+	// token.
 	if c.shared || !auth.NeedsToken(v) {
 		return "", nil
 	}
@@ -175,9 +191,11 @@ func stateOf(v *catalog.Video, s *broadcast.Status, hasStatus bool) string {
 	switch {
 	case !v.IsLive:
 		return stateReplay
+	// A one-time stream normally ends with its broadcast. This broadcast ended before any media
+	// arrived (Init is nil), and the catalog has not marked the stream as ended.
 	case hasStatus && s.State == broadcast.Ended && s.Info.Init == nil && v.State != catalog.LiveEnded &&
 		v.Live != nil && !v.Live.Permanent:
-		// The broadcast carried no media, so the stream is still open.
+		// The stream is therefore still open for another broadcast.
 		return broadcast.Waiting.String()
 	case hasStatus:
 		return s.ViewerState().String()

@@ -57,8 +57,8 @@ type playlistSearchQuery struct {
 }
 
 // searchIndexOrLocal returns results from the search index if the caller asked for them and the
-// index answers. Otherwise it returns the results of searchLocal. A URL or a handle is always
-// resolved locally.
+// index answers. Otherwise it returns the results of searchLocal. A search for a URL or for a
+// channel's handle (name@host) always uses searchLocal, which can fetch the item from its instance.
 func searchIndexOrLocal[T any](c *call, target searchTarget, kind sepia.Kind, q sepia.Query,
 	convert func(imageSigner, sepia.Item) T, searchLocal func() (shape.Page[T], error),
 ) (shape.Page[T], error) {
@@ -121,6 +121,7 @@ func (c *call) searchIndex(kind sepia.Kind, q *sepia.Query) (signer imageSigner,
 		}
 	}
 	signer, err = c.imageSigner()
+	// The index's total includes the results that were filtered out above, so subtract them.
 	dropped := len(page.Data) - len(items)
 	return signer, items, page.Total - dropped, err
 }
@@ -153,7 +154,8 @@ func (c *call) imageSigner() (imageSigner, error) {
 	return imageSigner(key), err
 }
 
-// path returns the signed path at which this node proxies a remote image, or "" for no image.
+// path returns the signed path at which this node proxies a remote image, or "" for no image. The
+// path ends with the Base64 encoding of the signature followed by the URL.
 func (key imageSigner) path(url string) string {
 	if url == "" {
 		return ""

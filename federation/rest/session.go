@@ -98,6 +98,7 @@ func (c *call) me() (shape.Me, error) {
 		QueuesChanges:      c.api.Offline.Queues(),
 		Appliance:          c.api.BoardControl != nil && auth.CanAdminister(c.Caller()),
 	}
+	// After a backup is restored, some of its settings wait for an administrator's confirmation.
 	m.ReviewPending = c.api.grants != nil && len(c.api.grants.Review.Waiting(c.Context())) > 0
 	m.UpdateCheck = c.api.updateCheck && auth.CanAdminister(c.Caller())
 	m.Stations = c.myStations()
@@ -171,6 +172,7 @@ func (c *call) unsynchronizedTime() *time.Time {
 	ctx, cancel := context.WithTimeout(c.Context(), 3*time.Second)
 	defer cancel()
 	board := c.api.Board.Status(ctx)
+	// If the helper could not be asked, the clock's state is unknown, so give no warning.
 	if board.HelperError != "" || board.Synchronized != nil && *board.Synchronized {
 		return nil
 	}

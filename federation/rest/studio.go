@@ -64,6 +64,10 @@ func (a *API) studioOperations() []api.Operation {
 	}
 }
 
+// getStudio returns a stream's settings, and the status and health of its broadcast. If a rehearsal
+// is running or is more recent, the health data describes the rehearsal instead. A rehearsal is the
+// encoder's private media before Go live or during a break. "Findings" are the problems that are
+// currently detected in the encoder's media, and "problems" are their history.
 func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 	v := &c.Video
 	status, hasStatus := a.inspect(c.Context(), v.LiveID())
@@ -101,6 +105,8 @@ func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 		return studio, err
 	}
 	var rehearsal *broadcast.Status
+	// After a break, the encoder stays in the rehearsal until its next keyframe. The broadcast is
+	// still interrupted during that time, so look for a rehearsal then too.
 	mayBeLeavingBreak := status.State == broadcast.Interrupted
 	if s, ok := c.rehearsalStatus(v, studio.Rehearsal || studio.Paused || mayBeLeavingBreak); ok {
 		rehearsal = &s

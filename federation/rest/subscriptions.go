@@ -152,6 +152,8 @@ func (c *call) subscriptionsOf(channels ...catalog.Channel) ([]shape.Subscriptio
 		}
 	}
 	states := map[string]follows.State{}
+	// A subscription to a remote channel depends on this instance's ActivityPub follow of that
+	// channel. Stands returns the state of each such follow, by the channel's URL.
 	if c.api.Follows != nil && len(remote) > 0 {
 		var err error
 		if states, err = c.api.Follows.Stands(c.Context(), remote...); err != nil { // follow states

@@ -121,9 +121,10 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	// An automatically captured frame is accepted only if the video has no thumbnail (Poster is 0).
-	// It is refused for a stream that is not public. It is also refused if it might show a talk that
-	// must not be recorded, which ForbidsThumbnail reports.
+	// A frame that the client captured automatically (q.Auto) is accepted only if the video has no
+	// thumbnail (Poster is 0) and is not a non-public stream. The frame is also ignored if it might
+	// show a talk that must not be recorded. The cutoff, which describes the media that must be
+	// withheld from viewers, reports that.
 	acceptsAuto := c.Video.Poster == 0 && c.Video.AllowsFrameCapture() && !cutoff.ForbidsThumbnail()
 	if q.Auto && !acceptsAuto {
 		return shape.Poster{Poster: links.Thumbnail(&c.Video, previewSize)}, nil
@@ -132,8 +133,9 @@ func (a *API) putPoster(c *call, q *posterQuery, b *api.ImageBody) (shape.Poster
 	if err != nil {
 		return shape.Poster{}, err
 	}
-	// While the frame was being stored, an upload may have got the cover image in its file as a
-	// thumbnail. Check again, so that an automatic frame does not replace that cover.
+	// Processing an uploaded file may set the file's cover image as the thumbnail, and that may
+	// have happened while the frame was being stored. Read the video again, so that an automatic
+	// frame does not replace the cover.
 	if v, err := a.catalog.Video(c.Context(), c.Video.UUID); q.Auto && err == nil && v.Poster != 0 {
 		return shape.Poster{Poster: links.Thumbnail(&v, previewSize)}, nil
 	}

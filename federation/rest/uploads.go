@@ -211,8 +211,8 @@ func (c *call) newUpload(b *shape.NewUpload) (details catalog.NewUpload, err err
 		NoDownload: !valueOr(b.DownloadEnabled, true), Original: b.OriginallyAt.Value,
 		NameFromTags: valueOr(b.NameFromTags, false), AsMP3: valueOr(b.StoreAsMP3, false),
 	}
-	// A new video has no previous privacy. Passing Public makes a password required if the video is
-	// to be password protected.
+	// hashPasswords requires a password only if a video changes to password protected. A new video
+	// has no previous privacy, so pass Public to make it count as such a change.
 	details.PasswordHashes, err = c.hashPasswords(b.VideoPasswords, catalog.Public, details.Privacy)
 	return details, err
 }
@@ -257,6 +257,7 @@ func (a *API) putUpload(c *call) error {
 	}
 	if !statusOnly {
 		_, err = a.Uploads.Write(c.Context(), c.User.ID, id, offset, c.Request.Body)
+		// nginx talks to the node with HTTP/1.0 by default, so that version also indicates a proxy.
 		isProxied := !c.Request.ProtoAtLeast(1, 1) || c.Request.Header.Get("X-Forwarded-For") != ""
 		if errors.Is(err, uploads.ErrFormat) && isProxied {
 			// If the node stops reading, nginx sends its own 502 instead of the node's error. Read
@@ -286,7 +287,9 @@ func (a *API) putUpload(c *call) error {
 	return c.completeUpload(id, nil)
 }
 
-// receiveError converts an error from receiving a file to an API error.
+// receiveError converts an error from receiving a file to an API error. An error listed in
+// uploadStatuses gets its own status. If the request was canceled, the error is returned unchanged.
+// Any other error is reported as an incomplete body.
 func (c *call) receiveError(err error) error {
 	mapped := uploadError(err)
 	if apiErr := (*api.Error)(nil); errors.As(mapped, &apiErr) {
@@ -401,6 +404,7 @@ func (a *API) postMultipartUpload(c *call) error {
 // completeWithThumbnail is like completeUpload, with a thumbnail. It stores the image first, so
 // that no video is created if the image is invalid. An upload's ID is the UUID of its video.
 func (c *call) completeWithThumbnail(id string, details *catalog.NewUpload, image []byte) error {
+	// Take one of the slots that limit how many images are decoded at once.
 	release, err := c.api.server.Images.Acquire(c.Context(), c.User.ID)
 	if err != nil {
 		return err

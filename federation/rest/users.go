@@ -14,6 +14,11 @@ import (
 	"shoal/internal/catalog/playlists"
 )
 
+// This file serves user management. c.User is the caller, and c.TargetUser is the user that the
+// path names. A "grant" is a key, secret link or address that gives access or receives data. A
+// user's grants must be revoked when the user is blocked, deleted or demoted. A "crew" is the users
+// who run the streams of another user's channel.
+
 func (a *API) userOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{ID: "listUsers", Method: "GET", Path: "/users", Access: api.Moderator, Summary: "List users."}, a.getUsers),
@@ -107,6 +112,7 @@ func (c *call) fullUser(u *catalog.User) (shape.User, error) {
 	for i := range channels {
 		reply.VideoChannels = append(reply.VideoChannels, c.channelOf(&channels[i]))
 	}
+	// Find the user's built-in Watch later playlist. Hidden includes playlists that are not public.
 	watchLater := true
 	filter := playlists.Filter{Account: u.Account.ID, Hidden: true, Later: &watchLater, Count: 1}
 	special, _, err := c.api.Playlists.List(c.Context(), filter)
@@ -201,8 +207,10 @@ func (a *API) putUser(c *call, _ *None, b *shape.UserChange) (None, error) {
 	if change.Role == nil || updated.Role == catalog.Admin {
 		return None{}, nil
 	}
-	// The user may have lost the administrator role, so revoke the grants that needed it. Depart
-	// wants the user as updated, but UpdateUser's result lacks the crews.
+	// The user may have lost the administrator role, so revoke the grants that needed that role.
+	// Depart takes the updated user and the former role. UpdateUser's result lacks the user's
+	// crews, so copy them. The last argument lists crew memberships to end, which applies only to
+	// blocked users.
 	updated.Crew = c.TargetUser.Crew
 	_, err = a.grants.Depart(ctx, updated, c.TargetUser.Role, nil)
 	return None{}, err
@@ -219,8 +227,9 @@ func (a *API) deleteUser(c *call, _ *None, _ *None) (None, error) {
 	if err != nil {
 		return None{}, err
 	}
-	// End the access that would outlast the account, such as through secret links. Around does so
-	// both before and after the deletion.
+	// The user may know secrets, such as secret links, that would still work after the deletion.
+	// Around revokes them before the deletion, so that a failed request can be repeated. It revokes
+	// again afterwards, to cover any secret that the user has read in between.
 	revoke := func() (grants.Outcome, error) { return a.revokeUser(ctx, c.TargetUser, memberships) }
 	_, err = grants.Around(revoke, func() error {
 		removed, err := a.catalog.DeleteUser(ctx, c.TargetUser.ID)

@@ -180,6 +180,8 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	if err := c.addThumbnailChange(&change, &b.VideoText, c.Video.UUID); err != nil {
 		return None{}, err
 	}
+	// If a running stream becomes more public, hide what it has broadcast so far (its "earlier
+	// part") from the new viewers, unless the request opens that part to them.
 	if err := c.protectEarlierPart(change.Privacy, valueOr(b.OpenEarlierPart, false)); err != nil {
 		return None{}, err
 	}
@@ -190,9 +192,10 @@ func (a *API) putVideo(c *call, _ *None, b *shape.VideoChange) (None, error) {
 	return None{}, err
 }
 
-// omitUnchanged returns nil (no change) if a non-empty text equals the current one, because edit
-// forms send all their fields. A node that is cut off from its cluster applies an edit later. The
-// unchanged text would then come back, even if someone had removed it on another node meanwhile.
+// omitUnchanged returns nil (no change) if a non-empty text equals the current one. Edit forms send
+// all their fields, including those that the user has not touched. A node that is cut off from its
+// cluster queues the edit and applies it later. If the untouched text were part of the edit, it
+// would then restore a text that someone had meanwhile removed on another node.
 func omitUnchanged(text *string, current string) *string {
 	if text != nil && *text != "" && *text == current {
 		return nil
@@ -245,7 +248,8 @@ func (c *call) checkCanPublish(id int64) error {
 }
 
 // checkCanMove rejects moving a video to another account's channel, so that a moderator can neither
-// take over a video nor charge it to a third party's quota. Crew must belong to both channels.
+// take over a video nor charge it to a third party's quota. The caller must also be a moderator,
+// the destination channel's owner, or a member of its crew (the users who run its streams).
 func (c *call) checkCanMove(id int64) error {
 	ch, err := c.channelForID(id)
 	if err != nil {
@@ -349,6 +353,7 @@ func (a *API) postView(c *call, _ *None, b *shape.View) (None, error) {
 	if b.Transport != nil {
 		heartbeat.Transport = audience.ParseTransport(*b.Transport)
 	}
+	// Viewers who manage the video do not count against the limits on a venue's audience.
 	heartbeat.Crew = c.CanManage(&c.Video)
 	heartbeat.Freezing = valueOr(b.Freezing, false)
 	heartbeat.Counted, heartbeat.Session = valueOr(b.Counted, false), valueOr(b.SessionID, "")

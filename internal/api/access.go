@@ -125,7 +125,9 @@ func (c *Call) VideoAccess(v *catalog.Video, ref string) auth.Access {
 }
 
 // CheckVideo rejects a caller who may not see the video requested by ref, with 401 if anonymous and
-// 403 if logged in. This follows checkCanSeeVideo in PeerTube's
+// 403 if logged in. A caller whose login is not enough may present a media token (an expiring
+// credential for one video) or the video's password. CheckVideo then stores a media token in
+// c.Grant, for the URLs in the reply. This follows checkCanSeeVideo in PeerTube's
 // server/core/middlewares/validators/shared/videos.ts.
 func (c *Call) CheckVideo(v *catalog.Video, ref string) error {
 	access := c.VideoAccess(v, ref)

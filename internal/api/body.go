@@ -50,8 +50,10 @@ func ConvertDecodeError(err error, location string) error {
 	return err
 }
 
-// readBody decodes and validates the request's body into the given pointer. The caller must call
-// the returned function when it no longer needs the decoded body.
+// readBody decodes and validates the request's body into the given pointer. A body that may contain
+// images takes one of the slots in Server.Images, which limit how many such bodies are in memory.
+// The returned function releases that slot. The caller must call it when it no longer needs the
+// decoded body.
 func (c *Call) readBody(dst any) (done func(), err error) {
 	done = func() {}
 	if c.Op.Body == nil {

@@ -69,8 +69,9 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 	if c.Origin, err = s.Origin(r); err != nil {
 		return err
 	}
-	// A caller may lose access while a change is in progress. readLogin and requireAccess make the
-	// change fail in that case.
+	// A caller may be blocked, demoted or logged out while a change is in progress. readLogin
+	// records the state of the logins before authentication. requireAccess, below, then makes the
+	// request's writes fail if the caller's access has been reduced since.
 	login, err := c.readLogin()
 	if err != nil {
 		return err
@@ -93,7 +94,9 @@ func (s *Server) serve(op *Operation, w http.ResponseWriter, r *http.Request, us
 	return op.Run(c)
 }
 
-// checkVersion returns state.ErrNotYet until every node supports the operation (see Operation.Since).
+// checkVersion returns state.ErrNotYet if the operation needs a newer set of Raft commands
+// (Op.Since) than the cluster uses. That happens during a rolling upgrade, until all nodes are
+// upgraded.
 func (c *Call) checkVersion() error {
 	if c.Op.Since > 0 && c.Server.CommandSet() < c.Op.Since {
 		return state.ErrNotYet

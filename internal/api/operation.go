@@ -74,11 +74,14 @@ type Operation struct {
 	Images bool
 	// Cache is the Cache-Control value for anonymous callers. The default is no-cache.
 	Cache string
-	// Grant is set if the operation saves a setting. It points to Setting.Grant or SiteSetting.Grant.
+	// Grant is set only if the operation saves a setting. It names the kind of grant under which
+	// the setting is revoked when someone loses access, and points to Setting.Grant or
+	// SiteSetting.Grant.
 	Grant *string
-	// Since is the command set that the operation needs, such as state.CommandSet050, or 0 for none.
-	// Until every node supports it, Handle and HandleJSON return state.ErrNotYet instead of calling
-	// the handler. Errors of access and of the request's format come first.
+	// Since is the version of the set of Raft commands that the operation needs, such as
+	// state.CommandSet050, or 0 for any. During a rolling upgrade, until every node supports that
+	// version, Handle and HandleJSON return state.ErrNotYet instead of calling the handler. A
+	// request that lacks permission or is malformed still gets its usual error.
 	Since int
 
 	Query, Body, Reply reflect.Type // nil for none

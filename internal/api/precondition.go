@@ -14,12 +14,16 @@ import (
 
 // This file makes a request's changes fail if the caller loses access while the request is running.
 
-// signingKeyName names a secret that is replaced whenever all logins are ended, as after a theft.
+// signingKeyName is the name of the secret that signs media tokens. That key is replaced whenever
+// all users are logged out at once, such as after a node was stolen. A changed key therefore shows
+// that the caller's login has ended.
 const signingKeyName = "media.token"
 
 var errAccessLost = Errorf(http.StatusForbidden, "Your access has changed, so this was not saved. Reload the page.")
 
-// initialAccess is the access with which a request began.
+// initialAccess is the access with which a request began. It has three parts: the user's role, the
+// user's crews, and the login. A crew is the group of users who run the streams of another user's
+// channel, and user.Crew lists the channels in whose crews the user is.
 type initialAccess struct {
 	user catalog.User
 	// crewVideo is the request's video, if the user is in the crew of its channel. Otherwise it is 0.
@@ -85,8 +89,9 @@ func (a initialAccess) check(ctx context.Context, q state.Querier) ([]preconditi
 	}, nil
 }
 
-// hasRole is false for a user who was deleted, blocked or demoted. In the SQL, a lower role number
-// means more rights, and blocked is 0 or 1.
+// hasRole is false for a user who was deleted, blocked or demoted since the request began. The SQL
+// compares the user's row with the initial values. The role is 0 for an admin, 1 for a moderator
+// and 2 for a user, and blocked is 0 or 1. In both columns, a higher number thus means less access.
 func (a initialAccess) hasRole(ctx context.Context, q state.Querier) (bool, error) {
 	return state.Value[bool](ctx, q, "the caller's role",
 		`SELECT EXISTS (SELECT 1 FROM user WHERE id = ? AND role <= ? AND blocked <= ?)`, a.user.ID, a.user.Role, a.user.Blocked)
@@ -101,17 +106,19 @@ func (a initialAccess) hasCrews(ctx context.Context, q state.Querier) (bool, err
 	if err != nil {
 		return false, err
 	}
-	// Take the channels of the user's initial crews, add the video's current channel, and remove
-	// the channels of the user's current crews. No channel may be left.
+	// The three parameters are the channel IDs of the user's initial crews, the video's ID, and the
+	// channel IDs of the user's current crews. The query takes the initial channels, adds the
+	// video's current channel, and removes the current channels. Any channel that remains is one
+	// that the request relied on, but to which the user has no access now.
 	return state.Value[bool](ctx, q, "the caller's crews", `SELECT NOT EXISTS (
 		SELECT value FROM json_each(?) UNION SELECT channel_id FROM video WHERE id = ? EXCEPT SELECT value FROM json_each(?))`,
 		a.user.Crew.JSON(), a.crewVideo, current.JSON())
 }
 
 // hasLogin is false if all logins have been ended since the request began. The SQL checks that the
-// signing key is still the initial one (?1). If there was no key at first, a new key may merely
-// have been created on first use. It is then enough that the user (?3) still has a login token from
-// before the request began (?4).
+// signing key, which is the secret named ?2, still has its initial value (?1). If there was no key
+// at first, a new key may merely have been created on first use. It is then enough that the user
+// (?3) still has a login token from before the request began (?4, in Unix milliseconds).
 func (a initialAccess) hasLogin(ctx context.Context, q state.Querier) (bool, error) {
 	if a.login == nil {
 		return true, nil

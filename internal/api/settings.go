@@ -22,10 +22,13 @@ type Setting[In, Stored, Out any] struct {
 	Name      string
 	Summary   string // completes "Get a stream's ...", for the OpenAPI document
 	AdminOnly bool   // only administrators may save it
-	// Grant is the name of the grants.Kind that revokes the setting when someone loses access, or
-	// NoGrant. A test checks that every setting has one of the two.
+	// Grant is the name of the grants.Kind that revokes the setting when someone loses access, such
+	// as a restream target that a former crew member entered. It is NoGrant if there is nothing to
+	// revoke. A test checks that every setting has one of the two.
 	Grant string
-	// Since is the command set that PUT needs; see Operation.Since. GET and DELETE always work.
+	// Since is the version of the set of Raft commands that PUT needs, or 0 for any. During a
+	// rolling upgrade, PUT is refused until every node supports that version. GET and DELETE always
+	// work.
 	Since int
 	// Validate, if set, can reject a request before Since is checked. Most settings validate in Save.
 	Validate func(In) error
@@ -132,8 +135,9 @@ func (s Setting[In, Stored, Out]) checkPut(c *Call, in *In) error {
 
 func (s Setting[In, Stored, Out]) put(c *Call, _ *None, in *In) (settingReply[Out], error) {
 	reply := settingReply[Out]{Status: []JobStatus{}}
-	// byAdmin says whether an administrator saved the old value. The boolean result says the same
-	// of the new value.
+	// Only an administrator may enter an address on a private network, so each stored value has a
+	// flag that says whether an administrator saved it. byAdmin is the old value's flag, and the
+	// boolean result is the new value's flag.
 	save := func(old *Stored, byAdmin bool) (*Stored, bool, error) {
 		request := SettingRequest{Video: &c.Video, User: c.Caller(), Admin: auth.CanAdminister(c.Caller())}
 		if old != nil && s.KeepsTarget != nil && s.KeepsTarget(*in, *old) {

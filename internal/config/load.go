@@ -26,9 +26,9 @@ const (
 )
 
 // Load reads and validates the configuration. Its sources are args (without the program and command
-// names), environ ("K=V", as from os.Environ) and the file named by --config or SHOAL_CONFIG. It
-// also returns the arguments that are not flags. On failure, the Config is nil and the error is
-// ErrHelp, Problems or a file error.
+// names), environ ("K=V", as from os.Environ) and the file named by --config or SHOAL_CONFIG. Flags
+// override the environment, which overrides the file. Load also returns the arguments that are not
+// flags. On failure, the Config is nil and the error is ErrHelp, Problems or a file error.
 func Load(args, environ []string) (c *Config, rest []string, err error) {
 	env := parseEnv(environ)
 	ld := &loader{origins: origins{}, home: env["HOME"]}

@@ -43,8 +43,10 @@ func (ld *loader) normalize(key, value string) (string, error) {
 	return value, nil
 }
 
-// expandPath trims a path and expands a leading ~. A path that exists as written is kept, because
-// earlier releases created the data directory under that literal name.
+// expandPath trims spaces from a path and expands a leading ~ to the home directory. Earlier
+// releases did neither, and so may have created a directory that is literally named "~/shoal". To
+// keep its data in use, a path that exists exactly as written is returned unchanged, with a warning
+// if it starts with ~.
 func (ld *loader) expandPath(key, path string) (string, error) {
 	trimmed := strings.TrimSpace(path)
 	rest, tilde := strings.CutPrefix(trimmed, "~")

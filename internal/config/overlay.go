@@ -8,6 +8,12 @@ import (
 	"strings"
 )
 
+// This file lets settings from the admin pages override the loaded configuration (see Config.With).
+// A key is "locked" against that if the operator has set it on purpose. Two kinds of lines in the
+// configuration file do not count as set on purpose: those that the installer wrote, and the
+// default values in a copy of the sample file (deploy/shoal.yaml). A "path" is a key's dotted name,
+// such as "log.level". Its "origin" is the flag, environment variable or file line that set it.
+
 // installerComment is the start of a trailing comment that the installer adds to each line of the
 // configuration file where it enables a protocol. The rest of the comment is the value that the
 // installer wrote. A key counts as set by the installer for as long as it still has that value. The

@@ -80,6 +80,8 @@ func isPublicURL(text string) bool {
 	return isHTTP && httpd.IsHost(u.Host) && strings.Trim(u.Path, "/") == "" && u.RawQuery == ""
 }
 
+// checkAddresses reports the listen addresses that are malformed, or that two listeners of the same
+// transport protocol share. The map taken holds the key that uses each address.
 func (c *Config) checkAddresses(report func(key, format string, args ...any)) {
 	taken := map[string]string{}
 	for _, a := range []struct {

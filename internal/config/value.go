@@ -13,6 +13,11 @@ import (
 	"go.yaml.in/yaml/v3"
 )
 
+// This file assigns text from flags, environment variables and the YAML file to the fields of a
+// Config. Every source is first converted to YAML nodes, so that all share one decoder. A "path" is
+// a key's dotted name, such as "log.level", and a "section" is a struct of keys, such as "log". An
+// "origin" or "source" names where a value came from, such as "shoal.yaml:12".
+
 // maxQuotedLength limits the length of a value quoted in an error.
 const maxQuotedLength = 60
 
@@ -92,6 +97,8 @@ func (ld *loader) set(n *yaml.Node, v reflect.Value, path string, source func(li
 		return
 	}
 	ld.origins[path] = source(n.Line)
+	// The installer marks the lines that it writes with a trailing comment. Remember such a mark,
+	// because the admin pages may override those keys.
 	ld.noteInstalled(path, n.LineComment)
 	if n.Kind != yaml.ScalarNode {
 		ld.addProblem(source(n.Line), path, "is a %s: must be %s", describeNode(n), describeType(v.Type(), path))
@@ -195,6 +202,9 @@ func (ld *loader) setList(n *yaml.Node, v reflect.Value, path string, source fun
 	v.Set(list)
 }
 
+// setScalar parses a single YAML value into v. An integer key whose name marks it as a size also
+// accepts units, such as 12MiB. Any other integer key, except a duration, accepts only whole
+// numbers.
 func setScalar(n *yaml.Node, v reflect.Value, path string) error {
 	if v.CanInt() && v.Type() != reflect.TypeFor[time.Duration]() && isBytes(path) {
 		size, err := parseSize(n.Value)

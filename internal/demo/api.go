@@ -124,6 +124,7 @@ func (d *demo) stopNode(_ http.ResponseWriter, r *http.Request) error {
 			remaining++
 		}
 	}
+	// Without a majority of its nodes, the cluster would lose its quorum and accept no changes.
 	if remaining <= len(d.nodes)/2 {
 		return errNoMajority
 	}

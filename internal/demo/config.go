@@ -109,9 +109,10 @@ func probeUDP(address string) (*net.UDPAddr, error) {
 	return conn.LocalAddr().(*net.UDPAddr), nil
 }
 
-// advertise chooses a node's cluster port and lists its addresses, including loopback. A player
-// that uses loopback is offered only other loopback addresses. Without them, a page on 127.0.0.1
-// could not move to another node.
+// advertise chooses a node's cluster port, and sets the addresses that the node announces to the
+// others. A node that listens on all addresses announces loopback and one network address. Loopback
+// is needed because a player that connects over loopback is offered only the loopback addresses of
+// other nodes. Without them, a page on 127.0.0.1 could not move to another node.
 func advertise(c *config.Cluster) error {
 	host, _, err := net.SplitHostPort(c.Listen)
 	if err != nil {

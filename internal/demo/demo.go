@@ -41,7 +41,7 @@ type Options struct {
 // Access holds what a visitor needs to use the demo.
 type Access struct {
 	HTTP, RTMP net.Addr // of the first node
-	// Secret logs a browser in, as the fragment of /demo/start or /demo/studio.
+	// Secret logs a browser in as root if it opens /demo/start#SECRET or /demo/studio#SECRET.
 	Secret string
 	// Password is that of root, or "" if the configuration sets it.
 	Password string
@@ -142,6 +142,7 @@ func (d *demo) start(ctx context.Context, dir string) error {
 		build := func(cfg *config.Config) (*app.Node, error) {
 			return d.opts.NewNode(ctx, cfg, app.Options{Log: d.opts.Log, Demo: hooks})
 		}
+		// If any node fails, end the whole demo with that node's error.
 		d.workers.Go(func() { d.fail(n.run(ctx, build)) })
 	}
 	first, err := d.openEvent(ctx)

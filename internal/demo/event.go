@@ -67,6 +67,8 @@ func apiClient(n *app.Node, session auth.TokenPair) client {
 	return client{base: httpURL(n) + "/api/v1", token: session.Access}
 }
 
+// createStreams completes the instance's setup and branding, and creates the channels and the three
+// streams. It also gives the stage its program of talks, and makes the radio stream a station.
 func (d *demo) createStreams(ctx context.Context, n *app.Node, api client) error {
 	const handle = "shoal_days"
 	err := api.put(ctx,
@@ -114,7 +116,8 @@ func (d *demo) createStreams(ctx context.Context, n *app.Node, api client) error
 	)
 }
 
-// recordOpening broadcasts the first talk much faster than real time, and returns its replay's UUID.
+// recordOpening broadcasts the first talk much faster than real time, waits for its replay, and
+// adds captions to the replay. It returns the replay's UUID.
 func (d *demo) recordOpening(ctx context.Context, n *app.Node, api client) (string, error) {
 	const speed = 100
 	clip, err := encoder.LoadFLV(strings.NewReader(openingClip))
@@ -152,6 +155,8 @@ func (d *demo) recordOpening(ctx context.Context, n *app.Node, api client) (stri
 	return replay, api.put(ctx, change{path: "/videos/" + replay + "/captions/en", body: body})
 }
 
+// startStage turns on live captions, starts the live talk, and loops the stage's clip. The captions
+// are sent with the key of the stream's caption link, as a typist's software would send them.
 func (d *demo) startStage(ctx context.Context, api client) error {
 	var link struct{ Value struct{ Key string } }
 	err := api.call(ctx, http.MethodPut, livePath(d.stage)+"/captions", object{"language": "en"}, &link)
@@ -172,6 +177,8 @@ func (d *demo) startStage(ctx context.Context, api client) error {
 	})
 }
 
+// startRadio loops the radio's clip, and sends its track titles as Icecast metadata updates. The
+// titles are skipped if the Icecast listener is off.
 func (d *demo) startRadio(ctx context.Context) error {
 	return d.startSource(ctx, radioClip, &source{
 		stream: d.radio,

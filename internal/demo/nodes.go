@@ -14,8 +14,8 @@ import (
 	"shoal/internal/network/control"
 )
 
-// maxDowntime is how long a stopped node waits before it starts again by itself. It must return,
-// because the RTMP URL that the demo prints leads only to the first node.
+// maxDowntime is how long a stopped node waits before it starts again by itself. Nodes must not
+// stay stopped, because the RTMP URL that the demo prints leads only to the first node.
 const maxDowntime = time.Minute
 
 // withoutHash is the argument of Status that skips the checksum of the replicated state.
@@ -164,6 +164,7 @@ func join(ctx context.Context, newcomer, member *control.Client) error {
 	if err != nil {
 		return err
 	}
+	// Discard sets aside the state that the new node created when it first started on its own.
 	return newcomer.Join(ctx, control.JoinRequest{Token: token.Token, Addresses: token.Addresses, Discard: true})
 }
 
@@ -174,6 +175,7 @@ func promote(ctx context.Context, newcomer, leader *control.Client) error {
 	if err != nil {
 		return err
 	}
+	// Until it has restarted as a member, the new node lists only itself, and is its own voter.
 	if len(status.Nodes) < 2 {
 		return errors.New("a node has not joined yet")
 	}

@@ -81,7 +81,9 @@ func (d *demo) keepPublishing(ctx context.Context, s *source) {
 	}
 }
 
-// packets yields the clip from the last keyframe that was sent, and queues each cue when it is due.
+// packets yields the looping clip for one connection, and queues each cue when it is due. After a
+// reconnect, it resumes at the last keyframe that the previous connection sent. A packet's Due is
+// the time at which to send it, and its Time is its timestamp in milliseconds.
 func (s *source) packets(yield func(encoder.Packet) bool) {
 	from := s.keyframe
 	cueLength := s.clip.Duration / time.Duration(len(s.cues))

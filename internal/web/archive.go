@@ -89,7 +89,8 @@ func lookUp(key string, tables []map[string]string) (string, bool) {
 	return "", false
 }
 
-// compressors are shared because each takes about 1 MB, and a page loads dozens of files at once.
+// compressors is a pool of gzip writers. They are reused because each takes about 1 MB of memory,
+// and a page loads dozens of files at once.
 var compressors = sync.Pool{New: func() any {
 	z, _ := gzip.NewWriterLevel(nil, gzip.BestCompression) // the level is valid
 	return z

@@ -116,6 +116,9 @@ func (c *customization) apply(page []byte) []byte {
 	if c.FrontPage != "" {
 		page = bytes.Replace(page, []byte(`<a hidden href="/streams"`), []byte(`<a href="/streams"`), 1)
 	}
+	// bootTag is the start of the tag of the page's inline boot script. The attributes that are
+	// added to it tell the script to connect for media, and to request media, before the other
+	// scripts load.
 	if c.preload {
 		page = bytes.Replace(page, []byte(bootTag), []byte(bootTag+" data-preload"), 1)
 	}

@@ -24,10 +24,13 @@ import (
 
 // bundle indexes the embedded files.
 type bundle struct {
-	languages  []string         // available languages, the default first
-	pages      map[string]*file // by language and name: "fr/watch"
-	assets     map[string]*file // by name with hash: "watch-4F2A91CC.js"
-	plugins    []*file          // the output of plugins.mjs
+	languages []string         // available languages, the default first
+	pages     map[string]*file // by language and name: "fr/watch"
+	assets    map[string]*file // by name with hash: "watch-4F2A91CC.js"
+	plugins   []*file          // the output of plugins.mjs
+	// bootSource is the hash that allows the pages' inline boot script in the
+	// Content-Security-Policy. The field rendered caches pages with the instance's customization
+	// applied.
 	bootSource string
 	rendered   memo.Cache[pageKey, *renderedPage]
 }
@@ -151,7 +154,9 @@ func (e *entry) parseTexts() (map[string]string, error) {
 	return texts, err
 }
 
-// plain returns the file's content in a new slice.
+// plain returns the file's uncompressed content in a new slice. A file that is not stored
+// compressed is a template. Its placeholders are replaced with the hashed names of assets and, in a
+// page, with the texts in the page's language.
 func (f *file) plain() ([]byte, error) {
 	if f.gzipped {
 		return decompress(f.data)

@@ -10,10 +10,10 @@ import (
 	"shoal/internal/network/httpd"
 )
 
-// contentSecurityPolicy returns the Content-Security-Policy. The policy forbids other origins and
-// inline content except the boot script, but allows media from and connections to the given origins
-// of other servers. The sockets are further WebSocket and WebTransport addresses, which may only be
-// connected to. The policy also allows blob: for the player's MediaSource.
+// contentSecurityPolicy returns the Content-Security-Policy. By default, a page may load only from
+// its own origin, and may run no inline script except the boot script. The page may also load media
+// from the given origins and connect to them. The sockets are WebSocket and WebTransport addresses
+// to which it may connect as well. Media from blob: URLs is allowed for the player's MediaSource.
 func (h *Handler) contentSecurityPolicy(origins []string, sockets ...string) string {
 	// The empty first element gives each origin a leading space.
 	originList := strings.Join(append([]string{""}, origins...), " ")
@@ -53,8 +53,9 @@ func (h *Handler) AllowRemoteMedia(urls func(ctx context.Context, ref string) []
 // request. An empty result allows nothing. It must be called before the first request.
 func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTransport = origin }
 
-// policy returns the Content-Security-Policy for a request. It also allows media from the origins
-// of mediaURLs.
+// policy returns the Content-Security-Policy for a request. It collects the other origins that the
+// page may use: those of mediaURLs, this node's WebTransport endpoint, and the cluster's other
+// nodes. It skips malformed URLs.
 func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 	webTransport := ""
 	if h.webTransport != nil {

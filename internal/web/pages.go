@@ -31,8 +31,11 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 		if name == "live" {
 			allowCapture(w.Header())
 		}
-		// Collect what is added to the static page: metadata for its head, the path of the media
-		// connection, and the API's replies (state), which include the playback details (status).
+		// Collect what is added to the static page. head is the metadata for link previews, and
+		// pushPath is the endpoint from which the player receives media. state is an HTML element
+		// with API replies that the page would otherwise have to request. status is one of those
+		// replies, the video's playback details, from which mayPreload decides whether the page may
+		// request media early.
 		var head, pushPath string
 		var state, status []byte
 		if name == "watch" || name == "embed" {

@@ -12,9 +12,10 @@ import (
 	"shoal/internal/sys/memo"
 )
 
-// UseAPI makes the player's pages include what they would otherwise request first. The index
-// function returns the version of the replicated state, and origin returns the instance's URL. Call
-// UseAPI before the first request.
+// UseAPI makes the watch and embed pages include the API replies that their scripts would otherwise
+// have to request before playing. The index function returns the version of the replicated state,
+// which shows when cached replies are outdated. The origin function returns the instance's URL.
+// Call UseAPI before the first request.
 func (h *Handler) UseAPI(handler http.Handler, index func() uint64, origin func(*http.Request) (string, error)) {
 	const cachedOrigins = 8
 	h.state = &stateSource{api: handler, index: index, origin: origin, sites: memo.New[string, *siteState](cachedOrigins)}
@@ -31,7 +32,9 @@ type Hall struct {
 // UseHall sets the source of a watch page's Hall. Call it after UseAPI and before the first request.
 func (h *Handler) UseHall(hall func(*http.Request) Hall) { h.state.hall = hall }
 
-// pageState is PageState in ui/state.ts. A page requests whatever is missing from it.
+// pageState is the JSON that is embedded in a player's page, and matches PageState in ui/state.ts.
+// Status is the video's playback details, which is the API's reply for StatusPath. If Site or
+// Status is missing, the page's script requests it from the API.
 type pageState struct {
 	Path string     `json:"path"` // differs from the browser's after a short link
 	Site *siteState `json:"site,omitempty"`

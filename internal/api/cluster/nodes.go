@@ -199,7 +199,8 @@ func toNodeState(n *nodes.Node) NodeState {
 	if t := n.Soft.Temperature; !math.IsNaN(t) { // NaN means that there is no sensor
 		load.Temperature = &t
 	}
-	// Count the streams that the node ingests (Owned) and relays (Followed).
+	// Held lists the streams that the node has in memory. Count those that it receives from an
+	// encoder (Owned), and those that it receives from another node (Followed).
 	for _, h := range n.Soft.Held {
 		if h.Owned {
 			load.Owned++

@@ -86,7 +86,9 @@ func (b *Balancer) Self() string {
 	return ""
 }
 
-// List implements Assigner. In a large cluster, each viewer gets a random subset.
+// List implements Assigner. It lists the online nodes that the viewer can reach and that are not
+// excluded. The list is empty if there is only one node, because the player then has no choice. In
+// a cluster with more than maxServers nodes, each viewer gets a random subset.
 func (b *Balancer) List(r *http.Request) Servers {
 	list := Servers{Servers: []Server{}}
 	routes, viewer := b.Board.Routes(), nodes.ViewerOf(r)
@@ -115,6 +117,8 @@ func (b *Balancer) Assign(v *catalog.Video, reachable []string, current string) 
 // assign is like Assign. If sharing is set, the viewer shares the stream peer to peer and is kept
 // on a node with other such viewers.
 func (b *Balancer) assign(v *catalog.Video, reachable []string, current string, sharing bool) string {
+	// Players know nodes by their short IDs, but the balancer uses full IDs. Convert the arguments
+	// to full IDs, and the chosen node back to its short ID.
 	assignment := nodes.Assignment{Holders: b.Holders(v)}
 	if sharing && v.IsLive {
 		assignment.Swarm = v.UUID

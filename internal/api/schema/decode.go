@@ -106,6 +106,8 @@ func (d *decoder) field(path string, in any, exists bool, out reflect.Value, f *
 	if d.Form && in == "null" {
 		in = nil
 	}
+	// A Clearable field distinguishes three inputs: absent (unchanged), null or "" (cleared), and a
+	// value.
 	if c, ok := out.Addr().Interface().(clearable); ok {
 		if !exists {
 			return
@@ -327,6 +329,8 @@ func (d *decoder) number(path string, in any, out reflect.Value, r *rule) {
 	out.SetFloat(n)
 }
 
+// time decodes an RFC 3339 timestamp or a date without a time, and converts it to UTC. It rejects
+// the year 0.
 func (d *decoder) time(path string, in any, out reflect.Value) {
 	s, ok := in.(string)
 	for _, layout := range []string{time.RFC3339, time.DateOnly} {

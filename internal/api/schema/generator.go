@@ -108,7 +108,8 @@ func nullable(s Object) Object {
 		s["type"] = []any{name, "null"}
 		return s
 	}
-	// An empty schema accepts anything, and only this function creates anyOf, with null in it.
+	// These schemas accept null already. An empty schema accepts any value. A schema with anyOf can
+	// only come from the last line of this function, which includes null.
 	if len(s) == 0 || s["anyOf"] != nil {
 		return s
 	}
@@ -126,6 +127,9 @@ func (g *Generator) reference(t reflect.Type, isRequest bool) Object {
 		if e.typ != t {
 			panic(fmt.Sprintf("schema: %s and %s have the same name", e.typ, t))
 		}
+		// Reuse the entry if it was generated for the same direction (request or response). Also
+		// reuse it if its schema is still being generated, which happens for a type that contains
+		// itself.
 		if e.isRequest == isRequest || e.schema == nil { // nil inside a recursive type
 			return ref
 		}

@@ -15,9 +15,9 @@ import (
 const (
 	maxDepth = 16
 	maxKeys  = 1000
-	// maxSeparators limits the commas and colons in a JSON text; each field has one comma and one
-	// colon. A one-byte value takes about 40 bytes once decoded, so limiting the text's length is
-	// not enough.
+	// maxSeparators limits the commas and colons in a JSON text, and thereby its number of values.
+	// An object's field has one comma and one colon. Limiting the text's length is not enough,
+	// because a value of one byte takes about 40 bytes of memory once decoded.
 	maxSeparators = 4 * maxKeys
 )
 
@@ -44,8 +44,8 @@ func FromJSON(data []byte) (any, error) {
 }
 
 // measureJSON returns the nesting depth of a JSON text and the number of commas and colons outside
-// strings. That number is at least the number of values, minus one per level. The result is
-// meaningless for invalid JSON.
+// strings. The separators serve as an estimate of the number of values, which is available without
+// decoding the text. The result is meaningless for invalid JSON.
 func measureJSON(data []byte) (depth, separators int) {
 	var level int
 	var inString, escaped bool
