@@ -64,6 +64,10 @@ func (a *API) studioOperations() []api.Operation {
 	}
 }
 
+// getStudio returns a stream's settings, and the status and health of its broadcast. If a rehearsal
+// is running or is more recent, the health data describes the rehearsal instead. A rehearsal is the
+// encoder's private media before Go live or during a break. "Findings" are the problems that are
+// currently detected in the encoder's media, and "problems" are their history.
 func (a *API) getStudio(c *call, _ *None, _ *None) (shape.Studio, error) {
 	v := &c.Video
 	status, hasStatus := a.inspect(c.Context(), v.LiveID())
