@@ -75,6 +75,7 @@ func throttled(root fs.FS, s Status) *bool {
 	return result
 }
 
+// writtenBytes returns the number of bytes written since boot to each physical block device.
 func writtenBytes(root fs.FS) map[string]int64 {
 	// The kernel counts 512-byte sectors, whatever the device's own sector size.
 	const sectorsWrittenField, sectorSize = 6, 512

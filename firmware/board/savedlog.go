@@ -40,8 +40,10 @@ var (
 
 // SavedLog keeps the journal's last warnings and errors in a file, because the journal is in RAM.
 //
-// To spare the card, only a new kind of message causes a write. One that keeps repeating, as on a
-// board without a network, is saved with the next write or at shutdown.
+// To reduce wear on the SD card, the file is written only when a new kind of message appears. Two
+// messages are of the same kind if they differ only in their variable parts, such as numbers. A
+// message that keeps repeating, as on a board without a network, stays in memory until the next
+// write or until shutdown.
 type SavedLog struct {
 	File string
 	Run  helper.Runner
@@ -138,7 +140,8 @@ func (e journalEntry) warning() (savedLine, bool) {
 	return savedLine{text: fmt.Sprintf("%s %s: %s\n", date, e.Program, message), kind: e.Program + " " + kind}, true
 }
 
-// add appends a line, and drops the oldest of its kind or of all if there are too many.
+// add appends a line to the lines in memory, and reports whether no other line is of its kind. It
+// keeps only the newest maxSavedRepeats lines of that kind, and the newest maxSavedLines in all.
 func (s *SavedLog) add(line savedLine) (isNewKind bool) {
 	var sameKind []int
 	for i, other := range s.lines {

@@ -77,11 +77,15 @@ func New(o Options) *Service {
 	return &Service{opts: o, createdAt: time.Now(), fetched: make(chan struct{}), claiming: make(chan struct{}, 1)}
 }
 
-// Run applies the values from the card. It returns when they are applied or ctx ends.
+// Run fetches the values of the SD card's setup file from shoal-helper, and applies them. It
+// returns when they are applied or ctx ends. It restarts the node if the node has joined a cluster
+// or must become a relay. Until that restart, s.pending stays true, so no visitor can claim the
+// appliance.
 func (s *Service) Run(ctx context.Context) {
 	runner := provision.TaskRunner{Helper: s.opts.Helper, Node: s, Relay: s.opts.Relay, Log: s.opts.Log}
 	tasks, err := runner.Fetch(ctx)
 	if err != nil {
+		// Fetch fails only if ctx has ended, so there is nothing to report.
 		return
 	}
 	s.pending.Store(tasks.AdminPassword != "" || tasks.JoinToken != "" || tasks.Relay != nil)
@@ -139,8 +143,9 @@ func (s *Service) Join(ctx context.Context, token string, addresses []string) er
 		}
 		return errors.New(`this board belongs to another cluster; enter the token again with "factory_reset: yes"`)
 	}
-	// Only the catalog is checked. A join keeps recordings that have no video, such as those on a
-	// USB disk after a factory reset.
+	// A board that has its own videos or users must not join. Only the catalog is checked for such
+	// data, and hasData is false from then on. Recording files that belong to no video, such as
+	// those on a USB disk after a factory reset, are no obstacle, because a join keeps them.
 	pristine, err := s.opts.Catalog.IsPristine(ctx)
 	if err == nil && !pristine {
 		return errors.New(`this board has its own videos or users; to erase them, enter the token again with "factory_reset: yes"`)

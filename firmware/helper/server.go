@@ -121,6 +121,7 @@ func listen(ctx context.Context, socket string) (net.Listener, error) {
 		return nil, err
 	}
 	gid := int(dir.Sys().(*syscall.Stat_t).Gid)
+	// The -1 leaves the socket's owner unchanged.
 	if err := errors.Join(os.Chown(socket, -1, gid), os.Chmod(socket, 0o660)); err != nil {
 		_ = l.Close()
 		return nil, err

@@ -37,6 +37,7 @@ type Machine struct {
 func Forward(local http.Handler, proxy *forward.Proxy, self string, isMember func(context.Context, string) bool) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		node := r.URL.Query().Get("node")
+		// A request that another node has already forwarded is served here, so that it cannot loop.
 		if node == "" || node == self || proxy == nil || forward.IsForwarded(r) || !isMember(r.Context(), node) {
 			local.ServeHTTP(w, r)
 			return

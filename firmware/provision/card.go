@@ -121,6 +121,7 @@ func (s *System) logToCard(format string, args ...any) {
 	if strings.HasSuffix(string(old), line) {
 		return
 	}
+	// Once the log has grown beyond maxLogBytes, it is emptied and starts again with this line.
 	flag := os.O_CREATE | os.O_APPEND
 	if len(old) > maxLogBytes {
 		flag |= os.O_TRUNC

@@ -46,10 +46,13 @@ func (d blockDevice) mounted() bool {
 	return d.Mountpoint != "" || slices.ContainsFunc(d.Partitions, blockDevice.mounted)
 }
 
-// MountDisk mounts the USB disk over the node's recordings directory, if Boot requested it. It
-// must finish before the node starts. If no disk appears within the given time, or anything fails,
-// the node records to the card and the card's log says why. A request to format the disk waits four
-// times as long.
+// MountDisk mounts the USB disk over the node's recordings directory. It must finish before the
+// node starts. It does nothing unless Boot has written diskRequestFile, which holds diskUse or
+// diskFormat. For diskFormat, it first erases and formats the disk.
+//
+// It waits up to timeout for the disk to appear, or four times as long if the disk is to be
+// formatted. If no disk appears, or anything fails, the node records to the SD card, and the log on
+// the card says why.
 func (s *System) MountDisk(ctx context.Context, timeout time.Duration) error {
 	request, err := os.ReadFile(s.path(diskRequestFile))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -62,8 +65,8 @@ func (s *System) MountDisk(ctx context.Context, timeout time.Duration) error {
 	}
 	var device string
 	if err == nil && string(request) == diskFormat {
-		// Wait longer than usual, because this is the only chance to format. A prepared disk that
-		// appears late is still mounted, by RefreshDisk, but that never formats one.
+		// Wait longer than usual, because this is the only chance to format the disk. If an already
+		// formatted disk appears late, RefreshDisk still mounts it, but RefreshDisk never formats.
 		device, err = s.formatDisk(ctx, 4*timeout)
 	} else if err == nil {
 		device, err = s.findDisk(ctx, timeout)
@@ -100,8 +103,9 @@ func (s *System) usbDevices(ctx context.Context) ([]blockDevice, error) {
 	return slices.DeleteFunc(list.Devices, func(d blockDevice) bool { return d.Transport != "usb" || d.Size == 0 }), nil
 }
 
-// awaitDevices polls the USB disks until the choose function selects a device or the given time has
-// passed.
+// awaitDevices polls the unmounted USB disks, and passes each to choose, which returns the wanted
+// devices among that disk and its partitions. It returns as soon as a poll finds a wanted device.
+// If the timeout passes or ctx ends first, it returns no devices and no error.
 func (s *System) awaitDevices(
 	ctx context.Context,
 	timeout time.Duration,
@@ -159,7 +163,8 @@ func (s *System) eraseDisk(ctx context.Context, device string, size int64) error
 	if _, err := s.runWithTimeout(ctx, "wipefs", "--all", device); err != nil {
 		return err
 	}
-	// Recordings are large files, so few inodes suffice and formatting is faster.
+	// "-m 0" reserves no space for root. "-i 262144" creates one inode per 256 KiB: recordings are
+	// large files, so few inodes suffice and formatting is faster.
 	if _, err := s.Run(ctx, "mkfs.ext4", "-F", "-q", "-L", diskLabel, "-m", "0", "-i", "262144", device); err != nil {
 		return err
 	}
@@ -197,7 +202,9 @@ func (s *System) withDisk(ctx context.Context, device string, use func() error) 
 	return use()
 }
 
-// bindRecordings mounts the recordings directory under diskMount over the node's.
+// bindRecordings mounts the USB disk's recordings directory over the node's recordings directory on
+// the SD card. First it creates both directories and the spool, and gives them to the user "shoal".
+// coverCard then moves the card's recordings to the spool, where the mount does not hide them.
 func (s *System) bindRecordings(ctx context.Context) error {
 	onCard, onDisk := s.path(recordingsDir), s.path(diskMount, "recordings")
 	for _, dir := range []string{onCard, s.path(spoolDir), onDisk} {

@@ -12,7 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// spoolDir is blob.SpoolDir. The node plays the recordings there, and moves them to the disk.
+// spoolDir is the directory on the SD card ("the card") to which recordings are moved before the
+// USB disk is mounted over the recordings directory, where the mount would hide them. The node
+// plays them from the spool, and moves them to the disk. The path must match blob.SpoolDir.
 const spoolDir = "/var/lib/shoal/recordings-spool"
 
 // RefreshDisk handles a USB disk that was unplugged or plugged in while the node runs. It unmounts
@@ -73,9 +75,9 @@ func (s *System) releaseLostDisk() (mounted bool, err error) {
 	return false, nil
 }
 
-// coverCard mounts a directory over the card's recordings directory, whose recordings it moves to
-// the spool. It works on open directories, because the unprivileged node may be running, and could
-// replace a path with a symbolic link.
+// coverCard moves the card's recordings to the spool, and then mounts onDisk, a directory of the
+// USB disk, over the card's recordings directory. It works on open directories instead of paths,
+// because the unprivileged node may be running, and could replace a path with a symbolic link.
 func (s *System) coverCard(onDisk string) error {
 	card, err := openDir(unix.AT_FDCWD, s.path(recordingsDir))
 	if err != nil {
@@ -128,6 +130,8 @@ func spoolRecordings(from, to *os.File) error {
 			continue // not a recording, whose directory is named by a UUID
 		}
 		err := unix.Renameat(int(from.Fd()), name, int(to.Fd()), name)
+		// If the destination already has a directory for this recording, move the files one by one.
+		// A recording that has disappeared since the listing is not an error.
 		if errors.Is(err, fs.ErrExist) {
 			err = spoolFiles(from, to, name)
 		}

@@ -120,6 +120,7 @@ func (s *Service) diskStatus(ctx context.Context, _ struct{}) (status DiskStatus
 	return status, err
 }
 
+// requestDisk answers CallDiskSetUp. It checks the request and queues it for runDiskJobs.
 func (s *Service) requestDisk(ctx context.Context, r DiskRequest) (none struct{}, err error) {
 	if _, err := s.sys.chooseDisk(ctx, r); err != nil {
 		return none, err
@@ -154,8 +155,9 @@ func (s *Service) runDiskJobs(ctx context.Context) {
 	}
 }
 
-// setUpDisk formats a disk if requested, and mounts it now and at each boot. The helper's sandbox
-// forbids mounting, so that is left to the unit that handles a replugged disk.
+// setUpDisk formats a disk if requested, and has it mounted now and at each boot. The sandbox of
+// shoal-helper forbids mounting, so it starts the systemd unit that normally mounts a disk when one
+// is plugged in.
 func (s *Service) setUpDisk(ctx context.Context, r DiskRequest) error {
 	disk, err := s.sys.chooseDisk(ctx, r)
 	if err != nil {
@@ -170,8 +172,9 @@ func (s *Service) setUpDisk(ctx context.Context, r DiskRequest) error {
 	if err == nil {
 		err = s.sys.startDiskUnit(ctx, disk.Device)
 	}
-	// If the setup has failed, stop expecting the disk, unless one was expected before. Do not undo
-	// it after a cancellation either, because the unit may still mount the disk.
+	// If the setup has failed, undo expectDisk, so that later boots do not wait for this disk.
+	// There are three exceptions: the board already expected a disk before this call; ctx has
+	// ended, so the unit may still mount the disk; or the disk is mounted in spite of the error.
 	if err != nil && !wasExpected && ctx.Err() == nil && !s.sys.diskMounted() {
 		_, undoErr := s.expectDisk(ctx, false)
 		return errors.Join(err, undoErr)
@@ -179,14 +182,16 @@ func (s *Service) setUpDisk(ctx context.Context, r DiskRequest) error {
 	return err
 }
 
-// expectDisk stores whether the board uses a USB disk, and returns the previous value.
+// expectDisk stores whether the board uses a USB disk, and returns the previous value. It also
+// writes or removes diskRequestFile, without which RefreshDisk mounts nothing.
 func (s *Service) expectDisk(ctx context.Context, expected bool) (previous bool, err error) {
 	return callInRun(ctx, s, func() (bool, error) {
 		previous := s.state.USBDisk
 		next := s.state
 		next.USBDisk = expected
-		// Equal values of USBDisk and DiskMarked keep markDisk from writing the disk's marker file at
-		// the next boot. The running node writes that file itself when the disk appears.
+		// A marker file tells the node to expect a disk. At boot, markDisk updates that file only
+		// if DiskMarked differs from USBDisk. Keep the two equal here, because the running node
+		// writes the marker file itself when the disk appears.
 		next.DiskMarked = expected
 		if err := s.sys.saveState(next); err != nil {
 			return previous, err

@@ -77,6 +77,7 @@ func (d document) lines() (lines [][]char) {
 	start := 0
 	for i, c := range d.chars {
 		if c.r == '\n' && i > 0 && d.chars[i-1].r == '\r' {
+			// This is the LF of a CRLF. The CR has already ended the line, so only skip the LF.
 			start = i + 1
 		} else if c.r == '\n' || c.r == '\r' || c.r == '\u2028' || c.r == '\u2029' {
 			lines, start = append(lines, d.chars[start:i]), i+1

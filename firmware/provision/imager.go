@@ -34,8 +34,10 @@ var imagerParsers = map[string]func(*imagerSettings, []byte) error{
 	"cmdline.txt":    (*imagerSettings).parseCmdline,
 }
 
-// applyImagerFiles moves the settings in Imager's files into st and erases the files, which also
-// hold the hash of an account password. A file that cannot be parsed is erased too.
+// applyImagerFiles reads the files that Raspberry Pi Imager has left on the SD card, applies their
+// settings to st, and saves st. It then erases the files, which also hold the hash of an account
+// password. A file that cannot be parsed is erased too. An error in one file or setting does not
+// stop the others from being applied; all errors are returned together.
 func (s *System) applyImagerFiles(st *state) error {
 	names, _ := s.cardFiles(imagerFileName) // applySetupFile reports an unreadable card
 	if len(names) == 0 {
@@ -48,6 +50,7 @@ func (s *System) applyImagerFiles(st *state) error {
 	sum := sha256.New()
 	for _, name := range slices.Concat(cmdline, names) { // a later file's country wins
 		doc, err := s.readCardFile(name)
+		// Parse into a copy, so that a file with an error contributes no settings at all.
 		next := settings
 		if err == nil {
 			// Trim zeros, so that a file counts as empty if a power cut came between overwriting it
@@ -111,7 +114,8 @@ func (s *System) markImagerErased(st *state) error {
 // settings applied. An invalid setting does not block the others, because the user cannot be
 // expected to edit Imager's files.
 func (s imagerSettings) apply(st state) (_ state, applied []entry, lineErrors []lineError) {
-	// try applies a group of entries together, or none of them if one is invalid.
+	// try applies a group of entries together, or none of them if one is invalid. It skips a group
+	// whose first value is empty, because Imager's files do not contain that setting.
 	try := func(entries ...entry) {
 		if len(entries) == 0 || entries[0].value == "" {
 			return

@@ -16,6 +16,8 @@ import (
 func (s *imagerSettings) parseScript(script []byte) error {
 	const nameVariable = "IMAGER_HOSTNAME"
 	var assignedName string
+	// Imager may assign the host name to the shell variable IMAGER_HOSTNAME, and pass that variable
+	// to set_hostname. Remember the assigned value, since shellWords expands no variables.
 	for line := range strings.Lines(string(script)) {
 		words, complete := shellWords(line)
 		if len(words) == 1 && strings.HasPrefix(words[0], nameVariable+"=") {
@@ -34,6 +36,7 @@ func (s *imagerSettings) parseScript(script []byte) error {
 				s.name = assignedName
 			}
 		case words[1] == "set_wlan" && len(args) >= 3:
+			// The last three arguments are the network's name, its password and the country.
 			args = args[len(args)-3:] // skip -h (hidden network), which needs no special setting
 			s.wifi.Name, s.wifi.Password = args[0], args[1]
 			s.setCountry(args[2])
@@ -127,6 +130,8 @@ func (s *imagerSettings) parseNetworkConfig(data []byte) error {
 		if networks.Kind != yaml.MappingNode || len(networks.Content) < 2 {
 			continue
 		}
+		// The Content of a YAML mapping alternates keys and values, so these are the first
+		// network's name and its settings.
 		name, settings := networks.Content[0].Value, networks.Content[1]
 		// Newer versions write each byte of the name as \xNN, which YAML reads as a Latin-1
 		// character. Encoding the name as Latin-1 restores the original UTF-8 bytes.

@@ -24,9 +24,12 @@ const (
 	hostapdFile         = runDir + "/hostapd.conf"
 )
 
-// phoneNetworks holds the files for tethered phones, which sort before wiredNetworkFile, and the
-// interfaces that each matches. iPhones use ipheth, and Android uses RNDIS or CDC. Ethernet adapters
-// use CDC too, but have a permanent address and are therefore named eth*.
+// phoneNetworks maps the path of each networkd file for USB-tethered phones to the text that
+// follows "Name=" in its [Match] section: a name pattern, and a second line that lists drivers.
+// networkd uses the first file that matches, and these files sort before wiredNetworkFile.
+//
+// iPhones use the ipheth driver, and Android phones use RNDIS or CDC. Ethernet adapters use CDC
+// too, but they have a permanent MAC address and are therefore named eth*, which "usb*" excludes.
 var phoneNetworks = map[string]string{
 	"/run/systemd/network/40-shoal-phone.network":     "*\nDriver=ipheth rndis_host",
 	"/run/systemd/network/40-shoal-phone-cdc.network": "usb*\nDriver=cdc_ncm cdc_ether cdc_eem",
@@ -67,6 +70,7 @@ func clientNetwork(n Network, namePatterns string, isPrimary bool, metric int) s
 	var b strings.Builder
 	isStatic := isPrimary && n.Address != ""
 	fmt.Fprintf(&b, "[Match]\nName=%s\n\n[Network]\nLinkLocalAddressing=yes\nMulticastDNS=yes\n", namePatterns)
+	// Without DHCP, nothing announces a DNS server, so the gateway is used if none is configured.
 	dns := n.DNS
 	if isStatic && len(dns) == 0 && n.Gateway != "" {
 		dns = []string{n.Gateway}
@@ -122,6 +126,7 @@ func supplicantConfig(w WiFi) string {
 	if w.Country != "" {
 		fmt.Fprintf(&b, "country=%s\n", w.Country)
 	}
+	// p2p_disabled turns Wi-Fi Direct off. sae_pwe=2 allows both of WPA3's ways to derive a key.
 	b.WriteString("p2p_disabled=1\nsae_pwe=2\n")
 	for _, ssid := range ssidSpellings(w.Name) {
 		network := func(settings ...string) {
@@ -131,8 +136,12 @@ func supplicantConfig(w WiFi) string {
 			network("key_mgmt=NONE")
 			continue
 		}
-		// WPA2 is preferred because WPA3 works only with other adapters. The Raspberry Pi's
-		// firmware offers SAE only as an offload, which Debian's wpa_supplicant does not use.
+		// Write one entry for WPA2 (WPA-PSK) and one for WPA3 (SAE). WPA2 has the higher priority,
+		// because WPA3 does not work with the Raspberry Pi's built-in adapter: its firmware offers
+		// SAE only as an offload, which Debian's wpa_supplicant does not use.
+		//
+		// ieee80211w makes protected management frames optional (1) or required (2). WPA3 needs the
+		// passphrase itself, so a raw key gets no WPA3 entry.
 		network("key_mgmt=WPA-PSK WPA-PSK-SHA256", "psk="+preSharedKey(ssid, w.Password), "ieee80211w=1", "priority=1")
 		if !isRawKey(w.Password) {
 			network("key_mgmt=SAE", fmt.Sprintf("sae_password=%x", w.Password), "ieee80211w=2")

@@ -155,6 +155,9 @@ func (n Network) FieldErrors() []*FieldError {
 		"must be a host address with a prefix length, such as 192.168.1.10/24")
 	if n.Gateway != "" {
 		gateway, err := netip.ParseAddr(n.Gateway)
+		// The gateway must be in the static address's network, or be an IPv6 link-local address,
+		// and must not be the board's own address. If the static address is missing or invalid,
+		// that has its own error, and only the gateway's syntax is checked.
 		reachable := address.Contains(gateway) || address.Addr().Is6() && gateway.Is6() && gateway.IsLinkLocalUnicast()
 		check(n.Address != "", "gateway", "requires a static address")
 		check(err == nil && gateway.Zone() == "" && (!address.IsValid() || reachable && gateway != address.Addr()), "gateway",

@@ -18,7 +18,9 @@ const stagedConfig = runDir + "/shoal.yaml"
 // configSecret matches a setting that may hold a secret, unless it is commented out.
 var configSecret = regexp.MustCompile(`(?im)^[^#\n]*(key|secret|pass|token|invitation)`)
 
-// importNodeConfig moves a shoal.yaml from the card to the data partition if the node accepts it.
+// importNodeConfig moves a shoal.yaml from the SD card's boot partition ("the card") to the data
+// partition, if "shoal config check" accepts it. A rejected file stays on the card for the user to
+// correct, unless it may contain secrets, in which case it is erased.
 func (s *System) importNodeConfig(ctx context.Context) error {
 	names, _ := s.cardFiles(configFileName) // applySetupFile reports an unreadable card
 	if len(names) == 0 {
@@ -57,14 +59,16 @@ func (s *System) importNodeConfig(ctx context.Context) error {
 	return nil
 }
 
-// replaceNodeConfig installs a configuration if the node accepts it. The site keeps its port and its
-// protocols, unless the configuration sets them.
+// replaceNodeConfig checks a new configuration and installs it. Unless the new configuration sets
+// the web port and the protocols itself, keepListeners adds the board's existing ones to it.
 func (s *System) replaceNodeConfig(ctx context.Context, content []byte) error {
 	// Check the file before keepListeners rewrites it, so that the line numbers in an error are those
 	// of the user's own file.
 	if err := s.checkNodeConfig(ctx, content); err != nil {
 		return err
 	}
+	// image is the default configuration that ships with the system image. It also serves as the
+	// current configuration if the installed file cannot be read.
 	image, err := os.ReadFile(s.path(defaultConfigFile))
 	if err != nil {
 		return err

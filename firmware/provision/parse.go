@@ -81,6 +81,9 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 		if indent < 0 || content[0] == '#' || content == "---" || content == "..." || strings.HasPrefix(content, "```") {
 			continue
 		}
+		// Split the line into its key and the text after the key. That text is kept twice: content
+		// is a string to parse, and rest has the positions in the file, for erasing the value. A "-
+		// item" line takes its key from the section above it.
 		var key string
 		var rest []char
 		colon := slices.IndexFunc(line, func(c char) bool { return c.r == ':' })
@@ -154,6 +157,8 @@ func parseValue(key, value string, source []char) (entry, error) {
 	}
 	e := entry{key: key}
 	var comment string
+	// The value is in double quotes, in single quotes, or unquoted. In both patterns for quotes,
+	// m[1] is the text between the quotes and m[2] is the comment after them.
 	if m := doubleQuoted.FindStringSubmatch(value); m != nil {
 		e.value, comment = strings.NewReplacer(`\\`, `\`, `\"`, `"`).Replace(m[1]), m[2]
 	} else if m := singleQuoted.FindStringSubmatch(value); m != nil {
@@ -176,6 +181,8 @@ func parseValue(key, value string, source []char) (entry, error) {
 		}
 	}
 	if kind == secretValue {
+		// A secret is erased up to the end of the line, because what looks like a comment may be
+		// part of it. Typographic punctuation is taken for an editor's substitution, and undone.
 		e.value, e.source = plainPunctuation.Replace(e.value), source
 		return e, nil
 	}

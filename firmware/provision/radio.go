@@ -96,9 +96,13 @@ func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 	case n.accessPointMode() != AccessPointAuto:
 		r.fallbackOpen = false
 	case !r.fallbackOpen:
+		// The fallback access point is closed. Open it if the board has been offline too long.
+		// retryAt is pushed ahead on every call, so it counts from the moment of opening.
 		r.fallbackOpen, r.retryAt = r.offlineTooLong(), now.Add(r.timing.WiFiRetryInterval)
 	case now.Before(r.busyUntil): // a client was connected a moment ago
 	case online || n.joinsWiFi() && !now.Before(r.retryAt):
+		// The access point is open, but the board has a network again, or it is time to retry the
+		// configured Wi-Fi. Close the access point, unless iw lists a connected client ("station").
 		stations, err := r.sys.runWithTimeout(ctx, "iw", "dev", r.iface, "station", "dump")
 		if err == nil && bytes.Contains(stations, []byte("Station ")) {
 			r.busyUntil = now.Add(r.timing.AccessPointDelay)

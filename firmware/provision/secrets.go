@@ -64,8 +64,12 @@ func (f *setupFile) unmask(held map[string]string) {
 	f.entries = entries
 }
 
-// secrets returns the characters to mask in a file that has a mistake, and the values to hold by
-// key. It skips the entries that are applied in spite of the mistake.
+// secrets finds the secrets in a file that has a mistake. It looks at the valid entries, except
+// those in applied, which take effect in spite of the mistake, and at the invalid lines.
+//
+// exposed lists the characters that are still readable and must be masked. held maps each key to
+// the value to keep until the file is corrected. For a value that an earlier boot has already
+// masked, the real value comes from heldBefore.
 func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (exposed []char, held map[string]string) {
 	var found []entry
 	for _, e := range f.entries {
@@ -98,7 +102,8 @@ func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (expo
 	return exposed, held
 }
 
-// maskFiles masks the secrets of files that contradict each other. It holds none of them.
+// maskFiles masks the secrets when the card has several filled-in setup files, none of which is
+// applied. The real values are not held, so the user has to type them again.
 func (s *System) maskFiles(files []*setupFile) error {
 	var errs []error
 	for _, f := range files {
@@ -119,11 +124,14 @@ func (s *System) forgetSecrets(st *state) error {
 	return s.saveState(*st)
 }
 
-// possibleSecret returns the part of an invalid line that may be a secret. The entry has a value
-// only if it is clear what the user meant.
+// possibleSecret returns the part of an invalid line that may be a secret, as the entry's source,
+// and reports whether there is such a part. The entry also has a value, which can be held, only if
+// the line's key resembles the key of a secret and the text after it can be parsed.
 func possibleSecret(line []char) (entry, bool) {
 	name, source := splitInvalidLine(trimSpace(line))
 	key := nearestKey(name)
+	// A line is harmless if its key resembles a known setting that is no secret, and does not look
+	// like a word for "password" either. A line with an unrecognizable key may hold anything.
 	isHarmless := key != "" && setupKeys[key] != secretValue && !passwordKey.MatchString(name)
 	if isHarmless || len(source) == 0 {
 		return entry{}, false
@@ -146,6 +154,8 @@ func splitInvalidLine(line []char) (key string, value []char) {
 		key = canonicalKey(charsToString(line[:i]))
 		value = trimSpace(line[i+1:])
 		separatorFollows := len(value) > 0 && isSeparator(value[0])
+		// A space also ends the key if the key resembles that of a secret and the user has
+		// forgotten the colon, as in "wifi_password hunter22".
 		lacksColon := unicode.IsSpace(c.r) && !separatorFollows && setupKeys[nearestKey(key)] == secretValue
 		if isSeparator(c) || lacksColon {
 			return key, value

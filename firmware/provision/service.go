@@ -33,8 +33,12 @@ func DefaultTiming() Timing {
 	return Timing{AccessPointDelay: 45 * time.Second, WiFiRetryInterval: 3 * time.Minute}
 }
 
-// Service manages the network while the board runs, and answers the node's calls. Only the
-// goroutine of Run uses the fields, so the handlers for those calls also run on that goroutine.
+// Service manages the network while the board runs, and answers the node's calls. It runs in
+// shoal-helper, the appliance's root process. The fields need no lock, because only the goroutine
+// of Run uses them. Handlers that need them pass a function to that goroutine through calls.
+//
+// A change of the settings is unconfirmed at first. confirmOrRevert restores the previous settings
+// if the board cannot be reached with the new ones.
 type Service struct {
 	sys   *System
 	calls chan func()
@@ -119,6 +123,7 @@ func (s *Service) Run(ctx context.Context) error {
 		case call := <-s.calls:
 			before := s.revision
 			call()
+			// If the call has changed the network settings, apply them only after applyDelay.
 			if s.revision != before {
 				timer.Reset(applyDelay)
 			}
@@ -144,6 +149,7 @@ func (s *Service) reconcile(ctx context.Context) {
 		if s.wifiState != before {
 			s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
 		}
+		// Log a failure to join Wi-Fi once, when the attempt times out, instead of at every poll.
 		joinFailed := before == WiFiConnecting && s.radio.offlineTooLong()
 		if joinFailed && !s.joinFailed {
 			s.logJoinFailure()
@@ -219,8 +225,10 @@ func (s *Service) applyHost(ctx context.Context) error {
 	return err
 }
 
-// confirmOrRevert undoes a change that has left the board with neither a network nor an access
-// point, or that has set a static address whose gateway does not answer.
+// confirmOrRevert decides whether the latest change of the network settings stays. It confirms the
+// change once the board is online or its access point is open. It restores the previous settings if
+// the board has been offline too long, or if the gateway of a new static address does not answer.
+// It does nothing if no change is unconfirmed, or while the gateway is still being tested.
 func (s *Service) confirmOrRevert(interfaces []Interface) error {
 	if s.previousNetwork == nil || s.gateway == gatewayPending {
 		return nil
@@ -283,6 +291,7 @@ func (s *Service) setNetwork(c NetworkChange) (NetworkStatus, error) {
 	return s.status()
 }
 
+// status returns the network's state and settings, with defaults filled in and passwords removed.
 func (s *Service) status() (NetworkStatus, error) {
 	interfaces, err := s.sys.Interfaces()
 	n := s.state.Network

@@ -84,13 +84,16 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 	if values["join_token"] == nil && slices.ContainsFunc(values["join_address"], func(v string) bool { return v != "" }) {
 		lineErrors = append(lineErrors, lineError{lines["join_address"], "join_address requires a join_token in the same file"})
 	}
+	// A board cannot both join a cluster and be a relay. A relay task with Stop set only turns the
+	// relay off, so it does not conflict with a join.
 	if s.Tasks.JoinToken != "" && s.Tasks.Relay != nil && !s.Tasks.Relay.Stop {
 		line := cmp.Or(lines["join_token"], lines["relay_invitation"], lines["relay_upload_limit"])
 		const message = "a board cannot both join a cluster and be a relay; set join_token or relay_invitation to none"
 		lineErrors = append(lineErrors, lineError{line, message})
 	}
-	// A stored value can become invalid through a change to another key. The error is then reported
-	// on the line of that other key.
+	// A stored value can become invalid through a change to another key, such as a stored gateway
+	// that is outside a new address's network. The invalid key then has no line in the file, so
+	// causes names the other key, on whose line the error is reported.
 	causes := map[string]string{"wifi_name": "wifi_password", "gateway": "address"}
 	for _, e := range s.Network.FieldErrors() {
 		key := fieldKeys.Replace(e.Field)
@@ -159,8 +162,9 @@ func (s *setup) set(key, value string) error {
 		}
 		s.USBDisk = lower == diskUse || lower == diskFormat
 		s.formatDisk = lower == diskFormat
-		// markDisk acts only while these two fields differ. Make them differ, so that it tells the
-		// node whether to expect a disk even if the user has entered the same value again.
+		// At boot, markDisk updates the marker file that tells the node to expect a disk, but only
+		// if DiskMarked differs from USBDisk. Make them differ, so that the marker is updated even
+		// if the user has entered the same value again.
 		s.DiskMarked = !s.USBDisk
 	}
 	return nil

@@ -10,6 +10,16 @@ import (
 	"strings"
 )
 
+// This file applies the setup file that the user edits on the SD card ("the card"), and then
+// removes the values from that file, so that no password stays readable.
+//
+// An applied value is "cleared": it is overwritten with spaces. state.Uncleared holds the checksum
+// of a file that has been applied but not cleared yet, so that it is not applied twice.
+//
+// If the file has a mistake, its other values stay for the user to correct, but its secrets are
+// "masked": they are overwritten with asterisks. Their real values are "held" in state.HeldSecrets,
+// and take the place of the asterisks once the file is correct.
+
 // maxLineErrors limits the number of reported mistakes, which can be large for a file that is not a
 // setup file at all.
 const maxLineErrors = 20
@@ -69,6 +79,7 @@ func (s *System) applySetupFile(old state) (setup, error) {
 	// overwritten with asterisks below, and their values (held) are stored until the file is
 	// corrected.
 	exposed, held := f.secrets(entries, old.HeldSecrets)
+	// There is nothing to apply and nothing to mask, so the file need not be rewritten.
 	if len(entries) == 0 && len(exposed) == 0 {
 		return current, errors.Join(lineErrors, s.markCleared(&current.state, held))
 	}
@@ -99,7 +110,8 @@ func (s *System) applySetupFile(old state) (setup, error) {
 }
 
 // markCleared forgets the checksum of the last setup file once its values are erased, so that the
-// next file takes effect even if it is identical. It keeps only the given secrets.
+// next file takes effect even if it is identical. It also replaces the held secrets with held, and
+// saves the state if either has changed.
 func (s *System) markCleared(st *state, held map[string]string) error {
 	if st.Uncleared == "" && maps.Equal(st.HeldSecrets, held) {
 		return nil

@@ -64,8 +64,10 @@ func (s *Service) finishTask(r taskResult) (struct{}, error) {
 	default:
 		return struct{}{}, nil // a repeated report
 	}
-	// Do not save the state while a rollback could still repeat a factory reset, because the
-	// repeated reset needs the password again. In that case finishReset saves the state later.
+	// A task that has ended is removed from the stored state, with one exception. ResetSlot is set
+	// while the rollback of an update could still repeat a factory reset, and the repeated reset
+	// would need the password again. The task is then removed only in memory, and finishReset saves
+	// the state later.
 	if !r.Retry && next.ResetSlot == "" {
 		if err := s.sys.saveState(next); err != nil {
 			return struct{}{}, err

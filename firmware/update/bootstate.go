@@ -13,9 +13,13 @@ import (
 	"strings"
 )
 
-// The boot state tells the boot script which slot (root partition A or B) to start. It is a U-Boot
-// environment of one sector, described in firmware/image/boot/boot.cmd. The boot script keeps a
-// copy in the next sector, except on cards flashed with release 9f09750f.
+// The SD card has two root partitions, slots A and B. An update is written to the slot that is not
+// running, which then boots "on trial". Once it has proved healthy, it is "committed" or
+// "confirmed", which mean the same.
+//
+// The boot state tells the boot script which slot to start. It is a U-Boot environment of one
+// sector, described in firmware/image/boot/boot.cmd. The boot script keeps a backup copy in the
+// next sector. The old boot script, on cards flashed with release 9f09750f, keeps no copy.
 const (
 	diskDevice  = "dev/shoal-disk"
 	slotADevice = "dev/disk/by-partuuid/5348414c-02"
@@ -151,6 +155,8 @@ func (in *Installer) leaveWrongSlot() error {
 	last := in.last
 	state, backup := in.readBootState()
 	scriptGuessed := state == nil && backup == nil
+	// There is nothing to correct if the script did not guess, or if this boot is the trial of an
+	// update. Without a record of the last update and of its slot, the confirmed slot is unknown.
 	if !scriptGuessed || in.system.onTrial || last == nil || last.Slot == "" {
 		return nil
 	}

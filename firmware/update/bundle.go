@@ -62,7 +62,8 @@ func (in *Installer) checkFile(r checkRequest) error {
 }
 
 // reserve gives the caller exclusive use of the bundle file, and returns the bundle that the file
-// holds, or nil if there is none. The caller must call release.
+// holds, or nil if there is none. Until the caller calls release, which it must, the status shows
+// no stored bundle.
 func (in *Installer) reserve() (stored *Bundle, err error) {
 	in.mu.Lock()
 	defer in.mu.Unlock()
@@ -149,6 +150,7 @@ func (in *Installer) store(ctx context.Context, size int64, r io.Reader) (*Bundl
 // export answers callExport. It copies the stored bundle to w if the checksum read from r matches
 // that bundle.
 func (in *Installer) export(_ context.Context, r io.Reader, w io.Writer) error {
+	// The request is the checksum in hexadecimal, with two digits per byte.
 	sum, err := io.ReadAll(io.LimitReader(r, 2*sha256.Size))
 	if err != nil {
 		return err

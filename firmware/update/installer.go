@@ -36,8 +36,12 @@ type Options struct {
 	Interfaces func() ([]provision.Interface, error)
 }
 
-// Installer is the helper's side of updates. The node's calls only queue jobs. Run executes the
-// jobs that change the slots, one at a time, so a caller that disconnects cannot interrupt them.
+// Installer installs system updates. It runs as root in shoal-helper, and the node calls it. An
+// update (a bundle) is written by the RAUC tool to the slot, root partition A or B, that is not
+// running. That slot then boots "on trial", until it is either committed or rolled back.
+//
+// The node's calls only queue jobs. Run executes the jobs that change the slots, one at a time, so
+// a caller that disconnects cannot interrupt them.
 type Installer struct {
 	opts   Options
 	system system
@@ -191,8 +195,11 @@ func (in *Installer) install(ctx context.Context) {
 	in.endInstall(ctx, Installed, nil)
 }
 
-// endInstall records the outcome of an installation. RAUC's service continues if its client is
-// killed, so a failure counts only once the service has stopped without activating the new slot.
+// endInstall records the outcome of an installation, removes the bundle and repairs the boot state.
+//
+// The rauc command is only a client of RAUC's service, which continues to install if the client is
+// killed. For any state but Installed, endInstall therefore waits for the service to stop. If the
+// service has activated the new slot after all, it records Installed instead of the given failure.
 func (in *Installer) endInstall(ctx context.Context, state State, cause *helper.Error) {
 	if state != Installed {
 		if err := raucWait(ctx, in.opts.Run); err != nil && ctx.Err() == nil {

@@ -84,12 +84,15 @@ func (c *networkCheck) problem(ctx context.Context) string {
 	case current < c.required:
 		return "the board lost the network connection that it had before the update"
 	case current == connectivityLAN || c.required != connectivityUnknown:
+		// The board is connected at least as well as before the update. If the earlier connectivity
+		// is unknown, a LAN is enough, since there is nothing better.
 		return ""
 	// In the remaining cases, the connectivity before the update is unknown and there is no LAN
-	// now. The bundle must have arrived over some network, so the board needs one again. An open
-	// access point proves nothing, because it also opens when the LAN is lost, so another device
-	// must have answered the board. A missing Ethernet port always fails the check, except with the
-	// pi image, which also runs on models without one.
+	// now. The update must have arrived over some network, so the board needs one again.
+	//
+	// First, the board must have a wired interface. The "pi" image is exempt, because it also runs
+	// on models without Ethernet. Second, another device must have answered the board. An open
+	// access point alone proves nothing, because it also opens when the LAN is lost.
 	case in.system.board != "pi" && !slices.ContainsFunc(interfaces, func(i provision.Interface) bool { return !i.Wireless }):
 		return "the new version did not find the board's Ethernet port"
 	case current == connectivityNone || !in.hasNeighbor(ctx):

@@ -102,6 +102,9 @@ func (in *Installer) recoverAttempt() {
 	case sys.onTrial && last.State == RolledBack && last.Boot == sys.bootID:
 		// A rollback is in progress, and runTrial finishes it.
 	case sys.onTrial:
+		// The running slot is on trial. The record belongs to some other installation if it was
+		// made by this same slot (a slot only installs into the other one), or if it describes a
+		// finished attempt for another version.
 		if in.last == nil || last.Slot == sys.slot || !last.State.Active() && last.Version != sys.version {
 			// No record describes the installation of the running slot, so it was installed without
 			// the helper, for example with rauc over SSH. Start a record for it.
@@ -120,8 +123,11 @@ func (in *Installer) recoverAttempt() {
 		in.setState(RolledBack, Errorf(CodeTrialInterrupted,
 			"The board restarted before the new version was confirmed, and returned to the previous version."))
 	case last.Boot == sys.bootID:
+		// The update was installed and waited for a reboot. The boot ID is unchanged, so it still
+		// waits.
 		in.setState(Installed, nil) // only the helper has restarted
 	default:
+		// The update was installed and the board has rebooted, yet the old slot is running.
 		in.setState(RolledBack, Errorf(CodeBootFailed,
 			"The new version did not start, and the board returned to the previous version."))
 	}

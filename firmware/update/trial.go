@@ -13,7 +13,9 @@ import (
 // period.
 const maxReportGap = 30 * time.Second
 
-// healthGate decides from the node's reports whether it has been healthy for long enough.
+// healthGate decides from the node's reports whether it has been healthy for settleTime without a
+// break. It is used during a trial: the first boot of an updated root partition (slot), which is
+// then either committed (made permanent) or rolled back.
 type healthGate struct {
 	settleTime               time.Duration
 	instance                 string    // Health.Instance of the last report
@@ -28,8 +30,9 @@ func (g *healthGate) observe(h Health, now time.Time) bool {
 	case h.Problem != "":
 		g.healthySince, g.problem = time.Time{}, h.Problem[:min(len(h.Problem), maxProblemBytes)]
 	case g.healthySince.IsZero() || h.Instance != g.instance || now.Sub(g.lastReport) > maxReportGap:
-		// A new healthy period starts. The problem is set in advance, as the reason to show if the
-		// trial times out before this period is long enough.
+		// A new healthy period starts, because the node was unhealthy before, has restarted (its
+		// Instance differs), or was silent for too long. The problem is set in advance, as the
+		// reason to show if the trial times out before this period is long enough.
 		g.healthySince, g.problem = now, fmt.Sprintf("Shoal did not stay healthy for %v", g.settleTime)
 	}
 	g.instance, g.lastReport = h.Instance, now

@@ -14,9 +14,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
-// startTimeout is how long startup may take without progress before the pings stop. Pings must be
-// sent even before Ready. A node that joins a cluster restarts in the same process, so systemd's
-// watchdog is already running during that startup.
+// startTimeout is how long startup may go without a call of Progress before the pings to systemd
+// stop. Pings must be sent even before Ready is called: a node that joins a cluster starts again
+// within the same process, so systemd already expects pings during that second startup.
 const startTimeout = 30 * time.Minute
 
 // pingsPerTimeout lets several checks in a row fail before systemd restarts the service.
@@ -78,6 +78,8 @@ func (w *Watchdog) Ready(check Check) {
 // Stop ends the pings. It does not wait for a running check, which may be deadlocked.
 func (w *Watchdog) Stop() { w.cancel() }
 
+// run pings systemd at each interval while the process is healthy. After Ready, healthy means that
+// the check passes. Before Ready, it means that startup has made progress within startTimeout.
 func (w *Watchdog) run(ctx context.Context, interval time.Duration) {
 	for range retry.Poll(ctx, interval) {
 		var err error

@@ -25,8 +25,13 @@ const (
 	copyBackoff     = 15 * time.Second
 )
 
-// driver performs this node's steps. It derives its next action from the plan and the helper's
-// status, so it needs no state that survives a reboot.
+// driver performs this node's part of a rollout, which updates the cluster's nodes one at a time.
+// The plan, which all nodes share, has one step for each node. For its own step, the driver copies
+// the update bundle, has shoal-helper (the appliance's root process) install it into the spare root
+// partition (slot), reboots, and records the outcome.
+//
+// It derives its next action from the plan and the helper's status, so it needs no state that
+// survives a reboot.
 type driver struct {
 	*Service
 	plan         Plan
@@ -61,7 +66,8 @@ func (d *driver) run(ctx context.Context) {
 }
 
 // poll reloads the plan and advances the current step if that step belongs to this node. Otherwise
-// it fails the rollout if the current node has been unreachable for nodeLostTimeout.
+// it fails the rollout if the current step's node has been unreachable for nodeLostTimeout, and
+// cancels any update that an ended rollout has left installed on this node.
 func (d *driver) poll(ctx context.Context) error {
 	if index := d.opts.State.Index(); index != d.index {
 		plan, err := d.loadPlan(ctx)
@@ -128,6 +134,7 @@ func (d *driver) advance(ctx context.Context) error {
 	case last.State == update.Installed:
 		return d.runIfUnblocked(ctx, d.helper.Reboot)
 	case last.State.Active():
+		// The helper is still installing, rebooting or testing the new version, so keep waiting.
 		return nil
 	case last.State == update.Committed:
 		return d.recordOutcome(ctx, nil)
@@ -167,7 +174,8 @@ func (d *driver) beginStep(ctx context.Context, stored *update.Bundle) error {
 			return d.helper.Install(callCtx, d.plan.ID, want.SHA256)
 		}
 		if d.plan.Source == d.opts.Self {
-			// This node should supply the bundle, but no longer has it, so there is nothing to copy.
+			// The plan names this node as the source of the bundle, but the node no longer has the
+			// bundle, so there is nowhere to copy it from.
 			return d.recordOutcome(ctx, update.ErrNoBundle)
 		}
 		return d.copyBundle(ctx)
@@ -193,9 +201,10 @@ func (d *driver) copyBundle(ctx context.Context) error {
 	return fmt.Errorf("copy bundle: %w", err)
 }
 
-// runIfUnblocked runs an action with callTimeout. It skips the action if any node is offline, if
-// this one would fail its trial, or if the plan has changed since it was read. Unless the rollout is
-// forced, it also skips the action while a stream is live.
+// runIfUnblocked runs an action with callTimeout. It returns nil without running the action if any
+// node is offline, if this node has a problem that would fail the new version's health check, if
+// the plan has changed since it was read, or if mustStop is true. Unless the rollout is forced, it
+// also skips the action while a stream is live. A later poll tries again.
 func (d *driver) runIfUnblocked(ctx context.Context, action func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, callTimeout)
 	defer cancel()

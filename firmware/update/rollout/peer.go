@@ -64,6 +64,8 @@ func (s *Service) Handle(_ string, conn net.Conn) {
 	var resp response
 	var bundle io.ReadCloser
 	var err error
+	// An export is handled here, because the bundle's bytes must follow the response. On a node
+	// without a helper, serve refuses it with errNotAppliance.
 	if req.Op == opExport && s.opts.Helper != nil {
 		bundle, err = s.helper.Export(ctx, req.SHA256)
 	} else {
@@ -81,6 +83,7 @@ func (s *Service) Handle(_ string, conn net.Conn) {
 
 // serve performs a request on this node.
 func (s *Service) serve(ctx context.Context, req request, body io.Reader) (resp response, err error) {
+	// An upload takes as long as its bundle needs. All other requests get a deadline.
 	if req.Op != opUpload {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, callTimeout)

@@ -101,7 +101,8 @@ type putPlan struct {
 func (putPlan) Kind() string { return "rollout.plan.put/1" }
 
 func (c putPlan) Apply(tx *state.Tx) (any, error) {
-	// The table does not exist until the schema has been migrated.
+	// The table has at most one row, whose key "one" is always 1. It does not exist until the
+	// schema has been migrated. An empty table counts as revision 0.
 	if tx.Versions().Schemas["rollout"] == 0 {
 		return nil, state.ErrNotYet
 	}
@@ -137,6 +138,8 @@ func (s *Service) loadLatestPlan(ctx context.Context) (Plan, error) {
 	return s.loadPlan(ctx)
 }
 
+// storePlan replaces the replicated plan with p, and wakes this node's driver to act on it. It
+// returns errConflict if the stored plan has changed since p was read.
 func (s *Service) storePlan(ctx context.Context, p Plan) error {
 	text, err := json.Marshal(p)
 	if err != nil {

@@ -104,8 +104,12 @@ type Overview struct {
 	Plan      *Plan // the latest rollout, or nil
 }
 
-// Service implements updates on one node. Its errors wrap a *helper.Error if the cause is known. In
-// its methods, an empty node ID means this node. It is safe for concurrent use.
+// Service implements updates on one node. A rollout installs an update file (a bundle) on the
+// cluster's nodes, one at a time. Each node boots the new version on trial, and rolls back unless
+// it stays healthy. The helper is shoal-helper, the root process that installs the bundle.
+//
+// The service's errors wrap a *helper.Error if the cause is known. In its methods, an empty node ID
+// means this node. It is safe for concurrent use.
 type Service struct {
 	opts      Options
 	helper    update.Client
@@ -170,6 +174,8 @@ func (s *Service) Overview(ctx context.Context) (Overview, error) {
 	return o, err
 }
 
+// nodes asks all members for their status in parallel, and returns them sorted by name. A member
+// that does not answer is listed as Offline.
 func (s *Service) nodes(ctx context.Context) ([]Node, error) {
 	members, err := s.opts.Members(ctx)
 	if err != nil {
@@ -258,6 +264,7 @@ func (s *Service) Start(ctx context.Context, req Request) error {
 	if err != nil {
 		return err
 	}
+	// The new plan is stored only if the stored plan still has the revision that was read above.
 	plan.revision = previous.revision
 	return s.storePlan(ctx, plan)
 }
@@ -311,6 +318,7 @@ func newPlan(nodes []Node, req Request) (Plan, error) {
 		step := Step{Node: n.ID, Name: n.Name, State: Pending}
 		switch {
 		case n.Status != Ready:
+			// checkNodes has already ruled out the statuses Offline and HelperUnavailable.
 			step.State = NotAppliance
 		case n.System.Board != p.Bundle.Board:
 			step.State = OtherBoard

@@ -84,6 +84,8 @@ func (s *Service) endTransfer(ctx context.Context, err error) {
 	s.cancelTransfer()
 }
 
+// discard cancels the active transfer. If there is none, it forgets the last failed transfer and
+// removes the bundle that the helper stores.
 func (s *Service) discard(ctx context.Context) error {
 	s.mu.Lock()
 	active := s.transfer != nil && s.transfer.Active
@@ -148,6 +150,8 @@ func (s *Service) copyFrom(ctx context.Context, node string, want update.Bundle)
 	return err
 }
 
+// startDownload queues a download of the bundle from the configured URL, and returns without
+// waiting for it. Service.Run performs the download.
 func (s *Service) startDownload(ctx context.Context) error {
 	if s.opts.URL == "" {
 		return update.Errorf(CodeNoURL, "This node has no update URL. Set appliance.update_url, or upload a bundle.")
