@@ -67,6 +67,8 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 	renewCtx, stop := context.WithCancel(l.lifetime)
 	h := &heldLock{owner: uuid.NewString(), stop: stop}
 	request := acquireLock{name, h.owner, leaseDuration.Milliseconds()}
+	// First wait until no other goroutine of this process uses the name. Then compete for the lock
+	// with the other nodes. An error, such as a missing quorum, only leads to another attempt.
 	for !l.reserve(name, h) {
 		if retry.Sleep(ctx, pollInterval) != nil {
 			stop()
@@ -132,10 +134,13 @@ func (l *locker) awaitRelease(ctx context.Context, name string) {
 		err := l.reader.Read(ctx, func(q state.Querier) error {
 			return q.QueryRowContext(ctx, `SELECT owner, expires FROM acme_lock WHERE name = ?`, name).Scan(&owner, &expires)
 		})
+		// Each renewal changes the expiry time, so a new value shows that the owner is still alive.
 		if expires != previousExpires {
 			previousExpires, renewedAt = expires, time.Now()
 		}
 		if err != nil {
+			// Usually the row is gone, because the owner has released the lock. After any error,
+			// Lock tries to acquire the lock again.
 			return
 		}
 		if retry.Sleep(ctx, pollInterval) != nil {

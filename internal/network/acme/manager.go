@@ -161,6 +161,7 @@ func (m *Manager) obtain(ctx context.Context, host string) error {
 		return err
 	}
 	old, err := m.certConfig.CacheManagedCertificate(ctx, host)
+	// The stored certificate is enough if it loads and is not due for renewal.
 	if err == nil && !old.NeedsRenewal(m.certConfig) {
 		return nil
 	}
@@ -203,6 +204,8 @@ func (m *Manager) recordFailure(_ context.Context, event string, data map[string
 	if err, ok := data["error"].(error); ok && event == "cert_failed" {
 		m.lastFailure.Store(&err)
 		host, _ := data["identifier"].(string)
+		// Also store the host's current certificate, so that a later renewal shows that this
+		// failure is over.
 		current, _, _ := m.newest(host)
 		m.failedAttempts.Store(host, failedAttempt{err: err, current: current})
 	}

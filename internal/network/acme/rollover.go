@@ -28,16 +28,19 @@ import (
 const (
 	// accountsFolder is where certmagic stores accounts, as ISSUER/users/EMAIL/NAME.key and NAME.json.
 	accountsFolder = "acme"
-	// pendingSuffix names the file beside an account key that must be replaced. It holds the key that
-	// was last offered to the CA, so that a lost reply does not lose the account.
+	// pendingSuffix is appended to an account key's file name to name its "pending" file, whose
+	// existence means that the key must be replaced. The file is empty at first. The new key is
+	// stored in it before it is sent to the certificate authority (CA), so that the account stays
+	// usable if the CA accepts the key but its reply is lost.
 	pendingSuffix = ".next"
 
 	rolloverLock    = "account_rollover"
 	rolloverTimeout = 2 * leaseDuration // outlasts a dead node's lock
 )
 
-// Rollover replaces stolen account keys (RFC 8555, section 7.3.5). It does not deactivate the account,
-// because a renewal names the previous certificate, which a CA refuses from another account.
+// Rollover replaces the keys of ACME accounts after they were stolen (RFC 8555, section 7.3.5). It
+// keeps the account instead of deactivating it and creating another. A renewal order names the
+// certificate that it replaces, and a CA refuses that order if it comes from a different account.
 type Rollover struct {
 	directory string
 	roots     string
@@ -181,8 +184,9 @@ func (r *Rollover) replace(ctx context.Context, client *acme.Client, keyFile str
 	return r.storage.Delete(ctx, keyFile+pendingSuffix)
 }
 
-// findAccount asks the CA for the account of the pending or the current key, and leaves the valid key
-// in keyFile. It returns nil if the CA accepts neither.
+// findAccount asks the CA which key it accepts for the account: first the pending key, which an
+// interrupted attempt may have registered, and then the current one. It writes the accepted key to
+// keyFile and returns the account. It returns nil if the CA accepts neither key.
 func (r *Rollover) findAccount(ctx context.Context, client *acme.Client, keyFile string) (*acme.Account, error) {
 	for _, file := range []string{keyFile + pendingSuffix, keyFile} {
 		encoded, err := r.storage.Load(ctx, file)

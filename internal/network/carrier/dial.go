@@ -56,8 +56,10 @@ func URLs(addresses []string) (urls []string) {
 	return urls
 }
 
-// Dial races the URLs, and returns the first TCP connection whose handshake succeeds. Only config
-// authenticates the server. The context applies only to dialing.
+// Dial connects to a node through a WebSocket, for networks that block UDP. It tries all URLs in
+// parallel, dialStagger apart, and returns the first connection whose handshake succeeds. The
+// server is authenticated only by a TLS handshake inside the WebSocket, which uses config. The
+// context applies only to dialing.
 func Dial(ctx context.Context, urls []string, config *tls.Config, limits Limits) (Conn, error) {
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
@@ -97,6 +99,8 @@ func Dial(ctx context.Context, urls []string, config *tls.Config, limits Limits)
 	return winner, nil
 }
 
+// dialURL opens a WebSocket to u, performs the cluster's own ("inner") TLS handshake inside it, and
+// starts multiplexing streams on the result.
 func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (Conn, error) {
 	// The socket is closed when this function returns or ctx ends, unless keep is called first.
 	ctx, cancel := context.WithCancel(ctx)
@@ -105,8 +109,9 @@ func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (
 	raw := &cappedConn{remaining: maxUntrustedBytes}
 	dialer := websocket.Dialer{
 		WriteBufferSize: maxMessageSize,
-		// The web port may have a private CA or be dialed by its IP address, and this machine may
-		// have no clock. The inner handshake authenticates the server.
+		// The outer certificate of a wss URL is not verified: it may come from a private CA or not
+		// cover the dialed IP address, and this machine may have no clock. The inner handshake
+		// authenticates the server. alpnMarker lets the server recognize that a node is calling.
 		TLSClientConfig: &tls.Config{InsecureSkipVerify: true, NextProtos: []string{"http/1.1", alpnMarker}},
 		NetDialContext: func(_ context.Context, network, address string) (_ net.Conn, err error) {
 			if raw.Conn, err = new(net.Dialer).DialContext(ctx, network, address); err != nil {
@@ -136,6 +141,7 @@ func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (
 	if err != nil {
 		return nil, errors.Join(err, ctx.Err())
 	}
+	// Keep the socket open beyond this call. That fails if ctx has already closed it.
 	if !keep() {
 		return nil, ctx.Err()
 	}

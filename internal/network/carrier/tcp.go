@@ -66,6 +66,8 @@ func newTCPConn(ctx context.Context, secure *tls.Conn, remote net.Addr, limits L
 	config.MaxStreamWindowSize = config.InitialStreamWindowSize
 
 	c := &tcpConn{socket: secure.NetConn().(*socket), state: secure.ConnectionState(), remote: remote, incoming: make(chan *yamux.Stream)}
+	// closing is the stream that is reserved for the close reason. The client opens it and the
+	// server accepts it. The nil arguments mean that yamux needs no memory manager.
 	var closing *yamux.Stream
 	if isClient {
 		c.session, err = yamux.Client(abruptConn{secure}, config, nil)
@@ -135,8 +137,9 @@ func (c *tcpConn) acceptStreams() {
 	}
 }
 
-// ping keeps the connection from becoming idle and measures the round-trip time. The kernel's
-// measurement would end at a reverse proxy.
+// ping keeps the connection from becoming idle and measures the round-trip time. The kernel's TCP
+// statistics cannot be used for that, because they cover only the path to a reverse proxy, if there
+// is one.
 func (c *tcpConn) ping() {
 	for range retry.Poll(c.ctx, pingInterval) {
 		if rtt, err := c.session.Ping(); err == nil {

@@ -37,7 +37,8 @@ func (s *tcpStream) finish() {
 	if reset, ok := errors.AsType[*quic.StreamError](cause); ok {
 		_ = s.ResetWithError(uint32(reset.ErrorCode))
 	} else if cause == net.ErrClosed { // errors.Is would also match a closed connection
-		// A reset after the end of the data stops only the peer's writes.
+		// The stream was closed normally. First end the data, so that the peer can read all of it.
+		// The reset that follows then only stops the peer from writing more.
 		_ = s.Stream.CloseWrite()
 		_ = s.Stream.Reset()
 	}
@@ -51,6 +52,8 @@ func (s *tcpStream) Read(b []byte) (int, error) {
 	}
 	n, err := s.Stream.Read(b)
 	if n > 0 {
+		// After a read, yamux may send a window update to the peer. An error that comes with data
+		// is from that update, so the data is valid and the error is dropped.
 		return n, nil // any error concerns the window update, not the data
 	}
 	if err == io.EOF {
@@ -91,6 +94,8 @@ func (s *tcpStream) Close() error {
 
 func (s *tcpStream) Reset(code quic.StreamErrorCode) { s.cancel(&quic.StreamError{ErrorCode: code}) }
 
+// translate is like tcpConn.translate. If the stream has ended, it returns the reason instead of
+// err, which may only be the timeout that finish uses to interrupt calls.
 func (s *tcpStream) translate(err error) error {
 	if err != nil && s.ctx.Err() != nil {
 		return context.Cause(s.ctx)

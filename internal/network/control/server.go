@@ -75,7 +75,8 @@ func Listen(dataDir string) (net.Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listen on control socket: %w", err)
 	}
-	// The path may go through a descriptor that is closed by the time Close would unlink it.
+	// Close must not remove the socket by this path, which may be under /proc/self/fd and is valid
+	// only until this function returns. Server.Close removes the socket instead.
 	l.SetUnlinkOnClose(false)
 	if err := os.Chmod(path, 0o600); err != nil {
 		_ = l.Close()

@@ -108,6 +108,8 @@ func (c *Client) SetTXT(ctx context.Context, name, value string) error {
 	if value == "" {
 		return nil
 	}
+	// Wait until deSEC's nearest name servers have the record. Then wait for the rest of
+	// replicationDelay, because its other sites cannot be asked from here.
 	replicated := time.Now().Add(replicationDelay)
 	c.awaitRecord(ctx, func(ctx context.Context, r resolver) bool {
 		values, _ := r.LookupTXT(ctx, name+".")

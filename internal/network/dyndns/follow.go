@@ -58,6 +58,11 @@ func (c *Client) Follow(
 }
 
 // follower is the state of Follow between its checks.
+//
+// An update passes three stages. It is "sent" once the DNS service has answered the request, with
+// success or a refusal. It is "confirmed" once a DNS look-up has shown the address. It becomes
+// "last" once confirm has no objection, which includes the cases in which no look-up is needed or
+// possible.
 type follower struct {
 	client  *Client
 	host    string
@@ -82,13 +87,16 @@ func (f *follower) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// Nothing needs to be sent if this address was set within refreshInterval and the name has it.
 	if f.last.isRecent(addr, refreshInterval) && f.confirm(ctx, addr) == nil {
 		return nil
 	}
 	switch {
 	case f.refusal != nil && f.sent.isRecent(addr, rejectedRetryDelay):
+		// The service has recently refused this address, so report that again without asking.
 		return f.refusal
 	case f.sent.isRecent(addr, resendInterval):
+		// This address was sent recently, so only look whether the update has taken effect by now.
 		err = f.confirm(ctx, addr)
 	default:
 		err = f.update(ctx, addr)
@@ -122,8 +130,9 @@ func (f *follower) update(ctx context.Context, addr netip.Addr) error {
 	return ctx.Err()
 }
 
-// confirm returns ErrMismatch if the name is known not to have the address. It trusts deSEC, which
-// reports every failure.
+// confirm returns ErrMismatch if a look-up shows that the name does not have the address. It skips
+// the look-up if an earlier one has confirmed the latest update. It also skips it for the deSEC
+// service, which reports every failed update as an error.
 func (f *follower) confirm(ctx context.Context, addr netip.Addr) error {
 	isDeSEC := f.client.account.Token != ""
 	if f.confirmed || isDeSEC {
@@ -137,6 +146,7 @@ func (f *follower) confirm(ctx context.Context, addr netip.Addr) error {
 	return err
 }
 
+// nextDelay returns how long to wait after a check that ended with err. A success resets backoff.
 func nextDelay(err error, backoff *retry.Backoff) time.Duration {
 	status, hasStatus := errors.AsType[*fetch.StatusError](err)
 	switch {

@@ -86,6 +86,8 @@ func (c *batchConn) Write(p []byte) (int, error) {
 		return 0, c.err
 	}
 	if c.buf == nil {
+		// Nothing is buffered. Write directly if no more bytes are expected, or if p exceeds a
+		// batch. Otherwise start a batch, and a timer that sends it even if the rest never comes.
 		if !expectsMore || len(p) > batchSize {
 			return c.Conn.Write(p)
 		}

@@ -28,8 +28,11 @@ const (
 	deadlineUpdateInterval = 10 * time.Second
 )
 
-// fastPath accepts connections from plaintext HTTP/1.1 listeners. It serves the requests that a
-// Direct can answer and hands other connections to net/http. It runs one goroutine per connection.
+// fastPath accepts connections from plaintext HTTP/1.1 listeners, and answers simple GET and HEAD
+// requests without the overhead of net/http. A Direct is a handler for such requests, and a
+// request's "head" is its request line and header fields. At the first request that no Direct
+// answers, the connection is handed to net/http for good, with the bytes already read. Each
+// connection has one goroutine.
 type fastPath struct {
 	routes       []*directRoute
 	ctx          context.Context // the context of every request
@@ -211,6 +214,8 @@ func (c *fastConn) serve() (handOver bool) {
 		}
 	}()
 	c.buf = make([]byte, headBufferSize)
+	// activity tells the listener when a request is in progress, so that the listener does not
+	// evict the connection as idle.
 	activity := activityOf(c.Conn)
 	timeout := headerTimeout // a new connection must send a request promptly
 	for {
@@ -245,6 +250,7 @@ func (c *fastConn) serve() (handOver bool) {
 		if !keepOpen || r.close {
 			return false
 		}
+		// Drop the answered request from buf, and keep any bytes of the next one.
 		c.buffered = copy(c.buf, c.buf[n:c.buffered])
 		timeout = idleTimeout
 	}
@@ -253,6 +259,8 @@ func (c *fastConn) serve() (handOver bool) {
 // readHead waits for a request head and returns its length. It returns 0 if the connection ended,
 // and -1 if the head does not fit in buf.
 func (c *fastConn) readHead(timeout time.Duration) int {
+	// scanned counts the bytes that were already searched for the end of the head. Once a request
+	// has started to arrive, the rest must follow within the shorter headerTimeout.
 	scanned := 0
 	started := c.buffered > 0
 	if started {
@@ -286,7 +294,8 @@ func (c *fastConn) extendReadDeadline(timeout time.Duration) {
 	if timeout == idleTimeout && now.Sub(c.readDeadlineSetAt) < deadlineUpdateInterval {
 		return
 	}
-	// Only an idle deadline may be kept. After any other, the zero time forces the next update.
+	// The shortcut above must never keep a short header deadline in place of an idle one.
+	// readDeadlineSetAt is therefore set only for an idle deadline, and is zero after any other.
 	c.readDeadlineSetAt = time.Time{}
 	if timeout == idleTimeout {
 		c.readDeadlineSetAt = now

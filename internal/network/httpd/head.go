@@ -43,7 +43,9 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 			return r, false
 		}
 		value = strings.Trim(value, " \t")
+		// Note any credentials, cookies or signs of a proxy in this field.
 		r.Sender.readField(name, value)
+		// field points to where the value is stored, if it is one that the fast path needs.
 		var field *string
 		switch len(name) { // few fields matter, and the length rules out most
 		case len("Host"):

@@ -65,6 +65,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		}
 	}()
 
+	// For a request from a trusted proxy, replace RemoteAddr with the real client's address.
 	if from := clientAddr(r, m.proxies); from != r.RemoteAddr {
 		clone := *r
 		r = &clone
@@ -102,6 +103,7 @@ func (m *middleware) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	m.next.ServeHTTP(rw, r)
 	isHTTP3Head := r.Method == http.MethodHead && r.ProtoMajor == 3
 	if h := w.Header(); isHTTP3Head && rw.bodyBytes == 0 && len(h["Content-Length"]) == 0 {
+		// A key with a nil value suppresses the header.
 		h["Content-Length"] = nil // otherwise http3 reports an unknown length as 0
 	}
 	// A response without a body is written after this returns. Extend the deadline for that write,

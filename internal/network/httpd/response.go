@@ -119,6 +119,8 @@ func (w *response) Write(p []byte) (int, error) {
 // ReadFrom sends an *os.File or a FileRange with sendfile where net/http supports it. It extends
 // the write deadline in the same way as Write.
 func (w *response) ReadFrom(r io.Reader) (written int64, err error) {
+	// Find the file behind r, and the number of bytes to send. r may be a file, a FileRange, or
+	// either of these inside an io.LimitedReader.
 	limit, ok := r.(*io.LimitedReader) // from io.CopyN
 	if !ok {
 		limit = &io.LimitedReader{R: r, N: math.MaxInt64}
@@ -148,6 +150,7 @@ func (w *response) ReadFrom(r io.Reader) (written int64, err error) {
 		w.beginChunk()
 		n, err := readerFrom.ReadFrom(next)
 		written += n
+		// The file was read directly, so advance the wrappers that were bypassed.
 		limit.N -= n
 		w.count(n)
 		if fileRange != nil {

@@ -6,19 +6,31 @@ import (
 	"time"
 )
 
+// This file estimates the speed of the "line", the node's Internet connection. That speed can be
+// measured only while the line is full.
+//
+// A "witness" is a viewer who has played well before. "Harm" is evidence that witnesses now fall
+// behind because of the line. Enough harm makes the line count as "congested", and its rate at that
+// moment is taken as its speed. Viewers for whom that speed has no room are then throttled.
+//
+// A speed must be "confirmed" again and again by signs that the line is still full. After
+// retestDelay without a confirmation, a "retest" lets a little more traffic through to provoke one.
+// After expiryTimeout, the speed "expires" and limits nobody, although lastSpeed remembers it.
+
 const (
 	// Harm is evidence that the line makes viewers fall behind. Likely harm must last for harmDelay
 	// before the line counts as congested. Clear harm counts clearHarmWeight times as much.
 	harmDelay       = 2500 * time.Millisecond
 	clearHarmWeight = 5
-	// A speed is tested again after retestDelay, and expires after expiryTimeout. The aim is to
-	// admit a waiting newcomer within 45 s, and the newcomer's page needs 10 s of those to notice
-	// the expiry.
+	// An unconfirmed speed is retested after retestDelay, and expires after expiryTimeout. A new
+	// viewer who was refused should be admitted within 45 s, and that viewer's page needs 10 s to
+	// notice the expiry, which leaves 35 s.
 	retestDelay   = 25 * time.Second
 	expiryTimeout = 35 * time.Second
 	// rateSpan is the period over which the line's rate is measured.
 	rateSpan = time.Second
-	// retestShare is the fraction of the speed that pages and downloads get in addition for that test.
+	// retestShare is the extra bit rate that pages and downloads get during a retest, as a fraction
+	// of the speed.
 	retestShare = 0.25
 	// A full line confirms a speed with a rate from minMatch to maxMatch times that speed. A rate above
 	// refuteFactor times that speed refutes it.
@@ -26,15 +38,13 @@ const (
 	refuteFactor       = 1.25
 	// speedSmoothing is the weight of a sample that corrects the speed.
 	speedSmoothing = 0.1
-	// Throttling has failed if nobody has caught up after trialTime, on a line that is used to less than
-	// maxTrialUse.
+	// Throttling has failed if, after trialTime, no unthrottled viewer has caught up although the
+	// line carries less than the fraction maxTrialUse of its speed.
 	trialTime   = 4 * time.Second
 	maxTrialUse = 0.75
 )
 
-// estimator decides whether the line is full, and how fast it is. It does no I/O. It takes the rate
-// of a congested line as the line's speed, which expires unless new evidence confirms it. A witness
-// is a viewer who has played well before, so that its trouble is evidence about the line.
+// estimator decides whether the line is full, and how fast it is. It does no I/O.
 type estimator struct {
 	total history // of all traffic on the line
 
@@ -59,18 +69,23 @@ func (e *estimator) speed() float64 {
 	return e.lastSpeed
 }
 
-// update weighs the evidence after a sample.
+// update weighs the evidence after a sample, and sets, confirms or drops the speed. It then reviews
+// which viewers still count as witnesses, and adjusts the throttling.
 func (e *estimator) update(t *timeline, a audience, p Policy) {
 	now := t.now
 	isHarmed := e.weighHarm(a.harm(now), t.durations[t.index(0)])
+	// The line is also congested if a crowd of new viewers competes for it, without any witnesses.
 	e.isCongested = isHarmed || a.isCompeting(t, p.ViewerBitRate)
 
 	w := t.latest(rateSpan)
 	rate := w.summarize(&e.total).rate
-	// Acknowledgments come in steps, which matters on a very slow line.
+	// Bytes are counted when they are acknowledged, in steps of about ackBytes, so each viewer's
+	// rate may be off by one step. That matters on a very slow line. The viewers' errors are
+	// independent, so their sum grows with the square root of their number.
 	uncertainty := bitRate(ackBytes, w.duration) * math.Sqrt(float64(len(a)))
 	switch {
 	case e.hasThrottledInVain(t, a):
+		// The viewers' own links are slow, not the line, so they no longer count as witnesses.
 		for _, v := range a {
 			v.dismiss()
 		}
@@ -84,13 +99,16 @@ func (e *estimator) update(t *timeline, a audience, p Policy) {
 	case e.isFullAgain(t, a):
 		e.confirm(a, p, now)
 	case len(a) == 0:
+		// Nobody is watching any more.
 		e.discard()
 	case now.Sub(e.confirmedAt) >= expiryTimeout:
 		e.expire()
 	case now.Sub(e.confirmedAt) >= retestDelay && !e.isRetesting:
+		// Start a retest, in which one throttled viewer gets its full rate back.
 		e.isRetesting = true
 		e.throttle.releaseFirst()
 	}
+	// If the line carries somewhat more than its supposed speed, move the speed toward that rate.
 	if e.speed() > 0 && rate-uncertainty > e.lastSpeed {
 		e.lastSpeed += (rate - e.lastSpeed) * speedSmoothing
 	}
@@ -149,8 +167,9 @@ func (e *estimator) confirm(a audience, p Policy, now time.Time) {
 	e.throttle.start(a, e.lastSpeed, p.ViewerBitRate, now)
 }
 
-// isFullAgain reports whether the line holds data back at the speed that was measured before, and
-// delays the witnesses with it.
+// isFullAgain reports whether there is evidence to confirm lastSpeed, which is weaker than what a
+// new measurement needs. The line must run at about that speed, it must hold data back, and most
+// witnesses must be delayed by a shared queue.
 func (e *estimator) isFullAgain(t *timeline, a audience) bool {
 	if !e.canConfirm {
 		return false
@@ -158,8 +177,9 @@ func (e *estimator) isFullAgain(t *timeline, a audience) bool {
 	w := t.latest(queueSpan)
 	total := w.summarize(&e.total)
 	isSameSpeed := total.rate >= minMatch*e.lastSpeed && total.rate <= maxMatch*e.lastSpeed
-	// Once the speed has expired, a backlog alone confirms it only while viewers share peer to
-	// peer. Their mesh is too fragile to wait until viewers starve.
+	// The line holds data back if two witnesses starve (one fewer than minStarved), or if data was
+	// waiting throughout the window. The second sign counts only until the speed expires, or while
+	// viewers share peer to peer: their mesh is too fragile to wait until viewers starve.
 	mayTest := e.speed() > 0 || slices.ContainsFunc(a, func(v *viewer) bool { return v.isSharing })
 	wasAlwaysBacklogged := total.backlogged == 1 // data was waiting in 100% of the samples
 	holdsBack := mayTest && wasAlwaysBacklogged || len(a.starved()) >= minStarved-1
@@ -178,12 +198,14 @@ func (e *estimator) hasThrottledInVain(t *timeline, a audience) bool {
 	return !slices.ContainsFunc(a, func(v *viewer) bool { return !v.isThrottled && !v.isBehind() })
 }
 
-// discard is like expire, but only new harm can then bring a speed back.
+// discard is like expire, but also stops isFullAgain from confirming the old speed. A speed then
+// applies again only once the line is found to be congested.
 func (e *estimator) discard() {
 	e.canConfirm = false
 	e.expire()
 }
 
+// expire stops using the speed as a limit, and releases all throttled viewers. It keeps lastSpeed.
 func (e *estimator) expire() {
 	e.confirmedAt = time.Time{}
 	e.isRetesting = false

@@ -2,12 +2,17 @@ package linemeter
 
 import "time"
 
+// This file decides whether viewers suffer from the node's own Internet connection (the "line") or
+// only from their own links. The idea is that a full line hurts many viewers at once.
+//
+// A "witness" is a viewer who has played well before, at its "usual" rate. A viewer is "behind" if
+// its data is waiting most of the time, and "delayed" if its round-trip time shows an unusual queue
+// in some router. A witness "starves" if it is behind and receives less than its usual rate.
+
 const (
-	// A witness is a viewer who has played well before, so that its trouble is evidence about the
-	// line. It starves if it falls behind and receives less than it used to. minStarved is the
-	// number of witnesses who must starve at once, because two links often falter together. The
-	// last of them may be replaced by a weaker sign: a newcomer who arrived within arrivalSpan and
-	// is behind too, or a witness who keeps up although its data always passes a queue.
+	// minStarved is the number of witnesses who must starve at once, because two links often falter
+	// together by chance. One witness fewer is enough if there is also a weaker sign: a new viewer
+	// who arrived within arrivalSpan and is behind, or a witness who is delayed but still keeps up.
 	minStarved  = 3
 	arrivalSpan = 10 * time.Second
 
@@ -43,6 +48,8 @@ func (a audience) harm(now time.Time) harm {
 			continue
 		}
 		witnesses++
+		// Count the witness as delayed only if it does not receive a burst, which could be filling
+		// its own link.
 		if !v.isDelayed(v.recent) || v.recent.rate > maxBurstFactor*v.usualRate {
 			continue
 		}
@@ -80,8 +87,10 @@ func (a audience) starved() (starved audience) {
 	return starved
 }
 
-// contradicts reports whether too many viewers are doing well for the victims to be behind a queue
-// that all share. A viewer who needs little does not count, because a fair router lets it pass.
+// contradicts reports whether so many viewers are doing well that a full line cannot be what
+// starves the victims. It is also true if there are no victims. A viewer with a much lower rate
+// than the victims proves nothing, because a router with fair queuing lets small flows pass even on
+// a full line.
 func (a audience) contradicts(victims audience) bool {
 	var victimRate float64
 	for _, v := range victims {
@@ -98,8 +107,10 @@ func (a audience) contradicts(victims audience) bool {
 	return 3*undisturbed >= len(victims)
 }
 
-// sharesQueue reports whether most witnesses are delayed by traffic that is not their own. A
-// keyframe does not qualify, because it makes them receive more than usual.
+// sharesQueue reports whether at least three quarters of the witnesses that received data in w were
+// delayed, or had data waiting in every sample. It returns false if those witnesses together
+// received much more than usual, because their own burst, such as a keyframe, then explains the
+// delay.
 func (a audience) sharesQueue(w window) bool {
 	var (
 		witnesses, delayed int

@@ -131,8 +131,9 @@ func (m *Meter) Mark(peer netip.AddrPort, purpose Purpose) (done func()) {
 	}
 }
 
-// Favor exempts a client from throttling for as long as it stays connected. It does nothing for the
-// address of a router that hides its clients.
+// Favor exempts a client from throttling for as long as it stays connected. It has no effect for a
+// private address, which belongs to a router that hides its clients, because the favored client's
+// connections cannot be told from the others there.
 func (m *Meter) Favor(client netip.Addr) {
 	if !m.IsOutside(client) {
 		return

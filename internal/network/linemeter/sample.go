@@ -12,6 +12,14 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file takes the Meter's periodic samples of the "line", the node's Internet connection.
+//
+// Traffic is "watched" if it passes a TCP socket whose statistics the Meter reads. The ledger
+// accounts for the "unwatched" rest, such as UDP, from the byte counts that outputs report.
+// "Sustained" traffic is what players need to keep playing, without pages, downloads and start-up
+// bursts. A connection has a "backlog" if its data is waiting to be delivered. Its purpose is Bulk
+// if it carries a page or a download instead of media.
+
 const (
 	// The time between two samples grows with the number of sockets, which bounds the CPU cost.
 	minInterval       = 100 * time.Millisecond
@@ -43,7 +51,8 @@ func sampleInterval(sockets, number int) time.Duration {
 	return interval + time.Duration(phase*float64(minInterval))
 }
 
-// sample reads all connections, and returns their number.
+// sample reads all connections, updates the viewers and the estimate of the line's speed, applies
+// the rate limits and publishes a new Reading. It returns the number of connections.
 func (m *Meter) sample(now time.Time) int {
 	elapsed := m.timeline.advance(now)
 	policy, sockets := m.takeInput(now)
@@ -63,6 +72,7 @@ func (m *Meter) sample(now time.Time) int {
 		case len(v.sockets) == 0 && v.hasLeft(now):
 			delete(m.viewers, key)
 		case !v.arrivedAt.IsZero() && (len(v.sockets) > 0 || v.isWatching()):
+			// The viewer has received media, and is still connected or was receiving a moment ago.
 			watching = append(watching, v)
 		}
 	}
@@ -94,8 +104,9 @@ func (m *Meter) takeInput(now time.Time) (Policy, []*socket) {
 	return m.policy, slices.Collect(maps.Values(m.sockets))
 }
 
-// observe adds a sample of each connection to its viewer's history. It returns their sum, which
-// is backlogged only if a connection that tests the line is.
+// observe adds a sample of each connection to its viewer's history, and forgets closed connections.
+// It returns the sum of the samples. The sum is marked as backlogged only if a connection for which
+// isTest is true has a backlog.
 func (m *Meter) observe(sockets []*socket, now time.Time) (total observation) {
 	for _, v := range m.viewers {
 		v.beginSample(&m.timeline)
@@ -136,9 +147,11 @@ func (m *Meter) applyFavors() {
 	clear(m.favored)
 }
 
-// isTest reports whether a backlog on a connection tests the line's speed. That requires that the
-// connection may send more than the known speed leaves for it. The media of witnesses, the viewers
-// who have played well, does not count, because their delay is what the test observes.
+// isTest reports whether a backlog on a connection is evidence that the line is full. It is not if
+// the Meter's own rate limit could have caused it. During a retest, pages and downloads count in
+// spite of their limit, which is then set above what the known speed leaves for them. The media of
+// witnesses (viewers who have played well) does not count, because the estimator looks at their
+// delay separately, as the effect of the other traffic.
 func (m *Meter) isTest(s *socket, v *viewer) bool {
 	isUnlimited := s.maxRate == 0
 	if s.purpose == Bulk {
@@ -155,9 +168,9 @@ func (m *Meter) forget(s *socket) {
 	}
 }
 
-// viewerOf returns a key that is the same for connections that may share a slow link of their own:
-// an IPv4 address or an IPv6 /64. A private address belongs to a router that hides its clients, so
-// each connection counts there.
+// viewerOf returns the key of the viewer to which a connection belongs. Connections from one IPv4
+// address or IPv6 /64 count as one viewer, because they may share a slow link. A private address
+// belongs to a router that hides many clients, so each of its connections counts as a viewer.
 func viewerOf(peer netip.AddrPort) netip.AddrPort {
 	addr := peer.Addr().WithZone("")
 	if addr.IsPrivate() {

@@ -13,7 +13,8 @@ const (
 	minMediaBytes = 1000
 	// ackBytes is about what one acknowledgment covers.
 	ackBytes = 3000
-	// maxCheckpoints bounds a connection's history. The oldest ones are enough to detect a backlog.
+	// maxCheckpoints limits socket.unacked. Once it is full, no checkpoints are added, which is
+	// harmless because only the oldest one is needed to detect a backlog.
 	maxCheckpoints = 32
 )
 
@@ -60,6 +61,9 @@ type checkpoint struct {
 	written int64
 }
 
+// socket is a TCP connection that the Meter samples periodically. A handler "marks" it with
+// Meter.Mark while it sends a response that is not ordinary media. The marked purpose lasts until
+// that response has been delivered, and then returns to Media.
 type socket struct {
 	conn Conn
 	peer netip.AddrPort
@@ -105,6 +109,8 @@ func (s *socket) observe(stats Stats, now time.Time) observation {
 		s.purposeEnd = stats.Written
 	}
 
+	// Drop the checkpoints that have been acknowledged, and add one for the bytes still on their
+	// way. The age of the oldest checkpoint then shows how long data has been waiting.
 	for len(s.unacked) > 0 && s.unacked[0].written <= stats.Acked {
 		s.unacked = s.unacked[1:]
 	}

@@ -5,6 +5,14 @@ import (
 	"time"
 )
 
+// This file shares a full "line", the node's Internet connection, among its viewers. Viewers are
+// taken in order of priority until the line's speed is used up. Those who do not fit are the
+// "surplus". They are throttled, and share the "rest" of the line with pages and downloads.
+//
+// In the "mesh", viewers pass media to each other peer to peer. A viewer who is "sharing" receives
+// some data for the mesh, and may also still receive its "own copy" of the stream. Rates are in
+// bit/s, and a bitRate parameter is the most that one viewer of the stream needs.
+
 const (
 	// The viewers who keep their rate may use freeShare of the line. Together with the throttled ones,
 	// they may use throttledShare.
@@ -33,6 +41,8 @@ func (v *viewer) need(bitRate int64) float64 {
 	case v.usualRate > 0:
 		return v.usualRate
 	case v.isUndisturbed() && !v.isThrottled:
+		// The viewer has no usual rate yet, but nothing holds it back, so its current rate shows
+		// its need. The cap leaves out the burst with which a player fills its buffer.
 		return min(rate, allowedFactor*float64(bitRate))
 	}
 	return float64(bitRate)
@@ -44,6 +54,8 @@ func (v *viewer) needsLittle(bitRate int64) bool {
 	if v.isSharing {
 		return !v.hasOwnCopy || isLow && !v.isThrottled
 	}
+	// A low rate shows a low need only if nothing else explains it: the viewer is not throttled,
+	// its data is not usually waiting, and it has not played at a higher rate before.
 	return isLow && !v.hasPlayed && !v.isThrottled && v.recent.backlogged < 0.5
 }
 
@@ -62,8 +74,10 @@ func (a audience) byPriority() audience {
 }
 
 // surplus returns the viewers for whom a line has no room, in the order of their priority, and the
-// bit rate that the others need. The first viewer always has room. Those who have yet to play well
-// must also leave the fraction reserve of the line.
+// bit rate that the other viewers and the mesh need. Once one viewer does not fit, no later one
+// does. The first viewer, favored viewers and those who need little are never surplus.
+//
+// reserve is a fraction of the speed that viewers who have not played well yet must leave unused.
 func (a audience) surplus(speed, reserve float64, bitRate int64) (surplus audience, needed float64) {
 	for _, v := range a {
 		needed += v.sharedRate
@@ -115,7 +129,9 @@ func (t *throttle) start(a audience, speed float64, bitRate int64, now time.Time
 	}
 }
 
-// adjust releases the viewers who have room by now or need less, and finds the rest of the line.
+// adjust releases the throttled viewers for whom the line now has room, and those who do not even
+// use their throttled rate, since none of their data waits. It then recomputes t.rest. It does
+// nothing while the speed is unknown (0).
 func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Time) {
 	if speed == 0 {
 		return
@@ -126,6 +142,7 @@ func (t *throttle) adjust(a audience, speed float64, bitRate int64, now time.Tim
 		v.isThrottled = !needsLess && slices.Contains(surplus, v)
 		return !v.isThrottled
 	})
+	// A surplus viewer who is not throttled still uses the line, so count its actual rate.
 	for _, v := range surplus {
 		if !v.isThrottled {
 			needed += max(0, v.recent.rate-v.sharedRate)

@@ -5,6 +5,15 @@ import (
 	"time"
 )
 
+// This file judges each viewer's playback from TCP statistics, as evidence of whether the "line",
+// the node's Internet connection, is full.
+//
+// Data is "backlogged" while it waits to be delivered; summary.backlogged is the fraction of the
+// samples in which it was, from 0 to 1. A viewer who "plays well" for some seconds gets a usual
+// rate and becomes a "witness". If a witness later falls behind and receives less than that rate,
+// it "starves", which points to the line. A witness is "dismissed" if its own link seems to be at
+// fault. The "mesh" is the group of viewers who pass media to each other peer to peer.
+
 const (
 	// minMediaRate is the bit rate below which a client is not watching or listening.
 	minMediaRate = 24_000
@@ -118,8 +127,9 @@ func (v *viewer) isUndisturbed() bool { return v.recent.backlogged < 0.5 && !v.i
 // isDelayed reports whether all data in a period has passed a queue that is not usual for the viewer.
 func (v *viewer) isDelayed(s summary) bool { return s.leastDelay >= v.usualDelay+minQueueDelay }
 
-// isStarved reports whether a witness is falling behind, and receives less than it used to. A slow
-// link never causes that, because it runs at its full speed while data is waiting.
+// isStarved reports whether a witness is falling behind, and receives less than its usual rate. The
+// viewer's own link has carried that rate before, so it is unlikely to be the cause. A link that
+// has stalled completely for maxStall does not count, because a pause says nothing about any speed.
 func (v *viewer) isStarved() bool {
 	if !v.isWitness() || !v.isBehind() || v.recent.longestStall >= maxStall {
 		return false
@@ -187,11 +197,14 @@ func (v *viewer) updateLag(t *timeline) {
 	shortfall := 1 - w.rateAt(&v.history, 0)/v.usualRate
 	v.lag = max(0, v.lag+time.Duration(shortfall*float64(elapsed)))
 	if v.recent.backlogged < 0.5 && !v.history[t.index(0)].backlogged {
+		// No data is waiting, so a low rate means that there is less to send, not that the viewer
+		// lags.
 		v.lag = 0 // the stream itself has slowed down
 	}
 }
 
-// review dismisses a witness whose own link has become too slow.
+// review dismisses a witness whose own link has become too slow: one that starves for maxStarvation
+// although the line is not full, or that does not catch up within maxCatchUp.
 func (v *viewer) review(t *timeline, isLineFull bool) {
 	elapsed := t.durations[t.index(0)]
 	if v.playsWell {

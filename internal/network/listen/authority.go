@@ -98,7 +98,8 @@ func (a *localCA) load() (*loadedCert, error) {
 }
 
 // withStaleCheck pairs leaf with a check that reports when to replace it. The certificate is stale
-// if its CA is temporary, its CA was replaced, or it is no longer usable.
+// if its CA is a temporary one that the cluster does not share (see loadCA), if its CA was
+// replaced, or if it is no longer usable. If the node's names cannot be listed, it is kept.
 func (a *localCA) withStaleCheck(leaf *tls.Certificate, ca *x509.Certificate, isShared bool) *loadedCert {
 	return &loadedCert{cert: leaf, stale: func() bool {
 		wanted, err := a.wantedNames()
@@ -136,7 +137,8 @@ func (a *localCA) loadStored(ca *x509.Certificate, wanted altNames) *tls.Certifi
 
 // loadCA returns the CA for the configured hosts. Each set of hosts has its own CA, because of the
 // name constraints. If the cluster cannot agree on a CA yet, loadCA returns a temporary, unshared
-// CA, because a browser warning is better than a node that does not start.
+// CA, because a browser warning is better than a node that does not start. A shared CA's
+// certificate is also written to ca.pem, unless that file is up to date.
 func (a *localCA) loadCA() (_ *tls.Certificate, isShared bool, _ error) {
 	// Always create a CA as a candidate. sharedSecret stores it only if the cluster has none yet, and
 	// otherwise returns the existing one.

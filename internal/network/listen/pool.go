@@ -57,11 +57,14 @@ func (p *pool) add(c *conn, from net.Addr) (victim *conn, ok bool) {
 			return nil, false
 		}
 	case owner != nil && owner.idleCount >= p.maxIdlePerClient:
+		// The client has too many idle connections, so it gives up one of its own.
 		victim = owner.longestIdle()
 	case p.openCount < p.limit: // there is room
 	case p.byIdle[0].canEvict():
+		// The pool is full. Evict from the client with the most idle connections.
 		victim = p.byIdle[0].longestIdle()
 	case !p.reserveAdmits(owner):
+		// The pool is full, nothing can be evicted, and the reserve does not admit this client.
 		return nil, false
 	}
 	if victim != nil {
@@ -127,6 +130,8 @@ func (p *pool) removeLocked(c *conn) {
 	}
 }
 
+// addBusy changes the number of c's requests in progress by delta, and records the activity. It
+// does nothing if c has left the pool.
 func (p *pool) addBusy(c *conn, delta int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

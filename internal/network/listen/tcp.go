@@ -129,6 +129,8 @@ func (l *TCP) accept() (*conn, error) {
 		bbr.EnableIfRemote(c)
 		l.accepted.Inc()
 		l.open.Inc()
+		// Check the filter only after the connection has joined the pool. A concurrent call of
+		// Refuse then either finds the connection in the pool, or has already set the filter.
 		if l.refuses(accepted) { // after joining the pool, so that Refuse misses no connection
 			_ = accepted.Close()
 			continue

@@ -97,6 +97,8 @@ func (b *Balancer) Assign(a Assignment) string {
 		viewersPerCore[route.Node] = float64(route.Viewers+pending+1) / float64(max(1, route.Cores))
 		freeSlots[route.Node] = swarmSize - route.heldStream(a.Swarm).Viewers - pending
 	}
+	// Choose the node with the lowest penalty, then the highest swarm rank, then the fewest viewers
+	// per core. b.pending has created an entry in b.arrivals for every route.
 	swarmRank := swarmOrder(a.Swarm, routes, freeSlots)
 	best := slices.MinFunc(routes, func(x, y Route) int {
 		return cmp.Or(
@@ -110,6 +112,8 @@ func (b *Balancer) Assign(a Assignment) string {
 	if i := slices.IndexFunc(routes, func(route Route) bool { return route.Node == a.Current }); i >= 0 {
 		currentSwarm, bestSwarm := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
 		fitsOneSwarm := currentSwarm.Viewers+bestSwarm.Viewers <= swarmSize
+		// The viewer moves to merge two swarms if the best node's swarm ranks higher, already has
+		// peers, and has room for all viewers of the current node.
 		canMerge := swarmRank[best.Node] > swarmRank[a.Current] && bestSwarm.Delivery.Mesh > 0 && fitsOneSwarm
 		shouldLeave := routes[i].Draining || canMerge
 		if overloaded(routes[i]) {

@@ -162,6 +162,7 @@ func (s *SoftState) Append(dst []byte) []byte {
 	e.numbers(fieldViewers, clamp(float64(s.Viewers), maxViewers))
 	held := e.held(s.Held)
 	// The remaining fields get whatever room is left, in this order.
+	// The second argument is that room: the size limit, less the bytes that this call has appended.
 	e.connectivity(s.Connectivity, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	e.remoteViewers(s.RemoteViewers, MaxSoftStateSize-(len(e.dst)-len(dst)))
 	e.deliveries(fieldDelivery, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
@@ -221,6 +222,7 @@ func (e *encoder) space(number uint64, s Space) {
 func (e *encoder) held(all []HeldStream) (written []HeldStream) {
 	all = slices.DeleteFunc(slices.Clone(all), func(h HeldStream) bool { _, ok := parseUUID(h.Live); return !ok })
 	if len(all) > MaxHeldStreams {
+		// Put the streams that this node ingests first, and then those with the most viewers.
 		slices.SortFunc(all, func(a, b HeldStream) int {
 			return cmp.Or(
 				-cmp.Compare(streamFlags(a)&flagOwned, streamFlags(b)&flagOwned),
@@ -242,7 +244,9 @@ func (e *encoder) held(all []HeldStream) (written []HeldStream) {
 	return all
 }
 
-// sources writes the upstream node of each stream.
+// sources writes fieldSources, which names the upstream node of each relayed stream. The field has
+// the number of distinct nodes, their UUIDs, and then one pair of indexes per stream: into all, and
+// into those UUIDs. Nodes beyond maxSources are omitted.
 func (e *encoder) sources(all []HeldStream) {
 	var nodes, pairs []byte
 	indexes := map[string]uint64{}
@@ -267,8 +271,9 @@ func (e *encoder) sources(all []HeldStream) {
 	}
 }
 
-// maxRemoteCountSize is the maximum size of an encoded remote viewer count, and
-// remoteCountHeaderSize is the size of the field's header. Both are in bytes.
+// maxRemoteCountSize is the maximum size of an encoded remote viewer count: a UUID, and varints for
+// the viewers and the expiry time. remoteCountHeaderSize is the size of the field's number and
+// length. Both are in bytes.
 const maxRemoteCountSize, remoteCountHeaderSize = 16 + 5 + 6, 1 + 2
 
 // remoteViewers writes the remote viewer counts that fit in the available bytes, largest first.

@@ -124,6 +124,7 @@ func behindNAT(announced []string, sourceAddr string, ownAddrs []string) bool {
 		translated = translated && addr != source
 	}
 	if source.Is4() {
+		// Packets from a loopback address come from this machine, so they have passed no router.
 		return private && translated && !source.IsLoopback()
 	}
 	// IPv6 addresses are not translated. A peer with private IPv4 addresses is still behind its

@@ -88,6 +88,8 @@ func ViewerOf(r *http.Request) Viewer {
 	case v.proxied, source == noScope:
 		v.scope = publicScope
 	case source == publicScope && !SenderInHall(r, from):
+		// A public source address is from the Internet, unless it belongs to the venue's own
+		// network (the "hall"), as it can with IPv6.
 		v.scope = publicScope
 	case source == loopbackScope && v.scope == localScope:
 		v.scope = loopbackScope // a proxy on this machine could be forwarding for any client

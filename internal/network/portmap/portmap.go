@@ -60,6 +60,8 @@ func RunTCP(ctx context.Context, internal, external uint16, report func(Mapping)
 	run(ctx, protocol{network: "tcp", description: "Shoal", exact: true}, internal, external, report)
 }
 
+// run keeps the router's port "external" forwarded to this machine's port "port" until ctx ends. If
+// the router grants another external port, renewals and the final removal use that one.
 func run(ctx context.Context, p protocol, port, external uint16, report func(Mapping)) {
 	var granter router // the protocol that last granted the port, or nil
 	for backoff := (retry.Backoff{Min: minRetryDelay, Max: renewInterval}); ctx.Err() == nil; {
@@ -79,7 +81,9 @@ func run(ctx context.Context, p protocol, port, external uint16, report func(Map
 	}
 }
 
-// request tries the router that last granted the port, if any, and then both protocols.
+// request asks the default gateway for a mapping, and returns the protocol client that got it. It
+// first tries last, the client that succeeded before, unless that is nil. It then tries NAT-PMP and
+// UPnP with new clients.
 func request(ctx context.Context, p protocol, last router, internal, external uint16) (router, Mapping) {
 	gateway, err := DefaultGateway()
 	if err != nil {

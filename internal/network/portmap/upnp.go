@@ -37,6 +37,8 @@ type upnpRouter struct {
 	service *goupnp.Service // the service that granted the port, or nil
 }
 
+// add requests or renews a mapping. It uses the service that it has used before, or else searches
+// for the router's services and tries each until one grants the port.
 func (r *upnpRouter) add(ctx context.Context, internal, external uint16) (granted netip.AddrPort, err error) {
 	services := []*goupnp.Service{r.service}
 	if r.service == nil {
@@ -44,11 +46,14 @@ func (r *upnpRouter) add(ctx context.Context, internal, external uint16) (grante
 			return granted, err
 		}
 	}
+	// This error remains if the search has found no service.
 	err = errors.New("the router does not offer it")
 	// The loop sets r.service, which selects the service that the calls go to. After a success it
 	// stays set for renewals.
 	for _, r.service = range services[:min(len(services), maxServices)] {
-		// A router may list a service for each kind of line, with an address only on the active one.
+		// A router may list a service for each kind of Internet connection, such as DSL and
+		// Ethernet, and only the active one has an external address. Skip the others. If there is
+		// only one service, try it even without an address.
 		var addr netip.Addr
 		addr, err = r.externalAddress(ctx)
 		if len(services) > 1 && !addr.IsGlobalUnicast() {

@@ -238,6 +238,7 @@ func (c *Client) receive() (message, error) {
 		return m, err
 	}
 	const pingRequest, pingResponse = 6, 7
+	// A ping has a 2-byte event type and a 4-byte timestamp, which the response repeats.
 	if m.typ == UserControl && len(m.body) >= 6 && binary.BigEndian.Uint16(m.body) == pingRequest {
 		pong := append([]byte{0, pingResponse}, m.body[2:6]...)
 		// A separate writer is safe here: the message has a full header and goes out in one Write,

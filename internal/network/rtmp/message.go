@@ -98,9 +98,13 @@ func (w *writer) append(b []byte, m message) []byte {
 	}
 }
 
-// header returns the shortest sufficient header format (section 5.3.1.2) and its time field, which
-// is absolute in a full header and otherwise a delta. The message after a full header always states
-// its delta, because receivers disagree on the default.
+// header returns the shortest sufficient header format (section 5.3.1.2) and its time field, and
+// remembers the header for the next message. Format 0 is the full header, with an absolute time.
+// The others have a time delta: 1 omits the message stream ID, 2 also the length and type, and 3
+// even the delta, which is then the previous one.
+//
+// Format 3 is never used right after a full header, because receivers disagree on the delta that it
+// would repeat. Nor is it used for a delta that needs an extended timestamp.
 func (w *writer) header(cs byte, m message) (format byte, timestamp uint32) {
 	previous, known := w.last[cs]
 	current := &lastHeader{message: message{typ: m.typ, stream: m.stream, time: m.time}, size: len(m.body), wasFull: true}

@@ -36,6 +36,10 @@ type Options struct {
 	Log     *slog.Logger
 }
 
+// monitor chooses the line, that is, the network interface whose default route is used. Lines are
+// ranked by route metric, lowest first: a cable, Wi-Fi (wifiMetric), then a phone (phoneMetric).
+// The kernel uses the best line, unless Options.Prefer has made another one "preferred". The line
+// in use is the "active" one. A "spare" line is a fallback that may be metered.
 type monitor struct {
 	Options
 	routes func() routes
@@ -97,6 +101,8 @@ func (m *monitor) choose(ctx context.Context, table routes, addresses []string, 
 		}
 	}
 	_, activeWorks := m.workingSince[active.iface]
+	// Take the best working line that is already active, or has worked for returnAfter. If the
+	// server cannot be reached through the active line, take the best working line at once.
 	for i, l := range candidates {
 		isCutOff := !connected && !activeWorks
 		isStable := time.Since(m.workingSince[l.iface]) >= returnAfter

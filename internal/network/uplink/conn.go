@@ -78,6 +78,9 @@ func (t *transfer) isHeld(class Class) bool {
 	return !ok || c.MinRTT() == 0 || c.MinRTT() >= localRTT
 }
 
+// Write sends b in pieces, at the rate that the live media to the same node leaves. The first
+// freeBytes of a connection are not delayed, nor is anything while that node receives no live
+// media. It returns ErrHeld as soon as HoldReplays forbids the transfer.
 func (t *transfer) Write(b []byte) (written int, err error) {
 	class := Class(t.class.Load())
 	paced := t.offered.Add(int64(len(b))) > freeBytes

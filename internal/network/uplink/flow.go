@@ -31,9 +31,13 @@ type FlowOptions struct {
 	Slack time.Duration
 }
 
-// Flow schedules one connection's live media. While CanSend is true, the sender passes each chunk
-// to Admit, writes it with or without its data, and calls Sent. It then writes any Padding. Another
-// goroutine may call Acknowledged.
+// Flow schedules the live media on one connection to a follower, the node that receives a stream.
+// All flows to one node share a line. A chunk's "lag" is the time from its arrival on this node
+// until the follower acknowledges it, and a growing lag shows that the line is too slow.
+//
+// While CanSend is true, the sender passes each chunk to Admit, writes it with or without its data,
+// and calls Sent. It then writes any Padding, the filler with which the line probes for more
+// capacity. Another goroutine may call Acknowledged.
 type Flow struct {
 	FlowOptions
 	scheduler *Scheduler
@@ -71,7 +75,9 @@ type delivery struct {
 // Ready returns a channel that receives a value when CanSend may have become true.
 func (f *Flow) Ready() <-chan struct{} { return f.wake }
 
-// CanSend reports whether more media may be written.
+// CanSend reports whether more media may be written. That is always so while at most MinWindow
+// bytes are unacknowledged. Beyond that, the oldest unacknowledged write must be no older than a
+// round trip plus flightTime, or plus urgentFlightTime for an urgent flow.
 func (f *Flow) CanSend() bool {
 	f.line.mu.Lock()
 	defer f.line.mu.Unlock()

@@ -9,6 +9,16 @@ import (
 	"shoal/internal/media"
 )
 
+// This file decides which video to send when the "line", the network path to another node, is too
+// slow for all of it.
+//
+// A "flow" is one connection with live media, and a "quality" is one rendition on a flow, such as
+// 360p. A flow's "lag" is how late its media is acknowledged, beyond the round trip and any allowed
+// slack. If the lag keeps growing, the line's capacity is measured, and the qualities that do not
+// fit are "withheld". A withheld quality starts "dropping" its video at the next keyframe, or
+// sooner if it is far behind. A quality's "cost" is the rate that withholding it saves. Rates are
+// in bytes per second.
+
 // A flow is behind once it is behindLag late. Its line is too slow if the lag then grows by
 // lagGrowth to at least slowLag, or stays above slowLag for stuckAfter. A quicker verdict would be
 // wrong on a lossy line, where BBR can halve its rate and need three seconds to recover.
@@ -57,8 +67,11 @@ func (l *line) review(f *Flow, lag time.Duration, now time.Time) {
 	switch {
 	case t.since.IsZero(), lag < t.lag-behindLag: // the flow has just fallen behind, or is recovering
 	case now.Sub(t.ackedAt) > outageGap && t.outages < maxOutages:
+		// The pause in the acknowledgements was an outage, which would distort the measured rate.
 		t.outages++
 	case lag >= slowLag && now.After(f.excusedUntil) && l.failsToCatchUp(t, lag, now):
+		// The line is too slow, and the flow is not exempt through Flow.Excuse. A line that cannot
+		// keep up is full, so its recent rate is its capacity.
 		l.limit(l.rate(measureSpan, now), now)
 	default:
 		t.ackedAt = now
@@ -86,12 +99,14 @@ func (l *line) rate(span time.Duration, now time.Time) (rate float64) {
 	return rate
 }
 
-// isSpeedingUp reports whether congestion control is still finding the line's capacity.
+// isSpeedingUp reports whether congestion control is still finding the line's capacity, which shows
+// in a recent rate more than 10% above the rate over the longer historySpan.
 func (l *line) isSpeedingUp(now time.Time) bool {
 	return l.rate(measureSpan, now) > 1.1*l.rate(historySpan, now)
 }
 
-// limit withholds the qualities that exceed a newly measured capacity.
+// limit withholds the qualities that exceed a newly measured capacity, and schedules a probe to
+// find out when they fit again. It does nothing unless that reduces what is being sent.
 func (l *line) limit(capacity float64, now time.Time) {
 	if chosen := l.choose(capacity, now); totalCost(chosen) < totalCost(l.sending(now)) {
 		l.capacity = max(capacity, minCapacity)
@@ -170,8 +185,9 @@ func (l *line) audioRate(now time.Time) (sum float64) {
 
 func (l *line) isLimited(now time.Time) bool { return slices.ContainsFunc(l.videos(now), isWithheld) }
 
-// isDraining reports whether withheld video still occupies the line. Until it has left, the effect
-// of withholding it cannot be judged.
+// isDraining reports whether withheld video still occupies the line, because a quality has not
+// started dropping yet, or has unacknowledged video. Until that video has left, the effect of
+// withholding it cannot be judged.
 func (l *line) isDraining(now time.Time) bool {
 	return slices.ContainsFunc(l.videos(now), func(q *quality) bool {
 		return q.withheld && (!q.dropping || slices.ContainsFunc(q.flow.unacked, func(w write) bool { return w.video == q }))

@@ -6,6 +6,11 @@ import (
 	"time"
 )
 
+// This file paces the transfers that share a "line", the path to another node, with live media. A
+// transfer is a "repair" (media of a running broadcast that the other node lacks) or a "replay" (a
+// finished recording). Live media comes first, then repairs, then replays. Rates and paces are in
+// bytes per second, and the "gain" is the factor by which the rate grows at each adjustment.
+
 const (
 	// maxQueueDelay is how much transfers may delay even the fastest live chunk of an interval.
 	// Keyframes and retransmissions delay some chunks, but only a queue delays all of them.
@@ -53,6 +58,7 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 		p.credit -= size
 		return size, 0
 	}
+	// A replay yields to a recent repair, except on a local network.
 	yieldsToRepair := class == Replay && l.rtt.least() >= localRTT && now.Sub(p.repairedAt) < repairPause
 	// While a probe measures the line or a repair has priority, send only at minPace.
 	if now.Before(l.probe.endsAt) || yieldsToRepair {
@@ -66,7 +72,8 @@ func (l *line) reserve(class Class, size int, now time.Time) (int, time.Duration
 	return size, wait
 }
 
-// take is like reserve, at the current rate.
+// take reserves up to size bytes at the current rate, but no more than one slot's worth, or trickle
+// bytes if that is more. It returns their number, and how long to wait before sending them.
 func (p *pacer) take(size int, now time.Time) (int, time.Duration) {
 	const slot = 20 * time.Millisecond
 	size = min(size, max(trickle, int(p.rate*slot.Seconds())))
@@ -104,6 +111,8 @@ func (l *line) adjustPace(now time.Time) {
 		p.rate = startPace
 		return
 	case l.rtt.least() < localRTT && elapsed > idleTimeout:
+		// The first transfer after a pause starts at full speed on a local network, and at
+		// startPace (the next case) elsewhere.
 		p.rate, p.gain = maxPace, maxGain
 	case elapsed > idleTimeout:
 		p.rate, p.gain = startPace, maxGain

@@ -20,8 +20,10 @@ const (
 	maxProbeInterval = 48 * time.Second
 )
 
-// probe finds out whether withheld video fits again. Simply resuming the video would interrupt the
-// viewers at every failed attempt.
+// probe finds out whether video that was withheld from a slow line (the path to another node) fits
+// again. For a few seconds, the senders add filler bytes ("padding") to the live media, and the
+// rate that gets acknowledged is the line's new capacity. Simply resuming the video would interrupt
+// the viewers at every failed attempt. Rates are in bytes per second.
 type probe struct {
 	dueAt     time.Time
 	interval  time.Duration
@@ -33,7 +35,9 @@ type probe struct {
 	paddedAt time.Time
 }
 
-// postpone schedules the first probe after video was withheld.
+// postpone ends any running probe, and schedules the first one after video was withheld. If a probe
+// had resumed video only recently, that was premature, so the interval doubles. Otherwise the next
+// probe comes soon.
 func (p *probe) postpone(now time.Time) {
 	p.interval = min(2*p.interval, maxProbeInterval)
 	p.dueAt, p.endsAt = now.Add(p.interval), time.Time{}
@@ -67,7 +71,8 @@ func (f *Flow) Padding() int {
 	// Add the bytes that the probe's rate has called for since the last call, up to behindLag's
 	// worth.
 	p.owed, p.paddedAt = min(p.owed+p.rate*now.Sub(p.paddedAt).Seconds(), p.rate*behindLag.Seconds()), now
-	// A line that has not improved must be able to deliver what is in flight within behindLag.
+	// Limit the bytes in flight to what the line delivers within a round trip plus behindLag. The
+	// padding then cannot make the live media fall behind, even if the line has not improved.
 	room := max(l.capacity, l.rate(time.Second, now)) * (l.rtt.least() + behindLag).Seconds()
 	for _, other := range l.flows {
 		inFlight := other.sent - min(other.sent, other.acked) // an acknowledgement may precede Sent
@@ -76,6 +81,8 @@ func (f *Flow) Padding() int {
 	return int(max(0, min(p.owed, room, maxPadding)))
 }
 
+// startProbe starts padding the line to probeGain times its known capacity, but to no more than all
+// qualities need, with a margin for measurement noise.
 func (l *line) startProbe(now time.Time) {
 	p := &l.probe
 	needed := (l.audioRate(now) + totalCost(l.videos(now))) / usableShare // the capacity for all qualities
@@ -90,6 +97,7 @@ func (l *line) finishProbe(now time.Time) {
 	improved := measured > probeNoise*l.capacity
 	l.capacity, p.endsAt, p.dueAt = measured, time.Time{}, now.Add(p.interval)
 	chosen, sending := l.choose(l.capacity, now), l.sending(now)
+	// Change the selection only if more video fits than is being sent, or if all of it fits.
 	if totalCost(chosen) > totalCost(sending) || len(chosen) == len(l.videos(now)) {
 		l.sendOnly(chosen, now)
 		p.resumedAt = now

@@ -19,7 +19,10 @@ const (
 	idleTimeout = 5 * time.Second
 )
 
-// quality is a rendition on a line. It is guarded by the line's lock.
+// quality is one rendition of a stream, such as 360p, as it is sent to another node. If the line to
+// that node is too slow, the line marks the quality as withheld. Its video is then dropped in whole
+// keyframe groups where possible, so that what does arrive can be decoded. It is guarded by the
+// line's lock.
 type quality struct {
 	flow         *Flow
 	id           media.RenditionID
@@ -52,8 +55,10 @@ func (f *Flow) quality(id media.RenditionID) *quality {
 	return q
 }
 
-// Admit reports whether a rendition's next chunk is to be sent with its data, and whether it is the
-// first chunk of its keyframe group that is not. The time is when the chunk reached this node.
+// Admit decides whether a rendition's next chunk is sent with its data (send). dropsGroup is true
+// for the first dropped chunk of each keyframe group. producedAt is when the chunk reached this
+// node. Admit also updates the rendition's measured bit rate, and notes the chunk for the following
+// call of Sent.
 func (f *Flow) Admit(id media.RenditionID, c *media.Chunk, isVideo bool, producedAt time.Time) (send, dropsGroup bool) {
 	f.line.mu.Lock()
 	defer f.line.mu.Unlock()
@@ -69,6 +74,7 @@ func (f *Flow) Admit(id media.RenditionID, c *media.Chunk, isVideo bool, produce
 	}
 	q.video.add(c)
 	q.videoAt = now
+	// A flow with Slack accepts late media, so its video is never dropped for its age alone.
 	tooOld := f.Slack == 0 && age > maxLag
 	switch {
 	case c.Independent: // a keyframe

@@ -59,9 +59,10 @@ func (s *Scheduler) hasQueue() (queued bool) {
 	return false
 }
 
-// Background paces uploads to hosts outside the cluster. Beyond Scheduler.Wait, it yields to
-// restreams and to viewers on the Internet: while a stream is live, it keeps the watched sockets free
-// of a standing queue. It is safe for concurrent use.
+// Background paces uploads to hosts outside the cluster. Like any caller of Scheduler.Wait, it
+// yields to live media for other nodes. It also yields to restreams and to viewers on the Internet:
+// while a stream is live, it slows down whenever data keeps queuing on the sockets that
+// Scheduler.Watch has registered. It is safe for concurrent use.
 type Background struct {
 	Scheduler *Scheduler
 	IsLive    func() bool
@@ -102,6 +103,8 @@ func (b *Background) Wait(ctx context.Context, size int) (int, error) {
 	return size, b.Scheduler.Wait(ctx, size)
 }
 
+// claimSample reports whether the caller should take the next sample. Only one caller per
+// sampleInterval gets true.
 func (b *Background) claimSample(now time.Time) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()

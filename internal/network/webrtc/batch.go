@@ -57,7 +57,10 @@ func (b *batcher) write(packet []byte, to netip.AddrPort) (err error) {
 	return err
 }
 
-// add appends a packet to its peer's batch if it fits, and returns the batch if that must be sent.
+// add appends a packet to its peer's batch, and starts a batch for a full-sized packet if none is
+// open. If complete is not nil, the caller must send that batch now. If added is false, the packet
+// is too short to start a batch or too long for the open one, and the caller must then send it by
+// itself.
 func (b *batcher) add(packet []byte, to netip.AddrPort) (complete *batch, added bool) {
 	current := b.open[to]
 	if current == nil {

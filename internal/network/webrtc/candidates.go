@@ -80,8 +80,10 @@ func (e *Endpoint) setCandidates(answer *sdp.SessionDescription, r *http.Request
 	return nil
 }
 
-// publicCandidates returns the candidates for the advertised addresses and for the router's. If r
-// shows that port 443 leads to this node, it adds that port on these and on the own addresses.
+// publicCandidates returns the candidates for the configured public addresses, and for the UDP port
+// that the home router forwards. If the request r came through port 443, that port is known to lead
+// to this node. A TCP candidate on port 443 is then added for each public address, including those
+// in own, the machine's own candidates.
 func (e *Endpoint) publicCandidates(r *http.Request, own []sdp.Attribute) candidateList {
 	var list candidateList
 	var hosts []netip.Addr

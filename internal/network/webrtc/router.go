@@ -59,13 +59,20 @@ func sourceOf(r *http.Request) netip.Addr {
 func (e *Endpoint) isOutsider(r *http.Request) bool {
 	source := sourceOf(r)
 	if nodes.IsPublic(source) {
+		// An address on the venue's own network (the "hall") can be public, as with IPv6. A private
+		// address, in turn, may be that of a router that forwards for a client on the Internet.
 		return !nodes.InHall(source)
 	}
 	return e.router().HidesClient(source)
 }
 
-// STUNURI returns the URI at which the sender of r can learn its address from the STUN server. It
-// returns "" if e is nil, or if a router is in the way.
+// STUNURI returns the URI at which the sender of r can learn its address from this node's STUN
+// server. A configured public address is preferred. Without one, a local client, or any client if
+// no router forwards to this node, uses the host of its request. Other clients use the router's
+// public address.
+//
+// It returns "" if e is nil, if the router's UDP port is not known to work, or if the router hides
+// the client's address, so that the STUN server would report a wrong one.
 func (e *Endpoint) STUNURI(r *http.Request) string {
 	if e == nil {
 		return ""

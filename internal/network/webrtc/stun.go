@@ -48,6 +48,8 @@ func newSTUNConn(udp *listen.ReplyConn, router func() Router, reg prometheus.Reg
 	return c
 }
 
+// ReadFromAddrPort returns the next packet that is meant for pion, the WebRTC library. Plain STUN
+// binding requests that arrive before it are answered here, within the rate limit.
 func (c *stunConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 	for {
 		n, from, err := c.ReadFromUDPAddrPort(b)
@@ -67,6 +69,8 @@ func (c *stunConn) ReadFromAddrPort(b []byte) (int, netip.AddrPort, error) {
 			// so the response would tell the client a wrong address.
 		case c.allow(from.Addr(), time.Now()):
 			c.answered.Inc()
+			// A probe asks for the response to be sent from a new socket to another port of the
+			// client, to test whether the client's router admits unsolicited packets.
 			if to, ok := probeTarget(b[:n], from); ok {
 				answerProbe(response, to)
 			} else {
