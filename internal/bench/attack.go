@@ -114,8 +114,9 @@ func rtmpHandshake() []byte {
 	return b
 }
 
-// rtmpChunk is the first chunk of a message (section 5.3.1), with a body that may be shorter than
-// the announced length.
+// rtmpChunk returns the first chunk of a message (section 5.3.1), with a body that may be shorter
+// than the announced length. The header holds the chunk stream ID, a timestamp of 0, the length,
+// the message type (kind) and a message stream ID of 0.
 func rtmpChunk(stream byte, kind byte, length int, body []byte) []byte {
 	b := []byte{stream, 0, 0, 0, byte(length >> 16), byte(length >> 8), byte(length), kind, 0, 0, 0, 0}
 	return append(b, body...)
@@ -124,7 +125,7 @@ func rtmpChunk(stream byte, kind byte, length int, body []byte) []byte {
 // sendUnfinishedMessages starts a 16 MB message on each chunk stream and completes none.
 func sendUnfinishedMessages(ctx context.Context, w io.Writer, _ *rand.Rand) error {
 	const size, video = 256 << 10, 9
-	// The handshake is followed by a Set Chunk Size message.
+	// The handshake is followed by a Set Chunk Size message (chunk stream 2, type 1, 4 bytes).
 	b := append(rtmpHandshake(), rtmpChunk(2, 1, 4, binary.BigEndian.AppendUint32(nil, size))...)
 	if _, err := w.Write(b); err != nil {
 		return err

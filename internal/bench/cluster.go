@@ -37,6 +37,7 @@ func (b *bench) withCluster(ctx context.Context, s clusterSpec, f func(*testClus
 	c := &testCluster{b: b, pinned: s.pinned}
 	defer func() {
 		for _, n := range c.nodes {
+			// After a failure other than an interruption, attach the node's log to the error.
 			if err != nil && ctx.Err() == nil {
 				err = errors.Join(err, n.logTail())
 			}
@@ -63,6 +64,7 @@ func (b *bench) withCluster(ctx context.Context, s clusterSpec, f func(*testClus
 }
 
 // add starts a node. Every node except the first joins the cluster in the given role.
+// All nodes save their streams as replays.
 func (c *testCluster) add(ctx context.Context, s nodeSpec, role string) error {
 	s.replay, s.unpinned = true, !c.pinned
 	s.args = append([]string{"--cluster.name", fmt.Sprint("n", len(c.nodes))}, s.args...)
@@ -95,8 +97,8 @@ func (c *testCluster) join(ctx context.Context, n *node, role string) error {
 	return n.awaitListening(ctx, before, time.Minute) // it listens once it has replicated the state
 }
 
-// promoteAll promotes all nodes to voters. The cluster promotes two nodes together, because it does
-// not allow exactly two voters.
+// promoteAll promotes all nodes to voters. The cluster does not allow exactly two voters, so it may
+// promote two nodes together. promoteAll therefore polls the status until every node votes.
 func (c *testCluster) promoteAll(ctx context.Context) error {
 	return await(ctx, time.Minute, "all nodes are voters", func(ctx context.Context) error {
 		s, err := c.nodes[0].control().Status(ctx, false)

@@ -24,7 +24,9 @@ const (
 server { listen %s; root %s; access_log %s sizes;
 %s
 }`
-	// Concurrent misses are collapsed, as they are in edge mode.
+	// proxyCacheConf takes nginx's directory, its listen address and the origin's address. With
+	// proxy_cache_lock, concurrent cache misses for a file cause only one request to the origin, as
+	// they do in a node's edge mode.
 	proxyCacheConf = `proxy_cache_path %[1]s/cache keys_zone=hls:10m use_temp_path=off;
 upstream origin { server %[3]s; keepalive 8; }
 server {
@@ -72,7 +74,8 @@ func (b *bench) edge(ctx context.Context) error {
 			return b.withNginx(ctx, func(dir, addr string) (string, error) {
 				return fmt.Sprintf(proxyCacheConf, dir, addr, origin), nil
 			}, func(addr string, pid int) (err error) {
-				// Once their viewers have left, the nodes are idle for the rest of the run.
+				// The nodes have no viewers while nginx is measured, so their idle usage is sampled
+				// during that time. First allow a second for their viewers to leave.
 				_ = sleep(ctx, time.Second)
 				stop := sampleAll(pids)
 				nginx, err = b.watchHLS(ctx, []string{addr}, []int{pid}, edgeStream)
@@ -262,6 +265,7 @@ func originCopies(root, log string) (float64, error) {
 	for line := range strings.Lines(string(text)) {
 		var name string
 		var n int64
+		// Each line holds a URL path and the bytes sent for it (log_format in edgeOriginConf).
 		if _, err := fmt.Sscan(line, &name, &n); err != nil {
 			continue
 		}

@@ -124,6 +124,7 @@ func (b *bench) measureRemoteSearch(ctx context.Context, n *node, _ *peers) erro
 		return fmt.Errorf("%d of %d videos are listed", found.Total, b.opt.videos)
 	}
 	elapsed, err := timeRequests(func(i int) error {
+		// The queries take turns, and "+" is a space in a URL. Appending i makes each query unique.
 		words := []string{"evening+", "season", "Evening+1", "nothing+of+the+kind+"}[i%4]
 		return c.call(ctx, http.MethodGet, "/api/v1/search/videos?count=20&search="+words+strconv.Itoa(i), nil, nil)
 	})
@@ -137,6 +138,7 @@ func (b *bench) measureRemoteSearch(ctx context.Context, n *node, _ *peers) erro
 	note := fmt.Sprintf("%d remote videos", b.opt.videos)
 	return b.report.add(
 		figure{
+			// A figure's fields are its section, name, value, unit, upper limit and note.
 			"fediverse", "search, p95", quantile(elapsed, 0.95), "ms", 50,
 			note + fmt.Sprintf(", over HTTP; median %s ms", formatNumber(quantile(elapsed, 0.5))),
 		},

@@ -87,6 +87,7 @@ func (o *observation) httpsFigures(server string, viewers int) []figure {
 // keptUp reports whether the viewers together received the given bit rate, in Mbit/s, without
 // errors and without saturating a CPU core.
 func (o *observation) keptUp(mbit float64) bool {
+	// got is the bit rate of the media alone, without playlists.
 	got := float64(o.counts.Bytes.Load()-o.counts.PlaylistBytes.Load()) * 8 / 1e6 / o.server.Wall.Seconds()
 	return got >= minDelivered*mbit && o.counts.Errors.Load() == 0 && max(o.server.Cores(), o.generator.Cores()) <= maxLoad
 }

@@ -73,6 +73,8 @@ const idlePeriod = 80 * time.Second
 func (c *testCluster) awaitIdle(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Minute)
 	defer cancel()
+	// last is the newest modification time seen so far, and since is when it was first seen. A
+	// short -idle flag also shortens the wait.
 	last, since := time.Time{}, time.Now()
 	for time.Since(since) < min(idlePeriod, c.b.opt.idle) {
 		switch newest, err := c.lastModified(); {

@@ -98,6 +98,8 @@ func (p ingestProtocol) compare(b *bench, ctx context.Context) (err error) {
 	return b.report.add(figures...)
 }
 
+// startNode starts a node that accepts the protocol on a free port, and looks that port up in the
+// node's addresses file.
 func (p ingestProtocol) startNode(ctx context.Context, b *bench) (*ingestServer, error) {
 	n, err := b.launch(ctx, nodeSpec{streamCount: b.opt.streams, args: []string{"--" + p.listener, "127.0.0.1:0"}})
 	if err != nil {
@@ -110,6 +112,8 @@ func (p ingestProtocol) startNode(ctx context.Context, b *bench) (*ingestServer,
 	return &ingestServer{name: "node", node: n, addr: fmt.Sprint(addrs[p.listener]), playlist: live.playlist}, nil
 }
 
+// startMediaMTX starts MediaMTX with every other ingest protocol turned off. The node type serves
+// here only as a handle for the process.
 func (p ingestProtocol) startMediaMTX(ctx context.Context, b *bench, lives []live, job mediaMTXJob) (*ingestServer, error) {
 	dir, err := os.MkdirTemp(b.dir, "mediamtx-")
 	if err != nil {
@@ -179,6 +183,8 @@ func (p ingestProtocol) measure(ctx context.Context, b *bench, clip string, serv
 	return group.Wait()
 }
 
+// checkPlaylists returns an error unless the server has a playlist for every stream. It checks
+// nothing on a server that does not segment.
 func (s *ingestServer) checkPlaylists() error {
 	if s.playlist == nil {
 		return nil

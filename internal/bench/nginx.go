@@ -14,6 +14,7 @@ import (
 )
 
 // nginxConf is a basic static file setup: one worker, sendfile, keep-alive and no access log.
+// Its arguments are nginx's directory, the server directives, and an optional user directive.
 const nginxConf = `worker_processes 1;
 worker_rlimit_nofile 8192;
 daemon off;

@@ -209,6 +209,7 @@ func (n *node) stop() error {
 	<-n.done
 	_ = os.RemoveAll(n.data)
 	var exit *exec.ExitError
+	// A failing exit status is expected, and is no error, if kill ended the process.
 	if errors.As(n.err, &exit) && exit.ExitCode() != 0 && !n.killed {
 		return fmt.Errorf("node did not shut down cleanly: %w", n.err)
 	}
@@ -256,6 +257,8 @@ func (b *bench) withNode(ctx context.Context, s nodeSpec, f func(*node) error) (
 		return err
 	}
 	defer func() {
+		// An error from f takes precedence over one from stopping. It gets the node's log attached,
+		// unless the benchmark was interrupted.
 		stopErr := n.stop()
 		if err == nil {
 			err = stopErr

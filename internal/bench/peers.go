@@ -132,6 +132,7 @@ func (p *peers) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write(text)
 }
 
+// receive counts an activity that arrived in a peer's inbox, and times it if it updates a video.
 func (p *peers) receive(text []byte, now time.Time) error {
 	a, err := activitypub.DecodeActivity(text)
 	if err != nil {

@@ -58,6 +58,11 @@ var pushCases = []pushCase{
 }
 
 // pushRun holds what the measurements of the push section share.
+//
+// "Push" is playback over moq-lite, in which the server sends media without a request for each
+// part. The node is compared with two other servers. The "floor" only writes bytes to each viewer,
+// so it shows the lowest possible cost. A "peer" is another real server: MediaMTX or an earlier
+// release.
 type pushRun struct {
 	*bench
 	viewers int
@@ -106,6 +111,8 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 	if err != nil {
 		return err
 	}
+	// Each slice gets one value per round. ratios compares the node's CPU use with the floor's,
+	// peerRatios compares it with the peer's, and arrival is the 95th percentile of frame latency.
 	var cpu, idleCPU, floorCPU, ratios, peerCPU, peerRatios, arrival, memory []float64
 	var stalls int64
 	// delivered is the lowest fraction of the stream that viewers received in any measurement,
@@ -157,6 +164,8 @@ func (r *pushRun) measureCase(ctx context.Context, c pushCase) (err error) {
 			figures = append(figures, figure{"push", name + label, median(rounds), unit, target, note})
 		}
 	}
+	// A target of 0 means none. The memory target applies only to large audiences on WebSockets,
+	// which are the cases that have a floor server.
 	memoryTarget := 0.0
 	if r.viewers >= memoryViewers && c.floor != "" {
 		memoryTarget = 40 // KB per viewer
@@ -249,6 +258,7 @@ func (r *pushRun) measureNode(ctx context.Context, c pushCase) (result *observat
 		if idle, _, err = r.measureWindow(ctx, n.pid, &viewer.Counters{}); err != nil {
 			return err
 		}
+		// In a push URL, the scheme "https" means WebTransport.
 		addr := map[string]string{"ws": n.http, "wss": n.https, "https": n.webtransport}[c.scheme]
 		result, err = r.watchPush(ctx, n, c.scheme+"://"+addr+"/moq/"+n.lives[0].id)
 		return err
@@ -258,6 +268,8 @@ func (r *pushRun) measureNode(ctx context.Context, c pushCase) (result *observat
 
 // measureFloor measures the minimal server (see floorCommand) with the run's viewers.
 func (r *pushRun) measureFloor(ctx context.Context, c pushCase) (*observation, error) {
+	// The floor writes once per floorInterval, so each write holds that much of the clip's bit
+	// rate.
 	config := floorConfig{Bytes: int(bitRateMbit(r.clip) * 1e6 / 8 * floorInterval.Seconds())}
 	if c.floor == "tls" {
 		config.PEM = r.pemFile

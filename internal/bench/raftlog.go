@@ -12,9 +12,10 @@ import (
 
 const day = 24 * time.Hour
 
-// maxReservationGap is the longest interval between a running stream's sequence number
-// reservations: cluster/session reserves 512 segments of 2 s and renews when 64 are left. A shorter
-// measurement may miss that write, so the extrapolation adds it.
+// maxReservationGap is the longest interval between two Raft log entries in which a running stream
+// reserves segment numbers. Package cluster/session reserves numbers for 512 segments of 2 s, and
+// reserves again when 64 are left. A measurement shorter than this interval may see no such entry,
+// so perDay adds their cost.
 const maxReservationGap = (512 - 64) * 2 * time.Second
 
 // stateWrites measures a stream's writes to the Raft log and the replicated state. It measures a

@@ -112,7 +112,8 @@ func (b *bench) createVideos(ctx context.Context, n *cluster.Node) error {
 	return ctx.Err()
 }
 
-// createVideo creates one video.
+// createVideo creates the ith video as a stream whose one-hour broadcast ends with a replay. Only
+// the catalog entries are written; the recording has no media files.
 func createVideo(ctx context.Context, cat *catalog.Catalog, channel int64, i int) error {
 	v, err := cat.CreateLive(ctx, catalog.NewLive{
 		ChannelID: channel, Name: fmt.Sprintf("Evening %d of the season", i), Description: strings.Repeat("About this evening. ", 10),
@@ -217,6 +218,7 @@ type videoPage struct {
 	Data  []struct{ UUID string }
 }
 
+// logIn logs in as root, and keeps the access token for later calls.
 func (c *client) logIn(ctx context.Context) error {
 	var app struct {
 		ID     string `json:"client_id"`
@@ -236,7 +238,9 @@ func (c *client) logIn(ctx context.Context) error {
 	return err
 }
 
-// call sends a request. It decodes the response into reply as JSON, unless reply is a *[]byte.
+// call sends a request. A body of type url.Values is sent as a form, and any other non-nil body as
+// JSON. The response is decoded into reply as JSON, stored unchanged if reply is a *[]byte, or
+// discarded if reply is nil. A status above 299 is an error.
 func (c *client) call(ctx context.Context, method, path string, body, reply any) error {
 	var content io.Reader
 	contentType := "application/json"

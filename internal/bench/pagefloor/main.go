@@ -23,8 +23,8 @@ import (
 
 const (
 	writeInterval = 200 * time.Millisecond
-	// backlog is what a node sends at once on average: the player's buffer, from the keyframe
-	// before it.
+	// backlog is the average duration of the media that a node sends at once to a new viewer:
+	// enough to fill the player's buffer, extended back to the preceding keyframe.
 	backlog = 2100 * time.Millisecond
 	// catalog tells a simulated viewer that media follows.
 	catalog = `{"floor":{"main":"media"}}`
@@ -70,6 +70,7 @@ func newCertificate() (tls.Certificate, error) {
 	return tls.Certificate{Certificate: [][]byte{der}, PrivateKey: key}, err
 }
 
+// file returns a handler that responds with size zero bytes.
 func file(size int) http.HandlerFunc {
 	content := make([]byte, size)
 	return func(w http.ResponseWriter, _ *http.Request) {
@@ -83,6 +84,7 @@ func file(size int) http.HandlerFunc {
 func media(bytesPerSecond float64) http.HandlerFunc {
 	first := append([]byte(catalog), make([]byte, int(bytesPerSecond*backlog.Seconds()))...)
 	part := make([]byte, int(bytesPerSecond*writeInterval.Seconds()))
+	// One ticker wakes all viewers' handlers through due, whenever the next message is to be sent.
 	due := sync.NewCond(new(sync.Mutex))
 	go func() {
 		for range time.Tick(writeInterval) {

@@ -18,8 +18,9 @@ import (
 	"shoal/internal/media/charset"
 )
 
-// Input limits. A three-hour film has about 3,000 cues in 200 KB, but the live captions of a
-// 48-hour replay, with up to one cue a second, must fit too, so that they can be corrected.
+// Input limits. A three-hour film has only about 3,000 cues in 200 KB. The limits are much higher
+// so that the live captions of a 48-hour replay, with up to one cue a second, can be corrected and
+// uploaded again.
 const (
 	MaxFileSize = MaxTrackSize // bytes
 	maxCues     = 200_000

@@ -38,6 +38,12 @@ var (
 const badTiming = "expected a start and end time, such as 00:00:01,000 --> 00:00:02,500"
 
 // parse returns the valid cues that have text, and an error for the first invalid cue.
+//
+// It reads both WebVTT and SubRip. In both, blank lines separate blocks. A cue's block has an
+// optional label (any identifier in WebVTT, a number in SubRip), a timing line such as "00:01.000
+// --> 00:02.000", and then text. Real files omit or add blank lines, so parse classifies each line
+// by its form and its neighbors. After an invalid cue it continues with the next one, but it
+// returns no cues at all if a size limit is exceeded.
 func parse(lines []string) (cues []*cue, err error) {
 	var (
 		current   *cue // nil before the first cue and after an invalid one
@@ -84,8 +90,11 @@ func parse(lines []string) (cues []*cue, err error) {
 		case inComment: // skip the rest of a header, note, style or region
 		case isVTT && startsBlock && timingDistance(lines[i:]) == 1: // a cue identifier
 		case cueNumber.MatchString(line) && (startsBlock || numbered):
-			// A line of digits is a SubRip cue number if a timing line follows. Otherwise it may be
-			// text.
+			// A line of digits gets here if it starts a block, or if the file numbers its cues and
+			// may have omitted the blank line. It is a SubRip cue number if a timing line follows
+			// directly, or follows after blank lines while the digits start a block. Otherwise the
+			// digits are text, such as a year, unless they start a block for which no cue is
+			// waiting.
 			switch distance := timingDistance(lines[i:]); {
 			case distance == 1 || distance > 1 && startsBlock:
 				numbered = true
@@ -94,6 +103,8 @@ func parse(lines []string) (cues []*cue, err error) {
 			case current != nil:
 				current.text = append(current.text, line)
 			}
+		// A timestamp outside a cue, or at the start of a block after a cue's text, is a broken
+		// timing line.
 		case (current == nil || startsBlock && !awaitsText) && strayTiming.MatchString(line):
 			fail(i, badTiming)
 		case current != nil: // also after a blank line, which people leave inside cues

@@ -1,5 +1,10 @@
 package cea608
 
+// A caption source often resends its screen with some words added or corrected. This file matches
+// the words of the new screen (next) with the earlier words (old), much as diff matches lines. For
+// example, from "I scream is" to "ice cream is cold", two words were replaced, "is" has stayed, and
+// "cold" was added.
+
 // An alignment gains matchScore for each word that has stayed (is the same in the old and the new
 // text), and loses 1 for each that was replaced, inserted or removed. Words that are added at the
 // end cost nothing.
@@ -28,7 +33,8 @@ func newAlignment(old, next []word) alignment {
 // score returns the best score for old[i:] and next[j:].
 func (a alignment) score(i, j int) int { return a.scores[i*(len(a.next)+1)+j] }
 
-// paired is like score, if next[j] takes the place of old[i].
+// paired returns the best score for old[i:] and next[j:], given that next[j] keeps or replaces
+// old[i].
 func (a alignment) paired(i, j int) int {
 	if a.old[i].plain == a.next[j].plain {
 		return a.score(i+1, j+1) + matchScore
@@ -55,7 +61,8 @@ func (a alignment) sources(start int) (all []int) {
 	return all
 }
 
-// overlap counts the words that have stayed, and their letters.
+// overlap counts the words that have stayed, and their letters, if the new screen begins at
+// old[start].
 func (a alignment) overlap(start int) (words, letters int) {
 	for j, i := range a.sources(start) {
 		if a.old[i].plain == a.next[j].plain {
@@ -66,8 +73,9 @@ func (a alignment) overlap(start int) (words, letters int) {
 	return words, letters
 }
 
-// similarity returns the share of old's letters with which next begins, by their edit distance. It
-// ignores the spaces, so "ice cream" resembles "I scream".
+// similarity measures how closely the beginning of next resembles all of old, from 0 to 1. It is 1
+// minus the smallest edit distance between old's letters and a prefix of next's letters, divided by
+// the number of old's letters. It ignores the spaces, so "ice cream" resembles "I scream".
 func similarity(old, next []word) float64 {
 	var letters []rune
 	for _, w := range old {

@@ -8,6 +8,13 @@ import (
 	"unicode"
 )
 
+// CEA-608 sends pairs of bytes that hold either characters or a control code, and that edit a
+// screen of 15 rows. Decoder simulates that screen and passes its rows to a transcript
+// (Decoder.text), which works out which words are new and which are corrections. To "output" text
+// means to pass it on in this way. A source "repaints" when it writes a visible row again from its
+// start. Output then waits until the repainting is finished, so that a half-written row is not
+// taken for a deletion.
+
 // The character sets, from codes 0x20, 0x1130, 0x1220 and 0x1320.
 var (
 	basic    = []rune(` !"#$%&'()á+,-./0123456789:;<=>?@ABCDEFGHIJKLMNOPQRSTUVWXYZ[é]íóúabcdefghijklmnopqrstuvwxyzç÷Ññ█`)
@@ -94,7 +101,9 @@ func (d *Decoder) Decode(pairs []byte, at time.Duration) []Piece {
 	return d.text.take()
 }
 
-// Pause returns the text that counts as finished if no data has followed the last frame for so long.
+// Pause tells the decoder that no data has arrived for the given time since the last frame. Once
+// their timeouts have passed, it completes a pending word, repainting or erasure, and returns the
+// resulting text.
 func (d *Decoder) Pause(length time.Duration) []Piece {
 	if length > wordTimeout {
 		d.lastControl = [2]byte{}
@@ -132,6 +141,10 @@ func (d *Decoder) control(a, b byte) {
 	}
 }
 
+// command handles the second byte of a miscellaneous control code. "Displayed memory" is the
+// screen, and "non-displayed memory" is the pop-on caption that is being composed. d.rows holds
+// only one of them, depending on the mode, so each erase command clears d.rows only in the matching
+// mode.
 func (d *Decoder) command(code byte) {
 	switch code {
 	case 0x20: // resume caption loading
@@ -163,6 +176,8 @@ func (d *Decoder) command(code byte) {
 	}
 }
 
+// setMode turns captioning on. If the mode changes, it also outputs the pending text, makes all
+// text final, and empties the rows.
 func (d *Decoder) setMode(m mode) {
 	d.captioning = true
 	if m == d.mode {
@@ -201,6 +216,8 @@ func (d *Decoder) moveTo(row int, isIndented bool) {
 }
 
 // write appends a character to the current row.
+// It does nothing while captioning is off. It first ends the previous word if a space is pending.
+// Outside pop-on mode, a visible character also resolves a pending erasure.
 func (d *Decoder) write(r rune) {
 	if !d.captioning {
 		return
@@ -231,7 +248,8 @@ func (d *Decoder) backspace() {
 	}
 }
 
-// endWord outputs the changes on the screen, unless the source is in the middle of repainting it.
+// endWord outputs the changes on the screen. It outputs nothing in pop-on mode, where the rows are
+// not visible yet, while an erasure is pending, or while the source is repainting the screen.
 func (d *Decoder) endWord() {
 	wasSpaced := d.spaced
 	d.spaced = false
@@ -267,6 +285,7 @@ func (d *Decoder) startRow() {
 	}
 }
 
+// finishErasing outputs a pending erasure, if there is one, as a blank screen.
 func (d *Decoder) finishErasing() {
 	if d.erased {
 		d.erased = false

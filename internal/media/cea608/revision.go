@@ -9,14 +9,20 @@ import (
 // by rows or by words. Separate captions can also begin alike, and a speaker can repeat words. Nothing
 // in CEA-608 tells these apart, so this file decides by how much two screens have in common.
 
-// These are levels of similarity.
+// A screen "continues" the text if it is a later version of the most recent words instead of a
+// separate caption. It has "scrolled" if it begins at another word than the last screen did. Text
+// is "final" once its screen has been visible for several seconds (finalAfter). The rules below are
+// heuristics.
+
+// These are thresholds for the result of similarity, which ranges from 0 to 1.
 const (
 	roughlyAlike = 0.5
 	mostlyAlike  = 0.7
 	nearlySame   = 0.8
 )
 
-// findStart reports whether a screen continues the text, and returns the index of its first word.
+// findStart reports whether the screen next continues the text, and returns the index in t.words at
+// which that screen begins. wasFinal says whether the last screen's text had become final.
 func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) {
 	// t.words is the recent text, and t.screen is the index in it at which the last screen begins.
 	// Nothing continues if either the new or the last screen is empty.
@@ -47,8 +53,9 @@ func (t *transcript) findStart(next []word, wasFinal bool) (start int, ok bool) 
 	return 0, false
 }
 
-// findUnchanged looks for a screen that adds words to the last one, or to its last rows. It scrolls as
-// little as possible, so that repeated words stay.
+// findUnchanged reports whether next repeats the last screen, or its last rows, word for word and
+// then adds words. It returns the index in t.words of the first repeated word. If several indexes
+// fit, it chooses the earliest, so that words which the speaker really said twice are not lost.
 func (t *transcript) findUnchanged(next []word) (start int, ok bool) {
 	isFull := countRows(next) >= countRows(t.words[t.screen:])
 	for start := t.screen; start < len(t.words); start++ {
@@ -75,8 +82,8 @@ func countRows(words []word) (n int) {
 	return n
 }
 
-// bestStart returns the index at which the new screen fits best. It may be before the last screen,
-// which scrolls back when a correction shortens the text.
+// bestStart returns the index in t.words at which the new screen fits best. The index may be before
+// the start of the last screen, because a source scrolls back when a correction shortens the text.
 func (t *transcript) bestStart(a alignment) int {
 	best, first := t.screen, 0
 	if beginAlike(t.words[t.screen:], a.next) {
@@ -112,35 +119,45 @@ type revision struct {
 
 func (r *revision) grew() bool { return len(r.next) > len(r.old) }
 
-// isLong reports whether the screens share more than two separate captions are likely to.
+// isLong reports whether the screens have more text in common than two separate captions are likely
+// to have.
 func (r *revision) isLong() bool { return r.words >= 5 || r.letters >= 20 }
 
 // isLate reports whether the revision would change text that is final.
+// Only adding words after the unchanged old text does not count as a change.
 func (r *revision) isLate() bool { return r.wasFinal && (r.alike < 1 || !r.grew()) }
 
-// isLikelyFromRecognizer judges a screen from a source whose screens have been growing. Such a source
-// begins a new sentence with a few words.
+// isLikelyFromRecognizer reports whether the new screen is probably a revision, given that the
+// source behaves like speech recognition. Such a source begins each new sentence with only a few
+// words, so a long screen that resembles the old text is rarely a separate caption.
 func (r *revision) isLikelyFromRecognizer() bool {
 	keepsHalf := 2*r.words >= len(r.old)
 	switch {
+	// A long overlap is accepted even if it changes final text.
 	case r.isLong() && (keepsHalf || r.alike > roughlyAlike):
 		return true
 	case r.isLate():
 		return false
 	case r.scrolled:
+		// After scrolling, only part of the old text is compared, and could match by chance.
+		// Require a screen that has kept its rows, or new words after a substantial overlap.
 		isEnough := r.isFull || r.grew() && (r.words >= 3 || r.letters >= 10)
 		return isEnough && (keepsHalf || r.alike > mostlyAlike)
 	case endsSentence(r.old):
+		// A finished sentence is revised only by a close match that adds words or ends a sentence
+		// too.
 		return r.alike > mostlyAlike && (r.grew() || endsSentence(r.next))
 	case len(r.next) >= 4 && beginAlike(r.old, r.next):
 		return true
+	// A shorter screen may be the start of a new sentence, so it needs a closer match.
 	case len(r.next) < len(r.old):
 		return r.alike > mostlyAlike
 	}
 	return r.alike > roughlyAlike || keepsHalf && r.grew()
 }
 
-// isLikely judges a screen from a source that may send prepared captions.
+// isLikely reports whether the new screen is probably a revision. It is the strict test, which also
+// suits prepared captions and lyrics, where consecutive captions can be similar and yet separate.
 func (r *revision) isLikely() bool {
 	switch {
 	case r.isLate():
@@ -150,13 +167,17 @@ func (r *revision) isLikely() bool {
 	case r.changesNumber():
 		return false
 	case len(r.old) == 1:
+		// A single word is little evidence. It must not end a sentence, and the new screen must
+		// begin with that word, or a longer form of it, and add more words.
 		return !endsSentence(r.old) && r.grew() && r.alike > roughlyAlike && strings.HasPrefix(r.next[0].plain, r.old[0].plain)
 	case r.grew():
 		return r.alike >= nearlySame
 	}
+	// Without new words, accept only spelling corrections in an unfinished sentence.
 	return r.alike >= nearlySame && !endsSentence(r.old) && r.onlyRespells()
 }
 
+// beginAlike reports whether a and b have the same first two words.
 func beginAlike(a, b []word) bool {
 	return len(a) > 1 && len(b) > 1 && a[0].plain == b[0].plain && a[1].plain == b[1].plain
 }

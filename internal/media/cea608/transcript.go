@@ -6,6 +6,11 @@ import (
 	"unicode"
 )
 
+// A "screen" is the rows of caption text that are visible at one moment. Successive screens often
+// repeat words, so this file reduces them to "pieces": runs of new words. For example, the screens
+// "we all" and "we all scream" give the pieces "we all" and "scream". If a later screen changes one
+// of those words, the output is a correction of its piece. "Final" text can no longer be corrected.
+
 // maxHistory is how many words before the screen can still be corrected.
 const maxHistory = 32
 
@@ -74,8 +79,10 @@ func (t *transcript) clear() {
 // edit accepts a screen that the source has changed in place.
 func (t *transcript) edit(rows []string) { t.replace(t.screen, wordsOf(rows)) }
 
-// show accepts a screen that is either a new caption or a later version of the text. The last screen
-// may have stayed long enough to be final, and may have been erased just before.
+// show accepts a whole screen. If the screen is a later version of the recent text, show outputs
+// only the differences. Otherwise it clears the last caption and outputs the screen as a new one.
+// wasFinal says that the last screen was visible for long, and wasErased that it has just been
+// erased.
 func (t *transcript) show(rows []string, wasFinal, wasErased bool) {
 	const maxGrowth = 3
 	next := wordsOf(rows)
@@ -96,8 +103,9 @@ func (t *transcript) show(rows []string, wasFinal, wasErased bool) {
 	t.replace(0, next)
 }
 
-// replace puts a screen in the place of the words from start on. Corrected words stay in their pieces,
-// and so keep their times. The words after the last one that has stayed become a new piece.
+// replace replaces t.words[start:] with the words of a new screen, and outputs the differences.
+// Corrected words stay in their pieces, and so keep their times. The words after the last unchanged
+// word become a new piece.
 func (t *transcript) replace(start int, next []word) {
 	old := t.words
 	// sources[i] is the index of the old word that next[i] corresponds to. Such a word inherits the

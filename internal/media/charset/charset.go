@@ -28,6 +28,8 @@ func Decode(data []byte) string {
 func Guess(data []byte) (text string, sure bool) {
 	raw := string(DecodeUnicode(data))
 	text, sure = decodeLikeliest(raw)
+	// decodeLikeliest does not consider Mac OS Roman, the code page of old Macs, so test for it
+	// here.
 	if isMacRoman(raw, text) {
 		text = decodeAs(charmap.Macintosh, raw)
 		return text, countOddWords(text) == 0

@@ -113,6 +113,9 @@ func DecodeLines(data []byte, lang string) (lines []string, badLine int) {
 // decodeLegacy decodes lines in the encoding enc, and counts the lines that look garbled. Some
 // lines may be UTF-8, which happens when a file has been edited in a second program. ok is false if
 // the text is invalid in enc.
+//
+// preferUTF8 says that the file is mostly UTF-8. Lines that are valid UTF-8 are then kept, and in a
+// line that is nearly valid only the invalid bytes are decoded with enc.
 func decodeLegacy(enc encoding.Encoding, lines []string, preferUTF8 bool) (decoded []string, garbledLines int, ok bool) {
 	for _, line := range lines {
 		valid := utf8.ValidString(line)

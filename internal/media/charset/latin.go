@@ -9,6 +9,11 @@ import (
 	"golang.org/x/text/encoding/charmap"
 )
 
+// This file guesses the code page of text in the Latin script. It decodes the text with each code
+// page and checks whether the letters beyond ASCII all belong to one language. For example, byte
+// 0xF8 is "ø" in Windows-1252 and "ř" in Windows-1250, and the other letters show whether the text
+// is Danish or Czech. "Western" means decoded as Windows-1252.
+
 var codePages = []*charmap.Charmap{
 	charmap.Windows1252, charmap.Windows1250, charmap.Windows1251, charmap.Windows1253, charmap.Windows1254,
 	charmap.Windows1255, charmap.Windows1256, charmap.Windows1257, charmap.Windows874, charmap.KOI8R, charmap.ISO8859_2,
@@ -74,15 +79,19 @@ func codePageOfLetters(raw string, hasQuestion bool) *charmap.Charmap {
 	western := letters(charmap.Windows1252)
 	// Windows-1254 has the Turkish ğ, ı and ş where Windows-1252 has the Icelandic ð, ý and þ.
 	mayBeTurkish := strings.ContainsAny(western, "ðýþÐÝÞ") && isOneLanguage(charmap.Windows1254, letters(charmap.Windows1254))
+	// Prefer Windows-1252 if it gives one language in ordinary spelling. Otherwise accept a code
+	// page only if no other plausible one gives different text.
 	if isOneLanguage(charmap.Windows1252, western) && !mayBeTurkish && !isUnusual(western) {
 		return charmap.Windows1252
 	}
 	return onlyCodePage(raw, func(page *charmap.Charmap) bool {
 		if page == charmap.Windows1252 {
-			// Check each word separately, because a credit may have names from several countries.
+			// Rule out Windows-1252 if its Icelandic letters are spelled like misread Turkish.
 			if mayBeTurkish && turkishSpelling.MatchString(western) {
 				return false
 			}
+			// Check each word separately, because a list of credits may have names from several
+			// countries.
 			fitsNoLanguage := func(word string) bool { return !isOneLanguage(page, word) }
 			return !slices.ContainsFunc(strings.Fields(western), fitsNoLanguage)
 		}
@@ -113,6 +122,8 @@ func isOneLanguage(page *charmap.Charmap, text string) bool {
 	})
 }
 
+// isUnusual reports whether text decoded as Windows-1252 has spellings that suggest another code
+// page.
 func isUnusual(western string) bool {
 	return unusualSpelling.MatchString(commonWord.ReplaceAllString(western, ""))
 }

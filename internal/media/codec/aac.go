@@ -53,6 +53,8 @@ func ParseAAC(asc []byte) (*AAC, error) {
 	if c.asc.ChannelConfig == 0 {
 		return nil, fmt.Errorf("%w: custom channel layouts are not supported; set the encoder to mono or stereo", ErrAACConfig)
 	}
+	// HE-AAC adds spectral band replication (SBR) to AAC-LC, and v2 adds parametric stereo (PS). If
+	// the start of the configuration declares neither extension, its trailing bits still may.
 	if c.asc.ExtensionType == 0 {
 		c.readExtension(asc)
 	}
@@ -145,7 +147,8 @@ func (c *AAC) FrameTicks(timescale uint32) int64 {
 	return (samples*int64(timescale) + rate/2) / rate
 }
 
-// Access reads a raw frame. The payload is data; the error wraps ErrAACUnit.
+// Access checks the size of a raw frame and returns the frame unchanged as the payload. Every frame
+// that is not empty is a keyframe. The error wraps ErrAACUnit.
 func (c *AAC) Access(data []byte) (media.ParsedUnit, error) {
 	if len(data) > maxAACFrame {
 		return media.ParsedUnit{}, fmt.Errorf("%w: %d bytes exceeds the maximum of %d", ErrAACUnit, len(data), maxAACFrame)

@@ -59,6 +59,8 @@ func ParseAV1(av1C []byte) (*AV1, error) {
 	return NewAV1(av1C[av1CHeaderSize:])
 }
 
+// newAV1 returns the codec for the payload of a sequence header OBU. An OBU (open bitstream unit)
+// is AV1's basic packet. Its type is stored in its first byte, shifted left by three bits.
 func newAV1(header []byte) (*AV1, error) {
 	if len(header) > maxSequenceHeader {
 		return nil, fmt.Errorf("%w: sequence header too large (%d bytes)", ErrAV1Config, len(header))

@@ -76,6 +76,8 @@ func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 			return media.ParsedUnit{}, fmt.Errorf("%w: too many parameter sets", ErrH264Unit)
 		}
 		if belongsInSample(nal) {
+			// The first kept unit starts the range. A later one that does not begin at the end of
+			// the range follows a removed unit, so the payload must be copied.
 			if size == 0 {
 				from, to = pos, pos
 			}
@@ -156,8 +158,8 @@ func hasRecoveryPoint(nal []byte) bool {
 		if !ok {
 			return false
 		}
-		// The payload of a recovery point has at least the bits of recovery_frame_cnt and three
-		// flags.
+		// A real recovery point has at least one byte of payload (recovery_frame_cnt and three
+		// flags), so ignore an empty one, and check that the first byte is present.
 		if kind == seiRecoveryPoint && size > 0 {
 			_, ok = r.next()
 			return ok

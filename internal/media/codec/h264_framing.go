@@ -6,6 +6,10 @@ import (
 	"iter"
 )
 
+// H.264 has two ways to delimit the NAL units (packets) of a frame. "Annex B" puts the start code
+// 00 00 01 before each unit, whereas MP4 and FLV put the unit's length before it. Some encoders
+// send the wrong form or mix both, so this file converts everything to 4-byte lengths.
+
 var startCode = []byte{0, 0, 1}
 
 // HasStartCode reports whether data begins like an H.264 byte stream (ITU-T H.264, Annex B).
@@ -26,6 +30,8 @@ type H264Framer struct {
 // earlier access units.
 type framing struct{ sawAnnexB, sawLengths bool }
 
+// isH264NAL reports whether nal starts with a plausible header: its forbidden top bit is clear, and
+// its type is not 0 (unspecified).
 func isH264NAL(nal []byte) bool { return nal[0]&0x80 == 0 && nalType(nal) != 0 }
 
 // Reframe accepts Annex B, length-prefixed NAL units, and Annex B inside a length-prefixed unit. It
@@ -35,13 +41,19 @@ func (f *H264Framer) Reframe(data []byte) []byte { return f.reframe(data, isH264
 // reframe implements Reframe for both H.264 and H.265. The function argument reports whether a byte
 // slice starts with a valid NAL unit header.
 func (f *framing) reframe(data []byte, isNAL func([]byte) bool) []byte {
+	// valid means that data can be read as length-prefixed units, and nested that one of those
+	// units contains a start code.
 	valid, nested := checkLengths(data)
 	switch {
 	case !HasStartCode(data):
 		f.sawLengths = f.sawLengths || valid
 	case f.sawLengths && (valid || bytes.HasPrefix(data, startCode)):
-		// The stream has used length prefixes before, so the apparent start code is a length.
+		// The stream has used length prefixes before, so the apparent start code is taken as a
+		// length. That holds if the lengths add up, or if data starts with 00 00 01, as a length of
+		// 256 to 511 does.
 	case f.sawAnnexB || !valid:
+		// Read data as Annex B, because earlier units were, or because it has no valid lengths. The
+		// 16 spare bytes allow for lengths being longer than start codes.
 		if out, ok := appendAnnexB(make([]byte, 0, len(data)+16), data, isNAL); ok {
 			f.sawAnnexB = true
 			return out

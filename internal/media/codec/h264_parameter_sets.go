@@ -2,6 +2,10 @@ package codec
 
 import "fmt"
 
+// H.264 has two kinds of parameter sets. A sequence parameter set (SPS) describes the video as a
+// whole, such as its resolution. A picture parameter set (PPS) holds coding options and refers to
+// an SPS by ID. An encoder may send new sets "in band", inside a frame's access unit.
+
 // h264Sets holds the new parameter sets found in an access unit.
 type h264Sets struct{ sps, pps [][]byte }
 
@@ -26,6 +30,8 @@ func (c *H264) withNewSets(data []byte, changed h264Sets) (*H264, error) {
 			pps = append(pps, p)
 		}
 	}
+	// Append the PPSs whose IDs are not in the list yet. If the unit has several with one ID, the
+	// last of them wins.
 	for _, p := range changed.pps {
 		id, _, ok := ppsIDs(p)
 		if !ok {

@@ -1,5 +1,11 @@
 package codec
 
+// H.264 frames carry two counters, which both wrap around. frame_num counts reference frames (those
+// from which others are predicted) in decoding order. The picture order count, "order" below, gives
+// the order of display. The "source" is the reference frame that a repeat copies. The methods u, ue
+// and se read or write fixed-width, unsigned and signed fields; their comments give the fields'
+// names in the standard.
+
 // H264Repeater builds frames that show a stream's latest frame again, without decoding anything.
 //
 // Such a frame is one P slice in which every macroblock is skipped. It is not a reference frame,
@@ -36,6 +42,8 @@ func (r *H264Repeater) Observe(c *H264, payload []byte) {
 
 // readSliceHeader parses a slice header (ITU-T H.264, section 7.3.3), and reports whether the slice
 // is supported.
+// It updates the counters in r, and also returns false until a reference frame with the parameters
+// c has been seen, because there is nothing to repeat before that.
 func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 	const maxFrameSize = 36864 // macroblocks at level 5.2; bounds the work of Frame
 	sps := &c.info
@@ -64,7 +72,8 @@ func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 		order = in.u(orderBits)
 	}
 	// follows reports whether this frame is presented after the frame with the given order count.
-	// The count wraps around, so the test uses the top bit of the difference.
+	// The count wraps around, so the test uses the top bit of the difference. If r.codec is not c,
+	// the stored counts are out of date, and follows always returns true.
 	follows := func(other uint32) bool { return r.codec != c || (order-other)>>(orderBits-1)&1 == 0 }
 	if follows(r.order) {
 		r.order = order
@@ -95,6 +104,8 @@ func (r *H264Repeater) NextReference() []byte {
 	return frame
 }
 
+// build encodes a repeat frame as one length-prefixed NAL unit. It returns nil if there is nothing
+// to repeat, or if the picture parameter set is missing or unsupported.
 func (r *H264Repeater) build(isReference bool) []byte {
 	if r.codec == nil {
 		return nil

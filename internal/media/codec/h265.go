@@ -31,6 +31,7 @@ var (
 )
 
 // h265Sets holds the VPS, SPS and PPS NAL units, in that order.
+// These are the video, sequence and picture parameter sets, which a decoder needs before any frame.
 type h265Sets [3][][]byte
 
 // add records nal if it is a new parameter set of the base layer. It keeps one set more than
@@ -136,7 +137,8 @@ func (c *H265) encodeHVCC() []byte {
 		v, _ := sps.next()
 		b = append(b, v)
 	}
-	// This byte holds numTemporalLayers, and declares NAL unit lengths of 4 bytes.
+	// This byte holds numTemporalLayers in bits 3 to 5 and temporalIdNested in bit 2. The value 3
+	// in its lowest two bits declares NAL unit lengths of 4 bytes.
 	layers := (c.info.MaxSubLayersMinus1+1)&7<<3 | 3
 	if c.info.TemporalIDNestingFlag {
 		layers |= 4
@@ -147,7 +149,8 @@ func (c *H265) encodeHVCC() []byte {
 	b = append(b, 0xf0, 0, 0xfc, 0xfc|byte(c.info.ChromaFormatIdc), 0xf8|byte(c.info.BitDepthLumaMinus8),
 		0xf8|byte(c.info.BitDepthChromaMinus8), 0, 0, layers, byte(len(c.sets)))
 	for i, list := range c.sets {
-		// The top bit is array_completeness.
+		// Each array starts with its NAL unit type and a two-byte count. The top bit,
+		// array_completeness, says that the array has all sets of that type.
 		b = append(b, 0x80|byte(h265.NALUType_VPS_NUT)+byte(i), 0, byte(len(list)))
 		for _, nal := range list {
 			b = append(binary.BigEndian.AppendUint16(b, uint16(len(nal))), nal...)
@@ -170,6 +173,7 @@ func (c *H265) RFC6381() string {
 	var s strings.Builder
 	fmt.Fprintf(&s, "hvc1.%s%d.%X.%c%d", [...]string{"", "A", "B", "C"}[b[1]>>6], b[1]&31,
 		bits.Reverse32(binary.BigEndian.Uint32(b[2:])), "LH"[b[1]>>5&1], b[12])
+	// The string omits trailing constraint bytes that are zero, but keeps at least one byte.
 	constraints := b[6:12]
 	for len(constraints) > 1 && constraints[len(constraints)-1] == 0 {
 		constraints = constraints[:len(constraints)-1]

@@ -38,9 +38,12 @@ func inH265Sample(nal []byte) bool {
 	return t < h265.NALUType_VPS_NUT || t > h265.NALUType_FD_NUT
 }
 
-// Access reads NAL units with 4-byte lengths. A clean random access (CRA) picture is a recovery
-// point, not a keyframe, because the leading pictures after it refer to earlier pictures. The error
-// wraps ErrH265Unit or ErrH265Config.
+// Access parses one frame's NAL units, which have 4-byte lengths. The payload omits the units that
+// inH265Sample excludes, and is empty if there is no picture. If the frame carries new parameter
+// sets (VPS, SPS or PPS), Next is the updated codec.
+//
+// A clean random access (CRA) picture is a recovery point, not a keyframe, because the leading
+// pictures after it refer to earlier pictures. The error wraps ErrH265Unit or ErrH265Config.
 func (c *H265) Access(data []byte) (media.ParsedUnit, error) {
 	var (
 		access          media.ParsedUnit

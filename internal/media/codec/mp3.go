@@ -39,6 +39,7 @@ func parseMP3Header(data []byte) (mp3Header, error) {
 	}
 	// mediacommon does not know MPEG-2.5, which is MPEG-2 at half the sample rate. Setting bit 0x10
 	// presents such a header as MPEG-2, and the rate is halved afterwards.
+	// Unmarshal requires five bytes, so a zero is appended to the header.
 	var f mpeg1audio.FrameHeader
 	if err := f.Unmarshal([]byte{data[0], data[1] | 0x10, data[2], data[3], 0}); err != nil {
 		return mp3Header{}, fmt.Errorf("%w: %w", ErrMP3, err)
@@ -66,6 +67,8 @@ func NewMP3(frame []byte) (*MP3, error) {
 		return nil, err
 	}
 	// Build a canonical header with the same format, no CRC, a low bit rate and no other flags.
+	// The lowest bit of byte 1 turns the CRC off. Byte 2 gets bit rate index 4 and keeps the
+	// frame's sample rate index (mask 0x0c).
 	header := []byte{0xff, frame[1] | 1, 4<<4 | frame[2]&0x0c, 0}
 	if h.channels == 1 {
 		header[3] = 0xc0 // the channel mode for mono
@@ -84,6 +87,7 @@ func mp3WithRate(rate, channels int) (*MP3, error) {
 	for _, version := range []byte{0xfb, 0xf3, 0xe3} { // MPEG-1, MPEG-2 and MPEG-2.5
 		for index := range byte(3) { // sample rate index
 			for _, mode := range []byte{0, 0xc0} { // stereo and mono
+				// Any valid bit rate will do, so byte 2 has bit rate index 1.
 				header := []byte{0xff, version, 1<<4 | index<<2, mode}
 				if h, _ := parseMP3Header(header); h.rate == rate && h.channels == channels {
 					return NewMP3(header)

@@ -99,6 +99,7 @@ func (c *Opus) Silence() []byte { return c.silence }
 
 // SilenceWithin returns the longest silent frame of at most the given number of samples, and its
 // number of samples. Frames last 2.5, 5, 10 or 20 ms. The caller must not modify the frame.
+// If the limit is below 2.5 ms, the result is still a frame of 2.5 ms.
 func (c *Opus) SilenceWithin(limit int64) (frame []byte, samples int64) {
 	frame, samples = c.silence, c.FrameTicks(opusRate)
 	for samples > max(limit, minOpusSamples) {
