@@ -17,7 +17,10 @@ func (c *Chunk) Samples() iter.Seq[Sample] {
 	return func(yield func(Sample) bool) {
 		traf, data := childBox(childBox(c.Data, "moof"), "traf"), childBox(c.Data, "mdat")
 
-		// ISO/IEC 14496-12, sections 8.8.7 and 8.8.8.
+		// The moof box describes the samples, and mdat holds their bytes. Inside moof, the tfhd box
+		// has the track's defaults, and trun has one entry per sample (ISO/IEC 14496-12, sections
+		// 8.8.7 and 8.8.8). Fields are read in order, and unneeded ones are discarded. The first
+		// argument of optional is the flag that says whether the field is present.
 		tfhd := fullBox(childBox(traf, "tfhd"))
 		tfhd.next()                              // track_ID
 		tfhd.optional(0x2, 0)                    // sample_description_index

@@ -60,7 +60,8 @@ type digest struct {
 	merged   map[uint64]*digest
 }
 
-// mergedFrom returns the digest of the segments from number first up to d's segment.
+// mergedFrom returns the shared digest for the concatenation of the segments from number first up
+// to d's segment. On first use it creates an empty one, whose hash SHA256 computes later.
 func (d *digest) mergedFrom(first uint64) *digest {
 	d.mergedMu.Lock()
 	defer d.mergedMu.Unlock()
@@ -150,11 +151,13 @@ func Merge(segments []*Segment) *Segment {
 }
 
 // AudioPartSpan returns the start and duration of a part that has only audio, in a rendition with
-// video. The first two arguments describe the audio.
+// video. start and length describe the audio, previousEnd is the end of the previous part, and
+// target is the longest duration that a part may have.
 //
 // The part starts where the previous part ended, so that no time is lost or counted twice, although
 // its first frame rarely starts exactly there. If that gives a duration that is not positive or
-// exceeds the part target, the audio's own duration is used.
+// exceeds target, the audio's own times are used, limited so that the part neither starts before
+// previousEnd nor lasts longer than target.
 func AudioPartSpan(start, length, previousEnd, target time.Duration) (time.Duration, time.Duration) {
 	if n := start + length - previousEnd; n > 0 && n <= target {
 		return previousEnd, n

@@ -74,6 +74,7 @@ func ParseHeader(b []byte) (Header, bool) {
 		return Header{}, false
 	}
 	kbps := rates[b[2]>>4]
+	// The tables hold 0 for the indexes that are reserved or unsupported.
 	if kbps == 0 || h.SampleRate == 0 {
 		return Header{}, false
 	}
@@ -88,6 +89,8 @@ func ParseHeader(b []byte) (Header, bool) {
 }
 
 // parseADTS parses an ADTS header (ISO/IEC 14496-3, section 1.A.2.2).
+// Its fields cross byte boundaries: a 4-bit sample rate index, a 3-bit channel configuration, a
+// 13-bit frame size, and a 2-bit count of 1,024-sample blocks, minus 1.
 func parseADTS(b []byte) (Header, bool) {
 	h := Header{
 		Format:  Format{Codec: AAC, SampleRate: aacSampleRates[b[2]>>2&15], Channels: int(b[2]&1<<2 | b[3]>>6)},

@@ -91,6 +91,7 @@ func (r *Reader) peek(n int) []byte {
 	return b
 }
 
+// discard skips up to n bytes. Like peek, it stores a read error in r.err and does not read again.
 func (r *Reader) discard(n int) {
 	if r.err != nil {
 		n = min(n, r.in.Buffered())

@@ -45,6 +45,7 @@ func (p Page) Serial() uint32 { return binary.LittleEndian.Uint32(p[14:]) }
 func (p Page) Sequence() uint32 { return binary.LittleEndian.Uint32(p[18:]) }
 
 // Body returns the packet data.
+// It follows the segment table, whose length is in byte 26.
 func (p Page) Body() []byte { return p[headerSize+int(p[26]):] }
 
 // lacing returns the segment table: the size of each segment of the body.
@@ -105,8 +106,9 @@ func (r *Reader) Next() (Page, error) {
 			_, err = r.in.Discard(len(p))
 			return p, err
 		}
-		// Only one byte is skipped, but a false page counts in full, because its whole checksum was
-		// computed.
+		// Skip only one byte, because a real page may start inside the rejected one. A page with a
+		// wrong checksum still counts as junk with its whole length, so that maxJunk also bounds
+		// the time spent on computing checksums.
 		r.junk += 1 + len(p)
 		_, _ = r.in.Discard(1) // cannot fail, because the byte is buffered
 	}

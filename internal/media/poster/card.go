@@ -49,6 +49,9 @@ func CardWithAccent(accent color.RGBA, name, channel string) (Set, error) {
 	return encodeSet(img)
 }
 
+// drawCard draws the background, the title and the channel's name. Text is "legible" if the font
+// supports enough of it. An illegible title is replaced by initials, and an illegible channel name
+// is left out.
 func drawCard(accent color.RGBA, fonts *fonts, name, channel string) (_ *image.RGBA, err error) {
 	c := &card{accent: accent, fonts: fonts, image: image.NewRGBA(image.Rect(0, 0, PreviewWidth, PreviewHeight))}
 	c.drawBackground(name + "\n" + channel)
@@ -75,6 +78,7 @@ type card struct {
 func drawGradient(dst *image.RGBA, tint color.RGBA) {
 	top, bottom := colorRaised, colorBackground
 	if tint != colorAccent { // the instance has chosen its own accent colour
+		// Tint dark grey and black slightly with that colour.
 		top, bottom = mixColors(color.RGBA{0x20, 0x20, 0x20, 0xff}, tint, 0.12), mixColors(color.RGBA{}, tint, 0.1)
 	}
 	size := dst.Bounds().Size()

@@ -77,8 +77,10 @@ const maxCropped = 0.27
 func cropOrLetterbox(src, frame image.Rectangle) (from, to image.Rectangle) {
 	w, h := float64(src.Dx()), float64(src.Dy())
 	fw, fh := float64(frame.Dx()), float64(frame.Dy())
-	// fillScale makes src cover the frame, which loses the fraction cropped. fitScale makes all of
-	// src fit inside the frame, which leaves bars.
+	// There are two ways to scale. fillScale makes src cover the whole frame, and cropped is the
+	// fraction of src that is then cut off. fitScale makes all of src fit inside the frame, which
+	// leaves bars. The first values are for a source that is narrower in shape than the frame; they
+	// are replaced if it is wider.
 	wide := w*fh > h*fw
 	fillScale, cropped := fw/w, 1-w*fh/(h*fw) // when scaled to the frame's width
 	fitScale := fh / h
@@ -93,6 +95,7 @@ func cropOrLetterbox(src, frame image.Rectangle) (from, to image.Rectangle) {
 }
 
 // centred returns a w by h rectangle at the center of the given rectangle.
+// Each side is rounded, and kept between one pixel and the size of bounds.
 func centred(bounds image.Rectangle, w, h float64) image.Rectangle {
 	dx := min(max(int(w+0.5), 1), bounds.Dx())
 	dy := min(max(int(h+0.5), 1), bounds.Dy())

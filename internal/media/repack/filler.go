@@ -35,9 +35,9 @@ type fillerTrack struct {
 	end              int64  // end time of the real audio, in ticks
 }
 
-// NewFiller returns the filler for a break. It takes two segments. The first must start with a
-// keyframe, which becomes the still frame; it is ignored if there is no video. The second is the
-// last segment before the break, and ends at the given time.
+// NewFiller returns the filler for a break. keySegment must start with a keyframe, which becomes
+// the still frame; it is ignored if there is no video. lastSegment is the last segment before the
+// break, and end is the time at which it ends.
 func NewFiller(tracks []media.Track, keySegment, lastSegment []byte, end time.Duration) (*Filler, error) {
 	f := &Filler{start: end}
 	for _, track := range tracks {
@@ -61,6 +61,7 @@ func (t *fillerTrack) findStill(segment []byte) bool {
 		}
 		for s := range chunk.Samples() {
 			t.keyframe = bytes.Clone(s.Payload) // without keeping the whole segment in memory
+			// Only for H.264 can a small frame be built that shows the keyframe again.
 			if c, ok := t.Codec.(*codec.H264); ok {
 				var r codec.H264Repeater
 				r.Observe(c, t.keyframe)

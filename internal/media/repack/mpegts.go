@@ -6,6 +6,12 @@ import (
 	"shoal/internal/media"
 )
 
+// An MPEG transport stream is a series of 188-byte packets. Each has a packet ID (PID) that says
+// whether it carries the audio or one of the two tables that describe the stream. Audio frames are
+// grouped into PES (packetized elementary stream) packets, each of which has a timestamp and is
+// spread over several transport packets. A transport packet's optional "adaptation field" holds
+// flags, the clock and padding.
+
 // Layout of the transport stream (ISO/IEC 13818-1).
 const (
 	packetSize = 188
@@ -30,11 +36,15 @@ func MPEGTS(segment []byte, sampleRate uint32) []byte {
 		streamType = 0x04 // MPEG-2 audio
 	}
 	w := tsWriter{out: make([]byte, 0, len(segment)+len(segment)/8+4*packetSize)}
-	// The program association table (PAT) says that program 1 is described on pmtPID.
+	// The program association table (PAT, table ID 0) says that program 1 is described on pmtPID.
+	// In both tables, 0xe0 sets the reserved bits before a 13-bit PID.
 	w.writeTable(patPID, 0x00, 0, 1, 0xe0|pmtPID>>8, pmtPID&0xff)
-	// The program map table (PMT) names audioPID as both the clock source and the only stream.
+	// The program map table (PMT, table ID 2) names audioPID as both the clock source and the only
+	// stream. Each "0xf0, 0" is an empty list of descriptors.
 	w.writeTable(pmtPID, 0x02, 0xe0|audioPID>>8, audioPID&0xff, 0xf0, 0, streamType, 0xe0|audioPID>>8, audioPID&0xff, 0xf0, 0)
 
+	// frames collects the audio for one PES packet. start is the time of its first frame, and next
+	// is the time at which the following frame is expected.
 	var frames []byte
 	var start, next int64
 	flush := func() {
@@ -89,6 +99,7 @@ func (w *tsWriter) writeTable(pid uint16, tableID byte, body ...byte) {
 		}
 	}
 	const pointerField = 0
+	// The table starts in this packet, which is the first on its PID and so has counter 0.
 	w.writePacket(pid, true, 0, []byte{discontinuityFlag}, binary.BigEndian.AppendUint32(append([]byte{pointerField}, section...), crc))
 }
 

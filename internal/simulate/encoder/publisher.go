@@ -37,6 +37,8 @@ func (p *Publisher) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	// When ctx ends, give each write a short timeout, so that a blocked Send cannot keep Run from
+	// returning.
 	stop := context.AfterFunc(ctx, c.PrepareClose)
 	defer stop()
 	if p.Accepted != nil {

@@ -7,6 +7,9 @@ import (
 )
 
 // Transform alters a sequence of packets. Transforms can be chained.
+//
+// A packet has two times. Due is when it is sent, counted from the start of publishing. Time is the
+// timestamp in milliseconds that the server sees.
 type Transform func(iter.Seq[Packet]) iter.Seq[Packet]
 
 // Apply applies the transforms to src in order.
@@ -76,6 +79,8 @@ func Drop(t Type, interval Interval) Transform {
 func StartTrackLate(t Type, d time.Duration) Transform {
 	return func(src iter.Seq[Packet]) iter.Seq[Packet] {
 		return func(yield func(Packet) bool) {
+			// held keeps the track's sequence headers until the first packet at or after d. They
+			// are then sent just before that packet, with its times.
 			var held []Packet
 			for p := range src {
 				if p.Type == t && p.Due < d {

@@ -20,6 +20,7 @@ type part struct {
 const wholeSegment = -1
 
 // after reports whether p comes after q.
+// A whole segment includes all of its parts, so none of them comes after it.
 func (p part) after(q part) bool {
 	return p.segment > q.segment || p.segment == q.segment && q.number != wholeSegment && p.number > q.number
 }

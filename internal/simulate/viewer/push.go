@@ -25,6 +25,9 @@ import (
 const maxPause = 400 * time.Millisecond
 
 var (
+	// The "catalog" is the JSON list of tracks that the server sends first. To stay cheap, the
+	// viewer searches it as text: mainTrack captures the name of each main track, and catalogEnd
+	// matches the catalog's last entry.
 	mainTrack  = regexp.MustCompile(`"main":"([^"]+)"`)
 	catalogEnd = regexp.MustCompile(`"main":"[^"]+"}}`)
 )
@@ -67,6 +70,8 @@ func (p *Push) Run(ctx context.Context) error {
 	p.catalogReady = catalog
 	p.live = make(chan struct{}, 1)
 	subscribe := func(send sendFunc) { running.Go(func() { fail(p.subscribe(inner, send, catalog)) }) }
+	// Each read function blocks until its connection fails. fail records the first error, and stops
+	// the other goroutines.
 	switch scheme, addr, _ := strings.Cut(p.URL, "://"); scheme {
 	case "tcp", "tls":
 		p.catalogReady = nil // a plain socket sends no catalog, so Write must not look for one
@@ -82,8 +87,9 @@ func (p *Push) Run(ctx context.Context) error {
 	return fmt.Errorf("watch %s: %w", p.URL, context.Cause(inner))
 }
 
-// subscribe sends the same moq-lite requests as Shoal's player. Each message is shorter than 64
-// bytes, so its length fits in a one-byte varint.
+// subscribe sends the same moq-lite requests as Shoal's player, and then blocks until ctx ends. It
+// returns early if a request fails. Each message is shorter than 64 bytes, so its length fits in a
+// one-byte varint.
 func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []byte) error {
 	// track subscribes to a track. The message is the stream type 2 (subscribe) and the length of
 	// the body. The body holds the subscription ID, the broadcast "live.hang", the track name and
@@ -123,7 +129,9 @@ func (p *Push) subscribe(ctx context.Context, send sendFunc, catalog <-chan []by
 	return err
 }
 
-// Write records data that has arrived.
+// Write receives everything that arrives from the server. It passes the data to OnData, and looks
+// for the live state and the catalog. While the counters are on, it also counts bytes and stalls
+// and, with ReadMarks, measures frame latency.
 func (p *Push) Write(data []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -193,6 +201,7 @@ func (p *Push) readWebSocket(ctx context.Context, subscribe func(sendFunc)) erro
 	// These QMux transport parameters grant unlimited credit. The prefix is the frame type and the
 	// length. IDs 4, 5, 7 and 9 are the limits on data and on the number of streams (RFC 9000,
 	// section 18.2).
+	// Each parameter is its ID, the length 8, and a huge value that takes 8 bytes as a varint.
 	parameters := []byte("\xffQS0\r\n\r\n\x28")
 	for _, id := range []byte{4, 5, 7, 9} {
 		parameters = quicvarint.Append(append(parameters, id, 8), 1<<50)

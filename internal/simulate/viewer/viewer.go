@@ -64,6 +64,7 @@ type arrival struct {
 	at  time.Time
 }
 
+// mark is one timestamped frame. Its age is the time from when it was sent until it arrived.
 type mark struct {
 	kind stamp.Kind
 	age  time.Duration
@@ -131,8 +132,9 @@ var (
 	errStatus = errors.New("unexpected status")
 )
 
-// join loads the media playlist and starts like a player, at the last independent part at or before
-// the hold-back.
+// join loads the media playlist, and downloads the parts with which a player would start. It begins
+// at least the hold-back (the distance from the live edge that the playlist recommends) before the
+// end, at an independent part, which is one that can be decoded without earlier parts.
 func (v *Viewer) join() (playlist, error) {
 	text, err := v.fetchPlaylist(v.mediaPlaylist)
 	if err != nil {
@@ -161,6 +163,7 @@ func (v *Viewer) join() (playlist, error) {
 		i--
 		remaining -= p.parts[i].duration
 	}
+	// With a hold-back of 0, i is still past the end, so start at the last part.
 	i = min(i, len(p.parts)-1)
 	for i > 0 && !p.parts[i].independent {
 		i--
@@ -222,6 +225,8 @@ func (v *Viewer) catchUp(p playlist) error {
 	return nil
 }
 
+// fetchInit downloads the playlist's init segment, unless the playlist names none or the viewer has
+// it already.
 func (v *Viewer) fetchInit(p playlist) error {
 	if p.initURI == "" || p.initURI == v.initURI {
 		return nil
@@ -250,7 +255,9 @@ func (v *Viewer) fetchPart(pt part, isNew bool) error {
 	return nil
 }
 
-// readMarks reads the timestamp marks in v.body.
+// readMarks reads the send times that are embedded in v.body, and remembers the first in
+// v.firstSent. If the part is new and the counters are on, it also records each frame's latency.
+// Audio frames count only in a part that has no video.
 func (v *Viewer) readMarks(isNew bool) {
 	v.marks = v.marks[:0]
 	arrivalIndex, hasVideo := 0, false

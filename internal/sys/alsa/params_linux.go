@@ -47,7 +47,10 @@ const (
 	maxBufferFrames = 24 * minPeriodFrames
 )
 
-// newParams requests a sample rate. The kernel chooses the fewest channels from minChannels up.
+// newParams returns the parameters that request the given sample rate and at least minChannels
+// channels. The kernel chooses the fewest channels that the card supports within that range. A
+// frame is one sample per channel, and a period is the block of frames that the card plays between
+// two interrupts. The buffer must hold at least two periods.
 func newParams(rate, minChannels uint32) *hwParams {
 	p := &hwParams{requested: math.MaxUint32}
 	p.allow(maskAccess, accessInterleaved)

@@ -88,7 +88,8 @@ func (a *Ages) Update(keys map[string]bool) error {
 		}
 	}
 	if isFirstUpdate {
-		// Write even an empty file, because releases up to 0.6.0 trust the items' dates without one.
+		// Write the file even if there are no items. If the node is downgraded to release 0.6.0 or
+		// earlier and finds no file, it computes ages from the items' dates, which may be wrong.
 		return a.write()
 	}
 	if !a.dirty || time.Since(a.savedAt) < a.saveInterval {

@@ -16,9 +16,10 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
-// A small JSON or PEM file ends with a line that holds the CRC-32 of its content, with a space for
-// each 0 and a tab for each 1. Parsers ignore that line, so earlier releases can read the file.
-// They also drop it when they write, which tells their changes apart from damage.
+// trailerSize is the length of the checksum line that ends a small JSON or PEM file. The line holds
+// the CRC-32 of the content, with a space for each 0 bit and a tab for each 1 bit, and a newline.
+// Parsers ignore whitespace, so earlier releases of Shoal can still read the file. When such a
+// release rewrites the file, it omits the line, so its change is not mistaken for damage.
 const trailerSize = 32 + 1
 
 // SpareSuffix is appended to a file's name to get the name of its second copy.
@@ -96,6 +97,7 @@ func IsUnreadable(err error) bool {
 }
 
 // File describes a file that is written with WriteFile.
+// Such a file has a second copy, the "spare".
 type File struct {
 	Name string // relative to the data directory
 	Part Part
@@ -138,6 +140,7 @@ func (f File) Repair(dataDir string) error {
 			return nil
 		}
 		// The file is intact, but its second copy is damaged.
+		// Keep preserves the damaged data in another directory before it is replaced.
 		repair.File, repair.Kept = f.Name+SpareSuffix, Keep(dataDir, path+SpareSuffix)
 		writeSpare(path, content)
 	case spareIntact: // the file is missing or damaged, so restore it from the second copy

@@ -48,9 +48,12 @@ func (e Encoder) Args(bitRate int) []string {
 // Software returns x264, with a preset that suits the processor.
 func Software() Encoder {
 	preset := "ultrafast"
+	// x86 processors are assumed to be fast enough for a preset that compresses better.
 	if runtime.GOARCH == "amd64" {
 		preset = "veryfast"
 	}
+	// -sc_threshold 0 prevents extra keyframes at scene changes, and -forced-idr makes each
+	// requested keyframe an IDR frame, at which a player can start.
 	return Encoder{Name: "libx264", Filter: "format=yuv420p", options: []string{
 		"-preset", preset, "-tune", "zerolatency", "-sc_threshold", "0", "-forced-idr", "1",
 		"-threads", strconv.Itoa(Threads()),

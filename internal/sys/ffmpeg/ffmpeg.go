@@ -141,6 +141,9 @@ func (t *logTail) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
+// String returns the last few lines, joined into one. It removes ffmpeg's "[name @ address]"
+// prefixes and consecutive duplicates. It also omits the generic follow-up lines, unless there are
+// no others.
 func (t *logTail) String() string {
 	text := string(bytes.TrimSpace(logPrefix.ReplaceAll(t.log, nil)))
 	lines := slices.Compact(strings.Split(strings.ToValidUTF8(text, ""), "\n"))

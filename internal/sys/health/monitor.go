@@ -47,7 +47,8 @@ type Monitor struct {
 	reasons map[string]*Reason // by code
 }
 
-// NewMonitor returns a Monitor without checks. The texts are the English ones of the reasons, by key.
+// NewMonitor returns a Monitor without checks. texts holds the English title and advice for each
+// kind of problem (Reason), under the keys "problem.CODE.title" and "problem.CODE.advice".
 func NewMonitor(node Node, videos Videos, texts map[string]string) *Monitor {
 	return &Monitor{node: node, videos: videos, texts: texts, reasons: map[string]*Reason{Unchecked.Code: Unchecked}}
 }
@@ -65,7 +66,8 @@ func (m *Monitor) Add(checks ...Check) {
 	}
 }
 
-// NamesOfVideoChecks returns the names of the checks whose results a stream's studio shows.
+// NamesOfVideoChecks returns the names of the checks that are about a video or a broadcast instead
+// of the whole site. A stream's studio page shows their results.
 func (m *Monitor) NamesOfVideoChecks() []string {
 	var names []string
 	for _, t := range m.checks {
@@ -88,8 +90,9 @@ func (m *Monitor) Names() []string {
 // Reasons returns the reasons of all checks.
 func (m *Monitor) Reasons() []*Reason { return slices.Collect(maps.Values(m.reasons)) }
 
-// Reason returns the reason with the given code. For a code that only a newer node knows, it returns
-// one that is listed but never sent.
+// Reason returns the reason with the given code. An unknown code can come from a node with a newer
+// release. For such a code it returns a default Reason, whose problems are listed but never
+// emailed.
 func (m *Monitor) Reason(code string) *Reason {
 	if reason, ok := m.reasons[code]; ok {
 		return reason
@@ -99,8 +102,10 @@ func (m *Monitor) Reason(code string) *Reason {
 
 // Run runs the checks until ctx ends.
 //
-// One goroutine runs them in turn, which wakes an idle machine only once. While any of them hangs, each
-// of the others gets its own goroutine.
+// Normally one goroutine per round runs all checks in turn, which wakes an idle machine only once.
+// If a goroutine of an earlier round has not returned, a check is hanging. Each check then gets its
+// own goroutine, so that the hanging one does not block the others. observe skips the check that is
+// still running.
 func (m *Monitor) Run(ctx context.Context) error {
 	var (
 		wg      sync.WaitGroup
@@ -142,7 +147,8 @@ func (m *Monitor) observe(ctx context.Context, t *tracker) {
 	t.finish(found, err, time.Now())
 }
 
-// complete fills in the fields that a check may leave out. It drops the results about deleted videos.
+// complete fills in the fields that a check may leave out. It drops the results about deleted
+// videos. It returns an error if a Bad result has a reason that the check has not declared.
 func (m *Monitor) complete(c *Check, found []Result) ([]Result, error) {
 	all := make([]Result, 0, len(found))
 	for _, r := range found {
@@ -154,6 +160,7 @@ func (m *Monitor) complete(c *Check, found []Result) ([]Result, error) {
 		case r.Name != "": // the check has named the subject itself
 		case r.Subject == "": // the result is about this node
 			r.Subject, r.Name = m.node.ID(), m.node.Name()
+		// In the scopes other than OfSite, the subject is a video's UUID.
 		case c.Scope != OfSite:
 			title, exists := m.videos.Title(r.Subject)
 			if !exists {

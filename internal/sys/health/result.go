@@ -6,6 +6,11 @@ import (
 	"time"
 )
 
+// A "promise" is something that an owner has turned on and expects to work, such as recording a
+// stream or restreaming it. A check observes whether each promise is kept or broken. A promise is
+// identified by its check, its "subject" (a video, a node or a host) and, if the subject has
+// several, its "item" (such as one restream). A Reason is one way in which a promise can be broken.
+
 // State says whether a promise is kept.
 type State string
 
@@ -108,9 +113,12 @@ func (r Result) Named(name string) Result {
 func (r *Result) IsProblem() bool { return r.Reason != "" && !r.Quiet && !r.Dismissed }
 
 // IsPending reports whether the result is unknown, but has not been for long enough to be a problem.
+// A Quiet result raises no alert, and never counts as pending.
 func (r *Result) IsPending() bool { return r.State == Unknown && r.Reason == "" && !r.Quiet }
 
 // Concerns reports whether the result is about a promise of the given video.
+// A result with AllSubjects stands for a whole check that has not reported. It concerns every video
+// if that check is about broadcasts, and otherwise none.
 func (r *Result) Concerns(uuid string) bool {
 	if r.AllSubjects {
 		return r.Scope == OfBroadcast

@@ -8,6 +8,12 @@ import (
 	"time"
 )
 
+// A check reports one Result for each "promise", which is something that should be working, such as
+// a stream's recording. This file adds the rules that depend on time. A promise is "troubled" while
+// its results are Bad or Unknown. A new problem is shown as Unknown during its "grace" period, in
+// case it passes quickly. A problem that has disappeared is "held", that is, still listed, for a
+// while. Results are "stale", and shown as Unknown, once their check has failed or is overdue.
+
 // tracker follows the results of one check over time.
 type tracker struct {
 	Check
@@ -26,7 +32,8 @@ type tracked struct {
 	Result
 	since      time.Time // when it was first observed
 	observedAt time.Time // when it was last observed
-	// troubledAt is when its promise was last observed to stop being kept. It is zero if it is kept.
+	// troubledAt is when the promise's current run of troubled results began. It is zero if the
+	// result is not troubled.
 	troubledAt time.Time
 }
 
@@ -42,7 +49,9 @@ func (r *Result) identity() identity {
 	return identity{promise: r.promise(), state: r.State, reason: r.Reason, event: r.Event, elsewhere: r.Elsewhere, quiet: r.Quiet}
 }
 
-// isTroubled reports whether the result starts or continues the time in which a promise is not kept.
+// isTroubled reports whether the result shows that its promise is not being kept at present. That
+// excludes a result that another node is expected to report (Elsewhere), and an event, which is a
+// past occurrence and not a lasting state.
 func (r *Result) isTroubled() bool { return r.State != Good && !r.Elsewhere && r.Event == "" }
 
 func newTracker(c Check) *tracker { return &tracker{Check: c, validUntil: time.Now()} }
@@ -52,7 +61,8 @@ func (t *tracker) begin(now time.Time) bool {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	hasFailed := t.err != nil
-	// Allow half a round, so that jitter does not delay a check by a whole one.
+	// A failed check is retried in every round. Any other check is due half a round before its
+	// interval has passed, so that timer jitter does not delay it by a whole round.
 	isDue := hasFailed || now.Sub(t.startedAt) > t.Interval-roundInterval/2
 	if t.isRunning || !isDue {
 		return false
@@ -61,7 +71,8 @@ func (t *tracker) begin(now time.Time) bool {
 	return true
 }
 
-// finish records the outcome of a run.
+// finish records the outcome of a run. After an error it keeps the previous results, but makes them
+// stale at once. Otherwise the new results are valid until StaleAfter past the next scheduled run.
 func (t *tracker) finish(found []Result, err error, now time.Time) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -76,7 +87,8 @@ func (t *tracker) finish(found []Result, err error, now time.Time) {
 	t.results = t.withHeld(t.continued(found, now), now)
 }
 
-// continued returns the new results with the history that they take over from the previous ones.
+// continued adds the history to the new results. A result keeps its since time if the previous run
+// had the same result, and its troubledAt time if its promise was troubled already.
 func (t *tracker) continued(found []Result, now time.Time) []tracked {
 	since := make(map[identity]time.Time, len(t.results))
 	troubledAt := map[promise]time.Time{}
@@ -102,6 +114,7 @@ func (t *tracker) continued(found []Result, now time.Time) []tracked {
 // grace period was not reported, and is not added.
 func (t *tracker) withHeld(current []tracked, now time.Time) []tracked {
 	for _, old := range t.results {
+		// Skip a result that was no problem, was never reported, or has been held long enough.
 		if old.State != Bad || t.isInGrace(&old, old.observedAt) || now.Sub(old.observedAt) > t.reason(old.Reason).Hold {
 			continue
 		}
@@ -146,7 +159,9 @@ func (t *tracker) stale(r tracked) tracked {
 	if t.err != nil {
 		unknown.Detail = fmt.Sprintf("The check %q has failed: %v.", t.Name, t.err)
 	}
-	// An overdue check has been silent since it was due, although its results counted for longer.
+	// The trouble began when the check failed, which is validUntil. If the check is overdue
+	// instead, it began when the next run was due, which is StaleAfter earlier. For a check that
+	// has never started, validUntil is the tracker's creation time, and needs no correction.
 	troubledAt := t.validUntil
 	if t.err == nil && !t.startedAt.IsZero() {
 		troubledAt = troubledAt.Add(-StaleAfter)
@@ -154,7 +169,9 @@ func (t *tracker) stale(r tracked) tracked {
 	return tracked{Result: unknown, since: troubledAt, troubledAt: orElse(r.troubledAt, troubledAt)}
 }
 
-// show applies the rules that depend on how long a result has lasted.
+// show returns a result as it is to be displayed, with its age. A problem in its grace period
+// becomes Unknown. An Unknown result becomes an Unchecked warning once its promise has been
+// troubled for too long. A problem that users may dismiss gets an ID.
 func (t *tracker) show(r tracked, now time.Time) Result {
 	shown := r.Result
 	switch {
@@ -171,6 +188,7 @@ func (t *tracker) show(r tracked, now time.Time) Result {
 	return shown
 }
 
+// clear removes the results that have the given reason code.
 func (t *tracker) clear(code string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()

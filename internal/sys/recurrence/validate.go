@@ -47,6 +47,7 @@ func (r *Rule) Normalize() *Mistake {
 	return r.checkRepeat()
 }
 
+// checkRepeat checks that Days, Date and Weeks suit the kind of repetition.
 func (r *Rule) checkRepeat() *Mistake {
 	date, hasDate := parseDate(r.Date)
 	needsDate := r.Repeat == Once || r.Repeat == Biweekly
@@ -88,6 +89,8 @@ func (r *Rule) Overlap(other *Rule, now time.Time) (time.Weekday, bool) {
 		if otherStart+shift >= end || otherEnd+shift <= start { // the times of day do not overlap
 			continue
 		}
+		// overlapEnd is the time after midnight at which the overlap ends. An overlap that has
+		// already ended is ignored below.
 		overlapEnd := min(end, otherEnd+shift)
 		for _, d := range r.Days {
 			// Visit this weekday in every week, starting in the week of the day before first,

@@ -11,9 +11,10 @@ import (
 // polls do.
 const Grid = 250 * time.Millisecond
 
-// Ticker is like time.Ticker, but if its interval is a multiple of Grid, its ticks fall on multiples
-// of Grid on the wall clock. The first tick is less than Grid late. The next ones come up to Grid
-// early, until they fall on whole seconds, or on half seconds, as far as the interval allows.
+// Ticker is like time.Ticker, but if its interval is a multiple of Grid, its ticks fall on
+// multiples of Grid on the wall clock. To get there, the first tick is delayed by less than Grid.
+// If the interval is a multiple of a second or of half a second, the next ticks each come up to
+// Grid early, until they fall on whole or half seconds. More tickers then fire together.
 //
 // A Ticker needs no stopping. It is not safe for concurrent use.
 type Ticker struct {
@@ -56,7 +57,8 @@ func (t *Ticker) Skip() {
 	}
 }
 
-// advance moves to the following tick, and on to the first one after the given time.
+// advance moves t.due forward by at least one interval, to the first tick after the given time. It
+// then aligns that tick as described for Ticker.
 func (t *Ticker) advance(after time.Time) {
 	missed := max(after.Sub(t.due), 0) / t.interval
 	t.due = t.due.Add((missed + 1) * t.interval)
@@ -76,7 +78,8 @@ func (t *Ticker) advance(after time.Time) {
 	t.due = now.Add(aligned.Sub(now))
 }
 
-// alignment returns the longest period of up to a second that divides a multiple of Grid.
+// alignment returns the longest of 1 s, 500 ms and 250 ms that divides interval. The interval must
+// be a multiple of Grid.
 func alignment(interval time.Duration) time.Duration {
 	period := time.Second
 	for interval%period != 0 {

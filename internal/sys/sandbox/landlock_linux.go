@@ -105,6 +105,7 @@ func applyLandlock(cmd *exec.Cmd, devices []string) error {
 	for _, f := range cmd.ExtraFiles {
 		err = errors.Join(err, allowFile(fd, int(f.Fd()), readFile))
 	}
+	// Every "handled" right in rules is denied, except on the paths that are allowed here.
 	err = errors.Join(err, allowDevices(fd, rules.Handled_access_fs, devices))
 	if err != nil {
 		return err
@@ -125,6 +126,7 @@ func allowPath(rules uintptr, path string, access uint64) error {
 	return allowFile(rules, fd, access)
 }
 
+// allowFile adds a rule to the ruleset that grants access to the open file or directory fd.
 func allowFile(rules uintptr, fd int, access uint64) error {
 	rule := unix.LandlockPathBeneathAttr{Allowed_access: access, Parent_fd: int32(fd)}
 	_, _, errno := unix.Syscall6(

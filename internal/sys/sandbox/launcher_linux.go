@@ -44,6 +44,8 @@ func init() {
 
 // wrap changes cmd to start through the launcher.
 func (l launcher) wrap(cmd *exec.Cmd) error {
+	// The launcher drops its privileges by becoming nobody, either as root or in a user namespace.
+	// Both belong to the separateUser protection.
 	if l.Protections&separateUser == 0 {
 		return errors.New("requires user isolation")
 	}

@@ -97,7 +97,8 @@ func openSources(visible []string, inputs []*os.File, privateDirs []string) ([]b
 		binds = append(binds, b)
 	}
 	for i, input := range inputs {
-		// An inherited descriptor belongs to the parent's namespace and cannot be mounted here.
+		// An inherited descriptor belongs to the parent's mount namespace and cannot be mounted
+		// here, so find the file's name and open it again.
 		name, err := os.Readlink(descriptorPath(input))
 		if err != nil {
 			return nil, err
@@ -113,6 +114,8 @@ func openSources(visible []string, inputs []*os.File, privateDirs []string) ([]b
 
 func descriptorPath(f *os.File) string { return "/proc/self/fd/" + strconv.Itoa(int(f.Fd())) }
 
+// mount makes the source visible, read-only, at its target in the new root, and hides its masked
+// subdirectories.
 func (b bindMount) mount() error {
 	target := filepath.Join(newRoot, b.target)
 	_, statErr := os.Lstat(target)

@@ -58,6 +58,8 @@ func (s *Sandbox) Protections(ctx context.Context, program string) (Report, erro
 func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
+	// A protection is one bit in a set. wanted holds the protections worth trying, active those
+	// that are chosen, and causes the reason why each of the others failed.
 	causes := map[protection]error{}
 	wanted := supported
 	landlockSuffices, err := landlockProtects(path, s.privateDirs)
@@ -89,6 +91,9 @@ func (s *Sandbox) probe(ctx context.Context, path string) (Report, error) {
 			return Report{}, fmt.Errorf("probe sandbox with %s: %w", path, ctx.Err())
 		}
 	}
+	// Any one of these three keeps the program away from the node's files. User isolation counts
+	// only for root, because otherwise it is a user namespace, in which the program keeps the
+	// node's file permissions.
 	runsAsOtherUser := active&separateUser != 0 && os.Geteuid() == 0
 	hasOwnRoot := active&mountNamespace != 0
 	hasSufficientLandlock := active&landlock != 0 && landlockSuffices

@@ -114,6 +114,7 @@ func modules(root string) ([]licensedModule, error) {
 	for _, name := range slices.Sorted(maps.Keys(packageDirs)) {
 		texts, err := licences(slices.Sorted(maps.Keys(packageDirs[name])))
 		if err == nil && len(texts) == 0 {
+			// The module has no licence file, so try the licence in a source file's header.
 			texts, err = headerLicence(name, moduleDirs[name])
 		}
 		if err != nil {
@@ -166,6 +167,8 @@ type licenceGroup struct {
 // runtime.
 const goAuthors = "golang.org/x/"
 
+// groupByLicence groups the modules whose licence texts are identical. The standard library is not
+// a module, so its name is added to the group that a golang.org/x module starts.
 func groupByLicence(mods []licensedModule) []licenceGroup {
 	var groups []licenceGroup
 	for _, m := range mods {

@@ -13,10 +13,11 @@ import (
 	"time"
 )
 
-// The go command reuses a result if the test binary is the same, and so are the inputs that the
-// binary listed in a log. Under -exec, the go command still reads that log, but does not tell the
-// binary to write it, so runCached does. If a later go command changes the log's name or format,
-// nothing is cached and TestCache fails.
+// The go command reuses a test result if the test binary and its inputs are unchanged. It learns
+// the inputs from a log in which the binary lists the files and environment variables that it has
+// read, as lines such as "open FILE" or "getenv NAME". Under go test -exec, the go command still
+// reads that log, but does not ask the binary to write it, so runCached asks instead. If a later go
+// command changes the log's name or format, nothing is cached and TestCache fails.
 const (
 	inputLogName   = "testlog.txt" // beside the test binary
 	inputLogHeader = "# test log\n"

@@ -16,7 +16,9 @@ import (
 	"strings"
 )
 
-// knownMarks lets a misspelled mark be an error, instead of moving a test to another stage.
+// knownMarks lists the valid marks. A mark is a label in a shoal:test comment, by which tests are
+// selected. An unknown mark is an error, because a misspelling would otherwise silently change
+// which test runs include the test.
 var knownMarks = []string{
 	"e2e", "pages", "quick", "boards", "ci", "concurrent", "norace", "idle", "playback", "studio", "delivery",
 }
@@ -107,6 +109,8 @@ type test struct {
 	marks []string // including those of its file and package
 }
 
+// readTests returns the tests in a directory with their marks. The marks of TestMain apply to all
+// of them. The mark "concurrent" is added automatically, from the source code (see isConcurrent).
 func readTests(dir string) ([]test, error) {
 	p, err := build.ImportDir(dir, 0)
 	if err != nil {
@@ -149,6 +153,8 @@ func readTests(dir string) ([]test, error) {
 	return tests, nil
 }
 
+// fileTests returns a file's tests, including TestMain. Each has the marks above the package
+// clause, those in its own doc comment, and "concurrent" if its body is concurrent.
 func fileTests(file *ast.File) ([]test, error) {
 	var fileMarks []string
 	docMarks := map[*ast.CommentGroup][]string{}

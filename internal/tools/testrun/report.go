@@ -114,6 +114,8 @@ func (r *report) follow(input io.Reader) {
 
 func (r *report) elapsed() time.Duration { return time.Since(r.start).Round(time.Second) }
 
+// add handles one event. It buffers output by test and counts retried steps, until the event that
+// ends the test or the package.
 func (r *report) add(e event) {
 	if e.Package == "" || r.verbose { // the compiler's messages have no package
 		fmt.Fprint(r.out, e.Output)
@@ -143,6 +145,8 @@ func (r *report) add(e event) {
 // retryLine matches the message of assert.LogRetry.
 var retryLine = regexp.MustCompile(`^\s+\S+\.go:\d+: retrying step "(.*?)": `)
 
+// endTest counts a finished test. For a failure, it prints the output and keeps the messages for
+// the summary. For a skip, it counts the reason.
 func (r *report) endTest(e event) {
 	lines := r.output[e.Package][e.Test]
 	delete(r.output[e.Package], e.Test)
@@ -176,6 +180,9 @@ func (r *report) endTest(e event) {
 
 func isPanic(line string) bool { return strings.HasPrefix(line, "panic: ") }
 
+// endPackage prints a package's status line, unless its result was cached. If the package failed,
+// it also prints the remaining output and records a failure for each unfinished test, or for the
+// package itself if no test is to blame.
 func (r *report) endPackage(e event) {
 	status := "ok  "
 	if e.Action == "fail" {
@@ -228,6 +235,7 @@ func skipReason(lines []string) string {
 	for _, line := range lines {
 		if match := logLine.FindStringSubmatch(line); match != nil {
 			reason = match[1]
+			// testenv's messages start in one of these two ways, as in "runs in make soak".
 			if strings.HasPrefix(reason, "missing prerequisite") || strings.HasPrefix(reason, "runs ") {
 				break
 			}

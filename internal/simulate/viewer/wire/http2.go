@@ -148,6 +148,7 @@ func (c *HTTP2) request(target string, s *stream) error {
 	c.streams[id] = s
 	return c.framer.WriteHeaders(http2.HeadersFrameParam{
 		StreamID: id, BlockFragment: c.block.Bytes(), EndStream: true, EndHeaders: true,
+		// The wire format stores the weight minus 1, so this is a weight of 220.
 		Priority: http2.PriorityParam{Exclusive: true, Weight: 219},
 	})
 }
@@ -176,6 +177,9 @@ func (c *HTTP2) read() error {
 	}
 }
 
+// handle answers a settings or ping frame, or adds a frame to its response and completes the
+// request at the end of the stream. A reset stream is an error, which ends the whole connection.
+// The caller must hold c.mu.
 func (c *HTTP2) handle(frame http2.Frame) error {
 	id := frame.Header().StreamID
 	s, ended := c.streams[id], false
@@ -214,6 +218,7 @@ func (c *HTTP2) handle(frame http2.Frame) error {
 
 var gzipPool = sync.Pool{New: func() any { return new(gzip.Reader) }}
 
+// deliver passes the body to sink, decompressed if necessary. It does nothing if there is no sink.
 func (s *stream) deliver(sink func([]byte)) error {
 	if !s.keepBody {
 		return nil

@@ -87,6 +87,7 @@ func (c *Client) Get(target string, timeout time.Duration, sink func([]byte)) (R
 			return res, nil
 		}
 		c.Close()
+		// Give up, unless a reused connection failed before any response and there is still time.
 		if !reused || responseStarted || c.ctx.Err() != nil || !time.Now().Before(deadline) {
 			return res, fmt.Errorf("get %s: %w", target, err)
 		}
@@ -242,6 +243,8 @@ func readChunked(r *bufio.Reader, res *Response, sink func([]byte)) error {
 			if line, err = r.ReadSlice('\n'); err != nil {
 				return err
 			}
+			// A data chunk is followed by exactly one line end. The last chunk, of size 0, is
+			// followed by trailer lines up to an empty one.
 			if n > 0 || len(bytes.TrimRight(line, "\r\n")) == 0 {
 				break
 			}

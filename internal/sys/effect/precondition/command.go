@@ -37,6 +37,9 @@ func findChanged(ctx context.Context, q state.Querier, conditions []condition) (
 }
 
 // conditional applies a command if all conditions hold.
+// It is a Raft command that wraps another one. Each condition is the checksum of some database
+// rows, taken when the proposing node checked them. Every node recomputes the checksums while it
+// applies the command, and refuses the command if one differs.
 type conditional struct {
 	Conditions []condition     `json:"conditions"`
 	Command    json.RawMessage `json:"command"` // from Registry.Encode
@@ -50,7 +53,8 @@ type result struct {
 	Changed []bool // for each condition, whether the command has changed its rows
 }
 
-// wrap returns a conditional without conditions, or state.ErrNotYet if the registry has no such command.
+// wrap returns a conditional that contains c and has no conditions yet. It returns state.ErrNotYet
+// if the conditional command itself is not registered.
 func wrap(reg *state.Registry, c state.Command) (wrapper *conditional, err error) {
 	wrapper = &conditional{command: c}
 	if isRegistered := reg.Since(wrapper.Kind()) != 0; !isRegistered {
@@ -71,10 +75,11 @@ func Unwrap(c state.Command) state.Command {
 
 func (*conditional) Kind() string { return "precondition.command.apply/1" }
 
-// Declare describes only the wrapper. To learn what the inner command changes, call Unwrap first.
+// Declare describes only the wrapper: it needs a quorum, and itself never takes content or access
+// away. To learn what the inner command changes, call Unwrap first.
 func (*conditional) Declare() effect.Declaration { return effect.Online(effect.Cluster, effect.Never) }
 
-// Unpack implements state.Container.
+// Unpack implements state.Container. It decodes the inner command, if the log entry has one.
 func (c *conditional) Unpack(reg *state.Registry) (err error) {
 	if len(c.Command) > 0 {
 		c.command, _, err = reg.Decode(c.Command)

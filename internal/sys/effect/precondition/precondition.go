@@ -21,6 +21,8 @@ const maxAttempts = 10
 // It must read only through the Querier.
 type Check func(context.Context, state.Querier) ([]Rows, error)
 
+// requirement is a Check that is attached to a context. Once released, it no longer applies. A
+// "condition" is the result of running its check: the rows that it relied on, with their checksum.
 type requirement struct {
 	check    Check
 	released atomic.Bool
@@ -50,7 +52,9 @@ func requirementsOf(ctx context.Context, c state.Command) []*requirement {
 	return slices.DeleteFunc(slices.Clone(all), func(r *requirement) bool { return r.released.Load() })
 }
 
-// isExempt reports whether a command only records or cleans up after what has already happened.
+// isExempt reports whether a command skips the checks. That is so for commands that only record
+// what has already happened (logs, broadcast sessions and the queue of offline changes), and for
+// those that delete data to free space.
 func isExempt(d effect.Declaration) bool {
 	switch d.Subject {
 	case effect.Log, effect.Session, effect.Queue:
@@ -141,8 +145,9 @@ func (p Proposer) attempt(ctx context.Context, c state.Command, all []*requireme
 	return applied.Value, nil
 }
 
-// Locally calls apply if the checks for a command pass on this node. It is for changes that are not
-// committed now, and the caller must notice a conflict with later ones.
+// Locally runs the checks for command c on this node only, and calls apply if they pass. It is for
+// changes that cannot be committed with conditions now, such as those that are queued offline. The
+// checked rows can change afterwards, so the caller must detect such a conflict itself.
 func Locally(ctx context.Context, r state.Reader, c state.Command, apply func() error) error {
 	all := requirementsOf(ctx, c)
 	if len(all) == 0 {
