@@ -118,6 +118,7 @@ func (s *Service) checkPut(c *api.Call, in *StreamCalendar) error {
 	return in.normalize(s.opts.Clock.Now())
 }
 
+// put creates or replaces a stream's calendar. It refuses times that would end a running broadcast.
 func (s *Service) put(c *api.Call, _ *api.None, in *StreamCalendar) (calendarReply, error) {
 	v, err := s.loadFor(c)
 	if err != nil {
@@ -185,6 +186,8 @@ func (s *Service) checkStream(c *api.Call, in *StreamCalendar) error {
 	return nil
 }
 
+// remove deletes a stream's calendar and leaves the stream in rehearsal. It refuses while the stream
+// is live.
 func (s *Service) remove(c *api.Call, _, _ *api.None) (api.None, error) {
 	v, err := s.loadFor(c)
 	if err != nil {
@@ -218,6 +221,8 @@ func withoutCalendar() catalog.EventChange {
 	return catalog.EventChange{Rehearsal: new(true), Released: new(false), Schedules: new([]time.Time)}
 }
 
+// extend postpones the end of the current broadcast. The longer period is stored as the manual
+// period, which takes precedence over the scheduled times.
 func (s *Service) extend(c *api.Call, _ *api.None, in *extendRequest) (calendarReply, error) {
 	v, err := s.loadFor(c)
 	if v == nil {
@@ -235,6 +240,7 @@ func (s *Service) extend(c *api.Call, _ *api.None, in *extendRequest) (calendarR
 	return s.saveAndReply(c, v)
 }
 
+// skip takes one scheduled period off the air, or puts it back if in.Undo is set.
 func (s *Service) skip(c *api.Call, _ *api.None, in *skipRequest) (calendarReply, error) {
 	v, err := s.loadFor(c)
 	if v == nil {

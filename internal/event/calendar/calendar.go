@@ -14,6 +14,14 @@ import (
 	"shoal/internal/sys/recurrence"
 )
 
+// A period is the start and end of one broadcast. A scheduled period comes from a rule in Times. The
+// manual period comes from a user who has pressed Go live or extended a broadcast. A skipped period
+// is a scheduled one that a user has cancelled or ended early.
+//
+// The clock is confirmed once a time server, a hardware clock or an administrator has shown that it
+// is correct. Until then, scheduled periods do not start. A rule that waits for review does not start
+// broadcasts either, until it has been approved.
+
 const (
 	// maxUpcoming and horizon limit the starts that are announced.
 	maxUpcoming = 10
@@ -43,8 +51,10 @@ type calendar struct {
 	AddedBy      int64     `json:"addedBy,omitempty"` // the user who last saved the times
 }
 
-// isRemoved reports whether the calendar was removed without quorum. It then stays without times, and
-// keeps its stream in rehearsal until the stored flags can do so; see Service.finishRemoval.
+// isRemoved reports whether a user has removed the calendar while the cluster had no quorum. The
+// stream's own rehearsal flag could not be stored then, so the calendar is kept without times, which
+// holds the stream in rehearsal. Service.finishRemoval later stores the flag and deletes the
+// calendar.
 func (c *calendar) isRemoved() bool { return len(c.Times) == 0 }
 
 // periods returns up to limit periods of c.Times that end after from and start no later than to,
@@ -107,7 +117,8 @@ func (c *calendar) skip(p recurrence.Period, now time.Time) {
 	c.Skipped = append(c.Skipped, p)
 }
 
-// unskip undoes skip. Other periods that overlap the same entries stay skipped.
+// unskip undoes skip for p. An entry of c.Skipped may overlap other periods besides p. Deleting the
+// entry would put those back on the air too, so they are skipped again one by one.
 func (c *calendar) unskip(p recurrence.Period, now time.Time) {
 	others := slices.DeleteFunc(c.skippedPeriods(now), startsAt(p.Start))
 	c.Skipped = slices.DeleteFunc(slices.Clone(c.Skipped), overlaps(p))

@@ -47,7 +47,8 @@ type streamFacts struct {
 
 func (f streamFacts) owner() int64 { return f.Channel.Account.UserID }
 
-// refresh drops the facts if the catalog has changed.
+// refresh reloads the settings and the open sessions, and forgets the cached streams, if the catalog
+// has changed since the last call.
 func (f *facts) refresh(ctx context.Context, c *catalog.Catalog) error {
 	index := c.Index()
 	if f.streams != nil && f.index == index {
@@ -139,7 +140,9 @@ func (c *checker) nextStart(ctx context.Context, id media.LiveID, all map[media.
 
 func isReached(limit, count int) bool { return limit != catalog.Unlimited && count >= limit }
 
-// countOnAir counts the other streams that will be on the air at a stream's start, and those of its owner.
+// countOnAir counts the other streams that will be on the air at a stream's start. It returns their
+// total, and how many of them have the same owner. The map all holds the calendars of the streams
+// that can still start.
 func (c *checker) countOnAir(
 	ctx context.Context, stream streamFacts, start time.Time, all map[media.LiveID]*view,
 ) (total, own int, err error) {

@@ -105,6 +105,8 @@ func (c *Clock) check() {
 	}
 }
 
+// read is like Read, but does not try to confirm the clock, and so does no I/O. An earlier
+// confirmation counts only if the clock has not jumped since.
 func (c *Clock) read() (now time.Time, confirmed bool) {
 	reading := clock.Read(c.Now)
 	last := c.confirmed.Load()

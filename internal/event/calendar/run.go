@@ -48,6 +48,8 @@ func (s *Service) Run(ctx context.Context) {
 	})
 }
 
+// setStreams records which streams have a calendar, after the stored calendars have changed. It also
+// clears the caches, and drops the unsaved changes to calendars that no longer exist.
 func (s *Service) setStreams(entries []streamconfig.Entry) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -92,6 +94,8 @@ func (s *Service) endBroadcasts(ctx context.Context) {
 			if v.now.Sub(reading.Wall).Abs() > clock.Tolerance {
 				break // the clock has just jumped, and must be checked first
 			}
+			// A step is a jump of the wall clock. If the clock was unconfirmed before the jump, the
+			// jump is taken to be its correction.
 			if step := reading.StepSince(last); step != 0 && !wasConfirmed {
 				s.followStep(ctx, id, v, step)
 			}
@@ -109,8 +113,9 @@ func (s *Service) endBroadcasts(ctx context.Context) {
 	}
 }
 
-// followStep moves a period that a user has started on a wrong clock, so that the clock's
-// correction does not end it.
+// followStep moves the manual period, which a user has started with Go live, by the amount by which
+// the clock has jumped. The clock's correction would otherwise end the broadcast. It does nothing if
+// the period dates from before the node started, or was not running before the jump.
 func (s *Service) followStep(ctx context.Context, id media.LiveID, v *view, step time.Duration) {
 	if v.manualIsOld || !v.Manual.Contains(v.now.Add(-step)) {
 		return
@@ -141,7 +146,8 @@ func (s *Service) isOver(ctx context.Context, id media.LiveID, v *view) bool {
 	period, onAir := v.current()
 	if !onAir {
 		// No period is on the air. After a reboot, that may only be because the clock is wrong, so an
-		// interrupted broadcast is not ended until the clock is confirmed.
+		// interrupted broadcast is not ended until the clock is confirmed. A running broadcast is
+		// ended at once, because its media is reaching viewers.
 		return v.confirmed || status.State == broadcast.Running
 	}
 	// A broadcast from an earlier period must not share its replay with this one.
@@ -158,7 +164,8 @@ func (s *Service) endBroadcast(ctx context.Context, id media.LiveID) {
 	}
 }
 
-// storeChanges does the work that may wait for quorum.
+// storeChanges does the periodic writes that need quorum, until ctx ends: it stores the changes that
+// could not be saved earlier, announces start times, and deletes removed calendars.
 func (s *Service) storeChanges(ctx context.Context) {
 	for range retry.Every(ctx, storeInterval) {
 		for id, v := range s.all(ctx) {
@@ -178,7 +185,8 @@ func (s *Service) storeUnsaved(ctx context.Context, id media.LiveID, v *view) er
 	return s.store(ctx, id, v)
 }
 
-// finishRemoval deletes a calendar that was removed without quorum, once its stream is off the air.
+// finishRemoval deletes a calendar that was removed without quorum, once its stream is off the air
+// and its broadcast has ended. Only the Raft leader does so.
 func (s *Service) finishRemoval(ctx context.Context, id media.LiveID, v *view) error {
 	_, onAir := v.current()
 	if !v.isRemoved() || onAir || !s.opts.Leads() || s.isOpen(id) {
@@ -192,6 +200,7 @@ func (s *Service) finishRemoval(ctx context.Context, id media.LiveID, v *view) e
 }
 
 // announce copies the next starts to the catalog, for lists, calendar files and remote instances.
+// Only the Raft leader does so, and only while its clock is confirmed.
 func (s *Service) announce(ctx context.Context, id media.LiveID, v *view) error {
 	if !v.confirmed || !s.opts.Leads() {
 		return nil

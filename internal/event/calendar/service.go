@@ -48,8 +48,9 @@ type Service struct {
 	breakStarts map[media.LiveID]sessionStart
 }
 
-// decoded caches a calendar's periods, which every guest's status includes. Periods start and end on
-// the minute.
+// decoded caches a parsed calendar and its coming periods, because every guest's status request needs
+// them. Periods start and end on the minute, so an entry is valid until the minute or the calendar's
+// JSON text changes.
 type decoded struct {
 	text     string
 	minute   time.Time
@@ -61,7 +62,8 @@ type decoded struct {
 // was meant to replace.
 type change struct{ base, text string }
 
-// rebase returns the change to a newer stored calendar. Only what c takes off the air remains.
+// rebase merges c into a stored calendar that has changed since c was made. The stored calendar wins,
+// except for the parts of c that take the stream off the air, such as an End stream.
 func (c change) rebase(stored string) (change, error) {
 	var ours, theirs calendar
 	if err := json.Unmarshal([]byte(c.text), &ours); err != nil {
@@ -109,7 +111,8 @@ func (s *Service) load(ctx context.Context, id media.LiveID) (*view, error) {
 	return v, nil
 }
 
-// read is like load, without applyEnds.
+// read is like load, but does not call applyEnds, which brings the view up to date with broadcasts
+// that have ended during a break or while the clock was unconfirmed.
 func (s *Service) read(ctx context.Context, id media.LiveID) (*view, error) {
 	stored, err := streamconfig.Get[json.RawMessage](ctx, s.opts.Settings, id, settingName)
 	if stored == nil {
@@ -168,8 +171,9 @@ func (s *Service) store(ctx context.Context, id media.LiveID, v *view) error {
 	return nil
 }
 
-// keepIfUnsaved applies a change on this node if saving it has failed, and Run stores it later.
-// Otherwise a camera would be public again right after End stream.
+// keepIfUnsaved does nothing if saveErr is nil. Otherwise it keeps v's calendar in memory, where it
+// applies on this node until Run manages to store it. Without that, a camera would be public again
+// right after an End stream that could not be saved. saveErr is logged and not returned.
 func (s *Service) keepIfUnsaved(id media.LiveID, v *view, saveErr error) error {
 	if saveErr == nil {
 		return nil

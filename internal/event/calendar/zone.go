@@ -42,9 +42,9 @@ func (s *Service) putZone(c *api.Call, _ *api.None, in *streamZone) (api.None, e
 // ReplayZone returns the time zone for the titles of a stream's replays, or nil if they must keep the
 // default title, which is in UTC.
 //
-// On an unconfirmed clock it returns nil, because package redate later corrects the date only in
-// default titles. It also does so for a station, because package stations takes a replay with any
-// other title for an episode and not for music.
+// It returns nil on an unconfirmed clock, because package redate later corrects a wrong date only in
+// default titles. It also returns nil for a radio station, because package stations treats a replay
+// with a default title as music, and one with any other title as an episode of a show.
 func (s *Service) ReplayZone(ctx context.Context, id media.LiveID) (*time.Location, error) {
 	if _, confirmed := s.opts.Clock.Read(); !confirmed {
 		return nil, nil
@@ -68,7 +68,9 @@ func (s *Service) ReplayZone(ctx context.Context, id media.LiveID) (*time.Locati
 	return recurrence.Zone(name)
 }
 
-// streamTimeZone returns the zone of a stream's calendar, or else the site's, or else its studio's, or "".
+// streamTimeZone returns the first time zone that is known: that of the stream's calendar, that of
+// the site (see siteTimeZone), or the one that the studio's browser has reported. It returns "" if
+// none is known.
 func (s *Service) streamTimeZone(ctx context.Context, id media.LiveID) (string, error) {
 	v, err := s.read(ctx, id)
 	if err != nil {
@@ -91,7 +93,8 @@ func (s *Service) streamTimeZone(ctx context.Context, id media.LiveID) (string, 
 	return reported.TimeZone, nil
 }
 
-// siteTimeZone returns the zone of the oldest scheduled stream, or else station, or "".
+// siteTimeZone returns the time zone of the oldest stream that has a calendar. If there is none, it
+// returns that of the oldest station with a schedule, or else "".
 func (s *Service) siteTimeZone(ctx context.Context) (string, error) {
 	for _, name := range []string{settingName, stations.ScheduleSetting} {
 		entries, err := s.opts.Settings.List(ctx, name)

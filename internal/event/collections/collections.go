@@ -55,7 +55,8 @@ type entry struct {
 	show          string // the station's show that it is an episode of, or ""
 }
 
-// key identifies the videos that belong together, apart from the gaps between events.
+// key identifies the videos that belong together. Its source is the channel for an event, and the
+// stream for a series. Several events of one channel share a key; group separates them by EventGap.
 type key struct{ kind, source, show string }
 
 func (e *entry) streamKey() key { return key{kind: Series, source: e.stream} }
@@ -106,7 +107,8 @@ func group(entries []entry, f Filter) []*Collection {
 	return all
 }
 
-// seriesSizes counts the videos that each series would have. A show's only episode counts for its stream.
+// seriesSizes counts the videos that each series would have. A show with only one episode gets no
+// series of its own, so that episode is also counted in its stream's series.
 func seriesSizes(entries []entry, f Filter) map[key]int {
 	sizes := map[key]int{}
 	for _, e := range entries {

@@ -61,6 +61,8 @@ func (s *Store) load(ctx context.Context, index uint64) ([]entry, error) {
 	return loaded.([]entry), err
 }
 
+// readEntries returns the local public and internal videos, oldest first. scanEntry names the
+// columns.
 func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	// The tables of talks and episodes may not exist. The query then uses constants in their place.
 	hasTalks, err := state.HasTable(ctx, q, "talk_replay")
@@ -83,7 +85,7 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	// any. A talk is dated by when it was held (v.original, 0 if unknown).
 	//
 	// The indexed column v.class is 256 * privacy plus smaller flags. The two ranges therefore select
-	// the public and internal videos without reading remote videos and music tracks.
+	// the public (?1) and internal (?2) videos without reading remote videos and music tracks.
 	return state.List(ctx, q, "listed videos", scanEntry, `
 		SELECT v.uuid, v.privacy, iif(`+isTalk+` AND v.original <> 0, v.original, v.published) AS date, `+isTalk+`,
 			a.name, c.name, c.display, coalesce(stream.uuid, ''), coalesce(stream.name, ''), coalesce(stream.privacy, 0),

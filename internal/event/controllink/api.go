@@ -44,8 +44,9 @@ func NewRoutes(o Options) *Routes {
 	}
 }
 
-// Operations implements api.Routes. The action comes last in the path and the body is ignored,
-// because Companion's generic HTTP module appends each button's text to a base URL and sends "{}".
+// Operations implements api.Routes. The routes suit Bitfocus Companion, a program for hardware
+// buttons. Its generic HTTP module appends each button's text to a base URL and sends "{}", so the
+// action comes last in the path and the body is ignored.
 func (r *Routes) Operations() []api.Operation {
 	op := func(id, method, path, summary string) api.Operation {
 		return api.Operation{

@@ -27,7 +27,8 @@ type crewRegistration struct {
 	Password string `json:"password" rule:"required,min=6,max=255"`
 }
 
-// find returns a token's link, and whether the channel's owner may create accounts now.
+// find returns a token's link, and whether the channel's owner may create accounts now. The links of
+// a blocked owner are invalid.
 func (r Routes) find(c *api.Call, token string) (l link, canRegister bool, err error) {
 	l, err = linksOf(r.Store, c).find(c.Context(), token)
 	if err != nil {
@@ -40,6 +41,7 @@ func (r Routes) find(c *api.Call, token string) (l link, canRegister bool, err e
 	return l, auth.CanGrant(owner, catalog.RegularUser), err
 }
 
+// check describes an invitation without using it up.
 func (r Routes) check(c *api.Call, _ *api.None, b *crewToken) (crewInvitation, error) {
 	_, canRegister, err := r.find(c, b.Token)
 	if err != nil {
@@ -49,6 +51,7 @@ func (r Routes) check(c *api.Call, _ *api.None, b *crewToken) (crewInvitation, e
 	return crewInvitation{Channel: displayname.Channel(c.Channel, settings.Name), CanRegister: canRegister}, err
 }
 
+// accept adds the logged-in user to the crew.
 func (r Routes) accept(c *api.Call, _ *api.None, b *crewToken) (api.None, error) {
 	l, _, err := r.find(c, b.Token)
 	if err != nil {
@@ -60,6 +63,7 @@ func (r Routes) accept(c *api.Call, _ *api.None, b *crewToken) (api.None, error)
 	return api.None{}, r.join(c, l, func(context.Context) (catalog.User, error) { return c.Caller(), nil })
 }
 
+// register creates an account and adds it to the crew.
 func (r Routes) register(c *api.Call, _ *api.None, b *crewRegistration) (none api.None, err error) {
 	l, canRegister, err := r.find(c, b.Token)
 	if err != nil {

@@ -41,8 +41,9 @@ type links struct {
 	now     time.Time
 }
 
-// linksOf returns the links of the request's channel. A new channel with the ID of a deleted one
-// does not inherit them.
+// linksOf returns the links of the request's channel. The setting's name includes the account's ID
+// and the channel's name, so that a new channel that reuses the ID of a deleted one does not inherit
+// its links.
 func linksOf(store *siteconfig.Store, c *api.Call) links {
 	setting := fmt.Sprintf(settingFormat, c.Channel.Account.ID, c.Channel.ID, c.Channel.Name)
 	return links{store: store, setting: setting, now: c.Now}

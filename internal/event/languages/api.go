@@ -13,6 +13,11 @@ import (
 	"shoal/internal/media"
 )
 
+// A language is an interpreter's audio, carried as a separate stream beside its parent stream. It has
+// a private off-air stream ID for rehearsals and breaks, and an on-air ID for guests. A channel is
+// one choice in a listener's menu: a language, or the room's own sound. A safety delay makes a node
+// play the media later than it was received.
+
 // sourceTimeout is how long a source may send nothing before it counts as absent.
 const sourceTimeout = 2 * time.Second
 
@@ -73,8 +78,9 @@ func (a API) listChannels(c *api.Call, q *channelsQuery, _ *api.None) (audioChan
 	}
 	id := c.Video.LiveID()
 	snap, err := a.Register.Store.load(c.Context())
-	// A language's stream ID depends on the last epoch that the parent withholds; see onAirID.
-	// Listeners whom a safety delay keeps in the previous broadcast need that broadcast's ID.
+	// A language's on-air ID changes whenever the parent withholds a broadcast from viewers, so it is
+	// derived from the last withheld epoch. Under a safety delay, this node's listeners may still be
+	// hearing the previous broadcast, and then need the ID that the language had in it.
 	_, lastWithheld, streamErr := a.Register.Store.library.Stream(id)
 	if s, _ := a.Lives.Get(id); s.PlaysPrevious() {
 		lastWithheld, streamErr = a.Register.Store.library.LastWithheldHere(id)
@@ -137,6 +143,8 @@ func (a API) listenerState(id media.LiveID, event catalog.Event) (state, breakMe
 	return "live", ""
 }
 
+// channel describes a language's stream to a listener. The stream ID and the URLs are set only while
+// the stream is open for this node's listeners.
 func (a API) channel(l language, stream media.LiveID, query string) audioChannel {
 	c := audioChannel{Code: l.Code, Name: l.Name}
 	s, _ := a.Lives.Get(stream)
@@ -144,6 +152,7 @@ func (a API) channel(l language, stream media.LiveID, query string) audioChannel
 		return c
 	}
 	c.Speaking = s.ViewerState() == broadcast.Running
+	// Playout is nil without a safety delay. Listeners then hear the source as it is now.
 	if s.Playout == nil {
 		c.Speaking = a.hasSource(stream)
 	}
@@ -187,6 +196,8 @@ type interpreterStatus struct {
 	WebRTC     bool   `json:"webrtc" doc:"The server accepts a browser's microphone."`
 }
 
+// getInterpreterStatus tells the holder of an interpreter's key which stream and language the key is
+// for, and whether guests can hear that language now.
 func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) (reply interpreterStatus, err error) {
 	l, ok, err := a.Register.Store.byKey(c.Context(), in.Key)
 	var live broadcast.Live // the stream that the interpreter must feed now

@@ -11,7 +11,8 @@ import (
 	"shoal/internal/sys/health"
 )
 
-// maxPause is how long a connected interpreter may send digital silence before the reason's grace starts.
+// maxPause is how long a connected interpreter may send digital silence before the check counts that
+// as a fault. The fault is reported only after a further grace period.
 const maxPause = 8 * time.Second
 
 var (
@@ -28,8 +29,8 @@ type Interpreters struct {
 	Speech speech.Detector
 }
 
-// Check declares the check. The node that receives a language reports it. If there is none, its parent's
-// ingest node does.
+// Check declares the check. Each language is reported by the node that receives its audio. If no node
+// does, it is reported by the ingest node of its parent stream.
 func (i Interpreters) Check() health.Check {
 	return health.Check{
 		Name:    "interpreter",
@@ -75,8 +76,9 @@ func (i Interpreters) observeRehearsal(id media.LiveID, languages []language) (r
 	return results
 }
 
-// observeLanguage judges a language whose parent is on the air. It returns false if that is up to other
-// nodes.
+// observeLanguage returns the health of a language whose parent stream is on the air. id is the
+// language's own stream. It returns false if this node receives neither stream, and so has nothing to
+// report.
 func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.LiveID, parent *broadcast.Status) (health.Result, bool) {
 	subject := string(l.parent)
 	s, _ := i.Lives.Get(id)
@@ -110,6 +112,7 @@ func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.
 	default:
 		return i.judgeMissing(ctx, l), true
 	}
+	// A missing interpreter is no problem while there is no speech to interpret.
 	if !i.Speech.IsMissed(ctx, l.parent, unheard) {
 		return health.NotDue(subject), true
 	}
@@ -119,6 +122,7 @@ func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.
 // judgeMissing returns the result for a language that nobody has interpreted in this broadcast. It remains
 // one problem through breaks and pauses, so that the crew has to dismiss it only once.
 func (i Interpreters) judgeMissing(ctx context.Context, l language) health.Result {
+	// An interpreter who is connected to the private off-air stream is not missing.
 	if soundCheck, _ := i.Lives.Get(l.offAirID()); soundCheck.State == broadcast.Running {
 		return health.NotDue(string(l.parent))
 	}

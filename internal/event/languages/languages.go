@@ -80,10 +80,10 @@ func NewStore(r state.Reader, settings *streamconfig.Store, lib *library.Library
 	return &Store{reader: r, settings: settings, library: lib}
 }
 
-// onAirID returns the ID of a language's stream while its parent is on the air. The ID changes
-// whenever the parent withholds a broadcast, or hides what it has broadcast so far from a new
-// audience. The audio of that time, which may still be in any node's memory, then cannot be requested
-// anymore.
+// onAirID returns the ID of a language's stream while its parent is on the air. lastWithheld is the
+// last epoch of the parent that viewers may no longer get. The ID changes with that epoch, and
+// whenever the parent hides its earlier media from a new audience (AudienceStart). The language's
+// earlier audio may still be in any node's memory, but cannot be requested under the new ID.
 func (s *Store) onAirID(l language, lastWithheld media.Epoch) media.LiveID {
 	variant := lastWithheld.String()
 	if start := s.library.AudienceStart(l.parent); start > 0 {

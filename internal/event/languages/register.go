@@ -15,8 +15,8 @@ import (
 	"shoal/internal/media"
 )
 
-// openPrefix and a broadcast's UUID name the parent's setting that exists while that broadcast of a
-// language is open.
+// While a language is being broadcast, its parent stream has a setting that holds an openBroadcast.
+// The setting's name is openPrefix followed by the broadcast's UUID.
 const openPrefix = "interpretation/"
 
 type openBroadcast struct {
@@ -36,8 +36,8 @@ type Register struct {
 	Status func(media.LiveID) (broadcast.Status, bool)
 }
 
-// liveOf returns the settings of a language's stream. The newest source wins, so that interpreters
-// can hand over.
+// liveOf returns the settings of a language's stream. A new source replaces the connected one, so
+// that one interpreter can take over from another.
 func liveOf(id, parent media.LiveID, name string) broadcast.Live {
 	return broadcast.Live{ID: id, LanguageOf: parent, Name: name, Permanent: true, NewestWins: true}
 }
@@ -70,6 +70,8 @@ func (r Register) current(ctx context.Context, l language) (broadcast.Live, erro
 		return broadcast.Live{}, err
 	}
 	live := liveOf(l.offAirID(), l.parent, parent.Name+" ("+l.Code+")")
+	// ByKey returns the parent's rehearsal, which has RehearsalOf set, while the parent's media is
+	// private.
 	isParentOnAir := parent.RehearsalOf == "" && r.isOpen(l.parent)
 	if isParentOnAir {
 		live.ID = r.Store.onAirID(l, lastWithheld)
@@ -130,7 +132,8 @@ func (r Register) Begin(ctx context.Context, l *broadcast.Live, session string, 
 
 // End implements broadcast.Register.
 func (r Register) End(ctx context.Context, session string, outcome broadcast.Outcome) error {
-	// Rehearsal is also set for a language, which is recognized by its entry in r.Open.
+	// outcome.Rehearsal is set both for a rehearsal and for a language. Only a language has an entry
+	// in r.Open, and deleting that entry ends its broadcast.
 	if outcome.Rehearsal {
 		entries, err := r.Open.List(ctx, openPrefix+session)
 		if err != nil {

@@ -22,7 +22,8 @@ import (
 const (
 	// SettingName names the per-stream setting that holds the caption link.
 	SettingName = "captions"
-	// postPath is also the path at YouTube and Zoom, which some programs take for granted.
+	// postPath is where captions are posted. YouTube and Zoom use the same path, and some captioning
+	// programs assume it.
 	postPath = "/closedcaption"
 )
 
@@ -225,7 +226,8 @@ func (s *Service) serveStatus(w http.ResponseWriter, r *http.Request, p post) er
 	return json.NewEncoder(w).Encode(map[string]any{"name": v.Name, "language": p.Language, "state": receipt.Result})
 }
 
-// serveSeq returns the number of the last post, as Zoom does.
+// serveSeq returns the sequence number of the last accepted post, as Zoom's API does. The post p has
+// no text, so submitting it only fetches that number from the ingest node.
 func (s *Service) serveSeq(w http.ResponseWriter, r *http.Request, p post) error {
 	receipt, err := s.submit(r.Context(), p)
 	if err != nil {

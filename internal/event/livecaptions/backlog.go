@@ -9,11 +9,17 @@ import (
 	"shoal/internal/media"
 )
 
+// A captioning program that loses its network queues its posts, and sends this backlog when the
+// network returns. This file puts such late text back where it was spoken. It estimates a post's
+// lateness by comparing the sender's timestamps with the arrival times, and keeps a history of the
+// stream's positions, from which it finds the place in the media for that earlier time.
+
 const (
 	// maxPositions covers an hour, at one position per idleInterval.
 	maxPositions = 3600
-	// maxSteadyDelay is how long late posts may arrive at the pace of their times. A backlog arrives
-	// faster, so the cause is then a different clock.
+	// maxSteadyDelay is how long posts may keep arriving with the same delay before that delay is
+	// reset to zero. A real backlog drains, so its delay shrinks. A constant delay means only that
+	// the sender's clock differs.
 	maxSteadyDelay = 10 * time.Second
 )
 
@@ -26,8 +32,10 @@ type lateness struct {
 // written returns the sender's time for the post's last text, or 0.
 func (p *post) written() int64 { return p.Fragments[len(p.Fragments)-1].Written }
 
-// lateness compares a post that has just arrived with the one that is numbered closest before it,
-// which is the most likely to share its clock.
+// lateness estimates how late a post that has just arrived is. It compares the post with the recent
+// one in the same language that has the closest lower sequence number, which most likely comes from
+// the same sender and clock. Posts without a number or a timestamp cannot be compared, and count as
+// on time.
 func (p *post) lateness(recent []acceptedPost) lateness {
 	if p.Seq == nil || p.written() == 0 {
 		return lateness{}
@@ -73,7 +81,8 @@ type position struct {
 	unrecordedAt time.Time
 }
 
-// positionOf returns a stream's current position, if this node is receiving its media.
+// positionOf returns a stream's current position. It returns false unless this node is receiving the
+// stream's media, and the broadcast is running and not on a break.
 func (s *Service) positionOf(id media.LiveID, status *broadcast.Status) (position, bool) {
 	video, found := s.opts.Library.Video(string(id))
 	edge := s.liveEdge(id)

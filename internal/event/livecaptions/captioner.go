@@ -16,7 +16,8 @@ import (
 const (
 	// pageTimeout is how long an open typing page may be silent. It reports every 3 s.
 	pageTimeout = 5 * time.Second
-	// maxTextGap is how long software or an encoder may send no text before the reason's grace starts.
+	// maxTextGap is how long software or an encoder may send no text before the check counts that as
+	// a fault. The fault is reported only after a further grace period.
 	maxTextGap = 10 * time.Second
 	// maxTypingGap replaces maxTextGap while the typing page is open. A typist sends whole lines, and
 	// leaves out music and applause.
@@ -35,7 +36,8 @@ type activity struct {
 	pageAt  time.Time // when a typing page last reported
 }
 
-// follow forgets the activity when another broadcast starts. A rollover continues the broadcast.
+// follow records the current session, and forgets the activity if that belongs to another broadcast.
+// A rollover, which splits one broadcast into consecutive sessions, keeps the activity.
 func (a *activity) follow(session string) {
 	if session != a.session && session != broadcast.NextSession(a.session) {
 		*a = activity{}
@@ -79,6 +81,8 @@ func (s *Service) CaptionerCheck(detector speech.Detector) health.Check {
 	}
 }
 
+// observeCaptioners returns a result for each local stream that has had text or has a caption link. A
+// gap in the text is a problem only if the detector reports that speech is being missed.
 func (s *Service) observeCaptioners(ctx context.Context, detector speech.Detector) (results []health.Result) {
 	for _, id := range s.opts.Lives.LocalStreams() {
 		a := s.activityOf(id)

@@ -19,8 +19,11 @@ type decoder struct {
 	dataAt time.Time
 }
 
-// decodeEmbedded accepts the new captions in the video of the streams that this node ingests. It
-// also keeps their language current in all streams, for the playlists.
+// decodeEmbedded decodes the new CEA-608 captions, which are embedded in the video, of the streams
+// that this node ingests, and accepts the text like a post. It adds a decoder to decoders for each
+// stream that needs one, and removes those of idle streams and of streams that are no longer local.
+// It also sets the caption language, which playlists announce, on every stream that has such
+// captions.
 func (s *Service) decodeEmbedded(ctx context.Context, decoders map[*live.Stream]*decoder) {
 	for stream, d := range decoders {
 		if time.Since(d.dataAt) > forgetAfter || !s.opts.Lives.IsLocal(stream.ID()) {
@@ -106,7 +109,8 @@ func (s *Service) EmbeddedLanguage(id media.LiveID) string {
 	return ""
 }
 
-// guessLanguage guesses the language of CC1, which does not declare one.
+// guessLanguage guesses the language of a stream's embedded captions, because their CEA-608 channel
+// (CC1) does not declare one. It tries the video's language, then the caption link's, then English.
 func (s *Service) guessLanguage(ctx context.Context, id media.LiveID) string {
 	if v, ok := s.opts.Library.Video(string(id)); ok {
 		if language, ok := parseLanguage(v.Language); ok {

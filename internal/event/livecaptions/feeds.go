@@ -16,6 +16,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A feed is one stream's recent caption lines, which are numbered in order. A reader is a viewer's or
+// a relay's connection to a feed. On a node, the lines come from Feeds.publish. On a relay, which is
+// a volunteer's machine outside the cluster, Feeds.fill fetches them from a node. Lines are timed by
+// the feed's own clock, which counts the milliseconds that the stream has been on the air.
+
 // FeedPattern is the route on which Feeds serves a stream's captions as server-sent events.
 const FeedPattern = "GET /captions/{id}/events"
 
@@ -142,6 +147,8 @@ func (fs *Feeds) feed(id media.LiveID) *feed {
 	return f
 }
 
+// publish appends an entry to its stream's feed, dated back by the entry's age, and wakes the
+// readers.
 func (fs *Feeds) publish(e entry) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -199,6 +206,7 @@ func (fs *Feeds) join(id media.LiveID) *feed {
 	return f
 }
 
+// leave removes a reader, and discards the feed if nothing needs it anymore.
 func (fs *Feeds) leave(id media.LiveID, f *feed) {
 	fs.mu.Lock()
 	defer fs.mu.Unlock()
@@ -231,7 +239,9 @@ func (fs *Feeds) snapshot(f *feed) (update, <-chan struct{}) {
 	return u, changed
 }
 
-// read sends a stream's recent and new lines until ctx ends or the reader loses access.
+// read passes a stream's last history lines to send, and then each new line, until ctx ends, the feed
+// is stopped or the reader loses access. It also sends an update when the feed's state changes, and
+// as a heartbeat.
 func (fs *Feeds) read(ctx context.Context, id media.LiveID, query url.Values, history int, send func(update) error) error {
 	if err := fs.admit(ctx, id, query); err != nil {
 		return err

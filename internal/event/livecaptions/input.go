@@ -14,8 +14,9 @@ import (
 
 const (
 	maxLanguages = 8
-	// A stream's rate limit is in bytes of text per second, and each cue counts cueCost more. Fast
-	// speech, sent word by word, uses about a tenth of it.
+	// A stream may post textRate bytes of text per second, in bursts of up to textBurst bytes. Each
+	// cue is charged cueCost bytes on top of its text. Fast speech, sent word by word, uses about a
+	// tenth of the rate.
 	textRate, textBurst, cueCost = 2 << 10, 32 << 10, 48
 	// A post that repeats one of the last maxRecent within retryWindow is a retry.
 	maxRecent, retryWindow = 64, time.Minute
@@ -77,8 +78,10 @@ func newInput() input { return input{limiter: rate.NewLimiter(textRate, textBurs
 
 func newID() string { return rand.Text()[:10] }
 
-// isRedundant reports whether p is a retry, or embedded text that a captioner supersedes. The number
-// alone does not identify a retry, because programs restart and captioners share a link.
+// isRedundant reports whether p must be ignored. Text that was embedded in the video is ignored while
+// a captioner is posting in the same language. Posted text is ignored if it is a retry, with the same
+// sequence number and text as a recent post. The number alone does not identify a retry, because
+// programs restart their count and captioners share a link.
 func (in *input) isRedundant(p post) bool {
 	return slices.ContainsFunc(in.recent, func(old acceptedPost) bool {
 		if old.Language != p.Language {
@@ -112,7 +115,9 @@ func (s *Service) submit(ctx context.Context, p post) (r receipt, err error) {
 	return r, err
 }
 
-// accept stamps and distributes a post, if this node is receiving the stream's media.
+// accept gives each fragment of a post its position in the media, publishes it here, and queues it
+// for the other nodes. It drops the post if this node is not receiving the stream's media, or if the
+// post is redundant or exceeds a limit.
 func (s *Service) accept(p post) receipt {
 	status, _ := s.opts.Lives.Get(p.Stream)
 	now, ok := s.positionOf(p.Stream, &status)

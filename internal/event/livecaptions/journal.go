@@ -18,14 +18,19 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
+// A journal is a file with the cues (pieces of caption text) of one recorded session in one language.
+// The captions of the session's replay are built from it. A mark is an empty file beside a journal,
+// whose extension records a fact about it.
+
 const (
 	journalExt = ".jsonl"
-	// savedExt marks a journal whose replay has had its captions. If they are missing later, the
-	// owner has deleted them.
+	// savedExt marks a journal whose captions have been added to the replay. If the replay lacks them
+	// later, the owner has deleted them, and they must not be added again.
 	savedExt = ".saved"
 	// droppedExt marks a session of which some captions were lost to a limit.
 	droppedExt = ".dropped"
-	// maxJournalBytes holds the longest replay, two days of speech, even if it is sent word by word.
+	// maxJournalBytes is enough for the longest replay, two days of speech, even if the text is sent
+	// word by word.
 	maxJournalBytes = 64 << 20
 	// maxUnwrittenBytes bounds a journal's text in memory while the disk fails.
 	maxUnwrittenBytes = 2 << 20
@@ -60,13 +65,15 @@ func (j *journals) path(id journalID, ext string) string {
 	return filepath.Join(j.dir, id.Session+"."+id.Language+ext)
 }
 
-// appendLine puts the newline first, to end a line that a power cut has left unfinished.
+// appendLine appends a cue to b as a line of JSON. It puts the newline first, to end a line that a
+// power cut has left unfinished.
 func appendLine(b []byte, c cue) []byte {
 	data, _ := json.Marshal(c) // it has only strings and integers
 	return append(append(b, '\n'), data...)
 }
 
-// add queues a cue for flush.
+// add queues a cue for flush. It drops the cue if the journal's ID is invalid or its queue is full,
+// and marks the journal in the latter case.
 func (j *journals) add(session string, c cue) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
@@ -109,7 +116,8 @@ func (j *journals) flushMarks() (failure error) {
 	return failure
 }
 
-// flush writes the queued cues. Those that it cannot write stay queued.
+// flush writes the queued cues and marks. Cues that cannot be written stay queued, up to
+// maxUnwrittenBytes. Those for a full journal are dropped. Any loss is marked with droppedExt.
 func (j *journals) flush() (failure error) {
 	j.mu.Lock()
 	queued := j.unwritten

@@ -53,7 +53,8 @@ func parseBody(body []byte) ([]fragment, error) {
 	return all, nil
 }
 
-// parseTimed parses lines of which the first is a time.
+// parseTimed parses YouTube's format. Each line with a time starts a fragment, and the following
+// lines are its text. The first line must be a time.
 func parseTimed(lines []string) (all []fragment, _ error) {
 	var times []time.Time
 	for i, line := range lines {
@@ -96,6 +97,8 @@ func parseLanguage(code string) (string, bool) {
 	if strings.EqualFold(code, "jp-JP") { // as Zoom documents it
 		return "ja", true
 	}
+	// Base guesses a language for a tag that names none. Only language.Exact means that it did not
+	// guess.
 	tag, err := language.Raw.Parse(code)
 	base, confidence := tag.Base()
 	if script, _ := tag.Script(); err == nil && base.String() == "zh" && script.String() == "Hant" {

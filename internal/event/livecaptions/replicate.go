@@ -64,7 +64,8 @@ func (o *outbox) add(e entry) {
 	o.entries = append(o.entries, queuedEntry{entry: e, at: time.Now()})
 }
 
-// expire drops the oldest entries and reports whether any are left.
+// expire drops the entries that are older than outboxTime, and the oldest ones beyond maxLines. It
+// reports whether any are left.
 func (o *outbox) expire() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -147,7 +148,8 @@ func (s *Service) Serve(node string, c net.Conn) {
 	})
 }
 
-// receive adds the new entries of a batch, which is repeated if its answer was lost.
+// receive adds the entries of a batch from another node. The sender repeats a batch if the answer was
+// lost, so entries before this node's cursor for that sender are skipped.
 func (s *Service) receive(node string, b *batch) {
 	delayed := map[media.LiveID]bool{}
 	for _, e := range b.Entries {

@@ -14,6 +14,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A journal is this node's file with the cues (pieces of caption text) of one session in one
+// language. A track is the WebVTT file that is built from a journal and stored with the session's
+// replay. A sweep is a periodic pass over all journals that brings the tracks up to date.
+
 const (
 	flushInterval = 5 * time.Second
 	// sweepInterval is how often a node looks for replays that other nodes have created or extended.
@@ -95,7 +99,8 @@ func (s *saver) report(err error) {
 	}
 }
 
-// sweep brings the replays' captions up to date, deletes expired files, and updates the losses.
+// sweep brings the replays' captions up to date, deletes expired files, and updates the list of
+// sessions that have lost captions.
 func (s *saver) sweep(ctx context.Context) error {
 	failure := s.redactReplays(ctx)
 	for _, id := range s.journals.list(journalExt) {
@@ -111,8 +116,13 @@ func (s *saver) sweep(ctx context.Context) error {
 	return errors.Join(failure, s.journals.flushMarks(), s.listLosses(ctx))
 }
 
-// process saves or deletes a journal whose session has ended. An unknown session may have been
-// broadcast without quorum, so its journal stays.
+// process handles a journal whose session's recording has been saved or discarded. It copies the cues
+// after a rollover to the next session's journal, and updates the replay's track if the journal or
+// the recording has changed. It deletes the journal if the recording was discarded, or after
+// keepJournals.
+//
+// Any other journal is left alone. That includes one whose session the catalog does not know, because
+// the session may have been broadcast without quorum and be stored later.
 func (s *saver) process(ctx context.Context, id journalID) error {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()
@@ -158,7 +168,8 @@ func isOlder(path string, age time.Duration) bool {
 	return err == nil && time.Since(info.ModTime()) > age
 }
 
-// save gives a session's replay the captions from a journal.
+// save gives a session's replay the captions from a journal. If nothing had to be written and this
+// node has the whole recording, it marks the journal as settled, so that later sweeps skip it.
 func (s *saver) save(ctx context.Context, id journalID, from sources) error {
 	timeline, err := s.opts.Timeline(ctx, id.Session)
 	if timeline == nil { // err is nil if this node has no copy of the recording
@@ -217,7 +228,9 @@ func (s *saver) putTrack(ctx context.Context, id journalID, cues []placedCue, du
 	return true, nil
 }
 
-// place returns the cues whose media is in a recording, with their last corrections.
+// place returns a journal's cues with their times in the recording, and with their last corrections
+// applied. It leaves out cues whose media was not recorded, cues that may belong to a preceding talk
+// that must not be recorded, and blank cues at the start.
 func (s *saver) place(ctx context.Context, id journalID, t *Timeline) (cues []placedCue, _ error) {
 	first, err := s.firstSafeTime(ctx, id.Session)
 	if err != nil {

@@ -55,8 +55,8 @@ type cue struct {
 	Corrections []correction `json:"c,omitempty"`
 }
 
-// noText adds nothing. Unlike empty text, it does not make a reader that ignores corrections clear its
-// screen.
+// noText is the text of a cue that only corrects earlier cues. It is a space, because empty text
+// would make a reader that ignores corrections clear its screen.
 const noText = " "
 
 // correction replaces the text of an earlier cue. Empty text removes it.
@@ -194,7 +194,9 @@ func (s *Service) stream(id media.LiveID) *stream {
 	return st
 }
 
-// add accepts an entry from any node. The caller must hold s.mu.
+// add takes an entry from this node or another one. It records the entry's language, adds the cue to
+// the journal if the session is recorded, and publishes it to viewers. delayed says that this node
+// plays the stream's media late, under a safety delay. The caller must hold s.mu.
 func (s *Service) add(e entry, delayed bool) {
 	st := s.stream(e.Stream)
 	if !slices.Contains(st.languages, e.Cue.Language) {
@@ -217,8 +219,10 @@ func (s *Service) add(e entry, delayed bool) {
 	signal(s.wake)
 }
 
-// updateStreams follows the broadcasts' states, releases the text whose media has played, and
-// reports whether any is still held.
+// updateStreams copies each broadcast's state to its captions: whether it runs, its session, and its
+// position in the media. It publishes the held entries whose delayed media has now played, and
+// forgets streams that have been inactive for forgetAfter. It reports whether any entry is still
+// held.
 func (s *Service) updateStreams() (holding bool) {
 	s.mu.Lock()
 	ids := slices.Collect(maps.Keys(s.streams))
@@ -303,6 +307,8 @@ func (s *Service) isVisible(l *line) bool {
 		session = st.session
 	}
 	s.mu.Unlock()
+	// A line stays available for drainTime in any case, and after that only while its broadcast is
+	// open. The broadcast may have rolled over to its next session.
 	recent := time.Since(l.shownAt) < drainTime
 	isCurrent := session != "" && (e.Session == session || broadcast.NextSession(e.Session) == session)
 	if !recent && !isCurrent {
@@ -331,6 +337,7 @@ func (s *Service) isVisible(l *line) bool {
 	if e.Unrecorded || kept > 0 && e.Cue.mayPrecede(kept) {
 		return recent
 	}
+	// An older line is served only if the recording may serve its segment too.
 	return recent || e.Cue.Segment >= recorded
 }
 

@@ -37,8 +37,10 @@ func (s *saver) firstSafeTime(ctx context.Context, session string) (time.Duratio
 	return math.MinInt64, err // no unrecorded talk came before, so every cue is safe
 }
 
-// CopyAfterUnrecorded gives the target session the source's cues for the segments in [from, to), where
-// from is the end of an unrecorded talk. It may be repeated, and must be called before Run.
+// CopyAfterUnrecorded copies the cues of the segments in [from, to) from the source session's
+// journals to the target session's. The segment from is the first after a talk that must not be
+// recorded, so cues that may still belong to that talk are left out. It may be repeated, and must be
+// called before Run.
 func (s *Service) CopyAfterUnrecorded(source, target string, from, to uint64) error {
 	selects := func(c cue) bool { return !c.mayPrecede(from) && c.Segment < to }
 	var err error
@@ -58,8 +60,10 @@ type redaction struct {
 	until   time.Duration
 }
 
-// redactReplays removes text that was saved before its talk was marked as not to be recorded. It
-// edits the stored tracks, because their journals may be gone.
+// redactReplays handles talks that were marked as not to be recorded after captions had been saved.
+// Captions trail the speech, so the first maxLag after such a talk may quote it. That text is removed
+// from the replay that follows the talk. The stored tracks are edited, because their journals may be
+// gone.
 func (s *saver) redactReplays(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, saveTimeout)
 	defer cancel()

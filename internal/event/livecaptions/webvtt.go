@@ -15,8 +15,9 @@ import (
 )
 
 const (
-	// header marks a file as made from live captions, and says from how much. Uploaded files lose their
-	// notes, so they are never replaced.
+	// header marks a file as made from live captions, and gives the number of cues and the
+	// recording's length, which improves compares. It is a WebVTT note. Notes are stripped from
+	// uploaded files, so those lack the header and are never replaced.
 	header = captions.LiveHeader + ": %d cues, %d s\n"
 
 	blockLength = 84 // two lines
@@ -45,7 +46,9 @@ type block struct {
 	text       string
 }
 
-// improves reports whether stored captions were made live from fewer cues or a shorter recording.
+// improves reports whether a new track with this many cues and this duration should replace the
+// stored one. It should if the stored track was made from live captions, and has fewer cues, or as
+// many cues and a shorter recording.
 func improves(stored []byte, cues int, duration time.Duration) bool {
 	text, err := captions.Decompress(stored)
 	var oldCues, oldSeconds int
@@ -105,6 +108,8 @@ func group(cues []placedCue, duration, shortest time.Duration) (blocks []block) 
 			switch {
 			case c.text == "": // clears the block, but not before it has shown for a moment
 				b.end = min(b.end, max(at, b.start+minDisplay/2))
+			// The cue joins the block if the block has not shown for long enough or is incomplete. A
+			// lone newline only ends the block's line, so it joins too.
 			case at-b.start < shortest || !complete || c.text == "\n":
 				if !attached.MatchString(c.text) {
 					b.text += " "
@@ -131,6 +136,7 @@ func dropBefore(vtt []byte, until time.Duration) []byte {
 	}
 	// Remap writes a plain WEBVTT header, so the live header and its counts are put back afterwards.
 	counts, _, _ := bytes.Cut(rest, []byte("\n"))
+	// Remap moves every earlier time up to until, which leaves the earlier blocks without duration.
 	kept := captions.Remap(captions.DropLiveAcross(vtt, until), func(t time.Duration) time.Duration { return max(t, until) })
 	return slices.Concat([]byte(captions.LiveHeader), counts, bytes.TrimPrefix(kept, []byte("WEBVTT")))
 }

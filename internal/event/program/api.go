@@ -104,6 +104,8 @@ func (r *Routes) Operations() []api.Operation {
 		Summary: "Start or finish a talk, and cut the recording there.",
 	}, r.start)
 	run := start.Run
+	// A talk is started on the stream's ingest node, so the request is forwarded if that is another
+	// node.
 	start.Run = func(c *api.Call) error {
 		forwarded, err := r.o.Forward(c)
 		if err != nil {
@@ -223,7 +225,8 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 	return reply, nil
 }
 
-// admit checks that the caller may run the route's stream, if it has one, and is within a rate limit.
+// admit checks that the caller is within a rate limit. If the route is about a stream, it first
+// checks that the caller may configure that stream.
 func admit(c *api.Call, limiter *keyed.Limiter[int64]) error {
 	if c.Op.Subject != nil {
 		if err := c.CheckConfigure(); err != nil {
@@ -254,6 +257,8 @@ func isUnrecorded(all []talks.Talk, id string) bool {
 	return slices.ContainsFunc(all, func(t talks.Talk) bool { return t.ID == id && t.DoNotRecord })
 }
 
+// save replaces a stream's program. If that fails, it still tries to stop the recording of a running
+// talk that the edit marks as DoNotRecord.
 func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, error) {
 	marksTalk := func(p *snapshot) bool {
 		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return !t.DoNotRecord && isUnrecorded(body.Talks, t.ID) })
@@ -273,8 +278,9 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 	return r.list(c, nil, nil)
 }
 
-// stopRecordingIfMarked is called after an edit could not be saved. If the edit marks the running talk
-// as DoNotRecord, it starts that talk again with the mark, which stops the recording all the same.
+// stopRecordingIfMarked is called after an edit could not be saved. If the edit marks the running
+// talk as DoNotRecord, it starts that talk again with the mark, which stops the recording all the
+// same. Only the stream's ingest node can do that, so other nodes do nothing.
 func (r *Routes) stopRecordingIfMarked(c *api.Call, edited []talks.Talk) error {
 	p, err := r.load(context.WithoutCancel(c.Context()), c.Video.ID)
 	if err != nil {
@@ -332,6 +338,7 @@ func sortTalks(all []talks.Talk) {
 	slices.SortStableFunc(all, func(a, b talks.Talk) int { return a.Start.Compare(b.Start) })
 }
 
+// start starts the chosen talk. An empty choice finishes the current talk.
 func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, error) {
 	stopsRecording := func(p *snapshot) bool {
 		return isUnrecorded(p.Talks, body.Talk) && (p.Now == nil || !p.Now.DoNotRecord)

@@ -87,6 +87,8 @@ type phrase struct {
 	endsClause   bool // a colon or a dash follows
 }
 
+// splitPhrases splits a title into phrases, and notes what the words of each one mean. A token whose
+// plainWord is empty is punctuation.
 func splitPhrases(title string) []phrase {
 	tokens := titleToken.FindAllString(title, -1)
 	phrases := []phrase{{}}
@@ -140,6 +142,8 @@ func isBreak(title, speakers string) bool {
 		strongest = max(strongest, p.strongest)
 		hasClearPhrase = hasClearPhrase || p.strongest == mealWord || p.strongest == pauseWord && p.endsClause && i == 0
 	}
+	// A title with unknown or talk words is a break only on clear evidence. Otherwise a social word
+	// such as "Networking" is enough, unless there are speakers, whose subject it may be.
 	switch {
 	case hasOtherWord:
 		isSpacedOut := vocabulary[plainWord(title)] >= pauseWord // as in "L U N C H"
@@ -150,8 +154,9 @@ func isBreak(title, speakers string) bool {
 	return strongest >= socialWord
 }
 
-// isBreakKind reports whether one of an entry's comma-separated types or categories is that of a break.
-// "Networking" and "Coffee" may be subjects.
+// isBreakKind reports whether one of an entry's comma-separated types or categories is that of a
+// break. It requires a word for a pause or a meal, because a category such as "Networking" or
+// "Coffee" may be the subject of talks.
 func isBreakKind(kinds string) bool {
 	for kind := range strings.SplitSeq(kinds, ",") {
 		namesPause := func(p phrase) bool { return p.strongest >= pauseWord }
@@ -162,8 +167,8 @@ func isBreakKind(kinds string) bool {
 	return false
 }
 
-// IsBreak reports whether an entry of a stored program is a break or a meal. An organizer who has it
-// recorded has decided that it is not.
+// IsBreak reports whether an entry of a stored program is a break or a meal. An entry without
+// DoNotRecord never is, because the organizer has chosen to record it like a talk.
 func IsBreak(t talks.Talk) bool { return t.DoNotRecord && isBreak(t.Title, t.Speakers) }
 
 // findBreaks returns the IDs of the breaks in a stored program.

@@ -32,7 +32,8 @@ const (
 
 const maxHeadings = 256
 
-// timingColumns are shared by all rooms of a grid.
+// timingColumns are shared by all rooms of a grid, which is a table with one column of titles per
+// room.
 var timingColumns = []column{dateColumn, startColumn, endDateColumn, endColumn, durationColumn, zoneColumn}
 
 // headings lists each column's names in the UI's languages, as plainWord returns them. If a table has
@@ -79,6 +80,8 @@ type layout map[column]int
 // findColumns interprets a row as headings.
 func findColumns(cells []string) layout {
 	const maxHeadingBytes = 80
+	// positions maps each heading to its column. The cells are read backward, so that the leftmost of
+	// two equal headings wins.
 	positions := map[string]int{}
 	for i, cell := range slices.Backward(cells[:min(len(cells), maxHeadings)]) {
 		if len(cell) > maxHeadingBytes {

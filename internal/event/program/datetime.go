@@ -134,6 +134,7 @@ func parseClock(text string) (time.Duration, bool) {
 	if m == nil {
 		return 0, false
 	}
+	// The pattern's groups are the hour, the minutes, and the "a" or "p" of AM or PM.
 	hour, _ := strconv.Atoi(m[1]) // digits, or empty
 	minute, _ := strconv.Atoi(m[2])
 	switch half := strings.ToLower(m[3]); {

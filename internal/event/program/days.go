@@ -121,7 +121,8 @@ func dayInLabel(label string) (string, bool) {
 	return "", false
 }
 
-// isDayIn reports whether a word is one of a day's names or its beginning.
+// isDayIn reports whether a word of at least two letters is the beginning of one of a weekday's
+// names, which are separated by slashes.
 func isDayIn(names, word string) bool {
 	return len(word) >= 2 && strings.Contains("/"+names, "/"+word)
 }
@@ -140,6 +141,8 @@ type dayStyle struct {
 	daysOfMonth bool       // bare numbers are like 17 and 18, rather than 1 and 2
 }
 
+// findDayStyle infers the language of a file's weekdays, and whether its bare numbers are days of the
+// month. They are if they start too high or run too high to count the days of an event.
 func findDayStyle(days []relativeDay) dayStyle {
 	const maxFirstDay, maxEventDays = 3, 20
 	style := dayStyle{weeks: slices.Clone(weekdayNames)}

@@ -36,8 +36,9 @@ func gridRole(heading string) (column, bool) {
 	return 0, false
 }
 
-// gridBlocks returns a block for each room or day in a grid's headings. The row above may hold the days,
-// or the rooms if the headings repeat "Title" and "Speakers".
+// gridBlocks returns a block, the set of columns that describe one talk, for each room or day in a
+// grid's headings. The row above the headings may name the days. It may also name the rooms, if the
+// headings only repeat "Title" and "Speakers".
 func (h *header) gridBlocks() (blocks []block) {
 	timing := func(title int) layout {
 		columns := layout{titleColumn: title}
@@ -71,8 +72,9 @@ func (h *header) gridBlocks() (blocks []block) {
 	return blocks
 }
 
-// addGridRow adds a row for each filled cell. If all of those are breaks, the empty cells get the first
-// one too, because a spreadsheet saves merged cells that way.
+// addGridRow adds a row for each filled cell of a grid's record. If all filled cells are breaks, the
+// first break is also added for the rooms with empty cells. A spreadsheet saves a break that spans
+// all rooms as one filled cell and several empty ones.
 func (r *rowReader) addGridRow(rec record) {
 	var firstEntry *row
 	hasTalk := false

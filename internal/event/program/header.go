@@ -7,6 +7,10 @@ import (
 	"strings"
 )
 
+// This file finds the headings of a program's CSV file, and guesses its shape. In a list, each row is
+// one talk, and one column holds the titles. In a grid, each row is a time, and each room has its own
+// column of titles. A position is the index of a column, counted from 0.
+
 const (
 	maxTitleRows  = 30 // above the headings
 	maxSampleRows = 2 * maxTitleRows
@@ -29,8 +33,9 @@ type header struct {
 	below     []record // the first rows of talks
 }
 
-// findHeader returns the row and the separator with which the most headings are recognized. If those
-// lack a title or a time, it returns the row above the first times.
+// findHeader tries each separator on the first rows, and returns the row in which the most headings
+// are recognized. If no row has headings for both a title and a time, it guesses the header among the
+// rows above the first cell that holds a time.
 func findHeader(text string) (header, error) {
 	// best has headings for a title and a time, guessed was chosen by the content of the rows below,
 	// and partial has too few known headings and serves only for the error message.
@@ -84,8 +89,9 @@ func newHeader(sample []record, i int, separator rune) header {
 	return h
 }
 
-// guessHeader chooses among the rows above the first time. It prefers one that names the times, and
-// then the one with the most cells.
+// guessHeader chooses a header among the rows above the first one that holds a time. It prefers a row
+// with a heading for the start time, and then the row with the most filled cells. It reports whether
+// the result has rows below it, and a column for the start or the date.
 func guessHeader(sample []record, separator rune) (h header, ok bool) {
 	// first is the index of the first row that has a time and another cell, or -1.
 	first := slices.IndexFunc(sample, func(r record) bool { return countFilled(r.cells) > 1 && timeIndex(r.cells) >= 0 })
@@ -175,6 +181,8 @@ func (h *header) findTimes() {
 		}
 	}
 	claim(startColumn, start, true)
+	// In a table without a known title column, the cell after the start may be the end, and the cell
+	// before it may be the day.
 	if position, ok := h.columns[startColumn]; ok && position == start && !h.columns.has(titleColumn) {
 		claim(endColumn, start+1, isTime(cell(cells, start+1)))
 		claim(dateColumn, start-1, namesDay(cell(cells, start-1)))
@@ -219,8 +227,9 @@ func (h *header) hasFewValues(position int) bool {
 	return count > 0 && 2*len(slices.Compact(values)) <= count
 }
 
-// guessTitleColumn returns the number of the column with the titles, counted from 1, or everyColumn.
-// It is not sure unless the headings leave no doubt.
+// guessTitleColumn returns the number of the column with the titles, counted from 1, or everyColumn
+// for a grid. sure is true only if a heading names the titles, and the table is clearly a list or has
+// no unknown headings, which could be rooms.
 func (h *header) guessTitleColumn() (number int, sure bool) {
 	positions := h.textColumns()
 	var unknown []int

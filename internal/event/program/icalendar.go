@@ -46,8 +46,9 @@ type property struct {
 
 func (c component) text(name string) string { return c[name].value }
 
-// set parses the text after a property's name, and reports whether it is valid. The first value wins,
-// except in lists of dates.
+// set stores a property, given its name and the rest of its line, and reports whether the line is
+// valid. If a property is repeated, its first value wins. Only the lists of dates, RDATE and EXDATE,
+// keep all their lines.
 func (c component) set(name, rest string) bool {
 	first, repeated := c[name]
 	if repeated && !isDateList(name) {
@@ -166,6 +167,8 @@ func (im *importer) readCalendar(data []byte) error {
 	return nil
 }
 
+// addEvent adds a VEVENT as a talk, or as several if it repeats. It leaves out cancelled, all-day and
+// untitled events.
 func (c *calendarReader) addEvent(e component) (err error) {
 	// frab and pretalx append " - " and the speakers, even if there are none.
 	t := talks.Talk{ID: e.text("UID"), Title: strings.TrimSuffix(cleanText(e.text("SUMMARY")), " -")}
@@ -194,9 +197,11 @@ func (c *calendarReader) addEvent(e component) (err error) {
 	switch {
 	case err != nil:
 		return fmt.Errorf("%q has an %w", t.Title, err)
+	// An event is all-day if it spans whole days in its own time zone or in the user's.
 	case isAllDay(t.Start, t.End), isAllDay(t.Start.In(c.defaults.zone), t.End.In(c.defaults.zone)):
 		c.note(noteAllDay)
 		return nil
+	// This event replaces one occurrence of a series, and so takes over that occurrence's ID.
 	case e.text("RECURRENCE-ID") != "":
 		t.ID = occurrenceID(e, c.dateKey(e["RECURRENCE-ID"]))
 	case e.text("RRULE") != "" || e.text("RDATE") != "":

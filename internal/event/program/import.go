@@ -172,8 +172,10 @@ func (im *importer) checkLimits(t talks.Talk) error {
 	return nil
 }
 
-// add adds a talk. It is a break if the file says so, or else if its title does. Its ID is derived from
-// the file's, so that it survives another import.
+// add validates a talk and adds it to a room, which it creates if necessary. It skips an untitled
+// talk. isPause says that the file calls the entry a break; the title can also show that. A break
+// gets DoNotRecord. The talk's ID is a hash of its ID or title in the file, so that it stays the same
+// when the file is imported again.
 func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 	if err := im.checkLimits(t); err != nil {
 		return err

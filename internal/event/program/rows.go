@@ -38,8 +38,8 @@ func (b block) read(rec record) row {
 	return current
 }
 
-// rowReader turns the records of a CSV file into rows. A day that stands alone, even above the headings,
-// becomes a row with only a date.
+// rowReader turns the records of a CSV file, which are its raw lines of cells, into rows. A record
+// that holds only a day, even above the headings, becomes a row with only a date.
 type rowReader struct {
 	header
 	isGrid   bool
@@ -76,6 +76,7 @@ func readRows(text string, h header, title int) ([]row, error) {
 	return nil, errTooMany
 }
 
+// read adds the rows of one record. r.line and r.cells are the line and the cells of the header.
 func (r *rowReader) read(rec record) error {
 	afterDay := r.afterDay
 	day, isDay := dayInRecord(rec.cells)
@@ -134,7 +135,8 @@ func (r *rowReader) hasHeadings(cells []string, afterDay bool) bool {
 	return isDay && !isTime(corner) || corner == cell(r.cells, r.timePosition())
 }
 
-// readHeadings reads a row of headings. The one above the times may be a day.
+// readHeadings reads a row of headings. If the heading of the time column names a day, that day
+// starts here. In a grid, headings below the first header replace the rooms.
 func (r *rowReader) readHeadings(rec record) {
 	if day, ok := dayInLabel(cell(rec.cells, r.timePosition())); ok {
 		r.addDay(rec.line, day)
@@ -150,6 +152,7 @@ func (r *rowReader) readHeadings(rec record) {
 	}
 }
 
+// addListRow adds the row of a table that has one talk in each row.
 func (r *rowReader) addListRow(rec record) {
 	current := r.blocks[0].read(rec)
 	c := &current.cells
@@ -168,7 +171,9 @@ func (r *rowReader) addListRow(rec record) {
 	r.rows = append(r.rows, current)
 }
 
-// findMergedBreak finds the title of a break whose cell was merged with those to its left.
+// findMergedBreak fills in the missing title of a break. If a break's title cell was merged with
+// those to its left, a spreadsheet saves the text in the leftmost one, which may be the column for
+// the room, the speakers or the type.
 func (r *row) findMergedBreak() {
 	for _, c := range []column{roomColumn, speakersColumn, kindColumn} {
 		if isBreak(r.cells[c], "") {

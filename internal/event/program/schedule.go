@@ -113,6 +113,7 @@ func decodeXML(data []byte) string {
 	}, text)
 }
 
+// begin handles an opening tag, whose element has the given path from the root.
 func (r *scheduleReader) begin(path string, attributes []xml.Attr) {
 	attribute := func(name string) string {
 		for _, a := range attributes {
@@ -132,6 +133,7 @@ func (r *scheduleReader) begin(path string, attributes []xml.Attr) {
 	}
 }
 
+// end handles a closing tag. content is the element's text.
 func (r *scheduleReader) end(path string, content []byte) error {
 	text := func() string { return cleanText(string(content)) }
 	switch field := strings.TrimPrefix(path, eventPath+"/"); field {
@@ -154,6 +156,7 @@ func (r *scheduleReader) end(path string, content []byte) error {
 	return nil
 }
 
+// addEvent adds the <event> that has just ended as a talk.
 func (r *scheduleReader) addEvent() error {
 	t := r.talk
 	t.Title = r.fields["title"]

@@ -73,6 +73,7 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 		}
 		starts = append(starts, p)
 	}
+	// c.spare is the number of talks that the file's series may still add together.
 	complete = complete && len(starts) <= min(maxOccurrences, c.spare)
 	if complete {
 		c.spare -= len(starts)
@@ -118,7 +119,9 @@ func (c component) startOn(date string) property {
 	return p
 }
 
-// expandRule returns the first starts of a series, and reports whether there are no others.
+// expandRule returns the starts that an event's RRULE produces, up to the limits for a series, and
+// reports whether those are all of them. It returns only the first start if the rule is unsupported,
+// or if a later event reschedules the rest of the series.
 func (c *calendarReader) expandRule(e component, first time.Time) (starts []property, complete bool) {
 	starts = []property{e["DTSTART"]}
 	r, ok := parseRule(e.text("RRULE"), first.Weekday())
@@ -158,7 +161,8 @@ type rule struct {
 	weekStart       int
 }
 
-// parseRule returns false for other kinds of rules.
+// parseRule parses an RRULE whose series starts on the weekday first. It returns false unless the
+// rule is valid, is daily or weekly, and has only the parts below.
 func parseRule(text string, first time.Weekday) (r rule, ok bool) {
 	r = rule{interval: 1, weekStart: int(time.Monday)}
 	for part := range strings.SplitSeq(strings.ToUpper(strings.Trim(text, ";")), ";") {

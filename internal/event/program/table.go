@@ -39,6 +39,7 @@ func (im *importer) readTable(text string) error {
 	if err != nil {
 		return err
 	}
+	// A table that runs sideways is turned, and its header is then searched again.
 	if turned, ok := transpose(text, h); ok {
 		text = turned
 		if h, err = findHeader(text); err != nil {
@@ -146,6 +147,8 @@ func (t *table) chooseDateOrder(rows []row) {
 	}
 }
 
+// addRow adds a row as a talk. A row without a title or a time, or for a whole day, is left out, but
+// its date still applies to the rows below.
 func (t *table) addRow(r *row) (err error) {
 	c := &r.cells
 	if c[dateColumn] != "" && c[dateColumn] != t.date {
@@ -175,6 +178,7 @@ func (t *table) addRow(r *row) (err error) {
 	if talk.Start, err = t.time(t.date, c[startColumn], c[zoneColumn]); err != nil {
 		return err
 	}
+	// next guesses whether a start without AM or PM, such as 1:30, means the afternoon.
 	if t.halfDays.next(t.date, r) {
 		t.note(noteAfternoon)
 		if !t.defaults.clock24 {
@@ -194,8 +198,9 @@ func (t *table) addRow(r *row) (err error) {
 	return t.add(c[roomColumn], talk, r.isBreak || isBreakKind(c[kindColumn]))
 }
 
-// fillMergedTime gives a row without a time that of the rows above, if it is in another room. A
-// spreadsheet saves merged cells that way.
+// fillMergedTime copies the time from the rows above into a row that has none, if the row's room has
+// no talk at that time yet. A spreadsheet saves a time cell that is merged across several rows only
+// in the first of them. If the row has its own time, it becomes t.slot, the row to copy from.
 func (t *table) fillMergedTime(r *row) {
 	c, above := &r.cells, &t.slot.cells
 	switch room := c[roomColumn]; {
@@ -276,6 +281,7 @@ func (t *table) day(text string) (date time.Time, err error) {
 	}
 	if d, ok := parseDate(text); ok || text == "" {
 		date, err = t.completeDate(d, text)
+		// If the table's first day is a date, later days such as "Day 2" count from it.
 		if text != "" && len(t.days) == 0 {
 			t.firstDay = date
 		}
@@ -304,6 +310,8 @@ func (t *table) relativeDate(text string) (time.Time, error) {
 	return date, nil
 }
 
+// completeDate turns the parsed date d into a day, in the table's order of day and month. It takes a
+// missing year, or the whole date if text is empty, from the first day that the user has chosen.
 func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
 	near := t.defaults.date
 	if d.swappable && t.monthFirst {
@@ -334,7 +342,8 @@ func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
 	return date, nil
 }
 
-// fillEnds lets each of a room's sorted talks that has no end last until the next one, if that follows soon.
+// fillEnds sets the missing ends of a room's sorted talks. Such a talk lasts until the next one if
+// that starts within maxLength, and otherwise for defaultLength.
 func fillEnds(all []talks.Talk) {
 	const maxLength = 4 * time.Hour
 	for i := range all {

@@ -110,7 +110,8 @@ func (r Routes) export(c *api.Call, q *reportQuery, _ *api.None) (api.Raw, error
 	return api.Raw{Data: file.Bytes(), Cache: "private, no-store"}, err
 }
 
-// row has only whole numbers, because the decimal separator depends on the reader's locale.
+// row returns a talk's line of the CSV file, in the order of columns. It has only whole numbers,
+// because the decimal separator depends on the reader's locale.
 func (t *reportedTalk) row() []string {
 	minutes := ""
 	if t.Watched != nil {

@@ -43,7 +43,9 @@ type reportedReplay struct {
 	HasCut   bool    `json:"hasCut" doc:"It directly follows another replay; see moveCut."`
 }
 
-// build joins the sessions of each talk. It leaves out pauses and breaks that have no replay.
+// build returns the report, with one entry for each talk. A talk that was interrupted has several
+// sessions, which are added up. The time between talks, and breaks in the program, are listed only if
+// they have a replay.
 func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.Time) (eventReport, error) {
 	filter.Limit = maxSessions + 1 // one more shows whether the report is truncated
 	sessions, err := r.Talks.History(ctx, filter)
@@ -115,7 +117,8 @@ func (t *reportedTalk) addSession(s *talks.Aired, now time.Time) {
 
 func (t *reportedTalk) addAudience(a attendance.Total) {
 	t.Peak = max(t.Peak, a.Peak)
-	// Viewers without any time watched were counted by an earlier version, so the total is unknown.
+	// An earlier release of Shoal counted viewers, but not the time they watched. A session with
+	// viewers and no time comes from such a release, so the talk's total is unknown.
 	if a.Peak > 0 && a.Watched == 0 {
 		t.Watched = nil
 	}

@@ -51,6 +51,7 @@ type streamLimit struct {
 	Streams int    `json:"streams" doc:"The streams that count toward it: those on the air, and the owner's that could start within 12 hours."`
 }
 
+// getLimit returns the limit on simultaneous streams that leaves the channel's owner the least room.
 func (r Routes) getLimit(c *api.Call, _, _ *api.None) (streamLimit, error) {
 	if !auth.CanStream(c.Caller(), &c.Channel) {
 		return streamLimit{}, api.Errorf(http.StatusForbidden, "You cannot create streams in this channel.")
@@ -70,8 +71,8 @@ func (r Routes) getLimit(c *api.Call, _, _ *api.None) (streamLimit, error) {
 	return slices.MinFunc(limits, byRemaining), err
 }
 
-// countStreams counts a user's streams that are running or may run soon. The second result adds the
-// running streams of other users.
+// countStreams returns in own the number of a user's streams that are running or may run soon. The
+// result all is that number plus the running streams of other users.
 func (r Routes) countStreams(ctx context.Context, user int64) (own, all int, err error) {
 	streams, _, err := r.Catalog.Videos(ctx, catalog.VideoFilter{
 		Viewer: catalog.Viewer{UserID: user, Role: catalog.RegularUser, LoggedIn: true}, OwnedBy: user, IsLive: new(true),

@@ -10,6 +10,10 @@ import (
 	"shoal/internal/catalog"
 )
 
+// A program is a stream's list of talks. A mark (table talk_mark) records that the crew started or
+// finished a talk; the view talk_current has each stream's latest mark. A session is one recorded
+// stretch of a broadcast, and talk_session assigns it to the mark at which it began.
+
 var (
 	errChanged     = &state.Refusal{Code: "constraint", Text: "The program or the broadcast has changed. Reload the page and try again."}
 	errTalkRunning = &state.Refusal{Code: "talk_running", Text: "Finish the current talk before you remove it from the program."}
@@ -42,6 +46,8 @@ type saveProgram struct {
 
 func (saveProgram) Kind() string { return "talks.program.save/2" }
 
+// Apply stores the program under the next revision, and withdraws the recordings of the talks that
+// have become DoNotRecord. It refuses an outdated revision, and the removal of the running talk.
 func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 	old, err := loadProgram(tx, c.Stream)
 	switch {
@@ -65,7 +71,8 @@ func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	// A session that is already open (end_at = 0) may have begun without a program. It is assigned to
-	// the current mark (the last start or finish of a talk), or to 0 if there is none.
+	// the current mark, or to 0 if there is none. None of it is hidden yet (hidden_from is NULL), and
+	// viewers may rewind to its start (rewind_from is 0).
 	if _, err := tx.Exec(`INSERT INTO talk_session (session, mark, saves, hidden_from, rewind_from)
 		SELECT uuid, coalesce((SELECT number FROM talk_current WHERE video_id = ?1), 0), save_replay, NULL, 0
 		FROM session WHERE video_id = ?1 AND end_at = 0 ON CONFLICT DO NOTHING`, c.Stream); err != nil {
@@ -94,6 +101,7 @@ func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 // to an earlier mark than the current one. That recording has yet to be cut, and its next session is
 // assigned to a talk only if the program exists.
 func (c saveProgram) remove(tx *state.Tx) error {
+	// s is a session, and t is its assignment to a mark. t.saves means that the stream saves replays.
 	return tx.Change(errTalkRunning, `DELETE FROM talk_program WHERE video_id = ?1 AND NOT EXISTS (
 		SELECT 1 FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
 		WHERE s.video_id = ?1 AND s.end_at = 0 AND t.saves AND t.mark < (SELECT number FROM talk_current WHERE video_id = ?1))`, c.Stream)

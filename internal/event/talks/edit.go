@@ -11,12 +11,13 @@ import (
 	"shoal/cluster/state"
 )
 
-// editProgram is a saveProgram that carries only the talks that have changed, so that a board's offline
-// queue holds hundreds of edits.
+// editProgram is a saveProgram that carries only the talks that have changed. A board (a venue's
+// node) queues its commands while it is offline, and the smaller command lets that queue hold
+// hundreds of edits.
 type editProgram struct {
 	Stream int64 `json:"stream"`
-	// Base is the digest of the program before the edit. A revision would not do, because a board and a
-	// server can reach the same one by different edits.
+	// Base is the digest of the program before the edit. A revision number would not identify that
+	// program, because an offline board and the server can reach the same number by different edits.
 	Base    string   `json:"base"`
 	Order   []string `json:"order"` // the IDs of all talks
 	Changed []Talk   `json:"changed,omitempty"`
@@ -65,6 +66,8 @@ func (t Talk) equal(other Talk) bool {
 	return errors.Join(errA, errB) == nil && slices.Equal(a, b)
 }
 
+// Apply rebuilds the whole program from the stored and the changed talks, and saves it. It returns
+// errChanged if the stored program is not the one that was edited.
 func (c editProgram) Apply(tx *state.Tx) (any, error) {
 	old, err := loadProgram(tx, c.Stream)
 	if err != nil {
@@ -88,10 +91,12 @@ func (c editProgram) Apply(tx *state.Tx) (any, error) {
 	return save.Apply(tx)
 }
 
-// Older implements offline.Newer.
+// Older implements offline.Newer. It returns a command that saves the whole program, for nodes that
+// do not know editProgram.
 func (c editProgram) Older() state.Command { return c.whole.oldestForm() }
 
-// Restrict implements effect.Restrictor.
+// Restrict implements effect.Restrictor. If the edit as a whole is refused, this still applies its Do
+// not record flags.
 func (c editProgram) Restrict(tx *state.Tx) error {
 	restriction, err := c.Restriction(tx)
 	if err == nil && restriction != nil {
@@ -100,8 +105,9 @@ func (c editProgram) Restrict(tx *state.Tx) error {
 	return err
 }
 
-// Restriction implements offline.Newer. The talks that the edit marks Do not record are marked in the
-// server's program, and added if it lacks them.
+// Restriction implements offline.Newer. It returns a command that applies only the edit's Do not
+// record flags to the stored program, and adds the flagged talks that the program lacks. It returns
+// nil if that would change nothing.
 func (c editProgram) Restriction(q state.Querier) (state.Command, error) {
 	p, err := readProgram(context.Background(), q, c.Stream)
 	if err != nil {

@@ -78,6 +78,7 @@ func listAired(ctx context.Context, q state.Querier, f HistoryFilter) ([]Aired, 
 		err := r.Scan(targets...)
 		return row.aired(), err
 	}
+	// :room, :from and :until are 0 if the filter does not set them.
 	query := userChannels + ` SELECT ` + strings.Join(expressions, ", ") + airedTables + `
 		WHERE iif(:room, room.id = :room, room.channel_id IN user_channels)
 			AND s.start_at >= :from AND (:until = 0 OR s.start_at < :until)
@@ -100,6 +101,8 @@ type airedRow struct {
 }
 
 // columns returns the SQL expressions to select from airedTables, and the fields that receive them.
+// hasDetails says whether the table talk_replay exists. It holds the room's name as it appears in a
+// replay's byline, which is the part of the description that names the speakers.
 func (r *airedRow) columns(hasDetails bool) (expressions []string, targets []any) {
 	add := func(target any, expression string) {
 		targets = append(targets, target)

@@ -20,8 +20,9 @@ import (
 // holdFilePrefix, followed by a stream's ID, names the file of a hold.
 const holdFilePrefix = "unrecorded-talk."
 
-// A hold suspends the recording of a stream for an unrecorded talk whose start (its Mark) is not
-// stored yet. It is immutable.
+// A hold suspends the recording of a stream on this node, because the crew has started a talk that
+// must not be recorded. It is needed until the talk's Mark, which records the segment at which the
+// talk starts, is stored in the cluster. A hold is immutable.
 type hold struct {
 	// Talk is nil if another node started the talk, or if the disk had no room for the details.
 	Talk *Talk `json:"talk"`
@@ -77,9 +78,9 @@ func (h *Holds) load(id media.LiveID) {
 	h.all[id] = &saved
 }
 
-// Inherit implements broadcast.TalkHolds. It is for a stream that this node takes over with unrecorded
-// media from the segment first on. It adds a hold, unless the catalog already knows of that talk or of
-// a later one.
+// Inherit implements broadcast.TalkHolds. It is called when this node takes over a stream whose media
+// must not be recorded, starting at the segment numbered first. It adds a hold, unless the catalog
+// already knows of that unrecorded talk or of a later talk.
 func (h *Holds) Inherit(id media.LiveID, first uint64) {
 	isKnown := h.library.InUnrecordedTalk(id) || h.library.TalkStart(id) >= first
 	if !isKnown {
@@ -115,7 +116,9 @@ func (h *Holds) list() map[media.LiveID]*hold {
 	return maps.Clone(h.all)
 }
 
-// add replaces a stream's hold with one that no mark up to the given segment ends.
+// add suspends a stream's recording with a new hold, which replaces any earlier one, and saves it to
+// disk. Only a mark that is later than both the given segment and the current talk's start can end
+// it.
 func (h *Holds) add(id media.LiveID, talk *Talk, segment uint64) *hold {
 	resume := h.library.SuspendRecording(id)
 	held := &hold{Talk: talk, After: max(segment, h.library.TalkStart(id)), resume: resume}
@@ -160,7 +163,8 @@ func (h *Holds) save(id media.LiveID) {
 	}
 }
 
-// writeHold removes the file if held is nil. It writes in place, so that a failure leaves the file.
+// writeHold writes a hold's file, or removes it if held is nil. It does not use a temporary file, so
+// that a failed write still leaves a file with the right name, which is enough to suspend recording.
 func writeHold(path string, held *hold) error {
 	if held == nil {
 		err := os.Remove(path)

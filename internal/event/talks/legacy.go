@@ -8,10 +8,12 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Shoal 0.4.0 writes unrecorded talks to disk and then hides them. This file has what its
-// recordings, its Raft log and a rolling upgrade from it still need.
+// Shoal 0.4.0 writes even the talks that must not be recorded to disk, and then hides them. Later
+// releases never write them. This file has the code that is still needed to serve recordings from
+// 0.4.0, to replay its Raft log, and to run beside it during a rolling upgrade.
 
-// startTalk is like startTalkV2 for a cluster in which some node may write unrecorded talks.
+// startTalk is the older form of startTalkV2. It stores a mark, which records that a talk starts at a
+// segment. It is used while some node of the cluster may still write unrecorded talks to disk.
 type startTalk struct {
 	Stream int64    `json:"stream"`
 	Talk   string   `json:"talk"`

@@ -17,11 +17,20 @@ func registerPrograms(reg *state.Registry) {
 	reg.AddSince(state.CommandSet040, saveProgramV1{}, startTalk{}, holdSession{})
 }
 
-// noRewind is the value of talk_session.rewind_from during a talk that is not recorded.
+// noRewind is the value of talk_session.rewind_from during a talk that is not recorded. It is the
+// largest integer, so viewers cannot rewind to any segment.
 const noRewind = `9223372036854775807`
 
-// tables is the schema. Triggers assign each session to its talk in the transaction that opens it,
-// so no crash or failover can separate the two. catalog.Cutoff also reads these tables.
+// tables is the schema. Triggers assign each session to its talk in the transaction that opens it, so
+// no crash or failover can separate the two. catalog.Cutoff also reads these tables.
+//
+// A mark is a row of talk_mark. A rollover, or cut, ends a session at a segment and continues the
+// broadcast in a new one; session_continuation links the two. A session in withheld_session gets a
+// private replay. A session is held if it may contain an unrecorded talk that has no mark.
+//
+// In the triggers, m is a mark, s is a session, t is its talk_session row, and p is that row of the
+// previous session. An end_at of 0 means that a session is open. 1800000 is half an hour in
+// milliseconds, and privacy 3 is catalog.Private.
 const tables = `
 CREATE TABLE talk_program (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -105,8 +114,9 @@ END;`
 // lateMarksTable exists once every node leaves unrecorded talks out of its recordings.
 const lateMarksTable = "talk_marked_late"
 
-// unwrittenTables is the schema from then on. New sessions get no hidden_from, because whatever a
-// recording has after an unrecorded talk's mark is something else. Older sessions keep theirs.
+// unwrittenTables extends the schema once every node leaves unrecorded talks out of its recordings.
+// New sessions then get no hidden_from, because any media that a recording has after an unrecorded
+// talk's mark is from after that talk. Older sessions keep their hidden_from.
 const unwrittenTables = `
 -- Marks whose talk became unrecorded after it had started, so that some node may have written it.
 CREATE TABLE talk_marked_late (

@@ -8,6 +8,11 @@ import (
 	"shoal/internal/catalog"
 )
 
+// A press is the crew's request to start or finish a talk. It is stored as a mark, which has the talk
+// and its first segment. The ingest node then cuts the recording there: it ends the session and rolls
+// over to a new one. A mark is late if its talk became Do not record only after it had started, so
+// that some of the talk may have been recorded.
+
 // Position is how far a broadcast has come. It is zero for a stream that is not live.
 type Position struct {
 	Session string `json:"session,omitempty"`
@@ -148,7 +153,8 @@ func (c startTalkV2) plannedTalk(tx *state.Tx, stream int64) (Talk, error) {
 }
 
 // interruptsUnrecorded reports whether an unrecorded talk is on the air that the crew did not know
-// of, because it was started on another node.
+// of, because it was started on another node. Apply then makes that talk current again, so that this
+// press cannot cause it to be recorded.
 func (c startTalkV2) interruptsUnrecorded(tx *state.Tx, stream int64, current Mark) (bool, error) {
 	wasSeen := current.Talk == c.Follows.Talk && current.Segment == c.Follows.Segment
 	if !current.Unrecorded || wasSeen {
@@ -157,8 +163,9 @@ func (c startTalkV2) interruptsUnrecorded(tx *state.Tx, stream int64, current Ma
 	return isLive(tx, stream)
 }
 
-// addLateMark adds a mark. If the program has forbidden recording since the press, it changes the
-// mark as saving the program would have, so that what was recorded is kept private.
+// addLateMark adds the mark m. unrecorded says whether the talk must not be recorded by now. If m
+// still allows recording, the mark is changed in a second step, as saving the program would do. That
+// update makes a trigger flag the mark as late, which keeps what was recorded private.
 func addLateMark(tx *state.Tx, stream int64, m Mark, title string, unrecorded bool) error {
 	err := addMark(tx, stream, m, title)
 	if err != nil {
@@ -181,8 +188,9 @@ func resumeUnrecorded(tx *state.Tx, stream int64, m Mark) error {
 	return addLateMark(tx, stream, m, "", true) // no title; true: it becomes unrecorded
 }
 
-// withdrawIfEnded makes the session's replay private if the cluster has ended the session without
-// its node. The cut was never made, so the recording continues past the mark.
+// withdrawIfEnded makes the session's replay private if the session has ended without a rollover. The
+// cluster has then ended it while its node was unreachable. The cut at this mark was never made, so
+// the recording continues into the next talk.
 func (c startTalkV2) withdrawIfEnded(tx *state.Tx) error {
 	ended, err := state.Value[bool](context.Background(), tx, "ended session", `SELECT EXISTS (
 		SELECT 1 FROM session WHERE uuid = ?1 AND end_at <> 0

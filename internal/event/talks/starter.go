@@ -12,6 +12,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A press is the crew's request to start or finish a talk. It is stored in the cluster as a mark,
+// which has the talk and its first segment. A hold suspends recording on this node for a talk that
+// must not be recorded, until that talk's mark is stored.
+
 const (
 	// startTimeout limits a press, which is the crew's request to start or finish a talk. It leaves
 	// time to give up on a dead connection to the cluster and queue the mark.
@@ -85,7 +89,8 @@ func (s *Starter) Start(ctx context.Context, stream *catalog.Video, talk Talk) e
 	return err
 }
 
-// store adds a talk's mark, unless the talk is already running.
+// store adds a talk's mark. If a DoNotRecord talk is already running and being recorded, it sets the
+// flag in the program instead.
 func (s *Starter) store(ctx context.Context, stream *catalog.Video, talk Talk, at Position) error {
 	if talk.DoNotRecord {
 		isRunning, err := s.forbidIfRunning(ctx, stream.ID, talk.ID)
@@ -124,7 +129,8 @@ func (s *Starter) Run(ctx context.Context) {
 	}
 }
 
-// settle ends a hold if its talk gets a mark now, or if the crew has moved on at another node.
+// settle tries to store the mark of a held talk, and ends the hold if that succeeds. It also ends the
+// hold if the stream was deleted, or if the crew has started a later talk on another node.
 func (s *Starter) settle(ctx context.Context, id media.LiveID, held *hold) {
 	s.turn <- struct{}{}
 	defer func() { <-s.turn }()

@@ -69,11 +69,14 @@ func (s *Store) Get(ctx context.Context, stream int64) (Program, error) {
 // HasTalkBetween reports whether any program has a talk between two times.
 func (s *Store) HasTalkBetween(ctx context.Context, from, to time.Time) (bool, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) (bool, error) {
+		// p is a program, and e.value is the JSON of one of its talks.
 		return state.Value[bool](ctx, q, "talks", `SELECT EXISTS (SELECT 1 FROM talk_program p, json_each(p.talks) e
 			WHERE unixepoch(e.value ->> 'end') >= ? AND unixepoch(e.value ->> 'start') <= ?)`, from.Unix(), to.Unix())
 	})
 }
 
+// readProgram returns a stream's program, or the zero Program if it has none. It derives Now and Next
+// from the marks. Next is the talk after the one that was started last.
 func readProgram(ctx context.Context, q state.Querier, stream int64) (p Program, err error) {
 	var text []byte
 	if err := q.QueryRowContext(ctx, `SELECT revision, talks FROM talk_program WHERE video_id = ?`, stream).

@@ -10,7 +10,9 @@ import (
 	"shoal/internal/catalog/withdrawals"
 )
 
-// In these queries, a talk's key is its stream's UUID and its ID, and e.value is its JSON.
+// programEntries is a FROM clause with a row for each talk of each program p. v is the stream,
+// e.value is the talk's JSON, and e.key is its position. The queries below select the talk's key
+// ("stream UUID/talk ID"), the stream's UUID and the talk's JSON.
 const programEntries = ` FROM talk_program p CROSS JOIN video v ON v.id = p.video_id CROSS JOIN json_each(p.talks) e`
 
 // Withdrawals declares the changes that must survive the restore of an older backup: a talk that was
@@ -38,6 +40,7 @@ func (s *Store) Withdrawals() []withdrawals.Kind {
 		withdrawals.Content[Talk]{
 			Info:     withdrawals.Info{Name: "unrecorded talk on the air", Table: "talk_program", Commands: []string{"talks.talk.start"}},
 			Additive: true,
+			// m is the stream's latest mark, which names the talk that is running.
 			List: withdrawals.Query(`SELECT v.uuid || '/' || m.talk, v.uuid, json_remove(e.value, '$.abstract')` + programEntries + `
 				CROSS JOIN talk_mark m ON m.video_id = v.id AND m.number = (SELECT max(number) FROM talk_mark WHERE video_id = v.id)
 				WHERE m.unrecorded AND m.talk = e.value ->> 'id' ORDER BY v.id`),
@@ -106,8 +109,9 @@ func (s *Store) forbidRecording(ctx context.Context, key string, _, newer *Talk)
 	return s.saveSorted(ctx, stream.ID, p)
 }
 
-// resumeUnrecordedTalk starts the talk again, because its encoder may still be sending. It leaves a
-// room alone that is already on the air again: the list then comes too late to say what is running.
+// resumeUnrecordedTalk starts an unrecorded talk again after a backup was restored, because its
+// encoder may still be sending. It does nothing if the room already has an open session, because the
+// list of withdrawals is then too old to say which talk is running.
 func (s *Store) resumeUnrecordedTalk(ctx context.Context, key string, _, newer *Talk) error {
 	stream, _, err := s.programOf(ctx, key)
 	if err != nil {

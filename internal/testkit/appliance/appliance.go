@@ -103,6 +103,8 @@ func interfaces() ([]provision.Interface, error) {
 	}, nil
 }
 
+// run replaces the execution of system commands. It records each one, and simulates journalctl and
+// the disk commands.
 func (h *Helper) run(ctx context.Context, name string, args ...string) ([]byte, error) {
 	h.mu.Lock()
 	h.commands = append(h.commands, name+" "+strings.Join(args, " "))

@@ -25,8 +25,8 @@ import (
 // startTimeout is generous: a cold start on a busy board takes seconds.
 const startTimeout = 60 * time.Second
 
-// disabledFeatures are parts of Chromium that pages do not need. Those on the second and third
-// lines would start extra renderer processes for every window or navigation.
+// disabledFeatures are parts of Chromium that pages do not need. Those from InitialWebUI on would
+// start extra renderer processes for every window or navigation.
 const disabledFeatures = "Translate,MediaRouter,OptimizationHints,AutofillServerCommunication," +
 	"InitialWebUI,WebUIReloadButton,WebUIOmniboxPopup,WebUIOmniboxAimPopup,PreloadTopChromeWebUI," +
 	"SpareRendererForSitePerProcess,BackForwardCache,RenderDocument"

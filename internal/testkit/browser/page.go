@@ -269,7 +269,9 @@ func (p *Page) Reveal(selector string) {
 	p.tb.Fatalf("the sections around %s do not open", selector)
 }
 
-// click retries if a layout shift makes the click miss.
+// click clicks an element. In a Chromium tab, a layout shift can make the click miss, so a listener
+// in the page records whether the element was hit. After three misses, click returns without failing
+// the test.
 func (p *Page) click(selector string) {
 	p.tb.Helper()
 	if p.bidi != nil {
@@ -283,7 +285,8 @@ func (p *Page) click(selector string) {
 	ctx, cancel := context.WithTimeout(p.ctx, time.Minute)
 	defer cancel()
 	for range 3 {
-		// An earlier call's listener would count a click on that call's element.
+		// Replace the listener of any earlier call, which would count a click on that call's element
+		// as a hit.
 		p.Do(`{
 			window.struck = false;
 			document.removeEventListener('click', window.noteClick, { capture: true });

@@ -72,6 +72,8 @@ func (sess *session) checkSameVariants(classics []variant) {
 	}
 }
 
+// reload fetches the playlist once, checks it by itself and against the previous version, and
+// remembers its segments for compareWith.
 func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 	res, err := cl.get(ctx, c.url, true)
 	if err != nil {
@@ -103,8 +105,8 @@ func (c *classicFollower) reload(ctx context.Context, cl *client) error {
 	return nil
 }
 
-// compareWith checks that each classic segment matches the low-latency segments that it consists
-// of. The first argument follows the same rendition, and the second follows the main rendition.
+// compareWith checks that each classic segment matches the low-latency segments that it consists of.
+// f has fetched the low-latency segments of the same rendition, and main those of the main rendition.
 func (c *classicFollower) compareWith(f, main *follower) {
 	byURI := map[string]*fetchedSegment{}
 	for i := range f.fetcher.segments {
@@ -139,8 +141,8 @@ func (c *classicFollower) compareWith(f, main *follower) {
 		if c.independent[s.number] && !s.gap && !first.startsWithKeyframe() {
 			c.recordViolation(ruleClassic, segmentLabel(&s), "is declared independent, but does not start with a keyframe")
 		}
-		// A segment may start without a keyframe only if the previous one was full or lacked one
-		// too.
+		// A segment may start without a keyframe only after a discontinuity or a stall, or if the
+		// previous segment had the maximum length or did not start with a keyframe either.
 		if previous, ok := c.segments[s.number-1]; ok && !f.opts.AllowStalls && !s.discontinuity && !first.startsWithKeyframe() {
 			if names := previous.split(); len(names) < live.MaxGroupSegments && byURI[names[0].String()].startsWithKeyframe() {
 				c.recordViolation(ruleClassic, segmentLabel(&s), "does not start with a keyframe")

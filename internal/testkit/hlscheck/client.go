@@ -46,6 +46,8 @@ func (c *client) get(ctx context.Context, u string, useGzip bool, header ...stri
 	return c.do(ctx, http.MethodGet, u, useGzip, header...)
 }
 
+// do sends a request, and reads and decompresses the response. For GET, it also checks the headers
+// that all responses must have.
 func (c *client) do(ctx context.Context, method, u string, useGzip bool, header ...string) (*response, error) {
 	req, err := http.NewRequestWithContext(ctx, method, u, nil)
 	if err != nil {
@@ -125,8 +127,9 @@ func maxAge(cacheControl string) (seconds int, ok bool) {
 	return 0, false
 }
 
-// checkPlaylistHeaders checks a playlist response's headers. The response to a blocking reload may
-// be cached for 12 s, and other responses must not be cached.
+// checkPlaylistHeaders checks a playlist response's headers. The response to a blocking reload must
+// be cacheable for 12 s, or for at most that long if the stream has ended. Other responses must not
+// be cached.
 func (c *client) checkPlaylistHeaders(r *response, blocking, ended bool, useGzip bool) {
 	h := r.header
 	if ct := h.Get("Content-Type"); ct != "application/vnd.apple.mpegurl" {

@@ -14,6 +14,10 @@ import (
 	"shoal/internal/media"
 )
 
+// A follower has reloaded one rendition's low-latency playlist throughout the run, and has noted when
+// it first saw each part (a sighting). The checks in this file compare what the followers have
+// collected. "The draft" is the HLS specification, draft-pantos-hls-rfc8216bis.
+
 // crossChecks compares the renditions with each other once following has ended.
 func (sess *session) crossChecks(ctx context.Context) {
 	for _, f := range sess.followers {
@@ -95,6 +99,7 @@ func (sess *session) checkRenditionReports(f *follower) {
 		})
 		where := fmt.Sprintf("%s in %s: segment %d part %d", r.uri, f.file, r.segment, r.part)
 		switch {
+		// The reported part was seen. It must not have been reported before it was listed.
 		case n < len(seen) && seen[n].segment == r.segment && seen[n].part == r.part:
 			if early := seen[n].at.Sub(r.at); early > sess.opts.Tolerance {
 				sess.rec.recordViolation(ruleReport, where, "reported %v before it was listed", early)
@@ -109,6 +114,7 @@ func (sess *session) checkRenditionReports(f *follower) {
 					last.segment, last.part)
 			}
 			continue
+		// The reported part falls between two parts that were seen.
 		case n > 0:
 			// After a pause, a burst of parts can leave the playlist before they are seen.
 			if parts, known := sess.followers[i].parts[r.segment]; known && r.part >= parts {
@@ -116,7 +122,8 @@ func (sess *session) checkRenditionReports(f *follower) {
 			}
 			continue
 		}
-		// A report may be one playlist version old.
+		// A report may be one playlist version old, so it is outdated only if the following part had
+		// been listed for longer than a part's target duration.
 		if n+1 < len(seen) {
 			if late := r.at.Sub(seen[n+1].at); late > r.partTarget+sess.opts.Tolerance && !sess.opts.AllowStalls {
 				sess.rec.recordViolation(ruleReport, where, "the next part was listed %v before the report", late)
@@ -238,7 +245,8 @@ func (sess *session) checkVariant(v *variant, f *follower) {
 	}
 }
 
-// checkImmutable refetches some of each rendition's files to check that they are unchanged.
+// checkImmutable fetches the files of each rendition's last four segments again. getMedia compares
+// each with its earlier content.
 func (sess *session) checkImmutable(ctx context.Context) {
 	for _, f := range sess.followers {
 		if f.latest == nil {

@@ -33,7 +33,8 @@ const MaxFrames = 1 << (bits - checkBits)
 
 const checkBits = 4
 
-// withChecksum appends a checksum to a frame number, so that misread frames can be discarded.
+// withChecksum appends a checksum to a frame number, so that misread frames can be discarded. The
+// checksum is the XOR of the number's three groups of four bits.
 func withChecksum(n int) int { return n<<checkBits | (n^n>>4^n>>8)&(1<<checkBits-1) }
 
 // Clip uses ffmpeg to create a clip with H.264 video, without B-frames, and AAC audio. The rate
