@@ -39,7 +39,8 @@ func (im *importer) readTable(text string) error {
 	if err != nil {
 		return err
 	}
-	// A table that runs sideways is turned, and its header is then searched again.
+	// A grid with the times across the top is turned so that they run down the side. Its header must
+	// then be found again.
 	if turned, ok := transpose(text, h); ok {
 		text = turned
 		if h, err = findHeader(text); err != nil {

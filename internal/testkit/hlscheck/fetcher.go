@@ -139,7 +139,8 @@ func (f *fetcher) fetch(ctx context.Context, uri string) *response {
 	return nil
 }
 
-// checkHint checks the response to a preload hint once its outcome is known.
+// checkHint waits for the response to a preload hint's request, and checks it. The hinted part must
+// have been served if the playlist now lists it, and must have got status 404 if it does not.
 func (f *fetcher) checkHint(v playlistVersion) {
 	h := v.hint
 	if h == nil {
@@ -189,6 +190,7 @@ func (f *fetcher) fetchPart(ctx context.Context, v playlistVersion, s *segment, 
 	if pt.independent {
 		f.stats.Independent++
 	}
+	// The HLS specification calls for parts of at least 85% of the target, with some exceptions.
 	if pt.duration < v.p.partTarget*85/100 {
 		f.stats.ShortParts++
 	}
@@ -234,6 +236,7 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 			audioEnd = ticks(c.dts+c.duration, c.timescale)
 		}
 	}
+	// A part's duration is that of its video, or that of its audio if it has no video.
 	duration, reached := video, videoEnd
 	if video == 0 {
 		duration, reached = audio, audioEnd
@@ -258,7 +261,9 @@ func (f *fetcher) checkChunks(init *initSegment, chunks []chunk, s *segment, n i
 	}
 }
 
-// endSegment checks a segment that is complete.
+// endSegment fetches a complete segment and checks that it equals its parts, or that a gap has no
+// media. It also tests range requests once, and that parts stay available after they have left the
+// playlist.
 func (f *fetcher) endSegment(ctx context.Context, s *segment, p *playlist) {
 	if s.gap {
 		if u, err := resolve(f.base, s.uri); err == nil {

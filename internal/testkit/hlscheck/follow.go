@@ -72,6 +72,8 @@ type session struct {
 	classics  []*classicFollower
 }
 
+// run follows each variant's low-latency playlist on its own goroutine. Meanwhile it follows the
+// classic playlists, and sends invalid requests. When all have finished, it compares the renditions.
 func (sess *session) run(ctx context.Context) error {
 	var err error
 	if sess.variants, err = sess.loadMaster(ctx, sess.masterURL); err != nil {

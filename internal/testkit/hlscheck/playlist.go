@@ -209,6 +209,7 @@ func (pp *playlistParser) control(value string) error {
 	return errors.Join(errs[:]...)
 }
 
+// media parses a tag that belongs to the current segment.
 func (pp *playlistParser) media(tag, value string) (err error) {
 	s := &pp.open
 	if len(s.parts) > 0 && tag != "#EXT-X-PART" && tag != "#EXTINF" {
@@ -304,6 +305,7 @@ func (pp *playlistParser) close() {
 	pp.open, pp.begun, pp.hasExtinf = segment{}, false, false
 }
 
+// trailer parses a tag that must come after all segments.
 func (pp *playlistParser) trailer(tag, value string) error {
 	p := pp.p
 	switch tag {
@@ -350,6 +352,7 @@ func (pp *playlistParser) trailer(tag, value string) error {
 	return nil
 }
 
+// finish adds the last segment if it is incomplete, and checks that no required tag is missing.
 func (pp *playlistParser) finish() (*playlist, error) {
 	p := pp.p
 	switch {

@@ -29,6 +29,7 @@ func (sess *session) probe(ctx context.Context) error {
 	part := func(n uint64, part int) string {
 		return sess.siblingURL(fmt.Sprintf("main-%s-%d.%d.mp4", epoch, n, part))
 	}
+	// Segment futureSegment, part 999 and epoch 999999 are all far beyond those that exist.
 	for _, t := range []struct {
 		method, url string
 		status      int

@@ -47,7 +47,8 @@ type Stats struct {
 	Delay Delay
 }
 
-// add adds what another goroutine counted.
+// add adds the counts of o that the fetching goroutine keeps. The counts of playlists and timeouts
+// are left unchanged.
 func (s *Stats) add(o *Stats) {
 	s.Segments += o.Segments
 	s.Parts += o.Parts

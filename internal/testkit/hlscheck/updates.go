@@ -24,6 +24,7 @@ func (c *checker) checkUpdate(before, after *playlist) {
 	if holdBackChanged || before.skipUntil != after.skipUntil || before.canBlock != after.canBlock {
 		c.recordViolation(ruleControl, "", "EXT-X-SERVER-CONTROL changed")
 	}
+	// A live playlist must still last three target durations after segments were removed from it.
 	if after.sequence > before.sequence && !after.ended {
 		var length time.Duration
 		for i := range after.segments {

@@ -73,7 +73,8 @@ func (s *session) AuthMechanisms() []string {
 	return []string{sasl.Plain}
 }
 
-// Next implements LOGIN with aiosmtpd's prompts, which are not the usual ones.
+// Next implements sasl.Server for the LOGIN mechanism. It uses the prompts of the Python server
+// aiosmtpd, which differ from the usual "Username:" and "Password:".
 func (s *session) Next(response []byte) (prompt []byte, done bool, err error) {
 	if response != nil {
 		s.answers = append(s.answers, string(response))

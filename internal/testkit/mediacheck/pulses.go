@@ -52,7 +52,8 @@ func DecodePulses(ctx context.Context, url string) (Pulses, error) {
 		args = append(args, strings.Fields(options)...)
 		args = append(args, "-f", "tee", fmt.Sprintf("[f=%s]%s|[f=framecrc]%[2]s.txt", format, path))
 	}
-	// The fine time base keeps apart the frames that pad a cut, which differ by one tick.
+	// A cut is padded with frames whose timestamps differ by only one tick. The time base of 1/90000
+	// s keeps those timestamps distinct.
 	addOutputs("video",
 		"-map 0:v:0 -s 1x1 -sws_flags area -pix_fmt gray -fps_mode passthrough -enc_time_base 1:90000 -c:v rawvideo", "rawvideo")
 	addOutputs("audio", fmt.Sprintf("-map 0:a:0 -ac 1 -ar %d -c:a pcm_s16le", pulseRate), "s16le")
@@ -167,8 +168,9 @@ func (p Pulses) Offsets() []time.Duration {
 	return offsets
 }
 
-// CheckSync returns an error unless at least want flashes have a beep within the tolerance, and at
-// most unpaired flashes have none. A cut or the end can fall between a flash and its beep.
+// CheckSync checks that audio and video are in sync. At least want flashes must have a beep within
+// the tolerance. Up to unpaired flashes may lack one, because a cut or the end of the media can fall
+// between a flash and its beep.
 func (p Pulses) CheckSync(tolerance time.Duration, want, unpaired int) error {
 	offsets := p.Offsets()
 	paired := 0

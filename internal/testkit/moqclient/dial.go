@@ -52,8 +52,9 @@ func (c *Client) dialWebTransport(ctx context.Context, url string) (*http.Respon
 	return res, nil
 }
 
-// dialWebSocket speaks just enough QMux: it grants unlimited credit, and reads only the first frame
-// of each message.
+// dialWebSocket connects with a minimal form of QMux, which carries QUIC's frames over a WebSocket.
+// It grants the server practically unlimited flow-control credit, and reads only the first frame of
+// each message.
 func (c *Client) dialWebSocket(ctx context.Context, url string) (*http.Response, error) {
 	d := websocket.Dialer{Subprotocols: []string{"qmux-01.moq-lite-05"}, TLSClientConfig: &tls.Config{InsecureSkipVerify: true}}
 	ws, res, err := d.DialContext(ctx, url, nil)

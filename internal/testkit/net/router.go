@@ -148,8 +148,8 @@ func (r *Router) Mappings(tb testing.TB) int {
 func (r *Router) StartMiniUPnPd(tb testing.TB, lines ...string) (stop func()) {
 	tb.Helper()
 	dir := tb.TempDir()
-	// miniupnpd refuses to work with a documentation address, so it reports a wrong one. Like any
-	// address that no host has, that leads nowhere.
+	// miniupnpd refuses to work with an external address from a range that is reserved for
+	// documentation. It is therefore told to report 11.0.0.1, which no host on this network has.
 	if !r.isRoutable {
 		lines = append([]string{"ext_ip=11.0.0.1"}, lines...)
 	}

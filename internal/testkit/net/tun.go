@@ -123,7 +123,8 @@ func (h *Host) UseCUBIC(tb testing.TB) {
 	enterErr := h.Do(func() {
 		var link *net.Interface
 		if link, err = net.InterfaceByName(device); err == nil {
-			// The two halves are more specific than the interface's own route.
+			// These two /25 routes cover the host's /24 subnet. They are more specific than the
+			// interface's own route, and so take precedence over it.
 			low, high := h.ExternalAddr.As4(), h.ExternalAddr.As4()
 			low[3], high[3] = 0, 128
 			err = errors.Join(

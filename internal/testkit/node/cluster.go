@@ -59,7 +59,8 @@ func (n *Node) Pair(ctx context.Context, member *Node) {
 	member.AwaitVoter(ctx)
 }
 
-// AwaitVoter waits until the chosen voter, if there is one, is the only voter.
+// AwaitVoter waits until the cluster has quorum and the node that was chosen to vote is its only
+// voter. If no voter was chosen, it waits only for the node to respond.
 func (n *Node) AwaitVoter(ctx context.Context) {
 	n.tb.Helper()
 	if err := assert.Await(ctx, "the vote has moved", func() error {
@@ -77,7 +78,8 @@ func (n *Node) AwaitVoter(ctx context.Context) {
 	}
 }
 
-// awaitRestart waits until a restarting node listens.
+// awaitRestart waits until the node has written its addresses file after began, which shows that it
+// has restarted and listens. It then updates the node's addresses.
 func (n *Node) awaitRestart(began time.Time) {
 	n.tb.Helper()
 	hasNewAddresses := func() bool {

@@ -29,7 +29,8 @@ type State struct {
 	Busy         bool   // new uploads stay in the state Transcoding until the test changes it
 	Channels     []int  // the IDs of the account's channels
 	RTMP         string // "" turns live streams off
-	// RateWindow, if set, allows 50 requests in each such period. It is 10 s on a real server.
+	// RateWindow, if set, limits the server to 50 requests in each period of this length. It is 10 s
+	// on a real server.
 	RateWindow time.Duration
 	// Fault, if set, chooses what happens to a request.
 	Fault func(*http.Request) Fault
@@ -148,6 +149,8 @@ func (s *Server) faultOf(r *http.Request) Fault {
 	return None
 }
 
+// serve handles one request with h, and simulates the fault that faultOf chooses. A chunk is a
+// request that carries a part of a resumable upload.
 func (s *Server) serve(w http.ResponseWriter, r *http.Request, h handler) {
 	fault := s.faultOf(r)
 	isChunk := r.Header.Get("Content-Range") != ""

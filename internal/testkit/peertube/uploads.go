@@ -25,7 +25,8 @@ type Upload struct {
 	finishedAt time.Time
 }
 
-// chunk is the state of an upload after a request's data.
+// chunk describes one request of a resumable upload. end and checksum are the size and the CRC-32
+// that the upload has if the request's data is accepted.
 type chunk struct {
 	end      int64 // 0 for a query
 	checksum uint32
@@ -98,6 +99,7 @@ func (s *Server) beginUpload(x *exchange) (int, any) {
 	return 201, nil
 }
 
+// continueUpload accepts a chunk, or reports how much is stored. The last chunk creates the video.
 func (s *Server) continueUpload(x *exchange) (int, any) {
 	u := s.state.Uploads[x.URL.Query().Get("upload_id")]
 	switch {

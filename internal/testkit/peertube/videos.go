@@ -57,6 +57,7 @@ type Chapter struct {
 	Title    string
 }
 
+// newVideo returns a video with the defaults: private (3), and with comments enabled (1).
 func newVideo() *Video {
 	return &Video{Fields: Fields{Privacy: 3, CommentsPolicy: 1}, State: Published, UUID: uuid.NewString(), Captions: map[string]string{}}
 }
@@ -174,6 +175,8 @@ func (f *Fields) change(body []byte) error {
 	return json.Unmarshal(body, f)
 }
 
+// updateVideo replaces a video's thumbnail if the request has one, and otherwise changes its fields.
+// A video without chapters gets those that its description lists.
 func (s *Server) updateVideo(x *exchange) (int, any) {
 	if image := x.file("thumbnailfile", ".jpg"); image != "" {
 		isImage := slices.Contains([]string{"image/jpeg", "image/png", "image/webp"}, http.DetectContentType([]byte(image)))
@@ -252,6 +255,8 @@ func changeCaption(x *exchange) (int, any) {
 	return 204, nil
 }
 
+// createLive creates a live stream. The simulated instance allows no replays, and three streams per
+// user.
 func (s *Server) createLive(x *exchange) (int, any) {
 	v := newVideo()
 	v.StreamKey = SecretPrefix + uuid.NewString()

@@ -51,6 +51,8 @@ func NewCrowd(tb testing.TB, hosts, accountsPerHost int) *Crowd {
 	return c
 }
 
+// serveInbox counts a delivery. Once the quota of StallAfter is used up, it leaves the request
+// unanswered until the sender gives up.
 func (c *Crowd) serveInbox(w http.ResponseWriter, r *http.Request, inbox string) {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {

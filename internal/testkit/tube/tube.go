@@ -324,6 +324,8 @@ func (t *Tube) verify(r *http.Request) (h ReceivedActivity, _ error) {
 	if a.Actor != signer.Owner {
 		return h, fmt.Errorf("%s of %s is signed by %s", a.Type, a.Actor, signer.Owner)
 	}
+	// PeerTube's followers verify a forwarded activity by the JSON-LD signature in its body, because
+	// the original HTTP signature does not reach them.
 	if isForwarded(a) {
 		_, key, err := t.Key(r.Context(), signer.Owner, false)
 		var doc *ldsig.Document

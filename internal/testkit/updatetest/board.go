@@ -240,7 +240,8 @@ func (b *Board) run(ctx context.Context, name string, args ...string) ([]byte, e
 	return nil, nil
 }
 
-// install stands in for rauc install, and prints lines in its format.
+// install simulates the command "rauc install", and prints lines in its format. As with the real one,
+// cancelling ctx kills only the command, while the installation continues in RAUC's service.
 func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...string) error {
 	// args[1] is the bundle's path. The real rauc verifies it and reports its version.
 	out, err := b.run(ctx, "rauc", "info", "--output-format=json", args[1])
@@ -268,9 +269,8 @@ func (b *Board) install(ctx context.Context, w io.Writer, _ string, args ...stri
 	return nil
 }
 
-// serveInstall is the part of an installation that RAUC's service performs.
-// It marks the other slot as bad ("0" boot attempts) while writing it, and then as newly installed
-// ("2").
+// serveInstall is the part of an installation that RAUC's service performs. It marks the other slot
+// as bad (0 boot attempts left) while writing it, and then as newly installed (2 attempts left).
 func (b *Board) serveInstall(version string) error {
 	slot := otherSlot[b.booted]
 	if err := b.mark(slot, "0"); err != nil {

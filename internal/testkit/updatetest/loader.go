@@ -77,7 +77,8 @@ func (b *Board) chooseSlot() string {
 	return ""
 }
 
-// mark changes the state as RAUC does to mark a slot bad ("0"), active ("2") or good ("9").
+// mark sets a slot's remaining boot attempts, as RAUC does. "0" marks the slot as bad and removes it
+// from the boot order. "2" marks it as newly installed and puts it first. "9" marks it as good.
 func (b *Board) mark(slot, left string) error {
 	b.mu.Lock()
 	defer b.mu.Unlock()

@@ -124,7 +124,7 @@ func (c *Client) NACK(p *rtp.Packet) error {
 	return c.pc.WriteRTCP([]rtcp.Packet{&rtcp.TransportLayerNack{MediaSSRC: p.SSRC, Nacks: []rtcp.NackPair{{PacketID: p.SequenceNumber}}}})
 }
 
-// Closed reports whether the connection has ended.
+// Closed reports whether the connection has failed or was closed, which are the last two states.
 func (c *Client) Closed() bool { return c.pc.ConnectionState() >= webrtc.PeerConnectionStateFailed }
 
 // State describes the connection's ICE and DTLS states, for failure messages.
