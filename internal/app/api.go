@@ -91,6 +91,8 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UseLine(n.videoAdmission().Access)
 	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
 	for _, prefix := range rest.Prefixes {
+		// SyncBeforeReply delays the reply to a change that withdraws content or access until the
+		// change is also stored beside the backups.
 		n.mux.Handle(prefix, n.backups.SyncBeforeReply(api))
 	}
 	// Forward the requests that concern another node's hardware, or an upload on another node.

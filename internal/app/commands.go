@@ -107,8 +107,8 @@ func commands(version string) *state.Registry {
 	return reg
 }
 
-// markEssential lets withdrawals, commands that free space and essentialCommands use the disk space
-// that a node keeps in reserve.
+// markEssential lets some commands use the disk space that a node keeps in reserve: those that can
+// take content or access away (withdrawals), those that free space, and essentialCommands.
 func markEssential(reg *state.Registry) {
 	names := slices.Clone(essentialCommands)
 	for kind, d := range effect.ByKind(reg) {

@@ -54,7 +54,8 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		o.HoldVersions = n.updateTrial.Held
 	}
 	// A prepared join is about to replace this node's state with the cluster's. Leave a marker, so
-	// that the restrictions that this node had stored are applied to the new state.
+	// that the restrictions (withdrawn content and revoked access) that this node had stored are
+	// applied to the new state.
 	if staging := agent.PreparedJoin(n.cfg.Data); staging != "" {
 		if err := recovery.MarkBehind(staging, recovery.Position{Joined: true}); err != nil {
 			return nil, fmt.Errorf("record the join: %w", err)
@@ -116,7 +117,9 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		claims.Peers = n.agent
 	}
 	n.claims = session.New(claims)
-	// The true time cannot be earlier than the last change to the replicated state.
+	// The watcher needs a lower bound for the true time, to recognize a wrong clock. That bound is
+	// the last change to the replicated state. In a cluster of several nodes, this node's stored
+	// state may be empty or stale, so the cluster's time is used instead.
 	earliest := db.LastChangeAtOpen()
 	if len(db.Servers()) > 1 { // the stored state may be empty or stale
 		earliest = db.Now()

@@ -27,6 +27,10 @@ import (
 	"shoal/segmenter/replay"
 )
 
+// A node is built in steps, and each step's struct embeds the previous one (see the package
+// documentation). n.mount adds routes to the REST API, n.serve registers background work, and
+// n.agent.Handle serves requests from other nodes.
+
 // features is the build step that adds the features without a server of their own. It holds the
 // services that later steps need.
 type features struct {

@@ -50,7 +50,8 @@ func (n *services) newGrants() *grants.Registry {
 
 // attachKeyRollover replaces the ACME account keys when a node's access is revoked.
 func (n *database) attachKeyRollover() *acme.Rollover {
-	// All nodes share the account keys, so they are read from committed state.
+	// All nodes share the account keys. So n.cluster is both the proposer and the reader, instead
+	// of n.queue, which would include this node's uncommitted changes.
 	rollover := acme.NewRollover(acme.Config{Directory: n.cfg.TLS.Directory, Roots: n.cfg.TLS.Roots}, n.cluster, n.cluster, n.log)
 	n.serve(task("account keys", rollover.Run))
 	return rollover

@@ -97,11 +97,13 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	}
 	target := restoreTarget(cfg, o.Version)
 	target.Log = o.Log
+	// Finish a restore that the previous run has prepared, if there is one.
 	if err := backup.Complete(target); err != nil {
 		unlock()
 		return nil, err
 	}
-	// The list of earlier repairs is read now, so that only those of this start are logged.
+	// The arguments of a deferred call are evaluated now. So logRepairs gets the list of earlier
+	// repairs, and can log only those that this start adds.
 	defer logRepairs(o.Log, cfg.Data, damage.Repairs(cfg.Data))
 	if err := damage.RepairFiles(cfg.Data, smallFiles...); err != nil {
 		unlock()
@@ -127,6 +129,8 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 			continue
 		}
 		failed, _ := errors.AsType[listenError](err) // its name is "" unless a listener has failed
+		// Recover drops the failed listener or undoes the last change, and returns false if it
+		// cannot.
 		if ctx.Err() != nil || !settings.Recover(failed.name, err) {
 			unlock()
 			return nil, err

@@ -89,6 +89,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	replays.Steer(n.pathways)
 	server.Limit(n.source.Capacity)
 	server.CountPlayers(admission.HLSListeners{Stations: n.stations, Audience: n.audience})
+	// The cache of replays' playlists gets 1/64 of the memory budget, up to 64 MiB.
 	playlistCacheBytes := min(n.cfg.Limits.MemoryBytes()/64, 64<<20)
 	replays.Limit(n.source.Capacity, playlistCacheBytes)
 	replays.PaceDownloads(n.admission.PaceDownload)
@@ -125,6 +126,7 @@ func (n *streams) attachMoQ() (*moq.Server, *webtransport.Server) {
 		return server, nil
 	}
 	limit := int(min(int64(n.cfg.MoQ.MaxConnections), n.cfg.Limits.MemoryBytes()/memoryPerQUICConnection)) + spareQUICConnections
+	// The limit for each client address equals the total limit, so only the total applies.
 	o := webtransport.Options{
 		Conn:     n.webtransportUDP,
 		Sessions: server,
@@ -207,17 +209,21 @@ func (n *outputs) heldStreams() (all []nodes.HeldStream) {
 		if s.Info().Ended {
 			continue
 		}
+		// A language is an interpreter's audio, carried as a separate stream that belongs to a
+		// parent stream. It is not listed itself.
 		if parent := n.languages.Store.Parent(s.ID()); parent != s.ID() {
 			parents = append(parents, parent)
 			continue
 		}
+		// A followed stream is one that this node pulls from another node, its upstream.
 		upstream, isFollowed := following[s.ID()]
 		all = append(all, nodes.HeldStream{
 			Live: string(s.ID()), Owned: !isFollowed, Followed: isFollowed, From: upstream,
 			Viewers: n.audience.Count(string(s.ID()), time.Now()), Delivery: n.delivery(s.ID()),
 		})
 	}
-	// A language's listeners count for its parent, which this node may not have.
+	// A language's listeners count as viewers of its parent. List a parent that this node does not
+	// have in memory too, so that those listeners are reported.
 	for _, id := range parents {
 		viewers := n.audience.Count(string(id), time.Now())
 		if viewers > 0 && !slices.ContainsFunc(all, func(h nodes.HeldStream) bool { return h.Live == string(id) }) {

@@ -71,6 +71,7 @@ func (n *core) serveWithoutState(ctx context.Context, handler http.Handler) erro
 	if err != nil {
 		return err
 	}
+	// One client may keep at most half of the connections idle.
 	plain.EvictIdle(maxRecoveryConnections / 2)
 	n.serve(actor{name: "http", run: func() error { return server.Serve(plain) }, stop: server.Shutdown})
 	if err := n.serveHTTPSWithoutState(ctx, server); err != nil {
@@ -113,6 +114,8 @@ func (n *Recovery) newHandler(cause *damage.Error) (http.Handler, error) {
 	mux.HandleFunc("/healthz", n.health.HandleAlive)
 	mux.HandleFunc("/readyz", n.health.HandleReady)
 	if n.helper != nil {
+		// On an appliance, send the clients of its Wi-Fi access point (captive portal) to this
+		// page.
 		return portal.Redirect(n.cfg.PublicURL, func(*http.Request) string { return "/" }, mux), nil
 	}
 	return mux, nil

@@ -27,7 +27,8 @@ func (n *services) attachRelays(meshServer *mesh.Server) {
 		Streams: n.streamsForRelays, Gate: n.source.Gate, Mesh: meshServer, Obstacle: n.relayObstacle, Log: n.log, Metrics: n.metrics,
 	}
 	o.ServeCaptions = n.captions.ServeRelay
-	// STUN expects a viewer's request, so make one up for the host that the relay has dialed.
+	// meshServer.STUN derives the STUN server's address from the host of a viewer's HTTP request. A
+	// relay sends no such request, so build one with the host that the relay has dialed.
 	o.STUN = func(dialed string) string { return meshServer.STUN(&http.Request{Host: dialed}) }
 	if !n.agent.Standalone() {
 		o.Port, o.ServeMedia = n.agent.Addr().Port, n.relay.ServeGuest

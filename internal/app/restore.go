@@ -49,9 +49,12 @@ func restoreTarget(cfg *config.Config, version string) backup.Target {
 	return backup.Target{
 		Data: cfg.Data, Recordings: "recordings", Pictures: "posters", Registry: reg, Adopt: prepareRestored,
 		Self: agent.WithVersions(self, reg), Log: slog.New(slog.DiscardHandler),
+		// Assign the capture devices in the restored settings to this node.
 		Inherit: func(ctx context.Context, p state.Proposer, r state.Reader, node string) error {
 			return streamconfig.New(p, r).MoveDevices(ctx, node)
 		},
+		// Once the backup is unpacked, stage the node's own settings from it, and record that the
+		// state may lack the changes made after the backup.
 		Staged: func(dataDir string, s backup.Summary) error {
 			if err := stageSettings(dataDir, s.Settings); err != nil {
 				return err
@@ -77,7 +80,9 @@ func (n *core) openBackups() (*recovery.Store, error) {
 }
 
 // attachBackups adds the automatic backups, and the routes that download and restore a backup. A
-// restore is completed at the next start.
+// restore is completed at the next start. At that start, attachBackups also applies the
+// restrictions (withdrawn content and revoked access) that the backup has missed, and begins the
+// administrator's review of the restored grants, such as keys and webhooks.
 func (n *services) attachBackups(ctx context.Context) error {
 	store, err := n.openBackups()
 	if err != nil {

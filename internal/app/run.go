@@ -52,9 +52,10 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("S3 archive", n.replicas.RunArchive))
 	if !n.agent.Standalone() {
 		forwarded := forward.NewServer(classifyReplays(n.handler()), n.log)
-		// This node checks access to forwarded requests itself, but learns of another venue node's
-		// restrictions only once they are committed. So Gated serves a node outside the venue only
-		// once the changes that were queued without quorum are committed.
+		// Without quorum, the nodes at a venue queue their changes, such as making a video private.
+		// This node checks access to forwarded requests itself, but learns of another node's queued
+		// changes only once they are committed. So Gated serves a node outside the venue only after
+		// the queue has been committed.
 		n.agent.Handle(forward.Service, n.queue.Gated(n.uplink.Handler(forwarded.Handle)))
 		g.add(untilCanceled("forwarded requests", forwarded.Serve))
 		g.add(onStop("stream relay", n.relay.Close))

@@ -46,6 +46,7 @@ type services struct {
 }
 
 func newServices(ctx context.Context, s *streams) (_ *services, err error) {
+	// The edge cache and the pulled sources can each use up to a quarter of the memory budget.
 	n := &services{streams: s, edgeCache: edge.NewCache(min(edge.MaxCacheSize, s.cfg.Limits.MemoryBytes()/4))}
 	n.pullMemory = budget.NewPool(s.cfg.Limits.MemoryBytes() / 4)
 	n.pullsUnlisted, err = n.attachPullUnlisting(ctx)
@@ -116,7 +117,8 @@ func (n *streams) newStatusBoard() *nodes.Board {
 	if !n.agent.Standalone() {
 		o.Claim = func(streamID string) (owner, shadow string, ok bool) {
 			st, ok := n.later.broadcastStatus(media.LiveID(streamID))
-			// Shadow is the standby node. A single node reports no claims.
+			// A claim says which node ingests a stream, and Shadow is its standby node. A cluster
+			// of one node reports no claims.
 			return st.Node, st.Shadow, ok && n.agent.Several()
 		}
 	}

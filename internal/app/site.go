@@ -126,12 +126,14 @@ func (n *outputs) pushPath(ctx context.Context, ref string) string {
 	if err != nil {
 		return ""
 	}
-	// An unlisted video's UUID is a secret, and its number can be guessed.
+	// The returned path contains the video's UUID, which is a secret unless the video is public.
+	// ref may also be the video's number, which can be guessed, so require that ref is the UUID.
 	knowsUUID := ref == v.UUID || ref == catalog.ShortUUID(v.UUID)
 	if v.Privacy != catalog.Public && !knowsUUID {
 		return ""
 	}
 	stream, ok := n.hub.Stream(v.LiveID())
+	// The request has no token, so Authorize succeeds only if anyone may watch the stream.
 	if !ok || n.source.Authorize(relay.Request{Stream: v.LiveID()}) != nil {
 		return ""
 	}

@@ -61,6 +61,8 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		}
 		o.Forwarder = n.proxy
 	}
+	// Note whether the configuration sets the bucket before bucketconfig.Apply fills in n.cfg.S3
+	// with the one that was chosen in the browser.
 	n.hasConfiguredBucket = n.cfg.S3.Endpoint != ""
 	if n.hasConfiguredBucket {
 		n.bucketLockedBy = n.cfg.LockedBy("s3.endpoint")
@@ -96,7 +98,9 @@ func (n *storage) newRetention() *retention.Enforcer {
 	return enforcer
 }
 
-// recordingRecovery connects the recovery of recordings to the broadcasts and the uploads.
+// recordingRecovery configures the job that creates videos for recordings that have none. The job
+// must skip the recordings of broadcasts and uploads that the catalog does not know yet. Those
+// parts are built in later steps, so the callbacks reach them through n.later.
 func (n *database) recordingRecovery() *lifecycle.Recovery {
 	later := &n.later.services
 	return &lifecycle.Recovery{
@@ -115,9 +119,10 @@ func (n *database) recordingRecovery() *lifecycle.Recovery {
 	}
 }
 
-// isPublicServer reports whether this node serves a reachable node at a venue. That is so if this
-// node is outside the other's network, or is the chosen voter while the other is not. The second
-// test works even before the links have been measured.
+// isPublicServer reports whether this node is the server on the Internet for a reachable node at a
+// venue. That is so if this node is outside the other's private network. It is also so if AtVenue
+// is true only for the other node, which means that this node was chosen as the cluster's voter.
+// The second test works even before the links between the nodes have been measured.
 func (n *database) isPublicServer() bool {
 	if !n.agent.Several() {
 		return false
@@ -135,6 +140,7 @@ func (n *database) mayRecover(ctx context.Context) (bool, error) {
 	if err := n.cluster.Consistent(ctx); err != nil {
 		return false, err
 	}
+	// Changes to videos that were made without quorum are still waiting to be committed.
 	if n.queue.ChangesVideos() {
 		return false, nil // a conflict may yet change which sessions the catalog knows
 	}

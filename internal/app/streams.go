@@ -117,6 +117,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.attachCaptions()
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.talks, Lives: n.lives, Holds: n.talkHolds})
+	// In a cluster, outputs find streams through the relay, which can pull them from other nodes.
 	var playable relay.Lives = n.hub
 	if n.relay != nil {
 		playable = n.relay
@@ -172,7 +173,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 }
 
 // newLibrary returns the library, in which the outputs look up videos and their access rules. The
-// fields that it sets are part of the released API of lookup.Gate.
+// hooks for interpreters' audio (Attached) and for delayed streams (Delays) are set as fields,
+// which are part of the released API of lookup.Gate.
 func (n *database) newLibrary() *library.Library {
 	lib := library.New(n.catalog, n.auth, n.log)
 	lib.Attached = n.later.languageAccessRules
@@ -304,7 +306,8 @@ func (n *streams) replaySaved(video string) {
 
 // newRelay returns the relay that pulls streams from other nodes.
 func (n *streams) newRelay() *peer.Relay {
-	// Owners sets the standby nodes, and Shadow reads them under the same router lock.
+	// shadows holds each stream's standby node. The Owners callback rebuilds the map, and the
+	// Shadow callback reads it. The router calls both under its own lock, so the map needs none.
 	var shadows map[media.LiveID]string
 	router := &peer.Router{
 		Self: n.agent.ID(), Index: n.queue.Index, Topology: n.statusBoard.Topology,
@@ -347,6 +350,7 @@ func (c jobCluster) Self() string { return c.ID() }
 func (c jobCluster) Leads() bool  { return c.Node().Leads() }
 func (c jobCluster) Quorum() bool { return c.Node().Quorum() }
 
+// IngestNode returns the node that receives a stream's source, or "" if it has no open broadcast.
 func (c jobCluster) IngestNode(id media.LiveID) string {
 	if c.lives.IsLocal(id) { // also true if this node has taken over from a failed node
 		return c.Self()

@@ -139,7 +139,8 @@ func (n *Relay) serveHTTP(ctx context.Context, relay *volunteer.Relay, store *vo
 func localOnly(h http.Handler) http.Handler {
 	return httpd.HandlerFunc(func(w http.ResponseWriter, r *http.Request) error {
 		if !setupfile.IsLocalRequest(r, nil) {
-			// Listing the interface addresses is costly, and needed only for IPv6.
+			// Test again with this machine's own addresses. They are needed only to recognize a
+			// local IPv6 client, and listing them is costly, so the first test goes without them.
 			if ownAddrs, _ := net.InterfaceAddrs(); !setupfile.IsLocalRequest(r, ownAddrs) {
 				return &httpd.Error{
 					Status:  http.StatusForbidden,

@@ -19,6 +19,11 @@ import (
 	"shoal/relay/mesh"
 )
 
+// The "line" is the node's Internet connection, and an "outside" viewer is one whose traffic
+// crosses it. To "share" is to exchange the stream with other viewers (P2P), which takes load off
+// the line. In automatic sharing mode, outside viewers are "asked" to share only while the line is
+// filling up.
+
 // viewersPerUploader is how many viewers one who uploads can supply, with slots to spare.
 const viewersPerUploader = 3
 
@@ -35,7 +40,8 @@ type Policy struct {
 	IsOnInternet bool             // see HasPublicIPv4
 }
 
-// Admit implements relay.Capacity.ReserveFor.
+// Admit reports whether there is room for a new viewer. It also exempts a member of the stream's
+// crew from the line's throttling. It implements relay.Capacity.ReserveFor.
 func (p *Policy) Admit(c relay.Newcomer) bool {
 	v := p.classify(c)
 	if v.Crew {
@@ -67,6 +73,8 @@ func (p *Policy) classify(c relay.Newcomer) capacity.Viewer {
 
 // canFeedAnother reports whether a stream's relays or uploading viewers can supply one more viewer.
 func canFeedAnother(c mesh.Census) bool {
+	// Viewers minus CannotUpload is the number of viewers who upload. Together they must be able to
+	// supply more viewers than the stream has now.
 	return c.Relays > 0 || viewersPerUploader*(c.Viewers-c.CannotUpload) > c.Viewers
 }
 
@@ -104,6 +112,8 @@ func (p *Policy) stunReachable() bool {
 	if p.WebRTC == nil {
 		return false
 	}
+	// A node that was opened to the Internet through its router needs the router to forward the
+	// STUN port. Any other node needs a public address, either its own or one that it advertises.
 	if p.Internet.IsOpen() {
 		return p.Internet.STUN().Forwarded
 	}

@@ -12,6 +12,12 @@ import (
 	"shoal/internal/catalog/siteconfig"
 )
 
+// A grant is something that gives access or receives data: here, the SMTP server and each recipient
+// of alerts. A grants.Kind says what happens to its grants when a crew member leaves (CrewLeft), an
+// administrator leaves (AdminLeft), a node is stolen (Theft) or a backup is restored (Restore).
+// "Own" in an action's name means the grants that the leaving person added, which is why this file
+// records who added what.
+
 // storedSetting is a Setting with the IDs of the users who added its server and each recipient.
 type storedSetting struct {
 	Setting
@@ -19,6 +25,7 @@ type storedSetting struct {
 	RecipientsAddedBy map[string]int64 `json:"recipientsAddedBy,omitempty"` // by address
 }
 
+// server identifies the SMTP account, so that a change of the host or the username can be detected.
 func (s Setting) server() string { return grants.Tuple(s.Host, s.Username) }
 
 // saveSetting validates a new setting, and records the caller as the author of a changed server and
@@ -26,6 +33,7 @@ func (s Setting) server() string { return grants.Tuple(s.Host, s.Username) }
 func saveSetting(ctx context.Context, in Setting, old *storedSetting) (next storedSetting, err error) {
 	old = cmp.Or(old, &storedSetting{})
 	next.Setting, err = validateSetting(ctx, in, &old.Setting)
+	// A validation error is returned at the end, and the caller then discards next.
 	next.ServerAddedBy = auth.UserOf(ctx)
 	if next.server() == old.server() {
 		next.ServerAddedBy = old.ServerAddedBy

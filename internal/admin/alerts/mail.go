@@ -42,7 +42,9 @@ type message struct {
 // encode returns the message in the format of RFC 5322.
 func (m message) encode(s *Setting) []byte {
 	var b bytes.Buffer
-	// Encoded words cannot contain a line break, and are folded to keep lines short.
+	// The mime package splits a long non-ASCII value into encoded words ("=?...?=") that are
+	// separated by spaces. Start a continuation line between two such words, to keep the lines
+	// short.
 	header := func(name, value string) {
 		fmt.Fprintf(&b, "%s: %s\r\n", name, strings.ReplaceAll(value, "?= =?", "?=\r\n =?"))
 	}
@@ -104,13 +106,16 @@ func (m *mailer) send(ctx context.Context, s *Setting, msg message) error {
 	if failure == nil {
 		return nil
 	}
+	// The end of ctx has closed the connection, so report the timeout or the cancellation instead
+	// of the resulting I/O error.
 	if ctx.Err() != nil {
 		return s.newSendError(failure.field, "wait for the server", ctx.Err())
 	}
 	return failure
 }
 
-// runSession runs the SMTP dialog on conn. It returns nil if all recipients were accepted.
+// runSession runs the SMTP dialog on conn. It returns nil if all recipients were accepted. If only
+// some were, it sends the message to those and returns an error with partial set.
 func (m *mailer) runSession(conn net.Conn, s *Setting, msg message) *sendError {
 	c, err := m.startSession(conn, s)
 	if err != nil {

@@ -113,6 +113,7 @@ func (m *Monitor) reportLostSources(ctx context.Context) {
 				wg.Go(func() { m.opts.OnSourceLost(ctx, stream) }) // it may wait for quorum
 			}
 		}
+		// Forget the streams whose source is back, so that their next loss is reported again.
 		reported = lost
 	}
 }

@@ -12,6 +12,11 @@ import (
 	"shoal/internal/sys/health"
 )
 
+// Nodes query each other to list the whole cluster's problems. A "result" is the outcome of a
+// health check, good or bad. A "problem" is what an administrator is shown: a bad result, or a
+// "finding" of the doctor, which checks the machine. A query can also carry an action, such as a
+// dismissal.
+
 // PeerService is the name of the service that Monitor.Handle provides to other nodes.
 const PeerService = "problems"
 
@@ -64,6 +69,7 @@ type report struct {
 func kindSetOf(r health.Release) int { return int(r - health.Release030) }
 
 // cannotSend reports whether the node's last email reached nobody.
+// The problem emailFailed is only a warning if some of the recipients received the email.
 func (r report) cannotSend() bool {
 	return slices.ContainsFunc(r.Problems, func(p Problem) bool { return p.Kind == emailFailed.Code && !p.Warning })
 }
@@ -163,6 +169,9 @@ func (m *Monitor) collect(ctx context.Context, q query) report {
 		all.DiskForgotten = all.DiskForgotten || r.DiskForgotten
 		all.ClockDiffers = all.ClockDiffers || r.ClockDiffers
 	}
+	// Merge reports it as a problem when a result that is expected from another node is missing,
+	// unless an older node may be the reason. all.Problems adds the doctor's findings and the older
+	// nodes' problems. Then remove the dismissed problems and the duplicates.
 	problems := append(problemsOf(m.merger.Merge(all.Results, hasOlderNode)), all.Problems...)
 	all.Problems = merge(slices.DeleteFunc(problems, func(p Problem) bool { return slices.Contains(all.Dismissed, p.key()) }))
 	all.Results = nil

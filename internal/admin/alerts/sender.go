@@ -13,6 +13,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// Every node runs the sender, but each problem should be emailed by only one of them. Nodes may run
+// different releases, and a newer release emails more kinds of problems. A "kind set" is a number
+// for the kinds that a release emails, and a higher set includes the lower ones. A node emails only
+// the kinds above the set that other nodes already "cover".
+
 const (
 	sendInterval = 5 * time.Second
 	// minEmailInterval is the shortest time between two emails. Problems that arise during this
@@ -48,8 +53,8 @@ func (m *Monitor) runSender(ctx context.Context) {
 			continue
 		}
 		due := m.dueProblems(m.collect(ctx, query{}).Problems, setting, covered)
-		// Wait one more interval, so that problems with one cause, such as a lost node and lost
-		// quorum, share an email.
+		// Send nothing before notBefore. Also wait one more tick after problems first become due,
+		// so that problems with one cause, such as a lost node and lost quorum, share an email.
 		if len(due) == 0 || !waited || time.Now().Before(notBefore) {
 			waited = len(due) > 0
 			continue
@@ -71,6 +76,8 @@ func (m *Monitor) coveredKindSet(ctx context.Context) int {
 	// If this node cannot send, it yields to any node that can, whatever that node's ID.
 	selfCannotSend := m.report(query{}).cannotSend()
 	for _, node := range slices.Sorted(slices.Values(m.opts.Peers())) {
+		// Stop once all kinds are covered. Also stop at the first node with a higher ID than this
+		// one, because this node takes precedence over the rest if it can send.
 		if covered >= kindSetOf(health.LatestRelease) || node > m.opts.Self && !selfCannotSend {
 			break
 		}
@@ -87,13 +94,16 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int
 	ages := m.history.ages()
 	return slices.DeleteFunc(problems, func(p Problem) bool {
 		reason := m.reason(p)
+		// This node emails a kind only if it is emailed at all and no other node covers it. A
+		// problem must also have lasted for its EmailDelay. Returning true omits the problem.
 		isOurs := reason.EmailedSince != health.NeverEmailed && kindSetOf(reason.EmailedSince) > coveredKindSet
 		if !isOurs || p.age() < reason.EmailDelay {
 			return true
 		}
 		secondsSinceSent, wasSent := ages[m.history.keyOf(p)]
-		// Omit a problem that was sent too recently, or that has lasted since it was sent. A
-		// lasting problem becomes due again when its history entry expires (see reminderInterval).
+		// Omit a problem that has already been emailed if it is a one-time event, if the email was
+		// too recent, or if the problem has lasted without a break since the email. A lasting
+		// problem becomes due again when its history entry expires (see reminderInterval).
 		isTooSoon := secondsSinceSent < s.RepeatMinutes*60
 		hasLasted := p.Seconds >= secondsSinceSent
 		return wasSent && (reason.IsEvent || isTooSoon || hasLasted)
@@ -108,6 +118,7 @@ func (m *Monitor) confirmedRecipients(ctx context.Context, s *Setting) []string 
 }
 
 // sendAlert emails the problems, and reports whether any recipient received the email.
+// It records delivered problems in the history, and stores the outcome for the email health check.
 func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem) bool {
 	confirmed := *s
 	confirmed.To = m.confirmedRecipients(ctx, s)

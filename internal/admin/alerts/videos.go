@@ -20,8 +20,8 @@ const (
 	firstAnswerTimeout = time.Second
 )
 
-// videoView holds the other nodes' latest results about videos. They are asked only while someone
-// reads the view: a node with a broadcast, or an open studio.
+// videoView caches the other nodes' latest health check results about videos. The nodes are queried
+// only while someone calls VideoResults, which a node with a broadcast and an open studio page do.
 type videoView struct {
 	merger *health.Merger
 	wanted chan struct{} // wakes runPeerQueries
@@ -43,8 +43,8 @@ func newVideoView(checks *health.Monitor) *videoView {
 	return &videoView{merger: health.NewMerger(checks), wanted: make(chan struct{}, 1), peers: map[string]peerResults{}}
 }
 
-// VideoResults returns the cluster's latest results about videos, without past events. It does not wait
-// for other nodes, but has them asked again.
+// VideoResults returns the cluster's latest results about videos, without past events. It returns
+// the cached results of other nodes at once, and wakes runPeerQueries to refresh them.
 func (m *Monitor) VideoResults() []health.Result {
 	v := m.videos
 	select {
@@ -90,7 +90,9 @@ func (m *Monitor) runPeerQueries(ctx context.Context) {
 	}
 }
 
-// claimDue returns the nodes that are to be asked now. It forgets those that have left.
+// claimDue takes the connected nodes, and returns those that are due for a query. It marks them as
+// being asked until store is called. It also forgets each node that is no longer connected, once
+// its query has ended and its results are stale.
 func (v *videoView) claimDue(nodes []string) (due []string) {
 	v.mu.Lock()
 	defer v.mu.Unlock()
@@ -129,6 +131,7 @@ type checkList struct {
 	Checks []health.Result `json:"checks" doc:"Several nodes may report on the same check and item."`
 }
 
+// listChecks returns all nodes' results about the request's video.
 func (m *Monitor) listChecks(c *api.Call, _, _ *api.None) (checkList, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), firstAnswerTimeout)
 	defer cancel()
@@ -156,6 +159,8 @@ type dismissCheckRequest struct {
 	Event  string `json:"event" rule:"required,line,max=64"`
 }
 
+// dismissCheck makes all reachable nodes silence one occurrence of a stream's problem. It does
+// nothing, and reports no error, if that problem is not listed now.
 func (m *Monitor) dismissCheck(c *api.Call, _ *api.None, in *dismissCheckRequest) (api.None, error) {
 	p := Problem{Kind: in.Reason, Subject: c.Video.UUID, Event: in.Event}
 	if !m.reason(p).Dismissible {

@@ -57,6 +57,8 @@ type bucketState struct {
 	Copied     int    `json:"copied" doc:"The number of those that are in the bucket."`
 }
 
+// nodeQuery declares the "node" parameter. The handlers ignore it, because a request for another
+// node is forwarded before it reaches them.
 type nodeQuery struct {
 	Node string `json:"node" rule:"max=64" doc:"The ID of a node of the cluster. This node if omitted."`
 }
@@ -103,6 +105,7 @@ func (s *Service) get(c *api.Call, _ *nodeQuery, _ *api.None) (bucketState, erro
 		Streams:  s.Streams(),
 		Failing:  s.Replicas.BucketFailing(),
 	}
+	// Count the recordings only if there is a bucket and the node already runs with it.
 	if err == nil && wanted.Endpoint != "" && !reply.Pending {
 		reply.Copied, reply.Recordings, err = s.Replicas.BucketProgress(c.Context())
 	}
@@ -132,6 +135,8 @@ func (s *Service) checkUnlocked(*api.Call, *setting) error {
 	return nil
 }
 
+// put tests a new setting, and saves it if the test finds no problem. An empty endpoint disconnects
+// the bucket.
 func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, err error) {
 	before, err := s.wanted(c.Context())
 	if err != nil {
@@ -146,8 +151,10 @@ func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, 
 	}
 	_, err = siteconfig.Update(c.Context(), s.Store, settingName, func(current *storedSetting) (storedSetting, error) {
 		current = cmp.Or(current, &storedSetting{})
-		// Refuse if the setting has changed during the slow test. Otherwise this could store again
-		// the keys that test has copied from a bucket that was disconnected meanwhile.
+		// Refuse if the setting has changed during the slow test. The test may have copied the old
+		// bucket's keys into next, and saving would bring them back after that bucket was
+		// disconnected. A request without an endpoint disconnects the bucket itself, so it needs no
+		// such check.
 		if next.Endpoint != "" && current.config() != before {
 			return storedSetting{}, siteconfig.ErrConflict
 		}
@@ -156,6 +163,7 @@ func (s *Service) put(c *api.Call, q *nodeQuery, next *setting) (none api.None, 
 	return none, err
 }
 
+// apply restarts the node now, unless it already runs with the saved bucket.
 func (s *Service) apply(c *api.Call, _ *nodeQuery, _ *api.None) (api.None, error) {
 	wanted, err := s.wanted(c.Context())
 	if err == nil && wanted != s.Active {

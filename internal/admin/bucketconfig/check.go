@@ -66,8 +66,11 @@ func (s *setting) complete(current config.S3) error {
 	return api.Invalid(strings.Replace(key, "_key", "Key", 1), text)
 }
 
-// check tests the next bucket, and whether all recordings stay playable without the current one.
+// check tests the next bucket, and whether all recordings stay playable without the current one. A
+// recording that only the current bucket can supply is "stranded", and prevents the change. A fault
+// of the next bucket is reported in the result, and not as an error.
 func (s *Service) check(ctx context.Context, current Location, next setting) (testResult, error) {
+	// target stays nil if the change disconnects the bucket.
 	var target replica.Bucket
 	if next.Endpoint != "" {
 		bucket, err := objects.Open(next.config().ClientConfig(), prometheus.NewRegistry())
@@ -111,7 +114,8 @@ func (s *Service) videoName(ctx context.Context, session string) string {
 	return video.Name
 }
 
-// probe lists the bucket, and writes, reads and deletes a small object.
+// probe lists the bucket, and writes, reads and deletes a small object. It also checks that the
+// object cannot be read without keys.
 func probe(ctx context.Context, bucket *objects.Bucket, l Location) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
@@ -157,7 +161,8 @@ func checkPrivate(ctx context.Context, l Location, name string, content []byte) 
 	if err != nil {
 		return err
 	}
-	// Like the bucket's own client, a transport follows no redirects.
+	// Use a transport instead of an http.Client, so that redirects are not followed. The bucket's
+	// own client does not follow them either.
 	transport := &http.Transport{Proxy: http.ProxyFromEnvironment, DisableKeepAlives: true}
 	response, err := transport.RoundTrip(request)
 	if err != nil {
@@ -165,6 +170,7 @@ func checkPrivate(ctx context.Context, l Location, name string, content []byte) 
 	}
 	defer response.Body.Close()
 	body, err := io.ReadAll(io.LimitReader(response.Body, int64(len(content))))
+	// Receiving the content proves that the bucket is public, even if the read then failed.
 	if bytes.Equal(body, content) {
 		return errPublic
 	}

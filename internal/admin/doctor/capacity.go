@@ -61,8 +61,9 @@ func (c CapacityTest) Run(ctx context.Context, w io.Writer) error {
 	return printConclusion(w, largestSmooth(steps), last, budgetCores())
 }
 
-// MeasureCost runs a short CapacityTest of the running program. It leaves out TLS, because the link
-// on the hall's poster uses plain HTTP.
+// MeasureCost runs a short CapacityTest of the running program, and returns the CPU cores that one
+// stream and each of its viewers take. It leaves out TLS, because guests at a venue open the stream
+// from a poster whose link uses plain HTTP.
 func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
 	program, err := os.Executable()
 	if err != nil {
@@ -79,13 +80,15 @@ func MeasureCost(ctx context.Context) (hallcheck.Cost, error) {
 	if err != nil {
 		return hallcheck.Cost{}, err
 	}
-	// Even the smallest audience may have stalled, so the traffic says how many viewers were served.
+	// Use the largest audience that played smoothly, or the smallest one if all stalled. Stalled
+	// viewers receive less than the whole stream, so derive the number served from the traffic.
 	loaded := cmp.Or(largestSmooth(steps), steps[0])
 	served := loaded.mbitPerSecond * 1e6 / testBitRate
 	if served < 1 {
 		return hallcheck.Cost{}, errOverloaded
 	}
-	// The stream alone is measured last, because a node is busier just after it has started.
+	// Now measure the stream without viewers. This comes last, because a node is busier just after
+	// it has started.
 	_ = retry.Sleep(ctx, c.Step/3) // for the viewers to leave
 	idle := c.measure(ctx, n.pid, 0, new(viewer.Counters))
 	// A garbage collection can inflate the idle sample, which would make the viewers seem free. So
@@ -162,7 +165,8 @@ func (c CapacityTest) measure(ctx context.Context, pid, viewers int, counters *v
 	m.mbitPerSecond = float64(counters.Bytes.Swap(0)) * 8 / 1e6 / usage.Wall.Seconds()
 	errorCount := counters.Errors.Swap(0)
 	stalled := float64(counters.StallTime.Swap(0)) / float64(usage.Wall) / float64(viewers)
-	// A stall is counted when it ends, so viewers who receive nothing show only in the bit rate.
+	// A stall is counted only when it ends, so viewers who receive nothing add no stall time. To
+	// detect them, also require 80% of the expected traffic.
 	receivedEnough := m.mbitPerSecond*1e6 >= 0.8*testBitRate*float64(viewers)
 	m.smooth = errorCount == 0 && stalled <= maxStalledShare && receivedEnough
 	return m

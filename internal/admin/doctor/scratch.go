@@ -116,8 +116,9 @@ func startScratchNode(ctx context.Context, program string, https bool) (_ *scrat
 	return &scratchNode{pid: cmd.Process.Pid, streamURL: origin + moq.Prefix + string(id), tls: unverified, stop: stop}, nil
 }
 
-// paddedClip returns the demo clip, raised to testBitRate with NAL units of an unspecified type
-// (ITU-T H.264, table 7-1). Ingest would drop ordinary filler data.
+// paddedClip returns the demo clip, with each video frame padded so that the clip has testBitRate.
+// The padding is an H.264 NAL unit of type 30, which is unspecified (ITU-T H.264, table 7-1). The
+// standard's filler data cannot be used, because the node drops it on ingest.
 func paddedClip() (*encoder.Clip, error) {
 	clip, err := encoder.Demo()
 	if err != nil {

@@ -8,6 +8,11 @@ import (
 	"shoal/internal/api"
 )
 
+// A hall check estimates how many phones the venue's local network (the hall) can carry. An
+// administrator opens a check, which creates a link. Volunteers open the link on their phones at
+// different places (spots), and the node measures their downloads. The "budget" is the limit on
+// local viewers that the administrator can then set.
+
 const defaultBitRate = 1_000_000
 
 var (
@@ -105,6 +110,7 @@ func (s *Service) status(user, bitRate int64) Status {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	c := s.check
+	// A finished check keeps its result after its link has ended.
 	if c != nil && c.result != nil {
 		status.Phase = Done
 		status.Spots = c.result.Spots
@@ -113,6 +119,7 @@ func (s *Service) status(user, bitRate int64) Status {
 		status.Unconnected = append(status.Unconnected, c.unconnected...)
 		return status
 	}
+	// c.link is a context that ends when the link is closed or expires. The phase is then Closed.
 	if c == nil || c.link.Err() != nil {
 		return status
 	}
@@ -123,6 +130,7 @@ func (s *Service) status(user, bitRate int64) Status {
 	status.Key = c.key
 	status.Failure = c.failure
 	status.Unconnected = append(status.Unconnected, c.unconnected...)
+	// List the connected phones while waiting, and otherwise those in the running measurement.
 	phones := c.phones
 	if c.phase != Waiting {
 		phones = c.measured

@@ -45,7 +45,8 @@ type CPU struct {
 	Log         *slog.Logger
 }
 
-// Measure implements Options.MeasureCPU.
+// Measure returns the cores that remain for serving viewers, and what serving them costs. qualities
+// holds the heights of the lower qualities to transcode. It implements Options.MeasureCPU.
 func (c CPU) Measure(ctx context.Context, qualities []int64) (Capacity, error) {
 	if c.MeasureCost == nil {
 		return Capacity{}, errors.ErrUnsupported
@@ -64,8 +65,10 @@ func (c CPU) Measure(ctx context.Context, qualities []int64) (Capacity, error) {
 	return Capacity{Cores: available - used.Cores(), Cost: cost}, nil
 }
 
-// usageWithTranscoding measures the node's child processes, such as a camera's encoder. It adds the
-// lower qualities, because a rehearsal is not transcoded.
+// usageWithTranscoding measures the CPU use of the node's child processes, such as a camera's
+// encoder. During the measurement, it runs a transcoder for each lower quality. The real
+// transcoders are not running yet, because a stream is not transcoded before it goes live (during
+// its rehearsal).
 func (c CPU) usageWithTranscoding(ctx context.Context, qualities []int64) (proc.Usage, error) {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
@@ -91,7 +94,8 @@ func (c CPU) usageWithTranscoding(ctx context.Context, qualities []int64) (proc.
 	return usage, transcoders.Wait()
 }
 
-// transcodeTestPattern converts 720p in real time. Drawing the pattern stands in for decoding.
+// transcodeTestPattern returns a command that scales a 720p test pattern to the given height and
+// encodes it in real time. The cost of drawing the pattern approximates that of decoding a source.
 func transcodeTestPattern(encoder ffmpeg.Encoder, height int64) ffmpeg.Command {
 	return ffmpeg.Command{
 		Args: slices.Concat(
@@ -110,8 +114,8 @@ func transcodeTestPattern(encoder ffmpeg.Encoder, height int64) ffmpeg.Command {
 	}
 }
 
-// allowedCores returns what the process gets when it asks for all cores. Other programs or a
-// container may limit it.
+// allowedCores keeps all cores busy for two seconds, and returns how many cores' worth of CPU time
+// the process got. Other programs or a container may limit that.
 func allowedCores(ctx context.Context) float64 {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Second)
 	defer cancel()

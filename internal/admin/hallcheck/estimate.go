@@ -5,6 +5,10 @@ import (
 	"slices"
 )
 
+// This file turns a hall check's measurements into an audience size. A Spot is one volunteer's
+// phone at one place in the venue. Each phone has two download rates: Alone, while no other phone
+// downloaded, and Together, while all did. Busy means that its browser could not keep up.
+
 // ReferenceBitRate is the bit rate at which the CPU is measured, in bit/s.
 const ReferenceBitRate = 2_000_000
 
@@ -30,8 +34,8 @@ type Limit struct {
 	BeforeMargin int    `json:"beforeMargin"`
 }
 
-// Limits estimates the audience for a bit rate in bit/s. The lowest limit is first. The network has
-// none if no phone measured it.
+// Limits estimates the audience that the network and the CPU each allow, for a bit rate in bit/s.
+// The lowest limit is first. The network's limit is omitted if all phones were excluded.
 func (r *Result) Limits(bitRate int64) []Limit {
 	var limits []Limit
 	counted := slices.DeleteFunc(slices.Clone(r.Spots), func(s Spot) bool { return s.Excluded != "" })
@@ -64,6 +68,8 @@ func networkLimit(spots []Spot, bitRate int64) Limit {
 		airtime += min(1, float64(spot.Together)/float64(spot.Alone))
 	}
 	// The phones' shares of airtime add up to the number of access points that they kept busy.
+	// The limit below divides the viewers among those access points, and applies the margins to
+	// each.
 	accessPoints := max(1, airtime)
 	kind, spot := networkCause(spots)
 	if kind == "phones" {
@@ -86,9 +92,9 @@ func roundDown(phones float64) int {
 	return int(phones) / step * step
 }
 
-// inCrowd allows for the throughput that each further phone costs an access point.
-// It returns how many phones an access point carries, given how many streams it can send to a
-// few phones. It solves phones = streams * (1 - lossPerPhone*(phones-fewPhones)).
+// inCrowd returns how many phones an access point carries, given how many streams it can send to a
+// few phones. Each further phone lowers the access point's throughput, so inCrowd solves phones =
+// streams * (1 - lossPerPhone*(phones-fewPhones)). It then applies the two upper limits.
 func inCrowd(streams float64) float64 {
 	phones := streams * (1 + lossPerPhone*fewPhones) / (1 + lossPerPhone*streams)
 	return min(phones, streams*maxNetworkShare, maxPhonesPerAccessPoint)
@@ -109,6 +115,7 @@ func networkCause(spots []Spot) (kind, spot string) {
 	// Even the best phone at that place was less than half as fast as the best in the hall.
 	case fastestThere.Alone < fastest.Alone/2 && !slowest.Busy:
 		return "spot", slowest.Name
+	// The slowest phone kept 80% of its speed while all downloaded, so the network was not full.
 	case keptItsSpeed:
 		return "phones", ""
 	}

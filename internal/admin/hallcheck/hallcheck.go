@@ -193,6 +193,8 @@ func (s *Service) measureOffAir(ctx context.Context, c *check) (*Result, error) 
 
 // finish stores the outcome of a measurement. Success ends the link. After a failure the phones
 // stay connected, so that the measurement can be repeated.
+// A measurement that was canceled, because the link ended or the node is stopping, records no
+// failure.
 func (s *Service) finish(c *check, result *Result, err error) {
 	failure, expected := errors.AsType[*Failure](err)
 	// Problems with the phones are already a Failure, so any other error is from measuring the CPU.

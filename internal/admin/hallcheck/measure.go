@@ -9,13 +9,19 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A measurement sends meaningless data (filler) to volunteers' phones, first to each phone alone
+// and then to all together. The code here only raises each phone's allowed byte count and wakes its
+// writer goroutine, which sends the data. The phone reports back how much it has received. A phone
+// that stalls or disconnects is "lost", and is excluded from the result.
+
 const (
 	// maxPhoneRate bounds a check's traffic, in bit/s for each phone.
 	maxPhoneRate = 300e6
 	// A phone may be ahead of the slowest one by minLeadBytes, plus what that one receives in leadTime.
 	minLeadBytes = 64 << 10
 	leadTime     = 400 * time.Millisecond
-	// busyShare is the share of a download for which a slow phone's browser does not respond.
+	// A phone counts as busy (too slow itself) if its browser is unresponsive for more than
+	// busyShare of a download.
 	busyShare = 0.5
 	// stallTimeout ends a download in which one phone holds up the others, as when its screen locks.
 	stallTimeout = 3 * time.Second
@@ -88,6 +94,8 @@ func (s *Service) measure(ctx context.Context, c *check) (*Result, error) {
 	return result, nil
 }
 
+// measureAlone stores the rate at which one phone downloads, and whether it was busy. The loss of
+// the phone is no error, because the check continues with the others.
 func (s *Service) measureAlone(ctx context.Context, p *phone) error {
 	defer retry.Wake(p.wake) // so that the phone is sent its result
 	busyBefore := p.busyMilliseconds.Load()
@@ -119,7 +127,9 @@ func (p *phone) drain(ctx context.Context) {
 	}
 }
 
-// measureTogether starts again without a phone that is lost. It fails if that leaves none.
+// measureTogether stores the rate at which the phones download at the same time, without those that
+// are excluded or slow. If a phone is lost, it starts again without that phone. If no phone is
+// left, it fails only if one was lost.
 func (s *Service) measureTogether(ctx context.Context, phones []*phone) error {
 	for {
 		s.mu.Lock()
@@ -182,6 +192,7 @@ func (s *Service) download(ctx context.Context, length time.Duration, phones ...
 		return 0, err
 	}
 	rate, err := d.sendFor(ctx, length)
+	// Nothing arrived during the measured time, so treat the slowest phone as lost.
 	if err == nil && rate == 0 {
 		slowest, _, _ := d.progress()
 		return 0, slowest.lost()

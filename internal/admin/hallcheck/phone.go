@@ -155,6 +155,7 @@ func (s *Service) join(key string, p *phone) (_ *check, refusal int) {
 	case len(c.phones) == maxPhones:
 		return nil, closeFull
 	}
+	// If this phone has earlier reported that its WebSocket did not open, note that it now has.
 	if earlier := c.findUnconnected(p.spot); earlier != nil {
 		earlier.Recovered = true
 	}

@@ -6,6 +6,10 @@ import (
 	"strings"
 )
 
+// A hall check estimates how many phones the venue's Wi-Fi carries. That estimate is "the hall's
+// figure". A phone "counts" towards it unless it has an Exclusion. Phones with the same name are at
+// the same place, and a place is "covered" by the figure if at least one phone there counts.
+
 // Exclusion is the reason why a phone does not count towards the hall's figure.
 type Exclusion string
 
@@ -49,9 +53,10 @@ func spotsNamed(spots []Spot, name string) []Spot {
 	return slices.DeleteFunc(slices.Clone(spots), func(s Spot) bool { return !sameName(s.Name, name) })
 }
 
-// typicalRate returns the rate at which the phones that reach it would receive the most in total.
-// Unlike the maximum or the median, it follows neither one fast phone among many good ones, nor a
-// majority of very slow ones.
+// typicalRate returns the rate r that maximizes r times the number of phones that reach r. For the
+// rates 1, 1, 1, 20 and 30, it returns 20, because 2*20 exceeds both 5*1 and 1*30. Unlike the
+// maximum, it is not decided by one fast phone among many good ones. Unlike the median, it is not
+// decided by a majority of very slow ones.
 func typicalRate(rates []int64) int64 {
 	var typical, most int64
 	for i, rate := range slices.Sorted(slices.Values(rates)) {
@@ -66,6 +71,8 @@ func typicalRate(rates []int64) int64 {
 // selectPhones returns the phones that download together, and marks those that would hold them back
 // as Slow. The caller holds mu.
 func selectPhones(phones []*phone) []*phone {
+	// Phones that an earlier call marked as Slow are judged again, because the loss of a phone can
+	// change the typical rate. A phone is Slow if it reaches less than half of that rate.
 	var candidates, selected []*phone
 	var rates []int64
 	for _, p := range phones {
@@ -86,8 +93,8 @@ func selectPhones(phones []*phone) []*phone {
 	return selected
 }
 
-// WeakSpots returns the spots that Limits does not cover, for a bit rate in bit/s. The fastest phone
-// at a spot overrules the others there.
+// WeakSpots returns the places at which no phone counted towards Limits, for a bit rate in bit/s.
+// Each place is described by its fastest phone.
 func (r *Result) WeakSpots(bitRate int64) []WeakSpot {
 	weak := []WeakSpot{}
 	phones := slices.DeleteFunc(slices.Clone(r.Spots), func(s Spot) bool { return s.Excluded == OnServer })

@@ -95,6 +95,8 @@ func (s *Sender) beat(ctx context.Context) {
 	if s.waitsForReview(ctx) {
 		return
 	}
+	// The state stays "withheld" if the cluster is unhealthy, because no request is sent then. The
+	// run of failures continues only while the setting is unchanged.
 	next := &attempt{setting: *setting, status: heartbeatStatus{State: "withheld"}, at: time.Now()}
 	if last := s.last.Load(); last != nil && last.setting == *setting {
 		next.failures = last.failures

@@ -78,9 +78,10 @@ func (s *Service) bitRate(id media.LiveID) int64 {
 	return cmp.Or(s.localBitRate(id), int64(status.Info.Rates[media.Main].Average))
 }
 
-// lift removes one limit of a node. The uplink budget and the entered line speed are instance-wide
-// settings, which it deletes if it can. The hall's limit is deleted by its node. In all other
-// cases, the node suspends the limit until the broadcast ends.
+// lift removes one limit on a node's audience. The uplink budget and the line speed that the owner
+// has entered are instance-wide settings, which lift deletes if there is quorum. The hall's limit
+// (on the venue's local network) is stored by the node, which deletes it. In all other cases, the
+// node suspends the limit until the broadcast ends.
 func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, error) {
 	node := cmp.Or(body.Node, s.Self)
 	if node != s.Self && !slices.Contains(s.Peers(), node) {
@@ -99,6 +100,7 @@ func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, erro
 			return api.None{}, err
 		}
 	}
+	// Every limit but the hall's is only suspended from here on, which needs a running broadcast.
 	if body.Kind != capacity.HallLimit && !s.isOnAir(request.Stream) {
 		return api.None{}, errOffAir
 	}
@@ -121,6 +123,8 @@ func (s *Service) removeUplink(c *api.Call, node string, kind capacity.Kind) err
 	return capacity.RemoveUplink(c.Context(), c.Server.SiteConfig, kind)
 }
 
+// countWaiting counts a viewer whose page shows that this node is full. It ignores reports about
+// the videos of remote instances.
 func (s *Service) countWaiting(c *api.Call, _ *api.None, body *waitingBody) (api.None, error) {
 	isLocalVideo := c.Video.Remote == nil
 	if isLocalVideo {

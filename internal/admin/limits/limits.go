@@ -79,7 +79,9 @@ func (s *Service) ServePeer(_ string, stream net.Conn) {
 	})
 }
 
-// answer handles a request on this node.
+// answer lifts the limit that the request names, if any, and returns this node's limits. The hall's
+// limit (on the venue's local network) is deleted. Any other is suspended for the stream's
+// broadcast, except that an uplink budget from the node's configuration cannot be lifted.
 func (s *Service) answer(request peerRequest) (NodeLimits, error) {
 	switch request.Lift {
 	case "": // nothing to lift

@@ -9,6 +9,11 @@ import (
 	"shoal/internal/api"
 )
 
+// A node applies a change of its network settings by restarting. The change is then "on trial", and
+// a change of the web address is undone unless an administrator confirms it in time. Below,
+// store.base is the configuration without these settings, store.wanted() is the settings of this
+// run including any that failed, and node.Config is the configuration in effect.
+
 // Path is the route of the settings. Its "node" parameter selects a node of the cluster.
 const Path = "/api/v1/shoal/network"
 

@@ -79,6 +79,7 @@ func (s *Service) lockedBy(key string) string {
 }
 
 // merge returns the current settings with c applied. It fails if c changes a locked key.
+// The closure requireUnlocked stores that error in the result err, which is returned at the end.
 func (s *Service) merge(c Change) (next settings, err error) {
 	next = s.store.wanted()
 	requireUnlocked := func(field, key string) {
@@ -131,15 +132,20 @@ func (s *Service) check(next settings) error {
 	if err != nil {
 		return invalidURL
 	}
+	// Apply the stricter rule only to a URL from these settings, and not to one from the
+	// configuration.
 	if cfg.PublicURL != base.PublicURL && !isOrigin(cfg.PublicURL) {
 		return invalidURL
 	}
+	// A public certificate needs a public domain. If the configuration locks HTTPS, the chosen
+	// certificate is not used, so the domain does not matter.
 	if next.Certificate == httpsPublic && s.lockedBy(https.name) == "" && !hasPublicDomain(cfg.PublicURL) {
 		return invalid("publicUrl", codeDomainRequired, "must be an https URL with a public domain name to get a certificate")
 	}
 	if next.Email != "" && !isEmailAddress(next.Email) {
 		return invalid("email", codeInvalidContact, "must be an email address")
 	}
+	// RTMPS needs HTTPS to be on, either in these settings or in the configuration.
 	if _, on := next.Ports["rtmps"]; on && next.Certificate == "" && base.HTTPS == "" {
 		return invalid("rtmps", codeHTTPSRequired, "needs HTTPS, whose certificate it uses")
 	}

@@ -10,6 +10,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A node applies a change of its network settings by restarting. In the next run, the change is "on
+// trial": the stored file still holds the earlier, "confirmed" settings, so another restart undoes
+// the change unless it has been confirmed. store.wanted() returns the settings of this run.
+
 // confirmTimeout is how long an administrator has to reach the node after a change of its web
 // address. It allows for a certificate to be issued, a browser's warning and a login.
 const confirmTimeout = 3 * time.Minute
@@ -146,6 +150,8 @@ func (s *Service) Change(c Change) (restarts bool, err error) {
 		return false, api.CodeErrorf(http.StatusConflict, "restart_interrupts",
 			"This change restarts the node, which interrupts its live streams. Wait until they end, or set interrupt.")
 	}
+	// Choose the settings to return to if the new change is undone. A change on trial that needs no
+	// confirmation counts as confirmed, although Run may not have stored that yet.
 	confirmed := s.store.saved.Settings
 	if !s.needsConfirmation() {
 		confirmed = s.store.wanted() // Run may not have kept it yet

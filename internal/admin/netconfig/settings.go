@@ -38,6 +38,8 @@ type listener struct {
 var https = listener{"https", 8443, true, 0}
 
 // protocols are the listeners besides https.
+// The columns are name, usualPort, tcp and udpPortCount. RTSP needs two UDP ports, for RTP and
+// RTCP.
 var protocols = []listener{
 	{"srt", 8890, false, 1},
 	{"webrtc", 8189, true, 1},
@@ -198,10 +200,10 @@ func (l listener) defaultPort(base *config.Config) int {
 	_, rtmp, _ := net.SplitHostPort(base.RTMP)
 	_, http, _ := net.SplitHostPort(base.HTTP)
 	switch {
-	// A node whose RTMP port is 0 picks free ports. HTTP on its standard port suggests the same for
-	// HTTPS.
+	// RTMP on port 0 means that the node is configured to pick free ports.
 	case rtmp == "0":
 		return 0
+	// If HTTP is on its standard port, put HTTPS on its standard port too.
 	case l == https && http == "80":
 		return 443
 	}

@@ -12,7 +12,9 @@ import (
 	"shoal/internal/catalog/auth"
 )
 
-// Routes adds the stored backups to the routes of Files, and lets a restore set root's password.
+// Routes serves the backup API. It combines the routes of Files, which download a backup and
+// restore an uploaded one, with routes that list and restore the automatic backups in Store. Either
+// kind of restore can also set root's password.
 type Routes struct {
 	Store *Store
 	Files *backup.Routes

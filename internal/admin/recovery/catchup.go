@@ -15,6 +15,15 @@ import (
 	"shoal/internal/sys/damage"
 )
 
+// Restoring a backup, forcing a promotion or joining a cluster can replace a node's state with one
+// that lacks recent changes, which could make a private video public again or revive a revoked key.
+// To prevent that, each node stores a "list of restrictions" (withdrawn content and revoked access)
+// in each "location": the recordings disk and the S3 bucket.
+//
+// When the state is replaced, MarkBehind leaves a "marker" file for each location. At the next
+// start, that location's keeper applies the lists that the state has missed, and removes the
+// marker. The "lineage" is the part of the state that records which lists it already includes.
+
 // Position is a point in a site's history. A restore or a forced promotion starts a new generation.
 type Position struct {
 	Generation uint64 `json:"generation"`
@@ -39,7 +48,8 @@ func markerPath(dataDir string, l location) string {
 }
 
 // MarkBehind records that the state in a data directory may lack the changes after p, so that
-// Scheduler.CatchUp looks for them. An earlier mark is kept, unless it is a join's.
+// Scheduler.CatchUp looks for them. An existing marker is kept, because the changes after its
+// position have not been applied yet. Only the marker of a join is replaced, as it has no position.
 func MarkBehind(dataDir string, p Position) error {
 	content, err := json.Marshal(p)
 	if err != nil {
@@ -86,13 +96,17 @@ func (k *keeper) catchUp(ctx context.Context) error {
 		return err
 	}
 	known, err := k.src.readLineage(ctx)
-	// At the first start after a restore or promotion, record where this generation branched off.
+	// At the first start after a restore or promotion, the new generation has no branch ID yet.
+	// Give it one, and record the position from which it continues. A join begins no new
+	// generation.
 	if err == nil && known.Branches[k.src.Generation] == 0 && !position.Joined {
 		err = k.src.beginBranch(ctx, position)
 	}
 	if err != nil {
 		return err
 	}
+	// The recordings disk is missing or has failed. caughtUp stays false, so a later call tries
+	// again.
 	if k.isDiskAway() {
 		return nil
 	}
@@ -101,6 +115,8 @@ func (k *keeper) catchUp(ctx context.Context) error {
 	return err
 }
 
+// applyMissed applies the other nodes' lists that the state does not include yet. If all succeed,
+// it records them in the lineage and removes the location's marker.
 func (k *keeper) applyMissed(ctx context.Context, known lineage, position Position) error {
 	lists, err := k.otherLists(ctx, position)
 	if err != nil {
@@ -128,7 +144,9 @@ func (k *keeper) applyMissed(ctx context.Context, known lineage, position Positi
 // otherLists returns the lists of other nodes, which include this machine's earlier identities.
 func (k *keeper) otherLists(ctx context.Context, position Position) (lists []entry, err error) {
 	locations := []location{k.location}
-	if position.Joined { // a join may have set the recordings aside
+	// A join may have moved the node's recordings, and the lists among them, into a directory for
+	// discarded data. Search those directories too.
+	if position.Joined {
 		data := k.store.target.Data
 		dirs, _ := fs.Glob(os.DirFS(data), path.Join(damage.DiscardedDirPrefix+"*", k.store.target.Recordings, diskDir))
 		for _, dir := range dirs {
@@ -163,7 +181,8 @@ func (k *keeper) applyList(ctx context.Context, e entry, position Position, hasC
 		return nil
 	}
 	target := k.src.State
-	// The lost voter or the joining node may have been stolen, and a thief must not lock the owner out.
+	// After a promotion or a join, do not let a list block or demote administrators. The list may
+	// come from a stolen node, and a thief must not be able to lock the owner out.
 	target.KeepAdmins = position.Promoted || position.Joined
 	return k.src.keepingLogin(ctx, func() error { return target.Apply(ctx, list) })
 }

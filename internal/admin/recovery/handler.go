@@ -110,8 +110,11 @@ func (h *handler) Operations() []api.Operation {
 	alwaysNew := func(context.Context) (bool, error) { return true, nil }
 	files := &backup.Routes{Target: h.Store.target, IsNew: alwaysNew, Restart: h.finishRestore}
 	routes := Routes{Store: h.Store, Files: files, Auth: h.Auth}
+	// If no administrator of the restored state can log in, root gets the password or code with
+	// which the caller unlocked the page.
 	ownHash := func(c *api.Call) (string, error) { return h.Auth.Hash(c.Context(), *h.proof.Load()) }
 	for _, op := range routes.operations(ownHash) {
+		// A damaged node has no state from which to write a backup.
 		if op.ID != "downloadBackup" {
 			ops = append(ops, h.ownerOnly(op))
 		}
@@ -122,6 +125,7 @@ func (h *handler) Operations() []api.Operation {
 // ownerOnly makes an operation require the token. It allows only one change to succeed.
 func (h *handler) ownerOnly(op api.Operation) api.Operation {
 	run := op.Run
+	// Turn off the usual login, which needs the damaged database. The token replaces it.
 	op.Access, op.SkipAuth, op.Cache = api.Anyone, true, "private, no-store"
 	op.Run = func(c *api.Call) error {
 		if !matchesSecret(c.Request.Header.Get("Authorization"), "Bearer "+h.token) {
@@ -187,8 +191,9 @@ func (h *handler) reset(*api.Call, *api.None, *api.None) (api.None, error) {
 	return api.None{}, err
 }
 
-// finishRestore runs once the restored state is safely on disk. If the damaged state were moved any
-// earlier, a power cut would leave a node without an owner.
+// finishRestore moves the damaged files aside and restarts the node. It runs once the restored
+// state is safely on disk. If the damaged state were moved any earlier, a power cut would leave the
+// node with neither state, and so without an owner.
 func (h *handler) finishRestore() {
 	if err := h.setAside(); err != nil {
 		h.Store.log.Warn("failed to keep the damaged files", "error", err)
@@ -196,8 +201,9 @@ func (h *handler) finishRestore() {
 	h.Restart()
 }
 
-// setAside moves the state, its thumbnails and the damaged file into a new directory. The package
-// named "holds" later looks for its own file in that directory.
+// setAside moves the state, its thumbnails, and the damaged file with its spare copy into a new
+// directory, so that the node starts without them. The package named "holds" later looks for its
+// own file in that directory.
 func (h *handler) setAside() error {
 	t := h.Store.target
 	kept, err := os.MkdirTemp(t.Data, damage.DamagedDirPrefix)

@@ -14,6 +14,14 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A "withdrawal" is a change that takes content or access away, such as making a video private.
+// Restoring an older backup would undo it. So the node stores a small "list of restrictions" with
+// its withdrawals beside the backups, and a restore applies that list.
+//
+// Each location (the recordings disk and the S3 bucket) has a keeper. It "scans" the state for
+// restrictions, and then "rests" to limit the load. A withdrawal that waits for the list to be
+// stored sends a request, which ends the rest.
+
 const (
 	// keeperInterval is a multiple of retry.Grid, so that it adds no wake-ups.
 	keeperInterval = time.Second
@@ -41,7 +49,8 @@ type keeper struct {
 	caughtUp bool
 	scanned  uint64 // index of the state that the stored list describes
 	checksum uint64 // of that state's restrictions; 0 if unknown
-	// expectsChange is set while a withdrawal waits. Looking for a change first would scan the state twice.
+	// expectsChange is set while a request waits. update then saves without first computing the
+	// checksum, because that would scan the state twice.
 	expectsChange bool
 }
 
@@ -127,6 +136,8 @@ func (k *keeper) isDiskAway() bool {
 // update stores the list if it has changed, and returns how long to rest.
 func (k *keeper) update(ctx context.Context) (rest time.Duration, err error) {
 	index := k.src.State.Reader.Index()
+	// There is nothing to do if no list is needed, if the state has not changed since the last
+	// scan, or if the disk is unavailable.
 	if !k.isNeeded() || index == k.scanned || k.isDiskAway() {
 		return 0, nil
 	}
@@ -173,7 +184,9 @@ func (k *keeper) save(ctx context.Context) error {
 	return errors.Join(k.replace(ctx, own, previous), readErr)
 }
 
-// replace writes the list that follows the given ones, whose contents are previous.
+// replace stores a new list, and removes this node's earlier lists, own. It builds the list from
+// the state and from previous, which holds the contents of own. It does nothing if the only earlier
+// list is already current. On the disk, it also reserves space for the next list.
 func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) error {
 	var list bytes.Buffer
 	if err := k.src.State.Write(ctx, &list, previous...); err != nil {
@@ -197,6 +210,7 @@ func (k *keeper) replace(ctx context.Context, own []entry, previous [][]byte) er
 		return err
 	}
 	for _, old := range own {
+		// The new list has overwritten an old one with the same name.
 		if old.name() == e.name() {
 			continue
 		}

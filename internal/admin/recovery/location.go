@@ -19,11 +19,12 @@ const (
 	diskDir      = ".backups" // in the recordings directory
 	bucketPrefix = "backups/"
 	downloadSize = 4 << 20 // bytes per request
-	// reserveMargin is how many bytes a list can always grow by on a full disk.
+	// reserveMargin is how many bytes a list of restrictions can always grow by on a full disk.
 	reserveMargin = 64 << 10
 )
 
-// location is a place that stores backups.
+// location is a place that stores backups and lists of restrictions. Such a list is a small file
+// that names withdrawn content and revoked access, so that a restore does not bring them back.
 type location interface {
 	// String returns "disk" or "bucket".
 	String() string
@@ -131,7 +132,9 @@ func (b bucketLocation) putBytes(ctx context.Context, e entry, content []byte) e
 	return b.bucket.PutBytes(ctx, bucketPrefix+e.name(), content)
 }
 
-// remove also retries the node's earlier backups whose versions the bucket refused to delete.
+// remove deletes an object. A versioned bucket may refuse to delete an object's old versions, which
+// then remain hidden. So remove also tries again to delete the hidden objects of the same node and
+// kind (suffix), up to e's sequence number.
 func (b bucketLocation) remove(ctx context.Context, e entry) error {
 	if err := b.bucket.Remove(ctx, bucketPrefix+e.name()); err != nil && !errors.Is(err, objects.ErrVersionsKept) {
 		return err

@@ -35,7 +35,9 @@ func WithLogin(ctx context.Context, l Login) context.Context {
 	return context.WithValue(ctx, loginKey{}, l)
 }
 
-// SaveLogin stores the context's Login in a restored state.
+// SaveLogin stores the context's Login in a restored state, for keepingLogin. Unless the Login is a
+// fallback, it also sets root's password now. If the context has no Login, it deletes the one that
+// an earlier restore may have left in the backup.
 func SaveLogin(ctx context.Context, p state.Proposer, r state.Reader) error {
 	settings := siteconfig.New(p, r)
 	l, ok := ctx.Value(loginKey{}).(Login)
@@ -95,6 +97,8 @@ func readAdmins(ctx context.Context, c *catalog.Catalog) (admins []admin, err er
 		if err != nil {
 			return nil, err
 		}
+		// Skip an administrator who has no usable password, such as one that a restore has
+		// disabled.
 		if auth.IsHash(hash) {
 			admins = append(admins, admin{id: u.ID, name: u.Name, hash: hash})
 		}
@@ -122,6 +126,8 @@ func acceptingPassword(a *auth.Auth, ownHash func(*api.Call) (string, error), op
 	return ops
 }
 
+// loginOf returns the Login for a restore request. With passwordHeader, root gets that password.
+// Without it, the caller's own password becomes a temporary fallback for root.
 func loginOf(c *api.Call, a *auth.Auth, ownHash func(*api.Call) (string, error)) (Login, error) {
 	encoded := c.Request.Header.Get(passwordHeader)
 	if encoded == "" {

@@ -23,6 +23,11 @@ import (
 	"shoal/internal/catalog/siteconfig"
 )
 
+// A node without a usable database cannot check a login. So a person proves that they own it with
+// an administrator's password from the newest stored backup. The backup may be outdated, so the
+// stored "lists of restrictions" are read too. They name the "grants" (passwords, accounts, roles)
+// that have been revoked, each by a fingerprint.
+
 // inspectionDir is the directory in the data directory in which a backup is unpacked to read it.
 const inspectionDir = "restore-inspecting"
 
@@ -47,6 +52,7 @@ func (s *Store) CheckClaim(ctx context.Context, a *auth.Auth, password string, m
 	}
 	// All visitors share one limit, because anyone on the local network can change address.
 	correct, err := a.Throttle(netip.IPv4Unspecified(), func() (bool, error) { return s.isAdminPassword(ctx, a, password) })
+	// The backup with the right password may be on the unavailable disk, so report the disk first.
 	if !correct && diskErr != nil {
 		return api.CodeErrorf(http.StatusForbidden, "disk_required",
 			"The recordings disk is missing or has failed. "+
@@ -73,6 +79,8 @@ func (s *Store) isAdminPassword(ctx context.Context, a *auth.Auth, password stri
 	ctx = context.WithoutCancel(ctx) // on a slow SD card, unpacking can outlast the request's deadline
 	all, listErr := s.list(ctx)
 	for _, e := range all {
+		// Unpacking a backup is slow, so s.owners caches the result. It holds nil for a damaged
+		// backup.
 		found, known := s.owners[e.id()]
 		if !known {
 			var err error
@@ -139,6 +147,7 @@ func (s *Store) readOwners(ctx context.Context, e entry) (*owners, error) {
 	return found, nil
 }
 
+// read fills in the lineage and the administrators' grants from a backup's unpacked database.
 func (o *owners) read(ctx context.Context, p state.Proposer, r state.Reader) error {
 	stored, err := siteconfig.Get[lineage](ctx, siteconfig.New(p, r), lineageSetting)
 	if err != nil {
@@ -152,6 +161,9 @@ func (o *owners) read(ctx context.Context, p state.Proposer, r state.Reader) err
 	admins, err := readAdmins(ctx, catalog.New(p, r))
 	for _, a := range admins {
 		id := strconv.FormatInt(a.id, 10)
+		// The login depends on three grants: the password, the account and the role. The
+		// fingerprint of each is computed from its kind, its subject, its item (empty here) and its
+		// version.
 		o.grants[a.hash] = []string{
 			key.Fingerprint("password", a.name, "", a.hash),
 			key.Fingerprint("user", a.name, "", id),
@@ -161,8 +173,9 @@ func (o *owners) read(ctx context.Context, p state.Proposer, r state.Reader) err
 	return err
 }
 
-// currentHashes returns the password hashes that no later list has revoked. Of the locations, only the
-// one with the backup must be readable.
+// currentHashes returns the password hashes of a backup's administrators, without those whose login
+// a later list of restrictions has revoked. It reads the lists in all locations, but fails only if
+// it cannot read source, the location that holds the backup.
 func (s *Store) currentHashes(ctx context.Context, o *owners, source location) (hashes []string, err error) {
 	revoked := map[string]bool{}
 	for _, l := range s.locations {
@@ -178,6 +191,8 @@ func (s *Store) currentHashes(ctx context.Context, o *owners, source location) (
 	return hashes, nil
 }
 
+// addRevoked adds the fingerprints that a location's lists revoke to revoked. It skips the lists
+// that the backup already includes: those that were applied to its state, or written before it.
 func (s *Store) addRevoked(ctx context.Context, l location, o *owners, revoked map[string]bool) error {
 	lists, err := s.listIn(ctx, l, restrictionsSuffix)
 	for _, e := range lists {

@@ -29,7 +29,10 @@ const (
 // save ensures that a location has an intact backup of the current state, and returns its log
 // index. After writing one, it removes this node's expired backups there.
 func (s *Store) save(ctx context.Context, l location, src Source) (index uint64, err error) {
-	all, _ := s.list(ctx) // a failing location must not stop the other, and is reported by put
+	// List all locations, so that the new backup gets the highest sequence number. The error is
+	// ignored: a failure of the other location must not prevent this backup, and a failure of l is
+	// reported when the backup is stored.
+	all, _ := s.list(ctx)
 	e := entry{sequence: 1, node: src.Node, suffix: backupSuffix, location: l}
 	if len(all) > 0 {
 		e.sequence = all[0].sequence + 1
@@ -81,6 +84,7 @@ func create(ctx context.Context, e entry, src Source) (entry, error) {
 	if err := f.Sync(); err != nil {
 		return e, err
 	}
+	// Drop the file from the page cache before reading it back.
 	diskio.Evict(f) // verify the disk, not the page cache
 	summary, err := backup.Check(ctx, io.NewSectionReader(f, 0, w.written))
 	if err != nil {

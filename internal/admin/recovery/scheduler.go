@@ -14,6 +14,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A Scheduler stores two things in each "location" (the recordings disk and the S3 bucket). A "job"
+// makes the location's backups. A "keeper" maintains its "list of restrictions", a small file that
+// names withdrawn content and revoked access, so that a restore does not bring them back.
+
 // The schedule uses only the running time. The interval between backups starts short and doubles,
 // so that a board that runs for one evening still saves that evening's changes.
 const (
@@ -114,7 +118,9 @@ func (s *Scheduler) failures() []error {
 
 var errNew = errors.New("the node is not set up yet")
 
-// backUp runs the jobs that are due, or all jobs if force is set.
+// backUp runs the jobs that are due and whose backup is out of date, and stores the outcome for Err
+// and the health check. With force, it runs all jobs, and also makes the keepers that have failed
+// try again. It skips the bucket while BucketWaits is true, and returns errNew on an unused node.
 func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 	select {
 	case s.saving <- struct{}{}:
@@ -122,7 +128,8 @@ func (s *Scheduler) backUp(ctx context.Context, force bool) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	// If the database cannot be read, the backup fails and reports it.
+	// IsNew's error is ignored. If the database cannot be read, the backup below fails and reports
+	// that.
 	if isNew, _ := s.src.IsNew(ctx); isNew {
 		s.lastPass.Store(&pass{endedAt: time.Now()})
 		return errNew

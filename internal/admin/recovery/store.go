@@ -34,7 +34,8 @@ const (
 // listing reads no files.
 type entry struct {
 	// sequence is higher than that of every backup that was visible when this one was made. It
-	// orders backups without a clock. For a list of restrictions, it is its lineage.branch.
+	// orders backups without a clock. A list of restrictions (withdrawn content and revoked access)
+	// uses the field for the ID of the branch of history on which it was written (lineage.branch).
 	sequence uint64
 	made     time.Time
 	node     string

@@ -18,6 +18,11 @@ import (
 	"shoal/relay/peer"
 )
 
+// A health result is Kept if all is well, Broken if there is a problem, and NotDue if nothing is
+// required now. A "venue's board" is the small machine at an event, which may be switched off
+// between events. Its "public server" is the node on the Internet that serves its streams, and the
+// "uplink" is the connection between the two.
+
 var (
 	nodeError = &health.Reason{Code: "node_error", Page: "/admin/nodes?node={subject}#hardware"}
 
@@ -72,6 +77,8 @@ func (c Cluster) observeDatabase(context.Context) ([]health.Result, error) {
 		results = nodeError.IfError(status.Err)
 	}
 	if status.DiskFull {
+		// Broken takes a subject and a detail, which are not needed here. The item "space" tells
+		// this result apart from the one above.
 		results = append(results, blob.DiskFull.Broken("", "").For("space", ""))
 	}
 	if !c.Agent.Several() {

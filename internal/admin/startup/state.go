@@ -40,8 +40,9 @@ func (s *State) Prepare(ctx context.Context) (pending bool, err error) {
 	if !pending {
 		return false, err
 	}
-	// A node that was stopped while it received its first copy of the state may still lack the
-	// namespace from which stream UUIDs are derived.
+	// Without quorum, the configured streams still need their UUIDs. Retry, because a node that was
+	// stopped while it received its first copy of the state may still lack the namespace from which
+	// the UUIDs are derived.
 	return true, agent.RetryCommit(ctx, s.assignStreamIDs)
 }
 
@@ -71,9 +72,11 @@ func (s *State) prepareState(ctx context.Context) error {
 	return s.createDefaults(ctx)
 }
 
-// createDefaults creates the root user and the configured streams.
+// createDefaults creates the root user and the configured streams, and sets the default mode of P2P
+// sharing.
 func (s *State) createDefaults(ctx context.Context) error {
 	password, err := s.Auth.EnsureRoot(ctx, string(s.Config.RootPassword))
+	// Report a generated password before checking the error, because it cannot be retrieved later.
 	if password != "" && s.OnRootCreated != nil {
 		s.OnRootCreated(s.HTTPAddr, password)
 	}

@@ -11,6 +11,10 @@ import (
 	"shoal/internal/live/vitals"
 )
 
+// The "public server" is the node on the Internet that serves the streams of a node at a venue, and
+// the "line" is the connection to it. A long broadcast can roll over into several sessions, each
+// with its own replay. The type part describes one such session.
+
 const (
 	codeLineInUse      = "line_in_use"
 	codeLineTestFailed = "line_test_failed"
@@ -94,6 +98,7 @@ func mergeReports(reports []report) (all []vitals.Problem) {
 		for _, p := range r.Problems {
 			// A problem that lasts from one session into the next is in the reports of both, with
 			// the same start time. Count that occurrence only once.
+			// An event has no duration (Seconds is 0), so it cannot span two sessions.
 			isSame := func(q vitals.Problem) bool { return q.Code == p.Code && q.Since.Equal(p.Since) && p.Seconds > 0 }
 			if slices.ContainsFunc(all, isSame) {
 				p.Count--

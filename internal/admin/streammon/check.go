@@ -16,6 +16,12 @@ import (
 	"shoal/internal/sys/health"
 )
 
+// This file turns "findings", which package vitals measures for a stream, into health check
+// results. A result is Kept if all is well, Broken if there is a problem, Pending if that is not
+// known yet, and NotDue if nothing is required now. A Quiet problem is shown in the studio, but
+// raises no alert. A "rehearsal" is an encoder's private stream before Go live, and RehearsalOf
+// holds the ID of the public stream.
+
 // mediaTimeout is how long a running broadcast may have no new media.
 const mediaTimeout = 10 * time.Second
 
@@ -78,6 +84,8 @@ func (m *Monitor) observeSources(context.Context) ([]health.Result, error) {
 		}
 		// Nobody watches a rehearsal or the encoder during a break, so their faults raise no alert.
 		id := cmp.Or(s.RehearsalOf, s.ID)
+		// A running rehearsal decides its stream's result. A paused stream or a stopped rehearsal
+		// only gets a NotDue result, and only if the stream has no other.
 		if s.RehearsalOf != "" && s.State == broadcast.Running {
 			r := sourceResult(&s)
 			r.Subject, r.Quiet = string(id), true
@@ -119,19 +127,23 @@ func (m *Monitor) withSilentSources(results map[media.LiveID]health.Result) (all
 // has stopped cleanly, are left to the stream's owner.
 func sourceResult(s *broadcast.Status) health.Result {
 	id := string(s.ID)
-	// The source is gone, or the fallback video plays in its place. The result is Quiet (it raises
-	// no alert), unless withSilentSources replaces it.
+	// The source is gone, or the fallback video plays in its place, which is only a warning. A
+	// fallback that plays a station's schedule is intended, and is no problem. The result is Quiet
+	// (it raises no alert), unless withSilentSources replaces it.
 	if s.State != broadcast.Running || s.Fallback && !s.Scheduled {
 		r := SourceLost.Broken(id, "")
 		r.Finding, r.Warning, r.Quiet = vitals.SourceLost, s.Fallback, true
 		return r
 	}
+	// Findings about the encoder do not apply while the fallback plays. Only errors raise an alert.
 	if f, ok := worstFinding(s, vitals.Finding.IsAboutEncoder); ok && !s.Fallback {
 		r := resultOf(id, streamFailing, f)
 		r.Quiet = r.Warning
 		return r
 	}
 	switch {
+	// Updated is when media last arrived, and Since is when the broadcast entered its current
+	// state.
 	case time.Since(s.Info.Updated) < mediaTimeout:
 		return health.Kept(id)
 	case time.Since(s.Since) < mediaTimeout:
@@ -140,6 +152,8 @@ func sourceResult(s *broadcast.Status) health.Result {
 	return streamFailing.Broken(id, "The stream has no new media.")
 }
 
+// observeInternet reports on each broadcast's connection to the public server. It omits a broadcast
+// that has no such server.
 func (m *Monitor) observeInternet(context.Context) ([]health.Result, error) {
 	var results []health.Result
 	for _, s := range m.broadcasts() {
@@ -151,6 +165,8 @@ func (m *Monitor) observeInternet(context.Context) ([]health.Result, error) {
 		r.Idle = in.Viewers == vitals.Idle
 		if f, ok := worstFinding(&s, isAboutLine); ok {
 			r = resultOf(string(s.ID), uplinkPoor, f)
+			// Raise no alert while the broadcast has no source, or just because the spare line is
+			// in use.
 			r.Quiet = s.State != broadcast.Running || f.Code == vitals.SpareLine
 		}
 		r.Label = in.Server
@@ -197,7 +213,9 @@ func (m *Monitor) broadcasts() []broadcast.Status {
 	return slices.DeleteFunc(m.o.Lives.Local(), func(s broadcast.Status) bool { return s.RehearsalOf != "" })
 }
 
-// worstFinding returns the worst warning or error among the matching findings that vitals has measured.
+// worstFinding returns the worst warning or error among the matching findings. That is the first
+// one, because findings are sorted worst first. It skips those that came from a health check
+// (FromCheck), so that a check does not report its own result again.
 func worstFinding(s *broadcast.Status, matches func(vitals.Finding) bool) (vitals.Finding, bool) {
 	for _, f := range s.Vitals.Findings {
 		if f.Severity != vitals.Info && !f.FromCheck && matches(f) {

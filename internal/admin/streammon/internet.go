@@ -10,6 +10,11 @@ import (
 	"shoal/internal/media"
 )
 
+// A node at a venue sends its streams over the Internet (the "line") to a public server, which
+// serves the viewers. The server "follows" a stream while it requests that stream's media. On a
+// slow line, the sender "withholds" the main video, and sends a lower quality or only audio. This
+// file works out how much of a stream reaches the server and its viewers.
+
 const (
 	// maxBacklog is how late media may be before players run out of it.
 	maxBacklog = 4 * time.Second
@@ -39,7 +44,8 @@ type reception struct {
 	degradedAt time.Time
 }
 
-// update returns what a reachable server receives. The flow is nil if it does not follow the stream.
+// update returns how much of the stream a reachable server receives. f is nil if the server does
+// not follow the stream. That is normal (Idle), unless mustFollow has been true for followTimeout.
 func (r *reception) update(f *Flow, mustFollow bool, now time.Time) vitals.Reception {
 	if f != nil || !mustFollow {
 		r.followedAt = now
@@ -74,7 +80,8 @@ func (r *reception) update(f *Flow, mustFollow bool, now time.Time) vitals.Recep
 	return r.degraded
 }
 
-// internet describes a local stream's way to the public server.
+// internet describes a local stream's way to the public server. It also updates r, and stores the
+// line's rate if the stream fills the line.
 func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server string, r *reception) *vitals.Internet {
 	in := &vitals.Internet{Server: m.o.Nodes.NameOf(server), Line: vitals.Nothing, Spare: m.o.OnSpareLine()}
 	delay, reserve, isDelayed := m.o.Reserve(s.ID)
@@ -99,7 +106,8 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 		if f != nil && f.Capacity > 0 && !f.Stalled {
 			m.setLineRate(f.Capacity, false) // measured by the stream, not by a test
 		}
-		mustFollow := hasMedia && s.Shadow == server // a standby node receives every chunk
+		// Shadow is the stream's standby node, which must follow the stream even without viewers.
+		mustFollow := hasMedia && s.Shadow == server
 		in.Line = r.update(f, mustFollow, time.Now())
 	}
 	in.Viewers = in.Line
@@ -113,8 +121,9 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 	// The advised bit rate is needed when the stream does not fit the line. So derive it from the
 	// stream's own rate, and lower it below if the line has a current measurement.
 	in.Advised = recommend(int64(max(s.Vitals.BitRate, s.Info.Rates[media.Main].Average)))
-	// A rate that was measured on a full line says nothing once the stream fits again, and a test
-	// says nothing once it no longer fits.
+	// Use the line's measured rate only if it is current, and something still crosses the line. The
+	// result of a line test is current while the stream fits the line. Any measurement is current
+	// for recoveryTime, and a stream that fills the line keeps renewing its measurement.
 	fits := in.Line == vitals.Everything || in.Line == vitals.Idle
 	rate := m.lineRate()
 	isCurrent := rate.tested && fits || time.Since(rate.at) <= recoveryTime
@@ -124,7 +133,9 @@ func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server stri
 	return in
 }
 
-// flowTo returns the flow of a stream to the server, which may leave from another board.
+// flowTo returns the flow of a stream to the server, or nil if there is none. If this node does not
+// send the stream itself, it asks the other nodes, because one of them may forward it. It skips the
+// nodes that report no Connectivity, such as those with an older release.
 func (m *Monitor) flowTo(ctx context.Context, id media.LiveID, server string) *Flow {
 	if f := m.localFlow(id, server); f != nil {
 		return f

@@ -14,6 +14,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A line test measures the Internet connection (the "line") from a node at a venue to its public
+// server, by sending meaningless data for a few seconds. The node may also have a "spare" line, and
+// a measurement applies only to the line on which it was made.
+
 // TestService is the name of the service that discards a line test's data. The transport must carry
 // it as it carries live media.
 const TestService = "line-test"
@@ -127,7 +131,8 @@ func (m *Monitor) testCarrier(ctx context.Context, server string) (int64, error)
 	return min(readings[1].Received.rateSince(readings[0].Received), maxTestRate), nil
 }
 
-// isOnAir reports whether a broadcast may need the line. A rehearsal does not count.
+// isOnAir reports whether a broadcast may need the line. A rehearsal does not count, and neither
+// does a broadcast whose source sends directly to the public server.
 func (m *Monitor) isOnAir() bool {
 	for _, s := range m.o.Lives.Running() {
 		if s.RehearsalOf == "" && s.Node != m.PublicServer() {
@@ -140,6 +145,7 @@ func (m *Monitor) isOnAir() bool {
 // fill writes at maxTestRate until it fails.
 func fill(ctx context.Context, w io.Writer) error {
 	block := make([]byte, 16<<10)
+	// The limiter counts bytes, and allows a burst of eight blocks.
 	limiter := rate.NewLimiter(maxTestRate/8, 8*len(block))
 	for {
 		if err := limiter.WaitN(ctx, len(block)); err != nil {

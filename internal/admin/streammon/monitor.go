@@ -97,6 +97,9 @@ func (m *Monitor) Run(ctx context.Context) error {
 	return nil
 }
 
+// sample records the problems of the broadcasts that are open on this node, and tells each
+// broadcast how it is being delivered: whether it is silent, how many viewers see it freeze, and
+// how much of it reaches the public server.
 func (m *Monitor) sample(ctx context.Context) {
 	server := m.findServer()
 	open := m.o.Lives.Local()
@@ -106,9 +109,13 @@ func (m *Monitor) sample(ctx context.Context) {
 	for i := range open {
 		s := &open[i]
 		d := vitals.Delivery{DeadAir: m.o.DeadAir.Active()[s.ID] == deadair.Silence, IngestLost: lostNode(s, m.o.Self) != ""}
+		// Just after a start or an interruption, the viewers' reports of freezes are not
+		// meaningful.
 		if s.State == broadcast.Running && time.Since(s.Since) > settleTime {
 			d.Viewers, d.Freezing = m.o.Audience(s.ID)
 		}
+		// If the node that received the source is lost, there is no media whose delivery could be
+		// judged.
 		if server != "" && !d.IngestLost {
 			receptions[s.ID] = m.receptions[s.ID]
 			if receptions[s.ID] == nil {
@@ -122,7 +129,8 @@ func (m *Monitor) sample(ctx context.Context) {
 	m.receptions = receptions
 }
 
-// lostNode returns the unreachable node for which this one holds a broadcast open, or "".
+// lostNode returns the ID of a local broadcast's ingest node if that is another node, and otherwise
+// "". A broadcast of another node is open here only while that node is unreachable.
 func lostNode(s *broadcast.Status, self string) string {
 	if s.Node == self {
 		return ""

@@ -17,6 +17,12 @@ import (
 	"shoal/internal/sys/atomicfile"
 )
 
+// A "report" lists the problems that this node saw during one session of a broadcast. Reports
+// belong in the replicated state, but writing every change would wear out SD cards. So an entry
+// holds three versions: the current report, the "queued" one that is next to be written, and the
+// "saved" one that has been written. Unsaved reports are also kept in a local file, to survive a
+// restart. An entry is "closed" (its stream is "") once its session is no longer open on this node.
+
 const (
 	// A new kind of problem is saved at once. Counts and durations wait for saveInterval or the end
 	// of the broadcast, to spare SD cards.
@@ -97,6 +103,9 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 			} else if s.Session == broadcast.NextSession(r.Session) && len(s.Vitals.Cleared) > 0 {
 				r.Problems = s.Vitals.Cleared
 			}
+			// The report is final only if this node saw the session end as its ingest node. It did
+			// not if the session has moved, or if this node only kept it open for an unreachable
+			// node.
 			r.Final = !hasMoved && r.LostNode == ""
 			stream = "" // closes the entry
 		}
@@ -115,8 +124,9 @@ func (l *problemLog) update(open []broadcast.Status, get func(media.LiveID) (bro
 	}
 }
 
-// due returns the reports that should be saved now, and whether any of them is new. It forgets the
-// closed reports that are saved.
+// due queues the reports that should be saved now, and returns all queued reports that are not
+// saved yet. isNew is true if this call has queued one. It also forgets the closed reports that are
+// saved, and those that are older than the newest maxUnsaved closed ones.
 func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -130,6 +140,8 @@ func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 				continue
 			}
 		}
+		// A report is due when it is closed, when it has a new kind of problem, or after
+		// saveInterval.
 		isDue := e.stream == "" || len(e.Problems) > len(e.queued.Problems) || time.Since(e.queuedAt) >= saveInterval
 		if isDue && !e.equal(e.queued) {
 			e.queued, e.queuedAt, isNew = e.report, time.Now(), true
@@ -144,6 +156,7 @@ func (l *problemLog) due() (all map[*entry]report, isNew bool) {
 // save stores the reports that are due. Those that the cluster cannot accept go to a file.
 func (l *problemLog) save(ctx context.Context) {
 	all, hasNew := l.due()
+	// A newly queued report is tried at once. Those that have failed before wait until retryAt.
 	if len(all) == 0 || !hasNew && time.Now().Before(l.retryAt) {
 		return
 	}

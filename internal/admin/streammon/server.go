@@ -35,7 +35,9 @@ func (m *Monitor) loadServer() {
 func (m *Monitor) findServer() string {
 	previous := m.PublicServer()
 	all, ok := m.o.Nodes.Topology()
-	if !ok || len(all) < 2 && time.Since(m.started) < 5*nodes.SampleInterval { // the members may not be listed yet
+	// Keep the previous choice while the topology is unknown. Just after the start, a list with
+	// only this node may also mean that the other members are not listed yet.
+	if !ok || len(all) < 2 && time.Since(m.started) < 5*nodes.SampleInterval {
 		return previous
 	}
 	server := m.chooseServer(all, previous)
@@ -48,8 +50,9 @@ func (m *Monitor) findServer() string {
 	return server
 }
 
-// chooseServer returns a node outside this one's network. It keeps the previous choice while that
-// node is unreachable, unless another one can take its place.
+// chooseServer returns a connected node outside this node's private network, or "" if there is
+// none. It prefers the previous choice. It also keeps that choice while the node is unreachable,
+// unless another one can take its place.
 func (m *Monitor) chooseServer(all []nodes.Vertex, previous string) (server string) {
 	for _, v := range all {
 		outside, known := m.o.Nodes.Outside(v.ID, m.o.Self)

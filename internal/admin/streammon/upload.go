@@ -11,6 +11,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A node at a venue uploads its recordings to its "public server" on the Internet. This file
+// reports the progress of that upload. A node's copy of a recording is "short" if another node has
+// more of it, and a node "registers" a finished copy in the replicated state. A replay is "partial"
+// if its remainder is only on an unreachable node.
+
 // uploadTimeout is how long a page waits for the server's progress.
 const uploadTimeout = 2 * time.Second
 
@@ -45,10 +50,13 @@ func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 	anyShort := false
 	for _, p := range parts {
 		switch {
+		// Each part is one session of the broadcast. This one has no replay.
 		case p.recording == "":
 			continue
 		case p.bytes > 0 && m.o.Replicas.HasWhole(p.recording, server, p.bytes):
-			// Only the ingest node rolls over, so this size is final, and no index needs to be read.
+			// The server has the whole recording. p.bytes is set only for a session that ended by
+			// rolling over into the next. Only the ingest node does that, so the size is final, and
+			// the recording's index need not be read.
 			all = append(all, progress{bytes: p.bytes, percent: new(100)})
 			continue
 		// This node is the public server. Only a recording of which another node has more (a
@@ -72,8 +80,9 @@ func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 	return u
 }
 
-// progressOf returns false if the server does not need a recording. It waits for the server's reply
-// until the deadline, and otherwise relies on the catalog.
+// progressOf returns how much of a recording the server has, or false if the server does not need
+// the recording. It waits for the server's reply until the deadline. Without a reply, the progress
+// is 100% if the server has registered a copy of the full size, and is otherwise unknown.
 func (m *Monitor) progressOf(ctx context.Context, session, server string, deadline time.Time) (progress, bool) {
 	t, ok := m.o.Replicas.TransferTo(ctx, session, server, m.o.Lives.AwaitsCommit(session))
 	p := progress{bytes: t.Bytes()}
@@ -123,6 +132,8 @@ func (m *Monitor) Uploads(ctx context.Context) (n int) {
 		if !ok {
 			continue
 		}
+		// SeemsDone means that the server has registered a copy of the full size. A copy that is
+		// registered with another size may still be complete, so ask the server what it has.
 		done := t.SeemsDone
 		if t.Registered && m.o.Alive(server) {
 			if a, err := m.ask(askCtx, server, query{Session: session}); err == nil {
@@ -145,13 +156,16 @@ func (m *Monitor) IsPartial(ctx context.Context, v *catalog.Video) bool {
 	return !v.IsLive && slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return m.isPartial(ctx, r) })
 }
 
+// isPartial reports whether this node's copy of a recording is short and no reachable node has a
+// complete one, or whether the broadcast ended while its ingest node was lost.
 func (m *Monitor) isPartial(ctx context.Context, r catalog.Recording) bool {
 	replicas := m.o.Replicas
 	isAvailable := replicas.HasWhole(r.Session, m.o.Self, r.Bytes) || replicas.Better(r.Session)
 	return !isAvailable && replicas.IsShort(ctx, r.Session) || m.endedWithoutIngest(ctx, r.Session)
 }
 
-// MarkPartialReplays keeps the notices on other servers true while this node leads, until ctx ends.
+// MarkPartialReplays records which replays are partial, until ctx ends. Remote instances show a
+// notice in the description of a marked replay. Only the cluster's leader updates the marks.
 func (m *Monitor) MarkPartialReplays(ctx context.Context, leads, hasPeers func() bool) {
 	marks := partial.New(m.o.Proposer, m.o.Reader)
 	for range retry.Every(ctx, markInterval) {
@@ -171,6 +185,7 @@ func (m *Monitor) MarkPartialReplays(ctx context.Context, leads, hasPeers func()
 
 // endedWithoutIngest reports whether a broadcast's ingest node was lost and has not been heard of
 // since. The catalog then knows only the part that another node recorded.
+// A final report, or a registered copy of the recording, shows that the ingest node has been back.
 func (m *Monitor) endedWithoutIngest(ctx context.Context, session string) bool {
 	reports, _ := m.problems.reports(ctx, session) // an error must not keep the replay from playing
 	if slices.ContainsFunc(reports, func(r report) bool { return r.Final }) {

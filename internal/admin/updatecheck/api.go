@@ -91,7 +91,8 @@ func (s *Service) status(c *api.Call, _, _ *api.None) (updateCheck, error) {
 	return reply, err
 }
 
-// describe returns nil if no known node needs the release.
+// describe returns the release in a manifest, and whether an appliance has failed to install it. It
+// returns nil unless the release is newer than this node or one of the cluster's appliances.
 func (s *Service) describe(ctx context.Context, m *Manifest) (*newerRelease, error) {
 	_, self := s.snapshot()
 	systems := []update.Status{self}

@@ -97,8 +97,9 @@ func (s *Source) Fetch(ctx context.Context) (*Manifest, error) {
 	return parseManifest(text)
 }
 
-// get sends a request that is the same from every installation. Like a bundle's download, it may go to
-// a private address, because the URL comes from the configuration.
+// get downloads a file of at most maxFileBytes. The request is the same from every installation, so
+// that it reveals nothing about this one. Private addresses are allowed, as they are for the
+// download of a bundle, because the URL comes from the configuration.
 func get(ctx context.Context, address string) ([]byte, error) {
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, address, nil)
 	if err != nil {

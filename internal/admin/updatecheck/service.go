@@ -45,7 +45,8 @@ type Options struct {
 	Clock func() (now time.Time, isConfirmed bool)
 	// Streaming reports whether any node has a broadcast or a rehearsal.
 	Streaming func() bool
-	// IsPlanned is Plans.HasAny.
+	// IsPlanned reports whether a broadcast is planned in a period. In production it is
+	// Plans.HasAny.
 	IsPlanned func(ctx context.Context, from, to time.Time) (bool, error)
 	// Upgraded reports whether every node knows automatic rollouts.
 	Upgraded func() bool

@@ -16,6 +16,11 @@ import (
 	"shoal/internal/network/listen"
 )
 
+// A node is "open" when it is reachable from the Internet through its router, under a dynamic DNS
+// name. The name is updated with either a token of the DNS service deSEC or another service's
+// update URL. The "hall's name" is a second name, hall.NAME, that points to the node's private
+// address for guests on the venue's local network.
+
 // minPasswordLength is in characters. Logins are throttled per address, and the Internet has many.
 const minPasswordLength = 12
 
@@ -49,6 +54,8 @@ func invalid(field, code, text string) error {
 	return e
 }
 
+// change validates and stores a Change, and restarts the failed jobs if it requests that. Opening
+// the node also requires the caller's password.
 func (s *Service) change(call *api.Call, c *Change) error {
 	account, err := c.verifiedAccount(call.Context())
 	if err != nil {
@@ -79,7 +86,8 @@ func (s *Service) change(call *api.Call, c *Change) error {
 	return err
 }
 
-// verifiedAccount returns the zero Account if the change has no name.
+// verifiedAccount returns the DNS account in the change, after checking its syntax and verifying a
+// deSEC token with the service. It returns the zero Account if the change has no name.
 func (c *Change) verifiedAccount(ctx context.Context) (dyndns.Account, error) {
 	if c.Name == nil || *c.Name == "" {
 		return dyndns.Account{}, nil
@@ -127,6 +135,8 @@ func (s *Service) checkPassword(c *api.Call, password string) error {
 // setAccount stores a DNS account. A different name also closes the node, and discards all that was
 // known about the old name. The hall's name stays on only with a deSEC token.
 func (s *settings) setAccount(a dyndns.Account) {
+	// Access survives the reset, so that close can turn an open node into a closed one. A closed
+	// node refuses outside clients, whereas one that was never opened does not.
 	if a.Name != s.Account.Name {
 		*s = settings{Access: s.Access}
 		s.close()
@@ -187,13 +197,17 @@ func (s *Service) setHall(next *settings, on *bool) error {
 // retry restarts the jobs that have failed. They would otherwise wait for minutes or hours.
 func (s *Service) retry() error {
 	st := s.state()
+	// A retry after a certificate error orders the certificate again. Such retries are limited,
+	// because the certificate authority allows only a few failures an hour.
 	repeatsOrder := st.Public.CertificateError != "" || st.Hall.CertificateError != ""
 	if repeatsOrder && !s.retries.Allow() {
 		return api.CodeErrorf(http.StatusTooManyRequests, "certificate_attempts",
 			"Too many attempts to get a certificate. Wait 15 minutes.")
 	}
 	if st.PortError != "" {
-		s.mapping.Store(nil) // the next order waits for the router's new answer
+		// Forget the failed port mapping, so that the next certificate order waits for the router's
+		// new answer.
+		s.mapping.Store(nil)
 		s.restartPort.send()
 	}
 	if st.WebRTC.PortError != "" {

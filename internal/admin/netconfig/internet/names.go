@@ -15,6 +15,11 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file maintains two DNS names, each with its address and its ACME certificate. The "public
+// name" points to the router's Internet address, and is served while the node is "open" to the
+// Internet. The "hall's name" points to the node's private address, for guests on the venue's local
+// network. A "mapping" is the router's answer to the request to forward port 443.
+
 const (
 	lookupTimeout       = 3 * time.Second
 	mappingPollInterval = 200 * time.Millisecond
@@ -89,9 +94,10 @@ func (s *Service) serveStored(ctx context.Context, n *managedName, cfg acme.Conf
 	return m
 }
 
-// certify maintains a name's certificate until ctx ends. It orders or renews it only after the
-// signal that the name is up to date, which shows that the line and the clock work. An earlier
-// attempt would count against the authority's limits, and delay the next one.
+// certify maintains a name's certificate until ctx ends. It orders or renews the certificate only
+// after ready signals a successful DNS update, which shows that the Internet connection and the
+// clock work. An earlier attempt could fail, which would count against the certificate authority's
+// rate limits and delay the next attempt.
 func (s *Service) certify(ctx context.Context, n *managedName, cfg acme.Config, ready signal) {
 	m := s.serveStored(ctx, n, cfg)
 	if m == nil {
@@ -103,8 +109,9 @@ func (s *Service) certify(ctx context.Context, n *managedName, cfg acme.Config, 
 	}
 }
 
-// runPublicName maintains the name from the first time that the node is opened. A closed node
-// still updates it, so that the service does not delete it.
+// runPublicName keeps the public name pointed at the router until ctx ends, and maintains its
+// certificate if the node is open. A node that was closed again still updates the address, so that
+// the DNS service does not delete the name.
 func (s *Service) runPublicName(ctx context.Context) {
 	current, isOpen := s.settings.Load(), s.access() == accessOpen
 	if !isOpen {
@@ -122,12 +129,14 @@ func (s *Service) runPublicName(ctx context.Context) {
 	if isOpen {
 		cfg := acme.Config{Hosts: []string{host}, HTTPSPort: int(s.node.HTTPSPort), NoHTTPChallenge: true}
 		certifying.Go(func() { s.certify(ctx, &s.public, cfg, ready) })
+		// The certificate authority validates the name through port 443, so wait for the router.
 		s.awaitMapping(ctx)
 	}
 	isWaiting := isOpen
 	for record, err := range client.Follow(ctx, host, current.PublicRecord, s.addressFinder(client)) {
 		s.report(&s.public, host, err)
 		s.record(current.Account, func(next *settings) {
+			// The times at which the Internet first reached the node apply only to the old address.
 			if record.Address != next.PublicRecord.Address {
 				next.seen = seen{}
 			}
@@ -143,8 +152,8 @@ func (s *Service) runPublicName(ctx context.Context) {
 	}
 }
 
-// belongsToOtherNode reports whether publishing a name would take it from the cluster's public
-// server.
+// belongsToOtherNode reports whether a name is the host of the public URL that this node has
+// inherited from another node of its cluster. Publishing the name would take it from that node.
 func (s *Service) belongsToOtherNode(name string) bool {
 	return s.node.InheritedURL == "https://"+name
 }
@@ -160,6 +169,7 @@ func (s *Service) awaitMapping(ctx context.Context) {
 
 // runHallName keeps the hall's name pointed at the node's private address, and maintains its
 // certificate, until ctx ends.
+// It also records whether the local network's resolver hides the name.
 func (s *Service) runHallName(ctx context.Context) {
 	current := s.settings.Load()
 	if !current.Hall || s.node.HTTPS == nil {
@@ -215,7 +225,8 @@ type Failure struct {
 	StillValid bool
 }
 
-// Failures lists the names that need attention. Being offline with a fresh certificate does not.
+// Failures lists the names that need attention. A name whose address cannot be updated only because
+// the node is offline is not listed while its certificate is valid and has no renewal error.
 func (s *Service) Failures() (all []Failure) {
 	check := func(n *managedName, host string) {
 		addressErr, certErr, valid := n.addressError(), n.certificateError(host), n.hasCertificate(host)

@@ -11,6 +11,11 @@ import (
 	"shoal/internal/network/webrtc"
 )
 
+// A node is "open" when an administrator has made it reachable from the Internet through its
+// router. The "line" is the Internet connection, and the "hall" is the venue's local network. The
+// router forwards a port either because Shoal requested a "mapping", or because its owner entered a
+// manual "rule".
+
 // IsOpen reports whether the node is open to the Internet through its router.
 func (s *Service) IsOpen() bool { return s.access() == accessOpen }
 
@@ -23,8 +28,9 @@ func (s *Service) PublicAddress() netip.Addr {
 	return s.settings.Load().PublicRecord.Address
 }
 
-// IsForwarded reports whether a request has passed the router of the opened line, even if only from
-// the hall and back. Its sender can reach no other ports than the forwarded ones under that name.
+// IsForwarded reports whether an HTTPS request has passed through the router of an open node. That
+// includes a client in the hall that uses the public name and is looped back by the router. Under
+// that name, such a client can reach only the forwarded ports.
 func (s *Service) IsForwarded(r *http.Request) bool {
 	return r.TLS != nil && s.IsOpen() && s.localNetwork().isOutside(api.RemoteAddr(r))
 }
@@ -118,8 +124,9 @@ func (r router) HidesClient(source netip.Addr) bool {
 	return r.IsOpen() && r.localNetwork().isRouter(source)
 }
 
-// NoteSTUN ignores IPv6, which bypasses the router's rules. The endpoint never sends first, so any
-// other packet from the Internet proves that the port is forwarded.
+// NoteSTUN signals that a packet from the Internet has reached the UDP port, unless the port is
+// already known to be both forwarded and reached. The WebRTC endpoint never sends first, so such a
+// packet proves that the port is forwarded. IPv6 is ignored, because it bypasses the forwarding.
 func (r router) NoteSTUN(source netip.Addr) {
 	state := r.STUN()
 	isNew := !state.Confirmed || !state.Forwarded
@@ -128,6 +135,8 @@ func (r router) NoteSTUN(source netip.Addr) {
 	}
 }
 
+// NoteConnection signals the first WebRTC connection through the router, so that its time is
+// stored.
 func (r router) NoteConnection() {
 	if r.IsOpen() && r.settings.Load().WebRTCReached.IsZero() {
 		r.sawConnection.send()

@@ -149,8 +149,9 @@ func supervise(ctx context.Context, restart signal, job func(context.Context)) {
 	}
 }
 
-// access returns the effective settings.Access. A node with certificate files or tls.acme is
-// published by its operator, so it is neither opened nor closed here.
+// access returns accessOpen or accessClosed, or "" if the node was never opened. It also returns ""
+// without HTTPS, and unless HTTPS uses the local certificate authority: a node with certificate
+// files or tls.acme is published by its operator, so it is neither opened nor closed here.
 func (s *Service) access() string {
 	if s.node.HTTPS == nil || !s.node.Config.TLS.LocalCA {
 		return ""

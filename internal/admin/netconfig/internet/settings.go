@@ -14,6 +14,10 @@ import (
 	"shoal/internal/sys/damage"
 )
 
+// An "open" node is reachable from the Internet through its router, and a "closed" one refuses
+// clients from the Internet. The "hall" is the venue's local network. A "mapping" is a port
+// forwarding that Shoal requested from the router, as opposed to a rule that the owner entered.
+
 // fileName is the name of the settings file in the data directory.
 const fileName = "internet.json"
 
@@ -114,7 +118,8 @@ func (s *Service) update(edit func(*settings) error) error {
 	return nil
 }
 
-// record stores what a job has found out about an account, unless that has been replaced.
+// record applies edit to the settings, to store what a background job has found out about a DNS
+// account. It does nothing if an administrator has replaced that account meanwhile.
 func (s *Service) record(account dyndns.Account, edit func(*settings)) {
 	err := s.update(func(next *settings) error {
 		if next.Account == account {
