@@ -23,16 +23,19 @@ import (
 	"shoal/internal/testkit/whepclient"
 )
 
-// costBaseline is the release that the costs in this file are relative to: 0.5.0.
-const costBaseline = "a41441e81"
+// The releases that the costs in this file are relative to.
+const (
+	costBaseline = "a41441e81" // 0.5.0, for viewers
+	restBaseline = "ed00569eb" // 0.6.0, for a node without viewers
+)
 
-// startBesideBaseline starts a node of this tree and one of costBaseline. They run at the same time,
-// so that the machine's load affects both alike.
-func startBesideBaseline(t *testing.T, o node.Options) (sites [2]*site) {
+// startBesideBaseline starts a node of this tree and one of an earlier release. They run at the same
+// time, so that the machine's load affects both alike.
+func startBesideBaseline(t *testing.T, baseline string, o node.Options) (sites [2]*site) {
 	if !testenv.Bench() {
 		t.Skip("runs in make bench")
 	}
-	for i, binary := range []string{node.Binary(t), buildRevision(t, costBaseline)} {
+	for i, binary := range []string{node.Binary(t), buildRevision(t, baseline)} {
 		o.Binary = binary
 		sites[i] = newSite(t, o)
 	}
@@ -41,7 +44,7 @@ func startBesideBaseline(t *testing.T, o node.Options) (sites [2]*site) {
 
 // TestWHEPViewerCost serves 2 Mbit/s with audio.
 func TestWHEPViewerCost(t *testing.T) {
-	sites, clip := startBesideBaseline(t, whepOptions()), whepCostClip(t)
+	sites, clip := startBesideBaseline(t, costBaseline, whepOptions()), whepCostClip(t)
 	var urls [2]string
 	for i, h := range sites {
 		runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip.Loop()})
@@ -54,7 +57,7 @@ func TestWHEPViewerCost(t *testing.T) {
 
 // TestListenerCost serves an interpreter's voice to a crowd.
 func TestListenerCost(t *testing.T) {
-	sites := startBesideBaseline(t, whepOptions())
+	sites := startBesideBaseline(t, costBaseline, whepOptions())
 	var urls [2]string
 	for i, h := range sites {
 		uuid, key := h.publishInterpreted()
@@ -130,17 +133,34 @@ func dialCrowd(h *site, url string, count int, o whepclient.Options) []*whepclie
 // TestIdleWakeUps counts how often the threads of a node without broadcasts go to sleep.
 func TestIdleWakeUps(t *testing.T) {
 	const settle, duration, maxRate = 10 * time.Second, 30 * time.Second, 30
-	sites := startBesideBaseline(t, whepOptions())
+	sites := startBesideBaseline(t, restBaseline, whepOptions())
 	time.Sleep(settle)
 	pids := []int{sites[0].node.PID(), sites[1].node.PID()}
 	before := []int{countWakeUps(t, pids[0]), countWakeUps(t, pids[1])}
 	cores, elapsed := coresDuring(t, pids, func() { time.Sleep(duration) })
-	for i, name := range []string{"this tree", costBaseline} {
+	for i, name := range []string{"this tree", restBaseline} {
 		rate := float64(countWakeUps(t, pids[i])-before[i]) / elapsed.Seconds()
 		t.Logf("%s: %.1f wake-ups a second, %.3f %% of a core", name, rate, 100*cores[i])
 		if i == 0 && rate > maxRate {
 			t.Errorf("want at most %d wake-ups a second", maxRate)
 		}
+	}
+}
+
+// TestUnwatchedCost ingests and records 2 Mbit/s that nobody watches.
+func TestUnwatchedCost(t *testing.T) {
+	const settle, duration = 20 * time.Second, 90 * time.Second
+	const maxRatio = 1.05 // allows for noise
+	sites, clip := startBesideBaseline(t, restBaseline, whepOptions()), whepCostClip(t)
+	for _, h := range sites {
+		runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip.Loop()})
+	}
+	time.Sleep(settle)
+	cores, _ := coresDuring(t, []int{sites[0].node.PID(), sites[1].node.PID()}, func() { time.Sleep(duration) })
+	ratio := cores[0] / cores[1]
+	t.Logf("%.3f %% of a core, and %.3f %% with %s; ratio %.2f", 100*cores[0], 100*cores[1], restBaseline, ratio)
+	if ratio > maxRatio {
+		t.Errorf("want a ratio of at most %v", maxRatio)
 	}
 }
 
