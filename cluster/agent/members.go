@@ -100,6 +100,12 @@ func (a *Agent) MayBeMember(ctx context.Context, id string) bool {
 	return slices.ContainsFunc(all, func(n members.Node) bool { return n.ID == id })
 }
 
+// Draining reports whether this node was being drained when it last heard from its cluster.
+func (a *Agent) Draining() bool {
+	self, _ := a.selfMember()
+	return self.Draining
+}
+
 // RefusesEncoders reports whether this node must reject new encoder connections, because it is
 // draining or is a witness.
 func (a *Agent) RefusesEncoders() bool {

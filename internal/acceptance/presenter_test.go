@@ -130,6 +130,22 @@ func TestPresenterLink(t *testing.T) {
 	p.checkLayout("listener-hours")
 }
 
+func TestPresenterClosesPage(t *testing.T) {
+	parallel(t, time.Minute)
+	h := newSite(t, radioOptions("--webrtc", "127.0.0.1:0"))
+	api := h.startStation()
+	h.scheduleShow(api)
+	var anna struct{ Password string }
+	h.mustCall(http.MethodPost, api+"/presenters", map[string]any{"name": "Anna"}, &anna)
+	p := browser.Start(t, microphoneFlags(t, "0.3*sin(2*PI*1000*t)", 10)...).Open(t, laptopWindow)
+	p.Goto(h.node.URL("/present#" + anna.Password))
+	awaitVisibleText(p, "#status", "Off air")
+	p.Click("#toggle")
+	awaitVisibleText(p, "#status", "can hear you")
+	p.Do(`dispatchEvent(new Event("pagehide"))`) // leaving for real would first ask for confirmation
+	h.awaitProblemKind("presenter_lost")
+}
+
 // TestListenerHoursInCluster has fifty listeners come and go on three nodes. Meanwhile, an Icecast
 // presenter drops out and returns through another node.
 func TestListenerHoursInCluster(t *testing.T) {

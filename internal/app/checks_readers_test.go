@@ -38,6 +38,9 @@ func (s *checkSite) try(f fault) {
 	}
 	scene.breakIt()
 	s.expect("after the fault", readers, true, scene.delay+noticeTime)
+	if scene.isFinal {
+		return
+	}
 	if scene.repair != nil {
 		scene.repair()
 	} else {

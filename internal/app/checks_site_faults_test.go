@@ -24,6 +24,7 @@ var siteFaults = []fault{
 	{check: "certificates", name: "authority refuses", reason: "certificate_failed", arrange: refusedCertificate},
 	{check: "encoder_keys", name: "key is mistyped", reason: "wrong_key", arrange: mistypedKey},
 	{check: "servers", name: "second node is switched off", reason: "node_lost", arrange: lostNode},
+	{check: "servers", name: "server is drained and removed", reason: "node_removed", arrange: removedNode},
 	{check: "queue", name: "outage lasts too long", reason: "queue_filling", arrange: fillingQueue},
 	{check: "queued_changes", name: "both sides edit a stream", reason: "change_dropped", arrange: conflictingChange},
 	{check: "review", name: "backup is restored", reason: "review_pending", arrange: unreviewedRestore},
@@ -104,6 +105,16 @@ func lostNode(s *checkSite) scene {
 	hall := apptest.Start(s.T, cfg)
 	s.awaitPeer()
 	return scene{breakIt: hall.Stop, repair: func() { apptest.Start(s.T, cfg) }}
+}
+
+// removedNode is seen from a server that keeps running after a planned removal.
+func removedNode(s *checkSite) scene {
+	founder := s.adminClient
+	s.start(s.joinNode())
+	s.awaitPeer()
+	path := "/nodes/" + s.node.ClusterID()
+	s.must("POST", path+"/drain", "", nil)
+	return scene{breakIt: func() { founder.must("DELETE", path, "", nil) }, isFinal: true}
 }
 
 // moveToBoard makes the site's node the server of a new board, and continues on that board.

@@ -41,6 +41,9 @@ type scene struct {
 	// delay is added to the readers' time, if the feature itself acts only at long intervals.
 	delay time.Duration
 
+	// isFinal means that the fault is intended, so there is nothing to repair or dismiss.
+	isFinal bool
+
 	breakIt func()
 	// repair is nil for an event, which the test dismisses instead.
 	repair func()

@@ -74,6 +74,7 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		}
 		o.IndexCacheDir = filepath.Join(n.cfg.Data, "cache", "s3")
 	}
+	o.DamageFile = filepath.Join(n.cfg.Data, "damaged-recordings.json")
 	if n.replicas, err = replica.New(o); err != nil {
 		return nil, err
 	}

@@ -10,6 +10,7 @@ package alerts
 import (
 	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/internal/sys/health"
@@ -54,8 +55,8 @@ func problemOf(r *health.Result) Problem {
 	}
 }
 
-// problemsOf returns the problems among results. A subject's unknown results become one problem,
-// because they usually have one cause.
+// problemsOf returns the problems among results. Several checks or nodes may find the same problem, which
+// is then listed once. So are a subject's unknown results, because they usually have one cause.
 func problemsOf(results []health.Result) []Problem {
 	problems := []Problem{}
 	for i := range results {
@@ -65,14 +66,24 @@ func problemsOf(results []health.Result) []Problem {
 		p := problemOf(&results[i])
 		if p.Kind == health.Unchecked.Code {
 			p.Item = "" // the combined problem covers all items of its subject
-			if j := slices.IndexFunc(problems, func(other Problem) bool { return other.key() == p.key() }); j >= 0 {
-				problems[j].Detail += "\n" + p.Detail
-				continue
-			}
 		}
-		problems = append(problems, p)
+		j := slices.IndexFunc(problems, func(other Problem) bool { return other.key() == p.key() && other.Item == p.Item })
+		if j < 0 {
+			problems = append(problems, p)
+		} else {
+			problems[j].absorb(p)
+		}
 	}
 	return problems
+}
+
+// absorb adds another report of the same problem.
+func (p *Problem) absorb(other Problem) {
+	p.Warning = p.Warning && other.Warning
+	p.Seconds = max(p.Seconds, other.Seconds)
+	if !strings.Contains(p.Detail, other.Detail) {
+		p.Detail = strings.TrimSpace(p.Detail + "\n" + other.Detail)
+	}
 }
 
 // key identifies an occurrence of a problem across nodes. Dismissals are stored under it.

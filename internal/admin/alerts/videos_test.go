@@ -100,3 +100,10 @@ func TestDismissalLastsUntilSolved(t *testing.T) {
 		}
 	})
 }
+
+func TestOneFaultIsListedOnce(t *testing.T) {
+	got := problemsOf([]health.Result{interpreterLost.Broken("1", "It hangs."), interpreterLost.Broken("1", "It does not respond.")})
+	if len(got) != 1 || got[0].Detail != "It hangs.\nIt does not respond." {
+		t.Errorf("got %+v, want one problem with both details", got)
+	}
+}

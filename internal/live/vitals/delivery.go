@@ -73,6 +73,7 @@ func (m *Monitor) EndDelivery() {
 	defer m.mu.Unlock()
 	m.delivery, m.conditions[audioSilent] = Delivery{}, condition{}
 	m.checked, m.checkedAt = Checked{}, time.Time{}
+	m.endOutage()
 	clear(m.conditions[firstDeliveryRule:])
 }
 

@@ -60,6 +60,17 @@ func (m *Monitor) addEvent(code string, at time.Time) {
 	m.history = AddProblem(m.history, Problem{Finding: finding, Count: 1})
 }
 
+// endOutage adds the time for which a lost encoder was missing to the history.
+func (m *Monitor) endOutage() {
+	if m.lostSince.IsZero() {
+		return
+	}
+	outage := m.base.Add(m.now).Sub(m.lostSince)
+	finding := Finding{Code: SourceLost, Severity: Error, Since: m.lostSince, Values: map[string]float64{}}
+	m.history = AddProblem(m.history, Problem{Finding: finding, Seconds: int(outage / time.Second)})
+	m.lostSince = time.Time{}
+}
+
 // updateHistory adds the warnings and errors that held in the second that has just ended.
 func (m *Monitor) updateHistory() {
 	for i := range ruleCount {

@@ -27,3 +27,14 @@ func TestHistory(t *testing.T) {
 		t.Error("the history was not cleared")
 	}
 }
+
+func TestOutageHasDuration(t *testing.T) {
+	m, at := New(), time.Unix(1e9, 0)
+	m.Connected(at, 0)
+	m.Disconnected(at, false)
+	at = at.Add(32 * time.Second)
+	m.Connected(at, 0)
+	if h := m.Report(at).History; len(h) != 1 || h[0].Count != 1 || h[0].Seconds != 32 {
+		t.Errorf("history is %+v, want one loss of 32 s", h)
+	}
+}

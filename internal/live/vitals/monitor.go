@@ -28,6 +28,8 @@ type Monitor struct {
 	history []Problem
 	cleared []Problem // the history before ClearHistory
 
+	lostSince time.Time // when the encoder was lost; zero unless it is still missing
+
 	checked   Checked
 	checkedAt time.Time // zero until ReportChecks is called
 }
@@ -94,6 +96,7 @@ func (m *Monitor) Connected(at time.Time, bitRateLimit int64) {
 	m.reset()
 	m.connected, m.bitRateLimit, m.firstSecond = true, bitRateLimit, m.seconds.currentSecond+1
 	m.connectedAt, m.rejection = m.now, Finding{}
+	m.endOutage()
 }
 
 // Continue is like Connected, for an encoder that moves here from another Monitor without
@@ -105,6 +108,7 @@ func (m *Monitor) Continue(previous *Monitor, bitRateLimit int64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.measurements = inherited
+	m.endOutage()
 	m.bitRateLimit = bitRateLimit
 }
 
@@ -124,6 +128,7 @@ func (m *Monitor) Disconnected(at time.Time, cleanStop bool) {
 		m.lostCount = min(m.lostCount+1, len(m.lostAt))
 		m.checkReconnects()
 		m.addEvent(SourceLost, at)
+		m.lostSince = at
 	}
 }
 

@@ -162,3 +162,22 @@ func TestBoardIsOff(t *testing.T) {
 		})
 	}
 }
+
+func TestDamageOutlastsRestart(t *testing.T) {
+	c := newCluster(t, "a")
+	n := c.nodes["a"]
+	n.damageFile = filepath.Join(t.TempDir(), "damaged.json")
+	b := c.newReplay()
+	c.watch(pollInterval)
+	path := c.mediaFile("a", b.session)
+	content, err := os.ReadFile(path)
+	assert.NoError(t, err)
+	assert.NoError(t, damages["one wrong byte"](path, content))
+	n.Played(b.session)
+	c.watch(pollInterval)
+
+	n.verifier = newVerifier()
+	n.recheckDamage()
+	c.watch(pollInterval)
+	c.expectFaults("a", replayDamaged)
+}

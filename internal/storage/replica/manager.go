@@ -98,6 +98,8 @@ type Options struct {
 	// the indexes of recordings played from the bucket. New empties that directory.
 	Bucket        Bucket
 	IndexCacheDir string
+	// DamageFile, if set, is the path of the file that remembers damaged recordings.
+	DamageFile string
 	// UploadsWait, if set, reports that nothing may be added to the bucket now. Deletions continue.
 	UploadsWait func(context.Context) bool
 	Log         *slog.Logger
@@ -113,24 +115,25 @@ type Manager struct {
 	recordingNodes func(session string) []string // may be nil
 	isPublicServer func() bool                   // may be nil
 
-	self      string
-	cfg       Config
-	proposer  state.Proposer
-	state     state.Reader
-	catalog   Catalog
-	store     Store
-	nodes     func(context.Context) ([]Node, error)
-	network   Network
-	forwarder Forwarder
-	sections  Sections
-	uplink    *uplink.Scheduler
-	log       *slog.Logger
-	metrics   *metrics
-	now       func() time.Time
-	limiter   *rateLimiter
-	archive   *archive // nil without a bucket
-	verifier  *verifier
-	survey    *survey
+	self       string
+	cfg        Config
+	proposer   state.Proposer
+	state      state.Reader
+	catalog    Catalog
+	store      Store
+	nodes      func(context.Context) ([]Node, error)
+	network    Network
+	forwarder  Forwarder
+	sections   Sections
+	uplink     *uplink.Scheduler
+	log        *slog.Logger
+	metrics    *metrics
+	now        func() time.Time
+	limiter    *rateLimiter
+	archive    *archive // nil without a bucket
+	verifier   *verifier
+	damageFile string
+	survey     *survey
 
 	wake       chan struct{} // wakes Run
 	serveSlots chan struct{} // semaphore for requests being served
@@ -180,6 +183,7 @@ func New(o Options) (*Manager, error) {
 		log:                  o.Log,
 		now:                  time.Now,
 		limiter:              newRateLimiter(o.Config.Rate),
+		damageFile:           o.DamageFile,
 		verifier:             newVerifier(),
 		survey:               &survey{stalls: map[string]stall{}},
 		wake:                 make(chan struct{}, 1),

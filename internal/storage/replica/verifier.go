@@ -39,8 +39,8 @@ type verification struct {
 	damage   error     // nil if nothing is wrong so far
 }
 
-// verifier holds the results of verifying the recordings that were played. They are not stored: after
-// a restart, the next viewer finds the damage again.
+// verifier holds the results of verifying the recordings that were played. Only the places of
+// damage are stored; see damagePlace.
 type verifier struct {
 	wake chan struct{}
 
@@ -112,6 +112,7 @@ func (m *Manager) Played(session string) { m.verifier.request(session) }
 
 // runVerifier verifies the requested recordings until ctx ends. It has no timer while nobody watches.
 func (m *Manager) runVerifier(ctx context.Context) {
+	m.recheckDamage()
 	for {
 		select {
 		case <-ctx.Done():
@@ -156,6 +157,7 @@ func (m *Manager) verify(ctx context.Context, session string) {
 	if result.damage != nil {
 		m.log.Error("recording is damaged", "session", session, "error", result.damage)
 	}
+	m.saveDamage()
 	retry.Wake(m.wake)
 }
 

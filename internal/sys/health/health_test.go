@@ -190,3 +190,15 @@ func TestMissingReportIsUnknown(t *testing.T) {
 		}
 	})
 }
+
+func TestRetryAfterRepairIsPending(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s := &subject{}
+		m := start(t, s)
+		s.set(refused.Broken("v", ""))
+		expectAfter(t, m, 60, "v bad refused")
+		s.set(Pending("v"))
+		expectAfter(t, m, 4, "v unknown")
+		expectAfter(t, m, 20, "v unknown unchecked")
+	})
+}

@@ -166,18 +166,19 @@ func (t *tracker) stale(r tracked) tracked {
 	if t.err == nil && !t.startedAt.IsZero() {
 		troubledAt = troubledAt.Add(-StaleAfter)
 	}
-	return tracked{Result: unknown, since: troubledAt, troubledAt: orElse(r.troubledAt, troubledAt)}
+	troubledAt = orElse(r.troubledAt, troubledAt) // a problem must not vanish because its check hangs
+	return tracked{Result: unknown, since: troubledAt, troubledAt: troubledAt}
 }
 
 // show returns a result as it is to be displayed, with its age. A problem in its grace period
-// becomes Unknown. An Unknown result becomes an Unchecked warning once its promise has been
-// troubled for too long. A problem that users may dismiss gets an ID.
+// becomes Unknown. An Unknown result becomes an Unchecked warning once it has lasted for
+// too long. A problem that users may dismiss gets an ID.
 func (t *tracker) show(r tracked, now time.Time) Result {
 	shown := r.Result
 	switch {
 	case t.isInGrace(&r, now):
 		shown = r.unknown()
-	case r.State == Unknown && r.isTroubled() && now.Sub(r.troubledAt) >= patience:
+	case r.State == Unknown && r.isTroubled() && now.Sub(r.since) >= patience:
 		shown.Reason, shown.Warning = Unchecked.Code, true
 	case r.State == Bad && t.reason(r.Reason).Dismissible:
 		// A dismissal is stored under this ID. It changes when the problem recurs, which is then

@@ -23,6 +23,8 @@ export interface Role<Status> {
   onAir: Key;
   /** Replaces general messages with ones that suit the page. */
   problems: Partial<Record<Key, Key>>;
+  /** Closing the page counts as dropping out, and not as stopping on purpose. */
+  closingDropsOut?: boolean;
   sound(): { speech: boolean; channels: number };
   publishing(getStatus: () => Promise<Status>): Options;
   describe(status: Status): Description;
@@ -107,7 +109,10 @@ export class MicrophonePage<Status extends { webrtc: boolean }> {
     document.addEventListener("visibilitychange", () => this.keepAwake());
     addEventListener("hashchange", () => keyOf() && keyOf() !== this.key && location.reload());
     addEventListener("beforeunload", (event) => this.publisher && event.preventDefault());
-    addEventListener("pagehide", () => this.stop());
+    addEventListener("pagehide", () => {
+      if (this.role.closingDropsOut) this.publisher?.abandon();
+      this.stop();
+    });
     setInterval(() => {
       find<HTMLMeterElement>("#browser-level").value = this.devices.level();
     }, meterInterval);

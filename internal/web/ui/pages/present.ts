@@ -28,6 +28,7 @@ const choice: SoundChoice = new SoundChoice((sound) => {
 const page = new MicrophonePage<Status>({
   statusPath: "/api/v1/shoal/presenter",
   onAir: "presenter.status.live",
+  closingDropsOut: true,
   problems: {
     "browser.error.ended": "interpreter.replaced",
     "browser.error.key": "interpreter.invalid",

@@ -103,6 +103,11 @@ export class Publisher {
     await Promise.all(tracks.map((track) => this.senders.get(track.kind)?.replaceTrack(track)));
   }
 
+  /** Makes the server treat the following stop as a lost connection. */
+  abandon(): void {
+    this.session = undefined;
+  }
+
   /** Ends the broadcast. */
   stop(): void {
     this.stopped = true;
