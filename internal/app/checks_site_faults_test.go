@@ -107,14 +107,15 @@ func lostNode(s *checkSite) scene {
 	return scene{breakIt: hall.Stop, repair: func() { apptest.Start(s.T, cfg) }}
 }
 
-// removedNode is seen from a server that keeps running after a planned removal.
+// removedNode is seen from a server that is switched on again after a planned removal.
 func removedNode(s *checkSite) scene {
 	founder := s.adminClient
 	s.start(s.joinNode())
 	s.awaitPeer()
 	path := "/nodes/" + s.node.ClusterID()
 	s.must("POST", path+"/drain", "", nil)
-	return scene{breakIt: func() { founder.must("DELETE", path, "", nil) }, isFinal: true}
+	remove := func() { founder.must("DELETE", path, "", nil) }
+	return scene{breakIt: func() { s.whileOff(remove) }, isFinal: true}
 }
 
 // moveToBoard makes the site's node the server of a new board, and continues on that board.

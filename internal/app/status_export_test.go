@@ -6,7 +6,7 @@ import "context"
 func (n *Node) RunMonitors(ctx context.Context) error {
 	g := group{log: n.log}
 	for _, server := range n.servers {
-		if server.name == "stream monitor" {
+		if server.name == "stream monitor" || server.name == "stream findings" {
 			g.add(server)
 		}
 	}

@@ -40,10 +40,13 @@ type Videos interface {
 
 // Monitor runs a node's checks, and keeps their latest results.
 type Monitor struct {
-	node    Node
-	videos  Videos
-	texts   map[string]string
-	checks  []*tracker
+	node   Node
+	videos Videos
+	texts  map[string]string
+
+	// Other nodes may ask for results while this one is still adding checks.
+	mu      sync.Mutex
+	checks  []*tracker         // only appended to
 	reasons map[string]*Reason // by code
 }
 
@@ -53,10 +56,12 @@ func NewMonitor(node Node, videos Videos, texts map[string]string) *Monitor {
 	return &Monitor{node: node, videos: videos, texts: texts, reasons: map[string]*Reason{Unchecked.Code: Unchecked}}
 }
 
-// Add adds checks. It must be called before any other method, and panics if a name is already in use.
+// Add adds checks. It must be called before Run, and panics if a name is already in use.
 func (m *Monitor) Add(checks ...Check) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	for _, c := range checks {
-		if slices.Contains(m.Names(), c.Name) {
+		if slices.ContainsFunc(m.checks, func(t *tracker) bool { return t.Name == c.Name }) {
 			panic("health: duplicate check " + c.Name)
 		}
 		m.checks = append(m.checks, newTracker(c))
@@ -78,22 +83,34 @@ func (m *Monitor) NamesOfVideoChecks() []string {
 	return names
 }
 
+func (m *Monitor) trackers() []*tracker {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.checks
+}
+
 // Names returns the names of the checks.
 func (m *Monitor) Names() []string {
-	names := make([]string, len(m.checks))
-	for i, t := range m.checks {
-		names[i] = t.Name
+	var names []string
+	for _, t := range m.trackers() {
+		names = append(names, t.Name)
 	}
 	return names
 }
 
 // Reasons returns the reasons of all checks.
-func (m *Monitor) Reasons() []*Reason { return slices.Collect(maps.Values(m.reasons)) }
+func (m *Monitor) Reasons() []*Reason {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Values(m.reasons))
+}
 
 // Reason returns the reason with the given code. An unknown code can come from a node with a newer
 // release. For such a code it returns a default Reason, whose problems are listed but never
 // emailed.
 func (m *Monitor) Reason(code string) *Reason {
+	m.mu.Lock()
+	defer m.mu.Unlock()
 	if reason, ok := m.reasons[code]; ok {
 		return reason
 	}
@@ -122,10 +139,10 @@ func (m *Monitor) Run(ctx context.Context) error {
 	}
 	for range retry.Poll(ctx, roundInterval) {
 		if pending.Load() == 0 {
-			start(m.checks...)
+			start(m.trackers()...)
 			continue
 		}
-		for _, t := range m.checks {
+		for _, t := range m.trackers() {
 			start(t)
 		}
 	}
@@ -177,7 +194,7 @@ func (m *Monitor) complete(c *Check, found []Result) ([]Result, error) {
 func (m *Monitor) Results() []Result {
 	var all []Result
 	now := time.Now()
-	for _, t := range m.checks {
+	for _, t := range m.trackers() {
 		all = t.appendResults(all, now)
 	}
 	for i := range all {
@@ -192,7 +209,7 @@ func (m *Monitor) Results() []Result {
 
 // Clear forgets the results with a reason that has just been remedied, until their check runs again.
 func (m *Monitor) Clear(reason *Reason) {
-	for _, t := range m.checks {
+	for _, t := range m.trackers() {
 		t.clear(reason.Code)
 	}
 }
