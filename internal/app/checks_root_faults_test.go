@@ -178,6 +178,7 @@ func splitWithoutRoom(s *checkSite) scene {
 	fill := scene.breakIt
 	scene.breakIt = func() {
 		fill()
+		s.awaitProblem("disk_low") // the node remembers the free space for a moment
 		s.must("POST", "/studio/"+stream+"/end", "", nil)
 	}
 	return scene

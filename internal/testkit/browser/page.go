@@ -312,6 +312,7 @@ func (p *Page) click(selector string) {
 			return
 		}
 		p.tb.Logf("a click missed %s", selector)
+		time.Sleep(500 * time.Millisecond) // lets the layout settle
 	}
 }
 
