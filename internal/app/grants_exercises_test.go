@@ -6,7 +6,8 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
-	"mime"
+	"io"
+	"mime/quotedprintable"
 	"net"
 	"net/http"
 	"strings"
@@ -329,8 +330,9 @@ func (s *grantSite) emails(recipient string) func() error {
 		for {
 			select {
 			case m := <-server.Messages:
-				subject, _ := new(mime.WordDecoder).DecodeHeader(m.Header.Get("Subject"))
-				if !strings.Contains(subject, s.problem.Load().Name) {
+				// The site has real problems too, and the subject names only the first.
+				body, _ := io.ReadAll(quotedprintable.NewReader(m.Body))
+				if !strings.Contains(string(body), s.problem.Load().Name) {
 					continue
 				}
 				s.problem.Store(nil)
