@@ -61,6 +61,7 @@ type actor struct {
 	dropped        bool          // the actor was removed from Lives and must not be used
 	sourceLost     bool          // the last source disappeared without a clean stop
 	lastPresenter  Departure     // see Status.LastPresenter
+	isReplacing    bool          // a new source is taking the place of a running one
 	playedShow     bool          // the last source was a fallback that played a show
 	pausedAt       time.Time     // when the broadcast was last seen paused
 	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
@@ -173,6 +174,8 @@ func (a *actor) startSession(ctx context.Context, settings *Live, r Request) (*S
 			return nil, err
 		}
 	}
+	doneReplacing := a.beginReplacing()
+	defer doneReplacing()
 	if err := a.displaceEncoder(ctx, settings, r.Fallback); err != nil {
 		return nil, err
 	}

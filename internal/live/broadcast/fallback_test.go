@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"context"
 	"errors"
 	"testing"
 	"testing/synctest"
@@ -65,5 +66,51 @@ func TestFallback(t *testing.T) {
 		go func() { <-last.Done(); last.Close(Expelled) }()
 		assert.NoError(t, f.lives.End(t.Context(), id))
 		f.fallback(ErrFallbackNotNeeded)
+	})
+}
+
+// watchedRegister calls onLookup, if it is set, whenever a key is looked up.
+type watchedRegister struct {
+	Register
+	onLookup func()
+}
+
+func (r *watchedRegister) ByKey(ctx context.Context, key string) (Live, error) {
+	if r.onLookup != nil {
+		r.onLookup()
+	}
+	return r.Register.ByKey(ctx, key)
+}
+
+func TestReplacingFallbackIsHandOver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		defer f.close()
+		register := &watchedRegister{Register: f.reg}
+		f.lives.Register = register
+		f.lives.HasFallback = func(media.LiveID) bool { return true }
+		f.publish().Close(Lost)
+		fallback := f.fallback(nil)
+		go func() { <-fallback.Done(); fallback.Close(Expelled) }()
+
+		// The key is looked up again after the fallback has left and before the encoder is on the air.
+		var gaps, handOvers int
+		register.onLookup = func() {
+			if s, _ := f.lives.Get(id); s.State == Interrupted {
+				gaps++
+				if s.HandsOver {
+					handOvers++
+				}
+			}
+		}
+		source := f.publish()
+		register.onLookup = nil
+		if gaps == 0 || handOvers != gaps {
+			t.Errorf("%d of %d gaps were hand-overs", handOvers, gaps)
+		}
+		source.Close(Lost)
+		if s, _ := f.lives.Get(id); s.HandsOver {
+			t.Error("a lost encoder is handing over")
+		}
 	})
 }

@@ -30,8 +30,23 @@ func (s *Session) presenterHasStopped(reason DisconnectReason) bool {
 	return reason == CleanStop
 }
 
-// isHandingOver reports whether a presenter has just pressed Stop and the fallback is about to
-// follow. The caller must hold a.mu.
+// isHandingOver reports whether the stream is only between two sources: a new one is replacing the
+// old one, or a presenter has just pressed Stop and the fallback is about to follow. The caller must
+// hold a.mu.
 func (a *actor) isHandingOver() bool {
-	return a.state == Interrupted && !a.sourceLost && a.lastPresenter.HasStopped && time.Since(a.lastPresenter.At) < fallbackStartTimeout
+	hasPresenterStopped := !a.sourceLost && a.lastPresenter.HasStopped && time.Since(a.lastPresenter.At) < fallbackStartTimeout
+	return a.state == Interrupted && (a.isReplacing || hasPresenterStopped)
+}
+
+// beginReplacing notes that a new source is starting, until the returned function is called. If another
+// source is running, the stream is Interrupted between its eviction and the new source's claim.
+func (a *actor) beginReplacing() (done func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.isReplacing = a.state == Running
+	return func() {
+		a.mu.Lock()
+		defer a.mu.Unlock()
+		a.isReplacing = false
+	}
 }

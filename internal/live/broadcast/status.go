@@ -34,8 +34,9 @@ type Status struct {
 	SourceName string
 	// LastPresenter describes how the last presenter left this node. It is zero if none has.
 	LastPresenter Departure `json:"-"`
-	// HandsOver reports that a source is about to follow: the fallback after a presenter has pressed
-	// Stop, or the encoder after a break. Only remote.Controller.Inspect detects the latter.
+	// HandsOver reports that a source is about to follow: one that replaces another, the fallback after a
+	// presenter has pressed Stop, or the encoder after a break. Only remote.Controller.Inspect detects
+	// the last case.
 	HandsOver bool
 	// Playout is set if this node plays the broadcast with a safety delay.
 	Playout *live.Playout
