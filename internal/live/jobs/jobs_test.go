@@ -172,12 +172,12 @@ func TestFailover(t *testing.T) {
 func TestBackoffOnNamedNode(t *testing.T) {
 	withCluster(t, Spec[string]{Node: func(string) string { return "b" }}, func(c *testCluster) {
 		c.set("fail")
-		if s := c.expect(time.Minute, Retrying)[0]; s.Node != "b" || s.Reason != "unauthorized" || s.Error != "wrong password" {
+		if s := c.expect(55*time.Second, Retrying)[0]; s.Node != "b" || s.Reason != "unauthorized" || s.Error != "wrong password" {
 			c.Errorf("status: %+v", s)
 		}
 		c.change(func() {
 			if c.starts != 7 { // after 0, 1, 3, 7, 15, 30 and 45 s
-				c.Errorf("%d attempts in a minute, want 7", c.starts)
+				c.Errorf("%d attempts in 55 s, want 7", c.starts)
 			}
 		})
 		c.set("x")
