@@ -13,8 +13,11 @@ export function revokeButton(id: string, name: () => string): HTMLButtonElement 
   const node = el("button", { type: "button", class: "button slim danger", "data-action": "revoke" });
   say(node, "revoke.stolen");
   node.addEventListener("click", async () => {
+    // The dialog opens at once, because a theft must not wait for a script or a disk.
+    const notice = el("div");
+    ask([id], name(), notice);
     const { onlyCopiesNotice } = await import("./only-copies.ts");
-    ask([id], name(), onlyCopiesNotice(id));
+    notice.append(onlyCopiesNotice(id));
   });
   return node;
 }
