@@ -13,11 +13,12 @@ const (
 	CommandSetStreamSettings = 5
 
 	CommandSetSecondRelease = 6
-	CommandSet030           = 7 // Shoal 0.3.0
-	CommandSet040           = 8 // Shoal 0.4.0
-	CommandSet050           = 9 // Shoal 0.5.0
+	CommandSet030           = 7  // Shoal 0.3.0
+	CommandSet040           = 8  // Shoal 0.4.0
+	CommandSet050           = 9  // Shoal 0.5.0
+	CommandSet060           = 10 // Shoal 0.6.0
 
-	// CommandSet060 is for the commands that are added after 0.5.0. Like any set, it can become
+	// CommandSet070 is for the commands that are added after 0.6.0. Like any set, it can become
 	// active only if a command is registered with it.
-	CommandSet060 = 10
+	CommandSet070 = 11
 )
