@@ -69,6 +69,15 @@ type RewindGate interface {
 	FirstKept(media.LiveID) uint64
 }
 
+// FullGate is a Gate that answers every question about access. An output withholds nothing for a
+// method that its gate lacks, so Shoal's own gates and their wrappers must all be of this type.
+type FullGate interface {
+	Gate
+	WindowGate
+	SegmentGate
+	RewindGate
+}
+
 // FirstSegment returns gate.FirstSegment(id) if the gate is a SegmentGate. It returns zeros for any
 // other gate, and for nil.
 func FirstSegment(gate Gate, id media.LiveID) (buffered, recorded uint64) {

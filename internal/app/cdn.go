@@ -17,7 +17,7 @@ func (n *outputs) attachCDN() (servers func(*http.Request) []string) {
 	// The proxy gets only the streams that the gate admits without a token.
 	n.mux.Handle(cdn.Prefix, proxy.OriginHandler(n.hls, hls.Prefix, func(uuid string) bool {
 		// The empty argument means that there is no token.
-		return n.source.Gate.Admit(media.LiveID(uuid), "") == relay.Open
+		return n.gate.Admit(media.LiveID(uuid), "") == relay.Open
 	}))
 	return func(r *http.Request) []string {
 		all := n.statusBoard.URLsFor(r)

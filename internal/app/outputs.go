@@ -74,14 +74,14 @@ func newOutputs(s *services) (_ *outputs, err error) {
 // attachHLS serves live streams, replays and downloads.
 func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	recordings := lookup.Recordings{Self: n.agent.ID(), Library: n.library, Catalog: n.catalog, Lives: n.lives, Replicas: n.replicas}
-	replays, err := vod.New(recordings, n.source.Lives, n.source.Gate, n.log, n.metrics)
+	replays, err := vod.New(recordings, n.source.Lives, n.gate, n.log, n.metrics)
 	if err != nil {
 		return nil, nil, err
 	}
 	replays.EnableForwarding(n.replicas) // forwards requests for recordings on other nodes
 	replays.ListCaptions(n.replayCaptions)
 	replays.TagDownloads(n.downloadTags)
-	server, err := hls.New(n.source.Lives, n.source.Gate, replays, n.cfg.HLS, n.metrics)
+	server, err := hls.New(n.source.Lives, n.gate, replays, n.cfg.HLS, n.metrics)
 	if err != nil {
 		return nil, nil, err
 	}

@@ -24,7 +24,7 @@ import (
 func (n *services) attachRelays(meshServer *mesh.Server) {
 	o := pool.Options{
 		Self: n.agent.ID(), Settings: n.siteConfig, Nodes: n.nodesForRelays, Peers: n.agent.OnlinePeers, Open: n.agent.Open,
-		Streams: n.streamsForRelays, Gate: n.source.Gate, Mesh: meshServer, Obstacle: n.relayObstacle, Log: n.log, Metrics: n.metrics,
+		Streams: n.streamsForRelays, Gate: n.gate, Mesh: meshServer, Obstacle: n.relayObstacle, Log: n.log, Metrics: n.metrics,
 	}
 	o.ServeCaptions = n.captions.ServeRelay
 	// meshServer.STUN derives the STUN server's address from the host of a viewer's HTTP request. A
@@ -82,7 +82,7 @@ func (n *streams) streamsForRelays() (all []link.Stream) {
 	}
 	for _, s := range n.hub.Streams() {
 		// add skips the streams that are already listed, so only those that have ended remain.
-		if relay.AdmittedWindow(n.source.Gate, s, media.Main) != nil && !n.isLanguage(s.ID()) {
+		if relay.AdmittedWindow(n.gate, s, media.Main) != nil && !n.isLanguage(s.ID()) {
 			add(s.ID(), broadcast.Ended)
 		}
 	}

@@ -79,6 +79,7 @@ type streams struct {
 	ladder          *ladder.Ladder // transcodes to lower qualities
 	pipeline        ingest.Open    // publishes a source that the stations have admitted
 	mistakes        limit.Mistakes // encoders with a wrong key or URL
+	gate            relay.FullGate // decides who may receive media
 	source          relay.Source   // where outputs find a stream and check access to it
 }
 
@@ -122,8 +123,10 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	if n.relay != nil {
 		playable = n.relay
 	}
+	n.gate = lookup.Gate{Library: n.library}
 	n.source = relay.Source{
-		Lives: playable, Gate: lookup.Gate{Library: n.library},
+		Lives: playable,
+		Gate:  n.gate,
 		Capacity: relay.Capacity{
 			ReserveFor: n.admission.Admit,
 			Sent:       &n.capacity.Sent,

@@ -22,9 +22,7 @@ import (
 type Gate struct{ *library.Library }
 
 var (
-	_ relay.WindowGate  = Gate{}
-	_ relay.SegmentGate = Gate{}
-	_ relay.RewindGate  = Gate{}
+	_ relay.FullGate    = Gate{}
 	_ hls.PublishedGate = Gate{}
 )
 

@@ -118,7 +118,7 @@ type childGate struct {
 	id string
 }
 
-var _ relay.SegmentGate = childGate{}
+var _ relay.FullGate = childGate{}
 
 func (g childGate) isChildFor(s link.Stream) bool {
 	return slices.ContainsFunc(s.Children, func(p link.Peer) bool { return p.ID == g.id })

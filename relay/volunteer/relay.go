@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"net"
 	"slices"
 	"sync"
@@ -166,7 +167,17 @@ func (r *Relay) Admit(id media.LiveID, _ string) relay.Verdict {
 	return relay.Unknown
 }
 
-var _ relay.SegmentGate = (*Relay)(nil)
+var _ relay.FullGate = (*Relay)(nil)
+
+// AdmitEpoch implements relay.WindowGate. The site checks the epoch of everything that it sends to
+// a relay, and withdraws older media by raising the first segment.
+func (r *Relay) AdmitEpoch(id media.LiveID, _ media.Epoch, _ bool) bool {
+	_, ok := r.stream(id)
+	return ok
+}
+
+// FirstKept implements relay.RewindGate. A relay has no recordings, so it offers no rewinding.
+func (r *Relay) FirstKept(media.LiveID) uint64 { return math.MaxUint64 }
 
 // FirstSegment implements relay.SegmentGate.
 func (r *Relay) FirstSegment(id media.LiveID) (buffered, recorded uint64) {

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"math"
 	"slices"
 	"sync"
 	"time"
@@ -67,10 +68,7 @@ func newFeed(s *Server, stream *live.Stream) *feed {
 // checks its own viewer's access per frame.
 type feedGate struct{ source *relay.Source }
 
-var (
-	_ relay.WindowGate  = feedGate{}
-	_ relay.SegmentGate = feedGate{}
-)
+var _ relay.FullGate = feedGate{}
 
 func (feedGate) Admit(media.LiveID, string) relay.Verdict { return relay.Open }
 
@@ -81,6 +79,9 @@ func (g feedGate) AdmitEpoch(id media.LiveID, epoch media.Epoch, ended bool) boo
 func (g feedGate) FirstSegment(id media.LiveID) (buffered, recorded uint64) {
 	return relay.FirstSegment(g.source.Gate, id)
 }
+
+// FirstKept implements relay.RewindGate. A feed never rewinds.
+func (feedGate) FirstKept(media.LiveID) uint64 { return math.MaxUint64 }
 
 func (f *feed) run() {
 	var listeners sync.WaitGroup
