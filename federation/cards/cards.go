@@ -65,7 +65,7 @@ func isViewable(v *catalog.Video, ref string) bool {
 	case v.Privacy == catalog.Unlisted:
 		return strings.EqualFold(ref, v.UUID) || ref == catalog.ShortUUID(v.UUID)
 	}
-	return v.Privacy == catalog.Public || v.Privacy == catalog.RemotePublic
+	return v.Privacy.IsListed()
 }
 
 // Video returns the HTML elements for the <head> of a video's page, starting with <title>. It

@@ -84,7 +84,7 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	if !change.Gone && v.Privacy != catalog.Public {
+	if !change.Gone && !v.Privacy.IsFederated() {
 		return nil, nil // comments must not reveal a non-public video
 	}
 	var a *activitypub.Activity

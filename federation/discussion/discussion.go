@@ -140,5 +140,5 @@ func (d *Discussion) videoIDs(v *catalog.Video) (id, owner string) {
 
 // isFederated reports whether remote instances may know of a video.
 func isFederated(v *catalog.Video) bool {
-	return v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted || v.Remote != nil
+	return v.Privacy.IsOpen() || v.Remote != nil
 }

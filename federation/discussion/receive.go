@@ -111,7 +111,7 @@ func mayDeliver(v *catalog.Video, sender, actor string) bool {
 	if v.Remote != nil {
 		return activitypub.SameHost(sender, v.Remote.URL)
 	}
-	return sender == actor && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
+	return sender == actor && v.Privacy.IsOpen()
 }
 
 // handleComment stores a new or edited remote comment.

@@ -89,7 +89,7 @@ func Hashes(v *catalog.Video) string {
 
 // Shared reports whether a video's viewers may use P2P. That requires a public or unlisted video.
 func Shared(v *catalog.Video, settings *catalog.Settings) bool {
-	return settings.Sharing != catalog.SharingOff && (v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted)
+	return settings.Sharing != catalog.SharingOff && v.Privacy.IsOpen()
 }
 
 // Live returns the path of a stream's classic playlist. The path can be published before the stream

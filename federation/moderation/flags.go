@@ -125,7 +125,7 @@ func (f *Flags) resolveSubject(ctx context.Context, id string) (Subject, error) 
 		return f.Account(ctx, p.Name)
 	}
 	v, err := f.Facts.Video(ctx, p.Name)
-	if err == nil && v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted {
+	if err == nil && !v.Privacy.IsOpen() {
 		err = catalog.ErrNotFound
 	}
 	return Video(&v), err

@@ -13,7 +13,7 @@ import (
 func (p *Publisher) Announce(v *catalog.Video, actorName string) (*activitypub.Activity, error) {
 	var actor string
 	switch {
-	case v.Privacy != catalog.Public:
+	case !v.Privacy.IsFederated():
 		return nil, catalog.ErrNotFound
 	case actorName == activitypub.InstanceName:
 		actor = p.At().Instance()

@@ -54,7 +54,7 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 		return p.deleteVideo(ctx, &change)
 	}
 	v, err := p.store.Video(ctx, change.Video)
-	if isNotFound(err) || err == nil && v.Privacy != catalog.Public {
+	if isNotFound(err) || err == nil && !v.Privacy.IsFederated() {
 		return nil, nil // the video was deleted or hidden since, and a later entry sends the Delete
 	}
 	if err != nil {

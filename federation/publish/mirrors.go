@@ -19,7 +19,7 @@ func (p *Publisher) DropCopies(ctx context.Context, uuid string) ([]Message, err
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	if v.Privacy != catalog.Public || p.IsMP3 == nil || !p.IsMP3(&v) {
+	if !v.Privacy.IsFederated() || p.IsMP3 == nil || !p.IsMP3(&v) {
 		return nil, nil
 	}
 	// Backdate the first Update. Shoal instances need no reset, and they ignore an Update that is

@@ -61,7 +61,7 @@ func (p *Publisher) sharedPlaylist(ctx context.Context, uuid string) (playlists.
 	list, err := p.playlists.Get(ctx, uuid)
 	// Get also accepts other references, such as a numeric ID. Only the UUID is accepted here,
 	// because the others can be guessed.
-	if err == nil && (list.UUID != uuid || list.Privacy != catalog.Public && list.Privacy != catalog.Unlisted) {
+	if err == nil && (list.UUID != uuid || !list.Privacy.IsOpen()) {
 		err = catalog.ErrNotFound
 	}
 	return list, mapNotFound(err)
@@ -103,7 +103,7 @@ func (p *Publisher) playlistVideo(ctx context.Context, id int64) (catalog.Video,
 	if err != nil {
 		return v, err
 	}
-	isVisible := v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted || v.Privacy == catalog.RemotePublic
+	isVisible := v.Privacy.AllowsGuests()
 	if !isVisible || v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
 		return v, catalog.ErrNotFound
 	}

@@ -32,7 +32,7 @@ func announcement(language, channel, name string) string {
 // broadcast has started. Each broadcast of a public stream has one such Note, with a stable ID.
 // Post returns catalog.ErrNotFound if the video is not public or had no such broadcast.
 func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) (*activitypub.Note, error) {
-	if v.Privacy != catalog.Public {
+	if !v.Privacy.IsFederated() {
 		return nil, catalog.ErrNotFound
 	}
 	broadcast, err := p.store.Session(ctx, session)

@@ -19,7 +19,7 @@ const aspectUnit = 10_000
 // Video builds the current object of a video or stream. It returns catalog.ErrNotFound unless the
 // video is public or unlisted and has been processed.
 func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.Video, error) {
-	isVisible := v.Privacy == catalog.Public || v.Privacy == catalog.Unlisted
+	isVisible := v.Privacy.IsOpen()
 	if !isVisible || v.State == catalog.Processing || v.State == catalog.ProcessingFailed {
 		return nil, catalog.ErrNotFound
 	}

@@ -59,7 +59,7 @@ func (c *call) playlistByURL(text string) (p playlists.Playlist, err error) {
 	}
 	// A remote playlist must come from the host in the URL, and a local URL must name a public
 	// playlist.
-	isPublic := p.Privacy == catalog.Public || p.Privacy == catalog.RemotePublic
+	isPublic := p.Privacy.IsListed()
 	if activitypub.SameHost(p.URL, canonicalURL) || isLocal && isPublic {
 		return p, nil
 	}

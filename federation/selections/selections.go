@@ -343,7 +343,7 @@ func (s *Syncer) findVideo(ctx context.Context, id string) (catalog.Video, error
 		return catalog.Video{}, catalog.ErrNotFound
 	}
 	v, err := s.o.Videos.Video(ctx, p.Name)
-	if err == nil && v.Privacy != catalog.Public {
+	if err == nil && !v.Privacy.IsFederated() {
 		err = catalog.ErrNotFound
 	}
 	return v, err

@@ -27,7 +27,7 @@ func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activit
 		if err != nil {
 			return catalog.IgnoreNotFound(err)
 		}
-		if video.Remote != nil || video.Privacy != catalog.Public && video.Privacy != catalog.Unlisted {
+		if video.Remote != nil || !video.Privacy.IsOpen() {
 			return nil
 		}
 		// Record current viewers, or add as many views as the host's hourly limit allows.

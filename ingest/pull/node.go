@@ -59,7 +59,7 @@ func (n *Node) restrict(ctx context.Context, v *catalog.Video) (err error) {
 		return api.Invalid("keepSettings",
 			"is required, because the replay of a stream that is live or defined in the configuration cannot be turned off")
 	}
-	if err == nil && n.Federated && v.Privacy == catalog.Public {
+	if err == nil && n.Federated && v.Privacy.IsFederated() {
 		_, err = n.Catalog.UpdateVideo(ctx, v.UUID, catalog.VideoChange{Privacy: new(catalog.Unlisted)})
 	}
 	return err

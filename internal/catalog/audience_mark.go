@@ -3,7 +3,6 @@ package catalog
 import (
 	"context"
 	"encoding/json"
-	"slices"
 
 	"shoal/cluster/state"
 )
@@ -102,7 +101,7 @@ func audienceStart(ctx context.Context, q state.Querier, stream int64) (uint64, 
 
 // earlierAudiences finds the marks that lie after the start of a session. For each, it returns the
 // audience that the stream had before that mark.
-func earlierAudiences(ctx context.Context, q state.Querier, session string) ([]audience, error) {
+func earlierAudiences(ctx context.Context, q state.Querier, session string) ([]Viewers, error) {
 	migrated, err := state.HasTable(ctx, q, "audience_mark")
 	if err != nil {
 		return nil, err
@@ -110,12 +109,12 @@ func earlierAudiences(ctx context.Context, q state.Querier, session string) ([]a
 	if !migrated {
 		return nil, nil
 	}
-	scan := func(s scanner) (a audience, err error) {
+	scan := func(s scanner) (a Viewers, err error) {
 		var passwords []byte
-		if err := s.Scan(&a.privacy, &passwords); err != nil {
+		if err := s.Scan(&a.Privacy, &passwords); err != nil {
 			return a, err
 		}
-		return a, json.Unmarshal(passwords, &a.passwords)
+		return a, json.Unmarshal(passwords, &a.Passwords)
 	}
 	return list(ctx, q, "earlier audiences", scan, `SELECT m.privacy, m.passwords`+marksAfterStart+` ORDER BY m.segment, m.rowid`, session)
 }
@@ -125,19 +124,4 @@ func earlierAudiences(ctx context.Context, q state.Querier, session string) ([]a
 func IsEarlierPart(ctx context.Context, q state.Querier, session string) (bool, error) {
 	earlier, err := earlierAudiences(ctx, q, session)
 	return len(earlier) > 0, err
-}
-
-// within returns the widest audience that admits nobody whom a or limit excludes.
-func (a audience) within(limit audience) audience {
-	bothProtected := a.privacy == PasswordProtected && limit.privacy == PasswordProtected
-	switch {
-	case bothProtected && !slices.Equal(a.passwords, limit.passwords):
-		return audience{privacy: Private}
-	case !a.privacy.MorePublicThan(limit.privacy):
-		return a
-	// Each admits viewers that the other excludes, so only Private is within both.
-	case limit.privacy.MorePublicThan(a.privacy):
-		return audience{privacy: Private}
-	}
-	return limit
 }

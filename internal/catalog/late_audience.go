@@ -2,7 +2,6 @@ package catalog
 
 import (
 	"context"
-	"slices"
 
 	"shoal/cluster/state"
 )
@@ -85,11 +84,11 @@ func audienceOfSession(ctx context.Context, q state.Querier, session string) (Au
 	viewers, err := replayAudience(ctx, q, &stream, &s)
 	return Audience{
 		Session:       session,
-		Privacy:       viewers.privacy,
-		Passwords:     viewers.passwords,
+		Privacy:       viewers.Privacy,
+		Passwords:     viewers.Passwords,
 		Download:      stream.Download,
 		SaveReplay:    s.SaveReplay,
-		ReplayPrivacy: viewers.privacy,
+		ReplayPrivacy: viewers.Privacy,
 	}, err
 }
 
@@ -102,7 +101,7 @@ func (a *Audience) readPasswords(ctx context.Context, q state.Querier, video str
 }
 
 // Equal reports whether two audiences admit the same viewers to the same things.
-func (a Audience) Equal(other Audience) bool { return !a.exceeds(other) && !other.exceeds(a) }
+func (a Audience) Equal(other Audience) bool { return !a.Exceeds(other) && !other.Exceeds(a) }
 
 // WiderThan reports whether a admits viewers or downloads that limit excludes. A replaced password
 // does not count.
@@ -116,19 +115,16 @@ func (a Audience) WiderThan(limit Audience) bool {
 	return a.Privacy.MorePublicThan(limit.Privacy) || a.replayExceeds(limit)
 }
 
-// exceeds is like WiderThan, but a replaced password counts too.
-func (a Audience) exceeds(limit Audience) bool {
-	return a.WiderThan(limit) || a.hasOtherPasswords(limit)
+// Exceeds is like WiderThan, but a replaced password counts too.
+func (a Audience) Exceeds(limit Audience) bool {
+	return a.WiderThan(limit) || a.viewers().hasOtherPasswords(limit.viewers())
 }
 
 func (a Audience) replayExceeds(limit Audience) bool {
 	return a.SaveReplay && (!limit.SaveReplay || a.ReplayPrivacy.MorePublicThan(limit.ReplayPrivacy))
 }
 
-func (a Audience) hasOtherPasswords(limit Audience) bool {
-	bothProtected := a.Privacy == PasswordProtected && limit.Privacy == PasswordProtected
-	return bothProtected && !slices.Equal(a.Passwords, limit.Passwords)
-}
+func (a Audience) viewers() Viewers { return Viewers{Privacy: a.Privacy, Passwords: a.Passwords} }
 
 // Enforce is a step of a Raft command. It restricts or deletes the video or session that a
 // describes, until its audience is no wider than a. It reports whether that was necessary, and
@@ -142,7 +138,7 @@ func (a Audience) Enforce(tx *state.Tx) (changed bool, err error) {
 		return false, nil
 	case current.Video == "":
 		return a.enforceOnSession(tx, current)
-	case !current.exceeds(a):
+	case !current.Exceeds(a):
 		return false, nil
 	}
 	if a.Deleted {
@@ -169,7 +165,7 @@ func (a Audience) enforceOnSession(tx *state.Tx, current Audience) (changed bool
 	case a.SaveReplay && !current.SaveReplay:
 		// Nobody has decided to delete what the node recorded, so it becomes a private replay.
 		_, err = tx.Exec(`UPDATE session SET save_replay = 1, error = '' WHERE uuid = ?`, a.Session)
-	case !current.exceeds(a):
+	case !current.Exceeds(a):
 		return false, nil
 	}
 	if err != nil {
@@ -184,7 +180,7 @@ func (a Audience) enforceOnVideo(tx *state.Tx, current Audience) error {
 	update := updateVideo{UUID: current.Video, Download: new(current.Download && a.Download)}
 	switch {
 	// The two sets of passwords admit different viewers, so only Private is within both.
-	case current.hasOtherPasswords(a):
+	case current.viewers().hasOtherPasswords(a.viewers()):
 		update.Privacy = new(Private)
 	case current.Privacy.MorePublicThan(a.Privacy):
 		update.Privacy, update.Passwords = new(narrowTo(current.Privacy, a.Privacy)), &a.Passwords

@@ -11,6 +11,22 @@ import (
 // its stream has when the broadcast ends.
 const InheritPrivacy Privacy = 0
 
+// IsListed reports whether a video appears in the lists and search results of guests.
+func (p Privacy) IsListed() bool { return p == Public || p == RemotePublic }
+
+// IsFederated reports whether a local video is announced to remote instances.
+func (p Privacy) IsFederated() bool { return p == Public }
+
+// IsOpen reports whether a video is local, and anyone with its link may watch it.
+func (p Privacy) IsOpen() bool { return p == Public || p == Unlisted }
+
+// AllowsGuests reports whether anyone with its link may watch a video, local or remote.
+func (p Privacy) AllowsGuests() bool { return p.IsOpen() || p == RemotePublic }
+
+// IsListedFor is like IsListed for a local video, but also counts the videos that only users who
+// are logged in may see.
+func (p Privacy) IsListedFor(loggedIn bool) bool { return p == Public || p == Internal && loggedIn }
+
 // MorePublicThan reports whether p admits any viewer that the other setting excludes. From most to
 // least public, the order is Public, then Unlisted, then Internal and PasswordProtected, then
 // Private. Internal and PasswordProtected admit different viewers, so each is more public than the

@@ -6,12 +6,6 @@ import (
 	"shoal/cluster/state"
 )
 
-// audience says who may watch a replay.
-type audience struct {
-	privacy   Privacy
-	passwords []string // hashes; set only for PasswordProtected
-}
-
 // replayAudience decides who may watch the replay of a session that has none yet. It starts from
 // the owner's choice, and narrows that to any audience that the stream had earlier during the
 // session.
@@ -19,14 +13,14 @@ type audience struct {
 // Every command that creates a replay calls it, with the session as it was before that command.
 // Released Raft commands must always give the same result, so a new rule may only depend on a new
 // table.
-func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (audience, error) {
+func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (Viewers, error) {
 	viewers, err := chosenAudience(ctx, q, stream, s)
 	if err != nil {
 		return viewers, err
 	}
 	earlier, err := earlierAudiences(ctx, q, s.UUID)
 	for _, limit := range earlier {
-		viewers = viewers.within(limit)
+		viewers = viewers.Within(limit)
 	}
 	return viewers, err
 }
@@ -34,8 +28,8 @@ func replayAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 // chosenAudience returns the audience that the owner's settings give a session's replay. It is
 // Private if the replay was withheld (see WithholdReplay), or should be password-protected but has
 // no passwords.
-func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (audience, error) {
-	private := audience{privacy: Private}
+func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Session) (Viewers, error) {
+	private := Viewers{Privacy: Private}
 	withheld, err := isWithheld(ctx, q, s.UUID)
 	if err != nil {
 		return private, err
@@ -58,7 +52,7 @@ func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 		privacy = planned.privacy
 	}
 	if privacy != PasswordProtected {
-		return audience{privacy: privacy}, nil
+		return Viewers{Privacy: privacy}, nil
 	}
 
 	passwords, err := passwordHashes(ctx, q, stream.ID)
@@ -68,7 +62,7 @@ func chosenAudience(ctx context.Context, q state.Querier, stream *Video, s *Sess
 	if len(passwords) == 0 {
 		return private, nil
 	}
-	return audience{privacy: privacy, passwords: passwords}, nil
+	return Viewers{Privacy: privacy, Passwords: passwords}, nil
 }
 
 // ReplayPrivacy returns the privacy of a session's replay, or the privacy that the replay would get
@@ -96,7 +90,7 @@ func (c *Catalog) ReplayPrivacy(ctx context.Context, stream, session string) (Pr
 			s.ReplayPrivacy = v.Live.ReplayPrivacy
 		}
 		a, err := replayAudience(ctx, q, &v, &s)
-		return a.privacy, err
+		return a.Privacy, err
 	})
 }
 

@@ -271,7 +271,7 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 	if err != nil {
 		return err
 	}
-	e.publishReplay(tx, &v, viewers.privacy)
+	e.publishReplay(tx, &v, viewers.Privacy)
 	// Raising the access version invalidates the media tokens that were issued for the stream.
 	if v.Privacy != previous {
 		v.Access++
@@ -279,7 +279,7 @@ func (e endSession) convertToReplay(tx *state.Tx, v Video, s Session) error {
 	if err := writeVideo(tx, &v); err != nil {
 		return err
 	}
-	if err := writePasswords(tx, v.ID, viewers.passwords); err != nil {
+	if err := writePasswords(tx, v.ID, viewers.Passwords); err != nil {
 		return err
 	}
 	return e.insertRecording(tx, &v, s)
@@ -298,14 +298,14 @@ func (e endSession) createReplay(tx *state.Tx, stream Video, s Session) error {
 	if err != nil {
 		return err
 	}
-	e.publishReplay(tx, &v, viewers.privacy)
+	e.publishReplay(tx, &v, viewers.Privacy)
 	if err := writeVideo(tx, &v); err != nil {
 		return err
 	}
 	if err := writeTags(tx, &v); err != nil {
 		return err
 	}
-	if err := writePasswords(tx, v.ID, viewers.passwords); err != nil {
+	if err := writePasswords(tx, v.ID, viewers.Passwords); err != nil {
 		return err
 	}
 	return e.insertRecording(tx, &v, s)

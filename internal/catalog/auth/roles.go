@@ -50,7 +50,7 @@ func CanWatch(u catalog.User, v *catalog.Video) Access {
 
 // NeedsToken reports whether a video's media requires a media token (see Auth.MediaToken).
 func NeedsToken(v *catalog.Video) bool {
-	return v.Privacy != catalog.Public && v.Privacy != catalog.Unlisted && v.Privacy != catalog.RemotePublic
+	return !v.Privacy.AllowsGuests()
 }
 
 // Owns reports whether a user owns a video.

@@ -201,7 +201,7 @@ func (l *Library) Admit(id media.LiveID, token string) Access {
 		return Unknown
 	case e.Privacy == catalog.RemotePublic: // remote media is not served here
 		return Unknown
-	case e.Privacy == catalog.Public || e.Privacy == catalog.Unlisted:
+	case e.Privacy.IsOpen():
 		return Open
 	case token == "":
 		return Forbidden

@@ -151,10 +151,7 @@ func (c catalogKinds) restrictVideo(ctx context.Context, own, limit Limit) error
 	if limit.trimsMoreThan(own) {
 		allowed.Privacy = catalog.Private
 	}
-	// WiderThan ignores passwords, so two protected audiences are left to Enforce, which compares
-	// them.
-	bothProtected := current.Privacy == catalog.PasswordProtected && allowed.Privacy == current.Privacy
-	if !current.WiderThan(allowed) && !bothProtected {
+	if !current.Exceeds(allowed) {
 		return nil
 	}
 	_, err = c.proposer.Propose(ctx, enforceAudience{allowed})

@@ -64,7 +64,7 @@ func (e *entry) streamKey() key { return key{kind: Series, source: e.stream} }
 func (e *entry) showKey() key { return key{kind: Series, source: e.stream, show: e.show} }
 
 func (f Filter) lists(p catalog.Privacy) bool {
-	return p == catalog.Public || p == catalog.Internal && f.LoggedIn
+	return p.IsListedFor(f.LoggedIn)
 }
 
 func (f Filter) includes(e *entry) bool {

@@ -71,12 +71,11 @@ func PreviousReplay(ctx context.Context, q state.Querier, replay string) (string
 		CROSS JOIN talk_session t ON t.session = p.uuid WHERE s.replay = ? AND s.replay <> '' AND p.replay <> ''`, replay)
 }
 
-// audience describes who may watch a replay.
+// audience describes who may watch a replay, and who owns it.
 type audience struct {
-	privacy    catalog.Privacy
+	catalog.Viewers
 	account    int64
-	passwords  string // a sorted JSON array of hashes
-	unrecorded bool   // the replay may contain a talk that must not be recorded
+	unrecorded bool // the replay may contain a talk that must not be recorded
 }
 
 // audienceOf returns a replay's audience, which is normally that of its video.
@@ -104,7 +103,10 @@ func audienceOf(ctx context.Context, q state.Querier, replay string) (audience, 
 		usesRoomAudience = `false`
 	}
 	return state.One(ctx, q, "audience of a replay", errNoCut, func(r state.Row) (a audience, err error) {
-		err = r.Scan(&a.privacy, &a.account, &a.passwords, &a.unrecorded)
+		// The hashes are a sorted JSON array, so two lists are equal if their encodings are.
+		var hashes string
+		err = r.Scan(&a.Privacy, &a.account, &hashes, &a.unrecorded)
+		a.Passwords = []string{hashes}
 		return a, err
 	}, `SELECT iif(`+usesRoomAudience+`, t.privacy, v.privacy), v.account_id,
 			iif(`+usesRoomAudience+`, t.passwords, (SELECT json_group_array(hash ORDER BY hash) FROM video_password WHERE video_id = v.id)),
@@ -128,9 +130,7 @@ func CheckMove(ctx context.Context, q state.Querier, from, to string) error {
 	if err != nil {
 		return err
 	}
-	bothProtected := source.privacy == catalog.PasswordProtected && target.privacy == source.privacy
-	otherPasswords := bothProtected && target.passwords != source.passwords
-	if source.account != target.account || otherPasswords || target.privacy.MorePublicThan(source.privacy) {
+	if source.account != target.account || target.Exceeds(source.Viewers) {
 		return errAudience
 	}
 	return nil

@@ -208,7 +208,7 @@ func (d *Delays) Withholds(id media.LiveID, notes live.Notes) bool {
 	privacyThen := catalog.Privacy(notes.Privacy)
 	// A privacy of 0 is unknown. Public and unlisted media was already open to anyone with the
 	// link.
-	if privacyThen == 0 || privacyThen == catalog.Public || privacyThen == catalog.Unlisted {
+	if privacyThen == 0 || privacyThen.IsOpen() {
 		return false
 	}
 	v, ok := d.opts.Library.Video(string(id))
