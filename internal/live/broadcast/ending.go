@@ -238,11 +238,9 @@ func (a *actor) finishWithRetry(waitCtx, ctx context.Context, broadcastUUID stri
 	a.mu.Unlock()
 	waitCtx, cancel := context.WithTimeout(waitCtx, finishTimeout)
 	defer cancel()
-	// Only the Finish of an ordinary running recording can be interrupted and called again later.
-	// Recorder.Recover cannot, and it is used if no recording is running or a rollover is pending.
-	// In those cases, wait for as long as ctx allows.
-	_, isSplit := running.(*splitRecording)
-	if running == nil || isSplit || !a.mayPostponeEnd(broadcastUUID) {
+	// The Finish of a running recording can be interrupted and called again later. Recorder.Recover,
+	// which is used if none is running, cannot. In that case, wait for as long as ctx allows.
+	if running == nil || !a.mayPostponeEnd(broadcastUUID) {
 		waitCtx = ctx
 	}
 	deadline := time.Now().Add(finishRetryTimeout)

@@ -3,7 +3,6 @@ package broadcast
 import (
 	"context"
 	"crypto/sha256"
-	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -71,20 +70,6 @@ func NextSession(session string) string {
 	return uuid.NewHash(sha256.New(), uuid.NameSpaceURL, []byte("shoal:rollover:"+session), version).String()
 }
 
-// splitRecording is a recording whose rollover has not been committed yet.
-type splitRecording struct {
-	Recording // the recording of the next session
-	split     Split
-	recorder  Recorder
-}
-
-// Finish abandons the rollover and returns the whole recording.
-func (r *splitRecording) Finish(ctx context.Context) (*Recorded, error) {
-	_, finishErr := r.Recording.Finish(ctx)
-	whole, err := r.recorder.Recover(ctx, r.split.Session)
-	return whole, errors.Join(finishErr, err)
-}
-
 // checkRollover runs rollOverIfDue in the background, unless it is running already. It is called
 // for every new segment.
 func (a *actor) checkRollover() {
@@ -136,9 +121,11 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 		}
 	}
 
-	// Splitting waits for the disk while it holds a.transition, so it must not start if the disk
-	// hangs.
+	// While the disk hangs, a split could not be committed. The next segment tries again.
 	if pending == nil && !diskResponds(ctx, recording) {
+		return nil
+	}
+	if pending != nil && !pending.awaitPrevious(ctx, rolloverTimeout) {
 		return nil
 	}
 	if err := a.lockTransition(ctx); err != nil {
@@ -156,7 +143,7 @@ func (a *actor) rollOverIfDue(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	if pending == nil {
+	if pending == nil || !pending.awaitPrevious(ctx, rolloverTimeout) {
 		return nil
 	}
 	return a.commitRollover(ctx, pending)
@@ -222,24 +209,29 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 		return nil, fmt.Errorf("start next recording: %w", err)
 	}
 	awaitFirstSegment(ctx, next)
-	pending := &splitRecording{next, Split{Session: session, Segment: segment, At: time.Now()}, a.lives.Recorder}
-	progress := r.Progress()
-	// This estimate remains only if FinishBefore fails without a result.
-	pending.split.Recorded = Recorded{Duration: progress.Duration, Bytes: progress.Bytes, Fallback: progress.Fallback}
+	split := Split{Session: session, Segment: segment, At: time.Now()}
+	pending := newSplitRecording(next, a.lives.Recorder, split, func() Recorded { return a.finishBefore(ctx, r, split) })
 	a.mu.Lock()
+	defer a.mu.Unlock()
 	a.recording = pending
-	a.mu.Unlock()
-	recorded, err := r.FinishBefore(ctx, segment)
+	return pending, nil
+}
+
+// finishBefore finishes r at a split, and describes what remains of it.
+func (a *actor) finishBefore(ctx context.Context, r Recording, split Split) Recorded {
+	progress := r.Progress()
+	recorded, err := r.FinishBefore(ctx, split.Segment)
 	if err != nil {
 		a.lives.Log.Error("failed to finalize recording; keeping partial recording",
-			"live", settings.Name, "session", session, "error", err)
+			"live", a.liveName(), "session", split.Session, "error", err)
 	}
-	if recorded != nil {
-		pending.split.Recorded = *recorded
-	} else if err == nil {
-		pending.split.Recorded = Recorded{} // everything before the split was unrecorded
+	switch {
+	case recorded != nil:
+		return *recorded
+	case err == nil:
+		return Recorded{} // everything before the split was unrecorded
 	}
-	return pending, nil
+	return Recorded{Duration: progress.Duration, Bytes: progress.Bytes, Fallback: progress.Fallback} // an estimate
 }
 
 // awaitFirstSegment waits until r has passed a segment or reports an error, for at most
@@ -252,7 +244,8 @@ func awaitFirstSegment(ctx context.Context, r Recording) {
 	}
 }
 
-// commitRollover writes a rollover to the register. The caller must hold a.transition.
+// commitRollover writes a rollover to the register. The previous session's recording must be
+// finished, and the caller must hold a.transition.
 func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
 	a.mu.Lock()
 	settings, stream := a.settings, a.stream

@@ -1,13 +1,13 @@
 package broadcast
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
 
-	"shoal/internal/sys/diskio"
-
 	"shoal/internal/media"
+	"shoal/internal/sys/diskio"
 )
 
 // A "cut" is a rollover at a change of source: it ends the current replay and starts the next, so
@@ -79,22 +79,28 @@ func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 }
 
 // commitPending commits an earlier rollover, if one is pending, and reports whether none is pending
-// any more. The new source waits for this call without a time limit, because its media would
-// otherwise reach the recording before the cut.
+// any more. The new source waits for this call, because its media would otherwise reach the
+// recording before the cut.
 func (a *actor) commitPending(ctx context.Context, canCommit bool) bool {
 	a.mu.Lock()
 	pending, isPending := a.recording.(*splitRecording)
 	a.mu.Unlock()
+	if !isPending {
+		return true
+	}
 	// checkRollover retries a failed commit, and logs its error.
-	return !isPending || canCommit && a.commitRollover(ctx, pending) == nil
+	return canCommit && pending.awaitPrevious(ctx, rolloverTimeout) && a.commitRollover(ctx, pending) == nil
 }
 
 // cut rolls the recording over unless s may continue it. If no cut is possible, Recorded.Fallback
 // later tells the register that the recording is mixed.
 func (a *actor) cut(ctx context.Context, s *Session, at cutPoint, canCommit bool) error {
 	pending, err := a.restartRecording(ctx, s, at)
-	if pending == nil || !canCommit { // checkRollover commits it later
+	if pending == nil {
 		return err
+	}
+	if !canCommit || !pending.awaitPrevious(ctx, sourceCutWait) {
+		return nil // checkRollover commits it later
 	}
 	return a.commitRollover(ctx, pending)
 }
@@ -114,34 +120,40 @@ func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (
 	if !diskResponds(ctx, r) {
 		return nil, diskio.ErrHanging
 	}
-	recorded, _ := r.Finish(ctx) // the recorder logs its faults
-	if recorded == nil {
-		recorded, _ = a.lives.Recorder.Recover(ctx, session) // it may be on another node
-	}
-	if a.needsCut(ctx, s, session, recorded) {
-		pending = &splitRecording{
-			Recording: nil,
-			split: Split{
-				Session:  session,
-				Segment:  at.segment,
-				At:       at.time,
-				Recorded: *recorded,
-			},
-			recorder: a.lives.Recorder,
+	var recorded *Recorded // valid once finished is closed
+	finished := make(chan struct{})
+	go func() {
+		defer close(finished)
+		recorded, _ = r.Finish(ctx) // the recorder logs its faults
+		if recorded == nil {
+			recorded, _ = a.lives.Recorder.Recover(ctx, session) // it may be on another node
 		}
-		session = NextSession(session)
+	}()
+	var mustCut bool
+	select {
+	case <-finished:
+		mustCut = a.needsCut(ctx, s, session, recorded)
+	case <-time.After(hangThreshold):
+		mustCut = true // a recording cannot be resumed while the disk hangs in the middle of finishing it
 	}
-	r, err = a.lives.Recorder.Record(ctx, s.stream, &settings, session, at.segment)
+	nextSession := session
+	if mustCut {
+		nextSession = NextSession(session)
+	}
+	next, err := a.lives.Recorder.Record(ctx, s.stream, &settings, nextSession, at.segment)
 	if err != nil {
-		r, pending, err = nil, nil, fmt.Errorf("start recording: %w", err)
-	} else if pending != nil {
-		// Until the rollover is committed, the actor holds the new recording inside pending.
-		pending.Recording = r
-		r = pending
+		next, err = nil, fmt.Errorf("start recording: %w", err)
+	} else if mustCut {
+		split := Split{Session: session, Segment: at.segment, At: at.time}
+		pending = newSplitRecording(next, a.lives.Recorder, split, func() Recorded {
+			<-finished
+			return *cmp.Or(recorded, &Recorded{})
+		})
+		next = pending // until the rollover is committed
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.recording = r
+	a.recording = next
 	return pending, err
 }
 
