@@ -174,6 +174,20 @@ func TestOpenBroadcastAtStart(t *testing.T) {
 			r.powerCut(20 * time.Minute)
 			r.expectContinued("public[old new]")
 		}},
+		{"a power cut has its duration among the problems", concertStream, func(r restartRoom) {
+			r.powerCut(20 * time.Minute)
+			r.send("new")
+			status, _ := r.node.RecordingParts().Lives.Get(media.LiveID(r.uuid))
+			var downtime time.Duration
+			for _, p := range status.Vitals.History {
+				if p.Code == "node_restarted" {
+					downtime = time.Duration(p.Seconds) * time.Second
+				}
+			}
+			if (downtime - 20*time.Minute).Abs() > time.Minute {
+				r.Errorf("got %+v, want a restart that lasted 20 minutes", status.Vitals.History)
+			}
+		}},
 		{"power cut while the encoder is off", weeklyStream, func(r restartRoom) {
 			r.stopEncoder(broadcast.CleanStop)
 			r.powerCut(time.Minute)

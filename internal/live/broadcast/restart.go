@@ -55,6 +55,7 @@ type restart struct {
 	permanent bool
 	record    absence.Record
 	began     time.Time
+	lastMedia time.Time // when the previous process last wrote to the recording, or zero
 
 	rejoinedAt atomic.Pointer[time.Time] // when a source was let in
 
@@ -98,10 +99,11 @@ func (a *actor) beginRestart(records absence.Records) *restart {
 	}
 	// Without a record, as after an upgrade from 0.6.0, assume that the source was sending until the
 	// last write to the recording, or else until now.
+	lastMedia := a.lives.Restarts.LastRecorded(session)
 	if !isKnown {
 		record = absence.Record{At: a.lives.Restarts.Now(), Source: absence.Sending, Epoch: epoch.N}
-		if at := a.lives.Restarts.LastRecorded(session); !at.IsZero() {
-			record.At = absence.Moment{Wall: at}
+		if !lastMedia.IsZero() {
+			record.At = absence.Moment{Wall: lastMedia}
 		}
 	}
 	r := &restart{
@@ -110,6 +112,7 @@ func (a *actor) beginRestart(records absence.Records) *restart {
 		permanent: settings.Permanent,
 		record:    record,
 		began:     time.Now(),
+		lastMedia: lastMedia,
 		lock:      make(chan struct{}, 1),
 		sawBreak:  a.isPaused(),
 	}
@@ -266,6 +269,9 @@ func (r *restart) review(ctx context.Context, s absence.Situation, action absenc
 	if !s.Downtime.Certain {
 		return false, nil
 	}
+	if action != absence.End {
+		r.reportDowntime(s)
+	}
 	if action != absence.End || s.Unattended { // an unattended stream is meant to be on the air
 		return true, nil
 	}
@@ -279,6 +285,16 @@ func (r *restart) review(ctx context.Context, s absence.Situation, action absenc
 		return true, nil
 	}
 	return true, r.apply(ctx, s, absence.End)
+}
+
+// reportDowntime tells the broadcast's summary how long the source was cut off by the restart.
+func (r *restart) reportDowntime(s absence.Situation) {
+	if s.Source != absence.Sending || s.OnBreak {
+		return // the restart interrupted nothing
+	}
+	// The record is refreshed only once a minute, so the recording may show a later sign of life.
+	outlived := min(max(r.lastMedia.Sub(r.record.At.Wall), 0), sourceLogInterval)
+	r.actor.vitals.AddDowntime(max(s.Downtime.Duration-outlived, 0) + s.Waited)
 }
 
 func (r *restart) situation(ctx context.Context, connecting bool) (absence.Situation, error) {

@@ -55,6 +55,16 @@ func (m *Monitor) Restarted(at time.Time) {
 	m.addEvent(NodeRestarted, at)
 }
 
+// AddDowntime records how long a restart has kept the broadcast off the air. Call it after Restarted.
+func (m *Monitor) AddDowntime(d time.Duration) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if slices.ContainsFunc(m.history, func(p Problem) bool { return p.Code == NodeRestarted }) {
+		finding := Finding{Code: NodeRestarted, Severity: Error, Values: map[string]float64{}}
+		m.history = AddProblem(m.history, Problem{Finding: finding, Seconds: int(d / time.Second)})
+	}
+}
+
 func (m *Monitor) addEvent(code string, at time.Time) {
 	finding := Finding{Code: code, Severity: Error, Since: at, Values: map[string]float64{}}
 	m.history = AddProblem(m.history, Problem{Finding: finding, Count: 1})
