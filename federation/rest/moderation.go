@@ -152,7 +152,7 @@ func (c *call) audit() error {
 		entry.Account = c.Video.Channel.Account.Name
 	}
 	// The action has happened, so log it even if the client has disconnected.
-	err := c.api.Moderator.Moderation.Note(context.WithoutCancel(c.Context()), entry)
+	err := c.api.Moderator.Moderation.Note(offline.Essential(context.WithoutCancel(c.Context())), entry)
 	// A node that is cut off from its cluster queues its changes. When that queue is full, it still
 	// accepts an action that removes content or access, but it refuses the action's log entry. The
 	// action itself has succeeded, so only warn about the lost entry.

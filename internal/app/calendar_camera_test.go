@@ -127,7 +127,7 @@ func TestCalendarCamera(t *testing.T) {
 	}
 }
 
-// TestCalendarEndWithoutQuorum ends a period on a node that cannot store the change.
+// TestCalendarEndWithoutQuorum ends a period on a node that has no quorum, and restarts that node.
 func TestCalendarEndWithoutQuorum(t *testing.T) {
 	t.Parallel()
 	jar, _ := cookiejar.New(nil)
@@ -155,7 +155,29 @@ func TestCalendarEndWithoutQuorum(t *testing.T) {
 	voter.stop()
 	standby.expect("409 live_not_running", "POST", "/api/v1/shoal/studio/"+created.Video.UUID+"/end", "", nil)
 	awaitOnAir(standby, false)
+	standby.stop()
+	standby.start()
+	awaitOnAir(standby, false)
+
+	// Any other withdrawal waits for quorum too, but an ordinary edit does not.
+	video := "/api/v1/videos/" + created.Video.UUID
+	standby.expect("503 unavailable", "PUT", video, `{"name":"Service of the week"}`, nil)
+	standby.expect("204", "PUT", video, `{"privacy":3}`, nil)
+	standby.stop()
+	standby.start()
+	awaitPrivate := func(n *rolloutNode) {
+		t.Helper()
+		eventually.NoError(n.t, "the stream is private", func() error {
+			var reply struct{ Privacy struct{ ID int } }
+			if got := n.call("GET", video, "", &reply); got != "200" || reply.Privacy.ID != 3 {
+				return fmt.Errorf("got %s, %v", got, reply)
+			}
+			return nil
+		})
+	}
+	awaitPrivate(standby)
 	voter.start()
+	awaitPrivate(voter)
 	awaitOnAir(voter, false)
 }
 

@@ -34,7 +34,7 @@ type addition struct {
 }
 
 // add queues a command if it succeeds on this node, and returns its result once it is on the disk.
-func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (any, error) {
+func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64, admitted admission) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	c, r, err := q.queuedForm(ctx, c, r, user)
@@ -47,7 +47,7 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	}
 	// The request's preconditions are checked after newAddition has read the entry's guard. If they
 	// pass now, they also held when the guard was read.
-	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a) })
+	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a, admitted) })
 	// A full queue need not store the repeat of a withdrawal. It writes the queue to the disk
 	// again, because the first attempt may have failed to do so.
 	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
@@ -187,7 +187,7 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 // extend adds an entry to the queue in memory, if its command succeeds and there is room for it. It
 // tries the command in the preview, which is the committed state with the queue applied. If the
 // entry is refused, the node undoes it there.
-func (q *Queue) extend(ctx context.Context, a *addition) error {
+func (q *Queue) extend(ctx context.Context, a *addition, admitted admission) error {
 	next := q.store.pending.Load().Batch
 	if len(next.Commands) == 0 {
 		next.Queue = rand.Text() // an empty queue starts again under a new ID
@@ -201,6 +201,9 @@ func (q *Queue) extend(ctx context.Context, a *addition) error {
 		}
 		if err := a.readAfter(ctx, db); err != nil {
 			return err
+		}
+		if admitted == ifWithdrawal && a.found == effect.NothingWithdrawn {
+			return errNeedsQuorum
 		}
 		next.Commands[len(next.Commands)-1] = a.entry // the preview has applied a copy
 		if err := q.checkRoom(next.Commands, a.rule.priority(a.found), a.room); err != nil {

@@ -3,6 +3,7 @@ package offline
 import (
 	"context"
 	"net"
+	"slices"
 	"sync"
 	"time"
 
@@ -56,7 +57,7 @@ func (g *gate) resetAll() {
 // served only once the queue is committed, and is disconnected if a user withdraws media meanwhile.
 func (q *Queue) Gated(serve func(node string, c net.Conn)) func(node string, c net.Conn) {
 	return func(node string, c net.Conn) {
-		if !q.isOutside(node) {
+		if q.InVenue(node) {
 			serve(node, c)
 			return
 		}
@@ -77,7 +78,7 @@ func (q *Queue) Gated(serve func(node string, c net.Conn)) func(node string, c n
 // It connects to a node outside the venue only once the queue is committed.
 func (q *Queue) GatedOpen(open rpc.Open) rpc.Open {
 	return func(ctx context.Context, node, service string) (net.Conn, error) {
-		if q.isOutside(node) {
+		if !q.InVenue(node) {
 			if err := q.commitVideos(ctx); err != nil {
 				return nil, err
 			}
@@ -86,9 +87,18 @@ func (q *Queue) GatedOpen(open rpc.Open) rpc.Open {
 	}
 }
 
-// isOutside reports whether media for a node must pass the gate: this node can queue changes, and
-// the other node is not in its venue.
-func (q *Queue) isOutside(node string) bool { return q.Enabled() && !q.InVenue(node) }
+// withholdsMedia reports whether the queue has changes that other nodes must learn of before they
+// get any media. Outside a venue, an event continues on all nodes that can reach each other, so the
+// commands that every cluster queues for an event do not count.
+func (q *Queue) withholdsMedia() bool {
+	if q.Enabled() {
+		return q.ChangesVideos()
+	}
+	return slices.ContainsFunc(q.entries(), func(e entry) bool {
+		r, _ := ruleOf(e.command)
+		return e.Video != "" && !r.AnyCluster
+	})
+}
 
 // ChangesVideos reports whether this board or another has queued changes to streams or replays.
 func (q *Queue) ChangesVideos() bool {
@@ -96,10 +106,10 @@ func (q *Queue) ChangesVideos() bool {
 	return pending.Batch.lastVideoChange() > 0 || len(pending.Copies) > 0
 }
 
-// commitVideos commits the queue if it has changes to streams or replays.
+// commitVideos commits the queue if it withholds media.
 func (q *Queue) commitVideos(ctx context.Context) error {
 	// More changes can be queued during a commit, so repeat until none are left.
-	for q.ChangesVideos() {
+	for q.withholdsMedia() {
 		if err := q.commit(ctx, false); err != nil {
 			return err
 		}

@@ -143,21 +143,6 @@ func (q *Queue) HasSession(session string) bool {
 	})
 }
 
-// ruleFor returns the rule by which a command is queued, or false if it needs quorum.
-func (q *Queue) ruleFor(c state.Command, user int64) (rule, bool) {
-	r, ok := ruleOf(c)
-	isAllowed := user != 0 || r.Automatic // without a user, only automatic changes are queued
-	if !ok || !isAllowed {
-		return r, false
-	}
-	// Most commands are queued only on a node that is meant to work without the cluster's voter.
-	if !r.AnyCluster && !q.Enabled() {
-		return r, false
-	}
-	// Shoal 0.4.0 can commit only the commands with Since040. The others need every node upgraded.
-	return r, r.Since040 || q.hasEventCommands()
-}
-
 // Propose implements state.Proposer. A user's change is queued only if the context names the user
 // (see auth.WithUser).
 func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
@@ -173,27 +158,23 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 		return nil, state.ErrNotYet // the caller may have an older command that can wait
 	}
 	user := auth.UserOf(ctx)
-	r, ok := q.ruleFor(c, user)
+	r, ok := ruleOf(c)
 	if !ok {
 		return q.proposeInOrder(ctx, c)
 	}
 	if usesOlder {
 		r = r.standFor(newer)
 	}
-	// Try the cluster first, and queue the command only if the cluster does not answer. The
-	// variable failure holds the reason why the cluster has not taken it.
-	failure := errNeedsQuorum
-	if !q.Node.Isolated() {
-		attempt, cancel := context.WithTimeout(ctx, proposeTimeout)
-		defer cancel()
-		value, err := q.proposeInOrder(attempt, c)
-		unanswered := errors.Is(err, state.ErrNoQuorum) || attempt.Err() != nil
-		if !state.IsTemporary(err) || !unanswered {
-			return value, err
-		}
-		failure = err
+	admitted := q.admit(ctx, r, user)
+	if admitted == refused {
+		return q.proposeInOrder(ctx, c)
 	}
-	value, err := q.add(context.WithoutCancel(ctx), c, r, user)
+	// Try the cluster first, and queue the command only if the cluster does not answer.
+	value, unanswered, failure := q.tryCluster(ctx, c, admitted)
+	if !unanswered {
+		return value, failure
+	}
+	value, err := q.add(context.WithoutCancel(ctx), c, r, user, admitted)
 	// If the queue cannot take the command either, report why the cluster did not. A full queue is
 	// the better explanation, unless the cluster may have applied the command.
 	switch {

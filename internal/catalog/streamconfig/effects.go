@@ -48,6 +48,8 @@ func declare(stream *string, name, value string) effect.Declaration {
 		Find:      find,
 		Unguarded: takesOffAir,
 		Since040:  true,
+		// A break that starts without quorum must also be able to end.
+		AnyCluster: name == BreakSetting,
 	}}
 }
 

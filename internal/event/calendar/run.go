@@ -12,6 +12,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
@@ -126,7 +127,7 @@ func (s *Service) followStep(ctx context.Context, id media.LiveID, v *view, step
 
 // saveAdjusted saves a change that the clock has caused, without holding up the other streams.
 func (s *Service) saveAdjusted(ctx context.Context, id media.LiveID, v *view) {
-	ctx, cancel := context.WithTimeout(ctx, waitTimeout)
+	ctx, cancel := context.WithTimeout(offline.Essential(ctx), waitTimeout)
 	defer cancel()
 	saveErr := s.save(ctx, id, v)
 	if err := s.keepIfUnsaved(id, v, saveErr); err != nil {

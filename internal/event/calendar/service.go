@@ -171,9 +171,10 @@ func (s *Service) store(ctx context.Context, id media.LiveID, v *view) error {
 	return nil
 }
 
-// keepIfUnsaved does nothing if saveErr is nil. Otherwise it keeps v's calendar in memory, where it
-// applies on this node until Run manages to store it. Without that, a camera would be public again
-// right after an End stream that could not be saved. saveErr is logged and not returned.
+// keepIfUnsaved does nothing if saveErr is nil. Without quorum, the offline queue takes a change, so
+// an error normally means that the disk accepts no writes. The change then has nowhere to go but
+// memory, where it applies on this node until Run manages to store it. Otherwise a camera would be
+// public again right after End stream. saveErr is logged and not returned.
 func (s *Service) keepIfUnsaved(id media.LiveID, v *view, saveErr error) error {
 	if saveErr == nil {
 		return nil
@@ -214,6 +215,7 @@ func (s *Service) Apply(ctx context.Context, uuid string, event *catalog.Event) 
 // stream. It reports whether the stream has a calendar.
 func (s *Service) SetReleased(ctx context.Context, uuid string, released bool) (bool, error) {
 	id := media.LiveID(uuid)
+	ctx = offline.Essential(ctx) // both buttons work without quorum, in every kind of cluster
 	for attempt := 1; ; attempt++ {
 		v, err := s.load(ctx, id)
 		if v == nil {

@@ -108,10 +108,10 @@ async function showDownload({ uuid }: Video): Promise<void> {
   if (downloadUrl) find<HTMLAnchorElement>("#download").href = downloadUrl;
 }
 
-/** Reports whether changes stay on this board for now, because its public server is unreachable. */
+/** Reports whether changes stay on this server for now, because the others are unreachable. */
 async function waitsForUplink(): Promise<boolean> {
   const now = await getMe().catch(ignoreFailure);
-  return Boolean(now?.noQuorum && now.queuesChanges);
+  return Boolean(now?.noQuorum);
 }
 
 function startDelete(video: Video): void {

@@ -1,0 +1,69 @@
+package offline
+
+import (
+	"context"
+	"errors"
+
+	"shoal/cluster/state"
+)
+
+// A venue's board is meant to work without quorum, and queues every command that can wait. Any
+// other node only has to keep a running event safe until quorum returns. It queues the commands
+// that are declared AnyCluster, its users' withdrawals, and the changes that are marked Essential.
+
+// admission says whether a command may enter the queue.
+type admission int
+
+const (
+	refused admission = iota
+	// ifWithdrawal admits the command if it turns out to withdraw something.
+	ifWithdrawal
+	// ifCutOff admits the command once it is certain that the node has no quorum.
+	ifCutOff
+	// ifSlow also admits the command if the cluster has not answered within proposeTimeout.
+	ifSlow
+)
+
+type essentialKey struct{}
+
+// Essential returns a context whose changes wait for quorum in every kind of cluster, even if they
+// withdraw nothing or have no user. Their commands must declare an effect.Offline.
+func Essential(ctx context.Context) context.Context {
+	return context.WithValue(ctx, essentialKey{}, true)
+}
+
+// admit returns the admission of a command with the given rule. User 0 marks an automatic change.
+func (q *Queue) admit(ctx context.Context, r rule, user int64) admission {
+	isEssential := ctx.Value(essentialKey{}) != nil
+	switch {
+	case user == 0 && !r.Automatic && !isEssential:
+		return refused
+	// Shoal 0.4.0 can commit only the commands with Since040.
+	case !r.Since040 && !q.hasEventCommands():
+		return refused
+	case r.AnyCluster || q.Enabled():
+		return ifSlow
+	case isEssential:
+		return ifCutOff
+	case user != 0 && r.withdraws.Possible():
+		return ifWithdrawal
+	}
+	return refused
+}
+
+// tryCluster proposes a command that may wait. It reports whether the cluster has left the command
+// unanswered, in which case err says why.
+func (q *Queue) tryCluster(ctx context.Context, c state.Command, a admission) (value any, unanswered bool, err error) {
+	if q.Node.Isolated() {
+		return nil, true, errNeedsQuorum
+	}
+	if a != ifSlow {
+		value, err = q.proposeInOrder(ctx, c)
+		return value, errors.Is(err, state.ErrNoQuorum), err
+	}
+	ctx, cancel := context.WithTimeout(ctx, proposeTimeout)
+	defer cancel()
+	value, err = q.proposeInOrder(ctx, c)
+	unanswered = errors.Is(err, state.ErrNoQuorum) || ctx.Err() != nil
+	return value, unanswered && state.IsTemporary(err), err
+}
