@@ -27,6 +27,9 @@ const (
 	handOverPollInterval = 100 * time.Millisecond
 )
 
+// VoterDeclaration declares the setting that holds the chosen voter.
+var VoterDeclaration = siteconfig.PublishesNothing(voterSetting)
+
 // ChosenVoter returns the member that an administrator has made the only voter, or "" if the
 // autopilot chooses the voters.
 func (a *Agent) ChosenVoter(ctx context.Context) (string, error) {

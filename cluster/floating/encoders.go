@@ -19,6 +19,9 @@ const (
 	resetAttempts = 6
 )
 
+// EncodersDeclaration declares the setting that holds the encoders' connections.
+var EncodersDeclaration = siteconfig.PublishesNothing(encodersSetting)
+
 // encoderConn identifies an encoder's TCP connection to the floating IP.
 type encoderConn struct {
 	Protocol string         `json:"protocol"`

@@ -32,8 +32,8 @@ const (
 
 // Setting is a cluster's floating IP. The zero value means none.
 type Setting struct {
-	Address netip.Addr `json:"address"`
-	Name    string     `json:"name"` // for mDNS, with ".local"
+	Address netip.Addr `json:"address" narrow:"none"`
+	Name    string     `json:"name" narrow:"none"` // for mDNS, with ".local"
 }
 
 // Options connects a Keeper to its node. Its functions must not block.

@@ -30,8 +30,11 @@ type storedSetting struct {
 	Setting
 	// Node is the ID of the node whose configuration file defines the floating IP. It is "" if an
 	// administrator set the floating IP in the browser.
-	Node string `json:"node,omitempty"`
+	Node string `json:"node,omitempty" narrow:"none"`
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[storedSetting](settingName)
 
 // Manager connects a node's Keeper to the cluster. The Keeper elects the node that holds the floating
 // IP, an address that moves to another node if its holder fails. The Manager gives the Keeper that

@@ -13,6 +13,9 @@ import (
 // names that channel during the initial setup.
 const setUpChannelSetting = "setupChannel"
 
+// DefaultChannelDeclaration declares the setting that holds the default channel's ID.
+var DefaultChannelDeclaration = siteconfig.PublishesNothing(setUpChannelSetting)
+
 // makeDefault makes a channel its owner's default. channelsOf then lists it first, because clients
 // treat the first channel as the default.
 func (c *call) makeDefault(ch *catalog.Channel) error {

@@ -13,8 +13,11 @@ import (
 // storedSettings is the stored form of Settings.
 type storedSettings struct {
 	Settings
-	AddedBy int64 `json:"addedBy,omitempty"` // the user who entered IndexURL
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // the user who entered IndexURL
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[storedSettings](SettingName)
 
 // saveSettings validates new settings and returns the form to store. It records the current user as
 // the author only if the mode or the index URL has changed. The old settings may be nil.

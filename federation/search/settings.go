@@ -20,14 +20,14 @@ const (
 
 // Settings configures fediverse search. Fields that the mode does not use are kept.
 type Settings struct {
-	Mode          string `json:"mode" rule:"required" enum:"off,remote,index" doc:"remote: search the index at indexUrl. index: crawl instances and serve an index."`
-	IndexURL      string `json:"indexUrl" rule:"line,max=500" doc:"The URL of a search index, without /api/v1."`
-	Instances     string `json:"instances" rule:"max=200000" doc:"Hosts or URLs to crawl, one on each line. # starts a comment."`
-	ListURL       string `json:"listUrl" rule:"line,max=500" doc:"The URL of a list of more instances, as text or JSON."`
-	Excluded      string `json:"excluded" rule:"max=200000" doc:"Hosts that are never crawled, even if a list has them."`
-	Policy        string `json:"policy" rule:"max=10000" doc:"Public text that says which instances are indexed, and whom to contact."`
-	IntervalHours int    `json:"intervalHours" rule:"min=1,max=720" default:"24" doc:"Time between crawls of an instance."`
-	Node          string `json:"node" rule:"line,max=100" doc:"The node that stores the index. If empty, the current one is kept or one is chosen."`
+	Mode          string `json:"mode" narrow:"prefer=off,absent=off" rule:"required" enum:"off,remote,index" doc:"remote: search the index at indexUrl. index: crawl instances and serve an index."`
+	IndexURL      string `json:"indexUrl" narrow:"grant,clear" rule:"line,max=500" doc:"The URL of a search index, without /api/v1."`
+	Instances     string `json:"instances" narrow:"text" rule:"max=200000" doc:"Hosts or URLs to crawl, one on each line. # starts a comment."`
+	ListURL       string `json:"listUrl" narrow:"empty" rule:"line,max=500" doc:"The URL of a list of more instances, as text or JSON."`
+	Excluded      string `json:"excluded" narrow:"lines" rule:"max=200000" doc:"Hosts that are never crawled, even if a list has them."`
+	Policy        string `json:"policy" narrow:"text" rule:"max=10000" doc:"Public text that says which instances are indexed, and whom to contact."`
+	IntervalHours int    `json:"intervalHours" narrow:"none" rule:"min=1,max=720" default:"24" doc:"Time between crawls of an instance."`
+	Node          string `json:"node" narrow:"none" rule:"line,max=100" doc:"The node that stores the index. If empty, the current one is kept or one is chosen."`
 }
 
 // FieldError is an invalid field of Settings. Its text is written to follow the field's name, as in

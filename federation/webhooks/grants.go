@@ -8,11 +8,15 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/sys/effect/precondition"
 )
 
 // authorPrefix and a webhook's ID name the instance-wide setting that holds its authorship.
 const authorPrefix = "webhook-author/"
+
+// AuthorDeclaration declares the setting that holds a webhook's author.
+var AuthorDeclaration = siteconfig.PublishesNothing(authorPrefix)
 
 // authorship records which user entered a webhook's URL.
 type authorship struct {

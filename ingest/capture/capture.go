@@ -16,6 +16,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/ingest/flv"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/simulate/encoder"
@@ -43,19 +44,22 @@ var errClockStep = errors.New("the system time changed")
 
 // Setting selects the devices for a stream. At least one must be set.
 type Setting struct {
-	Node      string `json:"node"`      // ID of the node that has the devices
-	Audio     string `json:"audio"`     // a Device.ID, or ""
-	Video     string `json:"video"`     // a Device.ID, or ""
-	Height    int    `json:"height"`    // maximum, in pixels
-	FrameRate int    `json:"frameRate"` // maximum, in frames per second
+	Node      string `json:"node" narrow:"none"`          // ID of the node that has the devices
+	Audio     string `json:"audio" narrow:"grant,remove"` // a Device.ID, or ""
+	Video     string `json:"video" narrow:"grant,remove"` // a Device.ID, or ""
+	Height    int    `json:"height" narrow:"none"`        // maximum, in pixels
+	FrameRate int    `json:"frameRate" narrow:"none"`     // maximum, in frames per second
 
-	Gain     int    `json:"gain,omitempty"`     // added to the audio, in dB
-	Channels string `json:"channels,omitempty"` // "mono", "left" or "right"; otherwise stereo
+	Gain     int    `json:"gain,omitempty" narrow:"none"`     // added to the audio, in dB
+	Channels string `json:"channels,omitempty" narrow:"none"` // "mono", "left" or "right"; otherwise stereo
 
-	AddedBy int64 `json:"addedBy,omitempty"` // ID of the user who saved the setting
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // ID of the user who saved the setting
 
 	speech bool // encode mono Opus for low latency, instead of AAC in FLV
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = streamconfig.Declare[Setting](Name)
 
 // Capturer runs captures. It is safe for concurrent use.
 type Capturer struct {

@@ -11,6 +11,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/media"
 )
@@ -34,12 +35,15 @@ var (
 
 // Setting is a stream's stored choice of fallback.
 type Setting struct {
-	Video    string   `json:"video,omitempty"` // UUID; either this or Playlist is set
-	Playlist string   `json:"playlist,omitempty"`
-	Consent  *Consent `json:"consent,omitempty"`
-	Shuffle  bool     `json:"shuffle,omitempty"`
-	AddedBy  int64    `json:"addedBy,omitempty"` // ID of the user who saved the setting
+	Video    string   `json:"video,omitempty" narrow:"grant,remove"` // UUID; either this or Playlist is set
+	Playlist string   `json:"playlist,omitempty" narrow:"grant,remove"`
+	Consent  *Consent `json:"consent,omitempty" narrow:"fewer"`
+	Shuffle  bool     `json:"shuffle,omitempty" narrow:"none"`
+	AddedBy  int64    `json:"addedBy,omitempty" narrow:"none"` // ID of the user who saved the setting
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = streamconfig.Declare[Setting](SettingName)
 
 // sourceID identifies the setting's videos.
 func (s *Setting) sourceID() string { return s.Video + s.Playlist }

@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/api"
 	"shoal/internal/api/payload"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/sys/retry"
@@ -24,6 +25,9 @@ const (
 )
 
 type setting = payload.LadderSetting
+
+// Declaration declares that the setting publishes nothing that the stream does not.
+var Declaration = streamconfig.Declare[setting](settingName)
 
 // promise declares the health check that each lower quality is produced in real time. A failure is
 // only a warning (the true argument).

@@ -33,27 +33,27 @@ type Request struct {
 
 // Setting is a stream's camera or source URL, as stored.
 type Setting struct {
-	URL      string `json:"url"` // has no user information, but path and query may hold secrets
-	Username string `json:"username,omitempty"`
-	Password string `json:"password,omitempty"`
+	URL      string `json:"url" narrow:"id,grant,off=suspended"` // has no user information, but path and query may hold secrets
+	Username string `json:"username,omitempty" narrow:"none"`
+	Password string `json:"password,omitempty" narrow:"none"`
 	// LiteralPassword is tried if Password fails. It is the password exactly as entered, because
 	// "%40" in a pasted URL may be either an escape or literal text.
-	LiteralPassword string `json:"literalPassword,omitempty"`
-	Mute            bool   `json:"mute,omitempty"`
-	Fingerprint     string `json:"fingerprint,omitempty"`
+	LiteralPassword string `json:"literalPassword,omitempty" narrow:"none"`
+	Mute            bool   `json:"mute,omitempty" narrow:"prefer=true"`
+	Fingerprint     string `json:"fingerprint,omitempty" narrow:"none"`
 
-	MaxHeight    int    `json:"maxHeight,omitempty"`
-	CreditName   string `json:"creditName,omitempty"`
-	CreditURL    string `json:"creditUrl,omitempty"`
-	KeepSettings bool   `json:"keepSettings,omitempty"`
+	MaxHeight    int    `json:"maxHeight,omitempty" narrow:"none"`
+	CreditName   string `json:"creditName,omitempty" narrow:"title"`
+	CreditURL    string `json:"creditUrl,omitempty" narrow:"clear"`
+	KeepSettings bool   `json:"keepSettings,omitempty" narrow:"none"`
 	// UnlistPending means that the setting was saved while the instance did not federate. Unlister
 	// makes the stream unlisted once it does.
-	UnlistPending bool `json:"unlistPending,omitempty"`
+	UnlistPending bool `json:"unlistPending,omitempty" narrow:"none"`
 	// Credit is what viewers are told about the origin: CreditName and CreditURL with their
 	// defaults.
 	Credit payload.Credit `json:"credit,omitzero"`
 
-	Sound Sound `json:"sound,omitzero"`
+	Sound Sound `json:"sound,omitzero" narrow:"grant,off=mute"`
 
 	streamconfig.Authorship
 }

@@ -15,11 +15,11 @@ import (
 
 // Sound selects a sound card whose audio replaces a camera's.
 type Sound struct {
-	Node     string `json:"node" rule:"line,max=100" doc:"ID of the node that has the card, which then pulls the camera. The default is the node that handles the request."`
-	Device   string `json:"device" rule:"line,max=400" doc:"ID of an audio input, or empty for the camera's own audio. Only an administrator can choose one."`
-	Channels string `json:"channels,omitempty" enum:"stereo,mono,left,right" doc:"Except for stereo, the default, both sides get the same audio: a mix, or one input."`
-	Gain     int    `json:"gain" rule:"min=-30,max=30" doc:"Added to the card's level, in dB."`
-	Offset   int    `json:"offset" rule:"min=-2000,max=5000" doc:"Milliseconds by which to delay the audio. A negative value delays the video."`
+	Node     string `json:"node" narrow:"none" rule:"line,max=100" doc:"ID of the node that has the card, which then pulls the camera. The default is the node that handles the request."`
+	Device   string `json:"device" narrow:"id" rule:"line,max=400" doc:"ID of an audio input, or empty for the camera's own audio. Only an administrator can choose one."`
+	Channels string `json:"channels,omitempty" narrow:"id" enum:"stereo,mono,left,right" doc:"Except for stereo, the default, both sides get the same audio: a mix, or one input."`
+	Gain     int    `json:"gain" narrow:"none" rule:"min=-30,max=30" doc:"Added to the card's level, in dB."`
+	Offset   int    `json:"offset" narrow:"none" rule:"min=-2000,max=5000" doc:"Milliseconds by which to delay the audio. A negative value delays the video."`
 }
 
 // SoundCards gives access to the nodes' audio inputs.

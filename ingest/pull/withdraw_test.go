@@ -18,7 +18,7 @@ func TestWithdrawals(t *testing.T) {
 		{name: "replaced", board: other, server: old, suspended: true},
 		{name: "replaced on both sides", board: other, server: Setting{URL: "rtsp://camera/c"}},
 	} {
-		got := streamconfigtest.Merge(t, old, tt.board, tt.server)
+		got := streamconfigtest.Merge(t, Declaration, old, tt.board, tt.server)
 		if got.URL != tt.server.URL || got.Suspended != tt.suspended || got.Mute != tt.muted {
 			t.Errorf("%s: got %+v", tt.name, got)
 		}

@@ -78,6 +78,8 @@ type Operation struct {
 	// the setting is revoked when someone loses access, and points to Setting.Grant or
 	// SiteSetting.Grant.
 	Grant *string
+	// Setting is also set only if the operation saves a setting. A test checks that it is declared.
+	Setting *StoredSetting
 	// Since is the version of the set of Raft commands that the operation needs, such as
 	// state.CommandSet050, or 0 for any. During a rolling upgrade, until every node supports that
 	// version, Handle and HandleJSON return state.ErrNotYet instead of calling the handler. A

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"net/http"
+	"reflect"
 	"strings"
 	"time"
 
@@ -24,7 +25,7 @@ type Setting[In, Stored, Out any] struct {
 	AdminOnly bool   // only administrators may save it
 	// Grant is the name of the grants.Kind that revokes the setting when someone loses access, such
 	// as a restream target that a former crew member entered. It is NoGrant if there is nothing to
-	// revoke. A test checks that every setting has one of the two.
+	// revoke. A test checks that the kind lists the setting, or that no kind does.
 	Grant string
 	// Since is the version of the set of Raft commands that PUT needs, or 0 for any. During a
 	// rolling upgrade, PUT is refused until every node supports that version. GET and DELETE always
@@ -45,6 +46,13 @@ type Setting[In, Stored, Out any] struct {
 	// Show returns the value without its secrets. Show may be nil if Stored contains no secrets and
 	// is the same type as Out.
 	Show func(Stored) Out
+}
+
+// StoredSetting says how a Setting or a SiteSetting is stored.
+type StoredSetting struct {
+	Name       string
+	Type       reflect.Type
+	IsSiteWide bool
 }
 
 // NoGrant is the Grant of a setting that neither gives access nor sends data anywhere.
@@ -76,6 +84,7 @@ type settingReply[Out any] struct {
 func (s Setting[In, Stored, Out]) Operations() []Operation {
 	path, id := "/lives/{id}/"+s.Name, strings.ToUpper(s.Name[:1])+s.Name[1:]+"Setting"
 	put := Operation{ID: "put" + id, Method: "PUT", Path: path, Summary: "Set a stream's " + s.Summary + ".", Grant: &s.Grant}
+	put.Setting = &StoredSetting{Name: s.Name, Type: reflect.TypeFor[Stored]()}
 	put.Since = s.Since
 	if s.AdminOnly {
 		put.Access = Admin

@@ -3,6 +3,7 @@ package api
 import (
 	"context"
 	"net/http"
+	"reflect"
 	"strings"
 
 	"shoal/internal/catalog/siteconfig"
@@ -39,6 +40,7 @@ func (s SiteSetting[In, Stored, Out]) Operations() []Operation {
 	}
 	put := describe("PUT", "Set")
 	put.Grant = &s.Grant
+	put.Setting = &StoredSetting{Name: s.Name, Type: reflect.TypeFor[Stored](), IsSiteWide: true}
 	put.Since = s.Since
 	return []Operation{
 		Handle(describe("GET", "Get"), s.get),

@@ -31,7 +31,7 @@ func (n *streams) attachCaptions() {
 	n.later.captions.Bind(n.captions)
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)
 	n.captions.Mount(n.mux.Handle)
-	n.mount(livecaptions.Routes())
+	n.mount(livecaptions.Link.Routes)
 }
 
 // replayCaptions implements vod.CaptionLister.

@@ -12,7 +12,6 @@ import (
 	"testing"
 
 	"shoal/cluster/state"
-	"shoal/internal/api"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
@@ -34,11 +33,11 @@ func TestGrantsAreDeclared(t *testing.T) {
 	if exercised := slices.Sorted(maps.Keys(exercises)); !slices.Equal(names, exercised) {
 		t.Errorf("each kind needs its own entry in exercises:\nkinds     %q\nexercises %q", names, exercised)
 	}
-	for _, op := range n.FeatureOperations() {
-		if op.Grant != nil && *op.Grant != api.NoGrant && !slices.Contains(names, *op.Grant) {
-			t.Errorf("%s: Grant is %q, want the name of a registered kind or api.NoGrant", op.ID, *op.Grant)
-		}
-	}
+}
+
+func TestSettingsAreDeclared(t *testing.T) {
+	t.Parallel()
+	apptest.Start(t, apptest.Config(t)).CheckSettingsAreDeclared(t)
 }
 
 // TestGrantsAfterEvents creates and uses a grant of every kind, and checks after each event that it

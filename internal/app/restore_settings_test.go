@@ -1,118 +1,74 @@
 package app_test
 
 import (
-	"bytes"
-	"errors"
-	"fmt"
-	"mime/multipart"
-	"net"
-	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
-	"shoal/cluster/backup"
-	"shoal/internal/admin/netconfig"
-	"shoal/internal/admin/netconfig/internet"
-	"shoal/internal/app"
 	"shoal/internal/app/apptest"
-	"shoal/internal/sys/damage"
-	"shoal/internal/testkit/assert"
-	"shoal/internal/testkit/clips"
-	"shoal/internal/testkit/foreign"
 )
 
-// uploadFile uploads a public video, and returns its UUID once it is processed.
-func (c adminClient) uploadFile(name string, file []byte) string {
-	c.Helper()
-	var body bytes.Buffer
-	form := multipart.NewWriter(&body)
-	err := errors.Join(form.WriteField("name", name), form.WriteField("channelId", "1"), form.WriteField("privacy", "1"))
-	part, partErr := form.CreateFormFile("videofile", "file.mkv")
-	assert.NoError(c, errors.Join(err, partErr))
-	_, _ = part.Write(file) // a buffer cannot fail
-	_ = form.Close()
-	c.upload("POST", "/videos/upload", form.FormDataContentType(), body.Bytes())
-	var list struct{ Data []struct{ UUID, Name string } }
-	eventually.NoError(c, "the upload", func() error {
-		c.must("GET", "/../videos?sort=-createdAt", "", &list)
-		if len(list.Data) == 0 || list.Data[0].Name != name {
-			return errors.New("it is not published")
-		}
-		return nil
-	})
-	return list.Data[0].UUID
-}
-
-func (c adminClient) download(uuid string) string {
-	c.Helper()
-	return c.read("/videos/" + uuid + "/trim/original.mp4")
-}
-
-// TestDefaultBackupHasMusic restores a station without its old disk. One of its files has two audio tracks.
-func TestDefaultBackupHasMusic(t *testing.T) {
+func TestRestoreKeepsNarrowerSettings(t *testing.T) {
 	t.Parallel()
-	const tone = "-f lavfi -i sine=d=1 "
-	twoTracks := clips.Encode(t, tone+"-map 0 -map 0 -c:a flac -f matroska -")
-	video := clips.Encode(t, tone+"-f lavfi -i color=s=64x64:d=1 -c:v libx264 -preset ultrafast -c:a aac -f matroska -")
-	_, c := startOldMill(t, apptest.Config(t))
-	song, film := c.uploadFile("Song", twoTracks), c.uploadFile("Film", video)
-	if got := c.read("/../users/me/notifications?typeOneOf=107"); !strings.Contains(got, song) || strings.Contains(got, film) {
-		t.Errorf("notifications of lost tracks: %s", got)
-	}
-
-	included := map[string]int{}
-	for _, query := range []string{"?noMusic=true", "", "?recordings=true"} {
-		summary, err := backup.Check(t.Context(), strings.NewReader(c.read("/backup"+query)))
-		assert.NoError(t, err)
-		included[query] = summary.Included
-	}
-	if included["?noMusic=true"] != 0 || included[""] == 0 || included[""] >= included["?recordings=true"] {
-		t.Errorf("files in the backups: %v", included)
-	}
 	cfg := apptest.Config(t)
-	_, err := app.Restore(t.Context(), cfg, "test", strings.NewReader(c.read("/backup")))
-	assert.NoError(t, err)
-	if restored := logInAsRoot(t, apptest.Start(t, cfg)); restored.download(song) != c.download(song) {
-		t.Error("the restored music differs")
+	old, c := startOldMill(t, cfg)
+	radio, widened, room := "/lives/"+c.createStream(), "/lives/"+c.createStream(), "/lives/"+c.createStream()
+	video, reopened := "/../videos/"+c.createStream(), "/../videos/"+c.createStream()
+	const podcast = "/video-channels/root_channel/podcast"
+	withSharing := func(mode string) string {
+		return regexp.MustCompile(`"sharing":"\w+"`).ReplaceAllString(c.read("/settings"), `"sharing":"`+mode+`"`)
 	}
-}
-
-func TestRestoreOnlyOffersNetworkSettings(t *testing.T) {
-	t.Parallel()
-	old := apptest.Config(t)
-	_, port, _ := net.SplitHostPort(foreign.FreeAddress(t))
-	settings := `{"settings":{"ports":{"icecast":` + port + `},"noFederation":true}}`
-	assert.NoError(t, damage.WriteFile(filepath.Join(old.Data, "network.json"), []byte(settings+"\n")))
-	n, c := startOldMill(t, old)
-	c.must("PUT", "/network/internet", `{"name":"mill.example","updateUrl":"https://dns.example/?ip={ip}"}`, nil)
-	file := c.read("/backup")
-	n.Stop()
-
-	cfg := apptest.Config(t)
-	_, err := app.Restore(t.Context(), cfg, "test", strings.NewReader(file))
-	assert.NoError(t, err)
-	n = apptest.Start(t, cfg)
-	c = logInAsRoot(t, n)
-	var network netconfig.State
-	c.must("GET", "/network", "", &network)
-	if r := network.Restored; r == nil || r.Federation || fmt.Sprint(r.Protocols) != "[{icecast "+port+"}]" {
-		t.Errorf("offered %+v", r)
+	cases := []struct {
+		path, before, after string // an empty body is a DELETE
+		want, gone          string // parts of the restored setting
+	}{
+		{path: radio + "/station", before: `{"publish":"all"}`, after: `{"publish":"shows"}`, want: `"publish":"shows"`},
+		{path: widened + "/station", before: `{"publish":"shows"}`, after: `{"publish":"all"}`, want: `"publish":"shows"`},
+		{path: "/settings", before: withSharing("on"), after: withSharing("off"), want: `"sharing":"off"`},
+		{path: room + "/delay", after: `{"seconds":45}`, want: `"seconds":45`},
+		{path: radio + "/delay", before: `{"seconds":30}`, want: `"seconds":30`},
+		{path: room + "/captions", before: `{"language":"en"}`, want: `"value":null`},
+		{
+			path:   room + "/languages",
+			before: `{"languages":[{"code":"fr"},{"code":"de","name":"German by Ada"}]}`,
+			after:  `{"languages":[{"code":"de","name":"German for all our guests"}]}`,
+			want:   "German for all",
+			gone:   `"fr"`,
+		},
+		{path: room + "/deadair", before: `{"seconds":10}`, after: `{"seconds":20}`, want: `"seconds":10`},
+		{path: podcast, before: `{"category":"Arts"}`, after: `{"category":"Arts","audioOnly":true}`, want: `"audioOnly":true`},
+		{
+			path:   video,
+			before: `{"name":"With Ada","licence":1}`,
+			after:  `{"name":"With a guest who has no name","licence":2,"downloadEnabled":false}`,
+			want:   `"downloadEnabled":false`,
+			gone:   "Ada",
+		},
+		{path: reopened, before: `{"commentsPolicy":2}`, after: `{"commentsPolicy":1}`, want: `"commentsEnabled":false`},
 	}
-	for _, p := range network.Protocols {
-		if p.On {
-			t.Errorf("the restore has turned on %s", p.Name)
+	save := func(path, body string) {
+		method := "PUT"
+		if body == "" {
+			method = "DELETE"
 		}
+		c.must(method, path, body, nil)
 	}
-	var names internet.State
-	c.must("GET", "/network/internet", "", &names)
-	if names.Public.Name != "mill.example" || names.Provider != "url" || names.Public.On {
-		t.Errorf("Internet settings: %+v", names)
+	for _, tt := range cases {
+		save(tt.path, tt.before)
 	}
+	var backup []byte
+	c.must("GET", "/backup", "", &backup)
+	for _, tt := range cases {
+		save(tt.path, tt.after)
+	}
+	old.Stop()
 
-	c.must("PUT", "/network/internet", `{"name":""}`, nil)
-	n.Stop()
-	logInAsRoot(t, apptest.Start(t, cfg)).must("GET", "/network/internet", "", &names)
-	if names.Public.Name != "" {
-		t.Error("a restart has brought back the removed name")
+	_, c = restoreWithOldDisk(t, cfg, backup)
+	for _, tt := range cases {
+		reply := c.read(tt.path)
+		isBack := tt.gone != "" && strings.Contains(reply, tt.gone)
+		if isBack || !strings.Contains(reply, tt.want) {
+			t.Errorf("%s: got %s, want %s and not %q", tt.path, reply, tt.want, tt.gone)
+		}
 	}
 }

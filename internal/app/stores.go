@@ -52,9 +52,9 @@ type stores struct {
 }
 
 func newStores(committed *cluster.Node, queue *offline.Queue, withQueue *offline.Store) stores {
-	siteConfig := siteconfig.New(committed, committed)
+	siteConfig := siteconfig.New(committed, committed, siteSettings()...)
 	return stores{
-		settings:   streamconfig.New(queue, queue),
+		settings:   streamconfig.New(queue, queue, streamSettings()...),
 		stations:   stations.New(queue, queue),
 		talks:      talks.New(queue, queue),
 		trims:      trim.NewStore(queue, queue),
@@ -73,7 +73,7 @@ func newStores(committed *cluster.Node, queue *offline.Queue, withQueue *offline
 		webhooks:   webhooks.New(committed, committed),
 
 		committedCatalog:  catalog.New(committed, committed),
-		committedSettings: streamconfig.New(committed, committed),
+		committedSettings: streamconfig.New(committed, committed, streamSettings()...),
 	}
 }
 

@@ -12,13 +12,15 @@ import (
 func (n *services) withdrawalKinds() withdrawals.Registry {
 	return slices.Concat(
 		withdrawals.OfCatalog(n.queue, n.queue),
+		withdrawals.OfStreamSettings(n.settings),
+		withdrawals.OfSiteSettings(n.siteConfig),
+		podcasts.New(n.queue, n.queue).Withdrawals(),
 		n.talks.Withdrawals(),
 		n.federation.Withdrawals(),
 		[]withdrawals.Kind{
 			n.avatars.Withdrawals(),
 			branding.Withdrawals(n.siteConfig),
 			n.plugins.Withdrawals(),
-			podcasts.New(n.queue, n.queue).Withdrawals(),
 			n.shortLinks.Withdrawals(),
 			n.publications().Withdrawals(),
 		},

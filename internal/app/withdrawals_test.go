@@ -47,7 +47,9 @@ var harmlessToUndo = map[string]string{
 
 // CheckWithdrawalsSurvive fails for a command that can withdraw something, unless a restore repeats that.
 func (n *Node) CheckWithdrawalsSurvive(t *testing.T) {
-	carried, names := map[string]bool{}, map[string]bool{}
+	// TestSettingsAreDeclared checks each setting that these two commands store.
+	carried := map[string]bool{"streamconfig.set": true, "siteconfig.set": true}
+	names := map[string]bool{}
 	for _, kind := range n.withdrawalKinds() {
 		about := kind.About()
 		if names[about.Name] {

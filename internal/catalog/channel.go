@@ -21,9 +21,9 @@ type NewChannel struct {
 
 // ChannelChange is an update to a channel. Nil fields are left unchanged.
 type ChannelChange struct {
-	DisplayName *string
-	Description *string
-	Support     *string
+	DisplayName *string `narrow:"kind=channel details"`
+	Description *string `narrow:"kind=channel details"`
+	Support     *string `narrow:"kind=channel details"`
 }
 
 // updateAccount is a released Raft command that is no longer proposed. It must still replay.

@@ -64,6 +64,12 @@ func (c *updateLive) Declare() effect.Declaration {
 
 func (c *updateLiveV2) Declare() effect.Declaration { return c.Update.Declare() }
 
+func (c *updateLiveV3) Declare() effect.Declaration {
+	d := c.Update.Declare()
+	d.Withdraws = effect.Always
+	return d
+}
+
 func (c *beginSession) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Session, Withdraws: effect.Never, Offline: &effect.Offline{
 		Target:    effect.Target{UUID: &c.Video},
@@ -116,6 +122,12 @@ func (c *updateVideo) Declare() effect.Declaration {
 func (c *updateVideoV3) Declare() effect.Declaration {
 	d := c.updateVideo.Declare()
 	// updateVideoV3 has its own findWithdrawal, which also counts a shortened text as a withdrawal.
+	d.Offline.Find = c.findWithdrawal
+	return d
+}
+
+func (c *updateVideoV4) Declare() effect.Declaration {
+	d := c.updateVideo.Declare()
 	d.Offline.Find = c.findWithdrawal
 	return d
 }

@@ -193,10 +193,10 @@ func hasEvents(ctx context.Context, q state.Querier) (bool, error) {
 
 // EventChange is a change to an Event. Nil fields stay as they are.
 type EventChange struct {
-	Rehearsal *bool
-	Released  *bool          // true to go live, false to return to rehearsal
-	Absence   *time.Duration // reconnect timeout
-	Schedules *[]time.Time
+	Rehearsal *bool          `narrow:"kind=held stream"`
+	Released  *bool          `narrow:"kind=held stream"` // true to go live, false to return to rehearsal
+	Absence   *time.Duration `narrow:"none"`             // reconnect timeout
+	Schedules *[]time.Time   `narrow:"none"`
 }
 
 // Validate returns ErrInvalid for values that are out of range.

@@ -55,12 +55,12 @@ type NewLive struct {
 
 // LiveChange is an update to a stream's live settings. Nil fields are left unchanged.
 type LiveChange struct {
-	Permanent     *bool
-	SaveReplay    *bool
-	ReplayPrivacy *Privacy // may be InheritPrivacy
-	Latency       *Latency
-	Takeover      *Takeover
-	Event         *EventChange
+	Permanent     *bool        `narrow:"none"`
+	SaveReplay    *bool        `narrow:"kind=video"`
+	ReplayPrivacy *Privacy     `narrow:"kind=video"` // may be InheritPrivacy
+	Latency       *Latency     `narrow:"none"`
+	Takeover      *Takeover    `narrow:"none"`
+	Event         *EventChange `narrow:"kind=held stream"`
 }
 
 // newKey returns a new stream key: 128 random bits in 26 characters.

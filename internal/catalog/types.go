@@ -242,19 +242,19 @@ type Session struct {
 // Settings holds the instance-wide settings that administrators change. They are replicated.
 // Settings for one machine are in its configuration file.
 type Settings struct {
-	Name        string // of the instance
-	Short       string // one-sentence description
-	Description string // Markdown
-	Terms       string // Markdown
+	Name        string `narrow:"kind=site details"` // of the instance
+	Short       string `narrow:"kind=site details"` // one-sentence description
+	Description string `narrow:"kind=site details"` // Markdown
+	Terms       string `narrow:"kind=site details"` // Markdown
 	// SetUp means that the first-run setup has been completed.
-	SetUp bool
+	SetUp bool `narrow:"none"`
 
 	Live     LiveLimits
 	Replays  ReplayLimits
 	Users    UserDefaults
 	Follows  FollowRules
-	Sharing  Sharing
-	Language string // the instance's language, such as "en"
+	Sharing  Sharing `narrow:"prefer=off<local"`
+	Language string  `narrow:"none"` // the instance's language, such as "en"
 }
 
 // Sharing determines which viewers may exchange media peer to peer. Viewers who do so learn each
@@ -271,31 +271,31 @@ const (
 // FollowRules determines how follow requests from remote instances are handled. Its field names are
 // stored as JSON keys.
 type FollowRules struct {
-	Approve bool // an administrator must approve new followers
-	Back    bool // follow back instances that follow this one
+	Approve bool `narrow:"prefer=true"`  // an administrator must approve new followers
+	Back    bool `narrow:"prefer=false"` // follow back instances that follow this one
 }
 
 // LiveLimits limits live streaming.
 type LiveLimits struct {
-	Enabled     bool          // streams may be created and published
-	MaxLives    int           // simultaneous broadcasts, or Unlimited
-	MaxUser     int           // simultaneous broadcasts per user, or Unlimited
-	MaxDuration time.Duration // of a broadcast; 0 for no limit
-	MaxBitRate  int64         // bit/s; 0 to use the configuration file's value
+	Enabled     bool          `narrow:"prefer=false"` // streams may be created and published
+	MaxLives    int           `narrow:"none"`         // simultaneous broadcasts, or Unlimited
+	MaxUser     int           `narrow:"none"`         // simultaneous broadcasts per user, or Unlimited
+	MaxDuration time.Duration `narrow:"none"`         // of a broadcast; 0 for no limit
+	MaxBitRate  int64         `narrow:"none"`         // bit/s; 0 to use the configuration file's value
 }
 
 // ReplayLimits limits replays and rewind.
 type ReplayLimits struct {
-	Allowed  bool          // streams may save replays
-	MaxBytes int64         // total size, or Unlimited; the oldest replays are deleted to fit
-	MaxAge   time.Duration // of a replay; 0 for no limit
-	DVR      time.Duration // rewind window of live streams
+	Allowed  bool          `narrow:"prefer=false"` // streams may save replays
+	MaxBytes int64         `narrow:"none"`         // total size, or Unlimited; the oldest replays are deleted to fit
+	MaxAge   time.Duration `narrow:"none"`         // of a replay; 0 for no limit
+	DVR      time.Duration `narrow:"lower"`        // rewind window of live streams
 }
 
 // UserDefaults holds the quotas of new users.
 type UserDefaults struct {
-	Quota      int64
-	DailyQuota int64
+	Quota      int64 `narrow:"none"`
+	DailyQuota int64 `narrow:"none"`
 }
 
 // Token is a login session. Only hashes of its secrets are stored.

@@ -12,26 +12,27 @@ import (
 	"shoal/cluster/state"
 )
 
-// VideoChange is an update to a video. Nil fields are left unchanged.
+// VideoChange is an update to a video. Nil fields are left unchanged. The tags say what an edit
+// withdraws (see package narrow). A field with a rule must also be in detailsOf.
 type VideoChange struct {
-	Name        *string
-	Description *string
-	Support     *string
-	Category    *int64
-	Licence     *int64
-	Language    *string
-	Tags        *[]string
-	NSFW        *bool
-	Privacy     *Privacy
-	Comments    *int
-	Download    *bool
-	ChannelID   *int64
-	Original    *time.Time // original publication date; the zero time for none
-	Aspect      *int64     // see Video.Aspect
-	Poster      *int64     // thumbnail version; see Video.Poster
+	Name        *string    `narrow:"title,kind=video details"`
+	Description *string    `narrow:"text,kind=video details"`
+	Support     *string    `narrow:"text,kind=video details"`
+	Category    *int64     `narrow:"none"`
+	Licence     *int64     `narrow:"clear,kind=video licence"`
+	Language    *string    `narrow:"none"`
+	Tags        *[]string  `narrow:"fewer,kind=video details"`
+	NSFW        *bool      `narrow:"prefer=true,kind=video details"`
+	Privacy     *Privacy   `narrow:"kind=video"`
+	Comments    *int       `narrow:"prefer=2<3,kind=video details"`
+	Download    *bool      `narrow:"kind=video"`
+	ChannelID   *int64     `narrow:"kind=video details"`
+	Original    *time.Time `narrow:"none"`                 // original publication date; the zero time for none
+	Aspect      *int64     `narrow:"none"`                 // see Video.Aspect
+	Poster      *int64     `narrow:"clear,kind=thumbnail"` // thumbnail version; see Video.Poster
 	// PasswordHashes replace the video's passwords. They are kept only while the privacy
 	// is PasswordProtected.
-	PasswordHashes *[]string
+	PasswordHashes *[]string `narrow:"kind=video"`
 }
 
 // updateVideo is the original Raft command behind UpdateVideo. updateVideoV2 extends it.

@@ -16,7 +16,8 @@ func RegisterQueuedEdits(reg *state.Registry) { reg.AddSince(state.CommandSet060
 // updateVideoV3 is an update of a video that a node has queued without quorum. It also holds the
 // description and support text as they were before the edit, because the cluster may change them
 // before the update arrives. Shortening a text counts as a withdrawal of content. When the two
-// changes meet, neither may bring back words that the other has removed.
+// changes meet, neither may bring back words that the other has removed. Once every node has
+// updateVideoV4, that replaces it.
 type updateVideoV3 struct {
 	updateVideoV2
 	OldDescription string `json:"oldDescription,omitempty"`
@@ -27,16 +28,8 @@ type updateVideoV3 struct {
 
 func (updateVideoV3) Kind() string { return "catalog.video.update/3" }
 
-// Queued returns the form in which u waits in the offline queue: an updateVideoV3 that records the
-// current texts. It returns nil if u can wait as it is.
-func (u updateVideoV2) Queued(q state.Querier) (state.Command, error) {
-	if u.Description == nil && u.Support == nil {
-		return nil, nil
-	}
-	v, err := videoByUUID(context.Background(), q, u.UUID)
-	if err != nil {
-		return nil, IgnoreNotFound(err)
-	}
+// withTextsOf returns u with the texts of v that it replaces.
+func (u updateVideoV2) withTextsOf(v Video) updateVideoV3 {
 	queued := updateVideoV3{updateVideoV2: u}
 	if u.Description != nil {
 		queued.OldDescription = v.Description
@@ -47,7 +40,7 @@ func (u updateVideoV2) Queued(q state.Querier) (state.Command, error) {
 	if len(v.Recordings) > 0 {
 		queued.Session = v.Recordings[0].Session
 	}
-	return queued, nil
+	return queued
 }
 
 // Older implements offline.Newer.
@@ -91,17 +84,12 @@ func (u updateVideoV3) Restrict(tx *state.Tx) error {
 // Restriction implements offline.Newer. It returns the command that removes from the current texts
 // what this edit has cut, or nil if there is nothing to remove or the video is gone.
 func (u updateVideoV3) Restriction(q state.Querier) (state.Command, error) {
-	ctx := context.Background()
-	current, err := ReadAudience(ctx, q, u.UUID, u.Session)
+	v, found, err := u.currentVideo(q)
 	if err != nil {
 		return nil, err
 	}
-	if current.Video == "" || current.Deleted {
+	if !found {
 		return nil, nil
-	}
-	v, err := videoByUUID(ctx, q, current.Video)
-	if err != nil {
-		return nil, err
 	}
 	rest := updateVideo{
 		UUID:        v.UUID,
@@ -112,6 +100,20 @@ func (u updateVideoV3) Restriction(q state.Querier) (state.Command, error) {
 		return nil, nil
 	}
 	return updateVideoV2{rest}, nil
+}
+
+// currentVideo returns the edited video, which the cluster may know by another UUID.
+func (u updateVideoV3) currentVideo(q state.Querier) (v Video, found bool, err error) {
+	ctx := context.Background()
+	current, err := ReadAudience(ctx, q, u.UUID, u.Session)
+	if err != nil {
+		return v, false, err
+	}
+	if current.Video == "" || current.Deleted {
+		return v, false, nil
+	}
+	v, err = videoByUUID(ctx, q, current.Video)
+	return v, err == nil, err
 }
 
 // textEdit is the change of one text. Its methods are steps of a Raft command, so they must never change.

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/network/httpd"
 )
 
@@ -34,17 +35,20 @@ var proxyTypes = func() map[string]string {
 
 // Setting is the instance-wide configuration of edge mode.
 type Setting struct {
-	Origins   []Origin `json:"origins" rule:"max=32"`
-	Budget    int64    `json:"budget" rule:"min=0" doc:"Bits per second that all nodes together may send; 0 for no limit."`
-	DiskCache *int64   `json:"diskCache,omitempty" rule:"min=0" doc:"Bytes of replays that each node may cache on disk; 0 for none. The default is 20 GB."`
+	Origins   []Origin `json:"origins" narrow:"fewer" rule:"max=32"`
+	Budget    int64    `json:"budget" narrow:"none" rule:"min=0" doc:"Bits per second that all nodes together may send; 0 for no limit."`
+	DiskCache *int64   `json:"diskCache,omitempty" narrow:"none" rule:"min=0" doc:"Bytes of replays that each node may cache on disk; 0 for none. The default is 20 GB."`
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[Setting](SettingName)
 
 // Origin is a directory of HLS files on another server.
 type Origin struct {
-	URL    string `json:"url" rule:"required,line,max=200" doc:"Scheme and host, such as https://tube.example.org."`
-	Path   string `json:"path" rule:"line,max=200" doc:"The directory to serve. The default is PeerTube's."`
-	Paused bool   `json:"paused" doc:"Redirect all requests back to the origin."`
-	Bucket bool   `json:"bucket,omitempty" doc:"The origin is a PeerTube instance's object storage. The default directory is then its root."`
+	URL    string `json:"url" narrow:"id" rule:"required,line,max=200" doc:"Scheme and host, such as https://tube.example.org."`
+	Path   string `json:"path" narrow:"id" rule:"line,max=200" doc:"The directory to serve. The default is PeerTube's."`
+	Paused bool   `json:"paused" narrow:"prefer=true" doc:"Redirect all requests back to the origin."`
+	Bucket bool   `json:"bucket,omitempty" narrow:"none" doc:"The origin is a PeerTube instance's object storage. The default directory is then its root."`
 }
 
 // SettingError reports an invalid field. Its Text completes a sentence that starts with the field's

@@ -20,20 +20,20 @@ import (
 
 // Setting is a stream's list of targets, as it is stored.
 type Setting struct {
-	Targets []Target `json:"targets"`
+	Targets []Target `json:"targets" narrow:"fewer"`
 }
 
 // Target is a server that receives a copy of the stream.
 type Target struct {
-	ID     string `json:"id"`
-	URL    string `json:"url"` // scheme, host and application or mount point; free of secrets
-	Key    string `json:"key"` // an RTMP key, which may end with a query, or an Icecast password
-	Paused bool   `json:"paused"`
-	Admin  bool   `json:"admin"` // an administrator entered it, so it may be a private address
+	ID     string `json:"id" narrow:"id"`
+	URL    string `json:"url" narrow:"grant,off=paused"` // scheme, host and application or mount point; free of secrets
+	Key    string `json:"key" narrow:"grant,off=paused"` // an RTMP key, which may end with a query, or an Icecast password
+	Paused bool   `json:"paused" narrow:"prefer=true"`
+	Admin  bool   `json:"admin" narrow:"none"` // an administrator entered it, so it may be a private address
 	// KeepFrame shows the last keyframe during a break. The message would change the encoding.
-	KeepFrame bool `json:"keepFrame,omitempty"`
+	KeepFrame bool `json:"keepFrame,omitempty" narrow:"prefer=false"`
 	// Privacy, if set, ends the restream as soon as the stream is restricted beyond it.
-	Privacy catalog.Privacy `json:"privacy,omitempty"`
+	Privacy catalog.Privacy `json:"privacy,omitempty" narrow:"none"`
 
 	streamconfig.Authorship
 }

@@ -1,30 +1,16 @@
 package restream
 
-import (
-	"slices"
+import "shoal/internal/catalog/streamconfig"
 
-	"shoal/internal/catalog/streamconfig"
+// These declare which values of a stream's own targets, and of those of Accounts, are narrower.
+var (
+	Declaration         = streamconfig.Declare[Setting](SettingName)
+	AccountsDeclaration = streamconfig.Declare[Setting](accountsSettingName)
 )
 
-// Withdrawals implements streamconfig.Withdrawer. It compares the new setting s with the stored one.
-// For each active target that s pauses, removes or gives another URL or key, it returns a withdrawal
-// that pauses the stored target.
-func (s Setting) Withdrawals(stored streamconfig.Entry) (all []streamconfig.Withdrawal, err error) {
-	var old Setting
-	if err := stored.Decode(&old); err != nil {
-		return nil, err
-	}
-	for _, was := range old.Targets {
-		continues := slices.ContainsFunc(s.Targets, func(t Target) bool {
-			return !t.Paused && t.URL == was.URL && t.Key == was.Key
-		})
-		if !was.Paused && !continues {
-			all = append(all, streamconfig.Withdrawal{
-				Path:  []string{"targets"},
-				Where: streamconfig.Fields{"id": was.ID},
-				Set:   streamconfig.Fields{"paused": true},
-			})
-		}
-	}
-	return all, nil
+// Withdrawals returns what s takes away from the stored setting.
+//
+// Deprecated: A store finds that by itself, from Declaration.
+func (s Setting) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
+	return Declaration.Withdrawals(stored, s)
 }

@@ -15,9 +15,12 @@ const settingName = "rollover"
 // setting is the per-stream rollover setting. A rollover ends the current recording of a long
 // broadcast, publishes it as a replay, and starts a new recording.
 type setting struct {
-	Minutes int64 `json:"minutes" rule:"min=0,max=1440" doc:"Length of each replay. 0 selects the default: 6 hours, or 24 for a one-time stream."`
-	KeepAll bool  `json:"keepAll" doc:"Pause recording when the disk is full, instead of deleting the oldest replays of a continuous broadcast."`
+	Minutes int64 `json:"minutes" narrow:"none" rule:"min=0,max=1440" doc:"Length of each replay. 0 selects the default: 6 hours, or 24 for a one-time stream."`
+	KeepAll bool  `json:"keepAll" narrow:"none" doc:"Pause recording when the disk is full, instead of deleting the oldest replays of a continuous broadcast."`
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = streamconfig.Declare[setting](settingName)
 
 // Routes serves the setting that decides when a long recording rolls over into a replay.
 var Routes api.Routes = api.Setting[setting, setting, setting]{

@@ -21,9 +21,12 @@ import (
 // storedSetting is a Setting with the IDs of the users who added its server and each recipient.
 type storedSetting struct {
 	Setting
-	ServerAddedBy     int64            `json:"serverAddedBy,omitempty"`
-	RecipientsAddedBy map[string]int64 `json:"recipientsAddedBy,omitempty"` // by address
+	ServerAddedBy     int64            `json:"serverAddedBy,omitempty" narrow:"none"`
+	RecipientsAddedBy map[string]int64 `json:"recipientsAddedBy,omitempty" narrow:"none"` // by address
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[storedSetting](SettingName)
 
 // server identifies the SMTP account, so that a change of the host or the username can be detected.
 func (s Setting) server() string { return grants.Tuple(s.Host, s.Username) }

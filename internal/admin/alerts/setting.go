@@ -21,20 +21,20 @@ const (
 
 // EmailSettings is the part of Setting that may be shown.
 type EmailSettings struct {
-	Host          string   `json:"host" rule:"required,line,max=253" doc:"The SMTP server's name or IP address."`
-	Port          int      `json:"port" rule:"required,min=1,max=65535"`
-	Security      string   `json:"security" rule:"required" enum:"starttls,tls,none"`
-	Username      string   `json:"username" rule:"line,max=254" doc:"Empty if the server needs no login."`
-	From          string   `json:"from" rule:"required,line,max=254"`
-	To            []string `json:"to" rule:"required,min=1,max=10" item:"line,max=254"`
-	RepeatMinutes int64    `json:"repeatMinutes" rule:"required,min=5,max=1440" doc:"The least time between two emails about the same problem."`
-	Language      string   `json:"language" rule:"line,max=3" doc:"The ISO 639 code of the emails' language. The default is English."`
+	Host          string   `json:"host" narrow:"grant,remove" rule:"required,line,max=253" doc:"The SMTP server's name or IP address."`
+	Port          int      `json:"port" narrow:"none" rule:"required,min=1,max=65535"`
+	Security      string   `json:"security" narrow:"none" rule:"required" enum:"starttls,tls,none"`
+	Username      string   `json:"username" narrow:"grant,remove" rule:"line,max=254" doc:"Empty if the server needs no login."`
+	From          string   `json:"from" narrow:"none" rule:"required,line,max=254"`
+	To            []string `json:"to" narrow:"grant,fewer" rule:"required,min=1,max=10" item:"line,max=254"`
+	RepeatMinutes int64    `json:"repeatMinutes" narrow:"none" rule:"required,min=5,max=1440" doc:"The least time between two emails about the same problem."`
+	Language      string   `json:"language" narrow:"none" rule:"line,max=3" doc:"The ISO 639 code of the emails' language. The default is English."`
 }
 
 // Setting holds the SMTP server and the recipients of alert emails.
 type Setting struct {
 	EmailSettings
-	Password string `json:"password" rule:"line,max=1000" doc:"Never returned. If it is empty, the saved one is kept, unless the host, port, security or username changes."`
+	Password string `json:"password" narrow:"none" rule:"line,max=1000" doc:"Never returned. If it is empty, the saved one is kept, unless the host, port, security or username changes."`
 }
 
 func (s *Setting) senderDomain() string { return s.From[strings.LastIndex(s.From, "@")+1:] }

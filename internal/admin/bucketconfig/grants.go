@@ -12,8 +12,11 @@ import (
 
 type storedSetting struct {
 	setting
-	AddedBy int64 `json:"addedBy,omitempty"` // the ID of the user who saved the setting
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // the ID of the user who saved the setting
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[storedSetting](settingName)
 
 var errStranded = api.CodeErrorf(http.StatusConflict, "bucket_test_failed",
 	"The bucket was not removed, because some recordings are only there.")

@@ -29,11 +29,11 @@ const (
 
 // Location is the part of the setting that is not secret.
 type Location struct {
-	Endpoint  string `json:"endpoint" rule:"line,max=300" doc:"The server's URL, or empty for no bucket."`
-	Bucket    string `json:"bucket" rule:"line,max=63"`
-	Region    string `json:"region" rule:"line,max=64" doc:"Detected if empty."`
-	Prefix    string `json:"prefix" rule:"line,max=500"`
-	PathStyle bool   `json:"pathStyle" doc:"Put the bucket in the URL's path instead of its host."`
+	Endpoint  string `json:"endpoint" narrow:"grant,remove" rule:"line,max=300" doc:"The server's URL, or empty for no bucket."`
+	Bucket    string `json:"bucket" narrow:"grant,remove" rule:"line,max=63"`
+	Region    string `json:"region" narrow:"none" rule:"line,max=64" doc:"Detected if empty."`
+	Prefix    string `json:"prefix" narrow:"grant,remove" rule:"line,max=500"`
+	PathStyle bool   `json:"pathStyle" narrow:"none" doc:"Put the bucket in the URL's path instead of its host."`
 }
 
 // sameObjects reports whether both locations name the same objects.
@@ -44,8 +44,8 @@ func (l Location) sameObjects(other Location) bool {
 // setting is the stored value and the body of a request. The zero value means no bucket.
 type setting struct {
 	Location
-	AccessKey string `json:"accessKey" rule:"line,max=256" doc:"Leave both keys empty to keep them, if the endpoint is unchanged."`
-	SecretKey string `json:"secretKey" rule:"line,max=256"`
+	AccessKey string `json:"accessKey" narrow:"none" rule:"line,max=256" doc:"Leave both keys empty to keep them, if the endpoint is unchanged."`
+	SecretKey string `json:"secretKey" narrow:"none" rule:"line,max=256"`
 }
 
 func (s setting) config() config.S3 {

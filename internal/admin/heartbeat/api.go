@@ -14,7 +14,7 @@ const SettingName = "heartbeat"
 
 // Setting holds the monitor's URL.
 type Setting struct {
-	URL string `json:"url" rule:"required,line,max=2000" doc:"Requested with GET. Only its host is returned."`
+	URL string `json:"url" narrow:"grant,remove" rule:"required,line,max=2000" doc:"Requested with GET. Only its host is returned."`
 }
 
 type shownSetting struct {

@@ -1,11 +1,17 @@
 package heartbeat
 
-import "shoal/internal/catalog/grants"
+import (
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/siteconfig"
+)
 
 type storedSetting struct {
 	Setting
-	AddedBy int64 `json:"addedBy,omitempty"` // the ID of the user who saved the setting
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // the ID of the user who saved the setting
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[storedSetting](SettingName)
 
 // Grants declares the monitor's URL.
 var Grants = &grants.Kind{

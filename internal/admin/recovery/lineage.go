@@ -13,6 +13,9 @@ import (
 
 const lineageSetting = "lineage"
 
+// LineageDeclaration declares the setting that holds the state's lineage.
+var LineageDeclaration = siteconfig.PublishesNothing(lineageSetting)
+
 // lineage says which lists of restrictions a state already includes. It is part of that state, and
 // so of its backups.
 type lineage struct {

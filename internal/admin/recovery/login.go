@@ -19,6 +19,9 @@ const passwordHeader = "X-Shoal-Root-Password"
 
 const loginSetting = "restore-login"
 
+// LoginDeclaration declares the setting that holds a restore's Login.
+var LoginDeclaration = siteconfig.PublishesNothing(loginSetting)
+
 // Login is the password with which the person who restores a backup can log in as root. The backup's
 // passwords may not work, because a restore disables those that were replaced later.
 type Login struct {

@@ -8,6 +8,7 @@ import (
 	"shoal/firmware/update"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/api"
+	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/sys/recurrence"
 )
 
@@ -18,9 +19,12 @@ const modeInstall = "install"
 
 // Setting is an administrator's consent. Without it, nothing is requested.
 type Setting struct {
-	Mode     string `json:"mode" rule:"required" enum:"notify,install" doc:"With install, idle appliances also update themselves at night."`
-	TimeZone string `json:"timeZone" rule:"required,line,max=64" doc:"Defines the night. An IANA name such as Europe/Paris."`
+	Mode     string `json:"mode" narrow:"grant,remove" rule:"required" enum:"notify,install" doc:"With install, idle appliances also update themselves at night."`
+	TimeZone string `json:"timeZone" narrow:"none" rule:"required,line,max=64" doc:"Defines the night. An IANA name such as Europe/Paris."`
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[Setting](SettingName)
 
 type updateCheck struct {
 	State   string        `json:"state" enum:"unavailable,off,review,on" doc:"Unavailable: the node has no update URL or no key. Review: the setting comes from a restored backup."`

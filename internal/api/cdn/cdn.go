@@ -25,7 +25,7 @@ const settingName = "cdn"
 
 // Setting is the instance-wide setting that holds the proxy's URL.
 type Setting struct {
-	URL string `json:"url" rule:"required,max=300" doc:"The proxy's origin, such as https://cdn.example.org."`
+	URL string `json:"url" narrow:"grant,remove" rule:"required,max=300" doc:"The proxy's origin, such as https://cdn.example.org."`
 }
 
 // Routes are the API routes that read and change the Setting.

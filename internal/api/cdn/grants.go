@@ -1,12 +1,18 @@
 package cdn
 
-import "shoal/internal/catalog/grants"
+import (
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/siteconfig"
+)
 
 // storedSetting is the Setting as it is stored, with the ID of the user who saved it.
 type storedSetting struct {
 	Setting
-	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // see grants.Grant.Author
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[storedSetting](settingName)
 
 // Grants registers the proxy as a grant: an outside party that is trusted with data or access. The
 // proxy sees its viewers' addresses and decides what they receive.

@@ -39,7 +39,7 @@ type CaptureSetting struct {
 
 // LadderSetting selects the lower qualities that a stream is transcoded to.
 type LadderSetting struct {
-	Sizes []int64 `json:"sizes" rule:"required,min=1,max=4" item:"min=72,max=1080" doc:"Length of the frame's shorter side in pixels, such as 360."`
+	Sizes []int64 `json:"sizes" narrow:"none" rule:"required,min=1,max=4" item:"min=72,max=1080" doc:"Length of the frame's shorter side in pixels, such as 360."`
 }
 
 // FloatingIP is an address on the local network that one healthy node holds.
@@ -68,6 +68,6 @@ type FloatingIPNode struct {
 // Credit names the origin of a relayed stream. Package ingest/pull stores it in the field "credit"
 // of the setting "pull", where the player's route reads it.
 type Credit struct {
-	Name string `json:"name"`
-	URL  string `json:"url" doc:"The origin's page; may be empty."`
+	Name string `json:"name" narrow:"title"`
+	URL  string `json:"url" narrow:"clear" doc:"The origin's page; may be empty."`
 }

@@ -36,10 +36,13 @@ var defaultColor = color.RGBA{0x00, 0x67, 0x5f, 0xff}
 
 // Appearance is the stored choice of colour and front page.
 type Appearance struct {
-	Color        string `json:"color" rule:"line,max=20" doc:"The accent color as #rrggbb, or empty for the default."`
-	FrontChannel string `json:"frontChannel" rule:"line,max=200" doc:"The handle of a channel to show as the front page."`
-	FrontVideo   string `json:"frontVideo" rule:"line,max=200" doc:"The UUID of a public stream or video to show as the front page."`
+	Color        string `json:"color" narrow:"none" rule:"line,max=20" doc:"The accent color as #rrggbb, or empty for the default."`
+	FrontChannel string `json:"frontChannel" narrow:"clear" rule:"line,max=200" doc:"The handle of a channel to show as the front page."`
+	FrontVideo   string `json:"frontVideo" narrow:"clear" rule:"line,max=200" doc:"The UUID of a public stream or video to show as the front page."`
 }
+
+// AppearanceDeclaration declares which values of the setting are narrower.
+var AppearanceDeclaration = siteconfig.Declare[Appearance](AppearanceSetting)
 
 // Brand is the instance's appearance at one moment. It is immutable.
 type Brand struct {

@@ -5,19 +5,23 @@ import (
 	"image/color"
 	"io"
 
+	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/media/poster"
 )
 
 // Logo is the instance's logo as it is stored in the replicated state.
 type Logo struct {
-	Image  []byte `json:"image"` // PNG
-	Icon   []byte `json:"icon"`  // square PNG
-	Width  int    `json:"width"`
-	Height int    `json:"height"`
+	Image  []byte `json:"image" narrow:"kind=logo"` // PNG
+	Icon   []byte `json:"icon" narrow:"kind=logo"`  // square PNG
+	Width  int    `json:"width" narrow:"none"`
+	Height int    `json:"height" narrow:"none"`
 	// Plate is the background that a transparent logo needs to be visible in both themes: "light",
 	// "dark", or "" for none.
-	Plate string `json:"plate,omitempty"`
+	Plate string `json:"plate,omitempty" narrow:"none"`
 }
+
+// LogoDeclaration declares which values of the setting are narrower.
+var LogoDeclaration = siteconfig.Declare[Logo](LogoSetting)
 
 // NewLogo converts an image file. Its errors are those of poster.ReadLogo.
 func NewLogo(r io.Reader) (*Logo, error) {

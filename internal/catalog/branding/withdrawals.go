@@ -14,7 +14,7 @@ import (
 func Withdrawals(s *siteconfig.Store) withdrawals.Kind {
 	stored := withdrawals.Query(`SELECT name, '', value FROM site_config WHERE name = '` + LogoSetting + `'`)
 	return withdrawals.Content[string]{
-		Info: withdrawals.Info{Name: "logo", Table: "site_config", Commands: []string{"siteconfig.set"}},
+		Info: withdrawals.Info{Name: "logo", Table: "site_config"},
 		List: func(ctx context.Context, q state.Querier, visit func(withdrawals.Item) error) error {
 			return stored(ctx, q, func(it withdrawals.Item) error {
 				it.Value = strconv.AppendQuote(nil, withdrawals.Checksum(it.Value))

@@ -20,6 +20,9 @@ const WaitReason = "review"
 
 const reviewSetting = "restore-review"
 
+// ReviewDeclaration declares the setting that holds the grants that wait.
+var ReviewDeclaration = siteconfig.PublishesNothing(reviewSetting)
+
 var errNoReview = errors.New("nothing waits for review")
 
 // storedReview lists the grants that wait.

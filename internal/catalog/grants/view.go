@@ -4,6 +4,8 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
+	"maps"
+	"slices"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
@@ -13,9 +15,20 @@ import (
 type View struct {
 	state.Querier
 	tables map[string]bool // those that were passed to Rows
+	// These have the patterns that were passed to InStreams and InSite.
+	streamSettings, siteSettings map[string]bool
 }
 
-func newView(q state.Querier) View { return View{Querier: q, tables: map[string]bool{}} }
+func newView(q state.Querier) View {
+	return View{Querier: q, tables: map[string]bool{}, streamSettings: map[string]bool{}, siteSettings: map[string]bool{}}
+}
+
+// ListedSettings returns the GLOB patterns of the settings in which a kind finds its grants.
+func (k *Kind) ListedSettings(ctx context.Context, q state.Querier) (ofStreams, ofSite []string, err error) {
+	v := newView(q)
+	_, err = k.List(ctx, v)
+	return slices.Collect(maps.Keys(v.streamSettings)), slices.Collect(maps.Keys(v.siteSettings)), err
+}
 
 // Rows lists the results of a query. The table argument names the newest table that the query
 // reads. If it is missing, as during an upgrade, there are no results. That table must change
@@ -80,6 +93,7 @@ func ChannelPlace(ctx context.Context, v View, channel int64) (Place, error) {
 // is 1. The grantsOf function returns the grants in one setting.
 func InStreams[T any](pattern string, grantsOf func(Stored[T]) []Grant) func(context.Context, View) ([]Grant, error) {
 	return func(ctx context.Context, v View) (all []Grant, err error) {
+		v.streamSettings[pattern] = true
 		rows, err := VideoRows(ctx, v, "stream_config", `SELECT video_id, name, value, admin, 0 FROM stream_config WHERE name GLOB ?1
 			UNION ALL SELECT video_id, name, value, admin, 1 FROM saved_setting WHERE name GLOB ?1`, pattern)
 		if err != nil {
@@ -105,6 +119,7 @@ func InSite[T any](pattern string, grantsOf func(T) []Grant) func(context.Contex
 		return s, err
 	}
 	return func(ctx context.Context, v View) (all []Grant, err error) {
+		v.siteSettings[pattern] = true
 		rows, err := Rows(ctx, v, "site_config", scan, `SELECT name, value FROM site_config WHERE name GLOB ? ORDER BY name`, pattern)
 		if err != nil {
 			return nil, err

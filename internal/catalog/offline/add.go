@@ -70,8 +70,8 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64, ad
 // A rebaser is a command that is queued as a different command, which also records the values that
 // the user saw before the edit. The cluster later uses those values to detect a conflict.
 type rebaser interface {
-	// Queued returns that form for the given state, or nil if the command can wait as it is. The form
-	// must be a Newer whose Older is the command.
+	// Queued returns that form for the given state, or nil if the command can wait as it is. The form's
+	// Older methods must lead back to the command.
 	Queued(state.Querier) (state.Command, error)
 }
 
@@ -87,11 +87,15 @@ func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user in
 		form, err = edit.Queued(db)
 		return err
 	})
-	switch {
-	case err != nil, form == nil:
+	if err != nil {
 		return c, r, err
+	}
+	if form == nil {
+		return c, r, nil
+	}
+	form = q.attachableForm(form)
 	// Some nodes do not know the other form yet, so queue the plain command in its place.
-	case !q.isActive(form):
+	if !q.isActive(form) {
 		return c, r.standFor(form.(Newer)), nil
 	}
 	r, _ = ruleOf(form)

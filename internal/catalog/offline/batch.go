@@ -27,6 +27,7 @@ const eventCommandSet = state.CommandSet050
 func Register(reg *state.Registry) {
 	catalog.RegisterAbandoned(reg)
 	catalog.RegisterQueuedEdits(reg)
+	catalog.RegisterNarrowingEdits(reg)
 	reg.AddSchema(state.Schema{Package: "offline", Steps: []string{`
 CREATE TABLE offline_queue (
 	id TEXT PRIMARY KEY,

@@ -18,13 +18,13 @@ const CalendarSetting = "calendar"
 // uses it as a patch, in which an omitted field would keep its old value.
 type Overrides struct {
 	// Manual is the period that Go live or Extend has put on the air. It takes precedence.
-	Manual recurrence.Period `json:"manual"`
+	Manual recurrence.Period `json:"manual" narrow:"empty"`
 	// Skipped takes the scheduled periods that overlap it off the air.
-	Skipped []recurrence.Period `json:"skipped"`
+	Skipped []recurrence.Period `json:"skipped" narrow:"more"`
 	// Ended is the time of the last End stream.
-	Ended time.Time `json:"ended"`
+	Ended time.Time `json:"ended" narrow:"higher"`
 	// EndPending is set from an End stream on an unconfirmed clock until its period is known.
-	EndPending bool `json:"endPending"`
+	EndPending bool `json:"endPending" narrow:"prefer=true"`
 }
 
 // Restrict takes off the air what a conflicting version has taken off the air.

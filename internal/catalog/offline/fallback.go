@@ -50,6 +50,19 @@ func (q *Queue) activeForm(c state.Command) state.Command {
 	}
 }
 
+// attachableForm returns c, or an older command if c is newer than Shoal 0.6.0 and some node lacks it.
+// That release decodes the attached commands, so it could not commit a queue with an unknown one.
+func (q *Queue) attachableForm(c state.Command) state.Command {
+	for !q.isActive(c) && q.Registry.Since(c.Kind()) > state.CommandSet060 {
+		s, hasOlder := c.(successor)
+		if !hasOlder {
+			break
+		}
+		c = s.Older()
+	}
+	return c
+}
+
 // newerField holds the encoded Newer command, beside the fields of the older one's encoding. Shoal
 // 0.5.0 ignores it there, but keeps it in its files and in its copy of another board's queue.
 const newerField = "newer"

@@ -149,6 +149,7 @@ func (q *Queue) Propose(ctx context.Context, c state.Command) (any, error) {
 	// If the command can withdraw content or access, set the flag in ctx that tells the caller so.
 	watch.Note(ctx, c)
 	// If some nodes do not know the command yet, use the older one that it has replaced.
+	c = q.attachableForm(c)
 	newer, hasOlder := c.(Newer)
 	usesOlder := hasOlder && !q.isActive(c)
 	if usesOlder {

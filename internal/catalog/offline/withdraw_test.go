@@ -18,15 +18,10 @@ import (
 // switches is a setting in which turning something off is a withdrawal.
 type switches map[string]bool
 
-func (s switches) Withdrawals(stored streamconfig.Entry) (all []streamconfig.Withdrawal, err error) {
-	var old switches
-	err = stored.Decode(&old)
-	for name, wasOn := range old {
-		if wasOn && !s[name] {
-			all = append(all, streamconfig.Withdrawal{Set: streamconfig.Fields{name: false}})
-		}
-	}
-	return all, err
+// switchRules declares the switches that a board turns off.
+type switchRules struct {
+	A bool `json:"a" narrow:"prefer=false"`
+	B bool `json:"b" narrow:"prefer=false"`
 }
 
 func (v *venue) modify(name string, value any) {
@@ -62,7 +57,8 @@ func newEventAt(t *testing.T, commandSet int, permanent bool) *venue {
 
 func (v *venue) flip(to switches) {
 	v.t.Helper()
-	_, err := streamconfig.Update(v.asUser(), v.local(), v.stream.LiveID(), "restream", func(s *switches, _ bool) bool {
+	store := streamconfig.New(v.queue, v.queue, streamconfig.Declare[switchRules]("restream"))
+	_, err := streamconfig.Update(v.asUser(), store, v.stream.LiveID(), "restream", func(s *switches, _ bool) bool {
 		*s = to
 		return true
 	})
@@ -157,6 +153,7 @@ func TestShortenedDescriptionOutlivesItsEdit(t *testing.T) {
 	}
 }
 
+// TestEditRestoresNoRemovedText has a server of Shoal 0.6.0. See TestNarrowerDetailsWin for later ones.
 func TestEditRestoresNoRemovedText(t *testing.T) {
 	for _, tt := range []struct {
 		name, board, server, want string
@@ -168,7 +165,7 @@ func TestEditRestoresNoRemovedText(t *testing.T) {
 		{name: "extended", board: "Meet online.", server: "Meet at noon. Come to Mill Lane.\nCall Ann. Or Bob.", want: "Meet online."},
 		{name: "only the reply was lost", board: "Meet online.", server: "Meet online.", want: "Meet online."},
 	} {
-		v := newEvent(t, true)
+		v := newEventAt(t, state.CommandSet060, true)
 		got := v.editDescription(tt.board, catalog.VideoChange{Description: &tt.server})
 		dropped, err := DroppedSince(t.Context(), v.db, time.Time{})
 		if got != tt.want || len(dropped) != tt.dropped {

@@ -86,10 +86,10 @@ func sanitizeDescription(text string) string { return catalog.Sanitize(text, 100
 
 // Change is an update to a playlist. Nil fields are left unchanged.
 type Change struct {
-	Channel     *int64 // 0 for none
-	Name        *string
-	Description *string
-	Privacy     *catalog.Privacy
+	Channel     *int64           `narrow:"none"` // 0 for none
+	Name        *string          `narrow:"kind=playlist details"`
+	Description *string          `narrow:"kind=playlist details"`
+	Privacy     *catalog.Privacy `narrow:"kind=playlist"`
 }
 
 // Change updates a playlist. It can return ErrNotFound, ErrWatchLater or ErrChannelRequired.

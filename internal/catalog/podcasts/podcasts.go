@@ -34,10 +34,10 @@ CREATE TABLE podcast_owner (
 
 // Settings describes how a channel appears in podcast apps.
 type Settings struct {
-	Category    string `json:"category"`    // one of Categories
-	Subcategory string `json:"subcategory"` // may be empty
-	AudioOnly   bool   `json:"audioOnly"`   // episodes with video are offered as audio
-	OwnerEmail  string `json:"ownerEmail"`  // published in the feed; may be empty
+	Category    string `json:"category" narrow:"none"`                 // one of Categories
+	Subcategory string `json:"subcategory" narrow:"none"`              // may be empty
+	AudioOnly   bool   `json:"audioOnly" narrow:"prefer=true"`         // episodes with video are offered as audio
+	OwnerEmail  string `json:"ownerEmail" narrow:"kind=podcast owner"` // published in the feed; may be empty
 }
 
 // Default holds the settings of a channel whose owner has not saved any settings.

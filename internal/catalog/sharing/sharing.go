@@ -19,8 +19,11 @@ const Auto catalog.Sharing = "auto"
 const settingName = "sharing"
 
 type setting struct {
-	WhenFilling bool `json:"whenFilling"`
+	WhenFilling bool `json:"whenFilling" narrow:"prefer=false"`
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[setting](settingName)
 
 // Store reads and changes the sharing mode. It is safe for concurrent use.
 type Store struct {

@@ -30,11 +30,13 @@ var ErrConflict error = &state.Refusal{Code: "constraint", Text: "The setting wa
 type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
+
+	declarations []*Declaration
 }
 
-// New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{p, state.TableReader(r, "site_config")}
+// New returns a Store for the replicated state. If it has any declarations, it writes only those settings.
+func New(p state.Proposer, r state.Reader, declarations ...*Declaration) *Store {
+	return &Store{proposer: p, reader: state.TableReader(r, "site_config"), declarations: declarations}
 }
 
 // Get returns a setting, or nil if it is not set.
@@ -136,6 +138,9 @@ func (s *Store) read(ctx context.Context, name string) (text string, err error) 
 // write stores a setting. If the expected JSON is not nil, write returns ErrConflict unless the
 // setting still has that value.
 func (s *Store) write(ctx context.Context, name string, value any, expectedJSON *string) error {
+	if err := s.checkDeclared(name); err != nil {
+		return err
+	}
 	data, err := json.Marshal(value)
 	if err != nil {
 		return fmt.Errorf("encode %s setting: %w", name, err)

@@ -24,9 +24,9 @@ var (
 
 // Presenter is a person who may broadcast on a stream without knowing its key.
 type Presenter struct {
-	Name     string `json:"name"`
-	Password string `json:"password"`
-	AddedBy  int64  `json:"addedBy,omitempty"` // see grants.Grant.Author
+	Name     string `json:"name" narrow:"none"`
+	Password string `json:"password" narrow:"grant,remove"`
+	AddedBy  int64  `json:"addedBy,omitempty" narrow:"none"` // see grants.Grant.Author
 }
 
 // ID identifies a presenter without revealing the password.

@@ -13,29 +13,29 @@ import (
 
 // Schedule is a station's program. Its slots are in the local time of TimeZone.
 type Schedule struct {
-	TimeZone string `json:"timeZone"`
-	Slots    []Slot `json:"slots"`
+	TimeZone string `json:"timeZone" narrow:"none"`
+	Slots    []Slot `json:"slots" narrow:"grant,fewer"`
 	// Consent is the owner's consent to broadcast the videos that are not public, or nil.
-	Consent *Consent `json:"consent,omitempty"`
+	Consent *Consent `json:"consent,omitempty" narrow:"fewer"`
 	Jingles Jingles  `json:"jingles,omitzero"`
 	// Origins holds the streams to relay, by Slot.URL.
-	Origins map[string]Origin `json:"origins,omitempty"`
-	AddedBy int64             `json:"addedBy,omitempty"` // the user who saved it last
+	Origins map[string]Origin `json:"origins,omitempty" narrow:"fewer"`
+	AddedBy int64             `json:"addedBy,omitempty" narrow:"none"` // the user who saved it last
 }
 
 // Jingles is a playlist whose tracks are played between the others, except within a show.
 type Jingles struct {
-	Playlist  string `json:"playlist" rule:"line,max=100" doc:"UUID; empty for no jingles."`
-	Every     int    `json:"every" rule:"min=0,max=100" doc:"Play one after this many tracks; 0 for never."`
-	OnTheHour bool   `json:"onTheHour" doc:"Play one before the first track that starts in each hour."`
+	Playlist  string `json:"playlist" narrow:"clear" rule:"line,max=100" doc:"UUID; empty for no jingles."`
+	Every     int    `json:"every" narrow:"none" rule:"min=0,max=100" doc:"Play one after this many tracks; 0 for never."`
+	OnTheHour bool   `json:"onTheHour" narrow:"none" doc:"Play one before the first track that starts in each hour."`
 }
 
 // Origin is a stream that a slot relays.
 type Origin struct {
-	URL      string `json:"url"` // without credentials
-	Username string `json:"username,omitempty"`
-	Password string `json:"password,omitempty"`
-	Admin    bool   `json:"admin,omitempty"` // an administrator entered it, so its address may be private
+	URL      string `json:"url" narrow:"grant,off=suspended"` // without credentials
+	Username string `json:"username,omitempty" narrow:"none"`
+	Password string `json:"password,omitempty" narrow:"none"`
+	Admin    bool   `json:"admin,omitempty" narrow:"none"` // an administrator entered it, so its address may be private
 
 	streamconfig.Authorship
 }
@@ -60,13 +60,13 @@ func (s *Schedule) HasPlaylist() bool {
 // Slot is an entry of a schedule.
 type Slot struct {
 	recurrence.Rule
-	Name     string `json:"name" rule:"required,line,min=1,max=100" doc:"Shown to listeners."`
-	Playlist string `json:"playlist" rule:"line,max=100" doc:"UUID of what plays while no presenter is connected. A show without one plays the fallback."`
-	Show     bool   `json:"show" doc:"A show starts on time and is saved as a replay of its own. It plays its playlist once, and overrides slots that are not shows."`
+	Name     string `json:"name" narrow:"title" rule:"required,line,min=1,max=100" doc:"Shown to listeners."`
+	Playlist string `json:"playlist" narrow:"clear" rule:"line,max=100" doc:"UUID of what plays while no presenter is connected. A show without one plays the fallback."`
+	Show     bool   `json:"show" narrow:"prefer=false" doc:"A show starts on time and is saved as a replay of its own. It plays its playlist once, and overrides slots that are not shows."`
 
-	Shuffle    bool     `json:"shuffle,omitempty" doc:"Play the playlist in random order, without repeats and with an artist's tracks apart."`
-	Presenters []string `json:"presenters,omitempty" rule:"max=20" item:"line,max=60" doc:"Names of the presenters who have priority during the show."`
-	URL        string   `json:"url,omitempty" rule:"line,max=2000" doc:"A live stream to relay. The playlist or other music plays while that fails. Replies show a password as xxxxx, which keeps it."`
+	Shuffle    bool     `json:"shuffle,omitempty" narrow:"none" doc:"Play the playlist in random order, without repeats and with an artist's tracks apart."`
+	Presenters []string `json:"presenters,omitempty" narrow:"fewer" rule:"max=20" item:"line,max=60" doc:"Names of the presenters who have priority during the show."`
+	URL        string   `json:"url,omitempty" narrow:"grant,clear" rule:"line,max=2000" doc:"A live stream to relay. The playlist or other music plays while that fails. Replies show a password as xxxxx, which keeps it."`
 }
 
 // Airing is one occurrence of a slot.

@@ -30,9 +30,9 @@ const (
 
 // Settings holds a station's name and codec. A stream is a station if it has these settings.
 type Settings struct {
-	Name    string `json:"name" rule:"line,max=100" doc:"The mount point on the Icecast port, and the name under /listen/. May be empty."`
-	Codec   string `json:"codec" enum:"mp3,aac" doc:"What the station broadcasts: MP3 at 44.1 kHz (the default) or AAC at 48 kHz, in stereo."`
-	Publish string `json:"publish,omitempty" enum:"shows,all" doc:"Which replays get the stream's replay privacy; the others are private. Unchanged if omitted. A new station has shows. One from an earlier release has no value, which works like all."`
+	Name    string `json:"name" narrow:"title" rule:"line,max=100" doc:"The mount point on the Icecast port, and the name under /listen/. May be empty."`
+	Codec   string `json:"codec" narrow:"none" enum:"mp3,aac" doc:"What the station broadcasts: MP3 at 44.1 kHz (the default) or AAC at 48 kHz, in stereo."`
+	Publish string `json:"publish,omitempty" narrow:"prefer=shows" enum:"shows,all" doc:"Which replays get the stream's replay privacy; the others are private. Unchanged if omitted. A new station has shows. One from an earlier release has no value, which works like all."`
 }
 
 // PublishShows is the value of Settings.Publish that keeps the time between shows private.
@@ -80,7 +80,8 @@ type snapshot struct {
 
 // New returns a Store for the replicated state.
 func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: r, settings: streamconfig.New(p, r)}
+	settings := streamconfig.New(p, r, StationDeclaration, ScheduleDeclaration, PresenterDeclaration)
+	return &Store{proposer: p, reader: r, settings: settings}
 }
 
 // Get returns a stream's settings.

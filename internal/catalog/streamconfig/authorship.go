@@ -4,9 +4,9 @@ package streamconfig
 // embeds it next to the address.
 type Authorship struct {
 	// AddedBy is a user's ID. It is 0 if 0.4.0 or an earlier release saved the setting last.
-	AddedBy int64 `json:"addedBy,omitempty"`
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"`
 	// Suspended means that the address is not used, because its author may have lost access.
-	Suspended bool `json:"suspended,omitempty"`
+	Suspended bool `json:"suspended,omitempty" narrow:"prefer=true"`
 }
 
 // An AuthorFilter selects addresses by their Authorship.AddedBy. The byAdmin argument says that an

@@ -13,6 +13,7 @@ func Register(reg *state.Registry) {
 	reg.AddSince(state.CommandSetStreamSettings, set{}, assign{})
 	reg.AddSince(state.CommandSet050, replace{})
 	reg.AddSince(state.CommandSet060, withdraw{})
+	reg.AddSince(state.CommandSet070, withdrawV2{})
 }
 
 const table = `

@@ -12,8 +12,12 @@ func (c *set) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c
 
 func (c *replace) Declare() effect.Declaration { return declare(&c.Stream, c.Name, c.Value) }
 
-func (c *withdraw) Declare() effect.Declaration {
-	d := c.replace.Declare()
+func (c *withdraw) Declare() effect.Declaration { return c.declareWithdrawal() }
+
+func (c *withdrawV2) Declare() effect.Declaration { return c.declareWithdrawal() }
+
+func (c *replace) declareWithdrawal() effect.Declaration {
+	d := c.Declare()
 	d.Withdraws = effect.Always
 	d.Offline.Find = nil
 	return d

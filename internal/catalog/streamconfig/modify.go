@@ -2,7 +2,9 @@ package streamconfig
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
+	"fmt"
 	"time"
 
 	"shoal/cluster/state"
@@ -115,17 +117,71 @@ func (s *Store) current(ctx context.Context, stream media.LiveID, name string) (
 	return entries[0], nil
 }
 
+// newChange returns the newest command that gives a setting a value, or removes it if that is nil.
+func (s *Store) newChange(old Entry, value any, admin bool) (change withdrawV2, err error) {
+	d, err := s.declarationOf(old.Name)
+	if err != nil {
+		return change, err
+	}
+	change.replace = replace{Stream: string(old.Stream), Name: old.Name, Old: old.JSON, Admin: admin}
+	if value != nil {
+		data, err := json.Marshal(value)
+		if err != nil {
+			return change, fmt.Errorf("encode %s setting: %w", old.Name, err)
+		}
+		change.Value = string(data)
+	}
+	change.Steps = d.Withdrawn(old, change.Value)
+	change.Creates = d.Restricts
+	return change, nil
+}
+
+// replace stores value, or removes the setting if it is nil, provided that the setting is still old.
+func (s *Store) replace(ctx context.Context, old Entry, value any, admin bool) error {
+	change, err := s.newChange(old, value, admin)
+	switch {
+	case err != nil:
+	// A break must start even if the stored one has changed, so it uses the command that compares
+	// nothing.
+	case old.Name == BreakSetting && value != nil:
+		_, err = s.proposer.Propose(ctx, change.replace.Older())
+	case len(change.Steps) > 0:
+		err = s.withdraw(ctx, old, change)
+	default:
+		_, err = s.proposer.Propose(ctx, change.replace)
+	}
+	return err
+}
+
+// withdraw proposes a change that takes something away. It first checks on this node that the
+// setting is unchanged, because the offline queue may use the command's oldest form, which compares
+// nothing.
+func (s *Store) withdraw(ctx context.Context, old Entry, change withdrawV2) error {
+	current, err := s.current(ctx, old.Stream, old.Name)
+	if err != nil {
+		return err
+	}
+	if current.JSON != change.Old && current.JSON != change.Value {
+		return ErrConflict
+	}
+	_, err = state.Newest(ctx, s.proposer, change.forms()...)
+	return err
+}
+
 // replaceDuringUpgrade is like replace, but checks on this node that the setting is unchanged,
 // because nodes before 0.5.0 have no command that compares it.
 func (s *Store) replaceDuringUpgrade(ctx context.Context, old Entry, value any, admin bool) error {
 	current, err := s.current(ctx, old.Stream, old.Name)
-	switch {
-	case err != nil:
+	if err != nil {
 		return err
-	case current.JSON != old.JSON:
-		return ErrConflict
-	case value == nil:
-		return s.Delete(ctx, old.Stream, old.Name)
 	}
-	return s.Set(ctx, old.Stream, old.Name, value, admin)
+	if current.JSON != old.JSON {
+		return ErrConflict
+	}
+	change, err := s.newChange(old, value, admin)
+	if err != nil {
+		return err
+	}
+	_, err = s.proposer.Propose(ctx, change.replace.Older())
+	return err
 }

@@ -1,7 +1,8 @@
 // Package streamconfig stores named JSON settings for live streams in the replicated state.
 //
-// Each feature defines the type of its own setting. Settings may hold secrets, so they must not be
-// logged. They are deleted with their stream, and when a one-time stream becomes a replay.
+// Each feature defines the type of its own setting, and a Declaration. Settings may hold secrets, so
+// they must not be logged. They are deleted with their stream, and when a one-time stream becomes
+// a replay.
 package streamconfig
 
 import (
@@ -21,11 +22,14 @@ type Store struct {
 	proposer state.Proposer
 	reader   state.Reader
 	cache    *cache
+
+	declarations []*Declaration
 }
 
-// New returns a Store for the replicated state.
-func New(p state.Proposer, r state.Reader) *Store {
-	return &Store{proposer: p, reader: state.TableReader(r, "stream_config"), cache: &cache{}}
+// New returns a Store for the replicated state, which writes only the declared settings. Without any
+// declarations it writes all settings, and only a removal counts as a withdrawal.
+func New(p state.Proposer, r state.Reader, declarations ...*Declaration) *Store {
+	return &Store{proposer: p, reader: state.TableReader(r, "stream_config"), cache: &cache{}, declarations: declarations}
 }
 
 // Entry is one setting of one stream.
@@ -72,17 +76,32 @@ func Lookup[T any](ctx context.Context, s *Store, stream media.LiveID, name stri
 // returns catalog.ErrNotFound if there is no such stream, and state.ErrNotYet until all nodes
 // support settings. A value that depends on the stored one needs Modify instead.
 func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value any, admin bool) error {
-	data, err := json.Marshal(value)
+	old, err := s.current(ctx, stream, name)
 	if err != nil {
-		return fmt.Errorf("encode %s setting: %w", name, err)
+		return err
 	}
-	_, err = s.proposer.Propose(ctx, set{string(stream), name, string(data), admin})
+	change, err := s.newChange(old, value, admin)
+	if err != nil {
+		return err
+	}
+	if len(change.Steps) > 0 {
+		return s.modify(ctx, stream, name, func(Entry) (any, bool, error) { return value, admin, nil })
+	}
+	_, err = s.proposer.Propose(ctx, change.replace.Older())
 	return err
 }
 
 // Delete removes a setting if it exists.
 func (s *Store) Delete(ctx context.Context, stream media.LiveID, name string) error {
-	_, err := s.proposer.Propose(ctx, set{Stream: string(stream), Name: name})
+	d, err := s.declarationOf(name)
+	if err != nil {
+		return err
+	}
+	// The removal widens what is published, so it must lose a conflict with another change.
+	if d.Restricts {
+		return s.modify(ctx, stream, name, func(Entry) (any, bool, error) { return nil, false, nil })
+	}
+	_, err = s.proposer.Propose(ctx, set{Stream: string(stream), Name: name})
 	return err
 }
 

@@ -18,7 +18,7 @@ var update = flag.Bool("update", false, "record scripts that have no corpus file
 
 func TestCorpus(t *testing.T) {
 	fsmtest.Corpus(t, "testdata", *update, register, fsmtest.Script{Name: "streamconfig-1", Run: script}, fsmtest.Script{Name: "streamconfig-2", Run: replaceScript},
-		fsmtest.Script{Name: "streamconfig-3", Run: withdrawScript})
+		fsmtest.Script{Name: "streamconfig-3", Run: withdrawScript}, fsmtest.Script{Name: "streamconfig-4", Run: limitScript})
 }
 
 func TestStore(t *testing.T) { script(t, fsmtest.New(t, register)) }

@@ -1,121 +1,46 @@
 package streamconfig
 
 import (
-	"bytes"
 	"context"
 	"encoding/json"
-	"fmt"
-	"maps"
-	"reflect"
-	"strings"
+	"slices"
 
 	"shoal/cluster/state"
+	"shoal/internal/sys/narrow"
 )
 
-// A Withdrawer is the value of a setting in which a change can take something away, such as a target
-// that is turned off or a link that is replaced. Such a change is never refused for lack of space, and
-// its withdrawals apply even if the change was made offline and loses a conflict.
-type Withdrawer interface {
-	// Withdrawals returns what this value takes away from the stored one.
-	Withdrawals(old Entry) ([]Withdrawal, error)
-}
+// This file has the Raft commands for a change of a setting that takes something away. They apply like
+// replace. If one was queued without quorum and the cluster then refuses it, the part that withdraws is
+// still applied to the cluster's version of the setting (see Restrict).
 
-// Withdrawal describes how to take one thing away from any version of a setting. The zero value
-// changes nothing. It is part of a Raft command, so neither its encoding nor its effect may change.
+// Withdrawal is a narrow.Step without a limit, as Shoal 0.6.0 encodes it.
 type Withdrawal struct {
-	// Path names the fields that lead to an object or to a list of objects. It is empty for the whole setting.
-	Path []string `json:"path,omitempty"`
-	// Where selects the objects that have these values.
-	Where Fields `json:"where,omitempty"`
-	// Set is assigned to those objects, unless Remove is set.
-	Set    Fields `json:"set,omitempty"`
-	Remove bool   `json:"remove,omitempty"`
+	Path   []string `json:"path,omitempty"`
+	Where  Fields   `json:"where,omitempty"`
+	Set    Fields   `json:"set,omitempty"`
+	Remove bool     `json:"remove,omitempty"`
 }
 
 // Fields holds values by their names in JSON.
 type Fields map[string]any
 
-// withdrawalsOf returns what a new value, or nil for a removal, takes away from a setting.
-func withdrawalsOf(old Entry, value any) ([]Withdrawal, error) {
-	w, isWithdrawer := value.(Withdrawer)
-	switch {
-	// A new setting takes nothing away. Neither does a change to a break: removing it puts the
-	// stream back on the air.
-	case old.JSON == "" || old.Name == BreakSetting:
-		return nil, nil
-	case value == nil:
-		return []Withdrawal{{Remove: true}}, nil
-	case isWithdrawer:
-		return w.Withdrawals(old)
+// withoutLimits converts steps for the command of Shoal 0.6.0. A step with a limit then changes nothing.
+func withoutLimits(steps []narrow.Step) (all []Withdrawal) {
+	for _, s := range steps {
+		all = append(all, Withdrawal{Path: s.Path, Where: Fields(s.Where), Set: Fields(s.Set), Remove: s.Remove})
 	}
-	return nil, nil
+	return all
 }
 
-// apply returns a decoded JSON value after the withdrawal, or nil if it is removed.
-func (w Withdrawal) apply(value any) any {
-	switch v := value.(type) {
-	case []any:
-		kept := []any{}
-		for _, item := range v {
-			if item = w.apply(item); item != nil {
-				kept = append(kept, item)
-			}
-		}
-		return kept
-	case map[string]any:
-		return w.applyToObject(v)
+// Withdrawals is like Withdrawn, in the form of Shoal 0.6.0. Only methods of its Go API need this.
+func (d *Declaration) Withdrawals(old Entry, value any) ([]Withdrawal, error) {
+	next, err := json.Marshal(value)
+	if err != nil {
+		return nil, err
 	}
-	// The value is a scalar or missing. It has no fields, so only an unconditional removal applies.
-	if w.Remove && len(w.Path)+len(w.Where) == 0 {
-		return nil
-	}
-	return value
+	return withoutLimits(d.Withdrawn(old, string(next))), nil
 }
 
-// applyToObject descends along w.Path. At the end of the path, it removes the object or assigns
-// w.Set to it, provided that the object matches w.Where.
-func (w Withdrawal) applyToObject(object map[string]any) any {
-	if len(w.Path) > 0 {
-		name := w.Path[0]
-		w.Path = w.Path[1:]
-		if field := w.apply(object[name]); field != nil {
-			object[name] = field
-		} else {
-			delete(object, name)
-		}
-		return object
-	}
-	for name, want := range w.Where {
-		if !equalJSON(object[name], want) {
-			return object
-		}
-	}
-	if w.Remove {
-		return nil
-	}
-	maps.Copy(object, w.Set)
-	return object
-}
-
-func equalJSON(a, b any) bool {
-	x, errX := json.Marshal(a)
-	y, errY := json.Marshal(b)
-	return errX == nil && errY == nil && bytes.Equal(x, y)
-}
-
-// decode returns JSON as a tree whose numbers keep their digits, or nil if it is invalid.
-func decode(text string) (tree any) {
-	d := json.NewDecoder(strings.NewReader(text))
-	d.UseNumber()
-	if d.Decode(&tree) != nil {
-		return nil
-	}
-	return tree
-}
-
-// withdraw is the Raft command for a change of a setting that takes something away. It applies like
-// replace. If it was queued without quorum and the cluster then refuses it, its Withdrawals are
-// still applied to the cluster's version of the setting (see Restrict).
 type withdraw struct {
 	replace
 	Withdrawals []Withdrawal `json:"withdrawals"`
@@ -127,7 +52,48 @@ func (withdraw) Kind() string { return "streamconfig.set/3" }
 func (c withdraw) Older() state.Command { return c.replace }
 
 // Restrict implements effect.Restrictor.
-func (c withdraw) Restrict(tx *state.Tx) error {
+func (c withdraw) Restrict(tx *state.Tx) error { return c.upgrade().Restrict(tx) }
+
+// Restriction implements offline.Newer.
+func (c withdraw) Restriction(q state.Querier) (state.Command, error) {
+	return c.upgrade().Restriction(q)
+}
+
+// upgrade returns the newer command that has the same effect.
+func (c withdraw) upgrade() withdrawV2 {
+	var steps []narrow.Step
+	for _, w := range c.Withdrawals {
+		steps = append(steps, narrow.Step{Path: w.Path, Where: narrow.Fields(w.Where), Set: narrow.Fields(w.Set), Remove: w.Remove})
+	}
+	return withdrawV2{replace: c.replace, Steps: steps}
+}
+
+// withdrawV2 is like withdraw, with steps that can have limits.
+type withdrawV2 struct {
+	replace
+	Steps []narrow.Step `json:"steps"`
+	// Creates applies the steps to an empty object if the cluster lacks the setting.
+	Creates bool `json:"creates,omitempty"`
+}
+
+func (withdrawV2) Kind() string { return "streamconfig.set/4" }
+
+// Older implements offline.Newer.
+func (c withdrawV2) Older() state.Command {
+	return withdraw{replace: c.replace, Withdrawals: withoutLimits(c.Steps)}
+}
+
+// forms returns the commands to try, the newest first. It leaves c out if the older one does the same.
+func (c withdrawV2) forms() []state.Command {
+	hasLimit := slices.ContainsFunc(c.Steps, func(s narrow.Step) bool { return s.Limit != nil })
+	if hasLimit || c.Creates {
+		return []state.Command{c, c.Older(), c.replace}
+	}
+	return []state.Command{c.Older(), c.replace}
+}
+
+// Restrict implements effect.Restrictor.
+func (c withdrawV2) Restrict(tx *state.Tx) error {
 	restriction, err := c.Restriction(tx)
 	if err == nil && restriction != nil {
 		_, err = restriction.Apply(tx)
@@ -135,80 +101,25 @@ func (c withdraw) Restrict(tx *state.Tx) error {
 	return err
 }
 
-// Restriction implements offline.Newer. It returns the command that applies only c.Withdrawals to
-// the stored setting, or nil if they would change nothing.
-func (c withdraw) Restriction(q state.Querier) (state.Command, error) {
+// Restriction implements offline.Newer. It returns the command that applies only c.Steps to the stored
+// setting, or nil if they would change nothing.
+func (c withdrawV2) Restriction(q state.Querier) (state.Command, error) {
 	stored, err := readValue(q, c.Stream, c.Name)
 	if err != nil {
 		return nil, err
 	}
-	if stored == "" {
-		return nil, nil
+	base := stored
+	if stored == "" && c.Creates {
+		base = "{}"
 	}
-	rest, err := Withdraw(stored, c.Withdrawals)
+	rest, err := narrow.Apply(base, c.Steps)
 	if err != nil {
 		return nil, err
 	}
-	if rest == stored {
+	if rest == base {
 		return nil, nil
 	}
-	admin, err := state.Value[bool](context.Background(), q, "stream setting",
+	admin, err := state.One(context.Background(), q, "stream setting", nil, state.ScanColumn[bool],
 		`SELECT admin FROM stream_config WHERE video_id = `+liveID+` AND name = ?2`, c.Stream, c.Name)
 	return replace{Stream: c.Stream, Name: c.Name, Old: stored, Value: rest, Admin: admin}, err
-}
-
-// Withdraw returns a setting's JSON after the withdrawals, or "" if they remove it.
-func Withdraw(stored string, all []Withdrawal) (string, error) {
-	tree := decode(stored)
-	for _, w := range all {
-		tree = w.apply(tree)
-	}
-	if tree == nil {
-		return "", nil
-	}
-	if reflect.DeepEqual(tree, decode(stored)) {
-		return stored, nil
-	}
-	text, err := json.Marshal(tree)
-	return string(text), err
-}
-
-// replace stores value, or removes the setting if it is nil, provided that the setting is still old.
-func (s *Store) replace(ctx context.Context, old Entry, value any, admin bool) error {
-	command := replace{Stream: string(old.Stream), Name: old.Name, Old: old.JSON, Admin: admin}
-	if value != nil {
-		data, err := json.Marshal(value)
-		if err != nil {
-			return fmt.Errorf("encode %s setting: %w", old.Name, err)
-		}
-		command.Value = string(data)
-	}
-	withdrawals, err := withdrawalsOf(old, value)
-	switch {
-	case err != nil:
-	// A break must start even if the stored one has changed, so it uses the command that compares
-	// nothing.
-	case old.Name == BreakSetting && value != nil:
-		_, err = s.proposer.Propose(ctx, command.Older())
-	case len(withdrawals) > 0:
-		err = s.withdraw(ctx, old, withdraw{replace: command, Withdrawals: withdrawals})
-	default:
-		_, err = s.proposer.Propose(ctx, command)
-	}
-	return err
-}
-
-// withdraw proposes a change that takes something away. It first checks on this node that the
-// setting is unchanged, because the offline queue may use the command's oldest form, which compares
-// nothing.
-func (s *Store) withdraw(ctx context.Context, old Entry, command withdraw) error {
-	current, err := s.current(ctx, old.Stream, old.Name)
-	if err != nil {
-		return err
-	}
-	if current.JSON != command.Old && current.JSON != command.Value {
-		return ErrConflict
-	}
-	_, err = state.Newest(ctx, s.proposer, command, command.replace)
-	return err
 }

@@ -3,11 +3,13 @@ package withdrawals
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/sys/narrow"
 )
 
 // Each Kind in this file carries one sort of change from a newer state of the site to an older one,
@@ -20,10 +22,12 @@ func OfCatalog(p state.Proposer, r state.Reader) []Kind {
 	c := catalogKinds{proposer: p, reader: r, catalog: catalog.New(p, r)}
 	return []Kind{
 		c.videoAudiences(), c.deletedRecordings(), c.heldStreams(),
-		c.videoDetails(), c.thumbnails(), c.captions(),
-		c.channelDetails(), c.accountDetails(), c.siteDetails(),
+		c.videoDetails(), c.licences(), c.thumbnails(), c.captions(),
+		c.channelDetails(), c.accountDetails(), c.siteDetails(), c.siteSettings(),
 	}
 }
+
+var videoRules = narrow.RulesOf[catalog.VideoChange]()
 
 type catalogKinds struct {
 	proposer state.Proposer
@@ -36,7 +40,7 @@ type catalogKinds struct {
 // stream is therefore put into rehearsal.
 func (c catalogKinds) heldStreams() Kind {
 	return Content[struct{}]{
-		Info:     Info{Name: "held stream", Table: "live_event", Commands: []string{"catalog.event.update", "streamconfig.set"}},
+		Info:     Info{Name: "held stream", Table: "live_event", Commands: []string{"catalog.event.update"}},
 		Additive: true,
 		List: Query(`SELECT uuid, uuid, '{}' FROM video WHERE id IN (
 			SELECT video_id FROM live_event WHERE rehearsal AND NOT released UNION
@@ -85,18 +89,16 @@ func (c catalogKinds) videoDetails() Kind {
 	}
 }
 
-func (c catalogKinds) replaceVideoDetails(ctx context.Context, uuid string, _, newer *videoDetails) error {
+func (c catalogKinds) replaceVideoDetails(ctx context.Context, uuid string, old, newer *videoDetails) error {
 	if newer == nil {
 		return nil // the video is not in the newer state
 	}
-	change := catalog.VideoChange{
-		Name:        &newer.Name,
-		Description: &newer.Description,
-		Support:     &newer.Support,
-		Tags:        &newer.Tags,
-		NSFW:        &newer.NSFW,
-		Comments:    &newer.Comments,
+	change, err := narrowerSwitches(old, newer)
+	if err != nil {
+		return err
 	}
+	change.Name, change.Description, change.Support = &newer.Name, &newer.Description, &newer.Support
+	change.Tags = &newer.Tags
 	// If the newer channel is not in the backup, the video stays in its old one.
 	channel, err := c.catalog.Channel(ctx, newer.Channel)
 	if err == nil {
@@ -110,6 +112,37 @@ func (c catalogKinds) replaceVideoDetails(ctx context.Context, uuid string, _, n
 		_, err = c.catalog.UpdateVideo(ctx, uuid, change)
 	}
 	return err
+}
+
+// narrowerSwitches returns the change that gives a video the narrower comment policy and content warning.
+func narrowerSwitches(old, newer *videoDetails) (change catalog.VideoChange, err error) {
+	before, err := json.Marshal(catalog.VideoChange{NSFW: &old.NSFW, Comments: &old.Comments})
+	if err != nil {
+		return change, err
+	}
+	after, err := json.Marshal(catalog.VideoChange{NSFW: &newer.NSFW, Comments: &newer.Comments})
+	if err != nil {
+		return change, err
+	}
+	narrowed, err := narrow.Apply(string(before), videoRules.Withdrawn(string(before), string(after), nil))
+	if err != nil {
+		return change, err
+	}
+	err = json.Unmarshal([]byte(narrowed), &change)
+	return change, err
+}
+
+// licences keeps a restore from granting a licence again. The field is not among the video details,
+// because that would change the checksums that older lists have.
+func (c catalogKinds) licences() Kind {
+	return Content[int64]{
+		Info: Info{Name: "video licence", Table: "video", Commands: []string{"catalog.video.update"}},
+		List: Query(`SELECT uuid, uuid, CAST(licence AS TEXT) FROM video WHERE licence <> 0 AND privacy <> 9 ORDER BY id`),
+		Apply: func(ctx context.Context, uuid string, _, _ *int64) error {
+			_, err := c.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Licence: new(int64(0))})
+			return err
+		},
+	}
 }
 
 // thumbnails removes a replaced thumbnail. The newer image is not in the backup.
@@ -186,6 +219,31 @@ func (c catalogKinds) siteDetails() Kind {
 			}
 			s.Name, s.Description, s.Short, s.Terms = newer.Name, newer.Description, newer.Short, newer.Terms
 			return c.catalog.UpdateSettings(ctx, s)
+		},
+	}
+}
+
+// siteSettings keeps the narrower of the site's other settings, such as viewer sharing.
+func (c catalogKinds) siteSettings() Kind {
+	defaults, _ := json.Marshal(catalog.DefaultSettings()) // it has only plain fields
+	return Fields{
+		Info:  Info{Name: "site settings", Table: "settings", Commands: []string{"catalog.settings.update"}},
+		Rules: narrow.RulesOf[catalog.Settings](),
+		// A site has the defaults until its settings are saved, and for the fields that an older release lacked.
+		List: Query(`SELECT 'site', '', json_patch(?, coalesce((SELECT body FROM settings), '{}'))`, string(defaults)),
+		Update: func(ctx context.Context, _ string, newer Newer) error {
+			older, err := c.catalog.Settings(ctx)
+			if err != nil {
+				return err
+			}
+			narrowed, err := Narrow(newer, older)
+			if err != nil {
+				return err
+			}
+			if narrowed == older {
+				return nil
+			}
+			return c.catalog.UpdateSettings(ctx, narrowed)
 		},
 	}
 }

@@ -1,6 +1,7 @@
 package withdrawals
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -26,7 +27,12 @@ type Content[T any] struct {
 	// Apply replaces the older state's item with the newer one. It gets nil for an item that a state
 	// lacks; old is nil only if the kind is Additive.
 	Apply func(ctx context.Context, key string, old, newer *T) error
+
+	ownersQuery string // replaces existingOwners
 }
+
+// existingOwners is a query for Select. It finds the owners that still exist as a video or a recording.
+const existingOwners = `SELECT value FROM given WHERE value IN (SELECT uuid FROM video) OR value IN (SELECT session FROM recording)`
 
 // Item is one piece of Content.
 type Item struct {
@@ -41,7 +47,7 @@ type Item struct {
 type Lister func(ctx context.Context, q state.Querier, visit func(Item) error) error
 
 // Query returns a Lister for SQL that selects the key, the owner and the value.
-func Query(query string) Lister {
+func Query(query string, args ...any) Lister {
 	return func(ctx context.Context, q state.Querier, visit func(Item) error) error {
 		return state.Each(ctx, q, "content", func(row state.Row) error {
 			var it Item
@@ -49,7 +55,7 @@ func Query(query string) Lister {
 				return err
 			}
 			return visit(it)
-		}, query)
+		}, query, args...)
 	}
 }
 
@@ -115,21 +121,18 @@ func (c Content[T]) write(ctx context.Context, q state.Querier, previous []json.
 			missing = append(missing, &lines[i])
 		}
 	}
-	return writeMissing(ctx, q, missing, out)
+	return c.writeMissing(ctx, q, missing, out)
 }
 
 // writeMissing writes the lines of the items that are no longer in the state.
-func writeMissing(ctx context.Context, q state.Querier, missing []*contentLine, out *json.Encoder) error {
+func (c Content[T]) writeMissing(ctx context.Context, q state.Querier, missing []*contentLine, out *json.Encoder) error {
 	var owners []string
 	for _, l := range missing {
 		if l.Owner != "" && l.Version != "" {
 			owners = append(owners, l.Owner)
 		}
 	}
-	// Find the owners that still exist as a video or a recording. The table "given" holds the
-	// owners.
-	exists, err := Select(ctx, q, `SELECT value FROM given
-		WHERE value IN (SELECT uuid FROM video) OR value IN (SELECT session FROM recording)`, owners)
+	exists, err := Select(ctx, q, cmp.Or(c.ownersQuery, existingOwners), owners)
 	if err != nil {
 		return err
 	}

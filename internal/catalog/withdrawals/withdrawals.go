@@ -23,7 +23,7 @@ import (
 // compares it with the newer list, and plans the steps (changes) that withdraw the same content
 // again.
 
-// Kind is a Content or an Audiences.
+// Kind is a Content, an Audiences or a Fields.
 type Kind interface {
 	About() Info
 	// write lists the current state, given the kind's lines in the previous lists.
@@ -37,7 +37,8 @@ type step func(context.Context) error
 // Info describes a Kind.
 type Info struct {
 	Name string // stored in lists, so it must never change
-	// Commands names the Raft commands, without versions, whose withdrawals the kind carries.
+	// Commands names the Raft commands, without versions, whose withdrawals the kind carries. The
+	// commands that store settings are not listed, because each setting has its own declaration.
 	Commands []string
 	// Table is the newest table that the kind reads. The kind is empty while that table is missing,
 	// as during an upgrade from an early release.

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog/offline"
+	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/sys/recurrence"
 )
 
@@ -34,8 +35,8 @@ const (
 
 // StreamCalendar is the part of a calendar that users edit.
 type StreamCalendar struct {
-	TimeZone string            `json:"timeZone" rule:"required,line,max=64" doc:"An IANA name such as Europe/Paris."`
-	Times    []recurrence.Rule `json:"times" rule:"required,min=1,max=20" doc:"They must not overlap."`
+	TimeZone string            `json:"timeZone" narrow:"none" rule:"required,line,max=64" doc:"An IANA name such as Europe/Paris."`
+	Times    []recurrence.Rule `json:"times" narrow:"grant,fewer" rule:"required,min=1,max=20" doc:"They must not overlap."`
 }
 
 // calendar is the stored setting. Its slices are shared, so they are replaced instead of modified.
@@ -43,13 +44,16 @@ type calendar struct {
 	StreamCalendar
 	offline.Overrides
 	// EndedBy is the user who last pressed End stream. Only a user's changes can wait for quorum.
-	EndedBy int64 `json:"endedBy,omitempty"`
+	EndedBy int64 `json:"endedBy,omitempty" narrow:"none"`
 	// AppliedBreak is the last session that ended during a break and that Service.applyEnds has
 	// already treated like End stream, or must ignore.
-	AppliedBreak string    `json:"appliedBreak,omitempty"`
-	Changed      time.Time `json:"changed"`
-	AddedBy      int64     `json:"addedBy,omitempty"` // the user who last saved the times
+	AppliedBreak string    `json:"appliedBreak,omitempty" narrow:"none"`
+	Changed      time.Time `json:"changed" narrow:"none"`
+	AddedBy      int64     `json:"addedBy,omitempty" narrow:"none"` // the user who last saved the times
 }
+
+// Declaration declares which values of the calendar are narrower.
+var Declaration = streamconfig.Declare[calendar](settingName)
 
 // isRemoved reports whether a user has removed the calendar while the cluster had no quorum. The
 // stream's own rehearsal flag could not be stored then, so the calendar is kept without times, which

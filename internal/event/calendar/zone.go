@@ -15,8 +15,11 @@ import (
 const zoneSetting = "zone"
 
 type streamZone struct {
-	TimeZone string `json:"timeZone" rule:"required,line,max=64" doc:"An IANA name such as Europe/Paris."`
+	TimeZone string `json:"timeZone" narrow:"none" rule:"required,line,max=64" doc:"An IANA name such as Europe/Paris."`
 }
+
+// ZoneDeclaration declares that the time zone publishes nothing.
+var ZoneDeclaration = streamconfig.Declare[streamZone](zoneSetting)
 
 func errInvalidZone() error {
 	return api.Invalid("timeZone", "must be the name of a time zone, such as Europe/Paris")

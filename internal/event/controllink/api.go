@@ -5,7 +5,6 @@ import (
 	"net/http"
 	"time"
 
-	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/event/program"
@@ -54,12 +53,7 @@ func (r *Routes) Operations() []api.Operation {
 			Subject: linkSubject, SkipAuth: true, CORS: true, Cache: "private, no-store",
 		}
 	}
-	setting := api.Setting[linkRequest, storedLink, link]{
-		Name: SettingName, Summary: "control link", Grant: Grants.Name, Save: saveLink,
-		Since: state.CommandSet050, // an older node would not replace the link when a crew member leaves
-		Show:  func(s storedLink) link { return s.link },
-	}
-	return append(setting.Operations(),
+	return append(Link.Routes.Operations(),
 		api.Handle(op("getControlStatus", "GET", "", "Get the status of a control link's stream."), r.status),
 		api.Handle(op("controlGoLive", "POST", "/go-live", "Go live."), r.action("goLive")),
 		api.Handle(op("controlBreak", "POST", "/break", "Start a break."), r.startBreak),

@@ -5,13 +5,12 @@
 package controllink
 
 import (
-	"context"
 	"net/http"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
-	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/secretlink"
 )
 
@@ -21,63 +20,35 @@ const SettingName = "control"
 var errBadLink = api.CodeErrorf(http.StatusForbidden, "invalid_control_link",
 	"The control link is invalid or has been revoked. Copy the current one from the stream's studio.")
 
-type linkRequest struct {
-	Renew bool `json:"renew" doc:"Replace the key, which revokes the current link."`
-}
+type linkRequest struct{ secretlink.Request }
 
 type link struct {
 	Key string `json:"key" doc:"The secret in /api/v1/shoal/control/KEY."`
 }
 
 // storedLink is the stored setting.
-type storedLink struct {
-	link
-	secretlink.Authorship
-}
+type storedLink struct{ secretlink.Secret }
 
-// Grants declares the control links.
-var Grants = &grants.Kind{
-	Name:           "control link",
-	StoredAs:       "link",
-	IsStreamSecret: true,
-	List:           secretlink.List(SettingName),
-	Revoke:         secretlink.Replace,
+// Link is the control link.
+var Link = secretlink.New(secretlink.Spec[linkRequest, storedLink, link]{
+	Name:    SettingName,
+	Summary: "control link",
+	Since:   state.CommandSet050, // an older node would not replace the link when a crew member leaves
+	Show:    func(s storedLink) link { return link{Key: s.Key} },
 
-	CrewLeft:  grants.Revoke,
-	AdminLeft: grants.RevokeOwnAskOthers,
-	Theft:     grants.Revoke,
-	Restore:   grants.Revoke,
-
-	AdviceIfRevoked: grants.NewLinks,
+	KindName: "control link",
 	AdviceIfKept: grants.Advice{
 		Item: "control",
 		Text: "Replace the streams' control links. Until then, the thief can start and end broadcasts.",
 	},
-}
-
-// Secret implements secretlink.Link.
-func (l link) Secret() string { return l.Key }
-
-// Withdrawals implements streamconfig.Withdrawer.
-func (l link) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
-	return secretlink.Withdrawals(stored, l)
-}
-
-func saveLink(_ context.Context, request api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
-	if old != nil && !in.Renew {
-		return *old, nil
-	}
-	next.Key = secretlink.NewKey(request.Video.LiveID())
-	next.AddedBy = request.User.ID
-	return next, nil
-}
+})
 
 // linkSubject sets Call.Video to the link's stream, and Call.TargetUser to its owner.
 var linkSubject = &api.Subject{Description: "The key of a stream's control link.", Load: loadLink}
 
 func loadLink(c *api.Call, key string) error {
 	ctx := c.Context()
-	found, stream, err := secretlink.Find[link](ctx, c.Server.Settings, SettingName, key)
+	found, stream, err := secretlink.Find(ctx, Link, c.Server.Settings, key)
 	if err != nil {
 		return err
 	}

@@ -30,9 +30,12 @@ var (
 
 // link is a stored invitation.
 type link struct {
-	ID      string    `json:"id"` // the token's checksum; the token itself is not stored
-	Expires time.Time `json:"expiresAt"`
+	ID      string    `json:"id" narrow:"grant,remove"` // the token's checksum; the token itself is not stored
+	Expires time.Time `json:"expiresAt" narrow:"none"`
 }
+
+// Declaration declares the settings that hold the invitations. Each is a list of links.
+var Declaration = siteconfig.Declare[link](settingPrefix)
 
 // links holds one channel's unused invitations.
 type links struct {

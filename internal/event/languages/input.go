@@ -18,9 +18,9 @@ type SoundCards interface {
 
 // languageInput is the input of a sound card that feeds a language.
 type languageInput struct {
-	Node     string `json:"node" rule:"required,line,max=100" doc:"ID of the node that has the sound card."`
-	Audio    string `json:"audio" rule:"required,line,max=400" doc:"ID of the sound card."`
-	Channels string `json:"channels" rule:"required" enum:"mono,left,right"`
+	Node     string `json:"node" narrow:"none" rule:"required,line,max=100" doc:"ID of the node that has the sound card."`
+	Audio    string `json:"audio" narrow:"id" rule:"required,line,max=400" doc:"ID of the sound card."`
+	Channels string `json:"channels" narrow:"id" rule:"required" enum:"mono,left,right"`
 }
 
 // node returns the node whose sound cards feed the stream's languages, or "".

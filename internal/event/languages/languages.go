@@ -33,17 +33,17 @@ const (
 
 // setting is the stored list of a stream's languages.
 type setting struct {
-	Languages []language `json:"languages"`
+	Languages []language `json:"languages" narrow:"fewer"`
 }
 
 type language struct {
-	ID    uuid.UUID      `json:"id"`
-	Code  string         `json:"code"`
-	Name  string         `json:"name,omitempty"`
-	Key   string         `json:"key"`
-	Input *languageInput `json:"input,omitempty"`
+	ID    uuid.UUID      `json:"id" narrow:"none"`
+	Code  string         `json:"code" narrow:"id"`
+	Name  string         `json:"name,omitempty" narrow:"title"`
+	Key   string         `json:"key" narrow:"grant,renew"`
+	Input *languageInput `json:"input,omitempty" narrow:"grant,clear"`
 
-	AddedBy int64 `json:"addedBy,omitempty"` // see grants.Grant.Author
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // see grants.Grant.Author
 
 	parent    media.LiveID
 	parentKey string

@@ -20,9 +20,9 @@ import (
 const openPrefix = "interpretation/"
 
 type openBroadcast struct {
-	Stream media.LiveID `json:"stream"`
-	Name   string       `json:"name"`
-	Start  time.Time    `json:"start"`
+	Stream media.LiveID `json:"stream" narrow:"none"`
+	Name   string       `json:"name" narrow:"none"`
+	Start  time.Time    `json:"start" narrow:"none"`
 }
 
 // Register is a broadcast.Register that also accepts interpreters' keys.

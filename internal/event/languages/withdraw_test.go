@@ -11,8 +11,17 @@ func TestResetKeyWinsConflict(t *testing.T) {
 	old := setting{Languages: []language{french, german}}
 	board := setting{Languages: []language{{Code: "fr", Key: "new"}, german}}
 	server := setting{Languages: []language{german, french, {Code: "it", Key: "added"}}}
-	got := streamconfigtest.Merge(t, old, board, server).Languages
+	got := streamconfigtest.Merge(t, Declaration, old, board, server).Languages
 	if len(got) != 3 || got[0].Key != "kept" || got[1].Key == "old" || got[1].Key == "" || got[2].Key != "added" {
+		t.Errorf("got %+v", got)
+	}
+}
+
+func TestRemovedLanguageWinsConflict(t *testing.T) {
+	french, german := language{Code: "fr", Key: "a"}, language{Code: "de", Key: "b"}
+	old := setting{Languages: []language{french, german}}
+	got := streamconfigtest.Merge(t, Declaration, old, setting{Languages: []language{german}}, old).Languages
+	if len(got) != 1 || got[0] != german {
 		t.Errorf("got %+v", got)
 	}
 }

@@ -13,7 +13,6 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
-	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/event/secretlink"
 	"shoal/internal/media"
 	"shoal/internal/network/httpd"
@@ -39,7 +38,7 @@ var (
 
 type linkRequest struct {
 	Language string `json:"language" rule:"required,line,max=35" doc:"Language of the text that is posted without a lang parameter."`
-	Renew    bool   `json:"renew" doc:"Replace the key, which revokes the current links."`
+	secretlink.Request
 }
 
 type captionLink struct {
@@ -49,59 +48,32 @@ type captionLink struct {
 
 // storedLink is the stored setting.
 type storedLink struct {
-	captionLink
-	secretlink.Authorship
+	Language string `json:"language" narrow:"none"`
+	secretlink.Secret
 }
 
-// Grants declares the caption links.
-var Grants = &grants.Kind{
-	Name:           "caption link",
-	StoredAs:       "link",
-	IsStreamSecret: true,
-	List:           secretlink.List(SettingName),
-	Revoke:         secretlink.Replace,
+// Link is the caption link.
+var Link = secretlink.New(secretlink.Spec[linkRequest, storedLink, captionLink]{
+	Name:    SettingName,
+	Summary: "link for posting live captions",
+	Since:   state.CommandSet040,
+	Show:    func(s storedLink) captionLink { return captionLink{Language: s.Language, Key: s.Key} },
+	Edit:    setLanguage,
 
-	CrewLeft:  grants.Revoke,
-	AdminLeft: grants.RevokeOwnAskOthers,
-	Theft:     grants.Revoke,
-	Restore:   grants.Revoke,
-
-	AdviceIfRevoked: grants.NewLinks,
+	KindName: "caption link",
 	AdviceIfKept: grants.Advice{
 		Item: "captions",
 		Text: "Revoke the streams' caption links. Until then, the thief can post captions.",
 	},
-}
+})
 
-// Secret implements secretlink.Link.
-func (l captionLink) Secret() string { return l.Key }
-
-// Withdrawals implements streamconfig.Withdrawer.
-func (l captionLink) Withdrawals(stored streamconfig.Entry) ([]streamconfig.Withdrawal, error) {
-	return secretlink.Withdrawals(stored, l)
-}
-
-// Routes returns the routes of the caption link.
-func Routes() api.Routes {
-	return api.Setting[linkRequest, storedLink, captionLink]{
-		Name: SettingName, Summary: "link for posting live captions", Grant: Grants.Name,
-		Since: state.CommandSet040,
-		Show:  func(s storedLink) captionLink { return s.captionLink },
-		Save: func(_ context.Context, r api.SettingRequest, in linkRequest, old *storedLink) (next storedLink, err error) {
-			language, ok := parseLanguage(in.Language)
-			switch {
-			case !ok:
-				return next, api.Invalid("language", "must be a language code, such as en")
-			case old != nil && !in.Renew:
-				next = *old
-			default:
-				next.Key = secretlink.NewKey(r.Video.LiveID())
-				next.AddedBy = r.User.ID
-			}
-			next.Language = language
-			return next, nil
-		},
+func setLanguage(in linkRequest, link *storedLink) error {
+	language, ok := parseLanguage(in.Language)
+	if !ok {
+		return api.Invalid("language", "must be a language code, such as en")
 	}
+	link.Language = language
+	return nil
 }
 
 // linkOf returns the caption link of a stream or its rehearsal, or nil. Every page view calls it, so
@@ -145,7 +117,7 @@ func (s *Service) withLink(serve func(http.ResponseWriter, *http.Request, post) 
 		w.Header().Set("Cache-Control", "no-store")
 		w.Header().Set("Content-Type", api.TypeText)
 		key := r.URL.Query().Get("cid")
-		link, stream, err := secretlink.Find[captionLink](r.Context(), s.opts.Settings, SettingName, key)
+		link, stream, err := secretlink.Find(r.Context(), Link, s.opts.Settings, key)
 		if err != nil {
 			return errUnavailable
 		}

@@ -27,9 +27,12 @@ type notice struct {
 
 // stored is the setting in the replicated state. Session is the UUID of the paused broadcast.
 type stored struct {
-	Session string `json:"session"`
-	Message string `json:"message"`
+	Session string `json:"session" narrow:"kind=held stream"`
+	Message string `json:"message" narrow:"kind=held stream"`
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = streamconfig.Declare[stored](settingName)
 
 // Routes returns the routes that start, change and end a break.
 func Routes(lives *broadcast.Lives) api.Routes {

@@ -13,9 +13,12 @@ const uplinkSetting = "uplink"
 // Uplink is the instance-wide setting for a node's upload bandwidth budget. It applies to each node
 // that has no budget in its configuration file.
 type Uplink struct {
-	BitRate      int64 `json:"bitRate" rule:"required,min=100000,max=1000000000000" doc:"In bit/s."`
-	InternetOnly bool  `json:"internetOnly,omitempty" doc:"The bit rate is the speed of the Internet line. Viewers on the local network are neither counted nor refused."`
+	BitRate      int64 `json:"bitRate" narrow:"none" rule:"required,min=100000,max=1000000000000" doc:"In bit/s."`
+	InternetOnly bool  `json:"internetOnly,omitempty" narrow:"none" doc:"The bit rate is the speed of the Internet line. Viewers on the local network are neither counted nor refused."`
 }
+
+// UplinkDeclaration declares which values of the setting are narrower.
+var UplinkDeclaration = siteconfig.Declare[Uplink](uplinkSetting)
 
 // Report describes one node's budgets and their use.
 type Report struct {

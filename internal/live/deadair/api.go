@@ -21,9 +21,12 @@ const (
 
 // setting is a stream's dead air setting, as the API accepts it and as it is stored.
 type setting struct {
-	Seconds int64 `json:"seconds" rule:"min=0,max=3600" doc:"How long dead air must last to be reported, at least 5. 0 turns detection off."`
-	Always  bool  `json:"always" doc:"The stream should always be on the air, so having no broadcast is dead air too."`
+	Seconds int64 `json:"seconds" narrow:"none" rule:"min=0,max=3600" doc:"How long dead air must last to be reported, at least 5. 0 turns detection off."`
+	Always  bool  `json:"always" narrow:"none" doc:"The stream should always be on the air, so having no broadcast is dead air too."`
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = streamconfig.Declare[setting](settingName)
 
 // Routes are the routes of the per-stream setting.
 var Routes api.Routes = api.Setting[setting, setting, setting]{

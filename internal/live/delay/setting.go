@@ -11,13 +11,17 @@ import (
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/sys/narrow"
 )
 
 const settingName = "delay"
 
 type setting struct {
-	Seconds int64 `json:"seconds" rule:"required,min=30,max=120" doc:"How far viewers outside the venue are behind the hall."`
+	Seconds int64 `json:"seconds" narrow:"higher" rule:"required,min=30,max=120" doc:"How far viewers outside the venue are behind the hall."`
 }
+
+// Declaration declares that a longer delay is narrower, and that none is the widest.
+var Declaration = &streamconfig.Declaration{Name: settingName, Rules: narrow.RulesOf[setting](), Restricts: true}
 
 // Routes returns the routes of the setting.
 func Routes(lives *broadcast.Lives) api.Routes {

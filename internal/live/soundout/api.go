@@ -18,11 +18,11 @@ const (
 
 // Setting selects the sound card that plays a stream.
 type Setting struct {
-	Node   string `json:"node" rule:"line,max=100" doc:"ID of the node that has the card. The default is the node that handles the request."`
-	Device string `json:"device" rule:"required,line,min=1,max=400" doc:"ID of one of the node's outputs."`
-	Buffer int    `json:"buffer" rule:"min=0,max=10000" doc:"Milliseconds of audio to keep in reserve, at least 500. The default is 2000."`
-	Gain   int    `json:"gain" rule:"min=-40,max=12" doc:"Added to the stream's level, in dB."`
-	Mono   bool   `json:"mono" doc:"Play a mix of both channels on each side."`
+	Node   string `json:"node" narrow:"none" rule:"line,max=100" doc:"ID of the node that has the card. The default is the node that handles the request."`
+	Device string `json:"device" narrow:"grant,remove" rule:"required,line,min=1,max=400" doc:"ID of one of the node's outputs."`
+	Buffer int    `json:"buffer" narrow:"none" rule:"min=0,max=10000" doc:"Milliseconds of audio to keep in reserve, at least 500. The default is 2000."`
+	Gain   int    `json:"gain" narrow:"none" rule:"min=-40,max=12" doc:"Added to the stream's level, in dB."`
+	Mono   bool   `json:"mono" narrow:"none" doc:"Play a mix of both channels on each side."`
 }
 
 // promise is the check that the sound card plays the stream.

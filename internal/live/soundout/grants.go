@@ -1,11 +1,17 @@
 package soundout
 
-import "shoal/internal/catalog/grants"
+import (
+	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/streamconfig"
+)
 
 type storedSetting struct {
 	Setting
-	AddedBy int64 `json:"addedBy,omitempty"` // ID of the user who saved the setting
+	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // ID of the user who saved the setting
 }
+
+// Declaration declares which values of the setting are narrower.
+var Declaration = streamconfig.Declare[storedSetting](settingName)
 
 // Grants declares the sound cards that play streams. A grant is anything that gives access or
 // receives data. The last four fields say what happens to it when a crew member or an administrator

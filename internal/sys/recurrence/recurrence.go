@@ -29,13 +29,13 @@ const LastWeek = -1
 // Rule is a period of up to a day, and the dates on which it starts. Its other methods need a rule
 // that Normalize has accepted.
 type Rule struct {
-	Days   []int    `json:"days" rule:"max=7" item:"min=1,max=7" doc:"The days on which it starts, from 1 for Monday to 7 for Sunday. Required unless repeat is once."`
-	Start  string   `json:"start" rule:"required,max=5" doc:"HH:MM."`
-	End    string   `json:"end" rule:"required,max=5" doc:"HH:MM, on the next day unless it is later than start."`
-	Repeat string   `json:"repeat,omitempty" enum:"once,weekly,biweekly,monthly" doc:"Weekly if absent. Biweekly is every other week."`
-	Date   string   `json:"date,omitempty" rule:"max=10" doc:"YYYY-MM-DD: the only date for once, and the first date for biweekly."`
-	Weeks  []int    `json:"weeks,omitempty" rule:"max=6" item:"min=-1,max=5" doc:"For monthly: 1 to 5 for the first to the fifth such day of the month, and -1 for the last."`
-	Except []string `json:"except,omitempty" rule:"max=100" item:"max=10" doc:"Dates on which it does not start, as YYYY-MM-DD."`
+	Days   []int    `json:"days" narrow:"id" rule:"max=7" item:"min=1,max=7" doc:"The days on which it starts, from 1 for Monday to 7 for Sunday. Required unless repeat is once."`
+	Start  string   `json:"start" narrow:"id" rule:"required,max=5" doc:"HH:MM."`
+	End    string   `json:"end" narrow:"id" rule:"required,max=5" doc:"HH:MM, on the next day unless it is later than start."`
+	Repeat string   `json:"repeat,omitempty" narrow:"id" enum:"once,weekly,biweekly,monthly" doc:"Weekly if absent. Biweekly is every other week."`
+	Date   string   `json:"date,omitempty" narrow:"id" rule:"max=10" doc:"YYYY-MM-DD: the only date for once, and the first date for biweekly."`
+	Weeks  []int    `json:"weeks,omitempty" narrow:"id" rule:"max=6" item:"min=-1,max=5" doc:"For monthly: 1 to 5 for the first to the fifth such day of the month, and -1 for the last."`
+	Except []string `json:"except,omitempty" narrow:"more" rule:"max=100" item:"max=10" doc:"Dates on which it does not start, as YYYY-MM-DD."`
 }
 
 // Period is one occurrence of a rule. It does not include End.

@@ -29,15 +29,18 @@ var (
 
 // setting is the replicated list of relays. It holds the relays' IDs but not their secrets.
 type setting struct {
-	Secret link.Secret    `json:"secret"` // seed of the key that nodes show to relays
-	Relays []invitedRelay `json:"relays"`
+	Secret link.Secret    `json:"secret" narrow:"none"` // seed of the key that nodes show to relays
+	Relays []invitedRelay `json:"relays" narrow:"grant,fewer"`
 }
 
+// Declaration declares which values of the setting are narrower.
+var Declaration = siteconfig.Declare[setting](settingName)
+
 type invitedRelay struct {
-	ID      string    `json:"id"`
-	Name    string    `json:"name"`
-	Created time.Time `json:"created"`
-	AddedBy int64     `json:"addedBy,omitempty"` // see grants.Grant.Author
+	ID      string    `json:"id" narrow:"id"`
+	Name    string    `json:"name" narrow:"none"`
+	Created time.Time `json:"created" narrow:"none"`
+	AddedBy int64     `json:"addedBy,omitempty" narrow:"none"` // see grants.Grant.Author
 }
 
 func (s *setting) has(id string) bool {

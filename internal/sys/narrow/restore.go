@@ -1,0 +1,89 @@
+package narrow
+
+import (
+	"encoding/json"
+	"reflect"
+	"slices"
+)
+
+// A restore compares a value from a backup with a summary of the newer value, which a node has
+// written to an unencrypted list. The summary has only the fields that can narrow, and no grants.
+
+// NeedsSummary reports whether Restore can change any value.
+func (r *Rules) NeedsSummary() bool {
+	return r.RenewsKeys() || slices.ContainsFunc(r.root, field.isSummarized)
+}
+
+// Summary returns what Restore needs to know about a value, which is JSON.
+func (r *Rules) Summary(value string) (json.RawMessage, error) {
+	return json.Marshal(r.root.summarize(asObject(decode(value))))
+}
+
+// Restore returns an older value, narrowed to the summary of a newer one. The summary is nil if the
+// value has been removed, and the result is "" if the older one must be removed too.
+//
+// The argument isFormer says that the newer state once had the older value. Otherwise that value may
+// be the more recent one, so Restore does not replace or remove its texts and items.
+func (r *Rules) Restore(older string, summary json.RawMessage, isFormer bool) (string, error) {
+	switch {
+	case summary == nil && !isFormer:
+		return older, nil
+	case summary == nil && r.RenewsKeys(): // its grants.Kind would only replace the keys
+		return "", nil
+	}
+	d := diff{forRestore: true, keepsContent: !isFormer}
+	d.compareObject(r.root, nil, asObject(decode(older)), asObject(decode(string(summary))))
+	return Apply(older, d.steps)
+}
+
+func (o object) summarize(value map[string]any) Fields {
+	summary := Fields{}
+	for _, f := range o {
+		isPublicID := f.isID && !f.isGrant
+		v := value[f.name]
+		switch {
+		case v == nil, !f.isSummarized() && !isPublicID:
+		case f.rule == ruleNested:
+			summary[f.name] = f.inner.summarize(asObject(v))
+		case f.hasItems():
+			items := []Fields{}
+			for _, item := range asList(v) {
+				items = append(items, f.inner.summarize(asObject(item)))
+			}
+			summary[f.name] = items
+		case f.rule == ruleEmpty || f.shape == reflect.Pointer:
+			if !equal(v, f.zero) {
+				summary[f.name] = true // only its presence matters
+			}
+		default:
+			summary[f.name] = v
+		}
+	}
+	return summary
+}
+
+// hasItems reports whether the field is a list of objects that are compared one by one.
+func (f field) hasItems() bool {
+	return f.rule == ruleFewer && f.shape == reflect.Slice && f.inner != nil
+}
+
+// isSummarized reports whether a restore compares the field.
+func (f field) isSummarized() bool {
+	hasSummarizedPart := slices.ContainsFunc(f.inner, field.isSummarized)
+	switch {
+	case f.kind != "", f.shape == reflect.Map: // the keys of a map can be secret addresses
+		return false
+	case f.rule == ruleNested:
+		return hasSummarizedPart
+	case f.hasItems():
+		return hasSummarizedPart || !f.isRevokedByKind()
+	}
+	return f.rule != ruleNone && !f.isGrant
+}
+
+// isRevokedByKind reports whether a restore leaves the removed items of a list to their grants.Kind.
+// A kind that renews keys keeps the item, so the restore must remove it.
+func (f field) isRevokedByKind() bool {
+	hasGrant := f.isGrant || f.inner.contains(func(inner field) bool { return inner.isGrant })
+	return hasGrant && !f.inner.renewsKeys()
+}
