@@ -143,12 +143,13 @@ func fillingQueue(s *checkSite) scene {
 	return scene{
 		breakIt: func() {
 			s.loseServer(server)
-			text := strings.Repeat("&", 9990) // JSON needs six bytes for each of these characters
+			// JSON needs six bytes for each of these characters. Replacing a word would be a withdrawal.
+			text := strings.Repeat("&", 9990)
 			edits := 0
 			// If an edit fails for another reason, the next one takes its place.
 			eventually.True(s, "the queue is full", func() bool {
 				edits++
-				err := s.call("PUT", "/../videos/"+stream, fmt.Sprintf(`{"description":"%d%s"}`, edits, text), nil)
+				err := s.call("PUT", "/../videos/"+stream, fmt.Sprintf(`{"description":"%c%s"}`, "!?"[edits%2], text), nil)
 				return err != nil && strings.Contains(err.Error(), "no_quorum")
 			})
 		},

@@ -178,9 +178,17 @@ func (e *event) fillQueue() {
 	}
 	for _, length := range []int{5000, 300, 3} {
 		fill(func() error {
-			return e.request(e.board, http.MethodPut, "/api/v1/videos/"+spare.uuid, map[string]any{"description": randomText(length)}, nil)
+			edit := map[string]any{"description": randomPunctuation(length)}
+			return e.request(e.board, http.MethodPut, "/api/v1/videos/"+spare.uuid, edit, nil)
 		})
 	}
+}
+
+// randomPunctuation returns a text without words. Replacing a word would be a withdrawal, which
+// could use up the queue's reserve.
+func randomPunctuation(length int) string {
+	const marks = "!%(),./:;?"
+	return strings.Map(func(r rune) rune { return rune(marks[int(r)%len(marks)]) }, randomText(length))
 }
 
 func randomText(length int) string {
