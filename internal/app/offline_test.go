@@ -54,7 +54,7 @@ func TestVenueWithoutUplink(t *testing.T) {
 	}
 	hall.expect("200", "GET", "/api/v1/oauth-clients/local", "", nil)
 	start = time.Now()
-	hall.expect("503 unavailable", "PUT", "/api/v1/videos/"+uuid, `{"name":"Recital"}`, nil)
+	hall.expect("503 unavailable", "PUT", "/api/v1/videos/"+uuid, `{"name":"Concert and recital"}`, nil)
 	testenv.Within(t, "rejecting a change", time.Since(start), 2*time.Second)
 
 	studio := "/api/v1/shoal/studio/" + uuid
