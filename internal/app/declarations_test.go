@@ -50,7 +50,7 @@ func (n *Node) CheckSettingsAreDeclared(t *testing.T) {
 		n.checkRules(t, rules)
 		kinds := n.kindsThatList(t, setting)
 		if rules.HasGrant() != (len(kinds) > 0) {
-			t.Errorf("%s is listed by the kinds of grant %q; it needs a field tagged as a grant exactly if there are any", setting.name, kinds)
+			t.Errorf("%s needs a field tagged as a grant exactly if a kind lists it; these do: %q", setting.name, kinds)
 		}
 	}
 	for _, op := range n.FeatureOperations() {

@@ -2,29 +2,32 @@
 package streamconfigtest
 
 import (
+	"cmp"
 	"encoding/json"
+	"errors"
 	"testing"
 
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/sys/narrow"
-	"shoal/internal/testkit/assert"
 )
 
 // Merge returns what remains of the server's setting after a board's change from old to next has
 // lost a conflict with it. That is the zero value if the setting is removed.
 func Merge[T any](tb testing.TB, d *streamconfig.Declaration, old, next, server T) (merged T) {
 	tb.Helper()
-	assert.NoError(tb, d.Validate())
-	encode := func(value T) string {
-		text, err := json.Marshal(value)
-		assert.NoError(tb, err)
-		return string(text)
+	oldJSON, oldErr := json.Marshal(old)
+	nextJSON, nextErr := json.Marshal(next)
+	serverJSON, serverErr := json.Marshal(server)
+	if err := errors.Join(d.Validate(), oldErr, nextErr, serverErr); err != nil {
+		tb.Fatal(err)
 	}
-	steps := d.Withdrawn(streamconfig.Entry{JSON: encode(old)}, encode(next))
-	rest, err := narrow.Apply(encode(server), steps)
-	assert.NoError(tb, err)
-	if rest != "" {
-		assert.NoError(tb, json.Unmarshal([]byte(rest), &merged))
+	steps := d.Withdrawn(streamconfig.Entry{JSON: string(oldJSON)}, string(nextJSON))
+	rest, err := narrow.Apply(string(serverJSON), steps)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	if err := json.Unmarshal([]byte(cmp.Or(rest, "null")), &merged); err != nil {
+		tb.Fatal(err)
 	}
 	return merged
 }
