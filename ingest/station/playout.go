@@ -80,6 +80,7 @@ func (s *Service) lineup(
 	var waitingCount int
 	var programs []fallback.Program
 	return func(ctx context.Context) ([]fallback.Program, error) {
+		waiting := unconfirmed(ctx)
 		stream, err := s.opts.Store.Get(ctx, id)
 		if err != nil {
 			return nil, err
@@ -87,7 +88,7 @@ func (s *Service) lineup(
 		if !isPlayed(stream.Schedule) {
 			return nil, nil
 		}
-		now, waiting := s.opts.Now().Truncate(time.Minute), unconfirmed(ctx)
+		now := s.opts.Now().Truncate(time.Minute)
 		// Rebuild the programs if the schedule, the minute or the number of grants that wait for
 		// review has changed.
 		if stream.Schedule != schedule || !now.Equal(minute) || len(waiting) != waitingCount {

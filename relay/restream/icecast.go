@@ -72,7 +72,7 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 		stop(cmp.Or(refusal, jobs.NewError(reasonLost, errors.New("the server closed the connection"))))
 	})
 	tasks.Go(func() { f.sendTitles(sending, job, client, tap) })
-	err = f.sendAudio(sending, conn, tap, delivered)
+	err = f.sendAudio(sending, job, conn, tap, delivered)
 	if jobs.Reason(err) == reasonLost {
 		// A write can fail before the server's refusal is read. Wait for the refusal, which explains
 		// the failure better.
@@ -87,13 +87,16 @@ func (f *Forwarder) publishIcecast(ctx context.Context, job *jobs.Job, stream *l
 	return cause
 }
 
-func (f *Forwarder) sendAudio(ctx context.Context, conn net.Conn, tap *icecast.Tap, delivered *delivery) error {
+func (f *Forwarder) sendAudio(ctx context.Context, job *jobs.Job, conn net.Conn, tap *icecast.Tap, delivered *delivery) error {
 	for {
 		audio, err := tap.Next(ctx)
 		if errors.Is(err, icecast.ErrSlow) {
 			return jobs.NewError(reasonSlow, err)
 		} else if err != nil {
 			return jobs.NewError(reasonAudio, err)
+		}
+		if err := job.Authorize(ctx); err != nil {
+			return err
 		}
 		_ = conn.SetWriteDeadline(time.Now().Add(icecastTimeout))
 		n, err := conn.Write(audio)
@@ -112,6 +115,9 @@ func (f *Forwarder) sendTitles(ctx context.Context, job *jobs.Job, client icecas
 	sent := ""
 	for range retry.Every(ctx, titleInterval) {
 		if title := tap.Title(); title != sent {
+			if job.Authorize(ctx) != nil {
+				return // sendAudio fails too, and reports the error
+			}
 			if err := client.setTitle(ctx, title); err != nil {
 				job.Degraded(redact(jobs.NewError(reasonTitles, fmt.Errorf("send the title: %w", err)), client.password))
 				_ = retry.Sleep(ctx, titleRetryDelay)

@@ -70,6 +70,10 @@ func (f *Forwarder) Run(ctx context.Context, job *jobs.Job, s Setting) error {
 	if stream == nil {
 		return nil
 	}
+	// The media may have arrived together with the target's withdrawal, so do not even connect then.
+	if err := job.Authorize(ctx); err != nil {
+		return err
+	}
 	if target.isIcecast() {
 		err = f.publishIcecast(ctx, job, stream, u, target)
 	} else {

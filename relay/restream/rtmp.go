@@ -105,6 +105,9 @@ func (c *connection) run(ctx context.Context) error {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	c.mux.send = func(t rtmp.Type, ms uint32, body []byte) error {
+		if err := c.job.Authorize(ctx); err != nil {
+			return err
+		}
 		c.countSent(len(body))
 		if err := c.client.Send(t, ms, body); err != nil {
 			return err

@@ -110,11 +110,17 @@ func (m *Monitor) dueProblems(problems []Problem, s *Setting, coveredKindSet int
 	})
 }
 
-// confirmedRecipients returns the recipients that may get alerts. After a restore from a backup,
-// a recipient gets none while it waits for review.
+// confirmedRecipients returns the recipients of s that may get alerts now. A recipient gets none once it
+// has been removed, or while it waits for review after a restore from a backup.
 func (m *Monitor) confirmedRecipients(ctx context.Context, s *Setting) []string {
 	waiting := m.opts.Review.Waiting(ctx)
-	return slices.DeleteFunc(slices.Clone(s.To), func(to string) bool { return waiting.Has(RecipientGrants.Name, "", to) })
+	current, _ := m.opts.Setting(ctx) // nil after a failure
+	if current == nil {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(s.To), func(to string) bool {
+		return !slices.Contains(current.To, to) || waiting.Has(RecipientGrants.Name, "", to)
+	})
 }
 
 // sendAlert emails the problems, and reports whether any recipient received the email.
@@ -122,6 +128,9 @@ func (m *Monitor) confirmedRecipients(ctx context.Context, s *Setting) []string 
 func (m *Monitor) sendAlert(ctx context.Context, s *Setting, problems []Problem) bool {
 	confirmed := *s
 	confirmed.To = m.confirmedRecipients(ctx, s)
+	if len(confirmed.To) == 0 {
+		return false
+	}
 	err := m.send(ctx, &confirmed, m.compose(ctx, s, problems))
 	if ctx.Err() != nil && err != nil {
 		return false // the node is stopping, so this is not recorded as the mail server's failure

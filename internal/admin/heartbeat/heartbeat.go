@@ -85,14 +85,14 @@ func (s *Sender) waitsForReview(ctx context.Context) bool {
 
 // beat sends a heartbeat if it is on and all is well, and records the result.
 func (s *Sender) beat(ctx context.Context) {
+	if s.waitsForReview(ctx) {
+		return
+	}
 	setting, err := s.Setting(ctx)
 	if err != nil { // a failed database is a reason to stay silent
 		return
 	}
 	if setting == nil {
-		return
-	}
-	if s.waitsForReview(ctx) {
 		return
 	}
 	// The state stays "withheld" if the cluster is unhealthy, because no request is sent then. The

@@ -2,10 +2,12 @@ package grants
 
 import (
 	"context"
+	"encoding/json"
 	"errors"
 	"slices"
 	"sync/atomic"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/sys/late"
 )
@@ -83,6 +85,9 @@ func (r *Review) Begin(ctx context.Context) error {
 
 // Waiting returns the grants that the review holds back, and that would otherwise act now. It is
 // cheap while the state is unchanged. If the state cannot be read, it returns its last result.
+//
+// A revoked grant does not wait. Call Waiting before you read the grant's setting, or use Read, so
+// that a setting from before the revocation cannot pass as confirmed.
 func (r *Review) Waiting(ctx context.Context) Waiting {
 	if r == nil || r.last.Load() == nil {
 		return nil
@@ -100,26 +105,50 @@ func (r *Review) Waiting(ctx context.Context) Waiting {
 
 func (r *Review) refresh(ctx context.Context, registry *Registry) (Waiting, error) {
 	index := registry.Reader.Index() // read first, so that the queries see at least this state
-	stored, err := siteconfig.Get[storedReview](ctx, registry.SiteConfig, reviewSetting)
+	waiting, err := state.Get(ctx, registry.Reader, func(q state.Querier) (Waiting, error) { return registry.readWaiting(ctx, q) })
 	if err != nil {
 		return nil, err
 	}
-	held, err := registry.heldBy(ctx, stored)
-	if err != nil {
-		return nil, err
-	}
-	waiting := slices.DeleteFunc(held, func(g Grant) bool { return !g.works() })
 	r.last.Store(&reviewSnapshot{index: index, waiting: waiting})
 	return waiting, nil
 }
 
-// heldBy returns the stored grants that a review lists. The review may be nil.
-func (r *Registry) heldBy(ctx context.Context, review *storedReview) ([]Grant, error) {
+// Read is like Waiting, for the state that q shows.
+func (r *Review) Read(ctx context.Context, q state.Querier) (Waiting, error) {
+	if r == nil || r.last.Load() == nil {
+		return nil, nil
+	}
+	return r.registry.Get().readWaiting(ctx, q)
+}
+
+func (r *Registry) readWaiting(ctx context.Context, q state.Querier) (Waiting, error) {
+	stored, err := Rows(ctx, newView(q), "site_config", scanReview, `SELECT value FROM site_config WHERE name = ?`, reviewSetting)
+	if err != nil {
+		return nil, err
+	}
+	if len(stored) == 0 {
+		return nil, nil
+	}
+	held, err := r.heldBy(ctx, q, &stored[0])
+	return slices.DeleteFunc(held, func(g Grant) bool { return !g.works() }), err
+}
+
+func scanReview(row state.Row) (review storedReview, err error) {
+	var text []byte
+	if err := row.Scan(&text); err != nil {
+		return review, err
+	}
+	err = json.Unmarshal(text, &review)
+	return review, err
+}
+
+// heldBy returns the stored grants that a review lists.
+func (r *Registry) heldBy(ctx context.Context, q state.Querier, review *storedReview) ([]Grant, error) {
 	if review.isEmpty() {
 		return nil, nil
 	}
 	kinds := slices.DeleteFunc(slices.Clone(r.Kinds), func(k *Kind) bool { return !k.ActsByItself })
-	all, err := r.read(ctx, kinds...)
+	all, err := list(ctx, newView(q), kinds)
 	return slices.DeleteFunc(all, func(g Grant) bool { return !review.All && !slices.Contains(review.IDs, g.ID) }), err
 }
 
@@ -132,7 +161,7 @@ func (r *Review) Confirm(ctx context.Context, ids ...string) error {
 		if old.isEmpty() {
 			return next, errNoReview
 		}
-		held, err := registry.heldBy(ctx, old)
+		held, err := state.Get(ctx, registry.Reader, func(q state.Querier) ([]Grant, error) { return registry.heldBy(ctx, q, old) })
 		for _, g := range held {
 			if !g.Off && !g.Suspended && !slices.Contains(ids, g.ID) {
 				next.IDs = append(next.IDs, g.ID)

@@ -135,11 +135,6 @@ func (s *Store) Watch(ctx context.Context, name string, onChange func([]Entry)) 
 
 func (s *Store) query(ctx context.Context, where string, args ...any) ([]Entry, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]Entry, error) {
-		return state.List(ctx, q, "stream settings", func(r state.Row) (e Entry, err error) {
-			err = r.Scan(&e.Stream, &e.Name, &e.JSON, &e.Admin, &e.Node, &e.Key)
-			return e, err
-		}, `SELECT v.uuid, c.name, c.value, c.admin, c.node, l.key
-			FROM stream_config c CROSS JOIN live l USING (video_id) CROSS JOIN video v ON v.id = c.video_id
-			WHERE `+where+` ORDER BY c.video_id, c.name`, args...)
+		return readEntries(ctx, q, where, args...)
 	})
 }

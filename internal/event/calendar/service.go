@@ -114,13 +114,13 @@ func (s *Service) load(ctx context.Context, id media.LiveID) (*view, error) {
 // read is like load, but does not call applyEnds, which brings the view up to date with broadcasts
 // that have ended during a break or while the clock was unconfirmed.
 func (s *Service) read(ctx context.Context, id media.LiveID) (*view, error) {
+	waiting := s.opts.Review.Waiting(ctx)
 	stored, err := streamconfig.Get[json.RawMessage](ctx, s.opts.Settings, id, settingName)
 	if stored == nil {
 		return nil, err
 	}
 	v := &view{stored: string(*stored)}
 	v.now, v.confirmed = s.opts.Clock.read()
-	waiting := s.opts.Review.Waiting(ctx)
 
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -100,7 +100,7 @@ func (s *Supervisor) observe(ctx context.Context, promise *Promise) (results []h
 				r = health.NotDue(string(p.Stream))
 			case ingestNode != s.cluster.Self():
 				continue
-			case s.awaitsReview(ctx, p, name): // the review has its own check
+			case p.awaitsReview(s.Unconfirmed(ctx), name): // the review has its own check
 				r = promise.Failed.Broken(string(p.Stream), "It waits for an administrator's review.")
 				r.Quiet = true
 			default:

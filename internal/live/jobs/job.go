@@ -89,9 +89,11 @@ type Job struct {
 	Key    string // the stream key
 	Admin  bool   // an administrator saved the setting, so it may name private addresses
 
-	version string // the job restarts when this changes
-	cancel  context.CancelCauseFunc
-	done    chan struct{}
+	supervisor *Supervisor
+	id         jobID
+	version    string // the job restarts when this changes
+	cancel     context.CancelCauseFunc
+	done       chan struct{}
 
 	mu     sync.Mutex
 	status Status
@@ -159,7 +161,10 @@ func (j *Job) Status() Status {
 func (j *Job) retry(ctx context.Context, run func(context.Context, *Job) error, log *slog.Logger) {
 	backoff := retry.Backoff{Min: minRetryDelay, Max: maxRetryDelay}
 	for ctx.Err() == nil {
-		err := run(ctx, j)
+		err := j.Authorize(ctx)
+		if err == nil {
+			err = run(ctx, j)
+		}
 		if ctx.Err() != nil {
 			return
 		}

@@ -73,8 +73,13 @@ func (s *Supervisor) statusOn(ctx context.Context, p plan, node string) []Status
 func (s *Supervisor) plan(stream media.LiveID, name string) plan {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if i := slices.IndexFunc(s.plans, func(p plan) bool { return p.Stream == stream && p.Name == name }); i >= 0 {
-		return s.plans[i]
+	return findPlan(s.plans, stream, name)
+}
+
+// findPlan returns the plan of a stream's setting, or the zero value.
+func findPlan(plans []plan, stream media.LiveID, name string) plan {
+	if i := slices.IndexFunc(plans, func(p plan) bool { return p.Stream == stream && p.Name == name }); i >= 0 {
+		return plans[i]
 	}
 	return plan{}
 }

@@ -12,6 +12,7 @@ import (
 	"log/slog"
 	"net"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"shoal/internal/catalog/grants"
@@ -51,7 +52,7 @@ type Spec[T any] struct {
 	Grants *grants.Kind
 	// Run does the job's work until ctx ends or the work fails. If it returns before ctx ends, it
 	// is called again after a delay. Its error is logged and shown to the stream's owner, so it
-	// must not contain secrets.
+	// must not contain secrets. Run must call Job.Authorize each time it sends something.
 	Run func(ctx context.Context, job *Job, setting T) error
 }
 
@@ -103,6 +104,8 @@ type Supervisor struct {
 	review     *grants.Review
 	log        *slog.Logger
 	decoders   map[string]func(streamconfig.Entry) (plan, error)
+
+	latest atomic.Pointer[snapshot] // see current
 
 	// Used only by Run's goroutine.
 	lastQuorum       time.Time
@@ -198,30 +201,35 @@ func Register[T any](s *Supervisor, spec Spec[T]) {
 func (s *Supervisor) Run(ctx context.Context) error {
 	var wg sync.WaitGroup
 	defer wg.Wait()
-	changes := make(chan []streamconfig.Entry)
+	changes := make(chan struct{})
 	wg.Go(func() {
-		s.store.Watch(ctx, "", func(entries []streamconfig.Entry) {
+		s.store.Watch(ctx, "", func([]streamconfig.Entry) {
 			select {
-			case changes <- entries:
+			case changes <- struct{}{}:
 			case <-ctx.Done():
 			}
 		})
 	})
 	// Assignments wait for Raft, which must not delay stopping jobs when quorum is lost.
 	assigning := make(chan struct{}, 1)
-	var plans []plan
+	known := &snapshot{}
 	for {
+		// While the state cannot be read, the jobs stay where they are. Job.Authorize then fails.
+		now, err := s.current(ctx)
+		if err == nil {
+			known = now
+		}
+		isBusy := s.reconcile(ctx, &wg, known)
 		var tick <-chan time.Time
-		if s.reconcile(ctx, &wg, plans) {
+		if isBusy || err != nil {
 			tick = time.After(reconcileInterval)
 		}
-		if moves := s.reassignments(plans); len(moves) > 0 && len(assigning) == 0 {
+		if moves := s.reassignments(known.plans); len(moves) > 0 && len(assigning) == 0 {
 			assigning <- struct{}{}
 			wg.Go(func() { s.assign(ctx, moves); <-assigning })
 		}
 		select {
-		case entries := <-changes:
-			plans = s.decode(entries)
+		case <-changes:
 		case <-tick:
 		case <-ctx.Done():
 			return nil
@@ -244,7 +252,8 @@ func (s *Supervisor) decode(entries []streamconfig.Entry) (plans []plan) {
 
 // reconcile starts and stops jobs to match the plans. A job that replaces another starts only once
 // the old job has returned. reconcile reports whether there is anything left to supervise.
-func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []plan) bool {
+func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, now *snapshot) bool {
+	plans := now.plans
 	if s.cluster.Quorum() {
 		s.lastQuorum = time.Now()
 	}
@@ -263,7 +272,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 		for name, part := range p.parts {
 			id := jobID{p.Stream, p.Name, name}
 			isPlaced[id] = node != ""
-			if local && !s.awaitsReview(ctx, p, name) {
+			if local && !p.awaitsReview(now.waiting, name) {
 				wanted[id] = placed{part, p.Entry}
 			}
 		}
@@ -292,7 +301,7 @@ func (s *Supervisor) reconcile(ctx context.Context, wg *sync.WaitGroup, plans []
 		ctx, cancel := context.WithCancelCause(ctx)
 		j := &Job{
 			Stream: id.stream, Key: w.Key, Admin: w.Admin, version: w.version, cancel: cancel, done: make(chan struct{}),
-			status: Status{Part: id.part, State: Starting, Since: time.Now()},
+			supervisor: s, id: id, status: Status{Part: id.part, State: Starting, Since: time.Now()},
 		}
 		s.jobs[id] = j
 		wg.Go(func() {

@@ -78,6 +78,9 @@ func (svc *Service) play(ctx context.Context, job *jobs.Job, s Setting) error {
 		if s.Mono {
 			mixToMono(block)
 		}
+		if err := job.Authorize(ctx); err != nil {
+			return err
+		}
 		if err := card.Write(block); err != nil {
 			return err
 		}
