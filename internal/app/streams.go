@@ -339,7 +339,7 @@ func (n *streams) newRelay() *peer.Relay {
 			m, ok := n.agent.MediaNode(node)
 			return m.Wire[1], ok // the highest wire protocol version that the node supports
 		},
-		Log: n.log, Metrics: n.metrics,
+		Barrier: boardBarrier{n.database}, Log: n.log, Metrics: n.metrics,
 	})
 }
 

@@ -146,6 +146,9 @@ func (f *followedStream) relayBacklog(origin, source string) (received bool, err
 	if h, err = readBacklogHeader(body); err != nil {
 		return false, err
 	}
+	if err := f.relay.catchUp(ctx, origin); err != nil {
+		return false, err
+	}
 	p := f.playout
 	if p == nil {
 		p = newPlayout(f.id, h.delay)

@@ -181,6 +181,9 @@ func (f *followedStream) relayFrom(source string) (received bool, err error) {
 	wg.Go(func() { f.watchSource(ctx, cancel, source) })
 	hops, err := conn.awaitRoute(f.relay.Self)
 	if err == nil {
+		err = f.relay.catchUp(ctx, source)
+	}
+	if err == nil {
 		f.setUpstream(source, hops)
 		wg.Go(func() { f.backfill(ctx) })
 		parentRequest := &streamRequest{live: f.id, path: path} // no position: start at the live edge

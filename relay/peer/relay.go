@@ -68,7 +68,8 @@ type Options struct {
 	Parents Parents
 	// Uplink schedules what is sent to followers. If it is nil, the relay has a scheduler to itself.
 	Uplink  *uplink.Scheduler
-	Delays  Delays // may be nil
+	Delays  Delays  // may be nil
+	Barrier Barrier // may be nil
 	Log     *slog.Logger
 	Metrics prometheus.Registerer // may be nil
 }
