@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"strings"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/browser"
@@ -134,19 +135,19 @@ func TestReplaySharingRules(t *testing.T) {
 	first.Do(`delete navigator.connection.saveData`)
 	second.Wait(waitTimeout, statistic("Received from peers")+" > 0")
 
-	const refresh = `dispatchEvent(new Event('online'))` // instead of waiting for the next poll
 	var settings map[string]any
 	s.mustCall(http.MethodGet, "/api/v1/shoal/settings", nil, &settings)
 	settings["sharing"] = "off"
 	s.mustCall(http.MethodPut, "/api/v1/shoal/settings", settings, nil)
-	first.Do(refresh)
-	second.Wait(waitTimeout, statistic("Connected peers")+" === 0")
+	const withinSeconds = 10 * time.Second // sooner than the next poll
+	second.Wait(withinSeconds, statistic("Connected peers")+" === 0")
 	first.Wait(waitTimeout, playsAnything+` && document.querySelector('.sharing').hidden && document.querySelector('video').currentTime > 20`)
 
 	s.enableSharing()
 	s.watch(second)
 	awaitMetric(s.site, "shoal_tracker_peers", func(n float64) bool { return n == 1 })
 	s.mustCall(http.MethodPut, "/api/v1/videos/"+s.replay.UUID, map[string]any{"privacy": 3}, nil)
-	second.Do(refresh)
+	restricted := time.Now()
 	awaitMetric(s.site, "shoal_tracker_peers", func(n float64) bool { return n == 0 })
+	second.Wait(withinSeconds-time.Since(restricted), `document.querySelector('.sharing').hidden`)
 }

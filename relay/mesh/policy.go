@@ -37,6 +37,9 @@ func (s *Server) Offer(r *http.Request, id media.LiveID) (path string, preferred
 	return Prefix + string(id), !loc.onLAN || s.opts.Busy()
 }
 
+// MayShare reports whether the privacy of a stream or a replay lets viewers share it.
+func (s *Server) MayShare(id media.LiveID) bool { return s.isPublic(id) }
+
 // STUN returns the URI of the node's STUN server for a viewer, or "".
 func (s *Server) STUN(r *http.Request) string { return s.opts.STUN(r) }
 

@@ -64,6 +64,8 @@ type client struct {
 	conn     *websocket.Conn
 	number   uint64         // identifies the connection on this node; starts at 1
 	location swarm.Location // the player's network location
+	video    string         // the UUID that the player has named, if any
+	mode     Mode           // when the player connected
 
 	mu      sync.Mutex
 	queue   [][]byte

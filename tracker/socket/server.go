@@ -55,6 +55,7 @@ type Options struct {
 	Home    func() string
 	Network Network
 	Metrics prometheus.Registerer
+	Videos  Videos // may be nil
 }
 
 // Server is the tracker's WebSocket endpoint. It is safe for concurrent use.
@@ -67,6 +68,8 @@ type Server struct {
 
 	queueBudget, largeMessageBudget byteBudget
 
+	sharerJoined chan struct{} // wakes notifyWithdrawals
+
 	stopCtx context.Context
 	stop    context.CancelFunc
 	wg      sync.WaitGroup // connection goroutines
@@ -75,6 +78,7 @@ type Server struct {
 	closed     bool
 	lastNumber uint64 // number of the newest connection
 	clients    map[uint64]*client
+	sharers    map[string][]*client // by client.video, until they are notified of a withdrawal
 	inbound    map[string]*nodeConn // connections from forwarding nodes, by node ID
 
 	swarmsMu sync.Mutex // guards swarms
@@ -85,6 +89,7 @@ type Server struct {
 // registered.
 func New(o Options) (*Server, error) {
 	s := &Server{Options: o, clients: map[uint64]*client{}, inbound: map[string]*nodeConn{}, swarms: swarm.New()}
+	s.sharers, s.sharerJoined = map[string][]*client{}, make(chan struct{}, 1)
 	s.queueBudget.size, s.largeMessageBudget.size = maxQueuedBytes, maxLargeMessageBytes
 	s.stopCtx, s.stop = context.WithCancel(context.Background())
 	s.host = &hostLink{queue: make(chan frame, maxNodeQueue), server: s}
@@ -128,8 +133,9 @@ var (
 
 // ServeHTTP upgrades a player's request to a WebSocket and serves it in a new goroutine.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+	mode := s.Mode()
 	switch {
-	case s.Mode() == Off:
+	case mode == Off:
 		httpd.WriteError(w, errDisabled)
 		return
 	case s.Sockets() >= maxSockets:
@@ -141,7 +147,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		return // Upgrade has sent the error response
 	}
-	c := &client{server: s, conn: conn, location: locationOf(r)}
+	c := &client{server: s, conn: conn, location: locationOf(r), video: r.URL.Query().Get(videoParameter), mode: mode}
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if s.closed || len(s.clients) >= maxSockets { // recheck under the lock
@@ -151,6 +157,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	s.lastNumber++
 	c.number = s.lastNumber
 	s.clients[c.number] = c
+	s.watch(c)
 	s.wg.Go(c.readLoop)
 }
 
@@ -182,6 +189,7 @@ func locationOf(r *http.Request) swarm.Location {
 // Run expires peers until ctx ends, and then closes all connections.
 func (s *Server) Run(ctx context.Context) error {
 	s.wg.Go(s.host.run)
+	s.wg.Go(func() { s.notifyWithdrawals(ctx) })
 	previous := s.Mode()
 	for range retry.Every(ctx, maintenanceInterval) {
 		s.swarmsMu.Lock()
@@ -289,6 +297,7 @@ func (s *Server) deliver(outgoing swarm.Envelope) {
 func (s *Server) removeClient(c *client) {
 	s.mu.Lock()
 	delete(s.clients, c.number)
+	s.unwatch(c)
 	s.mu.Unlock()
 	s.leaveSwarms(swarm.Socket{Node: s.Self, Number: c.number})
 	if s.isHostedRemotely() {

@@ -34,6 +34,8 @@ type testCluster struct {
 	nodes map[string]*Server
 	urls  map[string]string
 	stop  func() // ends the last node
+
+	private sync.Map // by video
 }
 
 func newTestCluster(t *testing.T, names ...string) *testCluster {
@@ -44,7 +46,7 @@ func newTestCluster(t *testing.T, names ...string) *testCluster {
 	for _, name := range names {
 		srv, err := New(Options{
 			Self: name, Mode: func() Mode { return Mode(s.mode.Load()) }, Home: func() string { return *s.home.Load() }, Network: pipeNetwork{s, name},
-			Metrics: prometheus.NewRegistry(),
+			Metrics: prometheus.NewRegistry(), Videos: s,
 		})
 		assert.NoError(t, err)
 		s.nodes[name] = srv

@@ -6,7 +6,7 @@ import type Hls from "hls.js";
 import type { HlsConfig } from "hls.js";
 import type { ByteRange, DynamicCoreConfig } from "p2p-media-loader-core";
 import { HlsJsP2PEngine } from "p2p-media-loader-hlsjs";
-import type { Swarm } from "../api/lives.ts";
+import type { Live, Swarm } from "../api/lives.ts";
 import type { Peers } from "../player/hls/hls.ts";
 import type { SourceListener } from "../player/transports/source.ts";
 import type { PlayerContext } from "../player/transports/transport.ts";
@@ -36,17 +36,20 @@ export class ReplaySwarm implements Peers {
   private loadingHashes: Promise<void> | undefined;
   /** Segments whose download from the node had a wrong hash. */
   private readonly suspects = new Set<string>();
+  /** The status that the tracker has declared out of date. Nothing is uploaded until there is a newer one. */
+  private withdrawn: Live | undefined;
 
   constructor(
     private readonly swarm: Swarm,
     private readonly player: PlayerContext,
     private readonly listener: SourceListener,
   ) {
+    const tracker = `${player.servers.origin.replace("http", "ws")}${swarm.trackerUrl}?video=${player.live?.uuid ?? ""}`;
     this.engine = new HlsJsP2PEngine({
       core: {
         ...limits(),
         swarmId: swarm.id,
-        announceTrackers: [player.servers.origin.replace("http", "ws") + swarm.trackerUrl],
+        announceTrackers: [tracker],
         rtcConfig: { iceServers: swarm.stun ? [{ urls: swarm.stun }] : [] },
         simultaneousP2PDownloads: 0, // until the hashes are loaded
         highDemandTimeWindow: urgent,
@@ -73,6 +76,13 @@ export class ReplaySwarm implements Peers {
       peers.delete(peerId);
       traffic.peers = peers.size;
     });
+    // The library reports the tracker's "withdrawn" message as an unknown action; see tracker/socket.
+    engine.addEventListener("onTrackerWarning", ({ warning }) => {
+      if (!String(warning).endsWith(": withdrawn")) return;
+      this.withdrawn = this.player.live;
+      this.review();
+      this.listener.outdated();
+    });
     engine.addEventListener("onSegmentLoaded", ({ bytesLength, downloadSource }) => {
       traffic.loaded += bytesLength;
       if (downloadSource === "p2p") traffic.fromPeers += bytesLength;
@@ -91,8 +101,9 @@ export class ReplaySwarm implements Peers {
 
   /** Follows changes to the video's privacy, the sharing setting and the connection type. */
   private review(): void {
-    if (this.player.live?.swarm) this.engine.applyDynamicConfig({ core: limits() });
-    else this.listener.changed();
+    const { live } = this.player;
+    if (!live?.swarm) this.listener.changed();
+    else this.engine.applyDynamicConfig({ core: live === this.withdrawn ? { isP2PUploadDisabled: true } : limits() });
   }
 
   /** The list is large and can be slow to come, so only a viewer with peers loads it, and playback never waits. */
