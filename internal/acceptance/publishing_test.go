@@ -197,8 +197,14 @@ func TestPublishingWithoutRecording(t *testing.T) {
 	tab.checkLayout("publishing-missed")
 	tab.press(row + " .dismiss")
 	p.await(missed, "absent")
-	p.await(sent, "absent")
+	p.await(sent, "published freed")
 	tube.await(t, "Sent:1")
+
+	tab.press(".disconnect")
+	tab.press("#remove-copies")
+	tab.checkLayout("publishing-disconnect")
+	tab.press("#confirm-yes")
+	tube.await(t)
 }
 
 func TestPublishingReusesLive(t *testing.T) {

@@ -95,11 +95,11 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	assert.NoError(t, old.FreeReplay(t.Context(), freed))
 	later := publish("Later")
 	all := []string{"Freed", "Later", "Lost"}
-	folder.await(c, all, "Later published", "Lost published")
+	folder.await(c, all, "Freed published freed", "Later published", "Lost published")
 	// Continuing at the same link gives the replay another UUID.
 	c.must("POST", "/studio/"+later+"/reopen", "", nil)
 	eventually.NoError(c, "the copy to follow its replay", func() error {
-		if folder.await(c, all, "Later published", "Lost published")["Later"] == later {
+		if folder.await(c, all, "Freed published freed", "Later published", "Lost published")["Later"] == later {
 			return fmt.Errorf("it belongs to the stream")
 		}
 		return nil
@@ -112,7 +112,7 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	_, c = restoreWithOldDisk(t, cfg, backup)
 	c.wantGuestStatus("freed replay", "/videos/"+freed, http.StatusOK)
 	c.must("PUT", "/../videos/"+lost, `{"privacy":3}`, nil)
-	uuids := folder.await(c, all, "Lost removing only_copy", "Recovered published")
+	uuids := folder.await(c, all, "Freed published", "Lost removing only_copy", "Recovered published")
 	if hidden, _ := filepath.Glob(folder.dir + "/talks/.*/Lost.mp4"); len(hidden) != 1 {
 		t.Error("the only copy is still at its link")
 	}
@@ -125,10 +125,10 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 		return nil
 	})
 	c.must("DELETE", "/../videos/"+uuids["Recovered"], "", nil)
-	folder.await(c, []string{"Freed", "Lost"}, "Lost removing only_copy") // a deletion does not wait for a download
+	folder.await(c, []string{"Freed", "Lost"}, "Freed published", "Lost removing only_copy") // a deletion waits for no download
 
 	folder.allowDownloads()
-	folder.await(c, []string{"Freed"}, "Lost removed retrieved")
+	folder.await(c, []string{"Freed"}, "Freed published", "Lost removed retrieved")
 	var mine struct{ Data []struct{ UUID, Name string } }
 	c.must("GET", "/../users/me/videos?search=WebDAV", "", &mine)
 	if len(mine.Data) != 1 || mine.Data[0].Name != "Lost (WebDAV)" {
@@ -136,5 +136,15 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	}
 	c.wantGuestStatus("retrieved copy", "/videos/"+mine.Data[0].UUID, http.StatusUnauthorized)
 	c.must("POST", destination+"/videos", fmt.Sprintf(`{"action":"remove","videos":[%q]}`, lost), nil)
-	folder.await(c, []string{"Freed"}, "Lost removed")
+	folder.await(c, []string{"Freed"}, "Freed published", "Lost removed")
+
+	c.must("POST", destination+"/withdraw", "", nil)
+	eventually.NoError(c, "the folder to be emptied and disconnected", func() error {
+		var status publishing.Status
+		c.must("GET", "/publishing", "", &status)
+		if files, _ := filepath.Glob(folder.dir + "/talks/*"); len(files)+len(status.Destinations) > 0 {
+			return fmt.Errorf("got %q and %+v", files, status)
+		}
+		return nil
+	})
 }

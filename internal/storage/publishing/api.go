@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/storage/publishing/peertube"
@@ -24,6 +25,12 @@ func (q *Queue) Operations() []api.Operation {
 			Summary: summary,
 		}
 	}
+	withdraw := onDestination("withdrawDestination", "POST", "/withdraw", "Remove all copies at a destination, and then log out of it.")
+	withdraw.Since = state.CommandSet070
+	download := onDestination("downloadEncryptedCopy", "GET", "/videos/{video}/file",
+		"Download a withdrawn video's last copy, which has been encrypted on WebDAV.")
+	download.Status, download.Run = http.StatusOK, q.downloadSealed
+	download.Reply, download.ReplyType = api.TypeOf[api.Raw](), api.TypeMP4
 	return []api.Operation{
 		api.Handle(api.Operation{
 			ID: "getPublishing", Method: "GET", Path: "/publishing", Access: api.User,
@@ -37,6 +44,8 @@ func (q *Queue) Operations() []api.Operation {
 			"Choose the remote channel, and the channels that are published automatically."), q.configure),
 		api.Handle(onDestination("disconnectDestination", "DELETE", "",
 			"Log out of a destination. Its copies stay as they are until the same account is connected again."), q.disconnect),
+		api.Handle(withdraw, q.withdraw),
+		download,
 		api.Handle(onDestination("publishVideos", "POST", "/videos",
 			"Publish videos, or replace or remove their copies."), q.changeCopies),
 		api.Handle(onDestination("publishLive", "POST", "/lives",
@@ -54,15 +63,24 @@ func (q *Queue) ownDestination(c *api.Call) (*destination, error) {
 	return d, api.ConvertNotFound(err, "Destination not found")
 }
 
-var errOrphaned = api.Errorf(http.StatusConflict, "This account belongs to a deleted user, so nothing can be published there.")
+// checkUsable fails if nothing may be published at a destination.
+func (d *destination) checkUsable() error {
+	switch {
+	case d.Orphaned:
+		return api.Errorf(http.StatusConflict, "This account belongs to a deleted user, so nothing can be published there.")
+	case d.Leaving:
+		return api.Errorf(http.StatusConflict, "This account is being disconnected, so nothing can be published there.")
+	}
+	return nil
+}
 
 // usableDestination is like ownDestination, for a request that publishes something.
 func (q *Queue) usableDestination(c *api.Call) (*destination, error) {
 	d, err := q.ownDestination(c)
-	if err == nil && d.Orphaned {
-		err = errOrphaned
+	if err != nil {
+		return nil, err
 	}
-	return d, err
+	return d, d.checkUsable()
 }
 
 func (q *Queue) ownVideo(c *api.Call, ref string) (catalog.Video, error) {
@@ -118,8 +136,8 @@ func (q *Queue) changeCopies(c *api.Call, _ *api.None, in *copiesRequest) (none 
 	if err != nil {
 		return none, err
 	}
-	if d.Orphaned && in.Action != "remove" {
-		return none, errOrphaned
+	if err := d.checkUsable(); err != nil && in.Action != "remove" {
+		return none, err
 	}
 	var videos []catalog.Video
 	for _, ref := range in.Videos {

@@ -77,6 +77,7 @@ func (q *Queue) connect(c *api.Call, _ *api.None, in *connectRequest) (reply con
 	// If the destination exists, keep its settings and replace only its login.
 	return connectReply{ID: d.ID}, update(c.Context(), q.Store, set{Destination: d.ID}, func(saved *destination) error {
 		d.Revision, d.Automatic, d.Lives = saved.Revision+1, saved.Automatic, saved.Lives
+		d.Leaving = saved.Leaving
 		if kept := find(d.Channels, func(ch peertube.Channel) bool { return ch.ID == saved.Channel.ID }); kept != nil {
 			d.Channel = *kept
 		}
@@ -164,6 +165,27 @@ func (q *Queue) disconnect(c *api.Call, _, _ *api.None) (none api.None, err erro
 		return none, err
 	}
 	return none, q.leave(c.Context(), d)
+}
+
+func (q *Queue) withdraw(c *api.Call, _, _ *api.None) (none api.None, err error) {
+	d, err := q.ownDestination(c)
+	if err != nil {
+		return none, err
+	}
+	if err := q.Store.updateDestination(c.Context(), d.ID, (*destination).startLeaving); err != nil {
+		return none, err
+	}
+	// End the restreams here, because the queue does nothing while the account's login is expired.
+	return none, d.endRestreams(c.Context(), q.Restreams)
+}
+
+// startLeaving makes the queue withdraw all copies and streams, and then disconnect the destination.
+func (d *destination) startLeaving() {
+	d.Revision++
+	d.Leaving, d.Automatic = true, nil
+	for i := range d.Lives {
+		d.Lives[i].Chosen, d.Lives[i].Details = 0, ""
+	}
 }
 
 // logOut deletes the remote lives, which count against the account's limit, and revokes the tokens.

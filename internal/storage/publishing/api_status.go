@@ -29,6 +29,7 @@ type DestinationStatus struct {
 	Username  string             `json:"username"`
 	Expired   bool               `json:"expired" doc:"Everything waits until the user logs in again."`
 	Orphaned  bool               `json:"orphaned" doc:"Its user was deleted. It is disconnected once its copies are deleted."`
+	Leaving   bool               `json:"leaving" doc:"Its user has asked to remove all copies. It is then disconnected."`
 	Channels  []peertube.Channel `json:"channels"`
 	Channel   int64              `json:"channelId"`
 	Automatic []int64            `json:"automatic"`
@@ -42,6 +43,7 @@ type CopyStatus struct {
 	Name    string        `json:"name"`
 	State   string        `json:"state" enum:"waiting,uploading,updating,published,outdated,missed,refused,restricting,removing,removed"`
 	Private bool          `json:"private" doc:"The copy is private on PeerTube, or in a hidden folder on WebDAV."`
+	Sealed  bool          `json:"sealed" doc:"The copy on WebDAV is encrypted. Its URL is then a path on this site."`
 	Percent int           `json:"percent"`
 	URL     string        `json:"url" doc:"Empty until the file has arrived."`
 	Reason  remote.Reason `json:"reason" doc:"Why it waits or was refused, such as unreachable, login, quota, moderation or board."`
@@ -101,6 +103,7 @@ func (d *destination) status() DestinationStatus {
 		Username:  d.Username,
 		Expired:   d.Expired,
 		Orphaned:  d.Orphaned,
+		Leaving:   d.Leaving,
 		Channels:  api.EmptyIfNil(d.Channels),
 		Channel:   d.Channel.ID,
 		Automatic: api.EmptyIfNil(d.Automatic),
@@ -133,9 +136,12 @@ func (it *item) status(a activity) CopyStatus {
 		Name:    cmp.Or(it.source.name, it.Name),
 		State:   it.state(a),
 		Private: it.isPrivate(),
+		Sealed:  it.isSealed(),
 		URL:     it.Ref.URL,
 	}
-	if s.Private && it.Hidden.ID != "" {
+	if s.Sealed {
+		s.URL = it.sealedURL()
+	} else if s.Private && it.Hidden.ID != "" {
 		s.URL = it.Hidden.URL
 	}
 	if it.nextStep() == stepRetrieve {
@@ -147,6 +153,8 @@ func (it *item) status(a activity) CopyStatus {
 		s.Reason = reasonRetrieved
 	} else if it.isMissed() {
 		s.Reason = reasonMissed
+	} else if it.isFreed() {
+		s.Reason = reasonFreed
 	} else if it.isUnmatched() {
 		s.Reason = reasonUnmatched
 	} else if it.hasRemovedPart() {
@@ -187,7 +195,7 @@ func (it *item) state(a activity) string {
 		return "missed"
 	case it.isUnmatched() && it.Ref.ID == "":
 		return "waiting"
-	case it.isUnmatched():
+	case it.isUnmatched(), it.isFreed() && it.Ref.ID != "":
 		return "published"
 	case it.Ref.ID == "":
 		return "refused"

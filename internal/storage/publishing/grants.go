@@ -8,24 +8,36 @@ import (
 
 var keepOwnAccount = grants.Keep("it receives only its user's videos")
 
-// Grants declares the users' accounts on other servers.
-var Grants = &grants.Kind{
-	Name:         "publishing account",
-	ActsByItself: true,
-	List:         listAccounts,
-	Revoke: func(ctx context.Context, r grants.Revocation) error {
-		return NewStore(r.Proposer, r.Reader).Disconnect(ctx, r.Grant.Subject)
-	},
+const grantKind = "publishing account"
 
-	CrewLeft:  grants.NotForCrew,
-	AdminLeft: keepOwnAccount,
-	Theft:     grants.AskOwner,
-	Restore:   grants.Revoke,
+// Grants declares the users' accounts on other servers. Revoking one also ends the restreams to it.
+func Grants(restreams Restreams) *grants.Kind {
+	return &grants.Kind{
+		Name:         grantKind,
+		ActsByItself: true,
+		List:         listAccounts,
+		Revoke: func(ctx context.Context, r grants.Revocation) error {
+			store := NewStore(r.Proposer, r.Reader)
+			d, err := store.destination(ctx, r.Grant.Subject)
+			if err != nil {
+				return err
+			}
+			if err := d.endRestreams(ctx, restreams); err != nil {
+				return err
+			}
+			return store.Disconnect(ctx, d.ID)
+		},
 
-	AdviceIfKept: grants.Advice{
-		Item: "publishing",
-		Text: "On the servers that users publish to, end their sessions, and replace their app passwords and live keys.",
-	},
+		CrewLeft:  grants.NotForCrew,
+		AdminLeft: keepOwnAccount,
+		Theft:     grants.AskOwner,
+		Restore:   grants.Revoke,
+
+		AdviceIfKept: grants.Advice{
+			Item: "publishing",
+			Text: "On the servers that users publish to, end their sessions, and replace their app passwords and live keys.",
+		},
+	}
 }
 
 func listAccounts(ctx context.Context, v grants.View) (all []grants.Grant, err error) {

@@ -173,12 +173,20 @@ func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *c
 			return err
 		}
 	}
-	address, key, err := q.account(t.to).PrepareLive(ctx, l.Ref, stream, remotePrivacy(stream.Privacy))
+	guarded := q.guardLive(ctx, t, stream)
+	address, key, err := q.account(t.to).PrepareLive(guarded, l.Ref, stream, remotePrivacy(stream.Privacy))
 	if err != nil {
+		return err
+	}
+	if err := remote.Authorize(guarded); err != nil {
 		return err
 	}
 	if err := q.Restreams.Set(ctx, stream.LiveID(), l.ID, address, key, stream.Privacy, t.to.Admin); err != nil {
 		return err
+	}
+	// A request that has turned the live off just now may have found no restream to remove.
+	if err := remote.Authorize(guarded); err != nil {
+		return errors.Join(err, q.Restreams.Remove(ctx, stream.LiveID(), l.ID))
 	}
 	err = q.saveLive(ctx, t, func(l *remoteLive) { l.Details = liveDetails(t.to, stream) })
 	if errors.Is(err, catalog.ErrNotFound) { // disconnected meanwhile

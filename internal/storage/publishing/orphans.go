@@ -29,18 +29,26 @@ CREATE TRIGGER publishing_orphaned BEFORE DELETE ON user BEGIN
 	WHERE user_id = OLD.id AND value ->> 'disconnected' IS NULL;
 END;`
 
-// isAbandoned reports whether a deleted user's destination has nothing left to withdraw.
+// isAbandoned reports whether a destination that is to be disconnected has nothing left to withdraw.
 func (d *destination) isAbandoned(items []*item) bool {
 	hasLive := slices.ContainsFunc(d.Lives, func(l remoteLive) bool { return l.InUse })
-	return d.Orphaned && !hasLive && !slices.ContainsFunc(items, (*item).hasBegun)
+	return (d.Orphaned || d.Leaving) && !hasLive && !slices.ContainsFunc(items, (*item).hasBegun)
+}
+
+// endRestreams stops sending streams to a destination.
+func (d *destination) endRestreams(ctx context.Context, restreams Restreams) error {
+	for _, l := range d.Lives {
+		if err := restreams.Remove(ctx, media.LiveID(l.UsedBy), l.ID); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // leave ends a destination's restreams and its login.
 func (q *Queue) leave(ctx context.Context, d *destination) error {
-	for _, l := range d.Lives {
-		if err := q.Restreams.Remove(ctx, media.LiveID(l.UsedBy), l.ID); err != nil {
-			return err
-		}
+	if err := d.endRestreams(ctx, q.Restreams); err != nil {
+		return err
 	}
 	if err := q.Store.Disconnect(ctx, d.ID); err != nil {
 		return err

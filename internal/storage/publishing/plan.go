@@ -52,11 +52,12 @@ const (
 	stepRevert          // give up a replacement, and return to the old copy
 	stepForget          // delete the local record, and leave the server alone
 	stepRenew           // renew a login
-	stepLeave           // disconnect a deleted user's destination
+	stepLeave           // disconnect a destination whose copies have been removed
 	stepLive            // create, prepare or release a remoteLive
 	stepWatchOnAir      // check that a remoteLive still exists, during a broadcast
 	stepWatchIdle       // likewise, between broadcasts
 	stepRetrieve        // stepRemove for a copy that must be downloaded first
+	stepRename          // give a copy on WebDAV the names of its new title
 	stepDescribe        // send the texts, thumbnail and captions
 	stepReveal          // give the copy its intended audience
 	stepList            // add the copy to its playlist
@@ -102,6 +103,8 @@ func (it *item) nextCopyStep() step {
 	switch {
 	case it.isDeleted():
 		return stepRemove
+	case it.isSealed(): // it cannot be published again, so it must make way for a new upload
+		return stepRetrieve
 	case !hasPrivacy && (it.isRestricted() || it.hasRemovedPart()): // the folder may be shared with anyone
 		if it.Retrieving {
 			return stepRetrieve
@@ -111,18 +114,19 @@ func (it *item) nextCopyStep() step {
 		return stepRestrict
 	case it.mustUnlist():
 		return stepUnlist
+	case it.Renamed.ID != "":
+		return stepRename
 	case it.Hidden.ID != "":
 		return stepReveal
 	case it.source.privacy == 0:
 		return it.nextFreedStep()
 	case it.isOutdated() && it.Retry:
 		return stepCheck
-	case it.isOutdated():
-		// The video was trimmed or split after the upload. Leave the copy alone: the new captions
-		// would not fit it, and what was trimmed must not be revealed.
-		return stepNone
-	case it.Details != it.source.details:
+	case !it.isDescribed():
 		return stepDescribe
+	case it.isOutdated():
+		// The video was trimmed or split after the upload, and what was trimmed must not be revealed.
+		return stepNone
 	case !hasPrivacy:
 		return stepNone
 	case !it.Confirmed || it.Privacy != it.copyPrivacy():
@@ -136,7 +140,7 @@ func (it *item) nextCopyStep() step {
 }
 
 // nextFreedStep finishes the copy of a video that a storage limit has deleted, perhaps while the server
-// was still processing it.
+// was still processing it. The record stays, so that the copy can still be removed.
 func (it *item) nextFreedStep() step {
 	switch {
 	case it.to.Kind != kindPeerTube: // a copy on WebDAV needs no further step
@@ -145,8 +149,19 @@ func (it *item) nextFreedStep() step {
 	case !it.Playable && it.isReplacing():
 		return stepCheck
 	}
-	return stepForget
+	return stepNone
 }
+
+// isDescribed reports whether the copy has the video's current details, as far as they fit it.
+func (it *item) isDescribed() bool {
+	return it.Details == it.source.details || it.isOutdated() && it.Details == it.source.detailsWithoutCaptions()
+}
+
+// detailsWithoutCaptions is the transfer.Details of an outdated copy that has got the current texts.
+func (s *source) detailsWithoutCaptions() string { return digest(s.details, "without captions") }
+
+// isFreed reports whether a storage limit has deleted the video.
+func (it *item) isFreed() bool { return it.source.privacy == 0 && it.Kept != 0 }
 
 // isWanted reports whether the video should be uploaded if it has no copy.
 func (it *item) isWanted() bool {
@@ -182,8 +197,7 @@ func (it *item) isRetrieved() bool {
 // isMissed reports whether a storage limit has deleted the video before its upload. The record stays
 // until the user removes it.
 func (it *item) isMissed() bool {
-	isFreed := it.source.privacy == 0 && it.Kept != 0
-	return isFreed && it.Ref.ID == "" && !it.Excluded && it.Retrieved == ""
+	return it.isFreed() && it.Ref.ID == "" && !it.Excluded && it.Retrieved == ""
 }
 
 // isUnmatched reports whether a restore has lost the copy's video. Its recording may yet be recovered.

@@ -22,6 +22,8 @@ const (
 	reasonUnmatched remote.Reason = "unmatched"
 	reasonHidden    remote.Reason = "trimmed_private"
 	reasonSpareLine remote.Reason = "spare_line"
+	reasonFreed     remote.Reason = "freed"
+	reasonObsolete  remote.Reason = "obsolete"
 	reasonInternal  remote.Reason = "internal"
 )
 

@@ -217,7 +217,7 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 
 // awaitsReview reports whether a destination may only withdraw and update what it already has.
 func (q *Queue) awaitsReview(ctx context.Context, d *destination) bool {
-	return q.Review.Waiting(ctx).Has(Grants.Name, d.ID, "")
+	return q.Review.Waiting(ctx).Has(grantKind, d.ID, "")
 }
 
 func (q *Queue) perform(ctx context.Context, t task) {
@@ -238,8 +238,8 @@ func (q *Queue) perform(ctx context.Context, t task) {
 	if remote.ReasonOf(err) == remote.LoginNeeded {
 		err = errors.Join(err, q.expire(ctx, t.to))
 	}
-	// A canceled task has not failed, and must not be delayed by a backoff.
-	if ctx.Err() != nil {
+	// A canceled or obsolete task has not failed, and must not be delayed by a backoff.
+	if ctx.Err() != nil || remote.ReasonOf(err) == reasonObsolete {
 		err = nil
 	}
 	if isNew := q.progress.finish(t, err); isNew {

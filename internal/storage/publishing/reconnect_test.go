@@ -39,6 +39,6 @@ func TestReconnect(t *testing.T) {
 	}), nil)
 	f.expectStep("deleted", stepRemove)
 	f.expectStep("restricted", stepRemove)
-	f.expectStep("freed", stepForget)
+	f.expectStep("freed", stepNone)
 	f.expectNoCopy("unrecorded")
 }

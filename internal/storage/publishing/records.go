@@ -27,6 +27,8 @@ type destination struct {
 	Disconnected bool `json:"disconnected,omitempty"`
 	// Orphaned means that its user was deleted. User is then an administrator, who cannot publish to it.
 	Orphaned bool `json:"orphaned,omitempty"`
+	// Leaving means that its user has asked to remove all copies, and then to disconnect.
+	Leaving bool `json:"leaving,omitempty"`
 
 	AppPassword string          `json:"appPassword,omitempty"` // WebDAV has no tokens
 	Tokens      peertube.Tokens `json:"tokens,omitzero"`
@@ -63,6 +65,8 @@ type videoCopy struct {
 
 // hasBegun reports whether the server may have anything of the video.
 func (c *videoCopy) hasBegun() bool { return c.transfer.hasBegun() || c.isReplacing() }
+
+func (c *videoCopy) current() *transfer { return &c.transfer }
 
 // restoredCopy describes a copy's video before a restore.
 type restoredCopy struct {
@@ -103,8 +107,10 @@ type transfer struct {
 	Playable  bool            `json:"playable,omitempty"`
 	// RemovedPart is item.hasRemovedPart for an old copy, as of when videoCopy.Kept was set.
 	RemovedPart bool `json:"removedPart,omitempty"`
+	// Renamed is where a copy on WebDAV is being moved from Ref, because its title has changed.
+	Renamed remote.Ref `json:"renamed,omitzero"`
 	// Hidden is the secret location to which a copy on WebDAV may have been moved from Ref. On
-	// WebDAV, Confirmed means that this move is complete.
+	// WebDAV, Confirmed means that this move is complete. If the copy is sealed, Hidden holds its key.
 	Hidden remote.Ref `json:"hidden,omitzero"`
 	// Retrieving means that a withdrawn copy on WebDAV may be the only one. Retrieved is the UUID of the
 	// private video that is made from it, and stays after the copy is erased.

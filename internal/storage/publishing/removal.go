@@ -36,7 +36,7 @@ func (q *Queue) erase(ctx context.Context, it *item, t *transfer) error {
 	if t.hasUpload() {
 		return server.Cancel(ctx, t.Upload)
 	}
-	for _, ref := range []remote.Ref{t.Ref, t.Hidden} {
+	for _, ref := range []remote.Ref{t.Ref, t.Renamed, t.Hidden} {
 		if ref.ID == "" {
 			continue
 		}
@@ -78,10 +78,10 @@ func (q *Queue) checkReadable(ctx context.Context, it *item, reason remote.Reaso
 
 // secureOnlyCopy handles a withdrawn copy on WebDAV that may be the only one. It first hides the
 // copy. Whoever can list the folder still finds it, so later calls download it as a private local
-// video. It returns why the removal waits, or nil once the copy may be erased.
+// video, and seal it if that fails. It returns why the removal waits, or nil once the copy may be erased.
 func (q *Queue) secureOnlyCopy(ctx context.Context, it *item) error {
 	waiting := &remote.Error{Reason: reasonOnlyCopy}
-	err := q.hide(ctx, it, func(c *videoCopy) *transfer { return &c.transfer })
+	err := q.hide(ctx, it, (*videoCopy).current)
 	switch {
 	case err == nil:
 	case remote.StatusOf(err) != 0 && !concernsAccount(err):
@@ -99,8 +99,16 @@ func (q *Queue) secureOnlyCopy(ctx context.Context, it *item) error {
 	if isSafe || concernsAccount(err) {
 		return err
 	}
+	if err == nil {
+		return waiting
+	}
+	waiting.Detail = "The copy could not be saved here: " + detailOf(err)
+	err = q.seal(ctx, it)
+	if concernsAccount(err) {
+		return err
+	}
 	if err != nil {
-		waiting.Detail = "The copy could not be saved here: " + detailOf(err)
+		waiting.Detail += "; it could not be encrypted either: " + detailOf(err)
 	}
 	return waiting
 }
@@ -125,6 +133,10 @@ func (q *Queue) hide(ctx context.Context, it *item, transferOf func(*videoCopy) 
 	folder, t := q.folder(it.to), transferOf(&it.videoCopy)
 	if t.Confirmed {
 		return nil
+	}
+	// An interrupted renaming may have left the copy at neither of its two places.
+	if err := q.rename(ctx, it, transferOf); err != nil {
+		return err
 	}
 	if t.Hidden.ID == "" {
 		place := folder.HidingPlace(t.Ref)

@@ -80,11 +80,7 @@ func (q *Queue) fetchCopy(ctx context.Context, it *item, original *catalog.Video
 	if _, err := q.pace(ctx, 0); err != nil {
 		return err
 	}
-	folder, place := q.folder(it.to), it.Ref
-	// On WebDAV, Confirmed means that the copy has been moved to its hiding place.
-	if it.Confirmed {
-		place = it.Hidden
-	}
+	folder, place := q.folder(it.to), it.place()
 	size, err := folder.Size(ctx, place)
 	if err != nil {
 		return err

@@ -21,7 +21,12 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 	if it.nextStep() != t.step {
 		return nil
 	}
+	if t.step.publishes() || t.step == stepDescribe {
+		ctx = q.guardCopy(ctx, it, t.step)
+	}
 	switch t.step {
+	case stepRename:
+		return q.rename(ctx, it, (*videoCopy).current)
 	case stepAdopt:
 		return q.Store.adopt(ctx, it)
 	case stepRemove, stepRetrieve:
@@ -178,7 +183,12 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 	}
 	// Record the languages before sending them, so that their captions can be deleted even if this
 	// step is interrupted. Empty Details make the queue repeat the step in that case.
-	if err := q.save(ctx, it, func(c *videoCopy) { c.Details, c.Languages = "", v.Languages }); err != nil {
+	languages, details := v.Languages, it.source.details
+	if it.isOutdated() { // the video's captions would not fit the copy
+		languages = slices.DeleteFunc(languages, func(l string) bool { return !slices.Contains(it.Languages, l) })
+		v.Languages, details = nil, it.source.detailsWithoutCaptions()
+	}
+	if err := q.save(ctx, it, func(c *videoCopy) { c.Details, c.Languages = "", languages }); err != nil {
 		return err
 	}
 	err = server.Describe(ctx, it.Ref, v)
@@ -190,10 +200,28 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 		return err
 	}
 	return q.save(ctx, it, func(c *videoCopy) {
-		c.Details, c.Refusal = it.source.details, refusal
-		if it.to.Kind == kindWebDAV { // it has no later check
-			c.Retry = false
+		c.Details, c.Refusal = details, refusal
+		if it.to.Kind == kindWebDAV {
+			c.Retry = false // it has no later check
+			c.Renamed = q.folder(it.to).PlaceFor(c.Ref, v.Name)
 		}
+	})
+}
+
+// rename moves one of an item's copies on WebDAV to its Renamed, if that is set. transferOf selects
+// the current copy or the replaced one.
+func (q *Queue) rename(ctx context.Context, it *item, transferOf func(*videoCopy) *transfer) error {
+	t := transferOf(&it.videoCopy)
+	place := t.Renamed
+	if place.ID == "" {
+		return nil
+	}
+	if err := q.folder(it.to).Rename(ctx, t.Ref, place, t.Languages); err != nil {
+		return err
+	}
+	return q.save(ctx, it, func(c *videoCopy) {
+		saved := transferOf(c)
+		saved.Ref, saved.Renamed = place, remote.Ref{}
 	})
 }
 

@@ -194,11 +194,15 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 		}
 		local.media = digest(it.uuid, local.mediaText)
 		local.details = digest(details)
-		return it, errors.Join(
+		err = errors.Join(
 			json.Unmarshal(value, &it.videoCopy),
 			json.Unmarshal(shown, &local.excerpt),
 			json.Unmarshal(talk, &local.event),
 		)
+		if d.Leaving { // as if the user had removed each copy
+			it.Excluded, it.Discard = true, it.transfer.hasBegun()
+		}
+		return it, err
 	}
 	deletions, deletionsErr := catalog.DeletionTables(ctx, q)
 	talks, talksErr := videosIn(ctx, q, "talk_replay")

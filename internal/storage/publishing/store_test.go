@@ -111,7 +111,7 @@ func (f storeFixture) deleteVideos() {
 	f.expect(f.store.ReleaseCopies(ctx, "deleted"), nil)
 	f.expect(f.propose(catalogtest.SQLCommand{SQL: "DELETE FROM video"}), nil)
 	f.expectStep("deleted", stepRemove)
-	f.expectStep("expired", stepForget)
+	f.expectStep("expired", stepNone)
 }
 
 func (f storeFixture) removeCopy() {

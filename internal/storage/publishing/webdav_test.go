@@ -19,15 +19,19 @@ import (
 // folderFixture has a WebDAV folder with one published talk.
 type folderFixture struct {
 	*fixture
-	dir     string
-	talk    int64
-	refused atomic.Value // a method
+	dir       string
+	talk      int64
+	refused   atomic.Value // a method
+	onRequest atomic.Pointer[func(*http.Request)]
 }
 
 func newFolderFixture(t *testing.T) *folderFixture {
 	f := &folderFixture{dir: t.TempDir()}
 	dav := &webdav.Handler{FileSystem: webdav.Dir(f.dir), LockSystem: webdav.NewMemLS()}
 	f.fixture = newFixture(t, kindWebDAV, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if observe := f.onRequest.Load(); observe != nil {
+			(*observe)(r)
+		}
 		if r.Method == f.refused.Load() {
 			w.WriteHeader(http.StatusInternalServerError)
 			return
@@ -46,6 +50,8 @@ func (f *folderFixture) expectFiles(wantVisible, wantHidden int) (visible []stri
 	f.settle()
 	visible, _ = filepath.Glob(f.dir + "/[^.]*/*.mp4")
 	hidden, _ := filepath.Glob(f.dir + "/.*/*.mp4")
+	sealed, _ := filepath.Glob(f.dir + "/.*/*.sealed")
+	hidden = append(hidden, sealed...)
 	if len(visible) != wantVisible || len(hidden) != wantHidden {
 		f.Fatalf("the folder has %q and %q, want %d visible and %d hidden", visible, hidden, wantVisible, wantHidden)
 	}

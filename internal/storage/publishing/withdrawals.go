@@ -62,7 +62,7 @@ func (it *item) listed() videoCopy {
 	}
 	// If the video exists and its texts have changed since they were sent, clear Details, so that they
 	// are sent again after the restore.
-	if it.source.privacy != 0 && c.Details != it.source.details {
+	if it.source.privacy != 0 && !it.isDescribed() {
 		c.Details = ""
 	}
 	if !it.isOutdated() {

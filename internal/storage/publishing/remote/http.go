@@ -127,6 +127,9 @@ func (c *Client) roundTrip(
 	body Body,
 	receive func(io.Reader) error,
 ) (*Reply, error) {
+	if err := Authorize(ctx); err != nil {
+		return nil, err
+	}
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	stall := time.AfterFunc(stallTimeout, func() { cancel(errors.New("the server does not respond")) })
@@ -142,7 +145,7 @@ func (c *Client) roundTrip(
 		if err != nil {
 			return nil, err
 		}
-		request.Body = &watchedBody{ReadCloser: content, stall: stall}
+		request.Body = guardedBody{watchedBody: &watchedBody{ReadCloser: content, stall: stall}, ctx: ctx}
 		request.ContentLength = body.length
 		request.Header.Set("Content-Type", body.contentType)
 	}

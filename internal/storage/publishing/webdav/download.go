@@ -22,7 +22,16 @@ func (c *Client) Size(ctx context.Context, ref remote.Ref) (int64, error) {
 	return size, nil
 }
 
-// Download passes a copy's MP4 to receive.
+// Download passes a copy's MP4 to receive. It decrypts a sealed one.
 func (c *Client) Download(ctx context.Context, ref remote.Ref, receive func(io.Reader) error) error {
-	return c.HTTP.Download(ctx, ref.URL, http.Header{"Authorization": {c.authorization()}}, receive)
+	return c.HTTP.Download(ctx, ref.URL, http.Header{"Authorization": {c.authorization()}}, func(content io.Reader) error {
+		if !IsSealed(ref) {
+			return receive(content)
+		}
+		decrypted, err := crypt(ref, content)
+		if err != nil {
+			return err
+		}
+		return receive(decrypted)
+	})
 }

@@ -110,9 +110,14 @@ func (c *Client) Check(ctx context.Context) error {
 
 // Begin implements remote.Server.
 func (c *Client) Begin(_ context.Context, v *remote.Video, f remote.File) (remote.Upload, error) {
-	name := fileName(v.Name)
-	folder := fmt.Sprintf("%s %s %.8s", v.Date.UTC().Format(time.DateOnly), name, v.Key)
-	return remote.Upload{ID: "shoal-" + rand.Text(), Name: url.PathEscape(folder) + "/" + url.PathEscape(name) + ".mp4", Size: f.Size}, nil
+	id := copyID(v.Date.UTC().Format(time.DateOnly), fileName(v.Name), v.Key)
+	return remote.Upload{ID: "shoal-" + rand.Text(), Name: id, Size: f.Size}, nil
+}
+
+// copyID returns the escaped path of a copy's MP4.
+func copyID(date, name, key string) string {
+	folder := fmt.Sprintf("%s %s %.8s", date, name, key)
+	return url.PathEscape(folder) + "/" + url.PathEscape(name) + ".mp4"
 }
 
 // fileName converts a title to a name that all common file systems accept.

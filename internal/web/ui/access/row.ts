@@ -22,6 +22,7 @@ const effects: Record<string, Key> = {
   "source audio": "grants.effect.turnOff",
   "search index": "grants.effect.turnOff",
   "video password": "grants.effect.private",
+  "publishing account": "grants.effect.disconnect",
   user: "grants.effect.block",
   administrator: "grants.effect.demote",
   moderator: "grants.effect.demote",

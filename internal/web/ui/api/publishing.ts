@@ -9,14 +9,14 @@ const base = "/api/v1/shoal/publishing";
 const patience = 30_000; // ms; another server must answer, or many records are written
 const batchSize = 50;
 
-/** Includes those of deleted users, which pass to an administrator until their copies are deleted. */
+/** Includes those of deleted users, which pass to an administrator, and others whose copies are being deleted. */
 export async function getAllDestinations(video?: string): Promise<Destination[]> {
   return (await call<Reply<"getPublishing">>("GET", base + query({ video }))).destinations;
 }
 
 /** @param video limits the lists to one video or stream */
 export async function getDestinations(video?: string): Promise<Destination[]> {
-  return (await getAllDestinations(video)).filter(({ orphaned }) => !orphaned);
+  return (await getAllDestinations(video)).filter(({ orphaned, leaving }) => !orphaned && !leaving);
 }
 
 export function connect(json: Body<"connectDestination">): Promise<Reply<"connectDestination">> {
@@ -29,6 +29,11 @@ export function configure(id: string, json: Body<"updateDestination">): Promise<
 
 export function disconnect(id: string): Promise<void> {
   return call("DELETE", base + path`/${id}`);
+}
+
+/** Removes all copies at a destination, which is then disconnected. */
+export function withdraw(id: string): Promise<void> {
+  return call("POST", base + path`/${id}/withdraw`);
 }
 
 export async function changeCopies(id: string, request: Body<"publishVideos">): Promise<void> {

@@ -16,6 +16,7 @@ const retriedReasons = ["refused", "quota", "server_error", "processing_failed",
 
 function reasonOf(copy: Copy): { reason: string; detail: string } {
   if (copy.state === "outdated" && copy.reason !== "trimmed_private") return { reason: "trimmed", detail: "" };
+  if (copy.reason === "only_copy" && copy.sealed) return { reason: "only_copy_sealed", detail: copy.detail };
   if (copy.reason === "only_copy" && copy.private) return { reason: "only_copy_hidden", detail: "" };
   return copy;
 }
@@ -35,6 +36,10 @@ export function explanation({ reason, detail }: { reason: string; detail: string
 
 export function remoteLink(href: string): HTMLElement {
   return text("a", "publish.open", { class: "button slim", href, target: "_blank", rel: "noreferrer" });
+}
+
+function copyLink({ url, sealed }: Copy): HTMLElement {
+  return sealed ? text("a", "publish.download", { class: "button slim", href: url }) : remoteLink(url);
 }
 
 /** Queues videos, after a question if any is not public. Resolves to false if the user declines. */
@@ -91,18 +96,19 @@ export function copyRow(
     const isOutdated = copy?.state === "outdated";
     const isMissed = copy?.state === "missed";
     const isUnmatched = copy?.reason === "unmatched";
-    mayBeOnlyCopy = isUnmatched || copy?.reason === "only_copy";
+    const isFreed = copy?.reason === "freed";
+    mayBeOnlyCopy = isUnmatched || isFreed || copy?.reason === "only_copy";
     const why = copy && reasonOf(copy);
     state.replaceChildren(copy ? badge(copy) : "");
     refill(reason, [why?.reason, why?.detail], () => (why ? explanation(why) : []));
-    refill(link, [copy?.url], () => (copy?.url ? [remoteLink(copy.url)] : []));
+    refill(link, [copy?.url], () => (copy?.url ? [copyLink(copy)] : []));
     say(send, isAbsent ? "publish.send" : "publish.retry");
     send.hidden = !isAbsent && !(isActive && retriedReasons.includes(copy.reason));
     override.hidden = copy?.reason !== "board";
     replace.hidden = !isOutdated;
     remove.hidden = !(isActive || mayBeOnlyCopy) || isMissed;
     dismiss.hidden = !isMissed;
-    const isVideoGone = isMissed || isUnmatched;
+    const isVideoGone = isMissed || isUnmatched || isFreed;
     if (isVideoGone && title instanceof HTMLAnchorElement) title.removeAttribute("href");
   }
   return { node, update };

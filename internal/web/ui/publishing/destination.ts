@@ -1,12 +1,13 @@
 // One account or folder on the Publishing page.
-import { type Copy, configure, type Destination, disconnect } from "../api/publishing.ts";
+import { type Copy, configure, type Destination, disconnect, withdraw } from "../api/publishing.ts";
 import { button, outcome } from "../buttons.ts";
+import { confirmed } from "../confirm.ts";
 import { el, find, refill } from "../dom.ts";
 import { onSubmit } from "../form.ts";
 import { type Kept, keyed } from "../keyed.ts";
 import { row, text } from "../studio/panel.ts";
 import "../words/publishing.ts";
-import { ask, copyRow } from "./copy.ts";
+import { copyRow } from "./copy.ts";
 import { loginForm } from "./login.ts";
 
 interface Channel {
@@ -15,6 +16,26 @@ interface Channel {
 }
 
 type Reload = () => Promise<void>;
+
+/** Disconnects after a warning that the copies are then out of reach. Resolves to false if the user declines. */
+async function askAndDisconnect(to: Destination): Promise<boolean> {
+  const removal = el("input", { type: "checkbox", id: "remove-copies", "aria-describedby": "remove-copies-hint" });
+  const offer = el(
+    "div",
+    {},
+    el("div", { class: "check" }, removal, text("label", "publish.disconnect.remove", { for: removal.id })),
+    text("p", "publish.disconnect.remove.hint", { class: "hint", id: "remove-copies-hint" }),
+  );
+  const agreed = await confirmed({
+    title: "publish.disconnect",
+    text: "publish.disconnect.text",
+    args: { name: to.name },
+    yes: "publish.disconnect",
+    details: to.orphaned || to.leaving ? undefined : offer,
+  });
+  if (agreed) await (removal.checked ? withdraw(to.id) : disconnect(to.id));
+  return agreed;
+}
 
 function settingsForm(to: Destination, channels: Channel[], reload: Reload): HTMLElement {
   const options = to.channels.map(({ id, displayName }) =>
@@ -27,13 +48,12 @@ function settingsForm(to: Destination, channels: Channel[], reload: Reload): HTM
   });
   const result = outcome();
   const leave = button("publish.disconnect", "disconnect", result, async () => {
-    if (!(await ask("publish.disconnect", "publish.disconnect.text", to))) return;
-    await disconnect(to.id);
+    if (!(await askAndDisconnect(to))) return;
     await reload();
     find("#heading").focus();
   });
-  if (to.orphaned) {
-    const notice = text("p", "publish.orphaned", { class: "notice" });
+  if (to.orphaned || to.leaving) {
+    const notice = text("p", to.orphaned ? "publish.orphaned" : "publish.leaving", { class: "notice" });
     return el("div", { class: "form" }, notice, el("div", { class: "form-actions" }, leave, result));
   }
   const save = text("button", "form.save", { type: "submit", class: "button strong" });
@@ -84,7 +104,7 @@ export function destinationCard(to: Destination, channels: Channel[], reload: Re
     ),
     update: (now) => {
       expired.hidden = !now.expired;
-      refill(settings, now.channels, () => [settingsForm(now, channels, reload)]);
+      refill(settings, [now.channels, now.leaving], () => [settingsForm(now, channels, reload)]);
       showCopies(now.videos);
     },
   };
