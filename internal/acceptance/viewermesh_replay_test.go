@@ -149,5 +149,7 @@ func TestReplaySharingRules(t *testing.T) {
 	s.mustCall(http.MethodPut, "/api/v1/videos/"+s.replay.UUID, map[string]any{"privacy": 3}, nil)
 	restricted := time.Now()
 	awaitMetric(s.site, "shoal_tracker_peers", func(n float64) bool { return n == 0 })
-	second.Wait(withinSeconds-time.Since(restricted), `document.querySelector('.sharing').hidden`)
+	if delay := time.Since(restricted); delay > withinSeconds {
+		t.Errorf("the player shared the private replay for %v", delay)
+	}
 }

@@ -1,6 +1,7 @@
 package app_test
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"net/http"
@@ -66,7 +67,7 @@ func (f sharedFolder) await(c adminClient, files []string, copies ...string) (uu
 	})
 	found, _ := filepath.Glob(f.dir + "/talks/*/*.mp4")
 	for i, name := range found {
-		found[i] = strings.TrimSuffix(filepath.Base(name), ".mp4")
+		found[i], _, _ = strings.Cut(strings.TrimSuffix(filepath.Base(name), ".mp4"), " ")
 	}
 	if slices.Sort(found); !slices.Equal(found, files) {
 		c.Fatalf("the folder has %q, want %q", found, files)
@@ -111,6 +112,7 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 
 	_, c = restoreWithOldDisk(t, cfg, backup)
 	c.wantGuestStatus("freed replay", "/videos/"+freed, http.StatusOK)
+	c.must("PUT", "/../users/1", `{"videoQuota":1}`, nil) // so that the copy cannot be saved here
 	c.must("PUT", "/../videos/"+lost, `{"privacy":3}`, nil)
 	uuids := folder.await(c, all, "Freed published", "Lost removing only_copy", "Recovered published")
 	if hidden, _ := filepath.Glob(folder.dir + "/talks/.*/Lost.mp4"); len(hidden) != 1 {
@@ -127,7 +129,24 @@ func TestRestoreErasesNoCopy(t *testing.T) {
 	c.must("DELETE", "/../videos/"+uuids["Recovered"], "", nil)
 	folder.await(c, []string{"Freed", "Lost"}, "Freed published", "Lost removing only_copy") // a deletion waits for no download
 
+	hidden, _ := filepath.Glob(folder.dir + "/talks/.*/Lost.mp4")
+	original, err := os.ReadFile(hidden[0])
+	assert.NoError(t, err)
 	folder.allowDownloads()
+	eventually.NoError(c, "the copy to be encrypted", func() error {
+		if readable, _ := filepath.Glob(folder.dir + "/talks/.*/Lost.*"); len(readable) > 0 {
+			return fmt.Errorf("got %q", readable)
+		}
+		return nil
+	})
+	var downloaded []byte
+	c.must("GET", destination+"/videos/"+lost+"/file", "", &downloaded)
+	if !bytes.Equal(downloaded, original) {
+		t.Error("the owner's download differs from the copy")
+	}
+
+	c.must("PUT", "/../users/1", `{"videoQuota":-1}`, nil)
+	c.must("PUT", destination, `{}`, nil) // ends the wait after the failure
 	folder.await(c, []string{"Freed"}, "Freed published", "Lost removed retrieved")
 	var mine struct{ Data []struct{ UUID, Name string } }
 	c.must("GET", "/../users/me/videos?search=WebDAV", "", &mine)

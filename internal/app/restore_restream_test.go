@@ -2,6 +2,7 @@ package app_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -11,27 +12,28 @@ import (
 // A revoked grant no longer waits for review, which must not start the job that it has held back.
 func TestRevokedRestreamNeverStartsAfterRestore(t *testing.T) {
 	t.Parallel()
-	const targetsPerStream = 5
+	for round := range testenv.Scale(1, 4) {
+		t.Run(fmt.Sprint(round), revokeRestoredRestreams)
+	}
+}
+
+// revokeRestoredRestreams revokes each of a running stream's five waiting restreams.
+func revokeRestoredRestreams(t *testing.T) {
+	const targetCount = 5
 	s := startRestoredSite(t)
-	target, connections := connectionCounter(t)
-	var streams []string
-	for range testenv.Scale(1, 4) {
-		uuid := s.field("uuid", "POST", "/../videos/live", `{"name":"Meeting","channelId":1,"privacy":3}`)
-		targets := ""
-		for i := range targetsPerStream {
-			targets += fmt.Sprintf(`,{"url":"rtmp://%s/live","key":"key%d"}`, target, i)
-		}
-		s.must("PUT", "/lives/"+uuid+"/restream", `{"targets":[`+targets[1:]+`]}`, nil)
-		streams = append(streams, uuid)
+	address, connections := connectionCounter(t)
+	var targets []string
+	for i := range targetCount {
+		targets = append(targets, fmt.Sprintf(`{"url":"rtmp://%s/live","key":"key%d"}`, address, i))
 	}
+	uuid := s.field("uuid", "POST", "/../videos/live", `{"name":"Meeting","channelId":1,"privacy":3}`)
+	s.must("PUT", "/lives/"+uuid+"/restream", `{"targets":[`+strings.Join(targets, ",")+`]}`, nil)
 	s.replaceCard(s.text("GET", "/backup", ""))
-	for _, uuid := range streams {
-		s.keepPublishing(uuid)
-		s.awaitText("/../videos/"+uuid, `"label":"Published"`)
-	}
+	s.keepPublishing(uuid)
+	s.awaitText("/../videos/"+uuid, `"label":"Published"`)
 
 	waiting := s.waitingGrants()["restream"]
-	if len(waiting) != len(streams)*targetsPerStream {
+	if len(waiting) != targetCount {
 		t.Fatalf("%d restreams wait for review", len(waiting))
 	}
 	for i, id := range waiting {
