@@ -216,12 +216,13 @@ func (s *Supervisor) Run(ctx context.Context) error {
 	for {
 		// While the state cannot be read, the jobs stay where they are. Job.Authorize then fails.
 		now, err := s.current(ctx)
-		if err == nil {
+		isKnown := err == nil
+		if isKnown {
 			known = now
 		}
 		isBusy := s.reconcile(ctx, &wg, known)
 		var tick <-chan time.Time
-		if isBusy || err != nil {
+		if isBusy || !isKnown {
 			tick = time.After(reconcileInterval)
 		}
 		if moves := s.reassignments(known.plans); len(moves) > 0 && len(assigning) == 0 {
