@@ -27,6 +27,8 @@ type State struct {
 	QuotaUsed    bool   // no upload can begin
 	Corrupt      bool   // finished uploads are unreadable
 	Busy         bool   // new uploads stay in the state Transcoding until the test changes it
+	Overloaded   bool   // new videos are published while their smaller resolutions wait; see FinishJobs
+	FileUpdates  bool   // a video's file may be replaced
 	Channels     []int  // the IDs of the account's channels
 	RTMP         string // "" turns live streams off
 	// RateWindow, if set, limits the server to 50 requests in each period of this length. It is 10 s
@@ -89,7 +91,9 @@ func New(initial State) *Server {
 	for pattern, h := range map[string]handler{
 		"GET oauth-clients/local": func(*exchange) (int, any) { return 200, object{"client_id": "id", "client_secret": "secret"} },
 		"GET config":              s.config,
-		"POST videos/{video}/source/replace-resumable": func(*exchange) (int, any) { return problem(403, "") },
+		"POST videos/{video}/source/replace-resumable":   s.beginReplacement,
+		"PUT videos/{video}/source/replace-resumable":    s.continueUpload,
+		"DELETE videos/{video}/source/replace-resumable": s.cancelUpload,
 		"POST users/token":                                   s.grant,
 		"POST users/revoke-token":                            s.revoke,
 		"GET users/me":                                       s.me,
@@ -206,6 +210,7 @@ func (s *Server) config(*exchange) (int, any) {
 	return 200, object{
 		"plugin":        object{"registeredExternalAuths": logins},
 		"autoBlacklist": object{"videos": object{"ofUsers": object{"enabled": s.state.AutoBlock}}},
+		"videoFile":     object{"update": object{"enabled": s.state.FileUpdates}},
 		"video":         object{"file": object{"extensions": []string{".mp4", ".ogv", ".webm"}}},
 	}
 }

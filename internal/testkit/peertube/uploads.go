@@ -82,6 +82,13 @@ func (s *Server) beginUpload(x *exchange) (int, any) {
 		return problem(400, "")
 	case !s.hasChannel(v.ChannelID):
 		return problem(404, "")
+	}
+	return s.openUpload(x, v)
+}
+
+// openUpload begins an upload of the file that v describes.
+func (s *Server) openUpload(x *exchange, v *Video) (int, any) {
+	switch {
 	case x.Header.Get("X-Upload-Content-Type") != "video/mp4":
 		return problem(415, "")
 	case s.state.QuotaUsed:
@@ -99,7 +106,8 @@ func (s *Server) beginUpload(x *exchange) (int, any) {
 	return 201, nil
 }
 
-// continueUpload accepts a chunk, or reports how much is stored. The last chunk creates the video.
+// continueUpload accepts a chunk, or reports how much is stored. The last chunk creates the video,
+// or replaces the file of the video in the path.
 func (s *Server) continueUpload(x *exchange) (int, any) {
 	u := s.state.Uploads[x.URL.Query().Get("upload_id")]
 	switch {
@@ -122,12 +130,13 @@ func (s *Server) continueUpload(x *exchange) (int, any) {
 	if s.state.Corrupt {
 		return problem(422, "")
 	}
+	if x.video != nil {
+		return s.replaceFile(x.video, u.video)
+	}
 	if !s.hasChannel(u.video.ChannelID) {
 		return problem(404, "")
 	}
-	if s.state.Busy {
-		u.video.State = Transcoding
-	}
+	s.transcode(u.video)
 	s.state.Created++
 	return s.add(u.video)
 }

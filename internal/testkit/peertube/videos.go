@@ -49,6 +49,8 @@ type Video struct {
 	Blocked   bool
 	StreamKey string // "" unless it is a live stream
 	OnAir     bool   // set by the test
+
+	jobs jobs
 }
 
 // Chapter is a section of a video.
@@ -199,10 +201,10 @@ func (s *Server) updateVideo(x *exchange) (int, any) {
 		return problem(404, "")
 	}
 	// PeerTube moves a video's files when it changes between public or unlisted and a more private
-	// level. That makes a running transcoding fail.
+	// level.
 	movesFile := (changed.Privacy <= 2) != (x.video.Privacy <= 2)
-	if movesFile && x.video.State == Transcoding {
-		x.video.State = TranscodingFailed
+	if movesFile {
+		x.video.moveFile()
 	}
 	x.video.Fields = changed
 	if changed.Description != nil && len(x.video.Chapters) == 0 {
