@@ -22,6 +22,7 @@ import (
 	"shoal/internal/sys/health"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/mailserver"
+	"shoal/internal/testkit/peertube"
 	"shoal/internal/testkit/s3"
 )
 
@@ -37,6 +38,8 @@ var outgoingFaults = []fault{
 	},
 	{check: "publication", name: "server fails", reason: "publication_failed", arrange: failingUpload(http.StatusInternalServerError)},
 	{check: "publication", name: "server is full", reason: "publication_failed", arrange: failingUpload(http.StatusInsufficientStorage)},
+	{check: "publication", name: "copy lacks the end", reason: "copy_incomplete", arrange: incompleteCopy},
+	{check: "publication", name: "transcoding fails late", reason: "copy_unplayable", arrange: lateTranscodingFailure},
 	{check: "email", name: "mail server is gone", reason: "email_failed", grants: []string{"alert recipient"}, arrange: lostMailServer},
 	{check: "updates", name: "manifest is gone", reason: "update_check_failed", grants: []string{"update check"}, arrange: lostManifest},
 	{check: "webhooks", name: "receiver refuses", reason: "webhook_failed", grants: []string{"webhook"}, arrange: refusedWebhook},
@@ -214,6 +217,43 @@ func failingUpload(status int32) func(*checkSite) scene {
 				s.awaitPublished()
 			}
 		})
+	}
+}
+
+// publishToPeerTube publishes a replay, and returns a function that requests another action on its copy.
+func (s *checkSite) publishToPeerTube(tube *peertube.Server, replay string) (act func(action string)) {
+	const login = `{"kind":"peertube","url":%q,"username":%q,"password":%q}`
+	id := s.field("id", "POST", "/publishing", fmt.Sprintf(login, s.newReceiver(tube).URL, peertube.Username, peertube.Password))
+	act = func(action string) {
+		s.must("POST", "/publishing/"+id+"/videos", fmt.Sprintf(`{"videos":[%q],"action":%q}`, replay, action), nil)
+		s.awaitPublished()
+	}
+	act("publish")
+	return act
+}
+
+// incompleteCopy lengthens a published replay, as a node does that returns with the rest of it.
+func incompleteCopy(s *checkSite) scene {
+	replay := s.replay()
+	act := s.publishToPeerTube(peertube.New(peertube.State{}), replay)
+	lengthen := func() {
+		videos := s.node.Grants().Catalog
+		v, err := videos.Video(s.Context(), replay)
+		assert.NoError(s, err)
+		whole := v.Recordings[0]
+		whole.Duration += 25 * time.Second
+		_, err = videos.CorrectRecording(s.Context(), whole)
+		assert.NoError(s, err)
+	}
+	return scene{breakIt: lengthen, repair: func() { act("replace") }}
+}
+
+func lateTranscodingFailure(s *checkSite) scene {
+	tube := peertube.New(peertube.State{Overloaded: true})
+	act := s.publishToPeerTube(tube, s.replay())
+	return scene{
+		breakIt: func() { tube.Do((*peertube.State).FinishJobs) },
+		repair:  func() { act("publish") },
 	}
 }
 

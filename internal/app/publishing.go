@@ -3,6 +3,7 @@ package app
 import (
 	"slices"
 
+	"shoal/cluster/state"
 	"shoal/internal/admin/publishedmedia"
 	"shoal/internal/live"
 	"shoal/internal/network/uplink"
@@ -37,6 +38,7 @@ func (n *outputs) attachPublishing() {
 			Alive:            n.agent.Alive,
 			HasRecording:     n.replicas.IsRegistered,
 			HasQueuedChanges: n.queue.ChangesVideos,
+			IsUpgraded:       n.upgradedTo(state.CommandSet070),
 		},
 	})
 	n.agent.Handle(publishing.Service, queue.Serve)

@@ -124,11 +124,16 @@ func (s *Store) Description(ctx context.Context, v *catalog.Video, language stri
 	if !isMarked || v.IsLive {
 		return v.Description, err
 	}
+	return WithNotice(v.Description, language), nil
+}
+
+// WithNotice returns a description that begins by saying that its replay is incomplete.
+func WithNotice(description, language string) string {
 	notice, err := locales.ReadFile("locales/" + language + ".txt")
 	if err != nil {
 		// There is no notice in the instance's language, so use the English one.
 		notice, _ = locales.ReadFile("locales/en.txt")
 	}
-	text := strings.TrimSpace(string(notice)) + "\n\n" + v.Description
-	return strings.TrimSpace(fmt.Sprintf("%.*s", maxDescription, text)), nil
+	text := strings.TrimSpace(string(notice)) + "\n\n" + description
+	return strings.TrimSpace(fmt.Sprintf("%.*s", maxDescription, text))
 }

@@ -39,6 +39,8 @@ func (q *Queue) Operations() []api.Operation {
 		}, q.connect),
 		api.Handle(onDestination("updateDestination", "PUT", "",
 			"Choose the remote channel, and the channels that are published automatically."), q.configure),
+		api.Handle(onDestination("refreshChannels", "POST", "/channels",
+			"Have the remote account's channels read again. getPublishing lists them a moment later."), q.refreshChannels),
 		api.Handle(onDestination("disconnectDestination", "DELETE", "",
 			"Log out of a destination. Its copies stay as they are until the same account is connected again."), q.disconnect),
 		api.Handle(onDestination("withdrawDestination", "POST", "/withdraw",
@@ -121,9 +123,18 @@ func (q *Queue) configure(c *api.Call, _ *api.None, in *settingsRequest) (none a
 	})
 }
 
+// refreshChannels leaves the request to the queue, because only the leader may renew a login.
+func (q *Queue) refreshChannels(c *api.Call, _, _ *api.None) (none api.None, err error) {
+	d, err := q.usableDestination(c)
+	if err != nil {
+		return none, err
+	}
+	return none, q.Store.updateDestination(c.Context(), d.ID, func(d *destination) { d.StaleChannels = d.Kind == kindPeerTube })
+}
+
 type copiesRequest struct {
 	Videos []string `json:"videos" rule:"required,min=1,max=200" item:"line,min=1,max=64" doc:"UUIDs."`
-	Action string   `json:"action" rule:"required" enum:"publish,replace,remove" doc:"publish also retries after a failure. replace uploads the video again, and then deletes the old copy."`
+	Action string   `json:"action" rule:"required" enum:"publish,replace,remove" doc:"publish also retries after a failure. replace uploads the video again, over the old copy if the server allows that, and otherwise deletes the old copy afterwards."`
 	// NonPublic guards against a restriction that the client has not seen.
 	NonPublic  bool `json:"nonPublic" doc:"Must be true to publish a video that is not public."`
 	SkipBoards bool `json:"skipBoards" doc:"Do not wait for an unreachable board, on which the videos may have been deleted or restricted."`

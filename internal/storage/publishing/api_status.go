@@ -147,6 +147,9 @@ func (it *item) status(a activity) CopyStatus {
 	if it.nextStep() == stepRetrieve {
 		a.Reason = cmp.Or(a.Reason, reasonOnlyCopy)
 	}
+	if it.isFreed() && a.Reason == remote.ProcessingFailed { // there is nothing to upload again
+		a = activity{Reason: reasonFreed, Detail: "The server could not process the video."}
+	}
 	if it.nextStep() != stepNone {
 		s.Percent, s.Reason, s.Detail = a.Percent, a.Reason, a.Detail
 	} else if it.isRetrieved() {
@@ -161,6 +164,8 @@ func (it *item) status(a activity) CopyStatus {
 		s.Reason = reasonHidden
 	} else if it.Refusal != "" {
 		s.Reason, s.Detail = remote.Refused, it.Refusal
+	} else if it.Ref.ID != "" && it.needsNotice() {
+		s.Reason = reasonIncomplete
 	}
 	return s
 }

@@ -34,7 +34,12 @@ func (q *Queue) Checks() []health.Check {
 	accounts, copies := &checker{queue: q}, &checker{queue: q}
 	return []health.Check{
 		{Name: "publishing", Reasons: []*health.Reason{loginExpired, accountUnreachable, onlyCopy}, Observe: accounts.observeAccounts},
-		{Name: "publication", Scope: health.OfVideo, Reasons: []*health.Reason{publicationFailed}, Observe: copies.observeCopies},
+		{
+			Name:    "publication",
+			Scope:   health.OfVideo,
+			Reasons: []*health.Reason{publicationFailed, copyIncomplete, copyUnplayable},
+			Observe: copies.observeCopies,
+		},
 	}
 }
 

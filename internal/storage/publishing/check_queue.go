@@ -32,6 +32,26 @@ var (
 	}
 )
 
+// These are for a copy that viewers can find, and that only its owner can repair.
+var (
+	copyIncomplete = &health.Reason{
+		Code:         "copy_incomplete",
+		Warning:      true,
+		Audience:     health.Owners,
+		Page:         "/my/publishing",
+		EmailedSince: health.Release070,
+		EmailDelay:   time.Minute,
+	}
+	copyUnplayable = &health.Reason{
+		Code:         "copy_unplayable",
+		Warning:      true,
+		Audience:     health.Owners,
+		Page:         "/my/publishing",
+		EmailedSince: health.Release070,
+		EmailDelay:   time.Minute,
+	}
+)
+
 // waitReasons lists the failures that normally end by themselves, or that another check reports. They
 // are a problem only after outage.Patience.
 var waitReasons = []remote.Reason{
@@ -46,6 +66,12 @@ func (a *attempt) result(subject string, reason *health.Reason) (health.Result, 
 	if a.failures.Err == nil {
 		// Nothing has failed. That is worth reporting only while the file is being sent.
 		return health.Kept(subject), a.Sending
+	}
+	switch remote.ReasonOf(a.failures.Err) { // further attempts would not change these
+	case reasonIncomplete:
+		return copyIncomplete.Broken(subject, ""), true
+	case remote.ProcessingFailed:
+		return copyUnplayable.Broken(subject, ""), true
 	}
 	isWait := slices.Contains(waitReasons, remote.ReasonOf(a.failures.Err))
 	if isWait && !a.failures.IsOverdue() {

@@ -35,6 +35,8 @@ type Cluster struct {
 	HasRecording func(session, node string) bool
 	// HasQueuedChanges reports whether changes to videos wait on this node.
 	HasQueuedChanges func() bool
+	// IsUpgraded reports whether all nodes are newer than Shoal 0.6.0.
+	IsUpgraded func() bool
 }
 
 // report is the service's reply. Its request is an empty object.

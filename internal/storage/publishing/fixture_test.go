@@ -38,6 +38,8 @@ type fixture struct {
 	uploads fakeUploads
 
 	unreadable bool   // no replay can be read
+	rest       string // ends every replay's file
+	thumbnail  string
 	restream   string // the key to which a stream is sent
 }
 
@@ -69,6 +71,7 @@ func newFixture(t *testing.T, kind string, server http.Handler) *fixture {
 			Node:             &leader{db: db, now: time.Now()},
 			Boards:           func() []string { return nil },
 			HasQueuedChanges: func() bool { return false },
+			IsUpgraded:       func() bool { return true },
 		},
 	})
 	listener := httptest.NewServer(server)
@@ -99,11 +102,11 @@ func (f *fixture) Download(w http.ResponseWriter, r *http.Request, v *catalog.Vi
 		return errors.New("the disk has failed")
 	}
 	w.Header().Set("ETag", `"1"`)
-	http.ServeContent(w, r, "", time.Time{}, strings.NewReader("media of "+v.UUID))
+	http.ServeContent(w, r, "", time.Time{}, strings.NewReader("media of "+v.UUID+f.rest))
 	return nil
 }
 
-func (*fixture) Thumbnail(*catalog.Video) ([]byte, error)                        { return nil, nil }
+func (f *fixture) Thumbnail(*catalog.Video) ([]byte, error)                      { return []byte(f.thumbnail), nil }
 func (*fixture) Caption(context.Context, *catalog.Video, string) ([]byte, error) { return nil, nil }
 func (*fixture) Status(*api.Call, media.LiveID, string) *api.JobStatus           { return nil }
 

@@ -52,7 +52,7 @@ func (q *Queue) streamOf(ctx context.Context, l remoteLive) (*catalog.Video, err
 // liveDetails changes whenever the remote live must be prepared again.
 func liveDetails(d *destination, v *catalog.Video) string {
 	return digest(d.Channel.ID, v.UUID, v.Name, v.Description, v.Tags, v.NSFW,
-		v.Privacy, v.Licence, v.Category, v.Language, v.Comments, v.Download)
+		v.Privacy, v.Licence, v.Category, v.Language, v.Comments, v.Download, v.Poster)
 }
 
 // isOff reports whether the user has turned the remote live off. Otherwise, Chosen is the privacy that
@@ -102,6 +102,18 @@ func (d *destination) assignLive(v *catalog.Video) {
 	l.Stream, l.Chosen, l.Details = v.UUID, v.Privacy, ""
 }
 
+// takeOverLive moves the stream of waiting, for which the server will not create a live, to a remote
+// live that exists and is off, if there is one.
+func (d *destination) takeOverLive(waiting *remoteLive) {
+	unused := find(d.Lives, func(l remoteLive) bool { return l.isOff() && l.Ref.ID != "" })
+	if unused == nil {
+		return
+	}
+	unused.Stream, waiting.Stream = waiting.Stream, unused.Stream
+	unused.Chosen, waiting.Chosen = waiting.Chosen, 0
+	unused.Details = ""
+}
+
 func (q *Queue) saveLive(ctx context.Context, t task, change func(*remoteLive)) error {
 	return q.Store.updateDestination(ctx, t.to.ID, func(d *destination) { change(t.liveIn(d)) })
 }
@@ -144,13 +156,16 @@ func (q *Queue) createLive(ctx context.Context, t task, l remoteLive) error {
 		return err
 	}
 	ref, err := q.account(t.to).CreateLive(ctx, "Shoal "+l.ID)
+	if remote.ReasonOf(err) == remote.LiveLimit {
+		return errors.Join(err, q.Store.updateDestination(ctx, t.to.ID, func(d *destination) { d.takeOverLive(t.liveIn(d)) }))
+	}
 	if err != nil {
 		return err
 	}
 	return q.saveLive(ctx, t, func(saved *remoteLive) { saved.Ref, saved.UsedBy = ref, l.Stream })
 }
 
-// prepareLive gives a remote live the stream's texts and privacy, and sets up the restream to it.
+// prepareLive gives a remote live the stream's thumbnail, texts and privacy, and sets up the restream to it.
 func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *catalog.Video) error {
 	if err := q.checkChannel(ctx, t.to); err != nil {
 		return err
@@ -174,6 +189,10 @@ func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *c
 		}
 	}
 	guarded := q.guardLive(ctx, t, stream)
+	// The thumbnail goes first, because a reused live must not be revealed with its last stream's.
+	if err := q.sendLiveThumbnail(guarded, t.to, l, stream); err != nil {
+		return err
+	}
 	address, key, err := q.account(t.to).PrepareLive(guarded, l.Ref, stream, remotePrivacy(stream.Privacy))
 	if err != nil {
 		return err
@@ -192,6 +211,16 @@ func (q *Queue) prepareLive(ctx context.Context, t task, l remoteLive, stream *c
 	if errors.Is(err, catalog.ErrNotFound) { // disconnected meanwhile
 		return q.Restreams.Remove(ctx, stream.LiveID(), l.ID)
 	}
+	return err
+}
+
+// sendLiveThumbnail ignores a refusal, because the stream can go live without a thumbnail.
+func (q *Queue) sendLiveThumbnail(ctx context.Context, d *destination, l remoteLive, stream *catalog.Video) error {
+	jpeg, err := q.Media.Thumbnail(stream)
+	if err != nil {
+		return err
+	}
+	_, err = splitRefusal(q.account(d).PutThumbnail(ctx, l.Ref, jpeg))
 	return err
 }
 

@@ -126,6 +126,14 @@ func (q *Queue) expire(ctx context.Context, failed *destination) error {
 	})
 }
 
+// readChannels does stepChannels. It tries only once, because the user can ask again.
+func (q *Queue) readChannels(ctx context.Context, d *destination) error {
+	if err := q.Store.updateDestination(ctx, d.ID, func(d *destination) { d.StaleChannels = false }); err != nil {
+		return err
+	}
+	return q.checkChannel(ctx, d)
+}
+
 // checkChannel updates a PeerTube account's list of channels, and fails if the chosen one is gone.
 // Another channel may have another audience, so only the user can choose it.
 func (q *Queue) checkChannel(ctx context.Context, d *destination) error {

@@ -264,17 +264,6 @@ func TestTexts(t *testing.T) {
 	}
 }
 
-func TestPartialReplaySaysSo(t *testing.T) {
-	f := newTubeFixture(t, peertube.State{})
-	f.edit(f.addTalk("Keynote"), "description = 'Abstract'")
-	for _, isPartial := range []bool{false, true, false} {
-		assert.NoError(f, f.queue.Store.partial.Update(t.Context(), 1, func(catalog.Recording) bool { return isPartial }))
-		if got := *f.fields().Description; strings.HasPrefix(got, "This replay is incomplete") != isPartial {
-			t.Errorf("partial: %v, description: %q", isPartial, got)
-		}
-	}
-}
-
 func TestDeletedChannel(t *testing.T) {
 	f := newTubeFixture(t, peertube.State{})
 	f.tube.Do(func(s *peertube.State) { s.Channels = []int{2, 3} })

@@ -2,6 +2,7 @@ package publishing
 
 import (
 	"cmp"
+	"time"
 
 	"shoal/internal/catalog"
 )
@@ -34,6 +35,8 @@ type source struct {
 	media     string          // changes with a trim, or a split by AAC configuration
 	details   string          // changes with what remote.Server.Describe sends
 	mediaText string          // what media is a digest of, apart from the UUID
+	length    time.Duration   // of its recordings, without any trim
+	partial   bool            // a part of it is on an unreachable node
 	excerpt   excerpt
 	event     event
 }
@@ -54,6 +57,7 @@ const (
 	stepRenew           // renew a login
 	stepLeave           // disconnect a destination whose copies have been removed
 	stepLive            // create, prepare or release a remoteLive
+	stepChannels        // read the account's channels again
 	stepWatchOnAir      // check that a remoteLive still exists, during a broadcast
 	stepWatchIdle       // likewise, between broadcasts
 	stepRetrieve        // stepRemove for a copy that must be downloaded first
@@ -62,6 +66,9 @@ const (
 	stepReveal          // give the copy its intended audience
 	stepList            // add the copy to its playlist
 	stepCheck           // check that the copy can be played
+	stepComplete        // replace a copy that lacks the end of its video
+	stepCompare         // find out whether a copy lacks the end of its video
+	stepWatchCopy       // check that a new copy can still be played
 	stepUpload          // send the file
 )
 
@@ -73,6 +80,25 @@ func (s step) removes() bool { return s == stepRemove || s == stepRetrieve }
 
 // transfers reports whether a step moves a whole video, and so may take hours.
 func (s step) transfers() bool { return s == stepUpload || s == stepRetrieve }
+
+// nextWork returns the item's next step or, if it has none, a step that looks after the finished copy.
+// Those steps may last for days, so they do not count toward the copy's state.
+func (it *item) nextWork() step {
+	next := it.nextStep()
+	if next != stepNone || it.Ref.ID == "" || it.isReplacing() || it.isUnmatched() {
+		return next
+	}
+	hasWholeVideo := it.source.privacy != 0 && !it.source.partial
+	switch {
+	case hasWholeVideo && it.isShort():
+		return stepComplete
+	case hasWholeVideo && it.Extent.Partial:
+		return stepCompare
+	case it.isWatched() && it.Playable && (it.isFreed() || !it.isOutdated()):
+		return stepWatchCopy
+	}
+	return stepNone
+}
 
 // nextStep returns what brings the copy closer to its video.
 func (it *item) nextStep() step {
@@ -122,7 +148,7 @@ func (it *item) nextCopyStep() step {
 		return it.nextFreedStep()
 	case it.isOutdated() && it.Retry:
 		return stepCheck
-	case !it.isDescribed():
+	case !it.isDescribed(), it.hasUnrecordedGap():
 		return stepDescribe
 	case it.isOutdated():
 		// The video was trimmed or split after the upload, and what was trimmed must not be revealed.
@@ -146,7 +172,7 @@ func (it *item) nextFreedStep() step {
 	case it.to.Kind != kindPeerTube: // a copy on WebDAV needs no further step
 	case !it.Confirmed:
 		return stepReveal
-	case !it.Playable && it.isReplacing():
+	case !it.Playable && (it.isReplacing() || it.isWatched()):
 		return stepCheck
 	}
 	return stepNone
@@ -237,4 +263,4 @@ func (it *item) isRestricted() bool {
 	return cmp.Or(it.Chosen, catalog.Public).MorePublicThan(it.privacy())
 }
 
-func (it *item) isOutdated() bool { return it.Media != it.source.media }
+func (it *item) isOutdated() bool { return it.Media != it.source.media || it.Extent.Short }

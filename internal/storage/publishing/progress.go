@@ -14,17 +14,18 @@ import (
 
 // The reasons for waiting that arise in this cluster rather than on the remote server.
 const (
-	reasonBoard     remote.Reason = "board"
-	reasonMedia     remote.Reason = "media"
-	reasonMissed    remote.Reason = "missed"
-	reasonOnlyCopy  remote.Reason = "only_copy"
-	reasonRetrieved remote.Reason = "retrieved"
-	reasonUnmatched remote.Reason = "unmatched"
-	reasonHidden    remote.Reason = "trimmed_private"
-	reasonSpareLine remote.Reason = "spare_line"
-	reasonFreed     remote.Reason = "freed"
-	reasonObsolete  remote.Reason = "obsolete"
-	reasonInternal  remote.Reason = "internal"
+	reasonBoard      remote.Reason = "board"
+	reasonMedia      remote.Reason = "media"
+	reasonMissed     remote.Reason = "missed"
+	reasonOnlyCopy   remote.Reason = "only_copy"
+	reasonRetrieved  remote.Reason = "retrieved"
+	reasonUnmatched  remote.Reason = "unmatched"
+	reasonHidden     remote.Reason = "trimmed_private"
+	reasonSpareLine  remote.Reason = "spare_line"
+	reasonFreed      remote.Reason = "freed"
+	reasonObsolete   remote.Reason = "obsolete"
+	reasonIncomplete remote.Reason = "incomplete"
+	reasonInternal   remote.Reason = "internal"
 )
 
 const (
@@ -34,9 +35,15 @@ const (
 	maxPromptDelay = time.Minute
 )
 
-// repeatIntervals has the steps that are repeated indefinitely, and the wait between two runs of
-// each.
-var repeatIntervals = map[step]time.Duration{stepWatchOnAir: 10 * time.Second, stepWatchIdle: time.Minute}
+// repeatIntervals has the steps that only look, and the wait between two runs of each. Their failures
+// are not reported.
+var repeatIntervals = map[step]time.Duration{
+	stepChannels:   time.Second,
+	stepWatchOnAir: 10 * time.Second,
+	stepWatchIdle:  time.Minute,
+	stepCompare:    10 * time.Second,
+	stepWatchCopy:  10 * time.Second, // at first
+}
 
 // promptReasons lists the failures to which maxPromptDelay applies in every step.
 var promptReasons = []remote.Reason{reasonBoard, reasonSpareLine, reasonMedia, remote.Processing, remote.ChannelGone}
@@ -125,6 +132,9 @@ func (p *progress) finish(t task, err error) bool {
 	own, server := p.entriesOf(t)
 	own.running, own.Sending = false, false
 	if interval := repeatIntervals[t.step]; interval > 0 { // its failure must not delay other tasks
+		if t.step == stepWatchCopy { // a conference has dozens of copies
+			interval = max(interval, own.backoff.Next())
+		}
 		own.retryAt = time.Now().Add(interval)
 		return false
 	}

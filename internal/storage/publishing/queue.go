@@ -73,7 +73,7 @@ func New(o Options) *Queue {
 // task is a step for one subject.
 type task struct {
 	to      *destination
-	subject string // a video's UUID, a remoteLive's ID, "login" or "orphan"
+	subject string // a video's UUID, a remoteLive's ID, "login", "channels" or "orphan"
 	step    step
 	title   string // of the video; empty for other subjects
 }
@@ -183,8 +183,11 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 		// While the destination awaits a review of its grant, nothing new is published there.
 		// Releasing a remote live and removing or updating copies are still allowed.
 		waits := q.awaitsReview(ctx, d)
-		if d.Kind == kindPeerTube && q.Cluster.Node.Now().Sub(d.RenewedAt).Abs() > renewInterval {
+		if d.Kind == kindPeerTube && q.hasPassed(renewInterval, d.RenewedAt) {
 			tasks = append(tasks, task{to: d, subject: "login", step: stepRenew})
+		}
+		if d.StaleChannels {
+			tasks = append(tasks, task{to: d, subject: "channels", step: stepChannels})
 		}
 		for _, l := range d.Lives {
 			stream, err := q.streamOf(ctx, l)
@@ -206,7 +209,7 @@ func (q *Queue) tasks(ctx context.Context) (tasks []task, err error) {
 			tasks = append(tasks, task{to: d, subject: "orphan", step: stepLeave})
 		}
 		for _, it := range items {
-			if next := it.nextStep(); next != stepNone && (!waits || !next.publishes()) {
+			if next := it.nextWork(); next != stepNone && (!waits || !next.publishes()) {
 				tasks = append(tasks, task{to: d, subject: it.uuid, step: next, title: it.title()})
 			}
 		}
@@ -228,6 +231,8 @@ func (q *Queue) perform(ctx context.Context, t task) {
 		_, err = q.renew(ctx, t.to.ID, t.to.Tokens.Access)
 	case t.step == stepLeave:
 		err = q.leave(ctx, t.to)
+	case t.step == stepChannels:
+		err = q.readChannels(ctx, t.to)
 	case t.step == stepLive:
 		err = q.syncLive(ctx, t)
 	case t.step == stepWatchOnAir, t.step == stepWatchIdle:

@@ -36,6 +36,8 @@ type destination struct {
 	Expired     bool            `json:"expired,omitempty"`
 	// Revision grows with the user's requests, which end any wait after a failure.
 	Revision int `json:"revision"`
+	// StaleChannels means that the user has asked for Channels to be read again.
+	StaleChannels bool `json:"staleChannels,omitempty"`
 
 	Channels  []peertube.Channel `json:"channels,omitempty"`
 	Channel   peertube.Channel   `json:"channel,omitzero"`
@@ -93,6 +95,7 @@ type transfer struct {
 	Fingerprint string        `json:"fingerprint,omitempty"`
 	Upload      remote.Upload `json:"upload,omitzero"` // until Ref is known
 	Ref         remote.Ref    `json:"ref,omitzero"`
+	Extent      extent        `json:"extent,omitzero"` // Shoal 0.6.0 did not record it
 	// Refusal is why the server has rejected the upload or, once Ref is known, some detail.
 	Refusal string `json:"refusal,omitempty"`
 	// Retry means that the user has asked to try again, so an unusable copy is replaced.
@@ -105,6 +108,8 @@ type transfer struct {
 	Privacy   catalog.Privacy `json:"privacy,omitempty"`
 	Confirmed bool            `json:"confirmed,omitempty"`
 	Playable  bool            `json:"playable,omitempty"`
+	// WatchedSince is when a copy on PeerTube was last changed, until watchPeriod has passed.
+	WatchedSince time.Time `json:"watchedSince,omitzero"`
 	// RemovedPart is item.hasRemovedPart for an old copy, as of when videoCopy.Kept was set.
 	RemovedPart bool `json:"removedPart,omitempty"`
 	// Renamed is where a copy on WebDAV is being moved from Ref, because its title has changed.
@@ -126,6 +131,12 @@ type transfer struct {
 }
 
 func (t *transfer) hasUpload() bool { return t.Upload != remote.Upload{} }
+
+// arrived returns the transfer of an upload that has finished. Every copy starts out private, and a
+// later step gives it its audience.
+func (t *transfer) arrived(ref remote.Ref) transfer {
+	return transfer{Media: t.Media, Excerpt: t.Excerpt, Extent: t.Extent, Ref: ref, Privacy: catalog.Private}
+}
 
 // hasBegun reports whether the server may have some or all of the file.
 func (t *transfer) hasBegun() bool { return t.hasUpload() || t.Ref.ID != "" }

@@ -12,6 +12,9 @@ import (
 // remove deletes an item's copy from the server. If the local recording is unreadable, the copy may
 // be the only one, so it is first saved as a local video.
 func (q *Queue) remove(ctx context.Context, it *item) error {
+	if it.Upload.Overwrites != "" {
+		return q.abortOverwrite(ctx, it)
+	}
 	err := q.checkOriginal(ctx, it)
 	if remote.ReasonOf(err) == reasonOnlyCopy {
 		err = q.secureOnlyCopy(ctx, it)

@@ -59,7 +59,7 @@ func (it *item) uploadKey() string {
 	return it.source.media
 }
 
-// uploadAgain replaces an unusable copy.
+// uploadAgain replaces a copy that is unusable or incomplete.
 func (q *Queue) uploadAgain(ctx context.Context, it *item) error {
 	if err := q.checkReadable(ctx, it, reasonMedia); err != nil {
 		return err

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/partial"
 	"shoal/internal/storage/publishing/remote"
 )
 
@@ -18,7 +19,7 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 	if err != nil {
 		return err
 	}
-	if it.nextStep() != t.step {
+	if it.nextWork() != t.step {
 		return nil
 	}
 	if t.step.publishes() || t.step == stepDescribe {
@@ -41,6 +42,12 @@ func (q *Queue) syncCopy(ctx context.Context, t task) error {
 		return q.removeOld(ctx, it)
 	case stepRevert:
 		return q.save(ctx, it, (*videoCopy).revert)
+	case stepComplete:
+		return q.complete(ctx, it)
+	case stepCompare:
+		return q.compare(ctx, it)
+	case stepWatchCopy:
+		err = q.watchCopy(ctx, it)
 	case stepDescribe:
 		err = q.describe(ctx, it)
 	case stepRestrict, stepReveal:
@@ -123,6 +130,10 @@ func (q *Queue) confirmGone(ctx context.Context, it *item) error {
 	if !errors.Is(err, remote.ErrGone) { // something else is missing, such as the channel
 		return &remote.Error{Reason: remote.Unexpected, Detail: "HTTP 404 Not Found"}
 	}
+	// The server keeps an empty entry in the playlist, which only this record knows of.
+	if _, err := splitRefusal(q.removeEntry(ctx, it, &it.transfer)); err != nil {
+		return err
+	}
 	return q.save(ctx, it, func(c *videoCopy) {
 		switch {
 		case c.Retry:
@@ -146,9 +157,8 @@ func (q *Queue) video(ctx context.Context, it *item) (*remote.Video, error) {
 		return nil, err
 	}
 	v := &remote.Video{Video: local, Key: it.uploadKey(), Date: local.Original}
-	v.Description, err = q.Store.partial.Description(ctx, &local, settings.Language)
-	if err != nil {
-		return nil, err
+	if it.needsNotice() {
+		v.Description = partial.WithNotice(v.Description, settings.Language)
 	}
 	if v.Date.IsZero() {
 		v.Date = local.Published
@@ -164,6 +174,11 @@ func (q *Queue) video(ctx context.Context, it *item) (*remote.Video, error) {
 // describe sends a video's texts, thumbnail and captions, and deletes the captions that the video
 // no longer has. If the server refuses a detail, the refusal is stored and the step counts as done.
 func (q *Queue) describe(ctx context.Context, it *item) error {
+	if it.hasUnrecordedGap() {
+		if err := q.recordGap(ctx, it); err != nil {
+			return err
+		}
+	}
 	v, err := q.video(ctx, it)
 	if err != nil {
 		return err
@@ -204,6 +219,8 @@ func (q *Queue) describe(ctx context.Context, it *item) error {
 		if it.to.Kind == kindWebDAV {
 			c.Retry = false // it has no later check
 			c.Renamed = q.folder(it.to).PlaceFor(c.Ref, v.Name)
+		} else {
+			c.WatchedSince = q.Cluster.Node.Now()
 		}
 	})
 }
@@ -259,6 +276,7 @@ func (q *Queue) setPrivacy(ctx context.Context, it *item, s step) error {
 	}
 	return q.save(ctx, it, func(c *videoCopy) {
 		c.Privacy, c.Confirmed = privacy, true
+		c.WatchedSince = q.Cluster.Node.Now()
 		c.SkipBoards = false // the user has not agreed to skip them for later changes
 	})
 }
@@ -273,5 +291,8 @@ func (q *Queue) check(ctx context.Context, it *item) error {
 	if err := q.account(it.to).CheckPlayable(ctx, it.Ref); err != nil {
 		return err
 	}
-	return q.save(ctx, it, func(c *videoCopy) { c.Playable, c.Retry = true, false })
+	return q.save(ctx, it, func(c *videoCopy) {
+		c.Playable, c.Retry = true, false
+		c.WatchedSince = q.Cluster.Node.Now()
+	})
 }

@@ -134,6 +134,8 @@ func (s *Store) destination(ctx context.Context, id string) (*destination, error
 //  10. A text that changes with the details that are sent. It includes the comments policy only if
 //     that is not 1 (enabled).
 //  11. The event, if the video is a conference talk.
+//  12. The duration of its recordings.
+//  13. Whether it is marked as partial.
 const itemsQuery = `
 automatic (channel) AS (
 	SELECT c.id FROM publishing_destination d, json_each(d.value, '$.automatic') j
@@ -156,9 +158,11 @@ SELECT l.uuid, coalesce(c.value, '{}'), coalesce(v.name, ''), coalesce(v.privacy
 	json_array(v.name, v.description, v.tags, v.original, v.poster, v.language, v.licence, v.category, v.nsfw, v.download,
 		(SELECT group_concat(language || updated) FROM caption WHERE video_id = v.id))
 		-- Other videos keep the digest that Shoal 0.5.0 stored.
-		|| iif(v.comments <> 1, v.comments, '') || iif(v.id IN partial_videos, 'partial', ''),
+		|| iif(v.comments <> 1, v.comments, ''),
 	coalesce((SELECT json_object('channel', id, 'name', display, 'date', coalesce(nullif(v.original, 0), v.published))
-		FROM channel WHERE id = v.channel_id AND v.id IN talk_videos), '{}')
+		FROM channel WHERE id = v.channel_id AND v.id IN talk_videos), '{}'),
+	(SELECT coalesce(sum(duration), 0) FROM recording WHERE video_id = v.id),
+	coalesce(v.id IN partial_videos, 0)
 FROM listed l
 LEFT JOIN publishing_copy c ON c.destination = ?1 AND c.video = l.uuid
 LEFT JOIN video v ON v.uuid = l.uuid AND NOT v.is_live
@@ -188,17 +192,20 @@ func readItems(ctx context.Context, q state.Querier, d *destination, video strin
 		var value, shown, talk []byte
 		var details string
 		err := row.Scan(&it.uuid, &value, &local.name, &local.privacy, &local.automatic, &local.deleted, &local.movedTo,
-			&local.mediaText, &shown, &details, &talk)
+			&local.mediaText, &shown, &details, &talk, &local.length, &local.partial)
 		if err != nil {
 			return nil, err
 		}
 		local.media = digest(it.uuid, local.mediaText)
-		local.details = digest(details)
 		err = errors.Join(
 			json.Unmarshal(value, &it.videoCopy),
 			json.Unmarshal(shown, &local.excerpt),
 			json.Unmarshal(talk, &local.event),
 		)
+		if it.needsNotice() {
+			details += "partial"
+		}
+		local.details = digest(details)
 		if d.Leaving { // as if the user had removed each copy
 			it.Excluded, it.Discard = true, it.transfer.hasBegun()
 		}
@@ -259,7 +266,9 @@ func (s *Store) KeepCopies(ctx context.Context, video string) error {
 			return
 		}
 		c.Kept, c.Name = it.source.privacy, it.source.name
-		if it.source.hasRemovedPartOf(&c.transfer) {
+		// An upload that overwrites the old copy may have finished unnoticed.
+		mayShowOtherMedia := c.Upload.Overwrites != "" && c.Media != it.source.media
+		if it.source.hasRemovedPartOf(&c.transfer) || mayShowOtherMedia {
 			c.Kept = catalog.Private
 		}
 		c.Replaced.RemovedPart = it.source.hasRemovedPartOf(&c.Replaced)

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"io"
 
-	"shoal/internal/catalog"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/publishing/remote"
 )
@@ -33,16 +32,21 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	if err != nil {
 		return err
 	}
-	server := q.server(it.to)
 	if !it.hasUpload() {
 		if err := q.checkChannel(ctx, it.to); err != nil {
 			return err
 		}
-		upload, err := server.Begin(ctx, v, file)
+		upload, err := q.begin(ctx, it, v, file)
 		if err != nil {
 			return err
 		}
-		begun := transfer{Media: it.source.media, Excerpt: it.source.excerpt, Fingerprint: file.Fingerprint, Upload: upload}
+		begun := transfer{
+			Media:       it.source.media,
+			Excerpt:     it.source.excerpt,
+			Extent:      extent{Length: it.source.length, Size: file.Size, Partial: it.source.partial},
+			Fingerprint: file.Fingerprint,
+			Upload:      upload,
+		}
 		if err := q.save(ctx, it, func(c *videoCopy) { c.Name, c.transfer = v.Name, begun }); err != nil {
 			return err
 		}
@@ -55,7 +59,7 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	if it.Fingerprint != file.Fingerprint {
 		return q.save(ctx, it, func(c *videoCopy) { c.Discard = true })
 	}
-	ref, err := server.Send(ctx, it.Upload, q.paced(ctx, t, file))
+	ref, err := q.server(it.to).Send(ctx, it.Upload, q.paced(ctx, t, file))
 	if errors.Is(err, remote.ErrGone) {
 		expired := &remote.Error{Reason: remote.ServerError, Detail: "The server has discarded the unfinished upload."}
 		return errors.Join(expired, q.save(ctx, it, func(c *videoCopy) { c.transfer = transfer{} }))
@@ -63,10 +67,10 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 	if err != nil {
 		return err
 	}
-	return q.save(ctx, it, func(c *videoCopy) {
-		// Every upload starts out private. A later step gives the copy its audience.
-		c.transfer = transfer{Media: c.Media, Excerpt: c.Excerpt, Ref: ref, Privacy: catalog.Private}
-	})
+	if it.Upload.Overwrites != "" {
+		return q.finishOverwrite(ctx, it)
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.transfer = c.arrived(ref) })
 }
 
 // pace waits until some of size bytes may be sent, and returns their number. It fails while the

@@ -49,22 +49,21 @@ func (c *Client) Begin(ctx context.Context, v *remote.Video, f remote.File) (rem
 		u.After = existing.ID - 1
 		return u, nil
 	}
+	fields := object{"name": title(v.Name), "channelId": c.Channel.ID, "privacy": catalog.Private, "nsfw": v.NSFW}
+	return c.open(ctx, u, v.Key+f.Fingerprint, fields)
+}
+
+// open announces an upload, and returns it with its ID. version changes with the file's bytes.
+func (c *Client) open(ctx context.Context, u remote.Upload, version string, fields object) (remote.Upload, error) {
 	header := http.Header{
-		"X-Upload-Content-Length": {strconv.FormatInt(f.Size, 10)},
+		"X-Upload-Content-Length": {strconv.FormatInt(u.Size, 10)},
 		"X-Upload-Content-Type":   {"video/mp4"}, // some servers refuse audio/mp4
 	}
-	fields := object{
-		"name":      title(v.Name),
-		"channelId": c.Channel.ID,
-		"filename":  u.Name,
-		"privacy":   catalog.Private,
-		"nsfw":      v.NSFW,
-		// The server treats uploads with the same name, size and lastModified as one upload.
-		// Sending a checksum instead of a time keeps a changed file from continuing an earlier
-		// upload.
-		"lastModified": crc32.ChecksumIEEE([]byte(v.Key + f.Fingerprint)),
-	}
-	reply, err := c.do(ctx, "POST", "videos/upload-resumable", header, fields.body())
+	fields["filename"] = u.Name
+	// The server treats uploads with the same name, size and lastModified as one upload. Sending a
+	// checksum instead of a time keeps a changed file from continuing an earlier upload.
+	fields["lastModified"] = crc32.ChecksumIEEE([]byte(version))
+	reply, err := c.do(ctx, "POST", uploadRoute(u), header, fields.body())
 	if err != nil {
 		return u, err
 	}
@@ -108,19 +107,38 @@ func (c *Client) Send(ctx context.Context, u remote.Upload, f remote.File) (remo
 
 // Cancel implements remote.Server.
 func (c *Client) Cancel(ctx context.Context, u remote.Upload) error {
+	ref, err := c.Abort(ctx, u)
+	if err != nil {
+		return err
+	}
+	if ref.ID == "" {
+		return nil
+	}
+	return c.Delete(ctx, ref)
+}
+
+// Abort removes an unfinished upload. If the upload has finished, Abort returns its video instead.
+func (c *Client) Abort(ctx context.Context, u remote.Upload) (remote.Ref, error) {
 	ref, _, err := c.query(ctx, u)
 	switch {
-	case ref.ID != "": // the upload has already become a video
-		return c.Delete(ctx, ref)
+	case ref.ID != "":
+		return ref, nil
 	case err != nil && remote.ReasonOf(err) != remote.Refused:
-		return ignoreGone(err)
+		return remote.Ref{}, ignoreGone(err)
 	}
 	// The upload is unfinished, or the server has refused the query. Delete it in both cases.
-	return c.delete(ctx, uploadPath(u))
+	return remote.Ref{}, c.delete(ctx, uploadPath(u))
+}
+
+func uploadRoute(u remote.Upload) string {
+	if u.Overwrites != "" {
+		return "videos/" + u.Overwrites + "/source/replace-resumable"
+	}
+	return "videos/upload-resumable"
 }
 
 func uploadPath(u remote.Upload) string {
-	return "videos/upload-resumable?upload_id=" + url.QueryEscape(u.ID)
+	return uploadRoute(u) + "?upload_id=" + url.QueryEscape(u.ID)
 }
 
 // query returns the video if the upload has finished, and otherwise the number of bytes that the
@@ -165,7 +183,11 @@ func (c *Client) put(ctx context.Context, u remote.Upload, header http.Header, b
 		if err := c.decode(reply, &created); err != nil {
 			return ref, 0, err
 		}
-		ref, err = c.refOf(created.Video)
+		if u.Overwrites != "" { // the reply describes the file, and not the video
+			ref, err = c.findResult(ctx, u)
+		} else {
+			ref, err = c.refOf(created.Video)
+		}
 	}
 	return ref, stored, err
 }
@@ -188,6 +210,9 @@ func storedBytes(header string, size int64) (int64, error) {
 
 // findResult returns the video that an upload has become, or remote.ErrGone.
 func (c *Client) findResult(ctx context.Context, u remote.Upload) (remote.Ref, error) {
+	if u.Overwrites != "" {
+		return c.findOverwritten(ctx, u)
+	}
 	found, err := search(ctx, c, newestVideos, func(e entry) (bool, error) {
 		if e.ID <= u.After {
 			return false, nil

@@ -96,11 +96,7 @@ func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) 
 	parts := []func() error{func() error { return c.update(ctx, ref, fields.body()) }}
 	parts = append(parts, func() error { return c.putChapters(ctx, ref, v.Chapters()) })
 	parts = append(parts, func() error { return c.putLanguage(ctx, ref, v.Language) })
-	if len(v.Thumbnail) > 0 {
-		parts = append(parts, func() error {
-			return c.update(ctx, ref, fileBody("thumbnailfile", "thumbnail.jpg", "image/jpeg", v.Thumbnail))
-		})
-	}
+	parts = append(parts, func() error { return c.PutThumbnail(ctx, ref, v.Thumbnail) })
 	// If the server refuses the language "en-US", those captions are sent again as "en". Going
 	// through the languages backwards sends any real "en" captions afterwards, so that they take
 	// precedence.
@@ -116,6 +112,14 @@ func (c *Client) Describe(ctx context.Context, ref remote.Ref, v *remote.Video) 
 		refusal = cmp.Or(refusal, err)
 	}
 	return refusal
+}
+
+// PutThumbnail sets the thumbnail of a video or a live stream, unless the JPEG is empty.
+func (c *Client) PutThumbnail(ctx context.Context, ref remote.Ref, jpeg []byte) error {
+	if len(jpeg) == 0 {
+		return nil
+	}
+	return c.update(ctx, ref, fileBody("thumbnailfile", "thumbnail.jpg", "image/jpeg", jpeg))
 }
 
 func (c *Client) putChapters(ctx context.Context, ref remote.Ref, chapters []catalog.Chapter) error {

@@ -59,6 +59,8 @@ type Upload struct {
 	Size int64  `json:"size"`
 	// After is a video ID on the server that is lower than that of the upload's result.
 	After int64 `json:"after,omitempty"`
+	// Overwrites is the ID of the copy whose file the upload replaces, or "" if it makes a new copy.
+	Overwrites string `json:"overwrites,omitempty"`
 }
 
 // Ref identifies a copy.

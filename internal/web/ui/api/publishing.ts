@@ -27,6 +27,11 @@ export function configure(id: string, json: Body<"updateDestination">): Promise<
   return call("PUT", base + path`/${id}`, { json });
 }
 
+/** Has the account's channels read again. The destination lists them a moment later. */
+export function refreshChannels(id: string): Promise<void> {
+  return call("POST", base + path`/${id}/channels`);
+}
+
 export function disconnect(id: string): Promise<void> {
   return call("DELETE", base + path`/${id}`);
 }

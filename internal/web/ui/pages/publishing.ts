@@ -1,5 +1,6 @@
 // The user's accounts on other servers, and what has been published there.
-import { type Destination, getAllDestinations } from "../api/publishing.ts";
+import { ignoreFailure } from "../api/call.ts";
+import { type Destination, getAllDestinations, getDestinations, refreshChannels } from "../api/publishing.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { keyed } from "../keyed.ts";
@@ -35,3 +36,13 @@ find("#connect").append(
   }),
 );
 whileSeen(pollInterval, reload);
+
+/** The user may have added a channel on the other site, also in another tab. */
+async function refreshAllChannels(): Promise<void> {
+  if (document.hidden) return;
+  const accounts = (await getDestinations()).filter(({ kind, expired }) => kind === "peertube" && !expired);
+  await Promise.all(accounts.map(({ id }) => refreshChannels(id)));
+}
+
+document.addEventListener("visibilitychange", () => refreshAllChannels().catch(ignoreFailure));
+refreshAllChannels().catch(ignoreFailure);

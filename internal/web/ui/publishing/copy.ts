@@ -15,6 +15,7 @@ export const pollInterval = 3000; // ms
 const retriedReasons = ["refused", "quota", "server_error", "processing_failed", "channel_gone"];
 
 function reasonOf(copy: Copy): { reason: string; detail: string } {
+  if (copy.state === "outdated" && copy.reason === "incomplete") return { reason: "short", detail: "" };
   if (copy.state === "outdated" && copy.reason !== "trimmed_private") return { reason: "trimmed", detail: "" };
   if (copy.reason === "only_copy" && copy.sealed) return { reason: "only_copy_sealed", detail: copy.detail };
   if (copy.reason === "only_copy" && copy.private) return { reason: "only_copy_hidden", detail: "" };

@@ -1,0 +1,103 @@
+package publishing
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/storage/publishing/remote"
+)
+
+// A replay can be uploaded while its end is on an unreachable node. The replay's own mark (see package
+// partial) is cleared as soon as that node answers, but the copy still lacks the end. Its record
+// therefore decides whether its description says so:
+//
+//   - "Partial": the copy may lack the end, because its replay has been marked.
+//   - "Short": the copy is known to lack the end, because the replay has grown since the upload.
+
+const (
+	// minGrowth keeps a rounding of a recording's duration from counting as a missing end.
+	minGrowth = time.Second
+	// growthTimeout is how long a replay may take to grow after its mark is cleared.
+	growthTimeout = 10 * time.Minute
+)
+
+// errIncomplete means that a short copy waits for its owner to replace it.
+var errIncomplete = &remote.Error{Reason: reasonIncomplete}
+
+// extent says how much of a video was uploaded.
+type extent struct {
+	Length  time.Duration `json:"length,omitempty"` // source.length at the upload's start
+	Size    int64         `json:"size,omitempty"`   // of the file, in bytes
+	Partial bool          `json:"partial,omitempty"`
+	// UnmarkedAt is when a partial copy's replay was first seen without its mark.
+	UnmarkedAt time.Time `json:"unmarkedAt,omitzero"`
+	// Short means that a partial copy's file has grown, which the catalog may not show.
+	Short bool `json:"short,omitempty"`
+}
+
+// isShort reports whether the video shows something after the end of the copy.
+func (it *item) isShort() bool {
+	sent, shown := it.Extent.Length, it.source.excerpt
+	hasGrown := sent != 0 && shown.Session == it.Excerpt.Session && it.source.length > sent+minGrowth
+	showsGrowth := shown.End == 0 || shown.End > sent
+	return it.Extent.Short || hasGrown && showsGrowth
+}
+
+// needsNotice reports whether the copy's description must say that it is incomplete.
+func (it *item) needsNotice() bool { return it.source.partial || it.Extent.Partial || it.isShort() }
+
+// hasUnrecordedGap reports whether the replay has been marked since the upload, or marked again.
+func (it *item) hasUnrecordedGap() bool {
+	return it.source.partial && (!it.Extent.Partial || !it.Extent.UnmarkedAt.IsZero())
+}
+
+func (q *Queue) recordGap(ctx context.Context, it *item) error {
+	return q.save(ctx, it, func(c *videoCopy) {
+		c.Extent.Partial, c.Extent.UnmarkedAt = true, time.Time{}
+		if c.Media == it.source.media { // a record of Shoal 0.6.0 has no length yet
+			c.Extent.Length = it.source.length
+		}
+	})
+}
+
+// compare decides whether a partial copy is short, now that its replay is no longer marked. If the
+// replay has not grown after growthTimeout, the unreachable node had nothing more.
+func (q *Queue) compare(ctx context.Context, it *item) error {
+	v, err := q.Catalog.Video(ctx, it.uuid)
+	if err != nil {
+		return err
+	}
+	file, err := openDownload(ctx, q.Media, &v)
+	if err != nil {
+		return err
+	}
+	isComparable := it.Extent.Size != 0 && it.Media == it.source.media
+	return q.save(ctx, it, func(c *videoCopy) {
+		switch e := &c.Extent; {
+		case isComparable && file.Size > e.Size:
+			e.Short = true
+		case e.UnmarkedAt.IsZero():
+			e.UnmarkedAt = q.Cluster.Node.Now()
+		case q.hasPassed(growthTimeout, e.UnmarkedAt):
+			e.Partial, e.UnmarkedAt = false, time.Time{}
+		}
+	})
+}
+
+// complete replaces a short copy. It leaves that to the owner if it would cost the copy's link and
+// comments, or send a video that is no longer chosen.
+func (q *Queue) complete(ctx context.Context, it *item) error {
+	if !it.isWanted() {
+		return errIncomplete
+	}
+	if it.to.Kind == kindPeerTube {
+		canOverwrite, err := q.canOverwrite(ctx, it.to)
+		if err != nil {
+			return err
+		}
+		if !canOverwrite {
+			return errIncomplete
+		}
+	}
+	return q.uploadAgain(ctx, it)
+}

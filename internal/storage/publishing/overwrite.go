@@ -1,0 +1,70 @@
+package publishing
+
+import (
+	"context"
+	"errors"
+
+	"shoal/internal/storage/publishing/remote"
+)
+
+// Where PeerTube allows it, a replacement "overwrites" the old copy's file, and so keeps its link and
+// comments. It begins like any other, by making the old copy private. Once the file has arrived, the
+// old copy becomes the current one, and is described, revealed and listed like a new upload.
+
+// canOverwrite reports whether a destination's copies can be overwritten. Shoal 0.6.0 would take such
+// an upload for an ordinary one, so it waits for all nodes to be upgraded.
+func (q *Queue) canOverwrite(ctx context.Context, d *destination) (bool, error) {
+	if d.Kind != kindPeerTube || !q.Cluster.IsUpgraded() {
+		return false, nil
+	}
+	return q.account(d).CanOverwrite(ctx)
+}
+
+// begin prepares the upload of an item's file, which overwrites its old copy if that is possible.
+func (q *Queue) begin(ctx context.Context, it *item, v *remote.Video, file remote.File) (remote.Upload, error) {
+	if !it.isReplacing() {
+		return q.server(it.to).Begin(ctx, v, file)
+	}
+	canOverwrite, err := q.canOverwrite(ctx, it.to)
+	if err != nil {
+		return remote.Upload{}, err
+	}
+	if canOverwrite {
+		upload, err := q.account(it.to).BeginOverwrite(ctx, it.Replaced.Ref, v, file)
+		if !errors.Is(err, remote.ErrGone) {
+			return upload, err
+		}
+	}
+	return q.server(it.to).Begin(ctx, v, file)
+}
+
+// finishOverwrite records that the old copy has its new file. It first deletes the old captions,
+// which may have words that were trimmed away.
+func (q *Queue) finishOverwrite(ctx context.Context, it *item) error {
+	account, old := q.account(it.to), it.Replaced
+	for _, language := range old.Languages {
+		if _, err := splitRefusal(account.DeleteCaption(ctx, old.Ref, language)); err != nil {
+			return err
+		}
+	}
+	return q.save(ctx, it, func(c *videoCopy) {
+		c.transfer, c.Replaced = c.arrived(old.Ref), transfer{}
+		c.Discard = c.Excluded // any other reason concerned only the upload
+	})
+}
+
+// abortOverwrite does stepRemove for an upload that overwrites the old copy. If the upload has finished
+// unnoticed, its result is the only copy, and the following steps decide what becomes of it.
+func (q *Queue) abortOverwrite(ctx context.Context, it *item) error {
+	if err := q.save(ctx, it, func(c *videoCopy) { c.Discard = true }); err != nil {
+		return err
+	}
+	result, err := q.account(it.to).Abort(ctx, it.Upload)
+	if err != nil {
+		return err
+	}
+	if result.ID != "" {
+		return q.finishOverwrite(ctx, it)
+	}
+	return q.save(ctx, it, func(c *videoCopy) { c.Discard, c.transfer = false, transfer{} })
+}
