@@ -59,9 +59,10 @@ func (r *probeResult) tags(file io.ReaderAt, format, name string) tracks.Tags {
 		found = cmp.Or(audio.Tags.trackTags, found)
 	}
 	id3 := readID3(file)
+	cartArtist, cartTitle := readCart(file)
 	t := tracks.Tags{
-		Artist: cmp.Or(id3["TPE1"], string(cmp.Or(found.Artist, found.AlbumArtist, found.Author))),
-		Title:  cmp.Or(id3["TIT2"], string(found.Title)),
+		Artist: cmp.Or(id3["TPE1"], string(cmp.Or(found.Artist, found.AlbumArtist, found.Author)), cartArtist),
+		Title:  cmp.Or(id3["TIT2"], string(found.Title), cartTitle),
 		Album:  cmp.Or(id3["TALB"], string(found.Album)),
 	}
 	t.ISRC, _, _ = strings.Cut(string(cmp.Or(found.ISRC, found.ID3ISRC, found.ID3v2ISRC, found.WMAISRC)), ";")
