@@ -368,6 +368,11 @@ type importQuery struct {
 	MonthFirst  bool   `json:"monthFirst" doc:"Read 05/06/2030 as May 6, unless the file's other dates show the order."`
 	Clock24     bool   `json:"clock24" doc:"Read a start such as 1:30 as written, instead of moving it to the afternoon."`
 	TitleColumn int    `json:"titleColumn" rule:"min=-1,max=256" doc:"The column of a CSV file that holds the titles, counted from 1. With -1, each column is a room. The default is to guess."`
+	Year        int    `json:"year" rule:"min=0,max=2199" doc:"Move every talk to this year."`
+	Partial     bool   `json:"partial" doc:"Leave out the rows that cannot be read instead of refusing the file, even if no talk remains."`
+	Rows        string `json:"rows" rule:"max=4000" doc:"What rows are, as in 4:break,7:left_out. A talk or a break in a CSV file may get a start, as in 9:talk:14:30."`
+	NewDays     string `json:"newDays" rule:"max=1000" doc:"The IDs of the rows of a CSV file with which the next day starts, separated by commas."`
+	Columns     string `json:"columns" rule:"max=4000" doc:"The roles of columns, as in 3:speakers,4:ignored. They count before titleColumn."`
 }
 
 func (r *Routes) importFile(c *api.Call) error {
@@ -375,13 +380,9 @@ func (r *Routes) importFile(c *api.Call) error {
 	if err := cmp.Or(admit(c, r.imports), c.ReadQuery(&q)); err != nil {
 		return err
 	}
-	zone := loadZone(q.TimeZone)
-	if zone == nil {
-		return api.Errorf(http.StatusBadRequest, "Unknown time zone %q. Use a name such as Europe/Berlin.", q.TimeZone)
-	}
-	date, err := time.Parse(time.DateOnly, q.Date)
-	if err != nil && q.Date != "" {
-		return api.Invalid("date", "must have the form 2030-05-17")
+	choices, err := q.defaults(time.Now())
+	if err != nil {
+		return err
 	}
 	if c.Request.ContentLength > maxFileBytes {
 		return &http.MaxBytesError{Limit: maxFileBytes}
@@ -397,7 +398,7 @@ func (r *Routes) importFile(c *api.Call) error {
 	if err != nil {
 		return err
 	}
-	imported, err := parse(data, defaults{zone: zone, date: date, monthFirst: q.MonthFirst, clock24: q.Clock24, titleColumn: q.TitleColumn})
+	imported, err := parse(data, choices)
 	if err != nil {
 		return api.CodeErrorf(http.StatusBadRequest, "invalid_program", "The program could not be read: %v.", err)
 	}

@@ -42,10 +42,10 @@ func (im *importer) readArchive(data []byte) error {
 		return errWorkbook
 	}
 	remaining := uint64(maxFileBytes)
-	for _, extension := range []string{".xml", ".csv", ".tsv", ".ics"} {
+	extensions := []string{".xml", ".csv", ".tsv", ".ics"}
+	for i, extension := range extensions {
 		for _, f := range archive.File {
-			name := path.Base(f.Name)
-			if strings.HasPrefix(name, ".") || !strings.EqualFold(path.Ext(name), extension) || f.UncompressedSize64 == 0 {
+			if !hasExtension(f, extension) {
 				continue
 			}
 			// Entries can share their compressed data, so that counts too.
@@ -55,14 +55,26 @@ func (im *importer) readArchive(data []byte) error {
 			}
 			remaining -= size
 			if err := im.readArchived(f); err != nil && !errors.Is(err, errFormat) {
-				return fmt.Errorf("%s: %w", cleanText(name), err)
+				return fmt.Errorf("%s: %w", cleanText(path.Base(f.Name)), err)
 			}
 		}
 		if len(im.Rooms) > 0 {
+			if slices.ContainsFunc(archive.File, func(f *zip.File) bool { return hasExtension(f, extensions[i+1:]...) }) {
+				im.note(noteOtherFiles)
+			}
 			return nil
 		}
 	}
+	if im.defaults.partial && len(im.listed) > 0 {
+		return nil
+	}
 	return errors.New("the ZIP file has no .csv, .ics or schedule XML file with talks")
+}
+
+// hasExtension reports whether a file has one of the extensions, and is neither hidden nor empty.
+func hasExtension(f *zip.File, extensions ...string) bool {
+	name := strings.ToLower(path.Base(f.Name))
+	return !strings.HasPrefix(name, ".") && slices.Contains(extensions, path.Ext(name)) && f.UncompressedSize64 > 0
 }
 
 func (im *importer) readArchived(f *zip.File) error {

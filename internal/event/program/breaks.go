@@ -10,7 +10,8 @@ import (
 )
 
 // A break is stored as a talk with DoNotRecord. It is recognized by a title that consists of the words
-// below, so that "Coffee break" is one, and "Coffee chemistry" is not.
+// below, so that "Coffee break" is one, and "Coffee chemistry" is not. No list is complete, so
+// the form of a title counts too, as in "Health break", and the import asks about such guesses.
 
 // meaning is what a word says about its entry. Greater values are stronger evidence of a break.
 type meaning int
@@ -30,9 +31,9 @@ var vocabulary = indexWords(map[meaning]string{
 	mealWord: `lunch luncheon lunchtime lunchbreak breakfast brunch dinner supper coffeebreak teabreak morningtea afternoontea intermission
 		mittagspause mittagessen mittagsimbiss kaffeepause teepause fruhstuck fruhstuckspause abendessen essenspause umbaupause
 		dejeuner diner souper pausecafe entracte almuerzo desayuno pausacafe pranzo colazione pausacaffe almoco jantar`,
-	pauseWord: `break breaks interval recess changeover pause pausen pausa descanso receso intermedio intervallo intervalo`,
-	refreshmentWord: `coffee tea refreshments snack snacks drinks buffet pizza meal registration checkin signin arrival arrivals
-		doors doorsopen freetime happyhour openbar banquet
+	pauseWord: `break breaks interval recess changeover pause pauze pausen pausa descanso receso intermedio intervallo intervalo`,
+	refreshmentWord: `coffee tea refreshment refreshments beverages snack snacks drinks buffet pizza meal
+		registration checkin signin arrival arrivals doors doorsopen freetime happyhour openbar banquet
 		kaffee tee imbiss mittag essen getranke einlass anmeldung registrierung akkreditierung ankommen ankunft umbau
 		cafe repas gouter collation apero aperitif cocktail inscription inscriptions emargement
 		comida comer cena merienda refrigerio aperitivo coctel acreditacion acreditaciones registro inscripcion inscripciones
@@ -59,6 +60,10 @@ var (
 	// conjunctions start another activity, and prepositions a remark on the previous one.
 	conjunctions = strings.Fields(`and und et y e ed`)
 	prepositions = strings.Fields(`with in at on by for mit im beim avec au dans sur en con al presso com no na em`)
+	// articles show that a title is a sentence, as in "Take a break".
+	articles = strings.Fields(`a an the no your my our der die das ein eine la le les un une el una il o um uma`)
+	// idioms have the form of a break's title, but are the subjects of talks.
+	idioms = strings.Fields(`prisonbreak jailbreak tiebreak linebreak pagebreak careerbreak taxbreak freelunch`)
 
 	titleToken = regexp.MustCompile(`[\pL\pM]+|[&+,/]|[:;|–—\n]| -+ `)
 	// sideRemark matches text in brackets, HTML tags, and a sponsor's name.
@@ -80,11 +85,48 @@ func indexWords(lists map[meaning]string) map[string]meaning {
 
 // phrase is a part of a title, up to a conjunction, a preposition or punctuation.
 type phrase struct {
+	words        []string
 	strongest    meaning
 	hasOtherWord bool // one that is unknown or a talkWord
 	hasTalkWord  bool
 	isRemark     bool // it follows a preposition
 	endsClause   bool // a colon or a dash follows
+}
+
+// meaningOf looks a word up. It also knows compounds such as "Getränkepause", except for the Greek ones
+// such as "Menopause".
+func meaningOf(word string) meaning {
+	if m, ok := vocabulary[word]; ok {
+		return m
+	}
+	isCompound := strings.HasSuffix(word, "pause") || strings.HasSuffix(word, "pauze")
+	if isCompound && !strings.HasSuffix(word, "opause") {
+		return pauseWord
+	}
+	return unknownWord
+}
+
+// hasBreakForm reports whether a phrase is a word for a break or a meal that one unknown word
+// describes. That word comes first in "Health break", and last in "Pause santé".
+func (p phrase) hasBreakForm() bool {
+	unknown := 0
+	for _, word := range p.words {
+		if meaningOf(word) == unknownWord {
+			unknown++
+		}
+	}
+	if unknown != 1 || p.hasTalkWord || slices.Contains(idioms, strings.Join(p.words, "")) {
+		return false
+	}
+	first, last := p.words[0], p.words[len(p.words)-1]
+	switch {
+	case first == "pause", first == "pausa":
+		return true
+	case meaningOf(first) == mealWord && len(p.words) == 2:
+		return true
+	}
+	isArticle := func(word string) bool { return slices.Contains(articles, word) }
+	return meaningOf(last) >= pauseWord && !slices.ContainsFunc(p.words, isArticle)
 }
 
 // splitPhrases splits a title into phrases, and notes what the words of each one mean. A token whose
@@ -101,13 +143,14 @@ func splitPhrases(title string) []phrase {
 				i++
 			}
 		}
-		switch m := vocabulary[word]; {
+		switch m := meaningOf(word); {
 		case word == "", slices.Contains(conjunctions, word):
 			last.endsClause = word == "" && !strings.ContainsAny(tokens[i], "&+,")
 			phrases = append(phrases, phrase{})
 		case slices.Contains(prepositions, word):
 			phrases = append(phrases, phrase{isRemark: true})
 		default:
+			last.words = append(last.words, word)
 			last.strongest = max(last.strongest, m)
 			last.hasOtherWord = last.hasOtherWord || m < fillerWord
 			last.hasTalkWord = last.hasTalkWord || m == talkWord
@@ -116,24 +159,43 @@ func splitPhrases(title string) []phrase {
 	return phrases
 }
 
+// verdict is what a title says about its entry.
+type verdict int
+
+const (
+	surelyTalk verdict = iota
+	probablyTalk
+	probablyBreak
+	surelyBreak
+)
+
 // isBreak reports whether an entry with this title and these speakers is a break or a meal.
-func isBreak(title, speakers string) bool {
+func isBreak(title, speakers string) bool { return judgeTitle(title, speakers) >= probablyBreak }
+
+// isUnsureBreak reports whether the result of isBreak is a guess that the user should check.
+func isUnsureBreak(title, speakers string) bool {
+	v := judgeTitle(title, speakers)
+	return v == probablyTalk || v == probablyBreak
+}
+
+func judgeTitle(title, speakers string) verdict {
 	const maxTitleBytes = 120
 	if len(title) > maxTitleBytes {
-		return false
+		return surelyTalk
 	}
 	if !strings.ContainsFunc(title, unicode.IsLetter) {
-		return strings.ContainsAny(title, "☕🍽🍴🍕🥪")
+		return sureVerdict(strings.ContainsAny(title, "☕🍽🍴🍕🥪"))
 	}
 	if rest := sideRemark.ReplaceAllString(title, " "); plainWord(rest) != "" {
 		title = rest
 	}
 	hasSpeakers := plainWord(speakers) != "" && !slices.Contains(nobody, plainWord(speakers))
+	phrases := splitPhrases(title)
 	var strongest meaning
 	// A clear phrase names a break even beside unknown words: a meal, or a pause that opens the title,
 	// as in "Break: visit the stands".
 	var hasOtherWord, hasTalkWord, hasClearPhrase bool
-	for i, p := range splitPhrases(title) {
+	for i, p := range phrases {
 		hasOtherWord = hasOtherWord || p.hasOtherWord
 		hasTalkWord = hasTalkWord || p.hasTalkWord
 		if p.hasOtherWord || p.isRemark {
@@ -145,13 +207,46 @@ func isBreak(title, speakers string) bool {
 	// A title with unknown or talk words is a break only on clear evidence. Otherwise a social word
 	// such as "Networking" is enough, unless there are speakers, whose subject it may be.
 	switch {
-	case hasOtherWord:
-		isSpacedOut := vocabulary[plainWord(title)] >= pauseWord // as in "L U N C H"
-		return hasClearPhrase && !hasTalkWord && !hasSpeakers || isSpacedOut
-	case hasSpeakers:
-		return strongest > socialWord
+	case !hasOtherWord && hasSpeakers:
+		return sureVerdict(strongest > socialWord)
+	case !hasOtherWord:
+		return sureVerdict(strongest >= socialWord)
+	case vocabulary[plainWord(title)] >= pauseWord: // spaced out, as in "L U N C H"
+		return surelyBreak
+	case hasClearPhrase && !hasTalkWord && !hasSpeakers:
+		return surelyBreak
 	}
-	return strongest >= socialWord
+	return judgeForm(phrases, hasSpeakers)
+}
+
+func sureVerdict(isBreak bool) verdict {
+	if isBreak {
+		return surelyBreak
+	}
+	return surelyTalk
+}
+
+// judgeForm judges a title whose words alone do not make it a break.
+func judgeForm(phrases []phrase, hasSpeakers bool) verdict {
+	var hasBreakForm, hasSubject, mentionsBreak bool
+	for _, p := range phrases {
+		mentionsBreak = mentionsBreak || p.strongest >= pauseWord
+		switch {
+		case p.isRemark:
+			hasSubject = hasSubject || p.hasTalkWord
+		case p.hasBreakForm():
+			hasBreakForm = true
+		case p.hasOtherWord:
+			hasSubject = true
+		}
+	}
+	switch {
+	case hasBreakForm && !hasSubject && !hasSpeakers:
+		return probablyBreak
+	case hasBreakForm, mentionsBreak && !hasSpeakers:
+		return probablyTalk
+	}
+	return surelyTalk
 }
 
 // isBreakKind reports whether one of an entry's comma-separated types or categories is that of a

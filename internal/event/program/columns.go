@@ -30,6 +30,12 @@ const (
 	columnCount
 )
 
+// These roles say that a column holds no single field of a talk.
+const (
+	ignoredColumn    = columnCount
+	roomTitlesColumn = columnCount + 1 // the titles of one room or day in a grid
+)
+
 const maxHeadings = 256
 
 // timingColumns are shared by all rooms of a grid, which is a table with one column of titles per
@@ -125,6 +131,15 @@ func plainWord(text string) string {
 		}
 		return -1
 	}, norm.NFKD.String(text))
+}
+
+// plainWords returns the words and numbers of a text, each as plainWord returns it.
+func plainWords(text string) []string {
+	words := dateToken.FindAllString(text, -1)
+	for i := range words {
+		words[i] = plainWord(words[i])
+	}
+	return words
 }
 
 // isNo reports whether a cell says no.

@@ -14,13 +14,19 @@ const maxDateBytes = 80
 
 // These patterns describe dates and times as people type them.
 var (
-	dateToken    = regexp.MustCompile(`\d+|\pL+`)
-	numericDate  = regexp.MustCompile(`\d ?[-./年] ?\d`)
-	serialDate   = regexp.MustCompile(`^[4-7]\d{4}$`) // a spreadsheet's count of days, in a cell without a format
-	fullDate     = regexp.MustCompile(`\d[-./]\d+[-./]\d`)
-	dottedDate   = regexp.MustCompile(`\d\. ?\d`)
-	dayRange     = regexp.MustCompile(`\d\.? ?[-–/&] ?\d`) // beside a month's name, as in "17-18 May"
-	dayPrefix    = regexp.MustCompile(`(?i)^(day|tag|jour|d[ií]a|giorno) \d\b`)
+	dateToken   = regexp.MustCompile(`\d+|\pL+`)
+	numericDate = regexp.MustCompile(`\d ?[-./年] ?\d`)
+	serialDate  = regexp.MustCompile(`^[4-7]\d{4}$`) // a spreadsheet's count of days, in a cell without a format
+	fullDate    = regexp.MustCompile(`\d[-./]\d+[-./]\d`)
+	dottedDate  = regexp.MustCompile(`\d\. ?\d`)
+	dayRange    = regexp.MustCompile(`\d\.? ?[-–/&] ?\d`) // beside a month's name, as in "17-18 May"
+	// dayCount and dayOrdinal match "Day 2" and "2nd day", but not the start of "Dia 7/5".
+	dayCount = regexp.MustCompile(`(?i)\b(?:day|tag|jour|journée|d[ií]a|jornada|giorno|giornata|[dj]) ?#?\d\d?` +
+		`(?:$|[^\d./-]|[./-](?:\D|$))`)
+	dayOrdinal = regexp.MustCompile(`(?i)\b\d(?:st|nd|rd|th|er|e|ème|[.º°ª]) ?(?:day|tag|jour|d[ií]a|giorno)\b`)
+	// doubledColon and strayColon match slips in a time, as in "9::00", "9; 00" and "9:00: AM".
+	doubledColon = regexp.MustCompile(`(\d) ?[:;][:;.]* ?(\d)`)
+	strayColon   = regexp.MustCompile(`(\d) ?[:;]+(\D|$)`)
 	dateAndClock = regexp.MustCompile(`(?i)^(.*?)[T ,]+(\d\d?(?:[:h]|\.\d\d(?: |$)|(?:\.\d\d)? ?(?:[ap]\.? ?m\b|uhr)).*)$`)
 	clockPattern = regexp.MustCompile(`(?i)^'?(\d\d?)(?:(?:[:.]| ?h ?)?([0-5]\d)(?:[:.][0-5]\d(?:\.\d+)?)?)?` +
 		` ?(?:([ap])\.? ?m?|uhr|h|hrs?)?\.?$`)
@@ -57,15 +63,30 @@ type writtenDate struct {
 	swappable        bool // it was read with the day first, but may have the month first
 }
 
-// parseDate reads a date in numbers or with the month's name. It ignores other words, such as weekdays.
-func parseDate(text string) (d writtenDate, ok bool) {
-	if len(text) > maxDateBytes {
-		return d, false
+// parseDate reads a date in numbers or with the month's name. It ignores other words, such as weekdays,
+// and the number of the event's day, as in "May 17 (Day 1)".
+func parseDate(text string) (writtenDate, bool) {
+	if len(text) > maxDateBytes || !strings.ContainsAny(text, "0123456789") {
+		return writtenDate{}, false
 	}
+	for _, pattern := range []*regexp.Regexp{dayCount, dayOrdinal} {
+		if !pattern.MatchString(text) {
+			continue
+		}
+		if d, ok := parseBareDate(pattern.ReplaceAllString(text, " ")); ok {
+			return d, true
+		}
+	}
+	return parseBareDate(text) // "día 7 de mayo" needs its number
+}
+
+// parseBareDate is like parseDate, but takes every number for a part of the date.
+func parseBareDate(text string) (d writtenDate, ok bool) {
 	var numbers []int
-	for _, token := range dateToken.FindAllString(dayPrefix.ReplaceAllString(text, ""), -1) {
+	var lastNumber string
+	for _, token := range dateToken.FindAllString(text, -1) {
 		if n, err := strconv.Atoi(token); err == nil {
-			numbers = append(numbers, n)
+			numbers, lastNumber = append(numbers, n), token
 		} else if month := monthOf(token); month > 0 {
 			d.month = month // the last one, because "mar." is also a Tuesday
 		}
@@ -94,6 +115,9 @@ func parseDate(text string) (d writtenDate, ok bool) {
 		if count == 3 {
 			d.year = numbers[2]
 		}
+	}
+	if d.year < 10 && len(lastNumber) == 1 { // one digit is no year, as in "May 17, hall 2"
+		d.year = 0
 	}
 	if 0 < d.year && d.year < 100 {
 		d.year += 2000
@@ -147,6 +171,23 @@ func parseClock(text string) (time.Duration, bool) {
 	}
 	clock := time.Duration(hour)*time.Hour + time.Duration(minute)*time.Minute
 	return clock, clock <= day
+}
+
+// repairClock removes stray colons from a cell, if that makes it a time or a range.
+func repairClock(text string) string {
+	if len(text) > maxDateBytes || !strings.ContainsAny(text, ":;") {
+		return text
+	}
+	if _, isClock := parseClock(text); isClock {
+		return text
+	}
+	repaired := strayColon.ReplaceAllString(doubledColon.ReplaceAllString(text, "$1:$2"), "$1$2")
+	_, isClock := parseClock(repaired)
+	_, _, isRange := cutRange(repaired)
+	if isClock || isRange {
+		return repaired
+	}
+	return text
 }
 
 func timeOfDay(t time.Time) time.Duration {

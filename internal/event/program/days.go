@@ -34,6 +34,11 @@ var (
 		talks sessions workshops vormittag nachmittag abend programm du matin apres midi soir programa el de del por la manana tarde
 		programma di mattina pomeriggio sera feira manha noite`)
 
+	// fileWords show that a date is that of the file, and not of the event.
+	fileWords = strings.Fields(`exported export generated created printed updated modified revised version draft
+		exportiert erstellt gedruckt aktualisiert stand exporte genere imprime exportado generado actualizado
+		esportato generato aggiornato versione gerado atualizado versao`)
+
 	// portugueseWeekday matches "6ª feira", which is the sixth day of the week.
 	portugueseWeekday = regexp.MustCompile(`(?i)^([2-6])\.?(?:ª|a)[ -]?f(?:eira)?\b`)
 	labelSeparator    = regexp.MustCompile(`[:,;|/()–—]| - `)
@@ -58,10 +63,7 @@ func parseRelativeDay(text string) (d relativeDay, ok bool) {
 		daysAfterSunday := m[1][0] - '1' // Sunday is day 1
 		return relativeDay{weekday: portuguese[daysAfterSunday]}, true
 	}
-	words := dateToken.FindAllString(text, -1)
-	for i := range words {
-		words[i] = plainWord(words[i])
-	}
+	words := plainWords(text)
 	d.isCounted = slices.ContainsFunc(words, func(word string) bool { return slices.Contains(dayWords, word) })
 	for i, word := range words {
 		n, err := strconv.Atoi(word)
@@ -119,6 +121,12 @@ func dayInLabel(label string) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// isAboutFile reports whether a row is a remark such as "Last updated 2030-04-01".
+func isAboutFile(cells []string) bool {
+	isFileWord := func(word string) bool { return slices.Contains(fileWords, word) }
+	return slices.ContainsFunc(plainWords(rowText(cells)), isFileWord)
 }
 
 // isDayIn reports whether a word of at least two letters is the beginning of one of a weekday's

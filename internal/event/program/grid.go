@@ -16,7 +16,7 @@ var (
 )
 
 // gridRole returns what a heading means in a grid, which is a table with a row for each time and a
-// column for each room. It returns columnCount for a column of remarks, and false if the heading could
+// column for each room. It returns ignoredColumn for a column of remarks, and false if the heading could
 // be the name of a room.
 func gridRole(heading string) (column, bool) {
 	name, _, _ := strings.Cut(heading, "(")
@@ -25,7 +25,7 @@ func gridRole(heading string) (column, bool) {
 	case slices.Contains(roomNames, word):
 		return 0, false
 	case slices.Contains(remarkHeadings, word):
-		return columnCount, true
+		return ignoredColumn, true
 	}
 	// titleColumn is tried last, so that "Name" means the speakers and "Description" the abstract.
 	for c := columnCount - 1; c >= 0; c-- {
@@ -34,6 +34,71 @@ func gridRole(heading string) (column, bool) {
 		}
 	}
 	return 0, false
+}
+
+// roleAt is like gridRole for a position, whose role the user may have chosen.
+func (h *header) roleAt(position int) (column, bool) {
+	if role, ok := h.roles[position]; ok {
+		return role, role != roomTitlesColumn
+	}
+	return gridRole(cell(h.cells, position))
+}
+
+// splitHeading splits a heading such as "Hall speakers" or "Title (Hall)" into a room and a role.
+func splitHeading(heading string) (room string, role column, ok bool) {
+	const maxRoleWords = 3 // "Do not record"
+	const punctuation = " -–—_:/,()[]"
+	words := dateToken.FindAllStringIndex(heading, -1)
+	for n := min(maxRoleWords, len(words)-1); n > 0; n-- {
+		last, first := words[len(words)-n][0], words[n-1][1]
+		if role, ok := gridRole(heading[last:]); ok && !strings.Contains(heading[last:], "(") {
+			return strings.Trim(heading[:last], punctuation), role, true
+		}
+		if role, ok := gridRole(heading[:first]); ok && !strings.Contains(heading[:first], "(") {
+			return strings.Trim(heading[first:], punctuation), role, true
+		}
+	}
+	return "", 0, false
+}
+
+// gridHeading is what a column of a grid holds.
+type gridHeading struct {
+	position int
+	text     string
+	role     column // roomTitlesColumn if the text is the name of a room or a day
+}
+
+// gridHeadings interprets the headings of a grid. A heading that combines a room and a role counts as
+// such only if another one names the same room, because "Speakers' corner" is a room itself.
+func (h *header) gridHeadings() (all []gridHeading) {
+	positions := h.textColumns()
+	mentions := map[string]int{}   // by room
+	hasTitles := map[string]bool{} // by room
+	for _, i := range positions {
+		text := cell(h.cells, i)
+		mentions[plainWord(text)]++
+		hasTitles[plainWord(text)] = true
+		if room, role, ok := splitHeading(text); ok {
+			mentions[plainWord(room)]++
+			hasTitles[plainWord(room)] = hasTitles[plainWord(room)] || role == titleColumn
+		}
+	}
+	for _, i := range positions {
+		g := gridHeading{position: i, text: cell(h.cells, i), role: roomTitlesColumn}
+		_, isAssigned := h.roles[i]
+		room, part, isSplit := splitHeading(g.text)
+		isPart := isSplit && !isAssigned && mentions[plainWord(room)] > 1 && hasTitles[plainWord(room)]
+		switch role, hasRole := h.roleAt(i); {
+		case isPart && part == titleColumn:
+			g.text = room
+		case isPart && !slices.Contains(timingColumns, part):
+			g.role = part
+		case hasRole:
+			g.role = role
+		}
+		all = append(all, g)
+	}
+	return all
 }
 
 // gridBlocks returns a block, the set of columns that describe one talk, for each room or day in a
@@ -50,26 +115,73 @@ func (h *header) gridBlocks() (blocks []block) {
 		return columns
 	}
 	var date string
-	for _, i := range h.textColumns() {
-		heading, above := cell(h.cells, i), cell(h.above, i)
+	var details [columnCount][]gridHeading
+	for _, g := range h.gridHeadings() {
+		i, above := g.position, cell(h.above, g.position)
 		if day, ok := dayInLabel(above); ok {
 			date, above = day, ""
 		}
-		c, hasRole := gridRole(heading)
-		day, isDay := dayInLabel(heading)
+		_, isAssigned := h.roles[i]
+		day, isDay := dayInLabel(g.text)
 		switch {
-		case heading == "" && i < h.timePosition(): // the rows' numbers
-		case isDay:
+		case g.text == "" && i < h.timePosition() && !isAssigned: // the rows' numbers
+		case isDay && g.role == roomTitlesColumn:
 			blocks = append(blocks, block{columns: timing(i), date: day})
-		case !hasRole:
-			blocks = append(blocks, block{columns: timing(i), room: heading, date: date})
-		case c == titleColumn:
-			blocks = append(blocks, block{columns: timing(i), room: cmp.Or(above, heading), date: date})
-		case c != columnCount && len(blocks) > 0: // a detail, such as the speakers, of the room to its left
-			blocks[len(blocks)-1].columns[c] = i
+		case g.role == roomTitlesColumn:
+			blocks = append(blocks, block{columns: timing(i), room: g.text, date: date})
+		case g.role == titleColumn:
+			blocks = append(blocks, block{columns: timing(i), room: cmp.Or(above, g.text), date: date})
+		case g.role != ignoredColumn:
+			details[g.role] = append(details[g.role], g)
 		}
 	}
+	for _, ofRole := range details {
+		attachDetails(blocks, ofRole)
+	}
 	return blocks
+}
+
+// attachDetails gives columns of one role, such as the speakers, to their rooms. A column belongs to
+// the room that its heading names. Otherwise they are paired in order if each room has one, or else
+// belong to the room on their left.
+func attachDetails(blocks []block, details []gridHeading) {
+	for n, g := range details {
+		owner := namedBlock(blocks, g)
+		if owner < 0 && len(details) == len(blocks) {
+			owner = n
+		}
+		if owner < 0 {
+			owner = len(blocks) - 1
+			for owner >= 0 && blocks[owner].columns[titleColumn] > g.position {
+				owner--
+			}
+		}
+		if owner < 0 {
+			continue
+		}
+		blocks[owner].columns[g.role] = g.position
+		if g.role == speakersColumn {
+			blocks[owner].speakers = append(blocks[owner].speakers, g.position)
+		}
+	}
+}
+
+// namedBlock returns the index of the block whose room a heading names, or -1. It prefers the longest
+// name, and among equal names the nearest on the left.
+func namedBlock(blocks []block, g gridHeading) int {
+	heading, found, longest := plainWord(g.text), -1, 0
+	words := " " + strings.Join(plainWords(g.text), " ") + " "
+	for i, b := range blocks {
+		name := plainWord(b.room)
+		if name == "" || len(name) < longest || !strings.Contains(heading, name) {
+			continue
+		}
+		isBetter := len(name) > longest || b.columns[titleColumn] < g.position
+		if isBetter && strings.Contains(words, " "+strings.Join(plainWords(b.room), " ")+" ") {
+			found, longest = i, len(name)
+		}
+	}
+	return found
 }
 
 // addGridRow adds a row for each filled cell of a grid's record. If all filled cells are breaks, the
@@ -77,28 +189,62 @@ func (h *header) gridBlocks() (blocks []block) {
 // all rooms as one filled cell and several empty ones.
 func (r *rowReader) addGridRow(rec record) {
 	var firstEntry *row
-	hasTalk := false
+	onlyBreaks := true
 	for _, b := range r.blocks {
-		if title := b.title(rec); title != "" {
-			current := b.read(rec)
-			current.isBreak = isBreak(title, current.cells[speakersColumn]) // with its line breaks
+		title := b.title(rec)
+		if title == "" && !b.hasDetails(rec) {
+			continue
+		}
+		current := b.readCell(rec)
+		if title == "" {
+			current.cells[titleColumn] = "" // it may be a dash
+			current.borrowTitle()
+		}
+		// The title still has its line breaks, which separate phrases.
+		current.isBreak = isBreak(cmp.Or(title, current.cells[titleColumn]), current.cells[speakersColumn])
+		r.rows = append(r.rows, current)
+		chosen := r.choices.of(current.id).kind
+		onlyBreaks = onlyBreaks && (chosen == breakRow || chosen == "" && current.isBreak)
+		firstEntry = cmp.Or(firstEntry, &current)
+	}
+	if firstEntry != nil && onlyBreaks {
+		r.spreadBreak(rec, firstEntry)
+	}
+	if firstEntry == nil { // the record may still start a day or end a break
+		current := r.firstBlock().read(rec)
+		current.cells[titleColumn], current.cells[roomColumn], current.reason = "", "", reasonEmpty
+		if countFilled(rec.cells) == 1 && !isTime(current.cells[startColumn]) && current.cells[dateColumn] == "" {
+			current.kind, current.reason = headingRow, ""
+		}
+		r.rows = append(r.rows, current)
+	}
+}
+
+// spreadBreak adds a break for each room that has nothing in a record.
+func (r *rowReader) spreadBreak(rec record, pause *row) {
+	for _, b := range r.blocks {
+		if b.title(rec) == "" && !b.hasDetails(rec) {
+			current := b.readCell(rec)
+			current.cells[titleColumn], current.rawTitle = pause.cells[titleColumn], pause.rawTitle
+			current.text, current.isBreak, current.reason = pause.text, true, reasonSpread
 			r.rows = append(r.rows, current)
-			hasTalk = hasTalk || !current.isBreak
-			firstEntry = cmp.Or(firstEntry, &current)
 		}
 	}
-	switch {
-	case firstEntry == nil && len(r.blocks) > 0: // a new day may still start here
-		r.addDay(rec.line, r.blocks[0].read(rec).cells[dateColumn])
-	case !hasTalk:
-		for _, b := range r.blocks {
-			if b.title(rec) == "" {
-				current := b.read(rec)
-				current.cells[titleColumn], current.isBreak = firstEntry.cells[titleColumn], true
-				r.rows = append(r.rows, current)
-			}
-		}
-	}
+}
+
+// readCell is like read for one room of a grid.
+func (b block) readCell(rec record) row {
+	current := b.readFields(rec)
+	c := &current.cells
+	current.id = rowID(rec.number, b.columns[titleColumn]+1)
+	current.text = rowText([]string{c[startColumn], c[titleColumn], c[kindColumn], c[speakersColumn]})
+	return current
+}
+
+// hasDetails reports whether a record has speakers or a type for a grid's room.
+func (b block) hasDetails(rec record) bool {
+	hasText := func(position int) bool { return plainWord(cell(rec.cells, position)) != "" }
+	return slices.ContainsFunc(b.speakers, hasText) || b.columns.has(kindColumn) && hasText(b.columns[kindColumn])
 }
 
 // title returns the text of a grid's cell, or nothing for a placeholder such as a dash.

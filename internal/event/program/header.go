@@ -20,8 +20,9 @@ const (
 
 // record is a row of a CSV file that is not empty.
 type record struct {
-	line  int
-	cells []string
+	number int // among the records of all files in an archive, counted from 1; 0 in a sample
+	line   int
+	cells  []string
 }
 
 // header is the row that names a table's columns. Its line is 0 if the table has none.
@@ -29,13 +30,15 @@ type header struct {
 	record
 	separator rune
 	columns   layout
-	above     []string // the previous row
-	below     []record // the first rows of talks
+	roles     map[int]column // by position, where the user or the content has overruled the heading
+	above     []string       // the previous row
+	below     []record       // the first rows of talks
 }
 
 // findHeader tries each separator on the first rows, and returns the row in which the most headings
 // are recognized. If no row has headings for both a title and a time, it guesses the header among the
-// rows above the first cell that holds a time.
+// rows above the first cell that holds a time. If a heading is missing, it returns the best row
+// together with the error.
 func findHeader(text string) (header, error) {
 	// best has headings for a title and a time, guessed was chosen by the content of the rows below,
 	// and partial has too few known headings and serves only for the error message.
@@ -61,9 +64,9 @@ func findHeader(text string) (header, error) {
 	case guessed.columns != nil:
 		return guessed, nil
 	case partial.columns.has(titleColumn):
-		return best, fmt.Errorf("line %d: no column has the heading Start", partial.line)
+		return partial, fmt.Errorf("line %d: no column has the heading Start", partial.line)
 	case len(partial.columns) > 1:
-		return best, fmt.Errorf("line %d: no column has the heading Title", partial.line)
+		return partial, fmt.Errorf("line %d: no column has the heading Title", partial.line)
 	}
 	return best, errFormat
 }
@@ -193,7 +196,7 @@ func (h *header) findTimes() {
 func (h *header) textColumns() (positions []int) {
 	for i := range min(len(h.cells), maxHeadings) {
 		isTiming := slices.ContainsFunc(timingColumns, func(c column) bool { return h.columns.has(c) && h.columns[c] == i })
-		if !isTiming && (isFilled(h.cells[i]) || h.textLength(i) > 0) {
+		if !isTiming && h.roles[i] != ignoredColumn && (isFilled(h.cells[i]) || h.textLength(i) > 0) {
 			positions = append(positions, i)
 		}
 	}
@@ -204,7 +207,10 @@ func (h *header) timePosition() int {
 	if position, ok := h.columns[startColumn]; ok {
 		return position
 	}
-	return h.columns[dateColumn]
+	if position, ok := h.columns[dateColumn]; ok {
+		return position
+	}
+	return -1
 }
 
 func (h *header) textLength(position int) (length int) {
@@ -235,7 +241,7 @@ func (h *header) guessTitleColumn() (number int, sure bool) {
 	var unknown []int
 	counts := map[column]int{}
 	for _, i := range positions {
-		if c, ok := gridRole(h.cells[i]); ok {
+		if c, ok := h.roleAt(i); ok {
 			counts[c]++
 		} else if h.columns.has(roomColumn) && h.columns[roomColumn] == i && h.hasFewValues(i) { // "Stage" above the stages' names
 			counts[roomColumn]++
@@ -276,5 +282,5 @@ func (h *header) listBlocks(title int) []block {
 	columns := maps.Clone(h.columns)
 	maps.DeleteFunc(columns, func(_ column, position int) bool { return position == title })
 	columns[titleColumn] = title
-	return []block{{columns: columns}}
+	return []block{{columns: columns, speakers: h.speakerPositions(columns)}}
 }

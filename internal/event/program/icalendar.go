@@ -160,28 +160,48 @@ func (im *importer) readCalendar(data []byte) error {
 	c := calendarReader{importer: im, zoneName: zone, spare: maxFileTalks - im.count - len(events)}
 	c.findChanges(events)
 	for _, e := range events {
-		if err := c.addEvent(e); err != nil {
+		im.records++
+		if err := im.beginRow(rowID(im.records, 0), 0, e.title()); err != nil {
+			return err
+		}
+		if err := im.reject(c.addEvent(e)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// addEvent adds a VEVENT as a talk, or as several if it repeats. It leaves out cancelled, all-day and
-// untitled events.
-func (c *calendarReader) addEvent(e component) (err error) {
+// rawTitle returns an event's summary, which may have markup.
+func (c component) rawTitle() string {
 	// frab and pretalx append " - " and the speakers, even if there are none.
-	t := talks.Talk{ID: e.text("UID"), Title: strings.TrimSuffix(cleanText(e.text("SUMMARY")), " -")}
-	t.Abstract = importAbstract(e.text("DESCRIPTION"))
+	return strings.TrimSuffix(cleanText(c.text("SUMMARY")), " -")
+}
+
+// title returns an event's summary as plain text, or else its categories.
+func (c component) title() string {
+	return cmp.Or(strings.TrimSuffix(plainText(c.text("SUMMARY"), " "), " -"), plainText(c.text("CATEGORIES"), " "))
+}
+
+// addEvent adds a VEVENT as a talk, or as several if it repeats. It leaves out cancelled, all-day and
+// untitled events, unless the user wants them.
+func (c *calendarReader) addEvent(e component) (err error) {
+	t := talks.Talk{ID: cmp.Or(e.text("UID"), e.rawTitle()), Title: e.title(), Abstract: importAbstract(e.text("DESCRIPTION"))}
+	isWanted := c.choice().includes()
+	hasOnlyDate := len(e.text("DTSTART")) == len(calendarDateLayout)
 	switch {
+	case isWanted:
 	case strings.EqualFold(e.text("STATUS"), "CANCELLED"):
+		c.leaveOut(reasonCancelled)
 		return nil
-	case len(e.text("DTSTART")) == len(calendarDateLayout), strings.EqualFold(e.text(outlookAllDay), "TRUE"):
-		c.note(noteAllDay)
+	case hasOnlyDate, strings.EqualFold(e.text(outlookAllDay), "TRUE"):
+		c.leaveOut(noteAllDay)
 		return nil
-	case t.Title == "":
-		c.note(noteUntitled)
-		return nil
+	}
+	if e.rawTitle() == "" {
+		c.row.Reason = reasonOtherTitle
+	}
+	if hasOnlyDate {
+		return c.addWholeDays(e, t)
 	}
 	t.Start, err = c.time("DTSTART", e["DTSTART"])
 	t.End = t.Start
@@ -195,17 +215,31 @@ func (c *calendarReader) addEvent(e component) (err error) {
 		t.End = t.Start.Add(length)
 	}
 	switch {
+	case err != nil && t.Title == "":
+		c.leaveOut(noteUntitled)
+		return nil
 	case err != nil:
 		return fmt.Errorf("%q has an %w", t.Title, err)
 	// An event is all-day if it spans whole days in its own time zone or in the user's.
-	case isAllDay(t.Start, t.End), isAllDay(t.Start.In(c.defaults.zone), t.End.In(c.defaults.zone)):
-		c.note(noteAllDay)
+	case !isWanted && (isAllDay(t.Start, t.End) || isAllDay(t.Start.In(c.defaults.zone), t.End.In(c.defaults.zone))):
+		c.leaveOut(noteAllDay)
 		return nil
 	// This event replaces one occurrence of a series, and so takes over that occurrence's ID.
 	case e.text("RECURRENCE-ID") != "":
 		t.ID = occurrenceID(e, c.dateKey(e["RECURRENCE-ID"]))
 	case e.text("RRULE") != "" || e.text("RDATE") != "":
 		return c.addSeries(e, t)
+	}
+	return c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES")))
+}
+
+// addWholeDays adds an event that has dates without times. Without an end, it lasts for one day.
+func (c *calendarReader) addWholeDays(e component, t talks.Talk) (err error) {
+	if t.Start, err = time.ParseInLocation(calendarDateLayout, e.text("DTSTART"), c.defaults.zone); err != nil {
+		return fmt.Errorf("%q has an invalid DTSTART", t.Title)
+	}
+	if t.End, err = time.ParseInLocation(calendarDateLayout, e.text("DTEND"), c.defaults.zone); err != nil {
+		t.End = t.Start.AddDate(0, 0, 1)
 	}
 	return c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES")))
 }

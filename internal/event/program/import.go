@@ -2,8 +2,6 @@ package program
 
 import (
 	"bytes"
-	"cmp"
-	"crypto/sha256"
 	"errors"
 	"fmt"
 	"slices"
@@ -40,20 +38,27 @@ const (
 	noteAfternoon   = "afternoon"
 	noteMergedTime  = "merged_time"
 	noteAllRooms    = "all_rooms"
+	noteShortBreak  = "short_break"
+	noteOtherFiles  = "other_files"
 )
 
 var (
 	errFormat = errors.New("the file is neither iCalendar (.ics), nor the schedule XML of frab or pretalx, " +
 		"nor CSV with headings such as Date, Start and Title")
-	errTooMany = fmt.Errorf("the file has more than %d talks", maxFileTalks)
+	errTooMany       = fmt.Errorf("the file has more than %d talks", maxFileTalks)
+	errLongAbstracts = fmt.Errorf("the abstracts add up to more than %d MiB", maxFileBytes>>20)
 )
 
 type importedProgram struct {
 	Rooms       []importedRoom   `json:"rooms"`
-	Notes       []string         `json:"notes" doc:"assumed_zone: some times had no known zone. all_day: all-day events were left out. recurring: long or irregular series appear at most once. no_opt_out: the file does not say which talks must not be recorded. untitled, no_time: entries without a title or a time were left out. two_times: a talk has two different starts. date_order: day and month could be swapped; see monthFirst. assumed_date: a date or a year was missing, or a day has only a name or a number; see date. night: a talk in a table starts before 6:00. afternoon: times without AM or PM seem to be in the afternoon; see clock24. merged_time: a row without a time got that of the row above. all_rooms: a talk for all rooms was copied into each."`
+	Notes       []string         `json:"notes" doc:"assumed_zone: some times had no known zone. all_day: all-day events were left out. recurring: long or irregular series appear at most once. no_opt_out: the file does not say which talks must not be recorded. untitled, no_time: entries without a title or a time were left out. two_times: a talk has two different starts. date_order: day and month could be swapped; see monthFirst. assumed_date: a date or a year was missing, or a day has only a name or a number; see date. night: a talk in a table starts before 6:00. afternoon: times without AM or PM seem to be in the afternoon; see clock24. merged_time: a row without a time got that of the row above. all_rooms: a talk for all rooms was copied into each. short_break: a break was shortened, because it overlapped another row. other_files: some programs in a ZIP file were not read."`
 	Breaks      []string         `json:"breaks" doc:"The IDs of the entries that have doNotRecord only because they seem to be breaks. An entry for several rooms has the same ID in each."`
 	Columns     []importedColumn `json:"columns,omitempty" doc:"The columns that could hold the titles, if a table's headings leave a doubt."`
 	TitleColumn int              `json:"titleColumn,omitempty" doc:"Which of those was used, or -1 for all; see titleColumn."`
+
+	Rows         []importedRow    `json:"rows" doc:"What became of each row or event that is not empty. A grid has an entry for each filled cell."`
+	TableColumns []tableColumn    `json:"tableColumns" doc:"What each column of a CSV file was used for."`
+	Questions    []importQuestion `json:"questions" doc:"What is implausible in the result, and should be shown to the user."`
 }
 
 type importedColumn struct {
@@ -66,15 +71,6 @@ type importedRoom struct {
 	Talks []talks.Talk `json:"talks"`
 }
 
-// defaults holds the user's choices for what a file leaves open.
-type defaults struct {
-	zone        *time.Location
-	date        time.Time // midnight in UTC; zero if the file must have complete dates
-	monthFirst  bool
-	clock24     bool // a start without AM or PM is never moved to the afternoon
-	titleColumn int  // counted from 1; everyColumn for a grid, and 0 to guess
-}
-
 // importer collects the talks of a file.
 type importer struct {
 	importedProgram
@@ -82,7 +78,16 @@ type importer struct {
 	zones         map[string]*time.Location // by name; nil if unknown
 	ids           map[string]int            // how often each of the file's IDs has occurred
 	isBreak       map[string]bool           // by ID
-	hasOpenEnds   bool                      // a talk without an end lasts until the next one
+	isRefused     map[string]bool           // by ID: the file itself forbids a recording
+	rowOf         map[string]*importedRow   // by the talk's ID
+	places        map[entryKey]entryPlace
+	asked         map[string]bool // by the question's code and the row's ID
+	listed        []*importedRow  // they become Rows
+	row           *importedRow    // the current one
+	reserved      []span          // the times of rows that were left out
+	records       int             // rows and events that have been numbered, in all files of an archive
+	tables        int             // that have been read
+	hasOpenEnds   bool            // a talk without an end lasts until the next one
 	observances   []observance
 	count         int
 	abstractBytes int
@@ -92,11 +97,23 @@ type importer struct {
 
 func newImporter(d defaults) *importer {
 	return &importer{
-		importedProgram: importedProgram{Notes: []string{}, Breaks: []string{}},
-		defaults:        d,
-		zones:           map[string]*time.Location{},
-		ids:             map[string]int{},
-		isBreak:         map[string]bool{},
+		importedProgram: importedProgram{
+			Rooms:        []importedRoom{},
+			Notes:        []string{},
+			Breaks:       []string{},
+			Rows:         []importedRow{},
+			TableColumns: []tableColumn{},
+			Questions:    []importQuestion{},
+		},
+		defaults:  d,
+		zones:     map[string]*time.Location{},
+		ids:       map[string]int{},
+		isBreak:   map[string]bool{},
+		isRefused: map[string]bool{},
+		rowOf:     map[string]*importedRow{},
+		places:    map[entryKey]entryPlace{},
+		asked:     map[string]bool{},
+		row:       &importedRow{},
 	}
 }
 
@@ -112,19 +129,24 @@ func parse(data []byte, d defaults) (importedProgram, error) {
 	default:
 		err = im.readText(data)
 	}
-	if err == nil && len(im.Rooms) == 0 {
-		err = errors.New("the file has no talks with a title and a start time")
+	if err != nil {
+		return im.importedProgram, err
 	}
-	if err == nil {
-		err = im.shareEntries()
+	for _, row := range im.listed {
+		im.Rows = append(im.Rows, *row)
 	}
-	for _, room := range im.Rooms {
-		sortTalks(room.Talks)
-		if im.hasOpenEnds {
-			fillEnds(room.Talks)
+	if len(im.Rooms) == 0 {
+		if d.partial && len(im.listed) > 0 { // the user can still say what the rows and columns are
+			return im.importedProgram, nil
 		}
+		return im.importedProgram, errors.New("the file has no talks with a title and a start time")
 	}
-	return im.importedProgram, err
+	if err := im.shareEntries(); err != nil {
+		return im.importedProgram, err
+	}
+	im.settleTimes()
+	im.askAboutResult()
+	return im.importedProgram, nil
 }
 
 // readText recognizes a file's format by its content, and reads it.
@@ -147,9 +169,9 @@ func (im *importer) readText(data []byte) error {
 
 // readScheduleOrTable reads a file that starts like XML, as a table with "<Name of the event>" also does.
 func (im *importer) readScheduleOrTable(data []byte) error {
-	before := im.count
+	before := len(im.listed)
 	err := im.readSchedule(data)
-	if err == nil || im.count > before { // a file with talks was XML, even if it has an error later
+	if err == nil || len(im.listed) > before { // a file with talks was XML, even if it has an error later
 		return err
 	}
 	text := charset.Decode(data)
@@ -167,51 +189,8 @@ func (im *importer) checkLimits(t talks.Talk) error {
 	case im.count > maxFileTalks:
 		return errTooMany
 	case im.abstractBytes > maxFileBytes: // a series repeats its abstract
-		return fmt.Errorf("the abstracts add up to more than %d MiB", maxFileBytes>>20)
+		return errLongAbstracts
 	}
-	return nil
-}
-
-// add validates a talk and adds it to a room, which it creates if necessary. It skips an untitled
-// talk. isPause says that the file calls the entry a break; the title can also show that. A break
-// gets DoNotRecord. The talk's ID is a hash of its ID or title in the file, so that it stays the same
-// when the file is imported again.
-func (im *importer) add(room string, t talks.Talk, isPause bool) error {
-	if err := im.checkLimits(t); err != nil {
-		return err
-	}
-	room, t.Title, t.Speakers = cleanText(room), cleanText(t.Title), cleanText(t.Speakers)
-	t.Start, t.End = t.Start.UTC(), t.End.UTC()
-	switch {
-	case t.Title == "":
-		im.note(noteUntitled)
-		return nil
-	case !plausible(t.Start) || !plausible(t.End):
-		return fmt.Errorf("the date of %q is not between 1970 and 2200", t.Title)
-	case t.End.Before(t.Start):
-		return fmt.Errorf("%q ends before it starts", t.Title)
-	}
-	id := cmp.Or(strings.TrimSpace(t.ID), t.Title)
-	isPause = isPause || isBreak(t.Title, t.Speakers)
-	if isPause {
-		// A break gets another ID than a talk with the same title. If a stored program has this ID
-		// without DoNotRecord, its organizer must therefore have decided that it is no break.
-		id = "break " + id
-	}
-	// The hash includes how often this ID has occurred, so that repeated entries get different IDs.
-	im.ids[id]++
-	t.ID = fmt.Sprintf("%.12x", sha256.Sum256(fmt.Appendf(nil, "%d %s", im.ids[id], id)))
-	im.isBreak[t.ID] = isPause
-	if isPause && !t.DoNotRecord {
-		t.DoNotRecord = true
-		im.Breaks = append(im.Breaks, t.ID)
-	}
-	i := slices.IndexFunc(im.Rooms, func(r importedRoom) bool { return r.Name == room })
-	if i < 0 {
-		i = len(im.Rooms)
-		im.Rooms = append(im.Rooms, importedRoom{Name: room})
-	}
-	im.Rooms[i].Talks = append(im.Rooms[i].Talks, t)
 	return nil
 }
 

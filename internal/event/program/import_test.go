@@ -158,7 +158,9 @@ func fuzzImport(f *testing.F, seeds ...string) {
 	for _, name := range seeds {
 		f.Add([]byte(sample(f, name)))
 	}
-	f.Fuzz(func(t *testing.T, file []byte) { checkSavable(t, file, defaults{zone: time.UTC, date: friday}) })
+	f.Fuzz(func(t *testing.T, file []byte) {
+		checkSavable(t, file, defaults{zone: time.UTC, date: friday, partial: true})
+	})
 }
 
 func checkSavable(t *testing.T, file []byte, d defaults) {
@@ -166,6 +168,7 @@ func checkSavable(t *testing.T, file []byte, d defaults) {
 	if err != nil {
 		return
 	}
+	checkAccount(t, p)
 	for _, room := range p.Rooms {
 		if err := normalize(room.Talks); err != nil {
 			t.Error(err)

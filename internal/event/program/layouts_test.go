@@ -19,6 +19,10 @@ func outline(file string, d defaults) (program, notes string) {
 	if err != nil {
 		return err.Error(), ""
 	}
+	return outlineOf(p)
+}
+
+func outlineOf(p importedProgram) (program, notes string) {
 	var rooms []string
 	for _, room := range p.Rooms {
 		var entries []string

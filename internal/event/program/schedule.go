@@ -141,25 +141,40 @@ func (r *scheduleReader) end(path string, content []byte) error {
 		r.zoneName = text()
 	case "/schedule/conference/day_change":
 		r.dayChange = text()
-	case "title", "date", "start", "duration", "room", "type", "track", "recording/optout":
+	case "title":
+		r.fields[field] = plainText(string(content), " ")
+		r.talk.ID = cmp.Or(r.talk.ID, text())
+	case "date", "start", "duration", "room", "type", "track", "recording/optout":
 		r.fields[field] = text()
 	case "abstract", "description":
 		r.fields[field] = importAbstract(string(content))
 	// The limit only bounds memory. importer.add later shortens the list to maxText.
 	case "persons/person":
-		if name := text(); name != "" && len(r.talk.Speakers) < 4*maxText {
+		if name := plainText(string(content), ", "); name != "" && len(r.talk.Speakers) < 4*maxText {
 			r.talk.Speakers = strings.TrimPrefix(r.talk.Speakers+", "+name, ", ")
 		}
 	case eventPath:
-		return r.addEvent()
+		r.records++
+		if err := r.beginRow(rowID(r.records, 0), 0, rowText([]string{r.title(), r.talk.Speakers})); err != nil {
+			return err
+		}
+		return r.reject(r.addEvent())
 	}
 	return nil
+}
+
+// title returns the current event's title, or else its type or its speakers.
+func (r *scheduleReader) title() string {
+	return cmp.Or(r.fields["title"], r.fields["type"], r.talk.Speakers)
 }
 
 // addEvent adds the <event> that has just ended as a talk.
 func (r *scheduleReader) addEvent() error {
 	t := r.talk
-	t.Title = r.fields["title"]
+	t.Title = r.title()
+	if r.fields["title"] == "" {
+		r.row.Reason = reasonOtherTitle
+	}
 	t.Abstract = cmp.Or(r.fields["abstract"], r.fields["description"])
 	start, startErr := r.start()
 	length, lengthErr := parseDuration(r.fields["duration"], scheduleDuration, day, time.Hour, time.Minute)

@@ -79,6 +79,7 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 		c.spare -= len(starts)
 	} else {
 		c.note(noteRecurring)
+		c.row.Reason = noteRecurring
 	}
 	skipped := map[string]bool{}
 	for _, p := range e.dates("EXDATE") {
@@ -101,13 +102,17 @@ func (c *calendarReader) addSeries(e component, first talks.Talk) error {
 			continue
 		}
 		skipped[key] = true // RDATE may repeat it
-		t := talks.Talk{ID: occurrenceID(e, key), Title: first.Title, Start: start, End: start.Add(first.End.Sub(first.Start))}
+		t := first
+		t.ID, t.Start, t.End = occurrenceID(e, key), start, start.Add(first.End.Sub(first.Start))
 		if err := c.add(e.text("LOCATION"), t, isBreakKind(e.text("CATEGORIES"))); err != nil {
 			return err
 		}
 		if !complete {
 			return nil
 		}
+	}
+	if c.row.Start.IsZero() { // every date was deleted or replaced
+		c.leaveOut(reasonCancelled)
 	}
 	return nil
 }

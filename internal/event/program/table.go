@@ -14,17 +14,18 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// defaultLength is the length of a day's last talk in a table without end times.
-const defaultLength = 30 * time.Minute
-
 // table turns the rows of a spreadsheet into talks.
 type table struct {
 	*importer
 	monthFirst bool
-	orderKnown bool                 // a date in the file shows whether the day or the month comes first
-	date       string               // the latest one, which also applies to the following rows without a date
-	firstDay   time.Time            // that of the first talk, if the file gives its date
-	days       map[string]time.Time // by their text
+	orderKnown bool                    // a date in the file shows whether the day or the month comes first
+	date       string                  // the latest one, which also applies to the following rows without a date
+	addedDays  int                     // how many new days the user has started since that date
+	dayRecord  int                     // the record that started the latest of them
+	latest     map[[2]string]time.Time // the latest row's start, by date and room
+	isTurned   bool                    // the lines are not those of the file; see transpose
+	firstDay   time.Time               // that of the first talk, if the file gives its date
+	days       map[string]time.Time    // by their text
 	dayStyle   dayStyle
 	halfDays   *halfDayGuesser
 	slot       row               // the latest row with a time of its own
@@ -36,21 +37,31 @@ type table struct {
 func (im *importer) readTable(text string) error {
 	text = lineEndings.Replace(text)
 	h, err := findHeader(text)
-	if err != nil {
+	canAsk := im.defaults.partial || len(im.defaults.columns) > 0 // the user can name the missing column
+	if err != nil && (!canAsk || h.columns == nil) {
 		return err
 	}
 	// A grid with the times across the top is turned so that they run down the side. Its header must
 	// then be found again.
-	if turned, ok := transpose(text, h); ok {
+	turned, others, isTurned := transpose(text, h)
+	if isTurned {
 		text = turned
 		if h, err = findHeader(text); err != nil {
 			return err
 		}
 	}
-	rows, err := readRows(text, h, im.chooseTitleColumn(&h))
+	im.assignRoles(&h)
+	reader, err := im.readRows(text, h, im.chooseTitleColumn(&h))
 	if err != nil {
 		return err
 	}
+	for _, rec := range others {
+		im.records++
+		rec.number = im.records
+		reader.addOther(rec, leftOutRow, reasonAboveTable)
+	}
+	im.listColumns(reader)
+	rows := reader.rows
 	if !h.columns.has(optOutColumn) && !h.columns.has(consentColumn) {
 		im.note(noteNoOptOut)
 	}
@@ -58,6 +69,8 @@ func (im *importer) readTable(text string) error {
 	t := table{
 		importer:  im,
 		days:      map[string]time.Time{},
+		latest:    map[[2]string]time.Time{},
+		isTurned:  isTurned,
 		dayStyle:  findDayStyle(relativeDays(rows)),
 		halfDays:  newHalfDayGuesser(rows),
 		slotRooms: map[string]bool{},
@@ -65,8 +78,8 @@ func (im *importer) readTable(text string) error {
 	}
 	t.chooseDateOrder(rows)
 	for _, r := range rows {
-		if err := t.addRow(&r); err != nil {
-			return fmt.Errorf("line %d: %w", r.line, err)
+		if err := t.accountFor(&r); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -75,6 +88,12 @@ func (im *importer) readTable(text string) error {
 // chooseTitleColumn returns the user's choice, or else a guess. If the headings leave a doubt, the reply
 // lists the alternatives.
 func (im *importer) chooseTitleColumn(h *header) int {
+	switch {
+	case h.hasRole(roomTitlesColumn):
+		return everyColumn
+	case h.columns.has(titleColumn) && h.hasRole(titleColumn):
+		return h.columns[titleColumn] + 1
+	}
 	number, sure := h.guessTitleColumn()
 	positions := h.textColumns()
 	if choice := im.defaults.titleColumn; choice == everyColumn || slices.Contains(positions, choice-1) {
@@ -99,6 +118,7 @@ func (r *row) separateTimes() {
 		} else if d, rest, ok := cutDate(*date); ok {
 			*date, *clock = d, cmp.Or(*clock, rest)
 		}
+		*clock = repairClock(*clock)
 		// Remove the words around the time, as in "from 18:00" or "18:00-".
 		if strings.Contains(*clock, " ") || strings.HasSuffix(*clock, "-") {
 			*clock = clockRemark.ReplaceAllString(*clock, "")
@@ -148,55 +168,162 @@ func (t *table) chooseDateOrder(rows []row) {
 	}
 }
 
-// addRow adds a row as a talk. A row without a title or a time, or for a whole day, is left out, but
-// its date still applies to the rows below.
+// accountFor lists a row in the reply, and adds its talk if it has one.
+func (t *table) accountFor(r *row) error {
+	line := r.line
+	if t.isTurned {
+		line = 0
+	}
+	if err := t.beginRow(r.id, line, r.text); err != nil {
+		return err
+	}
+	choice := t.choice()
+	if r.err != nil {
+		t.reserveTime(r)
+		return t.reject(r.err)
+	}
+	if r.kind == "" || choice.kind != leftOutRow { // a heading that is left out starts no day
+		t.followDay(r)
+	}
+	if r.kind != "" && !choice.includes() {
+		t.addHeading(r)
+		return nil
+	}
+	if choice.start != "" {
+		c := &r.cells
+		c[startColumn], c[endColumn], c[durationColumn] = choice.start, "", ""
+	}
+	if err := t.reject(t.addRow(r)); err != nil {
+		return fmt.Errorf("line %d: %w", r.line, err)
+	}
+	return nil
+}
+
+// followDay notes the day that starts in a row, which also applies to the rows below.
+func (t *table) followDay(r *row) {
+	if date := r.cells[dateColumn]; date != "" && date != t.date {
+		t.date, t.addedDays, t.slot = date, 0, row{} // a new day inherits no time from the rows above
+	}
+	if t.defaults.newDays[r.record] && t.dayRecord != r.record {
+		t.addedDays++
+		t.dayRecord, t.slot = r.record, row{}
+		t.ask(askRestart, t.row) // the question stays, so that its answer can be changed
+	}
+}
+
+// addHeading accounts for a row that is no talk because of its place in the table.
+func (t *table) addHeading(r *row) {
+	if r.reason == noteNoTime {
+		t.note(noteNoTime)
+	}
+	t.setKind(cmp.Or(t.choice().kind, r.kind), r.reason)
+}
+
+// addRow adds a row as a talk. A row without a title or a time, or for a whole day, is left out.
 func (t *table) addRow(r *row) (err error) {
 	c := &r.cells
-	if c[dateColumn] != "" && c[dateColumn] != t.date {
-		t.date, t.slot = c[dateColumn], row{} // a new day inherits no time from the rows above
-	}
 	c[roomColumn] = t.room(c[roomColumn])
 	t.fillMergedTime(r)
+	isWanted := t.choice().includes()
 	switch {
-	case c[titleColumn] == "":
-		if hasTime(c[startColumn]) {
-			t.note(noteUntitled)
-		}
+	case c[titleColumn] == "" && !isWanted:
+		t.leaveOutUntitled(r)
 		return nil
-	case isMarked(c[allDayColumn]):
-		t.note(noteAllDay)
+	case isMarked(c[allDayColumn]) && !isWanted:
+		t.leaveOut(noteAllDay)
 		return nil
 	case !hasTime(c[startColumn]):
-		t.note(noteNoTime)
+		t.leaveOut(noteNoTime)
 		return nil
 	}
 	talk := talks.Talk{
+		ID:          r.rawTitle,
 		Title:       c[titleColumn],
 		Speakers:    c[speakersColumn],
 		Abstract:    c[abstractColumn],
 		DoNotRecord: isMarked(c[optOutColumn]) || isNo(c[consentColumn]),
 	}
-	if talk.Start, err = t.time(t.date, c[startColumn], c[zoneColumn]); err != nil {
+	if talk.Start, err = t.start(r); err != nil {
 		return err
-	}
-	// next guesses whether a start without AM or PM, such as 1:30, means the afternoon.
-	if t.halfDays.next(t.date, r) {
-		t.note(noteAfternoon)
-		if !t.defaults.clock24 {
-			talk.Start = addHalfDay(talk.Start)
-		}
 	}
 	if talk.End, err = t.end(r, talk.Start); err != nil {
+		t.reserveSpan(r, talk.Start, talk.Start)
 		return err
 	}
-	if isAllDay(talk.Start, talk.End) {
-		t.note(noteAllDay)
+	if isAllDay(talk.Start, talk.End) && !isWanted {
+		t.leaveOut(noteAllDay)
 		return nil
 	}
 	if talk.Start.Hour() < 6 { // it may lack "PM", or belong to the next day
 		t.note(noteNight)
 	}
+	t.checkOrder(r, talk.Start)
+	t.row.Reason = r.reason
 	return t.add(c[roomColumn], talk, r.isBreak || isBreakKind(c[kindColumn]))
+}
+
+// leaveOutUntitled accounts for a row without a title. It may still name a day, or end a break.
+func (t *table) leaveOutUntitled(r *row) {
+	switch hasStart := hasTime(r.cells[startColumn]); {
+	case !hasStart && r.cells[dateColumn] != "" && !t.choice().excludes():
+		t.setKind(headingRow, reasonDay)
+	case !hasStart, r.reason == reasonEmpty:
+		t.leaveOut(reasonEmpty)
+	default:
+		t.leaveOut(noteUntitled)
+	}
+	t.reserveTime(r)
+}
+
+// reserveTime keeps breaks out of the time of a row that is left out, as far as that can be read.
+func (t *table) reserveTime(r *row) {
+	if !hasTime(r.cells[startColumn]) {
+		return
+	}
+	start, err := t.start(r)
+	if err != nil {
+		return
+	}
+	end, err := t.end(r, start)
+	if err != nil {
+		end = start
+	}
+	t.reserveSpan(r, start, end)
+}
+
+func (t *table) reserveSpan(r *row, start, end time.Time) {
+	start, end = t.defaults.inChosenYear(start, end)
+	t.reserve(plainText(r.cells[roomColumn], " "), start, end)
+}
+
+// checkOrder asks about a row without a date that starts before the previous one in its room. A new
+// day may have begun under a heading that was not understood.
+func (t *table) checkOrder(r *row, start time.Time) {
+	if t.choice().excludes() {
+		return
+	}
+	key := [2]string{t.date, r.cells[roomColumn]}
+	if start.Before(t.latest[key]) && r.cells[dateColumn] == "" {
+		clear(t.latest) // the other rooms start again too, which needs no further question
+		t.ask(askRestart, t.row)
+	}
+	t.latest[key] = start
+}
+
+// start returns the start of a row's talk. It must see the rows in order.
+func (t *table) start(r *row) (time.Time, error) {
+	start, err := t.time(t.date, r.cells[startColumn], r.cells[zoneColumn])
+	if err != nil {
+		return start, err
+	}
+	// next guesses whether a start without AM or PM, such as 1:30, means the afternoon.
+	if t.halfDays.next(fmt.Sprint(t.date, " +", t.addedDays), r) {
+		t.note(noteAfternoon)
+		if !t.defaults.clock24 {
+			start = addHalfDay(start)
+		}
+	}
+	return start, nil
 }
 
 // fillMergedTime copies the time from the rows above into a row that has none, if the row's room has
@@ -272,7 +399,7 @@ func (t *table) time(dateText, clockText, zoneName string) (time.Time, error) {
 	if zone == nil {
 		zone = t.zone(zoneName)
 	}
-	return time.Date(date.Year(), date.Month(), date.Day(), 0, int(clock.Minutes()), 0, 0, zone), nil
+	return time.Date(date.Year(), date.Month(), date.Day()+t.addedDays, 0, int(clock.Minutes()), 0, 0, zone), nil
 }
 
 // day returns the date in a cell, completed with the user's choices.
@@ -283,14 +410,17 @@ func (t *table) day(text string) (date time.Time, err error) {
 	if d, ok := parseDate(text); ok || text == "" {
 		date, err = t.completeDate(d, text)
 		// If the table's first day is a date, later days such as "Day 2" count from it.
-		if text != "" && len(t.days) == 0 {
+		if err == nil && text != "" && len(t.days) == 0 {
 			t.firstDay = date
 		}
 	} else {
 		date, err = t.relativeDate(text)
 	}
+	if err != nil {
+		return date, err
+	}
 	t.days[text] = date
-	return date, err
+	return date, nil
 }
 
 // relativeDate returns the date of a weekday or a day's number.
@@ -341,21 +471,4 @@ func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
 		return date, fmt.Errorf("the date %q does not exist, or has day and month in another order than the other dates", text)
 	}
 	return date, nil
-}
-
-// fillEnds sets the missing ends of a room's sorted talks. Such a talk lasts until the next one if
-// that starts within maxLength, and otherwise for defaultLength.
-func fillEnds(all []talks.Talk) {
-	const maxLength = 4 * time.Hour
-	for i := range all {
-		t := &all[i]
-		if t.End.After(t.Start) {
-			continue
-		}
-		if i+1 < len(all) && all[i+1].Start.Sub(t.Start) <= maxLength {
-			t.End = all[i+1].Start
-		} else if end := t.Start.Add(defaultLength); plausible(end) {
-			t.End = end
-		}
-	}
 }

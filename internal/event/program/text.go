@@ -3,6 +3,7 @@ package program
 import (
 	"html"
 	"regexp"
+	"slices"
 	"strings"
 	"unicode"
 	"unicode/utf16"
@@ -15,7 +16,63 @@ var (
 	// Only the tags of rich text editors count as markup, because an abstract may be about <video>.
 	lineEndTag = regexp.MustCompile(`(?i)<(br ?/?|/(p|div|li|h[1-6]))>`)
 	markupTag  = regexp.MustCompile(`(?i)</?(a|b|i|u|p|em|strong|span|div|ul|ol|li|code|pre|blockquote|h[1-6])(\s[^<>]*)?>`)
+	// anyTag's groups are the slash of a closing tag, the name, and the attributes.
+	anyTag = regexp.MustCompile(`(?i)<(/?)([a-z][a-z0-9]*)(\s[^<>]*|/)?>`)
+	// entity requires the semicolon, because HTML would also read the end of "Cut&copy" as a symbol.
+	entity = regexp.MustCompile(`&#?\w+;`)
+
+	inlineTags = strings.Fields(`a b i u s em strong span font small big sub sup mark code tt cite abbr nobr img`)
+	blockTags  = strings.Fields(`br p div ul ol li h1 h2 h3 h4 h5 h6`)
 )
+
+// plainText is like cleanText for a title or names that may be HTML. It joins their lines with a
+// separator. A tag is markup if it formats text and is closed or has attributes, so that a title about
+// <canvas> or <b> keeps that word.
+func plainText(s, separator string) string {
+	s = validPrefix(s, 16*maxText)
+	if !strings.ContainsAny(s, "<&\n") {
+		return cleanText(s)
+	}
+	lower := strings.ToLower(s)
+	s = anyTag.ReplaceAllStringFunc(s, func(tag string) string {
+		m := anyTag.FindStringSubmatch(tag)
+		name := strings.ToLower(m[2])
+		isMarkup := name == "br" || strings.Contains(m[3], "=") || strings.Contains(lower, "</"+name+">")
+		switch {
+		case isMarkup && slices.Contains(blockTags, name):
+			return "\n"
+		case isMarkup && slices.Contains(inlineTags, name):
+			return ""
+		}
+		return tag
+	})
+	lines := strings.Split(unescape(s), "\n")
+	for i, line := range lines {
+		lines[i] = oneLine(line)
+		if i+1 < len(lines) {
+			lines[i] = strings.TrimSuffix(lines[i], strings.TrimSpace(separator))
+		}
+	}
+	return cleanText(joinFilled(lines, separator))
+}
+
+// unescape replaces HTML's character references.
+func unescape(s string) string { return entity.ReplaceAllStringFunc(s, html.UnescapeString) }
+
+// joinFilled joins the texts that are not empty.
+func joinFilled(texts []string, separator string) string {
+	var b strings.Builder
+	for _, text := range texts {
+		if !isFilled(text) {
+			continue
+		}
+		if b.Len() > 0 {
+			b.WriteString(separator)
+		}
+		b.WriteString(text)
+	}
+	return b.String()
+}
 
 // cleanText returns s as one line of at most maxText UTF-16 code units.
 func cleanText(s string) string {
@@ -38,9 +95,9 @@ func importAbstract(s string) string {
 	s = validPrefix(s, 4*maxAbstract)
 	if strings.Contains(s, "</") || strings.Contains(s, "<br") {
 		s = lineEndTag.ReplaceAllString(s, "\n")
-		s = html.UnescapeString(markupTag.ReplaceAllString(s, ""))
+		s = markupTag.ReplaceAllString(s, "")
 	}
-	return cleanAbstract(s)
+	return cleanAbstract(unescape(s))
 }
 
 // validPrefix bounds the work on a long text, and drops invalid UTF-8.

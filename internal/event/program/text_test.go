@@ -23,6 +23,8 @@ func TestAbstracts(t *testing.T) {
 		{"Date,Start,Description\n2030-05-17,9:00,A", ""},
 		{calendar(event + `:One\, two\nThree`), "One, two\nThree"},
 		{calendar(event + `:<b>Q&amp\;A</b><br>on <video>`), "Q&A\non <video>"},
+		{calendar(event + ":Every day\nRRULE:FREQ=DAILY;COUNT=2"), "Every day"},
+		{table("Abstract", `"Q&amp;A"`), "Q&A"},
 		{calendar(event + `;ALTREP="` + strings.Repeat("x", maxPropertyBytes) + `":One`), ""},
 		{schedule("<description>Long</description><abstract>A <em>short</em> one</abstract>"), "A short one"},
 		{schedule("<abstract/><description>&lt;p&gt;Long&lt;/p&gt;</description>"), "Long"},
@@ -32,6 +34,23 @@ func TestAbstracts(t *testing.T) {
 			t.Errorf("%.200q: %v", tt.file, err)
 		} else if got := p.Rooms[0].Talks[0].Abstract; got != tt.want {
 			t.Errorf("%.200q: abstract %q, want %q", tt.file, got, tt.want)
+		}
+	}
+}
+
+func TestPlainText(t *testing.T) {
+	for text, want := range map[string]string{
+		"<i>Keynote</i>: A beginner&#x27;s mesh":  "Keynote: A beginner's mesh",
+		"A<br>B,<BR />C\nD<br>":                   "A, B, C, D",
+		`<a href="/a">A</a>&nbsp;<img src="b">`:   "A",
+		"<p>A</p><p>B</p>":                        "A, B",
+		"Drawing on <canvas>":                     "Drawing on <canvas>",
+		"<video></video> and <b>":                 "<video></video> and <b>",
+		"&lt;i&gt;Italics&lt;/i&gt;":              "<i>Italics</i>",
+		"Cut&copy, R&D; 1 < 2 > 0, Vec<T>, <3 <3": "Cut&copy, R&D; 1 < 2 > 0, Vec<T>, <3 <3",
+	} {
+		if got := plainText(text, ", "); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
 }

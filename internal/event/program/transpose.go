@@ -7,15 +7,16 @@ import (
 )
 
 // transpose rewrites a grid with the times across the top and a row for each room, so that the times
-// run down the side. It reports false for any other table.
-func transpose(text string, h header) (string, bool) {
+// run down the side. It also returns the records that are no part of the grid, such as a title. It
+// reports false for any other table.
+func transpose(text string, h header) (turned string, others []record, ok bool) {
 	records := readSample(text, h.separator)
 	first := slices.IndexFunc(records, isTimesRow)
 	isWhole := len(text) < maxRowBytes && len(records) < maxSampleRows
 	// The first row of times must be followed by a room's row, which has no time.
 	hasTimesAcross := first >= 0 && first+1 < len(records) && timeIndex(records[first+1].cells) < 0
 	if !isWhole || findColumns(h.cells).isComplete() || !hasTimesAcross {
-		return "", false
+		return "", nil, false
 	}
 	var rows [][]string
 	for len(records) > 0 {
@@ -27,12 +28,14 @@ func transpose(text string, h header) (string, bool) {
 			rows = append(rows, columnsOf(records[:end])...)
 		} else if isDayRecord(records[0]) {
 			rows = append(rows, records[0].cells)
+		} else {
+			others = append(others, records[0])
 		}
 		records = records[end:]
 	}
 	var out strings.Builder
 	err := csv.NewWriter(&out).WriteAll(rows)
-	return out.String(), err == nil
+	return out.String(), others, err == nil
 }
 
 // isTimesRow reports whether a record has only times after its first cell.
@@ -48,7 +51,8 @@ func isDayRecord(r record) bool {
 
 // columnsOf returns the columns of a row of times and the rooms below it.
 func columnsOf(records []record) [][]string {
-	columns := make([][]string, min(len(records[0].cells), maxHeadings))
+	widest := slices.MaxFunc(records, func(a, b record) int { return len(a.cells) - len(b.cells) })
+	columns := make([][]string, min(len(widest.cells), maxHeadings))
 	for i := range columns {
 		columns[i] = make([]string, len(records))
 		for j, r := range records {

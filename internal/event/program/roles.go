@@ -1,0 +1,147 @@
+package program
+
+import (
+	"maps"
+	"slices"
+	"strings"
+)
+
+// This file applies the user's choices for a table's columns, and reports what each column was used for.
+
+// roleNames are the API's names for the meanings of columns.
+var roleNames = [...]string{
+	titleColumn:      "title",
+	dateColumn:       "date",
+	startColumn:      "start",
+	endDateColumn:    "end_date",
+	endColumn:        "end",
+	durationColumn:   "duration",
+	zoneColumn:       "zone",
+	allDayColumn:     "all_day",
+	roomColumn:       "room",
+	speakersColumn:   "speakers",
+	optOutColumn:     "do_not_record",
+	consentColumn:    "record",
+	abstractColumn:   "abstract",
+	kindColumn:       "type",
+	ignoredColumn:    "ignored",
+	roomTitlesColumn: "room_titles",
+}
+
+type tableColumn struct {
+	ID      int    `json:"id" doc:"Identifies the column in the parameter columns. In the first table, it equals the number."`
+	Number  int    `json:"number" doc:"Counted from 1."`
+	Heading string `json:"heading"`
+	Example string `json:"example" doc:"Its first cell that is not empty."`
+	Role    string `json:"role" enum:"title,date,start,end_date,end,duration,zone,all_day,room,speakers,do_not_record,record,abstract,type,ignored,room_titles" doc:"room_titles: the titles of one room or day in a grid."`
+	Room    string `json:"room,omitempty" doc:"The room of a grid that the column describes."`
+	Reason  string `json:"reason,omitempty" doc:"Why it is ignored: chosen, files (it holds paths or URLs) or unused."`
+}
+
+// columnID returns the ID of a position in the current table.
+func (im *importer) columnID(position int) int { return im.tables*maxHeadings + position + 1 }
+
+// assignRoles gives the columns that the user has explained their meanings, and sets aside those that
+// hold files.
+func (im *importer) assignRoles(h *header) {
+	h.roles = map[int]column{}
+	for i := range min(len(h.cells), maxHeadings) {
+		role, isChosen := im.defaults.columns[im.columnID(i)]
+		switch {
+		case isChosen:
+			h.roles[i] = role
+			maps.DeleteFunc(h.columns, func(_ column, position int) bool { return position == i })
+			if role < columnCount {
+				h.columns[role] = i
+			}
+		case !h.columns.uses(i) && h.holdsFiles(i):
+			h.roles[i] = ignoredColumn
+		}
+	}
+}
+
+// holdsFiles reports whether most of a column's first cells are paths or URLs.
+func (h *header) holdsFiles(position int) bool {
+	files, filled := 0, 0
+	for _, r := range h.below {
+		text := cell(r.cells, position)
+		if text == "" {
+			continue
+		}
+		filled++
+		if fileName.MatchString(text) {
+			files++
+		}
+	}
+	return 2*files > filled
+}
+
+// hasRole reports whether a column was assigned a certain role.
+func (h *header) hasRole(role column) bool {
+	return slices.Contains(slices.Collect(maps.Values(h.roles)), role)
+}
+
+// speakerPositions returns all of a list's columns of speakers, such as "Speaker 1" and "Speaker 2".
+func (h *header) speakerPositions(columns layout) (positions []int) {
+	for i := range min(len(h.cells), maxHeadings) {
+		role, isAssigned := h.roles[i]
+		word := plainWord(cell(h.cells, i))
+		name := strings.TrimRight(word, "0123456789")
+		isNumbered := name != word && slices.Contains(headings[speakersColumn], name)
+		switch {
+		case columns.has(speakersColumn) && columns[speakersColumn] == i:
+			positions = append(positions, i)
+		case isAssigned && role == speakersColumn, !isAssigned && isNumbered && !columns.uses(i):
+			positions = append(positions, i)
+		}
+	}
+	return positions
+}
+
+// listColumns adds the columns of a table that has been read to the reply.
+func (im *importer) listColumns(r *rowReader) {
+	for i := range min(len(r.cells), maxHeadings) {
+		c := tableColumn{ID: im.columnID(i), Number: i + 1, Heading: cell(r.cells, i), Example: r.examples[i]}
+		if c.Heading == "" && c.Example == "" {
+			continue
+		}
+		role, room := r.roleOf(i)
+		c.Role, c.Room = roleNames[role], room
+		_, isChosen := im.defaults.columns[c.ID]
+		switch {
+		case role != ignoredColumn:
+		case r.roles[i] != ignoredColumn:
+			c.Reason = "unused"
+		case isChosen:
+			c.Reason = reasonChosen
+		default:
+			c.Reason = "files"
+		}
+		im.TableColumns = append(im.TableColumns, c)
+	}
+	im.tables++
+}
+
+// roleOf returns what a position was used for and, in a grid, for which room.
+func (r *rowReader) roleOf(position int) (role column, room string) {
+	for _, c := range timingColumns {
+		if r.columns.has(c) && r.columns[c] == position {
+			return c, ""
+		}
+	}
+	for _, b := range r.usedBlocks {
+		if slices.Contains(b.speakers, position) {
+			return speakersColumn, b.room
+		}
+		for c, i := range b.columns {
+			switch {
+			case i != position:
+			case c == titleColumn && r.isGrid:
+				return roomTitlesColumn, b.room
+			default:
+				return c, b.room
+			}
+		}
+	}
+	return ignoredColumn, ""
+}
