@@ -2,7 +2,9 @@ package web_test
 
 import (
 	"fmt"
+	"strconv"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/browser"
 	"shoal/internal/testkit/clips"
@@ -21,7 +23,8 @@ func chooseFiles(p *browser.Page, selector, files string) {
 	}`)
 }
 
-// TestImportSpreadsheet reads the template, a grid, and then a file whose dates the organizer has to complete.
+// TestImportSpreadsheet reads the template, a grid, a file whose dates the organizer has to complete,
+// and one whose rows and columns need corrections.
 func TestImportSpreadsheet(t *testing.T) {
 	t.Parallel()
 	s := sharedSite(t)
@@ -47,7 +50,7 @@ func TestImportSpreadsheet(t *testing.T) {
 	p.Do(`Object.assign(document.querySelector('[name=titleColumn]'), {value: '2'}).dispatchEvent(new Event('change'))`)
 	p.Wait(waitTimeout, contains(form, "Maps")+" && !("+contains(form, "Annex (")+")")
 
-	chooseFiles(p, form+" [name=file]", `['a.csv', 'Title;Date;Time\n<b>Tides</b>;03/04;12:00Z']`)
+	chooseFiles(p, form+" [name=file]", `['a.csv', 'Title;Date;Time\n"<i>&lt;b&gt;Tides&lt;/b&gt;</i>";03/04;12:00Z']`)
 	p.Wait(waitTimeout, contains(form, "<b>Tides</b>")+" && "+contains(form, "could be swapped"))
 	auditPage(t, p, "import-spreadsheet")
 	p.Do(`document.querySelector('#import-form [name=date]').value = '2031-04-01'; document.querySelector('[name=monthFirst]').checked = true`)
@@ -56,6 +59,64 @@ func TestImportSpreadsheet(t *testing.T) {
 	p.Click(form + " [type=submit]")
 	p.Wait(waitTimeout, contains("#talk-program", "<b>Tides</b>"))
 	me.get("/shoal/lives/" + room.uuid + "/talks").expect(object{"talks.0.start": "2031-04-03T12:00:00Z"})
+
+	correctImport(t, p)
+	p.Wait(waitTimeout, contains("#talk-program", "Soldering"))
+	nextYear := strconv.Itoa(time.Now().Year() + 1)
+	me.get("/shoal/lives/" + room.uuid + "/talks").expect(object{
+		"talks.0.speakers":    "Sailing club",
+		"talks.0.start":       nextYear + "-05-17T09:00:00Z",
+		"talks.1.doNotRecord": false,
+		"talks.2.title":       "Soldering",
+		"talks.3.start":       nextYear + "-05-18T09:00:00Z",
+	})
+}
+
+// correctImport answers the questions about a file, corrects a column and two rows, and saves it.
+func correctImport(t *testing.T, p *browser.Page) {
+	const program = `Time,Title,Puhuja,Time zone
+17 May 2001,,,
+9:00,Knots,Sailing club,UTC
+10:00,Summer break,,UTC
+TBA,Soldering,,UTC
+Toinen päivä,,,
+9:00,Maps,Library,UTC`
+	const save = "#import-form [type=submit]"
+	open := func() {
+		p.Wait(waitTimeout, `!document.querySelector('#import-dialog[open]')`)
+		p.Click("#import-talks")
+		p.Wait(waitTimeout, visible("#import-form"))
+		chooseFiles(p, "#import-form [name=file]", `['a.csv', `+quote(program)+`]`)
+		p.Wait(waitTimeout, visible(save+":enabled"))
+	}
+	// The corrections must also win over the guesses that an earlier import has stored.
+	open()
+	p.Click(save)
+	p.Wait(waitTimeout, contains("#talk-program", "Summer break"))
+	open()
+	p.Wait(waitTimeout, contains("#import-questions", "2001")+" && "+contains("#import-rows", "No start time"))
+	p.Click("#import-columns summary")
+	auditLayouts(t, p, "import-review")
+	p.Emulate(browser.Emulation{Width: 390, Height: 900, Phone: true})
+
+	answer := func(control, value string) {
+		selector := `#import-form [data-control="` + control + `"]`
+		p.Wait(waitTimeout, visible(selector)+" && "+visible(save+":enabled"))
+		p.Do(`{
+			const control = document.querySelector(` + quote(selector) + `);
+			Object.assign(control, {value: ` + quote(value) + `, checked: true});
+			for (const name of ['change', 'blur']) control.dispatchEvent(new Event(name));
+		}`)
+	}
+	answer("kind 4", "talk")
+	answer("day 7", "on")
+	answer("year", strconv.Itoa(time.Now().Year()+1))
+	answer("column 3", "speakers")
+	answer("kind 5", "talk")
+	answer("start 5", "11:00")
+	p.Wait(waitTimeout, visible(save+":enabled")+" && "+contains("#import-rows", "Rows of the file: 7 (left out: 0)"))
+	auditPage(t, p, "import-corrected")
+	p.Click(save)
 }
 
 // TestImportPlaylist uploads a folder with a playlist from Windows and a cover twice.

@@ -8,6 +8,7 @@ import { onSubmit } from "../form.ts";
 import { known, language, t } from "../i18n.ts";
 import { filePicker } from "../parts/file-picker.ts";
 import { row, text } from "../studio/panel.ts";
+import { ImportReview } from "./import-review.ts";
 import type { Draft } from "./merge.ts";
 import "../words/talkedit.ts";
 
@@ -36,8 +37,11 @@ export interface Room extends Draft {
 export interface ImportTarget {
   fields: Node[];
   preview?: Node;
-  /** @param isNewFile is false if only the dates or times have changed */
-  show: (rooms: Room[], isNewFile: boolean) => void;
+  /**
+   * @param isNewFile is false if the file and its rooms are the same as before
+   * @param chosenTalks has the IDs of the entries that the organizer has made talks
+   */
+  show: (rooms: Room[], isNewFile: boolean, chosenTalks: string[]) => void;
   save: () => Promise<void>;
 }
 
@@ -62,15 +66,19 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
   const failure = el("div", { class: "notice", role: "alert", hidden: true });
   const notes = el("div", { role: "status" });
   const submit = text("button", "talkedit.import", { type: "submit", class: "button strong" });
+  const questions = el("div", { class: "import-part" });
+  const account = el("div", { class: "import-part" });
   const result = el(
     "div",
     { class: "form", hidden: true },
+    questions,
     titleColumnRow,
     ...target.fields,
     notes,
     monthFirstRow,
     afternoonRow,
     dateRow,
+    account,
     el("div", { class: "form-actions" }, submit),
     target.preview,
   );
@@ -84,15 +92,27 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
   );
   filePicker(file);
 
-  let shownColumn: number | undefined;
+  let shownRooms = "";
+  let review = newReview();
+
+  function newReview(): ImportReview {
+    const created = new ImportReview(() => read(typingDelay));
+    questions.replaceChildren(created.questions);
+    account.replaceChildren(...created.account);
+    return created;
+  }
 
   function show(imported: ImportedProgram): void {
     const rooms = imported.rooms.map((room) => ({ ...room, breaks: imported.breaks }));
-    target.show(rooms, result.hidden === true || imported.titleColumn !== shownColumn);
-    shownColumn = imported.titleColumn;
-    titleColumnRow.hidden = shownColumn === undefined;
+    const roomNames = JSON.stringify(rooms.map(({ name }) => name));
+    const chosen = imported.rows.filter(({ kind, reason }) => kind === "talk" && reason === "chosen");
+    const chosenTalks = chosen.flatMap(({ talks }) => talks ?? []);
+    target.show(rooms, result.hidden === true || roomNames !== shownRooms, chosenTalks);
+    shownRooms = roomNames;
+    review.show(imported);
+    titleColumnRow.hidden = imported.titleColumn === undefined;
     titleColumn.replaceChildren(...columnOptions(imported));
-    titleColumn.value = String(shownColumn);
+    titleColumn.value = String(imported.titleColumn);
     afternoonRow.hidden = !imported.notes.includes("afternoon");
     monthFirstRow.hidden = !imported.notes.includes("date_order");
     dateRow.hidden = !imported.notes.includes("assumed_date");
@@ -119,12 +139,15 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
         monthFirst: monthFirst.checked,
         clock24: !afternoon.checked,
         titleColumn: Number(titleColumn.value),
+        ...review.corrections.query(),
       });
       if (change !== latestChange) return;
       show(imported);
-      submit.disabled = false;
+      submit.disabled = imported.rooms.length === 0;
     } catch (error) {
       if (change !== latestChange) return;
+      // Many corrections in a row can reach the limit for imports.
+      if (error instanceof Failure && error.status === 429) return read(1000 * Math.max(1, error.retryAfter));
       showFailure(failure, error);
       // Only the server's own text names the line and the talk.
       if (error instanceof Failure && error.code === "invalid_program" && language() !== "en")
@@ -137,8 +160,10 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
     date.value = date.defaultValue;
     afternoon.checked = true;
     titleColumn.replaceChildren();
+    review = newReview();
     void read(0);
   });
+  titleColumn.addEventListener("change", () => review.corrections.columns.clear());
   for (const choice of [monthFirst, afternoon, titleColumn]) choice.addEventListener("change", () => read(0));
   date.addEventListener("change", () => read(typingDelay));
   onSubmit(form, {

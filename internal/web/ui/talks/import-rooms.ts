@@ -117,10 +117,11 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     }
   }
 
-  function show(rooms: Room[], isNewFile: boolean): void {
+  function show(rooms: Room[], isNewFile: boolean, chosenTalks: string[]): void {
     const previous = isNewFile ? [] : choices;
     choices = choicesOf(rooms).map((choice) => {
       const { input, breakChoices } = previous.find(({ name }) => name === choice.name) ?? choice;
+      breakChoices.follow(chosenTalks);
       return { ...choice, input, breakChoices };
     });
     list.replaceChildren(text("legend", "talkedit.rooms"), ...choices.map(card));

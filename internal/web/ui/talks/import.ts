@@ -17,9 +17,10 @@ export function importTalks(stream: { name: string }, existing: Program, save: (
   const showPreview = () => preview.replaceChildren(...choices.draw(draft()));
   room.addEventListener("change", showPreview);
 
-  function show(imported: Room[], isNewFile: boolean): void {
+  function show(imported: Room[], isNewFile: boolean, chosenTalks: string[]): void {
     const previousRoom = room.selectedIndex;
     if (isNewFile) choices = new BreakChoices();
+    choices.follow(chosenTalks);
     rooms = imported.map((room) => ({ ...room, name: room.name || t("talkedit.import.noRoom") }));
     if (rooms.length > 1) rooms.push({ name: t("talkedit.import.allRooms"), ...joinRooms(rooms) });
     room.replaceChildren(...rooms.map(({ name, talks }) => el("option", {}, `${name} (${talks.length})`)));

@@ -8,6 +8,7 @@ import { describeTalk, listByDay, startOf } from "./view.ts";
 
 /** Holds the organizer's decisions about one room's breaks. */
 export class BreakChoices {
+  private chosenTalks: string[] = [];
   private readonly isBreak = new Map<string, boolean>();
 
   /** Returns the talks to save. */
@@ -16,6 +17,13 @@ export class BreakChoices {
       ...talk,
       doNotRecord: isRefused(talk, draft) || (this.isBreak.get(talk.id) ?? talk.doNotRecord),
     }));
+  }
+
+  /** Follows the rows that the organizer has made talks, because an earlier import may have stored them as breaks. */
+  follow(chosenTalks: string[]): void {
+    for (const id of this.chosenTalks.filter((id) => !chosenTalks.includes(id))) this.isBreak.delete(id);
+    for (const id of chosenTalks.filter((id) => !this.chosenTalks.includes(id))) this.isBreak.set(id, false);
+    this.chosenTalks = chosenTalks;
   }
 
   /** Returns a heading and a list for each day. */

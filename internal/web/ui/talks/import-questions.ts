@@ -1,0 +1,70 @@
+// Asks about the parts of an import that are implausible.
+import type { ImportedProgram } from "../api/talks.ts";
+import { el } from "../dom.ts";
+import { t } from "../i18n.ts";
+import { text } from "../studio/text.ts";
+import type { ImportedRow, Review } from "./import-corrections.ts";
+import { drawRow, field, nameOf, RowPages } from "./import-row-list.ts";
+
+type Question = ImportedProgram["questions"][number];
+
+const rowsPerQuestion = 4;
+
+/** Offers this year and the next, by the browser's clock. */
+function yearSelect({ corrections, changed }: Review): HTMLElement {
+  const now = new Date().getFullYear();
+  const select = el(
+    "select",
+    { name: "year", "data-control": "year", "aria-label": t("importreview.year") },
+    text("option", "importreview.year.keep", { value: "0" }),
+    ...[now, now + 1].map(String).map((year) => text("option", "importreview.year.move", { value: year }, { year })),
+  );
+  select.value = String(corrections.year);
+  select.addEventListener("change", () => {
+    corrections.year = Number(select.value);
+    changed();
+  });
+  return field(select);
+}
+
+function newDayCheckbox(row: ImportedRow, { corrections, changed }: Review): HTMLElement {
+  const input = el("input", {
+    type: "checkbox",
+    checked: corrections.newDays.has(row.id),
+    "data-control": `day ${row.id}`,
+    "aria-label": `${t("importreview.newDay")}: ${nameOf(row)}`,
+  });
+  input.addEventListener("change", () => {
+    if (input.checked) corrections.newDays.add(row.id);
+    else corrections.newDays.delete(row.id);
+    changed();
+  });
+  return el("label", { class: "check import-extra" }, input, text("span", "importreview.newDay"));
+}
+
+/** Draws a file's questions, and remembers how many rows of each are shown. */
+export class Questions {
+  private readonly pages = new Map<string, RowPages>();
+
+  draw(review: Review): HTMLElement[] {
+    const byID = new Map(review.imported.rows.map((row) => [row.id, row]));
+    return review.imported.questions.map((question) => {
+      const rows = question.rows.flatMap((id) => byID.get(id) ?? []);
+      const prompt = text("p", `importreview.ask.${question.code}`, { id: `import-ask-${question.code}` });
+      const attributes = { class: "notice import-question", role: "group", "aria-labelledby": prompt.id };
+      return el("div", attributes, prompt, ...this.answers(question, rows, review));
+    });
+  }
+
+  private answers({ code }: Question, rows: ImportedRow[], review: Review): HTMLElement[] {
+    if (code === "far_year") {
+      const years = new Set(rows.flatMap(({ start }) => (start ? new Date(start).getFullYear() : [])));
+      return [el("strong", {}, [...years].join(", ")), yearSelect(review)];
+    }
+    if (code === "odd_room") return [el("strong", { dir: "auto" }, rows.map(({ room }) => room).join(" · "))];
+    const pages = this.pages.get(code) ?? new RowPages(rowsPerQuestion);
+    this.pages.set(code, pages);
+    const newDay = (row: ImportedRow) => (code === "times_restart" ? newDayCheckbox(row, review) : undefined);
+    return [pages.draw(rows, (row) => drawRow(row, review, newDay(row)))];
+  }
+}
