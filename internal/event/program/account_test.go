@@ -289,6 +289,8 @@ func TestEveryRowIsListed(t *testing.T) {
 		"Time,Hall,Hall speaker,Annex,Photo\n9:00,A,B,,b.png\n10:00,Tea,,,\n11:00,,,,": "" +
 			"1 heading column_names, 2.2 talk, 3.2 break, 3.4 break spread, 4 left_out empty, " +
 			"Time: start, Hall: room_titles Hall, Hall speaker: speakers Hall, Annex: room_titles Annex, Photo: ignored files",
+		"Time,Hall,Annex,Type\n9:00,A,,Keynote\n10:00,,,Posters": "1 heading column_names, 2.2 talk, 3 left_out untitled, " +
+			"Time: start, Hall: room_titles Hall, Annex: room_titles Annex, Type: type Annex",
 		"Fair\nRoom,9:00,10:00\nHall,A,B,C": "1 heading column_names, 2.2 talk, 3.2 talk, 4.2 left_out no_time, " +
 			"5 left_out above_table, Time: start, Hall: room_titles Hall",
 		calendar("SUMMARY:A"+start, "STATUS:CANCELLED"+start, "SUMMARY:B\nDTSTART:20300517", "SUMMARY:C\nDTSTART:soon", "UID:1"+start,

@@ -150,6 +150,9 @@ func attachDetails(blocks []block, details []gridHeading) {
 		if owner < 0 && len(details) == len(blocks) {
 			owner = n
 		}
+		if owner >= 0 && (g.role == speakersColumn || g.role == kindColumn) {
+			blocks[owner].details = append(blocks[owner].details, g.position)
+		}
 		if owner < 0 {
 			owner = len(blocks) - 1
 			for owner >= 0 && blocks[owner].columns[titleColumn] > g.position {
@@ -210,14 +213,29 @@ func (r *rowReader) addGridRow(rec record) {
 	if firstEntry != nil && onlyBreaks {
 		r.spreadBreak(rec, firstEntry)
 	}
-	if firstEntry == nil { // the record may still start a day or end a break
-		current := r.firstBlock().read(rec)
-		current.cells[titleColumn], current.cells[roomColumn], current.reason = "", "", reasonEmpty
-		if countFilled(rec.cells) == 1 && !isTime(current.cells[startColumn]) && current.cells[dateColumn] == "" {
-			current.kind, current.reason = headingRow, ""
-		}
-		r.rows = append(r.rows, current)
+	if firstEntry == nil {
+		r.addUntitledRecord(rec)
 	}
+}
+
+// addUntitledRecord adds a grid's record that has nothing in any room. It may still start a day or end a break.
+func (r *rowReader) addUntitledRecord(rec record) {
+	current := r.firstBlock().read(rec)
+	c := &current.cells
+	c[titleColumn], c[roomColumn] = "", ""
+	times := 0
+	for _, column := range timingColumns {
+		if r.columns.has(column) && cell(rec.cells, r.columns[column]) != "" {
+			times++
+		}
+	}
+	switch filled := countFilled(rec.cells); {
+	case filled == 1 && !isTime(c[startColumn]) && c[dateColumn] == "":
+		current.kind = headingRow
+	case filled == times:
+		current.reason = reasonEmpty
+	}
+	r.rows = append(r.rows, current)
 }
 
 // spreadBreak adds a break for each room that has nothing in a record.
@@ -244,7 +262,7 @@ func (b block) readCell(rec record) row {
 // hasDetails reports whether a record has speakers or a type for a grid's room.
 func (b block) hasDetails(rec record) bool {
 	hasText := func(position int) bool { return plainWord(cell(rec.cells, position)) != "" }
-	return slices.ContainsFunc(b.speakers, hasText) || b.columns.has(kindColumn) && hasText(b.columns[kindColumn])
+	return slices.ContainsFunc(b.details, hasText)
 }
 
 // title returns the text of a grid's cell, or nothing for a placeholder such as a dash.

@@ -28,6 +28,7 @@ type row struct {
 type block struct {
 	columns  layout
 	speakers []int  // the positions of all its columns of speakers
+	details  []int  // the positions of the speakers and the type, where they surely belong to this room
 	room     string // of a grid's column
 	date     string // likewise, if the grid has several days side by side
 }
