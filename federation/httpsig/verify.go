@@ -39,24 +39,26 @@ type Signer struct {
 	KeyID string // as given in the request
 }
 
-// Verify verifies a request's signature. The body must be complete and unmodified. The signature
-// must cover (request-target), host, and either date or (created). Unless the method is GET or
-// HEAD, it must also cover the body's digest. The target may be signed with or without its query,
-// since PeerTube omits it. If verification fails, Verify refetches the key once. Errors wrap those
-// of this package; see Status.
+// claim is a signature that is valid apart from what only its key can show.
+type claim struct {
+	keyID    string
+	verifies func(*rsa.PublicKey) bool
+}
+
+// Verify verifies a request's signature, which follows either the draft or RFC 9421. The body must
+// be complete and unmodified. The signature must cover the method, the target, the host and a time.
+// Unless the method is GET or HEAD, it must also cover the body's digest. If verification fails,
+// Verify refetches the key once. Errors wrap those of this package; see Status.
 func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Signer, error) {
-	h, err := v.parseSignature(r)
+	prepare := v.prepareDraft
+	if r.Header.Get("Signature-Input") != "" {
+		prepare = v.prepareMessage
+	}
+	c, err := prepare(r, body)
 	if err != nil {
 		return Signer{}, err
 	}
-	if err := v.checkHeaders(h, r, body); err != nil {
-		return Signer{}, err
-	}
-	hashes, err := h.signedHashes(r)
-	if err != nil {
-		return Signer{}, err
-	}
-	name, host, err := KeyName(h.KeyID)
+	name, host, err := KeyName(c.keyID)
 	if err != nil {
 		return Signer{}, err
 	}
@@ -64,17 +66,65 @@ func (v *Verifier) Verify(ctx context.Context, r *http.Request, body []byte) (Si
 	if err != nil {
 		return Signer{}, err
 	}
-	if !verifiesAny(key, hashes, h.Value) {
+	if !c.verifies(key) {
 		// The signer may have replaced its key, so fetch the key again and retry if it has changed.
 		cachedKey := key
 		if owner, key, err = v.lookupKey(ctx, name, host, true); err != nil {
 			return Signer{}, err
 		}
-		if key.Equal(cachedKey) || !verifiesAny(key, hashes, h.Value) {
+		if key.Equal(cachedKey) || !c.verifies(key) {
 			return Signer{}, fmt.Errorf("%w: verification failed with key %s", ErrSignature, name)
 		}
 	}
-	return Signer{Owner: owner, KeyID: h.KeyID}, nil
+	return Signer{Owner: owner, KeyID: c.keyID}, nil
+}
+
+// SignatureValue returns the bytes of the signature that Verify checks, or nil if there is none. They
+// identify a request, however its headers are spelled.
+func SignatureValue(r *http.Request) []byte {
+	if r.Header.Get("Signature-Input") == "" {
+		h, _ := new(Verifier).parseSignature(r)
+		return h.Value
+	}
+	s, err := parseMessageSignature(r.Header)
+	if err != nil {
+		return nil
+	}
+	return s.value
+}
+
+// prepareDraft checks everything about a signature of the draft that needs no key. The target may be
+// signed with or without its query, since PeerTube omits it.
+func (v *Verifier) prepareDraft(r *http.Request, body []byte) (claim, error) {
+	h, err := v.parseSignature(r)
+	if err != nil {
+		return claim{}, err
+	}
+	if err := v.checkHeaders(h, r, body); err != nil {
+		return claim{}, err
+	}
+	hashes, err := h.signedHashes(r)
+	if err != nil {
+		return claim{}, err
+	}
+	verifies := func(key *rsa.PublicKey) bool { return verifiesAny(key, hashes, h.Value) }
+	return claim{keyID: h.KeyID, verifies: verifies}, nil
+}
+
+func (v *Verifier) checkHost(r *http.Request) error {
+	if v.Host != "" && !strings.EqualFold(r.Host, v.Host) {
+		return fmt.Errorf("%w: %.100q", ErrHost, r.Host)
+	}
+	return nil
+}
+
+// requestTarget returns a request's path and query.
+func requestTarget(r *http.Request) string {
+	// RequestURI is empty in a client request, and a full URL in a request to a proxy.
+	if strings.HasPrefix(r.RequestURI, "/") {
+		return r.RequestURI
+	}
+	return r.URL.RequestURI()
 }
 
 // parseSignature finds and parses the request's signature.
@@ -110,8 +160,8 @@ func (v *Verifier) checkHeaders(h Header, r *http.Request, body []byte) error {
 			return fmt.Errorf("%w: the signature does not cover %s", ErrUnsigned, name)
 		}
 	}
-	if v.Host != "" && !strings.EqualFold(r.Host, v.Host) {
-		return fmt.Errorf("%w: %.100q", ErrHost, r.Host)
+	if err := v.checkHost(r); err != nil {
+		return err
 	}
 	if err := v.checkTimestamps(h, r); err != nil {
 		return err
@@ -166,12 +216,7 @@ func (v *Verifier) checkTimestamps(h Header, r *http.Request) error {
 // signedHashes returns the candidate hashes that the sender may have signed. The first uses the
 // full request target. If the target has a query, a second hash omits the query.
 func (h Header) signedHashes(r *http.Request) ([][sha256.Size]byte, error) {
-	target := r.RequestURI
-	// RequestURI is empty in a client request, and a full URL in a request to a proxy. Use only the
-	// path and query.
-	if !strings.HasPrefix(target, "/") {
-		target = r.URL.RequestURI()
-	}
+	target := requestTarget(r)
 	targets := []string{target}
 	if path, _, found := strings.Cut(target, "?"); found {
 		targets = append(targets, path)

@@ -98,20 +98,6 @@ func (in *Inbox) verifyLDSignature(ctx context.Context, body []byte, actor strin
 	return errActor
 }
 
-// signatureValue returns the signature value of a verified request, which uniquely identifies the
-// request.
-func signatureValue(r *http.Request) string {
-	text := r.Header.Get("Signature")
-	if text == "" {
-		text = r.Header.Get("Authorization")
-	}
-	h, err := httpsig.ParseHeader(text)
-	if err != nil { // unreachable: verification has parsed it
-		return text
-	}
-	return string(h.Value)
-}
-
 func authStatus(err error) int {
 	if errors.Is(err, errActor) {
 		return http.StatusForbidden

@@ -229,7 +229,7 @@ func (in *Inbox) process(r *http.Request, body []byte, a *activitypub.Activity, 
 		}
 		defer release()
 	}
-	duplicate, err := in.unlessDuplicate(in.hash("request", sender, signatureValue(r)), subjectKey, body, func() error {
+	duplicate, err := in.unlessDuplicate(in.hash("request", sender, string(httpsig.SignatureValue(r))), subjectKey, body, func() error {
 		return in.o.Taker.Take(r.Context(), sender, a)
 	})
 	switch {
