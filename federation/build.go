@@ -23,6 +23,7 @@ import (
 	"shoal/federation/selections"
 	"shoal/federation/views"
 	"shoal/internal/catalog/partial"
+	"shoal/internal/catalog/posts"
 	"shoal/internal/network/fetch"
 )
 
@@ -97,6 +98,8 @@ func (s *Service) buildOutbound() (err error) {
 	})
 	mirrorStore := mirrors.New(opts.State, opts.State, opts.State.Now)
 	publisher.Description = partial.New(opts.State, opts.State).Description
+	publisher.Posts = posts.New(opts.State)
+	publisher.Zones = opts.Zones
 	publisher.SafetyDelay = opts.SafetyDelay
 	publisher.ListedSegments = opts.ListedSegments
 	publisher.Copied = mirrorStore.Wanted
@@ -162,17 +165,18 @@ func (s *Service) buildInbound() {
 		Importer: s.intake, Stored: s.playlists.Get, Admits: s.moderation.Admits,
 	})
 	s.flows = flows.New(flows.Options{
-		At:        s.addrs,
-		Rules:     s.rules,
-		Actors:    s.actors,
-		Playlists: s.selections,
-		Follows:   sources,
-		Letters:   urgentOutbox{outbox{s}},
-		Videos:    s.intake,
-		Remarks:   s.discussion,
-		Mirrors:   s.mirrors,
-		Views:     s.views,
-		Names:     opts.Catalog,
+		At:         s.addrs,
+		Rules:      s.rules,
+		Actors:     s.actors,
+		Playlists:  s.selections,
+		Follows:    sources,
+		Letters:    urgentOutbox{outbox{s}},
+		Videos:     s.intake,
+		Remarks:    s.discussion,
+		Mirrors:    s.mirrors,
+		Views:      s.views,
+		Names:      opts.Catalog,
+		Authorizer: s.publisher,
 		Reports: &moderation.Flags{
 			At:         s.addrs,
 			Moderation: s.moderation,

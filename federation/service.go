@@ -91,6 +91,8 @@ type Options struct {
 	EarliestTime func() time.Time
 	// Busy reports whether the node is serving live streams, in which case deliveries slow down.
 	Busy func() bool
+	// Zones, if set, gives the time zones in which streams are announced.
+	Zones publish.Zones
 	// SafetyDelay, if set, returns how far a running stream's remote viewers are behind its source.
 	SafetyDelay func(video string) time.Duration
 	// ListedSegments returns the number of segments in a running stream's playlist, and whether

@@ -24,7 +24,7 @@ const (
 var activityTypes = map[string]bool{
 	TypeFollow: true, TypeAccept: true, TypeReject: true, TypeUndo: true, TypeAnnounce: true, TypeCreate: true,
 	TypeUpdate: true, TypeDelete: true, TypeView: true, TypeLike: true, TypeDislike: true, TypeFlag: true,
-	TypeApproveReply: true, TypeRejectReply: true,
+	TypeApproveReply: true, TypeRejectReply: true, TypeQuoteRequest: true, TypeFeatureRequest: true,
 }
 
 // Activity is an action performed by an actor.
@@ -47,6 +47,9 @@ type Activity struct {
 	EndAt     *int64 `json:"endAt,omitempty"`
 
 	InReplyTo string `json:"inReplyTo,omitempty"` // ApproveReply and RejectReply only
+
+	// Instrument is the quoting post of a QuoteRequest, or the collection of a FeatureRequest.
+	Instrument string `json:"instrument,omitempty"`
 
 	Published Time `json:"published,omitzero"` // sent by Mastodon
 

@@ -43,21 +43,31 @@ func (b Builder) DeletedComment(input CommentFacts) *Tombstone {
 	}
 }
 
-// LivePost builds the Note with which a channel announces that a stream has started. The Note
-// contains a line of plain text ("Venue is live: Monday") and a link to the watch page. The id
-// argument identifies the broadcast. The Note has no attachment, so that Mastodon renders a preview
-// card from the page's OpenGraph tags.
+// LivePost builds the Post with which a channel announces that a stream has started. The id argument
+// identifies the broadcast.
 func (b Builder) LivePost(channel, videoUUID, id, line, page string, at time.Time, tags []string) *Note {
-	actor := b.At.Channel(channel)
-	// Mastodon caches a URL's card for two weeks, so each broadcast needs its own URL.
-	link := page + "?broadcast=" + id
-	anchor := `<a href="` + html.EscapeString(link) + `">` + html.EscapeString(page) + "</a>"
+	return b.Post(PostFacts{Channel: channel, Video: videoUUID, ID: id, Line: line, Page: page, Card: id, Published: at, Tags: tags})
+}
+
+// Post builds a channel's Note with a line of text and a link to a watch page. The Note has no
+// attachment, so that Mastodon renders a preview card from the page's OpenGraph tags.
+func (b Builder) Post(input PostFacts) *Note {
+	actor := b.At.Channel(input.Channel)
+	link := anchor(input.Page+"?broadcast="+input.Card, input.Page)
 	n := &Note{
-		Context: contextNote, To: []string{Public}, Cc: []string{Followers(actor)}, Type: TypeNote, ID: b.At.Post(videoUUID, id),
-		Published: toTime(at), URL: page, AttributedTo: actor, Tag: []Tag{},
-		Content: "<p>" + html.EscapeString(line) + "</p><p>" + anchor + "</p>",
+		Context:      contextNote,
+		To:           []string{Public},
+		Cc:           []string{Followers(actor)},
+		Type:         TypeNote,
+		ID:           b.At.Post(input.Video, input.ID),
+		Content:      "<p>" + html.EscapeString(input.Line) + "</p><p>" + link + "</p>",
+		Published:    toTime(input.Published),
+		Updated:      toTime(input.Updated),
+		URL:          input.Page,
+		AttributedTo: actor,
+		Tag:          []Tag{},
 	}
-	for _, t := range tags {
+	for _, t := range input.Tags {
 		n.Tag = append(n.Tag, Tag{Type: TypeHashtag, Name: "#" + t})
 	}
 	return n

@@ -36,6 +36,7 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 		Tag:                   []Tag{},
 		MediaType:             Markdown,
 		Content:               omitIfShort(input.Description),
+		Teaser:                input.Teaser,
 		Support:               omitIfShort(input.Support),
 		EmbedURL:              input.Embed,
 		Audience:              channel,

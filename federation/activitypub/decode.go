@@ -235,6 +235,9 @@ func (n jsonObject) activity(depth int) *Activity {
 	if a.Type == TypeFlag {
 		a.Content, a.MediaType, a.Tag = n.text("content"), n.text("mediaType"), n.tags("tag")
 	}
+	if a.Type == TypeQuoteRequest || a.Type == TypeFeatureRequest {
+		a.Instrument = n.id("instrument")
+	}
 	if t := n.time("expires"); !t.IsZero() && a.Type == TypeView {
 		a.Expires = &t
 	}

@@ -34,6 +34,7 @@ type VideoFacts struct {
 	Unlisted    bool
 	Name        string
 	Description string // Markdown
+	Teaser      string // plain text that other software shows below the name
 	Support     string
 	Tags        []string
 	Category    *Identifier
@@ -105,6 +106,21 @@ type CommentFacts struct {
 	To        []string // recipients besides Public: the video's owner and the parent's author
 	Cc        []string // the commenter's followers collection
 	Approval  string   // id of the ApproveReply, "" if there is none
+}
+
+// PostFacts is the input for building a channel's post about a video.
+type PostFacts struct {
+	Channel string // name of the channel
+	Video   string // UUID
+	ID      string // unique among the video's posts
+	Line    string // plain text, such as "Venue is live: Monday"
+	Page    string // URL of the watch page
+	// Card is added to the link's query. Mastodon keeps the preview card of a URL for two weeks, so
+	// it must change whenever the page has become something else.
+	Card      string
+	Published time.Time
+	Updated   time.Time // zero unless the post has been edited
+	Tags      []string
 }
 
 // PlaylistFacts is the input for building a playlist.

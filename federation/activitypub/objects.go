@@ -62,6 +62,8 @@ type Actor struct {
 	// Indexable allows Mastodon's search to find the actor's public posts.
 	Indexable    bool          `json:"indexable,omitempty"`
 	AttributedTo []Attribution `json:"attributedTo,omitempty"`
+
+	InteractionPolicy *InteractionPolicy `json:"interactionPolicy,omitempty"` // only in the Standard dialect
 }
 
 // ObjectType implements Object.
@@ -98,6 +100,8 @@ type Note struct {
 	AttributedTo  string          `json:"attributedTo"`
 	ReplyApproval string          `json:"replyApproval,omitempty"` // the id of the ApproveReply
 	Tag           []Tag           `json:"tag"`
+
+	InteractionPolicy *InteractionPolicy `json:"interactionPolicy,omitempty"` // only in the Standard dialect
 }
 
 // ObjectType implements Object.

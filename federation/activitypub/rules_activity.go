@@ -1,9 +1,11 @@
 package activitypub
 
 const (
-	maxReportLength  = 3000 // characters in a report's text
-	statusCompleted  = "CompletedActionStatus"
-	interactionWatch = TypeWatchAction // interactionType of a Counter of all viewers
+	maxReportLength = 3000 // characters in a report's text
+	// maxInstrumentLength is in bytes. The URL of an authorization contains the instrument's.
+	maxInstrumentLength = 1000
+	statusCompleted     = "CompletedActionStatus"
+	interactionWatch    = TypeWatchAction // interactionType of a Counter of all viewers
 	// interactionView is the interactionType (schema.org) of a Counter that weights a View.
 	interactionView = "ViewAction"
 )
@@ -51,6 +53,9 @@ func (r Rules) Activity(a *Activity) error {
 		// The content may be empty, because Mastodon does not require a reason.
 		v.require(lengthWithin(a.Content, 0, maxReportLength), "content")
 		v.require((a.StartAt == nil || *a.StartAt >= 0) && (a.EndAt == nil || *a.EndAt >= 0), "startAt or endAt")
+	case TypeQuoteRequest, TypeFeatureRequest:
+		v.require(r.validURL(a.Instrument) && SameHost(a.Instrument, a.Actor), "instrument (must be on the actor's host)")
+		v.require(len(a.Instrument) <= maxInstrumentLength, "instrument (too long)")
 	case TypeApproveReply, TypeRejectReply:
 		v.require(r.validURL(a.InReplyTo), "inReplyTo")
 	}

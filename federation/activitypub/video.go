@@ -89,6 +89,12 @@ type Video struct {
 	LatencyMode    *int       `json:"latencyMode"`
 	DVRWindow      string     `json:"dvrWindow,omitempty"` // PTxS; since PeerTube 8.2
 	Schedules      []Schedule `json:"schedules,omitempty"`
+
+	// Teaser is the plain text for Summary. The fields after it exist only in the Standard dialect.
+	Teaser            string             `json:"-"`
+	Summary           string             `json:"summary,omitempty"` // PeerTube would show it as a content warning
+	Replies           string             `json:"replies,omitempty"`
+	InteractionPolicy *InteractionPolicy `json:"interactionPolicy,omitempty"`
 }
 
 // Schedule is an announced start time of a live stream.

@@ -153,7 +153,7 @@ func (l *leader) sendActor(ctx context.Context, work *item, name string, sign si
 	if err != nil {
 		return l.localFailure(ctx, err)
 	}
-	body, err := activitypub.Encode(update)
+	body, err := activitypub.Encode(work.dialect.Translate(update))
 	if err != nil {
 		return l.localFailure(ctx, err)
 	}

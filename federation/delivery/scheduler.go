@@ -73,8 +73,9 @@ type inbox struct {
 	url        string
 	host       *host
 	follows    []string // names of the local actors that it follows
-	subscribed bool     // it receives public changes
-	seen       int64    // its cursor: the last change log entry that it has received
+	dialect    activitypub.Dialect
+	subscribed bool  // it receives public changes
+	seen       int64 // its cursor: the last change log entry that it has received
 	// caughtUpSeq is the value of seen when the inbox was last fully caught up. The inbox may have
 	// missed later entries, because a subject moves to the end of the log when it changes.
 	caughtUpSeq int64
@@ -95,6 +96,7 @@ type inbox struct {
 type item struct {
 	inbox         string
 	follows       []string
+	dialect       activitypub.Dialect
 	directID      int64
 	cursor        int64
 	caughtUpSeq   int64
@@ -180,7 +182,7 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 	for _, r := range audience {
 		inAudience[r.Inbox] = true
 		in := s.ensureInbox(r.Inbox)
-		in.follows = r.Locals
+		in.follows, in.dialect = r.Locals, r.Dialect
 		// The inbox is new in the audience. Its first cursor must be committed before its host is
 		// sent anything (see dueInbox).
 		if !in.subscribed {
@@ -342,6 +344,7 @@ func (s *scheduler) nextItem(h *host, now time.Time) (item, bool) {
 	work := item{
 		inbox:         in.url,
 		follows:       in.follows,
+		dialect:       in.dialect,
 		cursor:        in.seen,
 		caughtUpSeq:   in.caughtUpSeq,
 		logPosition:   s.logPosition,

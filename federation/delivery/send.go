@@ -102,7 +102,8 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 	for _, m := range all {
 		// Except is set only on a forwarded activity, which is never sent back to its origin host.
 		isSkippedForward := m.Except != "" && (m.Except == activitypub.HostOf(work.inbox) || work.skipForwarded)
-		if followsAny(m.Locals, work.follows) && !isSkippedForward {
+		m, isWanted := m.In(work.dialect)
+		if isWanted && followsAny(m.Locals, work.follows) && !isSkippedForward {
 			elapsed := r.elapsed
 			r = l.send(ctx, work.inbox, m)
 			r.elapsed = max(r.elapsed, elapsed) // report the slowest of the messages
@@ -137,6 +138,11 @@ func (l *leader) messages(ctx context.Context, work *item, change catalog.News) 
 	updates, err := l.renderer.render(ctx, change, false)
 	all = slices.Clip(all) // the slice is shared with the cache
 	for _, m := range updates {
+		// Mastodon would show the news about a stream as more posts, beside the video that it has
+		// only just received.
+		if m.StandardOnly && change.Since > work.cursor && !change.Gone {
+			continue
+		}
 		if !slices.ContainsFunc(all, func(msg publish.Message) bool { return bytes.Equal(msg.Body, m.Body) }) {
 			all = append(all, m)
 		}

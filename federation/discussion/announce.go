@@ -109,8 +109,7 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 			return nil, catalog.IgnoreNotFound(err)
 		}
 	}
-	message.Actor = a.Actor
-	message.Body, err = activitypub.Encode(a)
+	message, err = publish.NewMessage(a, message.Locals...)
 	return []publish.Message{message}, err
 }
 

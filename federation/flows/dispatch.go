@@ -20,6 +20,9 @@ var handlers = map[string]func(*Flows, context.Context, *activitypub.Activity) e
 	"Delete":       (*Flows).handleDelete,
 	"Flag":         (*Flows).handleFlag,
 
+	"QuoteRequest":   (*Flows).handleConsentRequest,
+	"FeatureRequest": (*Flows).handleConsentRequest,
+
 	"Update Application":  (*Flows).handleUpdateActor,
 	"Update Person":       (*Flows).handleUpdateActor,
 	"Update Group":        (*Flows).handleUpdateActor,

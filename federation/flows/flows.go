@@ -116,16 +116,17 @@ type Options struct {
 	At    activitypub.Addresses // this instance's URLs
 	Rules activitypub.Rules     // Rules.Local also allows following hosts on private networks
 
-	Actors    Actors
-	Follows   Follows
-	Letters   DeliveryQueue // the outgoing queue
-	Videos    Videos
-	Remarks   CommentHandler // if nil, comments and ratings are ignored
-	Views     Views          // if nil, remote viewers are not counted
-	Mirrors   Mirrors        // may be nil
-	Playlists Playlists      // may be nil
-	Names     Names          // looks up local accounts and channels
-	Reports   Reports        // may be nil
+	Actors     Actors
+	Follows    Follows
+	Letters    DeliveryQueue // the outgoing queue
+	Videos     Videos
+	Remarks    CommentHandler // if nil, comments and ratings are ignored
+	Views      Views          // if nil, remote viewers are not counted
+	Mirrors    Mirrors        // may be nil
+	Playlists  Playlists      // may be nil
+	Names      Names          // looks up local accounts and channels
+	Reports    Reports        // may be nil
+	Authorizer Authorizer     // if nil, nothing can be quoted
 
 	Policy func(context.Context) (Policy, error)
 	// Muted, if not nil, reports whether a host or one of the given accounts ("name@host") is

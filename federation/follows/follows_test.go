@@ -270,9 +270,9 @@ func TestLists(t *testing.T) {
 	}
 	got, err := f.Audience(ctx)
 	want := []Receiver{
-		{"https://a.example/inbox", "a.example", []string{localActor, "venue"}},
-		{"https://m.example/inbox", "m.example", []string{"alice", "venue"}},
-		{"https://n.example/users/kim/inbox", "n.example", []string{"venue"}},
+		{"https://a.example/inbox", "a.example", []string{localActor, "venue"}, activitypub.PeerTube},
+		{"https://m.example/inbox", "m.example", []string{"alice", "venue"}, activitypub.Standard},
+		{"https://n.example/users/kim/inbox", "n.example", []string{"venue"}, activitypub.Standard},
 	}
 	if err != nil || !reflect.DeepEqual(got, want) {
 		t.Errorf("%+v, %v; want %+v", got, err, want)

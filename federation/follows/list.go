@@ -193,27 +193,29 @@ func (f *Follows) Actors(ctx context.Context, host string) (ids []string, hasIns
 
 // Receiver is a remote inbox that serves one or more followers.
 type Receiver struct {
-	Inbox  string   // the shared inbox, if there is one
-	Host   string   // host of the inbox
-	Locals []string // names of the local actors that are followed through this inbox
+	Inbox   string   // the shared inbox, if there is one
+	Host    string   // host of the inbox
+	Locals  []string // names of the local actors that are followed through this inbox
+	Dialect activitypub.Dialect
 }
 
 // Audience lists the inboxes of all accepted followers, sorted by URL.
 func (f *Follows) Audience(ctx context.Context) (all []Receiver, err error) {
 	// The "via" column is the follower's shared inbox, or its own inbox if there is no shared one.
-	type row struct{ inbox, host, local string }
+	type row struct{ inbox, host, local, follower string }
 	var rows []row
 	err = f.reader.Read(ctx, func(q state.Querier) (err error) {
 		rows, err = queryMany(ctx, q, func(s scanner) (r row, err error) {
-			err = s.Scan(&r.inbox, &r.host, &r.local)
+			err = s.Scan(&r.inbox, &r.host, &r.local, &r.follower)
 			return r, err
-		}, `SELECT DISTINCT via, host, local FROM follow WHERE ours = 0 AND state = ? ORDER BY via, local`, Accepted)
+		}, `SELECT via, host, local, min(remote) FROM follow WHERE ours = 0 AND state = ?
+			GROUP BY via, local, host ORDER BY via, local`, Accepted)
 		return err
 	})
 	// The rows are sorted by inbox, so merge consecutive rows into one Receiver.
 	for _, r := range rows {
 		if len(all) == 0 || all[len(all)-1].Inbox != r.inbox {
-			all = append(all, Receiver{Inbox: r.inbox, Host: r.host})
+			all = append(all, Receiver{Inbox: r.inbox, Host: r.host, Dialect: activitypub.DialectOf(r.follower)})
 		}
 		last := &all[len(all)-1]
 		last.Locals = append(last.Locals, r.local)

@@ -25,6 +25,10 @@ var errActor = errors.New("activity was not signed by its actor")
 func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activity, keys keyFetcher) (sender string, _ error) {
 	v := httpsig.Verifier{Keys: keys, Now: in.o.Now, Host: in.o.Host, MinBits: in.o.MinBits}
 	signer, err := v.Verify(r.Context(), r, body)
+	// Mastodon names no actor in this request (feature_request_serializer.rb).
+	if a.Type == activitypub.TypeFeatureRequest && a.Actor == "" {
+		a.Actor = signer.Owner
+	}
 	switch {
 	case err != nil && a.Type == activitypub.TypeDelete && a.Actor != "" && a.Object.ID() == a.Actor:
 		// An actor has deleted itself, so its key may be gone.

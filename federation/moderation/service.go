@@ -219,7 +219,7 @@ func (svc *Service) Pass(ctx context.Context, id int64, signer string) error {
 	}
 	flag := activitypub.Builder{At: svc.At}.Report(strconv.FormatInt(r.ID, 10), svc.At.Account(signer), r.About.URL, owner.ID,
 		r.Text, r.Categories, seconds(r.Start), seconds(r.Until))
-	body, err := activitypub.Encode(flag)
+	body, err := activitypub.Encode(activitypub.DialectOf(owner.ID).Translate(flag))
 	if err != nil {
 		return err
 	}

@@ -1,14 +1,12 @@
 package publish
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"strings"
 	"time"
 
 	"shoal/federation/activitypub"
-	"shoal/federation/links"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/sys/retry"
@@ -20,6 +18,29 @@ type Message struct {
 	Locals []string // names of the local actors whose followers receive it
 	Body   []byte
 	Except string // for a forwarded activity, its origin host, which does not receive it
+
+	// Standard, unless it is nil, replaces Body for recipients of the activitypub.Standard dialect.
+	Standard []byte
+	// StandardOnly is set if only those recipients get the message.
+	StandardOnly bool
+}
+
+// NewMessage encodes a local activity in each dialect, for the followers of the named local actors.
+func NewMessage(a *activitypub.Activity, locals ...string) (Message, error) {
+	body, err := activitypub.Encode(a)
+	if err != nil {
+		return Message{}, err
+	}
+	standard, err := activitypub.Encode(activitypub.Standard.Translate(a))
+	return Message{Actor: a.Actor, Locals: locals, Body: body, Standard: standard}, err
+}
+
+// In returns the message for a recipient of the dialect, and reports whether there is one.
+func (m Message) In(dialect activitypub.Dialect) (Message, bool) {
+	if dialect == activitypub.Standard && m.Standard != nil {
+		m.Body = m.Standard
+	}
+	return m, dialect == activitypub.Standard || !m.StandardOnly
 }
 
 // Tell renders a change log entry as an ordered list of messages, which may be empty. The cursor is
@@ -81,8 +102,13 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 	} else {
 		batch.addCreate()
 	}
-	if links.OnAir(&v) {
-		batch.addLivePost()
+	batch.addLivePost()
+	// Mastodon shows a video only once, even if it has deleted it since.
+	if replacesStream && (inboxKnowsSubject || change.First < change.Since) {
+		batch.addReplayPost()
+	}
+	if inboxKnowsSubject {
+		batch.addPostEdits()
 	}
 	return batch.messages, batch.err
 }
@@ -97,22 +123,16 @@ func (p *Publisher) awaitPropagation(ctx context.Context, changedAt time.Time) e
 	return retry.Sleep(ctx, propagationDelay-max(p.now().Sub(changedAt), 0))
 }
 
-// deleteVideo builds the Deletes for a video that was deleted or is no longer public. For a stream,
-// it also deletes the "is live" posts that announced its broadcasts. Each post is identified by the
-// UUID of its broadcast's session.
+// deleteVideo builds the Deletes for a video that was deleted or is no longer public, for the posts
+// about it, and for its local comments.
 func (p *Publisher) deleteVideo(ctx context.Context, change *catalog.News) ([]Message, error) {
 	batch := messageBatch{publisher: p}
 	batch.addDeletes(change, p.At().Video(change.Video))
-	sessions, err := p.store.WithdrawnBroadcasts(ctx, change.Video)
-	if err != nil {
+	if err := batch.addPostDeletes(ctx, change); err != nil {
 		return nil, err
 	}
-	for _, name := range change.Channels() { // any of them may have written the post
-		channel := p.At().Channel(name)
-		for _, s := range sessions {
-			deletion := p.build.Delete(channel, p.At().Post(change.Video, s), activitypub.Followers(channel))
-			batch.add(deletion, nil, name) // nil: building a Delete cannot fail
-		}
+	if err := batch.addCommentDeletes(ctx, change); err != nil {
+		return nil, err
 	}
 	return batch.messages, batch.err
 }
@@ -173,12 +193,20 @@ func (b *messageBatch) add(a *activitypub.Activity, err error, locals ...string)
 		b.err = fmt.Errorf("build video activity: %w", err)
 		return
 	}
-	body, err := activitypub.Encode(a)
+	message, err := NewMessage(a, locals...)
 	if err != nil {
 		b.err = err
 		return
 	}
-	b.messages = append(b.messages, Message{Actor: a.Actor, Locals: locals, Body: body})
+	b.messages = append(b.messages, message)
+}
+
+// addStandard is like add, for an activity that PeerTube has no use for.
+func (b *messageBatch) addStandard(a *activitypub.Activity, err error, locals ...string) {
+	b.add(a, err, locals...)
+	if b.err == nil {
+		b.messages[len(b.messages)-1].StandardOnly = true
+	}
 }
 
 // addAnnounces adds the shares by the instance and the channel. The instance's share goes only to
@@ -215,6 +243,16 @@ func (b *messageBatch) addUpdate(change catalog.News) {
 	change.Account, change.Channel = b.video.Channel.Account.Name, b.video.Channel.Name
 	a, err := b.publisher.build.Update(b.publisher.At().Account(change.Account), o, b.video.Updated)
 	b.add(a, err, recipients(&change)...)
+	if b.err != nil {
+		return
+	}
+	// Mastodon edits a post only for a later time of update, and a new start time leaves the video's
+	// own as it is.
+	o.Updated = activitypub.At(b.publisher.now())
+	a, b.err = b.publisher.build.Update(a.Actor, o, o.Updated.Time)
+	if b.err == nil {
+		b.messages[len(b.messages)-1].Standard, b.err = activitypub.Encode(activitypub.Standard.Translate(a))
+	}
 }
 
 // addDeletes adds the Delete of a video or playlist. PeerTube accepts it only from the account that
@@ -231,29 +269,4 @@ func (b *messageBatch) addDeletes(change *catalog.News, object string) {
 // recipients returns the local actors whose followers may have a video or playlist.
 func recipients(change *catalog.News) []string {
 	return append([]string{activitypub.InstanceName}, change.Owners()...)
-}
-
-// addLivePost adds the "is live" Note for the channel's followers. Its delivery is not tracked, so
-// it accompanies every change log entry of the broadcast and recipients deduplicate it by ID.
-func (b *messageBatch) addLivePost() {
-	if b.err != nil {
-		return
-	}
-	session, err := b.publisher.store.SessionOf(b.ctx, b.video.UUID)
-	if isNotFound(err) {
-		return
-	}
-	if err != nil {
-		b.add(nil, err)
-		return
-	}
-	// A long broadcast is split into several sessions but has only one post, so use the ID of its
-	// first session.
-	continuation, err := b.publisher.store.Continuation(b.ctx, session.UUID)
-	if err != nil {
-		b.add(nil, err)
-		return
-	}
-	a, err := b.publisher.CreatePost(b.ctx, b.video, cmp.Or(continuation.First, session.UUID))
-	b.add(a, err, b.video.Channel.Name)
 }

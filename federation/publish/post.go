@@ -1,64 +1,143 @@
 package publish
 
 import (
+	"cmp"
 	"context"
-	"embed"
 	"strings"
+	"time"
 
 	"shoal/federation/activitypub"
 	"shoal/federation/links"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/displayname"
+	"shoal/internal/catalog/posts"
 )
 
-// locales holds the text of the post that announces a stream, one file for each language.
-//
-//go:embed locales/*.txt
-var locales embed.FS
+// editDelay tells an edit of a stream from the start of its broadcast, which is stored a moment after
+// it has happened. An edit within that time precedes the post.
+const editDelay = 2 * time.Second
 
-// announcement returns the text of a stream's post, in the given language. It falls back to English
-// if there is no translation.
-func announcement(language, channel, name string) string {
-	text, err := locales.ReadFile("locales/" + language + ".txt")
-	if err != nil {
-		text, _ = locales.ReadFile("locales/en.txt")
-	}
-	// Remove any byte order mark from the file.
-	line := strings.TrimSpace(strings.TrimPrefix(string(text), "\ufeff"))
-	return strings.NewReplacer("{channel}", channel, "{name}", name).Replace(line)
-}
-
-// Post builds the Note that tells a channel's followers on servers such as Mastodon that a
-// broadcast has started. Each broadcast of a public stream has one such Note, with a stable ID.
-// Post returns catalog.ErrNotFound if the video is not public or had no such broadcast.
-func (p *Publisher) Post(ctx context.Context, v *catalog.Video, session string) (*activitypub.Note, error) {
+// Post builds a Note with which a channel informs its followers on servers such as Mastodon. Each
+// broadcast of a public stream has one, whose ID is the UUID of its first session. It says that the
+// channel is live, and afterwards that it was. A stream that has become its replay has one more.
+// Post returns catalog.ErrNotFound if the video is not public or has no such post.
+func (p *Publisher) Post(ctx context.Context, v *catalog.Video, id string) (*activitypub.Note, error) {
 	if !v.Privacy.IsFederated() {
 		return nil, catalog.ErrNotFound
 	}
-	broadcast, err := p.store.Session(ctx, session)
+	describe := p.broadcastPost
+	if id == posts.Replay {
+		describe = p.replayPost
+	}
+	content, err := describe(ctx, v, id)
 	if err != nil {
 		return nil, err
-	}
-	if broadcast.Video != v.UUID {
-		return nil, catalog.ErrNotFound
 	}
 	settings, err := p.store.Settings(ctx)
 	if err != nil {
 		return nil, err
 	}
-	line := announcement(settings.Language, displayname.Channel(v.Channel, settings.Name), v.Name)
+	line := translate(settings.Language, content.textKey, "{channel}", displayname.Channel(v.Channel, settings.Name), "{name}", v.Name)
 	tags := make([]string, len(v.Tags))
 	for i, t := range v.Tags {
 		tags[i] = strings.Join(strings.Fields(t), "") // a hashtag is one word
 	}
-	note := p.build.LivePost(v.Channel.Name, v.UUID, broadcast.UUID, line, p.absoluteURL(links.Page(v)), broadcast.Start, tags)
+	note := p.build.Post(activitypub.PostFacts{
+		Channel:   v.Channel.Name,
+		Video:     v.UUID,
+		ID:        id,
+		Line:      line,
+		Page:      p.absoluteURL(links.Page(content.linked)),
+		Card:      content.card,
+		Published: content.published,
+		Updated:   content.updated,
+		Tags:      tags,
+	})
 	note.Sensitive = v.NSFW
 	return note, nil
 }
 
+// postContent is what differs between the kinds of posts.
+type postContent struct {
+	textKey   string
+	linked    *catalog.Video
+	card      string // see activitypub.PostFacts
+	published time.Time
+	updated   time.Time // zero unless the post has been edited
+}
+
+func (p *Publisher) broadcastPost(ctx context.Context, v *catalog.Video, session string) (postContent, error) {
+	broadcast, err := p.store.Session(ctx, session)
+	if err != nil {
+		return postContent{}, err
+	}
+	if broadcast.Video != v.UUID {
+		return postContent{}, catalog.ErrNotFound
+	}
+	current, err := p.currentPost(ctx, v)
+	if err != nil {
+		return postContent{}, err
+	}
+	if session == current {
+		updated := editedAfter(v, broadcast.Start.Add(editDelay))
+		return postContent{textKey: "live", linked: v, card: session, published: broadcast.Start, updated: updated}, nil
+	}
+	ended := postContent{textKey: "ended", linked: v, card: session + "-ended", published: broadcast.Start, updated: v.Updated}
+	if broadcast.Replay == "" {
+		return ended, nil
+	}
+	replay, err := p.store.Video(ctx, broadcast.Replay)
+	if err != nil {
+		return ended, catalog.IgnoreNotFound(err)
+	}
+	if replay.Privacy.IsFederated() {
+		ended.linked = &replay
+	}
+	return ended, nil
+}
+
+func (p *Publisher) replayPost(ctx context.Context, v *catalog.Video, id string) (postContent, error) {
+	if p.Posts == nil || v.IsLive {
+		return postContent{}, catalog.ErrNotFound
+	}
+	made, err := p.Posts.ReplayMade(ctx, v.ID)
+	if err != nil {
+		return postContent{}, err
+	}
+	if made.IsZero() {
+		return postContent{}, catalog.ErrNotFound
+	}
+	return postContent{textKey: "replay", linked: v, card: id, published: made, updated: editedAfter(v, made)}, nil
+}
+
+// editedAfter returns when a video was last edited if that was after t, and otherwise the zero time.
+func editedAfter(v *catalog.Video, t time.Time) time.Time {
+	if v.Updated.After(t) {
+		return v.Updated
+	}
+	return time.Time{}
+}
+
+// currentPost returns the ID of the post for a stream's running broadcast, or "" if none is running.
+func (p *Publisher) currentPost(ctx context.Context, v *catalog.Video) (string, error) {
+	if !links.OnAir(v) {
+		return "", nil
+	}
+	session, err := p.store.SessionOf(ctx, v.UUID)
+	if err != nil {
+		return "", catalog.IgnoreNotFound(err)
+	}
+	// A long broadcast is split into several sessions but has only one post.
+	continuation, err := p.store.Continuation(ctx, session.UUID)
+	if err != nil {
+		return "", err
+	}
+	return cmp.Or(continuation.First, session.UUID), nil
+}
+
 // CreatePost builds the channel's Create of a Post.
-func (p *Publisher) CreatePost(ctx context.Context, v *catalog.Video, session string) (*activitypub.Activity, error) {
-	note, err := p.Post(ctx, v, session)
+func (p *Publisher) CreatePost(ctx context.Context, v *catalog.Video, id string) (*activitypub.Activity, error) {
+	note, err := p.Post(ctx, v, id)
 	if err != nil {
 		return nil, err
 	}

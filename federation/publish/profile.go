@@ -73,17 +73,14 @@ func (p *Publisher) updateProfile(ctx context.Context, n catalog.News) ([]Messag
 	}
 	// Not every change has a timestamp, so the sequence number gives each entry a stable ID.
 	update.ID = actor.ID + "/updates/" + strconv.FormatInt(n.Seq, 10)
-	body, err := activitypub.Encode(update)
-	if err != nil {
-		return nil, err
-	}
 	locals := []string{activitypub.InstanceName}
 	for _, name := range []string{n.Channel, n.Account} {
 		if name != "" {
 			locals = append(locals, name)
 		}
 	}
-	return []Message{{Actor: actor.ID, Locals: locals, Body: body}}, nil
+	message, err := NewMessage(update, locals...)
+	return []Message{message}, err
 }
 
 // changedAt returns when the profile text or images of the entry's actor last changed. The

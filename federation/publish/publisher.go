@@ -12,6 +12,8 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/avatars"
 	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/posts"
+	"shoal/internal/media"
 )
 
 // Catalog is the part of the catalog that a Publisher uses. Only Secret writes to it.
@@ -53,6 +55,12 @@ type Playlists interface {
 	Videos(ctx context.Context, playlist int64, start, count int) ([]playlists.Element, error)
 }
 
+// Zones knows the time zones of streams. calendar.Service implements it.
+type Zones interface {
+	// ReplayZone returns the zone in which a stream takes place, or nil if it is unknown.
+	ReplayZone(context.Context, media.LiveID) (*time.Location, error)
+}
+
 // Publisher builds objects and messages. It is safe for concurrent use.
 type Publisher struct {
 	// Copied reports whether remote instances may mirror videos. If so, videos list their segment
@@ -73,6 +81,10 @@ type Publisher struct {
 	IsMP3 func(*catalog.Video) bool
 	// Description, if set, returns a video's description with any notice in the given language.
 	Description func(ctx context.Context, v *catalog.Video, language string) (string, error)
+	// Posts, if set, lets the Publisher edit and delete a channel's posts, and announce replays.
+	Posts *posts.Store
+	// Zones may be nil, in which case posts give times in UTC.
+	Zones Zones
 
 	build     activitypub.Builder
 	store     Catalog

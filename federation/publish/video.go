@@ -85,6 +85,7 @@ func (p *Publisher) Video(ctx context.Context, v *catalog.Video) (*activitypub.V
 	} else {
 		input.Seconds = int64(v.Duration.Round(time.Second) / time.Second)
 	}
+	input.Teaser = p.teaser(ctx, v, &input, settings.Language)
 	return p.build.Video(input)
 }
 

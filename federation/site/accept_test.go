@@ -99,6 +99,7 @@ func TestConditionalRequests(t *testing.T) {
 	first := s.get("/accounts/alice", "application/activity+json")
 	r := httptest.NewRequest(http.MethodGet, "/accounts/alice", nil)
 	r.Header.Set("Accept", "application/activity+json")
+	r.Header.Set("User-Agent", peerTubeAgent)
 	r.Header.Set("If-None-Match", first.Header().Get("ETag"))
 	if a := s.do(r); a.Code != http.StatusNotModified || first.Header().Get("Cache-Control") != "no-cache" {
 		t.Errorf("%d %v", a.Code, a.Header())

@@ -106,11 +106,14 @@ type response struct {
 func (s *fixture) get(path, accept string) response {
 	s.Helper()
 	r := httptest.NewRequest(http.MethodGet, path, nil)
+	r.Header.Set("User-Agent", peerTubeAgent)
 	if accept != "" {
 		r.Header.Set("Accept", accept)
 	}
 	return s.do(r)
 }
+
+const peerTubeAgent = "PeerTube/8.2.1 (+https://far.example)"
 
 func (s *fixture) do(r *http.Request) response {
 	s.Helper()

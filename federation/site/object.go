@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"shoal/federation/activitypub"
+	"shoal/federation/publish"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/network/httpd"
@@ -22,6 +23,13 @@ const (
 
 // serveObject serves the object that a parsed local URL identifies.
 func (h *Handler) serveObject(w http.ResponseWriter, r *http.Request, p activitypub.Place) error {
+	if n := len(p.Below); n >= 2 && p.Below[n-2] == publish.AuthorizationSegment {
+		authorization, err := h.Publisher.Authorization(r.Context(), h.addrs.Base()+r.URL.EscapedPath())
+		if err != nil {
+			return err
+		}
+		return sendObject(w, r, authorization)
+	}
 	switch p.Kind {
 	case activitypub.AccountPlace, activitypub.ChannelPlace:
 		return h.serveActor(w, r, p)

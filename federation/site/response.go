@@ -39,9 +39,10 @@ func sendText(w http.ResponseWriter, r *http.Request, contentType, cacheControl 
 	return nil
 }
 
-// sendObject responds with an object or activity.
+// sendObject responds with an object or activity, in the client's dialect.
 func sendObject(w http.ResponseWriter, r *http.Request, o activitypub.Object) error {
-	return send(w, r, activitypub.MediaActivity, cacheRevalidate, o)
+	w.Header().Add("Vary", "User-Agent")
+	return send(w, r, activitypub.MediaActivity, cacheRevalidate, activitypub.DialectOfClient(r.Header).Translate(o))
 }
 
 // sendActivity returns a function that takes the two results of a call that builds an activity. The

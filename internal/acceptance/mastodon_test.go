@@ -21,13 +21,15 @@ import (
 type post struct {
 	ID      string `json:"id"`
 	Content string `json:"content"`
+	Summary string `json:"spoiler_text"`
+	Reblog  *post  `json:"reblog"`
 	Account struct {
 		Acct string `json:"acct"`
 	} `json:"account"`
 }
 
-// TestMastodon has a GoToSocial user follow a channel, see its live announcement, like it, reply,
-// and delete the reply.
+// TestMastodon has a GoToSocial user follow a channel through a stream's plan, broadcast, replay
+// and deletion. The user likes the live announcement, replies, and deletes the reply.
 func TestMastodon(t *testing.T) {
 	testenv.SoakOnly(t)
 	parallelHeavy(t, time.Minute) // GoToSocial compiles WebAssembly when it starts
@@ -71,8 +73,12 @@ func TestMastodon(t *testing.T) {
 		return nil
 	}))
 
-	v, in := a.createLive("A live for everybody", nil)
-	p := a.startEncoder(v, in, "25", 20) // a stream is announced once it has four segments
+	v, in := a.createLive("A live for everybody", map[string]any{
+		"description":    "Slides: https://example.org/slides",
+		"saveReplay":     true,
+		"replaySettings": map[string]int{"privacy": 1},
+		"schedules":      []map[string]string{{"startAt": "2099-01-17T09:00:00Z"}},
+	})
 	var timeline []post
 	awaitTimeline := func(what string, match func() bool) {
 		t.Helper()
@@ -88,15 +94,24 @@ func TestMastodon(t *testing.T) {
 			t.Fatalf("%v: %+v\n%s", err, timeline, a.node.Log())
 		}
 	}
-	var live post // the video itself is also announced, as in PeerTube
-	awaitTimeline("the timeline says that the channel is live", func() bool {
-		for _, live = range timeline {
-			if strings.Contains(live.Content, v.Name) {
-				return true
+	awaitPost := func(text string) (found post) {
+		t.Helper()
+		awaitTimeline("a post with "+text, func() bool {
+			i := slices.IndexFunc(timeline, func(p post) bool { return strings.Contains(p.Content, text) })
+			if i >= 0 {
+				found = timeline[i]
 			}
-		}
-		return false
+			return i >= 0
+		})
+		return found
+	}
+	awaitTimeline("the planned stream", func() bool {
+		return slices.ContainsFunc(timeline, func(p post) bool {
+			return p.Reblog != nil && strings.Contains(p.Reblog.Content+p.Reblog.Summary, "2099-01-17 09:00 UTC")
+		})
 	})
+	p := a.startEncoder(v, in, "25", 20) // a stream is announced once it has four segments
+	live := awaitPost("is live: " + v.Name)
 	if live.Account.Acct != channel || !strings.Contains(live.Content, "https://"+a.host+"/w/") {
 		t.Errorf("the post does not link to the stream: %+v", live)
 	}
@@ -132,6 +147,13 @@ func TestMastodon(t *testing.T) {
 	a.awaitComments(v.UUID, "the reply is deleted", "nobody:  [root@"+a.host+": Welcome]", a)
 
 	a.awaitEncoderExit(p)
+	if ended := awaitPost("was live: " + v.Name); ended.ID != live.ID {
+		t.Errorf("the end is a new post: %+v", ended)
+	}
+	awaitPost("The replay is ready: " + v.Name)
+	if len(timeline) != 3 {
+		t.Errorf("want the stream, its broadcast and its replay once each, got %+v", timeline)
+	}
 	awaitListed := func(what string, want bool) {
 		t.Helper()
 		must(assert.Await(longContext(t), what, func() error {

@@ -26,6 +26,7 @@ import (
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
 	"shoal/internal/catalog/podcasts"
+	"shoal/internal/catalog/posts"
 	"shoal/internal/catalog/redate"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/catalog/siteconfig"
@@ -57,6 +58,7 @@ func commands(version string) *state.Registry {
 	delivery.Register(reg)
 	moderation.Register(reg)
 	comments.Register(reg)
+	posts.Register(reg)
 	subscriptions.Register(reg)
 	mirrors.Register(reg)
 	notices.Register(reg)

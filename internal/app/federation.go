@@ -29,6 +29,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 		IsMP3:             downloads.IsMP3,
 		PodcastExclusions: n.stations.ReplaysBetweenShows,
 		SafetyDelay:       func(uuid string) time.Duration { return n.delays.InEffect(media.LiveID(uuid)) },
+		Zones:             n.calendar,
 		ListedSegments:    n.listedSegments,
 		Log:               n.log, Metrics: n.metrics,
 	}

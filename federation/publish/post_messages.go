@@ -1,0 +1,121 @@
+package publish
+
+import (
+	"context"
+	"slices"
+	"strconv"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/posts"
+)
+
+// The delivery of a channel's posts is not tracked. Their messages accompany the change log entries
+// of their video, and recipients ignore those that bring nothing new.
+
+// editedPosts is how many of a stream's latest posts are kept up to date. The entry for the end of a
+// broadcast can be replaced by the one for the next start before an inbox gets it.
+const editedPosts = 3
+
+// addLivePost adds the Create of the post for the running broadcast, if there is one.
+func (b *messageBatch) addLivePost() {
+	if b.err != nil {
+		return
+	}
+	id, err := b.publisher.currentPost(b.ctx, b.video)
+	if err != nil {
+		b.add(nil, err)
+		return
+	}
+	if id == "" {
+		return
+	}
+	a, err := b.publisher.CreatePost(b.ctx, b.video, id)
+	b.add(a, err, b.video.Channel.Name)
+}
+
+// addReplayPost adds the Create of the post for a replay that has replaced its stream, if it has one.
+func (b *messageBatch) addReplayPost() {
+	if b.err != nil {
+		return
+	}
+	a, err := b.publisher.CreatePost(b.ctx, b.video, posts.Replay)
+	if !isNotFound(err) {
+		b.addStandard(a, err, b.video.Channel.Name)
+	}
+}
+
+// addPostEdits adds an Update for each of the video's posts that has changed since its Create.
+func (b *messageBatch) addPostEdits() {
+	p := b.publisher
+	if b.err != nil || p.Posts == nil {
+		return
+	}
+	ids, err := p.Posts.Latest(b.ctx, b.video.ID, editedPosts)
+	if err != nil {
+		b.add(nil, err)
+		return
+	}
+	for _, id := range append(ids, posts.Replay) {
+		note, err := p.Post(b.ctx, b.video, id)
+		switch {
+		case isNotFound(err):
+		case err != nil:
+			b.add(nil, err)
+		case !note.Updated.IsZero():
+			a, err := p.build.Update(note.AttributedTo, note, b.video.Updated)
+			b.addStandard(a, err, b.video.Channel.Name)
+		}
+	}
+}
+
+// addPostDeletes adds the Deletes of a withdrawn video's posts.
+func (b *messageBatch) addPostDeletes(ctx context.Context, change *catalog.News) error {
+	p := b.publisher
+	// These have been recorded since before the posts' own tables existed, and PeerTube gets them too.
+	broadcasts, err := p.store.WithdrawnBroadcasts(ctx, change.Video)
+	if err != nil {
+		return err
+	}
+	var others []string
+	if p.Posts != nil {
+		others, err = p.Posts.Withdrawn(ctx, change.Video)
+		if err != nil {
+			return err
+		}
+	}
+	for _, name := range change.Channels() { // any of them may have written the post
+		channel := p.At().Channel(name)
+		deletion := func(id string) *activitypub.Activity {
+			return p.build.Delete(channel, p.At().Post(change.Video, id), activitypub.Followers(channel))
+		}
+		for _, id := range broadcasts {
+			b.add(deletion(id), nil, name)
+		}
+		for _, id := range others {
+			if !slices.Contains(broadcasts, id) {
+				b.addStandard(deletion(id), nil, name)
+			}
+		}
+	}
+	return nil
+}
+
+// addCommentDeletes adds the Deletes of the local comments on a withdrawn video. PeerTube removes them
+// with the video, but Mastodon keeps the replies to a deleted post.
+func (b *messageBatch) addCommentDeletes(ctx context.Context, change *catalog.News) error {
+	p := b.publisher
+	if p.Posts == nil {
+		return nil
+	}
+	comments, err := p.Posts.WithdrawnComments(ctx, change.Video)
+	if err != nil {
+		return err
+	}
+	for _, c := range comments {
+		author := p.At().Account(c.Author)
+		id := p.At().Comment(change.Video, strconv.FormatInt(c.ID, 10))
+		b.addStandard(p.build.Delete(author, id, activitypub.Followers(author)), nil, recipients(change)...)
+	}
+	return nil
+}

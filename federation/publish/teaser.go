@@ -1,0 +1,54 @@
+package publish
+
+import (
+	"context"
+	"slices"
+	"strings"
+	"time"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+)
+
+// maxTeaserLength is how many characters of a description fit into a post.
+const maxTeaserLength = 1500
+
+// teaser returns the text that Mastodon shows between a video's name and its link: the next start of
+// a planned stream, and the description, which for a talk has its speakers and abstract.
+func (p *Publisher) teaser(ctx context.Context, v *catalog.Video, input *activitypub.VideoFacts, language string) string {
+	text := strings.TrimSpace(input.Description)
+	if characters := []rune(text); len(characters) > maxTeaserLength {
+		text = string(characters[:maxTeaserLength])
+		// Drop the last word, which may be half of a URL.
+		if i := strings.LastIndexAny(text, " \n"); i > 0 {
+			text = text[:i]
+		}
+		text += " …"
+	}
+	// A stream that is running or has ended for good is no longer planned.
+	if input.Live == nil || len(input.Live.Schedules) == 0 || v.State != catalog.WaitingForLive {
+		return text
+	}
+	starts := input.Live.Schedules
+	next := slices.IndexFunc(starts, p.now().Before)
+	start := starts[len(starts)-1] // a stream can be late
+	if next >= 0 {
+		start = starts[next]
+	}
+	return translate(language, "planned", "{time}", p.formatStart(ctx, v, start)) + "\n\n" + text
+}
+
+// formatStart writes a time so that readers in any country can convert it, such as
+// "2030-05-17 10:00 (Europe/Paris, UTC+02:00)".
+func (p *Publisher) formatStart(ctx context.Context, v *catalog.Video, start time.Time) string {
+	const layout = "2006-01-02 15:04"
+	var zone *time.Location
+	if p.Zones != nil {
+		zone, _ = p.Zones.ReplayZone(ctx, v.LiveID()) // the time is just as right in UTC
+	}
+	if zone == nil || zone == time.UTC {
+		return start.UTC().Format(layout) + " UTC"
+	}
+	local := start.In(zone)
+	return local.Format(layout) + " (" + zone.String() + ", UTC" + local.Format("-07:00") + ")"
+}
