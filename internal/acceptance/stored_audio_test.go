@@ -25,6 +25,9 @@ const storedSyncLimit = 60 * time.Millisecond
 
 const pulseVideo = "-c:v libx264 -preset ultrafast "
 
+// screenRecording keeps a few frames of each second, among them the start and the end of the flash.
+const screenRecording = " -vf select='lt(mod(n,25),3)+eq(mod(n,25),13)+eq(mod(n,25),18)' -fps_mode vfr -force_key_frames expr:gte(t,n_forced)"
+
 // pulseRun returns the given seconds of flashes and beeps, for one connection of an encoder.
 func (h *site) pulseRun(seconds int, encode string) *encoder.Clip {
 	h.Helper()
@@ -171,6 +174,7 @@ func TestUploadKeepsSync(t *testing.T) {
 		{"gaps in Opus", file(clips.Pulses{Name: "gaps.mkv", Encode: pulseVideo + "-c:a libopus", Dropout: dropout}), seconds, 0},
 		{"slow clock", file(clips.Pulses{SlowPPM: 10_000}), seconds, 0},
 		{"fast clock", file(clips.Pulses{SlowPPM: -10_000}), seconds, 0},
+		{"variable frame rate", file(clips.Pulses{Name: "screen.mp4", Encode: aac + screenRecording}), seconds, 0},
 		{"overlap", slices.Concat(half("a.ts", ""), half("b.ts", "-output_ts_offset 5")), seconds, 0},
 		{"late audio", encodeFile(t, "late.mkv", steady, "-i FROM -itsoffset 8 -i FROM -map 0:v -map 1:a -c copy -t 10"), seconds - 8, 8},
 		{"edit list", encodeFile(t, "cut.mp4", steady, "-ss 2.3 -i FROM -c copy"), seconds - 2, 0},

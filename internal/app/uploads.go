@@ -76,7 +76,7 @@ func packageUpload(hasSpace func() bool) func(context.Context, io.Reader, string
 		if err != nil {
 			return recording.Summary{}, err
 		}
-		segmenter := cutter.New(fileRecorder.Live(), epoch, fileRecorder.Position(), fileRecorder, cutter.DefaultConfig())
+		segmenter := cutter.New(fileRecorder.Live(), epoch, fileRecorder.Position(), fileRecorder, cutter.Config{File: true})
 		err = file.Play(ctx, r, progress, normalize.New(segmenter, normalize.Config{}))
 		if uneven, ok := errors.AsType[*file.UnevenError](err); ok {
 			err = &uploads.DiscontinuityError{End: uneven.End}

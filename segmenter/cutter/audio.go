@@ -59,6 +59,9 @@ func (c *Cutter) writeAudio(u *media.Unit) error {
 	c.queueAudio(u, min(length, target))
 	c.audioSinceVideo += audio.lastSampleTicks
 	if c.videoIsPaused() || c.audioQueue.length > audio.ticks(maxPendingAudio) {
+		if c.heldVideo != nil {
+			return c.writeHeldVideo(nil)
+		}
 		const final = false
 		return c.emitAudioParts(final)
 	}

@@ -16,6 +16,9 @@ type Config struct {
 	// SingleAudioFrames gives each frame of a stream without video its own chunk. That saves up to
 	// 80 ms of latency, and adds about 100 bytes to each frame.
 	SingleAudioFrames bool `yaml:"-"`
+	// File is set for media that is never played live. Each video sample then has the exact duration
+	// of its frame, even if that exceeds the part target.
+	File bool `yaml:"-"`
 }
 
 // DefaultConfig returns a part target of 0.21 s and an audio part target of 1.05 s. Video at 15,
@@ -44,5 +47,6 @@ func (c Config) withDefaults() Config {
 		PartTarget:        cmp.Or(c.PartTarget, d.PartTarget),
 		AudioPartTarget:   cmp.Or(c.AudioPartTarget, d.AudioPartTarget),
 		SingleAudioFrames: c.SingleAudioFrames,
+		File:              c.File,
 	}
 }

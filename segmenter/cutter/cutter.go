@@ -77,6 +77,7 @@ type Cutter struct {
 	segment    segment
 	part       part
 	audioQueue sampleQueue
+	heldVideo  *media.Unit // the frame that waits for the next one; only with Config.File
 
 	origin               time.Duration // the run's time zero on the encoder's clock
 	history              history
@@ -207,8 +208,10 @@ func (c *Cutter) Unit(u media.Unit) error {
 		return ErrNotBegun
 	case len(u.Payload) == 0:
 		return fmt.Errorf("unit of track %d at %d: %w", u.Track, u.DTS, ErrEmpty)
+	case c.video != nil && c.video.ID == u.Track && c.cfg.File:
+		return c.holdVideo(u)
 	case c.video != nil && c.video.ID == u.Track:
-		return c.writeVideo(&u)
+		return c.writeVideo(&u, nil)
 	case c.audio != nil && c.audio.ID == u.Track:
 		return c.writeAudio(&u)
 	}
@@ -232,6 +235,9 @@ func (c *Cutter) Close() error {
 // finishRun closes the current run.
 func (c *Cutter) finishRun() error {
 	const final, endsSegment = true, true
+	if err := c.writeHeldVideo(nil); err != nil {
+		return err
+	}
 	var err error
 	switch {
 	case c.audio == nil || !c.audio.started: // nothing is held

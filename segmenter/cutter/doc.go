@@ -2,9 +2,9 @@
 // encoded frame, and a run is the units between two discontinuities.
 //
 // A Cutter is deterministic: the same units produce the same init segments and chunks, byte for
-// byte, on every node. It has no goroutines, I/O or clock. It never holds back a video frame, and
-// holds audio for a few seconds at most. It does not parse codec data, and leaves the byte layout
-// to segmenter/cmaf.
+// byte, on every node. It has no goroutines, I/O or clock. It never holds back a live video frame
+// (see Config.File), and holds audio for a few seconds at most. It does not parse codec data, and
+// leaves the byte layout to segmenter/cmaf.
 //
 // # Time
 //
@@ -26,12 +26,12 @@
 // the part target. A part is shorter than 85 % of the target only at the end of a segment or run,
 // if the encoder was more than 0.5 s late, or if it holds only audio and the next frame does not fit.
 //
-// To keep parts full, a written clock may lag the encoder's clock by up to 0.5 s. No gap between
-// the frames of a run is longer than that, so variable frame rates still give full parts. After a
-// gap, frames are written slightly early (by less than the gap), and the following samples are
-// lengthened until the clock has caught up. Catching up is impossible if a single frame fills a
-// part (below 5.6 fps with 0.21 s parts). Once such a track lags by 0.1 s, the Cutter emits a short
-// part or leaves a gap in the decode times.
+// To keep parts full, a written clock may lag the encoder's clock by up to 0.5 s, or 1.5 s with
+// B-frames. No gap between the frames of a run is longer than that, so variable frame rates still
+// give full parts. After a gap, frames are decoded early but presented on time, and the following
+// samples are lengthened until the clock has caught up. Catching up is impossible if a single frame
+// fills a part (below 5.6 fps with 0.21 s parts). Once such a track lags by 0.1 s, the Cutter emits
+// a short part or leaves a gap in the decode times.
 //
 // An audio frame belongs to the part whose video covers the frame's start time. Early audio is held
 // until that video arrives, and late audio goes into the open part. As a result, a started part

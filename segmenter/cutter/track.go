@@ -10,6 +10,7 @@ import (
 // gaps, so a late frame is absorbed by giving its sample a longer duration. A sample must fit into
 // a part, however. If it cannot be made long enough, the written timestamps fall behind the
 // encoder's. That difference is the lag, and the following samples are lengthened to recover it.
+// Meanwhile, composition offsets keep the frames at their presentation times.
 
 const (
 	// videoSlack is how far a video frame may deviate from the written clock before its sample
@@ -21,10 +22,15 @@ const (
 	// capture times, which vary by a few milliseconds, and lip sync tolerates 40 ms (EBU R37).
 	audioSlack = 10 * time.Millisecond
 
-	// maxLag is how far a written clock may lag in order to keep parts full. Audio and video are
-	// out of sync by that lag. If a unit is later than maxLag, the producer of the units starts a
-	// new run.
+	// maxLag is how far a written clock may lag in order to keep parts full. If a unit is later than
+	// that, the producer of the units fills the pause or starts a new run.
 	maxLag = 500 * time.Millisecond
+	// maxReorderedLag replaces maxLag for reordered video, whose pauses cannot be filled between
+	// B-frames.
+	maxReorderedLag = maxQueuedAudio
+	// maxEarly is how early a frame may be presented, so that a small lag needs no composition
+	// offsets. Lip sync tolerates it (EBU R37).
+	maxEarly = 40 * time.Millisecond
 	// maxSlowLag replaces maxLag for frames so long that later frames cannot recover the lag.
 	maxSlowLag = 100 * time.Millisecond
 )
@@ -121,6 +127,9 @@ func (t *track) allowedLag(target int64) int64 {
 func (t *track) gapBefore(lateTicks, limit int64) int64 {
 	remainingLag := lateTicks + t.frameTicks - limit
 	gap := remainingLag - t.ticks(maxLag)
+	if t.reordered {
+		gap = remainingLag - t.ticks(maxReorderedLag)
+	}
 	if t.frameFillsPart(limit) {
 		gap = max(gap, min(remainingLag-t.ticks(maxSlowLag), t.lastSampleTicks))
 	}
@@ -130,13 +139,13 @@ func (t *track) gapBefore(lateTicks, limit int64) int64 {
 // compositionOffset returns the composition offset (presentation minus decode time) of the next
 // sample. Reordered frames keep the encoder's exact presentation time, because a lagging written
 // clock could otherwise change their order. Other frames are presented at their decode time, which
-// leaves no gaps. An offset that is negative only through rounding becomes 0, because ffmpeg shifts
-// a whole track for a single negative offset.
+// leaves no gaps, unless that is more than maxEarly too early. An offset that is negative only
+// through rounding becomes 0, because ffmpeg shifts a whole track for a single negative offset.
 func (t *track) compositionOffset(u *media.Unit) int64 {
-	if !t.reordered {
-		return 0
-	}
 	offset := t.base + u.PTS - t.written
+	if !t.reordered {
+		offset = max(0, offset-t.ticks(maxEarly))
+	}
 	if -t.slack <= offset && offset < 0 {
 		return 0
 	}

@@ -5,8 +5,9 @@ import (
 	"shoal/segmenter/cmaf"
 )
 
-// writeVideo handles a unit of the video track, emitting it as a chunk immediately.
-func (c *Cutter) writeVideo(u *media.Unit) error {
+// writeVideo handles a unit of the video track, emitting it as a chunk immediately. next is the
+// following unit if that is known, or else nil.
+func (c *Cutter) writeVideo(u, next *media.Unit) error {
 	video := c.video
 	c.recordArrival(video, u)
 	c.audioSinceVideo = 0
@@ -14,7 +15,11 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 		c.partTarget = adjustTarget(c.partTarget, video.duration(video.frameTicks))
 	}
 	target := video.ticks(c.partTarget)
-	length := video.nominalDuration(u, target)
+	length, lag := video.nominalDuration(u, target), video.allowedLag(target)
+	if next != nil {
+		length, lag = min(video.durationUntil(next, length), video.ticks(targetDuration)), 0
+	}
+	exceedsPart := next != nil && length > target
 
 	isKeyframe := u.Independent()
 	if isKeyframe {
@@ -22,10 +27,10 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 	}
 	var err error
 	switch filled := c.part.videoTicks; {
-	case isKeyframe && c.keyframeEndsSegment():
+	case isKeyframe && c.keyframeEndsSegment(), exceedsPart && c.segment.length+c.partLength()+video.duration(length) >= segmentLimit:
 		err = c.endPart(true) // and the segment
 	// End only the part, so that a keyframe starts a new one or because the frame does not fit.
-	case isKeyframe && isLongEnough(filled, target), overflows(filled, length, target, video.allowedLag(target)):
+	case isKeyframe && isLongEnough(filled, target), overflows(filled, length, target, lag):
 		err = c.endPart(false)
 	}
 	if err != nil {
@@ -35,7 +40,9 @@ func (c *Cutter) writeVideo(u *media.Unit) error {
 		c.segment.startsWithKeyframe = isKeyframe
 	}
 
-	length = min(length, target-c.part.videoTicks)
+	if !exceedsPart {
+		length = min(length, target-c.part.videoTicks)
+	}
 	sample := [1]cmaf.Sample{{Duration: length, Offset: video.compositionOffset(u), Sync: isKeyframe, Payload: u.Payload}}
 	dts := video.written
 	video.advance(u, length)
