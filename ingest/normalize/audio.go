@@ -12,7 +12,7 @@ import (
 // A run is a stretch of continuous media with fixed codec parameters. If audio timestamps jump, the
 // frames are "held" until it is clear whether the video jumps too, which starts a new run. If it
 // does not, the audio is shifted onto the video's clock. If audio is missing while video continues,
-// silence is inserted, and real frames that arrive later for that time are dropped.
+// the video waits (see stall.go), and then silence is inserted.
 
 const (
 	// minSilenceThreshold is the lower bound of audioTrack.silenceThreshold, in ms. Silence is
@@ -36,6 +36,7 @@ type audioTrack struct {
 
 	// Per-run state. Times are in ticks of the run's audio timescale.
 	started    bool
+	startsRun  bool     // the run's origin is the time of its first audio frame
 	end        int64    // where the next frame starts
 	frameTicks int64    // duration of a frame
 	inSilence  bool     // the last unit was inserted silence
@@ -54,6 +55,7 @@ type audioTrack struct {
 
 func (a *audioTrack) beginRun(c media.Codec, rate uint32) {
 	a.started, a.end, a.inSilence, a.lastTime = false, 0, false, 0
+	a.startsRun = false
 	a.clock.beginRun()
 	a.changePendingSince = time.Time{}
 	a.frameTicks = 0
@@ -163,6 +165,8 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 		return audioOffClock
 	case v.started && aheadMillis < minAheadMillis && s.arrival.Sub(v.arrival) > holdTimeout:
 		return audioOffClock // video has stalled and cannot confirm the jump
+	case a.startsRun && !a.started && aheadMillis >= overlapLimitMillis:
+		return audioNext // jitter may put it before the origin
 	case s.time < n.run.origin:
 		return audioEarly
 	case aheadMillis < overlapLimitMillis && a.started:

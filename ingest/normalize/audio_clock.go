@@ -105,13 +105,6 @@ func (c *audioClock) confirms(step, later float64) bool {
 	return later-c.mean > margin
 }
 
-// isCatchingUp reports whether a late frame and the next one come from an encoder that was stalled.
-// Such an encoder gives its queued frames late timestamps, each less late than the one before, so
-// the lead falls again and there is no gap to fill.
-func (c *audioClock) isCatchingUp(step, next, duration float64) bool {
-	return step > c.mean && step-next > min(c.jitter.spread(), duration/2)+roundingMillis
-}
-
 // confirmations returns how many frames must confirm a step. If there may be jitter, it takes
 // several, because one or two could agree with the step by chance.
 func (c *audioClock) confirmations() int {

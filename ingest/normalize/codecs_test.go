@@ -31,6 +31,7 @@ func normalizeAudio(t *testing.T, c media.Codec, rate int64, frames [][]byte, ti
 			Arrival: startTime.Add(time.Duration(at) * time.Second / time.Duration(rate)),
 		})
 	}
+	must(0, n.Drain())
 	if runs := n.Stats().Runs; runs != 1 {
 		t.Errorf("%d runs", runs)
 	}

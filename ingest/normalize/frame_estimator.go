@@ -9,15 +9,28 @@ import (
 // out millisecond rounding.
 const intervalHistory = 15
 
+// steadyIntervals is how many intervals show that a low frame rate is not just a quiet start.
+const steadyIntervals = 60
+
+// maxOvershootMillis is how far a frame may last beyond the time of the next one, which is then
+// presented that much too late.
+const maxOvershootMillis = 70
+
 // frameEstimator predicts a frame's duration from the preceding frame intervals.
 type frameEstimator struct {
 	ring  [intervalHistory]int32 // milliseconds
 	count int                    // intervals recorded
+	// shortest is the shortest interval ever seen, in milliseconds, or 0 before the first.
+	shortest int64
 }
 
-// add records an interval in milliseconds. Intervals over 2 s are pauses and are ignored.
+// add records an interval in milliseconds. Intervals over 2 s are pauses, and those too short
+// for maxFrameRate come from the backlog after a stall, so neither is typical.
 func (e *frameEstimator) add(ms int64) {
-	if ms > 0 && ms <= 2000 {
+	if ms > 0 && (e.shortest == 0 || ms < e.shortest) {
+		e.shortest = ms
+	}
+	if ms >= 1000/maxFrameRate && ms <= 2000 {
 		e.ring[e.count%intervalHistory] = int32(ms)
 		e.count++
 	}
@@ -64,4 +77,26 @@ func (e *frameEstimator) predict(declared ...float64) int64 {
 		return videoTimescale / 30
 	}
 	return int64(math.Round(measured))
+}
+
+// safeDuration returns the duration of a frame for a predicted interval, both in ticks. A frame is
+// written before the next one arrives, and cannot be shortened later. If the frame rate is variable,
+// so that the next frame may come much earlier, the duration is therefore that of the highest rate.
+func (e *frameEstimator) safeDuration(interval int64, declared ...float64) int64 {
+	shortest := interval
+	if e.shortest > 0 {
+		shortest = min(shortest, e.shortest*ticksPerMilli)
+	}
+	// Many cameras declare more than they send, so a long measurement that fits a sample overrules them.
+	if interval > maxSampleTicks || e.count < steadyIntervals {
+		for _, rate := range declared {
+			if rate >= minFrameRate && rate <= maxFrameRate {
+				shortest = min(shortest, int64(videoTimescale/rate))
+			}
+		}
+	}
+	if interval-shortest <= maxOvershootMillis*ticksPerMilli {
+		return interval
+	}
+	return max(shortest, videoTimescale/60)
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // maxJitterMillis is the largest deviation of an audio timestamp that may be jitter. Anything larger
-// is a gap or an overlap at once.
+// is a gap or an overlap at once, because admit has already corrected the timestamps of a stall.
 const maxJitterMillis = 200
 
 // emitAudio handles a frame that continues the track. Browsers play audio frames back to back
@@ -26,8 +26,13 @@ func (n *Normalizer) emitAudio(s *sample) error {
 	return n.emitDecided(false)
 }
 
-// Drain emits the audio frames that wait for later ones. Call it or Flush after the last packet.
-func (n *Normalizer) Drain() error { return n.emitDecided(true) }
+// Drain emits the frames that wait for later ones. Call it or Flush after the last packet.
+func (n *Normalizer) Drain() error {
+	if err := n.releaseAll(); err != nil {
+		return err
+	}
+	return n.emitDecided(true)
+}
 
 // emitDecided emits or drops the undecided frames, up to the first one that must wait. If final is
 // set, none waits.
@@ -75,9 +80,6 @@ func (n *Normalizer) timingOf(frames []sample, final bool) audioTiming {
 	elapsed := duration
 	for i := 1; i < len(frames); i++ {
 		later := n.lead(&frames[i]) - elapsed
-		if i == 1 && a.clock.isCatchingUp(lead, later, duration) {
-			return timingContiguous
-		}
 		if !a.clock.confirms(lead, later) {
 			return timingContiguous
 		}

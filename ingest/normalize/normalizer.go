@@ -56,6 +56,7 @@ type Normalizer struct {
 	audio      audioTrack
 	run        run
 	startQueue queue // samples received before the first run
+	stall      stallBuffer
 	stats      Stats
 	framer     codec.H264Framer
 	framer265  codec.H265Framer
@@ -115,8 +116,7 @@ func (n *Normalizer) Packet(p ingest.Packet) error {
 	// Later steps read only Offset, so fill it in for a packet that is timed by DTS and PTS.
 	_, p.Offset = p.Millis()
 	if p.Codec != nil {
-		n.setCodec(p.Codec)
-		return nil
+		return n.setCodec(p.Codec)
 	}
 	return n.reframe(p, t)
 }
@@ -148,7 +148,9 @@ func (n *Normalizer) handleAccessUnit(p ingest.Packet, millis int64) error {
 	}
 	// The frame carries new codec parameters in band.
 	if access.Next != nil {
-		n.setCodec(access.Next)
+		if err := n.setCodec(access.Next); err != nil {
+			return err
+		}
 		codec = n.declaredCodec(p.Kind)
 	}
 	if len(access.Payload) == 0 {
@@ -182,14 +184,17 @@ func (n *Normalizer) unwrapTime(p ingest.Packet) int64 {
 // setCodec activates codec parameters. Unchanged parameters have no effect, which matters because
 // GStreamer resends them with every tag change. New parameters discard the track's queued frames,
 // which need the old parameters.
-func (n *Normalizer) setCodec(c media.Codec) {
+func (n *Normalizer) setCodec(c media.Codec) error {
+	if sameCodec(c, n.declaredCodec(c.Kind())) {
+		return nil
+	}
+	if err := n.releaseAll(); err != nil {
+		return err
+	}
 	// If the parameters return to those of the open run, the run's codec value is reused. Frames
 	// are compared with it by identity, so an equal copy would start a new run.
 	switch c.Kind() {
 	case media.Video:
-		if sameCodec(c, n.video.codec) {
-			return
-		}
 		if sameCodec(c, n.run.video) {
 			c = n.run.video
 		}
@@ -197,9 +202,6 @@ func (n *Normalizer) setCodec(c media.Codec) {
 		n.video.awaitingKeySince = time.Time{}
 		n.discard(&n.startQueue, media.Video, DropParameters)
 	case media.Audio:
-		if sameCodec(c, n.audio.codec) {
-			return
-		}
 		if sameCodec(c, n.run.audio) {
 			c = n.run.audio
 		}
@@ -208,6 +210,7 @@ func (n *Normalizer) setCodec(c media.Codec) {
 		n.discard(&n.startQueue, media.Audio, DropParameters)
 		n.discard(&n.audio.held, media.Audio, DropParameters)
 	}
+	return nil
 }
 
 func (n *Normalizer) declaredCodec(k media.Kind) media.Codec {
@@ -223,16 +226,20 @@ func sameCodec(a, b media.Codec) bool {
 
 // handleSample handles an access unit whose codec parameters are known.
 func (n *Normalizer) handleSample(s sample) error {
+	if !n.run.open {
+		return n.handleBeforeStart(s)
+	}
+	return n.admit(s)
+}
+
+// dispatch passes an access unit of an open run to its track.
+func (n *Normalizer) dispatch(s sample) error {
 	if err := n.splitIfRequested(&s); err != nil {
 		return err
 	}
-	switch {
-	case !n.run.open:
-		return n.handleBeforeStart(s)
-	case s.kind == media.Video:
+	if s.kind == media.Video {
 		return n.handleVideo(s)
-	default:
-		s.time += n.audio.shift
-		return n.handleAudio(s)
 	}
+	s.time += n.audio.shift
+	return n.handleAudio(s)
 }

@@ -10,7 +10,15 @@ const runOverlapMargin = 100 * ticksPerMilli
 // Flush pads the current run's tracks to equal length, so that another run can follow without a
 // hole in either track. Call it when the encoder is lost. Without Config.FillGaps it only calls Drain.
 func (n *Normalizer) Flush() error {
-	if err := n.Drain(); err != nil {
+	if err := n.releaseAll(); err != nil {
+		return err
+	}
+	return n.endRun()
+}
+
+// endRun is like Flush, but leaves the frames in the stall buffer for the next run.
+func (n *Normalizer) endRun() error {
+	if err := n.emitDecided(true); err != nil {
 		return err
 	}
 	a, v, fill := &n.audio, &n.video, &n.fill
@@ -48,7 +56,7 @@ func (n *Normalizer) Flush() error {
 		// Divide the remaining time evenly among the frames that are needed to cover it.
 		step = remaining / ((remaining + step - 1) / step)
 	}
-	return n.repeatUntil(n.run.origin+end/ticksPerMilli, step, v.arrival)
+	return n.repeatUntil(n.run.origin+end/ticksPerMilli, step, fill.reorderDelay, v.arrival)
 }
 
 // padAudio extends audio with silence to a time in video ticks. It is used when video frames cannot
@@ -72,7 +80,7 @@ func (n *Normalizer) followsRun() bool { return n.cfg.Resumed || n.stats.Runs > 
 // get the keyframe and then a jump in the audio timestamps, and would drop video up to the next
 // keyframe.
 func (n *Normalizer) padStart(arrival time.Time) error {
-	if !n.cfg.FillGaps || !n.followsRun() || n.audio.started || n.run.audio == nil {
+	if !n.cfg.FillGaps || !n.followsRun() || n.audio.started || n.audio.startsRun || n.run.audio == nil {
 		return nil
 	}
 	return n.appendSilence(1, arrival)

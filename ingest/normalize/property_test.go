@@ -107,7 +107,7 @@ func check(t *testing.T, a *ingest.Announcement, ps []ingest.Packet) *recorder {
 		}
 	}
 	data := uint64(count(ps, func(p *ingest.Packet) bool { return p.Codec == nil && (p.Kind == media.Video || p.Kind == media.Audio) }))
-	waiting := uint64(len(n.startQueue.samples) + len(n.audio.held.samples) + len(n.audio.undecided))
+	waiting := uint64(len(n.startQueue.samples) + len(n.audio.held.samples) + len(n.audio.undecided) + n.stall.frames())
 	alone := out - s.Silent + dropped + waiting
 	if alone > data {
 		t.Fatalf("%d packets became %d units, %d dropped and %d waiting", data, out-s.Silent, dropped, waiting)

@@ -26,7 +26,9 @@ func (n *Normalizer) reframe(p ingest.Packet, t int64) error {
 	case p.Kind == media.Video && declared == nil:
 		p.Data = n.framer.Reframe(p.Data)
 		if c := n.framer.Parameters(p.Data); c != nil {
-			n.setCodec(c)
+			if err := n.setCodec(c); err != nil {
+				return err
+			}
 		} else if n.video.awaitingKeySince.IsZero() {
 			// Delay the start until a keyframe brings parameters.
 			n.video.awaitingKeySince = p.Arrival
@@ -44,7 +46,9 @@ func (n *Normalizer) splitADTS(p ingest.Packet, millis int64) error {
 		if p.Data, rest, err = codec.CutADTS(rest); err != nil {
 			break
 		}
-		n.setCodec(c)
+		if err := n.setCodec(c); err != nil {
+			return err
+		}
 		if err := n.handleAccessUnit(p, millis+(micros+500)/1000); err != nil {
 			return err
 		}

@@ -19,6 +19,9 @@ const (
 	// maxReorder is the longest presentation delay that B-frames can cause, in frames, plus a
 	// margin.
 	maxReorder = 18
+	// maxPresentationGap is the longest pause that a frame may be presented after, in ticks. It is
+	// the length of a segment.
+	maxPresentationGap = 2 * videoTimescale
 	// burstBackoff is how long frame repetition is suspended after an apparent pause turns out to
 	// have been video that arrived late.
 	burstBackoff = time.Minute
@@ -36,6 +39,9 @@ type videoFill struct {
 	repeater codec.H264Repeater
 	still    []byte    // the last real frame, if it is a keyframe
 	stillAt  time.Time // when still was last sent
+
+	realArrival time.Time     // arrival of the last real frame
+	overdue     time.Duration // how much later that frame arrived than the promptest one of the run
 
 	// In milliseconds on the encoder's clock.
 	realTime     int64 // decode time of the last real frame
@@ -79,10 +85,11 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		fill.reorderDelay, fill.hasReorderDelay = pts-dts, true
 	}
 	// The frame's presentation delay is longer than frame reordering can explain.
-	if n.audio.started && pts-dts-fill.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli) {
+	isDelayed := pts-dts-fill.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli)
+	if n.audio.started && isDelayed && pts-fill.lastPTS > maxPresentationGap {
 		// With B-frames, the first frames after a pause have decode times from before the pause.
-		// Present them right after their decode times. Otherwise hls.js would stretch their segment
-		// over the whole pause.
+		// After a long pause, present them right after their decode times. Otherwise hls.js would
+		// stretch their segment over the whole pause.
 		pts = max(dts+fill.reorderDelay, fill.lastPTS+1)
 	}
 	if s.key && dts == 0 && n.followsRun() {
@@ -110,7 +117,11 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		}
 		fill.pausing, fill.arrivedLate = false, false
 	}
-	fill.realTime, fill.lag = s.time, 0
+	if !fill.realArrival.IsZero() {
+		interval := time.Duration(s.time-fill.realTime) * time.Millisecond
+		fill.overdue = max(0, fill.overdue+s.arrival.Sub(fill.realArrival)-interval)
+	}
+	fill.realTime, fill.realArrival, fill.lag = s.time, s.arrival, 0
 	// Measure how far the audio is ahead only from a frame that starts the run or closely follows
 	// the previous frame.
 	if n.audio.started && (contiguous || dts == 0) { // muxers may hold back a still indefinitely
@@ -132,21 +143,15 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 	if !fill.sparse && !fill.repeated && expectedVideoTime-fill.realTime-v.duration/ticksPerMilli <= jumpThresholdMillis {
 		return nil
 	}
+	// Repeats could harm the B-frames that are still to come, so they begin as late as possible.
+	if !fill.repeated && n.isReorderedPause(expectedVideoTime) {
+		return nil
+	}
 	fill.pausing, fill.overdueUntil = true, expectedVideoTime-repeatMarginMillis
 	if s.arrival.Before(fill.backoffUntil) {
 		return nil
 	}
-	return n.repeatUntil(fill.overdueUntil, v.repeatDuration(), s.arrival)
-}
-
-// resumeVideo fills the rest of a pause before the real frame that ends it. It does nothing if no
-// frames were repeated, or if the frame is so far ahead of the audio that its timestamp has jumped.
-func (n *Normalizer) resumeVideo(s *sample) error {
-	if !n.fill.repeated || s.time > n.audio.lastTime+jumpThresholdMillis {
-		return nil
-	}
-	n.fill.still = nil
-	return n.repeatUntil(s.time, n.video.repeatDuration(), s.arrival)
+	return n.repeatUntil(fill.overdueUntil, v.repeatDuration(), fill.reorderDelay, s.arrival)
 }
 
 func (v *videoTrack) repeatDuration() int64 {
@@ -154,34 +159,36 @@ func (v *videoTrack) repeatDuration() int64 {
 }
 
 // repeatUntil extends video to a time on the encoder's clock, in milliseconds, with frames of the
-// given duration in ticks.
-func (n *Normalizer) repeatUntil(until, duration int64, arrival time.Time) error {
+// given duration and presentation delay, in ticks.
+func (n *Normalizer) repeatUntil(until, duration, delay int64, arrival time.Time) error {
 	fill, v := &n.fill, &n.video
 	// Do not fill a gap that exceeds the allowed skew between tracks, or a gap of more than a
 	// second in which nothing has been repeated yet.
-	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > 2*jumpThresholdMillis && !fill.repeated {
+	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > maxVideoWaitMillis && !fill.repeated {
 		return nil // the segmenter has already continued with audio alone
 	}
-	end := (until - n.run.origin) * ticksPerMilli
+	end := n.videoTicks(until)
 	for dts := v.dts + v.duration; dts+duration/2 <= end; dts += duration {
 		u := media.Unit{
-			Track: VideoTrack, DTS: dts, PTS: dts + fill.reorderDelay, Duration: duration,
+			Track: VideoTrack, DTS: dts, PTS: dts + delay, Duration: duration,
 			Payload: fill.repeater.Frame(), Arrival: arrival, Repeat: true,
 		}
 		// The repeater cannot build a frame for this video, for example because it is not H.264.
 		if u.Payload == nil {
 			return nil
 		}
-		// Present the repeat after all earlier frames, unless that would delay it by a second or
+		// Present the repeat after all earlier frames, unless that would delay it by a segment or
 		// more.
-		if u.PTS <= fill.lastPTS && fill.lastPTS-u.PTS < videoTimescale {
+		if u.PTS <= fill.lastPTS && fill.lastPTS-u.PTS < maxPresentationGap {
 			u.PTS = fill.lastPTS + 1
 		}
 		// Every stillInterval, resend the keyframe instead of a repeat, so that viewers can join.
 		if fill.still != nil && fill.repeated && arrival.Sub(fill.stillAt) >= stillInterval {
 			u.Payload, u.Key, fill.stillAt = fill.still, true, arrival
 		}
-		v.dts, v.duration, v.time = dts, duration, n.run.origin+dts/ticksPerMilli
+		v.sampleLag = v.sampleLagAt(dts)
+		v.dts, v.time = dts, n.run.origin+dts/ticksPerMilli
+		v.interval, v.duration = duration, duration
 		fill.repeated, fill.lastPTS, fill.minPTS = true, max(fill.lastPTS, u.PTS), u.PTS+1
 		n.stats.Repeated++
 		n.cfg.Metrics.countUnit(media.Video)

@@ -22,7 +22,7 @@ type run struct {
 
 // beginRun opens a run whose time 0 is the given time of the encoder's clock.
 func (n *Normalizer) beginRun(reason string, origin int64) error {
-	if err := n.Flush(); err != nil {
+	if err := n.endRun(); err != nil {
 		return err
 	}
 	// The new run may continue a GOP, so the decoder's state carries over.

@@ -7,24 +7,30 @@ import (
 	"shoal/internal/media/codec"
 )
 
-// insertSilence inserts silent audio before a video frame that leads audio by more than
-// silenceThreshold, because players stall at the end of either track. The silence ends
-// silenceThreshold before the video frame, which leaves room for slightly late audio frames.
-func (n *Normalizer) insertSilence(s *sample) error {
+// insertSilence inserts silent audio if video at the given time leads audio by more than
+// silenceThreshold, because players stall at the end of either track. By then, admit has given up
+// waiting for the real audio.
+func (n *Normalizer) insertSilence(videoTime int64, arrival time.Time) error {
 	a := &n.audio
 	if n.run.audio == nil {
 		return nil
 	}
-	until := (s.time - n.run.origin - a.silenceThreshold) * int64(n.run.audioRate) / 1000
+	until := n.silenceEnd(videoTime)
 	if until <= a.receivedEnd() {
 		return nil
 	}
-	if err := n.Drain(); err != nil {
+	if err := n.emitDecided(true); err != nil {
 		return err
 	}
 	// Except at the start of a run, video advances by at most jumpThresholdMillis plus one frame,
 	// so few frames are needed.
-	return n.appendSilence((until-a.end+a.frameTicks-1)/a.frameTicks, s.arrival)
+	return n.appendSilence((until-a.end+a.frameTicks-1)/a.frameTicks, arrival)
+}
+
+// silenceEnd returns how far the audio must reach for video at the given time, in audio ticks. That
+// is silenceThreshold earlier, which leaves room for slightly late audio frames.
+func (n *Normalizer) silenceEnd(videoTime int64) int64 {
+	return (videoTime - n.run.origin - n.audio.silenceThreshold) * int64(n.run.audioRate) / 1000
 }
 
 // appendSilence appends silent frames to the audio track. Callers never request more than the
@@ -97,8 +103,8 @@ func (n *Normalizer) trackAudioLag(s *sample) {
 	if !v.started {
 		return
 	}
+	n.stats.AudioLag = time.Duration(n.newestVideoTime()-s.time) * time.Millisecond
 	lag := v.time - s.time
-	n.stats.AudioLag = time.Duration(lag) * time.Millisecond
 	a.lag = max(a.lag, lag)
 	if elapsed := v.time - a.lagStart; elapsed > lagWindowMillis || elapsed < 0 {
 		a.silenceThreshold = min(max(a.lag+silenceMarginMillis, minSilenceThreshold), maxTrackSkewMillis)

@@ -13,7 +13,7 @@ type SplitSink interface {
 // splitIfRequested begins a new run at s if the sink requests it.
 func (n *Normalizer) splitIfRequested(s *sample) error {
 	sink, ok := n.sink.(SplitSink)
-	if !ok || !n.run.open {
+	if !ok {
 		return nil
 	}
 	origin, canStart := s.time, s.independent()

@@ -35,10 +35,13 @@ type videoTrack struct {
 	started bool
 	time    int64 // highest decode time so far, in milliseconds on the encoder's clock
 	dts     int64 // decode time of the last unit
+	// sampleLag is how far the segmenter's samples are behind, in ticks; see maxSampleTicks.
+	sampleLag int64
 
 	// Per-session state.
 	estimator        frameEstimator
-	duration         int64     // predicted duration of the last unit, in ticks
+	interval         int64     // predicted time from the last unit to the next, in ticks
+	duration         int64     // duration of the last unit, in ticks; see frameEstimator.safeDuration
 	intact           bool      // no frame was dropped since the last unit, so decoding can continue
 	awaitingKeySince time.Time // arrival of the first frame dropped while waiting for a keyframe
 	arrival          time.Time // arrival time of the last unit
@@ -47,7 +50,7 @@ type videoTrack struct {
 }
 
 func (v *videoTrack) beginRun() {
-	v.started, v.time, v.dts = false, 0, 0
+	v.started, v.time, v.dts, v.sampleLag = false, 0, 0, 0
 }
 
 // declaredFrameRate returns the frame rate from the encoder's metadata. If the metadata has no
@@ -103,19 +106,24 @@ func (n *Normalizer) handleVideo(s sample) error {
 		n.drop(media.Video, DropNoKey)
 		return nil
 	}
+	// Record the interval even if it looks like a jump, because such intervals are normal for a
+	// stream at 1 fps.
+	if v.started && !n.fill.repeated && !n.replacedByRepeats(&s) {
+		v.estimator.add(s.time - v.time)
+	}
 	if err := n.resumeVideo(&s); err != nil {
 		return err
 	}
 	if reason := n.videoJump(&s); reason != "" {
 		v.hasKey = false
-		if err := n.beginRun(reason, s.time); err != nil {
+		if err := n.restartAfterJump(reason, &s); err != nil {
 			return err
 		}
 	}
 	if err := n.padStart(s.arrival); err != nil {
 		return err
 	}
-	if err := n.insertSilence(&s); err != nil {
+	if err := n.insertSilence(s.time, s.arrival); err != nil {
 		return err
 	}
 	if err := n.emitVideo(&s); err != nil {
@@ -149,8 +157,7 @@ func changeReason(previous media.Codec) string {
 	return "parameters"
 }
 
-// videoJump returns the reason for a discontinuity before s, or "" if there is none. It also passes
-// the interval since the last frame to the frame duration estimator.
+// videoJump returns the reason for a discontinuity before s, or "" if there is none.
 func (n *Normalizer) videoJump(s *sample) string {
 	v, a := &n.video, &n.audio
 	if !v.started {
@@ -167,17 +174,11 @@ func (n *Normalizer) videoJump(s *sample) string {
 	if n.replacedByRepeats(s) {
 		return ""
 	}
-	// Record the interval even if it looks like a jump, because such intervals are normal for a
-	// stream at 1 fps.
-	expected := v.time + v.duration/(videoTimescale/1000)
-	if !n.fill.repeated {
-		v.estimator.add(s.time - v.time)
-	}
-	step := s.time - expected
+	step := s.time - v.time - v.interval/ticksPerMilli
 	switch {
-	case step < -jumpThresholdMillis:
+	case s.time-v.time < -jumpThresholdMillis:
 		return "clock"
-	case step <= jumpThresholdMillis:
+	case step <= jumpThresholdMillis, n.isReorderedPause(s.time):
 		return ""
 	case a.started && s.time-a.lastTime <= jumpThresholdMillis && a.lastTime-v.time > jumpThresholdMillis:
 		return "late" // audio continued meanwhile
@@ -185,10 +186,36 @@ func (n *Normalizer) videoJump(s *sample) string {
 	return jumpReason(s.time-v.time, s.arrival.Sub(v.arrival))
 }
 
+// restartAfterJump begins a new run because the video's timestamps have jumped to s.
+func (n *Normalizer) restartAfterJump(reason string, s *sample) error {
+	origin, hasAudio := n.nextAudioTime()
+	// If the audio continues at about the same time, the run begins with it. No audio frame then
+	// precedes the run, and no time is added or lost.
+	hasAudio = hasAudio && origin >= s.time-maxJitterMillis && origin <= s.time+maxOvershootMillis
+	if !hasAudio {
+		origin = s.time
+	}
+	err := n.beginRun(reason, origin)
+	n.audio.startsRun = hasAudio
+	return err
+}
+
+// nextAudioTime returns the time of the next audio frame to be emitted, if it is known.
+func (n *Normalizer) nextAudioTime() (millis int64, ok bool) {
+	a := &n.audio
+	switch {
+	case !a.held.empty():
+		return a.held.samples[0].time, true
+	case a.started && !a.inSilence:
+		return n.run.origin + int64(n.audioMillis(a.receivedEnd())), true
+	}
+	return 0, false
+}
+
 // emitVideo emits a video frame.
 func (n *Normalizer) emitVideo(s *sample) error {
 	v := &n.video
-	dts := (s.time - n.run.origin) * (videoTimescale / 1000)
+	dts := n.videoTicks(s.time)
 	minimum := int64(0) // the first frame may slightly precede the audio that started the run
 	if v.started {
 		minimum = v.dts + 1
@@ -197,7 +224,12 @@ func (n *Normalizer) emitVideo(s *sample) error {
 		dts = minimum
 		n.countClamped(media.Video)
 	}
-	v.duration = v.estimator.predict(n.announced.FrameRate, codecFrameRate(s.codec))
+	if v.started {
+		v.sampleLag = v.sampleLagAt(dts)
+	}
+	codecRate := codecFrameRate(s.codec)
+	v.interval = v.estimator.predict(n.announced.FrameRate, codecRate)
+	v.duration = v.estimator.safeDuration(v.interval, n.announced.FrameRate, codecRate)
 	if !v.started || s.time > v.time {
 		v.time = s.time
 	}

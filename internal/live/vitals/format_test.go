@@ -52,6 +52,23 @@ func TestFormatFindings(t *testing.T) {
 	}
 }
 
+// Ingest fills short pauses of a variable frame rate, which must not hide the keyframe interval.
+func TestShortPausesKeepKeyframeInterval(t *testing.T) {
+	m := New()
+	m.Connected(day, 0)
+	in := newFakeIngest(t, m)
+	in.video = true
+	in.begin("start", 0, day)
+	for i := range 500 {
+		dts := int64(i) * 3600
+		u := media.Unit{Track: 1, DTS: dts, PTS: dts, Key: i%50 == 0, Repeat: i%25 > 15, Payload: make([]byte, 50)}
+		m.Unit(&u, day.Add(time.Duration(i)*40*time.Millisecond))
+	}
+	if got := m.timing.lastKeyframeInterval; got != 2*time.Second {
+		t.Errorf("the keyframe interval is %v, want 2s", got)
+	}
+}
+
 func TestBitRateIsReportedBeforeAndAfterRejection(t *testing.T) {
 	m := New()
 	m.Connected(day, 10e6)

@@ -16,6 +16,8 @@ const (
 	longKeyframeInterval = 2500*time.Millisecond + 20*time.Millisecond
 	// keyframeIntervalSpan is the number of seconds for which a keyframe interval stays relevant.
 	keyframeIntervalSpan = 120
+	// maxFrameInterval is how long frames may be repeated before the video counts as paused.
+	maxFrameInterval = 500 * time.Millisecond
 )
 
 // frameTiming measures the intervals between video frames and between keyframes, in media time.

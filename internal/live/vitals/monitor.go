@@ -183,9 +183,11 @@ func (m *Monitor) Unit(u *media.Unit, at time.Time) {
 	}
 	m.advance(at)
 	if u.Repeat { // the server repeated a frame because the encoder's video has paused
-		// The next real frame counts the pause as missing frames, and measures no interval across
-		// it.
-		r.late, m.timing.hasPrevious, m.timing.hasKeyframe = true, false, false
+		// The next real frame counts a long pause as missing frames, and measures no interval across
+		// it. A short one is an interval like any other, as with a variable frame rate.
+		if m.timing.toDuration(u.DTS-m.timing.previousDTS) > maxFrameInterval {
+			r.late, m.timing.hasPrevious, m.timing.hasKeyframe = true, false, false
+		}
 		return
 	}
 	s := m.seconds.current()

@@ -1,0 +1,149 @@
+package normalize
+
+import (
+	"slices"
+	"time"
+
+	"shoal/internal/media"
+)
+
+// This file holds frames back while it is unknown whether audio is late or lost. Silence cannot be
+// taken back once it is emitted, so real audio for the same time would have to be dropped. The
+// frames of a steady encoder never wait.
+
+const (
+	// audioWait is how long video waits for audio that has stopped. If the audio is really lost,
+	// viewers stall once for this long.
+	audioWait = 3 * time.Second
+	// firstAudioWait replaces audioWait at the start of a run, whose audio may never come.
+	firstAudioWait = time.Second
+	// maxStallMillis is the largest timestamp jump that may be a stall. Encoders do not queue more.
+	maxStallMillis = 60_000
+	// maxStallBytes and maxStallFrames limit the frames that wait to 20 s of an ordinary stream.
+	maxStallBytes, maxStallFrames = 16 << 20, 2048
+)
+
+// stallBuffer holds the frames that wait, each track in arrival order.
+type stallBuffer struct {
+	video, audio []sample
+	bytes        int
+	catchUp      *catchUp // non-nil while the audio frames may be a backlog
+}
+
+func (b *stallBuffer) frames() int { return len(b.video) + len(b.audio) }
+
+func (b *stallBuffer) isFull() bool { return b.bytes > maxStallBytes || b.frames() >= maxStallFrames }
+
+// takeFirst removes the first frame of one of the buffer's tracks.
+func (b *stallBuffer) takeFirst(track *[]sample) sample {
+	s := (*track)[0]
+	*track = slices.Delete(*track, 0, 1)
+	b.bytes -= len(s.payload)
+	return s
+}
+
+// admit passes on a frame of an open run, unless it must wait.
+func (n *Normalizer) admit(s sample) error {
+	b := &n.stall
+	if s.kind == media.Audio && b.catchUp == nil && n.mayStartBacklog(&s) {
+		b.catchUp = &catchUp{}
+	}
+	awaitsAudio := s.kind == media.Video && n.awaitsAudio(&s)
+	if b.frames() == 0 && b.catchUp == nil && !awaitsAudio {
+		return n.dispatch(s)
+	}
+	b.bytes += len(s.payload)
+	if s.kind == media.Video {
+		b.video = append(b.video, s)
+	} else {
+		b.audio = append(b.audio, s)
+		if b.catchUp != nil {
+			n.observeCatchUp(&s)
+		}
+	}
+	if b.isFull() {
+		return n.releaseAll()
+	}
+	if b.catchUp != nil && !b.catchUp.isOver(&s) {
+		return nil
+	}
+	return n.releaseUntil(func(video *sample) bool { return n.keepsWaiting(video, s.arrival) })
+}
+
+// isAudioFlowing reports whether the run's audio is neither being replaced with silence, nor held
+// for another run.
+func (n *Normalizer) isAudioFlowing() bool {
+	return n.run.audio != nil && !n.audio.inSilence && n.audio.held.empty()
+}
+
+// mayStartBacklog reports whether an audio frame is as late as the first one after a stall.
+func (n *Normalizer) mayStartBacklog(s *sample) bool {
+	a := &n.audio
+	if !n.isAudioFlowing() || !a.started || s.codec != n.run.audio {
+		return false
+	}
+	late := n.timestampOffset(s) + a.shift
+	switch {
+	case late >= longJumpMillis:
+		return late <= maxStallMillis
+	case late <= 0, a.clock.isWarmingUp(), len(a.undecided) > 0:
+		return false
+	}
+	return a.clock.isStep(n.lead(s)+float64(a.shift), n.audioMillis(a.duration(s)))
+}
+
+// awaitsAudio reports whether a video frame would cause silence in place of audio that may yet come.
+func (n *Normalizer) awaitsAudio(s *sample) bool {
+	if !n.isAudioFlowing() {
+		return false
+	}
+	missing := n.silenceEnd(s.time) - n.audio.receivedEnd()
+	return missing > 0 && n.audioMillis(missing) <= maxStallMillis
+}
+
+// keepsWaiting reports whether the oldest waiting video frame must wait longer. The wait is also
+// measured in media time, because a source may send faster than in real time.
+func (n *Normalizer) keepsWaiting(s *sample, now time.Time) bool {
+	limit := audioWait
+	if !n.audio.started {
+		limit = firstAudioWait
+	}
+	span := time.Duration(n.newestVideoTime()-s.time) * time.Millisecond
+	return n.awaitsAudio(s) && max(now.Sub(s.arrival), span) < limit
+}
+
+// newestVideoTime returns the time of the last video frame that has arrived.
+func (n *Normalizer) newestVideoTime() int64 {
+	if waiting := n.stall.video; len(waiting) > 0 {
+		return waiting[len(waiting)-1].time
+	}
+	return n.video.time
+}
+
+// releaseAll ends any wait.
+func (n *Normalizer) releaseAll() error {
+	return n.releaseUntil(func(*sample) bool { return false })
+}
+
+// releaseUntil passes on the waiting frames in the order of their times, as if nothing had stalled.
+// After the last audio frame, it stops at the first video frame that must wait.
+func (n *Normalizer) releaseUntil(mustWait func(video *sample) bool) error {
+	b := &n.stall
+	if b.catchUp != nil {
+		b.catchUp.restoreTimes(b.audio)
+		b.catchUp = nil
+	}
+	for b.frames() > 0 {
+		track := &b.video
+		switch {
+		case len(b.audio) == 0 && mustWait(&b.video[0]):
+			return nil
+		case len(b.video) == 0, len(b.audio) > 0 && b.audio[0].time+n.audio.shift < b.video[0].time:
+			track = &b.audio
+		}
+		if err := n.dispatch(b.takeFirst(track)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
