@@ -71,6 +71,9 @@ func demux(t *testing.T, in io.Reader) (*result, error) {
 	r := &result{}
 	n := normalize.New(r, normalize.Config{})
 	err := Demux(t.Context(), in, session{n, r}, converter)
+	if err == nil {
+		err = n.Drain()
+	}
 	r.silent = int(n.Stats().Silent)
 	return r, err
 }

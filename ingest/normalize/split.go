@@ -22,7 +22,8 @@ func (n *Normalizer) splitIfRequested(s *sample) error {
 		// keyframe.
 		origin, canStart = s.time+n.audio.shift, n.run.video == nil
 	}
-	split, err := sink.Split(canStart)
+	// A stale frame may be from before the request, such as the end of a rehearsal.
+	split, err := sink.Split(canStart && !n.stall.isStale(s))
 	if err != nil {
 		return err
 	}

@@ -17,6 +17,8 @@ const (
 	audioWait = 3 * time.Second
 	// firstAudioWait replaces audioWait at the start of a run, whose audio may never come.
 	firstAudioWait = time.Second
+	// staleAge is the wait after which a frame no longer counts as one that has just arrived.
+	staleAge = 300 * time.Millisecond
 	// maxStallMillis is the largest timestamp jump that may be a stall. Encoders do not queue more.
 	maxStallMillis = 60_000
 	// maxStallBytes and maxStallFrames limit the frames that wait to 20 s of an ordinary stream.
@@ -28,6 +30,15 @@ type stallBuffer struct {
 	video, audio []sample
 	bytes        int
 	catchUp      *catchUp // non-nil while the audio frames may be a backlog
+
+	since time.Time // arrival of the frame at which the buffer last began to fill
+	now   time.Time // arrival of the newest frame, whether or not it waits
+}
+
+// isStale reports whether a frame has waited noticeably. A wait that never ends, because the audio
+// always lags, is part of the source's latency instead.
+func (b *stallBuffer) isStale(s *sample) bool {
+	return b.now.Sub(s.arrival) > staleAge && s.arrival.Sub(b.since) <= audioWait
 }
 
 func (b *stallBuffer) frames() int { return len(b.video) + len(b.audio) }
@@ -45,12 +56,16 @@ func (b *stallBuffer) takeFirst(track *[]sample) sample {
 // admit passes on a frame of an open run, unless it must wait.
 func (n *Normalizer) admit(s sample) error {
 	b := &n.stall
+	b.now = s.arrival
 	if s.kind == media.Audio && b.catchUp == nil && n.mayStartBacklog(&s) {
 		b.catchUp = &catchUp{}
 	}
 	awaitsAudio := s.kind == media.Video && n.awaitsAudio(&s)
 	if b.frames() == 0 && b.catchUp == nil && !awaitsAudio {
 		return n.dispatch(s)
+	}
+	if b.frames() == 0 {
+		b.since = s.arrival
 	}
 	b.bytes += len(s.payload)
 	if s.kind == media.Video {

@@ -323,3 +323,28 @@ func TestSteadyStreamNeverWaits(t *testing.T) {
 		}
 	}
 }
+
+// goLiveSink starts one new run at the first opportunity after it is armed.
+type goLiveSink struct {
+	recorder
+	armed bool
+}
+
+func (s *goLiveSink) Split(canStart bool) (bool, error) {
+	split := s.armed && canStart
+	s.armed = s.armed && !split
+	return split, nil
+}
+
+func TestWaitingFramesStayInRehearsal(t *testing.T) {
+	const goLive = 7 * time.Second // while the keyframe of 6 s waits for audio
+	sink := &goLiveSink{recorder: recorder{t: t}}
+	n := New(sink, Config{})
+	for _, p := range without(clip.packets(t), media.Audio, 5*time.Second, 9*time.Second) {
+		sink.armed = sink.armed || at(&p) == goLive
+		assert.NoError(t, n.Packet(p))
+	}
+	if len(sink.runs) != 2 || sink.runs[1].Origin < goLive {
+		t.Errorf("runs = %v; the last starts at %v", sink.reasons(), sink.runs[len(sink.runs)-1].Origin)
+	}
+}

@@ -177,6 +177,12 @@ func TestBitRateLimit(t *testing.T) {
 		if err := feed(1000); err != nil {
 			t.Errorf("afterwards: %v", err)
 		}
+		start := time.Now()
+		time.Sleep(2 * bitRateWindow)
+		for i := range 15 { // frames that arrived within the limit, but were held back
+			arrival := start.Add(time.Duration(i+1) * time.Second)
+			assert.NoError(t, s.Unit(media.Unit{Payload: make([]byte, 1000), Arrival: arrival}))
+		}
 		s.Close(CleanStop)
 		f.close()
 	})

@@ -1,6 +1,7 @@
 package broadcast
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -171,7 +172,8 @@ func (s *Session) Unit(u media.Unit) error {
 		s.actor.vitals.Unit(&u, now)
 	}
 	// A repeated frame comes from the server, not from the encoder, so it does not count either.
-	if isMetered && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, now) {
+	// Frames that waited for late audio come in a burst, so each counts at the time of its arrival.
+	if isMetered && !u.Repeat && !s.bitRateLimiter.allow(int64(len(u.Payload))*8, cmp.Or(u.Arrival, now)) {
 		return fmt.Errorf("more than %d bits in %v: %w", s.bitRateLimiter.limit, bitRateWindow, ErrBitRate)
 	}
 	if s.awaitsKeyframe() {
