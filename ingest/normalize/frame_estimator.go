@@ -87,7 +87,8 @@ func (e *frameEstimator) safeDuration(interval int64, declared ...float64) int64
 	if e.shortest > 0 {
 		shortest = min(shortest, e.shortest*ticksPerMilli)
 	}
-	// Many cameras declare more than they send, so a long measurement that fits a sample overrules them.
+	// Many cameras declare more than they send, so a long measurement that fits a sample overrules
+	// them.
 	if interval > maxSampleTicks || e.count < steadyIntervals {
 		for _, rate := range declared {
 			if rate >= minFrameRate && rate <= maxFrameRate {

@@ -14,8 +14,8 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
+	"shoal/internal/testkit/segments"
 	"shoal/internal/testkit/testenv"
-	"shoal/segmenter/cutter"
 )
 
 // maxPictureErrorMillis is how far from its time a picture may be presented.
@@ -117,7 +117,11 @@ func (p *packaged) Append(c *media.Chunk) error {
 func packageStream(t *testing.T, a ingest.Announcement, packets []ingest.Packet, live bool) *packaged {
 	t.Helper()
 	out := &packaged{}
-	c := cutter.New("live", media.Epoch{N: 1}, media.Position{}, out, cutter.Config{File: !live})
+	newCutter := segments.NewFileCutter
+	if live {
+		newCutter = segments.NewCutter
+	}
+	c := newCutter("live", media.Epoch{N: 1}, media.Position{}, out)
 	n := New(c, Config{FillGaps: live})
 	n.Announce(a)
 	for _, p := range packets {
@@ -278,9 +282,10 @@ func decodePictures(t *testing.T, file []byte) map[string]int {
 		strings.Fields("-v error -threads 1 -copyts -i - -an -fps_mode passthrough -enc_time_base 1:90000 -f framemd5 -")...)
 	cmd.Stdin, cmd.Stderr = bytes.NewReader(file), &stderr
 	out, err := cmd.Output()
-	if err != nil || stderr.Len() > 0 {
-		t.Fatalf("ffmpeg: %v\n%s", err, &stderr)
+	if stderr.Len() > 0 {
+		t.Fatalf("ffmpeg: %s", &stderr)
 	}
+	assert.NoError(t, err)
 	times := map[string]int{}
 	for line := range strings.Lines(string(out)) {
 		fields := strings.Split(line, ",") // stream, DTS, PTS, duration, size, checksum

@@ -26,7 +26,8 @@ const storedSyncLimit = 60 * time.Millisecond
 const pulseVideo = "-c:v libx264 -preset ultrafast "
 
 // screenRecording keeps a few frames of each second, among them the start and the end of the flash.
-const screenRecording = " -vf select='lt(mod(n,25),3)+eq(mod(n,25),13)+eq(mod(n,25),18)' -fps_mode vfr -force_key_frames expr:gte(t,n_forced)"
+const screenRecording = " -vf select='lt(mod(n,25),3)+eq(mod(n,25),13)+eq(mod(n,25),18)'" +
+	" -fps_mode vfr -force_key_frames expr:gte(t,n_forced)"
 
 // pulseRun returns the given seconds of flashes and beeps, for one connection of an encoder.
 func (h *site) pulseRun(seconds int, encode string) *encoder.Clip {

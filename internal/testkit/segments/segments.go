@@ -16,6 +16,11 @@ func NewCutter(id media.LiveID, epoch media.Epoch, at media.Position, out cutter
 	return cutter.New(id, epoch, at, out, cutter.Config{})
 }
 
+// NewFileCutter returns a Cutter with the settings for an upload.
+func NewFileCutter(id media.LiveID, epoch media.Epoch, at media.Position, out cutter.Output) *Cutter {
+	return cutter.New(id, epoch, at, out, cutter.Config{File: true})
+}
+
 // Chunk returns a CMAF chunk with one frame at which decoding can start.
 func Chunk(track uint32, dts, duration int64, payload []byte) []byte {
 	const sequenceNumber = 1
