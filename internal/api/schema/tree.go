@@ -23,13 +23,16 @@ const (
 
 // FromJSON parses JSON into a tree of nil, bool, string, json.Number, []any and map[string]any. The
 // error is a FieldErrors.
-func FromJSON(data []byte) (any, error) {
+func FromJSON(data []byte) (any, error) { return FromLargeJSON(data, maxSeparators) }
+
+// FromLargeJSON is like FromJSON, with the caller's limit on the number of commas and colons.
+func FromLargeJSON(data []byte, limit int) (any, error) {
 	depth, separators := measureJSON(data)
 	if depth > maxDepth {
 		return nil, invalid("must not be nested more than %d levels deep", maxDepth)
 	}
-	if separators > maxSeparators {
-		return nil, invalid("must not have more than %d values", maxSeparators)
+	if separators > limit {
+		return nil, invalid("must not have more than %d values", limit)
 	}
 	d := json.NewDecoder(bytes.NewReader(data))
 	d.UseNumber()
