@@ -27,6 +27,7 @@ func (n *features) attachChecks() {
 	n.checks.Add(admission.Viewers{Limiter: n.capacity, Lives: n.lives}.Check())
 	n.checks.Add(n.calendar.Check(localRecorder{n.streams}))
 	n.checks.Add(n.captions.SavingCheck())
+	n.checks.Add(n.talks.Check())
 
 	n.checks.Add(n.store.Checks()...)
 	n.checks.Add(n.replicas.Check())

@@ -24,6 +24,7 @@ var storageFaults = []fault{
 	{check: "recovered_videos", name: "recording is unknown", reason: "videos_recovered", flags: shortGrace, arrange: unknownRecording},
 	{check: "episodes", name: "storage limit is too low", reason: "episodes_at_risk", flags: shortGrace, arrange: episodeOverLimit},
 	{check: "saved_captions", name: "journal is full", reason: "captions_dropped", arrange: fullCaptionJournal},
+	{check: "refusals", name: "refused talk is typed again", reason: "talk_in_doubt", arrange: retypedTalk},
 }
 
 // newRecordedStream creates a public stream that saves replays.
@@ -125,4 +126,16 @@ func fullCaptionJournal(s *checkSite) scene {
 		assert.NoError(s, os.Truncate(journals[0], 65<<20))
 		s.guest().must("POST", link, "Good evening.", nil)
 	}}
+}
+
+// retypedTalk replaces a refused talk with one that has a similar title and no mark.
+func retypedTalk(s *checkSite) scene {
+	stream, _ := s.newRecordedStream()
+	path := "/lives/" + stream + "/talks"
+	s.must("PUT", path, "{"+programOf(`"id":"a","title":"Incident review","doNotRecord":true`)+"}", nil)
+	return scene{
+		delay:   10 * time.Second, // the check's interval
+		breakIt: func() { s.must("PUT", path, `{"revision":1,`+programOf(`"id":"b","title":"Incident reviews"`)+"}", nil) },
+		repair:  func() { s.must("POST", path+"/decision", `{"talk":"b","refused":true}`, nil) },
+	}
 }

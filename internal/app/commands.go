@@ -93,6 +93,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterReplayCaptions(reg)
 	talks.RegisterEndings(reg)
 	talks.RegisterDetails(reg)
+	talks.RegisterRefusals(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)

@@ -117,6 +117,10 @@ func (c *Catalog) Cutoff(ctx context.Context, uuid string) (Cutoff, error) {
 		if err != nil {
 			return Cutoff{}, err
 		}
+		cut, err = withDoubts(ctx, q, v.ID, cut)
+		if err != nil {
+			return Cutoff{}, err
+		}
 		cut.audienceStart, err = audienceStart(ctx, q, v.ID)
 		if err != nil {
 			return Cutoff{}, err

@@ -72,6 +72,44 @@ And when."
 	p.Wait(waitTimeout, tabs+` === 'Studio,All rooms,My videos,Crew,Playlists'`)
 }
 
+// TestImportMovesRefusal moves a refused talk to a new room under another title, and then types it again.
+func TestImportMovesRefusal(t *testing.T) {
+	t.Parallel()
+	s := sharedSite(t)
+	me := s.newUser(roleUser)
+	hall := me.newStream("Hall", nil).uuid
+	const start = "2031-05-17T09:00:00Z"
+	talks := "/shoal/lives/" + hall + "/talks"
+	refused := object{"title": "Incident review", "speakers": "Ann", "start": start, "end": start, "doNotRecord": true}
+	me.put(talks, object{"talks": []object{refused}})
+	const program = "Date;Time;Room;Title;Speaker\n2031-05-17;09:00;Hall;Tides;Bob\n;10:00;Annex;What went wrong;Ann"
+	phone := browser.Emulation{Width: 390, Height: 900, Phone: true}
+	p := s.openAs(me, phone)
+	p.Goto(s.URL + "/studio")
+	p.Wait(waitTimeout, visible("#import-program"))
+	p.Click("#import-program")
+	p.Wait(waitTimeout, visible("#import-form"))
+	chooseFiles(p, "#import-form [name=file]", `['program.csv', `+quote(program)+`]`)
+	p.Wait(waitTimeout, contains("#import-questions", "Incident review (Ann"))
+	submit(p, "#import-form")
+	p.Wait(waitTimeout, visible("#import-questions [aria-invalid]"))
+	auditPage(t, p, "import-question")
+	me.get(talks).expect(object{"revision": 1})
+	p.Do(`Object.assign(document.querySelector('#import-questions select'), {selectedIndex: 1}).dispatchEvent(new Event('change'))`)
+	submit(p, "#import-form")
+	p.Wait(waitTimeout, `!document.querySelector('#import-form') && `+contains("#lives", "Annex"))
+	annex := me.get("/users/me/videos?search=Annex").text("data.0.uuid")
+	me.get("/shoal/lives/" + annex + "/talks").expect(object{"talks.0.doNotRecord": true})
+	me.get(talks).expect(object{"talks.0.title": "Tides", "talks.0.doNotRecord": false})
+
+	me.put(talks, object{"revision": 2, "talks": []object{{"title": "What went wrong?", "start": start, "end": start}}})
+	p.Goto(s.URL + "/studio/" + hall)
+	p.Wait(waitTimeout, contains("#talk-doubts", "the same talk as What went wrong (Ann"))
+	auditPage(t, p, "talk-in-doubt")
+	p.Click("#talk-doubts [id^=other-]")
+	p.Wait(waitTimeout, `!document.querySelector('#talk-doubts .notice')`)
+}
+
 // TestMakeStreamPublic checks that a stream gets a readable address when it becomes public.
 func TestMakeStreamPublic(t *testing.T) {
 	t.Parallel()

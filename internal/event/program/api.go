@@ -14,6 +14,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
@@ -76,12 +77,13 @@ type Current struct {
 }
 
 type talkList struct {
-	Revision int64        `json:"revision"`
-	Talks    []talks.Talk `json:"talks"`
-	Now      *talks.Talk  `json:"now"`
-	Next     *talks.Talk  `json:"next" doc:"It is a break only while a talk is running."`
-	Breaks   []string     `json:"breaks" doc:"The IDs of the talks that have doNotRecord and the title of a break."`
-	Replays  []talkReplay `json:"replays" doc:"Oldest first. Guests get only the replays that are listed for them."`
+	Revision int64             `json:"revision"`
+	Talks    []talks.Talk      `json:"talks"`
+	Now      *talks.Talk       `json:"now"`
+	Next     *talks.Talk       `json:"next" doc:"It is a break only while a talk is running."`
+	Breaks   []string          `json:"breaks" doc:"The IDs of the talks that have doNotRecord and the title of a break."`
+	Replays  []talkReplay      `json:"replays" doc:"Oldest first. Guests get only the replays that are listed for them."`
+	Doubts   []talks.OpenDoubt `json:"doubts,omitempty" doc:"The talks that are recorded privately until decideTalk is called. Only for those who run the stream."`
 }
 
 type talkReplay struct {
@@ -137,12 +139,20 @@ func (r *Routes) Operations() []api.Operation {
 			Summary: "Get the current talk and the next one.",
 		}, r.current),
 		start,
+		api.Handle(api.Operation{
+			ID:      "decideTalk",
+			Method:  "POST",
+			Path:    path + "/decision",
+			Access:  api.Owner,
+			Since:   state.CommandSet070,
+			Summary: "Say whether a talk is one whose speaker has refused a recording.",
+		}, r.decide),
 		r.importOperation("importTalks", path+"/import", api.Owner),
 	}
 	for i := range all {
 		all[i].Subject = api.LiveSubject
 	}
-	return append(all, r.importOperation("readProgram", "/program/import", api.User))
+	return append(all, r.importOperation("readProgram", "/program/import", api.User), r.mergeOperation())
 }
 
 func (r *Routes) importOperation(id, path string, access api.Access) api.Operation {
@@ -222,7 +232,10 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 			})
 		}
 	}
-	return reply, nil
+	if p.Revision > 0 && c.CanHoldKey(&c.Video) {
+		reply.Doubts, err = r.o.Store.OpenDoubts(c.Context(), c.Video.ID)
+	}
+	return reply, err
 }
 
 // admit checks that the caller is within a rate limit. If the route is about a stream, it first
@@ -233,6 +246,10 @@ func admit(c *api.Call, limiter *keyed.Limiter[int64]) error {
 			return err
 		}
 	}
+	return throttle(c, limiter)
+}
+
+func throttle(c *api.Call, limiter *keyed.Limiter[int64]) error {
 	if user, now := c.Caller().ID, time.Now(); !limiter.Allow(user, now) {
 		return &auth.ThrottledError{RetryAfter: limiter.Delay(user, now)}
 	}
@@ -257,8 +274,6 @@ func isUnrecorded(all []talks.Talk, id string) bool {
 	return slices.ContainsFunc(all, func(t talks.Talk) bool { return t.ID == id && t.DoNotRecord })
 }
 
-// save replaces a stream's program. If that fails, it still tries to stop the recording of a running
-// talk that the edit marks as DoNotRecord.
 func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, error) {
 	marksTalk := func(p *snapshot) bool {
 		return slices.ContainsFunc(p.Talks, func(t talks.Talk) bool { return !t.DoNotRecord && isUnrecorded(body.Talks, t.ID) })
@@ -269,11 +284,19 @@ func (r *Routes) save(c *api.Call, _ *api.None, body *programChange) (talkList, 
 	if err := normalize(body.Talks); err != nil {
 		return talkList{}, err
 	}
-	// An empty list for a stream that has no program needs no write.
-	if body.Revision != 0 || len(body.Talks) > 0 {
-		if err := r.o.Store.Save(c.Context(), c.Video.ID, body.Revision, body.Talks); err != nil {
-			return talkList{}, cmp.Or(r.stopRecordingIfMarked(c, body.Talks), err)
-		}
+	return r.saveEdit(c, body.Revision, body.Talks)
+}
+
+// saveEdit replaces a stream's program. If that fails, it still tries to stop the recording of a running
+// talk that the edit marks as DoNotRecord.
+func (r *Routes) saveEdit(c *api.Call, revision int64, edited []talks.Talk) (talkList, error) {
+	event, err := r.o.Store.Event(c.Context(), c.Video.Channel.ID)
+	if err == nil {
+		room := talks.Room{ID: c.Video.ID, UUID: c.Video.UUID, Program: talks.Program{Revision: revision, Talks: edited}}
+		err = saveChange(c.Context(), r.o.Store, event, editOf(event, room))
+	}
+	if err != nil {
+		return talkList{}, cmp.Or(r.stopRecordingIfMarked(c, edited), err)
 	}
 	return r.list(c, nil, nil)
 }
@@ -362,6 +385,17 @@ func (r *Routes) start(c *api.Call, _ *api.None, body *talkChoice) (talkList, er
 	return r.list(c, nil, nil)
 }
 
+// acquireImport takes one of the slots that limit the files in memory.
+func (r *Routes) acquireImport() (release func(), err error) {
+	select {
+	case r.importing <- struct{}{}:
+		return func() { <-r.importing }, nil
+	default:
+		return nil, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy,
+			"Other programs are being imported. Try again in a moment.")
+	}
+}
+
 type importQuery struct {
 	TimeZone    string `json:"timeZone" rule:"max=64" default:"UTC" doc:"IANA name of the zone for times that have none."`
 	Date        string `json:"date" rule:"max=10" doc:"YYYY-MM-DD. The first day of a CSV file that has weekdays, day numbers or no dates. A date without a year is taken to be near it."`
@@ -386,13 +420,11 @@ func (r *Routes) importFile(c *api.Call) error {
 	if c.Request.ContentLength > maxFileBytes {
 		return &http.MaxBytesError{Limit: maxFileBytes}
 	}
-	select {
-	case r.importing <- struct{}{}:
-		defer func() { <-r.importing }()
-	default:
-		return api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy,
-			"Other programs are being imported. Try again in a moment.")
+	release, err := r.acquireImport()
+	if err != nil {
+		return err
 	}
+	defer release()
 	data, err := api.ReadAtMost(c.Request.Body, maxFileBytes)
 	if err != nil {
 		return err

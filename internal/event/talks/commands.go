@@ -19,6 +19,9 @@ var (
 	errTalkRunning = &state.Refusal{Code: "talk_running", Text: "Finish the current talk before you remove it from the program."}
 )
 
+// ErrChanged means that a program is no longer the one that was edited.
+var ErrChanged error = errChanged
+
 // Save replaces a stream's program if it still has the given revision, and removes it if there are no
 // talks. The talks must be sorted and have unique IDs. The stream becomes permanent, so that its last
 // talk also gets a video of its own. What exists of a talk that becomes DoNotRecord is made private.

@@ -2,6 +2,7 @@ package talks
 
 import (
 	"context"
+	"slices"
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/effect"
@@ -81,3 +82,15 @@ func (c *startTalkV2) findWithdrawal(state.Querier) (effect.Finding, error) {
 }
 
 func (*holdSession) Declare() effect.Declaration { return effect.Online(effect.Session, effect.Always) }
+
+// Declare names no target, so that the merge applies the command whatever becomes of the edit.
+func (c *changeRefusals) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Channel, Withdraws: effect.Sometimes, Offline: &effect.Offline{Find: c.findWithdrawal}}
+}
+
+func (c *changeRefusals) findWithdrawal(state.Querier) (effect.Finding, error) {
+	if len(c.Refuse) > 0 || slices.ContainsFunc(c.Doubts, func(d Doubt) bool { return !d.Settled }) {
+		return effect.Withdrawn, nil
+	}
+	return effect.NothingWithdrawn, nil
+}

@@ -30,6 +30,7 @@ func registerVenue(reg *state.Registry) {
 	catalog.RegisterWithheld(reg)
 	offline.Register(reg)
 	Register(reg)
+	RegisterRefusals(reg)
 	catalog.RegisterOutcomes(reg)
 	offline.RegisterStaging(reg)
 }

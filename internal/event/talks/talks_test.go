@@ -19,6 +19,7 @@ var update = flag.Bool("update", false, "record missing corpus files")
 func register(reg *state.Registry) {
 	catalogtest.Register(reg, catalog.RegisterWithheld)
 	Register(reg)
+	RegisterRefusals(reg)
 }
 
 // registerReleased gives the state of a cluster that still has a node with Shoal 0.4.0.
@@ -32,6 +33,7 @@ func TestCorpus(t *testing.T) {
 		fsmtest.Script{Name: "talks-2", Run: latePresses},
 		fsmtest.Script{Name: "abstracts-1", Run: saveAbstract},
 		fsmtest.Script{Name: "edits-1", Run: saveAbstract},
+		fsmtest.Script{Name: "refusals-1", Run: changeDoubts},
 	)
 }
 

@@ -16,7 +16,8 @@ import (
 const programEntries = ` FROM talk_program p CROSS JOIN video v ON v.id = p.video_id CROSS JOIN json_each(p.talks) e`
 
 // Withdrawals declares the changes that must survive the restore of an older backup: a talk that was
-// removed or edited, a talk's Do not record flag, and an unrecorded talk that is running.
+// removed or edited, a talk's Do not record flag, an unrecorded talk that is running, and the event's
+// refusals and open doubts.
 func (s *Store) Withdrawals() []withdrawals.Kind {
 	return []withdrawals.Kind{
 		withdrawals.Content[Talk]{
@@ -45,6 +46,22 @@ func (s *Store) Withdrawals() []withdrawals.Kind {
 				CROSS JOIN talk_mark m ON m.video_id = v.id AND m.number = (SELECT max(number) FROM talk_mark WHERE video_id = v.id)
 				WHERE m.unrecorded AND m.talk = e.value ->> 'id' ORDER BY v.id`),
 			Apply: s.resumeUnrecordedTalk,
+		},
+		withdrawals.Content[Refusal]{
+			Info:     withdrawals.Info{Name: "refusal", Table: doubtsTable, Commands: []string{"talks.refusals.change"}},
+			Additive: true,
+			List: withdrawals.Query(`SELECT c.name || '/' || r.key, '', json_object('key', r.key, 'room', r.room, 'talk', r.talk,
+					'title', r.title, 'speakers', r.speakers, 'start', r.start)
+				FROM talk_refusal r CROSS JOIN channel c ON c.id = r.channel_id ORDER BY c.id, r.key`),
+			Apply: s.restoreRefusal,
+		},
+		withdrawals.Content[Doubt]{
+			Info:     withdrawals.Info{Name: "talk in doubt", Table: doubtsTable, Commands: []string{"talks.refusals.change"}},
+			Additive: true,
+			List: withdrawals.Query(`SELECT v.uuid || '/' || d.talk, v.uuid,
+					json_object('room', v.uuid, 'talk', d.talk, 'refusal', d.refusal)
+				FROM talk_doubt d CROSS JOIN video v ON v.id = d.video_id WHERE NOT d.settled ORDER BY v.id, d.talk`),
+			Apply: s.restoreDoubt,
 		},
 	}
 }
@@ -132,4 +149,36 @@ func (s *Store) resumeUnrecordedTalk(ctx context.Context, key string, _, newer *
 	}
 	newer.DoNotRecord = true
 	return s.Start(ctx, stream, *newer, Position{}) // no position, because the stream is not live
+}
+
+// restoreRefusal adds a refusal to a restored event. One that was lifted since the backup remains.
+func (s *Store) restoreRefusal(ctx context.Context, key string, _, newer *Refusal) error {
+	if newer == nil {
+		return nil
+	}
+	name, _, _ := strings.Cut(key, "/")
+	channel, err := s.findChannel(ctx, `SELECT id FROM channel WHERE name = ?`, name)
+	if err != nil {
+		return err
+	}
+	return s.proposeRefusals(ctx, changeRefusals{Channel: channel, Refuse: []Refusal{*newer}})
+}
+
+// restoreDoubt makes a restored talk wait for a decision again.
+func (s *Store) restoreDoubt(ctx context.Context, _ string, _, newer *Doubt) error {
+	if newer == nil {
+		return nil
+	}
+	channel, err := s.findChannel(ctx, `SELECT channel_id FROM video WHERE uuid = ?`, newer.Room)
+	if err != nil {
+		return err
+	}
+	return s.proposeRefusals(ctx, changeRefusals{Channel: channel, Doubts: []Doubt{*newer}})
+}
+
+// findChannel returns the channel ID that a query selects, or catalog.ErrNotFound.
+func (s *Store) findChannel(ctx context.Context, query, arg string) (int64, error) {
+	return state.Find(ctx, s.reader, catalog.ErrNotFound, func(q state.Querier) (int64, error) {
+		return state.One(ctx, q, "channel", catalog.ErrNotFound, state.ScanColumn[int64], query, arg)
+	})
 }

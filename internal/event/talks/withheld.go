@@ -3,6 +3,7 @@ package talks
 import (
 	"context"
 	"math"
+	"slices"
 	"time"
 
 	"shoal/cluster/state"
@@ -77,15 +78,19 @@ func (s *Session) ranPast(m *Mark, r Recording) bool {
 }
 
 // overlapsUnrecorded reports whether a talk is so long that the crew may have missed the change to
-// an unrecorded talk. It compares lengths, so it needs no clock.
+// an unrecorded talk, or to one that is in doubt. It compares lengths, so it needs no clock.
 func (s *Store) overlapsUnrecorded(ctx context.Context, session *Session, length time.Duration) (bool, error) {
 	p, err := s.Get(ctx, session.Stream)
 	i := p.index(session.Talk)
 	if i < 0 { // the program could not be read, or no longer has the talk
 		return false, err
 	}
+	doubts, err := s.OpenDoubts(ctx, session.Stream)
+	if err != nil {
+		return false, err
+	}
 	for _, later := range p.Talks[i+1:] {
-		if later.DoNotRecord {
+		if later.DoNotRecord || slices.ContainsFunc(doubts, func(d OpenDoubt) bool { return d.Talk == later.ID }) {
 			// The tolerance is at most half of the unrecorded talk, so that a short one cannot fit
 			// within it.
 			tolerance := min(overrunTolerance, later.End.Sub(later.Start)/2)

@@ -1,11 +1,13 @@
 // A room's program of talks, and the cuts between their replays.
 import { call, path, query } from "./call.ts";
-import type { Query, Reply } from "./types.ts";
+import type { Body, Query, Reply } from "./types.ts";
 
 export type Program = Reply<"getTalks">;
 export type Talk = Program["talks"][number];
 export type TalkReplay = Program["replays"][number];
 export type ImportedProgram = Reply<"readProgram">;
+export type MergeRequest = Body<"mergeProgram">;
+export type MergedProgram = Reply<"mergeProgram">;
 export type Cut = Reply<"getCut">;
 
 export const maxTalks = 120;
@@ -36,6 +38,15 @@ export function readProgramFile(file: Blob, choices: Query<"readProgram">): Prom
   const { timeZone } = Intl.DateTimeFormat().resolvedOptions();
   const body = new Blob([file], { type: "application/octet-stream" });
   return call("POST", `/api/v1/shoal/program/import${query({ ...choices, timeZone })}`, { body, patience: 60_000 });
+}
+
+/** Each room is saved by itself, so this can take several times as long as another change. */
+export function mergeProgram(channel: string, json: MergeRequest): Promise<MergedProgram> {
+  return call("POST", path`/api/v1/shoal/video-channels/${channel}/program`, { json, patience: 4 * patience });
+}
+
+export function decideTalk(stream: string, talk: string, refused: boolean): Promise<Program> {
+  return call("POST", `${base(stream)}/decision`, { json: { talk, refused }, patience });
 }
 
 export function getCut(replay: string): Promise<Cut> {

@@ -1,13 +1,14 @@
 // The studio's Talks tab, and the bar with Next talk above the preview.
 import { showAired } from "../afterwards/room.ts";
-import { getProgram, type Program, saveProgram, startTalk, type Talk } from "../api/talks.ts";
+import { decideTalk, getProgram, type Program, saveProgram, startTalk, type Talk } from "../api/talks.ts";
+import { getVideo } from "../api/videos.ts";
 import { el, find, refill } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, t } from "../i18n.ts";
 import { editTalk } from "../talks/edit.ts";
 import { importTalks } from "../talks/import.ts";
-import { describeTalk, listByDay, nowAndNext } from "../talks/view.ts";
+import { describeTalk, listByDay, nameTalk, nowAndNext } from "../talks/view.ts";
 import "../words/talkedit.ts";
 import { type MakePanel, text } from "./panel.ts";
 
@@ -15,7 +16,7 @@ const pollInterval = 2500; // ms
 const idleInterval = 15_000; // without a program
 const doubleClickTime = 1000;
 
-const make: MakePanel = ({ uuid, studio }) => {
+const make: MakePanel = ({ uuid }) => {
   let program: Program | undefined;
   let changes = 0;
   let nextPoll = 0;
@@ -62,10 +63,14 @@ const make: MakePanel = ({ uuid, studio }) => {
   const finish = button("talkedit.finish", { id: "finish-talk", class: "button" }, () => start(""));
   const next = button("talkedit.next", { id: "next-talk", class: "button strong" }, (p) => start(p.next?.id ?? ""));
   const bar = el("div", { id: "talk-bar", hidden: true }, el("div", { "aria-live": "polite" }, current), finish, next);
-  find("#console").before(bar, failure);
+  const doubts = el("div", { id: "talk-doubts", role: "status" });
+  find("#console").before(bar, doubts, failure);
 
   const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, saver(p)));
-  const importButton = button("talkedit.import", { id: "import-talks" }, (p) => importTalks(studio.live, p, saver(p)));
+  const importButton = button("talkedit.import", { id: "import-talks" }, async () => {
+    const { name, channel } = await getVideo(uuid);
+    importTalks({ uuid, name, channel: channel.name }, () => change(getProgram(uuid)));
+  });
   const noReplays = text("p", "talkedit.noReplays", { class: "notice", hidden: true });
   const list = el("div", { id: "talk-program" });
   const replays = el("div");
@@ -80,6 +85,23 @@ const make: MakePanel = ({ uuid, studio }) => {
     replays,
   );
 
+  /** Asks whether a talk is the one whose speaker has refused a recording. */
+  function askAbout(talk: Talk, refused: string): HTMLElement {
+    const decide = (isSame: boolean) => () => change(decideTalk(uuid, talk.id, isSame));
+    return el(
+      "div",
+      { class: "notice form" },
+      text("strong", "talkedit.doubt", {}, { talk: nameTalk(talk), refused }),
+      text("span", "talkedit.doubt.hint"),
+      el(
+        "div",
+        { class: "form-actions" },
+        rowButton("talkedit.doubt.same", `same-${talk.id}`, talk.title, decide(true)),
+        rowButton("talkedit.doubt.other", `other-${talk.id}`, talk.title, decide(false)),
+      ),
+    );
+  }
+
   function draw(p: Program): void {
     program = p;
     const focused = document.activeElement;
@@ -88,6 +110,12 @@ const make: MakePanel = ({ uuid, studio }) => {
     next.hidden = !p.next;
     refill(current, [p.now, p.next, language()], () =>
       nowAndNext(p.now ? describeTalk(p.now) : text("span", "talkedit.none"), p.next),
+    );
+    refill(doubts, [p.doubts, p.revision, language()], () =>
+      p.talks.flatMap((talk) => {
+        const doubt = p.doubts?.find((doubt) => doubt.talk === talk.id);
+        return doubt ? [askAbout(talk, nameTalk(doubt.refusal))] : [];
+      }),
     );
     refill(list, [p.talks, p.now, language()], () =>
       listByDay(p.talks, p.now, (talk) => [

@@ -1,17 +1,17 @@
 // Imports a whole conference: one stream for each room, with its talks.
 import { privacy } from "../api/lives.ts";
 import type { MyChannel } from "../api/session.ts";
-import { getProgram, maxTalks, type Program, saveProgram } from "../api/talks.ts";
+import { maxTalks } from "../api/talks.ts";
 import { getMyVideos, stateOf, type Video } from "../api/videos.ts";
 import { fillChannels, PrivacyChoice } from "../choices.ts";
 import { el } from "../dom.ts";
-import { reportOutage } from "../failure-notice.ts";
 import { Mistake } from "../form.ts";
 import { number, plural, say, t } from "../i18n.ts";
 import { createStream, streamDefaults } from "../studio/create.ts";
 import { row, text } from "../studio/panel.ts";
+import { EventImport } from "./event-import.ts";
 import { openImportDialog, type Room } from "./import-dialog.ts";
-import { joinRooms, mergeTalks } from "./merge.ts";
+import { joinRooms } from "./merge.ts";
 import { BreakChoices } from "./preview.ts";
 
 /** As many as guests can switch between. */
@@ -84,37 +84,45 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
   const list = el("fieldset", { id: "import-rooms", class: "choices", tabindex: "-1" });
   const channel = el("select", { name: "channel" });
   const preview = el("div");
+  /** The streams that this import has created, by the room's name. */
+  const created = new Map<string, string>();
+  const event = new EventImport({
+    channel: () => channels[channel.selectedIndex]?.name ?? "",
+    rooms: () =>
+      choices.map((room) => ({
+        name: room.name,
+        stream: streamOf(room) ?? created.get(room.name) ?? "",
+        skip: !room.input.checked,
+        talks: room.talks,
+        breaks: room.breaks,
+        breakChoices: room.breakChoices.list(),
+      })),
+    showPreview: (merged) => {
+      for (const [i, room] of choices.entries())
+        room.preview.replaceChildren(...room.breakChoices.draw((room.input.checked && merged?.[i]) || room));
+    },
+  });
   const fields = [
     list,
     row("video.channel", channel),
+    event.questions,
     row("talkedit.rooms.who", el("select", { name: "privacy" }), "privacy.public.hint"),
     row("video.passwords", el("textarea", { name: "passwords", rows: "2" }), "video.passwords.hint"),
   ];
   const who = new PrivacyChoice(openImportDialog({ fields, preview, show, save }), privacy.public, false);
   fillChannels(channel, channels);
   channel.addEventListener("change", showEffects);
+  list.addEventListener("change", () => event.refresh());
 
   function streamOf(room: Room): string | undefined {
     const handle = channels[channel.selectedIndex]?.name;
     return streams.find((s) => s.channel.name === handle && sameTitle(s.name, room.name))?.uuid;
   }
 
-  /** The programs of existing rooms, by UUID. If one cannot be loaded, the preview shows the file's talks. */
-  const programs = new Map<string, Promise<Program | undefined>>();
-
-  async function showTalks(room: Choice): Promise<void> {
-    const uuid = streamOf(room);
-    if (uuid && !programs.has(uuid)) programs.set(uuid, getProgram(uuid).catch(reportOutage));
-    const existing = await programs.get(uuid ?? "");
-    if (uuid !== streamOf(room)) return;
-    room.preview.replaceChildren(...room.breakChoices.draw(mergeTalks(existing ?? { talks: [], breaks: [] }, room)));
-  }
-
   function showEffects(): void {
-    for (const room of choices) {
-      say(room.effect, streamOf(room) ? "talkedit.rooms.replace" : "talkedit.rooms.create");
-      void showTalks(room);
-    }
+    created.clear();
+    for (const room of choices) say(room.effect, streamOf(room) ? "talkedit.rooms.replace" : "talkedit.rooms.create");
+    event.refresh();
   }
 
   function show(rooms: Room[], isNewFile: boolean): void {
@@ -150,11 +158,9 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     if (crowded) throw new Mistake(crowded.input, "talkedit.tooMany", { n: number(maxTalks) });
     // An attempt that failed may have created some of the rooms.
     streams = await getStreams();
-    for (const room of chosen) {
-      const uuid = streamOf(room) ?? (await create(room));
-      const existing = await getProgram(uuid);
-      await saveProgram(uuid, existing.revision, room.breakChoices.apply(mergeTalks(existing, room)));
-    }
+    await event.save(async () => {
+      for (const room of chosen.filter((room) => !streamOf(room))) created.set(room.name, await create(room));
+    });
     location.assign("/studio");
   }
 }

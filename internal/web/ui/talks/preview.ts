@@ -10,8 +10,11 @@ import { describeTalk, listByDay, startOf } from "./view.ts";
 export class BreakChoices {
   private readonly isBreak = new Map<string, boolean>();
 
-  /** Returns the talks to save. */
-  apply(draft: Draft): Talk[] {
+  list(): { talk: string; isBreak: boolean }[] {
+    return [...this.isBreak].map(([talk, isBreak]) => ({ talk, isBreak }));
+  }
+
+  private apply(draft: Draft): Talk[] {
     return draft.talks.map((talk) => ({
       ...talk,
       doNotRecord: isRefused(talk, draft) || (this.isBreak.get(talk.id) ?? talk.doNotRecord),

@@ -1,0 +1,67 @@
+package app_test
+
+import (
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+
+	"shoal/internal/app/apptest"
+	"shoal/internal/testkit/assert"
+)
+
+// TestTalkInDoubtIsNotPublished has a script give a refused talk a new ID and drop its mark.
+func TestTalkInDoubtIsNotPublished(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		r := newTalkRoom(node)
+		r.say("doors", 3)
+		r.call("PUT", r.api, `{"revision":1,"talks":[
+			{"id":"one","title":"Talk one","start":"2030-05-17T10:00:00Z","end":"2030-05-17T10:45:00Z"},
+			{"id":"moved","title":"Talk secrets","start":"2030-05-17T11:00:00Z","end":"2030-05-17T11:45:00Z"},
+			{"id":"two","title":"Talk two","start":"2030-05-17T12:00:00Z","end":"2030-05-17T12:45:00Z"}]}`, nil)
+		r.press("one")
+		r.say("doors", 4)
+		r.say("one", 10)
+		r.press("moved")
+		r.say("one", 4)
+		r.say("secret", 10)
+		r.say("later", 60)
+		if rewind := titlesIn(r.fetch(r.uuid, "dvr.m3u8")); slices.Contains(rewind, "secret") {
+			t.Errorf("rewind has %v", rewind)
+		}
+		r.press("two")
+		r.say("two", 10)
+		r.end()
+		var public []string
+		for _, v := range r.replays() {
+			if !v.Private {
+				public = append(public, v.Name)
+			}
+		}
+		if want := []string{"Talk one", "Talk two"}; !slices.Equal(public, want) {
+			t.Errorf("the public replays are %q, want %q", public, want)
+		}
+	})
+}
+
+// TestRestoreKeepsRefusals restores a backup from before a talk was refused and then removed.
+func TestRestoreKeepsRefusals(t *testing.T) {
+	t.Parallel()
+	cfg := apptest.Config(t)
+	old, c := startOldMill(t, cfg)
+	talks := "/lives/" + c.createStream() + "/talks"
+	var backup []byte
+	c.must("GET", "/backup", "", &backup)
+	c.must("PUT", talks, "{"+programOf(`"title":"Incident review","doNotRecord":true`)+"}", nil)
+	c.must("PUT", talks, `{"revision":1,"talks":[]}`, nil)
+	lost := apptest.Config(t)
+	assert.NoError(t, os.CopyFS(filepath.Join(lost.Data, "recordings"), os.DirFS(filepath.Join(cfg.Data, "recordings"))))
+	old.Stop()
+
+	_, c = restoreWithOldDisk(t, lost, backup)
+	c.must("PUT", talks, "{"+programOf(`"title":"Incident review"`)+"}", nil)
+	if reply := c.read(talks); !strings.Contains(reply, `"doubts"`) {
+		t.Errorf("the talk is not in doubt: %s", reply)
+	}
+}

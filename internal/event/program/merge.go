@@ -1,0 +1,205 @@
+package program
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+
+	"shoal/internal/event/talks"
+)
+
+// fileRoom is a room of an imported file.
+type fileRoom struct {
+	Name         string        `json:"name" rule:"max=200"`
+	Stream       string        `json:"stream" rule:"max=36" doc:"UUID of the room's stream, if it has one. Saving needs it."`
+	Skip         bool          `json:"skip" doc:"The room is not imported. Its talks only show where a refused talk has gone."`
+	Talks        []talks.Talk  `json:"talks"`
+	Breaks       []string      `json:"breaks" doc:"As in readProgram."`
+	BreakChoices []breakChoice `json:"breakChoices" rule:"max=240" doc:"The organizer's corrections. They never clear a refusal."`
+}
+
+type breakChoice struct {
+	Talk    string `json:"talk" rule:"max=64" doc:"The ID in the merged program."`
+	IsBreak bool   `json:"isBreak"`
+}
+
+// mergedRoom is the program that an import results in.
+type mergedRoom struct {
+	Talks  []talks.Talk `json:"talks"`
+	Breaks []string     `json:"breaks" doc:"The IDs of the talks that have doNotRecord only because they are breaks."`
+}
+
+type mergedProgram struct {
+	Rooms     []mergedRoom      `json:"rooms" doc:"One for each room of the request. A skipped room has no talks."`
+	Questions []refusalQuestion `json:"questions" doc:"The refusals that could not be matched to exactly one talk."`
+	Saved     bool              `json:"saved" doc:"False for a preview, and while a question has no answer."`
+}
+
+func (p mergedProgram) hasOpenQuestions() bool {
+	return slices.ContainsFunc(p.Questions, func(q refusalQuestion) bool { return !q.Answered })
+}
+
+// mergeFile merges a file's rooms into an event. The change must not be saved while a question is open.
+// streams has the video IDs of the rooms, by UUID.
+func mergeFile(e talks.Event, rooms []fileRoom, answers []refusalAnswer, streams map[string]int64) (mergedProgram, eventChange) {
+	m := newMatcher(e, rooms)
+	result := mergedProgram{Rooms: []mergedRoom{}, Questions: m.match(answers)}
+	change := eventChange{allowed: map[roomTalk]bool{}}
+	for i := range rooms {
+		room := &rooms[i]
+		refused := m.filter(func(e *fileEntry) bool { return e.in == room && len(e.refusals) > 0 })
+		change.passOn(refused)
+		if room.Skip {
+			result.Rooms = append(result.Rooms, mergedRoom{Talks: []talks.Talk{}, Breaks: []string{}})
+			continue
+		}
+		stored := programOf(e, room.Stream)
+		merged := roomMerge{file: room, stored: stored, refused: refused, keepsRefusals: e.KeepsRefusals}.run()
+		result.Rooms = append(result.Rooms, merged)
+		program := talks.Program{Revision: stored.Revision, Talks: merged.Talks}
+		change.rooms = append(change.rooms, talks.Room{ID: streams[room.Stream], UUID: room.Stream, Program: program})
+		for _, t := range merged.Talks {
+			// The matcher has asked about every talk of the file. The running talk may not be one of them.
+			change.allowed[roomTalk{room: room.Stream, talk: t.ID}] = stored.Now == nil || stored.Now.ID != t.ID
+		}
+	}
+	if !e.KeepsRefusals {
+		change.added = nil
+	}
+	return result, change
+}
+
+// passOn ends the refusals that imported entries have taken over. An entry of a skipped room adds a
+// refusal under its own name, so that the import of that room will find it.
+func (c *eventChange) passOn(refused []*fileEntry) {
+	for _, e := range refused {
+		for _, r := range e.refusals {
+			switch {
+			case !e.in.Skip:
+				c.ended = append(c.ended, r.Refusal)
+			case !r.name.equal(e.name):
+				c.added = append(c.added, talks.NewRefusal(e.room, e.Talk))
+			}
+		}
+	}
+}
+
+// roomMerge merges the talks of one room.
+type roomMerge struct {
+	file          *fileRoom
+	stored        talks.Program
+	refused       []*fileEntry // the room's entries that a refusal is about
+	keepsRefusals bool         // see talks.Event
+}
+
+// run returns the room's new program. A talk that is already there keeps its ID, and its abstract if the
+// file has none. The running talk stays, even if the file lacks it.
+func (m roomMerge) run() mergedRoom {
+	pairs, unpaired := m.pair()
+	merged := mergedRoom{Talks: []talks.Talk{}, Breaks: []string{}}
+	for _, t := range m.file.Talks {
+		old, isStored := pairs[t.ID]
+		isBreak := m.isBreak(t, old)
+		t.DoNotRecord = m.isRefused(t) || isBreak
+		canBeBreak := !t.DoNotRecord || isBreak
+		if isStored {
+			t.ID, t.Abstract = old.ID, cmp.Or(t.Abstract, old.Abstract)
+		} else {
+			t.ID = m.unusedID(t.ID)
+		}
+		if i := slices.IndexFunc(m.file.BreakChoices, func(c breakChoice) bool { return c.Talk == t.ID }); i >= 0 && canBeBreak {
+			isBreak = m.file.BreakChoices[i].IsBreak
+			t.DoNotRecord = isBreak
+		}
+		if isBreak {
+			merged.Breaks = append(merged.Breaks, t.ID)
+		}
+		merged.Talks = append(merged.Talks, t)
+	}
+	for _, old := range unpaired {
+		isRunning := m.stored.Now != nil && m.stored.Now.ID == old.ID
+		if isRunning || isRefused(old) && !m.keepsRefusals {
+			merged.Talks = append(merged.Talks, old)
+		}
+	}
+	sortTalks(merged.Talks)
+	return merged
+}
+
+// isRefused reports whether the file or the event has a refusal for one of the file's talks.
+func (m roomMerge) isRefused(t talks.Talk) bool {
+	isMarked := t.DoNotRecord && !slices.Contains(m.file.Breaks, t.ID)
+	return isMarked || slices.ContainsFunc(m.refused, func(e *fileEntry) bool { return e.ID == t.ID })
+}
+
+// isBreak reports whether one of the file's talks is a break. old is its stored version, or zero.
+func (m roomMerge) isBreak(t, old talks.Talk) bool {
+	if m.isRefused(t) {
+		return false
+	}
+	// A break's ID differs from that of a talk with its title, so only the organizer can have cleared it.
+	wasCleared := old.ID == t.ID && !old.DoNotRecord
+	return slices.Contains(m.file.Breaks, t.ID) && !wasCleared || old.DoNotRecord
+}
+
+// unusedID returns id, or another one if a stored talk has it. The room's recordings refer to that talk.
+func (m roomMerge) unusedID(id string) string {
+	for slices.ContainsFunc(m.stored.Talks, func(t talks.Talk) bool { return t.ID == id }) {
+		id = fmt.Sprintf("%.12x", sha256.Sum256([]byte(id)))
+	}
+	return id
+}
+
+// pair returns the stored version of the file's talks, by their IDs, and the stored talks that are left.
+func (m roomMerge) pair() (pairs map[string]talks.Talk, unpaired []talks.Talk) {
+	// The rules are tried in order.
+	rules := []func(old, t candidate) bool{
+		m.hasRefusalOf,
+		func(old, t candidate) bool {
+			return old.name.equal(t.name) && old.Start.Equal(t.Start) && m.mayPair(old, t)
+		},
+		func(old, t candidate) bool { return old.ID == t.ID && old.name.isSame(t.name) && m.mayPair(old, t) },
+		func(old, t candidate) bool { return old.name.isSame(t.name) && m.mayPair(old, t) },
+		func(old, t candidate) bool { return old.ID == t.ID && m.mayPair(old, t) },
+		func(old, t candidate) bool { return old.name.title == t.name.title && m.mayPair(old, t) },
+		isRenamedBreak,
+	}
+	stored, imported := m.candidates(m.stored.Talks), m.candidates(m.file.Talks)
+	pairs = map[string]talks.Talk{}
+	for _, fits := range rules {
+		for _, t := range imported {
+			if _, isPaired := pairs[t.ID]; isPaired {
+				continue
+			}
+			if i := slices.IndexFunc(stored, func(old candidate) bool { return fits(old, t) }); i >= 0 {
+				pairs[t.ID] = stored[i].Talk
+				stored = slices.Delete(stored, i, i+1)
+			}
+		}
+	}
+	for _, old := range stored {
+		unpaired = append(unpaired, old.Talk)
+	}
+	return pairs, unpaired
+}
+
+func (m roomMerge) candidates(all []talks.Talk) (result []candidate) {
+	for _, t := range all {
+		result = append(result, newCandidate(m.file.Stream, t))
+	}
+	return result
+}
+
+// hasRefusalOf reports whether the matcher has given a stored talk's refusal to one of the file's talks.
+func (m roomMerge) hasRefusalOf(old, t candidate) bool {
+	isOfOld := func(r refusal) bool { return r.isPlaced && r.Room == old.room && r.Talk == old.ID }
+	return slices.ContainsFunc(m.refused, func(e *fileEntry) bool { return e.ID == t.ID && slices.ContainsFunc(e.refusals, isOfOld) })
+}
+
+// mayPair keeps a refused talk from passing its mark to a talk that the matcher has found to be another.
+func (m roomMerge) mayPair(old, t candidate) bool { return !isRefused(old.Talk) || m.isRefused(t.Talk) }
+
+func isRenamedBreak(old, t candidate) bool {
+	return t.Speakers == "" && old.Start.Equal(t.Start) && old.End.Equal(t.End) && IsBreak(old.Talk)
+}
