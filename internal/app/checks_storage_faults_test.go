@@ -134,8 +134,10 @@ func retypedTalk(s *checkSite) scene {
 	path := "/lives/" + stream + "/talks"
 	s.must("PUT", path, "{"+programOf(`"id":"a","title":"Incident review","doNotRecord":true`)+"}", nil)
 	return scene{
-		delay:   10 * time.Second, // the check's interval
-		breakIt: func() { s.must("PUT", path, `{"revision":1,`+programOf(`"id":"b","title":"Incident reviews"`)+"}", nil) },
-		repair:  func() { s.must("POST", path+"/decision", `{"talk":"b","refused":true}`, nil) },
+		delay: 10 * time.Second, // the check's interval
+		breakIt: func() {
+			s.must("PUT", path, `{"revision":1,`+programOf(`"id":"b","title":"Incident reviews"`)+"}", nil)
+		},
+		repair: func() { s.must("POST", path+"/decision", `{"talk":"b","refused":true}`, nil) },
 	}
 }

@@ -82,6 +82,10 @@ func TestImportMovesRefusal(t *testing.T) {
 	talks := "/shoal/lives/" + hall + "/talks"
 	refused := object{"title": "Incident review", "speakers": "Ann", "start": start, "end": start, "doNotRecord": true}
 	me.put(talks, object{"talks": []object{refused}})
+	merge := "/shoal/video-channels/" + me.name + "_channel/program"
+	if status := s.newUser(roleUser).status(http.MethodPost, merge, object{"rooms": []object{}}); status != http.StatusForbidden {
+		t.Errorf("another user's import got status %d", status)
+	}
 	const program = "Date;Time;Room;Title;Speaker\n2031-05-17;09:00;Hall;Tides;Bob\n;10:00;Annex;What went wrong;Ann"
 	phone := browser.Emulation{Width: 390, Height: 900, Phone: true}
 	p := s.openAs(me, phone)
@@ -90,7 +94,7 @@ func TestImportMovesRefusal(t *testing.T) {
 	p.Click("#import-program")
 	p.Wait(waitTimeout, visible("#import-form"))
 	chooseFiles(p, "#import-form [name=file]", `['program.csv', `+quote(program)+`]`)
-	p.Wait(waitTimeout, contains("#import-questions", "Incident review (Ann"))
+	p.Wait(waitTimeout, contains("#import-questions", "“Incident review” (Ann"))
 	submit(p, "#import-form")
 	p.Wait(waitTimeout, visible("#import-questions [aria-invalid]"))
 	auditPage(t, p, "import-question")
@@ -104,7 +108,7 @@ func TestImportMovesRefusal(t *testing.T) {
 
 	me.put(talks, object{"revision": 2, "talks": []object{{"title": "What went wrong?", "start": start, "end": start}}})
 	p.Goto(s.URL + "/studio/" + hall)
-	p.Wait(waitTimeout, contains("#talk-doubts", "the same talk as What went wrong (Ann"))
+	p.Wait(waitTimeout, contains("#talk-doubts", "the same talk as “What went wrong” (Ann"))
 	auditPage(t, p, "talk-in-doubt")
 	p.Click("#talk-doubts [id^=other-]")
 	p.Wait(waitTimeout, `!document.querySelector('#talk-doubts .notice')`)

@@ -7,8 +7,12 @@ import (
 	"unicode"
 )
 
-// maxComparedWords limits the work of comparing two titles or names.
-const maxComparedWords = 12
+const (
+	// maxComparedWords limits the work of comparing two titles or names.
+	maxComparedWords = 12
+	// mostWords is an overlap that three words of four reach, but not two of three.
+	mostWords = 0.7
+)
 
 var personSeparator = regexp.MustCompile(`[,;&+/]| (and|und|et|y|e) `)
 
@@ -54,16 +58,14 @@ func (n talkName) isSame(other talkName) bool {
 
 // isSimilar is like isSame, but accepts a title that was shortened, extended or corrected.
 func (n talkName) isSimilar(other talkName) bool {
-	return n.hasSimilarTitle(other) && n.speakersFit(other) || n.equal(other)
+	isContained := n.title == other.title || overlap(n.words, other.words, isSameWord) == 1
+	return isContained && n.speakersFit(other) || n.equal(other)
 }
 
 // isRelated reports whether either the title or a speaker suggests that two talks are one.
 func (n talkName) isRelated(other talkName) bool {
-	return n.hasSimilarTitle(other) || n.sharesSpeaker(other) || n.equal(other)
-}
-
-func (n talkName) hasSimilarTitle(other talkName) bool {
-	return n.title == other.title || sharesMostWords(n.words, other.words, isSameWord)
+	sharesTitle := n.title == other.title || overlap(n.words, other.words, isSameWord) >= mostWords
+	return sharesTitle || n.sharesSpeaker(other) || n.equal(other)
 }
 
 func (n talkName) speakersFit(other talkName) bool {
@@ -75,15 +77,15 @@ func (n talkName) sharesSpeaker(other talkName) bool {
 		return true
 	}
 	for _, person := range n.persons {
-		if slices.ContainsFunc(other.persons, func(p []string) bool { return sharesMostWords(person, p, isSameNamePart) }) {
+		if slices.ContainsFunc(other.persons, func(p []string) bool { return overlap(person, p, isSameNamePart) >= mostWords }) {
 			return true
 		}
 	}
 	return false
 }
 
-// sharesMostWords reports whether the longer list has more than two thirds of the shorter one's words.
-func sharesMostWords(a, b []string, isSame func(a, b string) bool) bool {
+// overlap returns the share of the shorter list's words that the longer one has, from 0 to 1.
+func overlap(a, b []string, isSame func(a, b string) bool) float64 {
 	if len(a) > len(b) {
 		a, b = b, a
 	}
@@ -93,7 +95,7 @@ func sharesMostWords(a, b []string, isSame func(a, b string) bool) bool {
 			shared++
 		}
 	}
-	return 3*shared > 2*len(a)
+	return float64(shared) / float64(max(len(a), 1))
 }
 
 // isSameNamePart is like isSameWord, but also accepts an initial.

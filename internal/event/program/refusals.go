@@ -107,7 +107,7 @@ func (r refusal) castsDoubtOn(c candidate) bool {
 	switch {
 	case r.isNew:
 		// Whoever has marked one of two similar talks has told them apart. A copy is no other talk.
-		return c.ID == r.Talk && r.isSimilar(c) && r.name.equal(c.name)
+		return c.ID == r.Talk && len(c.ID) >= minUniqueID && r.isInEvent(c) && r.name.equal(c.name)
 	case r.isPlaced:
 		return r.isSimilar(c)
 	}

@@ -10,10 +10,10 @@ import (
 
 // eventChange is an edit, an import or a decision.
 type eventChange struct {
-	rooms   []talks.Room     // the new programs, with the revisions that they replace
+	rooms   []talks.Room      // the new programs, with the revisions that they replace
 	allowed map[roomTalk]bool // talks that a person has told apart from all refusals
-	ended   []talks.Refusal  // lifted, or passed on to another talk
-	added   []talks.Refusal  // of talks that are in no program yet
+	ended   []talks.Refusal   // lifted, or passed on to another talk
+	added   []talks.Refusal   // of talks that are in no program yet
 }
 
 // programOf returns the program of the room with the given UUID, or the zero Program.
@@ -71,8 +71,19 @@ func saveChange(ctx context.Context, store *talks.Store, e talks.Event, c eventC
 	if err := savePrograms(ctx, store, c.rooms); err != nil {
 		return err
 	}
-	// The event is read again, because another room may have been saved at the same time.
-	e, err := store.Event(ctx, e.Channel)
+	err := settle(ctx, store, e.Channel, c)
+	if len(c.rooms) > 0 {
+		// The programs are saved, so the change has succeeded. A failure has only left refusals and
+		// doubts behind, which the next change or a person removes.
+		return nil
+	}
+	return err
+}
+
+// settle removes the refusals and doubts that a saved change has ended. It reads the event again,
+// because another room may have been saved at the same time.
+func settle(ctx context.Context, store *talks.Store, channel int64, c eventChange) error {
+	e, err := store.Event(ctx, channel)
 	if err != nil {
 		return err
 	}

@@ -8,7 +8,8 @@ import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, t } from "../i18n.ts";
 import { editTalk } from "../talks/edit.ts";
 import { importTalks } from "../talks/import.ts";
-import { describeTalk, listByDay, nameTalk, nowAndNext } from "../talks/view.ts";
+import { nameTalk } from "../talks/name.ts";
+import { describeTalk, listByDay, nowAndNext } from "../talks/view.ts";
 import "../words/talkedit.ts";
 import { type MakePanel, text } from "./panel.ts";
 

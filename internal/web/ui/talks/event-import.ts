@@ -5,7 +5,7 @@ import { reportOutage } from "../failure-notice.ts";
 import { Mistake } from "../form.ts";
 import { language } from "../i18n.ts";
 import { text } from "../studio/text.ts";
-import { nameTalk } from "./view.ts";
+import { nameTalk } from "./name.ts";
 
 export type FileRoom = MergeRequest["rooms"][number];
 type Question = MergedProgram["questions"][number];
@@ -95,7 +95,10 @@ export class EventImport {
     const earlier = this.answers.get(questionKey(question));
     select.value = earlier ? earlier.talk || none : "";
     select.addEventListener("change", () => {
-      this.answers.set(questionKey(question), { refusal: refusal.key, talk: select.value === none ? "" : select.value });
+      this.answers.set(questionKey(question), {
+        refusal: refusal.key,
+        talk: select.value === none ? "" : select.value,
+      });
       this.refresh();
     });
     const label = text("label", "talkedit.refusal.which", { for: id }, { talk: nameTalk(refusal) });

@@ -10,7 +10,10 @@ import { joinRooms } from "./merge.ts";
 import { BreakChoices } from "./preview.ts";
 
 /** @param stream has the handle of its channel */
-export function importTalks(stream: { uuid: string; name: string; channel: string }, onSaved: () => Promise<void>): void {
+export function importTalks(
+  stream: { uuid: string; name: string; channel: string },
+  onSaved: () => Promise<void>,
+): void {
   const room = el("select", { name: "room" });
   const preview = el("div");
   let fileRooms: Room[] = [];

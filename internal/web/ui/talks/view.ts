@@ -9,11 +9,6 @@ import "../words/talks.ts";
 export const startOf = (talk: TalkSummary) =>
   new Date(talk.start).toLocaleTimeString(dateLocale(), { timeStyle: "short" });
 
-/** Tells a talk apart from similar ones in a line of text. */
-export function nameTalk({ title, speakers, start }: Pick<Talk, "title" | "speakers" | "start">, room = ""): string {
-  return `${title} (${[speakers, room, time(new Date(start))].filter(Boolean).join(", ")})`;
-}
-
 export function describeTalk(talk: TalkSummary, start = startOf(talk)): HTMLElement {
   return el(
     "div",
