@@ -98,7 +98,7 @@ const make: MakePanel = ({ uuid }) => {
         "div",
         { class: "form-actions" },
         rowButton("talkedit.doubt.same", `same-${talk.id}`, talk.title, decide(true)),
-        rowButton("talkedit.doubt.other", `other-${talk.id}`, talk.title, decide(false)),
+        rowButton("talkedit.doubt.different", `other-${talk.id}`, talk.title, decide(false)),
       ),
     );
   }
