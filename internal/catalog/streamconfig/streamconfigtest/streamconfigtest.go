@@ -1,26 +1,32 @@
-// Package streamconfigtest helps to test the values of stream settings.
+// Package streamconfigtest helps to test the declarations of stream settings.
 package streamconfigtest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"testing"
 
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/sys/narrow"
 )
 
 // Merge returns what remains of the server's setting after a board's change from old to next has
-// lost a conflict with it.
-func Merge[T streamconfig.Withdrawer](tb testing.TB, old, next, server T) (merged T) {
+// lost a conflict with it. That is the zero value if the setting is removed.
+func Merge[T any](tb testing.TB, d *streamconfig.Declaration, old, next, server T) (merged T) {
 	tb.Helper()
 	oldJSON, oldErr := json.Marshal(old)
+	nextJSON, nextErr := json.Marshal(next)
 	serverJSON, serverErr := json.Marshal(server)
-	all, err := next.Withdrawals(streamconfig.Entry{JSON: string(oldJSON)})
-	if err := errors.Join(oldErr, serverErr, err); err != nil {
+	if err := errors.Join(d.Validate(), oldErr, nextErr, serverErr); err != nil {
 		tb.Fatal(err)
 	}
-	rest, err := streamconfig.Withdraw(string(serverJSON), all)
-	if err := errors.Join(err, json.Unmarshal([]byte(rest), &merged)); err != nil {
+	steps := d.Withdrawn(streamconfig.Entry{JSON: string(oldJSON)}, string(nextJSON))
+	rest, err := narrow.Apply(string(serverJSON), steps)
+	if err != nil {
+		tb.Fatal(err)
+	}
+	if err := json.Unmarshal([]byte(cmp.Or(rest, "null")), &merged); err != nil {
 		tb.Fatal(err)
 	}
 	return merged

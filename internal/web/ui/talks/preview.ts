@@ -11,8 +11,11 @@ export class BreakChoices {
   private chosenTalks: string[] = [];
   private readonly isBreak = new Map<string, boolean>();
 
-  /** Returns the talks to save. */
-  apply(draft: Draft): Talk[] {
+  list(): { talk: string; isBreak: boolean }[] {
+    return [...this.isBreak].map(([talk, isBreak]) => ({ talk, isBreak }));
+  }
+
+  private apply(draft: Draft): Talk[] {
     return draft.talks.map((talk) => ({
       ...talk,
       doNotRecord: isRefused(talk, draft) || (this.isBreak.get(talk.id) ?? talk.doNotRecord),
