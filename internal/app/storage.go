@@ -16,6 +16,7 @@ import (
 	"shoal/internal/storage/gallery"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/objects"
+	"shoal/internal/storage/origin"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
@@ -34,6 +35,7 @@ type storage struct {
 	retention *retention.Enforcer
 	sandbox   *sandbox.Sandbox
 	brand     *branding.Source
+	origins   *origin.Checker  // judges thumbnails, stills and other derived items
 	gallery   *gallery.Gallery // generates thumbnails
 
 	bucketLockedBy      string // the flag, variable or file line that sets the bucket, if any
@@ -81,7 +83,11 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	n.retention = n.newRetention()
 	n.sandbox = sandbox.New(n.log, n.cfg.Data)
 	n.brand = branding.NewSource(n.catalog, n.siteConfig)
-	n.gallery = gallery.New(n.catalog, n.replicas, n.hub, replica.NewMediaInfo(n.replicas), n.brand.Accent, n.sandbox, n.log)
+	n.origins = origin.NewChecker(n.queue, n.catalog, n.trims)
+	n.gallery = gallery.New(gallery.Options{
+		State: n.queue, Catalog: n.catalog, Origins: n.origins, Store: n.replicas, Streams: n.hub,
+		Clips: replica.NewMediaInfo(n.replicas), Accent: n.brand.Accent, Sandbox: n.sandbox, Log: n.log,
+	})
 	return n, nil
 }
 

@@ -2,7 +2,7 @@ package gallery
 
 import (
 	"bytes"
-	"os"
+	"context"
 
 	"shoal/internal/catalog"
 	"shoal/internal/media/poster"
@@ -25,6 +25,9 @@ func (g *Gallery) Cover(v *catalog.Video, large bool) ([]byte, error) {
 	if large {
 		stored, size = blob.Preview, largeCover
 	}
+	if err := g.check(context.Background(), v, v.Poster); err != nil {
+		return nil, err
+	}
 	path, err := g.store.Poster(v.UUID, v.Poster, stored)
 	if err != nil {
 		return nil, err
@@ -34,7 +37,7 @@ func (g *Gallery) Cover(v *catalog.Video, large bool) ([]byte, error) {
 	if cover, ok := g.covers.Get(0, path); ok {
 		return cover, nil
 	}
-	thumbnail, err := os.ReadFile(path)
+	thumbnail, err := g.readFile(v.UUID, v.Poster, stored)
 	if err != nil {
 		return nil, err
 	}

@@ -16,16 +16,17 @@ import (
 	"io"
 	"log/slog"
 	"maps"
-	"os"
 	"sync"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/displayname"
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/poster"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/origin"
 	"shoal/internal/sys/memo"
 	"shoal/internal/sys/sandbox"
 )
@@ -40,16 +41,9 @@ const (
 	// pages of a list.
 	cardCacheSize = 128
 	// recheckInterval is how often the gallery checks whether a running, non-public stream has
-	// become public.
+	// become public. It is also the least time between two reviews of the streams' thumbnails.
 	recheckInterval = 2 * time.Second
 )
-
-// Catalog is the part of the catalog that the gallery uses.
-type Catalog interface {
-	Video(ctx context.Context, ref string) (catalog.Video, error)
-	Cutoff(ctx context.Context, uuid string) (catalog.Cutoff, error)
-	UpdateVideo(ctx context.Context, uuid string, c catalog.VideoChange) (catalog.Video, error)
-}
 
 // Store holds the image files.
 type Store interface {
@@ -64,7 +58,10 @@ type Streams interface {
 }
 
 // Clip is an init segment and a segment that starts with a keyframe.
-type Clip struct{ Init, Segment []byte }
+type Clip struct {
+	Init, Segment []byte
+	Origin        origin.Origin
+}
 
 // Clips reads a clip of a recording from any node that stores the recording. The returned segment
 // is nil if the recording has no video.
@@ -74,7 +71,9 @@ type Clips interface {
 
 // Gallery captures, stores and serves thumbnails. It is safe for concurrent use.
 type Gallery struct {
-	catalog Catalog
+	state   state.Reader
+	catalog *catalog.Catalog
+	origins *origin.Checker
 	store   Store
 	streams Streams
 	clips   Clips
@@ -83,7 +82,11 @@ type Gallery struct {
 	queue   chan string // UUIDs of videos
 	accent  Accent
 
-	covers memo.Cache[string, []byte] // by the thumbnail's path
+	covers   memo.Cache[string, []byte] // by the thumbnail's path
+	marks    memo.Cache[imageID, mark]
+	inferred memo.Cache[imageID, origin.Origin] // for the thumbnails of earlier releases
+
+	reviewed []string // see streamsToReview; only Run uses it
 
 	renderMu sync.Mutex // serializes the drawing of title cards and covers; locked before mu
 
@@ -94,16 +97,41 @@ type Gallery struct {
 // Accent returns the colour of title cards, or false to select the default colour.
 type Accent func() (color.RGBA, bool)
 
+// Options holds the dependencies of a Gallery. All are required.
+type Options struct {
+	State   state.Reader // the state that Catalog and Origins read
+	Catalog *catalog.Catalog
+	Origins *origin.Checker
+	Store   Store
+	Streams Streams
+	Clips   Clips
+	Accent  Accent
+	Sandbox *sandbox.Sandbox // for ffmpeg
+	Log     *slog.Logger
+}
+
 // New returns a Gallery.
-func New(c Catalog, s Store, streams Streams, clips Clips, accent Accent, ffmpegSandbox *sandbox.Sandbox, log *slog.Logger) *Gallery {
+func New(o Options) *Gallery {
 	return &Gallery{
-		catalog: c, store: s, streams: streams, clips: clips, accent: accent, sandbox: ffmpegSandbox, log: log,
-		queue: make(chan string, queueSize), cardCache: map[string]poster.Set{}, covers: memo.New[string, []byte](coverCacheSize),
+		state:     o.State,
+		catalog:   o.Catalog,
+		origins:   o.Origins,
+		store:     o.Store,
+		streams:   o.Streams,
+		clips:     o.Clips,
+		accent:    o.Accent,
+		sandbox:   o.Sandbox,
+		log:       o.Log,
+		queue:     make(chan string, queueSize),
+		cardCache: map[string]poster.Set{},
+		covers:    memo.New[string, []byte](coverCacheSize),
+		marks:     memo.New[imageID, mark](markCacheSize),
+		inferred:  memo.New[imageID, origin.Origin](markCacheSize),
 	}
 }
 
 // Want queues a thumbnail capture for a starting stream or a replay. The capture is skipped if the
-// video already has a thumbnail. Want does not block.
+// video has a thumbnail that is not withdrawn. Want does not block.
 func (g *Gallery) Want(uuid string) {
 	select {
 	case g.queue <- uuid:
@@ -112,9 +140,18 @@ func (g *Gallery) Want(uuid string) {
 	}
 }
 
-// Run captures queued thumbnails until ctx ends.
+// wantQuietly is like Want, for a viewer's request. Viewers may fill only half of the queue.
+func (g *Gallery) wantQuietly(uuid string) {
+	if len(g.queue) < queueSize/2 {
+		g.Want(uuid)
+	}
+}
+
+// Run captures queued thumbnails and replaces withdrawn ones, until ctx ends.
 func (g *Gallery) Run(ctx context.Context) error {
 	postponed := map[string]bool{}
+	changes := state.Changes(ctx, g.state)
+	review := time.After(recheckInterval)
 	var recheck <-chan time.Time
 	for {
 		select {
@@ -124,6 +161,13 @@ func (g *Gallery) Run(ctx context.Context) error {
 			if !g.capture(ctx, uuid) {
 				postponed[uuid] = true
 			}
+		case <-changes:
+			if review == nil {
+				review = time.After(recheckInterval)
+			}
+		case <-review:
+			review = nil
+			g.reviewStreams(ctx)
 		case <-recheck:
 			recheck = nil
 			// Try each postponed capture again, and keep only those that must still wait.
@@ -142,8 +186,8 @@ var errNotPublic = errors.New("stream is not public")
 // yet, in which case the caller must try again later.
 func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
 	switch err := g.generate(ctx, uuid); {
-	case err == nil, ctx.Err() != nil, errors.Is(err, catalog.ErrNotFound):
-		// Success, a shutdown and a deleted video need no log entry.
+	case err == nil, ctx.Err() != nil, errors.Is(err, catalog.ErrNotFound), errors.Is(err, errReplaced):
+		// Success, a shutdown, a deleted video and a newer thumbnail need no log entry.
 	case errors.Is(err, errNotPublic):
 		return false
 	case errors.Is(err, poster.ErrNoDecoder):
@@ -155,14 +199,21 @@ func (g *Gallery) capture(ctx context.Context, uuid string) (done bool) {
 }
 
 // generate captures a frame from a stream or replay and stores it as the thumbnail, unless the
-// video already has a thumbnail.
+// video has a thumbnail that is not withdrawn.
 func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	v, err := g.catalog.Video(ctx, uuid)
 	if err != nil {
 		return err
 	}
 	if v.Poster != 0 {
-		return nil
+		removed, err := g.removeWithdrawn(ctx, &v)
+		if err != nil {
+			return err
+		}
+		if !removed {
+			return nil
+		}
+		v.Poster = 0
 	}
 	// A frame must not be captured from this video at present. If it is on air (the Published
 	// state), it may still become public, so the capture is postponed instead of dropped.
@@ -174,17 +225,9 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	}
 	var clip Clip
 	if v.IsLive {
-		clip, err = g.awaitFirstSegment(ctx, v.LiveID(), v.State == catalog.Published)
+		clip, err = g.awaitFirstSegment(ctx, &v)
 	} else {
-		// A replay may have several recordings. Use the first one that has video.
-		for _, r := range v.Recordings {
-			if clip.Init, clip.Segment, err = g.clips.Clip(ctx, r.Session); err != nil {
-				break
-			}
-			if clip.Segment != nil {
-				break
-			}
-		}
+		clip, err = g.recordedClip(ctx, &v)
 	}
 	if err != nil {
 		return err
@@ -196,31 +239,27 @@ func (g *Gallery) generate(ctx context.Context, uuid string) error {
 	if err != nil {
 		return err
 	}
-	// Capturing takes a while, so read the video again. Meanwhile a user may have uploaded a
-	// thumbnail, changed the privacy or trimmed the video.
-	accessVersion, duration := v.Access, v.Duration
-	if v, err = g.catalog.Video(ctx, uuid); err != nil {
+	// Capturing takes a while. Meanwhile a user may have uploaded a thumbnail, changed the privacy or
+	// trimmed the video.
+	current, err := g.catalog.Video(ctx, uuid)
+	if err != nil {
 		return err
 	}
-	if v.Poster != 0 {
+	if current.Poster != 0 {
 		return nil
 	}
-	if v.IsLive && v.Access != accessVersion {
+	if current.IsLive && current.Access != v.Access {
 		return errNotPublic // the frame may have been broadcast under a different privacy setting
 	}
-	if v.IsLive {
-		cutoff, err := g.catalog.Cutoff(ctx, uuid)
-		if err != nil {
-			return err
-		}
-		if cutoff.ForbidsThumbnail() {
-			return nil // the program has meanwhile gained a talk that must not be recorded
-		}
+	switch err := g.origins.Check(ctx, clip.Origin); {
+	case err == nil:
+		return g.assign(ctx, &current, markFrame(images, clip.Origin))
+	case !errors.Is(err, origin.ErrWithdrawn):
+		return err
+	case !current.IsLive:
+		g.Want(uuid) // take a frame from what is left
 	}
-	if duration > 0 && v.Duration != duration {
-		return g.generate(ctx, uuid) // the frame may have been trimmed away
-	}
-	return g.assign(ctx, uuid, images)
+	return nil
 }
 
 // SetDefault makes an image the thumbnail of a video, unless a user has chosen one. It replaces an
@@ -237,89 +276,30 @@ func (g *Gallery) SetDefault(ctx context.Context, uuid string, image io.Reader) 
 	if v.Poster != 0 && !g.isAutomatic(&v) {
 		return nil
 	}
-	return g.assign(ctx, uuid, set)
-}
-
-// assign stores a thumbnail and records it in the catalog.
-func (g *Gallery) assign(ctx context.Context, uuid string, set poster.Set) error {
 	version, err := g.put(uuid, set)
 	if err != nil {
 		return err
 	}
 	_, err = g.catalog.UpdateVideo(ctx, uuid, catalog.VideoChange{Poster: &version})
+	return g.removeIfDeleted(uuid, err)
+}
+
+// assign stores a thumbnail and records it in the catalog in place of v's, or returns errReplaced.
+func (g *Gallery) assign(ctx context.Context, v *catalog.Video, set poster.Set) error {
+	version, err := g.put(v.UUID, set)
+	if err != nil {
+		return err
+	}
+	return g.removeIfDeleted(v.UUID, g.replace(ctx, v, version))
+}
+
+// removeIfDeleted returns the error of a change to a video. If the video was deleted meanwhile, it
+// also removes the files that were just stored.
+func (g *Gallery) removeIfDeleted(uuid string, err error) error {
 	if errors.Is(err, catalog.ErrNotFound) {
-		// The video was deleted meanwhile, so remove the files that were just stored.
 		return errors.Join(err, g.store.RemovePosters(uuid))
 	}
 	return err
-}
-
-// awaitFirstSegment waits for a stream's first complete segment that starts with a keyframe. It
-// returns an empty Clip if the stream has no video, has ended or must have no thumbnail. If the
-// catalog lists the stream as live, an ended stream in memory is from an earlier broadcast, so the
-// wait continues.
-func (g *Gallery) awaitFirstSegment(ctx context.Context, id media.LiveID, isListedLive bool) (Clip, error) {
-	// The cutoff says which of the stream's media may still be shown.
-	cutoff, err := g.catalog.Cutoff(ctx, string(id))
-	if err != nil {
-		return Clip{}, err
-	}
-	if cutoff.ForbidsThumbnail() {
-		return Clip{}, nil
-	}
-	// Segments before firstAllowed were split off into a replay that viewers may no longer watch.
-	firstAllowed, _ := cutoff.FirstSegment()
-	timeout := time.NewTimer(firstSegmentTimeout)
-	defer timeout.Stop()
-	poll := time.NewTicker(500 * time.Millisecond)
-	defer poll.Stop()
-	for {
-		if s, ok := g.streams.Stream(id); ok {
-			window := s.Window(media.Main)
-			if window != nil {
-				window = window.From(firstAllowed)
-			}
-			// Use the clip only if the cutoff allows the broadcast that the window holds, which the
-			// epoch of its last segment identifies. Otherwise keep waiting.
-			switch c, done := clipOf(window); {
-			case done && cutoff.Allows(window.Last().Init.Epoch, window.Ended):
-				return c, nil
-			case s.Info().Ended && !isListedLive:
-				return Clip{}, nil
-			}
-		}
-		select {
-		case <-poll.C:
-		case <-timeout.C:
-			return Clip{}, fmt.Errorf("capture thumbnail: no complete video segment within %v", firstSegmentTimeout)
-		case <-ctx.Done():
-			return Clip{}, ctx.Err()
-		}
-	}
-}
-
-// clipOf returns the window's first segment that is suitable for a thumbnail. done is false if
-// there is none yet. For an audio-only stream it returns an empty clip and true.
-func clipOf(w *live.Window) (c Clip, done bool) {
-	if w == nil {
-		return Clip{}, false
-	}
-	for _, s := range w.Segments {
-		switch {
-		case s.Init.Track(media.Video) == nil:
-			return Clip{}, true
-		case !s.Complete || !s.Independent || s.Absent() || s.Unrecorded:
-			continue
-		}
-		segment := make([]byte, 0, s.Size)
-		for _, p := range s.Parts {
-			for _, chunk := range p.Chunks {
-				segment = append(segment, chunk.Data...)
-			}
-		}
-		return Clip{s.Init.Data[media.Main], segment}, true
-	}
-	return Clip{}, false
 }
 
 // Put stores an uploaded JPEG or PNG in both sizes, under a new version. For an invalid image it
@@ -346,17 +326,20 @@ func (g *Gallery) put(uuid string, set poster.Set) (version int64, err error) {
 }
 
 // Get returns a version of a video's thumbnail as a JPEG. It returns a title card if the version is
-// 0 or unavailable. If preview is true, it returns the larger of the two sizes.
+// 0, unavailable or withdrawn. If preview is true, it returns the larger of the two sizes.
 func (g *Gallery) Get(v *catalog.Video, version int64, preview bool) ([]byte, error) {
 	size := blob.Thumbnail
 	if preview {
 		size = blob.Preview
 	}
 	if version != 0 {
-		if path, err := g.store.Poster(v.UUID, version, size); err == nil {
-			if b, err := os.ReadFile(path); err == nil {
-				return b, nil
-			}
+		image, err := g.read(context.Background(), v, version, size)
+		if err == nil {
+			return image, nil
+		}
+		// Run finds the withdrawn thumbnails of streams by itself.
+		if errors.Is(err, origin.ErrWithdrawn) && !v.IsLive {
+			g.wantQuietly(v.UUID)
 		}
 	}
 	set, err := g.titleCard(v.Name, displayname.Channel(v.Channel, ""))

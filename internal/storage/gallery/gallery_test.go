@@ -3,6 +3,7 @@ package gallery
 import (
 	"bytes"
 	"context"
+	"fmt"
 	"image/color"
 	"image/jpeg"
 	"image/png"
@@ -14,10 +15,15 @@ import (
 
 	"github.com/prometheus/client_golang/prometheus"
 
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/live"
 	"shoal/internal/media/poster"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/origin"
+	"shoal/internal/storage/recording"
 	"shoal/internal/sys/sandbox"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/testenv"
@@ -25,40 +31,56 @@ import (
 
 const id = "7b1f3a52-9c1d-4e0a-8f5e-2f6a1c0d9e11"
 
-// fakeCatalog holds one replay and its clip.
-type fakeCatalog struct {
-	video       catalog.Video
-	clip        Clip
-	beforeStore func() // called after a thumbnail is generated and before it is stored
+// site is a gallery with one video, which starts as an upload with the recording "s".
+type site struct {
+	*Gallery
+	t         *testing.T
+	db        *fsmtest.State
+	clip      Clip
+	visible   recording.Section // of every recording
+	onCapture func()
 }
 
-func (s *fakeCatalog) Cutoff(context.Context, string) (catalog.Cutoff, error) {
-	return catalog.Cutoff{}, nil
-}
-
-func (s *fakeCatalog) Video(context.Context, string) (catalog.Video, error) {
-	v := s.video
-	if s.beforeStore != nil {
-		s.beforeStore()
-	}
-	return v, nil
-}
-
-func (s *fakeCatalog) UpdateVideo(_ context.Context, _ string, c catalog.VideoChange) (catalog.Video, error) {
-	s.video.Poster = *c.Poster
-	return s.video, nil
-}
-
-func (s *fakeCatalog) Clip(context.Context, string) (init, segment []byte, err error) {
-	return s.clip.Init, s.clip.Segment, nil
-}
-
-func newGallery(t *testing.T, s *fakeCatalog) *Gallery {
+func newSite(t *testing.T) *site {
 	t.Helper()
-	store, err := blob.Open(t.TempDir(), blob.Config{}, slog.New(slog.DiscardHandler), prometheus.NewRegistry())
+	log := slog.New(slog.DiscardHandler)
+	store, err := blob.Open(t.TempDir(), blob.Config{}, log, prometheus.NewRegistry())
 	assert.NoError(t, err)
-	defaultAccent := func() (color.RGBA, bool) { return color.RGBA{}, false }
-	return New(s, store, live.NewHub(live.DefaultConfig()), s, defaultAccent, sandbox.New(slog.New(slog.DiscardHandler)), slog.New(slog.DiscardHandler))
+	s := &site{t: t, db: fsmtest.New(t, func(reg *state.Registry) {
+		catalog.Register(reg)
+		reg.Add(catalogtest.SQLCommand{})
+	})}
+	c := catalog.New(s.db, s.db)
+	s.Gallery = New(Options{
+		State: s.db, Catalog: c, Origins: origin.NewChecker(s.db, c, s), Store: store, Streams: live.NewHub(live.DefaultConfig()),
+		Clips: s, Accent: func() (color.RGBA, bool) { return color.RGBA{}, false }, Sandbox: sandbox.New(log), Log: log,
+	})
+	s.exec(catalogtest.User(1, "alice").SQL)
+	s.exec(catalogtest.Video(1, id, 1).SQL)
+	s.exec(`UPDATE video SET is_live = 0, name = 'An evening'; INSERT INTO recording VALUES ('s', 1, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1)`)
+	return s
+}
+
+func (s *site) exec(format string, args ...any) {
+	s.t.Helper()
+	_, err := s.db.Propose(s.t.Context(), catalogtest.SQLCommand{SQL: fmt.Sprintf(format, args...)})
+	assert.NoError(s.t, err)
+}
+
+func (s *site) video() *catalog.Video {
+	s.t.Helper()
+	v, err := s.catalog.Video(s.t.Context(), id)
+	assert.NoError(s.t, err)
+	return &v
+}
+
+func (s *site) Section(string) (recording.Section, error) { return s.visible, nil }
+
+func (s *site) Clip(context.Context, string) (init, segment []byte, err error) {
+	if s.onCapture != nil {
+		s.onCapture()
+	}
+	return s.clip.Init, s.clip.Segment, nil
 }
 
 // testClip returns one second of a test pattern as an init segment and one media segment.
@@ -70,7 +92,7 @@ func testClip(t *testing.T) Clip {
 	if err != nil || at < 4 {
 		t.Fatalf("encode a test pattern (requires ffmpeg): %v", err)
 	}
-	return Clip{out[:at-4], out[at-4:]}
+	return Clip{Init: out[:at-4], Segment: out[at-4:]}
 }
 
 func size(t *testing.T, g *Gallery, v *catalog.Video, preview bool) (width, height int) {
@@ -83,32 +105,34 @@ func size(t *testing.T, g *Gallery, v *catalog.Video, preview bool) (width, heig
 }
 
 func TestReplayThumbnail(t *testing.T) {
-	s := &fakeCatalog{video: catalog.Video{UUID: id, Name: "An evening", Recordings: []catalog.Recording{{Session: id}}}, clip: testClip(t)}
-	g := newGallery(t, s)
-	card, err := g.Get(&s.video, 0, true)
+	s := newSite(t)
+	s.clip = testClip(t)
+	g := s.Gallery
+	card, err := g.Get(s.video(), 0, true)
 	assert.NoError(t, err)
 	assert.NoError(t, g.generate(t.Context(), id))
-	if s.video.Poster == 0 {
+	if s.video().Poster == 0 {
 		t.Fatal("the replay has no thumbnail")
 	}
-	thumbnail, err := g.Get(&s.video, s.video.Poster, true)
+	thumbnail, err := g.Get(s.video(), s.video().Poster, true)
 	if err != nil || bytes.Equal(thumbnail, card) {
 		t.Errorf("the thumbnail is the placeholder card: %v", err)
 	}
 	for preview, want := range map[bool][2]int{false: {poster.MiniatureWidth, poster.MiniatureHeight}, true: {poster.PreviewWidth, poster.PreviewHeight}} {
-		if w, h := size(t, g, &s.video, preview); w != want[0] || h != want[1] {
+		if w, h := size(t, g, s.video(), preview); w != want[0] || h != want[1] {
 			t.Errorf("preview %v: %d x %d, want %v", preview, w, h, want)
 		}
 	}
-	before := s.video.Poster
-	if err := g.generate(t.Context(), id); err != nil || s.video.Poster != before {
+	before := s.video().Poster
+	if err := g.generate(t.Context(), id); err != nil || s.video().Poster != before {
 		t.Errorf("a second thumbnail was generated: %v", err)
 	}
 }
 
 func TestUploadedThumbnailIsKept(t *testing.T) {
-	s := &fakeCatalog{video: catalog.Video{UUID: id, Name: "An evening", Recordings: []catalog.Recording{{Session: id}}}, clip: testClip(t)}
-	g := newGallery(t, s)
+	s := newSite(t)
+	s.clip = testClip(t)
+	g := s.Gallery
 	set, err := poster.Card("chosen", "")
 	assert.NoError(t, err)
 	i, err := jpeg.Decode(bytes.NewReader(set.Preview))
@@ -117,14 +141,13 @@ func TestUploadedThumbnailIsKept(t *testing.T) {
 	assert.NoError(t, png.Encode(&sent, i))
 	// The user uploads a thumbnail while one is being generated.
 	var chosen int64
-	s.beforeStore = func() {
-		s.beforeStore = nil
+	s.onCapture = func() {
 		chosen, err = g.Put(id, &sent)
 		assert.NoError(t, err)
-		s.video.Poster = chosen
+		s.exec(`UPDATE video SET poster = %d`, chosen)
 	}
-	if err := g.generate(t.Context(), id); err != nil || s.video.Poster != chosen {
-		t.Errorf("the uploaded thumbnail %d was replaced by %d: %v", chosen, s.video.Poster, err)
+	if err := g.generate(t.Context(), id); err != nil || s.video().Poster != chosen {
+		t.Errorf("the uploaded thumbnail %d was replaced by %d: %v", chosen, s.video().Poster, err)
 	}
 }
 
@@ -133,18 +156,18 @@ func TestDefaultReplacesOnlyAutomaticThumbnail(t *testing.T) {
 	assert.NoError(t, err)
 	for _, automatic := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			s := &fakeCatalog{video: catalog.Video{UUID: id}}
-			g := newGallery(t, s)
+			s := newSite(t)
+			g := s.Gallery
 			put := g.Put
 			if automatic {
 				put = g.PutFrame
 			}
 			first, err := put(id, bytes.NewReader(card.Miniature))
 			assert.NoError(t, err)
-			s.video.Poster = first
+			s.exec(`UPDATE video SET poster = %d`, first)
 			time.Sleep(time.Second) // a version is a time
 			err = g.SetDefault(t.Context(), id, bytes.NewReader(card.Miniature))
-			if replaced := s.video.Poster != first; err != nil || replaced != automatic {
+			if replaced := s.video().Poster != first; err != nil || replaced != automatic {
 				t.Errorf("automatic is %t: replaced is %t, error %v", automatic, replaced, err)
 			}
 		})
@@ -152,7 +175,7 @@ func TestDefaultReplacesOnlyAutomaticThumbnail(t *testing.T) {
 }
 
 func TestCardsAreBounded(t *testing.T) {
-	g := newGallery(t, &fakeCatalog{})
+	g := newSite(t).Gallery
 	for i := range cardCacheSize + 5 {
 		g.cardCache[string(rune('a'+i))] = poster.Set{Miniature: []byte{1}}
 	}

@@ -56,8 +56,7 @@ type setTrim struct {
 	BaseDescription string        `json:"baseDescription"`
 	BaseStart       time.Duration `json:"baseStart"`
 
-	// DropThumbnails are the thumbnails that may show removed frames, as pairs of video ID and
-	// version.
+	// DropThumbnails are the thumbnails to replace, as pairs of video ID and version.
 	DropThumbnails [][2]int64 `json:"dropThumbnails,omitempty"`
 }
 

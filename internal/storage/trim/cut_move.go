@@ -61,6 +61,7 @@ func (s *Splitter) moveCut(ctx context.Context, m move) error {
 		return err
 	}
 	s.Thumbnails.Want(from.video.UUID)
+	s.Thumbnails.Want(to.video.UUID)
 	err = errors.Join(s.Replicas.Remove(m.earlier.session()), s.Replicas.Remove(m.later.session()))
 	if err != nil {
 		s.Log.Warn("failed to delete unused recordings after moving a cut", "error", err)
@@ -116,7 +117,7 @@ func (s *Splitter) describe(
 	trim.BaseDescription = trim.NewDescription
 	if losesMedia && old.video.Recordings[0].HasVideo {
 		// nil selects the default: keep an uploaded thumbnail, and drop a captured frame.
-		trim.DropThumbnails, _, err = s.staleThumbnails(ctx, &old.video, nil)
+		trim.DropThumbnails, err = s.applyThumbnailChoice(ctx, &old.video, nil)
 		if err != nil {
 			return r, err
 		}

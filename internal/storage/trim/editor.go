@@ -21,11 +21,13 @@ var ErrEmpty = errors.New("nothing would be left of the video")
 type Thumbnails interface {
 	// IsUploaded reports whether a user chose the video's thumbnail.
 	IsUploaded(*catalog.Video) bool
-	// Want queues a thumbnail capture for a video that has no thumbnail.
+	// Keep makes a captured frame the owner's choice, so that it is not withdrawn with its media.
+	Keep(context.Context, *catalog.Video) error
+	// Want queues a thumbnail capture for a video whose thumbnail is missing or withdrawn.
 	Want(uuid string)
 }
 
-// Editor sets a video's trim, and updates the video's chapters and thumbnails to match.
+// Editor sets a video's trim, and updates the video's chapters to match.
 type Editor struct {
 	*Store
 	Catalog    *catalog.Catalog
@@ -74,9 +76,8 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 	cmd.NewDescription = shiftChapters(cmd.BaseDescription, cmd.BaseStart-next.Start, cmd.Duration, recordingLength)
 	endsEarlier := next.End > 0 && (current.End == 0 || next.End < current.End) // an End of 0 is untrimmed
 	removesMedia := next.Start > current.Start || endsEarlier
-	var runningStream string
 	if removesMedia && v.Recordings[0].HasVideo {
-		cmd.DropThumbnails, runningStream, err = e.staleThumbnails(ctx, v, request.KeepThumbnail)
+		cmd.DropThumbnails, err = e.applyThumbnailChoice(ctx, v, request.KeepThumbnail)
 		if err != nil {
 			return err
 		}
@@ -85,53 +86,20 @@ func (e *Editor) Set(ctx context.Context, v *catalog.Video, rec *recording.Recor
 		return err
 	}
 	e.Thumbnails.Want(v.UUID)
-	if runningStream != "" {
-		e.Thumbnails.Want(runningStream)
-	}
 	return nil
 }
 
-// staleThumbnails lists the thumbnails that a trim must drop, as pairs of video ID and version. The
-// list has the video's own thumbnail, unless that thumbnail is to be kept. If the video is a replay
-// of a permanent stream, the list also has the stream's thumbnail, provided that it was captured
-// during this broadcast. If the stream loses its thumbnail while it is live, the second result is
-// the stream's UUID.
-func (e *Editor) staleThumbnails(ctx context.Context, v *catalog.Video, keep *bool) (all [][2]int64, runningStream string, err error) {
-	var keepsOwn bool
-	if keep != nil {
-		keepsOwn = *keep
-	} else {
-		keepsOwn = e.Thumbnails.IsUploaded(v)
+// applyThumbnailChoice carries out Request.KeepThumbnail for a video that loses media, and returns
+// the value for setTrim.DropThumbnails. Package origin judges everything else that was derived from
+// that media.
+func (e *Editor) applyThumbnailChoice(ctx context.Context, v *catalog.Video, keep *bool) ([][2]int64, error) {
+	switch {
+	case keep == nil && e.Thumbnails.IsUploaded(v):
+		return nil, nil
+	case keep != nil && *keep:
+		return nil, e.Thumbnails.Keep(ctx, v)
 	}
-	if !keepsOwn {
-		all = append(all, [2]int64{v.ID, v.Poster})
-	}
-	s, err := e.Catalog.Session(ctx, v.Recordings[0].Session)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return all, "", nil // an upload has no session, and the stream may have been deleted
-	}
-	if err != nil {
-		return nil, "", err
-	}
-	if s.Video == v.UUID {
-		return all, "", nil // a one-time stream has become its own replay
-	}
-	stream, err := e.Catalog.Video(ctx, s.Video)
-	if errors.Is(err, catalog.ErrNotFound) {
-		return all, "", nil
-	}
-	if err != nil {
-		return nil, "", err
-	}
-	// Poster is the thumbnail's version, which is its creation time in Unix milliseconds.
-	captured := time.UnixMilli(stream.Poster)
-	if captured.After(s.Start) && captured.Before(s.End) && !e.Thumbnails.IsUploaded(&stream) {
-		all = append(all, [2]int64{stream.ID, stream.Poster})
-		if stream.State == catalog.Published { // for a stream, this means that it is on air
-			runningStream = stream.UUID
-		}
-	}
-	return all, runningStream, nil
+	return [][2]int64{{v.ID, v.Poster}}, nil
 }
 
 // snapToCutPoints returns the trim that keeps as much as possible of the range from start to end.

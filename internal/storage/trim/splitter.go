@@ -236,6 +236,7 @@ func (s *Splitter) split(ctx context.Context, session string, current Trim) erro
 	if err != nil {
 		return &splitError{video: v.UUID, error: err}
 	}
+	s.Thumbnails.Want(v.UUID)
 	for _, p := range cmd.Parts {
 		s.Thumbnails.Want(p.Video)
 		s.Log.Info("format changed during broadcast; saved as a separate replay",

@@ -98,8 +98,9 @@ func (s *site) Open(_ context.Context, id, _ string) (net.Conn, error) {
 	return here, nil
 }
 
-func (*site) IsUploaded(*catalog.Video) bool { return false }
-func (*site) Want(string)                    {}
+func (*site) IsUploaded(*catalog.Video) bool             { return false }
+func (*site) Keep(context.Context, *catalog.Video) error { return nil }
+func (*site) Want(string)                                {}
 
 // start starts or restarts a node.
 func (s *site) start(id, data string) *siteNode {
@@ -481,37 +482,4 @@ func TestSplitFromBucket(t *testing.T) {
 	n = s.start("a", n.data)
 	n.check(t.Context(), showSession)
 	s.expect(n, twoParts, 1)
-}
-
-// failingReader is a database whose reads fail.
-type failingReader struct {
-	state.Reader
-	err error
-}
-
-func (r failingReader) Read(context.Context, func(state.Querier) error) error { return r.err }
-
-// TestTrimFailsIfThumbnailsAreUnknown checks that a trim is not saved while the stream's thumbnail
-// may still show the removed part.
-func TestTrimFailsIfThumbnailsAreUnknown(t *testing.T) {
-	s := newSite(t, fsmtest.New(t, registerSite))
-	n := s.record(s.start("a", t.TempDir()), "ooo")
-	v, err := n.Catalog.Video(t.Context(), showVideo)
-	assert.NoError(s.t, err)
-	v.Recordings[0].HasVideo = true
-	rec, err := n.Files.Open(showSession)
-	assert.NoError(s.t, err)
-	request := Request{Start: 2 * time.Second}
-
-	errRead := errors.New("disk I/O error")
-	failing := *n.Editor
-	failing.Catalog = catalog.New(s.db, failingReader{s.db, errRead})
-	if err := failing.Set(t.Context(), &v, rec, request); !errors.Is(err, errRead) {
-		t.Fatalf("Set returned %v, want %v", err, errRead)
-	}
-	s.expect(n, "Video: 6s", 1)
-
-	// A video without a session, such as an upload, can be trimmed.
-	assert.NoError(s.t, n.Set(t.Context(), &v, rec, request))
-	s.expect(n, "Video: 4s", 1)
 }
