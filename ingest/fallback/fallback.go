@@ -21,6 +21,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/storage/origin"
 	"shoal/internal/storage/recording"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/retry"
@@ -73,7 +74,9 @@ type Player struct {
 	MediaDeficit func() time.Duration
 	// MediaMissing reports whether a video must be skipped because its media cannot be reached.
 	MediaMissing func(*catalog.Video) bool
-	Log          *slog.Logger
+	// Origins stops a video that is trimmed or cut while it plays. A node must set it.
+	Origins *origin.Checker
+	Log     *slog.Logger
 
 	deck  *playout.Deck  // the playing track and the history, shared with the station
 	relay *playout.Relay // another server's stream; nil unless one is scheduled
@@ -167,7 +170,7 @@ func (p *Player) play(ctx context.Context, item *item, out *sender, interrupted 
 	}
 	// The item can be interrupted only after some of its media has been sent.
 	before := out.end
-	mustStop := func() bool { return out.end > before && interrupted() }
+	mustStop := func() bool { return out.end > before && (p.isWithdrawn(ctx, item) || interrupted()) }
 	announce := func() {
 		if !started {
 			started = true

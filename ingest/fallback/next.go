@@ -12,6 +12,7 @@ import (
 	"shoal/ingest/internal/rotation"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/storage/origin"
 )
 
 // This file chooses what the Player plays next, and decides when to interrupt it.
@@ -40,6 +41,7 @@ type item struct {
 	playout.Playing
 	setting Setting
 	video   catalog.Video
+	origins []origin.Origin // of the video's recordings
 	pauses  []tracks.Pause
 	show    string // the Program.Show that it is a part of, if any
 }
@@ -86,6 +88,9 @@ func (p *Player) lookUp(ctx context.Context, it *item) (err error) {
 	if p.MediaMissing != nil && p.MediaMissing(&it.video) {
 		return errMediaMissing
 	}
+	if it.origins, err = p.originsOf(&it.video); err != nil {
+		return err
+	}
 	// A requested track or a single video does not come from a playlist, and still has its silence.
 	silence, err := p.Library.Tracks.Silence(ctx, it.video.ID)
 	if err != nil {
@@ -95,6 +100,27 @@ func (p *Player) lookUp(ctx context.Context, it *item) (err error) {
 	it.pauses = silence.Pauses
 	it.Track, err = p.Library.Tracks.Get(ctx, it.video.ID)
 	return err
+}
+
+// originsOf returns the origins of the media that can be read from a video from now on.
+func (p *Player) originsOf(v *catalog.Video) (all []origin.Origin, err error) {
+	if p.Origins == nil {
+		return nil, nil
+	}
+	for _, r := range v.Recordings {
+		o, err := p.Origins.OfRecording(v.UUID, r.Session)
+		if err != nil {
+			return nil, err
+		}
+		all = append(all, o)
+	}
+	return all, nil
+}
+
+// isWithdrawn reports whether an item's video has lost any media since it was looked up. Its reader
+// and ffmpeg may hold that media already.
+func (p *Player) isWithdrawn(ctx context.Context, it *item) bool {
+	return slices.ContainsFunc(it.origins, func(o origin.Origin) bool { return p.Origins.Check(ctx, o) != nil })
 }
 
 // playNext plays the scheduled relay for as long as it works, or else one video.

@@ -19,7 +19,7 @@ func (n *outputs) attachRestream() {
 	f.Capacity = n.source.Capacity
 	n.mount(f.Register(n.jobs, restream.Options{
 		Radio: n.radioFeeds, Break: n.breakMessage, Sandbox: n.sandbox, Log: n.log,
-		Privacy: n.privacyOf, Uplink: n.uplink,
+		Privacy: n.privacyOf, Origins: n.origins, Uplink: n.uplink,
 		// An older ingest node would speak RTMP to an Icecast server.
 		Upgraded:          n.upgradedTo(state.CommandSet040),
 		SupportsKeepFrame: n.upgradedTo(state.CommandSet050),

@@ -33,7 +33,7 @@ func (n *services) attachStations() *station.Service {
 			Player: fallback.Player{
 				Library: fallback.Library{Catalog: n.catalog, Playlists: n.playlists, Tracks: n.tracks},
 				Publish: n.pipeline, Fragments: n.replicas.Fragments, MediaMissing: n.replicas.MediaMissing,
-				Sandbox: n.sandbox, Log: n.log,
+				Origins: n.origins, Sandbox: n.sandbox, Log: n.log,
 			},
 			Needed: n.lives.NeedsFallback, MediaDeficit: n.lives.MediaDeficit,
 			Init: func(id media.LiveID) []byte { init, _ := n.recorder.LatestInit(n.lives, id); return init },

@@ -6,6 +6,8 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/live/m3u8"
+	"shoal/internal/media"
+	"shoal/relay"
 )
 
 // derivedFile responds with a file that is generated from a segment: an MPEG-TS copy, or a filler
@@ -29,7 +31,7 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 	}
 	// A filler repeats a keyframe from before the break, so none is built from media that must not
 	// be recorded.
-	if isFiller && w.Segment(t.name.Number).Unrecorded {
+	if isFiller && !s.mayKeep(t.live, w.Segment(t.name.Number)) {
 		return notOnNode.answer(t.kind)
 	}
 	data, err := s.deriver.File(string(t.live), t.derived, find)
@@ -42,6 +44,17 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 		return mediaAnswer(t, &tsFields, bytesBody(data))
 	}
 	return mediaAnswer(t, fieldsFor(w.Segment(t.name.Number).Init, w.Rendition), bytesBody(data))
+}
+
+// mayKeep reports whether a segment may be shown for longer than it is live. A talk that is marked
+// late has no flag on its segments, so the gate is asked too.
+func (s *Server) mayKeep(id media.LiveID, segment *media.Segment) bool {
+	// A relay has no archive, and its gate does not know the talks.
+	gate, ok := s.gate.(relay.RewindGate)
+	if ok && s.archive != nil && segment.Number < gate.FirstKept(id) {
+		return false
+	}
+	return !segment.Unrecorded
 }
 
 var errNotFetched = errors.New("failed to fetch the segment from another node")

@@ -16,6 +16,7 @@ import (
 	"shoal/internal/live/jobs"
 	"shoal/internal/media"
 	"shoal/internal/network/uplink"
+	"shoal/internal/storage/origin"
 	"shoal/internal/sys/sandbox"
 	"shoal/relay"
 	"shoal/relay/icecast"
@@ -39,6 +40,8 @@ type Options struct {
 	Log     *slog.Logger
 	// Privacy returns a stream's privacy. It is called for every frame.
 	Privacy func(media.LiveID) catalog.Privacy
+	// Origins decides whether a frame may be repeated as a still. Without it, only the frame's flags do.
+	Origins *origin.Checker
 	// Uplink makes uploads yield to the RTMP targets.
 	Uplink *uplink.Scheduler
 }

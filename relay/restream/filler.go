@@ -2,6 +2,7 @@ package restream
 
 import (
 	"cmp"
+	"context"
 	"encoding/binary"
 	"slices"
 	"time"
@@ -9,12 +10,14 @@ import (
 	"shoal/internal/live"
 	"shoal/internal/media"
 	"shoal/internal/media/codec"
+	"shoal/internal/storage/origin"
 )
 
 // Streaming services end a broadcast that stops sending. While the stream has no media, the muxer
 // therefore fills the gap with silence and a still: one picture, sent as a keyframe followed by
 // frames that repeat it. The still shows either the last real keyframe or a card, which is a
-// picture of the message that the owner has set for a break.
+// picture of the message that the owner has set for a break. A blank card replaces a keyframe that
+// must not be repeated.
 
 const (
 	// fillStep is the length of the pieces in which a still and silence are interleaved.
@@ -117,15 +120,16 @@ func (m *muxer) stillFrameCount() int {
 }
 
 // writeStill continues the video with the frames that end by the given time. They show s, or the
-// last real keyframe if s is nil.
+// last real keyframe if s is nil. If there is neither, the video has a gap.
 func (m *muxer) writeStill(until time.Duration, s *still) (err error) {
-	if m.keyframe == nil {
-		return nil
-	}
-	if m.frozen == nil {
+	if m.frozen == nil && m.keyframe != nil {
 		m.frozen = newStill(m.video.Codec, m.keyframe, m.stillFrameCount())
 	}
 	s, m.videoEnd = cmp.Or(s, m.frozen), max(m.videoEnd, m.start)
+	if s == nil {
+		m.videoEnd = max(m.videoEnd, until)
+		return nil
+	}
 	interval := m.frameInterval()
 	for ; err == nil && m.videoEnd+interval <= until; m.videoEnd += interval {
 		at := m.videoEnd // both the decode time and the presentation time
@@ -157,6 +161,33 @@ func (m *muxer) writeSilence(until time.Duration) error {
 		}
 	}
 	return nil
+}
+
+// mayRepeat reports whether a frame with the given origin may be sent as a still now.
+func (f *Forwarder) mayRepeat(ctx context.Context, o origin.Origin) bool {
+	if f.opts.Origins == nil {
+		return o.Kind != origin.Untraceable
+	}
+	return f.opts.Origins.Check(ctx, o) == nil
+}
+
+// dropWithdrawnKeyframe must be called before anything that can make the muxer send a still.
+func (c *connection) dropWithdrawnKeyframe(ctx context.Context) {
+	if c.mux.keyframe != nil && !c.mayRepeat(ctx, c.mux.keyframeOrigin) {
+		c.mux.keyframe, c.mux.frozen = nil, nil
+	}
+}
+
+// repeatableKeyframe is like lastKeyframe, but fails if that frame must not be sent again.
+func (f *Forwarder) repeatableKeyframe(ctx context.Context, s *live.Stream) (live.Item, bool) {
+	item, ok := lastKeyframe(s)
+	if !ok {
+		return live.Item{}, false
+	}
+	if item.Init.Track(media.Video) == nil {
+		return item, true // a moment of audio, which is not repeated
+	}
+	return item, f.mayRepeat(ctx, origin.OfStill(s.ID(), item.Init, item.Chunk))
 }
 
 // lastKeyframe returns the newest chunk in memory at which playback can start.

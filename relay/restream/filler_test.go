@@ -3,6 +3,7 @@ package restream
 import (
 	"bytes"
 	"context"
+	"log/slog"
 	"slices"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"shoal/internal/media/codec"
 	"shoal/internal/network/rtmp"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/sys/sandbox"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
@@ -123,6 +125,43 @@ func TestBreakKeepsEncoding(t *testing.T) {
 		headers, keyframes, repeats := tags["\x17\x00"], tags["\x17\x01"], tags["\x27\x01"]
 		if headers != 0 || keyframes != 5 || keyframes+repeats != 10*rate {
 			t.Errorf("10 s at %d fps: got %d headers, %d keyframes and %d other frames", rate, headers, keyframes, repeats)
+		}
+	}
+}
+
+func TestFallbackFrameIsNotRepeated(t *testing.T) {
+	video, keyframe := encodeKeyframe(t)
+	var data seekablebuffer.Buffer
+	part := fmp4.Part{Tracks: []*fmp4.PartTrack{{ID: 1, Samples: []*fmp4.Sample{{Payload: keyframe}}}}}
+	assert.NoError(t, part.Marshal(&data))
+	for _, reason := range []string{"start", media.ReasonFallback} {
+		log := slog.New(slog.NewTextHandler(t.Output(), nil))
+		f := New(nil, nil)
+		f.opts = Options{Sandbox: sandbox.New(log), Log: log}
+		c := connection{Forwarder: f, job: new(jobs.Job), openedAt: time.Now()}
+		var keyframes, repeats int
+		c.mux.send = func(_ rtmp.Type, _ uint32, body []byte) error {
+			if bytes.HasSuffix(body, keyframe) {
+				repeats++
+			} else if bytes.HasPrefix(body, []byte("\x17\x01")) {
+				keyframes++
+			}
+			return nil
+		}
+		init := &media.Init{Reason: reason, Tracks: []media.Track{{ID: 1, Codec: video, Timescale: 25}}}
+		chunk := &media.Chunk{Track: 1, Duration: 1, Timescale: 25, Independent: true, Data: data.Bytes()}
+		assert.NoError(t, c.mux.write(live.Item{Init: init, Chunk: chunk, Restart: true}))
+		repeats = 0
+		c.dropWithdrawnKeyframe(t.Context())
+		assert.NoError(t, c.mux.fill(4*time.Second, nil))
+		c.checkBreak(t.Context())
+		if c.nextCard != nil {
+			c.shownCard = <-c.nextCard
+		}
+		assert.NoError(t, c.mux.fill(8*time.Second, c.shownCard.still))
+		isFallback := reason == media.ReasonFallback
+		if (repeats == 0) != isFallback || (keyframes > 0) != isFallback {
+			t.Errorf("after a run with the reason %q, got %d repeated and %d blank keyframes", reason, repeats, keyframes)
 		}
 	}
 }

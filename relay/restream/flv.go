@@ -11,6 +11,7 @@ import (
 	"shoal/internal/media/amf0"
 	"shoal/internal/media/codec"
 	"shoal/internal/network/rtmp"
+	"shoal/internal/storage/origin"
 )
 
 // flvFormat describes how FLV tags carry a codec (FLV 10.1, annex E.4; Enhanced RTMP v2).
@@ -44,18 +45,20 @@ var flvFormats = map[string]flvFormat{
 // muxer turns chunks into FLV tags. Its clock starts at 0 and continues without a gap when the
 // source reconnects or media is skipped, because servers reject decreasing timestamps.
 type muxer struct {
-	send func(t rtmp.Type, ms uint32, body []byte) error
+	send   func(t rtmp.Type, ms uint32, body []byte) error
+	stream media.LiveID
 
-	video, audio *muxTrack     // video is nil in an audio stream
-	shift        time.Duration // added to the stream's timestamps; the other times include it
-	start        time.Duration // time of the latest restart
-	end          time.Duration // end of the latest chunk
-	audioEnd     time.Duration
-	videoEnd     time.Duration // in presentation time, so later than end if there are B-frames
-	keyframe     []byte        // the latest one
-	frameCount   int64         // video frames since the latest restart
-	frameTime    time.Duration // their total duration, without pauses
-	buf          []byte
+	video, audio   *muxTrack     // video is nil in an audio stream
+	shift          time.Duration // added to the stream's timestamps; the other times include it
+	start          time.Duration // time of the latest restart
+	end            time.Duration // end of the latest chunk
+	audioEnd       time.Duration
+	videoEnd       time.Duration // in presentation time, so later than end if there are B-frames
+	keyframe       []byte        // the latest one; nil once it is withdrawn
+	keyframeOrigin origin.Origin
+	frameCount     int64         // video frames since the latest restart
+	frameTime      time.Duration // their total duration, without pauses
+	buf            []byte
 
 	// State of joinAudio, which closes the gap in the audio after a restart.
 	audioJoined bool
@@ -131,6 +134,7 @@ func (m *muxer) write(item live.Item) error {
 			m.videoEnd = max(m.videoEnd, end+pts-dts)
 			if c.Independent {
 				m.keyframe, m.frozen = s.Payload, nil
+				m.keyframeOrigin = origin.OfStill(m.stream, item.Init, c)
 			}
 		}
 		isKey := track == m.audio || c.Independent

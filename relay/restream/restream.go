@@ -93,7 +93,7 @@ func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream 
 			if p, ok := f.streams.(relay.Preloader); ok {
 				p.Preload(ctx, stream)
 			}
-			_, hasKeyframe := lastKeyframe(stream)
+			_, hasKeyframe := f.repeatableKeyframe(ctx, stream)
 			canShowBreak := hasKeyframe && f.isPaused(ctx, job.Stream)
 			if canShowBreak || hasNewMedia(ctx, stream) {
 				return stream

@@ -104,6 +104,7 @@ func (c *connection) run(ctx context.Context) error {
 	defer c.encoding.Wait()
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
+	c.mux.stream = c.job.Stream
 	c.mux.send = func(t rtmp.Type, ms uint32, body []byte) error {
 		c.countSent(len(body))
 		if err := c.client.Send(t, ms, body); err != nil {
@@ -123,13 +124,13 @@ func (c *connection) run(ctx context.Context) error {
 			return err
 		}
 		if !ok && c.init == nil && c.paused { // the connection was opened during a break
-			item, ok = lastKeyframe(c.stream)
+			item, ok = c.repeatableKeyframe(ctx, c.stream)
 		}
 		if ok {
 			if c.init != nil && item.Restart && !sameCodecs(c.init, item.Init) {
 				return nil // servers expect the same tracks for a whole connection
 			}
-			if err := c.write(item); err != nil {
+			if err := c.write(ctx, item); err != nil {
 				return c.preferServerError(err)
 			}
 			continue
@@ -182,7 +183,8 @@ func (c *connection) follow(ctx context.Context) {
 	}
 }
 
-func (c *connection) write(item live.Item) error {
+func (c *connection) write(ctx context.Context, item live.Item) error {
+	c.dropWithdrawnKeyframe(ctx)
 	c.init, c.paused, c.shownCard = item.Init, false, encodedCard{}
 	if err := c.mux.write(item); err != nil {
 		return err
@@ -194,6 +196,7 @@ func (c *connection) write(item live.Item) error {
 
 // fillGap sends a still and silence while there is no media, so that the target stays live.
 func (c *connection) fillGap(ctx context.Context) error {
+	c.dropWithdrawnKeyframe(ctx)
 	gap := time.Since(c.lastMediaAt)
 	// Look for a break once media has been missing for breakInterval, and then at that interval.
 	if min(gap, time.Since(c.breakCheckedAt)) >= breakInterval {
@@ -218,21 +221,27 @@ func (c *connection) fillGap(ctx context.Context) error {
 	return c.mux.fill(gap, c.shownCard.still)
 }
 
-// checkBreak starts encoding a card if the break's message has changed. After a break, the card
-// remains until the encoder's next keyframe.
+// checkBreak starts encoding a card if the break's message has changed, or if there is no keyframe to
+// show. After a break, the card remains until the encoder's next keyframe.
 func (c *connection) checkBreak(ctx context.Context) {
 	var spec cardSpec
 	spec.message, c.paused = c.breakMessage(ctx, c.job.Stream)
 	c.breakCheckedAt = time.Now()
-	// A card is needed only during a break, for a target that allows cards and receives video. If
-	// one is already being encoded, wait for it first.
-	if !c.paused || c.keepFrame || c.mux.video == nil || c.nextCard != nil {
+	// Only a target that receives video needs a card. If one is being encoded, wait for it first.
+	if c.mux.video == nil || c.nextCard != nil {
 		return
+	}
+	if !c.paused && c.shownCard.still != nil {
+		return
+	}
+	if !c.paused || c.keepFrame {
+		spec.message = ""
 	}
 	spec.frameCount = c.mux.stillFrameCount()
 	video, ok := c.mux.video.Codec.(*codec.H264)
 	// Cards are encoded only as H.264. Without a card, the last keyframe is shown.
-	if !ok || spec.message == "" {
+	showsKeyframe := spec.message == "" && c.mux.keyframe != nil
+	if !ok || showsKeyframe {
 		c.shownCard = encodedCard{}
 		return
 	}

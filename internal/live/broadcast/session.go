@@ -270,6 +270,10 @@ func (o output) Begin(i *media.Init) error {
 	local := o.stream.Position().Omitted
 	canFill := o.actor.lives.SupportsFillers
 	i.Fillers, i.CountsFillers = max(o.omitted.Fillers, local.Fillers), canFill == nil || canFill()
+	// A filler would repeat a frame of the fallback's video, even after that video is withdrawn.
+	if o.request.Fallback && i.Track(media.Video) != nil {
+		i.CountsFillers = false
+	}
 	// This is the first run after a break, so the fillers of that break must be added.
 	if o.resumed && i.Index == 0 {
 		i.Fillers = max(i.Fillers, o.stream.FillersOnReconnect())
