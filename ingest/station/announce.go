@@ -24,6 +24,9 @@ func (s *Service) announce(id media.LiveID, title string) {
 			track.Cover = titles.Cover{Video: t.UUID, Version: t.Cover, Privacy: t.Privacy}
 		}
 	}
+	if p != nil && !p.Relay {
+		track.Source = titles.Source{Video: p.Track.UUID, Name: p.Track.Name, Privacy: p.Track.Privacy}
+	}
 	s.opts.SetTrack(id, title, track)
 }
 

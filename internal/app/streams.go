@@ -34,6 +34,7 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/legacytalks"
+	"shoal/internal/storage/origin"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/ffmpeg"
 	"shoal/internal/sys/health"
@@ -213,6 +214,9 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
 		Delayed: n.delays.Title, Lag: n.delays.Lag, Program: shows.Program,
+		IsWithdrawn: func(s titles.Source) bool {
+			return n.origins.Check(context.Background(), origin.OfDetails(s.Video, s.Name, s.Privacy)) != nil
+		},
 		Paused: func(id media.LiveID) bool { return n.later.lives.Get().IsPaused(id) },
 		Owner: func(id media.LiveID) (string, bool) {
 			s, ok := n.later.broadcastStatus(id)

@@ -41,6 +41,15 @@ type Track struct {
 	Album  string `json:"album,omitempty"`
 	Jingle bool   `json:"jingle,omitempty"`
 	Cover  Cover  `json:"cover,omitzero"`
+	Source Source `json:"source,omitzero"`
+}
+
+// Source identifies a track's video as it was when the track played. Like a Cover, it must not be
+// sent to listeners.
+type Source struct {
+	Video   string          `json:"video"`
+	Name    string          `json:"name"`
+	Privacy catalog.Privacy `json:"privacy"`
 }
 
 // Cover identifies a track's cover art as it was when the track played. It must not be sent to
@@ -66,7 +75,8 @@ type history struct {
 	Program   Program `json:"program,omitzero"`
 }
 
-// Options holds the dependencies of a Store. OnSet, Paused, Delayed, Lag and Program are optional.
+// Options holds the dependencies of a Store. The functions other than Owner, Peers and Open
+// are optional.
 type Options struct {
 	Self string // this node's ID
 	// Owner returns the ingest node of a stream, and whether the stream is live.
@@ -81,6 +91,8 @@ type Options struct {
 	Lag func(media.LiveID) time.Duration
 	// Program returns what is on the air on a stream that this node ingests.
 	Program func(context.Context, media.LiveID) Program
+	// IsWithdrawn reports whether the title of a stored track must no longer be shown.
+	IsWithdrawn func(Source) bool
 	// Peers returns the other nodes that are online.
 	Peers func() []string
 	// Open opens a stream to a service of another node.
@@ -149,11 +161,28 @@ func (s *Store) SetTrack(id media.LiveID, text string, track Track) {
 // Get returns the current title, and the recent titles with the newest first. If there is a current
 // title, it is also the first of the recent titles. The caller must not modify the slice.
 func (s *Store) Get(id media.LiveID) (current string, recent []Title) {
+	h := s.audibleHistory(id)
+	if !slices.ContainsFunc(h.Recent, s.isWithdrawn) {
+		return h.Current, h.Recent
+	}
+	if s.isWithdrawn(h.Recent[0]) {
+		h.Current = ""
+	}
+	return h.Current, slices.DeleteFunc(slices.Clone(h.Recent), s.isWithdrawn)
+}
+
+func (s *Store) isWithdrawn(t Title) bool {
+	isStoredTrack := t.Track.Source != Source{}
+	return isStoredTrack && s.opts.IsWithdrawn != nil && s.opts.IsWithdrawn(t.Track.Source)
+}
+
+// audibleHistory returns a stream's history up to the title that this node's listeners hear.
+func (s *Store) audibleHistory(id media.LiveID) history {
 	s.mu.Lock()
 	h := s.streams[id]
 	s.mu.Unlock()
 	if s.opts.Delayed == nil {
-		return h.Current, h.Recent
+		return h
 	}
 	if title, ok := s.opts.Delayed(id); ok {
 		// Hide the titles that are newer than the one that this node's listeners hear.
@@ -163,7 +192,7 @@ func (s *Store) Get(id media.LiveID) (current string, recent []Title) {
 	} else if s.opts.Lag != nil {
 		h = h.before(s.opts.Lag(id))
 	}
-	return h.Current, h.Recent
+	return h
 }
 
 // Program returns a stream's show and presenter. Without a new source or title, a change can take
