@@ -77,6 +77,9 @@ type Options struct {
 	// Actor, if not nil, builds the local actor with the given name. Followers are then sent the
 	// new signing key after it is replaced. Facts must include the catalog and the comments.
 	Actor func(ctx context.Context, name string) (*activitypub.Actor, error)
+	// IsWithdrawn, if not nil, is asked before each attempt to send a direct activity. If it returns
+	// true, the activity is dropped.
+	IsWithdrawn func(ctx context.Context, body []byte) (bool, error)
 	// Now returns the time.
 	Now func() time.Time
 	// Sane reports whether the system clock is set. Nothing is sent until it is set.

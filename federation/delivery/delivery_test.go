@@ -674,3 +674,18 @@ func TestThrottledWhileStreaming(t *testing.T) {
 		}
 	})
 }
+
+func TestWithdrawnDirectActivityIsDropped(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client := rejectingClient("nothing")
+		o := leaderOptions(t, newFixture(t), client)
+		o.IsWithdrawn = func(_ context.Context, body []byte) (bool, error) { return string(body) == "Create", nil }
+		d, stop := run(t, o)
+		defer stop()
+		inbox := inboxOf("a.example")
+		assert.NoError(t, d.Post(t.Context(), inbox, instance, []byte("Create")))
+		assert.NoError(t, d.Post(t.Context(), inbox, instance, []byte("Delete")))
+		time.Sleep(time.Minute)
+		checkEqual(t, "received", client.bodies(inbox), "Delete")
+	})
+}

@@ -63,14 +63,20 @@ func readDirect(ctx context.Context, q state.Querier, after int64) (all []direct
 }
 
 // loadDirect reads a direct activity's signer and body. The ok result is false if the activity no
-// longer exists.
+// longer exists, or must no longer be sent.
 func (d *Delivery) loadDirect(ctx context.Context, id int64) (actor string, body []byte, ok bool, err error) {
 	err = d.o.Facts.Read(ctx, func(q state.Querier) error {
 		return q.QueryRowContext(ctx, `SELECT actor, body FROM delivery_letter WHERE id = ?`, id).Scan(&actor, &body)
 	})
-	ok = err == nil
-	// RowError returns its last argument, here nil, if the row is missing.
-	return actor, body, ok, state.RowError(err, "queued activity", nil)
+	if err != nil {
+		// RowError returns its last argument, here nil, if the row is missing.
+		return "", nil, false, state.RowError(err, "queued activity", nil)
+	}
+	if d.o.IsWithdrawn == nil {
+		return actor, body, true, nil
+	}
+	withdrawn, err := d.o.IsWithdrawn(ctx, body)
+	return actor, body, !withdrawn, err
 }
 
 // Inbox is the delivery status of a remote inbox.

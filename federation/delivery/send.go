@@ -75,7 +75,7 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 		case err != nil:
 			return l.localFailure(ctx, err)
 		case !ok:
-			return result{} // done: the activity was evicted from the full queue
+			return result{} // done: the activity was evicted from the full queue, or is withdrawn
 		}
 		return l.send(ctx, work.inbox, publish.Message{Actor: actor, Body: body})
 	}

@@ -63,12 +63,9 @@ func scanMessage(r state.Row) (m message, err error) {
 	return m, err
 }
 
-// request builds a signed request. Its webhook-id is the same on every attempt and every node.
-func (m message) request(ctx context.Context, publicURL string, now time.Time) (*http.Request, error) {
-	var data map[string]any
-	if err := json.Unmarshal([]byte(m.data), &data); err != nil {
-		return nil, err
-	}
+// request builds a signed request with the given data. Its webhook-id is the same on every
+// attempt and every node.
+func (m message) request(ctx context.Context, data map[string]any, publicURL string, now time.Time) (*http.Request, error) {
 	// The stored link is only a path. Prefix it with the instance's public URL, or else with the
 	// origin at which the webhook was created.
 	if path, ok := data["url"].(string); ok {

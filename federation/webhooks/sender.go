@@ -114,23 +114,32 @@ func (s *Sender) drain(ctx context.Context, webhook string) {
 	for ctx.Err() == nil && s.Cluster.Consistent(ctx) == nil && s.Cluster.Leads() {
 		next, err := query(ctx, s.Store, scanMessage, messageQuery+` WHERE w.id = ?`, webhook)
 		if err != nil {
-			if ctx.Err() == nil {
-				s.readFailures.Do(func() { s.Log.Warn("failed to read webhook queue", "webhook", webhook, "error", err) })
-			}
+			s.reportReadFailure(ctx, webhook, err)
 			return
 		}
 		if len(next) == 0 || !s.due(next[0]) {
 			return
 		}
-		s.send(ctx, next[0])
+		data, err := s.Store.currentData(ctx, next[0])
+		if err != nil {
+			s.reportReadFailure(ctx, webhook, err)
+			return
+		}
+		s.send(ctx, next[0], data)
+	}
+}
+
+func (s *Sender) reportReadFailure(ctx context.Context, webhook string, err error) {
+	if ctx.Err() == nil {
+		s.readFailures.Do(func() { s.Log.Warn("failed to read webhook queue", "webhook", webhook, "error", err) })
 	}
 }
 
 // send makes one attempt to deliver m and records the result.
-func (s *Sender) send(ctx context.Context, m message) {
+func (s *Sender) send(ctx context.Context, m message, data map[string]any) {
 	m.at = cmp.Or(m.at, s.now().UnixMilli()) // an event without a time gets that of its first attempt
 	var res *http.Response
-	r, err := m.request(ctx, s.PublicURL, s.now())
+	r, err := m.request(ctx, data, s.PublicURL, s.now())
 	if err == nil {
 		res, err = s.client.Do(r)
 	}

@@ -1,0 +1,45 @@
+package discussion
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+
+	"shoal/federation/activitypub"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/comments"
+)
+
+// IsWithdrawn reports whether a queued activity carries a local comment that has since been deleted,
+// or whose video is no longer federated. An activity can wait for a week if its inbox is unreachable.
+func (d *Discussion) IsWithdrawn(ctx context.Context, body []byte) (bool, error) {
+	var activity struct {
+		Type   string
+		Object struct{ ID string }
+	}
+	// Decoding fails if the object is only an ID, and such an activity has no content.
+	hasObject := json.Unmarshal(body, &activity) == nil
+	if !hasObject || activity.Type != activitypub.TypeCreate || !d.isLocalComment(activity.Object.ID) {
+		return false, nil
+	}
+	c, err := d.findComment(ctx, activity.Object.ID)
+	if errors.Is(err, comments.ErrNotFound) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	v, err := d.o.Videos.Video(ctx, c.Video)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return true, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return c.State == comments.Deleted || !isFederated(&v), nil
+}
+
+func (d *Discussion) isLocalComment(id string) bool {
+	p, ok := d.o.At.Place(id)
+	return ok && p.Kind == activitypub.VideoPlace && len(p.Below) == 2 && p.At(0) == "comments"
+}
