@@ -1,0 +1,269 @@
+package app_test
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"fmt"
+	"io"
+	"iter"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"shoal/internal/app/apptest"
+	"shoal/internal/catalog"
+	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/testenv"
+)
+
+// frameMark is in every video frame of the replay that TestFallbackFollowsItsVideo withdraws.
+const frameMark = "a withdrawn frame"
+
+// originSite is a node on which something is derived from a video that is then withdrawn.
+type originSite struct {
+	adminClient
+	rtmp string
+}
+
+func startOriginSite(t *testing.T) originSite {
+	n := apptest.Start(t, apptest.Config(t, "--broadcast.grace", "2m"))
+	s := originSite{adminClient: logInAsRoot(t, n), rtmp: n.Addr("rtmp").String()}
+	s.liftStreamLimits()
+	return s
+}
+
+// publish starts an encoder, and returns the function that stops it.
+func (s originSite) publish(stream string, source iter.Seq[encoder.Packet]) (stop func()) {
+	var live struct{ StreamKey string }
+	s.must("GET", "/../videos/live/"+stream, "", &live)
+	ctx, cancel := context.WithCancel(s.Context())
+	var running sync.WaitGroup
+	p := encoder.Publisher{URL: "rtmp://" + s.rtmp + "/live/" + live.StreamKey, Source: source}
+	running.Go(func() { _ = p.Run(ctx) })
+	stop = func() {
+		cancel()
+		running.Wait()
+	}
+	s.Cleanup(stop)
+	eventually.NoError(s, "the stream", func() error { return s.isLive(stream) })
+	return stop
+}
+
+// record returns a public replay of the given length.
+func (s originSite) record(source iter.Seq[encoder.Packet], length time.Duration) string {
+	replay := s.createStream()
+	stop := s.publish(replay, source)
+	time.Sleep(length)
+	s.must("POST", "/studio/"+replay+"/end", "", nil)
+	stop()
+	eventually.NoError(s, "the replay", func() error { return s.call("GET", "/videos/"+replay+"/trim", "", nil) })
+	return replay
+}
+
+func (s originSite) previewPath(video string) string {
+	var v struct{ PreviewPath string }
+	s.must("GET", "/../videos/"+video, "", &v)
+	return v.PreviewPath
+}
+
+func (s originSite) fetchAsGuest(path string) []byte {
+	response, err := http.Get(s.url + path)
+	assert.NoError(s, err)
+	defer response.Body.Close()
+	body, err := io.ReadAll(response.Body)
+	assert.NoError(s, err)
+	return body
+}
+
+func demoLoop(t *testing.T) iter.Seq[encoder.Packet] {
+	clip, err := encoder.Demo()
+	assert.NoError(t, err)
+	return clip.Loop()
+}
+
+// withFrameMark puts frameMark into each video frame, as an SEI message with unregistered user data.
+func withFrameMark(source iter.Seq[encoder.Packet]) iter.Seq[encoder.Packet] {
+	const tagHeader = 5
+	sei := slices.Concat([]byte{6, 5, byte(len(frameMark))}, []byte(frameMark), []byte{0x80})
+	unit := append(binary.BigEndian.AppendUint32(nil, uint32(len(sei))), sei...)
+	return func(yield func(encoder.Packet) bool) {
+		for p := range source {
+			if p.Type == encoder.Video && p.IsFrame() {
+				p.Data = slices.Concat(p.Data[:tagHeader], unit, p.Data[tagHeader:])
+			}
+			if !yield(p) {
+				return
+			}
+		}
+	}
+}
+
+// wiretap keeps what the first client sends to a server.
+type wiretap struct {
+	mu   sync.Mutex
+	sent []byte
+}
+
+func startWiretap(t *testing.T, server string) (w *wiretap, address string) {
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	assert.NoError(t, err)
+	upstream, err := net.Dial("tcp", server)
+	assert.NoError(t, err)
+	w = new(wiretap)
+	var running sync.WaitGroup
+	running.Go(func() {
+		client, err := l.Accept()
+		if err != nil {
+			return
+		}
+		defer client.Close()
+		running.Go(func() { _, _ = io.Copy(io.MultiWriter(w, upstream), client) })
+		_, _ = io.Copy(client, upstream)
+	})
+	t.Cleanup(func() {
+		l.Close()
+		upstream.Close()
+		running.Wait()
+	})
+	return w, l.Addr().String()
+}
+
+func (w *wiretap) Write(b []byte) (int, error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	w.sent = append(w.sent, b...)
+	return len(b), nil
+}
+
+// take returns what was sent since the last call.
+func (w *wiretap) take() (sent []byte) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	sent, w.sent = w.sent, nil
+	return sent
+}
+
+func TestLateRefusalWithdrawsThumbnail(t *testing.T) {
+	testenv.Program(t, "ffmpeg")
+	t.Parallel()
+	s := startOriginSite(t)
+	room, _ := s.newPermanentStream(catalog.Public)
+	const program = `{"revision": %d, "talks": [
+		{"id": "one", "title": "Talk", "start": "2030-05-17T10:00:00Z", "end": "2030-05-17T11:00:00Z", "doNotRecord": %t}]}`
+	s.must("PUT", "/lives/"+room+"/talks", fmt.Sprintf(program, 0, false), nil)
+	s.must("PUT", "/lives/"+room+"/talks/now", `{"talk": "one"}`, nil)
+	s.publish(room, demoLoop(t))
+	hasThumbnail := func() bool { return !strings.HasSuffix(s.previewPath(room), "-0.jpg") }
+	eventually.True(t, "a thumbnail", hasThumbnail)
+	path := s.previewPath(room)
+	anyVersion := "/lazy-static/thumbnails/" + room + "-0.jpg"
+	preview, thumbnail := s.fetchAsGuest(path), s.fetchAsGuest(anyVersion)
+
+	s.must("PUT", "/lives/"+room+"/talks", fmt.Sprintf(program, 1, true), nil)
+	if bytes.Equal(s.fetchAsGuest(path), preview) {
+		t.Error("guests still get the preview")
+	}
+	if bytes.Equal(s.fetchAsGuest(anyVersion), thumbnail) {
+		t.Error("guests still get the thumbnail")
+	}
+	eventually.True(t, "the thumbnail's removal", func() bool { return !hasThumbnail() })
+}
+
+// TestFallbackFollowsItsVideo watches a restream while the fallback's video is trimmed and restricted.
+func TestFallbackFollowsItsVideo(t *testing.T) {
+	t.Parallel()
+	s := startOriginSite(t)
+	const unmarked = 2 * time.Second
+	source := encoder.Chain(encoder.Apply(demoLoop(t), encoder.Until(unmarked)), withFrameMark(demoLoop(t)))
+	replay := s.record(source, 9*time.Second)
+	stream, _ := s.newPermanentStream(catalog.Public)
+	_, targetKey := s.newPermanentStream(catalog.Private)
+	s.must("PUT", "/lives/"+stream+"/fallback", fmt.Sprintf(`{"video": %q}`, replay), nil)
+	stop := s.publish(stream, demoLoop(t))
+	tap, address := startWiretap(t, s.rtmp)
+	s.must("PUT", "/lives/"+stream+"/restream", fmt.Sprintf(`{"targets": [{"url": "rtmp://%s/live", "key": %q}]}`, address, targetKey), nil)
+	eventually.True(t, "the restream", func() bool { return len(tap.take()) > 0 })
+	stop()
+	hasMark := func() bool { return bytes.Contains(tap.take(), []byte(frameMark)) }
+	wantNoMark := func(when string, watch time.Duration) {
+		t.Helper()
+		time.Sleep(time.Second) // for the frames that are on their way
+		tap.take()
+		time.Sleep(watch)
+		sent := tap.take()
+		if len(sent) == 0 || bytes.Contains(sent, []byte(frameMark)) {
+			t.Errorf("%s: the target got %d bytes with %d marked frames", when, len(sent), bytes.Count(sent, []byte(frameMark)))
+		}
+	}
+
+	eventually.True(t, "the marked part", hasMark)
+	s.must("PUT", "/videos/"+replay+"/trim", fmt.Sprintf(`{"end": %d}`, unmarked.Milliseconds()), nil)
+	wantNoMark("after the trim", 2*time.Second)
+
+	s.must("PUT", "/videos/"+replay+"/trim", `{"start": 3000}`, nil)
+	eventually.True(t, "the marked part", hasMark)
+	s.must("PUT", "/../videos/"+replay, `{"privacy": 3}`, nil)
+	wantNoMark("in the still", 6*time.Second)
+}
+
+func TestWebhookRetryHasCurrentValues(t *testing.T) {
+	t.Parallel()
+	s := startOriginSite(t)
+	bodies := make(chan string, 10)
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, _ := io.ReadAll(r.Body)
+		bodies <- string(body)
+		w.WriteHeader(http.StatusServiceUnavailable)
+	}))
+	defer receiver.Close()
+	s.must("POST", "/webhooks", fmt.Sprintf(`{"name": "Chat", "url": %q, "events": ["replay.ready"]}`, receiver.URL), nil)
+	replay := s.record(demoLoop(t), 3*time.Second)
+	expect := func(want string) {
+		t.Helper()
+		eventually.True(t, "an attempt", func() bool { return len(bodies) > 0 })
+		if body := <-bodies; !strings.Contains(body, want) {
+			t.Errorf("got %s, want %s", body, want)
+		}
+	}
+	expect(`"privacy":"public"`)
+	s.must("PUT", "/../videos/"+replay, `{"privacy": 3, "name": "Renamed"}`, nil)
+	expect(`"name":"Renamed","privacy":"private"`)
+}
+
+func TestWithdrawnTracksLeaveRecentTitles(t *testing.T) {
+	runRadio(t, func(t *testing.T, r *radio) {
+		r.start()
+		r.login()
+		stream, _ := r.newStream("Harbor Radio", true)
+		music, tracks := r.newPlaylist("Deleted", "Restricted", "Renamed", "Unchanged")
+		api := "/api/v1/shoal/lives/" + stream
+		r.call("PUT", api+"/station", `{"name": "harbor"}`, nil)
+		r.call("PUT", api+"/schedule", fmt.Sprintf(`{"timeZone": "UTC", "slots": [
+			{"name": "Music", "days": [1, 2, 3, 4, 5, 6], "start": "00:00", "end": "00:00", "playlist": %q}]}`, music), nil)
+		time.Sleep(75 * time.Second)
+		expect := func(want ...string) {
+			t.Helper()
+			var reply struct{ Recent []struct{ Text string } }
+			r.call("GET", "/listen/harbor.json", "", &reply)
+			var got []string
+			for _, title := range reply.Recent {
+				got = append(got, title.Text)
+			}
+			if !slices.Equal(got, want) {
+				t.Errorf("the recent titles are %q, want %q", got, want)
+			}
+		}
+		expect("Unchanged", "Renamed", "Restricted", "Deleted")
+		r.call("DELETE", "/api/v1/videos/"+tracks[0], "", nil)
+		r.call("PUT", "/api/v1/videos/"+tracks[1], `{"privacy": 3}`, nil)
+		r.call("PUT", "/api/v1/videos/"+tracks[2], `{"name": "Anonymous"}`, nil)
+		expect("Unchanged")
+	})
+}
