@@ -10,6 +10,7 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -23,7 +24,7 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-// frameMark is in every video frame of the replay that TestFallbackFollowsItsVideo withdraws.
+// frameMark is in the video frames that a test withdraws.
 const frameMark = "a withdrawn frame"
 
 // originSite is a node on which something is derived from a video that is then withdrawn.
@@ -39,13 +40,13 @@ func startOriginSite(t *testing.T) originSite {
 	return s
 }
 
-// publish starts an encoder, and returns the function that stops it.
+// publish starts an encoder, and returns the function that cuts it off. The broadcast then stays open.
 func (s originSite) publish(stream string, source iter.Seq[encoder.Packet]) (stop func()) {
 	var live struct{ StreamKey string }
 	s.must("GET", "/../videos/live/"+stream, "", &live)
 	ctx, cancel := context.WithCancel(s.Context())
 	var running sync.WaitGroup
-	p := encoder.Publisher{URL: "rtmp://" + s.rtmp + "/live/" + live.StreamKey, Source: source}
+	p := encoder.Publisher{URL: "rtmp://" + s.rtmp + "/live/" + live.StreamKey, Source: source, Abort: true}
 	running.Go(func() { _ = p.Run(ctx) })
 	stop = func() {
 		cancel()
@@ -80,6 +81,17 @@ func (s originSite) fetchAsGuest(path string) []byte {
 	body, err := io.ReadAll(response.Body)
 	assert.NoError(s, err)
 	return body
+}
+
+var listedFiller = regexp.MustCompile(`(?m)^main-\S+_\d+\.mp4$`)
+
+// fillers returns the paths of the segments that stand in for a stream's source in its classic playlist.
+func (s originSite) fillers(stream string) (paths []string) {
+	dir := "/static/streaming-playlists/hls/" + stream + "/"
+	for _, name := range listedFiller.FindAll(s.fetchAsGuest(dir+"classic-main.m3u8"), -1) {
+		paths = append(paths, dir+string(name))
+	}
+	return paths
 }
 
 func demoLoop(t *testing.T) iter.Seq[encoder.Packet] {
@@ -150,7 +162,7 @@ func (w *wiretap) take() (sent []byte) {
 	return sent
 }
 
-func TestLateRefusalWithdrawsThumbnail(t *testing.T) {
+func TestLateRefusalWithdrawsFrames(t *testing.T) {
 	testenv.Program(t, "ffmpeg")
 	t.Parallel()
 	s := startOriginSite(t)
@@ -159,12 +171,18 @@ func TestLateRefusalWithdrawsThumbnail(t *testing.T) {
 		{"id": "one", "title": "Talk", "start": "2030-05-17T10:00:00Z", "end": "2030-05-17T11:00:00Z", "doNotRecord": %t}]}`
 	s.must("PUT", "/lives/"+room+"/talks", fmt.Sprintf(program, 0, false), nil)
 	s.must("PUT", "/lives/"+room+"/talks/now", `{"talk": "one"}`, nil)
-	s.publish(room, demoLoop(t))
+	stop := s.publish(room, withFrameMark(demoLoop(t)))
 	hasThumbnail := func() bool { return !strings.HasSuffix(s.previewPath(room), "-0.jpg") }
 	eventually.True(t, "a thumbnail", hasThumbnail)
 	path := s.previewPath(room)
 	anyVersion := "/lazy-static/thumbnails/" + room + "-0.jpg"
 	preview, thumbnail := s.fetchAsGuest(path), s.fetchAsGuest(anyVersion)
+	stop()
+	eventually.True(t, "a filler", func() bool { return len(s.fillers(room)) > 0 })
+	filler := s.fillers(room)[0]
+	if !bytes.Contains(s.fetchAsGuest(filler), []byte(frameMark)) {
+		t.Fatal("the filler does not repeat a frame")
+	}
 
 	s.must("PUT", "/lives/"+room+"/talks", fmt.Sprintf(program, 1, true), nil)
 	if bytes.Equal(s.fetchAsGuest(path), preview) {
@@ -172,6 +190,9 @@ func TestLateRefusalWithdrawsThumbnail(t *testing.T) {
 	}
 	if bytes.Equal(s.fetchAsGuest(anyVersion), thumbnail) {
 		t.Error("guests still get the thumbnail")
+	}
+	if bytes.Contains(s.fetchAsGuest(filler), []byte(frameMark)) {
+		t.Error("guests still get the filler")
 	}
 	eventually.True(t, "the thumbnail's removal", func() bool { return !hasThumbnail() })
 }
@@ -211,6 +232,11 @@ func TestFallbackFollowsItsVideo(t *testing.T) {
 	eventually.True(t, "the marked part", hasMark)
 	s.must("PUT", "/../videos/"+replay, `{"privacy": 3}`, nil)
 	wantNoMark("in the still", 6*time.Second)
+	for _, filler := range s.fillers(stream) {
+		if bytes.Contains(s.fetchAsGuest(filler), []byte(frameMark)) {
+			t.Errorf("%s repeats a frame of the replay", filler)
+		}
+	}
 }
 
 func TestWebhookRetryHasCurrentValues(t *testing.T) {

@@ -72,6 +72,15 @@ func cutComment(file []byte) (image, text []byte) {
 	return image[:at], comment[2:]
 }
 
+// withoutOrigin removes a frame's mark, which viewers need not know. It may overwrite file.
+func withoutOrigin(file []byte) []byte {
+	image, text := cutComment(file)
+	if !bytes.HasPrefix(text, []byte(originPrefix)) {
+		return file
+	}
+	return append(image, endOfImage...)
+}
+
 func parseMark(file []byte) mark {
 	_, text := cutComment(file)
 	encoded, isFrame := bytes.CutPrefix(text, []byte(originPrefix))

@@ -33,8 +33,7 @@ func (g *Gallery) read(ctx context.Context, v *catalog.Video, version int64, siz
 	if size == blob.Preview {
 		return file, nil
 	}
-	image, _ := cutComment(file) // viewers need not know the origin
-	return append(image, endOfImage...), nil
+	return withoutOrigin(file), nil
 }
 
 // check returns nil if a version of a video's thumbnail may be served.
