@@ -83,12 +83,12 @@ func (s originSite) fetchAsGuest(path string) []byte {
 	return body
 }
 
-var listedFiller = regexp.MustCompile(`(?m)^main-\S+_\d+\.mp4$`)
+var listedFiller = regexp.MustCompile(`main-[^\s"]+_\d+\.mp4`)
 
 // fillers returns the paths of the segments that stand in for a stream's source in its classic playlist.
 func (s originSite) fillers(stream string) (paths []string) {
 	dir := "/static/streaming-playlists/hls/" + stream + "/"
-	for _, name := range listedFiller.FindAll(s.fetchAsGuest(dir+"classic-main.m3u8"), -1) {
+	for _, name := range listedFiller.FindAll(s.fetchAsGuest(dir+"classic-main.m3u8?rewind=1"), -1) {
 		paths = append(paths, dir+string(name))
 	}
 	return paths

@@ -45,8 +45,8 @@ type Init struct {
 	// this run. A filler is a still frame with silence, which keeps players going while the encoder
 	// is absent.
 	Fillers uint64
-	// CountsFillers is false if an older release segmented the run. No fillers may follow it then,
-	// because the nodes could not agree on their number.
+	// CountsFillers is false if no fillers may follow the run: it is a fallback's video, or an older
+	// release segmented it, so that the nodes could not agree on their number.
 	CountsFillers bool
 	// Date is the wall-clock time of Start, taken from the arrival of the first unit.
 	// EXT-X-PROGRAM-DATE-TIME is computed from it.
