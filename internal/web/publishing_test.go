@@ -51,6 +51,10 @@ func TestPublishingPages(t *testing.T) {
 	p.Wait(waitTimeout, shows(".remote-copy", "Published")+" && "+shows(".remote-copy", "<b>keynote"))
 	inspect("publishing", "body")
 
+	tube.Do(func(s *peertube.State) { s.Channels = append(s.Channels, 3) })
+	p.Goto(s.URL + "/my/publishing")
+	p.Wait(waitTimeout, `!!document.querySelector('.remote-settings option[value="3"]')`)
+
 	p.Goto(s.URL + "/my/videos")
 	row := fmt.Sprintf(`[data-uuid="%s"]`, meeting)
 	click(row + " [type=checkbox]")

@@ -210,6 +210,7 @@ func TestTrimmedTalkKeepsItsLink(t *testing.T) {
 	before := f.onlyVideo()
 	f.trim(talk)
 	f.rest = ", trimmed"
+	f.expectVideos("Keynote:3")
 	f.setState(0, peertube.Transcoding)
 	f.act("replace", talk)
 	f.expectStatus(talk, "waiting processing")
