@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/rpc"
+	"shoal/internal/sys/effect"
 )
 
 // Changes that were queued without quorum may restrict or delete media. Nodes outside the venue do
@@ -88,15 +89,16 @@ func (q *Queue) GatedOpen(open rpc.Open) rpc.Open {
 }
 
 // withholdsMedia reports whether the queue has changes that other nodes must learn of before they
-// get any media. Outside a venue, an event continues on all nodes that can reach each other, so the
-// commands that every cluster queues for an event do not count.
+// get any media. Outside a venue, an event continues on all nodes that can reach each other, so only
+// withdrawals count.
 func (q *Queue) withholdsMedia() bool {
 	if q.Enabled() {
 		return q.ChangesVideos()
 	}
 	return slices.ContainsFunc(q.entries(), func(e entry) bool {
 		r, _ := ruleOf(e.command)
-		return e.Video != "" && !r.AnyCluster
+		setsLimits := e.Basis != nil && len(e.Basis.Limits) > 0
+		return e.Video != "" && (setsLimits || r.withdraws == effect.Always || r.subject == effect.Trim)
 	})
 }
 
