@@ -219,7 +219,7 @@ func (a *actor) split(ctx context.Context, r Recording, stream *live.Stream, pol
 
 // finishBefore finishes r at a split, and describes what remains of it.
 func (a *actor) finishBefore(ctx context.Context, r Recording, split Split) Recorded {
-	progress := r.Progress()
+	estimate := r.Progress().estimate()
 	recorded, err := r.FinishBefore(ctx, split.Segment)
 	if err != nil {
 		a.lives.Log.Error("failed to finalize recording; keeping partial recording",
@@ -231,7 +231,12 @@ func (a *actor) finishBefore(ctx context.Context, r Recording, split Split) Reco
 	case err == nil:
 		return Recorded{} // everything before the split was unrecorded
 	}
-	return Recorded{Duration: progress.Duration, Bytes: progress.Bytes, Fallback: progress.Fallback} // an estimate
+	return estimate
+}
+
+// estimate describes a recording whose files cannot be read.
+func (p Progress) estimate() Recorded {
+	return Recorded{Duration: p.Duration, Bytes: p.Bytes, Fallback: p.Fallback}
 }
 
 // awaitFirstSegment waits until r has passed a segment or reports an error, for at most

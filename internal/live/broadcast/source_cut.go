@@ -120,6 +120,7 @@ func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (
 	if !diskResponds(ctx, r) {
 		return nil, diskio.ErrHanging
 	}
+	estimate := r.Progress().estimate()
 	var recorded *Recorded // valid once finished is closed
 	finished := make(chan struct{})
 	go func() {
@@ -147,7 +148,7 @@ func (a *actor) restartRecording(ctx context.Context, s *Session, at cutPoint) (
 		split := Split{Session: session, Segment: at.segment, At: at.time}
 		pending = newSplitRecording(next, a.lives.Recorder, split, func() Recorded {
 			<-finished
-			return *cmp.Or(recorded, &Recorded{})
+			return *cmp.Or(recorded, &estimate)
 		})
 		next = pending // until the rollover is committed
 	}
