@@ -104,7 +104,8 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 	}
 	batch.addLivePost()
 	// Mastodon shows a video only once, even if it has deleted it since.
-	if replacesStream && (inboxKnowsSubject || change.First < change.Since) {
+	isPublicAgain := !inboxKnowsSubject && change.First < change.Since
+	if isPublicAgain || replacesStream && inboxKnowsSubject {
 		batch.addReplayPost()
 	}
 	if inboxKnowsSubject {

@@ -47,7 +47,7 @@ func (p *Publisher) Post(ctx context.Context, v *catalog.Video, id string) (*act
 		Video:     v.UUID,
 		ID:        id,
 		Line:      line,
-		Page:      p.absoluteURL(links.Page(content.linked)),
+		Page:      p.absoluteURL(links.Page(v)),
 		Card:      content.card,
 		Published: content.published,
 		Updated:   content.updated,
@@ -60,7 +60,6 @@ func (p *Publisher) Post(ctx context.Context, v *catalog.Video, id string) (*act
 // postContent is what differs between the kinds of posts.
 type postContent struct {
 	textKey   string
-	linked    *catalog.Video
 	card      string // see activitypub.PostFacts
 	published time.Time
 	updated   time.Time // zero unless the post has been edited
@@ -80,20 +79,19 @@ func (p *Publisher) broadcastPost(ctx context.Context, v *catalog.Video, session
 	}
 	if session == current {
 		updated := editedAfter(v, broadcast.Start.Add(editDelay))
-		return postContent{textKey: "live", linked: v, card: session, published: broadcast.Start, updated: updated}, nil
+		return postContent{textKey: "live", card: session, published: broadcast.Start, updated: updated}, nil
 	}
-	ended := postContent{textKey: "ended", linked: v, card: session + "-ended", published: broadcast.Start, updated: v.Updated}
-	if broadcast.Replay == "" {
+	ended := postContent{textKey: "ended", card: session + "-ended", published: broadcast.Start, updated: v.Updated}
+	if p.Posts == nil || v.Live == nil || !v.Live.Permanent {
 		return ended, nil
 	}
-	replay, err := p.store.Video(ctx, broadcast.Replay)
-	if err != nil {
-		return ended, catalog.IgnoreNotFound(err)
+	// A permanent stream's new title may be that of its next broadcast, or may have lost a word that
+	// must not stay. In either case, neither title is right for this post.
+	title, err := p.Posts.Title(ctx, session)
+	if title != v.Name {
+		ended.textKey = "endedUntitled"
 	}
-	if replay.Privacy.IsFederated() {
-		ended.linked = &replay
-	}
-	return ended, nil
+	return ended, err
 }
 
 func (p *Publisher) replayPost(ctx context.Context, v *catalog.Video, id string) (postContent, error) {
@@ -107,7 +105,7 @@ func (p *Publisher) replayPost(ctx context.Context, v *catalog.Video, id string)
 	if made.IsZero() {
 		return postContent{}, catalog.ErrNotFound
 	}
-	return postContent{textKey: "replay", linked: v, card: id, published: made, updated: editedAfter(v, made)}, nil
+	return postContent{textKey: "replay", card: id, published: made, updated: editedAfter(v, made)}, nil
 }
 
 // editedAfter returns when a video was last edited if that was after t, and otherwise the zero time.

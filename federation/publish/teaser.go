@@ -25,17 +25,15 @@ func (p *Publisher) teaser(ctx context.Context, v *catalog.Video, input *activit
 		}
 		text += " …"
 	}
-	// A stream that is running or has ended for good is no longer planned.
-	if input.Live == nil || len(input.Live.Schedules) == 0 || v.State != catalog.WaitingForLive {
+	if input.Live == nil || v.State != catalog.WaitingForLive {
 		return text
 	}
-	starts := input.Live.Schedules
-	next := slices.IndexFunc(starts, p.now().Before)
-	start := starts[len(starts)-1] // a stream can be late
-	if next >= 0 {
-		start = starts[next]
+	next := slices.IndexFunc(input.Live.Schedules, p.now().Before)
+	if next < 0 {
+		return text
 	}
-	return translate(language, "planned", "{time}", p.formatStart(ctx, v, start)) + "\n\n" + text
+	start := p.formatStart(ctx, v, input.Live.Schedules[next])
+	return translate(language, "planned", "{time}", start) + "\n\n" + text
 }
 
 // formatStart writes a time so that readers in any country can convert it, such as

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"shoal/internal/app/apptest"
+	"shoal/internal/catalog"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/foreign"
@@ -232,9 +233,39 @@ func TestMastodonFollowsPermanentStream(t *testing.T) {
 	stop := s.startEncoder(uuid)
 	s.awaitTimeline("Service", "Old Mill is live")
 	stop()
-	s.awaitTimeline("Service", "Old Mill was live", "Service - ")
+	s.awaitTimeline("Service", "Old Mill was live: Service", "Service - ")
+	s.call("PUT", "/videos/"+uuid, map[string]string{"name": "Concert"}, nil)
+	s.awaitTimeline("Concert", "Old Mill was live https://", "Service - ")
 	s.call("PUT", "/videos/"+uuid, map[string]int{"privacy": 3}, nil)
 	s.awaitTimeline("Service - ")
+}
+
+// TestMastodonMissesPrivateBroadcast makes a stream public after a broadcast, which must get no post.
+func TestMastodonMissesPrivateBroadcast(t *testing.T) {
+	t.Parallel()
+	s := newFollowedSite(t)
+	var created struct{ Video struct{ UUID string } }
+	s.call("POST", "/videos/live", map[string]any{"name": "Trial", "channelId": 1, "privacy": 3, "permanentLive": true}, &created)
+	video := "/videos/" + created.Video.UUID
+	awaitState := func(want catalog.VideoState) {
+		s.await(fmt.Sprint("the state ", want), func() bool {
+			var v struct {
+				State struct{ ID catalog.VideoState }
+			}
+			s.call("GET", video, nil, &v)
+			return v.State.ID == want
+		})
+	}
+	stop := s.startEncoder(created.Video.UUID)
+	awaitState(catalog.Published)
+	stop()
+	awaitState(catalog.WaitingForLive)
+	s.call("PUT", video, map[string]int{"privacy": 1}, nil)
+	s.awaitTimeline("Trial")
+	for _, name := range []string{"Service", "Concert"} { // the second shows that the first is complete
+		s.call("PUT", video, map[string]string{"name": name}, nil)
+		s.awaitTimeline(name)
+	}
 }
 
 func TestMastodonShowsProfile(t *testing.T) {

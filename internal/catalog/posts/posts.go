@@ -21,6 +21,20 @@ func Register(reg *state.Registry) {
 
 // tables is schema version 1. In the SQL, privacy 1 is Public.
 const tables = `
+-- The sessions during which their stream was public, with its title at their end.
+CREATE TABLE public_session (
+	session TEXT PRIMARY KEY REFERENCES session (uuid) ON DELETE CASCADE,
+	name TEXT NOT NULL
+) STRICT, WITHOUT ROWID;
+INSERT INTO public_session SELECT s.uuid, v.name FROM session s JOIN video v ON v.id = s.video_id WHERE s.end_at = 0 AND v.privacy = 1;
+CREATE TRIGGER public_session_begun AFTER INSERT ON session BEGIN
+	INSERT INTO public_session SELECT NEW.uuid, name FROM video WHERE id = NEW.video_id AND privacy = 1 ON CONFLICT DO NOTHING;
+END;
+CREATE TRIGGER public_session_changed AFTER UPDATE OF name, privacy ON video WHEN NEW.is_live AND NEW.privacy = 1 BEGIN
+	INSERT INTO public_session SELECT uuid, NEW.name FROM session WHERE video_id = NEW.id AND end_at = 0
+		ON CONFLICT (session) DO UPDATE SET name = excluded.name;
+END;
+
 -- The videos that have been a public stream, and are now its replay.
 CREATE TABLE replay_post (
 	video INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -75,12 +89,22 @@ func (s *Store) ReplayMade(ctx context.Context, video int64) (time.Time, error) 
 	return state.Time(made), err
 }
 
-// Latest returns the IDs of the posts for a stream's latest broadcasts, newest first.
+// Latest returns the IDs of the posts for a stream's latest public broadcasts, newest first.
 func (s *Store) Latest(ctx context.Context, video int64, count int) ([]string, error) {
 	return state.Get(ctx, s.reader, func(q state.Querier) ([]string, error) {
 		return state.List(ctx, q, "posts of a stream", state.ScanColumn[string], `SELECT coalesce(k.first, s.uuid) AS post
-			FROM session s LEFT JOIN session_continuation k ON k.session = s.uuid
+			FROM session s CROSS JOIN public_session p ON p.session = s.uuid LEFT JOIN session_continuation k ON k.session = s.uuid
 			WHERE s.video_id = ? GROUP BY post ORDER BY max(s.id) DESC LIMIT ?`, video, count)
+	})
+}
+
+// Title returns the title that a stream had at the end of a post's broadcast, or "" if it is unknown.
+func (s *Store) Title(ctx context.Context, post string) (string, error) {
+	return state.Get(ctx, s.reader, func(q state.Querier) (string, error) {
+		return state.One(ctx, q, "title of a broadcast", nil, state.ScanColumn[string], `SELECT p.name
+			FROM session s CROSS JOIN public_session p ON p.session = s.uuid
+			WHERE s.uuid IN (SELECT ?1 UNION ALL SELECT session FROM session_continuation WHERE first = ?1)
+			ORDER BY s.id DESC LIMIT 1`, post)
 	})
 }
 
