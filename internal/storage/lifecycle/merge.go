@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"slices"
 
 	"shoal/internal/catalog"
@@ -217,7 +216,7 @@ func (m *Manager) withoutExcluded(ctx context.Context, session string, runs []re
 // removeIfEmpty removes a recording's directory if the file system confirms that it has no media.
 func (m *Manager) removeIfEmpty(session string) {
 	if dir, err := m.opts.Store.Recording(session); err == nil {
-		_ = os.Remove(filepath.Join(dir, recording.HashCacheFile))
+		recording.RemoveCaches(dir)
 		_ = os.Remove(dir) // fails if any other file is left
 	}
 }

@@ -31,6 +31,8 @@ type Quality struct {
 	Height int   `json:"height"`
 	FPS    int   `json:"fps"`  // rounded; 0 if unknown
 	Size   int64 `json:"size"` // size of the MP4 download in bytes
+	// ProgressiveSize is the size of the progressive MP4. Releases before 0.7.0 do not report it.
+	ProgressiveSize int64 `json:"progressiveSize,omitempty"`
 }
 
 // Qualities returns the alternates that are nearly complete, largest first. Downloads are named by
@@ -56,7 +58,13 @@ func (r *Recording) Qualities() (all []Quality) {
 			continue
 		}
 		if m, err := r.MP4(id); err == nil {
-			all = append(all, Quality{summary.Width, summary.Height, summary.Rate, m.Size()})
+			all = append(all, Quality{
+				Width:           summary.Width,
+				Height:          summary.Height,
+				FPS:             summary.Rate,
+				Size:            m.Size(),
+				ProgressiveSize: m.ProgressiveSize(),
+			})
 		}
 	}
 	slices.SortFunc(all, func(a, b Quality) int { return cmp.Compare(b.Height, a.Height) })

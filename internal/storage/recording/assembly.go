@@ -92,9 +92,9 @@ func (a *assembly) read(s *scanner, piece *downloadPiece, e *entry) error {
 	if found != e.counts {
 		return fmt.Errorf("chunks do not match the index: %w", ErrDamaged)
 	}
-	// A bare download is an MP3 file, which has only the samples and needs no moof box.
+	// An MP3 file or a progressive MP4 has only the samples here, and needs no moof box.
 	if piece.bare {
-		a.placeBare()
+		a.placeBare(piece)
 		return nil
 	}
 	a.size = piece.sizeOf(e.total()) - piece.sizeOf(e.priorCounts)
@@ -157,20 +157,34 @@ func (a *assembly) buildHeader(piece *downloadPiece, e *entry) error {
 		if b, err = t.appendTraf(b, piece, dataOffset); err != nil {
 			return err
 		}
-		for _, c := range t.chunks {
-			c.dstOffset = dataOffset
-			dataOffset += c.size
-			if c.hasParamSets {
-				dataOffset += int64(len(piece.paramSets))
-			}
-			a.chunks = append(a.chunks, c)
-		}
+		dataOffset = a.placeChunks(t, piece, dataOffset)
 	}
 	if dataOffset != a.size {
 		return fmt.Errorf("assembled %d bytes, expected %d: %w", dataOffset, a.size, ErrDamaged)
 	}
 	a.head = appendBoxHeader(b, a.size-moofSize, "mdat")
 	return nil
+}
+
+// placeBare is like buildHeader, for a download that has only the samples.
+func (a *assembly) placeBare(piece *downloadPiece) {
+	a.head, a.chunks, a.size = a.head[:0], a.chunks[:0], 0
+	for i := range a.tracks {
+		a.size = a.placeChunks(&a.tracks[i], piece, a.size)
+	}
+}
+
+// placeChunks places a track's chunks from the given offset, and returns the offset after them.
+func (a *assembly) placeChunks(t *assembledTrack, piece *downloadPiece, offset int64) int64 {
+	for _, c := range t.chunks {
+		c.dstOffset = offset
+		offset += c.size
+		if c.hasParamSets {
+			offset += int64(len(piece.paramSets))
+		}
+		a.chunks = append(a.chunks, c)
+	}
+	return offset
 }
 
 // appendTraf appends the track's traf box, for samples that start at the given offset in the

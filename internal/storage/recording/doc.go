@@ -9,7 +9,8 @@
 //
 // A Section selects part of a recording, for a trimmed video. A Listing is a run's index without
 // its media, and a Piece is a range of segments to copy from another replica. In this package,
-// "download" means the single MP4 file that Recording.MP4 generates from all runs of a rendition.
+// "download" means the single file that Recording.MP4 or Recording.ProgressiveMP4 generates from all
+// runs of a rendition. HashCacheFile and SampleCacheFile name caches, which may be missing.
 //
 // A rendition is one version of the stream, such as the main one, audio only or a lower resolution.
 // A segment consists of chunks, each of which is one moof and mdat pair. An epoch is a number that

@@ -11,6 +11,11 @@ import (
 func (m *MP4) Fingerprint() string {
 	h := sha256.New()
 	h.Write(m.head)
+	if p := m.progressive; p != nil {
+		// The tables have the fingerprint of the fragmented MP4, which determines everything else.
+		fmt.Fprintln(h, p.tables.fingerprint, m.size, string(p.userData))
+		return fmt.Sprintf("%x", h.Sum(nil)[:12])
+	}
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		// Hash a run boundary only if it affects the download's bytes. That is the case at a

@@ -161,6 +161,15 @@ func FuzzRepair(f *testing.F) {
 			}
 			reader := m.Open()
 			defer reader.Close()
+			if _, err = io.Copy(io.Discard, reader); err != nil {
+				return err
+			}
+			progressive, err := r.ProgressiveMP4(media.Main)
+			if err != nil {
+				return nil
+			}
+			reader = progressive.Open()
+			defer reader.Close()
 			_, err = io.Copy(io.Discard, reader)
 			return err
 		}

@@ -28,6 +28,9 @@ const (
 // maxInit is the maximum size of an init segment. Shoal's are 1 to 2 KB.
 const maxInit = 1 << 20
 
+// maxTracks is the maximum number of tracks in a run.
+const maxTracks = 8
+
 var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // appendHeader appends the index header for r.
@@ -83,7 +86,7 @@ func (r *Run) check() error {
 	if r.First > math.MaxInt64 {
 		return fmt.Errorf("invalid first segment number %d", r.First)
 	}
-	if len(r.Tracks) == 0 || len(r.Tracks) > 8 {
+	if len(r.Tracks) == 0 || len(r.Tracks) > maxTracks {
 		return fmt.Errorf("invalid track count %d", len(r.Tracks))
 	}
 	for i, t := range r.Tracks {

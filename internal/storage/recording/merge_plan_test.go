@@ -152,8 +152,9 @@ func TestMergeWhole(t *testing.T) {
 	to := filepath.Join(tempDir(t), "copy")
 	merge(t, to, r.Dir())
 	files, err := os.ReadDir(r.Dir())
-	if err != nil || len(files) != 4 {
-		t.Fatal(files, err)
+	assert.NoError(t, err)
+	if len(files) != 5 { // two runs and the sample cache
+		t.Fatal(files)
 	}
 	for _, f := range files {
 		if !bytes.Equal(read(t, r.Dir(), f.Name()), read(t, to, f.Name())) {

@@ -190,6 +190,9 @@ type outTrack struct {
 	entries   [][]byte  // the distinct sample entries of all runs
 }
 
+// index returns the track's position in movie.tracks.
+func (t *outTrack) index() int { return int(t.id) - 1 }
+
 // mutedTrack receives the samples that a download leaves out. Their bytes stay in the file, because
 // its size is computed from the index, but no box refers to them.
 var mutedTrack = &outTrack{}
@@ -199,6 +202,10 @@ type movie struct {
 	ftyp, mvhd []byte
 	timescale  uint32
 	tracks     []*outTrack
+}
+
+func (m *movie) hasVideo() bool {
+	return slices.ContainsFunc(m.tracks, func(t *outTrack) bool { return t.handler == videoHandler })
 }
 
 // addInit merges the next run's init segment into the movie, and maps each of the run's tracks to a

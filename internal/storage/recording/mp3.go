@@ -43,7 +43,7 @@ func (r *Recording) planMP3(id media.RenditionID) (m *MP4, info mpegaudio.Info, 
 	if slices.ContainsFunc(r.Runs(id), func(run Run) bool { return !run.isMP3() && r.Len(run) > 0 }) {
 		return nil, info, ErrNotMP3
 	}
-	if m, _, err = r.planTimeline(id); err != nil {
+	if m, err = r.planTimeline(id); err != nil {
 		return nil, info, err
 	}
 	for i := range m.pieces {
@@ -119,13 +119,4 @@ func (p *downloadPiece) mp3Offset(dir string, at time.Duration) (int64, error) {
 	e, err := x.readEntry(i)
 	share := float64(at-p.mp3Duration(e.priorCounts)) / float64(max(p.mp3Duration(e.counts), 1))
 	return p.offsetOf(&e) + int64(share*float64(e.counts.payloadBytes)), err
-}
-
-// placeBare is like buildHeader, for a download that has only the samples of one track.
-func (a *assembly) placeBare() {
-	a.head, a.chunks, a.size = a.head[:0], a.chunks[:0], 0
-	for _, c := range a.tracks[0].chunks {
-		c.dstOffset = a.size
-		a.chunks, a.size = append(a.chunks, c), a.size+c.size
-	}
 }

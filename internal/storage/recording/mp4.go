@@ -13,19 +13,23 @@ import (
 // ErrEmpty means that a rendition has no recorded segments.
 var ErrEmpty = errors.New("nothing was recorded")
 
-// MP4 is a virtual file that contains a whole rendition: ftyp, moov, a sidx index for seeking, and
-// all segments, with decode times made continuous across runs. It is what users download. Its size
-// is computed from the indexes, and its bytes are generated as they are read. It is immutable and
-// safe for concurrent use, and excludes anything recorded after it was created.
+// MP4 is a virtual file that contains a whole rendition, with decode times made continuous across
+// runs. Its fragmented form has ftyp, moov, a sidx index for seeking, and all segments. Users
+// download its progressive form; see Recording.ProgressiveMP4. Its size is computed from the
+// indexes, and its bytes are generated as they are read. It is immutable and safe for concurrent
+// use, and excludes anything recorded after it was created.
 type MP4 struct {
 	dir      string
 	remote   RemoteMedia // nil if the media is in dir
-	head     []byte      // ftyp and moov
-	sidx     []sidx      // one per track
+	movie    *movie
+	head     []byte // ftyp and moov; only ftyp in a progressive MP4
+	sidx     []sidx // one per track
 	pieces   []downloadPiece
 	size     int64
 	duration time.Duration
 	modified time.Time
+
+	progressive *progressive // nil unless the file is a progressive MP4
 }
 
 // downloadPiece is a run and its place within a download. It is unrelated to Piece.
@@ -52,7 +56,7 @@ type downloadPiece struct {
 	firstReference int // index of its first sidx reference
 }
 
-// MP4 plans a download of the rendition as recorded so far. It reads the init segment and two index
+// MP4 plans a fragmented MP4 of the rendition so far. It reads the init segment and two index
 // entries of each run. If runs have to be joined, it also reads the chunk headers at their ends,
 // once. It returns ErrEmpty if there are no segments, and an error wrapping ErrDamaged if a file is
 // corrupt.
@@ -60,7 +64,7 @@ func (r *Recording) MP4(id media.RenditionID) (*MP4, error) { return r.mp4(id, m
 
 // mp4 is like MP4, with a limit on the number of sidx references.
 func (r *Recording) mp4(id media.RenditionID, referenceLimit int) (*MP4, error) {
-	m, output, err := r.planTimeline(id)
+	m, err := r.planTimeline(id)
 	if err != nil {
 		return nil, err
 	}
@@ -71,43 +75,43 @@ func (r *Recording) mp4(id media.RenditionID, referenceLimit int) (*MP4, error) 
 	if err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
-	if m.head, err = output.header(m.duration); err != nil {
+	if m.head, err = m.movie.header(m.duration); err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
-	m.sidx = planSidx(m.pieces, output.tracks, referenceLimit)
+	m.sidx = planSidx(m.pieces, m.movie.tracks, referenceLimit)
 	m.size = m.mediaOffset() + mediaSize
 	return m, nil
 }
 
 // planTimeline returns a download whose pieces have their times and tracks, but no byte offsets.
-func (r *Recording) planTimeline(id media.RenditionID) (*MP4, *movie, error) {
-	m, output := &MP4{dir: r.dir, remote: r.remote}, &movie{}
+func (r *Recording) planTimeline(id media.RenditionID) (*MP4, error) {
+	m := &MP4{dir: r.dir, remote: r.remote, movie: &movie{}}
 	runs := r.Runs(id)
 	audio := r.downloadAudio(runs)
 	for _, run := range runs {
-		p, err := m.planRun(run, output, run.isMutedIn(audio))
+		p, err := m.planRun(run, run.isMutedIn(audio))
 		if err != nil {
-			return nil, nil, fmt.Errorf("plan download: %w", err)
+			return nil, fmt.Errorf("plan download: %w", err)
 		}
 		if p.segmentCount > 0 {
 			m.pieces = append(m.pieces, *p)
 		}
 	}
 	if len(m.pieces) == 0 {
-		return nil, nil, fmt.Errorf("download %s: %w", id, ErrEmpty)
+		return nil, fmt.Errorf("download %s: %w", id, ErrEmpty)
 	}
 	if err := m.layOutTimes(); err != nil {
-		return nil, nil, fmt.Errorf("plan download: %w", err)
+		return nil, fmt.Errorf("plan download: %w", err)
 	}
 	if r.section.Modified != 0 {
 		m.modified = time.UnixMilli(r.section.Modified)
 	}
-	return m, output, nil
+	return m, nil
 }
 
 // planRun reads a run's tracks and its first and last entries. For an empty run, the piece has no
 // segments.
-func (m *MP4) planRun(run Run, output *movie, mute bool) (*downloadPiece, error) {
+func (m *MP4) planRun(run Run, mute bool) (*downloadPiece, error) {
 	idx, err := openIndex(m.dir, &run)
 	if err != nil {
 		return nil, err
@@ -140,7 +144,7 @@ func (m *MP4) planRun(run Run, output *movie, mute bool) (*downloadPiece, error)
 		return nil, err
 	}
 	p := &downloadPiece{run: run, segmentCount: idx.entryCount, last: last, start: first.Start, init: init}
-	if p.mappings, err = output.addInit(parsed, mute); err != nil {
+	if p.mappings, err = m.movie.addInit(parsed, mute); err != nil {
 		return nil, fmt.Errorf("%s: %w", run.Name, err)
 	}
 	return p, nil
@@ -209,7 +213,7 @@ func (p *downloadPiece) chooseParamSets() {
 // sizeOf returns the size in the download of the segments counted in t.
 func (p *downloadPiece) sizeOf(t tally) int64 {
 	if p.bare {
-		return t.payloadBytes
+		return t.payloadBytes + t.keyframes*int64(len(p.paramSets)) + p.silence.framesIn(t)*int64(len(p.silence.frame))
 	}
 	return assemblySize(t, len(p.mappings), len(p.paramSets)) + p.silence.sizeIn(t)
 }
@@ -240,6 +244,9 @@ func eofAsDamaged(err error) error {
 
 // mediaOffset returns the offset at which the media starts.
 func (m *MP4) mediaOffset() int64 {
+	if m.progressive != nil {
+		return m.progressive.headerSize
+	}
 	if m.sidx == nil { // an MP3 download has no sidx boxes
 		return int64(len(m.head))
 	}

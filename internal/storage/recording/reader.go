@@ -11,11 +11,14 @@ import (
 const readBufferSize = 128 << 10
 
 // Reader is an io.ReadSeekCloser over an MP4, for http.ServeContent. It keeps two files open and
-// uses about 200 KB of memory, whatever the length of the recording. A Reader is not safe for
-// concurrent use, but an MP4 can have any number of Readers.
+// uses about 200 KB of memory, whatever the length of the recording. The header of a progressive
+// MP4 takes three more files and about 1 MB for 12 hours. A Reader is not safe for concurrent use,
+// but an MP4 can have any number of Readers.
 type Reader struct {
 	mp4 *MP4
 	pos int64
+
+	header *headerReader // nil until a progressive MP4's header is read
 
 	// The current piece.
 	piece *downloadPiece
@@ -40,8 +43,16 @@ func (m *MP4) Open() *Reader { return &Reader{mp4: m, segmentIndex: -1} }
 // Close closes the open files.
 func (r *Reader) Close() error {
 	r.closePiece()
+	r.closeHeader()
 	r.buffer = nil
 	return nil
+}
+
+func (r *Reader) closeHeader() {
+	if r.header != nil {
+		r.header.source.close()
+		r.header = nil
+	}
 }
 
 func (r *Reader) closePiece() {
@@ -95,10 +106,14 @@ func (r *Reader) readSome(p []byte) (int, error) {
 		return copy(p, r.mp4.head[r.pos:]), nil
 	}
 	if r.pos < r.mp4.mediaOffset() {
+		if r.mp4.progressive != nil {
+			return r.readHeader(p)
+		}
 		// The sidx boxes follow the head, and all have the same size.
 		at, size := r.pos-int64(len(r.mp4.head)), r.mp4.sidx[0].size()
 		return r.readSidx(p, &r.mp4.sidx[at/size], at%size)
 	}
+	r.closeHeader()
 	at := r.pos - r.mp4.mediaOffset()
 	if err := r.seekSegment(at); err != nil {
 		return 0, err

@@ -35,6 +35,8 @@ type Recording struct {
 	listedAt   time.Time      // when it was last listed
 	hasher     weak.Pointer[hashState]
 	audioSpans map[string]cachedSpan // by the run's name, also in sections
+
+	sampleTables map[media.RenditionID]*sampleTables // of the latest progressive MP4, also of a section
 }
 
 // Open opens the recording in dir, and fails if the directory or an index cannot be read. It ignores
@@ -313,14 +315,14 @@ func (r *Recording) ExtentOf(run Run) (Extent, error) {
 // Duration returns a rendition's duration, which equals the duration of its MP4 download.
 func (r *Recording) Duration(id media.RenditionID) time.Duration { return r.Extent(id).Duration }
 
-// Bytes returns the total size of the recording's files, except HashCacheFile.
+// Bytes returns the total size of the recording's files, except its caches.
 func (r *Recording) Bytes() int64 {
 	n, _ := Size(r.dir)
 	return n
 }
 
 // Size returns the total size in bytes of the files in dir, or 0 if dir does not exist.
-// HashCacheFile is not counted, so that replicas have the same size.
+// The caches are not counted, so that replicas have the same size.
 func Size(dir string) (int64, error) {
 	files, err := os.ReadDir(dir)
 	if err != nil {
@@ -331,7 +333,7 @@ func Size(dir string) (int64, error) {
 	}
 	var total int64
 	for _, f := range files {
-		if info, err := f.Info(); err == nil && f.Name() != HashCacheFile {
+		if info, err := f.Info(); err == nil && !isCacheFile(f.Name()) {
 			total += info.Size()
 		}
 	}

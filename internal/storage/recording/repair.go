@@ -51,7 +51,7 @@ func Repair(dir string) (RepairReport, error) {
 		return report, fmt.Errorf("repair recording: %w", err)
 	}
 	for _, f := range files {
-		if f.Name() == HashCacheFile {
+		if isCacheFile(f.Name()) {
 			continue
 		}
 		stem, isIndex := strings.CutSuffix(f.Name(), indexExt)

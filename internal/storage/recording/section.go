@@ -155,7 +155,7 @@ type CutPoint struct {
 
 // CutPoints returns the start of every segment, in order, and the duration of the MP4.
 func (r *Recording) CutPoints() (all []CutPoint, end time.Duration, err error) {
-	m, _, err := r.planTimeline(media.Main)
+	m, err := r.planTimeline(media.Main)
 	if err != nil {
 		return nil, 0, err
 	}

@@ -13,20 +13,28 @@ type Tags struct {
 	Modified time.Time
 }
 
-// WithTags returns a copy of an MP4 download that has iTunes-style metadata. Nothing else has to
-// change, because all offsets in the file are relative. An MP3 download is returned as it is.
+// WithTags returns a copy of an MP4 download that has iTunes-style metadata. An MP3 download is
+// returned as it is.
 func (m *MP4) WithTags(t Tags) (*MP4, error) {
-	if isMP3 := m.sidx == nil; isMP3 {
+	tagged, userData := *m, t.userData()
+	switch {
+	case m.progressive != nil:
+		p := *m.progressive
+		p.userData = userData
+		p.headerSize += int64(len(userData))
+		tagged.progressive = &p
+	case m.sidx != nil:
+		// Nothing else has to change, because all offsets in a fragmented MP4 are relative.
+		moov, err := findBox(m.head, "moov")
+		if err != nil {
+			return nil, err
+		}
+		ftyp := m.head[:len(m.head)-len(moov.data)]
+		tagged.head = slices.Concat(ftyp, buildBox("moov", moov.body(), userData))
+	default:
 		return m, nil
 	}
-	moov, err := findBox(m.head, "moov")
-	if err != nil {
-		return nil, err
-	}
-	ftyp := m.head[:len(m.head)-len(moov.data)]
-	tagged := *m
-	tagged.head = slices.Concat(ftyp, buildBox("moov", moov.body(), t.userData()))
-	tagged.size += int64(len(tagged.head) - len(m.head))
+	tagged.size += int64(len(userData))
 	if t.Modified.After(m.modified) {
 		tagged.modified = t.Modified
 	}

@@ -34,6 +34,7 @@ func TrimOldest(dir string, id media.RenditionID, minDuration time.Duration) (in
 			}
 		}
 		shrinkHashCache(dir)
+		_ = os.Remove(string(sampleCacheOf(dir, id))) // it would grow without limit
 		// Delete the index last, because media without an index would never be cleaned up.
 		if err := errors.Join(os.Remove(path+mediaExt), os.Remove(path+indexExt)); err != nil {
 			return freed, fmt.Errorf("trim recording: %w", err)

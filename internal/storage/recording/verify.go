@@ -23,7 +23,7 @@ func Stamp(dir string) uint64 {
 	}
 	sum := fnv.New64a()
 	for _, f := range files {
-		if info, err := f.Info(); err == nil && f.Name() != HashCacheFile {
+		if info, err := f.Info(); err == nil && !isCacheFile(f.Name()) {
 			fmt.Fprintln(sum, f.Name(), info.Size(), info.ModTime().UnixNano())
 		}
 	}

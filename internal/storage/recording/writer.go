@@ -36,7 +36,8 @@ type Writer struct {
 	batch         [][]byte  // chunks that have not been written yet
 	bufferedBytes int64     // total size of batch
 
-	merged runningHash // hashes each group of segments between keyframes
+	merged  runningHash // hashes each group of segments between keyframes
+	samples sampleCacheWriter
 }
 
 // Create starts a run in dir, which it creates if necessary, and writes the init segment. If there
@@ -51,7 +52,12 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 	if err := os.MkdirAll(dir, 0o750); err != nil {
 		return nil, fmt.Errorf("create recording directory: %w", err)
 	}
-	w := &Writer{run: run, hash: sha256.New(), merged: runningHash{dir: dir}}
+	w := &Writer{
+		run:     run,
+		hash:    sha256.New(),
+		merged:  runningHash{dir: dir},
+		samples: sampleCacheWriter{cache: sampleCacheOf(dir, run.Rendition)},
+	}
 	if err := w.create(dir); err != nil {
 		return nil, err
 	}
@@ -173,6 +179,7 @@ func (w *Writer) countChunk(c *media.Chunk) error {
 	if w.openEntry.counts.chunks > maxChunks || w.openEntry.counts.samples > maxSamples {
 		return errTooManyFrames
 	}
+	w.samples.open.addChunk(&f)
 	return nil
 }
 
@@ -247,6 +254,9 @@ func (w *Writer) EndSegment(s *media.Segment) error {
 	if e.Size > 0 {
 		w.hash.Sum(e.SHA256[:0])
 	}
+	if e.Size > 0 && !w.run.RewindOnly {
+		w.samples.endSegment(&e)
+	}
 	segmentHash := w.hash // writeEntry replaces w.hash
 	if err := w.writeEntry(&e); err != nil {
 		return err
@@ -273,6 +283,7 @@ func (w *Writer) writeEntry(e *entry) error {
 func (w *Writer) resetSegment() {
 	w.openEntry, w.segmentErr = entry{}, nil
 	w.hash = sha256.New()
+	w.samples.open.reset()
 }
 
 // Rollback discards the open segment and truncates the files to the recorded segments.
@@ -307,6 +318,7 @@ func (w *Writer) Sync() error {
 // empty.
 func (w *Writer) Close() error {
 	w.merged.flush()
+	w.samples.flush()
 	err := w.Rollback()
 	if w.entryCount == 0 {
 		return errors.Join(err, w.discard())

@@ -1,0 +1,103 @@
+package recording
+
+import (
+	"fmt"
+	"hash/crc32"
+	"os"
+	"slices"
+	"sort"
+)
+
+// sampleSource reads the samples of a download's segments, from the sample cache or else from the
+// media. It numbers the segments from 0, without gaps, so the numbers do not depend on how a replica
+// splits them into runs. It is not safe for concurrent use.
+type sampleSource struct {
+	files Reader   // has the current piece and its open files
+	cache *os.File // nil if there is none
+
+	number   int64 // of the current segment, or -1
+	position int   // of the current segment in its piece
+	entry    entry
+
+	recorded segmentSamples
+	segment  assembly // the result of load
+	buffer   []byte
+}
+
+// openSamples returns a source for a progressive MP4. The caller must close it.
+func (m *MP4) openSamples() *sampleSource {
+	cache, _ := os.Open(string(m.progressive.tables.cache)) // without it, the media is read
+	return &sampleSource{files: Reader{mp4: m}, cache: cache, number: -1}
+}
+
+func (s *sampleSource) close() {
+	s.files.closePiece()
+	if s.cache != nil {
+		_ = s.cache.Close() // closing a read-only file cannot lose data
+	}
+}
+
+// seek makes the segment with the given number the current one.
+func (s *sampleSource) seek(number int64) error {
+	pieces := s.files.mp4.pieces
+	// A piece's firstSequence counts the same segments, but from 1.
+	piece := &pieces[sort.Search(len(pieces), func(i int) bool { return pieces[i].firstSequence-1 > number })-1]
+	earlier := number - (piece.firstSequence - 1) // segments before it in the piece
+	isNext := piece == s.files.piece && s.number >= 0 && number == s.number+1
+	s.number = -1
+	if err := s.files.openPiece(piece); err != nil {
+		return err
+	}
+	position := s.position + 1
+	if !isNext {
+		var err error
+		position, err = s.files.index.search(piece.segmentCount, func(e *entry) bool { return e.total().mediaSegments > earlier })
+		if err != nil {
+			return err
+		}
+	}
+	for ; position < piece.segmentCount; position++ {
+		e, err := s.files.index.readEntry(position)
+		if err != nil {
+			return err
+		}
+		if e.Size > 0 {
+			s.number, s.position, s.entry = number, position, e
+			return nil
+		}
+	}
+	return fmt.Errorf("index of %s: fewer segments than its totals: %w", piece.run.Name, ErrDamaged)
+}
+
+// load fills s.segment with the current segment's samples. It reports whether they came from the
+// cache's record at the given location.
+func (s *sampleSource) load(at recordLocation) (wasCached bool, err error) {
+	piece := s.files.piece
+	if s.readRecord(at) && s.segment.loadSamples(piece, &s.entry, &s.recorded) == nil {
+		return true, nil
+	}
+	s.recorded = segmentSamples{} // drop any tracks that a bad record has added
+	err = s.recorded.scan(&s.files.scan, &s.entry)
+	if err == nil {
+		err = s.segment.loadSamples(piece, &s.entry, &s.recorded)
+	}
+	if err != nil {
+		return false, fmt.Errorf("%s.mp4, segment %d: %w", piece.run.Name, s.entry.Number, err)
+	}
+	return false, nil
+}
+
+// readRecord reads a record into s.recorded, and reports whether it is the current segment's.
+func (s *sampleSource) readRecord(at recordLocation) bool {
+	if s.cache == nil || at.size == 0 {
+		return false
+	}
+	s.buffer = slices.Grow(s.buffer[:0], at.size)[:at.size]
+	if _, err := s.cache.ReadAt(s.buffer, at.offset); err != nil {
+		return false
+	}
+	if !isSampleRecord(s.buffer) || sampleKey(s.buffer[sampleKeyOffset:]) != sampleKey(s.entry.SHA256[:]) {
+		return false
+	}
+	return s.recorded.parse(s.buffer[sampleRecordHeader : at.size-crc32.Size])
+}
