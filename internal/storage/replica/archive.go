@@ -47,9 +47,11 @@ type Bucket interface {
 //	recordings/<session>/<run>.mp4 and <run>.idx    see internal/storage/recording
 //	recordings/<session>/manifest.json              see manifest; uploaded last
 //	posters/<video>/<version>-preview.jpg and -thumbnail.jpg
+//	samples/<session>/<rendition>.samples           see samplesObject; optional
 const (
 	recordingsPrefix = "recordings/"
 	postersPrefix    = "posters/"
+	samplesPrefix    = "samples/"
 	manifestName     = "manifest.json"
 )
 

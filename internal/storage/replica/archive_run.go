@@ -154,6 +154,9 @@ func (m *Manager) deleteFromBucket(ctx context.Context, uuid string) error {
 	if err := m.archive.remove(ctx, recordingPrefix(uuid)); err != nil {
 		return err
 	}
+	if err := m.archive.remove(ctx, samplesPrefix+uuid+"/"); err != nil {
+		return err
+	}
 	// The UUID may name a recording or a video. Delete thumbnails only if no such video exists.
 	if _, err := m.catalog.Video(ctx, uuid); errors.Is(err, catalog.ErrNotFound) {
 		return m.archive.remove(ctx, postersPrefix+uuid+"/")
@@ -314,6 +317,9 @@ func (m *Manager) audit(ctx context.Context) error {
 	stored := bucketContents{}
 	err = a.list(ctx, recordingsPrefix, stored.add)
 	if err != nil {
+		return err
+	}
+	if err := a.list(ctx, samplesPrefix, stored.addSampleCache); err != nil {
 		return err
 	}
 	thumbnails := map[string]int64{}

@@ -178,12 +178,15 @@ func (a *archiveCluster) checkPlayback(n *node, session string) (remote bool) {
 			a.t.Error(err)
 		}
 	}
-	m, err := rec.MP4(media.Main)
-	assert.NoError(a.t, err)
-	r := m.Open()
-	defer r.Close()
-	if n, err := io.Copy(io.Discard, r); err != nil || n != m.Size() {
-		a.t.Errorf("%d bytes of %d can be downloaded, %v", n, m.Size(), err)
+	for _, plan := range []func(media.RenditionID) (*recording.MP4, error){rec.MP4, rec.ProgressiveMP4} {
+		m, err := plan(media.Main)
+		assert.NoError(a.t, err)
+		r := m.Open()
+		n, err := io.Copy(io.Discard, r)
+		assert.NoError(a.t, errors.Join(err, r.Close()))
+		if n != m.Size() {
+			a.t.Errorf("%d bytes of %d can be downloaded", n, m.Size())
+		}
 	}
 	return rec.IsRemote()
 }
@@ -250,7 +253,7 @@ func TestArchive(t *testing.T) {
 
 	assert.NoError(t, errors.Join(deleteReplay(a, n, video, b.session)))
 	a.settle(1)
-	if got := a.stored("recordings") + a.stored("posters"); got != "" {
+	if got := a.stored("recordings") + a.stored("posters") + a.stored("samples"); got != "" {
 		t.Errorf("the bucket still has the deleted files %s", got)
 	}
 	if _, err := n.Open(b.session); !errors.Is(err, blob.ErrNotFound) {

@@ -52,6 +52,9 @@ func (m *Manager) uploadRecording(ctx context.Context, session string) error {
 	if changed {
 		if rec, err := m.store.Open(session); err == nil {
 			next.Hashes = rec.FillHashCache(ctx)
+			if err := m.putSampleCaches(ctx, session, rec); err != nil {
+				return err
+			}
 		}
 		if err := m.commitManifest(ctx, remote, next); err != nil {
 			return err
@@ -161,10 +164,7 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 				return ErrGone
 			}
 		}
-		if err := m.uplink.Wait(ctx, n); err != nil {
-			return err
-		}
-		return m.archive.limiter.wait(ctx, n)
+		return m.paceUpload(ctx, n)
 	}
 	if err := m.archive.putMedia(ctx, mediaObject(session, outline.Run), outline, f, entry.Bytes, throttle); err != nil {
 		return nil, err
@@ -174,6 +174,14 @@ func (m *Manager) putRun(ctx context.Context, session string, outline runOutline
 		return nil, err
 	}
 	return &entry, m.archive.put(ctx, indexObject(session, outline.Run), index)
+}
+
+// paceUpload waits until n more bytes may be sent to the bucket.
+func (m *Manager) paceUpload(ctx context.Context, n int) error {
+	if err := m.uplink.Wait(ctx, n); err != nil {
+		return err
+	}
+	return m.archive.limiter.wait(ctx, n)
 }
 
 // putMedia uploads a run's media, unless an earlier attempt already uploaded it and failed only

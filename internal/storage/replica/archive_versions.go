@@ -24,7 +24,7 @@ func (m *Manager) removeKeptVersions(ctx context.Context, newestThumbnails map[s
 			uuids[path.Base(path.Dir(name))] = true
 		}
 	}
-	for _, prefix := range []string{recordingsPrefix, postersPrefix} {
+	for _, prefix := range []string{recordingsPrefix, postersPrefix, samplesPrefix} {
 		// This bypasses the backoff, so that a server that cannot list versions still gets uploads.
 		err := a.bucket.ListHidden(ctx, prefix, note)
 		if err != nil && !errors.Is(err, objects.ErrVersionsKept) && ctx.Err() == nil {

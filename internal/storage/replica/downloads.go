@@ -41,18 +41,14 @@ func NewMediaInfo(manager *Manager) *MediaInfo {
 	return &MediaInfo{manager: manager, sizes: map[string]cachedSizes{}, bucketReads: rate.NewLimiter(rate.Every(bucketSizeInterval), 1)}
 }
 
-// downloadSize returns the size in bytes of a recording's MP4 download. The download contains the
-// main rendition, or the audio-only rendition if the recording has no video.
-func downloadSize(rec *recording.Recording) (int64, error) {
+// mainDownload plans a recording's fragmented MP4. It contains the main rendition, or the audio-only
+// rendition if the recording has no video.
+func mainDownload(rec *recording.Recording) (*recording.MP4, error) {
 	r := media.Main
 	if !rec.Summary().HasVideo && slices.Contains(rec.Renditions(), media.AudioOnly) {
 		r = media.AudioOnly
 	}
-	m, err := rec.MP4(r)
-	if err != nil {
-		return 0, err
-	}
-	return m.Size(), nil
+	return rec.MP4(r)
 }
 
 // Clip returns an init segment and a media segment from which to capture a thumbnail. It uses the
@@ -133,11 +129,11 @@ func splitClip(b []byte) (init, segment []byte, err error) {
 // downloadResponse builds the response to a requestDownloadSize or requestClip request.
 func downloadResponse(rec *recording.Recording, kind string) ([]byte, error) {
 	if kind == requestDownloadSize {
-		n, err := downloadSize(rec)
+		m, err := mainDownload(rec)
 		if err != nil {
 			return nil, err
 		}
-		return json.Marshal(n)
+		return json.Marshal(m.Size())
 	}
 	init, segment, err := clipOf(rec)
 	if err != nil {

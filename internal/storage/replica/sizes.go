@@ -20,6 +20,10 @@ type FileSizes struct {
 	Main int64 `json:"main"`
 	// Audio is the size of the audio-only download. It is 0 unless the main download has video.
 	Audio int64 `json:"audio"`
+	// ProgressiveMain and ProgressiveAudio are the sizes of the same downloads as progressive MP4
+	// files. Releases before 0.7.0 do not report them.
+	ProgressiveMain  int64 `json:"progressiveMain,omitempty"`
+	ProgressiveAudio int64 `json:"progressiveAudio,omitempty"`
 	// Qualities are the downloads in other resolutions.
 	Qualities []recording.Quality `json:"qualities,omitempty"`
 	// MP3 reports that the recording has MP3 without video.
@@ -61,8 +65,8 @@ func (m *MediaInfo) Sizes(session string) FileSizes {
 	cached, ok := m.sizes[session]
 	m.mu.Unlock()
 	isCurrent := ok && cached.section == section && slices.Equal(cached.replicas, replicas)
-	// A size of 0 is a cached failure, which expires after unknownSizeTTL.
-	if !isCurrent || cached.Main == 0 && m.manager.now().Sub(cached.fetchedAt) >= unknownSizeTTL {
+	// A size of 0 is a cached failure or an older node's answer, which expires after unknownSizeTTL.
+	if !isCurrent || cached.ProgressiveMain == 0 && m.manager.now().Sub(cached.fetchedAt) >= unknownSizeTTL {
 		cached = cachedSizes{m.remoteSizes(session, section), replicas, section, m.manager.now()}
 		m.mu.Lock()
 		defer m.mu.Unlock()
@@ -138,14 +142,19 @@ func queryNode[T any](ctx context.Context, manager *Manager, node string, r requ
 
 // fileSizes computes the sizes of an open recording.
 func fileSizes(rec *recording.Recording) FileSizes {
-	main, err := downloadSize(rec)
+	main, err := mainDownload(rec)
 	if err != nil {
 		return FileSizes{}
 	}
-	sizes := FileSizes{Main: main, Qualities: rec.Qualities(), Mixed: len(rec.Formats()) > 1}
+	sizes := FileSizes{
+		Main:            main.Size(),
+		ProgressiveMain: main.ProgressiveSize(),
+		Qualities:       rec.Qualities(),
+		Mixed:           len(rec.Formats()) > 1,
+	}
 	sizes.MP3 = slices.ContainsFunc(rec.Runs(media.Main), func(run recording.Run) bool { return run.UsesTS() })
 	if audio, err := rec.MP4(media.AudioOnly); err == nil && rec.Summary().HasVideo {
-		sizes.Audio = audio.Size()
+		sizes.Audio, sizes.ProgressiveAudio = audio.Size(), audio.ProgressiveSize()
 	}
 	sizes.MP3File = rec.MP3Size(media.AudioOnly)
 	if sizes.MP3File == 0 {

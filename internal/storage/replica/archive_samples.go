@@ -1,0 +1,97 @@
+package replica
+
+import (
+	"context"
+	"errors"
+	"io"
+	"io/fs"
+	"os"
+	"path"
+	"path/filepath"
+
+	"shoal/internal/media"
+	"shoal/internal/storage/recording"
+)
+
+// sampleReadSize is the number of bytes of a sample cache that one request downloads.
+const sampleReadSize = 4 << 20
+
+// samplesObject returns the name of a rendition's sample cache in the bucket. It is outside the
+// recording's prefix, because releases up to 0.6.0 take any other object there for damage.
+func samplesObject(session string, id media.RenditionID) string {
+	return samplesPrefix + session + "/" + recording.SampleCacheFile(id)
+}
+
+// addSampleCache notes that the bucket has a recording's sample cache, which remains if an earlier
+// release deletes the recording. It is a callback for Bucket.List.
+func (c bucketContents) addSampleCache(name string, _ int64) error {
+	if session := path.Base(path.Dir(name)); c[session] == nil {
+		c[session] = &bucketUsage{}
+	}
+	return nil
+}
+
+// putSampleCaches uploads a recording's sample caches. Without them, a node would have to download
+// all media before it could start to send a progressive MP4.
+func (m *Manager) putSampleCaches(ctx context.Context, session string, rec *recording.Recording) error {
+	for _, id := range rec.Renditions() {
+		rec.FillSampleCache(ctx, id)
+		err := m.putSampleCache(ctx, samplesObject(session, id), filepath.Join(rec.Dir(), recording.SampleCacheFile(id)))
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // a full disk has no room for a cache
+			return err
+		}
+	}
+	return nil
+}
+
+func (m *Manager) putSampleCache(ctx context.Context, object, file string) error {
+	f, err := os.Open(file)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	if info.Size() == 0 {
+		return nil
+	}
+	return m.archive.do(ctx, opWrite, func(ctx context.Context) error {
+		return m.archive.bucket.Put(ctx, object, f, info.Size(), m.paceUpload)
+	})
+}
+
+// CopySampleCache implements recording.RemoteSampleCaches.
+func (br *bucketRecording) CopySampleCache(w io.Writer, id media.RenditionID) error {
+	a, object := br.archive, samplesObject(br.session, id)
+	ctx, cancel := context.WithTimeout(a.ctx, blockTimeout)
+	defer cancel()
+	var size int64 // stays 0 if an earlier release uploaded the recording
+	err := a.list(ctx, object, func(name string, n int64) error {
+		if name == object {
+			size = n
+		}
+		return nil
+	})
+	for offset := int64(0); err == nil && offset < size; offset += sampleReadSize {
+		err = a.copyRange(w, object, offset, min(sampleReadSize, size-offset))
+	}
+	return err
+}
+
+// copyRange downloads a range of an object and writes it to w.
+func (a *archive) copyRange(w io.Writer, object string, offset, size int64) error {
+	ctx, cancel := context.WithTimeout(a.ctx, blockTimeout)
+	defer cancel()
+	var data []byte
+	err := a.do(ctx, opRead, func(ctx context.Context) (err error) {
+		data, err = a.bucket.Get(ctx, object, offset, size)
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	_, err = w.Write(data)
+	return err
+}
