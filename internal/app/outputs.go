@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"shoal/cluster/state"
 	"shoal/federation/rest"
 	"shoal/internal/admin/admission"
 	"shoal/internal/live/titles"
@@ -81,6 +82,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	replays.EnableForwarding(n.replicas) // forwards requests for recordings on other nodes
 	replays.ListCaptions(n.replayCaptions)
 	replays.TagDownloads(n.downloadTags)
+	replays.AwaitUpgrade(n.upgradedTo(state.CommandSet070))
 	server, err := hls.New(n.source.Lives, n.gate, replays, n.cfg.HLS, n.metrics)
 	if err != nil {
 		return nil, nil, err
@@ -95,6 +97,8 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 	replays.PaceDownloads(n.admission.PaceDownload)
 	n.mux.Handle(hls.Prefix, server)
 	n.mux.Handle(vod.DownloadPrefix, replays)
+	n.mux.Handle(vod.WebVideoPrefix, replays)
+	n.mux.Handle(vod.WebVideoDownloadPrefix, replays)
 	return replays, server, nil
 }
 

@@ -235,7 +235,7 @@ linters)
 ci)
 	# The race detector is linked with cgo.
 	packages gcc libc6-dev qemu-user-static gstreamer1.0-{tools,libav} gstreamer1.0-plugins-{base,good,bad,ugly}
-	packages icecast2 libnginx-mod-rtmp unzip libarchive-tools python3
+	packages icecast2 libnginx-mod-rtmp mediainfo unzip libarchive-tools python3
 	tools github.com/versity/versitygw/cmd/versitygw@v1.8.0
 	promtool
 	miniupnpd_daemon
@@ -260,6 +260,7 @@ qemu)
 	pi_qemu
 	;;
 bench)
+	packages mediainfo gstreamer1.0-{tools,plugins-good}
 	need_go
 	packages ffmpeg nginx-light libnginx-mod-rtmp icecast2 liquidsoap mpv
 	link_cache

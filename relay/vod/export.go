@@ -8,10 +8,9 @@ import (
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
-	"shoal/relay/hls"
 )
 
-// tagsKey is the query parameter that asks for tags in a file that is not under DownloadPrefix.
+// tagsKey is the query parameter that asks for tags in a file that is not an attachment.
 const tagsKey = "tags"
 
 // Tagger returns the tags for a video's MP4 download, or nil if it gets none.
@@ -54,7 +53,8 @@ func (s *Server) ServeExport(w http.ResponseWriter, r *http.Request, e Export) e
 		query.Set(media.TokenKey, e.Token)
 	}
 	r = r.Clone(r.Context())
-	r.URL = &url.URL{Path: hls.Prefix + e.UUID + "/" + DownloadName(e.UUID, e.Height), RawQuery: query.Encode()}
+	file := resource{uuid: e.UUID, height: e.Height, progressive: s.hasWebVideos()}
+	r.URL = &url.URL{Path: file.filePath(), RawQuery: query.Encode()}
 	res, ok := parsePath(r.URL.Path)
 	if !ok {
 		return errNoFile

@@ -305,18 +305,21 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	if len(recs) > 1 {
 		return errMultipleBroadcasts
 	}
-	// A height of 0 requests the audio only. plan lays out the file without reading the media yet.
-	plan, suffix, contentType := recs[0].MP4, ".mp4", mediaType(res.height > 0)
+	// A height of 0 requests the audio only.
+	suffix, contentType := ".mp4", mediaType(res.height > 0)
 	if res.mp3 {
-		plan, suffix, contentType = recs[0].MP3, ".mp3", "audio/mpeg"
+		suffix, contentType = ".mp3", "audio/mpeg"
 	} else if res.height == 0 {
 		suffix = ".m4a"
 	}
-	mp4, err := plan(rendition)
+	mp4, err := res.planMP4(recs[0], rendition)
 	if errors.Is(err, recording.ErrNotMP3) {
 		// A podcast feed has to guess the codec of a recording that it cannot read, so it may link to
 		// an MP3 file that does not exist. Redirect to the audio in its MP4 form.
 		target := url.URL{Path: res.uuid + "-" + episodeFile, RawQuery: ex.r.URL.RawQuery}
+		if s.hasWebVideos() && !res.download {
+			target.Path = WebVideoPrefix + target.Path
+		}
 		ex.w.Header().Set("Cache-Control", "no-store")
 		http.Redirect(ex.w, ex.r, target.String(), http.StatusFound)
 		return nil
@@ -332,7 +335,8 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	}
 	file := mp4.Open()
 	defer file.Close()
-	content := &errorRecorder{ReadSeeker: file}
+	content := &errorRecorder{ReadSeeker: &keepAliveReader{Reader: file, ctx: ex.r.Context(), delay: firstByteDelay}}
+	ex.w = keepAliveWriter{ex.w}
 	if res.download {
 		ex.w.Header().Set("Content-Disposition", filename.Attachment(video.Name, suffix))
 	}
@@ -340,7 +344,7 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 		contentType: contentType, publicCacheControl: cacheRevalidate, privateCacheControl: privateRevalidate,
 		etag: recs[0].session + "-" + string(rendition) + "-" + mp4.Fingerprint(), modified: mp4.Modified(),
 	})
-	if content.err != nil {
+	if content.err != nil && ex.r.Context().Err() == nil {
 		s.log.Error("download aborted: failed to read recording", "video", res.uuid, "session", recs[0].session, "error", content.err)
 	}
 	return nil

@@ -33,7 +33,7 @@ const (
 // MasterFile returns the name of a replay's multivariant playlist.
 func MasterFile(uuid string) string { return uuid + "-" + masterName + playlistSuffix }
 
-// DownloadName returns the name of a replay's single MP4 file. height is the video height in
+// DownloadName returns the name of a replay's fragmented MP4 file. height is the video height in
 // pixels, or 0 for audio only.
 func DownloadName(uuid string, height int) string {
 	return uuid + "-" + decimal(int64(height)) + fileSuffix
@@ -82,21 +82,29 @@ const initName = "init"
 
 // resource is a parsed request path. The file that it names has not been looked up yet.
 type resource struct {
-	kind      kind
-	uuid      string
-	rendition media.RenditionID
-	name      m3u8.DerivedName // for segments and init segments
-	shift     time.Duration    // for segments of a trimmed replay; see retimedPrefix
-	run       string           // for recorded files
-	height    int              // for single MP4 files
-	mp3       bool             // the single file is MP3 instead of MP4
-	download  bool             // the path is under DownloadPrefix
-	classic   bool             // a classic playlist or hash list that covers the rewind window
+	kind        kind
+	uuid        string
+	rendition   media.RenditionID
+	name        m3u8.DerivedName // for segments and init segments
+	shift       time.Duration    // for segments of a trimmed replay; see retimedPrefix
+	run         string           // for recorded files
+	height      int              // for single MP4 files
+	mp3         bool             // the single file is MP3 instead of MP4
+	download    bool             // the path is under DownloadPrefix or WebVideoDownloadPrefix
+	progressive bool             // the single file is a progressive MP4 instead of a fragmented one
+	classic     bool             // a classic playlist or hash list that covers the rewind window
 }
 
 // parsePath parses a path, and returns false if it is not a valid resource path. Only one spelling
 // of each path is accepted, apart from m3u8.MirrorSuffix, so that caches store each file once.
 func parsePath(path string) (res resource, ok bool) {
+	if file, ok := strings.CutPrefix(path, WebVideoPrefix); ok {
+		return res, res.parseWebVideo(file)
+	}
+	if file, ok := strings.CutPrefix(path, WebVideoDownloadPrefix); ok {
+		res.download = true
+		return res, res.parseWebVideo(file)
+	}
 	if file, ok := strings.CutPrefix(path, DownloadPrefix); ok {
 		if len(file) < uuidLength || !res.parseUUID(file[:uuidLength]) {
 			return res, false
@@ -149,6 +157,25 @@ func parsePath(path string) (res resource, ok bool) {
 	}
 	res.kind = rewindKind
 	return res, res.parsePlaylistName(r)
+}
+
+// filePath returns the path at which a single MP4 file is played.
+func (res *resource) filePath() string {
+	if res.progressive {
+		return WebVideoPrefix + webVideoName(res.uuid, res.height)
+	}
+	return hls.Prefix + res.uuid + "/" + DownloadName(res.uuid, res.height)
+}
+
+// planMP4 lays out the single MP4 file of a recording's rendition, without reading the media yet.
+func (res *resource) planMP4(rec *sessionRecording, id media.RenditionID) (*recording.MP4, error) {
+	switch {
+	case res.mp3:
+		return rec.MP3(id)
+	case res.progressive:
+		return rec.ProgressiveMP4(id)
+	}
+	return rec.MP4(id)
 }
 
 const uuidLength = 36

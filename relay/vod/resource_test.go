@@ -27,6 +27,8 @@ var validPaths = map[string]resource{
 	base + liveID + "-720-fragmented.mp4":            {kind: downloadKind, height: 720},
 	base + liveID + "-0-fragmented.mp4":              {kind: downloadKind},
 	DownloadPrefix + liveID + "-720-fragmented.mp4":  {kind: downloadKind, height: 720, download: true},
+	WebVideoPrefix + liveID + "-720.mp4":             {kind: downloadKind, height: 720, progressive: true},
+	WebVideoDownloadPrefix + liveID + "-0.mp4":       {kind: downloadKind, download: true, progressive: true},
 	base + "main-7-12.mp4":                           {kind: segmentKind, rendition: media.Main, name: m3u8.DerivedName{Name: segment12}},
 	base + liveID + "-1500ms-main-7-12.ts":           {kind: segmentKind, rendition: media.Main, name: m3u8.DerivedName{Name: segment12, TS: true}, shift: 1500 * time.Millisecond},
 	base + "classic-main.m3u8":                       {kind: rewindKind, rendition: media.Main, classic: true},
@@ -39,6 +41,8 @@ var validPaths = map[string]resource{
 var segment12 = m3u8.SegmentName(media.Main, media.Epoch{N: 7}, 12, 1)
 
 var invalidPaths = []string{
+	WebVideoPrefix, WebVideoPrefix + liveID + "720.mp4", WebVideoPrefix + liveID + "-0720.mp4", WebVideoPrefix + liveID + "-720",
+	WebVideoPrefix + liveID + "-720-fragmented.mp4", WebVideoDownloadPrefix + liveID + "-master.m3u8",
 	"", "/", hls.Prefix, hls.Prefix + liveID, base, base + "main.m3u8", base + "dvr-.m3u8", base + "dvr-a-b.m3u8", base + "dvr.m3u", base + "main-7-1.2.mp4",
 	base + "steering.json", base + "dvr-steering", base + liveID + "-dvr-steering.json", base + liveID + "steering.json",
 	base + liveID, base + liveID + "-", base + liveID + "-.m3u8", base + liveID + "-a-b.m3u8", base + liveID + "main.m3u8",
@@ -67,6 +71,8 @@ func TestParse(t *testing.T) {
 // formatPath returns a resource's path as playlists and pages write it.
 func formatPath(a *resource) string {
 	switch {
+	case a.progressive:
+		return formatWebVideo(a)
 	case a.mp3 && a.download:
 		return DownloadPrefix + a.uuid + "-" + mp3File
 	case a.mp3:
@@ -99,6 +105,17 @@ func formatPath(a *resource) string {
 	return hls.Prefix + a.uuid + "/" + retimedPrefix(a.uuid, a.shift) + a.name.String()
 }
 
+func formatWebVideo(a *resource) string {
+	prefix := WebVideoPrefix
+	if a.download {
+		prefix = WebVideoDownloadPrefix
+	}
+	if a.mp3 {
+		return prefix + a.uuid + "-" + mp3File
+	}
+	return prefix + webVideoName(a.uuid, a.height)
+}
+
 func FuzzParse(f *testing.F) {
 	for path := range validPaths {
 		f.Add(path)
@@ -107,6 +124,9 @@ func FuzzParse(f *testing.F) {
 		f.Add(path)
 	}
 	f.Fuzz(func(t *testing.T, path string) {
+		if strings.HasSuffix(path, "-"+episodeFile) {
+			t.Skip("an episode is another name for the file of height 0")
+		}
 		if a, ok := parsePath(path); ok && formatPath(&a) != path {
 			t.Errorf("%q parses as %+v, which formats as %q", path, a, formatPath(&a))
 		}

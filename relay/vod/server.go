@@ -33,6 +33,7 @@ type Server struct {
 	captions CaptionLister // may be nil
 	pacer    DownloadPacer // may be nil
 	tagger   Tagger        // may be nil
+	upgraded func() bool   // may be nil
 
 	deriver *hls.Deriver
 	cache   *playlistCache
@@ -99,7 +100,7 @@ func cacheableError(status int, message string) *httpd.Error {
 
 const methods = "GET, HEAD, OPTIONS"
 
-// ServeHTTP answers requests under hls.Prefix and DownloadPrefix.
+// ServeHTTP answers requests under hls.Prefix, DownloadPrefix and the prefixes of web videos.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	// Let pages on other origins play public media, read its size and time its requests.
 	h := w.Header()

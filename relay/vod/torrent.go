@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"net/http"
+	"path"
 	"strings"
 
 	"shoal/internal/live/m3u8"
@@ -13,11 +14,11 @@ import (
 	"shoal/internal/network/httpd"
 	"shoal/internal/storage/recording"
 	"shoal/internal/sys/filename"
-	"shoal/relay/hls"
 )
 
 // TorrentPrefix and TorrentDownloadPrefix are the path prefixes of torrents, the same as on
-// PeerTube. A file name of the form UUID-HEIGHT-hls.torrent follows the prefix.
+// PeerTube. A file name of the form UUID-HEIGHT.torrent follows the prefix for a web video, and
+// UUID-HEIGHT-hls.torrent for a fragmented MP4.
 const (
 	TorrentPrefix         = "/lazy-static/torrents/"
 	TorrentDownloadPrefix = "/download/torrents/"
@@ -63,8 +64,12 @@ func parseTorrent(path string) (resource, bool) {
 	if !download {
 		name = strings.TrimPrefix(path, TorrentPrefix)
 	}
-	stem, isTorrent := strings.CutSuffix(name, "-hls.torrent")
-	res, ok := parsePath(DownloadPrefix + stem + fileSuffix)
+	stem, isTorrent := strings.CutSuffix(name, ".torrent")
+	file := WebVideoPrefix + stem + webVideoSuffix
+	if stem, isFragmented := strings.CutSuffix(stem, "-hls"); isFragmented {
+		file = DownloadPrefix + stem + fileSuffix
+	}
+	res, ok := parsePath(file)
 	res.download = download
 	return res, ok && isTorrent
 }
@@ -98,7 +103,7 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 	case len(recs) > 1:
 		return errMultipleBroadcasts
 	}
-	mp4, err := recs[0].MP4(rendition)
+	mp4, err := res.planMP4(recs[0], rendition)
 	if errors.Is(err, recording.ErrEmpty) {
 		return errNoDownload
 	}
@@ -108,7 +113,7 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 	if res.download {
 		w.Header().Set("Content-Disposition", filename.Attachment(video.Name, ".torrent"))
 	}
-	file := fileVersion{recs[0].session + "-" + string(rendition), mp4.Size()}
+	file := fileVersion{recs[0].session + "-" + string(rendition) + "-" + mp4.Fingerprint(), mp4.Size()}
 	private := !video.Download || !t.opts.Public(res.uuid)
 	t.writeTorrent(ex, &res, mp4, file, private)
 	return nil
@@ -118,8 +123,8 @@ func (t *torrentServer) serveTorrent(w http.ResponseWriter, r *http.Request) err
 // first request for a long video takes minutes on a small machine, and clients and proxies would
 // drop a silent connection.
 func (t *torrentServer) writeTorrent(ex *exchange, res *resource, mp4 *recording.MP4, file fileVersion, private bool) {
-	name := DownloadName(res.uuid, res.height)
-	webSeed := ex.r.Header.Get(originHeader) + hls.Prefix + res.uuid + "/" + name
+	name := path.Base(res.filePath())
+	webSeed := ex.r.Header.Get(originHeader) + res.filePath()
 	if ex.token != "" {
 		webSeed += "?" + m3u8.TokenKey + "=" + ex.token
 	}
@@ -143,9 +148,13 @@ func (t *torrentServer) writeTorrent(ex *exchange, res *resource, mp4 *recording
 	// A failed write cancels the request's context, which ends the loop.
 	ctx := ex.r.Context()
 	_, _ = io.WriteString(ex.w, head)
+	// With this reader, collecting a web video's index stops when the client leaves.
+	open := func() io.ReadSeekCloser {
+		return &keepAliveReader{Reader: mp4.Open(), ctx: ctx, delay: keepAliveInterval}
+	}
 	for sentHashes := ""; len(sentHashes) < hashBytes; {
 		_ = http.NewResponseController(ex.w).Flush()
-		sums, err := t.hasher.extend(ctx, file, sentHashes, func() io.ReadSeekCloser { return mp4.Open() })
+		sums, err := t.hasher.extend(ctx, file, sentHashes, open)
 		if err != nil {
 			if ctx.Err() == nil {
 				t.log.Error("torrent aborted: failed to read recording", "video", res.uuid, "error", err)

@@ -76,12 +76,16 @@ func TestPieceCount(t *testing.T) {
 }
 
 func FuzzParseTorrent(f *testing.F) {
-	for _, end := range []string{"-720-hls.torrent", "-0720-hls.torrent", "-720", "-main-7-1-hls.torrent"} {
+	for _, end := range []string{"-720-hls.torrent", "-0720-hls.torrent", "-720", "-720.torrent", "-main-7-1-hls.torrent"} {
 		f.Add(liveID + end)
 	}
 	f.Fuzz(func(t *testing.T, name string) {
 		a, ok := parseTorrent(TorrentPrefix + name)
-		if want := strings.TrimSuffix(DownloadName(a.uuid, a.height), fileSuffix) + "-hls.torrent"; ok && name != want {
+		want := strings.TrimSuffix(DownloadName(a.uuid, a.height), fileSuffix) + "-hls.torrent"
+		if a.progressive {
+			want = strings.Replace(want, "-hls", "", 1)
+		}
+		if ok && name != want {
 			t.Errorf("%q is accepted as %q", name, want)
 		}
 	})
