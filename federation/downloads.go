@@ -3,6 +3,7 @@ package federation
 import (
 	"slices"
 
+	"shoal/cluster/state"
 	"shoal/federation/links"
 	"shoal/internal/catalog"
 	"shoal/internal/storage/replica"
@@ -10,7 +11,11 @@ import (
 
 // Downloads computes the download sizes of replays. Its Movies field is the source of MP4
 // downloads, which reads each replay's index either locally or from another node.
-type Downloads struct{ Movies *replica.MediaInfo }
+type Downloads struct {
+	Movies *replica.MediaInfo
+	// Cluster shows whether every node serves web videos. If it is nil, none are offered.
+	Cluster interface{ Versions() state.Versions }
+}
 
 // Size returns the size in bytes of a replay's main download, or 0 if it is unknown. It implements
 // rest.Downloads.
@@ -27,6 +32,19 @@ func (d Downloads) FileSizes(v *catalog.Video) (main, audio int64) {
 	}
 	sizes := d.Movies.Sizes(v.Recordings[0].Session)
 	return sizes.Main, sizes.Audio
+}
+
+// WebVideoSizes is like FileSizes, for a replay's ordinary MP4 files. It implements
+// rest.WebVideoDownloads.
+func (d Downloads) WebVideoSizes(v *catalog.Video) (main, audio int64, ok bool) {
+	if d.Cluster == nil || d.Cluster.Versions().Commands < state.CommandSet070 {
+		return 0, 0, false
+	}
+	if len(v.Recordings) != 1 {
+		return 0, 0, true
+	}
+	sizes := d.Movies.Sizes(v.Recordings[0].Session)
+	return sizes.ProgressiveMain, sizes.ProgressiveAudio, true
 }
 
 // IsMP3 reports whether a replay's audio is MP3. It also reports true for an audio-only replay that

@@ -58,7 +58,9 @@ func (s *Service) ConfigureAPI(apiOptions *rest.Options) {
 func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler {
 	// Feeds leave out the videos whose media is unreachable or would not play correctly yet.
 	var mediaMissing func(*catalog.Video) bool
+	var webVideoSizes func(*catalog.Video) (main, audio int64, ok bool)
 	if d, ok := api.Downloads.(Downloads); ok {
+		webVideoSizes = d.WebVideoSizes
 		mediaMissing = func(v *catalog.Video) bool { return d.MediaMissing(v) || d.awaitsSplit(v) }
 	}
 	mux.Handle(feeds.Pattern, feeds.New(feeds.Options{
@@ -73,6 +75,7 @@ func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler
 		Origin:            api.Origin,
 		Size:              api.Downloads.Size,
 		Sizes:             s.o.FileSizes,
+		WebVideoSizes:     webVideoSizes,
 		MP3Size:           s.o.MP3Size,
 		MediaMissing:      mediaMissing,
 		Version:           s.o.Version,

@@ -39,17 +39,17 @@ func (h *Handler) loadPodcast(ctx context.Context, f *feed) (err error) {
 // mediaFiles returns the main file of a replay or upload. If the main file contains video, it also
 // returns an audio-only file.
 func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) {
-	size, audioSize := h.Sizes(v)
-	mp3Size, unreadable := h.MP3Size(v), size == 0
+	main, audio = h.mp4Files(f, v)
+	mp3Size, unreadable := h.MP3Size(v), main.size == 0
 	if unreadable {
 		// The file's size is unknown, so estimate it from the sizes of the recordings.
 		for _, r := range v.Recordings {
-			size += links.ShownBytes(v, r)
+			main.size += links.ShownBytes(v, r)
 		}
 	}
 	hasVideo := slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return r.HasVideo })
 	if !hasVideo {
-		audioSize = size // the main file is the audio file
+		audio.size = main.size // the main file is the audio file
 		// If the episode's file cannot be read, for example because it is stored only in a bucket,
 		// its codec is unknown. Guess that it is MP3 if the item that was added to this channel's
 		// feed just before it is MP3. A wrong guess is harmless, because the episode's URL then
@@ -57,19 +57,36 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 		n := len(f.items)
 		previousIsMP3 := f.channel != nil && n > 0 && f.items[n-1].media.contentType == typeMP3
 		if unreadable && previousIsMP3 {
-			mp3Size = size
+			mp3Size = main.size
 		}
 	}
-	switch url := f.origin + links.Episode(v); {
+	switch {
 	case mp3Size > 0: // Apple's players do not open MP3 in MP4
-		audio = mediaFile{url: strings.TrimSuffix(url, ".m4a") + ".mp3", contentType: typeMP3, size: mp3Size}
-	case audioSize > 0 || !hasVideo:
-		audio = mediaFile{url: url, contentType: typeM4A, size: audioSize}
+		audio = mediaFile{url: f.origin + strings.TrimSuffix(links.Episode(v), ".m4a") + ".mp3", contentType: typeMP3, size: mp3Size}
+	case audio.size == 0 && hasVideo:
+		audio = mediaFile{}
 	}
 	if !hasVideo {
 		return audio, mediaFile{}
 	}
-	return mediaFile{url: f.origin + links.File(v), contentType: typeMP4, size: size}, audio
+	return main, audio
+}
+
+// mp4Files returns a replay's MP4 files, with sizes of 0 if they are unknown. It prefers ordinary
+// files, because some podcast apps cannot play fragmented ones. An episode's GUID does not depend on
+// that choice.
+func (h *Handler) mp4Files(f *feed, v *catalog.Video) (main, audio mediaFile) {
+	main = mediaFile{url: f.origin + links.WebVideo(v), contentType: typeMP4}
+	audio = mediaFile{url: f.origin + links.WebVideoEpisode(v), contentType: typeM4A}
+	hasWebVideo := false
+	if h.WebVideoSizes != nil {
+		main.size, audio.size, hasWebVideo = h.WebVideoSizes(v)
+	}
+	if !hasWebVideo {
+		main.url, audio.url = f.origin+links.File(v), f.origin+links.Episode(v)
+		main.size, audio.size = h.Sizes(v)
+	}
+	return main, audio
 }
 
 // medium is the value of podcast:medium.

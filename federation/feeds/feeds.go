@@ -79,6 +79,9 @@ type Options struct {
 	// length is 0.
 	Sizes   func(*catalog.Video) (main, audio int64)
 	Version string // the software version
+	// WebVideoSizes is like Sizes, for ordinary MP4 files. If it is nil or ok is false, feeds link to
+	// fragmented ones.
+	WebVideoSizes func(*catalog.Video) (main, audio int64, ok bool)
 	// MP3Size returns the length of a replay's audio as an MP3 file, or 0 if there is no such file.
 	// It may be nil.
 	MP3Size func(*catalog.Video) int64

@@ -96,12 +96,12 @@ func Shared(v *catalog.Video, settings *catalog.Settings) bool {
 // starts.
 func Live(v *catalog.Video) string { return Media + v.UUID + "/classic.m3u8" }
 
-// FileName returns the name of a replay's MP4 file. It is unique across instances, as PeerTube
-// requires.
-func FileName(v *catalog.Video) string { return fileStem(v) + "-fragmented.mp4" }
+// FileName returns the name of a replay's fragmented MP4 file. It is unique across instances, as
+// PeerTube requires.
+func FileName(v *catalog.Video) string { return FileStem(v) + "-fragmented.mp4" }
 
-// fileStem returns the start of a replay's file names: its UUID and its height in pixels.
-func fileStem(v *catalog.Video) string {
+// FileStem returns the start of a replay's file names: its UUID and its height in pixels.
+func FileStem(v *catalog.Video) string {
 	height := 0
 	for _, r := range v.Recordings {
 		height = max(height, r.Height)
@@ -127,7 +127,8 @@ func Download(v *catalog.Video) string { return Downloads + FileName(v) }
 // Quality is a replay's file in a resolution other than the main one.
 type Quality struct {
 	Width, Height, FPS int
-	Size               int64 // in bytes
+	Size               int64 // of the fragmented MP4, in bytes
+	ProgressiveSize    int64 // of the web video, in bytes; 0 if unknown
 }
 
 // Of returns a copy of v that has only the quality q. Pass the copy to File, Download, Torrent or
@@ -150,11 +151,11 @@ func AudioFile(v *catalog.Video) string { return Media + v.UUID + "/" + v.UUID +
 func Episode(v *catalog.Video) string { return Media + v.UUID + "/" + v.UUID + "-audio.m4a" }
 
 // Torrent returns the path of the torrent for File.
-func Torrent(v *catalog.Video) string { return "/lazy-static/torrents/" + fileStem(v) + "-hls.torrent" }
+func Torrent(v *catalog.Video) string { return "/lazy-static/torrents/" + FileStem(v) + "-hls.torrent" }
 
 // TorrentDownload returns the path that serves the torrent as an attachment.
 func TorrentDownload(v *catalog.Video) string {
-	return "/download/torrents/" + fileStem(v) + "-hls.torrent"
+	return "/download/torrents/" + FileStem(v) + "-hls.torrent"
 }
 
 // Caption returns the path of a video's captions in a language.

@@ -35,7 +35,7 @@ func (c *call) addDownloads(l *shape.Live, v *catalog.Video) {
 	}
 	for _, q := range c.qualities(v) {
 		// The URL differs from the main download's URL only in its file name.
-		url := strings.Replace(l.DownloadURL, links.FileName(v), links.FileName(q.Of(v)), 1)
+		url := strings.Replace(l.DownloadURL, links.FileStem(v), links.FileStem(q.Of(v)), 1)
 		l.Downloads = append(l.Downloads, shape.Download{Height: q.Height, URL: url})
 	}
 }

@@ -199,7 +199,7 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 	}
 	switch {
 	case len(details.StreamingPlaylists) > 0:
-		details.Files = details.StreamingPlaylists[0].Files
+		details.Files = c.topLevelFiles(v, &details.StreamingPlaylists[0])
 	case v.State == catalog.Processing:
 		// After an upload, peertube-cli polls until files[0] has a torrentUrl. It crashes on an
 		// empty list.

@@ -148,10 +148,8 @@ func (c *call) addReplayDetails(reply *shape.Live, v *catalog.Video, query strin
 	switch {
 	case c.mediaMissing(v):
 		reply.MediaMissing = true
-	case v.Download:
-		reply.DownloadURL = links.Download(v) + query
-	case c.CanManage(v): // with downloads disabled, managers can still use the playback file
-		reply.DownloadURL = links.File(v) + query
+	case v.Download || c.CanManage(v):
+		reply.DownloadURL = c.downloadPath(v) + query
 	}
 	for _, r := range v.Recordings {
 		if r.Height > reply.Height {

@@ -102,9 +102,13 @@ func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, e
 	if f.Muted, err = c.mutes(); err != nil {
 		return f, false, err
 	}
-	// Every video here is served as HLS, and no video has what PeerTube calls web video files.
-	excludesAll := q.HasHLSFiles != nil && !*q.HasHLSFiles || q.HasWebVideoFiles != nil && *q.HasWebVideoFiles
-	return f, excludesAll, nil
+	if q.HasWebVideoFiles != nil && *q.HasWebVideoFiles {
+		// This instance's replays and uploads have web videos.
+		empty = f.Locality == catalog.RemoteOnly || f.IsLive != nil && *f.IsLive
+		f.Locality, f.IsLive = catalog.LocalOnly, new(false)
+	}
+	lacksHLS := q.HasHLSFiles != nil && !*q.HasHLSFiles // no video does
+	return f, empty || lacksHLS, nil
 }
 
 // localityFilter converts PeerTube's isLocal parameter. If the parameter is absent, both local and

@@ -202,9 +202,16 @@ func (f *fixtureNode) fetch(r fixtureRequest) fixtureResponse {
 // filledFields matches the fields that the first release always left empty for local videos.
 var filledFields = regexp.MustCompile(`^body\.files$|\.torrent(Download)?Url$`)
 
+// webVideoFields matches the fields that described fragmented MP4 files up to 0.6.0, and now describe
+// ordinary ones. The fixtures also request the earlier URLs, whose bytes must not change.
+var webVideoFields = regexp.MustCompile(`^body\.(files\[\d+\]\.(size|(file|torrent)(Download)?Url)|downloadUrl)$`)
+
 // jsonLosses lists the values of want that got lacks or has changed. Objects may gain fields.
 func jsonLosses(path string, want, got any) (losses []string) {
 	if filledFields.MatchString(path) && slices.Contains([]string{"", "[]", "<nil>"}, fmt.Sprint(want)) {
+		return nil
+	}
+	if webVideoFields.MatchString(path) && (want == "") == (got == "") {
 		return nil
 	}
 	switch want := want.(type) {

@@ -111,18 +111,18 @@ func TestPeerTubeClients(t *testing.T) {
 		}
 	}
 
-	file := v.Files[0]
-	want := h.mustGet(waitContext(t), file.FileURL)
+	file := v.WebVideos[0]
+	want := h.mustGet(waitContext(t), file.URL)
 	download := func(torrent string) {
 		dir, out := runClient(t, aria2, "--enable-dht=false", "--enable-dht6=false", "--bt-enable-lpd=false",
 			"--enable-peer-exchange=false", "--disable-ipv6", "--interface=127.0.0.1", "--seed-time=0", "--bt-stop-timeout=30", torrent)
-		got, err := os.ReadFile(filepath.Join(dir, path.Base(file.FileURL)))
+		got, err := os.ReadFile(filepath.Join(dir, path.Base(file.URL)))
 		if err != nil || !bytes.Equal(got, want) || len(got) <= 1<<20 {
 			t.Errorf("aria2c: %d bytes, %v; want %d bytes in several pieces\n%s", len(got), err, len(want), out)
 		}
 		t.Logf("aria2c verified %d bytes", len(got))
 	}
-	download(file.TorrentDownloadURL)
+	download(file.TorrentDownload)
 	h.mustCall(http.MethodPut, "/api/v1/videos/"+v.UUID, map[string]any{"privacy": 3}, nil)
-	download(file.TorrentURL + h.fileTokenQuery(v.UUID))
+	download(file.Torrent + h.fileTokenQuery(v.UUID))
 }

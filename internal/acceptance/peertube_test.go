@@ -24,7 +24,6 @@ type videoDetails struct {
 	video
 	Description string
 	Tags        []string
-	Files       []struct{ FileURL, TorrentURL, TorrentDownloadURL string }
 }
 
 func (h *site) videoDetails(uuid string) (v videoDetails) {
@@ -137,18 +136,30 @@ func TestAnnouncedFiles(t *testing.T) {
 	clip := encodeSample(t, "clip.mp4", "-t 2 -c:v libx264 -preset ultrafast -pix_fmt yuv420p -c:a aac")
 	_, reply := h.uploadRange(h.beginUpload("A clip", len(clip)), clip, 0, len(clip))
 	uuid := h.createdVideo(reply).UUID
-	if files := h.videoDetails(uuid).Files; len(files) != 1 {
+	if files := h.videoDetails(uuid).WebVideos; len(files) != 1 {
 		t.Errorf("files right after the upload: %+v, want one", files)
 	}
 	h.awaitProcessed(uuid, published)
-	file := h.videoDetails(uuid).Files[0]
-	mp4 := h.mustGet(waitContext(t), file.FileURL)
-	h.checkAnnouncedSizes(uuid, len(mp4))
+	v := h.videoDetails(uuid)
+	fragmented := v.StreamingPlaylists[0].Files[0]
+	h.checkAnnouncedSizes(uuid, len(h.mustGet(waitContext(t), fragmented.URL)))
+	h.checkTorrent(uuid, fragmented)
+	h.checkTorrent(uuid, v.WebVideos[0])
+}
+
+// checkTorrent checks a file's torrent at each privacy of its video.
+func (h *site) checkTorrent(uuid string, file videoFile) {
+	t := h.T
+	update := func(privacy int, download bool) {
+		h.mustCall(http.MethodPut, "/api/v1/videos/"+uuid, map[string]any{"privacy": privacy, "downloadEnabled": download}, nil)
+	}
+	update(1, true)
+	mp4 := h.mustGet(waitContext(t), file.URL)
 
 	wantTorrent := func(query string, private bool) {
 		t.Helper()
-		got, sum := h.mustGet(waitContext(t), file.TorrentURL+query), sha1.Sum(mp4)
-		if !bytes.Contains(got, sum[:]) || !bytes.HasSuffix(got, []byte(file.FileURL+query+"ee")) ||
+		got, sum := h.mustGet(waitContext(t), file.Torrent+query), sha1.Sum(mp4)
+		if !bytes.Contains(got, sum[:]) || !bytes.HasSuffix(got, []byte(file.URL+query+"ee")) ||
 			bytes.Contains(got, []byte("7:privatei1e")) != private {
 			t.Errorf("torrent %q, want hash %q, private = %v", got, sum, private)
 		}
@@ -159,17 +170,14 @@ func TestAnnouncedFiles(t *testing.T) {
 			t.Errorf("%s: status %d, %v; want 403", target, status, err)
 		}
 	}
-	update := func(privacy int, download bool) {
-		h.mustCall(http.MethodPut, "/api/v1/videos/"+uuid, map[string]any{"privacy": privacy, "downloadEnabled": download}, nil)
-	}
 	wantTorrent("", false)
 	update(1, false)
 	wantTorrent("", true)
-	wantForbidden(file.TorrentDownloadURL)
+	wantForbidden(file.TorrentDownload)
 	update(2, true)
 	wantTorrent("", true)
 	update(3, true)
-	wantForbidden(file.TorrentURL)
+	wantForbidden(file.Torrent)
 	wantTorrent(h.fileTokenQuery(uuid), true)
 }
 

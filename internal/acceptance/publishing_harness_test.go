@@ -164,7 +164,7 @@ func (p *publisherSite) await(video, want string) (url string) {
 }
 
 func (h *site) downloadOf(uuid string) []byte {
-	return h.mustGet(waitContext(h.T), h.video(uuid).StreamingPlaylists[0].Files[0].Download)
+	return h.mustGet(waitContext(h.T), h.video(uuid).WebVideos[0].Download)
 }
 
 // checkBytes compares the videos on the account with the downloads of the given ones.

@@ -59,21 +59,26 @@ type video struct {
 		Redundancies []struct {
 			BaseURL string `json:"baseUrl"`
 		} `json:"redundancies"`
-		Files []struct {
-			URL        string `json:"fileUrl"`
-			Download   string `json:"fileDownloadUrl"`
-			Size       int64  `json:"size"`
-			Resolution struct {
-				ID int `json:"id"`
-			} `json:"resolution"`
-		} `json:"files"`
+		Files []videoFile `json:"files"`
 	} `json:"streamingPlaylists"`
-	TrackerURLs []string `json:"trackerUrls"`
+	WebVideos   []videoFile `json:"files"`
+	TrackerURLs []string    `json:"trackerUrls"`
 	Shoal       struct {
 		LowLatencyURL string `json:"lowLatencyUrl"`
 		DVRURL        string `json:"dvrUrl"`
 		Unmade        string `json:"unmade"`
 	} `json:"shoal"`
+}
+
+type videoFile struct {
+	URL             string `json:"fileUrl"`
+	Download        string `json:"fileDownloadUrl"`
+	Torrent         string `json:"torrentUrl"`
+	TorrentDownload string `json:"torrentDownloadUrl"`
+	Size            int64  `json:"size"`
+	Resolution      struct {
+		ID int `json:"id"`
+	} `json:"resolution"`
 }
 
 // PeerTube's video states.

@@ -43,10 +43,13 @@ func (h *site) decodePulses(url string) mediacheck.Pulses {
 // checkDownloadSync checks that a video's download has that many beeps, each with its flash.
 func (h *site) checkDownloadSync(v video, beeps, silentFlashes int) {
 	h.Helper()
-	p := h.decodePulses(v.StreamingPlaylists[0].Files[0].Download)
-	h.Logf("%s: audio follows video by %v", v.Name, p.Offsets())
-	if err := p.CheckSync(storedSyncLimit, beeps, silentFlashes); err != nil || len(p.Beeps) != beeps {
-		h.Errorf("%s has %d beeps, want %d: %v", v.Name, len(p.Beeps), beeps, err)
+	for _, url := range []string{v.StreamingPlaylists[0].Files[0].Download, v.WebVideos[0].Download} {
+		p := h.decodePulses(url)
+		h.Logf("%s: audio follows video by %v", v.Name, p.Offsets())
+		assert.NoError(h.T, p.CheckSync(storedSyncLimit, beeps, silentFlashes))
+		if len(p.Beeps) != beeps {
+			h.Errorf("%s has %d beeps, want %d", url, len(p.Beeps), beeps)
+		}
 	}
 }
 

@@ -37,7 +37,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 		Storage:   monitoredStore{clusterStore: clusterStore{Store: n.store, replicas: n.replicas}, monitor: n.monitor},
 		Uploads:   n.uploads,
 		Trims:     n.trims,
-		Downloads: federation.Downloads{Movies: replica.NewMediaInfo(n.replicas)},
+		Downloads: federation.Downloads{Movies: replica.NewMediaInfo(n.replicas), Cluster: n.cluster},
 
 		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: nodeAddresses(n.statusBoard),
 		FloatingIP: n.floating.Held, Hosts: listen.Hosts,

@@ -83,6 +83,10 @@ func TestMP3Episode(t *testing.T) {
 		if w := get(strings.TrimSuffix(mp3.URL, "mp3") + "m4a"); w.Header().Get("Content-Type") != "audio/mp4" || len(titlesIn(w.Body.String())) != 2 {
 			t.Errorf("the old URL: %d %v", w.Code, w.Header())
 		}
+		episode := get(aac.URL).Body.String()
+		if aac.Length != len(episode) || strings.Contains(episode, "moof") || len(titlesIn(episode)) != 2 {
+			t.Errorf("%+v has %d bytes, or is fragmented", aac, len(episode))
+		}
 		if w := get(strings.TrimSuffix(aac.URL, "m4a") + "mp3"); aac.Type != "audio/x-m4a" || w.Code != http.StatusFound || !strings.HasSuffix(aac.URL, w.Header().Get("Location")) {
 			t.Errorf("%+v as MP3: %d %v", aac, w.Code, w.Header())
 		}
