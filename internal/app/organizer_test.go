@@ -118,6 +118,7 @@ func TestOrganizer(t *testing.T) {
 func testTrim(t *testing.T, a, b *rolloutNode, uuid string) {
 	api, dir := "/api/v1/shoal/videos/"+uuid+"/trim", "/static/streaming-playlists/hls/"+uuid+"/"
 	mp4, playlist, audio := dir+uuid+"-90-fragmented.mp4", dir+uuid+"-main.m3u8", dir+uuid+"-audio.m4a"
+	webVideo := "/static/web-videos/" + uuid + "-90.mp4"
 	captions, torrent := "/lazy-static/video-captions/"+uuid+"-en.vtt", "/lazy-static/torrents/"+uuid+"-90-hls.torrent"
 	b.retry("204", "PUT", "/api/v1/videos/"+uuid+"/captions/en", "WEBVTT\n\n00:01.000 --> 00:02.000\nsecret\n\n00:07.000 --> 00:08.000\nsong\n", nil)
 	text := b.shows(playlist, "#EXT-X-ENDLIST")
@@ -158,8 +159,10 @@ func testTrim(t *testing.T, a, b *rolloutNode, uuid string) {
 		}
 		size := strconv.Itoa(len(n.shows(mp4, "ftyp")))
 		n.shows("/api/v1/videos/"+uuid, `"size":`+size)
-		n.shows("/feeds/videos.xml", `length="`+size+`"`)
 		n.shows(torrent, "lengthi"+size+"e")
+		size = strconv.Itoa(len(n.shows(webVideo, "ftyp")))
+		n.shows("/api/v1/videos/"+uuid, `"size":`+size)
+		n.shows("/feeds/videos.xml", `length="`+size+`"`)
 		if strings.Contains(details, before.PreviewPath) {
 			t.Errorf("the old thumbnail is still listed: %s", details)
 		}
@@ -180,7 +183,7 @@ func testTrim(t *testing.T, a, b *rolloutNode, uuid string) {
 			}
 		}
 	}
-	for _, path := range []string{mp4, playlist} {
+	for _, path := range []string{mp4, webVideo, playlist} {
 		if got := a.packets(path, "v"); !slices.Equal(got, frames[60:100]) {
 			t.Errorf("%s has %d frames, want frames 60 to 99 unchanged", path, len(got))
 		}
