@@ -85,7 +85,8 @@ func demuxWithGStreamer(t *testing.T, path, pipeline string) string {
 func (h *site) checkFrames(v video, path, kind string) {
 	h.Helper()
 	packets := func(file string) int {
-		return bytes.Count(h.mediaTool("ffprobe", "-select_streams "+kind[:1]+" -show_entries packet=size -of default=nw=1", file), []byte("size="))
+		sizes := h.mediaTool("ffprobe", "-select_streams "+kind[:1]+" -show_entries packet=size -of default=nw=1", file)
+		return bytes.Count(sizes, []byte("size="))
 	}
 	want := packets(v.StreamingPlaylists[0].Files[0].URL)
 	demuxed := strings.Count(demuxWithGStreamer(h.T, path, "d."+kind+"_0 ! fakesink silent=false"), "last-message = chain")
@@ -100,6 +101,7 @@ func TestWebVideoReaders(t *testing.T) {
 	parallel(t, 15*time.Second)
 	h := newSite(t, node.Options{})
 	plain, reordered := h.pulseRun(2, "-c:a aac"), h.pulseRun(2, "-bf 3 -c:a aac")
+	long := h.pulseRun(6, "-bf 3 -c:a aac")
 	for _, tt := range []struct {
 		name      string
 		clips     []*encoder.Clip
@@ -110,7 +112,7 @@ func TestWebVideoReaders(t *testing.T) {
 		unpaired  int // flashes without a beep
 	}{
 		{name: "B-frames", clips: []*encoder.Clip{reordered}, formats: "AVC, AAC", seconds: 2, beeps: 2},
-		{name: "Trimmed", clips: []*encoder.Clip{h.pulseRun(6, "-bf 3 -c:a aac")}, trimStart: 2000, formats: "AVC, AAC", seconds: 4, beeps: 4},
+		{name: "Trimmed", clips: []*encoder.Clip{long}, trimStart: 2000, formats: "AVC, AAC", seconds: 4, beeps: 4},
 		{
 			name:    "Reconnects",
 			clips:   []*encoder.Clip{reordered, plain.Only(encoder.Video), h.pulseRun(2, "-s 128x72 -c:a aac")},

@@ -22,8 +22,8 @@ import (
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
 	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/segments"
 	"shoal/internal/testkit/testenv"
-	"shoal/segmenter/cmaf"
 )
 
 // recordTwelveHours writes 30 fps with B-frames and 48 kHz audio, at about 1 Mbit/s. The frames are
@@ -43,25 +43,23 @@ func recordTwelveHours(t *testing.T, f *feed) (lastFrame []byte) {
 	var videoDTS, audioDTS int64
 	for n := range 12 * 60 * 30 {
 		part := &media.Part{Duration: 2 * time.Second}
-		add := func(track *media.Track, dts *int64, samples ...cmaf.Sample) {
-			duration := samples[0].Duration * int64(len(samples))
-			data := cmaf.Chunk(nil, 1, track.ID, *dts, samples)
-			chunk := &media.Chunk{Track: track.ID, DTS: *dts, Duration: duration, Timescale: track.Timescale, Data: data}
+		add := func(track *media.Track, dts *int64, samples ...segments.Sample) {
+			chunk := segments.ChunkOf(track, *dts, samples)
 			part.Chunks = append(part.Chunks, chunk)
-			part.Size += len(data)
-			*dts += duration
+			part.Size += len(chunk.Data)
+			*dts += chunk.Duration
 		}
 		for frame := range 60 {
 			for audioDTS*int64(video.Timescale) <= videoDTS*int64(audio.Timescale) {
-				samples := make([]cmaf.Sample, 4)
+				samples := make([]segments.Sample, 4)
 				for i := range samples {
-					samples[i] = cmaf.Sample{Duration: 1024, Sync: true, Payload: payload(340)}
+					samples[i] = segments.Sample{Duration: 1024, Sync: true, Payload: payload(340)}
 				}
 				add(audio, &audioDTS, samples...)
 			}
 			lastFrame = payload(3600)
 			offset := [...]int64{2, 3, 1}[frame%3] * frameTicks
-			add(video, &videoDTS, cmaf.Sample{Duration: frameTicks, Offset: offset, Sync: frame == 0, Payload: lastFrame})
+			add(video, &videoDTS, segments.Sample{Duration: frameTicks, Offset: offset, Sync: frame == 0, Payload: lastFrame})
 		}
 		segment.Start, segment.Duration, segment.Size = time.Duration(n)*part.Duration, part.Duration, part.Size
 		w.AddPart(part)
