@@ -23,6 +23,7 @@ import (
 	"shoal/federation/selections"
 	"shoal/federation/views"
 	"shoal/internal/catalog/partial"
+	"shoal/internal/catalog/posts"
 	"shoal/internal/network/fetch"
 )
 
@@ -97,6 +98,8 @@ func (s *Service) buildOutbound() (err error) {
 	})
 	mirrorStore := mirrors.New(opts.State, opts.State, opts.State.Now)
 	publisher.Description = partial.New(opts.State, opts.State).Description
+	publisher.Posts = posts.New(opts.State)
+	publisher.Zones = opts.Zones
 	publisher.SafetyDelay = opts.SafetyDelay
 	publisher.ListedSegments = opts.ListedSegments
 	publisher.Copied = mirrorStore.Wanted
@@ -116,23 +119,24 @@ func (s *Service) buildOutbound() (err error) {
 		Add: opts.AddViews, Muted: blockChecker(s.moderation), Now: time.Now, Sane: s.clockIsSet, Log: opts.Log,
 	})
 	s.delivery, err = delivery.New(delivery.Options{
-		Proposer: opts.State,
-		Facts:    opts.State,
-		Leader:   opts.State,
-		Catalog:  opts.Catalog,
-		Follows:  unblockedFollows{Follows: s.follows, moderation: s.moderation},
-		Teller:   s.mirrors,
-		Client:   s.client,
-		Sign:     publisher.Sign,
-		Actor:    publisher.Actor,
-		Now:      opts.State.Now,
-		Sane:     s.clockIsSet,
-		Random:   rand.Float64,
-		Viewers:  opts.Viewers,
-		Busy:     opts.Busy,
-		At:       s.addrs,
-		Log:      opts.Log,
-		Metrics:  opts.Metrics,
+		Proposer:    opts.State,
+		Facts:       opts.State,
+		Leader:      opts.State,
+		Catalog:     opts.Catalog,
+		Follows:     unblockedFollows{Follows: s.follows, moderation: s.moderation},
+		Teller:      s.mirrors,
+		Client:      s.client,
+		Sign:        publisher.Sign,
+		Actor:       publisher.Actor,
+		IsWithdrawn: s.discussion.IsWithdrawn,
+		Now:         opts.State.Now,
+		Sane:        s.clockIsSet,
+		Random:      rand.Float64,
+		Viewers:     opts.Viewers,
+		Busy:        opts.Busy,
+		At:          s.addrs,
+		Log:         opts.Log,
+		Metrics:     opts.Metrics,
 	})
 	if err != nil {
 		return err
@@ -162,17 +166,18 @@ func (s *Service) buildInbound() {
 		Importer: s.intake, Stored: s.playlists.Get, Admits: s.moderation.Admits,
 	})
 	s.flows = flows.New(flows.Options{
-		At:        s.addrs,
-		Rules:     s.rules,
-		Actors:    s.actors,
-		Playlists: s.selections,
-		Follows:   sources,
-		Letters:   urgentOutbox{outbox{s}},
-		Videos:    s.intake,
-		Remarks:   s.discussion,
-		Mirrors:   s.mirrors,
-		Views:     s.views,
-		Names:     opts.Catalog,
+		At:         s.addrs,
+		Rules:      s.rules,
+		Actors:     s.actors,
+		Playlists:  s.selections,
+		Follows:    sources,
+		Letters:    urgentOutbox{outbox{s}},
+		Videos:     s.intake,
+		Remarks:    s.discussion,
+		Mirrors:    s.mirrors,
+		Views:      s.views,
+		Names:      opts.Catalog,
+		Authorizer: s.publisher,
 		Reports: &moderation.Flags{
 			At:         s.addrs,
 			Moderation: s.moderation,

@@ -25,6 +25,10 @@ var errActor = errors.New("activity was not signed by its actor")
 func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activity, keys keyFetcher) (sender string, _ error) {
 	v := httpsig.Verifier{Keys: keys, Now: in.o.Now, Host: in.o.Host, MinBits: in.o.MinBits}
 	signer, err := v.Verify(r.Context(), r, body)
+	// Mastodon names no actor in this request (feature_request_serializer.rb).
+	if a.Type == activitypub.TypeFeatureRequest && a.Actor == "" {
+		a.Actor = signer.Owner
+	}
 	switch {
 	case err != nil && a.Type == activitypub.TypeDelete && a.Actor != "" && a.Object.ID() == a.Actor:
 		// An actor has deleted itself, so its key may be gone.
@@ -96,20 +100,6 @@ func (in *Inbox) verifyLDSignature(ctx context.Context, body []byte, actor strin
 		}
 	}
 	return errActor
-}
-
-// signatureValue returns the signature value of a verified request, which uniquely identifies the
-// request.
-func signatureValue(r *http.Request) string {
-	text := r.Header.Get("Signature")
-	if text == "" {
-		text = r.Header.Get("Authorization")
-	}
-	h, err := httpsig.ParseHeader(text)
-	if err != nil { // unreachable: verification has parsed it
-		return text
-	}
-	return string(h.Value)
 }
 
 func authStatus(err error) int {
