@@ -5,6 +5,7 @@ import (
 	"net/http"
 	"slices"
 
+	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/storage/publishing/peertube"
@@ -24,6 +25,8 @@ func (q *Queue) Operations() []api.Operation {
 			Summary: summary,
 		}
 	}
+	withdraw := onDestination("withdrawDestination", "POST", "/withdraw", "Remove all copies at a destination, and then log out of it.")
+	withdraw.Since = state.CommandSet070 // an older node would drop destination.Leaving
 	download := onDestination("downloadEncryptedCopy", "GET", "/videos/{video}/file",
 		"Download a withdrawn video's last copy, which has been encrypted on WebDAV.")
 	download.Status, download.Run = http.StatusOK, q.downloadSealed
@@ -41,8 +44,7 @@ func (q *Queue) Operations() []api.Operation {
 			"Choose the remote channel, and the channels that are published automatically."), q.configure),
 		api.Handle(onDestination("disconnectDestination", "DELETE", "",
 			"Log out of a destination. Its copies stay as they are until the same account is connected again."), q.disconnect),
-		api.Handle(onDestination("withdrawDestination", "POST", "/withdraw",
-			"Remove all copies at a destination, and then log out of it."), q.withdraw),
+		api.Handle(withdraw, q.withdraw),
 		download,
 		api.Handle(onDestination("publishVideos", "POST", "/videos",
 			"Publish videos, or replace or remove their copies."), q.changeCopies),
