@@ -88,6 +88,5 @@ async function applyToEach(videos: Video[], change: (uuid: string) => Promise<vo
     }
   }
   const me = await getMe().catch(ignoreFailure);
-  if (done > 0 && me?.noQuorum)
-    result.append(text("p", "video.saved.noUplink", { class: "notice" }));
+  if (done > 0 && me?.noQuorum) result.append(text("p", "video.saved.noUplink", { class: "notice" }));
 }
