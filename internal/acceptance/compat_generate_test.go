@@ -37,7 +37,7 @@ const fixtureMedia = "-f lavfi -i testsrc2=size=160x90:rate=10 -f lavfi -i sine=
 // TestCompatGenerate fills a node of a released revision, and saves its data directory, its backup
 // and its responses in testdata/compat/REVISION:
 //
-//	go test ./internal/acceptance -run 'TestCompatGenerate$' -fixture a41441e81
+//	go test ./internal/acceptance -run 'TestCompatGenerate$' -fixture ed00569eb
 //
 // The recorded responses leave out what expires: tokens, notifications and daily quotas. The node
 // never forms a cluster, so it has no certificates.
@@ -48,13 +48,13 @@ func TestCompatGenerate(t *testing.T) {
 	binary, dir := buildRevision(t, *fixtureRevision), t.TempDir()
 	f := startFixture(t, binary, filepath.Join(dir, "data"), map[string]string{})
 	f.addAccounts()
-	if *fixtureRevision == fifthRelease.revision {
+	if *fixtureRevision == fifthRelease.revision || *fixtureRevision == sixthRelease.revision {
 		f.addWithdrawals() // first, so that its backup is small
 	}
 	f.addVideos()
 	f.addInteractions()
 	requests := fixtureRequests()
-	additions := []func() []fixtureRequest{f.addSecondRelease, f.addThirdRelease, f.addFourthRelease, f.addFifthRelease}
+	additions := []func() []fixtureRequest{f.addSecondRelease, f.addThirdRelease, f.addFourthRelease, f.addFifthRelease, f.addSixthRelease}
 	for i, add := range additions {
 		if releases[i].revision == *fixtureRevision {
 			break // the addition is from the release after this one
@@ -368,6 +368,24 @@ func (f *fixtureNode) addFifthRelease() (requests []fixtureRequest) {
 		{Path: "/api/v1/shoal/lives/{service}/control", User: fixtureUser},
 		{Path: "/api/v1/shoal/api-tokens", User: fixtureUser},
 		{Path: publishingPath, User: "root"},
+	}
+}
+
+// addSixthRelease stores what release 0.6.0 added, and returns the requests that read it back.
+func (f *fixtureNode) addSixthRelease() (requests []fixtureRequest) {
+	var settings map[string]any
+	f.mustCall(http.MethodGet, "/api/v1/shoal/settings", nil, &settings)
+	settings["sharing"] = "auto"
+	f.call("root", "PUT /api/v1/shoal/settings", settings)
+
+	// Grants now have authors, and a deletion leaves a record.
+	f.call("presenter", "PUT /api/v1/shoal/lives/{room}/control", `{}`)
+	f.ids["mistake"] = f.recordSpeech("Mistake")
+	f.call("root", "DELETE /api/v1/videos/{mistake}", nil)
+
+	return []fixtureRequest{
+		{Path: "/api/v1/shoal/lives/{room}/control", User: fixtureUser},
+		{Path: "/api/v1/videos/{mistake}"},
 	}
 }
 

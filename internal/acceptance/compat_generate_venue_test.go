@@ -21,7 +21,7 @@ import (
 // TestCompatGenerateVenue pairs a board of a released revision with a server, cuts the line during a
 // conference, and saves both data directories in testdata/compat/REVISION/venue:
 //
-//	go test ./internal/acceptance -run TestCompatGenerateVenue -fixture a41441e81
+//	go test ./internal/acceptance -run TestCompatGenerateVenue -fixture ed00569eb
 //
 // The main hall loses the line during its unrecorded talk, and the workshop before its own. A
 // concert is created, broadcast and ended without the line. Since 0.5.0, the board also queues

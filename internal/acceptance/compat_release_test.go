@@ -24,9 +24,10 @@ var (
 	thirdRelease  = release{revision: "b6ce02af", commands: state.CommandSet030}
 	fourthRelease = release{revision: "724ac26d", commands: state.CommandSet040}
 	fifthRelease  = release{revision: "a41441e81", commands: state.CommandSet050}
+	sixthRelease  = release{revision: "ed00569eb", commands: state.CommandSet060}
 
-	releases    = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease}
-	lastRelease = fifthRelease // keep in step with internal/tools/baseline.sh
+	releases    = []release{firstRelease, secondRelease, thirdRelease, fourthRelease, fifthRelease, sixthRelease}
+	lastRelease = sixthRelease // keep in step with internal/tools/baseline.sh
 )
 
 func forEachRelease(t *testing.T, test func(*testing.T, release)) {

@@ -35,8 +35,8 @@ type venueManifest struct {
 // TestCompatUncommittedChanges upgrades a board that held an event without its server, and then
 // reconnects the two. It uses only HTTP, so it holds however the board stores such changes today.
 func TestCompatUncommittedChanges(t *testing.T) {
-	parallel(t, 30*time.Second)
-	for _, r := range []release{fourthRelease, fifthRelease} {
+	parallel(t, 45*time.Second)
+	for _, r := range []release{fourthRelease, fifthRelease, sixthRelease} {
 		t.Run(r.revision, func(t *testing.T) { testUncommittedChanges(t, r) })
 	}
 }

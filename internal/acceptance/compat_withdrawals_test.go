@@ -22,8 +22,14 @@ import (
 // TestCompatRestrictions restores a release's automatic backup on a new card with the old disk. The
 // release's restriction file on that disk must keep the later withdrawals active.
 func TestCompatRestrictions(t *testing.T) {
-	parallel(t, 5*time.Second)
-	dir, manifest := unpackFixture(t, fifthRelease)
+	parallel(t, 10*time.Second)
+	for _, r := range []release{fifthRelease, sixthRelease} {
+		t.Run(r.revision, func(t *testing.T) { testRestrictions(t, r) })
+	}
+}
+
+func testRestrictions(t *testing.T, r release) {
+	dir, manifest := unpackFixture(t, r)
 	card := node.NeverStarted(t)
 	assert.NoError(t, os.CopyFS(filepath.Join(card.Data, "recordings"), os.DirFS(filepath.Join(dir, "data", "recordings"))))
 	backups := storedFiles(card.Data, ".backup")
@@ -43,7 +49,11 @@ func TestCompatRestrictions(t *testing.T) {
 	if f.ingestOf(f.ids["festival"]).Key == f.ids["old-key"] {
 		t.Error("the replaced stream key is back")
 	}
-	assert.NoError(t, f.node.Anonymous().Call(waitContext(t), http.MethodGet, f.expand("/api/v1/videos/{kept}"), nil, nil))
+	var kept video
+	assert.NoError(t, f.node.Anonymous().Call(waitContext(t), http.MethodGet, f.expand("/api/v1/videos/{kept}"), nil, &kept))
+	if r != fifthRelease && kept.Name != editedTitle { // 0.5.0 did not list texts
+		t.Errorf("the title is %q, want %q", kept.Name, editedTitle)
+	}
 }
 
 // storedFiles returns the automatic backups or the restriction files in a data directory.
@@ -51,6 +61,9 @@ func storedFiles(data, suffix string) []string {
 	names, _ := filepath.Glob(filepath.Join(data, "recordings", "*", "*"+suffix))
 	return names
 }
+
+// editedTitle replaces the title of the replay "kept" after the backup.
+const editedTitle = "Speech"
 
 // addWithdrawals saves a backup to the fixture's disk, and then withdraws some of what it has.
 func (f *fixtureNode) addWithdrawals() {
@@ -75,6 +88,7 @@ func (f *fixtureNode) addWithdrawals() {
 	f.call("root", "POST /api/v1/shoal/studio/{festival}/key", nil)
 	f.call("root", "PUT /api/v1/videos/{restricted}", `{"privacy": 3}`)
 	f.call("root", "DELETE /api/v1/videos/{deleted}", nil)
+	f.call("root", "PUT /api/v1/videos/{kept}", map[string]any{"name": editedTitle})
 }
 
 // recordSpeech records a replay without video, which is small, and returns its UUID.

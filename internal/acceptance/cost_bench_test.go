@@ -23,19 +23,17 @@ import (
 	"shoal/internal/testkit/whepclient"
 )
 
-// The releases that the costs in this file are relative to.
-const (
-	costBaseline = "a41441e81" // 0.5.0, for viewers
-	restBaseline = "ed00569eb" // 0.6.0, for a node without viewers
-)
+// maxCostRatio is the most CPU time that this tree may take, relative to the last release. It allows
+// for noise.
+const maxCostRatio = 1.05
 
-// startBesideBaseline starts a node of this tree and one of an earlier release. They run at the same
+// startBesideBaseline starts a node of this tree and one of the last release. They run at the same
 // time, so that the machine's load affects both alike.
-func startBesideBaseline(t *testing.T, baseline string, o node.Options) (sites [2]*site) {
+func startBesideBaseline(t *testing.T, o node.Options) (sites [2]*site) {
 	if !testenv.Bench() {
 		t.Skip("runs in make bench")
 	}
-	for i, binary := range []string{node.Binary(t), buildRevision(t, baseline)} {
+	for i, binary := range []string{node.Binary(t), buildRevision(t, lastRelease.revision)} {
 		o.Binary = binary
 		sites[i] = newSite(t, o)
 	}
@@ -44,7 +42,7 @@ func startBesideBaseline(t *testing.T, baseline string, o node.Options) (sites [
 
 // TestWHEPViewerCost serves 2 Mbit/s with audio.
 func TestWHEPViewerCost(t *testing.T) {
-	sites, clip := startBesideBaseline(t, costBaseline, whepOptions()), whepCostClip(t)
+	sites, clip := startBesideBaseline(t, whepOptions()), whepCostClip(t)
 	var urls [2]string
 	for i, h := range sites {
 		runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip.Loop()})
@@ -52,12 +50,12 @@ func TestWHEPViewerCost(t *testing.T) {
 		urls[i] = h.node.URL("/whep/" + h.node.ID("stage"))
 	}
 	const byteRate = 2_000_000 / 8
-	compareClientCost(t, sites, urls, whepLoad{clients: 25, byteRate: byteRate, maxRatio: 0.8})
+	compareClientCost(t, sites, urls, whepLoad{clients: 25, byteRate: byteRate})
 }
 
 // TestListenerCost serves an interpreter's voice to a crowd.
 func TestListenerCost(t *testing.T) {
-	sites := startBesideBaseline(t, costBaseline, whepOptions())
+	sites := startBesideBaseline(t, whepOptions())
 	var urls [2]string
 	for i, h := range sites {
 		uuid, key := h.publishInterpreted()
@@ -67,7 +65,7 @@ func TestListenerCost(t *testing.T) {
 		urls[i] = h.node.URL(channel.WHEPURL)
 	}
 	const byteRate = 50 * speechPacketSize
-	compareClientCost(t, sites, urls, whepLoad{clients: 150, noVideo: true, byteRate: byteRate, maxRatio: 0.65})
+	compareClientCost(t, sites, urls, whepLoad{clients: 150, noVideo: true, byteRate: byteRate})
 }
 
 // whepLoad describes the audience of each node.
@@ -75,7 +73,6 @@ type whepLoad struct {
 	clients  int
 	noVideo  bool
 	byteRate float64 // what each client must receive
-	maxRatio float64
 }
 
 // compareClientCost measures the CPU time that each node needs for one more client. Subtracting its
@@ -104,9 +101,9 @@ func compareClientCost(t *testing.T, sites [2]*site, urls [2]string, load whepLo
 	crowded := coresWith(load.clients, *whepDuration)
 	ours := 100 * (crowded[0] - alone[0]) / float64(load.clients)
 	theirs := 100 * (crowded[1] - alone[1]) / float64(load.clients)
-	t.Logf("each of %d clients takes %.3f %% of a core, and %.3f %% with %s; ratio %.2f", load.clients, ours, theirs, costBaseline, ours/theirs)
-	if ours/theirs > load.maxRatio {
-		t.Errorf("want a ratio of at most %v", load.maxRatio)
+	t.Logf("each of %d clients takes %.3f %% of a core, and %.3f %% in the release; ratio %.2f", load.clients, ours, theirs, ours/theirs)
+	if ours/theirs > maxCostRatio {
+		t.Errorf("want a ratio of at most %v", maxCostRatio)
 	}
 }
 
@@ -133,12 +130,12 @@ func dialCrowd(h *site, url string, count int, o whepclient.Options) []*whepclie
 // TestIdleWakeUps counts how often the threads of a node without broadcasts go to sleep.
 func TestIdleWakeUps(t *testing.T) {
 	const settle, duration, maxRate = 10 * time.Second, 30 * time.Second, 30
-	sites := startBesideBaseline(t, restBaseline, whepOptions())
+	sites := startBesideBaseline(t, whepOptions())
 	time.Sleep(settle)
 	pids := []int{sites[0].node.PID(), sites[1].node.PID()}
 	before := []int{countWakeUps(t, pids[0]), countWakeUps(t, pids[1])}
 	cores, elapsed := coresDuring(t, pids, func() { time.Sleep(duration) })
-	for i, name := range []string{"this tree", restBaseline} {
+	for i, name := range []string{"this tree", lastRelease.revision} {
 		rate := float64(countWakeUps(t, pids[i])-before[i]) / elapsed.Seconds()
 		t.Logf("%s: %.1f wake-ups a second, %.3f %% of a core", name, rate, 100*cores[i])
 		if i == 0 && rate > maxRate {
@@ -150,17 +147,16 @@ func TestIdleWakeUps(t *testing.T) {
 // TestUnwatchedCost ingests and records 2 Mbit/s that nobody watches.
 func TestUnwatchedCost(t *testing.T) {
 	const settle, duration = 20 * time.Second, 90 * time.Second
-	const maxRatio = 1.05 // allows for noise
-	sites, clip := startBesideBaseline(t, restBaseline, whepOptions()), whepCostClip(t)
+	sites, clip := startBesideBaseline(t, whepOptions()), whepCostClip(t)
 	for _, h := range sites {
 		runPublisher(t, &encoder.Publisher{URL: h.node.PublishURL("stage"), Source: clip.Loop()})
 	}
 	time.Sleep(settle)
 	cores, _ := coresDuring(t, []int{sites[0].node.PID(), sites[1].node.PID()}, func() { time.Sleep(duration) })
 	ratio := cores[0] / cores[1]
-	t.Logf("%.3f %% of a core, and %.3f %% with %s; ratio %.2f", 100*cores[0], 100*cores[1], restBaseline, ratio)
-	if ratio > maxRatio {
-		t.Errorf("want a ratio of at most %v", maxRatio)
+	t.Logf("%.3f %% of a core, and %.3f %% with %s; ratio %.2f", 100*cores[0], 100*cores[1], lastRelease.revision, ratio)
+	if ratio > maxCostRatio {
+		t.Errorf("want a ratio of at most %v", maxCostRatio)
 	}
 }
 

@@ -8,7 +8,7 @@
 # dependencies, which are already downloaded and compiled. The exit status is 3 if the history
 # does not have the revision.
 set -euo pipefail
-last_release=a41441e81
+last_release=ed00569eb
 
 quick=
 if [ "${1:-}" = --quick ]; then
