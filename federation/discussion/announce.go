@@ -84,7 +84,7 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 	if err != nil {
 		return nil, catalog.IgnoreNotFound(err)
 	}
-	if !change.Gone && v.Privacy != catalog.Public {
+	if !change.Gone && !v.Privacy.IsFederated() {
 		return nil, nil // comments must not reveal a non-public video
 	}
 	var a *activitypub.Activity
@@ -109,8 +109,7 @@ func (d *Discussion) Tell(ctx context.Context, change catalog.News, cursor int64
 			return nil, catalog.IgnoreNotFound(err)
 		}
 	}
-	message.Actor = a.Actor
-	message.Body, err = activitypub.Encode(a)
+	message, err = publish.NewMessage(a, message.Locals...)
 	return []publish.Message{message}, err
 }
 

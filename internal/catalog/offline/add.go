@@ -34,7 +34,7 @@ type addition struct {
 }
 
 // add queues a command if it succeeds on this node, and returns its result once it is on the disk.
-func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (any, error) {
+func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64, admitted admission) (any, error) {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 	c, r, err := q.queuedForm(ctx, c, r, user)
@@ -47,7 +47,7 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 	}
 	// The request's preconditions are checked after newAddition has read the entry's guard. If they
 	// pass now, they also held when the guard was read.
-	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a) })
+	err = precondition.Locally(ctx, q, c, func() error { return q.extend(ctx, a, admitted) })
 	// A full queue need not store the repeat of a withdrawal. It writes the queue to the disk
 	// again, because the first attempt may have failed to do so.
 	if errors.Is(err, ErrFull) && a.found == effect.AlreadyWithdrawn {
@@ -70,8 +70,8 @@ func (q *Queue) add(ctx context.Context, c state.Command, r rule, user int64) (a
 // A rebaser is a command that is queued as a different command, which also records the values that
 // the user saw before the edit. The cluster later uses those values to detect a conflict.
 type rebaser interface {
-	// Queued returns that form for the given state, or nil if the command can wait as it is. The form
-	// must be a Newer whose Older is the command.
+	// Queued returns that form for the given state, or nil if the command can wait as it is. The form's
+	// Older methods must lead back to the command.
 	Queued(state.Querier) (state.Command, error)
 }
 
@@ -87,11 +87,15 @@ func (q *Queue) queuedForm(ctx context.Context, c state.Command, r rule, user in
 		form, err = edit.Queued(db)
 		return err
 	})
-	switch {
-	case err != nil, form == nil:
+	if err != nil {
 		return c, r, err
+	}
+	if form == nil {
+		return c, r, nil
+	}
+	form = q.attachableForm(form)
 	// Some nodes do not know the other form yet, so queue the plain command in its place.
-	case !q.isActive(form):
+	if !q.isActive(form) {
 		return c, r.standFor(form.(Newer)), nil
 	}
 	r, _ = ruleOf(form)
@@ -187,7 +191,7 @@ func (a *addition) readAfter(ctx context.Context, db state.Querier) (err error) 
 // extend adds an entry to the queue in memory, if its command succeeds and there is room for it. It
 // tries the command in the preview, which is the committed state with the queue applied. If the
 // entry is refused, the node undoes it there.
-func (q *Queue) extend(ctx context.Context, a *addition) error {
+func (q *Queue) extend(ctx context.Context, a *addition, admitted admission) error {
 	next := q.store.pending.Load().Batch
 	if len(next.Commands) == 0 {
 		next.Queue = rand.Text() // an empty queue starts again under a new ID
@@ -201,6 +205,9 @@ func (q *Queue) extend(ctx context.Context, a *addition) error {
 		}
 		if err := a.readAfter(ctx, db); err != nil {
 			return err
+		}
+		if admitted == ifWithdrawal && a.found == effect.NothingWithdrawn {
+			return errNeedsQuorum
 		}
 		next.Commands[len(next.Commands)-1] = a.entry // the preview has applied a copy
 		if err := q.checkRoom(next.Commands, a.rule.priority(a.found), a.room); err != nil {
