@@ -63,6 +63,8 @@ type modelBroadcast struct {
 	epochs    []string // that appear in its file names
 	files     []string // a sample of its parts and segments
 
+	hasAllEpochs bool // its stream has no other broadcast to tell it from
+
 	interpreted bool // its language is running too
 
 	node       int // that receives it

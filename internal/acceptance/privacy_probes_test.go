@@ -175,7 +175,7 @@ func probeIndex(path string) probeFunc {
 func (c *probeClient) namedIn(index []byte) (found []*modelBroadcast) {
 	for _, m := range fileEpoch.FindAllSubmatch(index, -1) {
 		for _, b := range c.video.broadcasts {
-			if slices.Contains(b.epochs, string(m[1])) {
+			if b.hasAllEpochs || slices.Contains(b.epochs, string(m[1])) {
 				found = append(found, b)
 			}
 		}

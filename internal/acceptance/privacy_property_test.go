@@ -272,8 +272,14 @@ func (r *privacyRun) awaitOwner(v *modelVideo, query string) {
 		})
 		c.get("dvr-main.m3u8", "")
 	}
+	b.noteSegment(segment)
+}
+
+// noteSegment notes the epoch of one of the broadcast's segments, and the other files with its media.
+func (b *modelBroadcast) noteSegment(segment string) {
 	stem := segment[len("main") : len(segment)-len(".mp4")]
-	b.epochs, b.files = append(b.epochs, epoch), append(b.files, segment, "main"+stem+".0.mp4", "main"+stem+"x2.mp4", "audio"+stem+".mp4", "90p"+stem+".mp4")
+	b.epochs = append(b.epochs, fileEpoch.FindStringSubmatch(segment)[1])
+	b.files = append(b.files, segment, "main"+stem+".0.mp4", "main"+stem+"x2.mp4", "audio"+stem+".mp4", "90p"+stem+".mp4")
 }
 
 // uploadPreviewFrame offers an automatic thumbnail, as the studio preview does.

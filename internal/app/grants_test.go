@@ -17,6 +17,7 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/network/control"
 	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/golden"
 )
 
 func TestGrantsAreDeclared(t *testing.T) {
@@ -30,6 +31,7 @@ func TestGrantsAreDeclared(t *testing.T) {
 		names = append(names, kind.Name)
 	}
 	slices.Sort(names)
+	golden.Lines(t, "grants.golden", names, "run this test with -update, and give a new kind a probe or a reason in TestOutputs")
 	if exercised := slices.Sorted(maps.Keys(exercises)); !slices.Equal(names, exercised) {
 		t.Errorf("each kind needs its own entry in exercises:\nkinds     %q\nexercises %q", names, exercised)
 	}
