@@ -100,7 +100,7 @@ var metadataProbes = []struct {
 var (
 	partFile    = regexp.MustCompile(`(?m)^#EXT-X-PART:.*URI="([^"?]+)`)
 	segmentFile = regexp.MustCompile(`(?m)^([^#\n?]+\.mp4)`)
-	fileEpoch   = regexp.MustCompile(`(?:main|audio|90p)-(\d+)-`)
+	fileEpoch   = regexp.MustCompile(`(?:main|audio|90p)-(\d+)[-.]`) // a provisional epoch continues after a dot
 )
 
 // probeClient requests one video from one node. It is anonymous unless query carries a token.
