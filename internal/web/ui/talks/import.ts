@@ -33,10 +33,11 @@ export function importTalks(
     return fileRooms.filter((_, i) => i !== room.selectedIndex).map((other) => ({ ...other, skip: true }));
   }
 
-  function show(imported: Room[], isNewFile: boolean): void {
+  function show(imported: Room[], isNewFile: boolean, chosenTalks: string[]): void {
     const previousRoom = room.selectedIndex;
     fileRooms = imported;
     if (isNewFile) choices = new BreakChoices();
+    choices.follow(chosenTalks);
     rooms = imported.map((room) => ({ ...room, name: room.name || t("talkedit.import.noRoom") }));
     if (rooms.length > 1) rooms.push({ name: t("talkedit.import.allRooms"), ...joinRooms(rooms) });
     room.replaceChildren(...rooms.map(({ name, talks }) => el("option", {}, `${name} (${talks.length})`)));
