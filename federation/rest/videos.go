@@ -312,6 +312,13 @@ func (a *API) deleteVideo(c *call, _ *None, _ *None) (None, error) {
 
 // endAndDelete ends a video's broadcast, if any, and deletes the video and its files.
 func (a *API) endAndDelete(ctx context.Context, v *catalog.Video) error {
+	// The end gives a permanent stream's broadcast a video of its own, which must not be published.
+	if v.Live != nil && v.Live.Permanent && v.State == catalog.Published {
+		_, err := a.catalog.UpdateVideo(ctx, v.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
+		if err != nil {
+			return err
+		}
+	}
 	if v.IsLive {
 		if err := a.endLive(ctx, v.LiveID()); err != nil {
 			return err
