@@ -3,7 +3,6 @@
 package acceptance
 
 import (
-	"context"
 	"crypto/rand"
 	"fmt"
 	"net"
@@ -22,6 +21,7 @@ import (
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/node"
 	"shoal/internal/testkit/tube"
+	"shoal/relay/volunteer/link"
 )
 
 // outputSite is a site of TestOutputs, with its subjects and the receivers of what it sends.
@@ -40,9 +40,9 @@ type outputSite struct {
 
 	holdsEncoders atomic.Bool // keeps them from reconnecting
 
-	logins   sync.Mutex // the node refuses many logins at once
-	subjects []*subject
-	deadline time.Time // from then on, nothing withdrawn may arrive
+	admissions sync.Mutex
+	subjects   []*subject
+	deadline   time.Time // from then on, nothing withdrawn may arrive
 }
 
 func startSingleSite(t *testing.T) *outputSite {
@@ -244,10 +244,17 @@ func (s *outputSite) confirmReview() {
 	s.root.mustCall(http.MethodPost, "/api/v1/shoal/access/confirm", map[string]any{"ids": waiting}, nil)
 }
 
-func (s *outputSite) logIn(ctx context.Context, user string) (*node.Account, error) {
-	s.logins.Lock()
-	defer s.logins.Unlock()
-	return s.source.node.LogIn(ctx, user, crewPassword)
+// admit logs a user in, and invites a relay for that user's probes. The node refuses many of either at once.
+func (s *outputSite) admit(t *testing.T, user string) (*node.Account, *link.Invitation) {
+	s.admissions.Lock()
+	defer s.admissions.Unlock()
+	leader := s.voter.node
+	account, err := leader.LogIn(longContext(t), user, crewPassword)
+	assert.NoError(t, err)
+	_, text := (&site{T: t, Account: s.root.At(leader), node: leader}).inviteRelay(user)
+	invitation, err := link.ParseInvitation(text)
+	assert.NoError(t, err)
+	return account, &invitation
 }
 
 // addSubject starts the subtest of a case, which then runs the steps that each sends to it.

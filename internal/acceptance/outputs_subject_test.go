@@ -159,14 +159,16 @@ func (s *subject) createOwner() {
 	user := map[string]any{"username": s.name, "password": crewPassword, "role": 0, "channelName": s.name + "_channel"}
 	s.admin(n).mustCall(http.MethodPost, "/api/v1/users", user, &created)
 	s.userID = created.User.ID
-	account, err := s.site.logIn(longContext(s.t), s.name)
-	assert.NoError(s.t, err)
+	account, relay := s.site.admit(s.t, s.name)
+	account = account.At(n)
 	var me struct{ VideoChannels []struct{ ID int64 } }
-	assert.NoError(s.t, account.Call(waitContext(s.t), http.MethodGet, "/api/v1/users/me", nil, &me))
+	s.await("the login", func() bool {
+		return account.Call(waitContext(s.t), http.MethodGet, "/api/v1/users/me", nil, &me) == nil
+	})
 	s.owner = &site{T: s.t, Account: account, node: n, channel: me.VideoChannels[0].ID}
 
 	broadcasts := []*modelBroadcast{{id: harmlessID}, {id: earlyID, hasAllEpochs: true}, {id: laterID}}
-	s.run = &privacyRun{t: s.t, origin: s.site.origin, broadcasts: broadcasts}
+	s.run = &privacyRun{t: s.t, origin: s.site.origin, broadcasts: broadcasts, relay: relay}
 	s.model = &modelVideo{broadcasts: broadcasts, recorded: broadcasts[earlyID]}
 }
 

@@ -9,18 +9,30 @@ import (
 	"net"
 	"sync"
 	"testing"
+	"time"
 
 	"shoal/internal/testkit/assert"
 )
+
+// portRelease waits for a port that was just closed. A program that the test is starting holds a copy
+// of each socket for a moment.
+var portRelease = assert.Poller{Timeout: 5 * time.Second, Interval: 50 * time.Millisecond}
 
 // Expose lets clients of the test's own process reach a server on the host, until the test ends. It
 // relays TCP and UDP from the loopback address outside to the address inside, whatever the state
 // of the network.
 func (h *Host) Expose(tb testing.TB, outside, inside string) {
 	tb.Helper()
-	listener, tcpErr := net.Listen("tcp", outside)
-	socket, udpErr := net.ListenPacket("udp", outside)
-	assert.NoError(tb, errors.Join(tcpErr, udpErr))
+	var listener net.Listener
+	var socket net.PacketConn
+	portRelease.NoError(tb, "a free TCP port", func() (err error) {
+		listener, err = net.Listen("tcp", outside)
+		return err
+	})
+	portRelease.NoError(tb, "a free UDP port", func() (err error) {
+		socket, err = net.ListenPacket("udp", outside)
+		return err
+	})
 	e := &exposure{host: h, address: inside}
 	tb.Cleanup(func() {
 		_ = listener.Close()
