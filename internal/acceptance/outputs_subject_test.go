@@ -408,7 +408,7 @@ func (s *subject) hides(kind outputKind, m mark) bool {
 	return slices.ContainsFunc(s.withdrawals, func(w *withdrawal) bool { return w.covers(kind, m) })
 }
 
-var outputPoller = assert.Poller{Timeout: 90 * time.Second, Interval: 500 * time.Millisecond}
+var outputPoller = assert.Poller{Timeout: 4 * waitTimeout, Interval: time.Second}
 
 func (s *subject) await(what string, condition func() bool) {
 	s.t.Helper()
