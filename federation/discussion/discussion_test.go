@@ -270,7 +270,7 @@ func TestHiddenVideo(t *testing.T) {
 				continue // the Delete of the video itself
 			}
 			if rendered, err := s.Tell(t.Context(), n, cursor); err != nil || len(rendered) > 0 {
-				t.Errorf("after %d, followers receive %s, %v", cursor, rendered, err)
+				t.Errorf("after %d, followers receive %+v, %v", cursor, rendered, err)
 			}
 		}
 	}

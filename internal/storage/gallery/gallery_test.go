@@ -55,8 +55,8 @@ func newSite(t *testing.T) *site {
 		State: s.db, Catalog: c, Origins: origin.NewChecker(s.db, c, s), Store: store, Streams: live.NewHub(live.DefaultConfig()),
 		Clips: s, Accent: func() (color.RGBA, bool) { return color.RGBA{}, false }, Sandbox: sandbox.New(log), Log: log,
 	})
-	s.exec(catalogtest.User(1, "alice").SQL)
-	s.exec(catalogtest.Video(1, id, 1).SQL)
+	s.exec("%s", catalogtest.User(1, "alice").SQL)
+	s.exec("%s", catalogtest.Video(1, id, 1).SQL)
 	s.exec(`UPDATE video SET is_live = 0, name = 'An evening'; INSERT INTO recording VALUES ('s', 1, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1)`)
 	return s
 }

@@ -107,7 +107,7 @@ func TestThumbnailsOfEarlierReleases(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			s := newSite(t)
 			start := time.Now().Add(tt.startsIn).UnixMilli()
-			s.exec(catalogtest.Video(2, "replay", 1).SQL)
+			s.exec("%s", catalogtest.Video(2, "replay", 1).SQL)
 			s.exec(`UPDATE video SET is_live = id = 1; UPDATE recording SET video_id = 2;
 				INSERT INTO session VALUES (1, 's', 1, %d, %[1]d + 600000, 1, 0, 'replay', '')`, start)
 			s.show(tt.images)
