@@ -141,6 +141,7 @@ func (n *Normalizer) appendAudio(s *sample) error {
 	a := &n.audio
 	dts, duration := a.end, a.duration(s)
 	a.clock.observe(n.lead(s), n.audioMillis(duration))
+	n.observeAwaitedAudio()
 	a.started, a.inSilence = true, false
 	n.trackAudioLag(s)
 	if err := n.emit(s, AudioTrack, dts, dts, duration); err != nil {

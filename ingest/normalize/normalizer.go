@@ -44,6 +44,8 @@ type Config struct {
 	Resumed bool
 	// OnUnreadable is called for each frame that is corrupt or has no codec parameters.
 	OnUnreadable func(media.Kind)
+	// OnLateAudio is called with the length of audio that is dropped because silence took its place.
+	OnLateAudio func(time.Duration)
 }
 
 // Normalizer converts one session's packets to media units. It is not safe for concurrent use.
@@ -57,6 +59,7 @@ type Normalizer struct {
 	run        run
 	startQueue queue // samples received before the first run
 	stall      stallBuffer
+	wait       audioWait
 	stats      Stats
 	framer     codec.H264Framer
 	framer265  codec.H265Framer

@@ -9,13 +9,13 @@ import (
 
 // This file holds frames back while it is unknown whether audio is late or lost. Silence cannot be
 // taken back once it is emitted, so real audio for the same time would have to be dropped. The
-// frames of a steady encoder never wait.
+// frames of a steady encoder never wait. See late_audio.go for the length of the wait.
 
 const (
-	// audioWait is how long video waits for audio that has stopped. If the audio is really lost,
-	// viewers stall once for this long.
-	audioWait = 3 * time.Second
-	// firstAudioWait replaces audioWait at the start of a run, whose audio may never come.
+	// maxVideoBurst is how much video may wait within a shorter audioWait. After a stall of both
+	// tracks, the video's backlog can arrive before the audio's.
+	maxVideoBurst = 3 * time.Second
+	// firstAudioWait is the wait at the start of a run, whose audio may never come.
 	firstAudioWait = time.Second
 	// staleAge is the wait after which a frame no longer counts as one that has just arrived.
 	staleAge = 300 * time.Millisecond
@@ -31,14 +31,15 @@ type stallBuffer struct {
 	bytes        int
 	catchUp      *catchUp // non-nil while the audio frames may be a backlog
 
-	since time.Time // arrival of the frame at which the buffer last began to fill
-	now   time.Time // arrival of the newest frame, whether or not it waits
+	since        time.Time // arrival of the frame at which the buffer last began to fill
+	now          time.Time // arrival of the newest frame, whether or not it waits
+	audioArrival time.Time // the same for audio frames
 }
 
 // isStale reports whether a frame has waited noticeably. A wait that never ends, because the audio
 // always lags, is part of the source's latency instead.
 func (b *stallBuffer) isStale(s *sample) bool {
-	return b.now.Sub(s.arrival) > staleAge && s.arrival.Sub(b.since) <= audioWait
+	return b.now.Sub(s.arrival) > staleAge && s.arrival.Sub(b.since) <= maxAudioWait
 }
 
 func (b *stallBuffer) frames() int { return len(b.video) + len(b.audio) }
@@ -57,6 +58,10 @@ func (b *stallBuffer) takeFirst(track *[]sample) sample {
 func (n *Normalizer) admit(s sample) error {
 	b := &n.stall
 	b.now = s.arrival
+	if s.kind == media.Audio {
+		b.audioArrival = s.arrival
+		n.wait.outage.observeArrival(s.arrival)
+	}
 	if s.kind == media.Audio && b.catchUp == nil && n.mayStartBacklog(&s) {
 		b.catchUp = &catchUp{}
 	}
@@ -116,15 +121,17 @@ func (n *Normalizer) awaitsAudio(s *sample) bool {
 	return missing > 0 && n.audioMillis(missing) <= maxStallMillis
 }
 
-// keepsWaiting reports whether the oldest waiting video frame must wait longer. The wait is also
-// measured in media time, because a source may send faster than in real time.
+// keepsWaiting reports whether the oldest waiting video frame must wait longer. Audio that is still
+// catching up prolongs the wait. It is also limited in media time, because a source may send faster
+// than in real time.
 func (n *Normalizer) keepsWaiting(s *sample, now time.Time) bool {
-	limit := audioWait
+	limit, maxSpan := n.wait.limit(), max(n.wait.limit(), maxVideoBurst)
 	if !n.audio.started {
-		limit = firstAudioWait
+		limit, maxSpan = firstAudioWait, firstAudioWait
 	}
+	waited := min(now.Sub(s.arrival), now.Sub(n.stall.audioArrival))
 	span := time.Duration(n.newestVideoTime()-s.time) * time.Millisecond
-	return n.awaitsAudio(s) && max(now.Sub(s.arrival), span) < limit
+	return n.awaitsAudio(s) && waited < limit && span < maxSpan
 }
 
 // newestVideoTime returns the time of the last video frame that has arrived.
@@ -155,6 +162,8 @@ func (n *Normalizer) releaseUntil(mustWait func(video *sample) bool) error {
 			return nil
 		case len(b.video) == 0, len(b.audio) > 0 && b.audio[0].time+n.audio.shift < b.video[0].time:
 			track = &b.audio
+		case len(b.audio) == 0 && n.awaitsAudio(&b.video[0]):
+			n.wait.outage = audioOutage{start: b.video[0].arrival}
 		}
 		if err := n.dispatch(b.takeFirst(track)); err != nil {
 			return err

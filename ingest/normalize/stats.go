@@ -82,6 +82,9 @@ func (n *Normalizer) drop(k media.Kind, reason Drop) {
 	if n.cfg.OnUnreadable != nil && (reason == DropNoParameters || reason == DropDamaged) {
 		n.cfg.OnUnreadable(k)
 	}
+	if k == media.Audio {
+		n.observeDroppedAudio(reason)
+	}
 }
 
 func (n *Normalizer) countClamped(k media.Kind) {

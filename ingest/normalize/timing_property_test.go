@@ -202,6 +202,9 @@ func TestStallsLoseNothing(t *testing.T) {
 			wallClock: rnd.IntN(4) > 0,
 			spacing:   time.Duration([]int{0, 1, 1, 5, 11}[rnd.IntN(5)]) * time.Millisecond,
 		}
+		if len(s.kinds) == 1 {
+			s.length = min(s.length, time.Second) // TestLateSourceLosesAudioOnce covers longer ones
+		}
 		s.every = 2*s.length + time.Duration(500+rnd.IntN(6000))*time.Millisecond
 		if s.length > 600*time.Millisecond && rnd.IntN(4) == 0 {
 			s.lost = []time.Duration{s.length / 2, s.length}[rnd.IntN(2)]
@@ -342,10 +345,10 @@ func (s *goLiveSink) Split(canStart bool) (bool, error) {
 }
 
 func TestWaitingFramesStayInRehearsal(t *testing.T) {
-	const goLive = 7 * time.Second // while the keyframe of 6 s waits for audio
+	const goLive = 6600 * time.Millisecond // while the keyframe of 6 s waits for audio
 	sink := &goLiveSink{recorder: recorder{t: t}}
 	n := New(sink, Config{})
-	for _, p := range without(clip.packets(t), media.Audio, 5*time.Second, 9*time.Second) {
+	for _, p := range without(clip.packets(t), media.Audio, 5700*time.Millisecond, 9*time.Second) {
 		sink.armed = sink.armed || at(&p) == goLive
 		assert.NoError(t, n.Packet(p))
 	}

@@ -21,7 +21,7 @@ func New(lives *broadcast.Lives, l *ladder.Ladder, m *normalize.Metrics) ingest.
 		if err != nil {
 			return nil, err
 		}
-		cfg := normalize.Config{Metrics: m, FillGaps: true, Resumed: s.Resumed(), OnUnreadable: s.Unreadable}
+		cfg := normalize.Config{Metrics: m, FillGaps: true, Resumed: s.Resumed(), OnUnreadable: s.Unreadable, OnLateAudio: s.LateAudio}
 		tap := l.Tap(s.StreamID())
 		return session{s, normalize.New(tappedSink{s, tap}, cfg), tap, newSpareHeader(s.PreviousAudio())}, nil
 	}

@@ -82,11 +82,7 @@ var inputs = []input{
 	{name: "clock-past-24-bits-old-obs", publish: oldOBS("25", encoder.StartAt(1<<24-5000)), format: at25},
 	{name: "clock-past-32-bits", publish: looped("25", encoder.StartAt(1<<32-6000)), format: at25},
 
-	{
-		name: "no-audio-4s", publish: looped("25", encoder.Drop(encoder.Audio, between(8, 12))),
-		format: at25, events: 13 * time.Second, lag: true,
-		pauses: testenv.Bench(), // video waits 3 s for the audio, which exceeds only a benchmark's tolerance
-	},
+	{name: "no-audio-4s", publish: looped("25", encoder.Drop(encoder.Audio, between(8, 12))), format: at25, events: 13 * time.Second, lag: true},
 	{name: "no-video-0-8s", publish: looped("25", encoder.Drop(encoder.Video, between(8.01, 8.8))), format: at25, events: 10 * time.Second, extraBreaks: 1, pauses: true, decodeCaveat: lostFrame},
 	{
 		name: "clock-jumps", publish: looped("25", encoder.JumpTimestamps(6*time.Second, 3_600_000), encoder.JumpTimestamps(9*time.Second, -7_200_000)),

@@ -29,6 +29,12 @@ const pulseVideo = "-c:v libx264 -preset ultrafast "
 const screenRecording = " -vf select='lt(mod(n,25),3)+eq(mod(n,25),13)+eq(mod(n,25),18)'" +
 	" -fps_mode vfr -force_key_frames expr:gte(t,n_forced)"
 
+// longPauses leaves out the video for 1.4 and 5 s, and mutes the six beeps in those pauses.
+const (
+	pauseTimes = "between(t,0.8,2.2)+between(t,2.8,7.8)"
+	longPauses = " -vf select='not(" + pauseTimes + ")' -fps_mode vfr -af volume=0:enable='" + pauseTimes + "'"
+)
+
 // pulseRun returns the given seconds of flashes and beeps, for one connection of an encoder.
 func (h *site) pulseRun(seconds int, encode string) *encoder.Clip {
 	h.Helper()
@@ -176,6 +182,8 @@ func TestUploadKeepsSync(t *testing.T) {
 		{"slow clock", file(clips.Pulses{SlowPPM: 10_000}), seconds, 0},
 		{"fast clock", file(clips.Pulses{SlowPPM: -10_000}), seconds, 0},
 		{"variable frame rate", file(clips.Pulses{Name: "screen.mp4", Encode: aac + screenRecording}), seconds, 0},
+		{"long pauses", file(clips.Pulses{Name: "pauses.mp4", Encode: aac + longPauses}), seconds - 6, 0},
+		{"long pauses with B-frames", file(clips.Pulses{Name: "pauses.mp4", Encode: aac + " -bf 3" + longPauses}), seconds - 6, 0},
 		{"overlap", slices.Concat(half("a.ts", ""), half("b.ts", "-output_ts_offset 5")), seconds, 0},
 		{"late audio", encodeFile(t, "late.mkv", steady, "-i FROM -itsoffset 8 -i FROM -map 0:v -map 1:a -c copy -t 10"), seconds - 8, 8},
 		{"edit list", encodeFile(t, "cut.mp4", steady, "-ss 2.3 -i FROM -c copy"), seconds - 2, 0},

@@ -295,6 +295,9 @@ func (f *Feed) Announced(a vitals.Announcement) {
 // Unreadable calls Session.Unreadable on the current session.
 func (f *Feed) Unreadable(k media.Kind) { f.session.Load().Unreadable(k) }
 
+// LateAudio calls Session.LateAudio on the current session.
+func (f *Feed) LateAudio(length time.Duration) { f.session.Load().LateAudio(length) }
+
 // StaysOpen reports whether the broadcast stays open after a clean stop, for a fallback or a break.
 func (f *Feed) StaysOpen() bool {
 	s := f.session.Load()

@@ -22,6 +22,9 @@ func (s *Session) Reject(r vitals.Rejection) {
 // Unreadable records that a frame was dropped because it is corrupt or lacks codec parameters.
 func (s *Session) Unreadable(k media.Kind) { s.actor.vitals.Unreadable(k, time.Now()) }
 
+// LateAudio records that audio of the given length was dropped because it arrived too late.
+func (s *Session) LateAudio(length time.Duration) { s.actor.vitals.LateAudio(length, time.Now()) }
+
 // reportRefusal records why an encoder with a valid key was not accepted.
 func (a *actor) reportRefusal(err error) {
 	refusal, _ := errors.AsType[*Refusal](err)

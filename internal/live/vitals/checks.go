@@ -53,6 +53,7 @@ func (m *Monitor) evaluateSecond() {
 	m.checkFrames()
 	m.checkTracks()
 	m.checkDropouts()
+	m.checkLateAudio()
 	m.checkClock()
 	m.checkBitRate()
 }

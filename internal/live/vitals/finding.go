@@ -39,6 +39,8 @@ const (
 	AudioSilent = "audio_silent" // long: 1 if it has lasted too long for a pause
 	// count: gaps in the last 30 s; percent: of the audio in that time
 	AudioDropouts = "audio_dropouts"
+	// seconds: of audio that was dropped
+	AudioLate = "audio_late"
 	// percent: of elapsed time; seconds: how far behind
 	ClockSlow        = "clock_slow"
 	ClockFast        = "clock_fast"          // percent: of elapsed time; seconds: how far ahead
@@ -110,6 +112,7 @@ const (
 	noAudio
 	audioSilent
 	audioDropouts
+	audioLate
 	clockSlow
 	clockFast
 	bitRateOverLimit
@@ -172,6 +175,7 @@ var rules = [ruleCount]rule{
 		},
 	},
 	audioDropouts:    {code: AudioDropouts, raiseAfter: 1, clearAfter: 10, values: []string{"count", "percent"}, severity: always(Warning)},
+	audioLate:        {code: AudioLate, raiseAfter: 1, clearAfter: 1, values: []string{"seconds"}, severity: always(Warning)},
 	clockSlow:        {ClockSlow, 5, 10, []string{"percent", "seconds"}, always(Warning)},
 	clockFast:        {ClockFast, 5, 10, []string{"percent", "seconds"}, always(Warning)},
 	bitRateOverLimit: {BitRateOverLimit, 3, 5, []string{"actual", "limit"}, always(Error)},

@@ -46,6 +46,7 @@ type measurements struct {
 	lostAt     [8]time.Duration // when connections were lost, latest first
 	lostCount  int
 	format     formatState
+	lateAudio  lateAudio
 	rejection  Finding // its Code is empty if there is none
 	delivery   Delivery
 
@@ -136,6 +137,7 @@ func (m *Monitor) Disconnected(at time.Time, cleanStop bool) {
 func (m *Monitor) reset() {
 	m.connected = false
 	m.timing, m.collapse, m.run, m.format = frameTiming{}, collapseDetector{}, runState{}, formatState{}
+	m.lateAudio = lateAudio{}
 	for i := range firstDeliveryRule {
 		// The finding about reconnects spans several connections, so it is kept.
 		if i != encoderReconnecting {

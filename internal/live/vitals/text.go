@@ -62,6 +62,10 @@ var findingTexts = []findingText{
 			"Otherwise use a wired connection, and check the sound card.",
 	},
 	{
+		AudioLate, nil,
+		"{seconds} of audio arrived too late and was replaced with silence. Close other programs on the encoder, or use a wired connection.",
+	},
+	{
 		ClockSlow, nil,
 		"The stream is arriving {percent} slower than real time ({seconds} behind), so playback keeps buffering. " +
 			"The encoder or network cannot keep up: use a faster preset, a lower resolution or a lower bit rate, and close other programs.",
