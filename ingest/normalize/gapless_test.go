@@ -73,6 +73,7 @@ func (c soundCard) play(t *testing.T) *syncMeter {
 		if c.copies != nil {
 			copies = c.copies(i)
 		}
+		m.copies = append(m.copies, copies)
 		m.sent += copies
 		m.lost += max(1-copies, 0)
 		m.duplicated += max(copies-1, 0)
@@ -91,8 +92,9 @@ func (c soundCard) play(t *testing.T) *syncMeter {
 type syncMeter struct {
 	t *testing.T
 
-	sent, lost, duplicated int // audio frames, at the encoder
-	played                 int // real audio frames
+	copies                 []int // how often each audio frame was sent
+	sent, lost, duplicated int   // audio frames, at the encoder
+	played                 int   // real audio frames
 	silence                float64
 	// worstError is the largest distance between audio and video, in ms, over five frames in a row.
 	// A gap and an overlap that are closer than that cancel each other.
@@ -128,6 +130,20 @@ func (m *syncMeter) Unit(u media.Unit) error {
 	m.errors[m.played%len(m.errors)] = math.Abs(audioDelay - m.videoDelay)
 	m.worstError = max(m.worstError, slices.Min(m.errors[:]))
 	return nil
+}
+
+// overlapsNearGaps counts the duplicates that are within five frames of a lost frame. The timestamps
+// of such a pair look like jitter, so the normalizer may play the duplicate instead of silence.
+func (m *syncMeter) overlapsNearGaps() int {
+	const reach = len(m.errors)
+	overlaps := 0
+	for i, copies := range m.copies {
+		nearby := m.copies[max(i-reach, 0):min(i+reach+1, len(m.copies))]
+		if copies > 1 && slices.Contains(nearby, 0) {
+			overlaps++
+		}
+	}
+	return overlaps
 }
 
 func (m *syncMeter) wantSyncWithin(millis float64) {
@@ -264,45 +280,49 @@ func TestStallHidesNoGaps(t *testing.T) {
 // TestAudioFaults combines drift, jitter, gaps and overlaps at random.
 func TestAudioFaults(t *testing.T) {
 	formats := audioFormats(t)
-	seeds := rand.New(rand.NewPCG(testenv.Seed(t, 1), 1))
+	seeds := []uint64{10878776526845881837, 1152741820397677816} // many of their gaps and overlaps meet
+	random := rand.New(rand.NewPCG(testenv.Seed(t, 1), 1))
 	for range testenv.Scale(200, 5000) {
-		seed := seeds.Uint64()
-		rnd := rand.New(rand.NewPCG(seed, 0))
-		c := soundCard{audioFormat: formats[rnd.IntN(len(formats))], length: time.Minute, ppm: rnd.Float64()*2000 - 1000}
-		spread := rnd.Float64() * c.duration / 2
-		c.jitter = func(int) float64 { return (rnd.Float64() - 0.5) * spread }
-		faultRate := []float64{0, 0.002, 0.04}[rnd.IntN(3)]
-		missing := 0
-		c.copies = func(i int) int {
-			seconds := float64(i) * c.duration / 1000
-			isFault := seconds > 1 && seconds < 59 && rnd.Float64() < faultRate
-			switch {
-			case missing > 0:
-				missing--
-				return 0
-			case !isFault:
-				return 1
-			case rnd.IntN(4) == 0:
-				return 2
-			case rnd.IntN(4) == 0:
-				missing = rnd.IntN(int(400 / c.duration))
-			}
+		seeds = append(seeds, random.Uint64())
+	}
+	for _, seed := range seeds {
+		t.Run(fmt.Sprint(seed), func(t *testing.T) { checkAudioFaults(t, formats, seed) })
+	}
+}
+
+func checkAudioFaults(t *testing.T, formats []audioFormat, seed uint64) {
+	rnd := rand.New(rand.NewPCG(seed, 0))
+	c := soundCard{audioFormat: formats[rnd.IntN(len(formats))], length: time.Minute, ppm: rnd.Float64()*2000 - 1000}
+	spread := rnd.Float64() * c.duration / 2
+	c.jitter = func(int) float64 { return (rnd.Float64() - 0.5) * spread }
+	faultRate := []float64{0, 0.002, 0.04}[rnd.IntN(3)]
+	missing := 0
+	c.copies = func(i int) int {
+		seconds := float64(i) * c.duration / 1000
+		isFault := seconds > 1 && seconds < 59 && rnd.Float64() < faultRate
+		switch {
+		case missing > 0:
+			missing--
 			return 0
+		case !isFault:
+			return 1
+		case rnd.IntN(4) == 0:
+			return 2
+		case rnd.IntN(4) == 0:
+			missing = rnd.IntN(int(400 / c.duration))
 		}
-		t.Run(fmt.Sprint(seed), func(t *testing.T) {
-			m := c.play(t)
-			m.wantSyncWithin(max(50, 1.5*c.duration))
-			if faultRate == 0 {
-				m.wantUnchangedAudio()
-			}
-			// A gap and an overlap that meet may cancel each other.
-			slack := float64(m.duplicated+m.lost)/10 + 2
-			if filled := m.silence / c.duration; math.Abs(filled-float64(m.lost)) > slack {
-				t.Errorf("%s: %d frames were lost and %.0f filled", c.name, m.lost, filled)
-			}
-			if dropped := m.sent - m.played; math.Abs(float64(dropped-m.duplicated)) > slack {
-				t.Errorf("%s: %d frames came twice and %d were dropped", c.name, m.duplicated, dropped)
-			}
-		})
+		return 0
+	}
+	m := c.play(t)
+	m.wantSyncWithin(max(50, 1.5*c.duration))
+	if faultRate == 0 {
+		m.wantUnchangedAudio()
+	}
+	slack := float64(m.overlapsNearGaps() + 2)
+	if filled := m.silence / c.duration; math.Abs(filled-float64(m.lost)) > slack {
+		t.Errorf("%s: %d frames were lost and %.0f filled", c.name, m.lost, filled)
+	}
+	if dropped := m.sent - m.played; math.Abs(float64(dropped-m.duplicated)) > slack {
+		t.Errorf("%s: %d frames came twice and %d were dropped", c.name, m.duplicated, dropped)
 	}
 }
