@@ -79,8 +79,9 @@ func TestLateSourceLosesAudioOnce(t *testing.T) {
 
 func TestSlightlyLateSourceGetsLongerWait(t *testing.T) {
 	a, packets := encodeFromZero(t, uniqueFrames)
+	stalls := map[time.Duration]time.Duration{3 * time.Second: 900 * time.Millisecond, 15 * time.Second: 2 * time.Second}
 	sent := edit(packets, func(p *ingest.Packet) bool {
-		for from, length := range map[time.Duration]time.Duration{3 * time.Second: 900 * time.Millisecond, 15 * time.Second: 2 * time.Second} {
+		for from, length := range stalls {
 			if p.Kind == media.Audio && at(p) >= from && at(p) < from+length {
 				p.Arrival = startTime.Add(from + length)
 			}

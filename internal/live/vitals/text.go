@@ -63,7 +63,8 @@ var findingTexts = []findingText{
 	},
 	{
 		AudioLate, nil,
-		"{seconds} of audio arrived too late and was replaced with silence. Close other programs on the encoder, or use a wired connection.",
+		"{seconds} of audio arrived too late and was replaced with silence. " +
+			"Close other programs on the encoder, or use a wired connection.",
 	},
 	{
 		ClockSlow, nil,
