@@ -95,6 +95,7 @@ func commands(version string) *state.Registry {
 	catalog.RegisterReplayCaptions(reg)
 	talks.RegisterEndings(reg)
 	talks.RegisterDetails(reg)
+	talks.RegisterRefusals(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)

@@ -70,6 +70,10 @@ func (f *Forwarder) Run(ctx context.Context, job *jobs.Job, s Setting) error {
 	if stream == nil {
 		return nil
 	}
+	// The media may have arrived together with the target's withdrawal, so do not even connect then.
+	if err := job.Authorize(ctx); err != nil {
+		return err
+	}
 	if target.isIcecast() {
 		err = f.publishIcecast(ctx, job, stream, u, target)
 	} else {
@@ -93,7 +97,7 @@ func (f *Forwarder) awaitMedia(ctx context.Context, job *jobs.Job) *live.Stream 
 			if p, ok := f.streams.(relay.Preloader); ok {
 				p.Preload(ctx, stream)
 			}
-			_, hasKeyframe := lastKeyframe(stream)
+			_, hasKeyframe := f.repeatableKeyframe(ctx, stream)
 			canShowBreak := hasKeyframe && f.isPaused(ctx, job.Stream)
 			if canShowBreak || hasNewMedia(ctx, stream) {
 				return stream
