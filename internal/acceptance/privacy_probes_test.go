@@ -103,7 +103,7 @@ var metadataProbes = []struct {
 var (
 	partFile    = regexp.MustCompile(`(?m)^#EXT-X-PART:.*URI="([^"?]+)`)
 	segmentFile = regexp.MustCompile(`(?m)^([^#\n?]+\.mp4)`)
-	fileEpoch   = regexp.MustCompile(`(?:main|audio|90p)-(\d+)-`)
+	fileEpoch   = regexp.MustCompile(`(?:main|audio|90p)-(\d+)[-.]`) // a provisional epoch continues after a dot
 )
 
 // probeClient requests one video from one node. It is anonymous unless query carries a token.
@@ -178,7 +178,7 @@ func probeIndex(path string) probeFunc {
 func (c *probeClient) namedIn(index []byte) (found []*modelBroadcast) {
 	for _, m := range fileEpoch.FindAllSubmatch(index, -1) {
 		for _, b := range c.video.broadcasts {
-			if slices.Contains(b.epochs, string(m[1])) {
+			if b.hasAllEpochs || slices.Contains(b.epochs, string(m[1])) {
 				found = append(found, b)
 			}
 		}
