@@ -203,7 +203,7 @@ func TestVerify(t *testing.T) {
 		{name: "other algorithm", want: ErrAlgorithm, change: func(r *http.Request, _ *[]byte, _ *fakeKeySource, _ *Verifier) {
 			r.Header.Set("Signature", strings.Replace(r.Header.Get("Signature"), "rsa-sha256", "rsa-sha1", 1))
 		}},
-		{name: "an incomplete signature of RFC 9421", want: ErrUnsigned, change: func(r *http.Request, _ *[]byte, _ *fakeKeySource, _ *Verifier) {
+		{name: "incomplete RFC 9421", want: ErrUnsigned, change: func(r *http.Request, _ *[]byte, _ *fakeKeySource, _ *Verifier) {
 			r.Header.Set("Signature", `sig1=:AAAA:`)
 			r.Header.Set("Signature-Input", `sig1=("@method");keyid="x"`)
 		}},

@@ -48,7 +48,10 @@ func (b *messageBatch) addReplayPost() {
 // addPostEdits adds an Update for each of the video's posts that has changed since its Create.
 func (b *messageBatch) addPostEdits() {
 	p := b.publisher
-	if b.err != nil || p.Posts == nil {
+	if b.err != nil {
+		return
+	}
+	if p.Posts == nil {
 		return
 	}
 	ids, err := p.Posts.Latest(b.ctx, b.video.ID, editedPosts)

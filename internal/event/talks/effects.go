@@ -6,6 +6,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/sys/effect"
+	"shoal/internal/sys/narrow"
 )
 
 // The Declare methods describe each command to package effect: whether it can withdraw content, and
@@ -31,17 +32,25 @@ func (c *saveProgram) Declare() effect.Declaration {
 	}}
 }
 
-// findWithdrawal looks for a talk that the command marks Do not record.
+// findWithdrawal looks for a talk that the command marks Do not record, or from whose texts it
+// removes a word, such as a speaker's name.
 func (c *saveProgram) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	old, err := readProgram(context.Background(), q, c.Stream)
 	for _, t := range c.Talks {
-		i := old.index(t.ID)
-		if t.DoNotRecord && (i < 0 || !old.Talks[i].DoNotRecord) {
+		var before Talk
+		if i := old.index(t.ID); i >= 0 {
+			before = old.Talks[i]
+		}
+		edit := narrow.TextEdit{Old: before.text(), New: t.text()}
+		if t.DoNotRecord && !before.DoNotRecord || edit.RemovesWords() {
 			return effect.Withdrawn, err
 		}
 	}
 	return effect.NothingWithdrawn, err
 }
+
+// text returns all the words that guests can read about a talk.
+func (t Talk) text() string { return t.Title + "\n" + t.Speakers + "\n" + t.Abstract }
 
 // Declare passes a copy of the stream's ID as the target. When an offline queue is merged into the
 // cluster's state, the merge may write another ID through that pointer. Merges have never changed this
