@@ -116,7 +116,7 @@ func (l Library) choose(
 		if err != nil {
 			return Setting{}, err
 		}
-		setting.Video, hasPublic = v.UUID, v.Privacy == catalog.Public
+		setting.Video, hasPublic = v.UUID, isForEveryone(v.Privacy)
 		if !hasPublic {
 			restricted = map[string]catalog.Privacy{v.UUID: v.Privacy}
 		}
@@ -183,7 +183,7 @@ func (l Library) playlist(ctx context.Context, stream *catalog.Video, s *Setting
 		return nil, nil
 	}
 	list, err := l.Playlists.Get(ctx, s.Playlist)
-	isForbidden := err == nil && list.Privacy != catalog.Public && list.Account != stream.Channel.Account.ID
+	isForbidden := err == nil && !isForEveryone(list.Privacy) && list.Account != stream.Channel.Account.ID
 	if errors.Is(err, playlists.ErrNotFound) || isForbidden {
 		return nil, ErrNotFound
 	}
@@ -228,14 +228,21 @@ func entryOf(v *catalog.Video) tracks.Entry {
 	return tracks.Entry{Video: v.ID, UUID: v.UUID, Account: v.Channel.Account.ID, Privacy: v.Privacy, Duration: v.Duration}
 }
 
+// isForEveryone reports whether any stream may play a local video or playlist without its owner's
+// consent. That is so if guests can find it anyway.
+func isForEveryone(p catalog.Privacy) bool {
+	const loggedIn = false
+	return p.IsListedFor(loggedIn)
+}
+
 // eligible reports whether a video is public or belongs to the stream's owner.
 func eligible(stream *catalog.Video, e tracks.Entry) bool {
-	return e.Privacy == catalog.Public || e.Account == stream.Channel.Account.ID
+	return isForEveryone(e.Privacy) || e.Account == stream.Channel.Account.ID
 }
 
 // allows reports whether an eligible video is public or covered by a consent that is still valid.
 func (s *Setting) allows(stream *catalog.Video, e tracks.Entry) bool {
-	if e.Privacy == catalog.Public {
+	if isForEveryone(e.Privacy) {
 		return true
 	}
 	if !s.Consent.covers(stream) {

@@ -262,8 +262,7 @@ func recentReplays(ctx context.Context, q state.Querier, stream *Video) ([]repla
 	scan := func(s scanner) (r replayStatus, err error) {
 		var privacy Privacy // 0 without a replay
 		err = s.Scan(&r.nextSegment, &r.missing, &r.trimmed, &privacy, &r.accessChanged)
-		passwordsChanged := r.accessChanged && privacy == PasswordProtected && stream.Privacy == PasswordProtected
-		r.restricted = privacy != 0 && stream.Privacy.MorePublicThan(privacy) || passwordsChanged
+		r.restricted = privacy != 0 && stream.ExceedsReplay(privacy, r.accessChanged)
 		return r, err
 	}
 	// In the query, s is a session, r is its separate replay, and k is its rollover to the next

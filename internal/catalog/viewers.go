@@ -36,3 +36,13 @@ func (v Viewers) Within(limit Viewers) Viewers {
 	// Each admits viewers that the other excludes, so only Private is within both.
 	return Viewers{Privacy: Private}
 }
+
+// ExceedsReplay reports whether stream v admits any viewer that one of its replays excludes. A replay
+// starts with its stream's passwords, and is taken to have others once its access has changed.
+func (v *Video) ExceedsReplay(privacy Privacy, accessChanged bool) bool {
+	replay := Viewers{Privacy: privacy}
+	if accessChanged {
+		replay.Passwords = []string{"unknown"}
+	}
+	return Viewers{Privacy: v.Privacy}.Exceeds(replay)
+}

@@ -220,7 +220,7 @@ func (r *Routes) list(c *api.Call, _, _ *api.None) (talkList, error) {
 		Replays:  []talkReplay{},
 	}
 	for _, v := range p.replays {
-		isListed := v.Privacy == catalog.Public || v.Privacy == catalog.Internal && c.User != nil
+		isListed := v.Privacy.IsListedFor(c.User != nil)
 		if isListed || c.CanManage(&c.Video) {
 			reply.Replays = append(reply.Replays, talkReplay{
 				UUID:     v.UUID,

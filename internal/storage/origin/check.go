@@ -195,8 +195,7 @@ func isRestrictedSince(o Origin, stream, replay *catalog.Video) bool {
 	if !replayChanged && stream.Access == o.Access {
 		return false
 	}
-	bothProtected := stream.Privacy == catalog.PasswordProtected && replay.Privacy == catalog.PasswordProtected
-	return stream.Privacy.MorePublicThan(replay.Privacy) || bothProtected && replayChanged
+	return stream.ExceedsReplay(replay.Privacy, replayChanged)
 }
 
 // videoShowing returns the video that shows all of a recording's span, or catalog.ErrNotFound.
