@@ -5,11 +5,14 @@ import (
 	"encoding/json"
 	"maps"
 
+	"shoal/cluster/state"
+	"shoal/federation/moderation"
 	"shoal/internal/catalog"
 )
 
 // A delivery is queued with its event's data, but can be sent many hours later. Only the IDs in that
-// data are used as they are. What it says about a video is read again for each attempt.
+// data are used as they are. What it says about a video or a report is read again for each
+// attempt.
 
 // deletedVideo replaces the data about a video that no longer exists. Its event is still sent, because a
 // receiver that has seen a stream start waits for its end.
@@ -22,7 +25,9 @@ func (s *Store) currentData(ctx context.Context, m message) (map[string]any, err
 		return nil, err
 	}
 	if m.event == ReportCreated {
-		return data, s.refreshReport(ctx, data)
+		title, err := s.reportTitle(ctx, data["id"])
+		data["title"] = title
+		return data, err
 	}
 	uuid, isAboutVideo := data["uuid"]
 	if !isAboutVideo {
@@ -41,14 +46,33 @@ func (s *Store) currentData(ctx context.Context, m message) (map[string]any, err
 	return data, nil
 }
 
-// refreshReport updates the title in a report's data. That is the current name of a reported video
-// (kind 1), and empty if the report or the video that it concerns was deleted.
-func (s *Store) refreshReport(ctx context.Context, data map[string]any) error {
-	current, err := s.readObject(ctx, `SELECT json_object('title', coalesce((
-		SELECT iif(r.kind = 1, v.name, r.title) FROM moderation_report r LEFT JOIN video v ON v.uuid = ?2
-		WHERE r.id = ?1 AND (?2 IS NULL OR v.id IS NOT NULL)), ''))`, data["id"], data["video"])
-	maps.Copy(data, current)
-	return err
+// subjectTitles has a query for the current title of each kind of subject, given its reference.
+var subjectTitles = map[moderation.Kind]string{
+	moderation.OfVideo:   `SELECT name FROM video WHERE uuid = ?`,
+	moderation.OfComment: `SELECT text FROM remark WHERE id = CAST(? AS INTEGER)`, // a deleted one may remain without its text
+	moderation.OfAccount: `SELECT display FROM account WHERE name = ?`,
+}
+
+// maxTitleLength is the number of characters that a report keeps of its subject's title.
+const maxTitleLength = 250
+
+// reportTitle returns the current title of a report's subject, or "" if the report or the subject was deleted.
+func (s *Store) reportTitle(ctx context.Context, report any) (string, error) {
+	scanSubject := func(r state.Row) (about moderation.Subject, err error) {
+		err = r.Scan(&about.Kind, &about.Ref)
+		return about, err
+	}
+	return state.Get(ctx, s.reader, func(q state.Querier) (string, error) {
+		about, err := state.One(ctx, q, "report", nil, scanSubject, `SELECT kind, ref FROM moderation_report WHERE id = ?`, report)
+		if err != nil {
+			return "", err
+		}
+		title, ok := subjectTitles[about.Kind]
+		if !ok {
+			return "", nil
+		}
+		return state.Value[string](ctx, q, "title of a report", `SELECT coalesce(substr((`+title+`), 1, ?), '')`, about.Ref, maxTitleLength)
+	})
 }
 
 // readObject decodes the JSON object that a query returns in its only row.
