@@ -357,7 +357,7 @@ func (c *call) remoteImageFile(imageKind avatars.Kind, ownerKind, ownerID string
 	// The requested path is outdated if the image has changed. Cache the response only briefly
 	// then.
 	if remoteImagePath(slot, url) != c.Request.URL.Path {
-		cache = "public, max-age=60"
+		cache = cacheOneMinute
 	}
 	return api.Raw{Data: data, Cache: cache, Type: contentType}, nil
 }

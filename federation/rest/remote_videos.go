@@ -102,5 +102,5 @@ func (a *API) remoteThumbnail(c *call, v *catalog.Video, preview bool, cache str
 	if err != nil {
 		return api.Raw{}, fmt.Errorf("generate placeholder thumbnail for %s: %w", v.UUID, err)
 	}
-	return api.Raw{Data: data, Cache: "public, max-age=60"}, nil
+	return api.Raw{Data: data, Cache: cacheOneMinute}, nil
 }

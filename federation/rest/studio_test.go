@@ -81,10 +81,10 @@ func testThumbnails(t *testing.T, s *fixture) {
 	put("?auto=1", smallJPEG(t), api.TypeJPEG).want(200).wantFields("poster", "/lazy-static/previews/"+v.UUID+"-1.jpg", "changed", false)
 	put("", smallJPEG(t), api.TypeJPEG).want(200).wantFields("poster", "/lazy-static/previews/"+v.UUID+"-2.jpg")
 
-	immutable, shortLived := "public, max-age=31536000, immutable", "public, max-age=60"
+	const shortLived = "public, max-age=60" // any thumbnail can be withdrawn
 	for path, want := range map[string][2]string{
-		"/lazy-static/previews/" + v.UUID + "-2.jpg":   {"jpeg of Concert 2 true", immutable},
-		"/lazy-static/thumbnails/" + v.UUID + "-2.jpg": {"jpeg of Concert 2 false", immutable},
+		"/lazy-static/previews/" + v.UUID + "-2.jpg":   {"jpeg of Concert 2 true", shortLived},
+		"/lazy-static/thumbnails/" + v.UUID + "-2.jpg": {"jpeg of Concert 2 false", shortLived},
 		"/lazy-static/previews/" + v.UUID + "-1.jpg":   {"jpeg of Concert 2 true", shortLived}, // requested by a stale page
 		"/lazy-static/previews/" + v.UUID + "-0.jpg":   {"jpeg of Concert 2 true", shortLived},
 	} {

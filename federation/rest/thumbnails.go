@@ -23,6 +23,10 @@ const (
 	previewSize   = true  // 850 x 480
 )
 
+// cacheOneMinute is the Cache-Control value for an image that can change under its URL. Its ETag
+// makes revalidation cheap.
+const cacheOneMinute = "public, max-age=60"
+
 func (a *API) thumbnailOperations() []api.Operation {
 	return []api.Operation{
 		handle(api.Operation{
@@ -90,12 +94,12 @@ func (a *API) thumbnailHandler(preview bool) func(*call, *None, *None) (api.Raw,
 		if err != nil {
 			return api.Raw{}, errNoImage
 		}
-		// If the requested version is outdated or not yet replicated to this node, serve the
-		// current version (the video's Poster field) with a short cache lifetime. Version 0 is a
-		// generated placeholder, which is also cached only briefly.
-		cache := cacheForever
-		if version != v.Poster || version == 0 {
-			version, cache = v.Poster, "public, max-age=60"
+		// The requested version may be outdated or not yet replicated to this node, so the current one
+		// (the video's Poster field) is always served. A local image can be withdrawn at any time, and
+		// version 0 is a generated placeholder.
+		cache := cacheOneMinute
+		if v.Remote != nil && version == v.Poster && version != 0 {
+			cache = cacheForever
 		}
 		if auth.NeedsToken(&v) {
 			cache = "private, no-cache"
@@ -103,7 +107,7 @@ func (a *API) thumbnailHandler(preview bool) func(*call, *None, *None) (api.Raw,
 		if v.Remote != nil {
 			return a.remoteThumbnail(c, &v, preview, cache)
 		}
-		data, err := a.Posters.Get(&v, version, preview)
+		data, err := a.Posters.Get(&v, v.Poster, preview)
 		if err != nil {
 			return api.Raw{}, fmt.Errorf("load thumbnail of %s: %w", v.UUID, err)
 		}

@@ -123,7 +123,7 @@ func (s *Server) serveCover(w http.ResponseWriter, r *http.Request, id media.Liv
 	}
 	w.Header().Set("Content-Type", "image/jpeg")
 	w.Header().Set("Content-Length", strconv.Itoa(len(image)))
-	w.Header().Set("Cache-Control", "private, max-age=3600")
-	_, _ = w.Write(image) // an error means that the client has disconnected
+	w.Header().Set("Cache-Control", "private, max-age=60") // the cover can be withdrawn
+	_, _ = w.Write(image)                                  // an error means that the client has disconnected
 	return nil
 }

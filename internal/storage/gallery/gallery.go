@@ -314,7 +314,7 @@ func (g *Gallery) Put(uuid string, img io.Reader) (version int64, err error) {
 
 // put stores both sizes of a thumbnail under a new version, which it returns.
 func (g *Gallery) put(uuid string, set poster.Set) (version int64, err error) {
-	version = time.Now().UnixMilli() // URLs are cached forever, so a version is never reused
+	version = time.Now().UnixMilli() // remote instances fetch only a new URL, so a version is never reused
 	err = errors.Join(
 		g.store.PutPoster(uuid, version, blob.Thumbnail, set.Miniature),
 		g.store.PutPoster(uuid, version, blob.Preview, set.Preview),
