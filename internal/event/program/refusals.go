@@ -49,6 +49,15 @@ func refusalsOf(e talks.Event) []refusal {
 			all = append(all, refusal{Refusal: r, name: nameOf(r.Title, r.Speakers)})
 		}
 	}
+	for _, mark := range e.LeftMarks {
+		if !isRefused(mark.Talk) {
+			continue
+		}
+		r := talks.NewRefusal(mark.Room, mark.Talk)
+		if !slices.ContainsFunc(all, func(known refusal) bool { return known.Key == r.Key }) {
+			all = append(all, refusal{Refusal: r, name: nameOf(r.Title, r.Speakers), isNew: true})
+		}
+	}
 	return all
 }
 
@@ -118,7 +127,7 @@ func (r refusal) castsDoubtOn(c candidate) bool {
 // just decided that the allowed talks may be published.
 func reviewRefusals(e talks.Event, allowed map[roomTalk]bool) talks.Event {
 	refusals, earlier := refusalsOf(e), doubtsByTalk(e)
-	e.Refusals, e.Doubts = nil, nil
+	e.Refusals, e.Doubts, e.LeftMarks = nil, nil, nil
 	for _, r := range refusals {
 		e.Refusals = append(e.Refusals, r.Refusal)
 	}

@@ -365,3 +365,55 @@ func TestBreakChoicesClearNoRefusal(t *testing.T) {
 	assert.NoError(t, saveChange(t.Context(), c.store, c.event("A"), change))
 	c.expect("A Tides", "A Maps")
 }
+
+// TestMarksOfEarlierRelease starts each case with a refusal that is only in its room's program.
+func TestMarksOfEarlierRelease(t *testing.T) {
+	deleteRoom := catalogtest.SQLCommand{SQL: `DELETE FROM video WHERE uuid = 'A'`}
+	for name, run := range map[string]func(*conference){
+		"moved by an import": func(c *conference) {
+			c.importRooms(movedProgram, "")
+			c.expect("B Incident review")
+		},
+		"old room first": func(c *conference) {
+			c.importRooms(movedProgram, "A")
+			c.importRooms(movedProgram, "B")
+			c.expect("B Incident review")
+		},
+		"room deleted": func(c *conference) {
+			c.apply(deleteRoom)
+			c.importRooms("C,10,Incident review,Ann Müller", "")
+			c.expect("C Incident review")
+		},
+		"room deleted, and talk typed again": func(c *conference) {
+			c.apply(deleteRoom)
+			c.add("B", "Incidents reviewed", "")
+			c.add("B", "Lunch", "")
+			c.expect("B Incidents reviewed?")
+		},
+		"room deleted, and refusal lifted": func(c *conference) {
+			c.apply(deleteRoom)
+			c.importRooms("C,10,Incident review,Ann Müller", "")
+			c.mark("C", 0, false)
+			c.importRooms("B,10,Incident review,Ann Müller", "")
+			c.expect()
+		},
+		"room moved to another channel": func(c *conference) {
+			c.apply(catalogtest.SQLCommand{SQL: `UPDATE video SET channel_id = 2 WHERE uuid = 'A'`})
+			c.importRooms("C,10,Incident review,Ann Müller", "")
+			c.expect("C Incident review", "A Incident review", "A Lunch")
+		},
+		"owner deleted": func(c *conference) {
+			c.apply(catalogtest.SQLCommand{SQL: `DELETE FROM user WHERE id = 1`})
+			c.expect()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			c := newConference(t, true)
+			for _, room := range c.read(firstProgram + "|A,12,Lunch") {
+				room.Talks[0].DoNotRecord = room.Name == "A"
+				assert.NoError(t, c.store.Save(t.Context(), conferenceRooms[room.Name], 0, room.Talks))
+			}
+			run(c)
+		})
+	}
+}

@@ -59,6 +59,8 @@ type Event struct {
 	Rooms    []Room // those that have a program
 	Refusals []Refusal
 	Doubts   []Doubt
+	// LeftMarks count as refusals that are not stored yet.
+	LeftMarks []LeftMark
 	// KeepsRefusals is false until every node can store Refusals and Doubts.
 	KeepsRefusals bool
 }
@@ -80,6 +82,10 @@ func (s *Store) Event(ctx context.Context, channel int64) (Event, error) {
 		}
 		e.Refusals, err = state.List(ctx, q, "refusals", func(row state.Row) (Refusal, error) { return scanRefusal(row) },
 			`SELECT `+refusalColumns+` FROM talk_refusal r WHERE channel_id = ? ORDER BY start, key`, channel)
+		if err != nil {
+			return e, err
+		}
+		e.LeftMarks, err = readLeftMarks(ctx, q, channel)
 		if err != nil {
 			return e, err
 		}

@@ -12,7 +12,7 @@ import (
 // RegisterRefusals adds the tables and the command for an event's refusals. Register must be called
 // first.
 func RegisterRefusals(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "talks_refusals", Steps: []string{refusalTables}})
+	reg.AddSchema(state.Schema{Package: "talks_refusals", Steps: []string{refusalTables + leftMarkTables}})
 	reg.AddSince(state.CommandSet070, changeRefusals{})
 }
 
@@ -141,6 +141,10 @@ func (c changeRefusals) storeRefusals(tx *state.Tx) error {
 		_, err := tx.Exec(`INSERT OR REPLACE INTO talk_refusal SELECT id, ?, ?, ?, ?, ?, ?, ?, ? FROM channel WHERE id = ?`,
 			r.Key, r.Room, r.Talk, r.Title, r.Speakers,
 			formatTime(r.Start), formatTime(r.Start.Add(-EventSpan)), formatTime(r.Start.Add(EventSpan)), c.Channel)
+		if err != nil {
+			return err
+		}
+		_, err = tx.Exec(`DELETE FROM talk_left_mark WHERE channel_id = ? AND room = ? AND talk = ?`, c.Channel, r.Room, r.Talk)
 		if err != nil {
 			return err
 		}
