@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"iter"
+	"log/slog"
 	"net"
 	"net/http"
 	"net/http/httptest"
@@ -17,11 +18,14 @@ import (
 	"testing"
 	"time"
 
+	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/foreign"
 	"shoal/internal/testkit/testenv"
+	"shoal/relay/volunteer"
 )
 
 // frameMark is in the video frames that a test withdraws.
@@ -33,8 +37,8 @@ type originSite struct {
 	rtmp string
 }
 
-func startOriginSite(t *testing.T) originSite {
-	n := apptest.Start(t, apptest.Config(t, "--broadcast.grace", "2m"))
+func startOriginSite(t *testing.T, flags ...string) originSite {
+	n := apptest.Start(t, apptest.Config(t, append(flags, "--broadcast.grace", "2m")...))
 	s := originSite{adminClient: logInAsRoot(t, n), rtmp: n.Addr("rtmp").String()}
 	s.liftStreamLimits()
 	return s
@@ -162,39 +166,137 @@ func (w *wiretap) take() (sent []byte) {
 	return sent
 }
 
+// roomOnAir is a public stream whose thumbnail shows the running talk.
+type roomOnAir struct {
+	uuid        string
+	previewPath string
+	preview     []byte
+	stopEncoder func()
+}
+
+const oneTalkProgram = `{"revision": %d, "talks": [
+	{"id": "one", "title": %q, "start": "2030-05-17T10:00:00Z", "end": "2030-05-17T11:00:00Z", "doNotRecord": %t}]}`
+
+func (s originSite) startTalk() roomOnAir {
+	testenv.Program(s.T, "ffmpeg")
+	uuid, _ := s.newPermanentStream(catalog.Public)
+	s.must("PUT", "/lives/"+uuid+"/talks", fmt.Sprintf(oneTalkProgram, 0, uuid, false), nil)
+	s.must("PUT", "/lives/"+uuid+"/talks/now", `{"talk": "one"}`, nil)
+	stop := s.publish(uuid, withFrameMark(demoLoop(s.T)))
+	eventually.True(s, "a thumbnail", func() bool { return s.hasThumbnail(uuid) })
+	path := s.previewPath(uuid)
+	return roomOnAir{uuid: uuid, previewPath: path, preview: s.fetchAsGuest(path), stopEncoder: stop}
+}
+
+func (s originSite) hasThumbnail(video string) bool {
+	return !strings.HasSuffix(s.previewPath(video), "-0.jpg")
+}
+
+// refuseTalk marks the room's talk Do not record.
+func (s originSite) refuseTalk(room roomOnAir) error {
+	return s.call("PUT", "/lives/"+room.uuid+"/talks", fmt.Sprintf(oneTalkProgram, 1, room.uuid, true), nil)
+}
+
+func (s originSite) servesPreview(room roomOnAir) bool {
+	return bytes.Equal(s.fetchAsGuest(room.previewPath), room.preview)
+}
+
+// startRelay starts a volunteer's relay, and returns its site.
+func (s originSite) startRelay() originSite {
+	var created struct{ Invitation string }
+	s.must("POST", "/relays", `{"name": "Library"}`, &created)
+	cfg := apptest.Config(s.T, "--http", foreign.FreeAddress(s.T))
+	relay, err := app.NewRelay(s.Context(), cfg, app.RelayOptions{
+		Version:  "test",
+		Log:      slog.New(slog.NewTextHandler(s.Output(), nil)),
+		Settings: volunteer.RelaySettings{Invitation: created.Invitation, UploadLimit: 10_000_000},
+	})
+	assert.NoError(s, err)
+	ctx := s.Context()
+	var running sync.WaitGroup
+	running.Go(func() { _ = relay.Run(ctx) })
+	s.Cleanup(running.Wait)
+	site := originSite{adminClient: adminClient{s.T, "http://" + cfg.HTTP, http.DefaultClient}}
+	eventually.NoError(s, "the relay", func() error { return site.call("GET", "/relay", "", nil) })
+	return site
+}
+
 func TestLateRefusalWithdrawsFrames(t *testing.T) {
-	testenv.Program(t, "ffmpeg")
 	t.Parallel()
-	s := startOriginSite(t)
-	room, _ := s.newPermanentStream(catalog.Public)
-	const program = `{"revision": %d, "talks": [
-		{"id": "one", "title": "Talk", "start": "2030-05-17T10:00:00Z", "end": "2030-05-17T11:00:00Z", "doNotRecord": %t}]}`
-	s.must("PUT", "/lives/"+room+"/talks", fmt.Sprintf(program, 0, false), nil)
-	s.must("PUT", "/lives/"+room+"/talks/now", `{"talk": "one"}`, nil)
-	stop := s.publish(room, withFrameMark(demoLoop(t)))
-	hasThumbnail := func() bool { return !strings.HasSuffix(s.previewPath(room), "-0.jpg") }
-	eventually.True(t, "a thumbnail", hasThumbnail)
-	path := s.previewPath(room)
-	anyVersion := "/lazy-static/thumbnails/" + room + "-0.jpg"
-	preview, thumbnail := s.fetchAsGuest(path), s.fetchAsGuest(anyVersion)
-	stop()
-	eventually.True(t, "a filler", func() bool { return len(s.fillers(room)) > 0 })
-	filler := s.fillers(room)[0]
-	if !bytes.Contains(s.fetchAsGuest(filler), []byte(frameMark)) {
+	s := startOriginSite(t, "--cluster.listen", "127.0.0.1:0")
+	relay := s.startRelay()
+	room := s.startTalk()
+	anyVersion := "/lazy-static/thumbnails/" + room.uuid + "-0.jpg"
+	thumbnail := s.fetchAsGuest(anyVersion)
+	// The relay follows a stream for as long as a viewer requests it.
+	playsOnRelay := func() bool { return bytes.Contains(relay.fetchAsGuest(hlsPath+room.uuid+"/main.m3u8"), []byte("#EXTINF")) }
+	eventually.True(t, "the relay's playlist", playsOnRelay)
+	room.stopEncoder()
+	eventually.True(t, "a filler", func() bool { return playsOnRelay() && len(s.fillers(room.uuid)) > 0 })
+	filler := s.fillers(room.uuid)[0]
+	servesFiller := func(site originSite) bool { return bytes.Contains(site.fetchAsGuest(filler), []byte(frameMark)) }
+	if !servesFiller(s) {
 		t.Fatal("the filler does not repeat a frame")
 	}
+	beforeBroadcastEnds := assert.Poller{Timeout: 30 * time.Second}
+	beforeBroadcastEnds.True(t, "the relay's filler", func() bool { return servesFiller(relay) })
 
-	s.must("PUT", "/lives/"+room+"/talks", fmt.Sprintf(program, 1, true), nil)
-	if bytes.Equal(s.fetchAsGuest(path), preview) {
+	assert.NoError(t, s.refuseTalk(room))
+	if s.servesPreview(room) {
 		t.Error("guests still get the preview")
 	}
 	if bytes.Equal(s.fetchAsGuest(anyVersion), thumbnail) {
 		t.Error("guests still get the thumbnail")
 	}
-	if bytes.Contains(s.fetchAsGuest(filler), []byte(frameMark)) {
+	if servesFiller(s) {
 		t.Error("guests still get the filler")
 	}
-	eventually.True(t, "the thumbnail's removal", func() bool { return !hasThumbnail() })
+	beforeBroadcastEnds.True(t, "the relay to withhold the filler", func() bool { return playsOnRelay() && !servesFiller(relay) })
+	eventually.True(t, "the thumbnail's removal", func() bool { return !s.hasThumbnail(room.uuid) })
+}
+
+func TestOfflineRefusalWithdrawsThumbnail(t *testing.T) {
+	t.Parallel()
+	cloud := startRolloutNode(t, http.DefaultClient, "cloud", nil)
+	hall := startRolloutNode(t, http.DefaultClient, "hall", nil)
+	hall.join(cloud)
+	s := originSite{adminClient: logInAsRoot(t, &apptest.Node{URL: hall.url("")}), rtmp: hall.node.Addr("rtmp").String()}
+	room := s.startTalk()
+	cloud.stop()
+	eventually.True(t, "the lost quorum", func() bool { return strings.Contains(s.read("/session"), `"noQuorum":true`) })
+	if !s.servesPreview(room) {
+		t.Fatal("the outage has withdrawn the preview")
+	}
+	eventually.NoError(t, "the refusal", func() error { return s.refuseTalk(room) })
+	if s.servesPreview(room) {
+		t.Error("guests still get the preview")
+	}
+}
+
+func TestRestoreKeepsThumbnailWithdrawn(t *testing.T) {
+	t.Parallel()
+	cfg := apptest.Config(t)
+	old, c := startOldMill(t, cfg)
+	s := originSite{adminClient: c, rtmp: old.Addr("rtmp").String()}
+	s.liftStreamLimits()
+	refused, untouched := s.startTalk(), s.startTalk()
+	for _, room := range []roomOnAir{refused, untouched} { // a restore withholds an open session that saves no replay
+		s.must("POST", "/studio/"+room.uuid+"/end", "", nil)
+		room.stopEncoder()
+		eventually.True(t, "the end", func() bool { return s.isLive(room.uuid) != nil })
+	}
+	backup := s.read("/backup")
+	assert.NoError(t, s.refuseTalk(refused))
+	old.Stop()
+
+	_, c = restoreWithOldDisk(t, cfg, []byte(backup))
+	s = originSite{adminClient: c}
+	if s.servesPreview(refused) {
+		t.Error("guests get the preview again")
+	}
+	if !s.servesPreview(untouched) {
+		t.Error("the other room's preview was not restored")
+	}
 }
 
 // TestFallbackFollowsItsVideo watches a restream while the fallback's video is trimmed and restricted.
@@ -291,5 +393,16 @@ func TestWithdrawnTracksLeaveRecentTitles(t *testing.T) {
 		r.call("PUT", "/api/v1/videos/"+tracks[1], `{"privacy": 3}`, nil)
 		r.call("PUT", "/api/v1/videos/"+tracks[2], `{"name": "Anonymous"}`, nil)
 		expect("Unchanged")
+
+		// The play log is the owner's report of what was broadcast, so it keeps every title.
+		for _, log := range []string{api + "/plays", api + "/plays.csv"} {
+			r.expectAsGuest("the play log", log, http.StatusUnauthorized)
+			reply := r.call("GET", log, "", nil)
+			for _, title := range []string{"Deleted", "Restricted", "Renamed"} {
+				if !strings.Contains(reply, title) {
+					t.Errorf("%s lacks %q: %s", log, title, reply)
+				}
+			}
+		}
 	})
 }

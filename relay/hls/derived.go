@@ -49,9 +49,8 @@ func (s *Server) derivedFile(ctx context.Context, t *target) Answer {
 // mayKeep reports whether a segment may be shown for longer than it is live. A talk that is marked
 // late has no flag on its segments, so the gate is asked too.
 func (s *Server) mayKeep(id media.LiveID, segment *media.Segment) bool {
-	// A relay has no archive, and its gate does not know the talks.
 	gate, ok := s.gate.(relay.RewindGate)
-	if ok && s.archive != nil && segment.Number < gate.FirstKept(id) {
+	if ok && segment.Number < gate.FirstKept(id) {
 		return false
 	}
 	return !segment.Unrecorded

@@ -176,8 +176,14 @@ func (r *Relay) AdmitEpoch(id media.LiveID, _ media.Epoch, _ bool) bool {
 	return ok
 }
 
-// FirstKept implements relay.RewindGate. A relay has no recordings, so it offers no rewinding.
-func (r *Relay) FirstKept(media.LiveID) uint64 { return math.MaxUint64 }
+// FirstKept implements relay.RewindGate. A relay offers no rewinding, but it builds fillers.
+func (r *Relay) FirstKept(id media.LiveID) uint64 {
+	s, ok := r.stream(id)
+	if !ok {
+		return math.MaxUint64
+	}
+	return s.FirstKept
+}
 
 // FirstSegment implements relay.SegmentGate.
 func (r *Relay) FirstSegment(id media.LiveID) (buffered, recorded uint64) {

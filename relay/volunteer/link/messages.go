@@ -111,6 +111,9 @@ type Stream struct {
 	Unlisted bool         `json:"unlisted,omitempty"`
 	// First is the lowest media sequence number that may be served.
 	First uint64 `json:"first,omitempty"`
+	// FirstKept is the first segment after the last talk that must not be recorded. No filler may
+	// repeat a frame of an earlier one.
+	FirstKept uint64 `json:"firstKept,omitempty"`
 	// Captions lists the languages of the live captions. If it is empty, they must not be requested.
 	Captions []string `json:"captions,omitempty"`
 	// EmbeddedLanguage is the language of the CEA-608 captions, or "" if the video has none.

@@ -181,6 +181,9 @@ func (p *Pool) directive() *link.Directive {
 	for _, s := range p.opts.Streams() {
 		if p.opts.Gate.Admit(s.ID, "") == relay.Open && len(d.Streams) < link.MaxStreams {
 			s.First, _ = relay.FirstSegment(p.opts.Gate, s.ID)
+			if gate, ok := p.opts.Gate.(relay.RewindGate); ok {
+				s.FirstKept = gate.FirstKept(s.ID)
+			}
 			d.Streams = append(d.Streams, s)
 		}
 	}
