@@ -16,6 +16,7 @@ import (
 
 	"shoal/internal/app"
 	"shoal/internal/app/apptest"
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants/access"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/assert"
@@ -166,4 +167,31 @@ func TestRestoredGrantsWaitForReview(t *testing.T) {
 	if strings.Contains(s.text("GET", "/session", ""), "reviewPending") {
 		t.Error("the review is still pending")
 	}
+}
+
+// TestRestoredSlotWaitsForReview restores a station's slot that was removed after the backup.
+func TestRestoredSlotWaitsForReview(t *testing.T) {
+	t.Parallel()
+	s := startRestoredSite(t)
+	playlist := s.field("uuid", "POST", "/../video-playlists", `{"displayName":"Music","privacy":1,"videoChannelId":1}`)
+	s.must("POST", "/../video-playlists/"+playlist+"/videos", fmt.Sprintf(`{"videoId":%q}`, s.recordReplay(s.node)), nil)
+	stream, _ := s.newPermanentStream(catalog.Public)
+	api := "/lives/" + stream
+	const schedule = `{"timeZone":"UTC","slots":[{"name":%q,"days":[1,2,3,4,5,6,7],"start":"00:00","end":"00:00","playlist":%q}]}`
+	s.must("PUT", api+"/schedule", fmt.Sprintf(schedule, "Removed", playlist), nil)
+	backup := s.text("GET", "/backup", "")
+	s.must("PUT", api+"/schedule", fmt.Sprintf(schedule, "Other", playlist), nil)
+
+	s.replaceCard(backup)
+	s.must("POST", api+"/on-air", "", nil)
+	s.awaitText(api+"/schedule", `"reason":"review"`)
+	for range 20 { // a confirmed slot starts within a second
+		if reply := s.text("GET", api+"/on-air", ""); !strings.Contains(reply, `"track":null`) {
+			t.Fatalf("on the air before the review: %s", reply)
+		}
+		time.Sleep(100 * time.Millisecond)
+	}
+	s.confirmReview("station schedule")
+	s.must("POST", api+"/on-air", "", nil)
+	s.awaitText(api+"/on-air", `"source":"schedule"`)
 }

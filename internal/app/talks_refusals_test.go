@@ -1,6 +1,8 @@
 package app_test
 
 import (
+	"fmt"
+	"net/http"
 	"os"
 	"path/filepath"
 	"slices"
@@ -64,4 +66,44 @@ func TestRestoreKeepsRefusals(t *testing.T) {
 	if reply := c.read(talks); !strings.Contains(reply, `"doubts"`) {
 		t.Errorf("the talk is not in doubt: %s", reply)
 	}
+}
+
+// TestCrewImportsProgram has a member of the crew move a talk that the owner has marked to another room.
+func TestCrewImportsProgram(t *testing.T) {
+	t.Parallel()
+	const (
+		crew  = "/api/v1/video-channels/root_channel/collaborators"
+		merge = shoalAPI + "/video-channels/root_channel/program"
+	)
+	owner := startRolloutNode(t, http.DefaultClient, "hall", nil).loggedInAs("root", apptest.RootPassword)
+	c := adminClient{t, owner.url(""), owner.client}
+	oldRoom, newRoom := c.createStream(), c.createStream()
+	c.must("PUT", "/lives/"+oldRoom+"/talks", "{"+programOf(`"title":"Incident review","doNotRecord":true`)+"}", nil)
+	file := fmt.Sprintf(`{"save":true,"rooms":[{"stream":%q,%s},{"stream":%q,%s}]}`,
+		oldRoom, programOf(`"title":"Tides"`), newRoom, programOf(`"title":"Incident review"`))
+
+	c.must("POST", "/../users", `{"username":"ada","password":"crew password"}`, nil)
+	var invited struct{ Collaborator struct{ ID int } }
+	owner.expect("200", "POST", crew+"/invite", `{"accountHandle":"ada"}`, &invited)
+	membership := fmt.Sprint(crew, "/", invited.Collaborator.ID)
+	member := owner.loggedInAs("ada", "crew password")
+	wantForbidden := func(when string) {
+		t.Helper()
+		if got := member.call("POST", merge, file, nil); !strings.HasPrefix(got, "403") {
+			t.Errorf("%s: got %s, want 403", when, got)
+		}
+	}
+	wantForbidden("only invited")
+
+	member.expect("204", "POST", membership+"/accept", "", nil)
+	member.expect("200", "POST", merge, file, nil)
+	if reply := c.read("/lives/" + newRoom + "/talks"); !strings.Contains(reply, `"doNotRecord":true`) {
+		t.Errorf("the moved talk has no mark: %s", reply)
+	}
+	if reply := c.read("/lives/" + oldRoom + "/talks"); strings.Contains(reply, "Incident review") {
+		t.Errorf("the talk is still in its old room: %s", reply)
+	}
+
+	owner.expect("204", "DELETE", membership, "", nil)
+	wantForbidden("removed")
 }
