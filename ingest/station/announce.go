@@ -42,7 +42,7 @@ func (s Shows) Program(ctx context.Context, id media.LiveID) (program titles.Pro
 	airing := stream.Schedule.At(s.Now())
 	isShowTime := airing != nil && airing.Show
 	hasContent := source != "" && !status.Filler
-	if !isShowTime || !hasContent {
+	if !isShowTime || !hasContent || awaitsReview(ctx, s.Review, id) {
 		return program
 	}
 	mayPresent := len(airing.Presenters) == 0 || presents(airing, status.SourceName)

@@ -242,5 +242,8 @@ func (s *Service) getProgram(c *api.Call, _, _ *api.None) (programReply, error) 
 	if stream.Schedule != nil {
 		reply.TimeZone = stream.Schedule.TimeZone
 	}
+	if awaitsReview(c.Context(), s.opts.Review, c.Video.LiveID()) {
+		reply.Airings = []airing{}
+	}
 	return reply, err
 }

@@ -9,6 +9,7 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
+	"shoal/internal/media"
 )
 
 // ScheduleGrants declares the stations' schedules.
@@ -27,6 +28,13 @@ var ScheduleGrants = &grants.Kind{
 	AdminLeft: fallback.PlaysOwnVideos,
 	Theft:     fallback.PlaysOwnVideos,
 	Restore:   grants.Revoke,
+}
+
+// awaitsReview reports whether a stream's schedule was restored and is not confirmed yet. It may have
+// slots that were removed after the backup, so listeners must not see their names.
+func awaitsReview(ctx context.Context, review *grants.Review, id media.LiveID) bool {
+	const anyItem = ""
+	return review.Waiting(ctx).Has(ScheduleGrants.Name, string(id), anyItem)
 }
 
 // URLGrants declares the URLs that the slots of a schedule relay.

@@ -7,6 +7,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
@@ -37,6 +38,7 @@ const (
 type Shows struct {
 	Store   *stations.Store
 	Catalog *catalog.Catalog
+	Review  *grants.Review // may be nil
 	Status  func(media.LiveID) (broadcast.Status, bool)
 	Now     func() time.Time
 	// CanOmitMusic, if set, reports whether every node leaves unrecorded media out of its recording.

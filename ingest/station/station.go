@@ -14,6 +14,7 @@ import (
 	"shoal/ingest/fallback"
 	"shoal/ingest/internal/playout"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/titles"
@@ -48,6 +49,8 @@ type Options struct {
 
 	// The other fields are optional.
 
+	// Review holds back a schedule that a restore has brought back.
+	Review *grants.Review
 	// SetTrack replaces Fallback.SetTitle, and also receives the track's tags.
 	SetTrack func(id media.LiveID, title string, track titles.Track)
 	// Self is this node's ID, Peers lists the other reachable nodes, and Open connects to one.

@@ -191,7 +191,11 @@ func TestRestoredSlotWaitsForReview(t *testing.T) {
 		}
 		time.Sleep(100 * time.Millisecond)
 	}
+	if reply := s.text("GET", api+"/program", ""); strings.Contains(reply, "Removed") {
+		t.Errorf("the public program before the review: %s", reply)
+	}
 	s.confirmReview("station schedule")
+	s.awaitText(api+"/program", "Removed")
 	s.must("POST", api+"/on-air", "", nil)
 	s.awaitText(api+"/on-air", `"source":"schedule"`)
 }

@@ -25,6 +25,7 @@ func (n *services) attachStations() *station.Service {
 		Upgraded:      n.upgradedTo(state.CommandSet040),
 		SupportsDates: n.upgradedTo(state.CommandSet050),
 		WebRTC:        n.webrtc != nil,
+		Review:        n.review,
 		HasCalendar:   n.calendar.Has,
 		Silent: func(ctx context.Context, id media.LiveID, span time.Duration) bool {
 			return meter.Silent(ctx, n.hub, id, span)

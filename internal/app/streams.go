@@ -209,6 +209,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.playLog = station.NewPlayLog(n.stations, n.catalog, n.later.broadcastStatus, n.cluster.Now, n.log)
 	shows := station.Shows{
 		Store: n.stations, Catalog: n.catalog, Status: n.later.broadcastStatus, Now: n.cluster.Now,
+		Review:       n.review,
 		CanOmitMusic: n.upgradedTo(state.CommandSet050),
 	}
 	n.titles = titles.New(titles.Options{
