@@ -180,7 +180,8 @@ func TestRestoredSlotWaitsForReview(t *testing.T) {
 	const schedule = `{"timeZone":"UTC","slots":[{"name":%q,"days":[1,2,3,4,5,6,7],"start":"00:00","end":"00:00","playlist":%q}]}`
 	s.must("PUT", api+"/schedule", fmt.Sprintf(schedule, "Removed", playlist), nil)
 	backup := s.text("GET", "/backup", "")
-	s.must("PUT", api+"/schedule", fmt.Sprintf(schedule, "Other", playlist), nil)
+	const otherSlot = `{"timeZone":"UTC","slots":[{"name":"Other","days":[1],"start":"03:00","end":"04:00","playlist":%q}]}`
+	s.must("PUT", api+"/schedule", fmt.Sprintf(otherSlot, playlist), nil)
 
 	s.replaceCard(backup)
 	s.must("POST", api+"/on-air", "", nil)
@@ -195,7 +196,9 @@ func TestRestoredSlotWaitsForReview(t *testing.T) {
 		t.Errorf("the public program before the review: %s", reply)
 	}
 	s.confirmReview("station schedule")
-	s.awaitText(api+"/program", "Removed")
+	if reply := s.text("GET", api+"/program", ""); !strings.Contains(reply, "Removed") {
+		t.Fatalf("the public program after the review: %s", reply)
+	}
 	s.must("POST", api+"/on-air", "", nil)
 	s.awaitText(api+"/on-air", `"source":"schedule"`)
 }
