@@ -60,7 +60,8 @@ func TestReportFollowsItsSubject(t *testing.T) {
 			exec(catalogtest.Video(1, "talk", 1).SQL)
 			exec(`UPDATE account SET display = 'Ada';
 				INSERT INTO remark VALUES (7, 'talk', 7, 0, 0, 'bob', '', 'bob', '', NULL, '', 0, 0, 'Ada');
-				INSERT INTO moderation_report VALUES (1, 1, 'eve', '', '', '', '', ` + tt.subject + `, 'Ada', '', '', '', 0, 0, '', 0, 0, 0)`)
+				INSERT INTO moderation_report
+				VALUES (1, 1, 'eve', '', '', '', '', ` + tt.subject + `, 'Ada', '', '', '', 0, 0, '', 0, 0, 0)`)
 			exec(tt.change)
 			data, err := New(db, db).currentData(t.Context(), message{event: ReportCreated, data: `{"id": 1, "title": "Ada"}`})
 			assert.NoError(t, err)
