@@ -102,13 +102,9 @@ func (c *call) videoFilter(q *videosQuery) (f catalog.VideoFilter, empty bool, e
 	if f.Muted, err = c.mutes(); err != nil {
 		return f, false, err
 	}
-	if q.HasWebVideoFiles != nil && *q.HasWebVideoFiles {
-		// This instance's replays and uploads have web videos.
-		empty = f.Locality == catalog.RemoteOnly || f.IsLive != nil && *f.IsLive
-		f.Locality, f.IsLive = catalog.LocalOnly, new(false)
-	}
+	f.HasFile = q.HasWebVideoFiles
 	lacksHLS := q.HasHLSFiles != nil && !*q.HasHLSFiles // no video does
-	return f, empty || lacksHLS, nil
+	return f, lacksHLS, nil
 }
 
 // localityFilter converts PeerTube's isLocal parameter. If the parameter is absent, both local and

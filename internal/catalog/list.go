@@ -44,6 +44,9 @@ type VideoFilter struct {
 
 	IsLive *bool
 	NSFW   *bool
+	// HasFile selects the videos that are, or are not, available as one file: local replays and
+	// uploads, and remote videos with a RemoteFile.
+	HasFile *bool
 	// States lists the states to include. The default is Published only, which omits streams that
 	// are waiting or have ended.
 	States []VideoState

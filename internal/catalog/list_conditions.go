@@ -76,6 +76,9 @@ func (l *lister) buildConditions(listScope scope) (extra conditions, ok bool, er
 	if err := l.omitTracks(&extra); err != nil {
 		return extra, false, err
 	}
+	if err := l.applyHasFile(&extra); err != nil {
+		return extra, false, err
+	}
 	if err := l.applySchedule(&extra); err != nil {
 		return extra, false, err
 	}
@@ -103,6 +106,24 @@ func (l *lister) omitTracks(extra *conditions) error {
 	extra.where += ` AND NOT (v.class / 256 = ? AND EXISTS (` + track + `))`
 	extra.args = append(extra.args, Private)
 	return err
+}
+
+// applyHasFile applies VideoFilter.HasFile.
+func (l *lister) applyHasFile(extra *conditions) error {
+	if l.filter.HasFile == nil {
+		return nil
+	}
+	hasFile := `NOT v.is_live AND EXISTS (SELECT 1 FROM recording r WHERE r.video_id = v.id)`
+	migrated, err := state.HasTable(l.ctx, l.q, "elsewhere_files")
+	if err != nil {
+		return err
+	}
+	if migrated {
+		hasFile += ` OR EXISTS (SELECT 1 FROM elsewhere_files e WHERE e.video_id = v.id AND e.files ->> '$.file.url' <> '')`
+	}
+	extra.where += ` AND (` + hasFile + `) = ?`
+	extra.args = append(extra.args, *l.filter.HasFile)
+	return nil
 }
 
 // addRange adds an inclusive range condition on a column. A bound of 0 is open. A maximum also

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"shoal/cluster/fsm/fsmtest"
+	"shoal/internal/testkit/assert"
 )
 
 // remoteFilesScript adds a remote video's files, exceeds their limits, and removes them.
@@ -38,3 +39,21 @@ func remoteFilesScript(t *testing.T, s *fsmtest.State) {
 }
 
 func TestRemoteFiles(t *testing.T) { remoteFilesScript(t, fsmtest.New(t, Register)) }
+
+func TestListRemoteVideosByFile(t *testing.T) {
+	s := fsmtest.New(t, Register)
+	c := New(s, s)
+	withFile := newRemoteVideo("tube.example", 1, func(v *Video) { v.Remote.File.URL = "https://tube.example/1.mp4" })
+	withCaptions := newRemoteVideo("tube.example", 2, func(v *Video) {
+		v.Remote.Captions = []RemoteCaption{{Language: "fr", URL: "https://tube.example/fr.vtt"}}
+	})
+	put(t, c, withFile)
+	put(t, c, withCaptions)
+	for hasFile, want := range map[bool]string{true: withFile.UUID, false: withCaptions.UUID} {
+		videos, total, err := c.Videos(t.Context(), VideoFilter{Locality: RemoteOnly, HasFile: &hasFile})
+		assert.NoError(t, err)
+		if total != 1 || videos[0].UUID != want {
+			t.Errorf("HasFile %v: got %d videos, want only %s", hasFile, total, want)
+		}
+	}
+}
