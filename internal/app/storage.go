@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"shoal/cluster/members"
+	"shoal/cluster/state"
 	"shoal/ingest/station"
 	"shoal/internal/admin/bucketconfig"
 	"shoal/internal/catalog/branding"
@@ -48,6 +49,7 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
 		return nil, err
 	}
+	n.store.AwaitUpgrade(n.upgradedTo(state.CommandSet070))
 	n.serve(untilCanceled("recordings disk", n.store.Run))
 	shows := station.Shows{Store: n.stations, Catalog: n.catalog}
 	o := replica.Options{

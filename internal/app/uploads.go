@@ -27,7 +27,7 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 	}
 	return uploads.New(uploads.Options{
 		Folder: filepath.Join(n.cfg.Data, "uploads"), Self: n.agent.ID(), Catalog: n.catalog, Store: n.store, Sandbox: n.sandbox,
-		Record:         packageUpload(hasSpace),
+		Record:         packageUpload(recorder.Config{Room: hasSpace, CachesSamples: n.store.CachesSamples}),
 		DiscardAttempt: n.replicas.Lifecycle.DiscardAttempt,
 		IsUntracked:    n.replicas.Lifecycle.IsUntracked,
 		Alive:          n.agent.Alive,
@@ -69,10 +69,10 @@ func (n *services) runUploads(ctx context.Context) error {
 
 // packageUpload returns a function that stores ffmpeg's output for an upload in the same format as
 // a live recording.
-func packageUpload(hasSpace func() bool) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
+func packageUpload(cfg recorder.Config) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
 	return func(ctx context.Context, r io.Reader, dir string, progress func(time.Duration)) (recording.Summary, error) {
 		epoch := media.Epoch{N: 1} // a file is recorded in one run, so it has only the first epoch
-		fileRecorder, err := recorder.NewFileRecorder(dir, epoch, recorder.Config{Room: hasSpace})
+		fileRecorder, err := recorder.NewFileRecorder(dir, epoch, cfg)
 		if err != nil {
 			return recording.Summary{}, err
 		}

@@ -22,6 +22,9 @@ type Config struct {
 	// Watch, if set, is called on the recorder's goroutine before it uses the disk, and its result
 	// afterwards.
 	Watch func() (done func())
+	// CachesSamples reports whether a new run may write to the recording's sample cache. If it is
+	// nil, every run does.
+	CachesSamples func() bool
 	// Metrics is shared by all recordings, and may be nil.
 	Metrics *Metrics
 }

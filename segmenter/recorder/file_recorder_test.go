@@ -42,3 +42,26 @@ func TestFileRecorder(t *testing.T) {
 		t.Fatalf("%v, %v: want one run each", r.Runs(media.Main), err)
 	}
 }
+
+func TestSampleCacheIsOptional(t *testing.T) {
+	t.Parallel()
+	clip := demoClip(t)
+	for _, allowed := range []bool{false, true} {
+		dir, epoch := t.TempDir(), media.Epoch{N: 1}
+		recorder, err := NewFileRecorder(dir, epoch, Config{CachesSamples: func() bool { return allowed }})
+		assert.NoError(t, err)
+		c := cutter.New(recorder.Live(), epoch, recorder.Position(), recorder, cutter.Config{})
+		assert.NoError(t, c.Begin(media.Begin{Tracks: clip.tracks, VideoExpected: true, Reason: "start"}))
+		for _, u := range clip.units {
+			assert.NoError(t, c.Unit(u))
+		}
+		assert.NoError(t, c.Close())
+		_, err = recorder.Close()
+		assert.NoError(t, err)
+		caches, err := filepath.Glob(filepath.Join(dir, "*.samples"))
+		assert.NoError(t, err)
+		if hasCaches := len(caches) > 0; hasCaches != allowed {
+			t.Errorf("allowed = %v: got the caches %v", allowed, caches)
+		}
+	}
+}

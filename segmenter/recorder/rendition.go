@@ -306,7 +306,11 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 	run := recording.RunOf(rw.id, s)
 	run.RewindOnly = rw.cfg.Keep > 0
 	run.Discontinuity = run.Discontinuity || rw.hasGap
-	w, err := recording.Create(rw.dir, run, s.Init.Data[rw.id])
+	create := recording.Create
+	if rw.cfg.CachesSamples != nil && !rw.cfg.CachesSamples() {
+		create = recording.CreateWithoutSampleCache
+	}
+	w, err := create(rw.dir, run, s.Init.Data[rw.id])
 	if err != nil {
 		return err
 	}

@@ -73,6 +73,7 @@ func (r Recorder) Record(
 	storage := &preparedTarget{Target: target, prepare: sync.OnceValue(prepare)}
 	cfg := recorder.Config{
 		From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics, Storage: storage, Room: target.HasRoom, Watch: target.WatchWrite,
+		CachesSamples: r.Store.CachesSamples,
 	}
 	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(liveInfo.Name))
 	if err != nil {

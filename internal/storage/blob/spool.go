@@ -128,6 +128,7 @@ func (s *Store) copyToDisk(ctx context.Context, session string) error {
 	if err = errors.Join(err, os.RemoveAll(staging)); err != nil {
 		return err
 	}
+	s.fillSampleCaches(ctx, dst)
 	after, err := s.generation()
 	// A new generation means that the disk went away during the copy, which may be incomplete.
 	if err == nil && after != before {

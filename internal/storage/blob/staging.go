@@ -1,6 +1,7 @@
 package blob
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -56,6 +57,7 @@ func (s *Store) NewDraft(session string) (*Draft, error) {
 
 // Keep renames the draft into place, which makes it the session's recording.
 func (d *Draft) Keep() error {
+	d.store.fillSampleCaches(context.Background(), d.Dir)
 	if err := os.Rename(d.Dir, d.finalDir); err != nil {
 		return err
 	}

@@ -56,7 +56,8 @@ type Store struct {
 	now                       func() time.Time
 	statfs                    func(dir string) (free, total int64, err error)
 	readUncached              func(path string) error
-	deviceList                string // the directory in which the kernel lists block devices
+	deviceList                string      // the directory in which the kernel lists block devices
+	upgraded                  func() bool // see AwaitUpgrade; may be nil
 
 	mu               sync.Mutex
 	sizes            map[string]int64 // size of each recording in bytes, by session
@@ -226,11 +227,12 @@ func (s *Store) Open(session string) (*recording.Recording, error) {
 	s.mu.Lock()
 	r, ok := s.openCache.Get(session)
 	s.mu.Unlock()
-	// A cached recording is stale if it has since moved from the spool to the disk.
-	if ok && r.Dir() == dir {
+	// A cached recording is stale if it has since moved from the spool to the disk, or if
+	// the cluster has completed its upgrade.
+	if ok && r.Dir() == dir && r.CachesSamples() == s.CachesSamples() {
 		return r, nil
 	}
-	r, err = recording.Open(dir)
+	r, err = s.openDir(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("recording %s: %w", session, ErrNotFound)
 	}

@@ -47,6 +47,7 @@ type Store interface {
 	Size(session string) int64
 	IsGrowing(session string) bool
 	MarkFinished(session string) error
+	FillSampleCaches(ctx context.Context, session string)
 	StagingDir(session string) (dir string, err error)
 	RemoveStaging(session string) error
 	EraseRecording(session string) error

@@ -135,6 +135,7 @@ func (m *Manager) copyRuns(ctx context.Context, src, dst string, runs []recordin
 	if err := plan.Apply(ctx, source, dir, staging); err != nil {
 		return err
 	}
+	m.opts.Store.FillSampleCaches(ctx, dst)
 	return errors.Join(m.opts.Store.MarkFinished(dst), m.opts.Store.RemoveStaging(dst))
 }
 

@@ -18,7 +18,7 @@ import (
 type assembly struct {
 	tracks []assembledTrack
 	chunks []placedChunk // in mdat order
-	head   []byte        // the moof and the mdat header
+	head   []byte        // the moof and the mdat header, or all of a salvaged segment
 	size   int64         // size of the whole fragment in bytes
 }
 

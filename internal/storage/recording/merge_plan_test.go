@@ -151,6 +151,9 @@ func TestMergeWhole(t *testing.T) {
 	r, _ := record(t, baseRun, runSpec{epoch: 8, avcC: avcC360, aac: aac44, first: 13, segments: 3})
 	to := filepath.Join(tempDir(t), "copy")
 	merge(t, to, r.Dir())
+	copied, err := Open(to)
+	assert.NoError(t, err)
+	copied.FillSampleCache(t.Context(), media.Main)
 	files, err := os.ReadDir(r.Dir())
 	assert.NoError(t, err)
 	if len(files) != 5 { // two runs and the sample cache

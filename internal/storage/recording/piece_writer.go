@@ -69,7 +69,7 @@ func (pw *PieceWriter) Close() error { return pw.file.Close() }
 // Finish verifies the media against the source's index, writes the piece's own index, and moves
 // both into the recording in dir, which it creates if necessary. The index moves last, so the run
 // appears atomically. Finish closes the writer. If verification fails, the piece is discarded and
-// the error wraps ErrDamaged. After a success, Finish also fills the recording's caches.
+// the error wraps ErrDamaged. After a success, Finish also fills the hash cache.
 func (pw *PieceWriter) Finish(dir string) error {
 	name := pw.piece.Run.Name
 	path := filepath.Join(pw.staging, name)
@@ -96,7 +96,6 @@ func (pw *PieceWriter) Finish(dir string) error {
 	}
 	if r, err := Open(dir); err == nil {
 		r.FillHashCache(context.Background())
-		r.FillSampleCache(context.Background(), pw.piece.Run.Rendition)
 	}
 	return nil
 }

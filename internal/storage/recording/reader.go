@@ -225,7 +225,7 @@ func (r *Reader) seekSegment(offset int64) error {
 		if e.Size == 0 {
 			continue // a gap has no bytes in the download
 		}
-		if err := r.assembly.read(&r.scan, piece, &e); err != nil {
+		if err := r.assemble(&e); err != nil {
 			return fmt.Errorf("%s.mp4, segment %d: %w", piece.run.Name, e.Number, err)
 		}
 		r.segmentOffset = piece.offsetOf(&e)

@@ -22,6 +22,8 @@ type Recording struct {
 	dir    string
 	remote RemoteMedia // nil if the media is in dir
 
+	withoutSampleCache bool // see OpenWithoutSampleCache
+
 	// parent is the whole recording if this is a section. A section's runs never change.
 	parent        *Recording
 	section       Section

@@ -95,6 +95,8 @@ func isSampleRecord(b []byte) bool {
 type recordLocation struct {
 	offset int64
 	size   int
+
+	salvaged []byte // if not nil, the encoded samples of a damaged segment, which replace the record
 }
 
 // locateSampleRecords finds the intact records in a sample cache, up to any read error.
@@ -120,6 +122,34 @@ func locateSampleRecords(cache io.Reader) map[sampleKey]recordLocation {
 // sampleCache is the path of a sample cache. Its methods hide errors, because whatever is missing
 // from the file is read from the media instead.
 type sampleCache string
+
+// noSampleCache is a cache that is always empty, because no file has its path.
+const noSampleCache sampleCache = ""
+
+func (r *Recording) sampleCache(id media.RenditionID) sampleCache {
+	if !r.CachesSamples() {
+		return noSampleCache
+	}
+	return sampleCacheOf(r.dir, id)
+}
+
+// CachesSamples reports whether the recording may write sample caches.
+func (r *Recording) CachesSamples() bool { return !r.Whole().withoutSampleCache }
+
+// OpenWithoutSampleCache is like Open, but leaves the directory as release 0.6.0 expects it. That
+// release takes a sample cache for a damaged file.
+func OpenWithoutSampleCache(dir string) (*Recording, error) {
+	r := &Recording{dir: dir, headers: map[string]Run{}, withoutSampleCache: true}
+	if err := r.refresh(); err != nil {
+		return nil, err
+	}
+	return r, nil
+}
+
+// CreateWithoutSampleCache is to Create what OpenWithoutSampleCache is to Open.
+func CreateWithoutSampleCache(dir string, run Run, init []byte) (*Writer, error) {
+	return createRun(dir, run, init, noSampleCache)
+}
 
 func sampleCacheOf(dir string, id media.RenditionID) sampleCache {
 	return sampleCache(filepath.Join(dir, SampleCacheFile(id)))
@@ -153,6 +183,9 @@ func (c sampleCache) append(records []byte) (offset int64, ok bool) {
 type RemoteSampleCaches interface {
 	// CopySampleCache writes a rendition's sample cache to w, or nothing if there is none.
 	CopySampleCache(w io.Writer, id media.RenditionID) error
+	// KeepSampleCache requests that the cache in the recording's directory replace the remote one. It
+	// does not block.
+	KeepSampleCache(id media.RenditionID)
 }
 
 // fetch copies the file from remote storage, unless it exists.
@@ -194,9 +227,12 @@ func (w *sampleCacheWriter) flush() {
 }
 
 // FillSampleCache adds the segments that a rendition's sample cache lacks, so that the first
-// download does not have to. It stops at unreadable media, and when ctx ends.
+// download does not have to. It skips damaged segments, and stops at a read error or when ctx ends.
 func (r *Recording) FillSampleCache(ctx context.Context, id media.RenditionID) {
-	cache := sampleCacheOf(r.dir, id)
+	cache := r.sampleCache(id)
+	if cache == noSampleCache {
+		return
+	}
 	cached := cache.locate()
 	w := sampleCacheWriter{cache: cache}
 	defer w.flush()
@@ -228,7 +264,11 @@ func (r *Recording) cacheSamplesOf(ctx context.Context, run Run, cached map[samp
 		if _, ok := cached[sampleKey(e.SHA256[:])]; ok || e.Size == 0 {
 			continue
 		}
-		if err := w.open.scan(scan, &e); err != nil {
+		err = w.open.scan(scan, &e)
+		if errors.Is(err, ErrDamaged) {
+			continue
+		}
+		if err != nil {
 			return err
 		}
 		w.endSegment(&e)

@@ -73,18 +73,37 @@ func (s *sampleSource) seek(number int64) error {
 // cache's record at the given location.
 func (s *sampleSource) load(at recordLocation) (wasCached bool, err error) {
 	piece := s.files.piece
-	if s.readRecord(at) && s.segment.loadSamples(piece, &s.entry, &s.recorded) == nil {
+	if at.salvaged != nil {
+		s.recorded = segmentSamples{}
+		s.recorded.parse(at.salvaged) // salvage has encoded it
+		_, err := s.segment.loadSamples(piece, &s.entry, &s.recorded)
+		return false, err
+	}
+	if s.readRecord(at) && s.loadComplete() == nil {
 		return true, nil
 	}
 	s.recorded = segmentSamples{} // drop any tracks that a bad record has added
 	err = s.recorded.scan(&s.files.scan, &s.entry)
 	if err == nil {
-		err = s.segment.loadSamples(piece, &s.entry, &s.recorded)
+		err = s.loadComplete()
 	}
 	if err != nil {
 		return false, fmt.Errorf("%s.mp4, segment %d: %w", piece.run.Name, s.entry.Number, err)
 	}
 	return false, nil
+}
+
+// loadComplete fills s.segment from s.recorded. It returns ErrDamaged if the samples do not match the
+// index entry, from which the download's size was computed.
+func (s *sampleSource) loadComplete() error {
+	found, err := s.segment.loadSamples(s.files.piece, &s.entry, &s.recorded)
+	if err != nil {
+		return err
+	}
+	if found != s.entry.counts {
+		return fmt.Errorf("samples do not match the index: %w", ErrDamaged)
+	}
+	return nil
 }
 
 // readRecord reads a record into s.recorded, and reports whether it is the current segment's.

@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"context"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"slices"
 	"sync/atomic"
@@ -26,15 +27,19 @@ type sampleTables struct {
 	cache       sampleCache
 	remoteCache RemoteSampleCaches // may be nil
 
+	stamp uint64 // of the recording's files; see Stamp
+
 	isComplete atomic.Bool
+	hasDamage  atomic.Bool   // a segment was salvaged
 	turn       chan struct{} // holds a value while a download is building the tables
 
 	tracks  []trackTables    // in the order of movie.tracks
 	records []recordLocation // of each segment so far
 
 	// These fields are needed only while building.
-	cached   map[sampleKey]recordLocation
-	encoders []trackEncoder // of the last block, by track
+	cached        map[sampleKey]recordLocation
+	encoders      []trackEncoder // of the last block, by track
+	cacheHasGrown bool
 }
 
 // trackTables holds the tables of one track. Here, a chunk is the track's samples of one segment.
@@ -55,18 +60,20 @@ type tableBlock struct {
 // sampleTablesOf returns the shared tables for a download of the given rendition.
 func (r *Recording) sampleTablesOf(id media.RenditionID, m *MP4) *sampleTables {
 	fingerprint := m.Fingerprint()
+	stamp := Stamp(r.dir)
 	// Keep the tables in the whole recording, because a section lasts for only one request.
 	whole := r.Whole()
 	whole.mu.Lock()
 	defer whole.mu.Unlock()
-	if t := whole.sampleTables[id]; t != nil && t.fingerprint == fingerprint {
+	if t := whole.sampleTables[id]; t != nil && t.fingerprint == fingerprint && !t.mayBeRepaired(stamp) {
 		return t
 	}
 	remoteCache, _ := whole.remote.(RemoteSampleCaches)
 	t := &sampleTables{
 		fingerprint: fingerprint,
 		rendition:   id,
-		cache:       sampleCacheOf(r.dir, id),
+		cache:       r.sampleCache(id),
+		stamp:       stamp,
 		remoteCache: remoteCache,
 		turn:        make(chan struct{}, 1),
 		tracks:      make([]trackTables, len(m.movie.tracks)),
@@ -77,6 +84,16 @@ func (r *Recording) sampleTablesOf(id media.RenditionID, m *MP4) *sampleTables {
 	}
 	whole.sampleTables[id] = t
 	return t
+}
+
+// mayBeRepaired reports whether the tables lack damaged samples, and the files have changed since.
+func (t *sampleTables) mayBeRepaired(stamp uint64) bool {
+	return t.hasDamage.Load() && stamp != t.stamp
+}
+
+// isSalvaged reports whether the tables are complete, and list only a segment's readable samples.
+func (t *sampleTables) isSalvaged(number int64) bool {
+	return t.isComplete.Load() && number < int64(len(t.records)) && t.records[number].salvaged != nil
 }
 
 // build completes the tables of m. If it fails or ctx ends, the next call continues where it stopped.
@@ -111,6 +128,9 @@ func (t *sampleTables) build(ctx context.Context, m *MP4) error {
 	}
 	t.cached, t.encoders = nil, nil
 	t.isComplete.Store(true)
+	if t.cacheHasGrown && t.remoteCache != nil {
+		t.remoteCache.KeepSampleCache(t.rendition)
+	}
 	return nil
 }
 
@@ -119,16 +139,9 @@ func (t *sampleTables) addSegment(source *sampleSource) error {
 	if err := source.seek(int64(len(t.records))); err != nil {
 		return err
 	}
-	location := t.cached[sampleKey(source.entry.SHA256[:])]
-	wasCached, err := source.load(location)
+	location, err := t.loadSegment(source)
 	if err != nil {
 		return err
-	}
-	if !wasCached {
-		record := appendSampleRecord(nil, &source.entry, &source.recorded)
-		if offset, ok := t.cache.append(record); ok {
-			location = recordLocation{offset: offset, size: len(record)}
-		}
 	}
 	if len(t.records)%segmentsPerBlock == 0 {
 		t.startBlock()
@@ -146,6 +159,34 @@ func (t *sampleTables) addSegment(source *sampleSource) error {
 		}
 	}
 	return nil
+}
+
+// loadSegment loads the source's current segment, and returns where to find its samples again.
+func (t *sampleTables) loadSegment(source *sampleSource) (recordLocation, error) {
+	location := t.cached[sampleKey(source.entry.SHA256[:])]
+	wasCached, err := source.load(location)
+	if errors.Is(err, ErrDamaged) {
+		// The result stays out of the cache, because another replica may repair the segment.
+		t.hasDamage.Store(true)
+		location.salvaged, err = source.salvage()
+		if err != nil {
+			return location, err
+		}
+		_, err = source.load(location)
+		return location, err
+	}
+	if err != nil {
+		return location, err
+	}
+	if wasCached {
+		return location, nil
+	}
+	record := appendSampleRecord(nil, &source.entry, &source.recorded)
+	if offset, ok := t.cache.append(record); ok {
+		location = recordLocation{offset: offset, size: len(record)}
+		t.cacheHasGrown = true
+	}
+	return location, nil
 }
 
 func (t *sampleTables) startBlock() {

@@ -173,9 +173,8 @@ func (r *varintReader) advanceSample(s *timedSample) {
 }
 
 // loadSamples fills the assembly with a segment's samples and silence, but not with its chunks. It
-// returns ErrDamaged if the samples do not match the index entry, from which the download's size
-// was computed.
-func (a *assembly) loadSamples(piece *downloadPiece, e *entry, recorded *segmentSamples) error {
+// returns the counts of the recorded samples, or ErrDamaged if the samples are implausible.
+func (a *assembly) loadSamples(piece *downloadPiece, e *entry, recorded *segmentSamples) (tally, error) {
 	a.begin(piece)
 	a.addSilence(piece, e)
 	found := tally{chunks: e.counts.chunks, mediaSegments: 1}
@@ -184,9 +183,12 @@ func (a *assembly) loadSamples(piece *downloadPiece, e *entry, recorded *segment
 		isVideo := t.mapping.track.handler == videoHandler
 		samples := recorded.track(t.mapping.id).samples
 		if isVideo && int64(len(samples)) > e.counts.chunks {
-			return fmt.Errorf("a chunk has several video frames: %w", ErrDamaged)
+			return found, fmt.Errorf("a chunk has several video frames: %w", ErrDamaged)
 		}
 		for _, s := range samples {
+			if !e.allowsTime(s.dts, &t.mapping) {
+				return found, fmt.Errorf("a sample starts after its segment: %w", ErrDamaged)
+			}
 			found.samples++
 			found.payloadBytes += int64(s.size)
 			if isVideo && s.flags&nonSync == 0 {
@@ -196,8 +198,5 @@ func (a *assembly) loadSamples(piece *downloadPiece, e *entry, recorded *segment
 			t.samples = append(t.samples, s)
 		}
 	}
-	if found != e.counts {
-		return fmt.Errorf("samples do not match the index: %w", ErrDamaged)
-	}
-	return nil
+	return found, nil
 }

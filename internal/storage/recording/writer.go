@@ -44,6 +44,10 @@ type Writer struct {
 // are already runs with the same init segment, the new run gets a higher piece number. The
 // directory entries and the header are on disk when Create returns.
 func Create(dir string, run Run, init []byte) (*Writer, error) {
+	return createRun(dir, run, init, sampleCacheOf(dir, run.Rendition))
+}
+
+func createRun(dir string, run Run, init []byte, cache sampleCache) (*Writer, error) {
 	run.InitSize = int64(len(init))
 	run.deriveFields()
 	if err := run.check(); err != nil {
@@ -56,7 +60,7 @@ func Create(dir string, run Run, init []byte) (*Writer, error) {
 		run:     run,
 		hash:    sha256.New(),
 		merged:  runningHash{dir: dir},
-		samples: sampleCacheWriter{cache: sampleCacheOf(dir, run.Rendition)},
+		samples: sampleCacheWriter{cache: cache},
 	}
 	if err := w.create(dir); err != nil {
 		return nil, err

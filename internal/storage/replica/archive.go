@@ -111,6 +111,8 @@ type archive struct {
 	// opened holds the recordings played from the bucket, by session.
 	opened simplelru.LRUCache[string, *bucketRecording]
 	blocks simplelru.LRUCache[blockID, *cachedBlock]
+	// collectedSamples holds the sample caches in indexDir that wait for their upload.
+	collectedSamples map[sampleCacheID]bool
 }
 
 func newArchive(o Options) *archive {
@@ -131,6 +133,7 @@ func newArchive(o Options) *archive {
 		pendingThumbnails: map[thumbnail]bool{},
 		rejectedAt:        map[string]time.Time{},
 		uploaded:          map[string]runOutline{},
+		collectedSamples:  map[sampleCacheID]bool{},
 		opened:            opened,
 		blocks:            blocks,
 	}

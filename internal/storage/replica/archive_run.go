@@ -92,6 +92,9 @@ func (m *Manager) archivePass(ctx context.Context) error {
 	if err := m.uploadDue(ctx, nodes); err != nil {
 		return err
 	}
+	if err := m.uploadCollectedSamples(ctx); err != nil {
+		return err
+	}
 	return a.confirmRecovery(ctx)
 }
 

@@ -5,9 +5,11 @@ import (
 	"errors"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
@@ -94,4 +96,47 @@ func (a *archive) copyRange(w io.Writer, object string, offset, size int64) erro
 	}
 	_, err = w.Write(data)
 	return err
+}
+
+// KeepSampleCache implements recording.RemoteSampleCaches. The node's copy lasts only until it
+// restarts, so the cache is queued for upload.
+func (br *bucketRecording) KeepSampleCache(id media.RenditionID) {
+	a := br.archive
+	a.mu.Lock()
+	a.collectedSamples[sampleCacheID{session: br.session, rendition: id}] = true
+	a.mu.Unlock()
+	a.wakeUp()
+}
+
+// sampleCacheID identifies a sample cache.
+type sampleCacheID struct {
+	session   string
+	rendition media.RenditionID
+}
+
+// uploadCollectedSamples uploads the sample caches that downloads have collected from the bucket's
+// media. After a failure, the next pass continues.
+func (m *Manager) uploadCollectedSamples(ctx context.Context) error {
+	a := m.archive
+	a.mu.Lock()
+	collected := slices.Collect(maps.Keys(a.collectedSamples))
+	a.mu.Unlock()
+	if len(collected) == 0 || a.backingOff(opWrite) || m.uplink.Wait(ctx, 0) != nil {
+		return nil
+	}
+	for _, id := range collected {
+		file := filepath.Join(a.indexDir, id.session, recording.SampleCacheFile(id.rendition))
+		err := m.putSampleCache(ctx, samplesObject(id.session, id.rendition), file)
+		if err != nil && !errors.Is(err, fs.ErrNotExist) { // the file is deleted when the recording is closed
+			return err
+		}
+		// The recording may have been deleted before the upload ended.
+		if err := m.deleteFromBucket(ctx, id.session); err != nil {
+			return err
+		}
+		a.mu.Lock()
+		delete(a.collectedSamples, id)
+		a.mu.Unlock()
+	}
+	return nil
 }

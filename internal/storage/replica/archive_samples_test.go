@@ -15,7 +15,7 @@ import (
 )
 
 // TestProgressiveMP4FromBucket downloads a recording that is only in the bucket, with and without
-// the sample cache that earlier releases did not upload.
+// the sample cache that earlier releases did not upload. The first download then supplies it.
 func TestProgressiveMP4FromBucket(t *testing.T) {
 	a := newArchiveCluster(t, "a")
 	b := a.begin()
@@ -40,5 +40,9 @@ func TestProgressiveMP4FromBucket(t *testing.T) {
 	assert.NoError(t, os.Remove(filepath.Join(a.server.Folder(), samplesObject(b.session, media.Main))))
 	if got, blocks := download(a.restart("a", true)); !bytes.Equal(got, want) || blocks == 0 {
 		t.Errorf("without a cache, got %d of %d bytes after %d blocks of media", len(got), len(want), blocks)
+	}
+	a.settle(1)
+	if got, blocks := download(a.restart("a", true)); !bytes.Equal(got, want) || blocks > 0 {
+		t.Errorf("after another restart, got %d of %d bytes after %d blocks of media", len(got), len(want), blocks)
 	}
 }

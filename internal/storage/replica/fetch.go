@@ -253,7 +253,11 @@ func (m *Manager) fetchPiece(
 	if _, isDiskUsable := m.store.Free(); !isDiskUsable {
 		return errors.Join(errNoSpace, pw.Close())
 	}
-	return pw.Finish(dir)
+	if err := pw.Finish(dir); err != nil {
+		return err
+	}
+	m.store.FillSampleCaches(ctx, session)
+	return nil
 }
 
 // registerReplica registers the local replica if it is new or has changed, and corrects the catalog

@@ -1,0 +1,41 @@
+package blob
+
+import (
+	"context"
+
+	"shoal/internal/storage/recording"
+)
+
+// AwaitUpgrade keeps sample caches out of the recordings until upgraded reports that no node can
+// return to release 0.6.0, which takes them for damaged files. It must be called before the store
+// is used.
+func (s *Store) AwaitUpgrade(upgraded func() bool) { s.upgraded = upgraded }
+
+// CachesSamples reports whether recordings may have sample caches; see recording.SampleCacheFile.
+func (s *Store) CachesSamples() bool { return s.upgraded == nil || s.upgraded() }
+
+// FillSampleCaches completes the sample caches of a recording that has received copied segments, so
+// that its first download starts at once. A download collects whatever this fails to add.
+func (s *Store) FillSampleCaches(ctx context.Context, session string) {
+	if dir, err := s.Recording(session); err == nil {
+		s.fillSampleCaches(ctx, dir)
+	}
+}
+
+func (s *Store) fillSampleCaches(ctx context.Context, dir string) {
+	r, err := s.openDir(dir)
+	if err != nil {
+		return
+	}
+	for _, id := range r.Renditions() {
+		r.FillSampleCache(ctx, id)
+	}
+}
+
+// openDir opens the recording in dir, with sample caches if they are allowed.
+func (s *Store) openDir(dir string) (*recording.Recording, error) {
+	if s.CachesSamples() {
+		return recording.Open(dir)
+	}
+	return recording.OpenWithoutSampleCache(dir)
+}
