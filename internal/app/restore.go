@@ -11,6 +11,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/cluster"
+	"shoal/cluster/admin"
 	"shoal/cluster/agent"
 	"shoal/cluster/backup"
 	"shoal/cluster/members"
@@ -88,24 +89,17 @@ func (n *services) attachBackups(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	write := func(ctx context.Context, w io.Writer, withRecordings bool) error {
-		n.backups.PrepareBackup(ctx)
-		return n.admin().Backup(ctx, w, withRecordings)
-	}
-	writeState := func(ctx context.Context, w io.Writer) error {
-		n.backups.PrepareBackup(ctx)
-		return n.admin().BackupState(ctx, w)
-	}
+	writer := n.backupAdmin()
 	files := &backup.Routes{
-		Write:      write,
-		WriteState: writeState,
+		Write:      writer.Backup,
+		WriteState: writer.BackupState,
 		Target:     restoreTarget(n.cfg, n.opts.Version),
 		Restart:    n.requestRestart,
 		IsNew:      n.isNew,
 	}
 	n.backups = recovery.NewScheduler(store, recovery.Source{
 		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err, WorksOffline: n.queuesChanges,
-		Write: writeState,
+		Write: writer.BackupState,
 
 		BucketWaits: n.bucketUploadsWait,
 		Generation:  n.cluster.Generation(),
@@ -131,6 +125,25 @@ func (n *services) attachBackups(ctx context.Context) error {
 		}
 		return nil
 	})
+}
+
+// backupAdmin is an admin.Service that updates the list of restrictions before each backup. Without
+// that list, restoring the backup would undo later withdrawals.
+type backupAdmin struct {
+	*admin.Service
+	node *services
+}
+
+func (n *services) backupAdmin() backupAdmin { return backupAdmin{Service: n.admin(), node: n} }
+
+func (a backupAdmin) Backup(ctx context.Context, w io.Writer, withRecordings bool) error {
+	a.node.backups.PrepareBackup(ctx)
+	return a.Service.Backup(ctx, w, withRecordings)
+}
+
+func (a backupAdmin) BackupState(ctx context.Context, w io.Writer) error {
+	a.node.backups.PrepareBackup(ctx)
+	return a.Service.BackupState(ctx, w)
 }
 
 // isNew reports whether the node is unused, so that a restore would destroy no data.

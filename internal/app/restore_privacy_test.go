@@ -239,3 +239,25 @@ func TestPromotionKeepsMissedRestrictions(t *testing.T) {
 	guest.wantGuestStatus("public video", "/videos/"+public, http.StatusOK)
 	guest.must("POST", "/session", `{"username":"owner","password":"a long password"}`, nil)
 }
+
+// TestRestoreOfShellBackupKeepsLaterRestrictions restores a backup that is older than any automatic one.
+func TestRestoreOfShellBackupKeepsLaterRestrictions(t *testing.T) {
+	t.Parallel()
+	oldCard := apptest.Config(t)
+	old := apptest.Start(t, oldCard)
+	c := logInAsRoot(t, old)
+	hidden, untouched := c.createStream(), c.createStream()
+	var saved bytes.Buffer
+	const withRecordings = false
+	assert.NoError(t, control.Dial(oldCard.Data).Backup(t.Context(), &saved, withRecordings))
+	c.must("PUT", "/../videos/"+hidden, `{"privacy":3}`, nil)
+	old.Stop()
+
+	newCard := apptest.Config(t)
+	assert.NoError(t, os.Rename(filepath.Join(oldCard.Data, "recordings"), filepath.Join(newCard.Data, "recordings")))
+	_, err := app.Restore(t.Context(), newCard, "test", &saved)
+	assert.NoError(t, err)
+	c = logInAsRoot(t, apptest.Start(t, newCard))
+	c.wantGuestStatus("private stream", "/videos/"+hidden, http.StatusUnauthorized)
+	c.wantGuestStatus("public stream", "/videos/"+untouched, http.StatusOK)
+}

@@ -28,7 +28,7 @@ func (n *Node) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	cli := control.NewServer(n.admin(), n.log)
+	cli := control.NewServer(n.backupAdmin(), n.log)
 
 	g := group{log: n.log}
 	g.add(untilCanceled("replicated state", n.cluster.Run))
