@@ -153,7 +153,7 @@ func (o Options) save(ctx context.Context, r api.SettingRequest, in choice, _ *S
 	s.AddedBy = r.User.ID
 	switch {
 	case errors.Is(err, ErrNotFound):
-		err = api.Invalid(field, "must be stored on this instance, and be public or belong to the stream's owner")
+		err = api.Invalid(field, "must be ready to play, be stored on this instance, and be public or belong to the stream's owner")
 	case errors.Is(err, ErrNothingToPlay):
 		err = api.Invalid(field, "has no videos that can be played")
 	case errors.Is(err, ErrConsent):
