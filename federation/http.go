@@ -13,6 +13,7 @@ import (
 	"shoal/federation/site"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/podcasts"
+	"shoal/internal/live/listing"
 )
 
 // Mux registers HTTP handlers. *http.ServeMux implements it.
@@ -64,7 +65,7 @@ func (s *Service) Mount(mux Mux, api *rest.API, pages http.Handler) http.Handler
 		mediaMissing = func(v *catalog.Video) bool { return d.MediaMissing(v) || d.awaitsSplit(v) }
 	}
 	mux.Handle(feeds.Pattern, feeds.New(feeds.Options{
-		Facts:             s.o.Catalog,
+		Facts:             listing.Catalog{Catalog: s.o.Catalog, Broadcasts: api.Broadcasts},
 		Subscriptions:     s.subscriptions,
 		Faces:             s.o.Faces.All,
 		FaceFile:          s.o.Faces.File,

@@ -27,6 +27,7 @@ import (
 	"shoal/internal/live/audience"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/jobs"
+	"shoal/internal/live/listing"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/blob"
@@ -43,6 +44,8 @@ type Options struct {
 	Lives    Lives              // running broadcasts of live streams
 	Posters  ThumbnailStore     // thumbnails
 	Storage  Storage            // disk usage and file deletion
+	// Broadcasts reports the ends that the catalog does not have yet. May be nil.
+	Broadcasts listing.Broadcasts
 	// Remarks stores comments and ratings, and Faces stores avatars and banners.
 	Remarks   CommentStore
 	Faces     *avatars.Store

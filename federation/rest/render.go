@@ -161,7 +161,7 @@ func (c *call) videoSummary(v *catalog.Video) shape.Video {
 func (c *call) managedVideo(v *catalog.Video) shape.Video {
 	s := c.videoSummary(v)
 	// Shoal always reports PeerTube's flags waitTranscoding and blacklisted as false.
-	state, off := shape.Named(shape.States, int64(v.State)), false
+	state, off := shape.Named(shape.States, int64(c.api.listing().StateOf(v))), false
 	s.State, s.WaitTranscoded, s.Blacklisted = &state, &off, &off
 	return s
 }
@@ -180,7 +180,7 @@ func (c *call) videoDetails(v *catalog.Video) (shape.VideoDetails, error) {
 		CommentsEnabled:    v.Comments != commentsOff,
 		CommentsPolicy:     shape.Named(shape.Policies, int64(v.Comments)),
 		DownloadEnabled:    v.Download,
-		State:              shape.Named(shape.States, int64(v.State)),
+		State:              shape.Named(shape.States, int64(c.api.listing().StateOf(v))),
 		TrackerURLs:        []string{},
 	}
 	details.Description = shape.Text(v.Description)

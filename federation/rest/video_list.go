@@ -9,6 +9,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/live/listing"
 )
 
 // page holds the pagination parameters of a list.
@@ -128,6 +129,11 @@ func allStates() []catalog.VideoState {
 	return []catalog.VideoState{catalog.Published, catalog.WaitingForLive, catalog.LiveEnded, catalog.Processing, catalog.ProcessingFailed}
 }
 
+// listing returns the catalog, corrected for the streams that have ended without quorum.
+func (a *API) listing() listing.Catalog {
+	return listing.Catalog{Catalog: a.catalog, Broadcasts: a.Broadcasts}
+}
+
 // listVideos returns a page of videos for q. The narrow callback adds restrictions to the filter.
 func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (shape.Page[shape.Video], error) {
 	f, empty, err := c.videoFilter(q)
@@ -138,7 +144,7 @@ func (c *call) listVideos(q *videosQuery, narrow func(*catalog.VideoFilter)) (sh
 	var videos []catalog.Video
 	var total int
 	if !empty {
-		if videos, total, err = c.api.catalog.Videos(c.Context(), f); err != nil {
+		if videos, total, err = c.api.listing().Videos(c.Context(), f); err != nil {
 			return shape.Page[shape.Video]{}, err
 		}
 	}

@@ -42,7 +42,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 		Node: nodeStatus{n.cluster, n.started}, Isolated: n.cluster.Isolated, Nodes: n.statusBoard, Ways: nodeAddresses(n.statusBoard),
 		FloatingIP: n.floating.Held, Hosts: listen.Hosts,
 
-		Lives: n.controller, Jobs: n.jobs, CaptureDevices: n.capture.Devices,
+		Lives: n.controller, Broadcasts: n.lives, Jobs: n.jobs, CaptureDevices: n.capture.Devices,
 		RTMPAddr: n.addrPort("rtmp").Addr(), RTMPPort: int(n.port("rtmp")), RTMPSPort: int(n.port("rtmps")),
 		Endpoints: func() []rest.Endpoint { return n.endpoints },
 
