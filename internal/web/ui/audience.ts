@@ -1,6 +1,6 @@
 // Tells the node that this page is watched, so that it can count viewers. The page's name is random, made anew for each
 // page, and says nothing of who watches.
-import { ignoreFailure } from "./api/call.ts";
+import { Failure, ignoreFailure } from "./api/call.ts";
 import { tellView, type View } from "./api/lives.ts";
 import type { Player } from "./player/player.ts";
 import { reportWaiting } from "./waiting.ts";
@@ -14,11 +14,14 @@ export function randomName(): string {
 
 let lastReport: Parameters<typeof tellView> | undefined;
 
-/** Counts a viewer until the reports stop or the page is left. */
-export function reportView(uuid: string, view: View, token?: string, origin = ""): void {
+/** Counts a viewer until the reports stop or the page is left. Calls onRefused if the viewer may no longer watch. */
+export function reportView(uuid: string, view: View, token?: string, origin = "", onRefused?: () => void): void {
   lastReport = [uuid, view, token, origin];
   addEventListener("pagehide", leave);
-  tellView(...lastReport).catch(ignoreFailure); // the next one will do
+  tellView(...lastReport).catch((error: unknown) => {
+    // After any other failure, the next report will do.
+    if (error instanceof Failure && [401, 403, 404].includes(error.status)) onRefused?.();
+  });
 }
 
 /** Without this, a guest who changes rooms would count in both until the last report expires. */
@@ -53,7 +56,8 @@ export function countIn(player: Player): void {
     reportedFreezes = player.freezes;
     const view = { sessionId: name, currentTime: Math.floor(video.currentTime), transport: player.way, counted, freezing };
     const token = player.pass.token ?? (servers.prefix ? servers.token : undefined);
-    reportView(live.uuid, view, token, servers.prefix);
+    // A replay plays from its buffer without polling, so this is how the player learns of a withdrawal.
+    reportView(live.uuid, view, token, servers.prefix, () => player.updates.schedule(0));
   };
   player.onChange(tell);
   // Checked more often than it is sent: the server forgets a viewer after 11 s.
