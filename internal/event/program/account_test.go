@@ -153,6 +153,10 @@ func TestBreaksKeepToTheirTime(t *testing.T) {
 			file: "Time,Room,Title\n8:00-17:00,Foyer,Registration\n9:00,Hall,A",
 			want: "Hall: 17 08:00-09:00 [Registration], 17 09:00-09:30 A",
 		},
+		{
+			file: "Time,Room,Title\n8:00-17:00,All,Registration\n9:00-10:00,Hall,A\n12:00-13:00,All,Lunch",
+			want: "Hall: 17 08:00-09:00 [Registration], 17 09:00-10:00 A, 17 12:00-13:00 [Lunch]",
+		},
 		{file: calendar(event("Tea", "1000", "2H"), event("", "1030", "1H"), event("A", "1200", "30M")), want: untilHalfPast},
 		{file: calendar(event("A", "1100", "75M"), event("Lunch", "1200", "1H")), want: ": 17 11:00-12:15 A, 17 12:15-13:00 [Lunch]"},
 		// The file's own refusal is never shortened.
@@ -220,6 +224,28 @@ func TestColumnsOfRooms(t *testing.T) {
 	})
 }
 
+func TestRoomNumbersAreNoDates(t *testing.T) {
+	for room := range strings.SplitSeq("Raum 1.04|HS 2.10|B1.02|Room 1/2|Salle 3.1 (annexe)", "|") {
+		checkReviews(t, []reviewCase{{
+			file: "Time,Hall," + room + "\n18 May,,\n9:00,A,B",
+			want: "Hall: 18 09:00-09:30 A; " + room + ": 18 09:00-09:30 B",
+		}})
+	}
+	for day := range strings.SplitSeq("Samstag 18/5|Hall 18 May|Hackathon 18.5.|Hackathon 18/5|Hall 18.05.2030", "|") {
+		checkReviews(t, []reviewCase{{file: "Time,17 May," + day + "\n9:00,A,B", want: ": 17 09:00-09:30 A, 18 09:00-09:30 B"}})
+	}
+}
+
+func TestListWithUnknownHeadings(t *testing.T) {
+	checkReviews(t, []reviewCase{{
+		file: "Klo,Sali,Esitys\n9:00,Iso,Mesh networks\n9:00,Pieni,Cheap radios\n10:00,Iso,Antennas\n10:00,Pieni,Soldering",
+		want: "Iso: 17 09:00-10:00 Mesh networks, 17 10:00-10:30 Antennas; Pieni: 17 09:00-10:00 Cheap radios, 17 10:00-10:30 Soldering",
+	}, {
+		file: "Time,Hall,Annex\n9:00,A,Games\n10:00,B,Games", // a room may repeat its program
+		want: "Hall: 17 09:00-10:00 A, 17 10:00-10:30 B; Annex: 17 09:00-10:00 Games, 17 10:00-10:30 Games",
+	}})
+}
+
 func TestOneRefusalCoversAllSpeakers(t *testing.T) {
 	for _, rows := range []string{"9:00,A,C,x\n9:00,A,B,", ",,C,x", "9:00,,C,x", ",,C,\n,,B,x"} {
 		p := readAsStudio(t, "Time,Title,Speaker,Do not record\n9:00,A,B,\n"+rows, importQuery{})
@@ -237,6 +263,7 @@ func TestQuestions(t *testing.T) {
 		"Time,Hall,Annex\n9:00,A,B\n16:00,C,D\nDag 2,,\n8:00,E,F":                  "times_restart 5.2",
 		"Time,Room,Title\n9:00,Hall,A\n16:00,Hall,B\n9:00,Annex,C":                 "",
 		"Date,Time,Title\n2030-05-17,16:00,A\n2030-05-17,9:00,B":                   "",
+		"Time,Title\n9:00-15:00,A\n10:00-11:00,B\n14:00-16:00,C\n16:00-17:00,D":    "overlap 2 3 4",
 		room("Maria Silva"):   "odd_room 2",
 		room("Dr. Lee"):       "odd_room 2",
 		room("Ana"):           "odd_room 2",

@@ -42,6 +42,8 @@ var (
 	// portugueseWeekday matches "6ª feira", which is the sixth day of the week.
 	portugueseWeekday = regexp.MustCompile(`(?i)^([2-6])\.?(?:ª|a)[ -]?f(?:eira)?\b`)
 	labelSeparator    = regexp.MustCompile(`[:,;|/()–—]| - `)
+	// floorAndDoor matches a name and a number such as 1.04.
+	floorAndDoor = regexp.MustCompile(`\pL[ .-]*\d\.\d+($|[^.\d])`)
 )
 
 // relativeDay is a day that depends on the event's first day, such as "Day 2", "Sat" or "Sat 18".
@@ -112,7 +114,7 @@ func dayInLabel(label string) (string, bool) {
 	if _, isClock := parseClock(label); isClock || len(label) > maxDateBytes { // 9.30 could also be a date
 		return "", false
 	}
-	if _, isDate := parseDate(label); isDate {
+	if d, isDate := parseDate(label); isDate && !isRoomNumber(label, d) {
 		return label, true
 	}
 	for _, part := range labelSeparator.Split(label, -1) {
@@ -121,6 +123,19 @@ func dayInLabel(label string) (string, bool) {
 		}
 	}
 	return "", false
+}
+
+// isRoomNumber reports whether a label that can be read as the date d is more likely a room, such as
+// "Room 1/2" or "HS 1.04". A weekday, a month's name, a year or a closing dot makes it a date.
+func isRoomNumber(label string, d writtenDate) bool {
+	words := plainWords(label)
+	isAboutTime := func(word string) bool {
+		return monthOf(word) > 0 || isWeekday(word) || slices.Contains(dayWords, word)
+	}
+	if d.year != 0 || slices.ContainsFunc(words, isAboutTime) {
+		return false
+	}
+	return slices.ContainsFunc(words, isPlaceWord) || floorAndDoor.MatchString(label)
 }
 
 // isAboutFile reports whether a row is a remark such as "Last updated 2030-04-01".

@@ -14,13 +14,14 @@ const (
 	askYear       = "far_year"
 	askRestart    = "times_restart"
 	askLength     = "no_length"
+	askOverlap    = "overlap"
 	askRoom       = "odd_room"
 	askBreak      = "unsure_break"
 	askUnreadable = "unreadable"
 )
 
 type importQuestion struct {
-	Code string   `json:"code" enum:"far_year,times_restart,no_length,odd_room,unsure_break,unreadable" doc:"far_year: the date is far from the parameter date, or else from today; see year. times_restart: the row starts before the one above it; see newDays. no_length: the talk ends when it starts. odd_room: the room is named like a person, a file or a column; see columns. unsure_break: the title could be that of a break or a talk; see rows. unreadable: see partial."`
+	Code string   `json:"code" enum:"far_year,times_restart,no_length,overlap,odd_room,unsure_break,unreadable" doc:"far_year: the date is far from the parameter date, or else from today; see year. times_restart: the row starts before the one above it; see newDays. no_length: the talk ends when it starts. overlap: the talk shares time with another in its room. odd_room: the room is named like a person, a file or a column; see columns. unsure_break: the title could be that of a break or a talk; see rows. unreadable: see partial."`
 	Rows []string `json:"rows" doc:"The IDs of the rows in question. For odd_room, the first row of each room."`
 }
 
@@ -85,6 +86,7 @@ func (im *importer) askAboutResult() {
 				im.ask(askLength, im.rowOf[t.ID])
 			}
 		}
+		im.askAboutOverlaps(room.Talks)
 	}
 	for _, room := range im.Rooms {
 		own := slices.IndexFunc(room.Talks, func(t talks.Talk) bool { return im.rowOf[t.ID].Room == room.Name })
@@ -97,17 +99,35 @@ func (im *importer) askAboutResult() {
 	}
 }
 
+// askAboutOverlaps asks about those of a room's sorted talks that start before an earlier one has ended.
+func (im *importer) askAboutOverlaps(all []talks.Talk) {
+	var endsLast talks.Talk
+	for _, t := range all {
+		if im.isBreak[t.ID] || t.End.Equal(t.Start) {
+			continue
+		}
+		if t.Start.Before(endsLast.End) {
+			im.ask(askOverlap, im.rowOf[endsLast.ID])
+			im.ask(askOverlap, im.rowOf[t.ID])
+		}
+		if t.End.After(endsLast.End) {
+			endsLast = t
+		}
+	}
+}
+
 // isOddRoomName reports whether a room is named like a file, a person or a column of speakers.
 func isOddRoomName(name string) bool {
 	words := plainWords(name)
-	isPlace := func(word string) bool {
-		return slices.ContainsFunc(placeWords, func(place string) bool { return strings.HasSuffix(word, place) })
-	}
 	namesSpeakers := func(word string) bool { return slices.Contains(headings[speakersColumn], word) }
 	if fileName.MatchString(name) || slices.ContainsFunc(words, namesSpeakers) {
 		return true
 	}
-	return personName.MatchString(name) && !slices.ContainsFunc(words, isPlace)
+	return personName.MatchString(name) && !slices.ContainsFunc(words, isPlaceWord)
+}
+
+func isPlaceWord(word string) bool {
+	return slices.ContainsFunc(placeWords, func(place string) bool { return strings.HasSuffix(word, place) })
 }
 
 // holdsFiles reports whether most of a room's titles are the names of files.

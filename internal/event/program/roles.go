@@ -58,6 +58,46 @@ func (im *importer) assignRoles(h *header) {
 			h.roles[i] = ignoredColumn
 		}
 	}
+	if im.defaults.titleColumn != everyColumn && !h.hasRole(roomTitlesColumn) {
+		h.findRooms()
+	}
+}
+
+// findRooms recognizes the column of rooms by its content, in a list whose headings are unknown. Such
+// a list would otherwise be read as a grid, with a room for each heading.
+func (h *header) findRooms() {
+	if h.columns.has(roomColumn) || !h.columns.has(startColumn) {
+		return
+	}
+	if h.columns.has(titleColumn) && !h.hasRole(titleColumn) {
+		return
+	}
+	positions := h.textColumns()
+	for _, i := range positions {
+		_, isKnown := h.roleAt(i)
+		if !isKnown && len(positions) > 1 && h.hasFewValues(i) && h.separatesParallelRows(i) {
+			h.columns[roomColumn], h.roles[i] = i, roomColumn
+			return
+		}
+	}
+}
+
+// separatesParallelRows reports whether some neighboring rows have the same start, which those of a grid
+// do not, and a column always tells them apart.
+func (h *header) separatesParallelRows(position int) bool {
+	start, found := h.columns[startColumn], false
+	for i := 1; i < len(h.below); i++ {
+		above, current := h.below[i-1].cells, h.below[i].cells
+		if !isTime(cell(current, start)) || cell(current, start) != cell(above, start) {
+			continue
+		}
+		first, second := cell(above, position), cell(current, position)
+		if first == "" || second == "" || first == second {
+			return false
+		}
+		found = true
+	}
+	return found
 }
 
 // holdsFiles reports whether most of a column's first cells are paths or URLs.

@@ -44,7 +44,7 @@ func (im *importer) shareEntries() error {
 			im.note(noteAllRooms)
 		}
 		for _, room := range roomsInUse(rooms, entry) {
-			if !isTalk(entry) && slices.ContainsFunc(room.Talks, func(t talks.Talk) bool { return occupies(t, entry) }) {
+			if !isTalk(entry) && slices.ContainsFunc(room.Talks, func(t talks.Talk) bool { return im.occupies(t, entry) }) {
 				continue
 			}
 			if err := im.checkLimits(entry); err != nil {
@@ -74,7 +74,10 @@ func roomsInUse(rooms []importedRoom, entry talks.Talk) []*importedRoom {
 // occupies reports whether a talk takes a break's time, as a long workshop does. Such a room does not
 // get the break. Breaks are unrecorded, and a talk that runs into the time of an unrecorded entry gets
 // a private replay; see talks.Store.Withheld.
-func occupies(t, pause talks.Talk) bool {
+func (im *importer) occupies(t, pause talks.Talk) bool {
+	if im.isBreak[t.ID] { // a long one, such as a day's registration, is shortened later
+		return t.Start.Equal(pause.Start)
+	}
 	spansPause := t.Start.Before(pause.Start) && t.End.After(pause.Start) && !t.End.Before(pause.End)
 	return t.Start.Equal(pause.Start) || spansPause
 }
