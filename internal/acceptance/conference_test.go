@@ -94,6 +94,7 @@ func (p adminTab) enterProgram() {
 	pick(string(schedule))
 	p.awaitText("#import-form", "Not recorded")
 	p.checkLayout("conference-import")
+	p.Do(`for (const box of document.querySelectorAll("[data-control^=accept]")) box.click()`) // the file's dates are fixed
 	p.press("#import-form [type=submit]")
 	p.awaitText("#talk-bar", "Opening & welcome")
 	p.press("#add-talk")

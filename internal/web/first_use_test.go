@@ -43,6 +43,7 @@ And when."
 		p.Wait(waitTimeout, visible("#import-form"))
 		chooseFiles(p, "#import-form [name=file]", `['program.csv', `+quote(file)+`]`)
 		p.Wait(waitTimeout, contains("#import-rooms", "2 talks · "+effect))
+		acceptImport(p)
 	}
 	save := func() {
 		p.Do(`window.importing = true`)
@@ -57,6 +58,7 @@ And when."
 	p.Wait(waitTimeout, visible(coffee+":checked"))
 	auditLayouts(t, p, "import-rooms")
 	p.Click(coffee) // it is a talk
+	p.Wait(waitTimeout, `document.querySelector('[data-control="kind 7"]').value === 'talk'`)
 	save()
 	p.Wait(waitTimeout, tabs+` === 'Studio,All rooms,My videos,Crew'`)
 	auditLayouts(t, p, "rooms")
@@ -94,12 +96,13 @@ func TestImportMovesRefusal(t *testing.T) {
 	p.Click("#import-program")
 	p.Wait(waitTimeout, visible("#import-form"))
 	chooseFiles(p, "#import-form [name=file]", `['program.csv', `+quote(program)+`]`)
-	p.Wait(waitTimeout, contains("#import-questions", "“Incident review” (Ann"))
+	p.Wait(waitTimeout, contains("#import-refusals", "“Incident review” (Ann"))
+	acceptImport(p)
 	submit(p, "#import-form")
-	p.Wait(waitTimeout, visible("#import-questions [aria-invalid]"))
+	p.Wait(waitTimeout, visible("#import-refusals [aria-invalid]"))
 	auditPage(t, p, "import-question")
 	me.get(talks).expect(object{"revision": 1})
-	p.Do(`Object.assign(document.querySelector('#import-questions select'), {selectedIndex: 1}).dispatchEvent(new Event('change'))`)
+	p.Do(`Object.assign(document.querySelector('#import-refusals select'), {selectedIndex: 1}).dispatchEvent(new Event('change'))`)
 	submit(p, "#import-form")
 	p.Wait(waitTimeout, `!document.querySelector('#import-form') && `+contains("#lives", "Annex"))
 	annex := me.get("/users/me/videos?search=Annex").text("data.0.uuid")

@@ -23,6 +23,11 @@ func chooseFiles(p *browser.Page, selector, files string) {
 	}`)
 }
 
+// acceptImport answers all questions about an imported file with "Import as shown".
+func acceptImport(p *browser.Page) {
+	p.Do(`for (const box of document.querySelectorAll('[data-control^=accept]:not(:checked)')) box.click()`)
+}
+
 // TestImportSpreadsheet reads the template, a grid, a file whose dates the organizer has to complete,
 // and one whose rows and columns need corrections.
 func TestImportSpreadsheet(t *testing.T) {
@@ -92,6 +97,9 @@ Toinen päivä,,,
 	// The corrections must also win over the guesses that an earlier import has stored.
 	open()
 	p.Click(save)
+	p.Wait(waitTimeout, visible("#import-questions [aria-invalid]:focus"))
+	acceptImport(p)
+	p.Click(save)
 	p.Wait(waitTimeout, contains("#talk-program", "Summer break"))
 	open()
 	p.Wait(waitTimeout, contains("#import-questions", "2001")+" && "+contains("#import-rows", "No start time"))
@@ -116,6 +124,7 @@ Toinen päivä,,,
 	answer("start 5", "11:00")
 	p.Wait(waitTimeout, visible(save+":enabled")+" && "+contains("#import-rows", "Rows of the file: 7 (left out: 0)"))
 	auditPage(t, p, "import-corrected")
+	acceptImport(p)
 	p.Click(save)
 }
 

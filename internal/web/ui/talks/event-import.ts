@@ -26,7 +26,7 @@ const none = "\n";
 const questionKey = ({ refusal, options }: Question) => [refusal.key, ...options.map(({ talk }) => talk)].join();
 
 export class EventImport {
-  readonly questions = el("div", { id: "import-questions", class: "notice form", role: "status", hidden: true });
+  readonly questions = el("div", { id: "import-refusals", class: "notice form", role: "status", hidden: true });
   /** By questionKey. */
   private readonly answers = new Map<string, { refusal: string; talk: string }>();
   private previews: Promise<unknown> = Promise.resolve();

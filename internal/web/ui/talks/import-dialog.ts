@@ -10,6 +10,7 @@ import { filePicker } from "../parts/file-picker.ts";
 import { row, text } from "../studio/panel.ts";
 import { ImportReview } from "./import-review.ts";
 import type { Draft } from "./merge.ts";
+import type { BreakChoices } from "./preview.ts";
 import "../words/talkedit.ts";
 
 const typingDelay = 700; // ms
@@ -36,7 +37,9 @@ export interface Room extends Draft {
 /** What is done with a file's rooms. */
 export interface ImportTarget {
   fields: Node[];
-  preview?: Node;
+  preview: Node;
+  /** Returns the Break checkboxes of each room in the preview. */
+  breakChoices: () => BreakChoices[];
   /**
    * @param isNewFile is false if the file and its rooms are the same as before
    * @param chosenTalks has the IDs of the entries that the organizer has made talks
@@ -96,7 +99,7 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
   let review = newReview();
 
   function newReview(): ImportReview {
-    const created = new ImportReview(() => read(typingDelay));
+    const created = new ImportReview(target.breakChoices, () => read(typingDelay));
     questions.replaceChildren(created.questions);
     account.replaceChildren(...created.account);
     return created;
@@ -166,9 +169,11 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
   titleColumn.addEventListener("change", () => review.corrections.columns.clear());
   for (const choice of [monthFirst, afternoon, titleColumn]) choice.addEventListener("change", () => read(0));
   date.addEventListener("change", () => read(typingDelay));
+  target.preview.addEventListener("change", () => review.showKinds());
   onSubmit(form, {
     send: async () => {
       if (result.hidden) return;
+      review.requireAnswers();
       await target.save();
       form.closest("dialog")?.close();
     },

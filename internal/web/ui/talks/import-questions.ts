@@ -1,6 +1,7 @@
 // Asks about the parts of an import that are implausible.
 import type { ImportedProgram } from "../api/talks.ts";
 import { el } from "../dom.ts";
+import { Mistake } from "../form.ts";
 import { t } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import type { ImportedRow, Review } from "./import-corrections.ts";
@@ -42,18 +43,56 @@ function newDayCheckbox(row: ImportedRow, { corrections, changed }: Review): HTM
   return el("label", { class: "check import-extra" }, input, text("span", "importreview.newDay"));
 }
 
-/** Draws a file's questions, and remembers how many rows of each are shown. */
+/** Reports whether the organizer has answered a question about a row by correcting it. */
+function isCorrected({ code }: Question, row: string, { corrections }: Review): boolean {
+  if (code === "far_year") return corrections.year !== 0;
+  if (code === "times_restart") return corrections.newDays.has(row);
+  return code === "unsure_break" && corrections.rows.has(row);
+}
+
+/** Draws a file's questions, and remembers which are answered and how many rows of each are shown. */
 export class Questions {
   private readonly pages = new Map<string, RowPages>();
+  /** Holds "CODE ROW", so that a question is asked again if it comes to concern another row. */
+  private readonly accepted = new Set<string>();
+  private checkboxes: HTMLInputElement[] = [];
+
+  /** Throws if a question has no answer. */
+  requireAnswers(): void {
+    const open = this.checkboxes.find(({ checked }) => !checked);
+    if (open) throw new Mistake(open, "importreview.unanswered");
+  }
 
   draw(review: Review): HTMLElement[] {
+    this.checkboxes = [];
     const byID = new Map(review.imported.rows.map((row) => [row.id, row]));
     return review.imported.questions.map((question) => {
       const rows = question.rows.flatMap((id) => byID.get(id) ?? []);
       const prompt = text("p", `importreview.ask.${question.code}`, { id: `import-ask-${question.code}` });
       const attributes = { class: "notice import-question", role: "group", "aria-labelledby": prompt.id };
-      return el("div", attributes, prompt, ...this.answers(question, rows, review));
+      return el("div", attributes, prompt, ...this.answers(question, rows, review), this.acceptance(question, review));
     });
+  }
+
+  /** Returns the checkbox that accepts a result, unless corrections have answered the question. */
+  private acceptance(question: Question, review: Review): HTMLElement | undefined {
+    const { code, rows } = question;
+    const keys = rows.filter((row) => !isCorrected(question, row, review)).map((row) => `${code} ${row}`);
+    if (keys.length === 0) return undefined;
+    const input = el("input", {
+      type: "checkbox",
+      checked: keys.every((key) => this.accepted.has(key)),
+      "data-control": `accept ${code}`,
+      "aria-describedby": `import-ask-${code}`,
+    });
+    input.addEventListener("change", () => {
+      for (const key of keys) {
+        if (input.checked) this.accepted.add(key);
+        else this.accepted.delete(key);
+      }
+    });
+    this.checkboxes.push(input);
+    return field(el("label", { class: "check" }, input, text("span", "importreview.accept")));
   }
 
   private answers({ code }: Question, rows: ImportedRow[], review: Review): HTMLElement[] {

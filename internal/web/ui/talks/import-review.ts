@@ -7,6 +7,7 @@ import { drawColumns } from "./import-columns.ts";
 import { Corrections, type ImportedRow, type Review } from "./import-corrections.ts";
 import { Questions } from "./import-questions.ts";
 import { drawRow, field, kinds, RowPages } from "./import-row-list.ts";
+import type { BreakChoices } from "./preview.ts";
 import "../words/importreview.ts";
 
 const rowsPerPage = 30;
@@ -19,12 +20,9 @@ function redraw(part: HTMLElement, ...content: Node[]): void {
   if (focused) (part.querySelector<HTMLElement>(`[data-control="${control}"]`) ?? part).focus({ preventScroll: true });
 }
 
-/** A joined row is part of a talk. */
-const groupOf = ({ kind }: ImportedRow) => (kind === "joined" ? "talk" : kind);
-
 /** The review of one file. */
 export class ImportReview {
-  readonly corrections = new Corrections();
+  readonly corrections: Corrections;
   readonly questions = el("div", { id: "import-questions", class: "import-questions", tabindex: "-1" });
   private readonly asked = new Questions();
   private readonly filter = el("select", { name: "rowFilter", "aria-label": t("importreview.show") });
@@ -50,7 +48,11 @@ export class ImportReview {
   private review: Review | undefined;
 
   /** @param changed reads the file again with the corrections */
-  constructor(private readonly changed: () => void) {
+  constructor(
+    breakChoices: () => BreakChoices[],
+    private readonly changed: () => void,
+  ) {
+    this.corrections = new Corrections(breakChoices);
     this.filter.addEventListener("change", () => {
       this.pages = new RowPages(rowsPerPage);
       this.showRows();
@@ -74,6 +76,30 @@ export class ImportReview {
     this.showRows();
   }
 
+  /** Updates what the rows are after the preview has changed. The controls stay, because one may be in use. */
+  showKinds(): void {
+    const rows = this.review?.imported.rows ?? [];
+    const byControl = new Map(rows.map((row) => [`kind ${row.id}`, row]));
+    const selects = [this.questions, this.rowList].flatMap((part) => [...part.querySelectorAll("select")]);
+    for (const select of selects) {
+      const row = byControl.get(select.getAttribute("data-control") ?? "");
+      if (row) select.value = this.corrections.kindOf(row);
+    }
+    this.showCounts(rows);
+    if (this.filter.value === "talk" || this.filter.value === "break") this.showRows();
+  }
+
+  /** Throws if a question has no answer. */
+  requireAnswers(): void {
+    this.asked.requireAnswers();
+  }
+
+  /** A joined row is part of a talk, and a row that was left out stays so until it has a start. */
+  private groupOf(row: ImportedRow): string {
+    if (row.kind === "joined") return "talk";
+    return row.kind === "talk" || row.kind === "break" ? this.corrections.kindOf(row) : row.kind;
+  }
+
   private showColumns(review: Review): void {
     const all = review.imported.tableColumns;
     const ignored = all.filter(({ role }) => role === "ignored").length;
@@ -83,7 +109,7 @@ export class ImportReview {
   }
 
   private showCounts(rows: ImportedRow[]): void {
-    const count = (kind: string) => number(rows.filter((row) => groupOf(row) === kind).length);
+    const count = (kind: string) => number(rows.filter((row) => this.groupOf(row) === kind).length);
     this.rowSummary.textContent = t("importreview.rows", { n: number(rows.length), left: count("left_out") });
     const shown = this.filter.value;
     this.filter.replaceChildren(
@@ -98,7 +124,7 @@ export class ImportReview {
     if (!review) return;
     // A corrected row stays where it was, so that the correction can be undone.
     const isShown = (row: ImportedRow) =>
-      ["", groupOf(row), this.corrections.guessFor(row)].includes(this.filter.value);
+      ["", this.groupOf(row), this.corrections.guessFor(row)].includes(this.filter.value);
     const list = this.pages.draw(review.imported.rows.filter(isShown), (row) => drawRow(row, review));
     redraw(this.rowList, list);
   }

@@ -99,7 +99,7 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
       })),
     showPreview: (merged) => {
       for (const [i, room] of choices.entries())
-        room.preview.replaceChildren(...room.breakChoices.draw((room.input.checked && merged?.[i]) || room));
+        room.breakChoices.draw(room.preview, room, room.input.checked ? merged?.[i] : undefined);
     },
   });
   const fields = [
@@ -109,7 +109,8 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     row("talkedit.rooms.who", el("select", { name: "privacy" }), "privacy.public.hint"),
     row("video.passwords", el("textarea", { name: "passwords", rows: "2" }), "video.passwords.hint"),
   ];
-  const who = new PrivacyChoice(openImportDialog({ fields, preview, show, save }), privacy.public, false);
+  const breakChoices = () => choices.map((room) => room.breakChoices);
+  const who = new PrivacyChoice(openImportDialog({ fields, preview, breakChoices, show, save }), privacy.public, false);
   fillChannels(channel, channels);
   channel.addEventListener("change", showEffects);
   list.addEventListener("change", () => event.refresh());

@@ -23,7 +23,7 @@ export function importTalks(
   const event = new EventImport({
     channel: () => stream.channel,
     rooms: () => [{ ...chosen(), stream: stream.uuid, breakChoices: choices.list() }, ...otherRooms()],
-    showPreview: (merged) => preview.replaceChildren(...choices.draw(merged?.[0] ?? chosen())),
+    showPreview: (merged) => choices.draw(preview, chosen(), merged?.[0]),
   });
   room.addEventListener("change", () => event.refresh());
 
@@ -49,6 +49,7 @@ export function importTalks(
   openImportDialog({
     fields: [row("talkedit.import.room", room, "talkedit.import.replaces"), event.questions],
     preview,
+    breakChoices: () => [choices],
     show,
     save: async () => {
       if (chosen().talks.length > maxTalks) throw new Mistake(room, "talkedit.tooMany", { n: String(maxTalks) });

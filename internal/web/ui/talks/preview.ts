@@ -8,32 +8,48 @@ import { describeTalk, listByDay, startOf } from "./view.ts";
 
 /** Holds the organizer's decisions about one room's breaks. */
 export class BreakChoices {
+  /** The IDs of the rows' talks that the organizer has made talks. An earlier import may have stored them as breaks. */
   private chosenTalks: string[] = [];
+  /** The checkboxes that the organizer has changed, by the ID in the merged program. */
   private readonly isBreak = new Map<string, boolean>();
+  /** The talks that have a checkbox, by their ID in the file. A stored talk may have another ID. */
+  private readonly shown = new Map<string, Talk>();
 
   list(): { talk: string; isBreak: boolean }[] {
-    return [...this.isBreak].map(([talk, isBreak]) => ({ talk, isBreak }));
+    const all = new Map([...this.chosenTalks.map((id) => [id, false] as const), ...this.isBreak]);
+    return [...all].map(([talk, isBreak]) => ({ talk, isBreak }));
   }
 
-  private apply(draft: Draft): Talk[] {
-    return draft.talks.map((talk) => ({
-      ...talk,
-      doNotRecord: isRefused(talk, draft) || (this.isBreak.get(talk.id) ?? talk.doNotRecord),
-    }));
-  }
-
-  /** Follows the rows that the organizer has made talks, because an earlier import may have stored them as breaks. */
   follow(chosenTalks: string[]): void {
-    for (const id of this.chosenTalks.filter((id) => !chosenTalks.includes(id))) this.isBreak.delete(id);
-    for (const id of chosenTalks.filter((id) => !this.chosenTalks.includes(id))) this.isBreak.set(id, false);
     this.chosenTalks = chosenTalks;
   }
 
-  /** Returns a heading and a list for each day. */
-  draw(draft: Draft): HTMLElement[] {
-    const refused = new Set(draft.talks.filter((talk) => isRefused(talk, draft)).map((talk) => talk.id));
-    const talks = this.apply(draft).slice(0, maxTalks);
-    return listByDay(talks, null, (talk) => (refused.has(talk.id) ? [] : [this.checkbox(talk)]));
+  /** Returns the state of the checkbox for one of the file's talks, if this room has one. */
+  isChecked(id: string): boolean | undefined {
+    const talk = this.shown.get(id);
+    return talk && (this.isBreak.get(talk.id) ?? talk.doNotRecord);
+  }
+
+  /** Drops the decision about one of the file's talks, because a choice for its row replaces it. */
+  forget(id: string): void {
+    this.isBreak.delete(this.shown.get(id)?.id ?? id);
+    this.shown.delete(id);
+  }
+
+  /** Shows a room of the file, or what merging has made of it. The target gets a change event, as from a checkbox. */
+  draw(target: HTMLElement, file: Draft, merged: Draft = file): void {
+    const refused = new Set(merged.talks.filter((talk) => isRefused(talk, merged)).map((talk) => talk.id));
+    const talks = merged.talks.slice(0, maxTalks).map((talk) => ({
+      ...talk,
+      doNotRecord: refused.has(talk.id) || (this.isBreak.get(talk.id) ?? talk.doNotRecord),
+    }));
+    this.shown.clear();
+    for (const talk of talks.filter(({ id }) => !refused.has(id))) {
+      const original = file.talks.find(({ title, start }) => title === talk.title && start === talk.start);
+      if (original) this.shown.set(original.id, talk);
+    }
+    target.replaceChildren(...listByDay(talks, null, (talk) => (refused.has(talk.id) ? [] : [this.checkbox(talk)])));
+    target.dispatchEvent(new Event("change", { bubbles: true }));
   }
 
   private checkbox(talk: Talk): HTMLElement {
