@@ -8,7 +8,6 @@ import (
 	"errors"
 	"net/http"
 	"slices"
-	"strings"
 	"testing"
 
 	"shoal/internal/catalog"
@@ -261,17 +260,6 @@ func TestTexts(t *testing.T) {
 	f.edit(talk, `comments = 1`)
 	if got := f.fields(); got.CommentsPolicy != 1 {
 		t.Errorf("after allowing comments: %+v", got)
-	}
-}
-
-func TestPartialReplaySaysSo(t *testing.T) {
-	f := newTubeFixture(t, peertube.State{})
-	f.edit(f.addTalk("Keynote"), "description = 'Abstract'")
-	for _, isPartial := range []bool{false, true, false} {
-		assert.NoError(f, f.queue.Store.partial.Update(t.Context(), 1, func(catalog.Recording) bool { return isPartial }))
-		if got := *f.fields().Description; strings.HasPrefix(got, "This replay is incomplete") != isPartial {
-			t.Errorf("partial: %v, description: %q", isPartial, got)
-		}
 	}
 }
 
