@@ -84,8 +84,8 @@ func importViolation(from, to string, inTest bool) string {
 		return "parts do not import each other: declare an interface and let internal/app supply it"
 	case inTest && under(to, "cluster/fsm"):
 		return "" // tests of replicated state need an FSM without a log
-	case inTest && from == "internal/web" && (to == "federation/activitypub" || to == "federation/actors/actorstest"):
-		return "" // the page tests play a remote instance
+	case inTest && playsRemoteInstance(from, to):
+		return ""
 	case inTest && from == "internal/acceptance" && (under(to, "relay/mesh") || to == "relay/volunteer/link"):
 		return "" // the end-to-end tests play a dishonest relay
 	case inTest && from == "internal/acceptance" && (to == "firmware/helper" || to == "firmware/provision"):
@@ -96,6 +96,12 @@ func importViolation(from, to string, inTest bool) string {
 		return "parts import neither the web UI nor the whole configuration: internal/app supplies what they need"
 	}
 	return ""
+}
+
+// playsRemoteInstance reports whether an import lets a test of whole nodes play a remote instance.
+func playsRemoteInstance(from, to string) bool {
+	startsNodes := from == "internal/web" || from == "internal/acceptance"
+	return startsNodes && (to == "federation/activitypub" || to == "federation/actors/actorstest")
 }
 
 func TestImports(t *testing.T) {
