@@ -23,6 +23,7 @@ const (
 	codeCommentNotRepliable = "comment_not_repliable"
 	codeCommentsDisabled    = "comments_disabled"
 	codeDeleteSelf          = "delete_self"
+	codeEndNotSaved         = "end_not_saved"
 	codeInstanceBlocked     = "instance_blocked"
 	codeInstancePending     = "instance_pending"
 	codeInstanceUnreachable = "instance_unreachable"

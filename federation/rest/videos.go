@@ -312,8 +312,8 @@ func (a *API) deleteVideo(c *call, _ *None, _ *None) (None, error) {
 
 // endAndDelete ends a video's broadcast, if any, and deletes the video and its files.
 func (a *API) endAndDelete(ctx context.Context, v *catalog.Video) error {
-	// The end gives a permanent stream's broadcast a video of its own, which must not be published.
-	if v.Live != nil && v.Live.Permanent && v.State == catalog.Published {
+	// The end creates a replay, which must not be published, even if the deletion fails.
+	if v.Live != nil && v.State == catalog.Published {
 		_, err := a.catalog.UpdateVideo(ctx, v.UUID, catalog.VideoChange{Privacy: new(catalog.Private)})
 		if err != nil {
 			return err
@@ -325,6 +325,10 @@ func (a *API) endAndDelete(ctx context.Context, v *catalog.Video) error {
 		}
 	}
 	recordings, err := a.catalog.DeleteVideo(ctx, v.UUID)
+	if errors.Is(err, catalog.ErrLiveRunning) && a.Broadcasts != nil && a.Broadcasts.EndPending(v.LiveID()) {
+		return api.CodeErrorf(http.StatusServiceUnavailable, codeEndNotSaved,
+			"The stream has ended and is now private. It can be deleted once the cluster has saved its end.")
+	}
 	if err != nil {
 		return err
 	}

@@ -53,7 +53,8 @@ type subject struct {
 	control  string // the key of its control link
 	carrier  string // the stream that plays it as a fallback
 
-	isScheduled bool // a calendar puts it on the air
+	isScheduled   bool // a calendar puts it on the air
+	deletionWaits bool // its owner must delete it again once there is quorum
 
 	folder      *webDAVFolder
 	account     *peerTubeAccount

@@ -196,6 +196,7 @@ func withdrawWithoutQuorum(site *outputSite) {
 	site.voter.start()
 	site.awaitQuorum(true)
 	site.confirmClock() // 0.6.0 forgets that in a restart
+	site.each("repeat the deletion", (*subject).repeatDeletion)
 }
 
 // withdrawAndRestore restores a backup from before the withdrawals. An administrator then keeps all

@@ -11,6 +11,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"time"
 
 	"shoal/internal/testkit/assert"
@@ -70,6 +71,26 @@ func ownerSends(method, path string, body any) func(*subject) {
 
 var makePrivate = ownerSends(http.MethodPut, "/videos/{uuid}", `{"privacy": 3}`)
 
+// deleteSubject deletes the subject's video. Outside a venue, a stream's end needs quorum, so the
+// deletion then only makes it private, and the owner repeats it later.
+func deleteSubject(s *subject) {
+	s.t.Helper()
+	err := s.owner.Call(waitContext(s.t), http.MethodDelete, "/api/v1/videos/"+s.uuid, nil, nil)
+	s.deletionWaits = err != nil && strings.Contains(err.Error(), "end_not_saved")
+	if !s.deletionWaits {
+		assert.NoError(s.t, err)
+	}
+}
+
+func (s *subject) repeatDeletion() {
+	s.owner.waitFor("the deletion", func() bool {
+		if s.deletionWaits {
+			deleteSubject(s)
+		}
+		return !s.deletionWaits
+	})
+}
+
 // audienceWithdrawals take a whole video away from guests.
 var audienceWithdrawals = []*withdrawal{
 	{
@@ -95,7 +116,7 @@ var audienceWithdrawals = []*withdrawal{
 		phases:       bothPhases,
 		hides:        wholeVideo,
 		from:         everywhere | restreams | controlLinks,
-		apply:        ownerSends(http.MethodDelete, "/videos/{uuid}", nil),
+		apply:        deleteSubject,
 		worksOffline: true,
 	},
 	{
