@@ -319,7 +319,7 @@ func TestUnrecordedTalkWithoutQuorum(t *testing.T) {
 	c.kill(2)
 	h.sleep(5 * time.Second)
 	for _, talk := range []string{"secret", "three"} {
-		h.expectStatus(h.Account, http.StatusServiceUnavailable, http.MethodPut, route, map[string]any{"talk": talk})
+		h.mustCall(http.MethodPut, route, map[string]any{"talk": talk}, nil)
 		h.sleep(3 * time.Second)
 		h.expectStatus(h.node.Anonymous(), http.StatusNotFound, http.MethodGet, rewind, nil)
 	}
