@@ -139,8 +139,8 @@ func TestReplaySharingRules(t *testing.T) {
 	s.mustCall(http.MethodGet, "/api/v1/shoal/settings", nil, &settings)
 	settings["sharing"] = "off"
 	s.mustCall(http.MethodPut, "/api/v1/shoal/settings", settings, nil)
-	const withinSeconds = 10 * time.Second // sooner than the next poll
-	second.Wait(withinSeconds, statistic("Connected peers")+" === 0")
+	const sharingTimeout = 10 * time.Second // sooner than the next poll
+	second.Wait(sharingTimeout, statistic("Connected peers")+" === 0")
 	first.Wait(waitTimeout, playsAnything+` && document.querySelector('.sharing').hidden && document.querySelector('video').currentTime > 20`)
 
 	s.enableSharing()
@@ -149,7 +149,7 @@ func TestReplaySharingRules(t *testing.T) {
 	s.mustCall(http.MethodPut, "/api/v1/videos/"+s.replay.UUID, map[string]any{"privacy": 3}, nil)
 	restricted := time.Now()
 	awaitMetric(s.site, "shoal_tracker_peers", func(n float64) bool { return n == 0 })
-	if delay := time.Since(restricted); delay > withinSeconds {
+	if delay := time.Since(restricted); delay > sharingTimeout {
 		t.Errorf("the player shared the private replay for %v", delay)
 	}
 }
