@@ -52,6 +52,12 @@ var (
 	}
 )
 
+// defectReasons has the failures that further attempts would not change.
+var defectReasons = map[remote.Reason]*health.Reason{reasonIncomplete: copyIncomplete, remote.ProcessingFailed: copyUnplayable}
+
+// stepsWithDefect lists the steps that find a copy's defect, or may come before those.
+var stepsWithDefect = []step{stepRestrict, stepUnlist, stepRename, stepDescribe, stepReveal, stepList, stepCheck, stepComplete}
+
 // waitReasons lists the failures that normally end by themselves, or that another check reports. They
 // are a problem only after outage.Patience.
 var waitReasons = []remote.Reason{
@@ -66,12 +72,6 @@ func (a *attempt) result(subject string, reason *health.Reason) (health.Result, 
 	if a.failures.Err == nil {
 		// Nothing has failed. That is worth reporting only while the file is being sent.
 		return health.Kept(subject), a.Sending
-	}
-	switch remote.ReasonOf(a.failures.Err) { // further attempts would not change these
-	case reasonIncomplete:
-		return copyIncomplete.Broken(subject, ""), true
-	case remote.ProcessingFailed:
-		return copyUnplayable.Broken(subject, ""), true
 	}
 	isWait := slices.Contains(waitReasons, remote.ReasonOf(a.failures.Err))
 	if isWait && !a.failures.IsOverdue() {
@@ -92,7 +92,7 @@ func (p *progress) accountResult(id string) health.Result {
 	return r
 }
 
-// copyResults reports on the copies that are being sent, or whose last attempt has failed.
+// copyResults reports on the copies that are being sent, have a defect, or whose last attempt has failed.
 func (p *progress) copyResults() (results []health.Result) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -100,7 +100,11 @@ func (p *progress) copyResults() (results []health.Result) {
 		if t.title == "" { // it is not about a copy
 			continue
 		}
-		if r, ok := p.entries[t.key()].result(t.subject, publicationFailed); ok {
+		r, ok := p.entries[t.key()].result(t.subject, publicationFailed)
+		if defect := p.defects[t.key()]; defect != nil {
+			r, ok = defect.Broken(t.subject, ""), true
+		}
+		if ok {
 			results = append(results, r.Named(t.title).For(t.to.ID, t.to.name()))
 		}
 	}

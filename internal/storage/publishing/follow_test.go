@@ -46,6 +46,11 @@ func (f *fixture) expectNotice(want bool) {
 func (f *fixture) expectAlerts(want ...string) {
 	f.Helper()
 	f.settle()
+	f.expectAlertsNow(want...)
+}
+
+func (f *fixture) expectAlertsNow(want ...string) {
+	f.Helper()
 	results, err := (&checker{queue: f.queue}).observeCopies(f.Context())
 	assert.NoError(f, err)
 	var got []string
@@ -97,6 +102,46 @@ func TestIncompleteCopyAlertsItsOwner(t *testing.T) {
 	f.expectStatus(talk, "published")
 	f.expectNotice(false)
 	f.expectAlerts()
+}
+
+func TestIncompleteCopyFollowsPrivacy(t *testing.T) {
+	f := newTubeFixture(t, peertube.State{})
+	talk := f.addTalk("Keynote")
+	f.settle()
+	f.grow()
+	f.edit(talk, "privacy = 3")
+	f.expectVideos("Keynote:3")
+	f.edit(talk, "privacy = 1")
+	f.expectVideos("Keynote:1")
+	f.expectPlaylists("owner[Keynote]")
+	f.expectStatus(talk, "outdated incomplete")
+	f.expectNotice(true)
+	f.trim(talk)
+	f.expectVideos("Keynote:3")
+}
+
+// TestAlertOutlastsEdit looks while the edit is being sent. An alert that ends and returns is emailed again.
+func TestAlertOutlastsEdit(t *testing.T) {
+	for alert, spoil := range map[string]func(*fixture){
+		"copy_incomplete": (*fixture).grow,
+		"copy_unplayable": func(f *fixture) { f.setState(0, peertube.TranscodingFailed) },
+	} {
+		t.Run(alert, func(t *testing.T) {
+			f := newTubeFixture(t, peertube.State{})
+			talk := f.addTalk("Keynote")
+			f.settle()
+			spoil(f)
+			f.expectAlerts(alert)
+			f.edit(talk, "name = 'Opening'")
+			tasks, err := f.queue.tasks(t.Context())
+			assert.NoError(t, err)
+			f.queue.progress.retain(tasks)
+			f.queue.perform(t.Context(), tasks[0])
+			f.expectAlertsNow(alert)
+			f.act("replace", talk)
+			f.expectAlerts()
+		})
+	}
 }
 
 func TestIncompleteCopyIsOverwritten(t *testing.T) {

@@ -43,6 +43,10 @@ func (it *item) isShort() bool {
 	return it.Extent.Short || hasGrown && showsGrowth
 }
 
+// staysPublished reports whether a copy was published before its replay grew, and shows nothing that
+// was removed since. It then follows the video's privacy until it is replaced.
+func (it *item) staysPublished() bool { return it.isShort() && it.Playable && !it.hasRemovedPart() }
+
 // needsNotice reports whether the copy's description must say that it is incomplete.
 func (it *item) needsNotice() bool { return it.source.partial || it.Extent.Partial || it.isShort() }
 

@@ -150,7 +150,7 @@ func (it *item) nextCopyStep() step {
 		return stepCheck
 	case !it.isDescribed(), it.hasUnrecordedGap():
 		return stepDescribe
-	case it.isOutdated():
+	case it.isOutdated() && !it.staysPublished():
 		// The video was trimmed or split after the upload, and what was trimmed must not be revealed.
 		return stepNone
 	case !hasPrivacy:

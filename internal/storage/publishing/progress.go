@@ -9,6 +9,7 @@ import (
 
 	"shoal/internal/network/outage"
 	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/sys/health"
 	"shoal/internal/sys/retry"
 )
 
@@ -73,6 +74,9 @@ type progress struct {
 	// entries is indexed by task.key or, for a failure that concerns all its tasks, by destination.
 	entries map[string]*attempt
 	tasks   []task // those that are needed
+	// defects has what is wrong with a finished copy, by task.key. Unlike a failed attempt, a defect
+	// outlasts edits of the video and the user's other requests.
+	defects map[string]*health.Reason
 }
 
 // entry returns the record of the attempts under key. It starts a new record, without any backoff,
@@ -157,6 +161,7 @@ func (p *progress) finish(t task, err error) bool {
 	if !ok {
 		failure = &remote.Error{Reason: reasonInternal, Detail: err.Error()}
 	}
+	p.defects[t.key()] = defectReasons[failure.Reason]
 	return own.fail(failure)
 }
 
@@ -176,16 +181,19 @@ func (a *attempt) fail(failure *remote.Error) (isNew bool) {
 	return isNew
 }
 
-// retain forgets the attempts at tasks that are no longer needed.
+// retain forgets the attempts at tasks that are no longer needed, and the defects of copies that have
+// been repaired or are being replaced.
 func (p *progress) retain(tasks []task) {
-	needed := map[string]bool{}
+	needed, unrepaired := map[string]bool{}, map[string]bool{}
 	for _, t := range tasks {
+		unrepaired[t.key()] = slices.Contains(stepsWithDefect, t.step)
 		needed[t.key()], needed[t.to.ID] = true, true
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.tasks = tasks
 	maps.DeleteFunc(p.entries, func(key string, _ *attempt) bool { return !needed[key] })
+	maps.DeleteFunc(p.defects, func(key string, _ *health.Reason) bool { return !unrepaired[key] })
 }
 
 func (p *progress) snapshot() map[string]activity {

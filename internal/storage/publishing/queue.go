@@ -15,6 +15,7 @@ import (
 	"shoal/internal/network/fetch"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/publishing/remote"
+	"shoal/internal/sys/health"
 	"shoal/internal/sys/retry"
 )
 
@@ -64,7 +65,7 @@ func New(o Options) *Queue {
 		Options:  o,
 		public:   remote.NewClient(o.Uplink.Dialer(fetch.Dialer(false))),
 		private:  remote.NewClient(o.Uplink.Dialer(fetch.Dialer(true))),
-		progress: progress{entries: map[string]*attempt{}},
+		progress: progress{entries: map[string]*attempt{}, defects: map[string]*health.Reason{}},
 		renewing: make(chan struct{}, 1),
 		unsaved:  map[string]renewal{},
 	}
