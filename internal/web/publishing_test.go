@@ -13,7 +13,7 @@ import (
 func TestPublishingPages(t *testing.T) {
 	t.Parallel()
 	s := ownSite(t)
-	tube := peertube.New(peertube.State{TwoFactor: true, RTMP: "rtmp://" + s.rtmp + "/live"})
+	tube := peertube.New(peertube.State{TwoFactor: true, Busy: true, RTMP: "rtmp://" + s.rtmp + "/live"})
 	remote := httptest.NewServer(tube)
 	defer remote.Close()
 	owner := s.newUser(0)
@@ -48,6 +48,10 @@ func TestPublishingPages(t *testing.T) {
 	logIn("#connect", map[string]string{"url": remote.URL, "username": peertube.Username, "password": peertube.Password})
 	click(".remote-settings [type=checkbox]")
 	submit(p, ".remote-settings")
+	p.Wait(waitTimeout, shows(".remote-copy", "is processing the video"))
+	tube.Do(func(s *peertube.State) { s.Busy, s.Videos[0].State = false, peertube.TranscodingFailed })
+	p.Wait(waitTimeout, shows(".remote-copy .badge", "Processing failed"))
+	click(".remote-copy .send")
 	p.Wait(waitTimeout, shows(".remote-copy", "Published")+" && "+shows(".remote-copy", "<b>keynote"))
 	inspect("publishing", "body")
 

@@ -22,10 +22,15 @@ function reasonOf(copy: Copy): { reason: string; detail: string } {
   return copy;
 }
 
+function shownState(copy: Copy): Copy["state"] | "private" | "failed" {
+  if (copy.state === "updating" && copy.reason === "processing_failed") return "failed";
+  return copy.state === "published" && copy.private ? "private" : copy.state;
+}
+
 export function badge(copy: Copy): HTMLElement {
-  const isBad = ["refused", "outdated", "missed"].includes(copy.state) || copy.reason === "processing_failed";
+  const state = shownState(copy);
+  const isBad = ["refused", "outdated", "missed", "failed"].includes(state);
   const kind = isBad ? "bad" : copy.state === "published" ? "good" : "";
-  const state = copy.state === "published" && copy.private ? "private" : copy.state;
   return words("span", `publish.state.${state}`, { percent: percent(copy.percent) }, `badge ${kind}`);
 }
 
