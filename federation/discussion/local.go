@@ -67,10 +67,20 @@ func (d *Discussion) Put(ctx context.Context, newComment comments.NewComment) (c
 func (d *Discussion) notifyParentAuthor(ctx context.Context, v *catalog.Video, c *comments.Comment) {
 	recipient := d.parentActor(ctx, c)
 	isLocalComment := c.URL == ""
-	if recipient != "" && isLocalComment && v.Remote == nil && isFederated(v) {
+	if recipient != "" && isLocalComment && v.Remote == nil && mayReceiveReply(v, recipient) {
 		a, err := d.buildCreate(ctx, v, c)
 		d.sendDirect(ctx, recipient, a, err)
 	}
+}
+
+// mayReceiveReply reports whether a remote actor may be sent a reply to its comment on a local video.
+// The withdrawal of an unlisted video is not announced. PeerTube notices it and removes the video with
+// its comments, but Mastodon would show the reply for ever.
+func mayReceiveReply(v *catalog.Video, actor string) bool {
+	if activitypub.DialectOf(actor) == activitypub.Standard {
+		return v.Privacy.IsFederated()
+	}
+	return isFederated(v)
 }
 
 // parentActor returns the ID of the author of c's parent comment if that author is remote.

@@ -36,7 +36,13 @@ func (d *Discussion) IsWithdrawn(ctx context.Context, body []byte) (bool, error)
 	if err != nil {
 		return false, err
 	}
-	return c.State == comments.Deleted || !isFederated(&v), nil
+	if c.State == comments.Deleted {
+		return true, nil
+	}
+	if recipient := d.parentActor(ctx, &c); recipient != "" && v.Remote == nil {
+		return !mayReceiveReply(&v, recipient), nil
+	}
+	return !isFederated(&v), nil
 }
 
 func (d *Discussion) isLocalComment(id string) bool {

@@ -40,3 +40,28 @@ func TestQueuedCommentIsWithdrawn(t *testing.T) {
 	assert.NoError(t, err)
 	expect("on a private video", create, true)
 }
+
+func TestReplyOnUnlistedVideo(t *testing.T) {
+	for actor, isWithheld := range map[string]bool{bea: false, remoteURL + "/users/bea": true} {
+		s := start(t)
+		s.receive(actor, s.comment(actor, "1", localURL+"/videos/watch/"+s.localVideo.UUID, "Bravo"))
+		const parent = 1
+		queued := s.postComment("alice", &s.localVideo, parent, "Thanks", false)
+		create, err := s.buildCreate(t.Context(), &s.localVideo, &queued)
+		assert.NoError(t, err)
+		body, err := json.Marshal(create)
+		assert.NoError(t, err)
+		if s.sent() == "" {
+			t.Errorf("%s gets no reply on a public video", actor)
+		}
+
+		_, err = s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{Privacy: new(catalog.Unlisted)})
+		assert.NoError(t, err)
+		isWithdrawn, err := s.IsWithdrawn(t.Context(), body)
+		assert.NoError(t, err)
+		s.postComment("alice", &s.localVideo, parent, "See you", false)
+		if sent := s.sent(); isWithdrawn != isWithheld || (sent == "") != isWithheld {
+			t.Errorf("%s: the queued reply is withdrawn: %t, and the new one sent %q", actor, isWithdrawn, sent)
+		}
+	}
+}
