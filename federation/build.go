@@ -100,6 +100,7 @@ func (s *Service) buildOutbound() (err error) {
 	publisher.Description = partial.New(opts.State, opts.State).Description
 	publisher.Posts = posts.New(opts.State)
 	publisher.Zones = opts.Zones
+	publisher.FinishedUntil = opts.FinishedUntil
 	publisher.SafetyDelay = opts.SafetyDelay
 	publisher.ListedSegments = opts.ListedSegments
 	publisher.Copied = mirrorStore.Wanted

@@ -93,6 +93,8 @@ type Options struct {
 	Busy func() bool
 	// Zones, if set, gives the time zones in which streams are announced.
 	Zones publish.Zones
+	// FinishedUntil is publish.Publisher.FinishedUntil.
+	FinishedUntil func(ctx context.Context, stream int64) (time.Time, error)
 	// SafetyDelay, if set, returns how far a running stream's remote viewers are behind its source.
 	SafetyDelay func(video string) time.Duration
 	// ListedSegments returns the number of segments in a running stream's playlist, and whether

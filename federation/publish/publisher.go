@@ -85,6 +85,9 @@ type Publisher struct {
 	Posts *posts.Store
 	// Zones may be nil, in which case posts give times in UTC.
 	Zones Zones
+	// FinishedUntil, if set, returns the planned end of a stream's program if no talk is left to
+	// start, and otherwise the zero time.
+	FinishedUntil func(ctx context.Context, stream int64) (time.Time, error)
 
 	build     activitypub.Builder
 	store     Catalog

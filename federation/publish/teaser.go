@@ -28,12 +28,29 @@ func (p *Publisher) teaser(ctx context.Context, v *catalog.Video, input *activit
 	if input.Live == nil || v.State != catalog.WaitingForLive {
 		return text
 	}
-	next := slices.IndexFunc(input.Live.Schedules, p.now().Before)
+	next := slices.IndexFunc(input.Live.Schedules, p.earliestStart(ctx, v).Before)
 	if next < 0 {
 		return text
 	}
 	start := p.formatStart(ctx, v, input.Live.Schedules[next])
 	return translate(language, "planned", "{time}", start) + "\n\n" + text
+}
+
+// earliestStart returns the time after which a stream's start times are announced. As on the stream's
+// page, a program that was broadcast ahead of its plan is not announced again.
+func (p *Publisher) earliestStart(ctx context.Context, v *catalog.Video) time.Time {
+	now := p.now()
+	if p.FinishedUntil == nil {
+		return now
+	}
+	if _, err := p.store.SessionOf(ctx, v.UUID); err != nil { // it has never been live
+		return now
+	}
+	until, _ := p.FinishedUntil(ctx, v.ID) // without it, the start times are announced as they are
+	if until.After(now) {
+		return until
+	}
+	return now
 }
 
 // formatStart writes a time so that readers in any country can convert it, such as

@@ -83,6 +83,7 @@ func newFeatures(o *outputs) *features {
 	n.attachLanguages()
 	n.attachSpeechChecks()
 	n.programs = n.attachTalks()
+	n.later.programs.Bind(n.programs)
 	n.attachAutomation()
 	sender := &webhooks.Sender{
 		Store:     n.webhooks,

@@ -30,6 +30,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 		PodcastExclusions: n.stations.ReplaysBetweenShows,
 		SafetyDelay:       func(uuid string) time.Duration { return n.delays.InEffect(media.LiveID(uuid)) },
 		Zones:             n.calendar,
+		FinishedUntil:     n.later.programFinishedUntil,
 		ListedSegments:    n.listedSegments,
 		Log:               n.log, Metrics: n.metrics,
 	}

@@ -8,7 +8,9 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
+	"shoal/internal/app"
 	"shoal/internal/app/apptest"
 	"shoal/internal/catalog"
 	"shoal/internal/simulate/encoder"
@@ -46,7 +48,8 @@ func newFollowedSite(t *testing.T) *followedSite {
 	follower := mastodon.Start(t, &http.Client{Transport: tlsProxy{address}})
 	cfg := apptest.Config(t, "--http", address, "--federation.private", "[127.0.0.1/32]")
 	cfg.PublicURL, cfg.Federation.Enabled, cfg.Federation.RootCAFile = fediverseURL, true, follower.CertificateFile
-	s := &followedSite{T: t, node: apptest.Start(t, cfg), follower: follower}
+	options := app.Options{Now: time.Now, IsClockCorrect: func() bool { return true }}
+	s := &followedSite{T: t, node: apptest.StartWithOptions(t, cfg, options), follower: follower}
 	var client struct {
 		ID     string `json:"client_id"`
 		Secret string `json:"client_secret"`
@@ -143,10 +146,11 @@ func TestMastodonFollowsStream(t *testing.T) {
 	uuid := created.Video.UUID
 	const about = " By the <b>team</b>. Slides: https://example.org/slides"
 	s.awaitTimeline("Vec<T>" + about)
-	s.call("PUT", "/shoal/lives/"+uuid+"/calendar/zone", map[string]string{"timeZone": "Europe/Paris"}, nil)
 	s.call("PUT", "/videos/live/"+uuid, map[string]any{"schedules": []map[string]string{{"startAt": "2099-01-17T09:00:00Z"}}}, nil)
-	planned := s.awaitTimeline("Vec<T> Live stream planned for 2099-01-17 ")[0]
-	if !strings.Contains(planned.Text, "UTC") || !slices.Equal(planned.Links, []string{"https://example.org/slides"}) {
+	s.awaitTimeline("Vec<T> Live stream planned for 2099-01-17 09:00 UTC")
+	s.call("PUT", "/shoal/lives/"+uuid+"/calendar/zone", map[string]string{"timeZone": "Europe/Paris"}, nil)
+	planned := s.awaitTimeline("Vec<T> Live stream planned for 2099-01-17 10:00 (Europe/Paris, UTC+01:00)")[0]
+	if !slices.Equal(planned.Links, []string{"https://example.org/slides"}) {
 		t.Errorf("the planned stream is shown as %+v", planned)
 	}
 
@@ -238,6 +242,28 @@ func TestMastodonFollowsPermanentStream(t *testing.T) {
 	s.awaitTimeline("Concert", "Old Mill was live https://", "Service - ")
 	s.call("PUT", "/videos/"+uuid, map[string]int{"privacy": 3}, nil)
 	s.awaitTimeline("Service - ")
+}
+
+// TestMastodonFollowsEarlyProgram broadcasts a room's only talk ahead of its plan.
+func TestMastodonFollowsEarlyProgram(t *testing.T) {
+	t.Parallel()
+	s := newFollowedSite(t)
+	const start = "2099-01-17T09:00:00Z"
+	var created struct{ Video struct{ UUID string } }
+	s.call("POST", "/videos/live", map[string]any{
+		"name": "Hall", "channelId": 1, "privacy": 1, "permanentLive": true, "schedules": []map[string]string{{"startAt": start}},
+	}, &created)
+	talks := "/shoal/lives/" + created.Video.UUID + "/talks"
+	talk := map[string]string{"id": "tides", "title": "Tides", "start": start, "end": "2099-01-17T10:00:00Z"}
+	s.call("PUT", talks, map[string]any{"revision": 0, "talks": []any{talk}}, nil)
+	s.awaitTimeline("Hall Live stream planned")
+	stop := s.startEncoder(created.Video.UUID)
+	s.awaitTimeline("Hall", "Old Mill is live")
+	s.call("PUT", talks+"/now", map[string]string{"talk": "tides"}, nil)
+	stop()
+	if room := s.awaitTimeline("Hall", "Old Mill was live")[0]; room.Text != "Hall" {
+		t.Errorf("the ended room is shown as %q", room.Text)
+	}
 }
 
 // TestMastodonMissesPrivateBroadcast makes a stream public after a broadcast, which must get no post.

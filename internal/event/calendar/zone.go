@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/media"
@@ -39,7 +40,23 @@ func (s *Service) putZone(c *api.Call, _ *api.None, in *streamZone) (api.None, e
 	if stored != nil && *stored == *in {
 		return api.None{}, nil
 	}
-	return api.None{}, s.opts.Settings.Set(c.Context(), c.Video.LiveID(), zoneSetting, in, false)
+	if err := s.opts.Settings.Set(c.Context(), c.Video.LiveID(), zoneSetting, in, false); err != nil {
+		return api.None{}, err
+	}
+	return api.None{}, s.announceAgain(c.Context(), c.Video.UUID)
+}
+
+// announceAgain sends a stream's start times to its followers again, because their post gives the
+// next one in the stream's time zone.
+func (s *Service) announceAgain(ctx context.Context, stream string) error {
+	event, err := s.opts.Catalog.Event(ctx, stream)
+	if err != nil {
+		return err
+	}
+	if len(event.Schedules) == 0 {
+		return nil
+	}
+	return s.opts.Catalog.UpdateEvent(ctx, stream, catalog.EventChange{Schedules: &event.Schedules})
 }
 
 // ReplayZone returns the time zone for the titles of a stream's replays, or nil if they must keep the

@@ -94,12 +94,13 @@ class WhenPanel implements Panel {
     fields.fill(plan, calendar.siteTimeZone);
   }
 
-  /** Without any schedule, only the browser knows the local time for a permanent stream's replay titles. */
+  /** Without any schedule, only the browser knows the local time for replay titles and the date in followers' posts. */
   private reportZone(): void {
-    const { permanent, streamKey } = this.studio;
+    const { permanent, streamKey, schedules = [] } = this.studio;
+    const isNeeded = permanent || schedules.length > 0;
     const isKnown = this.calendar.value || this.calendar.siteTimeZone;
     // A browser that hides its zone reports UTC.
-    if (this.zoneReported || isKnown || !permanent || !streamKey || browserZone === "UTC") return;
+    if (this.zoneReported || isKnown || !isNeeded || !streamKey || browserZone === "UTC") return;
     this.zoneReported = true;
     const json: Body<"putStreamTimeZone"> = { timeZone: browserZone };
     call("PUT", `${this.url}/zone`, { json }).catch(reportFailure);
