@@ -32,21 +32,29 @@ func (c *saveProgram) Declare() effect.Declaration {
 	}}
 }
 
-// findWithdrawal looks for a talk that the command marks Do not record, or from whose texts it
-// removes a word, such as a speaker's name.
+// findWithdrawal looks for a talk that the command removes or marks Do not record, or from whose
+// texts it removes a word, such as a speaker's name.
 func (c *saveProgram) findWithdrawal(q state.Querier) (effect.Finding, error) {
 	old, err := readProgram(context.Background(), q, c.Stream)
+	if err != nil {
+		return effect.NothingWithdrawn, err
+	}
+	kept := 0
 	for _, t := range c.Talks {
 		var before Talk
 		if i := old.index(t.ID); i >= 0 {
 			before = old.Talks[i]
+			kept++
 		}
 		edit := narrow.TextEdit{Old: before.text(), New: t.text()}
 		if t.DoNotRecord && !before.DoNotRecord || edit.RemovesWords() {
-			return effect.Withdrawn, err
+			return effect.Withdrawn, nil
 		}
 	}
-	return effect.NothingWithdrawn, err
+	if kept < len(old.Talks) {
+		return effect.Withdrawn, nil
+	}
+	return effect.NothingWithdrawn, nil
 }
 
 // text returns all the words that guests can read about a talk.

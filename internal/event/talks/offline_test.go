@@ -236,10 +236,12 @@ func TestDoNotRecordInFullQueue(t *testing.T) {
 			assert.NoError(b.t, err)
 		}
 	}
-	r.program[0].Title = "Renamed"
+	r.program[0].Title += " and more"
 	if err := b.talks.Save(b.ctx, r.ID, 1, r.program); !errors.Is(err, offline.ErrFull) {
 		t.Errorf("an ordinary edit: %v", err)
 	}
+	r.program = r.program[:2] // removing a talk is a withdrawal too
+	b.save(b.talks, r.ID, r.program)
 	r.program[1].DoNotRecord = true
 	b.save(b.talks, r.ID, r.program)
 	assert.NoError(b.t, b.talks.Start(b.ctx, &r.Video, r.program[1], Position{}))
