@@ -20,8 +20,9 @@ import (
 
 const (
 	// Error codes of AddPortMapping in the WANIPConnection service.
-	codeConflict      = 718
-	codeOnlyPermanent = 725
+	codeInvalidArguments = 402
+	codeConflict         = 718
+	codeOnlyPermanent    = 725
 
 	maxAttempts    = 8
 	maxServices    = 8
@@ -107,7 +108,10 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 				return 0, err
 			}
 			external = max(external+1, 1024) // skips the privileged ports, also after 65535
-		case codeOnlyPermanent:
+		case codeOnlyPermanent, codeInvalidArguments: // some routers call a timed lease invalid
+			if lease == 0 {
+				return 0, err
+			}
 			lease = 0 // asks for a permanent mapping
 		default:
 			return 0, err
