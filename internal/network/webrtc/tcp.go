@@ -2,8 +2,12 @@ package webrtc
 
 import (
 	"context"
+	"errors"
 	"net"
 	"sync"
+	"time"
+
+	"shoal/internal/sys/retry"
 )
 
 // maxSharedConns limits the connections that ServeTCP takes from another listener, whose own
@@ -55,16 +59,28 @@ func newTCPListener(own net.Listener) *tcpListener {
 		closed:   ctx.Done(),
 		cancel:   cancel,
 	}
-	l.accepting.Go(func() {
-		for {
-			c, err := own.Accept()
-			if err != nil {
-				return
-			}
-			l.offer(c)
-		}
-	})
+	l.accepting.Go(func() { l.acceptOwn(ctx) })
 	return l
+}
+
+// acceptOwn accepts connections on the endpoint's own port. It retries after an error, because a
+// crowd can use up the file descriptors for a moment.
+func (l *tcpListener) acceptOwn(ctx context.Context) {
+	backoff := retry.Backoff{Min: 5 * time.Millisecond, Max: time.Second}
+	for {
+		c, err := l.Listener.Accept()
+		if err == nil {
+			backoff.Reset()
+			l.offer(c)
+			continue
+		}
+		if errors.Is(err, net.ErrClosed) {
+			return
+		}
+		if backoff.Wait(ctx) != nil {
+			return
+		}
+	}
 }
 
 func (l *tcpListener) offer(c net.Conn) {
