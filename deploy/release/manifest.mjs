@@ -15,9 +15,11 @@ for (const name of readdirSync(directory).filter((file) => file.endsWith(`-${ver
 }
 
 const sections = readFileSync(changelogFile, "utf8").split(/^## /m);
-const section = sections.find((text) => text.startsWith(`${version}\n`)) ?? "";
+const start = sections.findIndex((text) => text.startsWith(`${version}\n`));
+// Someone who skips a release needs its warnings too. Each server hides the releases that it has.
+const sinceFirstRelease = start < 0 ? "" : sections.slice(start).join("Version ");
 // Servers show plain text, so remove the Markdown of links, headings, bold text and code.
-const changelog = section
+const changelog = sinceFirstRelease
   .slice(version.length)
   .replace(/\[([^\]]*)\]\([^)]*\)/g, "$1")
   .replace(/^#+ |\*\*|`/gm, "")

@@ -116,5 +116,9 @@ func (s *Service) describe(ctx context.Context, m *Manifest) (*newerRelease, err
 		return nil, nil
 	}
 	failed := slices.ContainsFunc(systems, func(system update.Status) bool { return hasFailed(system, m.Version) })
-	return &newerRelease{Version: m.Version, Changelog: m.Changelog, Failed: failed}, nil
+	var versions []string
+	for _, system := range systems {
+		versions = append(versions, system.Version)
+	}
+	return &newerRelease{Version: m.Version, Changelog: changesSince(m.Changelog, versions), Failed: failed}, nil
 }

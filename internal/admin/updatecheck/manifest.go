@@ -31,7 +31,7 @@ var (
 // Manifest describes the latest release. deploy/release/manifest.mjs writes it.
 type Manifest struct {
 	Version   string `json:"version"`
-	Changelog string `json:"changelog"` // plain text
+	Changelog string `json:"changelog"` // plain text, followed by that of earlier releases
 	// Bundles holds the update bundles by board.
 	Bundles map[string]Bundle `json:"bundles"`
 }

@@ -39,7 +39,8 @@ func TestFetch(t *testing.T) {
 
 	m, err := source.Fetch(t.Context())
 	assert.NoError(t, err)
-	if m.Version != "2.0" || m.Changelog != "Fixes\n\n- Break is faster <b>" || len(m.Bundles["pi"].SHA256) != 64 {
+	const changelog = "Fixes\n\n- Break is faster <b>\n\nVersion 0.1\n\nOld news"
+	if m.Version != "2.0" || m.Changelog != changelog || len(m.Bundles["pi"].SHA256) != 64 {
 		t.Errorf("got %+v", m)
 	}
 	if _, err := NewSource(address, otherKeyring).Fetch(t.Context()); !errors.Is(err, errSignature) {
