@@ -28,7 +28,8 @@ jobs:
     runs-on: ubuntu-24.04
     timeout-minutes: 180
     container:
-      image: golang:1-bookworm # the newest Go, to find out early what it breaks
+      # The newest Go shows early what it breaks. Debian 13's QEMU emulates a Pi 4.
+      image: golang:1-${{ startsWith(matrix.section, 'image:') && 'trixie' || 'bookworm' }}
       # The package tests run Podman, which cannot enable controllers in Docker's own cgroup namespace.
       options: --privileged --init --shm-size 1g --cgroupns host
     steps:

@@ -228,9 +228,18 @@ test_loader() (
 
 # QEMU has no Pi 5, but the generic machine can run its newer kernel.
 test_pi5() {
-	flash pi5 4G
+	flash pi5 4G "${1:-1.0}"
 	write_setup_file
 	power_on
 	eventually log_in
 	(log_in && broadcast)
+}
+
+test_published() {
+	(
+		use_pi raspi4b bcm2711-rpi-4-b
+		first_boot published
+		stream_in_guest
+	)
+	test_pi5 published
 }

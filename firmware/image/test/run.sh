@@ -1,7 +1,7 @@
 #!/usr/bin/env bash
 # Builds the images and tests them in QEMU. "make test-image" runs it as root. The arguments choose
-# among the sections, which --list prints; the default is all of them. KEEP=DIRECTORY keeps the disks
-# and console logs.
+# among the sections, which --list prints; the default is all of them. The argument "published" instead
+# boots the images in build/release. KEEP=DIRECTORY keeps the disks and console logs.
 set -euo pipefail
 shopt -s inherit_errexit
 cd "$(dirname "${BASH_SOURCE[0]}")/../../.."
@@ -21,6 +21,7 @@ image_for() {
 	loader | pi | pi4) echo pi ;;
 	previous | oldcard) printf '%s\n' pi "$1" ;;
 	pi5) printf '%s\n' arm64 pi5 ;;
+	published) printf '%s\n' arm64 published ;; # arm64 provides the boot loader for the pi5 image
 	*) echo arm64 ;;
 	esac
 }
@@ -34,9 +35,17 @@ build_release() {
 	mv "$work/previous/build/image/shoal-pi-$1.img" "$work"
 }
 
+# unpack_published unpacks the release's card images, with "published" as their version.
+unpack_published() {
+	local board
+	for board in pi pi5; do
+		xz --decompress --stdout build/release/shoal-$board-*.img.xz >"$work/shoal-$board-published.img"
+	done
+}
+
 # A network namespace of its own leaves the tests every port.
 if [ -z "${ISOLATED:-}" ]; then
-	for section; do [[ " ${sections[*]} " == *" $section "* ]] || fail "unknown section $section; use ${sections[*]}"; done
+	for section; do [[ " ${sections[*]} published " == *" $section "* ]] || fail "unknown section $section; use ${sections[*]}"; done
 	work=$(realpath -m "${KEEP:-$(mktemp -d)}")
 	[ -n "${KEEP:-}" ] || trap 'rm -rf "$work"' EXIT
 	mkdir -p "$work"
@@ -47,6 +56,7 @@ if [ -z "${ISOLATED:-}" ]; then
 		case $image in
 		previous) build_release $previous ;;
 		oldcard) build_release $oldcard ;;
+		published) unpack_published ;;
 		*) RAW=1 firmware/image/build.sh "$image" 1.0 "$work" ;;
 		esac
 	done
