@@ -30,11 +30,13 @@ func useNewKey(t *testing.T) (key, certificate string) {
 func TestReleaseSettings(t *testing.T) {
 	otherKey, _ := useNewKey(t)
 	useNewKey(t)
+	t.Setenv("CONTACT", "source@example.org")
 	for _, tc := range []struct{ command, setting, want string }{
 		{"release/check.sh", "UPDATE_KEY=", "set UPDATE_KEY and UPDATE_CERT"},
 		{"release/check.sh", "UPDATE_CERT=../build/release/update.crt", "out of build/release"},
 		{"release/check.sh", "UPDATE_KEY=missing", "cannot read the key"},
 		{"release/check.sh", "UPDATE_KEY=" + otherKey, "is not the certificate of"},
+		{"release/check.sh", "CONTACT=", "set CONTACT"},
 		{"release/check.sh", "DOWNLOAD_URL=example.org/shoal", "DOWNLOAD_URL must be"},
 		{"../internal/tools/build.sh here " + os.DevNull, "SOURCE_URL=https://example.org/a b", "SOURCE_URL must be"},
 		{"../internal/tools/build.sh here " + os.DevNull, "UPDATE_URL=https://me:secret@example.org/", "UPDATE_URL must be"},
@@ -52,6 +54,7 @@ func TestReleaseSettings(t *testing.T) {
 func TestFinishRelease(t *testing.T) {
 	testenv.Program(t, "node")
 	useNewKey(t)
+	t.Setenv("CONTACT", "source@example.org")
 	t.Setenv("DOWNLOAD_URL", "https://example.org/1.0/")
 	t.Setenv("UPDATE_URL", "https://example.org/latest/shoal-{board}.raucb")
 	dir := t.TempDir()

@@ -27,7 +27,8 @@ jobs:
         command: [.ci/run, .ci/release packages, ".ci/release image:boot", ".ci/release image:update"]
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      # Debian 13's QEMU emulates a Pi 4.
+      image: golang:1.26-${{ contains(matrix.command, 'image:') && 'trixie' || 'bookworm' }}
       # The package tests run Podman, which cannot enable controllers in Docker's own cgroup namespace.
       options: --privileged --init --shm-size 1g --cgroupns host
     steps:
@@ -42,7 +43,7 @@ jobs:
     needs: test
     runs-on: ubuntu-24.04
     container:
-      image: golang:1.26-bookworm
+      image: golang:1.26-trixie
       options: --privileged --init
     steps:
       - uses: actions/checkout@v5
@@ -62,6 +63,7 @@ jobs:
           UPDATE_KEY: /run/update.key
           UPDATE_CERT: /run/update.crt
           URL: ${{ vars.SITE_URL }}
+          CONTACT: ${{ github.server_url }}/${{ github.repository }}/issues
           # Pages holds at most 1 GB, so the site links to the files of the release.
           DOWNLOAD_URL: ${{ github.server_url }}/${{ github.repository }}/releases/download/${{ github.ref_name }}
           UPDATE_URL: ${{ github.server_url }}/${{ github.repository }}/releases/latest/download/shoal-{board}.raucb

@@ -11,6 +11,9 @@ shift 2
 cd "$(dirname "${BASH_SOURCE[0]}")/../.."
 umask 022
 uid=10001
+PACKAGE_FORMAT=$(deploy/release/offer.sh --format)
+export PACKAGE_FORMAT
+mkdir -p "$(dirname "$archive")"
 
 work=$(mktemp -d)
 trap 'rm -rf "$work"' EXIT
@@ -23,7 +26,8 @@ base() {
 	local root=$1 library
 	mmdebstrap --quiet --variant=extract --skip=check/qemu --arch="$2" \
 		--include=base-files,ca-certificates,dash,ffmpeg \
-		--extract-hook='find "$1/var/cache/apt/archives" -name "*.deb" -exec dpkg-deb -W {} \; | sort >"$1/packages.txt"' \
+		--extract-hook='find "$1/var/cache/apt/archives" -name "*.deb" \
+			-exec dpkg-deb -W --showformat "$PACKAGE_FORMAT" {} \; | sort >"$1/packages.txt"' \
 		trixie "$root" ${MIRROR:+"$MIRROR"}
 	cat "$root"/usr/share/ca-certificates/mozilla/*.crt >"$root/etc/ssl/certs/ca-certificates.crt"
 	for library in "$root"/usr/lib/*/{blas/libblas,lapack/liblapack}.so.3; do
@@ -50,6 +54,8 @@ for platform; do
 	PREFIX=/usr DESTDIR=$root internal/tools/install.sh "build/shoal-linux-$platform"
 	chmod 644 "$root/etc/shoal/shoal.yaml"
 	install -D -m 644 -t "$root/usr/share/doc/shoal" LICENSE THIRD_PARTY_NOTICES.md
+	deploy/release/offer.sh "shoal-container-$version-$platform" <"$root/packages.txt" >"$root/usr/share/doc/shoal/sources.txt"
+	cp "$root/usr/share/doc/shoal/sources.txt" "${archive%.tar}-$platform.sources.txt"
 	install -d -o $uid -g $uid -m 700 "$root/var/lib/shoal"
 	echo "shoal:x:$uid:$uid::/var/lib/shoal:/bin/sh" >"$root/etc/passwd"
 	echo "shoal:x:$uid:" >"$root/etc/group"
@@ -62,6 +68,5 @@ for platform; do
 		--label org.opencontainers.image.licenses=AGPL-3.0-or-later "$container"
 	buildah commit --quiet --rm --manifest shoal "$container" >/dev/null
 done
-mkdir -p "$(dirname "$archive")"
 rm -f "$archive"
 buildah manifest push --quiet --all shoal "oci-archive:$archive:localhost/shoal:latest"

@@ -14,6 +14,7 @@ for file in "$UPDATE_KEY" "$UPDATE_CERT"; do
 done
 public=$(openssl pkey -in "$UPDATE_KEY" -pubout) || fail "cannot read the key $UPDATE_KEY"
 [ "$public" = "$(openssl x509 -in "$UPDATE_CERT" -pubkey -noout)" ] || fail "$UPDATE_CERT is not the certificate of $UPDATE_KEY"
+[ -n "${CONTACT:-}" ] || fail "set CONTACT to the email address or URL at which people can request source code; see docs/releasing.md"
 url='^https?://[^[:space:]"\@/]+(/[^[:space:]"\]*)?$'
 [[ -z ${DOWNLOAD_URL:-} || $DOWNLOAD_URL =~ $url ]] || fail "DOWNLOAD_URL must be an http or https URL without a username, spaces or quotes"
 [ -n "${DOWNLOAD_URL:-}" ] || echo "release: DOWNLOAD_URL is not set, so os_list.json will work only on this machine" >&2

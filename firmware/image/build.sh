@@ -1,6 +1,6 @@
 #!/usr/bin/env bash
-# Builds a board's card image, update bundle, package list and checksums in DIRECTORY. It needs
-# root, and Shoal's arm64 binaries in build/. "make image" runs it.
+# Builds a board's card image, update bundle, package list, source offer and checksums in DIRECTORY.
+# It needs root, and Shoal's arm64 binaries in build/. "make image" runs it.
 set -euo pipefail
 shopt -s inherit_errexit
 [ $# -eq 3 ] || {
@@ -64,6 +64,7 @@ step "adding Shoal"
 cp -al "$system/root" "$cache/work"
 ./root.sh "$cache/work" "$board" "$version" "$certificate" "$out/$name.root"
 cp "$cache/work/usr/share/shoal/packages.txt" "$out/$name.packages.txt"
+cp "$cache/work/usr/share/doc/shoal/sources.txt" "$out/$name.sources.txt"
 [ "$board" != arm64 ] || cp "$system/loader/usr/lib/u-boot/qemu_arm64/u-boot.bin" "$out/u-boot-qemu.bin"
 
 step "partitioning"
@@ -78,6 +79,6 @@ rm "$out/$name.root"
 step "compressing"
 xz --force --threads=0 -2 "$out/$name.img"
 cd "$out"
-sha256sum "$name".{img.xz,raucb,packages.txt} >"$name.sha256"
+sha256sum "$name".{img.xz,raucb,packages.txt,sources.txt} >"$name.sha256"
 step "finished, in $out:"
 du -h "$name".*

@@ -19,9 +19,13 @@ unpack() {
 	mmdebstrap --quiet --mode=root --variant=extract --skip=check/qemu --arch=arm64 --components=main,non-free-firmware \
 		"${backports[@]}" "${@:2}" trixie "$1" ${MIRROR:+"$MIRROR"}
 }
+PACKAGE_FORMAT=$(../../deploy/release/offer.sh --format)
+export PACKAGE_FORMAT
 # shellcheck disable=SC2016 # mmdebstrap expands $1
 unpack "$loader" --include=linux-image-arm64,u-boot-rpi,u-boot-qemu,raspi-firmware \
-	--extract-hook='cd "$1/var/cache/apt/archives" && for deb in linux-image-[0-9]* u-boot-* raspi-*; do dpkg-deb -W "$deb"; done >"$1/packages.txt"'
+	--extract-hook='cd "$1/var/cache/apt/archives" && for deb in linux-image-[0-9]* u-boot-* raspi-*; do
+		dpkg-deb -W --showformat "$PACKAGE_FORMAT" "$deb"
+	done >"$1/packages.txt"'
 unpack "$tools" --include=linux-headers-arm64,linux-source,make
 
 release=$(basename "$loader"/usr/lib/modules/*)
@@ -55,5 +59,6 @@ groupadd --prefix "$root" --system --gid 900 shoal
 useradd --prefix "$root" --system --uid 900 --gid 900 --no-create-home --home-dir /var/lib/shoal --shell /usr/sbin/nologin shoal
 
 mkdir -p "$root/usr/share/shoal"
-dpkg-query --admindir "$root/var/lib/dpkg" -W | sort - "$loader/packages.txt" >"$root/usr/share/shoal/packages.txt"
+dpkg-query --admindir "$root/var/lib/dpkg" -W --showformat "$PACKAGE_FORMAT" |
+	sort - "$loader/packages.txt" >"$root/usr/share/shoal/packages.txt"
 rm -rf "${root:?}"/{var,tmp,run}/* "$root"/etc/{apt,hostname,resolv.conf} "$root"/usr/lib/udev/hwdb.d

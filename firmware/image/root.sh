@@ -17,6 +17,7 @@ sed 's/^http: ":8080"/http: ":80"  /' "$root/etc/shoal/shoal.yaml" | put usr/sha
 rm -r "$root/etc/shoal"
 ln -s /data/config "$root/etc/shoal"
 install -D -m 644 -t "$root/usr/share/doc/shoal" LICENSE THIRD_PARTY_NOTICES.md
+deploy/release/offer.sh "shoal-$board-$version" <"$root/usr/share/shoal/packages.txt" | put usr/share/doc/shoal/sources.txt
 put usr/lib/sysctl.d/60-shoal.conf <deploy/sysctl.conf
 
 tar -C firmware/image/rootfs --owner=0 --group=0 --mode=go-w,go+rX -c . | tar -C "$root" --keep-directory-symlink -x
