@@ -15,6 +15,7 @@ import (
 func (c *editProgram) Declare() effect.Declaration {
 	d := (&saveProgram{Stream: c.Stream, Talks: c.Changed}).Declare()
 	d.Offline.Target = effect.Target{ID: &c.Stream}
+	d.Offline.Find = c.findWithdrawal
 	return d
 }
 
@@ -32,27 +33,39 @@ func (c *saveProgram) Declare() effect.Declaration {
 	}}
 }
 
-// findWithdrawal looks for a talk that the command removes or marks Do not record, or from whose
-// texts it removes a word, such as a speaker's name.
+func (c *editProgram) findWithdrawal(q state.Querier) (effect.Finding, error) {
+	return findProgramWithdrawal(q, c.Stream, c.Order, c.Changed)
+}
+
 func (c *saveProgram) findWithdrawal(q state.Querier) (effect.Finding, error) {
-	old, err := readProgram(context.Background(), q, c.Stream)
+	var ids []string
+	for _, t := range c.Talks {
+		ids = append(ids, t.ID)
+	}
+	return findProgramWithdrawal(q, c.Stream, ids, c.Talks)
+}
+
+// findProgramWithdrawal looks for a talk that a new program removes or marks Do not record, or from
+// whose texts it removes a word, such as a speaker's name. ids lists all talks of the new program.
+func findProgramWithdrawal(q state.Querier, stream int64, ids []string, changed []Talk) (effect.Finding, error) {
+	old, err := readProgram(context.Background(), q, stream)
 	if err != nil {
 		return effect.NothingWithdrawn, err
 	}
-	kept := 0
-	for _, t := range c.Talks {
+	for _, t := range old.Talks {
+		if !slices.Contains(ids, t.ID) {
+			return effect.Withdrawn, nil
+		}
+	}
+	for _, t := range changed {
 		var before Talk
 		if i := old.index(t.ID); i >= 0 {
 			before = old.Talks[i]
-			kept++
 		}
 		edit := narrow.TextEdit{Old: before.text(), New: t.text()}
 		if t.DoNotRecord && !before.DoNotRecord || edit.RemovesWords() {
 			return effect.Withdrawn, nil
 		}
-	}
-	if kept < len(old.Talks) {
-		return effect.Withdrawn, nil
 	}
 	return effect.NothingWithdrawn, nil
 }
