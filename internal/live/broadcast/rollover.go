@@ -11,6 +11,7 @@ import (
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/diskio"
 	"shoal/internal/sys/retry"
 )
 
@@ -249,9 +250,12 @@ func awaitFirstSegment(ctx context.Context, r Recording) {
 	}
 }
 
-// commitRollover writes a rollover to the register. The previous session's recording must be
-// finished, and the caller must hold a.transition.
+// commitRollover writes a rollover to the register, once the previous session's recording is
+// finished. The caller must hold a.transition.
 func (a *actor) commitRollover(ctx context.Context, r *splitRecording) error {
+	if !r.awaitPrevious(ctx, rolloverTimeout) {
+		return fmt.Errorf("finish recording before rollover: %w", diskio.ErrHanging)
+	}
 	a.mu.Lock()
 	settings, stream := a.settings, a.stream
 	a.mu.Unlock()

@@ -89,7 +89,7 @@ func (a *actor) commitPending(ctx context.Context, canCommit bool) bool {
 		return true
 	}
 	// checkRollover retries a failed commit, and logs its error.
-	return canCommit && pending.awaitPrevious(ctx, rolloverTimeout) && a.commitRollover(ctx, pending) == nil
+	return canCommit && a.commitRollover(ctx, pending) == nil
 }
 
 // cut rolls the recording over unless s may continue it. If no cut is possible, Recorded.Fallback
