@@ -223,7 +223,10 @@ func TestLateMusicStaysOutOfEpisode(t *testing.T) {
 		expect(catalog.Public)
 
 		// If music does get into the episode, it is withdrawn.
-		_ = os.Remove(filepath.Join(dir, recording.HashCacheFile))
+		caches, _ := filepath.Glob(filepath.Join(dir, "*.samples"))
+		for _, cache := range append(caches, filepath.Join(dir, recording.HashCacheFile)) {
+			_ = os.Remove(cache) // the episode has its own
+		}
 		assert.NoError(r, os.CopyFS(filepath.Join(filepath.Dir(dir), episode), os.DirFS(dir)))
 		expect(catalog.Private)
 	})

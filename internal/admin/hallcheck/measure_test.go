@@ -40,6 +40,7 @@ func measureHall(ctx context.Context, volunteers []volunteer) (*Result, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	network.Go(func() {
+		time.Sleep(time.Millisecond) // a tick at the same instant as a sample could fall on either side of it
 		for ctx.Err() == nil {
 			time.Sleep(time.Second / ticksPerSecond)
 			s.mu.Lock()

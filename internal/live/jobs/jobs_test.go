@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -72,14 +73,14 @@ func (n testNode) Open(_ context.Context, node, _ string) (net.Conn, error) {
 type replica struct {
 	state.Reader
 	node  testNode
-	index uint64
+	index atomic.Uint64
 }
 
 func (r *replica) Index() uint64 {
 	if r.node.Quorum() {
-		r.index = r.Reader.Index()
+		r.index.Store(r.Reader.Index())
 	}
-	return r.index
+	return r.index.Load()
 }
 
 func (c *testCluster) change(f func()) {
