@@ -3,6 +3,7 @@ package web_test
 import (
 	"net"
 	"net/http"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -99,7 +100,9 @@ func TestLogIn(t *testing.T) {
 		cookies, err := http.ParseCookie(cookie.Load().(string))
 		assert.NoError(t, err)
 		before := s.count("/session/refresh")
-		expired.Store(cookies[0].Value)
+		// A request for the session also carries the refresh token, which then comes first.
+		access := slices.IndexFunc(cookies, func(c *http.Cookie) bool { return strings.HasPrefix(c.Name, "shoal_access") })
+		expired.Store(cookies[access].Value)
 		p.Goto(s.URL + "/studio")
 		p.Wait(waitTimeout, `document.querySelectorAll('#lives .row').length === 2`)
 		if s.count("/session/refresh") == before {
