@@ -325,7 +325,7 @@ func (a *API) endAndDelete(ctx context.Context, v *catalog.Video) error {
 		}
 	}
 	recordings, err := a.catalog.DeleteVideo(ctx, v.UUID)
-	if errors.Is(err, catalog.ErrLiveRunning) && a.Broadcasts != nil && a.Broadcasts.EndPending(v.LiveID()) {
+	if errors.Is(err, catalog.ErrLiveRunning) && a.Broadcasts != nil && a.Broadcasts.EndOverdue(v.LiveID()) {
 		return api.CodeErrorf(http.StatusServiceUnavailable, codeEndNotSaved,
 			"The stream has ended and is now private. It can be deleted once the cluster has saved its end.")
 	}

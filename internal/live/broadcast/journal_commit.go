@@ -209,6 +209,12 @@ func (l *Lives) EndPending(id media.LiveID) bool {
 	return ok
 }
 
+// EndOverdue is like EndPending, but false while the end only waits for viewers behind a safety delay.
+func (l *Lives) EndOverdue(id media.LiveID) bool {
+	entry, ok := l.pendingEnd(id)
+	return ok && !entry.isDelayed()
+}
+
 // pendingEnd returns a stream's latest broadcast that has ended here and waits to be committed.
 func (l *Lives) pendingEnd(id media.LiveID) (last journalEntry, ok bool) {
 	for _, entry := range l.journal.listEnded(id) {

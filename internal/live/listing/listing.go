@@ -14,7 +14,7 @@ import (
 
 // Broadcasts is this node's own knowledge of its broadcasts. broadcast.Lives implements it.
 type Broadcasts interface {
-	EndPending(media.LiveID) bool
+	EndOverdue(media.LiveID) bool
 	Get(media.LiveID) (broadcast.Status, bool)
 }
 
@@ -37,7 +37,7 @@ func (c Catalog) StateOf(v *catalog.Video) catalog.VideoState {
 
 // hasEnded reports whether a stream's end waits to be committed, and no broadcast has followed it.
 func (c Catalog) hasEnded(id media.LiveID) bool {
-	if c.Broadcasts == nil || !c.Broadcasts.EndPending(id) {
+	if c.Broadcasts == nil || !c.Broadcasts.EndOverdue(id) {
 		return false
 	}
 	status, _ := c.Broadcasts.Get(id)
