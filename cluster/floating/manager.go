@@ -65,6 +65,8 @@ type Node struct {
 	// LocalSources names the source protocols that do not connect to the node, such as camera
 	// pulls.
 	LocalSources []string
+	// HTTPS, if set, returns the HTTPS listener in place of Listeners, or nil while HTTPS is off.
+	HTTPS func() *listen.TCP
 }
 
 // NewManager returns a Manager that receives the other nodes' reports. The address and name
@@ -171,7 +173,11 @@ func (m *Manager) sampleNode(n Node) {
 		return
 	}
 	address := func(listener string) (a netip.AddrPort) {
-		if l := n.Listeners[listener]; l != nil {
+		l := n.Listeners[listener]
+		if listener == "https" && n.HTTPS != nil {
+			l = n.HTTPS()
+		}
+		if l != nil {
 			a = l.Addr().(*net.TCPAddr).AddrPort()
 		}
 		return a

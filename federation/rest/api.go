@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"net/http"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"shoal/federation/delivery"
@@ -40,7 +41,7 @@ type API struct {
 	collections *collections.Store            // nil without UseCollections
 	sessionEnds memo.Cache[string, time.Time] // by session UUID
 
-	listeners    Listeners
+	listeners    atomic.Pointer[Listeners]
 	certified    certifiedNames
 	liveCaptions captionLanguages // nil without UseLiveCaptions
 	updateCheck  bool             // see UseUpdateCheck

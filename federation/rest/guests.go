@@ -32,8 +32,15 @@ type Listeners struct {
 
 // UseListeners sets the addresses of the node's web servers. The API derives two origins from them:
 // an origin that viewers' phones can open, and an HTTPS origin for pages that use the camera. It
-// must be called before the first request.
-func (a *API) UseListeners(l Listeners) { a.listeners = l }
+// must be called before the first request, and again when a listener opens.
+func (a *API) UseListeners(l Listeners) { a.listeners.Store(&l) }
+
+func (a *API) currentListeners() Listeners {
+	if l := a.listeners.Load(); l != nil {
+		return *l
+	}
+	return Listeners{}
+}
 
 // certifiedNames holds the host names for which the node has a publicly trusted certificate.
 type certifiedNames struct {
@@ -74,7 +81,7 @@ func (c *call) guestOrigin() api.Origin {
 	if isPublic {
 		return c.Origin
 	}
-	origin, listeners := c.shareOrigin(), c.api.listeners
+	origin, listeners := c.shareOrigin(), c.api.currentListeners()
 	if origin == c.Origin {
 		// No floating IP applies. Prefer the local address that the caller used, because the public
 		// URL may lead to a server outside the venue.
@@ -126,7 +133,7 @@ func (c *call) addressForGuests() netip.Addr {
 		return floating
 	}
 	// A server that listens on one address is reachable only there.
-	if bound := c.api.listeners.HTTP.Addr().Unmap(); !bound.IsUnspecified() {
+	if bound := c.api.currentListeners().HTTP.Addr().Unmap(); !bound.IsUnspecified() {
 		if bound.IsLoopback() {
 			return netip.Addr{}
 		}
@@ -149,7 +156,7 @@ func (c *call) addressForGuests() netip.Addr {
 func (c *call) usesLoopbackListener() bool {
 	port := portOf(api.Origin{Scheme: c.Origin.Scheme, Host: c.Request.Host})
 	isLoopbackOnly := func(l netip.AddrPort) bool { return l.Addr().IsLoopback() && l.Port() == port }
-	return isLoopbackOnly(c.api.listeners.HTTP) || isLoopbackOnly(c.api.listeners.HTTPS)
+	return isLoopbackOnly(c.api.currentListeners().HTTP) || isLoopbackOnly(c.api.currentListeners().HTTPS)
 }
 
 // secureOrigin returns the origin at which the caller can open the pages over HTTPS, or "".
@@ -162,7 +169,7 @@ func (c *call) secureOrigin() string {
 	// With a certificate from the cluster's own authority, HTTPS works for the requested host. The
 	// node uses that authority either always (LocalCA), or as a fallback for local addresses.
 	usesFallback := c.api.certified.localFallback && (ip.IsPrivate() || strings.HasSuffix(host, ".local"))
-	if l := c.api.listeners; (l.LocalCA || usesFallback) && l.HTTPS.IsValid() {
+	if l := c.api.currentListeners(); (l.LocalCA || usesFallback) && l.HTTPS.IsValid() {
 		return newOrigin("https", host, l.HTTPS.Port()).String()
 	}
 	if c.Origin.Scheme == "https" {

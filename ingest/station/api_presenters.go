@@ -3,13 +3,16 @@ package station
 import (
 	"context"
 	"errors"
+	"math"
 	"net/http"
 	"slices"
 	"strings"
+	"time"
 
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 )
 
@@ -86,6 +89,13 @@ type presenterStatus struct {
 	State      string `json:"state" enum:"live,rehearsal,taken,free,off" doc:"With live and rehearsal, this presenter is connected. With taken, another source is. With free, the broadcast runs without a live source."`
 	Listeners  int    `json:"listeners"`
 	WebRTC     bool   `json:"webrtc" doc:"The server accepts a browser's microphone."`
+
+	SecondsLeft   int    `json:"secondsLeft" doc:"Until the end of the show, or 0 without one."`
+	NextShow      string `json:"nextShow" doc:"The next show within a day, if any."`
+	SecondsToNext int    `json:"secondsToNext" doc:"Until that show starts."`
+	Source        string `json:"source" enum:"none,presenter,encoder,schedule,fallback" doc:"What listeners hear now."`
+	SourceName    string `json:"sourceName" doc:"Of the presenter, or of the slot whose playlist is playing."`
+	Title         string `json:"title" doc:"The current track; may be empty."`
 }
 
 func (s *Service) getPresenterStatus(c *api.Call, _ *api.None, in *presenterKey) (presenterStatus, error) {
@@ -101,28 +111,52 @@ func (s *Service) getPresenterStatus(c *api.Call, _ *api.None, in *presenterKey)
 	} else if err != nil {
 		return presenterStatus{}, err
 	}
-	show, _, err := s.opts.Store.ShowAt(ctx, v.UUID, s.opts.Now())
-	return presenterStatus{
+	stream, err := s.opts.Store.Get(ctx, v.LiveID())
+	if err != nil {
+		return presenterStatus{}, err
+	}
+	status, _ := s.opts.Broadcasts.Inspect(ctx, v.LiveID())
+	reply := presenterStatus{
 		StreamName: v.Name,
 		Name:       name,
-		Show:       show,
-		State:      s.presenterState(ctx, v.LiveID(), name),
+		State:      s.presenterState(ctx, v.LiveID(), name, &status),
 		Listeners:  s.opts.Listeners(v.UUID),
-		WebRTC:     s.opts.WebRTC,
-	}, err
+		WebRTC:     s.opts.WebRTC || s.opts.WebRTCTurnedOn != nil && s.opts.WebRTCTurnedOn(),
+		Source:     "none",
+	}
+	if source := sourceOf(&status); source != "" {
+		reply.Source, reply.SourceName, reply.Title = source, status.SourceName, s.opts.Title(v.LiveID())
+	}
+	reply.addShows(stream.Schedule, s.opts.Now())
+	return reply, nil
+}
+
+// addShows fills in the current and the next show. It gives durations, because the schedule follows
+// the station's clock, which the presenter's may not agree with.
+func (p *presenterStatus) addShows(schedule *stations.Schedule, now time.Time) {
+	secondsTo := func(t time.Time) int { return int(math.Ceil(t.Sub(now).Seconds())) }
+	for _, a := range schedule.Between(now, now.Add(24*time.Hour)) {
+		if !a.Show {
+			continue
+		}
+		if a.Start.After(now) {
+			p.NextShow, p.SecondsToNext = a.Name, secondsTo(a.Start)
+			return
+		}
+		p.Show, p.SecondsLeft = a.Name, secondsTo(a.End)
+	}
 }
 
 // presenterState returns the value of presenterStatus.State.
-func (s *Service) presenterState(ctx context.Context, id media.LiveID, name string) string {
+func (s *Service) presenterState(ctx context.Context, id media.LiveID, name string, status *broadcast.Status) string {
 	switch s.presenterStream(ctx, id, name) {
 	case id:
 		return "live"
 	case catalog.RehearsalID(id):
 		return "rehearsal"
 	}
-	status, _ := s.opts.Broadcasts.Inspect(ctx, id)
 	switch {
-	case isLive(sourceOf(&status)):
+	case isLive(sourceOf(status)):
 		return "taken"
 	case status.State.IsOpen():
 		return "free"

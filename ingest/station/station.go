@@ -63,6 +63,8 @@ type Options struct {
 	SupportsDates func() bool
 	// WebRTC reports whether the node accepts a browser's microphone.
 	WebRTC bool
+	// WebRTCTurnedOn, if set, reports whether it has begun to accept one since the start.
+	WebRTCTurnedOn func() bool
 	// HasCalendar reports whether a stream goes live and ends by itself.
 	HasCalendar func(ctx context.Context, uuid string) (bool, error)
 	// Converter converts the audio of relayed streams.

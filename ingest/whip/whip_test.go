@@ -86,7 +86,8 @@ func newFixture(t *testing.T) *fixture {
 	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
 	tcp, tcpErr := net.Listen("tcp", "127.0.0.1:0")
 	assert.NoError(t, errors.Join(err, tcpErr))
-	endpoint := webrtc.New(udp, tcp, webrtc.Config{}, prometheus.NewRegistry())
+	endpoint := webrtc.NewEndpoint(webrtc.Config{}, prometheus.NewRegistry())
+	endpoint.Listen(udp, tcp)
 	f := &fixture{T: t, sessions: make(chan *recorder, 8)}
 	open := func(_ context.Context, r broadcast.Request) (ingest.Session, error) {
 		if r.Key == "busy" {

@@ -44,7 +44,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 
 		Lives: n.controller, Broadcasts: n.lives, Jobs: n.jobs, CaptureDevices: n.capture.Devices,
 		RTMPAddr: n.addrPort("rtmp").Addr(), RTMPPort: int(n.port("rtmp")), RTMPSPort: int(n.port("rtmps")),
-		Endpoints: func() []rest.Endpoint { return n.endpoints },
+		Endpoints: n.openEndpoints,
 
 		Audience: n.audience, Mesh: n.mesh, WHEP: n.whepEndpoint, MoQ: n.moqEndpoint,
 		Delivery: func(id media.LiveID) nodes.Delivery { return n.statusBoard.Delivery(string(id), n.delivery(id)) },
@@ -89,7 +89,7 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	api.UseGrants(n.grants)
 	api.UseUpdateCheck(n.updateCheck.IsAvailable())
 	api.UseLine(n.videoAdmission().Access)
-	api.UseListeners(rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: n.cfg.TLS.LocalCA})
+	api.UseListeners(n.webListeners(n.cfg))
 	for _, prefix := range rest.Prefixes {
 		// SyncBeforeReply delays the reply to a change that withdraws content or access until the
 		// change is also stored beside the backups.
@@ -157,7 +157,7 @@ func nodeAddresses(board *nodes.Board) func() []rest.NodeAddresses {
 // whepEndpoint returns the path for playing a stream over WebRTC. If WebRTC playback is
 // unavailable, it returns the reason instead.
 func (n *outputs) whepEndpoint(id media.LiveID) (path, unavailable string) {
-	if n.whep == nil {
+	if n.whep == nil || !n.webrtc.IsOn() {
 		return "", "disabled"
 	}
 	stream, _ := n.hub.Stream(id) // unlike n.source, does not pull the stream from another node

@@ -50,8 +50,8 @@ func (n *database) serveCarrierEarly(ctx context.Context) (stop func(), err erro
 	ctx, cancel := context.WithCancel(ctx)
 	var serving sync.WaitGroup
 	serving.Go(func() { carrier.ServeEarly(ctx, n.http.plain, nil, n.carrierHandler()) })
-	if n.http.secure != nil {
-		serving.Go(func() { carrier.ServeEarly(ctx, n.http.secure, cert, n.carrierHandler()) })
+	if secure := n.http.secure.Get(); secure != nil {
+		serving.Go(func() { carrier.ServeEarly(ctx, secure, cert, n.carrierHandler()) })
 	}
 	return func() {
 		cancel()

@@ -38,14 +38,14 @@ type core struct {
 	restart chan struct{}  // signals that the node must restart
 	helper  *helper.Client // nil unless this is an appliance
 
-	networkFailures string // why network settings were left out of this run, one per line
+	networkFailures func() string // why network settings were left out of this run, one per line
 
 	mux           recordingMux
-	apiRoutes     []api.Routes        // for the REST API
-	endpoints     []rest.Endpoint     // the connection details that the studio shows
-	addrs         map[string]net.Addr // by listener name
-	previousPorts map[string]uint16   // before the restart, by listener name
-	urlOnTrial    bool                // the new public URL reverts unless an admin confirms it
+	apiRoutes     []api.Routes      // for the REST API
+	endpoints     []rest.Endpoint   // the connection details that the studio shows
+	addrs         listen.Addresses  // by listener name
+	previousPorts map[string]uint16 // before the restart, by listener name
+	urlOnTrial    bool              // the new public URL reverts unless an admin confirms it
 	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics
 	servers       []actor // in start order
@@ -61,7 +61,7 @@ func newCore(cfg *config.Config, o Options) *core {
 	n := &core{
 		cfg: cfg, opts: o, log: o.Log, metrics: metrics, health: obs.NewHealth(), started: time.Now(), bootID: rand.Text(),
 		clock: &clock.Clock{Wall: o.Now, Synchronized: board.ClockSynchronized}, restart: make(chan struct{}, 1),
-		addrs: map[string]net.Addr{}, tcpListeners: map[string]*listen.TCP{}, listenMetrics: listen.NewMetrics(metrics),
+		tcpListeners: map[string]*listen.TCP{}, listenMetrics: listen.NewMetrics(metrics),
 	}
 	if socket := cfg.Appliance.Helper; socket != "" {
 		n.helper = helper.NewClient(socket)
@@ -86,7 +86,7 @@ func lockData(dataDir string) (unlock func(), err error) {
 }
 
 // Addr returns the address of a listener such as "http" or "rtmp", or nil if it is off.
-func (n *core) Addr(name string) net.Addr { return n.addrs[name] }
+func (n *core) Addr(name string) net.Addr { return n.addrs.Get(name) }
 
 // Metrics returns the registry that /metrics serves.
 func (n *core) Metrics() *prometheus.Registry { return n.metrics }

@@ -113,7 +113,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 		Certain: db.Consistent, // a read barrier: it waits until reads include every committed change
 	}
 	if !n.agent.Standalone() {
-		n.addrs["cluster"] = n.agent.Addr()
+		n.addrs.Set("cluster", n.agent.Addr())
 		claims.Peers = n.agent
 	}
 	n.claims = session.New(claims)

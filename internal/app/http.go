@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"crypto/tls"
-	"net"
 	"net/http"
 
 	"shoal/cluster/backup"
@@ -12,10 +11,12 @@ import (
 	"shoal/firmware/machine"
 	"shoal/firmware/portal"
 	"shoal/internal/admin/netconfig/internet"
+	"shoal/internal/config"
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/httpd"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/webrtc"
+	"shoal/internal/sys/late"
 	"shoal/internal/sys/obs"
 	"shoal/relay/edge"
 	"shoal/relay/hls"
@@ -25,8 +26,8 @@ import (
 type httpSockets struct {
 	limit  int // of open connections, for each listener
 	plain  *listen.TCP
-	secure *listen.TCP          // nil if HTTPS is off
-	h3     *httpd.HTTP3Acceptor // nil if HTTP/3 is off
+	secure *late.Ref[*listen.TCP] // unbound while HTTPS is off
+	h3     *httpd.HTTP3Acceptor   // nil if HTTP/3 is off
 	// quic is the UDP transport that carries HTTP/3 on a standalone node. It is nil on a cluster
 	// node, where HTTP/3 shares the cluster's socket.
 	quic *transport.Transport
@@ -34,22 +35,17 @@ type httpSockets struct {
 
 // listenHTTP opens the sockets for HTTP and, if configured, HTTPS and HTTP/3.
 func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
-	listenerCount := 1
-	if n.cfg.HTTPS != "" {
-		listenerCount = 2
-	}
-	limit, idleLimit := httpd.ConnectionLimits(n.cfg.Listen.MaxConnections, listenerCount, n.cfg.Limits.MemoryBytes(), n.log)
+	limit, idleLimit := n.connectionLimits(n.cfg)
 	s.limit = limit
 	if s.plain, err = n.listenTCP(ctx, "http", n.cfg.HTTP, limit); err != nil {
 		return s, err
 	}
 	s.plain.EvictIdle(idleLimit)
+	s.secure = new(late.Ref[*listen.TCP])
 	if n.cfg.HTTPS != "" {
-		if s.secure, err = n.listenTCP(ctx, "https", n.cfg.HTTPS, limit); err != nil {
+		if err := n.listenHTTPS(ctx, n.cfg, s); err != nil {
 			return s, err
 		}
-		s.secure.EvictIdle(idleLimit)
-		internet.Shield(n.cfg, s.secure)
 	}
 	if n.cfg.HTTP3 {
 		s.h3 = httpd.NewHTTP3Acceptor(n.cfg.Listen.MaxConnections, n.listenMetrics)
@@ -69,6 +65,29 @@ func (n *core) listenHTTP(ctx context.Context) (s httpSockets, err error) {
 	return s, err
 }
 
+// connectionLimits returns the limits of each HTTP listener; see httpd.ConnectionLimits.
+func (n *core) connectionLimits(cfg *config.Config) (limit, idleLimit int) {
+	listenerCount := 1
+	if cfg.HTTPS != "" {
+		listenerCount = 2
+	}
+	return httpd.ConnectionLimits(cfg.Listen.MaxConnections, listenerCount, cfg.Limits.MemoryBytes(), n.log)
+}
+
+// listenHTTPS opens the HTTPS socket, which shares the node's file descriptors with that of HTTP.
+func (n *core) listenHTTPS(ctx context.Context, cfg *config.Config, s httpSockets) error {
+	limit, idleLimit := n.connectionLimits(cfg)
+	secure, err := n.listenTCP(ctx, "https", cfg.HTTPS, limit)
+	if err != nil {
+		return err
+	}
+	secure.EvictIdle(idleLimit)
+	s.plain.SetLimits(limit, idleLimit)
+	internet.Shield(cfg, secure)
+	s.secure.Bind(secure)
+	return nil
+}
+
 // offerHTTP3 makes a transport accept HTTP/3 clients, if HTTP/3 is on.
 func (s httpSockets) offerHTTP3(o *transport.Options) {
 	if s.h3 != nil {
@@ -86,7 +105,7 @@ func (n *outputs) serveHTTP() *httpd.Server {
 	if listeners.quic != nil {
 		n.serve(untilCanceled("http3 socket", listeners.quic.Run))
 	} else if listeners.h3 != nil {
-		n.addrs["http3"] = n.agent.Addr()
+		n.addrs.Set("http3", n.agent.Addr())
 	}
 	server := httpd.New(httpd.Options{
 		Handler: n.internet.Guard(n.handler()), Log: n.log, Metrics: n.metrics, Direct: n.hls, DirectPrefix: hls.Prefix,
@@ -99,9 +118,7 @@ func (n *outputs) serveHTTP() *httpd.Server {
 		return server.Shutdown(ctx)
 	}
 	n.serve(actor{"http", func() error { return server.Serve(listeners.plain) }, shutdown})
-	if listeners.secure != nil {
-		n.serve(actor{"https", func() error { return server.ServeTLS(n.httpsListener(), n.tls) }, shutdown})
-	}
+	n.serve(n.httpsActor(server, shutdown))
 	if listeners.h3 != nil {
 		n.serve(untilCanceled("http3", func(ctx context.Context) error { return listeners.h3.Run(ctx, server, n.tls) }))
 	}
@@ -111,12 +128,24 @@ func (n *outputs) serveHTTP() *httpd.Server {
 	return server
 }
 
-// httpsListener shares the HTTPS port with WebRTC, for clients whose firewall blocks all others.
-func (n *sockets) httpsListener() net.Listener {
-	if n.webrtc == nil {
-		return n.http.secure
+// httpsActor serves HTTPS from the moment that it is on.
+func (n *streams) httpsActor(server *httpd.Server, shutdown func(context.Context) error) actor {
+	stopped := make(chan struct{})
+	run := func() error {
+		select {
+		case certificates := <-n.httpsReady:
+			secure := n.http.secure.Get()
+			secure.Observe(n.line.Watch)
+			// WebRTC shares the port, for clients whose firewall blocks all others.
+			return server.ServeTLS(secure.Split(webrtc.IsTCP, n.webrtc.ServeTCP), certificates)
+		case <-stopped:
+			return nil
+		}
 	}
-	return n.http.secure.Split(webrtc.IsTCP, n.webrtc.ServeTCP)
+	return actor{"https", run, func(ctx context.Context) error {
+		close(stopped)
+		return shutdown(ctx)
+	}}
 }
 
 // isUpload reports whether a request uploads a large file.

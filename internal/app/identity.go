@@ -16,13 +16,14 @@ type identity struct {
 	*database
 	hasOwnDomain bool              // public_url is configured, not inherited from the cluster
 	floating     *floating.Manager // nil on a standalone node
-	tls          *tls.Config       // nil if HTTPS is off
+	tls          *tls.Config       // nil if HTTPS was off at the start
+	httpsReady   chan *tls.Config  // receives the certificates once, when the HTTPS socket is open too
 	acme         *acme.Manager     // nil unless certificates come from ACME
 	internet     *internet.Service
 }
 
 func newIdentity(ctx context.Context, db *database) (_ *identity, err error) {
-	n := &identity{database: db, hasOwnDomain: db.cfg.PublicURL != ""}
+	n := &identity{database: db, hasOwnDomain: db.cfg.PublicURL != "", httpsReady: make(chan *tls.Config, 1)}
 	if err := n.inheritDomain(ctx); err != nil {
 		return nil, err
 	}

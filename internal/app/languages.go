@@ -13,7 +13,7 @@ import (
 // attachLanguages serves the routes for interpreters and their listeners.
 func (n *features) attachLanguages() {
 	routes := languages.API{
-		Register: n.languages, Lives: n.lives, Interrupted: n.controller.Interrupted, WHIP: n.webrtc != nil, SoundCards: n.capture,
+		Register: n.languages, Lives: n.lives, Interrupted: n.controller.Interrupted, HasWebRTC: n.webrtc.IsOn, SoundCards: n.capture,
 	}
 	if n.whep != nil {
 		routes.WHEP = whep.Prefix

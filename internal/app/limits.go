@@ -20,10 +20,7 @@ func (n *streams) newLine() *admission.Line {
 		Mesh:         &n.later.mesh,
 		Tracker:      &n.later.tracker,
 	}
-	n.http.plain.Observe(line.Watch)
-	if n.http.secure != nil {
-		n.http.secure.Observe(line.Watch)
-	}
+	n.http.plain.Observe(line.Watch) // httpsActor does the same for HTTPS
 	n.serve(untilCanceled("line meter", line.Meter.Run))
 	return line
 }

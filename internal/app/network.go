@@ -8,6 +8,8 @@ import (
 	"shoal/firmware/machine"
 	"shoal/internal/admin/netconfig"
 	"shoal/internal/admin/netconfig/internet"
+	"shoal/internal/config"
+	"shoal/internal/network/listen"
 )
 
 // attachNetworkSettings lets administrators change the node's network settings from the browser.
@@ -15,6 +17,7 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) *netconfig.Service 
 	node := netconfig.Node{
 		ID: n.agent.ID(), BootID: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
 		FederationSuspended: n.federation.Suspended(), OnConfirmed: n.federation.ConfirmDomain, WasReached: n.internet.WasReached,
+		Open: n.openListener,
 		Domain: func(ctx context.Context) (string, error) {
 			host, _, err := n.follows.Domain(ctx)
 			return host, err
@@ -39,6 +42,49 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) *netconfig.Service 
 	return service
 }
 
+// openListener implements netconfig.Node.Open. The service's lock keeps two calls apart.
+func (n *site) openListener(name string, cfg *config.Config) error {
+	open := n.openWebRTC
+	if name == "https" {
+		open = n.openHTTPS
+	}
+	if err := open(context.Background(), cfg); err != nil {
+		return err
+	}
+	n.log.Info("listening", name, n.Addr(name).String())
+	if err := listen.WriteAddresses(n.cfg.Data, n.addrs.All()); err != nil {
+		n.log.Warn("failed to update addresses.json", "error", err)
+	}
+	return nil
+}
+
+func (n *site) openWebRTC(ctx context.Context, cfg *config.Config) error {
+	if err := n.listenWebRTC(ctx, cfg.WebRTC); err != nil {
+		return err
+	}
+	n.internet.WebRTCTurnedOn()
+	return nil
+}
+
+func (n *site) openHTTPS(ctx context.Context, cfg *config.Config) error {
+	certificates, err := n.loadCertificates(cfg.TLS)
+	if err != nil {
+		return err
+	}
+	if err := n.listenHTTPS(ctx, cfg, n.http); err != nil {
+		return err
+	}
+	n.startHTTPS(ctx, certificates)
+	n.api.UseListeners(n.webListeners(cfg))
+	n.internet.HTTPSTurnedOn()
+	return nil
+}
+
+// webListeners describes the listeners of HTTP and HTTPS to the API.
+func (n *core) webListeners(cfg *config.Config) rest.Listeners {
+	return rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: cfg.TLS.LocalCA}
+}
+
 // networkLockedBy names what locks all network settings, or returns "".
 func (n *core) networkLockedBy() string {
 	if n.opts.Demo != nil { // a demo does not restart
@@ -56,9 +102,7 @@ func (n *identity) newInternet() *internet.Service {
 		Auth:       n.auth,
 		HTTPPort:   n.port("http"),
 		HTTPS:      n.http.secure,
-		HTTPSPort:  n.port("https"),
 		WebRTC:     n.webrtc,
-		WebRTCPort: n.port("webrtc"),
 		ACME:       n.acme,
 		NewManager: n.newACMEManager,
 		LockedBy:   n.networkLockedBy(),

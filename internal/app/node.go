@@ -117,7 +117,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	for {
 		core := newCore(settings.Config(), o)
 		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
-		core.networkFailures = settings.Failures()
+		core.networkFailures = settings.Failures
 		node, err := build(ctx, core, settings)
 		if err == nil {
 			// Closers run in reverse order, so the data directory is unlocked last.

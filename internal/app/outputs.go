@@ -39,7 +39,7 @@ type outputs struct {
 	*services
 	replays      *vod.Server
 	hls          *hls.Server
-	whep         *whep.Server // nil if WHEP is off
+	whep         *whep.Server // nil if WHEP is off; also needs WebRTC to be on
 	mesh         *mesh.Server
 	edge         *edge.Proxy
 	moq          *moq.Server          // nil if push playback is off
@@ -104,7 +104,7 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 
 // attachWHEP serves live streams over WebRTC.
 func (n *streams) attachWHEP() (*whep.Server, error) {
-	if n.webrtc == nil || n.cfg.WHEP.MaxConnections == 0 {
+	if n.cfg.WHEP.MaxConnections == 0 {
 		return nil, nil
 	}
 	server, err := whep.New(whep.Options{
@@ -113,7 +113,7 @@ func (n *streams) attachWHEP() (*whep.Server, error) {
 	if err != nil {
 		return nil, err
 	}
-	n.mux.Handle(whep.Prefix, server)
+	n.mux.Handle(whep.Prefix, n.webrtc.WhileOn(server))
 	n.serve(onStop("whep", server.Close))
 	return server, nil
 }

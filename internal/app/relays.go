@@ -96,7 +96,7 @@ func (n *streams) relayObstacle() string {
 		return "standalone"
 	case n.line.Sharing() != catalog.SharingOn && n.line.Sharing() != sharing.Auto:
 		return "sharing"
-	case n.webrtc == nil:
+	case !n.webrtc.IsOn():
 		return "stun"
 	}
 	return ""

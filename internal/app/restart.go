@@ -38,7 +38,7 @@ func (n *core) awaitRestart(ctx context.Context) error {
 // savePorts records the listeners' ports. A listener that is configured with port 0 (any free port)
 // can then reopen the same port after the restart.
 func (n *core) savePorts() {
-	if err := listen.SavePorts(n.cfg.Data, n.addrs); err != nil {
+	if err := listen.SavePorts(n.cfg.Data, n.addrs.All()); err != nil {
 		n.log.Warn("failed to save the ports for the restart", "error", err)
 	}
 }

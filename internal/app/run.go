@@ -3,6 +3,7 @@ package app
 import (
 	"context"
 	"errors"
+	"maps"
 	"net"
 	"sync/atomic"
 	"syscall"
@@ -79,7 +80,8 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("uploads", n.runUploads))
 	if n.floating != nil { // added before the servers, so the address is released after they stop
 		local := floating.Node{
-			Listeners:    n.tcpListeners,
+			Listeners:    maps.Clone(n.tcpListeners), // openListener adds to the original
+			HTTPS:        n.http.secure.Get,
 			Lives:        n.lives,
 			Audience:     n.audience,
 			LocalSources: []string{pull.Name, capture.Name, fallback.Protocol},
@@ -127,13 +129,13 @@ func (n *Node) readinessActor() actor {
 	})
 	return untilCanceled("addresses", func(ctx context.Context) error {
 		ready.Store(true) // first: a client waiting for the file may connect as soon as it exists
-		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); errors.Is(err, syscall.ENOSPC) {
+		if err := listen.WriteAddresses(n.cfg.Data, n.addrs.All()); errors.Is(err, syscall.ENOSPC) {
 			n.log.Warn("disk is full; starting without addresses.json", "error", err)
 		} else if err != nil {
 			return err
 		}
 		attrs := []any{"version", n.opts.Version, "data", n.cfg.Data}
-		for name, a := range n.addrs {
+		for name, a := range n.addrs.All() {
 			attrs = append(attrs, name, a.String())
 		}
 		n.log.Info("listening", attrs...)

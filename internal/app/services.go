@@ -94,7 +94,8 @@ func newServices(ctx context.Context, s *streams) (_ *services, err error) {
 // status.
 func (n *streams) newStatusBoard() *nodes.Board {
 	o := nodes.Options{
-		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"), HTTPSPort: n.port("https"),
+		Version: n.opts.Version, Started: n.started, RTMPPort: n.port("rtmp"), HTTPPort: n.port("http"),
+		HTTPSPort:     func() uint16 { return n.port("https") },
 		AtVenue:       n.agent.AtVenue,
 		Disk:          func() (free, total int64, low bool) { d := n.store.Disk(); return d.Free, d.Total, d.Low },
 		Full:          func() bool { return n.capacity.Status().Full },

@@ -21,7 +21,7 @@ const maxICETCPConnections = 1024
 // use is reported at once.
 type sockets struct {
 	*core
-	webrtc          *webrtc.Endpoint // nil if WebRTC is off
+	webrtc          *webrtc.Endpoint // may be off
 	http            httpSockets
 	webtransportUDP *net.UDPConn // nil if WebTransport is off
 	attach          []attachFunc // one for each enabled protocol
@@ -29,9 +29,11 @@ type sockets struct {
 
 // openSockets opens the listeners of HTTP and of every enabled protocol.
 func openSockets(ctx context.Context, c *core) (_ *sockets, err error) {
-	n := &sockets{core: c}
-	if n.webrtc, err = c.listenWebRTC(ctx); err != nil {
-		return nil, err
+	n := &sockets{core: c, webrtc: webrtc.NewEndpoint(c.cfg.ICE, c.metrics)}
+	if c.cfg.WebRTC != "" {
+		if err := n.listenWebRTC(ctx, c.cfg.WebRTC); err != nil {
+			return nil, err
+		}
 	}
 	if n.http, err = c.listenHTTP(ctx); err != nil {
 		return nil, err
@@ -52,30 +54,28 @@ func openSockets(ctx context.Context, c *core) (_ *sockets, err error) {
 }
 
 // listenWebRTC opens the WebRTC sockets, using the same port number for UDP and TCP.
-func (n *core) listenWebRTC(ctx context.Context) (*webrtc.Endpoint, error) {
-	if n.cfg.WebRTC == "" {
-		return nil, nil
-	}
-	host, _, _ := net.SplitHostPort(n.cfg.WebRTC)
+func (n *sockets) listenWebRTC(ctx context.Context, address string) error {
+	host, _, _ := net.SplitHostPort(address)
 	for attempt := 1; ; attempt++ {
-		udp, err := n.listenUDP(ctx, "webrtc", n.cfg.WebRTC)
+		udp, err := n.listenUDP(ctx, "webrtc", address)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		_, port, _ := net.SplitHostPort(udp.LocalAddr().String())
 		tcp, err := n.listenTCP(ctx, "webrtc", net.JoinHostPort(host, port), maxICETCPConnections)
+		if err == nil {
+			n.webrtc.Listen(udp, tcp)
+			n.onClose(func() { _ = n.webrtc.Close() })
+			return nil
+		}
+		_ = udp.Close()
+		n.addrs.Delete("webrtc")
 		// If any port will do (port 0), try up to ten times to find one that is free for both
 		// protocols.
-		if errors.Is(err, syscall.EADDRINUSE) && strings.HasSuffix(n.cfg.WebRTC, ":0") && attempt < 10 {
-			_ = udp.Close() // the kernel chose a port that is free only for UDP
-			continue
+		mayRetry := errors.Is(err, syscall.EADDRINUSE) && strings.HasSuffix(address, ":0") && attempt < 10
+		if !mayRetry {
+			return err
 		}
-		if err != nil {
-			return nil, err
-		}
-		endpoint := webrtc.New(udp, tcp, n.cfg.ICE, n.metrics)
-		n.onClose(func() { _ = endpoint.Close() })
-		return endpoint, nil
 	}
 }
 
@@ -102,7 +102,8 @@ func (n *core) listenTCP(ctx context.Context, name, address string, limit int) (
 	if err != nil {
 		return nil, err
 	}
-	n.addrs[name], n.tcpListeners[name] = l.Addr(), l
+	n.addrs.Set(name, l.Addr())
+	n.tcpListeners[name] = l
 	n.onClose(func() { _ = l.Close() })
 	return l, nil
 }
@@ -115,14 +116,14 @@ func (n *core) listenUDP(ctx context.Context, name, address string) (*net.UDPCon
 	if err != nil {
 		return nil, err
 	}
-	n.addrs[name] = c.LocalAddr()
+	n.addrs.Set(name, c.LocalAddr())
 	n.onClose(func() { _ = c.Close() })
 	return c, nil
 }
 
 // addrPort returns the address of a listener, or the zero value if it is off.
 func (n *core) addrPort(name string) netip.AddrPort {
-	if a, ok := n.addrs[name].(interface{ AddrPort() netip.AddrPort }); ok {
+	if a, ok := n.addrs.Get(name).(interface{ AddrPort() netip.AddrPort }); ok {
 		return a.AddrPort()
 	}
 	return netip.AddrPort{}

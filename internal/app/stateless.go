@@ -16,7 +16,7 @@ import (
 // the result of /readyz while an update is on trial.
 func (n *core) attachSupervision() {
 	n.serve(untilCanceled("addresses", func(ctx context.Context) error {
-		if err := listen.WriteAddresses(n.cfg.Data, n.addrs); err != nil {
+		if err := listen.WriteAddresses(n.cfg.Data, n.addrs.All()); err != nil {
 			n.log.Warn("starting without addresses.json", "error", err)
 		}
 		return errors.Join(n.awaitRestart(ctx), listen.RemoveAddresses(n.cfg.Data))

@@ -22,11 +22,11 @@ func (n *services) attachStations() *station.Service {
 		Listeners: n.viewerCount, Now: n.cluster.Now, PullMemory: n.pullMemory, SetTrack: n.titles.SetTrack,
 		Title: func(id media.LiveID) string { title, _ := n.titles.Get(id); return title },
 		Self:  n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Converter: n.converter, Audible: meter.Audible,
-		Upgraded:      n.upgradedTo(state.CommandSet040),
-		SupportsDates: n.upgradedTo(state.CommandSet050),
-		WebRTC:        n.webrtc != nil,
-		Review:        n.review,
-		HasCalendar:   n.calendar.Has,
+		Upgraded:       n.upgradedTo(state.CommandSet040),
+		SupportsDates:  n.upgradedTo(state.CommandSet050),
+		WebRTCTurnedOn: n.webrtc.IsOn,
+		Review:         n.review,
+		HasCalendar:    n.calendar.Has,
 		Silent: func(ctx context.Context, id media.LiveID, span time.Duration) bool {
 			return meter.Silent(ctx, n.hub, id, span)
 		},

@@ -29,23 +29,46 @@ func (n *identity) setUpTLS(ctx context.Context) (err error) {
 		own = listen.TLSConfig{LocalCA: true} // for addresses and local names
 	}
 	n.internet = n.newInternet()
-	if own.LocalCA {
-		n.mux.Handle("GET /ca.pem", http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			// This content type makes devices offer to trust the certificate.
-			w.Header().Set("Content-Type", "application/x-x509-ca-cert")
-			http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.CAFile))
-		}))
+	if own.Cert == "" {
+		n.mux.Handle("GET /ca.pem", http.HandlerFunc(n.serveCA))
 	}
 	if n.cfg.HTTPS == "" {
 		return nil
 	}
-	ownTLS, err := own.ServerTLSWithAliases(n.cfg.Data, n.sharedSecret, n.floating.Aliases, n.log)
-	if err != nil {
+	if n.tls, err = n.loadCertificates(own); err != nil {
 		return err
 	}
-	n.internet.LoadCertificates(ctx)
-	n.tls = n.internet.TLSConfig(ownTLS)
+	n.startHTTPS(ctx, n.tls)
 	return nil
+}
+
+// loadCertificates returns the configuration of the HTTPS listener.
+func (n *identity) loadCertificates(own listen.TLSConfig) (*tls.Config, error) {
+	ownTLS, err := own.ServerTLSWithAliases(n.cfg.Data, n.sharedSecret, n.floating.Aliases, n.log)
+	if err != nil {
+		return nil, err
+	}
+	return n.internet.TLSConfig(ownTLS), nil
+}
+
+// startHTTPS lets httpsActor serve the open HTTPS socket.
+func (n *identity) startHTTPS(ctx context.Context, certificates *tls.Config) {
+	n.internet.LoadCertificates(ctx)
+	n.httpsReady <- certificates
+}
+
+// hasHTTPS reports whether HTTPS is on.
+func (n *sockets) hasHTTPS() bool { return n.http.secure.Get() != nil }
+
+// serveCA serves the certificate of the local authority while HTTPS is on.
+func (n *identity) serveCA(w http.ResponseWriter, r *http.Request) {
+	if !n.hasHTTPS() {
+		http.NotFound(w, r)
+		return
+	}
+	// This content type makes devices offer to trust the certificate.
+	w.Header().Set("Content-Type", "application/x-x509-ca-cert")
+	http.ServeFile(w, r, filepath.Join(n.cfg.Data, listen.CAFile))
 }
 
 // newACMEManager returns a manager that uses the configured certificate authority.
@@ -68,14 +91,10 @@ func (n *identity) trustedTLS() *tls.Config {
 
 // redirectToHTTPS redirects plain HTTP requests for the public host once it has a certificate.
 func (n *identity) redirectToHTTPS(next http.Handler) http.Handler {
-	switch {
-	case n.acme != nil:
+	if n.acme != nil {
 		return httpd.RedirectToHTTPS(n.cfg.PublicURL, n.acme.HasCertificate, next)
-	case n.tls != nil:
-		// Without ACME the certificate is always there, so no function is needed to test for it.
-		return httpd.RedirectToHTTPS(n.cfg.PublicURL, nil, next)
 	}
-	return next
+	return httpd.RedirectToHTTPS(n.cfg.PublicURL, func(string) bool { return n.hasHTTPS() }, next)
 }
 
 // sharedSecret returns the cluster-wide secret with the given name. If the secret does not exist

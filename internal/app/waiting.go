@@ -33,11 +33,11 @@ func (n *database) awaitRepair(ctx context.Context) error {
 		Proxies: n.cfg.Listen.TrustedProxies,
 	})
 	g.add(borrowListener("http", n.http.plain, server.Serve))
-	if n.http.secure != nil {
+	if secure := n.http.secure.Get(); secure != nil {
 		if certificates, err := n.tlsWithoutState(); err != nil {
 			n.log.Warn("serving the waiting page without HTTPS", "error", err)
 		} else {
-			g.add(borrowListener("https", n.http.secure, func(l net.Listener) error { return server.ServeTLS(l, certificates) }))
+			g.add(borrowListener("https", secure, func(l net.Listener) error { return server.ServeTLS(l, certificates) }))
 		}
 	}
 	socket, err := control.Listen(n.cfg.Data)

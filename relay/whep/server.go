@@ -75,7 +75,7 @@ type Options struct {
 // Server is the WHEP endpoint of a node. It is safe for concurrent use.
 type Server struct {
 	opts    Options
-	api     *pion.API
+	api     func() *pion.API // the endpoint may be off until the first session
 	metrics metrics
 	ctx     context.Context
 	cancel  context.CancelFunc
@@ -95,7 +95,7 @@ func New(o Options) (*Server, error) {
 		return nil, err
 	}
 	s := &Server{
-		opts: o, api: o.Endpoint.API(codecs), metrics: newMetrics(o.Metrics),
+		opts: o, api: sync.OnceValue(func() *pion.API { return o.Endpoint.API(codecs) }), metrics: newMetrics(o.Metrics),
 		sessions: map[string]*session{}, feeds: map[*live.Stream]*feed{},
 	}
 	// NewLRU cannot fail, because the size is valid.

@@ -55,7 +55,7 @@ type session struct {
 
 // negotiate creates the peer connection and its tracks, and returns the SDP answer to the offer.
 func (sess *session) negotiate(r *http.Request, offer *sdp.SessionDescription) (answer []byte, err error) {
-	if sess.pc, err = sess.server.api.NewPeerConnection(pion.Configuration{}); err != nil {
+	if sess.pc, err = sess.server.api().NewPeerConnection(pion.Configuration{}); err != nil {
 		return nil, err
 	}
 	sess.connected = make(chan struct{})

@@ -29,15 +29,15 @@ const viewersPerUploader = 3
 
 var errNotAsked = &httpd.Error{Status: http.StatusForbidden, Message: "P2P sharing is not needed or not available for this viewer"}
 
-// Policy admits viewers. All fields are required, except WebRTC.
+// Policy admits viewers. All fields are required.
 type Policy struct {
 	Line         *Line
 	Limiter      *capacity.Limiter
 	Crew         limits.Crew
 	Library      *library.Library
 	Internet     *internet.Service
-	WebRTC       *webrtc.Endpoint // nil if WebRTC is off
-	IsOnInternet bool             // see HasPublicIPv4
+	WebRTC       *webrtc.Endpoint
+	IsOnInternet bool // see HasPublicIPv4
 }
 
 // Admit reports whether there is room for a new viewer. It also exempts a member of the stream's
@@ -109,7 +109,7 @@ func (p *Policy) isStillSharing() bool {
 
 // stunReachable reports whether outside viewers can learn their public addresses from this node.
 func (p *Policy) stunReachable() bool {
-	if p.WebRTC == nil {
+	if !p.WebRTC.IsOn() {
 		return false
 	}
 	// A node that was opened to the Internet through its router needs the router to forward the

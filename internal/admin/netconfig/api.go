@@ -30,6 +30,7 @@ type State struct {
 	// ConfirmWithin is at least 1 for as long as a change awaits its confirmation.
 	ConfirmWithin int     `json:"confirmWithin" doc:"Seconds until an unconfirmed change is undone, or 0 if there is none."`
 	Undone        *Undone `json:"undone,omitempty"`
+	Restarting    bool    `json:"restarting" doc:"The node is about to restart for a change."`
 
 	Restored *RestoredSettings `json:"restored,omitempty" doc:"The settings in the restored backup, unless they are in use."`
 }
@@ -76,7 +77,7 @@ type nodeQuery struct {
 }
 
 type changeReply struct {
-	Restarts bool `json:"restarts" doc:"False if the request changed nothing."`
+	Restarts bool `json:"restarts" doc:"False if the request changed nothing, or only turned on WebRTC or local HTTPS."`
 }
 
 // bootReply identifies the node's current run.
@@ -94,7 +95,7 @@ func (s *Service) Operations() []api.Operation {
 			func(c *api.Call, _ *nodeQuery, _ *api.None) (State, error) { return s.State(c.Context()) }),
 		api.Handle(
 			op("changeNetworkSettings", "PUT", "",
-				"Change network settings and restart the node. A change of HTTPS or the public URL must then be confirmed."),
+				"Change network settings and restart the node if needed. A change of HTTPS or the public URL must then be confirmed."),
 			func(_ *api.Call, _ *nodeQuery, c *Change) (r changeReply, err error) {
 				r.Restarts, err = s.Change(*c)
 				return r, err
@@ -146,7 +147,7 @@ func (s *Service) State(ctx context.Context) (State, error) {
 	case s.node.FederationSuspended:
 		st.Federation.Status = "suspended"
 	}
-	st.Restored = s.store.restored()
+	st.Restored, st.Restarting = s.store.restored(), s.restarting
 	if s.needsConfirmation() {
 		st.ConfirmWithin = max(1, int(math.Ceil(time.Until(s.deadline).Seconds())))
 	}
@@ -180,7 +181,7 @@ func (s *Service) httpsState() HTTPSState {
 	switch {
 	case l.Error != "":
 		h.Mode, h.Failed = wanted.Certificate, true
-	case tls.LocalCA:
+	case tls.LocalCA, l.On && !tls.Enabled(): // the second was turned on after the start
 		h.Mode, h.Ready = httpsLocal, true
 	case tls.ACME:
 		err := s.node.Certificate()

@@ -214,13 +214,22 @@ func (s *Service) checkPorts(next settings) error {
 		for _, socket := range sockets {
 			defer socket.Close()
 		}
-		if errors.Is(err, syscall.EACCES) {
-			return invalid(l.name, codePortForbidden, "needs a port above 1023 on this machine")
-		} else if err != nil {
-			return invalid(l.name, codePortInUse, "cannot use its port: "+err.Error())
+		if err != nil {
+			return openError(l, err)
 		}
 	}
 	return nil
+}
+
+// openError attributes the failure to open a listener to its port, if that is the cause.
+func openError(l listener, err error) error {
+	if errors.Is(err, syscall.EACCES) {
+		return invalid(l.name, codePortForbidden, "needs a port above 1023 on this machine")
+	}
+	if _, isSocket := errors.AsType[*net.OpError](err); isSocket {
+		return invalid(l.name, codePortInUse, "cannot use its port: "+err.Error())
+	}
+	return err
 }
 
 // open opens the listener's sockets. On an error, it also returns the sockets that it has already

@@ -35,15 +35,23 @@ type run struct {
 	cfg       *config.Config
 	streams   int
 	restarted bool
+	opened    map[string]uint16 // without a restart
+	openErr   error
 }
 
 func start(base *config.Config) *run { return startFrom(Open(base, slog.New(slog.DiscardHandler))) }
 
 func startFrom(store *Store) *run {
-	r := &run{cfg: store.Config()}
+	r := &run{cfg: store.Config(), opened: map[string]uint16{}}
 	r.Service = NewService(store, Node{
-		Config: r.cfg, Port: func(string) uint16 { return 0 }, Streams: func() int { return r.streams },
-		Restart:  func() { r.restarted = true },
+		Config: r.cfg, Port: func(name string) uint16 { return r.opened[name] }, Streams: func() int { return r.streams },
+		Restart: func() { r.restarted = true },
+		Open: func(name string, _ *config.Config) error {
+			if r.openErr == nil {
+				r.opened[name] = 1
+			}
+			return r.openErr
+		},
 		Domain:   func(context.Context) (string, error) { return "", nil },
 		ClientID: func(context.Context) (string, error) { return "ours", nil },
 	})
@@ -53,8 +61,10 @@ func startFrom(store *Store) *run {
 // apply makes a change and returns the next run.
 func (r *run) apply(t *testing.T, c Change) *run {
 	t.Helper()
-	if _, err := r.Change(c); err != nil || !r.restarted {
-		t.Fatalf("change: error %v, restarted %v", err, r.restarted)
+	_, err := r.Change(c)
+	assert.NoError(t, err)
+	if !r.restarted && len(r.opened) == 0 {
+		t.Fatal("the change had no effect")
 	}
 	return start(r.store.base)
 }
@@ -70,7 +80,7 @@ func on(name string) Change { return Change{Protocols: []ProtocolChange{{Name: n
 
 func TestProtocolNeedsNoConfirmation(t *testing.T) {
 	base := load(t)
-	start(base).apply(t, on("srt")).Run(t.Context())
+	start(base).apply(t, on("srt")).awaitTrial(t.Context())
 	r := start(base)
 	if r.cfg.SRT != "127.0.0.1:0" || r.state(t).Undone != nil || ConfirmedConfig(base).SRT != r.cfg.SRT {
 		t.Errorf("srt is %q, undone %v; want it on RTMP's interface", r.cfg.SRT, r.state(t).Undone)
@@ -91,11 +101,11 @@ func TestWebAddressNeedsConfirmation(t *testing.T) {
 			if err := r.Confirm(); err != nil {
 				t.Error(err)
 			}
-			r.Run(t.Context())
+			r.awaitTrial(t.Context())
 		}, true},
 		"timeout": {func(t *testing.T, r *run) {
 			began := time.Now()
-			if r.Run(t.Context()); !r.restarted || time.Since(began) < confirmTimeout {
+			if r.awaitTrial(t.Context()); !r.restarted || time.Since(began) < confirmTimeout {
 				t.Errorf("restarted %v after %v", r.restarted, time.Since(began))
 			}
 		}, false},
@@ -103,7 +113,7 @@ func TestWebAddressNeedsConfirmation(t *testing.T) {
 			r.streams = 1
 			ctx, cancel := context.WithTimeout(t.Context(), 2*confirmTimeout)
 			defer cancel()
-			if r.Run(ctx); r.restarted {
+			if r.awaitTrial(ctx); r.restarted {
 				t.Error("interrupted the stream")
 			}
 		}, false},
@@ -128,7 +138,7 @@ func TestWebAddressNeedsConfirmation(t *testing.T) {
 
 func TestRecover(t *testing.T) {
 	base := load(t)
-	start(base).apply(t, Change{Protocols: []ProtocolChange{{Name: "srt", On: true}, {Name: "rtsp", On: true}}}).Run(t.Context())
+	start(base).apply(t, Change{Protocols: []ProtocolChange{{Name: "srt", On: true}, {Name: "rtsp", On: true}}}).awaitTrial(t.Context())
 	store := start(base).apply(t, on("icecast")).store
 	busy := errors.New("busy")
 	if !store.Recover("", busy) || store.Config().Icecast != "" || store.saved.Undone.Detail != "busy" {
@@ -208,7 +218,7 @@ func TestInstalledProtocols(t *testing.T) {
 		}
 	}
 	expect(edited(), ":8890 :8189 :8000 :8554 off :8080")
-	edited().apply(t, Change{Protocols: []ProtocolChange{{Name: "srt"}, {Name: "rtsp"}}}).Run(t.Context())
+	edited().apply(t, Change{Protocols: []ProtocolChange{{Name: "srt"}, {Name: "rtsp"}}}).awaitTrial(t.Context())
 	expect(edited(), "off :8189 :8000 off off :8080")
 	expect(edited(`srt: ":8890"`, `srt: ":9000"`, `icecast: ":8000"`, `icecast: ""`, " # Admin can change this while it is :8554", "", "webrtc: ", "# "),
 		":9000(locked) off off(locked) :8554(locked) off :8080")

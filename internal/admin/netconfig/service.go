@@ -22,7 +22,7 @@ const confirmTimeout = 3 * time.Minute
 type Node struct {
 	ID     string
 	BootID string         // differs after each restart
-	Config *config.Config // the active configuration
+	Config *config.Config // the configuration at the start
 	// LockedBy, if not empty, locks all settings. Its text is shown as the source of the lock.
 	LockedBy string
 	// Port returns the port of a listener, or 0 if it is off.
@@ -30,6 +30,8 @@ type Node struct {
 	// Streams counts the live streams that a restart would interrupt.
 	Streams func() int
 	Restart func()
+	// Open opens the listener "https" or "webrtc" in the running node, as cfg describes it.
+	Open func(listener string, cfg *config.Config) error
 	// Certificate returns an error while an ACME certificate is missing. It is nil without ACME.
 	Certificate func() error
 	// Domain returns the host by which remote instances know this one, or "".
@@ -48,18 +50,25 @@ type Node struct {
 
 // Service changes the settings of a running node. It is safe for concurrent use.
 type Service struct {
-	node     Node
-	deadline time.Time // for confirming the change on trial
+	node       Node
+	trialBegun chan struct{} // wakes Run
 
 	// sem locks the fields below. It is not a mutex, because it is held during disk writes.
 	sem        chan struct{}
 	store      *Store
 	restarting bool
+	deadline   time.Time // for confirming the change on trial
 }
 
 // NewService returns the Service of a node that has started with store's configuration.
 func NewService(store *Store, node Node) *Service {
-	return &Service{node: node, deadline: time.Now().Add(confirmTimeout), sem: make(chan struct{}, 1), store: store}
+	return &Service{
+		node:       node,
+		trialBegun: make(chan struct{}, 1),
+		sem:        make(chan struct{}, 1),
+		store:      store,
+		deadline:   time.Now().Add(confirmTimeout),
+	}
 }
 
 func (s *Service) lock() (unlock func()) {
@@ -67,10 +76,21 @@ func (s *Service) lock() (unlock func()) {
 	return func() { <-s.sem }
 }
 
-// Run keeps or undoes the change on trial, and returns when that is done or ctx ends. A change that
-// does not affect the web address cannot lock anyone out, so it is kept at once. Any other change
-// is undone unless it is confirmed in time.
+// Run keeps or undoes each change on trial, until ctx ends.
 func (s *Service) Run(ctx context.Context) {
+	for ctx.Err() == nil {
+		s.awaitTrial(ctx)
+		select {
+		case <-s.trialBegun:
+		case <-ctx.Done():
+		}
+	}
+}
+
+// awaitTrial keeps or undoes the change on trial, and returns when that is done or ctx ends. A change
+// that does not affect the web address cannot lock anyone out, so it is kept at once. Any other
+// change is undone unless it is confirmed in time.
+func (s *Service) awaitTrial(ctx context.Context) {
 	for range retry.Poll(ctx, time.Second) {
 		if s.resolveTrial() {
 			return
@@ -102,6 +122,15 @@ func (s *Service) needsConfirmation() bool {
 	return s.store.trial != nil && !s.store.trial.sameWebAddress(s.store.saved.Settings)
 }
 
+// confirmed returns the settings to return to if a new change is undone. A change on trial that needs
+// no confirmation counts as confirmed, although Run may not have stored that yet.
+func (s *Service) confirmed() settings {
+	if s.needsConfirmation() {
+		return s.store.saved.Settings
+	}
+	return s.store.wanted()
+}
+
 // confirmSettings stores this run's settings as the confirmed ones.
 func (s *Service) confirmSettings() error {
 	if err := s.store.save(settingsFile{Settings: s.store.wanted()}); err != nil {
@@ -129,7 +158,7 @@ func (s *Service) Confirm() error {
 }
 
 // Change validates c and restarts the node to apply it. The node does not restart if c changes
-// nothing.
+// nothing, or only turns on listeners that it can open while it runs.
 func (s *Service) Change(c Change) (restarts bool, err error) {
 	defer s.lock()()
 	if s.restarting {
@@ -146,17 +175,14 @@ func (s *Service) Change(c Change) (restarts bool, err error) {
 	if err := s.check(next); err != nil {
 		return false, err
 	}
+	if closed := s.listenersToOpen(c, next); len(closed) > 0 {
+		return false, s.open(closed, next)
+	}
 	if s.node.Streams() > 0 && !c.Interrupt {
 		return false, api.CodeErrorf(http.StatusConflict, "restart_interrupts",
 			"This change restarts the node, which interrupts its live streams. Wait until they end, or set interrupt.")
 	}
-	// Choose the settings to return to if the new change is undone. A change on trial that needs no
-	// confirmation counts as confirmed, although Run may not have stored that yet.
-	confirmed := s.store.saved.Settings
-	if !s.needsConfirmation() {
-		confirmed = s.store.wanted() // Run may not have kept it yet
-	}
-	if err := s.store.save(settingsFile{Settings: confirmed, Trial: &trial{next, c.Interrupt}}); err != nil {
+	if err := s.store.save(settingsFile{Settings: s.confirmed(), Trial: &trial{next, c.Interrupt}}); err != nil {
 		return false, err
 	}
 	s.restart()

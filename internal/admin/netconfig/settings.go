@@ -4,8 +4,9 @@
 // The settings belong to one node, and are needed before its database is open, so they are kept in
 // a file in the data directory. Earlier releases ignore that file. A setting takes effect only if
 // no flag, environment variable or configuration file has set (locked) its key. A node applies the
-// settings by restarting. Every change begins on trial, and is undone if the node fails to start
-// with it. A change of the web address is also undone unless an administrator confirms it.
+// settings by restarting, unless they only turn on WebRTC or local HTTPS. Every change begins on
+// trial, and is undone if the node fails to start with it. A change of the web address is also
+// undone unless an administrator confirms it.
 package netconfig
 
 import (
@@ -35,14 +36,17 @@ type listener struct {
 	udpPortCount int
 }
 
-var https = listener{"https", 8443, true, 0}
+var (
+	https  = listener{"https", 8443, true, 0}
+	webRTC = listener{"webrtc", 8189, true, 1}
+)
 
 // protocols are the listeners besides https.
 // The columns are name, usualPort, tcp and udpPortCount. RTSP needs two UDP ports, for RTP and
 // RTCP.
 var protocols = []listener{
 	{"srt", 8890, false, 1},
-	{"webrtc", 8189, true, 1},
+	webRTC,
 	{"icecast", 8000, true, 0},
 	{"rtsp", 8554, true, 2},
 	{"rtmps", 1936, true, 0},

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"sync/atomic"
 
 	"shoal/internal/config"
 	"shoal/internal/sys/damage"
@@ -61,6 +62,8 @@ type Store struct {
 	trial *trial // the change that this run is trying, or nil
 	// failed holds an error for each saved setting that was skipped in this run, by key.
 	failed map[string]string
+	// failures is the result of Failures, which a health check reads without the Service's lock.
+	failures atomic.Pointer[string]
 }
 
 // Open reads a node's settings, and begins the trial of a stored change. The caller must hold the
@@ -160,6 +163,17 @@ func (s *Store) Recover(key string, cause error) bool {
 func (s *Store) skipSetting(key string, cause error) {
 	s.log.Error("starting without a network setting", "key", key, "error", cause)
 	s.failed[key] = cause.Error()
+	s.listFailures()
+}
+
+// clearFailure records that a skipped setting works now.
+func (s *Store) clearFailure(key string) {
+	delete(s.failed, key)
+	s.listFailures()
+}
+
+func (s *Store) listFailures() {
+	s.failures.Store(new(strings.Join(slices.Sorted(maps.Values(s.failed)), "\n")))
 }
 
 // undoTrial abandons the change on trial and records the cause for the admin page.
@@ -173,9 +187,13 @@ func (s *Store) undoTrial(cause error) {
 	}
 }
 
-// Failures returns why settings were left out of this run, one per line, or "" if none was.
+// Failures returns why settings were left out of this run, one per line, or "" if none was. It
+// is safe for concurrent use.
 func (s *Store) Failures() string {
-	return strings.Join(slices.Sorted(maps.Values(s.failed)), "\n")
+	if text := s.failures.Load(); text != nil {
+		return *text
+	}
+	return ""
 }
 
 // URLOnTrial reports whether the public URL has changed and awaits its confirmation.

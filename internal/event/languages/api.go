@@ -30,7 +30,7 @@ type API struct {
 	// WHEP, Push and Listen are the path prefixes of those outputs. Each is empty if its output is
 	// off.
 	WHEP, Push, Listen string
-	WHIP               bool // the node accepts sources over WebRTC
+	HasWebRTC          func() bool // WHEP and interpreters need it, and it can be turned on at any time
 	SoundCards         SoundCards
 }
 
@@ -163,6 +163,9 @@ func (a API) channel(l language, stream media.LiveID, query string) audioChannel
 		return prefix + string(stream) + query
 	}
 	c.Stream, c.WHEPURL, c.PushURL, c.ListenURL = string(stream), under(a.WHEP), under(a.Push), under(a.Listen)
+	if !a.HasWebRTC() {
+		c.WHEPURL = ""
+	}
 	return c
 }
 
@@ -214,7 +217,7 @@ func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) 
 	parent, _, err := a.Register.Store.library.Stream(l.parent)
 	reply = interpreterStatus{
 		Stream: parent.UUID, StreamName: parent.Name, Code: l.Code, Name: l.Name, State: "waiting",
-		Speaking: a.hasSource(live.ID), WebRTC: a.WHIP,
+		Speaking: a.hasSource(live.ID), WebRTC: a.HasWebRTC(),
 	}
 	if live.ID != l.offAirID() {
 		reply.State = "live"

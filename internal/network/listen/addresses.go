@@ -8,12 +8,39 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"sync"
 
 	"shoal/internal/sys/atomicfile"
 )
 
 // AddressesFile is the file in the data directory that lists a running node's listen addresses.
 const AddressesFile = "addresses.json"
+
+// Addresses holds the addresses of a node's listeners by name. The zero value is empty. It is safe for
+// concurrent use.
+type Addresses struct{ byName sync.Map }
+
+// Set records that a listener is open.
+func (a *Addresses) Set(name string, addr net.Addr) { a.byName.Store(name, addr) }
+
+// Delete records that a listener is closed.
+func (a *Addresses) Delete(name string) { a.byName.Delete(name) }
+
+// Get returns nil for a listener that is not open.
+func (a *Addresses) Get(name string) net.Addr {
+	value, _ := a.byName.Load(name)
+	addr, _ := value.(net.Addr)
+	return addr
+}
+
+// All returns a copy of the addresses.
+func (a *Addresses) All() map[string]net.Addr {
+	all := map[string]net.Addr{}
+	for name := range a.byName.Range {
+		all[name.(string)] = a.Get(name.(string))
+	}
+	return all
+}
 
 // WriteAddresses atomically writes addresses.json to the data directory, for example
 // {"http":"127.0.0.1:8080","rtmp":"127.0.0.1:1935"}. Call it once all listeners are open.

@@ -151,6 +151,14 @@ func (l *TCP) Observe(f func(*net.TCPConn)) { l.observe.Store(&f) }
 // must be called before Accept.
 func (l *TCP) EvictIdle(perClient int) { l.pool.maxIdlePerClient = perClient }
 
+// SetLimits changes the connection limit and the limit of EvictIdle, also while the listener is in
+// use. It closes no connection.
+func (l *TCP) SetLimits(limit, idlePerClient int) {
+	l.pool.mu.Lock()
+	defer l.pool.mu.Unlock()
+	l.pool.limit, l.pool.maxIdlePerClient = limit, idlePerClient
+}
+
 // Close stops listening. Accepted connections stay open.
 func (l *TCP) Close() error {
 	for c := l.nextHeld(); c != nil; c = l.nextHeld() {

@@ -95,9 +95,10 @@ type Options struct {
 	Version string
 	URL     string // base URL for viewers, until the replicated state has one
 	// Ports where this node listens; 0 for none.
-	RTMPPort, HTTPPort, HTTPSPort uint16
-	HTTPAddr                      netip.Addr // HTTP's bind address; zero for all addresses
-	Started                       time.Time
+	RTMPPort, HTTPPort uint16
+	HTTPSPort          func() uint16 // HTTPS can be turned on while the node runs. May be nil.
+	HTTPAddr           netip.Addr    // HTTP's bind address; zero for all addresses
+	Started            time.Time
 
 	// Disk reports the space for recordings. low means that recording is suspended. May be nil.
 	Disk func() (free, total int64, low bool)
@@ -205,8 +206,11 @@ func (b *Board) sampleLocal() SoftState {
 	s := SoftState{
 		Load: b.machine.Load, Cores: b.system.cores, Temperature: b.machine.Temperature, Memory: b.machine.Memory,
 		Started: b.o.Started, Version: b.o.Version,
-		RTMPPort: b.o.RTMPPort, HTTPPort: b.o.HTTPPort, HTTPSPort: b.o.HTTPSPort, HTTPAddr: b.o.HTTPAddr,
+		RTMPPort: b.o.RTMPPort, HTTPPort: b.o.HTTPPort, HTTPAddr: b.o.HTTPAddr,
 		Connectivity: b.sampleConnectivity(),
+	}
+	if b.o.HTTPSPort != nil {
+		s.HTTPSPort = b.o.HTTPSPort()
 	}
 	if b.o.Disk != nil {
 		s.Disk.Free, s.Disk.Total, s.DiskLow = b.o.Disk()

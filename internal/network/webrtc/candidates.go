@@ -122,7 +122,7 @@ func (e *Endpoint) resolveAdvertised(ctx context.Context) (all []netip.AddrPort)
 	ctx, cancel := context.WithTimeout(ctx, resolveTimeout)
 	defer cancel()
 	for _, a := range e.cfg.Advertise {
-		host, port, _ := splitAddress(a, e.port)
+		host, port, _ := splitAddress(a, e.Port())
 		ips, _ := net.DefaultResolver.LookupNetIP(ctx, "ip", host)
 		for _, ip := range ips {
 			all = append(all, netip.AddrPortFrom(ip.Unmap(), port))

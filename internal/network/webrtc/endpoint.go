@@ -24,6 +24,7 @@ import (
 	"github.com/prometheus/client_golang/prometheus"
 
 	"shoal/internal/network/listen"
+	"shoal/internal/sys/late"
 )
 
 const (
@@ -42,35 +43,45 @@ const (
 	dtlsRetransmitInterval = 200 * time.Millisecond
 )
 
-// Endpoint multiplexes WebRTC connections. It is safe for concurrent use.
+// Endpoint multiplexes WebRTC connections. It is off until it has its sockets, which a running node
+// can give it. It is safe for concurrent use.
 type Endpoint struct {
-	cfg      Config
-	port     uint16
-	udp      ice.UDPMux
-	tcp      ice.TCPMux
-	listener *tcpListener
-	settings pion.SettingEngine
+	cfg     Config
+	metrics prometheus.Registerer
+	sockets late.Ref[*sockets]
 
 	currentRouter atomic.Pointer[Router]
 	outsiders     sync.Map // the keys are the *pion.PeerConnection of clients on the Internet
 }
 
-// New returns an Endpoint that serves on the two sockets until Close is called. The sockets must
-// have the same address.
-func New(udp *net.UDPConn, tcp net.Listener, cfg Config, reg prometheus.Registerer) *Endpoint {
-	local := udp.LocalAddr().(*net.UDPAddr)
-	e := &Endpoint{cfg: cfg, port: uint16(local.Port), listener: newTCPListener(tcp)}
-	e.udp = newUDPMux(udp, newSTUNConn(listen.NewReplyConn(udp), e.router, reg))
-	e.tcp = ice.NewTCPMuxDefault(ice.TCPMuxParams{
-		Listener: e.listener, Logger: noLogs.NewLogger("tcp"), ReadBufferSize: 8, WriteBufferSize: tcpWriteBuffer,
+// sockets holds the parts of an Endpoint that is on.
+type sockets struct {
+	port     uint16
+	udp      ice.UDPMux
+	tcp      ice.TCPMux
+	listener *tcpListener
+	settings pion.SettingEngine
+}
+
+// NewEndpoint returns an Endpoint that is off.
+func NewEndpoint(cfg Config, reg prometheus.Registerer) *Endpoint {
+	return &Endpoint{cfg: cfg, metrics: reg}
+}
+
+// Listen turns the endpoint on. It serves on the two sockets until Close is called. The sockets must
+// have the same address. Listen may be called only once.
+func (e *Endpoint) Listen(udp *net.UDPConn, tcp net.Listener) {
+	local, listener := udp.LocalAddr().(*net.UDPAddr), newTCPListener(tcp)
+	udpMux := newUDPMux(udp, newSTUNConn(listen.NewReplyConn(udp), e.router, e.metrics))
+	tcpMux := ice.NewTCPMuxDefault(ice.TCPMuxParams{
+		Listener: listener, Logger: noLogs.NewLogger("tcp"), ReadBufferSize: 8, WriteBufferSize: tcpWriteBuffer,
 		FirstStunBindTimeout: tcpBindTimeout, AliveDurationForConnFromStun: tcpBindTimeout,
 	})
-	s := &e.settings
-	s.LoggerFactory = noLogs
-	useCheapSRTP(s)
+	s := pion.SettingEngine{LoggerFactory: noLogs}
+	useCheapSRTP(&s)
 	s.SetLite(true)
-	s.SetICEUDPMux(e.udp)
-	s.SetICETCPMux(e.tcp)
+	s.SetICEUDPMux(udpMux)
+	s.SetICETCPMux(tcpMux)
 	s.DisableActiveTCP(true)
 	s.SetICEMulticastDNSMode(ice.MulticastDNSModeDisabled)
 	s.SetNetworkTypes([]pion.NetworkType{pion.NetworkTypeUDP4, pion.NetworkTypeUDP6, pion.NetworkTypeTCP4, pion.NetworkTypeTCP6})
@@ -78,14 +89,36 @@ func New(udp *net.UDPConn, tcp net.Listener, cfg Config, reg prometheus.Register
 	s.SetIPFilter(func(ip net.IP) bool { return local.IP.IsUnspecified() || local.IP.Equal(ip) })
 	s.SetICETimeouts(disconnectedTimeout, failedTimeout, keepAliveInterval)
 	s.SetDTLSRetransmissionInterval(dtlsRetransmitInterval)
-	return e
+	e.sockets.Bind(&sockets{port: uint16(local.Port), udp: udpMux, tcp: tcpMux, listener: listener, settings: s})
 }
 
-// API returns a factory for connections on this endpoint. They have no interceptors, and must be
-// negotiated with Answer.
+// IsOn reports whether Listen has been called. The receiver may be nil.
+func (e *Endpoint) IsOn() bool { return e != nil && e.sockets.Get() != nil }
+
+// Port returns the number of the UDP and TCP ports, or 0 while the endpoint is off.
+func (e *Endpoint) Port() uint16 {
+	if !e.IsOn() {
+		return 0
+	}
+	return e.sockets.Get().port
+}
+
+// WhileOn returns a handler that answers 404 while the endpoint is off, and otherwise calls next.
+func (e *Endpoint) WhileOn(next http.Handler) http.Handler {
+	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		if !e.IsOn() {
+			http.Error(w, "WebRTC is off on this server.", http.StatusNotFound)
+			return
+		}
+		next.ServeHTTP(w, r)
+	})
+}
+
+// API returns a factory for connections on this endpoint, which must be on. They have no
+// interceptors, and must be negotiated with Answer.
 func (e *Endpoint) API(codecs *pion.MediaEngine) *pion.API {
 	return pion.NewAPI(
-		pion.WithSettingEngine(e.settings),
+		pion.WithSettingEngine(e.sockets.Get().settings),
 		pion.WithMediaEngine(codecs),
 		pion.WithInterceptorRegistry(&interceptor.Registry{}),
 	)
@@ -93,7 +126,7 @@ func (e *Endpoint) API(codecs *pion.MediaEngine) *pion.API {
 
 // ReceiverAPI is like API, for connections that receive media.
 func (e *Endpoint) ReceiverAPI(codecs *pion.MediaEngine, interceptors *interceptor.Registry) *pion.API {
-	settings := e.settings
+	settings := e.sockets.Get().settings
 	// The default of 64 packets would discard most retransmissions as replays.
 	settings.SetSRTPReplayProtectionWindow(1024)
 	return pion.NewAPI(pion.WithSettingEngine(settings), pion.WithMediaEngine(codecs), pion.WithInterceptorRegistry(interceptors))
@@ -102,7 +135,7 @@ func (e *Endpoint) ReceiverAPI(codecs *pion.MediaEngine, interceptors *intercept
 // Advertised returns the configured public addresses as host:port.
 func (e *Endpoint) Advertised() (all []string) {
 	for _, a := range e.cfg.Advertise {
-		host, port, _ := splitAddress(a, e.port)
+		host, port, _ := splitAddress(a, e.Port())
 		all = append(all, net.JoinHostPort(host, strconv.Itoa(int(port))))
 	}
 	return all
@@ -149,5 +182,11 @@ func (e *Endpoint) Answer(r *http.Request, pc *pion.PeerConnection, offer *sdp.S
 	return answer.Marshal()
 }
 
-// Close closes both sockets.
-func (e *Endpoint) Close() error { return errors.Join(e.udp.Close(), e.tcp.Close()) }
+// Close closes both sockets, if the endpoint is on.
+func (e *Endpoint) Close() error {
+	s := e.sockets.Get()
+	if s == nil {
+		return nil
+	}
+	return errors.Join(s.udp.Close(), s.tcp.Close())
+}

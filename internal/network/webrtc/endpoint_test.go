@@ -19,7 +19,9 @@ func must[T any](v T, err error) T {
 
 func TestSTUN(t *testing.T) {
 	udp := must(net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}))
-	defer New(udp, must(net.Listen("tcp", "127.0.0.1:0")), Config{}, prometheus.NewRegistry()).Close()
+	e := NewEndpoint(Config{}, prometheus.NewRegistry())
+	e.Listen(udp, must(net.Listen("tcp", "127.0.0.1:0")))
+	defer e.Close()
 	client := must(net.Dial("udp", udp.LocalAddr().String()))
 	defer client.Close()
 	request := stun.MustBuild(stun.TransactionID, stun.BindingRequest)

@@ -16,14 +16,15 @@ import (
 // test repeats it.
 func TestAddressReuse(t *testing.T) {
 	udp := must(net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}))
-	e := New(udp, must(net.Listen("tcp", "127.0.0.1:0")), Config{}, prometheus.NewRegistry())
+	e := NewEndpoint(Config{}, prometheus.NewRegistry())
+	e.Listen(udp, must(net.Listen("tcp", "127.0.0.1:0")))
 	defer e.Close()
 	client := must(net.Dial("udp", udp.LocalAddr().String()))
 	defer client.Close()
 	b := make([]byte, 1500)
 	for i := range 20_000 {
 		ufrag := strconv.Itoa(i)
-		conn := must(e.udp.GetConn(ufrag, udp.LocalAddr()))
+		conn := must(e.sockets.Get().udp.GetConn(ufrag, udp.LocalAddr()))
 		check := stun.MustBuild(stun.BindingRequest, stun.NewUsername(ufrag+":client"))
 		for attempt := 0; ; attempt++ {
 			must(client.Write(check.Raw))
@@ -39,6 +40,6 @@ func TestAddressReuse(t *testing.T) {
 		closing.Go(func() { _ = conn.Close() })
 		closing.Go(func() { _, _ = conn.WriteTo([]byte("response"), client.LocalAddr()) })
 		closing.Wait()
-		e.udp.RemoveConnByUfrag(ufrag)
+		e.sockets.Get().udp.RemoveConnByUfrag(ufrag)
 	}
 }

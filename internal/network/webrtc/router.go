@@ -71,10 +71,10 @@ func (e *Endpoint) isOutsider(r *http.Request) bool {
 // no router forwards to this node, uses the host of its request. Other clients use the router's
 // public address.
 //
-// It returns "" if e is nil, if the router's UDP port is not known to work, or if the router hides
+// It returns "" if e is off, if the router's UDP port is not known to work, or if the router hides
 // the client's address, so that the STUN server would report a wrong one.
 func (e *Endpoint) STUNURI(r *http.Request) string {
-	if e == nil {
+	if !e.IsOn() {
 		return ""
 	}
 	if public := e.Advertised(); len(public) > 0 {
@@ -82,7 +82,7 @@ func (e *Endpoint) STUNURI(r *http.Request) string {
 	}
 	forwarding := e.router().Forwarding()
 	if !forwarding.UDP.IsValid() || !e.isOutsider(r) {
-		return "stun:" + net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), strconv.Itoa(int(e.port)))
+		return "stun:" + net.JoinHostPort((&url.URL{Host: r.Host}).Hostname(), strconv.Itoa(int(e.Port())))
 	}
 	if !forwarding.UDPWorks || e.router().HidesClient(sourceOf(r)) {
 		return ""

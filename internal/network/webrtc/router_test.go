@@ -34,7 +34,8 @@ func (homeRouter) HidesClient(source netip.Addr) bool { return source.String() =
 
 func newEndpoint(t *testing.T, router Router) *Endpoint {
 	udp := must(net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)}))
-	e := New(udp, must(net.Listen("tcp", "127.0.0.1:0")), Config{}, prometheus.NewRegistry())
+	e := NewEndpoint(Config{}, prometheus.NewRegistry())
+	e.Listen(udp, must(net.Listen("tcp", "127.0.0.1:0")))
 	e.UseRouter(router)
 	t.Cleanup(func() { _ = e.Close() })
 	return e
@@ -103,7 +104,8 @@ func TestSTUNURI(t *testing.T) {
 		{homeRouter{}, outsider, ""},
 		{homeRouter{}, neighbor, "stun:mill.example:8189"},
 	} {
-		e := &Endpoint{port: 8189}
+		e := &Endpoint{}
+		e.sockets.Bind(&sockets{port: 8189})
 		e.UseRouter(tt.router)
 		if got := e.STUNURI(requestFrom(tt.source)); got != tt.want {
 			t.Errorf("%+v: got %q", tt, got)

@@ -16,10 +16,15 @@ func IsTCP(first []byte) bool { return len(first) > 0 && first[0] <= 1 }
 
 // ServeTCP takes over an ICE-TCP connection that has arrived on another port, such as that of HTTPS.
 func (e *Endpoint) ServeTCP(c net.Conn) {
+	s := e.sockets.Get()
+	if s == nil {
+		_ = c.Close()
+		return
+	}
 	select {
-	case e.listener.slots <- struct{}{}:
-		release := sync.OnceFunc(func() { <-e.listener.slots })
-		e.listener.offer(&sharedConn{Conn: c, release: release})
+	case s.listener.slots <- struct{}{}:
+		release := sync.OnceFunc(func() { <-s.listener.slots })
+		s.listener.offer(&sharedConn{Conn: c, release: release})
 	default:
 		_ = c.Close()
 	}

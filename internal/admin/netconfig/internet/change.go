@@ -164,7 +164,7 @@ func (s *Service) setAccess(next *settings, open *bool) error {
 	case open == nil:
 	case !*open:
 		next.close()
-	case next.Account.Name == "" || s.node.HTTPS == nil || !s.node.Config.TLS.LocalCA:
+	case next.Account.Name == "" || !s.usesLocalCA():
 		return api.Invalid("open", "needs a name, and HTTPS for the local network")
 	case s.belongsToOtherNode(next.Account.Name):
 		return invalid("name", codeNameInUse, "leads to another node of the cluster")
@@ -187,7 +187,7 @@ func (s *Service) setHall(next *settings, on *bool) error {
 	if on == nil {
 		return nil
 	}
-	if *on && (next.hallName() == "" || s.node.HTTPS == nil) {
+	if *on && (next.hallName() == "" || s.node.HTTPS.Get() == nil) {
 		return api.Invalid("hall", "needs a deSEC name and HTTPS")
 	}
 	next.Hall = *on

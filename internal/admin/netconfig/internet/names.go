@@ -127,7 +127,7 @@ func (s *Service) runPublicName(ctx context.Context) {
 	defer certifying.Wait()
 	defer s.public.failure.Store(nil)
 	if isOpen {
-		cfg := acme.Config{Hosts: []string{host}, HTTPSPort: int(s.node.HTTPSPort), NoHTTPChallenge: true}
+		cfg := acme.Config{Hosts: []string{host}, HTTPSPort: int(s.httpsPort()), NoHTTPChallenge: true}
 		certifying.Go(func() { s.certify(ctx, &s.public, cfg, ready) })
 		// The certificate authority validates the name through port 443, so wait for the router.
 		s.awaitMapping(ctx)
@@ -172,7 +172,7 @@ func (s *Service) awaitMapping(ctx context.Context) {
 // It also records whether the local network's resolver hides the name.
 func (s *Service) runHallName(ctx context.Context) {
 	current := s.settings.Load()
-	if !current.Hall || s.node.HTTPS == nil {
+	if !current.Hall || s.node.HTTPS.Get() == nil {
 		s.hall.manager.Store(nil)
 		return
 	}

@@ -67,7 +67,7 @@ type STUNState struct {
 
 // STUN returns the zero value unless the node is open and has WebRTC.
 func (s *Service) STUN() STUNState {
-	if !s.IsOpen() || s.node.WebRTC == nil {
+	if !s.IsOpen() || !s.node.WebRTC.IsOn() {
 		return STUNState{}
 	}
 	current := s.settings.Load()
@@ -86,15 +86,15 @@ func (s *Service) externalUDPPort() uint16 {
 	if mapping := s.udpMapping.Load(); mapping != nil && mapping.Err == nil {
 		return mapping.External.Port()
 	}
-	return s.node.WebRTCPort
+	return s.node.WebRTC.Port()
 }
 
 // runUDPPort keeps the port of WebRTC forwarded, if the owner has agreed.
 func (s *Service) runUDPPort(ctx context.Context) {
-	if !s.IsOpen() || s.node.WebRTC == nil || !s.settings.Load().WebRTC {
+	if !s.IsOpen() || !s.node.WebRTC.IsOn() || !s.settings.Load().WebRTC {
 		return
 	}
-	portmap.Run(ctx, "Shoal WebRTC", s.node.WebRTCPort, func(m portmap.Mapping) { s.udpMapping.Store(&m) })
+	portmap.Run(ctx, "Shoal WebRTC", s.node.WebRTC.Port(), func(m portmap.Mapping) { s.udpMapping.Store(&m) })
 	s.udpMapping.Store(nil)
 }
 

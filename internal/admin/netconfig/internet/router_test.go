@@ -3,16 +3,20 @@ package internet
 import (
 	"errors"
 	"log/slog"
+	"net"
 	"net/netip"
 	"os"
 	"path/filepath"
 	"testing"
+
+	"github.com/prometheus/client_golang/prometheus"
 	"time"
 
 	"shoal/internal/config"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/portmap"
 	"shoal/internal/network/webrtc"
+	"shoal/internal/sys/late"
 	"shoal/internal/testkit/assert"
 )
 
@@ -21,7 +25,21 @@ func openedBy050(t *testing.T) *Service {
 	cfg := &config.Config{Data: t.TempDir(), TLS: listen.TLSConfig{LocalCA: true}}
 	const stored = `{"account":{"name":"mill.example"},"access":"open","publicRecord":{"address":"11.0.0.1"},"reached":"2026-01-01T00:00:00Z"}`
 	assert.NoError(t, os.WriteFile(filepath.Join(cfg.Data, fileName), []byte(stored), 0o600))
-	return New(Node{Config: cfg, Log: slog.New(slog.DiscardHandler), HTTPS: &listen.TCP{}, WebRTC: &webrtc.Endpoint{}, WebRTCPort: 8189})
+	udp, err := net.ListenUDP("udp", &net.UDPAddr{IP: net.IPv4(127, 0, 0, 1)})
+	assert.NoError(t, err)
+	endpoint := webrtc.NewEndpoint(webrtc.Config{}, prometheus.NewRegistry())
+	endpoint.Listen(udp, listeningHTTPS(t).Get())
+	t.Cleanup(func() { _ = endpoint.Close() })
+	return New(Node{Config: cfg, Log: slog.New(slog.DiscardHandler), HTTPS: listeningHTTPS(t), WebRTC: endpoint})
+}
+
+func listeningHTTPS(t *testing.T) *late.Ref[*listen.TCP] {
+	l, err := listen.ListenTCP(t.Context(), "https", "127.0.0.1:0", 1, listen.NewMetrics(prometheus.NewRegistry()))
+	assert.NoError(t, err)
+	t.Cleanup(func() { _ = l.Close() })
+	ref := new(late.Ref[*listen.TCP])
+	ref.Bind(l)
+	return ref
 }
 
 func TestOpenLineIsAskedForSecondPort(t *testing.T) {

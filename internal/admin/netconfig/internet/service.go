@@ -10,6 +10,7 @@ package internet
 import (
 	"context"
 	"log/slog"
+	"net"
 	"net/netip"
 	"sync"
 	"sync/atomic"
@@ -23,6 +24,7 @@ import (
 	"shoal/internal/network/listen"
 	"shoal/internal/network/portmap"
 	"shoal/internal/network/webrtc"
+	"shoal/internal/sys/late"
 	"shoal/internal/sys/retry"
 )
 
@@ -41,12 +43,10 @@ type Node struct {
 	Log      *slog.Logger
 	Auth     *auth.Auth
 	HTTPPort uint16
-	// HTTPS is nil, and HTTPSPort is 0, if HTTPS is off.
-	HTTPS     *listen.TCP
-	HTTPSPort uint16
-	// WebRTC is nil, and WebRTCPort is 0, if WebRTC is off.
-	WebRTC     *webrtc.Endpoint
-	WebRTCPort uint16
+	// HTTPS is unbound while HTTPS is off. Call HTTPSTurnedOn after binding it in a running node.
+	HTTPS *late.Ref[*listen.TCP]
+	// WebRTC may be off. Call WebRTCTurnedOn after turning it on in a running node.
+	WebRTC *webrtc.Endpoint
 	// ACME holds the certificates of the configured hosts. It is nil without tls.acme.
 	ACME *acme.Manager
 	// NewManager completes a configuration with the node's certificate authority and storage.
@@ -115,6 +115,33 @@ func (s *Service) Run(ctx context.Context) error {
 	return nil
 }
 
+// HTTPSTurnedOn starts the jobs that had nothing to do without HTTPS.
+func (s *Service) HTTPSTurnedOn() {
+	s.restartPort.send()
+	s.restartUDPPort.send()
+	s.public.restart.send()
+	s.hall.restart.send()
+}
+
+// WebRTCTurnedOn forwards the port of WebRTC, if the owner has agreed to that.
+func (s *Service) WebRTCTurnedOn() { s.restartUDPPort.send() }
+
+// httpsPort returns 0 while HTTPS is off.
+func (s *Service) httpsPort() uint16 {
+	https := s.node.HTTPS.Get()
+	if https == nil {
+		return 0
+	}
+	return https.Addr().(*net.TCPAddr).AddrPort().Port()
+}
+
+// usesLocalCA reports whether HTTPS is on, with the local certificate authority. Without a
+// certificate in the configuration, it was turned on after the start, which allows no other.
+func (s *Service) usesLocalCA() bool {
+	configured := s.node.Config.TLS
+	return s.node.HTTPS.Get() != nil && (configured.LocalCA || !configured.Enabled())
+}
+
 // A signal wakes one goroutine. Sending never blocks.
 type signal chan struct{}
 
@@ -153,7 +180,7 @@ func supervise(ctx context.Context, restart signal, job func(context.Context)) {
 // without HTTPS, and unless HTTPS uses the local certificate authority: a node with certificate
 // files or tls.acme is published by its operator, so it is neither opened nor closed here.
 func (s *Service) access() string {
-	if s.node.HTTPS == nil || !s.node.Config.TLS.LocalCA {
+	if !s.usesLocalCA() {
 		return ""
 	}
 	return s.settings.Load().Access
@@ -164,15 +191,15 @@ func (s *Service) access() string {
 func (s *Service) runPort(ctx context.Context) {
 	switch s.access() {
 	case accessOpen:
-		s.node.HTTPS.Refuse(nil) // removes the filter
-		portmap.RunTCP(ctx, s.node.HTTPSPort, publicPort, func(m portmap.Mapping) { s.mapping.Store(&m) })
+		s.node.HTTPS.Get().Refuse(nil) // removes the filter
+		portmap.RunTCP(ctx, s.httpsPort(), publicPort, func(m portmap.Mapping) { s.mapping.Store(&m) })
 		s.mapping.Store(nil)
 	case accessClosed:
 		// The router keeps established connections, and any rule that its owner has entered. So the
 		// node must turn outside clients away itself.
 		_ = retry.Sleep(ctx, closeDelay)
-		s.node.HTTPS.Refuse(isOutside)
-		if s.node.WebRTC != nil {
+		s.node.HTTPS.Get().Refuse(isOutside)
+		if s.node.WebRTC.IsOn() {
 			s.node.WebRTC.CloseOutsiders()
 		}
 	}

@@ -51,7 +51,7 @@ func (s *Service) state() State {
 		Line:         s.line.Load(),
 		Provider:     "none",
 		Public:       s.public.state(current.Account.Name, s.IsOpen(), current.PublicRecord),
-		Hall:         s.hall.state(current.hallName(), current.Hall && s.node.HTTPS != nil, current.HallRecord),
+		Hall:         s.hall.state(current.hallName(), current.Hall && s.node.HTTPS.Get() != nil, current.HallRecord),
 		HallBlocked:  s.hallBlocked.Load(),
 		LocalAddress: addrText(localAddress()),
 		Reached:      optionalTime(current.Reached),
@@ -87,7 +87,7 @@ func (s *Service) webRTCState(current *settings) WebRTCState {
 	switch mapping := s.udpMapping.Load(); {
 	case !s.IsOpen():
 		st.Port = "closed"
-	case s.node.WebRTC == nil:
+	case !s.node.WebRTC.IsOn():
 		st.Port = "off"
 	case !current.WebRTC:
 		st.Port = "unasked"

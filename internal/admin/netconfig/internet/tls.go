@@ -74,7 +74,7 @@ func (s *Service) noteVisit(hello *tls.ClientHelloInfo) {
 // the local network, or "". That is the hall's name, or else a public URL with tls.acme.
 func (s *Service) TrustedOrigin() string {
 	if _, hall := s.Names(); hall != "" && s.hall.hasCertificate(hall) {
-		return "https://" + strings.TrimSuffix(net.JoinHostPort(hall, strconv.Itoa(int(s.node.HTTPSPort))), ":443")
+		return "https://" + strings.TrimSuffix(net.JoinHostPort(hall, strconv.Itoa(int(s.httpsPort()))), ":443")
 	}
 	u, err := url.Parse(s.node.Config.PublicURL)
 	if err == nil && u.Scheme == "https" && s.node.ACME != nil && s.node.ACME.HasCertificate(u.Hostname()) {

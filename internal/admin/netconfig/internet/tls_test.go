@@ -71,7 +71,7 @@ func TestHallCertificateOutlastsItsJob(t *testing.T) {
 	s := New(Node{
 		Config: &config.Config{Data: t.TempDir()},
 		Log:    log,
-		HTTPS:  new(listen.TCP),
+		HTTPS:  listeningHTTPS(t),
 		NewManager: func(c acme.Config) (*acme.Manager, error) {
 			c.Directory = testDirectory
 			return acme.New(c, db, db, log)

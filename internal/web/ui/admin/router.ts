@@ -168,14 +168,14 @@ async function withNote<T>(form: string, key: Key, action: () => Promise<T>): Pr
   return action().finally(() => note.remove());
 }
 
-async function restartWith(form: string, change: NetworkChange): Promise<void> {
-  const settings = await withNote(form, "network.restarting", () => applyNetwork(change, { node }));
+async function applyChange(form: string, change: NetworkChange): Promise<void> {
+  const settings = await withNote(form, "network.applying", () => applyNetwork(change, { node }));
   if (!settings) throw new Failure(409, "", "restart_interrupts", 0); // the admin has declined
 }
 
 async function requireHTTPS(form: string): Promise<void> {
   if (network.https.failed) throw notListening();
-  if (network.https.mode === "off") await restartWith(form, { https: { mode: "local" } });
+  if (network.https.mode === "off") await applyChange(form, { https: { mode: "local" } });
 }
 
 /** Turns on HTTPS and WebRTC with one restart. Without WebRTC, the line still opens for viewers. */
@@ -183,7 +183,7 @@ async function prepareToOpen(): Promise<void> {
   if (webrtc()?.on === false && webrtc()?.lockedBy === "") {
     const needsHTTPS = network.https.mode === "off";
     try {
-      await restartWith("#port-form", needsHTTPS ? { ...turnOnWebRTC, https: { mode: "local" } } : turnOnWebRTC);
+      await applyChange("#port-form", needsHTTPS ? { ...turnOnWebRTC, https: { mode: "local" } } : turnOnWebRTC);
     } catch (error) {
       if (needsHTTPS && error instanceof Failure && error.code === "restart_interrupts") throw error;
     }
@@ -194,7 +194,7 @@ async function prepareToOpen(): Promise<void> {
 
 async function openUDPPort(): Promise<void> {
   if (webrtc()?.error) throw notListening();
-  if (state.webrtc.port === "off") await restartWith("#port-form", turnOnWebRTC);
+  if (state.webrtc.port === "off") await applyChange("#port-form", turnOnWebRTC);
   await changeInternet(node, { webrtc: true });
 }
 
@@ -213,7 +213,7 @@ async function forgetName(): Promise<void> {
   } as const;
   if (!(await confirmed(question))) return;
   if (network.publicUrl.value === publicUrl() && state.port !== "unused" && network.publicUrl.lockedBy === "") {
-    await restartWith("#name-form", { publicUrl: "" });
+    await applyChange("#name-form", { publicUrl: "" });
   }
   await changeInternet(node, { name: "" });
   await fill();
@@ -255,7 +255,7 @@ onStep("#adopt-form", () => {
   const change: NetworkChange = {};
   if (network.publicUrl.active !== publicUrl()) change.publicUrl = publicUrl();
   if (!federate.disabled) change.federation = federate.checked;
-  return restartWith("#adopt-form", change);
+  return applyChange("#adopt-form", change);
 });
 onStep("#hall-form", async (pressed) => {
   const change = pressed?.id === "hall-retry" ? { retry: true } : { hall: !state.hall.on };

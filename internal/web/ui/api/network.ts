@@ -16,9 +16,10 @@ function ignoreAuditFailure(error: unknown): void {
   if (!(error instanceof Failure && error.code === "moderation_log_failed")) throw error;
 }
 
-export async function putNetworkSettings(node: string, json: NetworkChange): Promise<{ restarts: boolean }> {
+/** If the reply is lost to a failure of the audit log, `restarts` is undefined. */
+export async function putNetworkSettings(node: string, json: NetworkChange): Promise<{ restarts?: boolean }> {
   const reply = call<Reply<"changeNetworkSettings">>("PUT", url(node), { json, patience: 30_000 });
-  return (await reply.catch(ignoreAuditFailure)) ?? { restarts: true };
+  return (await reply.catch(ignoreAuditFailure)) ?? {};
 }
 
 export const confirmNetworkSettings = (node: string): Promise<void> =>

@@ -1,4 +1,4 @@
-// Changes a node's network settings from any page: warns of an interruption, and waits for the restart.
+// Changes a node's network settings from any page: warns of an interruption, and waits for a restart.
 import { Failure, ignoreFailure } from "../api/call.ts";
 import {
   confirmNetworkSettings,
@@ -13,7 +13,7 @@ import { confirmed } from "../confirm.ts";
 import "../words/network.ts";
 
 /**
- * Turns a protocol on, on its usual port. Only an admin can. It resolves to true once the node is back with it, and
+ * Turns a protocol on, on its usual port. Only an admin can. It resolves to true once the node has it, and
  * to false if the admin would rather not interrupt a live stream. It throws a Failure that `explain` can word.
  */
 export async function turnOn(protocol: Protocol["name"] | "whip"): Promise<boolean> {
@@ -45,13 +45,13 @@ export async function applyNetwork(
     });
     return agreed ? putNetworkSettings(before.node, { ...change, interrupt: true }) : undefined;
   });
-  if (!reply?.restarts) return reply && before;
-  onRestart?.();
-  const after = await pollUntil(
-    () => getNetworkSettings(before.node),
-    ({ boot }) => boot !== before.boot,
-  );
-  if (after.undone) throw new Failure(409, after.undone.detail ?? "", `undone_${after.undone.reason}`, 0);
+  if (!reply) return undefined;
+  const get = () => getNetworkSettings(before.node);
+  if (reply.restarts) onRestart?.();
+  // WebRTC and local HTTPS are turned on without a restart. Earlier releases lack `restarting`.
+  const isApplied = ({ boot, restarting }: NetworkSettings) => boot !== before.boot || restarting === false;
+  const after = await (reply.restarts === false ? get() : pollUntil(get, isApplied));
+  if (after.undone && after.boot !== before.boot) throw new Failure(409, after.undone.detail ?? "", `undone_${after.undone.reason}`, 0);
   const settings = await confirmIfReachable(after);
   // A protocol that had failed before this change can fail again without an undo.
   const requested = after.protocols.filter(({ name }) => change.protocols?.some((p) => p.name === name));

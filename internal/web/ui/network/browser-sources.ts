@@ -5,7 +5,7 @@ import { hush, say } from "../i18n.ts";
 import "../words/network.ts";
 import { applyNetwork, notListening } from "./apply.ts";
 
-/** Turns on WebRTC, and HTTPS if it is needed. Returns false if the admin declines to interrupt a stream. */
+/** Turns on WebRTC, and HTTPS if it is needed. Streams continue. Returns false if the admin declines a restart. */
 export async function allowBrowserSources(needsHttps: boolean, progress: HTMLElement): Promise<boolean> {
   const { protocols, https } = await getNetworkSettings();
   const change: NetworkChange = {};

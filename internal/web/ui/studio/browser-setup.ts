@@ -55,7 +55,6 @@ export function browserSetup({ admin, webrtc, rehearsing }: Situation): HTMLElem
     start.id = "browser-prepare";
     const local = !isSecureContext && (!origin || new URL(origin).hostname === location.hostname);
     root.append(choice.element);
-    if (needsChange) root.append(words("p", "network.browser.restart", {}, "hint"));
     if (!isSecureContext) root.append(words("p", "network.browser.secure", {}, "hint"));
     const login = words("p", "network.browser.login", {}, "hint");
     if (local) {

@@ -106,7 +106,8 @@ export class Encoder {
       await this.refresh();
     });
     start.id = "protocol-on";
-    return [text("p", "room.protocol.admin"), el("div", { class: "form-actions" }, start, result)];
+    const hint = name === "whip" ? "room.protocol.admin.running" : "room.protocol.admin";
+    return [text("p", hint), el("div", { class: "form-actions" }, start, result)];
   }
 
   private drawRTMP({ rtmpUrl, rtmpUrls, backupServers: backups = [], streamKey: key }: Studio): void {
