@@ -84,7 +84,8 @@ func TestPresenterLink(t *testing.T) {
 	p := adminTab{b.Open(t, laptopWindow), t}
 	p.Goto(h.node.URL("/present#" + anna.Password))
 	awaitVisibleText(p.Page, "#status", "Off air")
-	awaitVisibleText(p.Page, "#name", "Anna · Jazz · Listeners: 2")
+	awaitVisibleText(p.Page, "#name", "Anna · Listeners: 2")
+	awaitVisibleText(p.Page, "#show", "Jazz")
 	p.Do(`window.RTCPeerConnection = class extends RTCPeerConnection { constructor(o) { super(o); window.connection = this; } }`)
 	p.Click("#browser-music")
 	p.Click("#toggle")

@@ -89,10 +89,18 @@ func TestNewStation(t *testing.T) {
 	music := owner.get(api + "/schedule").at("value.slots.0")
 	show := object{"name": "Late jazz", "show": true, "days": []int{1, 2, 3, 4, 5, 6, 7}, "start": "00:00", "end": "00:00"}
 	owner.put(api+"/schedule", object{"timeZone": "UTC", "includePrivate": true, "slots": []any{music, show}})
+	desk := s.open(browser.Emulation{Width: 390, Height: 844})
+	desk.Goto(s.URL + "/present#" + key)
+	desk.Wait(waitTimeout, contains("#show", "Late jazz")+" && "+contains("#heard-title", "Sinewave"))
+	// The show ends at midnight.
+	desk.Wait(waitTimeout, `Math.abs(document.querySelector('#time-left').textContent.split(':').reduce((sum, n) => sum * 60 + +n, 0) -
+		(86400 - Date.now() / 1000 % 86400)) < 5`)
+	auditPage(t, desk, "presenter-desk")
 	args := strings.Fields("-v error -re -f lavfi -i sine -ac 2 -c:a libmp3lame -f flv rtmp://" + s.rtmp + "/live/" + key)
 	presenter := testenv.Command(t, "ffmpeg", args...)
 	assert.NoError(t, presenter.Start())
 	t.Cleanup(func() { _ = presenter.Wait() })
+	desk.Wait(waitTimeout, textsAre("#heard", "You"))
 	guest.Reload()
 	guest.Wait(waitTimeout, contains(".radio-title", "Late jazz")+" && "+contains(".radio-artist", "Night desk")+" && "+contains(".radio-recent", "Sinewave"))
 	guest.Wait(waitTimeout, visible(".radio-artwork svg")+" && "+visible("#program circle")+" && "+visible("#past-shows a"))

@@ -28,6 +28,8 @@ export interface Role<Status> {
   sound(): { speech: boolean; channels: number };
   publishing(getStatus: () => Promise<Status>): Options;
   describe(status: Status): Description;
+  /** Draws what only this page has. */
+  draw?(status: Status): void;
   /** Returns the status to assume from the end of this page's connection until the next poll. */
   afterStop(status: Status): Status;
 }
@@ -141,6 +143,7 @@ export class MicrophonePage<Status extends { webrtc: boolean }> {
       find("#heading").textContent = description.heading;
     }
     find("#name").textContent = description.details;
+    this.role.draw?.(status);
     const shown = this.statusKey(description);
     refill(find("#status"), shown, () => [text("span", shown)]);
     find("#status").classList.toggle("on-air", shown === this.role.onAir);

@@ -1,6 +1,7 @@
 // The page on which a radio presenter goes on the air (/present#PASSWORD).
 import type { Reply } from "../api/types.ts";
 import { find } from "../dom.ts";
+import { figures } from "../duration.ts";
 import { type Key, number, remember, remembered, t } from "../i18n.ts";
 import { MicrophonePage } from "../languages/microphone.ts";
 import { SoundChoice } from "../studio/browser-sound.ts";
@@ -19,6 +20,29 @@ const sendingTexts: Record<Status["state"], Key> = {
   taken: "presenter.status.waiting",
   off: "presenter.status.waiting",
 };
+
+/** The last minutes of a show, in seconds. */
+const endingTime = 120;
+
+function describeSource({ source, sourceName, name }: Status): string {
+  if (source === "presenter") return sourceName === name ? t("presenter.hear.you") : sourceName;
+  if (source === "schedule") return t("presenter.hear.schedule", { name: sourceName });
+  return t(`presenter.hear.${source}`);
+}
+
+/** Shows the show, its remaining time and what listeners hear. */
+function drawDesk(status: Status): void {
+  const { show, secondsLeft, nextShow, secondsToNext, source, title } = status;
+  find("#desk").hidden = !source; // the server has not been upgraded yet
+  if (!source) return;
+  find("#show").textContent = show || t("presenter.show.none");
+  find("#next-show").textContent = nextShow && t("presenter.next", { name: nextShow, time: figures(secondsToNext) });
+  find("#time").hidden = !show;
+  find("#time-left").textContent = figures(secondsLeft);
+  find("#time-left").classList.toggle("ending", secondsLeft <= endingTime);
+  find("#heard").textContent = describeSource(status);
+  find("#heard-title").textContent = title;
+}
 
 startPage();
 const choice: SoundChoice = new SoundChoice((sound) => {
@@ -40,14 +64,15 @@ const page = new MicrophonePage<Status>({
     // The music replaces a stalled presenter. One whom the station has taken off the air is refused.
     mayReturn: async () => (await getStatus()).state === "free",
   }),
-  describe: ({ streamName, name, show, state, listeners }) => ({
+  describe: ({ streamName, name, state, listeners }) => ({
     heading: streamName,
-    details: [name, show, t("presenter.listeners", { n: number(listeners) })].filter(Boolean).join(" · "),
+    details: [name, t("presenter.listeners", { n: number(listeners) })].join(" · "),
     idle: state === "taken" || state === "live" ? "presenter.status.taken" : "presenter.status.idle",
     sending: sendingTexts[state],
     start: "presenter.start",
     stop: "presenter.stop",
   }),
+  draw: drawDesk,
   afterStop: (status) => (status.state === "live" ? { ...status, state: "free" } : status),
 });
 find("#sound").replaceWith(choice.element);
