@@ -15,6 +15,7 @@ import (
 func (n *features) attachAutomation() {
 	n.mount(controllink.NewRoutes(controllink.Options{
 		Talks:   n.programs.Current,
+		Prompt:  n.programs.Prompt,
 		Forward: n.forwardToIngestNode,
 	}))
 	n.mount(n.apiTokens)

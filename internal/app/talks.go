@@ -6,6 +6,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/event/program"
+	"shoal/internal/media"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/legacytalks"
 )
@@ -14,7 +15,8 @@ import (
 func (n *streams) attachTalks() *program.Routes {
 	routes := program.NewRoutes(program.Options{
 		Store: n.talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
-		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal,
+		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal, Clock: n.calendarClock.Read, ClusterTime: n.cluster.Now,
+		OnAir: func(id media.LiveID) (bool, bool) { return n.isOnAir(id), n.lives.IsPaused(id) },
 	})
 	n.mount(routes)
 	n.serve(task("unrecorded talks", n.talkStarter.Run))

@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"shoal/internal/api"
+	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/event/program"
 	"shoal/internal/sys/keyed"
@@ -23,6 +24,8 @@ const (
 type Options struct {
 	// Talks returns a stream's current and next talk.
 	Talks func(ctx context.Context, stream int64) (program.Current, error)
+	// Prompt is program.Routes.Prompt.
+	Prompt func(ctx context.Context, stream *catalog.Video, callerTime time.Time) (*program.Prompt, error)
 	// Forward passes a request to the stream's ingest node, and reports whether that is another node.
 	Forward func(*api.Call) (bool, error)
 }

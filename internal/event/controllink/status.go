@@ -1,6 +1,8 @@
 package controllink
 
 import (
+	"time"
+
 	"shoal/internal/api"
 	"shoal/internal/live/status"
 )
@@ -8,13 +10,16 @@ import (
 // controlStatus is flat and has no nulls, so that a button can show any field. It must never contain
 // a key, a token or a media URL.
 type controlStatus struct {
-	Name     string `json:"name"`
-	Phase    string `json:"phase" doc:"As in the studio's status, such as offline, rehearsal, live, break or interrupted."`
-	Level    string `json:"level" enum:"idle,good,warning,error"`
-	Viewers  int    `json:"viewers"`
-	Seconds  int    `json:"seconds" doc:"The duration of the current broadcast, or 0."`
-	Talk     string `json:"talk" doc:"The title of the current talk, or empty."`
-	NextTalk string `json:"nextTalk"`
+	Name          string `json:"name"`
+	Phase         string `json:"phase" doc:"As in the studio's status, such as offline, rehearsal, live, break or interrupted."`
+	Level         string `json:"level" enum:"idle,good,warning,error"`
+	Viewers       int    `json:"viewers"`
+	Seconds       int    `json:"seconds" doc:"The duration of the current broadcast, or 0."`
+	Talk          string `json:"talk" doc:"The title of the current talk, or empty."`
+	NextTalk      string `json:"nextTalk"`
+	Prompt        string `json:"prompt" doc:"What the program calls for: talk, break, resume, or empty. Always empty while the server's clock is not confirmed."`
+	PromptUrgency string `json:"promptUrgency" doc:"low, normal, high for a talk that must not be recorded, or empty."`
+	PromptTalk    string `json:"promptTalk" doc:"The title of the entry that is due. It differs from nextTalk if presses were missed."`
 }
 
 func (r *Routes) status(c *api.Call, _, _ *api.None) (controlStatus, error) {
@@ -36,11 +41,18 @@ func (r *Routes) status(c *api.Call, _, _ *api.None) (controlStatus, error) {
 		reply.Seconds = int(studio.Session.Seconds)
 	}
 	talks, err := r.opts.Talks(c.Context(), c.Video.ID)
+	if err != nil {
+		return controlStatus{}, err
+	}
 	if talks.Now != nil {
 		reply.Talk = talks.Now.Title
 	}
 	if talks.Next != nil {
 		reply.NextTalk = talks.Next.Title
+	}
+	prompt, err := r.opts.Prompt(c.Context(), &c.Video, time.Time{})
+	if prompt != nil {
+		reply.Prompt, reply.PromptUrgency, reply.PromptTalk = prompt.Action, prompt.Urgency, prompt.Talk.Title
 	}
 	return reply, err
 }

@@ -36,12 +36,19 @@ type Options struct {
 	Forward func(*api.Call) (bool, error)
 	// Index returns the version of the replicated state.
 	Index func() uint64
+	// OnAir reports whether a stream has an open broadcast, and whether that shows the break screen.
+	OnAir func(media.LiveID) (isOnAir, isPaused bool)
+	// Clock returns the node's time, and whether it is known to be correct.
+	Clock func() (now time.Time, isConfirmed bool)
+	// ClusterTime returns the time with which sessions are dated.
+	ClusterTime func() time.Time
 }
 
 // Routes serves /api/v1/shoal/lives/{id}/talks.
 type Routes struct {
 	o         Options
 	cache     cache
+	firstSeen sightings
 	changes   *keyed.Limiter[int64] // by user
 	imports   *keyed.Limiter[int64]
 	importing chan struct{} // limits the files in memory
@@ -53,6 +60,7 @@ func NewRoutes(o Options) *Routes {
 	// Each limiter allows a user a burst of requests, and then one per interval.
 	return &Routes{
 		o:         o,
+		firstSeen: newSightings(),
 		changes:   keyed.NewLimiter[int64](30, time.Second, maxUsers),
 		imports:   keyed.NewLimiter[int64](10, 3*time.Second, maxUsers),
 		importing: make(chan struct{}, 2),
@@ -139,6 +147,13 @@ func (r *Routes) Operations() []api.Operation {
 			Summary: "Get the current talk and the next one.",
 		}, r.current),
 		start,
+		api.Handle(api.Operation{
+			ID:      "getTalkPrompt",
+			Method:  "GET",
+			Path:    path + "/prompt",
+			Access:  api.Owner,
+			Summary: "Get what the crew should press now, according to the program.",
+		}, r.getPrompt),
 		api.Handle(api.Operation{
 			ID:      "decideTalk",
 			Method:  "POST",

@@ -2,6 +2,7 @@ package talks
 
 import (
 	"context"
+	"time"
 
 	"shoal/cluster/state"
 )
@@ -27,6 +28,23 @@ func currentMark(ctx context.Context, q state.Querier, stream int64) (Mark, erro
 	row := q.QueryRowContext(ctx, `SELECT number, segment, talk, unrecorded FROM talk_current WHERE video_id = ?`, stream)
 	err := row.Scan(&m.Number, &m.Segment, &m.Talk, &m.Unrecorded)
 	return m, state.RowError(err, "current mark", nil)
+}
+
+// FirstAired returns the start of a talk's first session, or the zero Time if it has none.
+func (s *Store) FirstAired(ctx context.Context, stream int64, talk string) (time.Time, error) {
+	start, err := state.Get(ctx, s.reader, func(q state.Querier) (int64, error) {
+		return state.Value[int64](ctx, q, "start of talk", `SELECT coalesce(min(s.start_at), 0) FROM session s
+			CROSS JOIN talk_session t ON t.session = s.uuid
+			CROSS JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark
+			WHERE s.video_id = ? AND m.talk = ?`, stream, talk)
+	})
+	if err != nil {
+		return time.Time{}, err
+	}
+	if start == 0 {
+		return time.Time{}, nil
+	}
+	return time.UnixMilli(start), nil
 }
 
 // addMark stores m as a stream's current mark, under the next number. It deletes the marks before the

@@ -8,6 +8,7 @@ export type TalkReplay = Program["replays"][number];
 export type ImportedProgram = Reply<"readProgram">;
 export type MergeRequest = Body<"mergeProgram">;
 export type MergedProgram = Reply<"mergeProgram">;
+export type Prompt = NonNullable<Reply<"getTalkPrompt">["prompt"]>;
 export type Cut = Reply<"getCut">;
 
 export const maxTalks = 120;
@@ -23,6 +24,11 @@ export function getProgram(stream: string, videoFileToken?: string): Promise<Pro
 
 export function getCurrentTalk(stream: string, videoFileToken?: string): Promise<Reply<"getCurrentTalk">> {
   return call("GET", `${base(stream)}/now${query({ videoFileToken })}`);
+}
+
+/** The server uses this device's time if it cannot trust its own clock. */
+export function getPrompt(stream: string): Promise<Reply<"getTalkPrompt">> {
+  return call("GET", `${base(stream)}/prompt${query({ now: Date.now() })}`);
 }
 
 export function saveProgram(stream: string, revision: number, talks: Talk[]): Promise<Program> {

@@ -5,6 +5,7 @@ import { showFailure } from "../failure.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { language, say, t } from "../i18n.ts";
 import { text } from "../studio/text.ts";
+import { TalkPrompt } from "../talks/prompt.ts";
 import { describeTalk, nowAndNext } from "../talks/view.ts";
 import "../words/talkedit.ts";
 
@@ -17,6 +18,7 @@ export class TalkBar {
   private readonly button = el("button", { type: "button", class: "button slim next-talk" });
   private readonly failure = el("div", { class: "notice", role: "alert", hidden: true });
   readonly root = el("div", { class: "monitor-talks", hidden: true }, this.talks, this.button, this.failure);
+  private readonly prompt: TalkPrompt;
   private roomName = "";
   /** The ID of the talk that the button starts, or "" to finish the last one. */
   private next = "";
@@ -24,7 +26,17 @@ export class TalkBar {
   private nextPoll = 0;
   private nextStart = 0;
 
-  constructor(private readonly uuid: string) {
+  /** @param moveFocus is called before a button with the focus is removed */
+  constructor(
+    private readonly uuid: string,
+    moveFocus: () => void,
+  ) {
+    const onStart = (program: Program) => {
+      this.nextStart = performance.now() + doubleClickTime; // Next talk moves into the prompt's place
+      this.showChanged(program);
+    };
+    this.prompt = new TalkPrompt(uuid, onStart, moveFocus);
+    this.root.prepend(this.prompt.root);
     this.button.addEventListener("click", () => void this.advance());
   }
 
@@ -34,10 +46,12 @@ export class TalkBar {
     this.nextPoll = Infinity;
     const { changes } = this;
     const current = await getCurrentTalk(this.uuid).catch(reportOutage);
+    if (current && changes === this.changes) {
+      this.root.hidden = current.count === 0;
+      this.draw(current);
+    }
+    await this.prompt.refresh(!this.root.hidden, roomName);
     this.nextPoll = current?.count === 0 ? performance.now() + idleInterval : 0;
-    if (!current || changes !== this.changes) return;
-    this.root.hidden = current.count === 0;
-    this.draw(current);
   }
 
   /** Ignores the second half of a double click, which would skip a talk. */
@@ -46,11 +60,16 @@ export class TalkBar {
     this.nextStart = performance.now() + doubleClickTime;
     showFailure(this.failure, undefined);
     try {
-      this.draw(await startTalk(this.uuid, this.next));
-      this.changes++;
+      this.showChanged(await startTalk(this.uuid, this.next));
+      await this.prompt.refresh(true, this.roomName);
     } catch (error) {
       showFailure(this.failure, error);
     }
+  }
+
+  private showChanged(program: Program): void {
+    this.changes++;
+    this.draw(program);
   }
 
   private draw({ now, next }: Pick<Program, "now" | "next">): void {

@@ -57,7 +57,7 @@ export class Tile {
     private readonly uuid: string,
     listenTo: (tile: Tile | undefined) => void,
   ) {
-    this.talks = new TalkBar(uuid);
+    this.talks = new TalkBar(uuid, () => this.name.focus());
     this.name.href = path`/studio/${uuid}`;
     this.setAudible(false);
     this.listen.addEventListener("click", () => listenTo(this.video.muted ? this : undefined));

@@ -9,6 +9,7 @@ import { type Key, language, t } from "../i18n.ts";
 import { editTalk } from "../talks/edit.ts";
 import { importTalks } from "../talks/import.ts";
 import { nameTalk } from "../talks/name.ts";
+import { TalkPrompt } from "../talks/prompt.ts";
 import { describeTalk, listByDay, nowAndNext } from "../talks/view.ts";
 import "../words/talkedit.ts";
 import { type MakePanel, text } from "./panel.ts";
@@ -46,7 +47,11 @@ const make: MakePanel = ({ uuid }) => {
     button(key, { id, "aria-label": `${t(key)}: ${name}` }, action);
 
   async function change(request: Promise<Program>): Promise<void> {
-    const result = await request;
+    showChanged(await request);
+    void prompt.refresh(!bar.hidden);
+  }
+
+  function showChanged(result: Program): void {
     changes++;
     draw(result);
   }
@@ -65,7 +70,9 @@ const make: MakePanel = ({ uuid }) => {
   const next = button("talkedit.next", { id: "next-talk", class: "button strong" }, (p) => start(p.next?.id ?? ""));
   const bar = el("div", { id: "talk-bar", hidden: true }, el("div", { "aria-live": "polite" }, current), finish, next);
   const doubts = el("div", { id: "talk-doubts", role: "status" });
-  find("#console").before(bar, doubts, failure);
+  const prompt = new TalkPrompt(uuid, showChanged, () => find("#name").focus());
+  // The prompt comes after the bar, so that Next talk does not move from under a finger.
+  find("#console").before(bar, prompt.root, doubts, failure);
 
   const add = button("talkedit.add", { id: "add-talk" }, (p) => editTalk(p.talks, undefined, saver(p)));
   const importButton = button("talkedit.import", { id: "import-talks" }, async () => {
@@ -135,6 +142,7 @@ const make: MakePanel = ({ uuid }) => {
     nextPoll = Infinity;
     const result = await getProgram(uuid).catch(reportOutage);
     if (result && changes === before) draw(result);
+    await prompt.refresh(!bar.hidden);
     nextPoll = performance.now() + pollInterval;
   }
 
