@@ -3,7 +3,6 @@ package web_test
 import (
 	"strconv"
 	"strings"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -20,11 +19,12 @@ func TestInterpreterDuringEvent(t *testing.T) {
 	before := s.root.get("/shoal/network")
 	before.expect(object{"https.mode": "off", "protocols.1.name": "webrtc", "protocols.1.on": false})
 	live := s.root.newStream("Keynote", object{"saveReplay": true})
-	var frames atomic.Int64
+	var sent []string // the size of each frame
 	// This encoder never reconnects, and stop fails the test if it was disconnected.
 	stop := s.publishWith(live, encoder.Publisher{Source: clip.get(t).Loop(), Sent: func(p encoder.Packet, _ time.Time) {
 		if p.Type == encoder.Video && !p.IsHeader() {
-			frames.Add(1)
+			const tagHeader = 5
+			sent = append(sent, strconv.Itoa(len(p.Data)-tagHeader))
 		}
 	}})
 	s.root.put(roomRoute(live, "languages"), object{"languages": []object{{"code": "fr"}}})
@@ -50,10 +50,17 @@ func TestInterpreterDuringEvent(t *testing.T) {
 	stop()
 	s.awaitState(live.uuid, "replay")
 	address := s.root.get("/videos/" + live.uuid).text("streamingPlaylists.0.playlistUrl")
-	counts, err := testenv.Command(t, "ffprobe", "-v", "error", "-select_streams", "v:0", "-count_packets",
-		"-show_entries", "stream=nb_read_packets", "-of", "csv=p=0", address).Output()
+	sizes, err := testenv.Command(t, "ffprobe", "-v", "error", "-select_streams", "v:0",
+		"-show_entries", "packet=size", "-of", "csv=p=0", address).Output()
 	assert.NoError(t, err)
-	if got, want := strings.Fields(string(counts))[0], strconv.FormatInt(frames.Load(), 10); got != want {
-		t.Errorf("the replay has %s frames, want %s", got, want)
+	// The node adds frames where the audio outlasts the video, as it may at the end.
+	found := 0
+	for size := range strings.FieldsSeq(string(sizes)) {
+		if found < len(sent) && size == sent[found] {
+			found++
+		}
+	}
+	if found < len(sent) || found == 0 {
+		t.Errorf("the replay has only the first %d of %d frames", found, len(sent))
 	}
 }
