@@ -8,9 +8,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-	"time"
 
 	"shoal/internal/config"
 	"shoal/internal/network/listen"

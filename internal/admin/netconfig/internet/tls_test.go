@@ -21,7 +21,6 @@ import (
 	"shoal/internal/config"
 	"shoal/internal/network/acme"
 	"shoal/internal/network/dyndns"
-	"shoal/internal/network/listen"
 	"shoal/internal/testkit/assert"
 )
 

@@ -51,7 +51,8 @@ export async function applyNetwork(
   // WebRTC and local HTTPS are turned on without a restart. Earlier releases lack `restarting`.
   const isApplied = ({ boot, restarting }: NetworkSettings) => boot !== before.boot || restarting === false;
   const after = await (reply.restarts === false ? get() : pollUntil(get, isApplied));
-  if (after.undone && after.boot !== before.boot) throw new Failure(409, after.undone.detail ?? "", `undone_${after.undone.reason}`, 0);
+  if (after.undone && after.boot !== before.boot)
+    throw new Failure(409, after.undone.detail ?? "", `undone_${after.undone.reason}`, 0);
   const settings = await confirmIfReachable(after);
   // A protocol that had failed before this change can fail again without an undo.
   const requested = after.protocols.filter(({ name }) => change.protocols?.some((p) => p.name === name));
