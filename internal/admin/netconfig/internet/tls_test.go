@@ -21,7 +21,6 @@ import (
 	"shoal/internal/config"
 	"shoal/internal/network/acme"
 	"shoal/internal/network/dyndns"
-	"shoal/internal/network/listen"
 	"shoal/internal/testkit/assert"
 )
 
@@ -71,7 +70,7 @@ func TestHallCertificateOutlastsItsJob(t *testing.T) {
 	s := New(Node{
 		Config: &config.Config{Data: t.TempDir()},
 		Log:    log,
-		HTTPS:  new(listen.TCP),
+		HTTPS:  listeningHTTPS(t),
 		NewManager: func(c acme.Config) (*acme.Manager, error) {
 			c.Directory = testDirectory
 			return acme.New(c, db, db, log)
