@@ -153,6 +153,9 @@ func (f *fixtureNode) request(method string, r fixtureRequest) (*http.Response, 
 	req, err := http.NewRequestWithContext(waitContext(f.T), method, f.node.URL(path), nil)
 	assert.NoError(f.T, err)
 	req.Header.Set("Accept", r.Accept)
+	if r.Accept == "application/activity+json" {
+		req.Header.Set("User-Agent", "PeerTube/8.2.1") // other software gets its texts as HTML
+	}
 	var res *http.Response
 	if r.User == "" {
 		res, err = http.DefaultTransport.RoundTrip(req)
