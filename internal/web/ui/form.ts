@@ -4,7 +4,9 @@ import { explain, goLogIn, showFailure } from "./failure.ts";
 import { Failure } from "./api/call.ts";
 import { hush, label, say, type Args, type Key } from "./i18n.ts";
 import { icon, setIcon } from "./icons.ts";
+import { FormEdits } from "./parts/form-edits.ts";
 import { reveal } from "./parts/reveal.ts";
+import { showUnsaved, trackUnsaved, unsavedNote } from "./parts/unsaved.ts";
 import "./words/form.ts";
 
 /** A mistake that the page finds before the node is asked. */
@@ -19,8 +21,13 @@ export class Mistake extends Error {
 }
 
 export interface Sending {
-  /** Does what the form is for. Throws a Mistake or a Failure. It may return a text to replace done. */
-  send: (pressed: HTMLElement | null) => Promise<Key | void>;
+  /**
+   * Does what the form is for. Throws a Mistake or a Failure. It may return a text to replace done.
+   * It calls keepUnsaved if it ends without storing the fields, as after a test or a declined question.
+   */
+  send: (pressed: HTMLElement | null, keepUnsaved: () => void) => Promise<Key | void>;
+  /** The fields are not worth a warning when the page is left, like those of a login or a download. */
+  transient?: boolean;
   /** What is said when it is done; nothing where the page goes elsewhere. */
   done?: Key;
   /** Words for failures that mean something here. */
@@ -28,18 +35,23 @@ export interface Sending {
 }
 
 /** Sends a form by what it is for. The form has a button of type submit; the line of its outcome is put behind that, or behind an invalid field. */
-export function onSubmit(form: HTMLFormElement, { send, done, explain: special }: Sending): void {
+export function onSubmit(form: HTMLFormElement, { send, done, transient, explain: special }: Sending): void {
   const button = find<HTMLButtonElement>("button[type=submit]", form);
   const outcome = el("p", { class: "outcome", role: "status" });
   const home = button.closest(".form-actions") ?? button;
   home.append(outcome);
   form.noValidate = true;
   let busy = false;
+  const note = unsavedNote();
+  const edits = transient ? undefined : new FormEdits(form);
+  // A form without a text for done may be opening the next page while it is busy.
+  if (edits) trackUnsaved({ element: form, hasChanges: () => edits.hasChanges || (busy && done !== undefined) });
   form.addEventListener("input", () => {
     if (!busy) clear();
   });
   const clear = () => {
     hush(outcome);
+    note.remove();
     outcome.className = "outcome";
     outcome.setAttribute("role", "status");
     if (outcome.parentNode !== home) home.append(outcome);
@@ -52,16 +64,19 @@ export function onSubmit(form: HTMLFormElement, { send, done, explain: special }
     busy = true;
     const pressed = e.submitter ?? button;
     pressed.setAttribute("aria-disabled", "true");
+    const keepUnsaved = edits?.clear() ?? (() => undefined);
     try {
       checkFields(form);
-      const result = await send(e.submitter);
+      const result = await send(e.submitter, keepUnsaved);
       // Some callers return the node's reply.
       const text = typeof result === "string" ? result : done;
       if (text) {
         say(outcome, text);
         outcome.classList.add("good");
+        if (edits) outcome.after(note);
       }
     } catch (error) {
+      keepUnsaved();
       if (error instanceof Failure && error.status === 401 && !special?.(error)) {
         goLogIn();
         return;
@@ -79,6 +94,7 @@ export function onSubmit(form: HTMLFormElement, { send, done, explain: special }
     } finally {
       busy = false;
       pressed.removeAttribute("aria-disabled");
+      showUnsaved();
       form.dispatchEvent(new Event("shoal:sent", { bubbles: true }));
     }
   });

@@ -50,6 +50,7 @@ export class Gate {
     const form = el("form", { id: "gate-form", class: "form" }, el("div", { class: "form-row" }, name, field), el("div", { class: "form-actions" }, button));
     addReveal(field);
     onSubmit(form, {
+      transient: true,
       send: async () => {
         await this.player.pass.unlock(field.value);
         this.player.knock();

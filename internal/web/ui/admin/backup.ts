@@ -20,6 +20,7 @@ recordings.addEventListener("change", () => {
 });
 
 onSubmit(form, {
+  transient: true,
   send: async () => {
     const media = { recordings: recordings.checked, noMusic: !music.checked };
     // The browser saves the file itself, because it may not fit into memory, but would not say why it failed.

@@ -59,9 +59,12 @@ async function test(): Promise<Key> {
 }
 
 onSubmit(form, {
-  send: async (pressed) => {
+  send: async (pressed, keepUnsaved) => {
     try {
-      if (pressed?.id === "email-test") return await test();
+      if (pressed?.id === "email-test") {
+        keepUnsaved();
+        return await test();
+      }
       show((await call<Stored>("PUT", url, { json: read() })).value);
       return "form.saved";
     } catch (error) {

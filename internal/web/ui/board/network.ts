@@ -79,9 +79,9 @@ export async function startNetwork(node: string): Promise<() => Promise<void>> {
     };
   }
 
-  async function send(): Promise<void> {
+  async function send(_: unknown, keepUnsaved: () => void): Promise<void> {
     if (!(await confirmed({ title: "board.network.title", text: "board.network.text", yes: "board.network.apply" })))
-      return;
+      return keepUnsaved();
     try {
       const saved = await setNetwork(node, read());
       fill(saved);

@@ -46,6 +46,7 @@ export function volunteer(key: string): void {
   find("#intro-heading").hidden = false;
   find("#volunteer").hidden = false;
   onSubmit(form, {
+    transient: true,
     send: async () => {
       form.hidden = true;
       void join(key, field(form, "spot").value);

@@ -22,11 +22,11 @@ const summary = find("#floating-summary");
 let shown: FloatingStatus | undefined;
 
 onSubmit(form, {
-  send: async () => {
+  send: async (_, keepUnsaved) => {
     const wanted = address.value.trim();
     if (shown?.address && wanted !== shown.address) {
       if (!(await confirmed({ title: "floating.change.title", text: "floating.change.text", yes: "floating.change" })))
-        return undefined;
+        return keepUnsaved();
     }
     try {
       await (wanted ? setFloatingIP(wanted, name.value) : removeFloatingIP());

@@ -51,6 +51,7 @@ function askToRemove(channel: string, id: number, name: string, hasJoined: boole
   const question = el("form", { class: "form" }, words("p", "crew.remove.text"), reset.row, actions);
   if (hasJoined) reset.row.before(words("p", "crew.remove.links"));
   onSubmit(question, {
+    transient: true,
     send: async () => {
       await removeMember(channel, id, reset.input.checked);
       await refresh();

@@ -37,6 +37,7 @@ async function onward(me: Me): Promise<string> {
 }
 
 onSubmit(form, {
+  transient: true,
   send: async () => {
     location.assign(await onward(await logIn(name.value.trim() || "root", password.value)));
   },

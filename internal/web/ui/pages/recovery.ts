@@ -29,6 +29,7 @@ addReveal(password);
 let headers: Record<string, string> = {};
 
 onSubmit(unlock, {
+  transient: true,
   send: async () => {
     const options = { json: { password: password.value }, patience: backupTimeout };
     const { token } = await call<{ token: string }>("POST", `${url}/unlock`, options).catch((e: unknown) => {
@@ -43,6 +44,7 @@ onSubmit(unlock, {
 });
 
 onSubmit(find<HTMLFormElement>("#reset-form"), {
+  transient: true,
   send: async () => {
     if (!(await confirmed({ title: "recovery.reset", text: "recovery.reset.text", yes: "recovery.reset" }))) return;
     await withRestart(() => call("POST", `${url}/reset`, { headers, patience: backupTimeout }));

@@ -14,6 +14,7 @@ const password = field(form, "password");
 addReveal(password);
 
 onSubmit(form, {
+  transient: true,
   send: async () => {
     try {
       await call("POST", claimUrl, { json: { password: password.value }, bare: true, patience: 60_000 });

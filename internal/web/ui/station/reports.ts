@@ -59,6 +59,7 @@ export async function showReports({ api }: Station): Promise<Node[]> {
   }
 
   onSubmit(form, {
+    transient: true,
     send: async () => {
       if (to.value !== "" && to.value < from.value) throw new Mistake(to, "plays.invalid");
       const period = query({ from: from.value || undefined, to: to.value || undefined });

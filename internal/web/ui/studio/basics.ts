@@ -22,8 +22,8 @@ export class Basics {
   /** @param refresh reloads the studio's data and links */
   constructor(refresh: () => Promise<unknown>) {
     onSubmit(this.form, {
-      send: async () => {
-        if (this.live && !(await this.save(this.live))) return undefined;
+      send: async (_, keepUnsaved) => {
+        if (this.live && !(await this.save(this.live))) return keepUnsaved();
         await refresh();
         return "form.saved";
       },

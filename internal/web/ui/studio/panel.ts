@@ -8,6 +8,7 @@ import { showFailure } from "../failure.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { Mistake, onSubmit } from "../form.ts";
 import { hush, type Key, known, say, t } from "../i18n.ts";
+import { markSaved } from "../parts/form-edits.ts";
 import { panel } from "../parts/panel.ts";
 import "../words/studio.ts";
 import { text } from "./text.ts";
@@ -233,6 +234,7 @@ export function settingPanel<Value>({ uuid, studio }: Context, spec: SettingForm
   off.addEventListener("click", async () => {
     try {
       await store(null);
+      markSaved(form);
       for (const outcome of form.querySelectorAll(".form-actions .outcome")) hush(outcome);
       save.focus(); // the clicked button is now hidden
     } catch (error) {
