@@ -304,8 +304,8 @@ func (d *offlineDay) editReplays() video {
 	d.crew.press("#trim-editor summary")
 	d.crew.awaitText("#trim-summary", "Selected")
 	d.crew.enter("#trim-start", "0:02\t")
-	d.crew.press("#trim-save")
-	d.crew.awaitText("#trim-form", "Saved.")
+	d.crew.press("#video-form [type=submit]")
+	d.crew.awaitText("#video-form", "Saved.")
 	trimmed := d.hall.video(talk.UUID)
 	if trimmed.Duration != talk.Duration-2 {
 		d.t.Errorf("the talk had %v s, and has %v after the trim", talk.Duration, trimmed.Duration)

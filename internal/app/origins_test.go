@@ -229,7 +229,9 @@ func TestLateRefusalWithdrawsFrames(t *testing.T) {
 	anyVersion := "/lazy-static/thumbnails/" + room.uuid + "-0.jpg"
 	thumbnail := s.fetchAsGuest(anyVersion)
 	// The relay follows a stream for as long as a viewer requests it.
-	playsOnRelay := func() bool { return bytes.Contains(relay.fetchAsGuest(hlsPath+room.uuid+"/main.m3u8"), []byte("#EXTINF")) }
+	playsOnRelay := func() bool {
+		return bytes.Contains(relay.fetchAsGuest(hlsPath+room.uuid+"/main.m3u8"), []byte("#EXTINF"))
+	}
 	eventually.True(t, "the relay's playlist", playsOnRelay)
 	room.stopEncoder()
 	eventually.True(t, "a filler", func() bool { return playsOnRelay() && len(s.fillers(room.uuid)) > 0 })

@@ -162,7 +162,7 @@ func (r *endedRoom) editTalks() {
 	p.Wait(waitTimeout, visible("#move-cut"))
 	chooseFiles(p, "#captions-file", `["talk.vtt", "WEBVTT\n\n00:03.000 --> 00:03.900\nWelcome\n"]`)
 	p.Do(fill("#captions-form", map[string]string{"language": "en"}))
-	submit(p, "#captions-form")
+	submit(p, "#video-form")
 	p.Wait(waitTimeout, `document.querySelector("#captions li")`)
 	p.Do(`document.querySelector("#trim").scrollIntoView()`)
 	r.audit("edit")

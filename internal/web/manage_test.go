@@ -43,9 +43,8 @@ func TestMyVideo(t *testing.T) {
 	})
 	t.Run("poster", func(t *testing.T) {
 		p.Wait(waitTimeout, visible("#thumbnail"))
+		p.Do(fill("#video-form", map[string]string{"tags": "sailing"}))
 		p.Reveal("#poster-form")
-		submit(p, "#poster-form")
-		p.Wait(waitTimeout, formResult("#poster-form", "This field is required."))
 		// An image drawn in the page stands in for a file.
 		chooseFile := func(file string) {
 			p.Do(`new Promise((done) => ` + file + `).then((blob) => {
@@ -53,13 +52,13 @@ func TestMyVideo(t *testing.T) {
 				files.items.add(new File([blob], 'holiday', { type: blob.type }));
 				document.querySelector('#poster-file').files = files.files;
 			})`)
-			submit(p, "#poster-form")
+			submit(p, "#video-form")
 		}
 		chooseFile(`done(new Blob(['no picture'], { type: 'image/png' }))`)
 		p.Wait(waitTimeout, formResult("#poster-form", "Unsupported image format. Choose a JPEG or PNG file."))
 		before := browser.Eval[string](p, `document.querySelector('#poster img')?.src ?? ''`)
 		chooseFile(`{ const c = document.createElement('canvas'); c.width = 2400; c.height = 1350; c.getContext('2d').fillRect(0, 0, 99, 99); c.toBlob(done, 'image/png'); }`)
-		p.Wait(waitTimeout, formResult("#poster-form", "Saved.")+` && (img => img.src !== `+quote(before)+` && img.naturalWidth > 0)(document.querySelector('#poster img'))`)
+		p.Wait(waitTimeout, formResult("#video-form", "Saved.")+` && (img => img.src !== `+quote(before)+` && img.naturalWidth > 0)(document.querySelector('#poster img'))`)
 		if kind := browser.Eval[string](p, `fetch(document.querySelector('#poster img').src).then((r) => r.headers.get('Content-Type'))`); kind != "image/jpeg" {
 			t.Errorf("the thumbnail is a %q", kind)
 		}

@@ -74,7 +74,7 @@ func TestOrganizerPages(t *testing.T) {
 	p.Wait(waitTimeout, `document.querySelector('#trim-video')?.readyState > 0`)
 	// A start beyond the end is refused, instead of moving to the last cut point.
 	p.Do(`Object.assign(document.querySelector('#trim-start'), { value: '5:00' }).dispatchEvent(new Event('change'))`)
-	submit(p, "#trim-form")
+	submit(p, "#video-form")
 	p.Wait(waitTimeout, `document.querySelector('#trim-form .outcome.bad') && document.querySelector('#trim-start[aria-invalid]')?.value === '5:00'`)
 	p.Do(`for (const [id, time] of [['#trim-start', '0:02'], ['#trim-end', '6']]) {
 			document.querySelector(id).value = time;
@@ -87,8 +87,8 @@ func TestOrganizerPages(t *testing.T) {
 	p.Wait(waitTimeout, `document.querySelector('#trim-end').value === '0:04'`)
 	p.Press(kb.ArrowRight)
 	p.Wait(waitTimeout, `document.querySelector('#trim-end').value === '0:06'`)
-	submit(p, "#trim-form")
-	p.Wait(waitTimeout, `document.querySelector('#trim-form .outcome.good')`)
+	submit(p, "#video-form")
+	p.Wait(waitTimeout, `document.querySelector('#video-form .outcome.good')`)
 	p.Wait(waitTimeout, contains("#trim-editor summary", "From 0:02 to 0:06"))
 	auditLayouts(t, p, "editor-trim")
 	p.Emulate(browser.Emulation{Width: 1366, Height: 768})

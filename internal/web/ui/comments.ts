@@ -11,6 +11,7 @@ import { showFailure } from "./failure.ts";
 import { count, label, say, time, type Key } from "./i18n.ts";
 import { render } from "./text.ts";
 import { offersAccount } from "./visitor.ts";
+import { trackUnsaved } from "./parts/unsaved.ts";
 import "./words/comments.ts";
 
 const atOnce = 20;
@@ -226,6 +227,7 @@ export class Comments {
     const submit = el("button", { class: "button strong" });
     say(submit, "comments.send");
     const form = el("form", { class: "comment-form" }, name, text, submit);
+    trackUnsaved({ element: form, hasChanges: () => text.value.trim() !== "" });
     form.addEventListener("submit", async (e) => {
       e.preventDefault();
       if (text.value.trim() === "") return;

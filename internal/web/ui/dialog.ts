@@ -2,6 +2,7 @@
 import { el } from "./dom.ts";
 import { label, say, type Args, type Key } from "./i18n.ts";
 import { icon } from "./icons.ts";
+import { hasUnsaved } from "./parts/unsaved.ts";
 import "./words/site.ts";
 
 export function openDialog(id: string, title: { key: Key; args?: Args }, ...content: Node[]): void {
@@ -12,7 +13,7 @@ export function openDialog(id: string, title: { key: Key; args?: Args }, ...cont
   const dialog = el("dialog", { id, "aria-labelledby": heading.id }, el("div", { class: "panel-head" }, heading, shut), ...content);
   shut.addEventListener("click", () => dialog.close());
   dialog.addEventListener("click", (e) => {
-    if (e.target === dialog) dialog.close(); // beside it
+    if (e.target === dialog && !hasUnsaved(dialog)) dialog.close(); // a stray click beside it discards nothing
   });
   dialog.addEventListener("close", () => dialog.remove());
   document.body.append(dialog);

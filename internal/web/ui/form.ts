@@ -28,6 +28,8 @@ export interface Sending {
   send: (pressed: HTMLElement | null, keepUnsaved: () => void) => Promise<Key | void>;
   /** The fields are not worth a warning when the page is left, like those of a login or a download. */
   transient?: boolean;
+  /** Replaces the comparison of the form's fields, for a form that knows better what is unsaved. */
+  hasChanges?: () => boolean;
   /** What is said when it is done; nothing where the page goes elsewhere. */
   done?: Key;
   /** Words for failures that mean something here. */
@@ -35,7 +37,7 @@ export interface Sending {
 }
 
 /** Sends a form by what it is for. The form has a button of type submit; the line of its outcome is put behind that, or behind an invalid field. */
-export function onSubmit(form: HTMLFormElement, { send, done, transient, explain: special }: Sending): void {
+export function onSubmit(form: HTMLFormElement, { send, done, transient, hasChanges, explain: special }: Sending): void {
   const button = find<HTMLButtonElement>("button[type=submit]", form);
   const outcome = el("p", { class: "outcome", role: "status" });
   const home = button.closest(".form-actions") ?? button;
@@ -43,9 +45,11 @@ export function onSubmit(form: HTMLFormElement, { send, done, transient, explain
   form.noValidate = true;
   let busy = false;
   const note = unsavedNote();
-  const edits = transient ? undefined : new FormEdits(form);
+  const edits = transient || hasChanges ? undefined : new FormEdits(form);
+  const isEdited = hasChanges ?? (() => edits?.hasChanges ?? false);
   // A form without a text for done may be opening the next page while it is busy.
-  if (edits) trackUnsaved({ element: form, hasChanges: () => edits.hasChanges || (busy && done !== undefined) });
+  if (!transient) trackUnsaved({ element: form, hasChanges: () => isEdited() || (busy && done !== undefined) });
+  let invalid: HTMLElement | undefined;
   form.addEventListener("input", () => {
     if (!busy) clear();
   });
@@ -55,6 +59,7 @@ export function onSubmit(form: HTMLFormElement, { send, done, transient, explain
     outcome.className = "outcome";
     outcome.setAttribute("role", "status");
     if (outcome.parentNode !== home) home.append(outcome);
+    invalid?.removeAttribute("aria-invalid"); // it may be outside the form
     for (const field of form.querySelectorAll("[aria-invalid]")) field.removeAttribute("aria-invalid");
   };
   form.addEventListener("submit", async (e) => {
@@ -73,7 +78,7 @@ export function onSubmit(form: HTMLFormElement, { send, done, transient, explain
       if (text) {
         say(outcome, text);
         outcome.classList.add("good");
-        if (edits) outcome.after(note);
+        if (!transient) outcome.after(note);
       }
     } catch (error) {
       keepUnsaved();
@@ -82,7 +87,7 @@ export function onSubmit(form: HTMLFormElement, { send, done, transient, explain
         return;
       }
       const told = error instanceof Mistake ? error : ((error instanceof Failure && special?.(error)) || explain(error));
-      const invalid = error instanceof Mistake ? error.field : rejectedField(form, error);
+      invalid = error instanceof Mistake ? error.field : rejectedField(form, error);
       // A status is not announced reliably just after it has moved, but an alert is.
       if (invalid) outcome.setAttribute("role", "alert");
       invalid?.closest(".form-row > *")?.after(outcome);

@@ -48,6 +48,7 @@ addReveal(password);
 existing.addEventListener("change", showAccountFields);
 addEventListener("hashchange", () => location.hash !== "#main" && location.reload());
 onSubmit(form, {
+  transient: true,
   send: async () => {
     const registers = !account.hidden && !existing.checked;
     const json = { token, username: username.value, password: password.value };

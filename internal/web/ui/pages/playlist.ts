@@ -15,6 +15,7 @@ import { count, label, say } from "../i18n.ts";
 import { pageOf, showPager } from "../pager.ts";
 import { PlaylistForm } from "../playlistform.ts";
 import { queued } from "../order.ts";
+import { discardUnsaved } from "../parts/unsaved.ts";
 import { nameOf } from "../save.ts";
 import { render } from "../text.ts";
 import "../words/playlists.ts";
@@ -131,6 +132,7 @@ async function startChange(): Promise<void> {
   const remove = button("playlists.delete", "danger", said, async () => {
     if (!(await confirmed({ title: "playlists.delete.title", text: "playlists.delete.text", args: { name: playlist.displayName }, yes: "playlists.delete" }))) return;
     await deletePlaylist(playlist.id);
+    discardUnsaved();
     location.assign("/my/playlists");
   });
   find(".form-actions", form).append(remove, said);

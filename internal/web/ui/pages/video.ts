@@ -1,18 +1,19 @@
 // One of my videos: what is said of it, who may see it, its poster, and its end.
 import { ignoreFailure } from "../api/call.ts";
 import { getLive } from "../api/lives.ts";
-import { privacy } from "../api/lives.ts";
 import { getMe } from "../api/session.ts";
-import { changeVideo, deleteVideo, getVideo, stateOf, type Video, type VideoDetails } from "../api/videos.ts";
-import { fillChannels, PrivacyChoice } from "../choices.ts";
+import { deleteVideo, getVideo, stateOf, type Video, type VideoDetails } from "../api/videos.ts";
 import { confirmed } from "../confirm.ts";
 import { find } from "../dom.ts";
 import { explainRefusal } from "../download.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { explain, showFailure } from "../failure.ts";
-import { entries, field, Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { showMaking } from "../making.ts";
+import { discardUnsaved } from "../parts/unsaved.ts";
+import { AccessPart, DetailsPart } from "../replay/details.ts";
+import type { EditorPanels } from "../replay/panels.ts";
+import { startSave } from "../replay/save.ts";
 import "../words/comments.ts";
 import "../words/my.ts";
 import "../words/trim.ts";
@@ -23,7 +24,6 @@ const me = await startMyPage();
 find("#content").hidden = true; // until there is something in it
 const ref = part(3);
 const form = find<HTMLFormElement>("#video-form");
-const value = (name: string) => field(form, name).value;
 
 async function begin(): Promise<void> {
   let video: VideoDetails;
@@ -42,16 +42,15 @@ async function begin(): Promise<void> {
   const made = stateOf(video) !== "making" && stateOf(video) !== "unmade";
   find("#watch").hidden = !made;
   name(video.name);
-  field(form, "name").value = video.name;
-  field(form, "description").value = video.description ?? "";
-  field(form, "tags").value = (video.tags ?? []).join(", ");
-  field(form, "download").checked = video.downloadEnabled ?? true;
-  field<HTMLSelectElement>(form, "comments").value = String(video.commentsPolicy?.id ?? 1);
+  const details = new DetailsPart(form, video, name);
   // A moderator edits videos of channels that are not theirs: those stay where they are.
   const mine = me.channels.some((c) => c.id === video.channel.id);
-  fillChannels(field<HTMLSelectElement>(form, "channel"), mine ? me.channels : [{ ...video.channel }], video.channel.id);
-  const who = new PrivacyChoice(form, video.privacy.id, video.privacy.id === privacy.protected);
-  const panels = import("../replay/panels.ts").then(({ EditorPanels }) => new EditorPanels(video, mine, showChapters));
+  const access = new AccessPart(form, video, mine ? me.channels : [{ ...video.channel }]);
+  let loaded: EditorPanels | undefined;
+  const panels = import("../replay/panels.ts").then(({ EditorPanels }) => {
+    loaded = new EditorPanels(video, mine, (description) => details.showDescription(description));
+    return loaded;
+  });
   panels.catch((error) => showFailure(find("#failure"), error, () => location.reload()));
   if (made) showReady();
   else showMaking(video.uuid, showReady);
@@ -59,31 +58,14 @@ async function begin(): Promise<void> {
   function showReady(): void {
     find("#watch").hidden = false;
     void showDownload(video);
-    void panels.then((loaded) => loaded.showPlayer());
+    void panels.then((editor) => editor.showPlayer());
   }
 
-  /** Trimming moves the chapters in the description. An unsaved edit stays. */
-  function showChapters(description: string): void {
-    const saved = (video.description ?? "").replaceAll("\r\n", "\n");
-    if (value("description") === saved) field(form, "description").value = description;
-    video.description = description;
-  }
-
-  onSubmit(form, {
-    send: async () => {
-      const passwords = who.typed();
-      const change = { name: value("name").trim(), description: value("description"), privacy: who.value, tags: tags(), downloadEnabled: field(form, "download").checked };
-      const commentsPolicy = Number(field<HTMLSelectElement>(form, "comments").value);
-      const channelId = Number(field<HTMLSelectElement>(form, "channel").value);
-      await changeVideo(video.uuid, { ...change, commentsPolicy, ...(mine ? { channelId } : {}), ...(passwords ? { videoPasswords: passwords } : {}) });
-      who.saved();
-      void waitsForUplink().then((waits) => (find("#saved-later").hidden = !waits));
-      name(change.name);
-      video.description = change.description;
-      void panels.then((loaded) => loaded.sharing.refresh());
-      void showDownload(video);
-    },
-    done: "form.saved",
+  startSave(form, { details, access, media: () => loaded?.parts ?? {} }, async () => {
+    void waitsForUplink().then((waits) => (find("#saved-later").hidden = !waits));
+    void loaded?.sharing.refresh();
+    void showDownload(video);
+    await loaded?.reload().catch(reportOutage);
   });
   startDelete(video);
 }
@@ -91,13 +73,6 @@ async function begin(): Promise<void> {
 function name(text: string): void {
   find("#name").textContent = text;
   nameTab(text);
-}
-
-/** PeerTube takes five tags of 2 to 30 characters. */
-function tags(): string[] {
-  const typed = entries(value("tags"));
-  if (typed.length > 5 || typed.some((t) => t.length < 2 || t.length > 30)) throw new Mistake(field(form, "tags"), "video.tags.wrong");
-  return typed;
 }
 
 explainRefusal(find("#download"), find("#download-failure"));
@@ -121,6 +96,7 @@ function startDelete(video: Video): void {
     if (!(await confirmed({ title: "video.delete.title", text, args: { name: video.name }, yes: "video.delete" }))) return;
     try {
       await deleteVideo(video.uuid);
+      discardUnsaved();
       location.assign("/my/videos");
     } catch (e) {
       const { key, args } = explain(e);

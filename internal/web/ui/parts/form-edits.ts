@@ -24,7 +24,9 @@ function readForm(form: HTMLFormElement): Values {
 }
 
 function isSameControl(field: Field, target: EventTarget | null): boolean {
-  return field === target || (field.type === "radio" && target instanceof HTMLInputElement && target.name === field.name);
+  return (
+    field === target || (field.type === "radio" && target instanceof HTMLInputElement && target.name === field.name)
+  );
 }
 
 /** A password manager fills fields that the user has not visited. */
@@ -43,6 +45,7 @@ export class FormEdits {
     for (const type of ["focusin", "pointerdown", "keydown", "beforeinput"]) {
       form.addEventListener(type, () => (this.latest = readForm(form)), { capture: true });
     }
+    form.addEventListener("reset", () => this.clear());
     for (const type of ["input", "change", "click"]) {
       form.addEventListener(type, (event) => this.observe(event), { capture: true });
     }
@@ -67,7 +70,11 @@ export class FormEdits {
   private observe(event: Event): void {
     const { target } = event;
     // A submit button's click saves, and a label's is followed by one on its field.
-    if (isAutofill(event) || (target instanceof Element && target.closest("[type=submit], label") && event.type === "click")) return;
+    if (
+      isAutofill(event) ||
+      (target instanceof Element && target.closest("[type=submit], label") && event.type === "click")
+    )
+      return;
     const before = readForm(this.form);
     // The field itself has already changed. Its handlers, which may change others, have not run yet.
     for (const field of before.keys()) {

@@ -5,7 +5,7 @@ import { say, t } from "../i18n.ts";
 import "../words/form.ts";
 
 export interface Unsaved {
-  /** Where the changes are. They no longer count once it is removed, or its dialog is closed. */
+  /** Where the changes are. They no longer count once it is removed or hidden, except on another tab. */
   element: HTMLElement;
   hasChanges: () => boolean;
 }
@@ -27,8 +27,13 @@ export function discardUnsaved(): void {
 /** Returns the elements with unsaved changes. */
 function unsavedElements(): HTMLElement[] {
   const isOffered = (element: HTMLElement) =>
-    element.isConnected && !element.hidden && !element.closest("dialog:not([open])");
+    element.isConnected && !element.closest("dialog:not([open]), [hidden]:not([role=tabpanel])");
   return [...tracked].filter((part) => isOffered(part.element) && part.hasChanges()).map((part) => part.element);
+}
+
+/** Reports whether a part of the page has unsaved changes. */
+export function hasUnsaved(within: Element): boolean {
+  return unsavedElements().some((element) => within.contains(element));
 }
 
 /** Returns the title of an element's panel or section, or else its first label. */
@@ -59,7 +64,7 @@ export function showUnsaved(): void {
   for (const summary of summaries) {
     const badge = el("span", { class: "badge warn unsaved-badge" });
     say(badge, "form.unsaved");
-    summary?.append(badge);
+    summary?.firstElementChild?.after(badge);
   }
   const names = [...new Set(elements.map(titleOf))].filter(Boolean).join(", ");
   const text = elements.length === 0 ? "" : t(names ? "form.unsaved.named" : "form.unsaved.others", { names });
@@ -87,7 +92,8 @@ function listen(): void {
     event.preventDefault();
     event.returnValue = true; // Chrome before 119 needs it
   });
-  if (/iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1) addEventListener("click", askAtLink);
+  if (/iPhone|iPad|Macintosh/.test(navigator.userAgent) && navigator.maxTouchPoints > 1)
+    addEventListener("click", askAtLink);
   for (const type of ["input", "change", "click"]) addEventListener(type, showUnsaved);
   document.addEventListener("shoal:language", () => setTimeout(showUnsaved));
 }

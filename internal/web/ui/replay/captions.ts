@@ -1,16 +1,18 @@
 // The panel that adds and deletes a video's captions.
+import { Failure } from "../api/call.ts";
 import { type Caption, deleteCaption, getCaptions, getLanguages, putCaption } from "../api/uploads.ts";
 import { languageName } from "../captions.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
-import { field, Mistake, onSubmit } from "../form.ts";
+import { field, Mistake } from "../form.ts";
 import { hush, label, language, say } from "../i18n.ts";
 import { namedLanguages } from "../languages/menu.ts";
 import { filePicker } from "../parts/file-picker.ts";
 import { panelState } from "../parts/panel.ts";
+import type { EditorPart } from "./part.ts";
 import "../words/upload.ts";
 
-export function startCaptions(uuid: string, spoken: string): void {
+export function startCaptions(uuid: string, spoken: string): EditorPart {
   const form = find<HTMLFormElement>("#captions-form");
   const choice = field<HTMLSelectElement>(form, "language");
   const input = field(form, "file");
@@ -53,18 +55,25 @@ export function startCaptions(uuid: string, spoken: string): void {
       showFailure(find("#failure"), e, () => void look());
     }
   };
-  onSubmit(form, {
-    send: async () => {
-      const file = input.files?.[0];
-      if (!file) throw new Mistake(input, "form.missing");
-      await putCaption(uuid, choice.value, file);
-      input.value = "";
-      await look();
-    },
-    done: "captions.done",
-    explain: (e) =>
-      e.detail && !e.code && e.status === 400 ? { key: "upload.refused", args: { detail: e.detail } } : undefined,
-  });
+  const store = async (code: string, file: File) => {
+    try {
+      await putCaption(uuid, code, file);
+    } catch (e) {
+      if (!(e instanceof Failure && e.detail && !e.code && e.status === 400)) throw e;
+      input.value = ""; // a file picker cannot be emptied, and the file would block every Save
+      throw new Mistake(input, "upload.refused", { detail: e.detail });
+    }
+    input.value = "";
+    await look();
+  };
   document.addEventListener("shoal:language", show);
   void look();
+  return {
+    hasChanges: () => input.value !== "",
+    prepare: async () => {
+      const [code, file] = [choice.value, input.files?.[0]];
+      if (!file) throw new Mistake(input, "form.missing");
+      return () => store(code, file);
+    },
+  };
 }

@@ -5,13 +5,15 @@ import { find } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { number, say } from "../i18n.ts";
 import { panelState } from "../parts/panel.ts";
+import { trackUnsaved } from "../parts/unsaved.ts";
 import { publishingPanel } from "../publishing/video.ts";
 import { addSharePanel, type SharePanel } from "../sharing/panel.ts";
 import { offerToContinue } from "../studio/ended.ts";
 import { showAudience } from "./audience.ts";
 import { startCaptions } from "./captions.ts";
+import type { EditorPart, MediaParts } from "./part.ts";
 import { Preview } from "./preview.ts";
-import { thumbnailPanel } from "./thumbnail.ts";
+import { thumbnailEditor } from "./thumbnail.ts";
 
 async function showAudiencePanel(uuid: string): Promise<void> {
   const peak = await showAudience(find("#audience"), uuid);
@@ -22,7 +24,8 @@ async function showAudiencePanel(uuid: string): Promise<void> {
 export class EditorPanels {
   readonly sharing: SharePanel;
   private readonly preview: Preview;
-  private readonly thumbnail: ReturnType<typeof thumbnailPanel>;
+  private readonly thumbnail: ReturnType<typeof thumbnailEditor>;
+  private readonly captions: EditorPart | undefined;
 
   /** @param onDescription receives the saved description, which a trim may have changed */
   constructor(
@@ -31,16 +34,22 @@ export class EditorPanels {
     private readonly onDescription: (description: string) => void,
   ) {
     const { uuid } = video;
-    this.preview = new Preview(uuid, () => this.reload());
-    this.thumbnail = thumbnailPanel(uuid, "video.poster", "video.poster.hint", () => this.reload());
+    this.preview = new Preview(uuid);
+    this.thumbnail = thumbnailEditor(uuid, "video.poster", "video.poster.hint");
+    trackUnsaved({ element: this.thumbnail.form, hasChanges: this.thumbnail.part.hasChanges });
     find("#trim-editor").after(this.thumbnail.element);
     this.showThumbnail(video);
     this.sharing = addSharePanel(find("#distribution"), uuid);
     showAudiencePanel(uuid).catch(reportOutage);
     offerToContinue(find(".head-row .actions"), uuid).catch(reportOutage);
     if (video.isLive) return;
-    startCaptions(uuid, video.language?.id ?? "");
+    this.captions = startCaptions(uuid, video.language?.id ?? "");
+    trackUnsaved({ element: find("#captions-form"), hasChanges: this.captions.hasChanges });
     if (isOwner) find("#distribution").append(publishingPanel(uuid));
+  }
+
+  get parts(): MediaParts {
+    return { captions: this.captions, trim: this.preview.part, thumbnail: this.thumbnail.part };
   }
 
   /** Call it once the video has been processed, which may also give it a thumbnail. */
@@ -51,7 +60,8 @@ export class EditorPanels {
     offerCut(find("#trim"), this.video.uuid, () => this.preview.load()).catch(reportOutage);
   }
 
-  private async reload(): Promise<void> {
+  /** Shows the saved thumbnail and description. */
+  async reload(): Promise<void> {
     const video = await getVideo(this.video.uuid);
     this.showThumbnail(video);
     this.onDescription(video.description ?? "");

@@ -5,7 +5,9 @@ import { el, find } from "../dom.ts";
 import { figures } from "../duration.ts";
 import { label, say } from "../i18n.ts";
 import { panelState } from "../parts/panel.ts";
-import { showTrim } from "./trim.ts";
+import { trackUnsaved } from "../parts/unsaved.ts";
+import type { TrimPart } from "./part.ts";
+import { fillTrimEditor } from "./trim.ts";
 
 export class Preview {
   private readonly screen = find("#editor-screen");
@@ -15,11 +17,11 @@ export class Preview {
   private video: HTMLVideoElement | undefined;
   private poster = "";
   private trim: Trim | undefined;
+  /** The editor, once Trim has been opened. */
+  part: TrimPart | undefined;
 
-  constructor(
-    private readonly uuid: string,
-    private readonly onTrimmed: () => Promise<void>,
-  ) {
+  constructor(private readonly uuid: string) {
+    trackUnsaved({ element: this.editor, hasChanges: () => this.part?.hasChanges() ?? false });
     this.panel.addEventListener("toggle", () => this.showEditor());
   }
 
@@ -40,6 +42,7 @@ export class Preview {
     this.video = video;
     this.screen.replaceChildren(video);
     this.editor.replaceChildren();
+    this.part = undefined;
     this.panel.hidden = false;
     this.showEditor();
     getTrim(this.uuid).then(
@@ -58,11 +61,9 @@ export class Preview {
 
   private showEditor(): void {
     if (!this.video || !this.panel.open || this.editor.firstChild) return;
-    const saved = (trim: Trim) => {
-      this.showState(trim);
-      return this.onTrimmed();
-    };
-    showTrim(this.editor, this.uuid, saved, this.video);
+    const root = el("div", { id: "trim-form", class: "form" });
+    this.editor.append(root);
+    this.part = fillTrimEditor(root, this.uuid, async (trim) => this.showState(trim), this.video);
   }
 
   private showState(trim: Trim): void {

@@ -9,44 +9,56 @@ import { type Key, label, say } from "../i18n.ts";
 import { filePicker } from "../parts/file-picker.ts";
 import { panel } from "../parts/panel.ts";
 import { poster } from "../picture.ts";
+import type { EditorPart } from "./part.ts";
 import "../words/my.ts";
 
-export function thumbnailPanel(uuid: string, title: Key, hint: Key, saved: () => Promise<unknown>) {
+/** Creates the panel without a Save button. */
+export function thumbnailEditor(uuid: string, title: Key, hint: Key) {
   const current = el("div", { id: "poster", class: "poster-box" });
-  const input = el("input", {
-    id: "poster-file",
-    type: "file",
-    accept: "image/*",
-    required: true,
-    "aria-describedby": "poster-hint",
-  });
+  const input = el("input", { id: "poster-file", type: "file", accept: "image/*", "aria-describedby": "poster-hint" });
   label(input, "video.poster.file");
   const form = el(
     "form",
     { id: "poster-form", class: "form" },
     current,
     el("div", { class: "form-row" }, filePicker(input), worded("p", hint, { id: "poster-hint", class: "hint" })),
-    el("div", { class: "form-actions" }, button("form.save", "poster-save", "submit")),
   );
-  onSubmit(form, {
-    send: async () => {
+  const { element, state } = panel("thumbnail", title, form);
+  const part: EditorPart = {
+    hasChanges: () => input.value !== "",
+    prepare: async () => {
       const file = input.files?.[0];
       if (!file) throw new Mistake(input, "form.missing");
       const jpeg = await poster(file).catch(() => {
+        input.value = ""; // a file picker cannot be emptied, and the file would block every Save
         throw new Mistake(input, "video.poster.wrong");
       });
-      await putPoster(uuid, jpeg);
-      input.value = "";
-      await saved();
+      return async () => {
+        await putPoster(uuid, jpeg);
+        input.value = "";
+      };
     },
-    done: "form.saved",
-  });
-  const { element, state } = panel("thumbnail", title, form);
+  };
 
   function show(path = ""): void {
     say(state, isPoster(path) ? "video.poster.set" : "video.poster.automatic");
     current.hidden = !isPoster(path);
     refill(current, path, () => [picture({ uuid, poster: path })]);
   }
+  return { element, form, part, show };
+}
+
+/** Creates the panel with a Save button of its own. */
+export function thumbnailPanel(uuid: string, title: Key, hint: Key, saved: () => Promise<unknown>) {
+  const { element, form, part, show } = thumbnailEditor(uuid, title, hint);
+  form.append(el("div", { class: "form-actions" }, button("form.save", "poster-save", "submit")));
+  onSubmit(form, {
+    send: async () => {
+      const store = await part.prepare();
+      await store();
+      await saved();
+    },
+    done: "form.saved",
+  });
   return { element, show };
 }

@@ -6,6 +6,7 @@ import { el } from "../dom.ts";
 import { figures } from "../duration.ts";
 import { Mistake, onSubmit, showFilled } from "../form.ts";
 import { label, say } from "../i18n.ts";
+import type { TrimPart } from "./part.ts";
 import { Timeline } from "./timeline.ts";
 import { nearest, parseTime } from "./times.ts";
 import "../words/trim.ts";
@@ -56,6 +57,11 @@ class Handle {
     return (parseTime(this.text.value) ?? 0) > Number(this.slider.max);
   }
 
+  /** Reports whether the text field has something that the handle has not taken over. */
+  get isTyped(): boolean {
+    return this.text.value !== figures(this.value / 1000);
+  }
+
   get value(): number {
     return this.points[this.index] ?? 0;
   }
@@ -72,15 +78,31 @@ class Handle {
 const lead = 3;
 
 /**
- * Appends the editor to place. saved is called after each change of the video.
+ * Appends the editor to place, with a Save button of its own and a preview. saved is called after each
+ * change of the video.
+ */
+export function showTrim(place: HTMLElement, uuid: string, saved: (trim: Trim) => Promise<void>): void {
+  const form = el("form", { id: "trim-form", class: "form" });
+  place.append(form);
+  const part = fillTrimEditor(form, uuid, saved);
+  form.append(el("div", { class: "form-actions" }, button("form.save", "trim-save", "submit")));
+  const send = async () => {
+    const store = await part.prepare();
+    await store();
+  };
+  onSubmit(form, { send, done: "trim.saved", hasChanges: part.hasChanges });
+}
+
+/**
+ * Fills root, which must be in the page, with the editor's controls.
  * @param player the page's own player; without one, the editor adds a preview
  */
-export function showTrim(
-  place: HTMLElement,
+export function fillTrimEditor(
+  root: HTMLElement,
   uuid: string,
   saved: (trim: Trim) => Promise<void>,
   player?: HTMLVideoElement,
-): void {
+): TrimPart {
   const video = player ?? el("video", { id: "trim-video", class: "trim-video", controls: true, playsinline: true });
   video.preload = "metadata";
   label(video, "trim.preview");
@@ -94,6 +116,8 @@ export function showTrim(
   const unplayable = worded("p", "trim.unplayable", { class: "notice", hidden: true });
   let duration = 0;
   let stopAt = Infinity;
+  /** The saved selection, once it has loaded. */
+  let stored: { start: number; end: number } | undefined;
 
   const describe = () => {
     const args = { kept: figures((end.value - start.value) / 1000), all: figures(duration / 1000) };
@@ -131,42 +155,45 @@ export function showTrim(
     timeline.load(duration, trim.hasVideo ? originalUrl(uuid) : undefined);
     start.reset(trim.starts, trim.start, duration);
     end.reset(trim.ends, trim.end, duration);
+    stored = { start: start.value, end: end.value };
     video.classList.toggle("audio", !trim.hasVideo);
     thumbnail.row.hidden = !trim.hasVideo;
     thumbnail.input.checked = !trim.uploadedThumbnail;
     describe();
   };
-  const form = el(
-    "form",
-    { id: "trim-form", class: "form" },
-    !player && video,
+  root.append(
+    ...(player ? [] : [video]),
     unplayable,
     timeline.root,
     el("div", { class: "trim-times" }, start.root, end.root),
+    summary,
     el("div", { class: "form-actions" }, playStart, playEnd, all),
     thumbnail.row,
     worded("p", "trim.copies", { class: "hint" }),
-    el("div", { class: "form-actions" }, button("form.save", "trim-save", "submit"), summary),
   );
-  onSubmit(form, {
-    send: async () => {
-      for (const { text } of [start, end])
-        if (parseTime(text.value) === undefined) throw new Mistake(text, "trim.time");
-      if (start.isPastEnd) throw new Mistake(start.text, "trim.order");
-      if (end.value <= start.value) throw new Mistake(end.text, "trim.order");
-      const trim = await putTrim(uuid, { start: start.value, end: end.value, keepThumbnail: !thumbnail.input.checked });
-      fill(trim);
-      seek(trim.start);
-      await saved(trim);
-    },
-    done: "trim.saved",
-  });
-  place.append(form);
-  void showFilled(form, async () => {
+  void showFilled(root, async () => {
     const trim = await getTrim(uuid);
     fill(trim);
     if (video.played.length > 0 && !video.error) return; // the user may have found the place to cut
     video.src = originalUrl(uuid);
     seek(trim.start);
   });
+  return {
+    hasChanges: () =>
+      !!stored && (start.value !== stored.start || end.value !== stored.end || start.isTyped || end.isTyped),
+    restoresMedia: () => !!stored && (start.value < stored.start || end.value > stored.end),
+    prepare: async () => {
+      for (const { text } of [start, end])
+        if (parseTime(text.value) === undefined) throw new Mistake(text, "trim.time");
+      if (start.isPastEnd) throw new Mistake(start.text, "trim.order");
+      if (end.value <= start.value) throw new Mistake(end.text, "trim.order");
+      const change = { start: start.value, end: end.value, keepThumbnail: !thumbnail.input.checked };
+      return async () => {
+        const trim = await putTrim(uuid, change);
+        fill(trim);
+        seek(trim.start);
+        await saved(trim);
+      };
+    },
+  };
 }

@@ -52,7 +52,7 @@ export function scheduleSettings(
   };
   jingles.addEventListener("change", showTiming);
   onSubmit(form, {
-    send: async () => {
+    send: async (_, keepUnsaved) => {
       const on = jingles.value !== "";
       if (on && !Number(every.value) && !hourly.checked) throw new Mistake(every, "form.least", { n: "1" });
       const saved = await save({
@@ -62,7 +62,7 @@ export function scheduleSettings(
       }).catch((error: unknown) => {
         throw mistakeIn(form, error);
       });
-      return saved ? "form.saved" : undefined;
+      return saved ? "form.saved" : keepUnsaved();
     },
   });
 

@@ -8,8 +8,9 @@ import { find } from "../dom.ts";
 import { reportFailure } from "../failure-notice.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
+import { isMorePublic } from "../privacy-order.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
-import { askAboutEarlierPart, isMorePublic } from "./earlier-part.ts";
+import { askAboutEarlierPart } from "./earlier-part.ts";
 import { isOpen } from "./status.ts";
 
 export class Basics {

@@ -1,17 +1,10 @@
 // The question that comes before a running stream gets more viewers.
-import { type Privacy, privacy } from "../api/lives.ts";
 import { openDialog } from "../dialog.ts";
 import { el, find } from "../dom.ts";
 import "../words/studio.ts";
 import { text } from "./text.ts";
 
 type Answer = "closed" | "open";
-
-/** Reports whether a admits any viewer that b excludes. */
-export function isMorePublic(a: Privacy, b: Privacy): boolean {
-  if (a === b || a === privacy.private || b === privacy.public) return false;
-  return b !== privacy.unlisted || a === privacy.public;
-}
 
 /** Resolves to undefined if the dialog is closed without an answer. */
 export function askAboutEarlierPart(): Promise<Answer | undefined> {

@@ -171,8 +171,8 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
   date.addEventListener("change", () => read(typingDelay));
   target.preview.addEventListener("change", () => review.showKinds());
   onSubmit(form, {
-    send: async () => {
-      if (result.hidden) return;
+    send: async (_, keepUnsaved) => {
+      if (result.hidden) return keepUnsaved();
       review.requireAnswers();
       await target.save();
       form.closest("dialog")?.close();

@@ -1,0 +1,17 @@
+/** A part of a video's edit page, which the page's one Save stores. */
+export interface EditorPart {
+  hasChanges(): boolean;
+  /** Checks the fields, and returns the function that stores them. Throws a Mistake. */
+  prepare(): Promise<() => Promise<void>>;
+}
+
+export interface TrimPart extends EditorPart {
+  /** Reports whether the selection has a part that viewers cannot see now. */
+  restoresMedia(): boolean;
+}
+
+export interface MediaParts {
+  captions?: EditorPart | undefined;
+  trim?: TrimPart | undefined;
+  thumbnail?: EditorPart | undefined;
+}
