@@ -6,6 +6,7 @@ import { button, outcome } from "../buttons.ts";
 import { find } from "../dom.ts";
 import { entries, field, Mistake, onSubmit, showFilled } from "../form.ts";
 import { type Key, known, language, say, t } from "../i18n.ts";
+import { markSaved } from "../parts/form-edits.ts";
 import { summarize } from "./summary.ts";
 import "../words/alerts.ts";
 
@@ -21,6 +22,7 @@ const failure = outcome();
 const turnOff = button("alerts.remove", "danger", failure, async () => {
   await call("DELETE", url);
   show(null);
+  markSaved(form);
   field(form, "to").focus();
 });
 

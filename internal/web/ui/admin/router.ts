@@ -29,6 +29,7 @@ import {
 } from "../network/internet-states.ts";
 import { probeUrl } from "../network/probe.ts";
 import { federationState } from "../network/states.ts";
+import { markSaved } from "../parts/form-edits.ts";
 import { qrCode } from "../qr.ts";
 import { showNodeTabs } from "./nodetabs.ts";
 import { showReach } from "./reach.ts";
@@ -217,6 +218,7 @@ async function forgetName(): Promise<void> {
   }
   await changeInternet(node, { name: "" });
   await fill();
+  markSaved(find("#name-form"));
   name.focus();
 }
 
