@@ -10,6 +10,7 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"shoal/internal/testkit/browser"
+	"shoal/internal/testkit/testenv"
 )
 
 // warnsOnLeaving is true if the browser would ask before it leaves the page.
@@ -119,10 +120,15 @@ func TestUnsavedChanges(t *testing.T) {
 	s.intercept("/api/v1/shoal/network/check", func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte(`{"result":"dns"}`)) })
 	p := s.open(browser.Emulation{})
 	p.AddInitScript(unsavedChecks)
+	skipped := strings.Fields("live embed channel desk monitor overview") // they wait for a running stream
+	if !testenv.Soak() {
+		const withoutForms = "home waiting ended account playlist about register notfound setup studio nodes registrations access"
+		skipped = append(skipped, strings.Fields(withoutForms)...)
+	}
 	counts := map[string]int{}
 	walk := func(pages []pageCase) {
 		for _, page := range pages {
-			if slices.Contains([]string{"live", "embed", "channel", "desk", "monitor", "overview"}, page.name) { // they wait for a running stream
+			if slices.Contains(skipped, page.name) {
 				continue
 			}
 			p.Goto(s.URL + page.path)
