@@ -4,7 +4,9 @@ import { explain, goLogIn, showFailure } from "./failure.ts";
 import { Failure } from "./api/call.ts";
 import { hush, label, say, type Args, type Key } from "./i18n.ts";
 import { icon, setIcon } from "./icons.ts";
+import { FormEdits } from "./parts/form-edits.ts";
 import { reveal } from "./parts/reveal.ts";
+import { showUnsaved, trackUnsaved, unsavedNote } from "./parts/unsaved.ts";
 import "./words/form.ts";
 
 /** A mistake that the page finds before the node is asked. */
@@ -19,8 +21,15 @@ export class Mistake extends Error {
 }
 
 export interface Sending {
-  /** Does what the form is for. Throws a Mistake or a Failure. It may return a text to replace done. */
-  send: (pressed: HTMLElement | null) => Promise<Key | void>;
+  /**
+   * Does what the form is for. Throws a Mistake or a Failure. It may return a text to replace done.
+   * It calls keepUnsaved if it ends without storing the fields, as after a test or a declined question.
+   */
+  send: (pressed: HTMLElement | null, keepUnsaved: () => void) => Promise<Key | void>;
+  /** The fields are not worth a warning when the page is left, like those of a login or a download. */
+  transient?: boolean;
+  /** Replaces the comparison of the form's fields, for a form that knows better what is unsaved. */
+  hasChanges?: () => boolean;
   /** What is said when it is done; nothing where the page goes elsewhere. */
   done?: Key;
   /** Words for failures that mean something here. */
@@ -28,21 +37,29 @@ export interface Sending {
 }
 
 /** Sends a form by what it is for. The form has a button of type submit; the line of its outcome is put behind that, or behind an invalid field. */
-export function onSubmit(form: HTMLFormElement, { send, done, explain: special }: Sending): void {
+export function onSubmit(form: HTMLFormElement, { send, done, transient, hasChanges, explain: special }: Sending): void {
   const button = find<HTMLButtonElement>("button[type=submit]", form);
   const outcome = el("p", { class: "outcome", role: "status" });
   const home = button.closest(".form-actions") ?? button;
   home.append(outcome);
   form.noValidate = true;
   let busy = false;
+  const note = unsavedNote();
+  const edits = transient || hasChanges ? undefined : new FormEdits(form);
+  const isEdited = hasChanges ?? (() => edits?.hasChanges ?? false);
+  // A form without a text for done may be opening the next page while it is busy.
+  if (!transient) trackUnsaved({ element: form, hasChanges: () => isEdited() || (busy && done !== undefined) });
+  let invalid: HTMLElement | undefined;
   form.addEventListener("input", () => {
     if (!busy) clear();
   });
   const clear = () => {
     hush(outcome);
+    note.remove();
     outcome.className = "outcome";
     outcome.setAttribute("role", "status");
     if (outcome.parentNode !== home) home.append(outcome);
+    invalid?.removeAttribute("aria-invalid"); // it may be outside the form
     for (const field of form.querySelectorAll("[aria-invalid]")) field.removeAttribute("aria-invalid");
   };
   form.addEventListener("submit", async (e) => {
@@ -52,22 +69,25 @@ export function onSubmit(form: HTMLFormElement, { send, done, explain: special }
     busy = true;
     const pressed = e.submitter ?? button;
     pressed.setAttribute("aria-disabled", "true");
+    const keepUnsaved = edits?.clear() ?? (() => undefined);
     try {
       checkFields(form);
-      const result = await send(e.submitter);
+      const result = await send(e.submitter, keepUnsaved);
       // Some callers return the node's reply.
       const text = typeof result === "string" ? result : done;
       if (text) {
         say(outcome, text);
         outcome.classList.add("good");
+        if (!transient) outcome.after(note);
       }
     } catch (error) {
+      keepUnsaved();
       if (error instanceof Failure && error.status === 401 && !special?.(error)) {
         goLogIn();
         return;
       }
       const told = error instanceof Mistake ? error : ((error instanceof Failure && special?.(error)) || explain(error));
-      const invalid = error instanceof Mistake ? error.field : rejectedField(form, error);
+      invalid = error instanceof Mistake ? error.field : rejectedField(form, error);
       // A status is not announced reliably just after it has moved, but an alert is.
       if (invalid) outcome.setAttribute("role", "alert");
       invalid?.closest(".form-row > *")?.after(outcome);
@@ -79,6 +99,7 @@ export function onSubmit(form: HTMLFormElement, { send, done, explain: special }
     } finally {
       busy = false;
       pressed.removeAttribute("aria-disabled");
+      showUnsaved();
       form.dispatchEvent(new Event("shoal:sent", { bubbles: true }));
     }
   });

@@ -8,8 +8,9 @@ import { find } from "../dom.ts";
 import { reportFailure } from "../failure-notice.ts";
 import { field, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
+import { isMorePublic } from "../privacy-order.ts";
 import { addDefaultLink } from "../sharing/default-link.ts";
-import { askAboutEarlierPart, isMorePublic } from "./earlier-part.ts";
+import { askAboutEarlierPart } from "./earlier-part.ts";
 import { isOpen } from "./status.ts";
 
 export class Basics {
@@ -22,8 +23,8 @@ export class Basics {
   /** @param refresh reloads the studio's data and links */
   constructor(refresh: () => Promise<unknown>) {
     onSubmit(this.form, {
-      send: async () => {
-        if (this.live && !(await this.save(this.live))) return undefined;
+      send: async (_, keepUnsaved) => {
+        if (this.live && !(await this.save(this.live))) return keepUnsaved();
         await refresh();
         return "form.saved";
       },
