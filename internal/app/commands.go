@@ -96,6 +96,7 @@ func commands(version string) *state.Registry {
 	talks.RegisterEndings(reg)
 	talks.RegisterDetails(reg)
 	talks.RegisterRefusals(reg)
+	talks.RegisterBreaks(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)

@@ -81,7 +81,7 @@ type talkList struct {
 	Talks    []talks.Talk      `json:"talks"`
 	Now      *talks.Talk       `json:"now"`
 	Next     *talks.Talk       `json:"next" doc:"It is a break only while a talk is running."`
-	Breaks   []string          `json:"breaks" doc:"The IDs of the talks that have doNotRecord and the title of a break."`
+	Breaks   []string          `json:"breaks" doc:"The IDs of the breaks. They have doNotRecord, and the title of a break or an import's mark."`
 	Replays  []talkReplay      `json:"replays" doc:"Oldest first. Guests get only the replays that are listed for them."`
 	Doubts   []talks.OpenDoubt `json:"doubts,omitempty" doc:"The talks that are recorded privately until decideTalk is called. Only for those who run the stream."`
 }

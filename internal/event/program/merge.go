@@ -114,6 +114,7 @@ func (m roomMerge) run() mergedRoom {
 		}
 		if isBreak {
 			merged.Breaks = append(merged.Breaks, t.ID)
+			t.MarkedBreak = !IsBreak(t) // only what the title does not show is stored
 		}
 		merged.Talks = append(merged.Talks, t)
 	}

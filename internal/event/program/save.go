@@ -29,6 +29,7 @@ func programOf(e talks.Event, room string) talks.Program {
 // editOf returns the change that gives a room a new program. It lifts the refusal of each talk that
 // loses DoNotRecord and keeps its ID, title and speakers. Any other talk may only have inherited the ID.
 func editOf(e talks.Event, room talks.Room) eventChange {
+	room.Talks = withMarkedBreaks(room.Talks, programOf(e, room.UUID).Talks)
 	change := eventChange{rooms: []talks.Room{room}, allowed: map[roomTalk]bool{}}
 	for _, old := range programOf(e, room.UUID).Talks {
 		isLifted := old.DoNotRecord && slices.ContainsFunc(room.Talks, func(t talks.Talk) bool {
@@ -40,6 +41,18 @@ func editOf(e talks.Event, room talks.Room) eventChange {
 		}
 	}
 	return change
+}
+
+// withMarkedBreaks returns the edited talks with the marks of the stored breaks. A break that gets
+// another title or speakers loses its mark, because it may now be a talk whose speaker has refused.
+func withMarkedBreaks(edited, stored []talks.Talk) []talks.Talk {
+	edited = slices.Clone(edited)
+	for i, t := range edited {
+		edited[i].MarkedBreak = t.DoNotRecord && slices.ContainsFunc(stored, func(old talks.Talk) bool {
+			return old.MarkedBreak && old.ID == t.ID && old.Title == t.Title && old.Speakers == t.Speakers
+		})
+	}
+	return edited
 }
 
 // applyTo returns the event as it will be once the programs are saved.
@@ -96,6 +109,9 @@ func savePrograms(ctx context.Context, store *talks.Store, rooms []talks.Room) e
 			continue // there is no program to remove
 		}
 		if err := store.Save(ctx, room.ID, room.Revision, room.Talks); err != nil {
+			return err
+		}
+		if err := store.SaveBreaks(ctx, room); err != nil {
 			return err
 		}
 	}

@@ -56,7 +56,7 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 	type key struct{ room, talk string }
 	positions := map[key]int{}
 	for _, s := range sessions {
-		isBreak := program.IsBreak(talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded})
+		isBreak := program.IsBreak(talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded, MarkedBreak: s.IsMarkedBreak})
 		if (s.Talk == "" || isBreak) && s.ReplayID == 0 {
 			continue
 		}

@@ -103,3 +103,8 @@ func (c *changeRefusals) findWithdrawal(state.Querier) (effect.Finding, error) {
 	}
 	return effect.NothingWithdrawn, nil
 }
+
+// Declare names no target, so that the merge reports no second conflict beside that of the program.
+func (*setBreaks) Declare() effect.Declaration {
+	return effect.Declaration{Subject: effect.Stream, Withdraws: effect.Never, Offline: &effect.Offline{}}
+}

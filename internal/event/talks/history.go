@@ -20,6 +20,7 @@ type Aired struct {
 	Title      string
 	Speakers   string
 	Unrecorded bool
+	IsMarkedBreak bool // see Talk.MarkedBreak
 	Start, End time.Time // End is zero while the session runs
 	ReplayID   int64     // 0 if there is no replay that the user may manage
 	Replay     Replay
@@ -46,7 +47,7 @@ func (s *Store) History(ctx context.Context, f HistoryFilter) ([]Aired, error) {
 			return nil, err
 		}
 		slices.Reverse(all)
-		return all, addPlannedSpeakers(ctx, q, all)
+		return all, addPlannedDetails(ctx, q, all)
 	})
 }
 
@@ -139,8 +140,8 @@ func (r *airedRow) aired() Aired {
 	return a
 }
 
-// addPlannedSpeakers takes the speakers from the program where no replay names them.
-func addPlannedSpeakers(ctx context.Context, q state.Querier, all []Aired) (err error) {
+// addPlannedDetails takes the speakers and the mark of a break from the program where no replay names the speakers.
+func addPlannedDetails(ctx context.Context, q state.Querier, all []Aired) (err error) {
 	programs := map[int64]Program{}
 	for i, a := range all {
 		if a.hasByline || a.Talk == "" {
@@ -148,7 +149,7 @@ func addPlannedSpeakers(ctx context.Context, q state.Querier, all []Aired) (err 
 		}
 		p, ok := programs[a.stream]
 		if !ok {
-			p, err = readProgram(ctx, q, a.stream)
+			p, err = readProgramWithBreaks(ctx, q, a.stream)
 			if err != nil {
 				return err
 			}
@@ -156,6 +157,7 @@ func addPlannedSpeakers(ctx context.Context, q state.Querier, all []Aired) (err 
 		}
 		if planned := p.index(a.Talk); planned >= 0 {
 			all[i].Speakers = p.Talks[planned].Speakers
+			all[i].IsMarkedBreak = p.Talks[planned].MarkedBreak
 		}
 	}
 	return nil

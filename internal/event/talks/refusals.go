@@ -103,7 +103,7 @@ func readRooms(ctx context.Context, q state.Querier, channel int64) ([]Room, err
 		return nil, err
 	}
 	for i := range rooms {
-		rooms[i].Program, err = readProgram(ctx, q, rooms[i].ID)
+		rooms[i].Program, err = readProgramWithBreaks(ctx, q, rooms[i].ID)
 		if err != nil {
 			return nil, err
 		}

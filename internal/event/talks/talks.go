@@ -22,6 +22,8 @@ type Talk struct {
 	End         time.Time `json:"end" rule:"required"`
 	DoNotRecord bool      `json:"doNotRecord" doc:"The talk is streamed live, but has no replay and cannot be rewound."`
 	Abstract    string    `json:"abstract,omitempty" rule:"max=2000" doc:"Plain text. getCurrentTalk leaves it out."`
+	// MarkedBreak says that the entry is a break, although its title does not show it. See SaveBreaks.
+	MarkedBreak bool `json:"-"`
 }
 
 // Program is a stream's talks and its progress through them.
@@ -63,7 +65,7 @@ func New(p state.Proposer, r state.Reader) *Store {
 
 // Get returns the program of the stream with the given video ID.
 func (s *Store) Get(ctx context.Context, stream int64) (Program, error) {
-	return state.Get(ctx, s.reader, func(q state.Querier) (Program, error) { return readProgram(ctx, q, stream) })
+	return state.Get(ctx, s.reader, func(q state.Querier) (Program, error) { return readProgramWithBreaks(ctx, q, stream) })
 }
 
 // HasTalkBetween reports whether any program has a talk between two times.

@@ -20,6 +20,7 @@ func register(reg *state.Registry) {
 	catalogtest.Register(reg, catalog.RegisterWithheld)
 	Register(reg)
 	RegisterRefusals(reg)
+	RegisterBreaks(reg)
 }
 
 // registerReleased gives the state of a cluster that still has a node with Shoal 0.4.0.
@@ -34,6 +35,7 @@ func TestCorpus(t *testing.T) {
 		fsmtest.Script{Name: "abstracts-1", Run: saveAbstract},
 		fsmtest.Script{Name: "edits-1", Run: saveAbstract},
 		fsmtest.Script{Name: "refusals-1", Run: changeDoubts},
+		fsmtest.Script{Name: "breaks-1", Run: markBreaks},
 	)
 }
 

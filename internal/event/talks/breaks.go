@@ -1,0 +1,128 @@
+package talks
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cluster/state"
+)
+
+// RegisterBreaks adds the table and the command for marked breaks. RegisterRefusals must be called first.
+func RegisterBreaks(reg *state.Registry) {
+	reg.AddSchema(state.Schema{Package: "talks_breaks", Steps: []string{breakTables}})
+	reg.AddSince(state.CommandSet070, setBreaks{})
+}
+
+const breaksTable = "talk_break"
+
+// breakTables stores Talk.MarkedBreak beside the programs, whose released commands cannot carry it. A
+// row counts only while its entry has DoNotRecord and the same title and speakers. An entry that was
+// edited into a speaker's refusal is thus never taken for a break.
+const breakTables = `
+CREATE TABLE talk_break (
+	video_id INTEGER NOT NULL REFERENCES video ON DELETE CASCADE,
+	talk TEXT NOT NULL,
+	title TEXT NOT NULL,
+	speakers TEXT NOT NULL,
+	PRIMARY KEY (video_id, talk)
+) STRICT, WITHOUT ROWID;
+
+-- A break leaves no refusal behind when its room is deleted or moved.
+CREATE TRIGGER talk_break_left AFTER INSERT ON talk_left_mark BEGIN
+	DELETE FROM talk_left_mark WHERE channel_id = NEW.channel_id AND room = NEW.room AND talk = NEW.talk AND EXISTS (
+		SELECT 1 FROM video v CROSS JOIN talk_break b ON b.video_id = v.id
+		WHERE v.uuid = NEW.room AND b.talk = NEW.talk AND b.title = NEW.title AND b.speakers = NEW.speakers);
+END;`
+
+type markedBreak struct {
+	Talk     string `json:"talk"`
+	Title    string `json:"title"`
+	Speakers string `json:"speakers"`
+}
+
+func breakOf(t Talk) markedBreak { return markedBreak{Talk: t.ID, Title: t.Title, Speakers: t.Speakers} }
+
+// SaveBreaks stores which talks of a room have MarkedBreak. Call it after Save. It does nothing until
+// all nodes support it, and such an entry then counts as a refusal.
+func (s *Store) SaveBreaks(ctx context.Context, room Room) error {
+	command := setBreaks{Room: room.UUID}
+	for _, t := range room.Talks {
+		if t.MarkedBreak && t.DoNotRecord {
+			command.Breaks = append(command.Breaks, breakOf(t))
+		}
+	}
+	isNeeded, err := state.Get(ctx, s.reader, func(q state.Querier) (bool, error) {
+		stored, isSupported, err := readBreaks(ctx, q, room.ID)
+		isNew := func(b markedBreak) bool { return !slices.Contains(stored, b) }
+		return isSupported && (len(stored) != len(command.Breaks) || slices.ContainsFunc(command.Breaks, isNew)), err
+	})
+	if err != nil {
+		return err
+	}
+	if !isNeeded {
+		return nil
+	}
+	_, err = s.proposer.Propose(ctx, command)
+	return err
+}
+
+func readBreaks(ctx context.Context, q state.Querier, stream int64) (all []markedBreak, isSupported bool, err error) {
+	isSupported, err = state.HasTable(ctx, q, breaksTable)
+	if err != nil {
+		return nil, false, err
+	}
+	if !isSupported {
+		return nil, false, nil
+	}
+	all, err = state.List(ctx, q, "breaks", func(row state.Row) (b markedBreak, err error) {
+		err = row.Scan(&b.Talk, &b.Title, &b.Speakers)
+		return b, err
+	}, `SELECT talk, title, speakers FROM talk_break WHERE video_id = ?`, stream)
+	return all, true, err
+}
+
+// readProgramWithBreaks is like readProgram, and also sets MarkedBreak.
+func readProgramWithBreaks(ctx context.Context, q state.Querier, stream int64) (Program, error) {
+	p, err := readProgram(ctx, q, stream)
+	if err != nil {
+		return p, err
+	}
+	if p.Revision == 0 {
+		return p, nil
+	}
+	breaks, _, err := readBreaks(ctx, q, stream)
+	mark := func(t *Talk) { t.MarkedBreak = t.DoNotRecord && slices.Contains(breaks, breakOf(*t)) }
+	for i := range p.Talks {
+		mark(&p.Talks[i])
+	}
+	if p.Now != nil {
+		mark(p.Now)
+	}
+	return p, err
+}
+
+// setBreaks replaces a room's marked breaks. It ignores a room that has been deleted, because it may
+// have waited in an offline queue.
+type setBreaks struct {
+	Room   string        `json:"room"` // UUID
+	Breaks []markedBreak `json:"breaks,omitempty"`
+}
+
+func (setBreaks) Kind() string { return "talks.breaks.set/1" }
+
+func (c setBreaks) Apply(tx *state.Tx) (any, error) {
+	if err := tx.RequireTable(breaksTable); err != nil {
+		return nil, err
+	}
+	if _, err := tx.Exec(`DELETE FROM talk_break WHERE video_id IN (SELECT id FROM video WHERE uuid = ?)`, c.Room); err != nil {
+		return nil, err
+	}
+	for _, b := range c.Breaks {
+		_, err := tx.Exec(`INSERT OR REPLACE INTO talk_break SELECT id, ?, ?, ? FROM video WHERE uuid = ?`,
+			b.Talk, b.Title, b.Speakers, c.Room)
+		if err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
