@@ -22,7 +22,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 	o := federation.Options{
 		BaseURL: n.cfg.FederationURL(), URLIsProvisional: n.urlOnTrial, Version: n.opts.Version, Private: n.cfg.Federation.PrivateNetworks,
 		State: queuedWrites{Node: n.cluster, queue: n.queue}, Catalog: n.catalog, Faces: n.avatars, EarliestTime: n.agent.Now,
-		Busy:    func() bool { return len(n.hub.Streams()) > 0 },
+		Busy:    n.hub.HasLive,
 		Viewers: n.viewerCount, AddViews: n.audience.Add, NewEdge: n.newEdge, EdgePrefix: edge.Prefix,
 		FileSizes:         downloads.FileSizes,
 		Qualities:         downloads.Qualities,

@@ -5,7 +5,6 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/admin/publishedmedia"
-	"shoal/internal/live"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
@@ -54,5 +53,5 @@ func (n *database) otherBoards() []string {
 
 // isAnyStreamLive includes the streams of other nodes, which may share this one's line.
 func (n *streams) isAnyStreamLive() bool {
-	return slices.ContainsFunc(n.hub.Streams(), func(s *live.Stream) bool { return !s.Info().Ended }) || len(n.lives.Running()) > 0
+	return n.hub.HasLive() || len(n.lives.Running()) > 0
 }

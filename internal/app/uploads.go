@@ -32,7 +32,7 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 		IsUntracked:    n.replicas.Lifecycle.IsUntracked,
 		Alive:          n.agent.Alive,
 		NameOf:         n.statusBoard.NameOf,
-		Busy:           func() bool { return len(n.hub.Streams()) > 0 && n.statusBoard.Overloaded() },
+		Busy:           func() bool { return n.hub.HasLive() && n.statusBoard.Overloaded() },
 		FreeMemory:     n.statusBoard.Memory,
 		ReplicaCandidates: func() []string {
 			if n.cfg.Recordings.Copies < 2 {

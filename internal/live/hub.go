@@ -70,6 +70,11 @@ func (h *Hub) Streams() []*Stream {
 	return all
 }
 
+// HasLive reports whether any stream has not ended. An ended one stays in the hub for its last viewers.
+func (h *Hub) HasLive() bool {
+	return slices.ContainsFunc(h.Streams(), func(s *Stream) bool { return !s.Info().Ended })
+}
+
 // Drop removes s from the hub, unless another stream has already replaced it.
 func (h *Hub) Drop(s *Stream) {
 	h.mu.Lock()

@@ -470,6 +470,20 @@ func TestResumedStreamKeepsNumbersAndDiscontinuities(t *testing.T) {
 	}
 }
 
+func TestEndedStreamIsNotLive(t *testing.T) {
+	hub := NewHub(DefaultConfig())
+	f := &feed{t: t, s: hub.Open("live", media.Position{}), epoch: first}
+	assert.NoError(t, f.begin(media.Video))
+	f.parts(1, true)
+	if !hub.HasLive() {
+		t.Error("a running stream does not count")
+	}
+	f.s.End(first)
+	if hub.HasLive() || len(hub.Streams()) != 1 {
+		t.Errorf("after the end, HasLive is %t with %d streams, want false with 1", hub.HasLive(), len(hub.Streams()))
+	}
+}
+
 func BenchmarkAppend(b *testing.B) {
 	f := newFeed(b, DefaultConfig(), media.Video, media.Audio)
 	b.ReportAllocs()
