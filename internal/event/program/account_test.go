@@ -67,7 +67,11 @@ func checkAccount(t *testing.T, p importedProgram) {
 func questionsOf(p importedProgram) string {
 	var all []string
 	for _, q := range p.Questions {
-		all = append(all, q.Code+" "+strings.Join(q.Rows, " "))
+		about := strings.Join(q.Rows, " ")
+		if len(q.Columns) > 0 {
+			about = fmt.Sprint(q.Columns)
+		}
+		all = append(all, q.Code+" "+about)
 	}
 	return strings.Join(all, "; ")
 }

@@ -68,6 +68,9 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 	if isUnsureBreak(t.Title, t.Speakers) && !isPause {
 		im.ask(askBreak, im.row)
 	}
+	if mentionsCancellation(t.Title) {
+		im.ask(askCancelled, im.row)
+	}
 	im.places[key] = im.insert(room, t, choice.kind == breakRow || seemsBreak && choice.kind != talkRow)
 	return nil
 }

@@ -264,7 +264,9 @@ func isBreakKind(kinds string) bool {
 
 // IsBreak reports whether an entry of a stored program is a break or a meal. An entry without
 // DoNotRecord never is, because the organizer has chosen to record it like a talk.
-func IsBreak(t talks.Talk) bool { return t.DoNotRecord && (t.MarkedBreak || isBreak(t.Title, t.Speakers)) }
+func IsBreak(t talks.Talk) bool {
+	return t.DoNotRecord && (t.MarkedBreak || isBreak(t.Title, t.Speakers))
+}
 
 // findBreaks returns the IDs of the breaks in a stored program.
 func findBreaks(all []talks.Talk) []string {

@@ -68,7 +68,8 @@ var headings = [columnCount][]string{
 		location venue place where ort lieu lugar ubicacion luogo local`),
 	speakersColumn: strings.Fields(`speakers speaker speakernames speakername presenters presenter vortragende referenten referent
 		referentin referentinnen sprecher intervenants intervenant orateurs orateur ponentes ponente relatori relatore palestrantes
-		palestrante oradores orador authors author performers performer artists artist host who name`),
+		palestrante oradores orador authors author performers performer artists artist host who name
+		presentedby ledby hostedby facilitator leitung animepar presentepar animateur animatrice presentadopor acuradi apresentadopor`),
 	optOutColumn: strings.Fields(`donotrecord dontrecord dontrecordthissession norecording optout recordingoptout nichtaufzeichnen
 		nepasenregistrer nograbar nonregistrare naogravar`),
 	consentColumn: strings.Fields(`record recorded recording recordingconsent aufzeichnen aufzeichnung enregistrer enregistrement

@@ -79,6 +79,7 @@ type importer struct {
 	ids           map[string]int            // how often each of the file's IDs has occurred
 	isBreak       map[string]bool           // by ID
 	isRefused     map[string]bool           // by ID: the file itself forbids a recording
+	isGuessedRoom map[string]bool           // by name; see noteGuessedRooms
 	rowOf         map[string]*importedRow   // by the talk's ID
 	places        map[entryKey]entryPlace
 	asked         map[string]bool // by the question's code and the row's ID
@@ -105,15 +106,16 @@ func newImporter(d defaults) *importer {
 			TableColumns: []tableColumn{},
 			Questions:    []importQuestion{},
 		},
-		defaults:  d,
-		zones:     map[string]*time.Location{},
-		ids:       map[string]int{},
-		isBreak:   map[string]bool{},
-		isRefused: map[string]bool{},
-		rowOf:     map[string]*importedRow{},
-		places:    map[entryKey]entryPlace{},
-		asked:     map[string]bool{},
-		row:       &importedRow{},
+		defaults:      d,
+		zones:         map[string]*time.Location{},
+		ids:           map[string]int{},
+		isBreak:       map[string]bool{},
+		isRefused:     map[string]bool{},
+		isGuessedRoom: map[string]bool{},
+		rowOf:         map[string]*importedRow{},
+		places:        map[entryKey]entryPlace{},
+		asked:         map[string]bool{},
+		row:           &importedRow{},
 	}
 }
 

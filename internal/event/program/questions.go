@@ -18,11 +18,15 @@ const (
 	askRoom       = "odd_room"
 	askBreak      = "unsure_break"
 	askUnreadable = "unreadable"
+	askCancelled  = "maybe_cancelled"
+	askConsent    = "unclear_consent"
+	askColumn     = "unknown_column"
 )
 
 type importQuestion struct {
-	Code string   `json:"code" enum:"far_year,times_restart,no_length,overlap,odd_room,unsure_break,unreadable" doc:"far_year: the date is far from the parameter date, or else from today; see year. times_restart: the row starts before the one above it; see newDays. no_length: the talk ends when it starts. overlap: the talk shares time with another in its room. odd_room: the room is named like a person, a file or a column; see columns. unsure_break: the title could be that of a break or a talk; see rows. unreadable: see partial."`
-	Rows []string `json:"rows" doc:"The IDs of the rows in question. For odd_room, the first row of each room."`
+	Code    string   `json:"code" enum:"far_year,times_restart,no_length,overlap,odd_room,unsure_break,unreadable,maybe_cancelled,unclear_consent,unknown_column" doc:"far_year: the date is far from the parameter date, or else from today; see year. times_restart: the row starts before the one above it; see newDays. no_length: the talk ends when it starts. overlap: the talk shares time with another in its room. odd_room: the room is named like a person, a file or a column, or is only an unknown heading; see columns. unsure_break: the title could be that of a break or a talk; see rows. unreadable: see partial. maybe_cancelled: the row mentions a cancellation, or has an unusual status; see rows. unclear_consent: the talk is recorded, but its cell for that is neither yes nor no. unknown_column: a list has no speakers, and columns with unknown headings; see columns."`
+	Rows    []string `json:"rows" doc:"The IDs of the rows in question. For odd_room, the first row of each room."`
+	Columns []int    `json:"columns,omitempty" doc:"For unknown_column, the IDs of the columns in question."`
 }
 
 var (
@@ -34,20 +38,26 @@ var (
 		`^\p{Lu}\p{Ll}[\pL'’-]*,?( \p{Lu}\.| \p{Lu}\p{Ll}+| van| von| de| da| di){0,2} \p{Lu}[\pL'’-]*\p{Ll}$`)
 	// placeWords show that a name such as "Main Hall" is that of a room. They may end a compound.
 	placeWords = strings.Fields(`room hall stage track theater theatre auditorium studio lab space area lounge foyer lobby tent garden
-		library center centre house building floor workshop workshops ballroom gallery court cafe bar club park
+		library center centre house building floor workshop workshops ballroom gallery annex court cafe bar club park
 		raum saal halle buhne haus zelt salle amphi amphitheatre scene espace sala aula salon auditorio teatro palco`)
 )
 
-// ask adds a row to a question.
-func (im *importer) ask(code string, row *importedRow) {
+// question returns the question with a code, which it adds if necessary.
+func (im *importer) question(code string) *importQuestion {
 	i := slices.IndexFunc(im.Questions, func(q importQuestion) bool { return q.Code == code })
 	if i < 0 {
 		i = len(im.Questions)
-		im.Questions = append(im.Questions, importQuestion{Code: code})
+		im.Questions = append(im.Questions, importQuestion{Code: code, Rows: []string{}})
 	}
+	return &im.Questions[i]
+}
+
+// ask adds a row to a question.
+func (im *importer) ask(code string, row *importedRow) {
 	if key := code + " " + row.ID; !im.asked[key] {
 		im.asked[key] = true
-		im.Questions[i].Rows = append(im.Questions[i].Rows, row.ID)
+		question := im.question(code)
+		question.Rows = append(question.Rows, row.ID)
 	}
 }
 
@@ -93,7 +103,7 @@ func (im *importer) askAboutResult() {
 		if own < 0 || plainWord(room.Name) == "" {
 			continue
 		}
-		if speakers[plainWord(room.Name)] || isOddRoomName(room.Name) || holdsFiles(room.Talks) {
+		if im.isGuessedRoom[room.Name] || speakers[plainWord(room.Name)] || isOddRoomName(room.Name) || holdsFiles(room.Talks) {
 			im.ask(askRoom, im.rowOf[room.Talks[own].ID])
 		}
 	}

@@ -28,6 +28,9 @@ var roleNames = [...]string{
 	roomTitlesColumn: "room_titles",
 }
 
+// reasonUnused is why a column is ignored if its heading is unknown or not needed.
+const reasonUnused = "unused"
+
 type tableColumn struct {
 	ID      int    `json:"id" doc:"Identifies the column in the parameter columns. In the first table, it equals the number."`
 	Number  int    `json:"number" doc:"Counted from 1."`
@@ -140,6 +143,7 @@ func (h *header) speakerPositions(columns layout) (positions []int) {
 
 // listColumns adds the columns of a table that has been read to the reply.
 func (im *importer) listColumns(r *rowReader) {
+	first := len(im.TableColumns)
 	for i := range min(len(r.cells), maxHeadings) {
 		c := tableColumn{ID: im.columnID(i), Number: i + 1, Heading: cell(r.cells, i), Example: r.examples[i]}
 		if c.Heading == "" && c.Example == "" {
@@ -151,7 +155,7 @@ func (im *importer) listColumns(r *rowReader) {
 		switch {
 		case role != ignoredColumn:
 		case r.roles[i] != ignoredColumn:
-			c.Reason = "unused"
+			c.Reason = reasonUnused
 		case isChosen:
 			c.Reason = reasonChosen
 		default:
@@ -159,6 +163,7 @@ func (im *importer) listColumns(r *rowReader) {
 		}
 		im.TableColumns = append(im.TableColumns, c)
 	}
+	im.askAboutUnknownColumns(r, im.TableColumns[first:])
 	im.tables++
 }
 

@@ -18,6 +18,9 @@ type row struct {
 	rawTitle string // with any markup, which is part of a talk's ID
 	isBreak  bool
 
+	status              string // under a heading such as Status
+	hasCancellingRemark bool   // in another column that is left out
+
 	kind   rowKind // headingRow or leftOutRow if the row's place shows that it is no talk
 	reason string
 	err    error // why the row cannot be read
@@ -92,6 +95,7 @@ type rowReader struct {
 	blocks     []block
 	usedBlocks []block // the first ones, and those for further columns that later headings add
 	rows       []row
+	isStatus   map[int]bool        // by position
 	examples   [maxHeadings]string // each column's first cell that is not empty
 	previous   []string            // a grid's previous record
 	afterDay   bool                // that record was a day
@@ -99,7 +103,7 @@ type rowReader struct {
 
 // readRows reads the rows of a CSV file. The title's column is counted from 1, or is everyColumn.
 func (im *importer) readRows(text string, h header, title int) (*rowReader, error) {
-	r := &rowReader{header: h, choices: im.defaults.rows, isGrid: title == everyColumn}
+	r := &rowReader{header: h, choices: im.defaults.rows, isGrid: title == everyColumn, isStatus: h.findStatusColumns()}
 	if r.isGrid {
 		r.blocks = h.gridBlocks()
 	} else {
@@ -245,6 +249,7 @@ func (r *rowReader) readHeadings(rec record) {
 // addListRow adds the row of a table that has one talk in each row.
 func (r *rowReader) addListRow(rec record) {
 	current := r.blocks[0].read(rec)
+	r.readRemarks(rec, &current)
 	c := &current.cells
 	_, isDayNumber := parseRelativeDay(c[dateColumn])
 	isDay := isDayNumber || namesDay(c[dateColumn])

@@ -31,12 +31,18 @@ type table struct {
 	slot       row               // the latest row with a time of its own
 	slotRooms  map[string]bool   // the rooms that have a talk at that time
 	rooms      map[string]string // the first spelling of each room
+
+	usualStatus string
 }
 
 // readTable reads a CSV file.
 func (im *importer) readTable(text string) error {
 	text = lineEndings.Replace(text)
 	h, err := findHeader(text)
+	if marked := markDottedDays(text, cmp.Or(h.separator, ',')); marked != text {
+		text = marked
+		h, err = findHeader(text)
+	}
 	canAsk := im.defaults.partial || len(im.defaults.columns) > 0 // the user can name the missing column
 	if err != nil && (!canAsk || h.columns == nil) {
 		return err
@@ -61,6 +67,9 @@ func (im *importer) readTable(text string) error {
 		reader.addOther(rec, leftOutRow, reasonAboveTable)
 	}
 	im.listColumns(reader)
+	if reader.isGrid && !isTurned {
+		im.noteGuessedRooms(reader)
+	}
 	rows := reader.rows
 	if !h.columns.has(optOutColumn) && !h.columns.has(consentColumn) {
 		im.note(noteNoOptOut)
@@ -75,6 +84,8 @@ func (im *importer) readTable(text string) error {
 		halfDays:  newHalfDayGuesser(rows),
 		slotRooms: map[string]bool{},
 		rooms:     map[string]string{},
+
+		usualStatus: usualStatus(rows),
 	}
 	t.chooseDateOrder(rows)
 	for _, r := range rows {
@@ -196,6 +207,7 @@ func (t *table) accountFor(r *row) error {
 	if err := t.reject(t.addRow(r)); err != nil {
 		return fmt.Errorf("line %d: %w", r.line, err)
 	}
+	t.askAboutRemarks(r)
 	return nil
 }
 
@@ -228,6 +240,10 @@ func (t *table) addRow(r *row) (err error) {
 	switch {
 	case c[titleColumn] == "" && !isWanted:
 		t.leaveOutUntitled(r)
+		return nil
+	case (isCancellation(c[titleColumn]) || isCancellation(r.status)) && !isWanted:
+		t.leaveOut(reasonCancelled)
+		t.reserveTime(r)
 		return nil
 	case isMarked(c[allDayColumn]) && !isWanted:
 		t.leaveOut(noteAllDay)

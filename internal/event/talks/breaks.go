@@ -40,7 +40,9 @@ type markedBreak struct {
 	Speakers string `json:"speakers"`
 }
 
-func breakOf(t Talk) markedBreak { return markedBreak{Talk: t.ID, Title: t.Title, Speakers: t.Speakers} }
+func breakOf(t Talk) markedBreak {
+	return markedBreak{Talk: t.ID, Title: t.Title, Speakers: t.Speakers}
+}
 
 // SaveBreaks stores which talks of a room have MarkedBreak. Call it after Save. It does nothing until
 // all nodes support it, and such an entry then counts as a refusal.

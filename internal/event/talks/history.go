@@ -13,17 +13,17 @@ import (
 
 // Aired is a session of a room: all or part of a talk, or the time between two talks.
 type Aired struct {
-	Session    string
-	Room       string // UUID
-	RoomName   string
-	Talk       string // "" between talks
-	Title      string
-	Speakers   string
-	Unrecorded bool
-	IsMarkedBreak bool // see Talk.MarkedBreak
-	Start, End time.Time // End is zero while the session runs
-	ReplayID   int64     // 0 if there is no replay that the user may manage
-	Replay     Replay
+	Session       string
+	Room          string // UUID
+	RoomName      string
+	Talk          string // "" between talks
+	Title         string
+	Speakers      string
+	Unrecorded    bool
+	IsMarkedBreak bool      // see Talk.MarkedBreak
+	Start, End    time.Time // End is zero while the session runs
+	ReplayID      int64     // 0 if there is no replay that the user may manage
+	Replay        Replay
 
 	stream    int64
 	hasByline bool // Speakers come from the replay's description

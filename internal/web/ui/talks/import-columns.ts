@@ -56,10 +56,8 @@ function drawColumn(column: ImportedColumn, { imported, corrections, changed }: 
   return el("li", {}, description, field(select));
 }
 
-export function drawColumns(review: Review): HTMLElement {
-  return el(
-    "ul",
-    { class: "import-list" },
-    ...review.imported.tableColumns.map((column) => drawColumn(column, review)),
-  );
+/** Lists the columns with the given IDs, or else all. */
+export function drawColumns(review: Review, ids?: number[]): HTMLElement {
+  const columns = review.imported.tableColumns.filter(({ id }) => ids?.includes(id) ?? true);
+  return el("ul", { class: "import-list" }, ...columns.map((column) => drawColumn(column, review)));
 }

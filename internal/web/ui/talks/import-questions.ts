@@ -4,6 +4,7 @@ import { el } from "../dom.ts";
 import { Mistake } from "../form.ts";
 import { t } from "../i18n.ts";
 import { text } from "../studio/text.ts";
+import { drawColumns } from "./import-columns.ts";
 import type { ImportedRow, Review } from "./import-corrections.ts";
 import { drawRow, field, nameOf, RowPages } from "./import-row-list.ts";
 
@@ -47,7 +48,7 @@ function newDayCheckbox(row: ImportedRow, { corrections, changed }: Review): HTM
 function isCorrected({ code }: Question, row: string, { corrections }: Review): boolean {
   if (code === "far_year") return corrections.year !== 0;
   if (code === "times_restart") return corrections.newDays.has(row);
-  return code === "unsure_break" && corrections.rows.has(row);
+  return (code === "unsure_break" || code === "maybe_cancelled") && corrections.rows.has(row);
 }
 
 /** Draws a file's questions, and remembers which are answered and how many rows of each are shown. */
@@ -76,8 +77,8 @@ export class Questions {
 
   /** Returns the checkbox that accepts a result, unless corrections have answered the question. */
   private acceptance(question: Question, review: Review): HTMLElement | undefined {
-    const { code, rows } = question;
-    const keys = rows.filter((row) => !isCorrected(question, row, review)).map((row) => `${code} ${row}`);
+    const { code, rows, columns = [] } = question;
+    const keys = [...rows, ...columns.map(String)].filter((row) => !isCorrected(question, row, review)).map((row) => `${code} ${row}`);
     if (keys.length === 0) return undefined;
     const input = el("input", {
       type: "checkbox",
@@ -95,12 +96,13 @@ export class Questions {
     return field(el("label", { class: "check" }, input, text("span", "importreview.accept")));
   }
 
-  private answers({ code }: Question, rows: ImportedRow[], review: Review): HTMLElement[] {
+  private answers({ code, columns }: Question, rows: ImportedRow[], review: Review): HTMLElement[] {
     if (code === "far_year") {
       const years = new Set(rows.flatMap(({ start }) => (start ? new Date(start).getFullYear() : [])));
       return [el("strong", {}, [...years].join(", ")), yearSelect(review)];
     }
     if (code === "odd_room") return [el("strong", { dir: "auto" }, rows.map(({ room }) => room).join(" · "))];
+    if (code === "unknown_column") return [drawColumns(review, columns)];
     const pages = this.pages.get(code) ?? new RowPages(rowsPerQuestion);
     this.pages.set(code, pages);
     const newDay = (row: ImportedRow) => (code === "times_restart" ? newDayCheckbox(row, review) : undefined);

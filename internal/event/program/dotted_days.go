@@ -1,0 +1,54 @@
+package program
+
+import (
+	"regexp"
+
+	"strings"
+)
+
+// dottedPair matches what can be a time or a date without a year, such as 18.05.
+var dottedPair = regexp.MustCompile(`^\d\d?\.\d\d$`)
+
+// markDottedDays appends a dot to cells such as "Samstag 18.05", which makes them dates instead of days
+// with a time. It does so only if the file's first rows write their times without a day, and every cell
+// of that form is a possible date.
+func markDottedDays(text string, separator rune) string {
+	hasDottedDay := false
+	hasPlainTime := false
+	for _, rec := range readSample(text, separator) {
+		for _, raw := range rec.cells[:min(len(rec.cells), maxHeadings)] {
+			_, _, hasDay := cutDate(cleanText(raw))
+			switch {
+			case isDottedDay(cleanText(raw)):
+				hasDottedDay = true
+			case hasDay:
+				return text
+			case isTime(raw):
+				hasPlainTime = true
+			}
+		}
+	}
+	if !hasDottedDay || !hasPlainTime {
+		return text
+	}
+	// Later rows may have further days, so every cell is looked at. A quoted one may hold the separator.
+	cells := regexp.MustCompile(`"[^"\n]*"|[^"\n` + regexp.QuoteMeta(string(separator)) + `]+`)
+	return cells.ReplaceAllStringFunc(text, func(raw string) string {
+		content := strings.TrimRight(raw, `" `)
+		if !isDottedDay(cleanText(strings.TrimLeft(content, `" `))) {
+			return raw
+		}
+		return content + "." + raw[len(content):]
+	})
+}
+
+// isDottedDay reports whether a cell is a day's name and a pair of numbers that can be its date.
+func isDottedDay(text string) bool {
+	day, rest, ok := cutDate(text)
+	if !ok || !dottedPair.MatchString(rest) {
+		return false
+	}
+	_, hasDate := parseDate(day)
+	d, isDate := parseDate(rest)
+	return !hasDate && isDate && d.month <= 12
+}
