@@ -2,7 +2,6 @@ package program
 
 import (
 	"regexp"
-
 	"strings"
 )
 

@@ -78,7 +78,9 @@ export class Questions {
   /** Returns the checkbox that accepts a result, unless corrections have answered the question. */
   private acceptance(question: Question, review: Review): HTMLElement | undefined {
     const { code, rows, columns = [] } = question;
-    const keys = [...rows, ...columns.map(String)].filter((row) => !isCorrected(question, row, review)).map((row) => `${code} ${row}`);
+    const keys = [...rows, ...columns.map(String)]
+      .filter((row) => !isCorrected(question, row, review))
+      .map((row) => `${code} ${row}`);
     if (keys.length === 0) return undefined;
     const input = el("input", {
       type: "checkbox",
