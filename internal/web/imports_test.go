@@ -103,6 +103,7 @@ Toinen päivä,,,
 	p.Wait(waitTimeout, contains("#talk-program", "Summer break"))
 	open()
 	p.Wait(waitTimeout, contains("#import-questions", "2001")+" && "+contains("#import-rows", "No start time"))
+	p.Wait(waitTimeout, contains("#import-questions", "were not recognized")+" && "+visible(`#import-questions [aria-label="Puhuja"]`))
 	p.Click("#import-columns summary")
 	auditLayouts(t, p, "import-review")
 	p.Emulate(browser.Emulation{Width: 390, Height: 900, Phone: true})
