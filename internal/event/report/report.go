@@ -56,8 +56,8 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 	type key struct{ room, talk string }
 	positions := map[key]int{}
 	for _, s := range sessions {
-		isBreak := program.IsBreak(talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded, MarkedBreak: s.IsMarkedBreak})
-		if (s.Talk == "" || isBreak) && s.ReplayID == 0 {
+		entry := talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded, MarkedBreak: s.IsMarkedBreak}
+		if (s.Talk == "" || program.IsBreak(entry)) && s.ReplayID == 0 {
 			continue
 		}
 		audience, err := r.Attendance.Total(ctx, s.Session)
