@@ -3,9 +3,7 @@
 package acceptance
 
 import (
-	"bytes"
 	"cmp"
-	"encoding/binary"
 	"encoding/json"
 	"fmt"
 	"hash/crc32"
@@ -21,6 +19,7 @@ import (
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/recordings"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/peertube"
@@ -189,17 +188,7 @@ func (s standIn) checkBytes(h *site, videos ...string) {
 
 // inflatedClip returns a clip with 25 frames per second, each enlarged by an SEI filler payload.
 func inflatedClip(t *testing.T, fillerBytes int) *encoder.Clip {
-	c := *clip(t, "25 small")
-	payload := bytes.Repeat([]byte{0xff}, fillerBytes)
-	sei := slices.Concat([]byte{6, 3}, payload[:fillerBytes/255], []byte{byte(fillerBytes % 255)}, payload, []byte{0x80})
-	length := binary.BigEndian.AppendUint32(nil, uint32(len(sei)))
-	c.Frames = slices.Clone(c.Frames)
-	for i, tag := range c.Frames {
-		if tag.Type == encoder.Video && tag.IsFrame() {
-			c.Frames[i].Data = slices.Concat(tag.Data[:5], length, sei, tag.Data[5:])
-		}
-	}
-	return &c
+	return recordings.Inflate(clip(t, "25 small"), fillerBytes)
 }
 
 // broadcastAtOnce sends 6 s of video, which make a file of about 1 MB. The host may be nil.
