@@ -106,6 +106,7 @@ func commands(version string) *state.Registry {
 	publishing.RegisterOrphans(reg)
 	partial.Register(reg)
 	replica.RegisterUnexplained(reg)
+	trim.RegisterRecuts(reg)
 	markEssential(reg)
 	return reg
 }

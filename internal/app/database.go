@@ -19,6 +19,7 @@ import (
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/redate"
 	"shoal/internal/sys/clock"
+	"shoal/internal/storage/trim"
 )
 
 // database is the build step that holds the replicated state and the stores that use it.
@@ -32,6 +33,7 @@ type database struct {
 	catalog      *catalog.Catalog
 	offline      *offline.Store // the catalog, with the changes made without quorum
 	queue        *offline.Queue // the state for stores that work without quorum at a venue
+	recuts       *trim.Recuts   // the edits of timelines that this node has yet to finish
 	auth         *auth.Auth
 	review       *grants.Review
 	claims       *session.Store  // which node ingests each stream
@@ -93,6 +95,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.agent.Handle(offline.CopyService, n.queue.ServeCopy)
 	n.cluster, n.catalog = db, n.offline.Catalog
 	n.stores = newStores(db, n.queue, n.offline)
+	n.recuts = trim.OpenRecuts(filepath.Join(n.cfg.Data, "cluster", "edits.json"), n.log)
 	n.review = grants.NewReview(&n.later.grants)
 	n.auth = auth.New(auth.Options{
 		Catalog: n.offline, Config: n.cfg.Auth, Now: db.Now, CatchUp: db.CatchUp, OnAPITokenUse: n.apiTokens.RecordUse,

@@ -23,6 +23,7 @@ import (
 	"shoal/internal/live/capacity"
 	"shoal/internal/live/deadair"
 	"shoal/internal/media"
+	"shoal/internal/storage/timeline"
 	"shoal/internal/storage/trim"
 	"shoal/segmenter/replay"
 )
@@ -54,7 +55,9 @@ func newFeatures(o *outputs) *features {
 	n.attachRestream()
 	n.attachPublishing()
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
-	n.mount(trim.Routes{Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery}, Replicas: n.replicas})
+	editor := &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts}
+	n.mount(trim.Routes{Editor: editor, Replicas: n.replicas})
+	n.mount(&timeline.Service{Editor: editor, Talks: n.talks, State: n.queue, Replicas: n.replicas, Files: n.store, Now: n.cluster.Now})
 	n.station = n.attachStations()
 	n.capture = &capture.Service{
 		Capturer: &capture.Capturer{Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log},

@@ -72,8 +72,9 @@ func (n *Node) Run(ctx context.Context) error {
 	g.add(untilCanceled("retention", n.retention.Run))
 	g.add(untilCanceled("thumbnails", n.gallery.Run))
 	splitter := &trim.Splitter{
-		Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery},
+		Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts},
 		Files:  n.store, Replicas: n.replicas, Log: n.log,
+		OnAir: func() bool { return len(n.hub.Streams()) > 0 },
 	}
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	g.add(untilCanceled("uploads", n.runUploads))

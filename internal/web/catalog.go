@@ -37,6 +37,15 @@ func (c Catalog) Exists(ctx context.Context, kind Kind, ref string) bool {
 	return err == nil
 }
 
+// JoinedInto implements joinedVideos.
+func (c Catalog) JoinedInto(ctx context.Context, ref string) string {
+	v, err := c.Catalog.JoinedInto(ctx, ref)
+	if err != nil {
+		return ""
+	}
+	return catalog.ShortUUID(v.UUID)
+}
+
 // Brand returns a function for Handler.UseBrand that reads the instance's branding from source.
 func (c Catalog) Brand(source *branding.Source) func(context.Context) Brand {
 	return func(ctx context.Context) Brand {

@@ -24,7 +24,7 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			h.arrivals.wait(r.Context(), cpuBusy)
 		}
 		if !h.pages.Exists(r.Context(), kind, r.PathValue("ref")) {
-			h.servePage(w, r, "notfound", http.StatusNotFound)
+			h.serveMissing(w, r, kind)
 			return
 		}
 		// The page "live" is a stream's studio, which can broadcast from the browser's camera.

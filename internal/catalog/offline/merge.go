@@ -119,6 +119,11 @@ func (m *merge) applyChange(e entry) (value any, err error) {
 
 // restrict applies what a refused entry withdraws, apart from its limits.
 func (m *merge) restrict(e entry) error {
+	if c, ok := e.command.(effect.Multiple); ok {
+		for _, video := range c.Videos() {
+			m.contested[video] = true
+		}
+	}
 	if r, ok := e.command.(effect.Restrictor); ok {
 		if err := r.Restrict(m.tx); err != nil {
 			return err

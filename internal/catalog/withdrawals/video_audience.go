@@ -80,7 +80,9 @@ func (c catalogKinds) videoAudiences() Kind {
 // boundary between two replays, which replaces their recordings.
 func (c catalogKinds) deletedRecordings() Kind {
 	return Audiences{
-		Info:  Info{Name: "deletedRecording", Table: "deleted_recording", Commands: []string{"catalog.video.delete", "trim.cut.move"}},
+		Info: Info{Name: "deletedRecording", Table: "deleted_recording", Commands: []string{
+			"catalog.video.delete", "trim.cut.move", "trim.recut",
+		}},
 		List:  QueryLimits(deletedRecordingsQuery),
 		Apply: c.restrictVideo,
 	}

@@ -81,6 +81,15 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	if hasEpisodes {
 		episode = "(SELECT name FROM episode WHERE session_id = (SELECT id FROM session WHERE replay = v.uuid AND replay <> ''))"
 	}
+	hasParts, err := state.HasTable(ctx, q, "replay_part")
+	if err != nil {
+		return nil, err
+	}
+	streamOfPart := "NULL"
+	if hasParts {
+		streamOfPart = `(SELECT s.video_id FROM recording r CROSS JOIN replay_part p ON p.recording = r.session
+			CROSS JOIN session s ON s.uuid = p.session WHERE r.video_id = v.id)`
+	}
 	// v is the listed video, and stream is the live stream in the same channel that recorded it, if
 	// any. A talk is dated by when it was held (v.original, 0 if unknown).
 	//
@@ -94,7 +103,7 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 		CROSS JOIN channel c ON c.id = v.channel_id
 		CROSS JOIN account a ON a.id = v.account_id
 		LEFT JOIN video stream ON stream.is_live AND stream.channel_id = v.channel_id
-			AND stream.id = (SELECT video_id FROM session WHERE replay = v.uuid AND replay <> '')
+			AND stream.id = coalesce((SELECT video_id FROM session WHERE replay = v.uuid AND replay <> ''), `+streamOfPart+`)
 		WHERE (v.class BETWEEN 256 * ?1 AND 256 * ?1 + 255 OR v.class BETWEEN 256 * ?2 AND 256 * ?2 + 255)
 			AND v.state = ?3 AND NOT v.is_live
 		ORDER BY date, v.id`, catalog.Public, catalog.Internal, catalog.Published)

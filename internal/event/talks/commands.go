@@ -52,26 +52,30 @@ func (saveProgram) Kind() string { return "talks.program.save/2" }
 // Apply stores the program under the next revision, and withdraws the recordings of the talks that
 // have become DoNotRecord. It refuses an outdated revision, and the removal of the running talk.
 func (c saveProgram) Apply(tx *state.Tx) (any, error) {
+	return nil, withdrawingParts(tx, `room.id = ?`, c.Stream, func() error { return c.save(tx) })
+}
+
+func (c saveProgram) save(tx *state.Tx) error {
 	old, err := loadProgram(tx, c.Stream)
 	switch {
 	case err != nil:
-		return nil, err
+		return err
 	case old.Revision != c.Revision:
-		return nil, errChanged
+		return errChanged
 	case old.Now != nil && !slices.ContainsFunc(c.Talks, func(t Talk) bool { return t.ID == old.Now.ID }):
-		return nil, errTalkRunning
+		return errTalkRunning
 	case len(c.Talks) == 0:
-		return nil, c.remove(tx)
+		return c.remove(tx)
 	}
 	text, err := json.Marshal(c.Talks)
 	if err != nil {
-		return nil, err
+		return err
 	}
 	if err := tx.Change(catalog.ErrNotFound, `UPDATE live SET permanent = 1 WHERE video_id = ?`, c.Stream); err != nil {
-		return nil, err
+		return err
 	}
 	if _, err := tx.Exec(`INSERT OR REPLACE INTO talk_program VALUES (?, ?, ?)`, c.Stream, c.Revision+1, string(text)); err != nil {
-		return nil, err
+		return err
 	}
 	// A session that is already open (end_at = 0) may have begun without a program. It is assigned to
 	// the current mark, or to 0 if there is none. None of it is hidden yet (hidden_from is NULL), and
@@ -79,15 +83,15 @@ func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 	if _, err := tx.Exec(`INSERT INTO talk_session (session, mark, saves, hidden_from, rewind_from)
 		SELECT uuid, coalesce((SELECT number FROM talk_current WHERE video_id = ?1), 0), save_replay, NULL, 0
 		FROM session WHERE video_id = ?1 AND end_at = 0 ON CONFLICT DO NOTHING`, c.Stream); err != nil {
-		return nil, err
+		return err
 	}
 	for _, t := range c.Talks {
 		if _, err := tx.Exec(`UPDATE talk_mark SET title = ? WHERE video_id = ? AND talk = ?`, t.Title, c.Stream, t.ID); err != nil {
-			return nil, err
+			return err
 		}
 		if t.DoNotRecord {
 			if err := c.withdraw(tx, t.ID); err != nil {
-				return nil, err
+				return err
 			}
 		}
 	}
@@ -95,9 +99,9 @@ func (c saveProgram) Apply(tx *state.Tx) (any, error) {
 	// empty argument means that no ended session is included.
 	err = hideUnrecorded(tx, c.Stream, "")
 	if err != nil {
-		return nil, err
+		return err
 	}
-	return nil, limitRewind(tx, c.Stream, "")
+	return limitRewind(tx, c.Stream, "")
 }
 
 // remove deletes the program. It returns errTalkRunning while an open, recorded session still belongs

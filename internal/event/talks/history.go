@@ -13,7 +13,7 @@ import (
 
 // Aired is a session of a room: all or part of a talk, or the time between two talks.
 type Aired struct {
-	Session    string
+	Session    string // "" for a part that was cut out of a session afterwards
 	Room       string // UUID
 	RoomName   string
 	Talk       string // "" between talks
@@ -46,7 +46,10 @@ func (s *Store) History(ctx context.Context, f HistoryFilter) ([]Aired, error) {
 			return nil, err
 		}
 		slices.Reverse(all)
-		return all, addPlannedSpeakers(ctx, q, all)
+		if err := addPlannedSpeakers(ctx, q, all); err != nil {
+			return nil, err
+		}
+		return withParts(ctx, q, all)
 	})
 }
 

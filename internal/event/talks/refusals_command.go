@@ -102,10 +102,13 @@ func (c changeRefusals) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := c.storeRefusals(tx); err != nil {
-		return nil, err
-	}
-	if err := c.storeDoubts(tx); err != nil {
+	err = withdrawingParts(tx, `room.channel_id = ?`, c.Channel, func() error {
+		if err := c.storeRefusals(tx); err != nil {
+			return err
+		}
+		return c.storeDoubts(tx)
+	})
+	if err != nil {
 		return nil, err
 	}
 	after, err := c.sessionsInDoubt(tx)

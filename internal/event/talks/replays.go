@@ -42,33 +42,45 @@ const followsReplay = `EXISTS (SELECT 1 FROM session_continuation k CROSS JOIN s
 // Replays lists a stream's latest replays, oldest first. It leaves out those that belong to another
 // account than the stream.
 func (s *Store) Replays(ctx context.Context, stream int64) ([]Replay, error) {
-	// s is a session, m is the mark that started its talk (see sessionTables), and v is its replay.
-	all, err := state.Get(ctx, s.reader, func(q state.Querier) ([]Replay, error) {
-		return state.List(ctx, q, "replays of talks", func(row state.Row) (r Replay, err error) {
-			err = row.Scan(&r.UUID, &r.Talk, &r.Name, &r.Privacy, &r.Duration, &r.HasCut)
-			return r, err
-		}, `SELECT v.uuid, coalesce(m.talk, ''), v.name, v.privacy, v.duration, `+followsReplay+
-			sessionTables+` CROSS JOIN video v ON v.uuid = s.replay
-			WHERE s.video_id = ?1 AND v.account_id = (SELECT account_id FROM video WHERE id = ?1)
-			ORDER BY s.id DESC LIMIT ?2`,
-			stream, maxReplays)
-	})
-	slices.Reverse(all)
-	return all, err
+	parts, err := state.Get(ctx, s.reader, func(q state.Querier) ([]Part, error) { return Parts(ctx, q, stream) })
+	var all []Replay
+	for i := range parts {
+		if p := &parts[i]; p.isOfProgram() && !p.InOtherAccount {
+			all = append(all, p.replay())
+		}
+	}
+	return all[max(len(all)-maxReplays, 0):], err
 }
 
-// PreviousReplay returns the UUID of the replay that ends where the given one starts.
-func PreviousReplay(ctx context.Context, q state.Querier, replay string) (string, error) {
-	if ok, err := state.HasTable(ctx, q, "talk_session"); err != nil {
-		return "", err
-	} else if !ok {
-		return "", errNoCut
+// isOfProgram reports whether the part is a replay that was recorded with a program, or cut since.
+func (p *Part) isOfProgram() bool { return p.Video != "" && (p.hadProgram || p.Manual) }
+
+func (p *Part) replay() Replay {
+	return Replay{UUID: p.Video, Talk: p.Talk, Name: p.Name, Privacy: p.Privacy, Duration: p.Visible, HasCut: p.Follows}
+}
+
+// PartsAtCut returns the replay that ends where the given one starts, that one, and their stream.
+func PartsAtCut(ctx context.Context, q state.Querier, replay string) (earlier, later Part, stream int64, err error) {
+	ok, err := state.HasTable(ctx, q, "talk_session")
+	if err != nil {
+		return earlier, later, 0, err
 	}
-	// s is the replay's session, and p is the session that rolled over into it. The join with
-	// talk_session requires that p was recorded with a program.
-	return state.One(ctx, q, "previous replay", errNoCut, state.ScanColumn[string], `SELECT p.replay FROM session s
-		CROSS JOIN session_continuation k ON k.session = s.uuid CROSS JOIN session p ON p.uuid = k.previous
-		CROSS JOIN talk_session t ON t.session = p.uuid WHERE s.replay = ? AND s.replay <> '' AND p.replay <> ''`, replay)
+	if !ok {
+		return earlier, later, 0, errNoCut
+	}
+	stream, err = StreamOf(ctx, q, replay)
+	if catalog.IgnoreNotFound(err) != nil {
+		return earlier, later, 0, err
+	}
+	parts, err := Parts(ctx, q, stream)
+	if err != nil {
+		return earlier, later, 0, err
+	}
+	i := slices.IndexFunc(parts, func(p Part) bool { return p.Video == replay })
+	if i < 0 || !parts[i].Follows || !parts[i-1].isOfProgram() {
+		return earlier, later, 0, errNoCut
+	}
+	return parts[i-1], parts[i], stream, nil
 }
 
 // audience describes who may watch a replay, and who owns it.
@@ -83,6 +95,13 @@ type audience struct {
 // A replay of the time between talks is an exception. It is private only because it is of no interest,
 // so it counts as having the audience of the room's other replays until someone changes its privacy.
 func audienceOf(ctx context.Context, q state.Querier, replay string) (audience, error) {
+	placement, err := manualPlacement(ctx, q, replay)
+	if err != nil {
+		return audience{}, err
+	}
+	if placement != nil {
+		return audienceOfPart(ctx, q, replay, placement)
+	}
 	session, err := state.One(ctx, q, "session of a replay", errNoCut, state.ScanColumn[string],
 		`SELECT uuid FROM session WHERE replay = ? AND replay <> ''`, replay)
 	if err != nil {
@@ -113,6 +132,21 @@ func audienceOf(ctx context.Context, q state.Querier, replay string) (audience, 
 			coalesce(m.unrecorded, 0) OR t.held`+sessionTables+` CROSS JOIN video v ON v.uuid = s.replay
 			WHERE s.replay = ? AND s.replay <> ''`,
 		replay)
+}
+
+// audienceOfPart returns the audience of a replay that a person has cut, which is that of its video.
+func audienceOfPart(ctx context.Context, q state.Querier, replay string, p *Placement) (a audience, err error) {
+	var hashes string
+	var stream int64
+	err = q.QueryRowContext(ctx, `SELECT v.privacy, v.account_id,
+			(SELECT json_group_array(hash ORDER BY hash) FROM video_password WHERE video_id = v.id), s.video_id
+		FROM video v, session s WHERE v.uuid = ? AND s.uuid = ?`, replay, p.Session).Scan(&a.Privacy, &a.account, &hashes, &stream)
+	if err != nil {
+		return a, state.RowError(err, "audience of a replay", errNoCut)
+	}
+	refused, err := Refused(ctx, q, stream)
+	a.Passwords, a.unrecorded = []string{hashes}, len(p.Unrecorded) > 0 || slices.Contains(refused, p.Talk)
+	return a, err
 }
 
 // CheckMove refuses to move media from one replay to another if that would widen its audience. A Raft

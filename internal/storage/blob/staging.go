@@ -55,6 +55,9 @@ func (s *Store) NewDraft(session string) (*Draft, error) {
 	return d, nil
 }
 
+// Prepare does the slow part of Keep in advance.
+func (d *Draft) Prepare(ctx context.Context) { d.store.fillSampleCaches(ctx, d.Dir) }
+
 // Keep renames the draft into place, which makes it the session's recording.
 func (d *Draft) Keep() error {
 	d.store.fillSampleCaches(context.Background(), d.Dir)

@@ -18,7 +18,7 @@ func (r *Recording) CopyTo(dir string, check func() error) error {
 		return err
 	}
 	for _, l := range runs {
-		if err := r.copyRun(dir, l.Run, &Piece{Run: l.Run, entries: l.entries}, check); err != nil {
+		if err := r.copyRun(dir, l.Run, &Piece{Run: l.Run, entries: l.entries}, func(int64) error { return check() }); err != nil {
 			return fmt.Errorf("copy run %s: %w", l.Run.Name, err)
 		}
 	}
@@ -28,28 +28,95 @@ func (r *Recording) CopyTo(dir string, check func() error) error {
 // CopyRange is like CopyTo, but adds only the segments numbered in [from, to) that the recording in dir
 // lacks. r must not be a section. A corrupt index is an error, because the copy is to replace r.
 func (r *Recording) CopyRange(dir string, from, to uint64, check func() error) error {
-	runs, damaged, err := r.Listings()
+	return r.Copy(dir, CopyOptions{From: from, To: to, Step: func(int64) error { return check() }})
+}
+
+// CopyOptions describes a copy of the segments numbered in [From, To).
+type CopyOptions struct {
+	From, To uint64
+	// AfterGap marks the first copied segment as a discontinuity, so that players do not wait for the
+	// time that is missing before it.
+	AfterGap bool
+	// Step is called after each megabyte or segment that was written or verified, with its size, so the
+	// sizes add up to twice the copy's. An error stops the copy.
+	Step func(bytes int64) error
+}
+
+// Copy is like CopyRange. It copies every rendition, and reads only the range's part of each index.
+func (r *Recording) Copy(dir string, o CopyOptions) error {
+	runs, err := r.listRange(o.From, o.To)
 	if err != nil {
 		return err
-	} else if damaged > 0 {
-		return ErrDamaged
+	}
+	if o.AfterGap {
+		markDiscontinuous(runs)
 	}
 	existing, err := readListings(dir)
 	if err != nil {
 		return err
 	}
-	plan := PlanMerge(existing, Slice(runs, from, to))
+	plan := PlanMerge(existing, runs)
 	for i := range plan.Pieces {
 		source, _ := r.Run(plan.Pieces[i].From)
-		if err := r.copyRun(dir, source, &plan.Pieces[i], check); err != nil {
+		if err := r.copyRun(dir, source, &plan.Pieces[i], o.Step); err != nil {
 			return fmt.Errorf("copy run %s: %w", plan.Pieces[i].From, err)
 		}
 	}
 	return plan.ApplyCuts(dir)
 }
 
+// listRange is like Listings followed by Slice.
+func (r *Recording) listRange(from, to uint64) (all []Listing, err error) {
+	if err := r.refresh(); err != nil {
+		return nil, err
+	}
+	for _, id := range r.Renditions() {
+		for _, run := range r.Runs(id) {
+			l, err := r.listRunRange(run, from, to)
+			if err != nil {
+				return nil, err
+			}
+			if l.Len() > 0 {
+				all = append(all, l)
+			}
+		}
+	}
+	return all, nil
+}
+
+func (r *Recording) listRunRange(run Run, from, to uint64) (Listing, error) {
+	x, err := openIndex(r.dir, &run)
+	if err != nil {
+		return Listing{}, err
+	}
+	defer x.close()
+	position := func(number uint64) int { return int(min(number-min(number, run.First), uint64(x.entryCount))) }
+	i, j := position(from), position(to)
+	if i >= j {
+		return Listing{}, nil
+	}
+	entries, err := x.readEntries(i, j)
+	if err != nil {
+		return Listing{}, err
+	}
+	if i > 0 {
+		run.First += uint64(i)
+		run.Piece, run.Discontinuity = pieceAt(run.First), entries[0].Discontinuity
+	}
+	return Listing{Run: run, entries: entries}, nil
+}
+
+// markDiscontinuous flags the first run of each rendition. The runs must be ordered by rendition.
+func markDiscontinuous(runs []Listing) {
+	for i := range runs {
+		if i == 0 || runs[i].Run.Rendition != runs[i-1].Run.Rendition {
+			runs[i].Run.Discontinuity, runs[i].entries[0].Discontinuity = true, true
+		}
+	}
+}
+
 // copyRun copies a piece of a run into the recording in dir.
-func (r *Recording) copyRun(dir string, run Run, p *Piece, check func() error) error {
+func (r *Recording) copyRun(dir string, run Run, p *Piece, step func(int64) error) error {
 	source, err := r.Media(run)
 	if err != nil {
 		return err
@@ -61,14 +128,14 @@ func (r *Recording) copyRun(dir string, run Run, p *Piece, check func() error) e
 	}
 	for pw.Received() < p.Bytes() {
 		offset, n := p.SourceOffset(pw.Received())
-		_, err := io.CopyN(pw, io.NewSectionReader(source, offset, n), min(n, copyStep))
+		copied, err := io.CopyN(pw, io.NewSectionReader(source, offset, n), min(n, copyStep))
 		// Sync about once per copyBatch bytes, so that no large backlog stalls the recorders.
 		if err == nil && pw.Received()%copyBatch < copyStep {
 			err = syncData(pw.file)
 		}
-		if err = errors.Join(eofAsDamaged(err), check()); err != nil {
+		if err = errors.Join(eofAsDamaged(err), step(copied)); err != nil {
 			return errors.Join(err, pw.Close())
 		}
 	}
-	return pw.Finish(dir)
+	return pw.finish(dir, step)
 }

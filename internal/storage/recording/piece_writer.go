@@ -70,10 +70,13 @@ func (pw *PieceWriter) Close() error { return pw.file.Close() }
 // both into the recording in dir, which it creates if necessary. The index moves last, so the run
 // appears atomically. Finish closes the writer. If verification fails, the piece is discarded and
 // the error wraps ErrDamaged. After a success, Finish also fills the hash cache.
-func (pw *PieceWriter) Finish(dir string) error {
+func (pw *PieceWriter) Finish(dir string) error { return pw.finish(dir, func(int64) error { return nil }) }
+
+// finish is like Finish, and calls step with the size of each segment that it has verified.
+func (pw *PieceWriter) finish(dir string, step func(int64) error) error {
 	name := pw.piece.Run.Name
 	path := filepath.Join(pw.staging, name)
-	err := pw.writeIndex(path + indexExt)
+	err := pw.writeIndex(path+indexExt, step)
 	err = errors.Join(err, pw.file.Close())
 	if err == nil {
 		if err = os.MkdirAll(dir, 0o750); err == nil {
@@ -109,7 +112,7 @@ func removeIfExists(path string) error {
 }
 
 // writeIndex verifies the received media and writes its index to path.
-func (pw *PieceWriter) writeIndex(path string) (err error) {
+func (pw *PieceWriter) writeIndex(path string, step func(int64) error) (err error) {
 	piece := pw.piece
 	if pw.receivedBytes != piece.Bytes() {
 		return fmt.Errorf("received %d of %d bytes: %w", pw.receivedBytes, piece.Bytes(), ErrDamaged)
@@ -142,6 +145,9 @@ func (pw *PieceWriter) writeIndex(path string) (err error) {
 			return err
 		}
 		if err := w.writeEntry(&e); err != nil {
+			return err
+		}
+		if err := step(e.Size); err != nil {
 			return err
 		}
 	}

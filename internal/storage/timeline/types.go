@@ -6,7 +6,7 @@ import "time"
 type Query struct {
 	From  time.Time `json:"from" doc:"Leaves out the parts that end before this time."`
 	To    time.Time `json:"to" doc:"Leaves out the parts that start after this time."`
-	Shift *int64    `json:"shift" doc:"Replaces the estimate of the proposal's shift, in milliseconds."`
+	Shift *int64    `json:"shift" rule:"min=-3000000000000,max=3000000000000" doc:"Replaces the estimate of the proposal's shift, in milliseconds."`
 }
 
 // Timeline is what a stream has recorded in a range of time. Its times are those of the clock that

@@ -28,7 +28,7 @@ type newRecording struct {
 // failure or a crash leaves nothing to delete or to recover. If the command is applied although
 // commit fails, the recordings are therefore lost, so the command must record how to copy them
 // again.
-func (s *Splitter) createRecordings(all []newRecording, commit func() error) (err error) {
+func (s *Splitter) createRecordings(ctx context.Context, all []newRecording, commit func() error) (err error) {
 	var drafts []*blob.Draft
 	defer func() {
 		for _, draft := range drafts {
@@ -44,6 +44,7 @@ func (s *Splitter) createRecordings(all []newRecording, commit func() error) (er
 		if err := r.write(draft.Dir); err != nil {
 			return err
 		}
+		draft.Prepare(ctx) // or the videos would lack their media for long after commit
 	}
 	if err := commit(); err != nil {
 		return err

@@ -3,7 +3,6 @@ package trim
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"slices"
 	"time"
 
@@ -21,140 +20,143 @@ var (
 	}
 )
 
+// Indexes of the replays at a cut.
+const earlier, later = 0, 1
+
 // A cut is the boundary between the replays of two talks.
 type cut struct {
-	earlier, later side
-	version        string // see cutVersion
+	stream  string // UUID
+	parts   [2]talks.Part
+	version string // see cutVersion
 }
 
-// side is one of the replays at a cut.
-type side struct {
-	video catalog.Video
-	trim  Trim
-
-	// These are set by cut.open.
-	rec    *recording.Recording
-	end    uint64 // the first segment in rec that does not belong to the replay
-	points []recording.CutPoint
-	length time.Duration
+// cutMove describes a Recut that moves a cut. Its sources and targets are the cut's two replays.
+type cutMove struct {
+	Later   string `json:"later"`   // UUID of the replay that starts at the cut
+	Version string `json:"version"` // see cutVersion
+	From    int    `json:"from"`    // index of the replay that loses media
 }
-
-func (s *side) session() string { return s.video.Recordings[0].Session }
 
 // findCut returns the cut at the start of a replay. It fails if the cut cannot be moved, because
 // either replay was split by format or is trimmed at the cut.
-func (e *Editor) findCut(ctx context.Context, replay string) (*cut, error) {
-	c := &cut{later: side{video: catalog.Video{UUID: replay}}}
-	err := e.reader.Read(ctx, func(q state.Querier) (err error) {
-		c.earlier.video.UUID, err = talks.PreviousReplay(ctx, q, replay)
+func (e *Editor) findCut(ctx context.Context, replay string) (c cut, err error) {
+	err = e.reader.Read(ctx, func(q state.Querier) (err error) {
+		var stream int64
+		c.parts[earlier], c.parts[later], stream, err = talks.PartsAtCut(ctx, q, replay)
 		if err != nil {
 			return err
 		}
-		c.version, err = cutVersion(ctx, q, c.earlier.video.UUID, replay)
+		c.stream, err = state.Value[string](ctx, q, "stream", `SELECT uuid FROM video WHERE id = ?`, stream)
+		if err != nil {
+			return err
+		}
+		c.version, err = cutVersion(ctx, q, c.parts[earlier].Video, replay)
 		return err
 	})
 	if err != nil {
-		return nil, err
+		return c, err
 	}
-	for _, s := range []*side{&c.earlier, &c.later} {
-		s.video, err = e.Catalog.Video(ctx, s.video.UUID)
+	var trims [2]Trim
+	for i, part := range c.parts {
+		trims[i], err = e.Get(ctx, part.Recording)
 		if err != nil {
-			return nil, err
+			return c, err
 		}
-		if len(s.video.Recordings) != 1 {
-			return nil, catalog.ErrNotFound
-		}
-		s.trim, err = e.Get(ctx, s.session())
-		if err != nil {
-			return nil, err
-		}
-		if s.trim.Section.Format != (recording.Format{}) {
-			return nil, errCutCodecs
+		if trims[i].Section.Format != (recording.Format{}) {
+			return c, errCutCodecs
 		}
 	}
-	if c.earlier.trim.End > 0 || c.later.trim.Start > 0 {
-		return nil, errCutTrimmed
+	if trims[earlier].End > 0 || trims[later].Start > 0 {
+		return c, errCutTrimmed
 	}
 	return c, nil
 }
 
-// open opens both recordings with the given function, and reads their cut points. It returns
-// errCutCodecs if their formats could not be joined in one file.
-func (c *cut) open(ctx context.Context, videos *catalog.Catalog, open func(session string) (*recording.Recording, error)) error {
-	var formats []recording.Format
-	for _, s := range []*side{&c.earlier, &c.later} {
-		status, err := videos.RecordingStatus(ctx, s.session())
-		if err != nil {
-			return err
-		}
-		s.end = status.EndSegment
-		if s.trim.Section.Limited {
-			s.end = min(s.end, s.trim.Section.Limit)
-		}
-		s.rec, err = open(s.session())
-		if err != nil {
-			return err
-		}
-		view, err := s.rec.Section(recording.Section{Limited: true, Limit: s.end})
-		if err == nil {
-			s.points, s.length, err = view.CutPoints()
-		}
-		if err != nil {
-			return fmt.Errorf("read cut points: %w", err)
-		}
-		formats = append(formats, view.Formats()...)
-	}
-	for _, f := range formats {
-		if slices.ContainsFunc(formats, func(o recording.Format) bool { return !f.Fits(o) }) {
-			return errCutCodecs
-		}
-	}
-	return nil
+// openedCut is a cut with its recordings.
+type openedCut struct {
+	cut
+	sources []*Source
+	// targets lists the keyframes to which the cut can move, in order. Their times are relative to the
+	// cut, and so are negative in the earlier replay. Keyframes that would leave a replay without any
+	// untrimmed media are omitted.
+	targets []recording.CutPoint
 }
 
-// targets lists the keyframes to which the cut can move, in order. Their times are relative to the
-// cut, and so are negative in the earlier replay. Keyframes that would leave a replay without any
-// untrimmed media are omitted.
-func (c *cut) targets() (all []recording.CutPoint) {
-	for i, p := range c.earlier.points {
-		keepsMedia := i > 0 && p.Time > c.earlier.trim.Start
-		if p.Keyframe && keepsMedia {
-			p.Time -= c.earlier.length
-			all = append(all, p)
+// openCut opens both recordings. It returns errCutCodecs if they could not be joined in one file.
+func (e *Editor) openCut(ctx context.Context, c cut, open Opener) (*openedCut, error) {
+	var sources []*Source
+	var targets []recording.CutPoint
+	for i, part := range c.parts {
+		s, err := e.OpenSource(ctx, part, open)
+		if err != nil {
+			return nil, err
 		}
-	}
-	for i, p := range c.later.points {
-		keepsMedia := c.later.trim.End == 0 || p.Time < c.later.trim.End
-		if i == 0 { // the cut as it is now
-			p.Time = 0
-			all = append(all, p)
-		} else if p.Keyframe && keepsMedia {
-			all = append(all, p)
+		keyframes, err := s.Keyframes()
+		if err != nil {
+			return nil, err
 		}
+		if i == later {
+			targets = append(targets, recording.CutPoint{Position: s.stretches[0].First}) // the cut as it is now
+		}
+		start, end := s.Visible()
+		for _, p := range keyframes {
+			if p.Time <= start || p.Time >= end {
+				continue
+			}
+			if i == earlier {
+				p.Time -= s.Duration
+			}
+			targets = append(targets, p)
+		}
+		sources = append(sources, s)
 	}
-	return all
+	if !sources[earlier].Fits(sources[later]) {
+		return nil, errCutCodecs
+	}
+	return &openedCut{cut: c, sources: sources, targets: targets}, nil
 }
 
 // nearestTarget returns the target that is closest to offset. ok is false if offset is out of range.
-func (c *cut) nearestTarget(offset time.Duration) (target recording.CutPoint, ok bool) {
-	targets := c.targets()
-	if len(targets) == 0 {
-		return target, false
-	}
-	earliest := targets[0].Time - snapTolerance
-	latest := targets[len(targets)-1].Time + snapTolerance
+func (c *openedCut) nearestTarget(offset time.Duration) (target recording.CutPoint, ok bool) {
+	earliest := c.targets[0].Time - snapTolerance
+	latest := c.targets[len(c.targets)-1].Time + snapTolerance
 	if offset < earliest || offset > latest {
 		return target, false
 	}
-	return slices.MinFunc(targets, func(a, b recording.CutPoint) int {
+	return slices.MinFunc(c.targets, func(a, b recording.CutPoint) int {
 		return cmp.Compare((a.Time - offset).Abs(), (b.Time - offset).Abs())
 	}), true
 }
 
-// direction returns the replay that loses media if the cut moves by offset, and the one that gains it.
-func (c *cut) direction(offset time.Duration) (from, to *side) {
-	if offset < 0 {
-		return &c.earlier, &c.later
+// moveTo returns the edit that moves the cut to another of its targets. Both replays keep their
+// audiences, because talks.CheckMove has to allow the move.
+func (c *openedCut) moveTo(target recording.CutPoint) *Recut {
+	from, at := later, target.Time
+	if target.Time < 0 {
+		from, at = earlier, target.Time+c.sources[earlier].Duration
 	}
-	return &c.later, &c.earlier
+	var pieces []Piece
+	for i, s := range c.sources {
+		if i == from {
+			pieces = append(pieces,
+				Piece{Source: i, To: target.Number, End: at},
+				Piece{Source: i, From: target.Number, To: catalog.NoEndSegment, Start: at, End: s.Duration})
+		} else {
+			pieces = append(pieces, Piece{Source: i, To: catalog.NoEndSegment, End: s.Duration})
+		}
+	}
+	var targets []Target
+	for i, own := range [][]Piece{pieces[:from+1], pieces[from+1:]} {
+		part := &c.parts[i]
+		targets = append(targets, Target{
+			Pieces:     own,
+			Keeps:      i,
+			Talk:       part.Talk,
+			Unrecorded: part.Unrecorded,
+			Manual:     part.Manual,
+			Labels:     Labels{KeepAudience: true, Refused: true}, // no talk is chosen anew
+		})
+	}
+	move := &cutMove{Later: c.parts[later].Video, Version: c.version, From: from}
+	return &Recut{Stream: c.stream, Sources: c.sources, Targets: targets, move: move}
 }

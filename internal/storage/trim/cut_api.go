@@ -2,7 +2,6 @@ package trim
 
 import (
 	"errors"
-	"io/fs"
 	"net/http"
 	"slices"
 	"time"
@@ -10,10 +9,20 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/api"
 	"shoal/internal/event/talks"
-	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
-	"shoal/internal/storage/replica"
 )
+
+// States of a request to move a cut.
+const (
+	moveIdle    = "idle"
+	moveRunning = "moving"
+	moveFailed  = "failed"
+	moveNoSpace = "no_space"
+)
+
+// ErrUnavailable is the reply to an edit of media that this node lacks.
+var ErrUnavailable = api.CodeErrorf(http.StatusServiceUnavailable, "cut_unavailable",
+	"Some of the recording has not reached this server. Connect the device that recorded it, and try again later.")
 
 type cutChange struct {
 	Offset  int64  `json:"offset" rule:"required,min=-86400000,max=86400000" doc:"Milliseconds by which the replay starts later, or earlier if negative. The nearest keyframe is used."`
@@ -66,62 +75,73 @@ func (t Routes) forwardCut(c *api.Call) (forwarded bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	sessions := []string{cut.earlier.session(), cut.later.session()}
+	return t.Forward(c, []string{cut.parts[earlier].Recording, cut.parts[later].Recording}), nil
+}
+
+// Forward passes a request to a node that has some recordings, if this node lacks any of them. It
+// reports whether that node has replied.
+func (t Routes) Forward(c *api.Call, sessions []string) bool {
 	lacks := func(session string) bool {
 		if _, err := t.Replicas.Open(session); err != nil {
 			return true
 		}
 		return t.Replicas.Truncated(session)
 	}
-	if !slices.ContainsFunc(sessions, lacks) {
-		return false, nil
-	}
-	return t.Replicas.Pass(c.Writer, c.Request, sessions), nil
+	return slices.ContainsFunc(sessions, lacks) && t.Replicas.Pass(c.Writer, c.Request, sessions)
 }
 
 // openCut finds and opens the cut at the start of the call's video. The caller must be allowed to
 // manage the earlier replay too.
-func (t Routes) openCut(c *api.Call, open func(session string) (*recording.Recording, error)) (*cut, error) {
+func (t Routes) openCut(c *api.Call, open Opener) (*openedCut, error) {
 	cut, err := t.Editor.findCut(c.Context(), c.Video.UUID)
 	if err != nil {
 		return nil, err
 	}
-	if err := c.CheckOwner(c.CanManage(&cut.earlier.video)); err != nil {
+	previous, err := t.Editor.Catalog.Video(c.Context(), cut.parts[earlier].Video)
+	if err != nil {
 		return nil, err
 	}
-	err = cut.open(c.Context(), t.Editor.Catalog, open)
-	if isUnavailable(err) {
-		err = api.CodeErrorf(http.StatusServiceUnavailable, "cut_unavailable",
-			"Some of the recording has not reached this server. Connect the device that recorded it, and try again later.")
+	if err := c.CheckOwner(c.CanManage(&previous)); err != nil {
+		return nil, err
 	}
-	return cut, err
-}
-
-// isUnavailable reports whether err means that this node lacks all or part of a recording.
-func isUnavailable(err error) bool {
-	reasons := []error{blob.ErrNotFound, fs.ErrNotExist, replica.ErrUnreachable, replica.ErrIncomplete}
-	return slices.ContainsFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
+	opened, err := t.Editor.openCut(c.Context(), cut, open)
+	if IsUnavailable(err) {
+		return nil, ErrUnavailable
+	}
+	return opened, err
 }
 
 func (t Routes) getCut(c *api.Call, _, _ *api.None) (cutReply, error) {
 	// Read the state first, so that a finished move is reported with its result.
-	moveState := t.Editor.moves.state(c.Video.UUID)
+	progress := t.Editor.Recuts.progress(func(_, key string) bool { return key == c.Video.UUID })
 	cut, err := t.openCut(c, t.Replicas.Open)
 	if err != nil {
 		return cutReply{}, err
 	}
-	return cut.reply(moveState), nil
+	return cut.reply(moveState(progress)), nil
 }
 
-func (c *cut) reply(moveState string) cutReply {
+func moveState(p Progress) string {
+	switch {
+	case p.Running:
+		return moveRunning
+	case errors.Is(p.Err, errNoSpace):
+		return moveNoSpace
+	case p.Err != nil:
+		return moveFailed
+	}
+	return moveIdle
+}
+
+func (c *openedCut) reply(moveState string) cutReply {
 	reply := cutReply{
-		Previous:         c.earlier.video.UUID,
-		PreviousDuration: c.earlier.length.Milliseconds(),
+		Previous:         c.parts[earlier].Video,
+		PreviousDuration: c.sources[earlier].Duration.Milliseconds(),
 		Offsets:          []int64{},
 		Version:          c.version,
 		State:            moveState,
 	}
-	for _, p := range c.targets() {
+	for _, p := range c.targets {
 		reply.Offsets = append(reply.Offsets, p.Time.Milliseconds())
 	}
 	return reply
@@ -143,23 +163,20 @@ func (t Routes) moveCut(c *api.Call, _ *api.None, body *cutChange) (cutReply, er
 	if target.Time == 0 { // the nearest keyframe is where the cut already is
 		return cut.reply(moveIdle), nil
 	}
-	from, to := cut.direction(target.Time)
+	edit := cut.moveTo(target)
 	err = t.Editor.reader.Read(ctx, func(q state.Querier) error {
-		return talks.CheckMove(ctx, q, from.video.UUID, to.video.UUID)
+		return talks.CheckMove(ctx, q, cut.parts[edit.move.From].Video, cut.parts[1-edit.move.From].Video)
 	})
 	if err != nil {
 		return cutReply{}, err
 	}
-	// Before anything is copied, propose an empty command to find out whether the cluster has
-	// quorum and supports moving cuts. A cluster that is ready refuses it with errCutChanged.
-	_, err = t.Editor.proposer.Propose(ctx, moveCutV2{})
-	if !errors.Is(err, errCutChanged) {
-		return cutReply{}, err
-	}
-	queued := t.Editor.moves.add(move{cut: cut, target: target})
-	if !queued {
+	err = t.Editor.Submit(ctx, edit)
+	if errors.Is(err, ErrBusy) {
 		return cutReply{}, api.CodeErrorf(http.StatusServiceUnavailable, api.CodeServerBusy,
 			"Other cuts are being moved. Try again when they are done.")
+	}
+	if err != nil {
+		return cutReply{}, err
 	}
 	return cut.reply(moveRunning), nil
 }

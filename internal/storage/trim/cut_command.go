@@ -47,7 +47,7 @@ func (c moveCutV2) Apply(tx *state.Tx) (any, error) {
 }
 
 // moveCut is the Raft command that moves the cut, or boundary, between the replays of two adjacent
-// talks. It replaces the recordings and captions of both.
+// talks. It replaces the recordings and captions of both. Once all nodes run 0.7.0, recut is used instead.
 type moveCut struct {
 	Version string      `json:"version"` // the cutVersion from which the move was planned
 	From    string      `json:"from"`    // UUID of the replay that loses media
@@ -106,14 +106,24 @@ func (r *movedReplay) apply(tx *state.Tx) (err error) {
 		r.Trim.Session, int64(r.Duration), r.Bytes,
 		r.Tracks.Width, r.Tracks.Height, r.Tracks.Rate, r.Tracks.Video, r.Tracks.Audio, r.OldSession)
 	exec(`INSERT INTO deleted_recording VALUES (?) ON CONFLICT DO NOTHING`, r.OldSession)
-	exec(`DELETE FROM caption WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, r.Video)
+	if err != nil {
+		return err
+	}
+	return r.applyCaptionsAndTrim(tx)
+}
+
+func (r *movedReplay) applyCaptionsAndTrim(tx *state.Tx) error {
+	if _, err := tx.Exec(`DELETE FROM caption WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, r.Video); err != nil {
+		return err
+	}
 	for _, language := range slices.Sorted(maps.Keys(r.Captions)) {
-		exec(`INSERT INTO caption (video_id, language, updated, body) SELECT id, ?, 0, ? FROM video WHERE uuid = ?`,
+		_, err := tx.Exec(`INSERT INTO caption (video_id, language, updated, body) SELECT id, ?, 0, ? FROM video WHERE uuid = ?`,
 			language, r.Captions[language], r.Video)
+		if err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		_, err = r.Trim.Apply(tx)
-	}
+	_, err := r.Trim.Apply(tx)
 	return err
 }
 

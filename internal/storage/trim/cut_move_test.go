@@ -37,6 +37,15 @@ type room struct {
 // newRoom ends the second talk with the given number of segments. If unreachable is set, the cluster
 // ends it without that ingest node.
 func newRoom(t *testing.T, segments int, unreachable string) *room {
+	return newRoomWith(t, segments, unreachable, registerRecuts)
+}
+
+func registerRecuts(reg *state.Registry) {
+	talks.RegisterDetails(reg)
+	RegisterRecuts(reg)
+}
+
+func newRoomWith(t *testing.T, segments int, unreachable string, register func(*state.Registry)) *room {
 	db := fsmtest.New(t, func(reg *state.Registry) {
 		catalog.Register(reg)
 		streamconfig.Register(reg)
@@ -47,6 +56,7 @@ func newRoom(t *testing.T, segments int, unreachable string) *room {
 		replica.Register(reg)
 		Register(reg)
 		RegisterCuts(reg)
+		register(reg)
 	})
 	r := &room{site: &site{t: t, db: db, nodes: map[string]*siteNode{}}, catalog: catalog.New(db, db)}
 	r.sessions = [2]string{showSession, broadcast.NextSession(showSession)}
@@ -96,12 +106,16 @@ func (r *room) move(ctx context.Context, n *siteNode, segment uint64) error {
 		return err
 	}
 	open := func(session string) (*recording.Recording, error) { return n.replicas.OpenFullLength(ctx, session) }
-	if err := c.open(ctx, n.Catalog, open); err != nil {
+	opened, err := n.openCut(ctx, c, open)
+	if err != nil {
 		return err
 	}
-	targets := c.targets()
-	i := slices.IndexFunc(targets, func(p recording.CutPoint) bool { return p.Number == segment })
-	return n.moveCut(ctx, move{cut: c, target: targets[i]})
+	i := slices.IndexFunc(opened.targets, func(p recording.CutPoint) bool { return p.Number == segment })
+	o, err := n.newOrder(ctx, opened.moveTo(opened.targets[i]))
+	if err != nil {
+		return err
+	}
+	return n.recut(ctx, o)
 }
 
 // contents lists the segments that a node has of each replay, and counts its other directories.
@@ -176,6 +190,17 @@ func TestMoveCutWhileBoardIsOff(t *testing.T) {
 	}
 }
 
+// TestMoveCutDuringUpgrade uses a cluster that lacks the command of Shoal 0.7.0.
+func TestMoveCutDuringUpgrade(t *testing.T) {
+	t.Parallel()
+	r := newRoomWith(t, 3, "", func(*state.Registry) {})
+	n := r.boot("a", t.TempDir(), "aaa", "...aaa")
+	assert.NoError(t, r.move(t.Context(), n, 2))
+	r.settle("01 2345", n)
+	assert.NoError(t, r.move(t.Context(), n, 4))
+	r.settle("0123 45", n)
+}
+
 func TestMoveCutWaitsForBoard(t *testing.T) {
 	for name, tt := range map[string]struct{ second, unreachable string }{
 		"server has a gap":        {second: "...a.a"},
@@ -229,7 +254,7 @@ func TestMoveCutAfterCrash(t *testing.T) {
 			if when == "copying" {
 				ctx = crashingContext{Context: context.Background(), data: n.data}
 			}
-			r.onMove = func(c moveCutV2) error {
+			r.onMove = func(c state.Command) error {
 				if when == "after the command" {
 					r.apply(c)
 				}
@@ -248,8 +273,8 @@ func TestMoveCutAppliedLate(t *testing.T) {
 	t.Parallel()
 	r := newRoom(t, 3, "")
 	n := r.boot("a", t.TempDir(), "aaa", "...aaa")
-	var proposed moveCutV2
-	r.onMove = func(c moveCutV2) error {
+	var proposed state.Command
+	r.onMove = func(c state.Command) error {
 		proposed = c
 		return state.ErrUnknownOutcome
 	}

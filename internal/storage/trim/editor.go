@@ -27,11 +27,12 @@ type Thumbnails interface {
 	Want(uuid string)
 }
 
-// Editor sets a video's trim, and updates the video's chapters to match.
+// Editor sets a video's trim, and updates the video's chapters to match. It also starts a Recut.
 type Editor struct {
 	*Store
 	Catalog    *catalog.Catalog
 	Thumbnails Thumbnails
+	Recuts     *Recuts
 }
 
 // Request describes the part of a recording to keep.

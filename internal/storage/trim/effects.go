@@ -3,13 +3,25 @@ package trim
 import "shoal/internal/sys/effect"
 
 // These declarations say whether each command can take content away from viewers, and whether a node
-// may queue it without quorum. Only setTrim may be queued.
+// may queue it without quorum. Only setTrim and recut may be queued.
 
 func (c *setTrim) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Trim, Withdraws: effect.Sometimes, Offline: &effect.Offline{
 		Target: effect.Target{Session: c.Session},
 		Label:  "trim",
 	}}
+}
+
+// Declare names a source whose video stays. The queue would take the video of any other for one that a
+// user has deleted. The command is proposed in the background, without its user.
+func (c *recut) Declare() effect.Declaration {
+	var target effect.Target
+	for _, t := range c.Targets {
+		if t.Keeps != NewVideo {
+			target.Session = c.Sources[t.Keeps].Session
+		}
+	}
+	return effect.Declaration{Subject: effect.Trim, Withdraws: effect.Sometimes, Offline: &effect.Offline{Target: target, Automatic: true}}
 }
 
 func (*moveCut) Declare() effect.Declaration { return effect.Online(effect.Trim, effect.Sometimes) }

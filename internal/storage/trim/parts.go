@@ -67,7 +67,7 @@ func (s *Splitter) copyParts(ctx context.Context, rec *recording.Recording, part
 			return err
 		}
 	}
-	return s.createRecordings(copies, commit)
+	return s.createRecordings(ctx, copies, commit)
 }
 
 // copyPart copies a view into dir, and describes the result in part.

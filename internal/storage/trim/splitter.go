@@ -27,6 +27,7 @@ const (
 type Replicas interface {
 	Open(session string) (*recording.Recording, error)
 	OpenComplete(ctx context.Context, session string) (*recording.Recording, error)
+	OpenFullLength(ctx context.Context, session string) (*recording.Recording, error)
 	IsLost(ctx context.Context, session string) (bool, error)
 	Remove(session string) error
 	Wake()
@@ -40,6 +41,7 @@ type Splitter struct {
 	*Editor
 	Files    *blob.Store
 	Replicas Replicas
+	OnAir    func() bool // reports whether this node has a running stream
 	Log      *slog.Logger
 
 	checked map[string]checkedVersion
@@ -67,7 +69,7 @@ type splitError struct {
 
 func (e *splitError) Unwrap() error { return e.error }
 
-// Run splits replays and moves cuts until ctx ends.
+// Run splits replays and carries out edits until ctx ends.
 func (s *Splitter) Run(ctx context.Context) error {
 	s.checked, s.failed = map[string]checkedVersion{}, map[string]failedCheck{}
 	tick := retry.NewTicker(scanInterval)
@@ -78,11 +80,9 @@ func (s *Splitter) Run(ctx context.Context) error {
 		case session := <-s.lookups:
 			s.check(ctx, session)
 			continue
-		case m := <-s.moves.waiting:
-			err := s.moveCut(ctx, m)
-			s.moves.finish(m.later.video.UUID, err)
-			if err != nil {
-				s.Log.Warn("failed to move the cut between two replays", "video", m.later.video.UUID, "error", err)
+		case <-s.Recuts.wake:
+			if o, ok := s.Recuts.next(); ok {
+				s.runOrder(ctx, o)
 			}
 			continue
 		case <-tick.Next():

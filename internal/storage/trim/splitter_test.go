@@ -47,7 +47,7 @@ type site struct {
 	// onSplit replaces the proposal of a split that has parts, if it is set.
 	onSplit func(splitReplayV3) error
 	// onMove replaces the proposal that moves a cut, if it is set.
-	onMove func(moveCutV2) error
+	onMove func(state.Command) error
 
 	nodes   map[string]*siteNode
 	offline string
@@ -84,7 +84,7 @@ func (s *site) Propose(ctx context.Context, c state.Command) (any, error) {
 	if c, ok := c.(splitReplayV3); ok && len(c.Parts) > 0 && s.onSplit != nil {
 		return nil, s.onSplit(c)
 	}
-	if c, ok := c.(moveCutV2); ok && s.onMove != nil {
+	if isMove := c.Kind() == (recut{}).Kind() || c.Kind() == (moveCutV2{}).Kind(); isMove && s.onMove != nil {
 		return nil, s.onMove(c)
 	}
 	return s.db.Propose(ctx, c)
@@ -108,7 +108,8 @@ func (s *site) start(id, data string) *siteNode {
 	log := slog.New(slog.NewTextHandler(s.t.Output(), nil))
 	files, err := blob.Open(data, blob.Config{}, log, prometheus.NewRegistry())
 	assert.NoError(s.t, err)
-	editor := &Editor{Store: NewStore(s, s.db), Catalog: catalog.New(s.db, s.db), Thumbnails: s}
+	recuts := OpenRecuts(filepath.Join(data, "edits.json"), log)
+	editor := &Editor{Store: NewStore(s, s.db), Catalog: catalog.New(s.db, s.db), Thumbnails: s, Recuts: recuts}
 	replicas, err := replica.New(replica.Options{
 		Self: id, Config: replica.DefaultConfig(), Proposer: s.db, State: s.db, Catalog: editor.Catalog, Store: files, Sections: editor.Section,
 		Network: s, Bucket: s.bucket, IndexCacheDir: filepath.Join(data, "cache"), Log: log, Metrics: prometheus.NewRegistry(),
@@ -120,7 +121,10 @@ func (s *site) start(id, data string) *siteNode {
 		},
 	})
 	assert.NoError(s.t, err)
-	splitter := &Splitter{Editor: editor, Files: files, Replicas: replicas, Log: log, checked: map[string]checkedVersion{}, failed: map[string]failedCheck{}}
+	splitter := &Splitter{
+		Editor: editor, Files: files, Replicas: replicas, OnAir: func() bool { return false }, Log: log,
+		checked: map[string]checkedVersion{}, failed: map[string]failedCheck{},
+	}
 	s.nodes[id] = &siteNode{splitter, data, replicas}
 	return s.nodes[id]
 }

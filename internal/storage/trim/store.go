@@ -5,8 +5,8 @@
 // restored backups. It can be changed or undone at any time.
 //
 // If a replay's codecs or audio settings change during the broadcast, the same row also limits the
-// replay to one format, and the rest becomes further replays (see Splitter). The Splitter also moves
-// the cut between the replays of two talks.
+// replay to one format, and the rest becomes further replays (see Splitter). The Splitter also
+// carries out the edits of a stream's timeline, such as a moved cut (see Recut).
 package trim
 
 import (
@@ -84,7 +84,6 @@ type Store struct {
 	reader   state.Reader
 	catalog  *catalog.Catalog
 	lookups  chan string // sessions that were recently looked up, for the Splitter
-	moves    *moveQueue
 
 	mu       sync.Mutex
 	index    uint64 // Raft index at which the cached sections were read
@@ -97,7 +96,7 @@ type Store struct {
 func NewStore(p state.Proposer, r state.Reader) *Store {
 	return &Store{
 		proposer: p, reader: state.TableReader(r, "trim"), catalog: catalog.New(p, r),
-		lookups: make(chan string, 16), moves: newMoveQueue(), sections: map[string]recording.Section{},
+		lookups: make(chan string, 16), sections: map[string]recording.Section{},
 	}
 }
 

@@ -60,3 +60,10 @@ type Restrictor interface {
 	// Restrict applies that part. It is a step of a Raft command, so it must never change.
 	Restrict(*state.Tx) error
 }
+
+// A Multiple is a command that changes or creates more videos than its Target. If a merge refuses it,
+// no later command of that queue may make any of them more public.
+type Multiple interface {
+	// Videos returns their UUIDs, as the board knows them.
+	Videos() []string
+}

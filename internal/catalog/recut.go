@@ -1,0 +1,117 @@
+package catalog
+
+import (
+	"context"
+	"time"
+
+	"github.com/google/uuid"
+
+	"shoal/cluster/state"
+)
+
+// This file has the catalog's share of an edit that cuts replays anew. The functions whose names end
+// in Tx are steps of a Raft command, so their effects must not change once they are released.
+
+const joinedTable = `
+CREATE TABLE joined_video (
+	uuid TEXT PRIMARY KEY, -- of a video that no longer exists
+	video_id INTEGER NOT NULL REFERENCES video ON DELETE CASCADE, -- where its media went
+	privacy INTEGER NOT NULL -- that it had
+) STRICT, WITHOUT ROWID;
+CREATE INDEX joined_video_target ON joined_video (video_id);`
+
+// RegisterJoins adds the table for JoinReplayTx.
+func RegisterJoins(reg *state.Registry) {
+	reg.AddSchema(state.Schema{Package: "joined", Steps: []string{joinedTable}})
+}
+
+// DatedName returns the default name of a stream's replay that starts at a time.
+func DatedName(stream string, start time.Time) string { return datedName(stream, start.UTC()) }
+
+// ReplayRevision is a change that can only narrow a replay's audience.
+type ReplayRevision struct {
+	Name, Description *string
+	Original          *int64 // Unix milliseconds
+	Private           bool
+	NoDownload        bool
+}
+
+// ReviseReplayTx changes a replay.
+func ReviseReplayTx(tx *state.Tx, video string, r ReplayRevision) error {
+	update := updateVideo{UUID: video, Description: r.Description, Original: r.Original}
+	if r.Name != nil {
+		update.Name = new(truncateUTF16(*r.Name, maxVideoName))
+	}
+	if r.Private {
+		update.Privacy = new(Private)
+	}
+	if r.NoDownload {
+		update.Download = new(false)
+	}
+	_, err := update.Apply(tx)
+	return err
+}
+
+// VideoOfRecordingTx is like Catalog.VideoOfRecording.
+func VideoOfRecordingTx(tx *state.Tx, session string) (Video, error) {
+	return videoOfRecording(context.Background(), tx, session)
+}
+
+// CopyReplayTx creates a private video with a replay's details and no recording, and returns its ID.
+func CopyReplayTx(tx *state.Tx, replay Video, video string) (int64, error) {
+	v := replay
+	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, video, "", 0, 0, 0
+	v.Privacy, v.Created, v.Updated = Private, tx.Now(), tx.Now()
+	if err := writeVideo(tx, &v); err != nil {
+		return 0, err
+	}
+	return v.ID, writeTags(tx, &v)
+}
+
+// AddRecordingTx gives a video a recording that was copied from others. It gets the age of the first,
+// so that an edit does not postpone a limit on the age of replays.
+func AddRecordingTx(tx *state.Tx, video int64, r Recording, first string) error {
+	_, err := tx.Exec(`INSERT INTO recording
+		(session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)
+		SELECT ?, v.id, v.account_id, 0, r.made, ?, ?, ?, ?, ?, ?, ? FROM video v, recording r WHERE v.id = ? AND r.session = ?`,
+		r.Session, int64(r.Duration), r.Bytes, r.Width, r.Height, r.Rate, r.HasVideo, r.HasAudio, video, first)
+	if err != nil {
+		return err
+	}
+	_, err = tx.Exec(`UPDATE video SET aspect = ? WHERE id = ?`, r.aspect(), video)
+	return err
+}
+
+// JoinReplayTx deletes a replay whose media has moved to another, which gets its views, its sessions
+// and its URL.
+func JoinReplayTx(tx *state.Tx, from, into *Video) error {
+	for _, statement := range []string{
+		`UPDATE video SET views = views + (SELECT views FROM video WHERE id = ?1) WHERE id = ?2`,
+		`UPDATE session SET replay = (SELECT uuid FROM video WHERE id = ?2)
+			WHERE replay = (SELECT uuid FROM video WHERE id = ?1) AND replay <> ''`,
+		`UPDATE joined_video SET video_id = ?2 WHERE video_id = ?1`,
+		`INSERT OR REPLACE INTO joined_video SELECT uuid, ?2, privacy FROM video WHERE id = ?1`,
+	} {
+		if _, err := tx.Exec(statement, from.ID, into.ID); err != nil {
+			return err
+		}
+	}
+	return removeVideo(tx, from, "")
+}
+
+// JoinedInto returns the video into which a replay was joined, given that replay's UUID or short UUID.
+// Anyone who knows an unlisted video's UUID can watch it, so the result is ErrNotFound unless the video
+// is public, or is shared in the same way as the replay was.
+func (c *Catalog) JoinedInto(ctx context.Context, ref string) (Video, error) {
+	id, err := ParseShortUUID(ref)
+	if full, fullErr := uuid.Parse(ref); fullErr == nil {
+		id, err = full.String(), nil
+	}
+	if err != nil {
+		return Video{}, ErrNotFound
+	}
+	return state.Find(ctx, state.TableReader(c.reader, "joined_video"), ErrNotFound, func(q state.Querier) (Video, error) {
+		return videoBy(ctx, q, `v.id = (SELECT target.id FROM joined_video j CROSS JOIN video target ON target.id = j.video_id
+			WHERE j.uuid = ? AND (target.privacy = ? OR target.privacy = j.privacy AND j.privacy <> ?))`, id, Public, Private)
+	})
+}

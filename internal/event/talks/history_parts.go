@@ -1,0 +1,77 @@
+package talks
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cluster/state"
+)
+
+// withParts corrects a history for the replays that were cut on the timeline. A session takes the
+// times and the talk of the part that has its replay. Each other part gets an entry without a session.
+func withParts(ctx context.Context, q state.Querier, all []Aired) ([]Aired, error) {
+	var streams []int64
+	for _, a := range all {
+		if !slices.Contains(streams, a.stream) {
+			streams = append(streams, a.stream)
+		}
+	}
+	for _, stream := range streams {
+		parts, err := Parts(ctx, q, stream)
+		if err != nil {
+			return nil, err
+		}
+		program, err := readProgram(ctx, q, stream)
+		if err != nil {
+			return nil, err
+		}
+		for i := range parts {
+			if parts[i].Edited {
+				all = addPart(all, &parts[i], &program)
+			}
+		}
+	}
+	slices.SortStableFunc(all, func(a, b Aired) int { return a.Start.Compare(b.Start) })
+	return all, nil
+}
+
+func addPart(all []Aired, p *Part, program *Program) []Aired {
+	isListed := false
+	for i := range all {
+		a := &all[i]
+		if a.Replay.UUID != p.Video {
+			continue
+		}
+		a.describe(p, program)
+		if isListed { // the session was joined to an earlier one, and adds only its audience
+			a.End, a.ReplayID, a.Replay = a.Start, 0, Replay{}
+		}
+		isListed = true
+	}
+	i := slices.IndexFunc(all, func(a Aired) bool { return a.Session == p.Session })
+	if isListed || i < 0 || p.InOtherChannel {
+		return all
+	}
+	added := Aired{Room: all[i].Room, RoomName: all[i].RoomName, stream: all[i].stream}
+	added.describe(p, program)
+	return append(all, added)
+}
+
+func (a *Aired) describe(p *Part, program *Program) {
+	a.ReplayID, a.Replay = p.VideoID, p.replay()
+	if !p.Manual {
+		return
+	}
+	a.Start, a.End = p.Start, p.End
+	if a.Talk == p.Talk {
+		return
+	}
+	var talk Talk
+	if i := program.index(p.Talk); i >= 0 {
+		talk = program.Talks[i]
+	}
+	a.Talk, a.Title, a.Unrecorded = p.Talk, talk.Title, talk.DoNotRecord
+	if !a.hasByline {
+		a.Speakers = talk.Speakers
+	}
+}

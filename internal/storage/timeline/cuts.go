@@ -1,0 +1,140 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sort"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/storage/recording"
+	"shoal/internal/storage/trim"
+)
+
+// This file turns the times of wanted parts into ranges of segments.
+
+// cut is a place between two segments. A cut between two parts is at the start of the second.
+type cut struct {
+	part    int    // index in view.parts, or their number for the end
+	segment uint64 // 0 at the part's start
+	offset  time.Duration
+}
+
+func (c cut) compare(o cut) int { return cmp.Or(cmp.Compare(c.part, o.part), cmp.Compare(c.segment, o.segment)) }
+
+// draft is a part as it will be. Its pieces name their sources by their indexes in view.parts.
+type draft struct {
+	WantedPart
+	pieces []trim.Piece
+	isRest bool // nobody has asked for it, but its media must go somewhere
+}
+
+// cutter finds cuts. It keeps the keyframes of one part at a time, because the cuts come in order.
+type cutter struct {
+	*view
+	loaded    *entry
+	keyframes []recording.CutPoint
+}
+
+// nearest returns the cut that is nearest to a time.
+func (c *cutter) nearest(ctx context.Context, t time.Time) (cut, error) {
+	i := sort.Search(len(c.parts), func(i int) bool { return !c.parts[i].Start.Before(t) }) - 1
+	if i < 0 {
+		return cut{}, nil
+	}
+	e, end := c.parts[i], cut{part: i + 1}
+	if err := c.open(ctx, e); err != nil {
+		return end, err
+	}
+	switch {
+	case !t.Before(e.End):
+		return end, nil
+	case e.locked != "" && t.Sub(e.Start) < trim.MinGap:
+		return cut{part: i}, nil
+	case e.locked != "" && e.End.Sub(t) < trim.MinGap:
+		return end, nil
+	case e.locked != "":
+		return end, lockError(e)
+	}
+	if c.loaded != e {
+		keyframes, err := e.source.Keyframes()
+		if err != nil {
+			return end, err
+		}
+		c.loaded, c.keyframes = e, keyframes
+	}
+	offset := e.source.OffsetAt(t)
+	best, distance := cut{part: i}, offset
+	for _, p := range c.keyframes {
+		if d := (p.Time - offset).Abs(); d < distance {
+			best, distance = cut{part: i, segment: p.Number, offset: p.Time}, d
+		}
+	}
+	if e.source.Duration-offset < distance {
+		return end, nil
+	}
+	return best, nil
+}
+
+// drafts returns the wanted parts that have media, and the rests of the parts that they cover partly.
+func (v *view) drafts(ctx context.Context, wanted []WantedPart) (all []draft, err error) {
+	c := &cutter{view: v}
+	var previous cut
+	for i, w := range wanted {
+		if !w.Start.Before(w.End) || i > 0 && w.Start.Before(wanted[i-1].End) {
+			return nil, api.Invalid("parts", "must be in order, and must not be empty or overlap")
+		}
+		// The running part has grown since the client saw it.
+		if slices.ContainsFunc(v.parts, func(e *entry) bool { return e.Video == "" && e.Start.Equal(w.Start) && e.Talk == w.Talk }) {
+			continue
+		}
+		from, err := c.nearest(ctx, w.Start)
+		if err != nil {
+			return nil, err
+		}
+		to, err := c.nearest(ctx, w.End)
+		if err != nil {
+			return nil, err
+		}
+		if from.compare(to) >= 0 {
+			continue
+		}
+		for _, e := range v.parts[from.part:to.part] { // nearest has opened a part that to divides
+			if err := v.open(ctx, e); err != nil {
+				return nil, err
+			}
+		}
+		all = append(append(all, v.rests(previous, from)...), draft{WantedPart: w, pieces: v.pieces(from, to)})
+		previous = to
+	}
+	if len(all) == 0 {
+		return nil, api.Invalid("parts", "must contain some of the recording")
+	}
+	return append(all, v.rests(previous, cut{part: len(v.parts)})...), nil
+}
+
+// rests returns a draft for each incomplete part between two cuts.
+func (v *view) rests(from, to cut) (all []draft) {
+	for _, p := range v.pieces(from, to) {
+		if !p.IsWhole() {
+			all = append(all, draft{pieces: []trim.Piece{p}, isRest: true})
+		}
+	}
+	return all
+}
+
+// pieces returns the media between two cuts.
+func (v *view) pieces(from, to cut) (all []trim.Piece) {
+	for at := from; at.compare(to) < 0; at = (cut{part: at.part + 1}) {
+		p := trim.Piece{Source: at.part, From: at.segment, To: catalog.NoEndSegment, Start: at.offset}
+		if at.part == to.part {
+			p.To, p.End = to.segment, to.offset
+		} else if source := v.parts[at.part].source; source != nil {
+			p.End = source.Duration
+		}
+		all = append(all, p)
+	}
+	return all
+}

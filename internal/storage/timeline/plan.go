@@ -1,0 +1,311 @@
+package timeline
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"net/http"
+	"slices"
+	"time"
+
+	"shoal/internal/api"
+	"shoal/internal/catalog"
+	"shoal/internal/storage/trim"
+)
+
+var (
+	errChanged = conflict("timeline_changed", "The recordings have changed. Reload the page and try again.")
+	errBusy    = conflict("timeline_busy", "Other changes are being applied. Try again when they are done.")
+	errLocked  = conflict("timeline_locked", "That would change a part that cannot be edited now.")
+	errApart   = conflict("timeline_locked", "Those parts cannot be joined, because the server was reset between them.")
+	errCodecs  = conflict("cut_codecs", "Those parts cannot be joined, because the encoder's codecs or audio settings changed.")
+
+	errUnrecorded = conflict("cut_unrecorded", "That part may contain a talk that must not be recorded, so it has to become private.")
+	errNoSpace    = api.CodeErrorf(http.StatusInsufficientStorage, "timeline_no_space",
+		"There is not enough free disk space to apply these changes. Free some space, or change fewer parts at a time.")
+)
+
+func conflict(code, detail string) error { return api.CodeErrorf(http.StatusConflict, code, detail) }
+
+func lockError(e *entry) error {
+	if e.locked == lockedUnavailable {
+		return trim.ErrUnavailable
+	}
+	return errLocked
+}
+
+// Preview returns the outcome of an edit.
+func (s *Service) Preview(ctx context.Context, stream *catalog.Video, mayManage Access, e Edit) (Preview, error) {
+	_, preview, err := s.plan(ctx, stream, mayManage, e)
+	return preview, err
+}
+
+// Apply starts an edit in the background, and returns the outcome that it will have.
+func (s *Service) Apply(ctx context.Context, stream *catalog.Video, mayManage Access, e Edit) (Preview, error) {
+	if s.Progress(stream.UUID).State == StateRunning {
+		return Preview{}, errBusy
+	}
+	recut, preview, err := s.plan(ctx, stream, mayManage, e)
+	switch {
+	case err != nil:
+		return preview, err
+	case len(recut.Targets) == 0:
+		return preview, nil
+	case !preview.Fits:
+		return preview, errNoSpace
+	}
+	err = s.Editor.Submit(ctx, recut)
+	switch {
+	case errors.Is(err, trim.ErrBusy):
+		return preview, errBusy
+	case errors.Is(err, trim.ErrChanged):
+		return preview, errChanged
+	}
+	return preview, err
+}
+
+// planner turns drafts into a trim.Recut.
+type planner struct {
+	*view
+	recut   trim.Recut
+	entries []*entry // of recut.Sources
+	drafts  []*draft // of recut.Targets
+}
+
+func (s *Service) plan(ctx context.Context, stream *catalog.Video, mayManage Access, edit Edit) (*trim.Recut, Preview, error) {
+	v, err := s.load(ctx, stream, mayManage)
+	if err != nil {
+		return nil, Preview{}, err
+	}
+	if edit.Version != v.version() {
+		return nil, Preview{}, errChanged
+	}
+	drafts, err := v.drafts(ctx, edit.Parts)
+	if err != nil {
+		return nil, Preview{}, err
+	}
+	p := &planner{view: v, recut: trim.Recut{Stream: stream.UUID}}
+	for i := range drafts {
+		if err := p.add(ctx, &drafts[i], drafts); err != nil {
+			return nil, Preview{}, err
+		}
+	}
+	guess, err := v.guess(ctx, p.entries, nil)
+	if err != nil {
+		return nil, Preview{}, err
+	}
+	p.assignVideos()
+	for i := range p.recut.Targets {
+		if err := p.label(i, drafts, guess.slots); err != nil {
+			return nil, Preview{}, err
+		}
+	}
+	preview, err := p.preview(ctx, drafts, guess.slots)
+	return &p.recut, preview, err
+}
+
+// isWanted reports whether a person has given a talk to one of the drafts.
+func isWanted(drafts []draft, talk string) bool {
+	return talk != "" && slices.ContainsFunc(drafts, func(d draft) bool { return !d.isRest && d.Talk == talk })
+}
+
+// add makes a draft a target, unless it is an existing part.
+func (p *planner) add(ctx context.Context, d *draft, all []draft) error {
+	first := p.parts[d.pieces[0].Source]
+	if d.isRest && !isWanted(all, first.Talk) {
+		d.Talk = first.Talk
+	}
+	if len(d.pieces) == 1 && d.pieces[0].IsWhole() && d.Talk == first.Talk && (d.Title == "" || d.Title == first.Name) {
+		return nil
+	}
+	if d.Talk != "" && p.indexOf(d.Talk) < 0 && !p.isPlaced(d.Talk) {
+		return api.Invalid("parts", "must name talks of the program")
+	}
+	target := trim.Target{Keeps: trim.NewVideo, Talk: d.Talk, Manual: true}
+	var previous *trim.Source
+	for _, piece := range d.pieces {
+		e := p.parts[piece.Source]
+		if err := p.addSource(ctx, e); err != nil {
+			return err
+		}
+		if previous != nil && !previous.Fits(e.source) {
+			return errCodecs
+		}
+		if previous != nil && !previous.Precedes(e.source) {
+			return errApart
+		}
+		piece.Source, previous = slices.Index(p.entries, e), e.source
+		target.Pieces = append(target.Pieces, piece)
+	}
+	p.recut.Targets, p.drafts = append(p.recut.Targets, target), append(p.drafts, d)
+	return nil
+}
+
+func (p *planner) addSource(ctx context.Context, e *entry) error {
+	if slices.Contains(p.entries, e) {
+		return nil
+	}
+	if e.locked != "" {
+		return lockError(e)
+	}
+	_, err := p.Replicas.OpenFullLength(ctx, e.Recording)
+	if trim.IsUnavailable(err) {
+		return trim.ErrUnavailable
+	}
+	p.entries, p.recut.Sources = append(p.entries, e), append(p.recut.Sources, e.source)
+	return err
+}
+
+// assignVideos decides which target keeps each video, with its links and comments.
+func (p *planner) assignVideos() {
+	type claim struct {
+		target, source int
+		rank           []time.Duration // the highest wins
+	}
+	weight := map[bool]time.Duration{true: 1}
+	var claims []claim
+	for i, t := range p.recut.Targets {
+		for _, piece := range t.Pieces {
+			e := p.entries[piece.Source]
+			start, end := e.source.Visible()
+			claims = append(claims, claim{target: i, source: piece.Source, rank: []time.Duration{
+				weight[e.Video == p.stream.UUID], // a one-time stream must stay, because its sessions do
+				weight[t.Talk != "" && t.Talk == e.Talk],
+				weight[!slices.Contains(p.refused, t.Talk)],
+				max(min(piece.End, end)-max(piece.Start, start), 0),
+				piece.End - piece.Start,
+			}})
+		}
+	}
+	slices.SortStableFunc(claims, func(a, b claim) int { return slices.Compare(b.rank, a.rank) })
+	kept := map[int]bool{}
+	for _, c := range claims {
+		if t := &p.recut.Targets[c.target]; t.Keeps == trim.NewVideo && !kept[c.source] {
+			t.Keeps, kept[c.source] = c.source, true
+		}
+	}
+}
+
+// label decides on a target's texts, and on what limits its audience.
+func (p *planner) label(index int, all []draft, estimates []slot) error {
+	t, d := &p.recut.Targets[index], p.drafts[index]
+	isNew := t.Keeps == trim.NewVideo
+	talkChanges := isNew || p.entries[t.Keeps].Talk != t.Talk
+	if talkChanges {
+		t.Labels = p.textsOf(t)
+	}
+	if d.Title != "" {
+		t.Name = &d.Title
+	}
+	t.Refused = slices.Contains(p.refused, t.Talk)
+	t.FollowsUnrecorded = index > 0 && p.isRefusal(p.recut.Targets[index-1].Talk) && t.Pieces[0].From > 0
+
+	gainsUnrecorded := false
+	for _, piece := range t.Pieces {
+		e := p.entries[piece.Source]
+		found := p.unrecordedIn(e, Period{Start: e.source.StartAt(piece.Start), End: e.source.EndAt(piece.End)}, estimates)
+		gainsUnrecorded = gainsUnrecorded || piece.Source != t.Keeps && len(found) > 0
+		// Whoever gives an unrecorded talk a part says that it is not in the others that they list.
+		t.Unrecorded = append(t.Unrecorded, slices.DeleteFunc(found, func(talk string) bool { return !d.isRest && isWanted(all, talk) })...)
+	}
+	slices.Sort(t.Unrecorded)
+	t.Unrecorded = slices.Compact(t.Unrecorded)
+
+	t.KeepAudience = d.KeepPrivacy && !isNew
+	if t.KeepAudience && (gainsUnrecorded || t.Refused && talkChanges) && p.entries[t.Keeps].Privacy != catalog.Private {
+		return errUnrecorded
+	}
+	t.Private = t.Refused && talkChanges || t.Untrims(p.recut.Sources) && !t.KeepAudience
+	return nil
+}
+
+// textsOf returns the texts of a target that is new or has another talk.
+func (p *planner) textsOf(t *trim.Target) trim.Labels {
+	if i := p.indexOf(t.Talk); i >= 0 {
+		talk := p.program[i]
+		labels := trim.Labels{Name: &talk.Title, Description: new(talk.Description(p.stream.Name, p.stream.Description)), Room: &p.stream.Name}
+		if p.isBreak(t.Talk) {
+			labels.Room = new("")
+		}
+		return labels
+	}
+	start, _ := t.Period(p.recut.Sources)
+	labels := trim.Labels{Name: new(catalog.DatedName(p.stream.Name, start)), Room: new("")}
+	if slices.ContainsFunc(t.Pieces, func(piece trim.Piece) bool { return p.entries[piece.Source].Talk != "" }) {
+		labels.Description = &p.stream.Description // instead of that talk's
+	}
+	return labels
+}
+
+func (p *planner) preview(ctx context.Context, all []draft, estimates []slot) (Preview, error) {
+	var parts []PlannedPart
+	var positions []int // of the targets in parts
+	for i := range all {
+		index := slices.Index(p.drafts, &all[i])
+		if index < 0 {
+			same := p.describe(p.parts[all[i].pieces[0].Source], estimates)
+			parts = append(parts, PlannedPart{
+				Video: same.Video, Title: same.Title, Start: same.Start, End: same.End,
+				Talk: same.Talk, Privacy: same.Privacy, Unrecorded: same.Unrecorded,
+			})
+			continue
+		}
+		part, err := p.previewTarget(ctx, &p.recut.Targets[index])
+		if err != nil {
+			return Preview{}, err
+		}
+		parts, positions = append(parts, part), append(positions, i)
+	}
+	removed := []RemovedPart{}
+	for source, e := range p.entries {
+		if into := trim.JoinedInto(p.recut.Targets, source); into >= 0 {
+			removed = append(removed, RemovedPart{Video: e.Video, Title: e.Name, Into: positions[into]})
+		}
+	}
+	disk, bytes := p.Files.Disk(), p.recut.Bytes()
+	free := max(disk.Spare(), 0)
+	return Preview{Parts: parts, Removed: removed, Bytes: bytes, Free: free, Fits: bytes <= free || disk.Err != nil}, nil
+}
+
+func (p *planner) previewTarget(ctx context.Context, t *trim.Target) (PlannedPart, error) {
+	start, end := t.Period(p.recut.Sources)
+	part := PlannedPart{
+		Start:      start,
+		End:        end,
+		Talk:       t.Talk,
+		Privacy:    int(catalog.Private),
+		Changed:    true,
+		Untrims:    t.Untrims(p.recut.Sources),
+		Unrecorded: append([]string{}, t.Unrecorded...),
+	}
+	if p.isRefusal(t.Talk) && !slices.Contains(part.Unrecorded, t.Talk) {
+		part.Unrecorded = append(part.Unrecorded, t.Talk)
+	}
+	if t.Keeps == trim.NewVideo {
+		part.Title = *t.Name
+		return part, nil
+	}
+	kept := p.entries[t.Keeps]
+	widens, err := p.widens(ctx, t)
+	part.Video, part.Title = kept.Video, *cmp.Or(t.Name, &kept.Name)
+	part.BecomesPrivate = kept.Privacy != catalog.Private && (t.Private || widens && !t.KeepAudience)
+	if !part.BecomesPrivate {
+		part.Privacy = int(kept.Privacy)
+	}
+	return part, err
+}
+
+// widens reports whether the video that a target keeps has viewers whom one of its sources excludes.
+// The command decides that again.
+func (p *planner) widens(ctx context.Context, t *trim.Target) (bool, error) {
+	viewers := map[int]catalog.Viewers{}
+	for _, piece := range t.Pieces {
+		e := p.entries[piece.Source]
+		hashes, err := p.Editor.Catalog.PasswordHashes(ctx, e.Video)
+		if err != nil {
+			return false, err
+		}
+		viewers[piece.Source] = catalog.Viewers{Privacy: e.Privacy, Passwords: hashes}
+	}
+	return slices.ContainsFunc(t.Pieces, func(piece trim.Piece) bool { return viewers[t.Keeps].Exceeds(viewers[piece.Source]) }), nil
+}

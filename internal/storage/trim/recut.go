@@ -1,0 +1,255 @@
+package trim
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/event/talks"
+)
+
+// NewVideo is the Target.Keeps of a part that gets a new, private video.
+const NewVideo = -1
+
+// ErrChanged means that a replay has changed since an edit was planned.
+var ErrChanged error = errCutChanged
+
+// Piece is a range of a Source.
+type Piece struct {
+	Source int `json:"source"` // index
+	// From and To are segment numbers. They are 0 and catalog.NoEndSegment at the source's ends.
+	From uint64 `json:"from"`
+	To   uint64 `json:"to"`
+	// Start and End are the same places as times in the untrimmed recording.
+	Start time.Duration `json:"start"`
+	End   time.Duration `json:"end"`
+}
+
+// IsWhole reports whether the piece is all of its source.
+func (p Piece) IsWhole() bool { return p.From == 0 && p.To == catalog.NoEndSegment }
+
+// Target is a replay as a Recut leaves it.
+type Target struct {
+	Pieces []Piece `json:"pieces"` // in order, from different sources
+	Keeps  int     `json:"keeps"`  // index of the source whose video it keeps, or NewVideo
+
+	Talk       string   `json:"talk"`
+	Unrecorded []string `json:"unrecorded,omitempty"` // see talks.Placement
+	Manual     bool     `json:"manual,omitempty"`
+	Labels
+
+	// FollowsUnrecorded removes the first live captions, which trail the speech of the part before.
+	FollowsUnrecorded bool `json:"followsUnrecorded,omitempty"`
+}
+
+// Labels is what a Recut does to a video, apart from its media. It is part of a Raft command.
+type Labels struct {
+	// A nil text stays as it is, or is taken from the first source. An empty Room is no talk.
+	Name        *string `json:"name,omitempty"`
+	Description *string `json:"description,omitempty"`
+	Room        *string `json:"room,omitempty"`
+
+	// A video that gains media of a narrower audience becomes private, unless KeepAudience is set.
+	// Private makes it so in any case.
+	KeepAudience bool `json:"keepAudience,omitempty"`
+	Private      bool `json:"private,omitempty"`
+	// Refused reports that the talk was already not to be recorded, or in doubt, when it was chosen.
+	Refused bool `json:"refused,omitempty"`
+}
+
+// IsCopied reports whether the target needs a new recording.
+func (t *Target) IsCopied() bool { return len(t.Pieces) > 1 || !t.Pieces[0].IsWhole() }
+
+// Period returns the target's times of day.
+func (t *Target) Period(sources []*Source) (start, end time.Time) {
+	first, last := t.Pieces[0], t.Pieces[len(t.Pieces)-1]
+	return sources[first.Source].StartAt(first.Start), sources[last.Source].EndAt(last.End)
+}
+
+// keptTrim reports whether the target keeps the trim at the start of its first source, and that at
+// the end of its last. A trim stays at its frame if that lies inside the piece.
+func (t *Target) keptTrim(sources []*Source) (start, end bool) {
+	first, last := t.Pieces[0], t.Pieces[len(t.Pieces)-1]
+	from, to := sources[first.Source].Trim.Section.From.Number, sources[last.Source].Trim.Section.To.Number
+	return first.From < from && from < first.To, last.From < to && to < last.To
+}
+
+// Untrims reports whether the target shows media that a trim hides.
+func (t *Target) Untrims(sources []*Source) bool {
+	keepsStart, keepsEnd := t.keptTrim(sources)
+	for i, p := range t.Pieces {
+		section := sources[p.Source].Trim.Section
+		showsStart := p.From < section.From.Number && !(i == 0 && keepsStart)
+		showsEnd := section.To.Number != 0 && section.To.Number < p.To && !(i == len(t.Pieces)-1 && keepsEnd)
+		if showsStart || showsEnd {
+			return true
+		}
+	}
+	return false
+}
+
+// placement returns the target's place on the timeline.
+func (t *Target) placement(sources []*Source) talks.Placement {
+	first, last := t.Pieces[0], t.Pieces[len(t.Pieces)-1]
+	start, end := t.Period(sources)
+	anchor := &sources[first.Source].Part
+	p := talks.Placement{
+		Session:      anchor.Session,
+		Offset:       start.Sub(anchor.SessionStart),
+		Length:       end.Sub(start),
+		FirstSegment: first.From,
+		EndSegment:   last.To,
+		Talk:         t.Talk,
+		Unrecorded:   t.Unrecorded,
+		Manual:       t.Manual,
+	}
+	if first.From == 0 {
+		p.FirstSegment = anchor.FirstSegment
+	}
+	if last.To == catalog.NoEndSegment {
+		p.EndSegment = sources[last.Source].Part.EndSegment
+	}
+	for _, piece := range t.Pieces {
+		for _, span := range sources[piece.Source].Spans {
+			if span.Start.After(start) && piece.From <= span.segment && span.segment < piece.To {
+				p.Resumes = append(p.Resumes, talks.Resumption{Segment: span.segment, At: span.Start.Sub(start)})
+			}
+		}
+	}
+	return p
+}
+
+// Recut replaces some of a stream's replays, the sources, by others that have the same media. Every
+// segment of a source must be in exactly one target, and at least one target must keep a video.
+type Recut struct {
+	Stream  string
+	Sources []*Source
+	Targets []Target
+
+	move *cutMove // set if it comes from moveCut
+}
+
+// Bytes returns the disk space that the copies need until the old recordings are deleted.
+func (r *Recut) Bytes() (total int64) {
+	for i, s := range r.Sources {
+		isCopied := func(t Target) bool {
+			return t.IsCopied() && slices.ContainsFunc(t.Pieces, func(p Piece) bool { return p.Source == i })
+		}
+		if slices.ContainsFunc(r.Targets, isCopied) {
+			total += s.rec.Bytes()
+		}
+	}
+	return total
+}
+
+// order is a Recut in the form that is stored until it is done.
+type order struct {
+	Stream   string          `json:"stream"`
+	Sources  []recutSource   `json:"sources"`
+	Targets  []Target        `json:"targets"`
+	Sessions []string        `json:"sessions"` // of the targets' new recordings
+	Lengths  []time.Duration `json:"lengths"`  // of the sources
+	Move     *cutMove        `json:"move,omitempty"`
+	Bytes    int64           `json:"bytes"`
+	Attempts int             `json:"attempts"` // that a crash or a power cut has ended
+}
+
+// key identifies the request whose state a client polls.
+func (o *order) key() string {
+	if o.Move != nil {
+		return o.Move.Later
+	}
+	return o.Stream
+}
+
+// Submit starts a Recut in the background; see Recuts.Progress. It returns ErrBusy if another one is
+// in the way, and state.ErrNotYet until all nodes can edit a timeline.
+func (e *Editor) Submit(ctx context.Context, r *Recut) error {
+	o, err := e.newOrder(ctx, r)
+	if err != nil {
+		return err
+	}
+	if err := e.checkReady(ctx, o); err != nil {
+		return err
+	}
+	return e.Recuts.add(o)
+}
+
+func (e *Editor) newOrder(ctx context.Context, r *Recut) (order, error) {
+	o := order{Stream: r.Stream, Targets: r.Targets, Move: r.move, Bytes: r.Bytes()}
+	for range r.Targets {
+		o.Sessions = append(o.Sessions, uuid.NewString())
+	}
+	for _, s := range r.Sources {
+		version, err := e.versionOf(ctx, s)
+		if err != nil {
+			return o, err
+		}
+		o.Lengths = append(o.Lengths, s.Duration)
+		o.Sources = append(o.Sources,
+			recutSource{Video: s.Video.UUID, Session: s.Part.Recording, Version: version, Privacy: s.Video.Privacy})
+	}
+	return o, nil
+}
+
+// versionOf returns the sourceVersion that goes with the trim from which an edit was planned.
+func (e *Editor) versionOf(ctx context.Context, s *Source) (string, error) {
+	version, err := state.Get(ctx, e.reader, func(q state.Querier) (string, error) { return sourceVersion(ctx, q, s.Part.Recording) })
+	if err != nil {
+		return "", err
+	}
+	current, err := e.Get(ctx, s.Part.Recording)
+	if err == nil && current.Section != s.Trim.Section {
+		err = errCutChanged
+	}
+	return version, err
+}
+
+// checkReady proposes an empty command, to find out before anything is copied whether the real one
+// could be committed or queued.
+func (e *Editor) checkReady(ctx context.Context, o order) error {
+	err := e.proposeRecut(ctx, recut{}, o.Move != nil, moveCutV2{})
+	if errors.Is(err, errCutChanged) {
+		return nil
+	}
+	return err
+}
+
+// proposeRecut proposes a command. During an upgrade, a moved cut uses the older one instead.
+func (e *Editor) proposeRecut(ctx context.Context, c recut, isMove bool, older moveCutV2) error {
+	_, err := state.TableProposer(e.proposer, e.reader, talks.PartsTable).Propose(ctx, c)
+	if isMove && errors.Is(err, state.ErrNotYet) {
+		_, err = e.proposer.Propose(ctx, older)
+	}
+	return err
+}
+
+// sourceVersion returns a digest of a recording's trim, captions and deleted languages. It covers no
+// times of changes, because a board's queued changes get other times when they are committed.
+func sourceVersion(ctx context.Context, q state.Querier, session string) (string, error) {
+	query := `SELECT '', coalesce((SELECT section FROM trim WHERE session = ?1), '{}')
+		UNION ALL SELECT c.language, c.body FROM recording r CROSS JOIN caption c ON c.video_id = r.video_id WHERE r.session = ?1`
+	hasLanguages, err := state.HasTable(ctx, q, "deleted_language")
+	if err != nil {
+		return "", err
+	}
+	if hasLanguages {
+		query += ` UNION ALL SELECT 'deleted ' || code, '' FROM deleted_language WHERE session = ?1`
+	}
+	digest := sha256.New()
+	err = state.Each(ctx, q, "version of a replay", func(row state.Row) error {
+		var name string
+		var content []byte
+		err := row.Scan(&name, &content)
+		fmt.Fprintf(digest, "%q %x\n", name, sha256.Sum256(content))
+		return err
+	}, query+` ORDER BY 1`, session)
+	return fmt.Sprintf("%.12x", digest.Sum(nil)), err
+}

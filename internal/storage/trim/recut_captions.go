@@ -1,0 +1,77 @@
+package trim
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"time"
+
+	"shoal/internal/catalog"
+	"shoal/internal/media/captions"
+)
+
+// captionLag is how far live captions may trail the speech; see package livecaptions.
+const captionLag = 20 * time.Second
+
+// carryCaptions returns a target's compressed captions by language. starts has the times of its pieces.
+func (c *copier) carryCaptions(ctx context.Context, t *Target, starts []time.Duration) (map[string][]byte, error) {
+	cues, isLive := map[string][]byte{}, map[string]bool{}
+	for i, p := range t.Pieces {
+		video := c.sources[p.Source].Video.UUID
+		tracks, err := c.Catalog.Captions(ctx, video)
+		if err != nil {
+			return nil, err
+		}
+		for _, track := range tracks {
+			text, err := c.Catalog.Caption(ctx, video, track.Language)
+			if err == nil {
+				text, err = captions.Decompress(text)
+			}
+			if err != nil {
+				return nil, fmt.Errorf("read captions: %w", err)
+			}
+			isLive[track.Language] = isLive[track.Language] || bytes.HasPrefix(text, []byte(captions.LiveHeader))
+			cues[track.Language] = append(cues[track.Language], c.cuesOf(text, p, starts[i], i == 0 && t.FollowsUnrecorded)...)
+		}
+	}
+	packed := map[string][]byte{}
+	for language, text := range cues {
+		if len(text) == 0 {
+			continue
+		}
+		header := "WEBVTT"
+		if isLive[language] {
+			header = captions.LiveHeader
+		}
+		text = append([]byte(header+"\n"), text...)
+		body, err := captions.Compress(text)
+		if err != nil {
+			return nil, err
+		}
+		if len(body) > catalog.MaxCaptionBytes || len(text) > captions.MaxTrackSize {
+			return nil, fmt.Errorf("captions in %s would be too large", language)
+		}
+		packed[language] = body
+	}
+	return packed, nil
+}
+
+// cuesOf returns the cues of a piece without a header, for a recording in which it starts at a time.
+func (c *copier) cuesOf(track []byte, p Piece, start time.Duration, followsUnrecorded bool) []byte {
+	from := p.Start
+	if followsUnrecorded && bytes.HasPrefix(track, []byte(captions.LiveHeader)) {
+		from = min(from+captionLag, p.End)
+	}
+	// A live caption that spans a cut could show words of a private part in a public one. A moved cut
+	// keeps it if both replays have the same privacy.
+	if c.order.Move == nil || c.sources[0].Video.Privacy != c.sources[1].Video.Privacy {
+		if from > 0 {
+			track = captions.DropLiveAcross(track, from)
+		}
+		if p.To != catalog.NoEndSegment {
+			track = captions.DropLiveAcross(track, p.End)
+		}
+	}
+	moved := captions.Remap(track, func(t time.Duration) time.Duration { return min(max(t, from), p.End) - p.Start + start })
+	return bytes.TrimPrefix(moved, []byte("WEBVTT\n"))
+}

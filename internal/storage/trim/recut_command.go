@@ -1,0 +1,331 @@
+package trim
+
+import (
+	"context"
+	"slices"
+
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/comments"
+	"shoal/internal/event/talks"
+)
+
+// RegisterRecuts adds the command that edits a timeline, and its tables. Register and RegisterCuts must
+// be called too, and talks.RegisterDetails first.
+func RegisterRecuts(reg *state.Registry) {
+	catalog.RegisterJoins(reg)
+	talks.RegisterParts(reg)
+	reg.AddSince(state.CommandSet070, recut{})
+}
+
+// recut is the Raft command that completes a Recut. It names videos by their recordings, because the
+// cluster may know a board's replay by another UUID.
+type recut struct {
+	Sources []recutSource `json:"sources"`
+	Targets []recutTarget `json:"targets"`
+	// Move has the indexes of the source that loses media and of the one that gains it, if the rules of
+	// talks.CheckMove apply.
+	Move *[2]int `json:"move,omitempty"`
+}
+
+type recutSource struct {
+	Video   string          `json:"video"` // as the proposing node knows it
+	Session string          `json:"session"`
+	Version string          `json:"version"` // see sourceVersion
+	Privacy catalog.Privacy `json:"privacy"`
+}
+
+type recutTarget struct {
+	Labels
+	Keeps     int             `json:"keeps"`
+	From      []int           `json:"from"`            // indexes of its sources
+	Joins     []int           `json:"joins,omitempty"` // indexes of the sources whose videos it replaces
+	NewVideo  string          `json:"newVideo"`        // the UUID that it gets unless it keeps a video
+	Placement talks.Placement `json:"placement"`
+
+	// Media is nil if the target keeps its source's recording. Its Video and OldSession are not used.
+	Media        *movedReplay          `json:"media,omitempty"`
+	Replacements []catalog.Replacement `json:"replacements,omitempty"`
+}
+
+func (recut) Kind() string { return "trim.recut/1" }
+
+// Apply refuses the command if a source has changed or was restricted, or if a talk was refused, since
+// the edit was planned.
+func (c recut) Apply(tx *state.Tx) (any, error) {
+	a, err := c.read(tx)
+	if err != nil {
+		return nil, err
+	}
+	isDone, err := a.isDone()
+	if err != nil {
+		return nil, err
+	}
+	if isDone {
+		return nil, nil
+	}
+	if err := a.check(); err != nil {
+		return nil, err
+	}
+	return nil, a.replace(false)
+}
+
+// Restrict implements effect.Restrictor. A board that was offline has already deleted the old
+// recordings. The edit therefore applies to the sources that are left, and all its videos are private.
+// The board recovers any other copy as a private video.
+func (c recut) Restrict(tx *state.Tx) error {
+	a, err := c.read(tx)
+	if err != nil {
+		return err
+	}
+	return a.replace(true)
+}
+
+// Videos implements effect.Multiple.
+func (c recut) Videos() (all []string) {
+	for _, s := range c.Sources {
+		all = append(all, s.Video)
+	}
+	for _, t := range c.Targets {
+		all = append(all, t.NewVideo)
+	}
+	return all
+}
+
+// recutting is a recut with the state that it has found.
+type recutting struct {
+	recut
+	tx      *state.Tx
+	videos  []*catalog.Video // of the sources; nil if one is gone
+	viewers []catalog.Viewers
+}
+
+func (c recut) read(tx *state.Tx) (*recutting, error) {
+	if err := tx.RequireTable(talks.PartsTable); err != nil {
+		return nil, err
+	}
+	if len(c.Sources) == 0 {
+		return nil, errCutChanged
+	}
+	videos, viewers := make([]*catalog.Video, len(c.Sources)), make([]catalog.Viewers, len(c.Sources))
+	for i, s := range c.Sources {
+		v, err := catalog.VideoOfRecordingTx(tx, s.Session)
+		if catalog.IgnoreNotFound(err) != nil {
+			return nil, err
+		}
+		if err != nil {
+			continue
+		}
+		a, err := catalog.ReadAudience(context.Background(), tx, v.UUID, "")
+		if err != nil {
+			return nil, err
+		}
+		videos[i], viewers[i] = &v, catalog.Viewers{Privacy: a.Privacy, Passwords: a.Passwords}
+	}
+	return &recutting{recut: c, tx: tx, videos: videos, viewers: viewers}, nil
+}
+
+// isDone reports whether the command was applied before. A board queues it if the reply is lost.
+func (a *recutting) isDone() (bool, error) {
+	i := slices.IndexFunc(a.Targets, func(t recutTarget) bool { return t.Media != nil })
+	if i < 0 {
+		return false, nil
+	}
+	return state.Value[bool](context.Background(), a.tx, "an earlier edit",
+		`SELECT EXISTS (SELECT 1 FROM replacement WHERE session = ? AND successor = ?)`,
+		a.Targets[i].Replacements[0].Session, a.Targets[i].Media.Trim.Session)
+}
+
+func (a *recutting) check() error {
+	ctx := context.Background()
+	if slices.Contains(a.videos, nil) {
+		return errCutChanged
+	}
+	if a.Move != nil {
+		if err := talks.CheckMove(ctx, a.tx, a.videos[a.Move[0]].UUID, a.videos[a.Move[1]].UUID); err != nil {
+			return err
+		}
+	}
+	for i, s := range a.Sources {
+		version, err := sourceVersion(ctx, a.tx, s.Session)
+		if err != nil {
+			return err
+		}
+		v := a.videos[i]
+		if version != s.Version || s.Privacy.MorePublicThan(v.Privacy) || v.Channel.Account.ID != a.videos[0].Channel.Account.ID {
+			return errCutChanged
+		}
+	}
+	stream, err := talks.StreamOf(ctx, a.tx, a.videos[0].UUID)
+	if catalog.IgnoreNotFound(err) != nil {
+		return err
+	}
+	refused, err := talks.Refused(ctx, a.tx, stream)
+	if err != nil {
+		return err
+	}
+	for _, t := range a.Targets {
+		if t.Placement.Manual && !t.Refused && slices.Contains(refused, t.Placement.Talk) {
+			return errCutChanged
+		}
+	}
+	return nil
+}
+
+// replace carries the edit out. New videos come first, because they copy the sources' rows.
+func (a *recutting) replace(allPrivate bool) error {
+	for _, keeps := range []bool{false, true} {
+		for i := range a.Targets {
+			t := &a.Targets[i]
+			if (a.kept(t) != nil) != keeps {
+				continue
+			}
+			if err := a.applyTarget(t, allPrivate); err != nil {
+				return err
+			}
+		}
+	}
+	for i := range a.Targets {
+		if err := a.join(&a.Targets[i]); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// kept returns the video that a target keeps, or nil.
+func (a *recutting) kept(t *recutTarget) *catalog.Video {
+	if t.Keeps == NewVideo {
+		return nil
+	}
+	return a.videos[t.Keeps]
+}
+
+// remaining returns the indexes of those sources that still exist.
+func (a *recutting) remaining(sources []int) []int {
+	return slices.DeleteFunc(slices.Clone(sources), func(i int) bool { return a.videos[i] == nil })
+}
+
+func (a *recutting) applyTarget(t *recutTarget, private bool) error {
+	from := a.remaining(t.From)
+	if len(from) == 0 {
+		return nil
+	}
+	session, err := a.applyMedia(t, from[0])
+	if err != nil {
+		return err
+	}
+	video, err := catalog.VideoOfRecordingTx(a.tx, session)
+	if err != nil {
+		return err
+	}
+	revision := catalog.ReplayRevision{Name: t.Name, Description: t.Description, Private: private || t.Private}
+	for _, i := range from {
+		if t.KeepAudience {
+			break
+		}
+		revision.NoDownload = revision.NoDownload || !a.videos[i].Download
+		if a.kept(t) != nil && a.viewers[t.Keeps].Exceeds(a.viewers[i]) {
+			revision.Private = true
+		}
+	}
+	if t.Room != nil {
+		revision.Original, err = a.startOf(t)
+		if err != nil {
+			return err
+		}
+		if err := talks.SetRoomTx(a.tx, video.ID, *t.Room); err != nil {
+			return err
+		}
+	}
+	if err := catalog.ReviseReplayTx(a.tx, video.UUID, revision); err != nil {
+		return err
+	}
+	// Nodes may still have the end of the broadcast in memory; see setTrim.Apply.
+	_, err = a.tx.Exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT video_id FROM session WHERE uuid = ?)`,
+		t.Placement.Session)
+	if err != nil {
+		return err
+	}
+	return talks.PlaceTx(a.tx, session, t.Placement)
+}
+
+// startOf returns a target's start in Unix milliseconds, or nil if its stream has been deleted.
+func (a *recutting) startOf(t *recutTarget) (*int64, error) {
+	return state.Value[*int64](context.Background(), a.tx, "start of a part",
+		`SELECT (SELECT start_at + ? FROM session WHERE uuid = ?)`, t.Placement.Offset.Milliseconds(), t.Placement.Session)
+}
+
+// applyMedia gives a target its video and its recording, and returns the recording's session. first is
+// the index of its first source.
+func (a *recutting) applyMedia(t *recutTarget, first int) (string, error) {
+	if t.Media == nil {
+		return a.Sources[first].Session, nil
+	}
+	media := *t.Media
+	for _, r := range t.Replacements {
+		i := slices.IndexFunc(a.Sources, func(s recutSource) bool { return s.Session == r.Session })
+		if a.videos[i] == nil {
+			continue // its media was deleted, or belongs to the recordings of another edit
+		}
+		if err := catalog.AddReplacement(a.tx, r); err != nil {
+			return "", err
+		}
+	}
+	if kept := a.kept(t); kept != nil {
+		media.Video, media.OldSession = kept.UUID, a.Sources[t.Keeps].Session
+		if _, err := a.tx.Exec(`DELETE FROM replay_part WHERE recording = ?`, media.OldSession); err != nil {
+			return "", err
+		}
+		return media.Trim.Session, media.apply(a.tx)
+	}
+	media.Video = t.NewVideo
+	id, err := catalog.CopyReplayTx(a.tx, *a.videos[first], media.Video)
+	if err != nil {
+		return "", err
+	}
+	r := media.Tracks.recording(media.Trim.Session)
+	r.Duration, r.Bytes = media.Duration, media.Bytes
+	if err := catalog.AddRecordingTx(a.tx, id, r, a.Sources[first].Session); err != nil {
+		return "", err
+	}
+	return media.Trim.Session, media.applyCaptionsAndTrim(a.tx)
+}
+
+// join deletes the videos that a target replaces, and gives it what has referred to them.
+func (a *recutting) join(t *recutTarget) error {
+	for _, i := range a.remaining(t.Joins) {
+		from := a.videos[i]
+		into, err := catalog.VideoOfRecordingTx(a.tx, t.Media.Trim.Session)
+		if err != nil {
+			return err
+		}
+		if err := comments.MoveTx(a.tx, from.UUID, into.UUID); err != nil {
+			return err
+		}
+		// A short link that works at any privacy could open a video that its holders were not given.
+		err = a.execIfTable("short_link", `UPDATE short_link SET video_id = ?, any_privacy = any_privacy AND ? WHERE video_id = ?`,
+			into.ID, from.Privacy == into.Privacy, from.ID)
+		if err != nil {
+			return err
+		}
+		err = a.execIfTable("playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
+			WHERE video = ?2 AND playlist NOT IN (SELECT playlist FROM playlist_video WHERE video = ?1) AND ?3`,
+			into.ID, from.ID, into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted)
+		if err != nil {
+			return err
+		}
+		if err := catalog.JoinReplayTx(a.tx, from, &into); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *recutting) execIfTable(table, statement string, args ...any) error {
+	exists, err := state.HasTable(context.Background(), a.tx, table)
+	if exists {
+		_, err = a.tx.Exec(statement, args...)
+	}
+	return err
+}

@@ -1,0 +1,27 @@
+package web
+
+import (
+	"context"
+	"net/http"
+	"path"
+)
+
+// joinedVideos is implemented by Pages that know what has become of a replay that was joined to another.
+type joinedVideos interface {
+	// JoinedInto returns a reference to that other video, or "".
+	JoinedInto(ctx context.Context, ref string) string
+}
+
+// serveMissing answers a request for the page of an object that does not exist.
+func (h *Handler) serveMissing(w http.ResponseWriter, r *http.Request, kind Kind) {
+	if videos, ok := h.pages.(joinedVideos); ok && kind == Video {
+		if ref := videos.JoinedInto(r.Context(), r.PathValue("ref")); ref != "" {
+			target := *r.URL
+			target.Path, target.RawPath = path.Join(path.Dir(r.URL.Path), ref), ""
+			w.Header().Set("Cache-Control", "no-cache")
+			http.Redirect(w, r, target.RequestURI(), http.StatusFound)
+			return
+		}
+	}
+	h.servePage(w, r, "notfound", http.StatusNotFound)
+}
