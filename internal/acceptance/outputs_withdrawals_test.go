@@ -314,6 +314,16 @@ var recordingWithdrawals = []*withdrawal{
 		keepsPlaylists: true,
 	},
 	{
+		name:           "split on the timeline",
+		declarations:   []string{"command trim.recut"},
+		phases:         onlyAfterwards,
+		hides:          append([]mark{captionsText}, allMedia...),
+		from:           everywhere,
+		apply:          splitOffMarkedPart,
+		worksOffline:   true,
+		keepsPlaylists: true,
+	},
+	{
 		name: "do not record the running talk",
 		declarations: []string{
 			"setting talks", "command talks.program.edit", "command talks.program.save", "command talks.session.hold",

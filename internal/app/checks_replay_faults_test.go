@@ -19,6 +19,7 @@ var replayFaults = []fault{
 			repair:  func() { assert.NoError(s, os.Rename(away, dir)) },
 		}
 	}},
+	{check: "edits", name: "its media is damaged", reason: "edit_failed", arrange: unreadableEdit},
 	replayDamage("a file is missing", func(path string, _ []byte) error { return os.Remove(path) }),
 	replayDamage("a file is cut short", func(path string, content []byte) error { return os.Truncate(path, int64(len(content)/2)) }),
 	replayDamage("a byte is wrong", func(path string, content []byte) error {

@@ -16,7 +16,7 @@
 //
 //	409 timeline_changed   Edit.Version is out of date
 //	409 timeline_busy      another edit of this stream is running
-//	409 timeline_locked    the edit changes a part that has Part.Locked
+//	409 timeline_locked    the edit changes a part that has Part.Locked, or joins across a reset
 //	409 cut_codecs         the edit joins media of different codecs or audio settings
 //	409 cut_unrecorded     WantedPart.KeepPrivacy for media that may be of an unrecorded talk
 //	503 cut_unavailable    no running node has all of the media

@@ -15,7 +15,7 @@ type Timeline struct {
 	Stream   string    `json:"stream" doc:"UUID of the stream."`
 	Name     string    `json:"name" doc:"Of the stream."`
 	Privacy  int       `json:"privacy" doc:"The privacy that the stream gives its replays, as a default for publishing."`
-	Version  string    `json:"version" doc:"Changes with the media, trim or talk of an ended part. It does not depend on the range."`
+	Version  string    `json:"version" doc:"Changes when a part ends, or gets other media, another trim or another talk. It does not depend on the range."`
 	Parts    []Part    `json:"parts" doc:"In order. They never overlap. At most the latest 500 of the range."`
 	Earlier  bool      `json:"earlier" doc:"There are parts before the first one that is listed."`
 	Gaps     []Period  `json:"gaps" doc:"The times between and inside the parts that have no media."`
@@ -52,7 +52,7 @@ type Part struct {
 	Locked  string    `json:"locked" enum:",recording,unavailable,codecs,moved" doc:"Why it cannot be edited: it is still being recorded, its media is on a node that is off, it was split by codec, or it belongs to someone else now. Empty if it can."`
 	// Unrecorded lists talks, not breaks.
 	Unrecorded  []string `json:"unrecorded" doc:"IDs of the Do not record talks that the part may contain. An empty ID is a talk that Shoal cannot name."`
-	Publishable bool     `json:"publishable" doc:"It is a private replay of a talk that may be recorded, and unrecorded is empty."`
+	Publishable bool     `json:"publishable" doc:"It is a private replay of a talk that may be recorded. Unrecorded is empty, and the proposal finds no other talk in it."`
 }
 
 // Talk is an entry of the program.

@@ -1,0 +1,124 @@
+package trim
+
+import (
+	"fmt"
+	"log/slog"
+	"path/filepath"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"shoal/cluster/fsm/fsmtest"
+	"shoal/cluster/state"
+	"shoal/internal/catalog"
+	"shoal/internal/catalog/catalogtest"
+	"shoal/internal/event/talks"
+	"shoal/internal/testkit/assert"
+)
+
+func registerWithRecuts(reg *state.Registry) {
+	registerWithCuts(reg)
+	registerRecuts(reg)
+}
+
+func TestCorpusOfRecuts(t *testing.T) {
+	fsmtest.CorpusOf(t, "testdata/recuts", *update, registerWithRecuts, RegisterRecuts, fsmtest.Script{Name: "recut-11", Run: recutScript})
+}
+
+func TestRecutCommand(t *testing.T) { recutScript(t, fsmtest.New(t, registerWithRecuts)) }
+
+// recutScript joins a public replay with the start of an unlisted one, and the rest with a third.
+func recutScript(t *testing.T, db *fsmtest.State) {
+	ctx := t.Context()
+	video := func(i int) string { return fmt.Sprintf("00000000-0000-4000-8000-%012d", i) }
+	apply := func(c state.Command, accepted bool) {
+		t.Helper()
+		if _, err := db.Propose(ctx, c); (err == nil) != accepted {
+			t.Fatalf("got %v, want accepted = %v", err, accepted)
+		}
+	}
+	apply(catalogtest.User(1, "alice"), true)
+	var sources []recutSource
+	for i := 1; i <= 3; i++ {
+		apply(catalogtest.Video(int64(100+i), video(i), 1), true)
+		sources = append(sources, recutSource{Video: video(i), Session: fmt.Sprint("s", 100+i), Privacy: catalog.Public})
+	}
+	apply(catalogtest.SQLCommand{SQL: `INSERT INTO recording SELECT 's' || id, id, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1 FROM video;
+		INSERT INTO session SELECT id, 's' || id, 101, 0, 1, 1, 1, uuid, '' FROM video;
+		UPDATE video SET privacy = 2 WHERE id = 102`}, true)
+	version, err := state.Get(ctx, db, func(q state.Querier) (string, error) { return sourceVersion(ctx, q, "s101") })
+	assert.NoError(t, err)
+	for i := range sources {
+		sources[i].Version = version
+	}
+	target := func(session string, keeps int, from ...int) recutTarget {
+		result := recutTarget{
+			Keeps: keeps, From: from, NewVideo: video(4), Placement: talks.Placement{Session: "s101", Manual: true},
+			Media: &movedReplay{Trim: setTrim{Session: session, Section: "{}", Duration: 100}, Duration: 100},
+		}
+		for _, i := range from {
+			result.Replacements = append(result.Replacements, catalog.Replacement{Session: sources[i].Session, Successor: session})
+		}
+		return result
+	}
+	cmd := recut{Sources: sources, Targets: []recutTarget{target("n1", 0, 0, 1), target("n2", NewVideo, 1), target("n3", 2, 2)}}
+	cmd.Targets[1].Joins = []int{1}
+	apply(cmd, false) // the second replay is no longer public
+	sources[1].Privacy = catalog.Unlisted
+	apply(cmd, true)
+	apply(cmd, true) // as when a board has queued it after a lost reply
+
+	got, err := state.Get(ctx, db, func(q state.Querier) (string, error) {
+		return state.Value[string](ctx, q, "videos", `SELECT group_concat(concat_ws(' ', substr(uuid, 36), privacy, session), ', ' ORDER BY uuid)
+			FROM video v LEFT JOIN recording r ON r.video_id = v.id`)
+	})
+	assert.NoError(t, err)
+	if want := "1 3 n1, 3 1 n3, 4 3 n2"; got != want {
+		t.Errorf("the videos are %q, want %q", got, want)
+	}
+}
+
+func TestCopyRestsForStreams(t *testing.T) {
+	s := newSite(t, fsmtest.New(t, registerSite))
+	n := s.start("a", t.TempDir())
+	for isOnAir, want := range map[bool]time.Duration{false: time.Second, true: 4 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			n.OnAir = func() bool { return isOnAir }
+			c := &copier{Splitter: n.Splitter, restedAt: time.Now()}
+			start := time.Now()
+			for range 10 {
+				time.Sleep(100 * time.Millisecond)
+				assert.NoError(t, c.step(t.Context(), 1))
+			}
+			if got := time.Since(start); got != want {
+				t.Errorf("on the air = %v: a second of work took %v, want %v", isOnAir, got, want)
+			}
+		})
+	}
+}
+
+func TestEditThatStallsOrCrashes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		open := func(path string) *Recuts { return OpenRecuts(path, slog.New(slog.DiscardHandler)) }
+		expect := func(q *Recuts, want string) {
+			t.Helper()
+			results, err := q.observe(t.Context())
+			assert.NoError(t, err)
+			if len(results) != 1 || results[0].Reason != want {
+				t.Errorf("got %+v, want the reason %q", results, want)
+			}
+		}
+		q := open(filepath.Join(t.TempDir(), "edits.json"))
+		assert.NoError(t, q.add(order{Stream: "hall"}))
+		time.Sleep(stuckTimeout)
+		q.advance(1)
+		time.Sleep(stuckTimeout)
+		expect(q, "")
+		time.Sleep(time.Second)
+		expect(q, editStuck.Code)
+		for range maxAttempts - 1 {
+			expect(open(q.path), "")
+		}
+		expect(open(q.path), editFailed.Code)
+	})
+}
