@@ -19,10 +19,10 @@ import (
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/testkit/assert"
-	"shoal/internal/testkit/recordings"
 	"shoal/internal/testkit/browser"
 	testnet "shoal/internal/testkit/net"
 	"shoal/internal/testkit/peertube"
+	"shoal/internal/testkit/recordings"
 	"shoal/internal/testkit/testenv"
 )
 

@@ -18,8 +18,8 @@ import (
 	"shoal/internal/catalog/grants"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/redate"
-	"shoal/internal/sys/clock"
 	"shoal/internal/storage/trim"
+	"shoal/internal/sys/clock"
 )
 
 // database is the build step that holds the replicated state and the stores that use it.

@@ -70,7 +70,9 @@ func (pw *PieceWriter) Close() error { return pw.file.Close() }
 // both into the recording in dir, which it creates if necessary. The index moves last, so the run
 // appears atomically. Finish closes the writer. If verification fails, the piece is discarded and
 // the error wraps ErrDamaged. After a success, Finish also fills the hash cache.
-func (pw *PieceWriter) Finish(dir string) error { return pw.finish(dir, func(int64) error { return nil }) }
+func (pw *PieceWriter) Finish(dir string) error {
+	return pw.finish(dir, func(int64) error { return nil })
+}
 
 // finish is like Finish, and calls step with the size of each segment that it has verified.
 func (pw *PieceWriter) finish(dir string, step func(int64) error) error {

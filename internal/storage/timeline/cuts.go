@@ -22,7 +22,9 @@ type cut struct {
 	offset  time.Duration
 }
 
-func (c cut) compare(o cut) int { return cmp.Or(cmp.Compare(c.part, o.part), cmp.Compare(c.segment, o.segment)) }
+func (c cut) compare(o cut) int {
+	return cmp.Or(cmp.Compare(c.part, o.part), cmp.Compare(c.segment, o.segment))
+}
 
 // draft is a part as it will be. Its pieces name their sources by their indexes in view.parts.
 type draft struct {

@@ -167,7 +167,9 @@ func (v *view) isBreak(talk string) bool {
 }
 
 // isRefusal reports whether a talk's speaker has refused to be recorded, or may have.
-func (v *view) isRefusal(talk string) bool { return slices.Contains(v.refused, talk) && !v.isBreak(talk) }
+func (v *view) isRefusal(talk string) bool {
+	return slices.Contains(v.refused, talk) && !v.isBreak(talk)
+}
 
 func (v *view) wasStarted(talk string) bool {
 	return slices.ContainsFunc(v.presses, func(m talks.Mark) bool { return m.Talk == talk })

@@ -187,7 +187,9 @@ func (s *Source) endNumber() (end uint64) {
 }
 
 // HasSegment reports whether a segment's number lies after the replay's first, and before its end.
-func (s *Source) HasSegment(number uint64) bool { return s.firstNumber() < number && number < s.endNumber() }
+func (s *Source) HasSegment(number uint64) bool {
+	return s.firstNumber() < number && number < s.endNumber()
+}
 
 // Keyframes lists the places inside the replay at which it can be cut, in order. A cut is a segment
 // number, so a keyframe counts only if all lower numbers come before it, and no others.
