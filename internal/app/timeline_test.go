@@ -56,7 +56,8 @@ func TestTimeline(t *testing.T) {
 		var program []talks.Talk
 		for i, id := range []string{"one", "two", "secret", "three"} {
 			start := r.now().Add(time.Duration(i) * 20 * time.Second)
-			program = append(program, talks.Talk{ID: id, Title: "Talk " + id, Start: start, End: start.Add(20 * time.Second), DoNotRecord: i == 2})
+			end := start.Add(20 * time.Second)
+			program = append(program, talks.Talk{ID: id, Title: "Talk " + id, Start: start, End: end, DoNotRecord: id == "secret"})
 		}
 		r.call("PUT", r.api, encodeJSON(t, map[string]any{"revision": 1, "talks": program}), nil)
 		for _, talk := range program {

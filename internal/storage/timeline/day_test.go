@@ -43,7 +43,8 @@ func TestWholeDay(t *testing.T) {
 	for _, length := range []time.Duration{length / 4, length} {
 		t.Run(length.String(), func(t *testing.T) {
 			c := cutDay(t, recordings.Day{Length: length, Talks: 12, BitRate: 3e6})
-			t.Logf("%.0f MB took %v, %.1f MB of heap and %.0f MB of disk", float64(c.recorded)/1e6, c.time, float64(c.heap)/1e6, float64(c.disk)/1e6)
+			t.Logf("%.0f MB took %v, %.1f MB of heap and %.0f MB of disk",
+				float64(c.recorded)/1e6, c.time, float64(c.heap)/1e6, float64(c.disk)/1e6)
 			costs = append(costs, c)
 		})
 	}

@@ -114,8 +114,10 @@ func (r *room) boot() {
 	r.service = &Service{Editor: editor, Talks: r.talks, State: r.db, Replicas: replicas, Files: files, Now: r.db.Now}
 	mortal := mortalState{r.db, r}
 	r.splitter = &trim.Splitter{
-		Editor: &trim.Editor{Store: trim.NewStore(mortal, mortal), Catalog: catalog.New(mortal, mortal), Thumbnails: noThumbnails{}, Recuts: recuts},
-		Files:  files, Replicas: replicas, OnAir: r.isOnAir.Load, Log: log,
+		Editor: &trim.Editor{
+			Store: trim.NewStore(mortal, mortal), Catalog: catalog.New(mortal, mortal), Thumbnails: noThumbnails{}, Recuts: recuts,
+		},
+		Files: files, Replicas: replicas, OnAir: r.isOnAir.Load, Log: log,
 	}
 }
 
@@ -254,7 +256,8 @@ func (r *room) broadcast(text string) {
 			_, err = r.catalog.EndSession(ctx, catalog.EndSession{UUID: session, At: s.End, Recording: &entry})
 		} else {
 			next := broadcast.NextSession(session)
-			_, err = r.catalog.RollOver(ctx, catalog.Rollover{Session: session, Next: next, Segment: r.segment, At: s.End, Recording: entry})
+			rollover := catalog.Rollover{Session: session, Next: next, Segment: r.segment, At: s.End, Recording: entry}
+			_, err = r.catalog.RollOver(ctx, rollover)
 			session, first = next, r.segment
 		}
 		assert.NoError(r, err)
@@ -290,8 +293,9 @@ func (r *room) record(session string, first uint64, origin time.Time, originSegm
 				continue
 			}
 			at := time.Duration(number-originSegment) * time.Minute
-			data := segments.Chunk(2, int64(at/time.Second)*48000, 60*48000, binary.BigEndian.AppendUint64(nil, number))
-			chunk := &media.Chunk{Track: 2, DTS: int64(at/time.Second) * 48000, Duration: 60 * 48000, Timescale: 48000, Independent: true, Data: data}
+			dts := int64(at/time.Second) * 48000
+			data := segments.Chunk(2, dts, 60*48000, binary.BigEndian.AppendUint64(nil, number))
+			chunk := &media.Chunk{Track: 2, DTS: dts, Duration: 60 * 48000, Timescale: 48000, Independent: true, Data: data}
 			part := &media.Part{Segment: number, Duration: time.Minute, Size: len(data), Chunks: []*media.Chunk{chunk}}
 			if w == nil {
 				run := recording.Run{

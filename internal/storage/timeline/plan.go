@@ -223,7 +223,8 @@ func (p *planner) label(index int, all []draft, estimates []slot) error {
 func (p *planner) textsOf(t *trim.Target) trim.Labels {
 	if i := p.indexOf(t.Talk); i >= 0 {
 		talk := p.program[i]
-		labels := trim.Labels{Name: &talk.Title, Description: new(talk.Description(p.stream.Name, p.stream.Description)), Room: &p.stream.Name}
+		description := talk.Description(p.stream.Name, p.stream.Description)
+		labels := trim.Labels{Name: &talk.Title, Description: &description, Room: &p.stream.Name}
 		if p.isBreak(t.Talk) {
 			labels.Room = new("")
 		}

@@ -91,7 +91,15 @@ func (s *Service) load(ctx context.Context, stream *catalog.Video, mayManage Acc
 		}
 		entries = append(entries, &entry{Part: part})
 	}
-	return &view{Service: s, stream: *stream, mayManage: mayManage, parts: entries, program: p.Talks, refused: refused, presses: presses}, err
+	return &view{
+		Service:   s,
+		stream:    *stream,
+		mayManage: mayManage,
+		parts:     entries,
+		program:   p.Talks,
+		refused:   refused,
+		presses:   presses,
+	}, err
 }
 
 // open opens a part's recording, or finds out why it is locked. It moves the part's end to that of its media.

@@ -69,7 +69,8 @@ func recutScript(t *testing.T, db *fsmtest.State) {
 	apply(cmd, true) // as when a board has queued it after a lost reply
 
 	got, err := state.Get(ctx, db, func(q state.Querier) (string, error) {
-		return state.Value[string](ctx, q, "videos", `SELECT group_concat(concat_ws(' ', substr(uuid, 36), privacy, session), ', ' ORDER BY uuid)
+		return state.Value[string](ctx, q, "videos", `SELECT
+			group_concat(concat_ws(' ', substr(uuid, 36), privacy, session), ', ' ORDER BY uuid)
 			FROM video v LEFT JOIN recording r ON r.video_id = v.id`)
 	})
 	assert.NoError(t, err)
