@@ -342,8 +342,10 @@ func (r *room) apply(parts []WantedPart) Preview {
 	preview, err := r.submit(parts)
 	assert.NoError(r, err)
 	r.work()
-	if p := r.service.Editor.Recuts.Progress(r.stream.UUID); p.Running || p.Err != nil {
-		r.Fatalf("the edit has ended with %+v", p)
+	progress := r.service.Editor.Recuts.Progress(r.stream.UUID)
+	assert.NoError(r, progress.Err)
+	if progress.Running {
+		r.Fatal("the edit is still running")
 	}
 	return preview
 }

@@ -265,7 +265,11 @@ func (p *planner) preview(ctx context.Context, all []draft, estimates []slot) (P
 	}
 	disk, bytes := p.Files.Disk(), p.recut.Bytes()
 	free := max(disk.Spare(), 0)
-	return Preview{Parts: parts, Removed: removed, Bytes: bytes, Free: free, Fits: bytes <= free || disk.Err != nil}, nil
+	fits := bytes <= free
+	if disk.Err != nil {
+		fits = true // the space is unknown, so the copy has to show
+	}
+	return Preview{Parts: parts, Removed: removed, Bytes: bytes, Free: free, Fits: fits}, nil
 }
 
 func (p *planner) previewTarget(ctx context.Context, t *trim.Target) (PlannedPart, error) {
