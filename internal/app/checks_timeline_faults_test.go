@@ -3,6 +3,7 @@ package app_test
 import (
 	"bytes"
 	"os"
+	"path/filepath"
 	"time"
 
 	"shoal/internal/testkit/assert"
@@ -12,7 +13,11 @@ import (
 func unreadableEdit(s *checkSite) scene {
 	stream, key := s.newRecordedStream()
 	whole := s.recordPart(stream, key)
-	path := s.replayFile()
+	replay, err := s.node.RecordingParts().Catalog.Video(s.Context(), whole.Video)
+	assert.NoError(s, err)
+	files, err := filepath.Glob(filepath.Join(s.disk, replay.Recordings[0].Session, "main*.mp4"))
+	assert.NoError(s, err)
+	path := files[0]
 	content, err := os.ReadFile(path)
 	assert.NoError(s, err)
 	splitWith := func(content []byte) {

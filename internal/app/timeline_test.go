@@ -141,8 +141,9 @@ func (s *checkSite) recordPart(stream, key string) timeline.Part {
 		var studio struct{ Recording struct{ Seconds float64 } }
 		return s.call("GET", "/studio/"+stream, "", &studio) == nil && studio.Recording.Seconds >= 7
 	})
-	s.must("POST", "/studio/"+stream+"/end", "", nil)
-	stop()
+	stop() // first, or it would connect again
+	// The encoder may have ended the stream by saying goodbye.
+	_ = s.call("POST", "/studio/"+stream+"/end", "", nil)
 	var parts []timeline.Part
 	eventually.True(s, "the replay", func() bool {
 		parts = s.timelineOf(stream).Parts
