@@ -25,6 +25,6 @@ func unreadableEdit(s *checkSite) scene {
 		s.splitInTwo(stream, whole, 2*time.Second, "", "")
 	}
 	damaged := bytes.Clone(content)
-	damaged[len(damaged)/2]++
+	clear(damaged[len(damaged)/3 : len(damaged)/2]) // several chunks, with their headers
 	return scene{breakIt: func() { splitWith(damaged) }, repair: func() { splitWith(content) }}
 }
