@@ -148,6 +148,7 @@ func testSite(t *testing.T, s situation, cases []*outputCase) {
 
 func withdrawConnected(site *outputSite) {
 	site.each("withdraw", (*subject).withdraw)
+	site.each("repeat the deletion", (*subject).repeatDeletion)
 	time.Sleep(reactionTime)
 	site.setDeadline()
 	site.each("mark later media", (*subject).markLaterMedia)
@@ -204,6 +205,7 @@ func withdrawWithoutQuorum(site *outputSite) {
 func withdrawAndRestore(site *outputSite) {
 	backup := site.backUp()
 	site.each("withdraw", (*subject).withdraw)
+	site.each("repeat the deletion", (*subject).repeatDeletion)
 	time.Sleep(watchTime)
 	site.source.stop()
 	site.setDeadline()

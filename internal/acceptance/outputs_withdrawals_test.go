@@ -71,15 +71,17 @@ func ownerSends(method, path string, body any) func(*subject) {
 
 var makePrivate = ownerSends(http.MethodPut, "/videos/{uuid}", `{"privacy": 3}`)
 
-// deleteSubject deletes the subject's video. Outside a venue, a stream's end needs quorum, so the
-// deletion then only makes it private, and the owner repeats it later.
+// deleteSubject deletes the subject's video. While a stream's end waits for quorum or for a slow
+// disk, that only makes it private, and the owner repeats it later.
 func deleteSubject(s *subject) {
 	s.t.Helper()
 	err := s.owner.Call(waitContext(s.t), http.MethodDelete, "/api/v1/videos/"+s.uuid, nil, nil)
 	s.deletionWaits = err != nil && strings.Contains(err.Error(), "end_not_saved")
-	if !s.deletionWaits {
-		assert.NoError(s.t, err)
+	if s.deletionWaits {
+		s.t.Log("the deletion must be repeated")
+		return
 	}
+	assert.NoError(s.t, err)
 }
 
 func (s *subject) repeatDeletion() {
