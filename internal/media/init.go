@@ -54,8 +54,19 @@ type Init struct {
 	// Start is the decode time that corresponds to Date, on the epoch's clock.
 	Start time.Duration
 
+	// Interpretation is set only in the Init of a recorded language, which never leaves its node.
+	Interpretation Interpretation
+
 	// Data holds each rendition's init segment (the ftyp and moov boxes). It is immutable.
 	Data map[RenditionID][]byte
+}
+
+// Interpretation describes a run of a recorded language.
+type Interpretation struct {
+	Name string `json:"name,omitempty"` // empty unless the owner has named the language
+	// Interpreted is false if nobody interpreted. The run then has the original audio, or silence if
+	// that could not be converted to Opus.
+	Interpreted bool `json:"interpreted,omitempty"`
 }
 
 // Track returns the first track of a kind, nil if there is none.

@@ -25,6 +25,8 @@ type Config struct {
 	// CachesSamples reports whether a new run may write to the recording's sample cache. If it is
 	// nil, every run does.
 	CachesSamples func() bool
+	// Languages, if set, supplies further renditions.
+	Languages Languages
 	// Metrics is shared by all recordings, and may be nil.
 	Metrics *Metrics
 }

@@ -73,6 +73,7 @@ type Recorder struct {
 
 	// Owned by the run goroutine.
 	writers           []*renditionWriter  // in the order of Stream.Renditions
+	languageWriters   []*renditionWriter  // see Languages
 	resumedRenditions []media.RenditionID // renditions that the directory already had
 	base              recording.Summary   // the directory's earlier contents
 	fault             error               // the current fault, or nil
@@ -225,6 +226,7 @@ func (r *Recorder) poll(now time.Time, final bool) (newMedia time.Duration) {
 		}
 		newMedia = max(newMedia, r.pollWindow(rw, w, now, final))
 	}
+	r.pollLanguages(now, final)
 	r.updateProgress()
 	return newMedia
 }
@@ -260,9 +262,11 @@ func (r *Recorder) updateProgress() {
 	p.Unrecorded, p.Synced, p.Unreceived = main.unrecorded, main.synced, main.unreceived
 	p.Received = main.synced + main.unsynced + main.lost - main.unreceived + main.unwritten(window)
 	for _, rw := range r.writers {
+		gaps += rw.gaps
+	}
+	for _, rw := range r.allWriters() {
 		bytes, duration := rw.progress()
 		p.Bytes += bytes
-		gaps += rw.gaps
 		if rw.id == media.Main {
 			p.Duration += duration
 		}
@@ -334,7 +338,7 @@ func (r *Recorder) finish() {
 	r.poll(time.Now(), true)
 	defer r.useDisk()()
 	errs := []error{r.openErr}
-	for _, rw := range r.writers {
+	for _, rw := range r.allWriters() {
 		errs = append(errs, rw.finish(r.handedOver.Load()))
 		if rw.filesFailed {
 			errs = append(errs, rw.fault)

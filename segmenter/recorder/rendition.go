@@ -273,6 +273,9 @@ func (rw *renditionWriter) finishSegment(s *media.Segment) error {
 	rw.gaps = rw.runsAfterGap
 	rw.unsynced += s.Duration
 	rw.latest.next, rw.latest.end = rw.nextSegment, rw.recordedEnd
+	if recording.IsLanguage(rw.id) && rw.cfg.Languages != nil {
+		rw.cfg.Languages.Written(rw.id, s)
+	}
 	return nil
 }
 

@@ -57,12 +57,12 @@ func (r *Recorder) checkFiles(now time.Time, final bool) {
 		return
 	}
 	r.checkAt = now.Add(retryDelay)
-	failed := slices.ContainsFunc(r.writers, func(rw *renditionWriter) bool { return rw.filesFailed })
+	failed := slices.ContainsFunc(r.allWriters(), func(rw *renditionWriter) bool { return rw.filesFailed })
 	if r.openErr == nil && !failed && r.cfg.checkStorage() == nil {
 		return
 	}
 	var closed []*renditionWriter
-	for _, rw := range r.writers {
+	for _, rw := range r.allWriters() {
 		if rw.w != nil {
 			rw.abandon()
 			closed = append(closed, rw)
@@ -106,7 +106,7 @@ func (r *Recorder) open(repair bool) error {
 		return err
 	}
 	r.base, r.resumedRenditions = existing.Summary(), existing.Renditions()
-	for _, rw := range r.writers {
+	for _, rw := range r.allWriters() {
 		rw.resume(existing)
 	}
 	return nil

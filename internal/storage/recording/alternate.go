@@ -23,7 +23,9 @@ const (
 
 // IsAlternate reports whether a rendition is an additional video quality. Such an alternate shares
 // the main rendition's segment numbers and timeline, but may lack any of the segments.
-func IsAlternate(id media.RenditionID) bool { return id != media.Main && id != media.AudioOnly }
+func IsAlternate(id media.RenditionID) bool {
+	return id != media.Main && id != media.AudioOnly && !IsLanguage(id)
+}
 
 // Quality describes an additional video quality (see IsAlternate) that can be downloaded.
 type Quality struct {

@@ -12,7 +12,7 @@
 // "download" means the single file that Recording.MP4 or Recording.ProgressiveMP4 generates from all
 // runs of a rendition. HashCacheFile and SampleCacheFile name caches, which may be missing.
 //
-// A rendition is one version of the stream, such as the main one, audio only or a lower resolution.
+// A rendition is one version of the stream, such as the main one, a lower resolution or a language.
 // A segment consists of chunks, each of which is one moof and mdat pair. An epoch is a number that
 // increases whenever a node claims the stream. Files are treated as untrusted input, so
 // inconsistent contents cause errors. Package segmenter/recorder decides what is recorded, and

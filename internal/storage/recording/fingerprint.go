@@ -14,6 +14,9 @@ func (m *MP4) Fingerprint() string {
 	if p := m.progressive; p != nil {
 		// The tables have the fingerprint of the fragmented MP4, which determines everything else.
 		fmt.Fprintln(h, p.tables.fingerprint, m.size, string(p.userData))
+		for _, l := range p.languages {
+			fmt.Fprintln(h, l.code, l.name, l.mp4.Fingerprint())
+		}
 		return fmt.Sprintf("%x", h.Sum(nil)[:12])
 	}
 	for i := range m.pieces {

@@ -13,6 +13,9 @@ import (
 // run of consecutive segments within the download. A "hole" is a period without audio between two
 // pieces. A "gap" is a segment without any media.
 
+// maxLongSilence is the most packets that fill one hole in a language. They last 35 hours.
+const maxLongSilence = 1 << 20
+
 // silence is the silent audio that a download inserts before a piece's own audio. It is spread
 // evenly over the piece's first segments. Times are in the timescale of the piece's audio.
 type silence struct {
@@ -86,6 +89,8 @@ type audioJoiner struct {
 	hadAudio bool                   // the previous piece has audio of its own
 	end      int64                  // of the audio so far, in the download's audio timescale
 	codecs   map[uint32]media.Codec // by sample_description_index
+
+	fillsLongHoles bool // the codec is Opus, whose longest packets can fill hours
 }
 
 // add places the next piece's audio, by setting its time offset and the silence that precedes it.
@@ -117,11 +122,14 @@ func (j *audioJoiner) add(p *downloadPiece, span audioSpan, init []byte) error {
 		}
 		hole := span.start - rescale(j.end-shift, timescale, audio.timescale)
 		s := silence{frame: codec.Silence(), frameTicks: max(codec.FrameTicks(audio.timescale), 1), segments: span.segments}
+		if j.fillsLongHoles && hole/s.frameTicks >= maxSamples {
+			s = lengthenOpus(s)
+		}
 		s.frames = max(hole+s.frameTicks/2, 0) / s.frameTicks // rounded to the nearest frame
 		s.start = span.start - s.frames*s.frameTicks
 		// Fill the hole, unless the codec has no silent frame, or the hole lasts many minutes per
 		// segment, which would take too much memory.
-		if s.frame != nil && s.frames <= s.segments*maxSamples {
+		if s.frame != nil && (s.frames <= s.segments*maxSamples || j.fillsLongHoles && s.frames <= maxLongSilence) {
 			p.silence = s
 			audio.offset = j.end - shift - rescale(s.start, audio.timescale, timescale)
 		}

@@ -30,6 +30,7 @@ type MP4 struct {
 	modified time.Time
 
 	progressive *progressive // nil unless the file is a progressive MP4
+	isDeleted   func() bool  // nil unless the file is a language
 }
 
 // downloadPiece is a run and its place within a download. It is unrelated to Piece.
@@ -71,16 +72,24 @@ func (r *Recording) mp4(id media.RenditionID, referenceLimit int) (*MP4, error) 
 	if err := r.joinAudio(m); err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
-	mediaSize, err := m.layOutBytes()
-	if err != nil {
+	if err := m.layOutFile(referenceLimit); err != nil {
 		return nil, fmt.Errorf("plan download: %w", err)
 	}
+	return m, nil
+}
+
+// layOutFile computes the header and the size of a fragmented MP4 whose pieces have their times.
+func (m *MP4) layOutFile(referenceLimit int) error {
+	mediaSize, err := m.layOutBytes()
+	if err != nil {
+		return err
+	}
 	if m.head, err = m.movie.header(m.duration); err != nil {
-		return nil, fmt.Errorf("plan download: %w", err)
+		return err
 	}
 	m.sidx = planSidx(m.pieces, m.movie.tracks, referenceLimit)
 	m.size = m.mediaOffset() + mediaSize
-	return m, nil
+	return nil
 }
 
 // planTimeline returns a download whose pieces have their times and tracks, but no byte offsets.

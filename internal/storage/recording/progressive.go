@@ -24,6 +24,13 @@ type progressive struct {
 	segments   int64 // not counting gaps
 	userData   []byte
 	tables     *sampleTables
+	languages  []languageTrack
+}
+
+// isPrepared reports whether the sample tables of all tracks are complete.
+func (p *progressive) isPrepared() bool {
+	isMissing := func(l languageTrack) bool { return !l.mp4.progressive.isPrepared() }
+	return p.tables.isComplete.Load() && !slices.ContainsFunc(p.languages, isMissing)
 }
 
 // File type boxes: the major brand, its version and the compatible brands.
@@ -38,6 +45,10 @@ func (r *Recording) ProgressiveMP4(id media.RenditionID) (*MP4, error) {
 	if err != nil {
 		return nil, err
 	}
+	return r.progressiveOf(id, fragmented)
+}
+
+func (r *Recording) progressiveOf(id media.RenditionID, fragmented *MP4) (*MP4, error) {
 	pieces, mediaSize := fragmented.barePieces()
 	last := &pieces[len(pieces)-1]
 	p := &progressive{
@@ -102,7 +113,7 @@ func (m *MP4) maxProgressiveHeader() int64 {
 // Available returns the number of bytes that can be read before Prepare must have succeeded.
 func (r *Reader) Available() int64 {
 	p := r.mp4.progressive
-	if p == nil || r.pos >= p.headerSize || p.tables.isComplete.Load() {
+	if p == nil || r.pos >= p.headerSize || p.isPrepared() {
 		return math.MaxInt64
 	}
 	return max(0, int64(len(r.mp4.head))-r.pos)
@@ -115,16 +126,20 @@ func (r *Reader) Prepare(ctx context.Context) error {
 	if r.mp4.progressive == nil {
 		return nil
 	}
+	for _, l := range r.mp4.progressive.languages {
+		if err := l.mp4.progressive.tables.build(ctx, l.mp4); err != nil {
+			return err
+		}
+	}
 	return r.mp4.progressive.tables.build(ctx, r.mp4)
 }
 
 // headerReader reads a progressive MP4's header.
 type headerReader struct {
-	mp4     *MP4
 	parts   headerParts
 	offsets []int64 // of each part
 
-	source  *sampleSource
+	source  *sampleSource // for the MP4 of the latest block; nil before the first
 	encoder trackEncoder
 	encoded *headerPart // the part whose block is in encoder, or nil
 }
@@ -139,9 +154,15 @@ func (r *Reader) readHeader(p []byte) (int, error) {
 		if err != nil {
 			return 0, err
 		}
-		r.header = &headerReader{mp4: r.mp4, parts: parts, offsets: parts.offsets(), source: r.mp4.openSamples()}
+		r.header = &headerReader{parts: parts, offsets: parts.offsets()}
 	}
 	return r.header.readAt(p, r.pos)
+}
+
+func (h *headerReader) close() {
+	if h.source != nil {
+		h.source.close()
+	}
 }
 
 // readAt reads at least one byte.
@@ -159,7 +180,11 @@ func (h *headerReader) readAt(p []byte, offset int64) (int, error) {
 	}
 	if h.encoded != part {
 		h.encoded = nil
-		if err := h.mp4.progressive.tables.encodeBlock(&h.encoder, h.source, part.track, part.block); err != nil {
+		if h.source == nil || h.source.files.mp4 != part.mp4 {
+			h.close()
+			h.source = part.mp4.openSamples()
+		}
+		if err := part.mp4.progressive.tables.encodeBlock(&h.encoder, h.source, part.track, part.block); err != nil {
 			return 0, err
 		}
 		h.encoded = part

@@ -16,6 +16,7 @@ type headerPart struct {
 	size int64
 	data []byte
 
+	mp4   *MP4 // has the track
 	track *outTrack
 	table longTable
 	block int
@@ -84,21 +85,19 @@ func padding(size int64) (parts headerParts) {
 
 // progressiveMoov returns the moov box. It leaves out tracks without samples.
 func (m *MP4) progressiveMoov() (headerParts, error) {
-	var tracks []*progressiveTrack
+	all := m.progressiveTracks()
+	nextID := uint32(len(all) + 1)
+	tracks := slices.DeleteFunc(all, func(t *progressiveTrack) bool { return t.clock.samples == 0 })
 	start := time.Duration(math.MaxInt64) // when the first sample of any track is presented
-	for _, track := range m.movie.tracks {
-		t := &progressiveTrack{outTrack: track, trackTables: &m.progressive.tables.tracks[track.index()], mp4: m}
-		if t.clock.samples > 0 {
-			tracks = append(tracks, t)
-			start = min(start, t.start())
-		}
+	for _, t := range tracks {
+		start = min(start, t.start())
 	}
 	var traks headerParts
 	var duration int64
 	for _, t := range tracks {
 		edit := t.editFrom(start)
 		duration = max(duration, edit.delay+edit.duration)
-		recorded, err := t.trak()
+		recorded, err := t.labeledTrak()
 		if err != nil {
 			return nil, err
 		}
@@ -112,8 +111,30 @@ func (m *MP4) progressiveMoov() (headerParts, error) {
 	if err != nil {
 		return nil, err
 	}
-	binary.BigEndian.PutUint32(mvhd[len(mvhd)-4:], uint32(len(m.movie.tracks)+1)) // next_track_ID
+	binary.BigEndian.PutUint32(mvhd[len(mvhd)-4:], nextID) // next_track_ID
 	return nest("moov", literal(mvhd), traks, literal(m.progressive.userData)), nil
+}
+
+// progressiveTracks returns the movie's own tracks, and then those of its languages.
+func (m *MP4) progressiveTracks() (tracks []*progressiveTrack) {
+	add := func(source *MP4, track *outTrack, l *languageTrack) {
+		tracks = append(tracks, &progressiveTrack{
+			outTrack:    track,
+			trackTables: &source.progressive.tables.tracks[track.index()],
+			mp4:         m,
+			source:      source,
+			language:    l,
+			fileID:      uint32(len(tracks) + 1),
+		})
+	}
+	for _, track := range m.movie.tracks {
+		add(m, track, nil)
+	}
+	for i := range m.progressive.languages {
+		l := &m.progressive.languages[i]
+		add(l.mp4, l.mp4.movie.tracks[0], l)
+	}
+	return tracks
 }
 
 // withDuration returns a copy of an mvhd, tkhd or mdhd box with the given duration and no dates. It
@@ -183,7 +204,30 @@ func (e trackEdit) box() []byte {
 type progressiveTrack struct {
 	*outTrack
 	*trackTables
-	mp4 *MP4
+	mp4      *MP4           // the file
+	source   *MP4           // has the samples: mp4 itself, or a language's own MP4
+	language *languageTrack // nil unless the track is a further language
+	fileID   uint32         // the track's ID in the file
+}
+
+// labeledTrak returns the track's trak box, as a fragmented form of the file would have it.
+func (t *progressiveTrack) labeledTrak() ([]byte, error) {
+	trak, err := t.trak()
+	if err != nil {
+		return nil, err
+	}
+	if t.language == nil {
+		return trak, nil
+	}
+	return t.language.label(trak, t.fileID)
+}
+
+// mediaOffset returns the position in the file from which the track's chunk offsets count.
+func (t *progressiveTrack) mediaOffset() int64 {
+	if t.language == nil {
+		return t.mp4.mediaOffset()
+	}
+	return t.mp4.mediaOffset() + t.language.offset
 }
 
 // firstPTS returns the track's first presentation time that an edit list can express.
@@ -264,7 +308,7 @@ func (t *progressiveTrack) placeTables() headerParts {
 	offsets := make([]byte, 0, entrySize*len(t.chunkOffsets))
 	for _, offset := range t.chunkOffsets {
 		var field [8]byte
-		binary.BigEndian.PutUint64(field[:], uint64(t.mp4.progressive.headerSize+offset))
+		binary.BigEndian.PutUint64(field[:], uint64(t.mediaOffset()+offset))
 		offsets = append(offsets, field[len(field)-entrySize:]...)
 	}
 	return slices.Concat(stsc, stsz, tableBox(name, 0, entrySize, literal(offsets)))
@@ -273,7 +317,8 @@ func (t *progressiveTrack) placeTables() headerParts {
 // longTable returns the entries of one of the track's long tables.
 func (t *progressiveTrack) longTable(table longTable) (entries headerParts) {
 	for i := range t.blocks {
-		entries = append(entries, headerPart{size: int64(t.blocks[i].sizes[table]), track: t.outTrack, table: table, block: i})
+		size := int64(t.blocks[i].sizes[table])
+		entries = append(entries, headerPart{size: size, mp4: t.source, track: t.outTrack, table: table, block: i})
 	}
 	return entries
 }

@@ -20,6 +20,8 @@ type Reader struct {
 
 	header *headerReader // nil until a progressive MP4's header is read
 
+	language *Reader // nil until a language's samples are read
+
 	// The current piece.
 	piece *downloadPiece
 	index *index
@@ -44,13 +46,14 @@ func (m *MP4) Open() *Reader { return &Reader{mp4: m, segmentIndex: -1} }
 func (r *Reader) Close() error {
 	r.closePiece()
 	r.closeHeader()
+	r.closeLanguage()
 	r.buffer = nil
 	return nil
 }
 
 func (r *Reader) closeHeader() {
 	if r.header != nil {
-		r.header.source.close()
+		r.header.close()
 		r.header = nil
 	}
 }
@@ -83,6 +86,9 @@ func (r *Reader) Seek(offset int64, whence int) (int64, error) {
 
 // Read implements io.Reader. The error wraps ErrDamaged if a file does not match its index.
 func (r *Reader) Read(p []byte) (n int, err error) {
+	if r.mp4.isDeleted != nil && r.mp4.isDeleted() {
+		return 0, errLanguageDeleted
+	}
 	for n < len(p) && r.pos < r.mp4.size {
 		k, err := r.readSome(p[n:])
 		if err != nil {
@@ -115,6 +121,9 @@ func (r *Reader) readSome(p []byte) (int, error) {
 	}
 	r.closeHeader()
 	at := r.pos - r.mp4.mediaOffset()
+	if l := r.mp4.languageAt(at); l != nil {
+		return r.readLanguage(p, l, at-l.offset)
+	}
 	if err := r.seekSegment(at); err != nil {
 		return 0, err
 	}

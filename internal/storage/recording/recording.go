@@ -22,7 +22,8 @@ type Recording struct {
 	dir    string
 	remote RemoteMedia // nil if the media is in dir
 
-	withoutSampleCache bool // see OpenWithoutSampleCache
+	withoutSampleCache bool                         // see Options
+	isLanguageDeleted  func(media.RenditionID) bool // may be nil
 
 	// parent is the whole recording if this is a section. A section's runs never change.
 	parent        *Recording
@@ -43,8 +44,30 @@ type Recording struct {
 
 // Open opens the recording in dir, and fails if the directory or an index cannot be read. It ignores
 // files that are not runs, and indexes without a valid header. Repair reports such files.
-func Open(dir string) (*Recording, error) {
-	r := &Recording{dir: dir, headers: map[string]Run{}}
+func Open(dir string) (*Recording, error) { return OpenWith(dir, Options{}) }
+
+// Options holds the optional arguments of OpenWith.
+type Options struct {
+	// Remote provides the media, if the directory has only the indexes. All methods except File then
+	// work as for a local recording.
+	Remote RemoteMedia
+	// WithoutSampleCache leaves the directory as release 0.6.0 expects it. That release takes a sample
+	// cache for a damaged file.
+	WithoutSampleCache bool
+	// IsLanguageDeleted is asked at each use of a language. The recording lacks a deleted one, even
+	// while its files remain.
+	IsLanguageDeleted func(media.RenditionID) bool
+}
+
+// OpenWith is like Open, with options.
+func OpenWith(dir string, o Options) (*Recording, error) {
+	r := &Recording{
+		dir:                dir,
+		remote:             o.Remote,
+		withoutSampleCache: o.WithoutSampleCache,
+		isLanguageDeleted:  o.IsLanguageDeleted,
+		headers:            map[string]Run{},
+	}
 	if err := r.refresh(); err != nil {
 		return nil, err
 	}
@@ -142,6 +165,9 @@ func headerOf(dir string, n Name) (Run, error) {
 // Runs returns a rendition's runs in order, as a new slice. A run that has just started may be
 // empty.
 func (r *Recording) Runs(id media.RenditionID) []Run {
+	if r.isDeleted(id) {
+		return nil
+	}
 	_ = r.refresh() // if the directory is gone, use the cached runs
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -156,6 +182,10 @@ func (r *Recording) Runs(id media.RenditionID) []Run {
 
 // Renditions returns the recorded renditions, the main one first.
 func (r *Recording) Renditions() []media.RenditionID {
+	return slices.DeleteFunc(r.storedRenditions(), r.isDeleted)
+}
+
+func (r *Recording) storedRenditions() []media.RenditionID {
 	_ = r.refresh()
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -179,6 +209,9 @@ func (r *Recording) Renditions() []media.RenditionID {
 
 // Run returns the run with the given name.
 func (r *Recording) Run(name string) (Run, bool) {
+	if n, ok := ParseName(name); ok && r.isDeleted(n.Rendition) {
+		return Run{}, false
+	}
 	_ = r.refresh()
 	r.mu.Lock()
 	defer r.mu.Unlock()

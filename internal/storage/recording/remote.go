@@ -18,14 +18,9 @@ type Media interface {
 	io.Closer
 }
 
-// OpenRemote opens a recording whose indexes are in dir and whose media is remote. All methods
-// except File work as for a local recording.
+// OpenRemote is like Open, with Options.Remote.
 func OpenRemote(dir string, remote RemoteMedia) (*Recording, error) {
-	r := &Recording{dir: dir, remote: remote, headers: map[string]Run{}}
-	if err := r.refresh(); err != nil {
-		return nil, err
-	}
-	return r, nil
+	return OpenWith(dir, Options{Remote: remote})
 }
 
 // IsRemote reports whether the media is remote.

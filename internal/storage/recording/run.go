@@ -36,6 +36,8 @@ type Run struct {
 	Feed string `json:"feed,omitempty"`
 	// RewindOnly is set if the broadcast saves no replay, so that the run must not be recovered.
 	RewindOnly bool `json:"rewindOnly,omitempty"`
+	// Language is set only in the runs of a language; see IsLanguage.
+	Language media.Interpretation `json:"language,omitzero"`
 	// Date is the wall-clock time that corresponds to Start, a decode time on the epoch's clock.
 	Date  time.Time     `json:"date"`
 	Start time.Duration `json:"start"` // in ns
@@ -84,6 +86,7 @@ func RunOf(rendition media.RenditionID, s *media.Segment) Run {
 	run := Run{
 		Rendition: rendition, Epoch: s.Init.Epoch, Index: s.Init.Index, First: s.Number, Discontinuity: s.Discontinuity,
 		Date: s.Init.Date, Start: s.Init.Start, InitSize: int64(len(s.Init.Data[rendition])), Codecs: s.Init.Codecs(rendition),
+		Language: s.Init.Interpretation,
 	}
 	if s.Init.Reason == media.ReasonFallback {
 		run.Feed = FeedFallback

@@ -136,14 +136,9 @@ func (r *Recording) sampleCache(id media.RenditionID) sampleCache {
 // CachesSamples reports whether the recording may write sample caches.
 func (r *Recording) CachesSamples() bool { return !r.Whole().withoutSampleCache }
 
-// OpenWithoutSampleCache is like Open, but leaves the directory as release 0.6.0 expects it. That
-// release takes a sample cache for a damaged file.
+// OpenWithoutSampleCache is like Open, with Options.WithoutSampleCache.
 func OpenWithoutSampleCache(dir string) (*Recording, error) {
-	r := &Recording{dir: dir, headers: map[string]Run{}, withoutSampleCache: true}
-	if err := r.refresh(); err != nil {
-		return nil, err
-	}
-	return r, nil
+	return OpenWith(dir, Options{WithoutSampleCache: true})
 }
 
 // CreateWithoutSampleCache is to Create what OpenWithoutSampleCache is to Open.
