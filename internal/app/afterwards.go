@@ -36,7 +36,7 @@ func (n *outputs) attachArchive() {
 		Trims: n.trims,
 		Log:   n.log,
 		ServeMP4: func(w http.ResponseWriter, r *http.Request, file archive.MP4) error {
-			return n.replays.ServeExport(w, r, vod.Export(file))
+			return n.replays.ServeExport(w, r, vod.Export{UUID: file.UUID, Height: file.Height, Token: file.Token, Languages: true})
 		},
 	})
 }

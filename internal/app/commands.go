@@ -38,6 +38,7 @@ import (
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/effect"
@@ -106,6 +107,7 @@ func commands(version string) *state.Registry {
 	publishing.RegisterOrphans(reg)
 	partial.Register(reg)
 	replica.RegisterUnexplained(reg)
+	replaylanguages.Register(reg)
 	markEssential(reg)
 	return reg
 }

@@ -1,19 +1,25 @@
 package app
 
 import (
+	"shoal/cluster/state"
 	"shoal/internal/event/languages"
+	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
+	"shoal/internal/storage/replaylanguages"
 	"shoal/relay/icecast"
 	"shoal/relay/moq"
+	"shoal/relay/vod"
 	"shoal/relay/whep"
 	"shoal/segmenter/cutter"
+	"shoal/segmenter/replay"
 )
 
 // attachLanguages serves the routes for interpreters and their listeners.
 func (n *features) attachLanguages() {
 	routes := languages.API{
 		Register: n.languages, Lives: n.lives, Interrupted: n.controller.Interrupted, WHIP: n.webrtc != nil, SoundCards: n.capture,
+		CanRecord: n.upgradedTo(state.CommandSet070),
 	}
 	if n.whep != nil {
 		routes.WHEP = whep.Prefix
@@ -26,6 +32,24 @@ func (n *features) attachLanguages() {
 	}
 	routes.RegisterJobs(n.jobs)
 	n.mount(routes)
+	n.checks.Add(routes.RecordingCheck(n.recorder.Languages))
+	n.mount(replaylanguages.Routes{Store: n.replayLanguages, Replicas: n.replicas, FilePath: vod.LanguagePath})
+}
+
+// newLanguageRecorder returns the part that adds interpreters' audio to recordings.
+func (n *streams) newLanguageRecorder(store *languages.Store) *replay.Languages {
+	find := func(id media.LiveID) (*live.Stream, bool) {
+		if n.relay == nil {
+			return n.hub.Stream(id)
+		}
+		return n.relay.Request(id)
+	}
+	return replay.NewLanguages(replay.LanguageOptions{
+		Store:   store,
+		Find:    find,
+		IsLocal: func(id media.LiveID) bool { return n.later.lives.Get().IsLocal(id) },
+		Sandbox: n.sandbox,
+	})
 }
 
 // isLanguage reports whether a stream is an interpreter's audio. Any other stream is its own

@@ -19,6 +19,7 @@ import (
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/origin"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/sandbox"
@@ -28,16 +29,17 @@ import (
 // storage holds the parts that store, replicate and expire recordings and thumbnails.
 type storage struct {
 	*identity
-	hub       *live.Hub         // the live streams in memory
-	store     *blob.Store       // recordings and thumbnails on this node's disk
-	proxy     *forward.Proxy    // nil on a standalone node
-	uplink    *uplink.Scheduler // orders what is sent to other machines
-	replicas  *replica.Manager
-	retention *retention.Enforcer
-	sandbox   *sandbox.Sandbox
-	brand     *branding.Source
-	origins   *origin.Checker  // judges thumbnails, stills and other derived items
-	gallery   *gallery.Gallery // generates thumbnails
+	hub             *live.Hub         // the live streams in memory
+	store           *blob.Store       // recordings and thumbnails on this node's disk
+	proxy           *forward.Proxy    // nil on a standalone node
+	uplink          *uplink.Scheduler // orders what is sent to other machines
+	replicas        *replica.Manager
+	retention       *retention.Enforcer
+	replayLanguages *replaylanguages.Store
+	sandbox         *sandbox.Sandbox
+	brand           *branding.Source
+	origins         *origin.Checker  // judges thumbnails, stills and other derived items
+	gallery         *gallery.Gallery // generates thumbnails
 
 	bucketLockedBy      string // the flag, variable or file line that sets the bucket, if any
 	hasConfiguredBucket bool   // the bucket was not chosen in the browser
@@ -50,13 +52,15 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 		return nil, err
 	}
 	n.store.AwaitUpgrade(n.upgradedTo(state.CommandSet070))
+	n.replayLanguages = replaylanguages.NewStore(n.queue, n.queue, n.log)
+	n.store.HideLanguages(n.replayLanguages.IsDeleted)
 	n.serve(untilCanceled("recordings disk", n.store.Run))
 	shows := station.Shows{Store: n.stations, Catalog: n.catalog}
 	o := replica.Options{
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
 		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
 		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
-		UploadsWait: n.bucketUploadsWait, IsPublicServer: n.isPublicServer,
+		UploadsWait: n.bucketUploadsWait, IsPublicServer: n.isPublicServer, Languages: n.replayLanguages,
 		Running: n.later.recordingNodes, Rewinding: n.later.isRewinding, Recovery: n.recordingRecovery(),
 	}
 	if !n.agent.Standalone() {

@@ -94,9 +94,6 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n := &streams{
 		storage: s, library: s.newLibrary(),
 		converter: convert.New(s.sandbox), encoders: ffmpeg.NewEncoders(s.sandbox, s.log),
-		recorder: replay.Recorder{
-			Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorderMetrics, Log: s.log,
-		},
 	}
 	n.checks = health.NewMonitor(n.agent, n.library, web.ProblemTexts("en"))
 	n.buildAdmission()
@@ -104,6 +101,10 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	n.later.statusBoard.Bind(n.statusBoard)
 	languageStore := languages.NewStore(n.queue, n.settings, n.library)
 	n.later.languages.Bind(languageStore)
+	n.recorder = replay.Recorder{
+		Store: s.store, Replicas: s.replicas, Catalog: s.catalog, Metrics: recorderMetrics, Log: s.log,
+		Languages: n.newLanguageRecorder(languageStore),
+	}
 	n.delays, err = n.newDelays(ctx, languageStore)
 	if err != nil {
 		return nil, err

@@ -21,6 +21,7 @@ func (n *services) withdrawalKinds() withdrawals.Registry {
 			n.avatars.Withdrawals(),
 			branding.Withdrawals(n.siteConfig),
 			n.plugins.Withdrawals(),
+			n.replayLanguages.Withdrawals(),
 			n.shortLinks.Withdrawals(),
 			n.publications().Withdrawals(),
 		},

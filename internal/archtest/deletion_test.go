@@ -21,6 +21,7 @@ var deleters = map[string][]string{
 	"EraseRecording":     {"internal/storage/lifecycle"},
 	"EraseDamaged":       {"internal/storage/lifecycle"},
 	"recording.Truncate": {"internal/storage/lifecycle"},
+	"EraseLanguage":      {"internal/storage/lifecycle", "internal/storage/replica/languages.go"},
 	"DiscardAttempt":     {"internal/storage/uploads", "internal/app/uploads.go"},
 	// A recording that is only for rewind drops its oldest runs.
 	"recording.TrimOldest": {"segmenter/recorder"},

@@ -134,6 +134,17 @@ func (r *Relay) Stream(id media.LiveID) (*live.Stream, bool) {
 	return s, ok
 }
 
+// Request is like Follow, but does not wait for the first part.
+func (r *Relay) Request(id media.LiveID) (*live.Stream, bool) {
+	if s, ok := r.Stream(id); ok {
+		return s, true
+	}
+	if source, ok := r.Source(id); ok && source != r.Self {
+		r.touch(id)
+	}
+	return nil, false
+}
+
 // touch records a request for a stream.
 func (r *Relay) touch(id media.LiveID) {
 	r.mu.Lock()

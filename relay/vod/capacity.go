@@ -80,6 +80,6 @@ func (s *Server) PaceDownloads(p DownloadPacer) { s.pacer = p }
 // isPaced reports whether a request is a download that this node must pace. Players request a
 // replay's media file by range, whereas mirrors fetch all of it.
 func (s *Server) isPaced(r *http.Request, res *resource) bool {
-	isDownload := res.kind == downloadKind || res.kind == fileKind && r.Header.Get("Range") == ""
+	isDownload := res.kind == downloadKind && res.language == "" || res.kind == fileKind && r.Header.Get("Range") == ""
 	return isDownload && s.pacer != nil && !forward.IsForwarded(r)
 }

@@ -41,6 +41,8 @@ type Export struct {
 	UUID   string
 	Height int    // in pixels, or 0 for audio only
 	Token  string // a media token, unless the video is public
+	// Languages adds the recorded languages, which a later deletion cannot take back.
+	Languages bool
 }
 
 // ServeExport answers a GET or HEAD request, whatever its URL, with a replay's tagged MP4 file from
@@ -51,6 +53,9 @@ func (s *Server) ServeExport(w http.ResponseWriter, r *http.Request, e Export) e
 	query := url.Values{tagsKey: {"1"}}
 	if e.Token != "" {
 		query.Set(media.TokenKey, e.Token)
+	}
+	if e.Languages {
+		query.Set(languagesKey, "1")
 	}
 	r = r.Clone(r.Context())
 	file := resource{uuid: e.UUID, height: e.Height, progressive: s.hasWebVideos()}

@@ -299,6 +299,9 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 		return err
 	}
 	rendition, ok := renditionOf(recs, res.height)
+	if res.language != "" {
+		rendition, ok = res.language, true
+	}
 	if !ok {
 		return errNoDownload
 	}
@@ -326,6 +329,9 @@ func (s *Server) serveDownload(ex *exchange, res *resource) error {
 	}
 	if errors.Is(err, recording.ErrEmpty) {
 		return errNoDownload
+	}
+	if err == nil {
+		mp4, err = addLanguages(ex, res, recs[0], mp4)
 	}
 	if err == nil {
 		mp4, err = s.addTags(ex, res, mp4)

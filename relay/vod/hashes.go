@@ -6,7 +6,10 @@ import (
 	"fmt"
 	"hash/crc32"
 	"net/http"
+	"slices"
 	"strings"
+
+	"shoal/internal/storage/recording"
 )
 
 // serveHashes responds with the SHA-256 of every segment of a replay. The format is PeerTube's for
@@ -59,7 +62,7 @@ func (s *Server) writeHashes(ex *exchange, uuid string, recs []*sessionRecording
 	currentFile, entryEnd, suffix := "", "", ex.tsSuffix()
 	for _, rec := range recs {
 		hasher := rec.Hasher()
-		for _, r := range rec.Renditions() {
+		for _, r := range slices.DeleteFunc(rec.Renditions(), recording.IsLanguage) {
 			for m, err := range rec.Merged(r) {
 				if err != nil {
 					s.log.Error("omitting unreadable recording file from segment hashes", "session", rec.session, "error", err)

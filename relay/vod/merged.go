@@ -119,7 +119,7 @@ func isUndecodable(rec *sessionRecording, seg *recording.RunSegment) bool {
 func longestSegment(recs []*sessionRecording, except media.RenditionID) (longest time.Duration) {
 	for _, rec := range recs {
 		for _, r := range rec.Renditions() {
-			if r == except || recording.IsAlternate(r) { // alternates have the main durations
+			if r == except || recording.IsAlternate(r) || recording.IsLanguage(r) { // those have the main durations
 				continue
 			}
 			for m := range rec.Merged(r) {

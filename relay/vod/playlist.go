@@ -147,10 +147,11 @@ func mp4Variant(v m3u8.Variant) m3u8.Variant {
 }
 
 // renditions returns the renditions found in any of the recordings, with main first and audio last.
+// It leaves out the languages.
 func renditions(recs []*sessionRecording) (all []media.RenditionID) {
 	for _, rec := range recs {
 		for _, r := range rec.Renditions() {
-			if !slices.Contains(all, r) {
+			if !slices.Contains(all, r) && !recording.IsLanguage(r) {
 				all = append(all, r)
 			}
 		}

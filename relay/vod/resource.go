@@ -85,14 +85,15 @@ type resource struct {
 	kind        kind
 	uuid        string
 	rendition   media.RenditionID
-	name        m3u8.DerivedName // for segments and init segments
-	shift       time.Duration    // for segments of a trimmed replay; see retimedPrefix
-	run         string           // for recorded files
-	height      int              // for single MP4 files
-	mp3         bool             // the single file is MP3 instead of MP4
-	download    bool             // the path is under DownloadPrefix or WebVideoDownloadPrefix
-	progressive bool             // the single file is a progressive MP4 instead of a fragmented one
-	classic     bool             // a classic playlist or hash list that covers the rewind window
+	name        m3u8.DerivedName  // for segments and init segments
+	shift       time.Duration     // for segments of a trimmed replay; see retimedPrefix
+	run         string            // for recorded files
+	height      int               // for single MP4 files
+	language    media.RenditionID // the single file has only this language
+	mp3         bool              // the single file is MP3 instead of MP4
+	download    bool              // the path is under DownloadPrefix or WebVideoDownloadPrefix
+	progressive bool              // the single file is a progressive MP4 instead of a fragmented one
+	classic     bool              // a classic playlist or hash list that covers the rewind window
 }
 
 // parsePath parses a path, and returns false if it is not a valid resource path. Only one spelling
@@ -170,6 +171,8 @@ func (res *resource) filePath() string {
 // planMP4 lays out the single MP4 file of a recording's rendition, without reading the media yet.
 func (res *resource) planMP4(rec *sessionRecording, id media.RenditionID) (*recording.MP4, error) {
 	switch {
+	case res.language != "":
+		return rec.LanguageMP4(res.language)
 	case res.mp3:
 		return rec.MP3(id)
 	case res.progressive:

@@ -120,7 +120,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	case r.Method != http.MethodGet && r.Method != http.MethodHead:
 		h.Set("Allow", methods)
 		err = errBadMethod
-	case ok:
+	case ok && !recording.IsLanguage(res.rendition): // a language is served only as a whole file
 		err = s.serve(w, r, &res)
 	}
 	s.metrics.requests[res.kind][result(err)].Inc()

@@ -30,14 +30,15 @@ func webVideoName(uuid string, height int) string {
 	return uuid + "-" + decimal(int64(height)) + webVideoSuffix
 }
 
-// parseWebVideo parses a file name of the form UUID-HEIGHT.mp4, UUID-audio.m4a or UUID-audio.mp3.
+// parseWebVideo parses a file name of the form UUID-HEIGHT.mp4, UUID-audio.m4a, UUID-audio.mp3 or
+// that of a LanguagePath.
 func (res *resource) parseWebVideo(file string) bool {
 	if len(file) < uuidLength || !res.parseUUID(file[:uuidLength]) {
 		return false
 	}
 	rest, hasDash := strings.CutPrefix(file[uuidLength:], "-")
 	res.kind, res.progressive, res.mp3 = downloadKind, true, rest == mp3File
-	if rest == episodeFile || rest == mp3File {
+	if rest == episodeFile || rest == mp3File || res.parseLanguage(rest) {
 		return hasDash
 	}
 	number, hasSuffix := strings.CutSuffix(rest, webVideoSuffix)

@@ -28,14 +28,16 @@ import (
 )
 
 // Recorder records broadcasts to this node's disk. A session is one broadcast's entry in the
-// catalog, and its ID names the recording. Recorder implements broadcast.Recorder. All fields are
-// required.
+// catalog, and its ID names the recording. Recorder implements broadcast.Recorder. All fields but
+// Languages are required.
 type Recorder struct {
 	Store    *blob.Store
 	Replicas *replica.Manager
 	Catalog  *catalog.Catalog
 	Metrics  *recorder.Metrics
 	Log      *slog.Logger
+
+	Languages *Languages
 }
 
 var (
@@ -75,11 +77,16 @@ func (r Recorder) Record(
 		From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics, Storage: storage, Room: target.HasRoom, Watch: target.WatchWrite,
 		CachesSamples: r.Store.CachesSamples,
 	}
+	releaseMixer := func() {}
+	if isForReplay := liveInfo.Keep == 0; isForReplay && r.Languages != nil {
+		cfg.Languages, releaseMixer = r.Languages.acquire(stream)
+	}
 	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(liveInfo.Name))
 	if err != nil {
+		releaseMixer()
 		return nil, err
 	}
-	return &activeRecording{Recorder: rec, owner: r, session: session, finished: make(chan struct{})}, nil
+	return &activeRecording{Recorder: rec, owner: r, session: session, releaseMixer: releaseMixer, finished: make(chan struct{})}, nil
 }
 
 // preparedTarget prepares a recording's directory on the recorder's goroutine, so that no encoder
@@ -245,6 +252,8 @@ type activeRecording struct {
 	owner   Recorder
 	session string
 
+	releaseMixer func()
+
 	finishing sync.Once
 	finished  chan struct{}       // closed once the fields below are set
 	recorded  *broadcast.Recorded // may be nil
@@ -270,6 +279,7 @@ func (a *activeRecording) Finish(ctx context.Context) (*broadcast.Recorded, erro
 
 func (a *activeRecording) finish() (*broadcast.Recorded, error) {
 	s, err := a.Recorder.Finish(context.Background())
+	a.releaseMixer()
 	r := toRecorded(s.Summary)
 	if s.Err != nil {
 		// The files that were open during the fault may be half written.

@@ -32,6 +32,8 @@ type API struct {
 	WHEP, Push, Listen string
 	WHIP               bool // the node accepts sources over WebRTC
 	SoundCards         SoundCards
+	// CanRecord reports whether no node can return to a release that takes a recorded language for a quality.
+	CanRecord func() bool
 }
 
 // Operations implements api.Routes.
@@ -193,6 +195,7 @@ type interpreterStatus struct {
 	Name       string `json:"name"`
 	State      string `json:"state" enum:"waiting,live,break" doc:"Guests hear the interpreter only while this is live."`
 	Speaking   bool   `json:"speaking" doc:"A source is connected."`
+	Recording  string `json:"recording" enum:"off,standby,on" doc:"With standby, recording starts when the stream, or its next recorded talk, does."`
 	WebRTC     bool   `json:"webrtc" doc:"The server accepts a browser's microphone."`
 }
 
@@ -212,6 +215,9 @@ func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) 
 		return reply, err
 	}
 	parent, _, err := a.Register.Store.library.Stream(l.parent)
+	if err != nil {
+		return reply, err
+	}
 	reply = interpreterStatus{
 		Stream: parent.UUID, StreamName: parent.Name, Code: l.Code, Name: l.Name, State: "waiting",
 		Speaking: a.hasSource(live.ID), WebRTC: a.WHIP,
@@ -221,5 +227,6 @@ func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) 
 	} else if a.Lives.IsPaused(l.parent) {
 		reply.State = "break"
 	}
+	reply.Recording, err = a.recordingState(c, l, &parent, reply.State == "live")
 	return reply, err
 }

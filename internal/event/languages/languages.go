@@ -4,6 +4,8 @@
 // therefore appears in no list, and claims, relaying and the outputs treat it like any broadcast.
 // Each language has two stream IDs. One is used while the parent is on the air, and has the
 // parent's access rules. The other is used at all other times, and has those of its rehearsal.
+//
+// The parent's recorder can add the audio of the first ID to the parent's recording; see Store.Recorded.
 package languages
 
 import (
@@ -42,6 +44,8 @@ type language struct {
 	Name  string         `json:"name,omitempty" narrow:"title"`
 	Key   string         `json:"key" narrow:"grant,renew"`
 	Input *languageInput `json:"input,omitempty" narrow:"grant,clear"`
+	// Record adds the language to the parent's recording. It is set only once all nodes run 0.7.0.
+	Record bool `json:"record,omitempty" narrow:"prefer=false,absent=false"`
 
 	AddedBy int64 `json:"addedBy,omitempty" narrow:"none"` // see grants.Grant.Author
 
@@ -179,6 +183,6 @@ func (s *Store) AccessRules(ctx context.Context, id media.LiveID) (catalog.Video
 	case parent.Privacy == catalog.Public:
 		parent.Privacy = catalog.Unlisted // anyone may listen, but a language is never listed
 	}
-	parent.Recordings = nil // a language is not recorded
+	parent.Recordings = nil // a language has no recording of its own
 	return parent, nil
 }

@@ -26,6 +26,7 @@ type languageRequest struct {
 	Code     string         `json:"code" rule:"required,line,max=12" doc:"A language tag such as fr or pt-BR, or room for the room's own sound."`
 	Name     string         `json:"name" rule:"line,max=40" doc:"Shown instead of the language's own name."`
 	Input    *languageInput `json:"input,omitempty" doc:"Feeds the language from a sound card. Only administrators can choose one."`
+	Record   *bool          `json:"record,omitempty" doc:"Adds the language to replays. It is off for a new language, and unchanged if omitted."`
 	ResetKey bool           `json:"resetKey" doc:"Revokes the language's key and disconnects its interpreter."`
 }
 
@@ -38,6 +39,7 @@ type languageReply struct {
 	Name     string         `json:"name"`
 	Key      string         `json:"key" doc:"The language's stream key. The interpreter's page is /interpret#KEY."`
 	Input    *languageInput `json:"input,omitempty"`
+	Record   bool           `json:"record"`
 	Speaking bool           `json:"speaking" doc:"A source is connected."`
 }
 
@@ -73,6 +75,15 @@ func (a API) save(_ context.Context, r api.SettingRequest, in languagesRequest, 
 		if err := a.checkInput(field, wanted.Input, l.Input, next.node(), r.Admin); err != nil {
 			return next, err
 		}
+		if wanted.Record != nil {
+			l.Record = *wanted.Record
+		}
+		switch {
+		case l.Record && l.Code == roomCode:
+			return next, api.Invalid(field+"record", "must be false for the room's own sound")
+		case l.Record && !a.CanRecord():
+			return next, state.ErrNotYet
+		}
 		l.Name, l.Input = strings.TrimSpace(wanted.Name), wanted.Input
 		next.Languages = append(next.Languages, l)
 	}
@@ -85,7 +96,7 @@ func (a API) show(s setting) (reply languagesReply) {
 	for _, l := range s.Languages {
 		live, err := a.Register.ByKey(context.Background(), l.Key)
 		reply.Languages = append(reply.Languages, languageReply{
-			Code: l.Code, Name: l.Name, Key: l.Key, Input: l.Input, Speaking: err == nil && a.hasSource(live.ID),
+			Code: l.Code, Name: l.Name, Key: l.Key, Input: l.Input, Record: l.Record, Speaking: err == nil && a.hasSource(live.ID),
 		})
 	}
 	return reply

@@ -2,6 +2,7 @@ package blob
 
 import (
 	"context"
+	"path/filepath"
 
 	"shoal/internal/storage/recording"
 )
@@ -34,8 +35,8 @@ func (s *Store) fillSampleCaches(ctx context.Context, dir string) {
 
 // openDir opens the recording in dir, with sample caches if they are allowed.
 func (s *Store) openDir(dir string) (*recording.Recording, error) {
-	if s.CachesSamples() {
-		return recording.Open(dir)
-	}
-	return recording.OpenWithoutSampleCache(dir)
+	return recording.OpenWith(dir, recording.Options{
+		WithoutSampleCache: !s.CachesSamples(),
+		IsLanguageDeleted:  s.deletedLanguagesOf(filepath.Base(dir)),
+	})
 }

@@ -59,6 +59,8 @@ type Store struct {
 	deviceList                string      // the directory in which the kernel lists block devices
 	upgraded                  func() bool // see AwaitUpgrade; may be nil
 
+	isLanguageDeleted func(session string, id media.RenditionID) bool // see HideLanguages; may be nil
+
 	mu               sync.Mutex
 	sizes            map[string]int64 // size of each recording in bytes, by session
 	growing          map[string]bool  // sessions that a recorder is writing

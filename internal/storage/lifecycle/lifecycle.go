@@ -3,8 +3,8 @@
 //
 // Media is deleted only for one of these reasons:
 //
-//   - The replicated state records that a user or the retention rule deleted it, or that it was not
-//     to be saved. For a broadcast that the state does not know, the recording's header says so.
+//   - The replicated state records that a user or the retention rule deleted it or its language, or that
+//     it was not to be saved. For a broadcast that the state does not know, the recording's header says so.
 //   - Another recording or replica has been checked and contains every segment.
 //   - It is the unpublished output of an upload, which the uploaded file can produce again.
 //

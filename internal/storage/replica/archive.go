@@ -76,6 +76,7 @@ const thumbnailQueueSize = 256
 // safe for concurrent use, except for the fields that RunArchive owns.
 type archive struct {
 	bucket         Bucket
+	languages      DeletedLanguages
 	indexDir       string // cache directory for indexes
 	log            *slog.Logger
 	now            func() time.Time
@@ -102,7 +103,8 @@ type archive struct {
 	pendingThumbnails map[thumbnail]bool
 	// rejectedAt holds, by session, when the bucket last failed to store a recording.
 	rejectedAt      map[string]time.Time
-	uploaded        map[string]runOutline // runs uploaded before their manifest, by object name
+	uploaded        map[string]runOutline     // runs uploaded before their manifest, by object name
+	erasedAtAudit   map[languageKey]time.Time // lastAudit as of each language's removal
 	versionsWarning sync.Once
 
 	mu          sync.Mutex
@@ -121,6 +123,8 @@ func newArchive(o Options) *archive {
 	blocks, _ := simplelru.NewLRU[blockID, *cachedBlock](maxBlocks, nil)
 	a := &archive{
 		bucket:            o.Bucket,
+		languages:         o.Languages,
+		erasedAtAudit:     map[languageKey]time.Time{},
 		indexDir:          o.IndexCacheDir,
 		log:               o.Log,
 		now:               time.Now,

@@ -11,6 +11,7 @@ import (
 	"sync"
 	"time"
 
+	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 )
@@ -157,7 +158,10 @@ func (br *bucketRecording) load(ctx context.Context, dir string) error {
 		return fmt.Errorf("cache segment hashes: %w", err)
 	}
 	br.manifest.Hashes = nil // they are on disk now, so free the memory
-	br.rec, err = recording.OpenRemote(dir, br)
+	br.rec, err = recording.OpenWith(dir, recording.Options{
+		Remote:            br,
+		IsLanguageDeleted: func(id media.RenditionID) bool { return br.archive.languages.IsDeleted(br.session, id) },
+	})
 	return err
 }
 

@@ -82,6 +82,9 @@ func (m *Manager) archivePass(ctx context.Context) error {
 	if err := m.applyBucketDeletions(ctx); err != nil {
 		return err
 	}
+	if err := m.eraseBucketLanguages(ctx); err != nil {
+		return err
+	}
 	// While uploads must wait, skip them, but still test whether earlier failures are over.
 	if m.uploadsWait != nil && m.uploadsWait(ctx) {
 		return a.confirmRecovery(ctx)

@@ -91,7 +91,7 @@ func (m *Manager) loadManifest(ctx context.Context, session string, local []reco
 	case err != nil:
 		return nil, err
 	}
-	if merge := recording.PlanMerge(local, remote); !merge.Empty() {
+	if merge := recording.PlanMerge(local, m.withoutDeleted(session, remote)); !merge.Empty() {
 		_, err := m.proposer.Propose(ctx, putReplica{Session: session, Node: m.self, Bytes: recording.SummaryOf(local).Bytes, Whole: false})
 		return nil, errors.Join(fmt.Errorf("S3 replica of recording %s has segments that are missing locally", session), err)
 	}

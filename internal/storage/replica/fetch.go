@@ -164,7 +164,7 @@ func (m *Manager) queryHolder(ctx context.Context, session string, local []recor
 		return nil, err
 	}
 	// Leave out any segments that belong to the next session of the broadcast.
-	return m.beforeRollover(session, runs)
+	return m.beforeRollover(session, m.withoutDeleted(session, runs))
 }
 
 // fullCopies returns the complete replicas on other nodes that contain all local segments. It

@@ -82,6 +82,8 @@ type Options struct {
 	Network   Network
 	Forwarder Forwarder // if nil, requests are not proxied
 	Sections  Sections  // may be nil if nothing is trimmed
+	// Languages may be nil if no language is deleted. The Store must hide the same ones.
+	Languages DeletedLanguages
 	// Running, if set, lists the nodes that are recording a live broadcast, best first.
 	Running func(session string) []string
 	// IsPublicServer, if set, reports whether this node must be able to play every recording while the
@@ -125,6 +127,7 @@ type Manager struct {
 	network    Network
 	forwarder  Forwarder
 	sections   Sections
+	languages  DeletedLanguages
 	uplink     *uplink.Scheduler
 	log        *slog.Logger
 	metrics    *metrics
@@ -146,10 +149,12 @@ type Manager struct {
 	// underReplicatedSince holds the time since which each recording has had too few replicas.
 	underReplicatedSince map[string]time.Time
 	// compared holds the Replica.At of each remote replica that was already compared.
-	compared    map[replicaKey]time.Time
-	repaired    map[string]int64      // the size of each recording when it was last repaired
-	healRetries map[string]retryState // backoff, by damaged session
-	failing     bool                  // the last pass failed and was logged
+	compared     map[replicaKey]time.Time
+	repaired     map[string]int64      // the size of each recording when it was last repaired
+	healRetries  map[string]retryState // backoff, by damaged session
+	erasedAtSize map[languageKey]int64 // the recording's size when it was last found to lack the language
+	failsToErase bool                  // eraseLanguages has failed, and that was logged
+	failing      bool                  // the last pass failed and was logged
 
 	knownComplete *lru.Cache[string, struct{}] // cached negative results of lacksSegments
 
@@ -165,6 +170,9 @@ type replicaKey struct{ session, node string }
 
 // New returns a Manager. It starts no goroutines and makes no requests.
 func New(o Options) (*Manager, error) {
+	if o.Languages == nil {
+		o.Languages = noDeletedLanguages{}
+	}
 	m := &Manager{
 		uploadsWait:          o.UploadsWait,
 		recordingNodes:       o.Running,
@@ -179,6 +187,8 @@ func New(o Options) (*Manager, error) {
 		network:              o.Network,
 		forwarder:            o.Forwarder,
 		sections:             o.Sections,
+		languages:            o.Languages,
+		erasedAtSize:         map[languageKey]int64{},
 		uplink:               o.Uplink,
 		log:                  o.Log,
 		now:                  time.Now,

@@ -100,6 +100,12 @@ func (m *Manager) reconcile(ctx context.Context) (runAgain bool, err error) {
 	if err := m.Lifecycle.Sweep(ctx); err != nil && m.store.Err() == nil {
 		return false, err
 	}
+	// A failure here, as for lack of quorum, must not hold up the replication.
+	eraseErr := m.eraseLanguages(ctx)
+	if eraseErr != nil && !state.IsTemporary(eraseErr) && !m.failsToErase {
+		m.log.Warn("failed to erase deleted language; retrying", "error", eraseErr)
+	}
+	m.failsToErase = eraseErr != nil
 	index := m.state.Index()
 	members, err := m.members(ctx)
 	if err != nil {

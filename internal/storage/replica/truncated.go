@@ -113,5 +113,5 @@ func (m *Manager) lacksSegmentsOf(ctx context.Context, session, node string) (bo
 	}
 	defer p.close()
 	remote, err := p.listingsOf(request{Type: requestOutline, Session: session, Growing: true}, local)
-	return len(recording.PlanMerge(local, remote).Pieces) > 0, err
+	return len(recording.PlanMerge(local, m.withoutDeleted(session, remote)).Pieces) > 0, err
 }

@@ -1,0 +1,273 @@
+// Package mixer turns interpreters' audio into renditions of their parent stream, for its recording.
+//
+// An interpreter's stream has its own clock, and may come from another node. Live players keep it as
+// far from its live edge as the video is from its own, so what reaches a node together is heard
+// together. A Mixer therefore aligns the streams by when their media arrives, and compares no clocks
+// of different machines.
+//
+// For each of the parent's segments, it builds a segment of gapless Opus with the same number and
+// times. An interpreter's packets are copied. Where there are none, it inserts the original audio,
+// which ffmpeg converts unless it is Opus, or else silence. A break has no segments, and an
+// unrecorded segment gets no media, so neither needs a rule of its own.
+//
+// Two nodes would build different bytes, so only the parent's ingest node mixes.
+package mixer
+
+import (
+	"context"
+	"maps"
+	"slices"
+	"sync"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+	"shoal/internal/storage/recording"
+	"shoal/internal/sys/sandbox"
+)
+
+const (
+	// pollInterval does not divide a part's duration, so that some poll closely follows a part's arrival.
+	pollInterval = 70 * time.Millisecond
+	// planInterval is the interval at which the languages are looked up.
+	planInterval = 500 * time.Millisecond
+
+	// A segment waits for an interpreter's audio for maxWait, which covers the pauses that package
+	// normalize fills. Without an interpreter, it waits for minWait, in case one has just begun.
+	minWait = 700 * time.Millisecond
+	maxWait = 3500 * time.Millisecond
+	// flushWait replaces both at the end of a recording, which waits for at most flushTimeout.
+	flushWait    = 300 * time.Millisecond
+	flushTimeout = 1500 * time.Millisecond
+)
+
+// Language is a language that is to be recorded.
+type Language struct {
+	Code, Name string
+	Stream     *live.Stream // the audio that guests hear; nil while this node has none
+}
+
+// Options holds a Mixer's dependencies.
+type Options struct {
+	Parent *live.Stream
+	// Languages returns what is to be recorded now. After an error, the previous result applies.
+	Languages func(context.Context) ([]Language, error)
+	// IsLocal reports whether this node ingests the parent.
+	IsLocal func() bool
+	Sandbox *sandbox.Sandbox
+}
+
+// Status describes the recording of a language.
+type Status struct {
+	// WrittenAt is when the latest segment reached the disk, and InterpretedAt when one with an
+	// interpreter did.
+	WrittenAt, InterpretedAt time.Time
+	// OriginalErr is why the latest segment without an interpreter has silence instead of the original.
+	OriginalErr error
+}
+
+// Mixer mixes the languages of one stream. It implements recorder.Languages, and is safe for
+// concurrent use. At a rollover, two recorders share it, so that the audio stays gapless.
+type Mixer struct {
+	opts Options
+
+	// Owned by Run.
+	parent    *source
+	tracks    map[media.RenditionID]*track
+	original  *original
+	plannedAt time.Time
+	isLocal   bool
+	next      uint64 // the first of the parent's segments that has not been mixed
+
+	mu       sync.Mutex
+	windows  map[media.RenditionID]*live.Window
+	statuses map[media.RenditionID]Status
+	flushEnd uint64 // the segments before this number are needed at once
+	pending  uint64 // a copy of next
+	isMixing bool
+}
+
+// New returns a Mixer, which does nothing until Run.
+func New(o Options) *Mixer {
+	return &Mixer{
+		opts:     o,
+		parent:   &source{},
+		tracks:   map[media.RenditionID]*track{},
+		original: &original{sandbox: o.Sandbox},
+		windows:  map[media.RenditionID]*live.Window{},
+		statuses: map[media.RenditionID]Status{},
+	}
+}
+
+// Run mixes until ctx ends.
+func (m *Mixer) Run(ctx context.Context) {
+	defer m.original.stop()
+	for {
+		interval := planInterval
+		if m.poll(ctx, time.Now()) {
+			interval = pollInterval
+		}
+		select {
+		case <-ctx.Done():
+			return
+		case <-time.After(interval):
+		}
+	}
+}
+
+// poll mixes the segments that are ready, and reports whether there is any language to mix.
+func (m *Mixer) poll(ctx context.Context, now time.Time) (isMixing bool) {
+	if now.Sub(m.plannedAt) >= planInterval {
+		m.plan(ctx, now)
+	}
+	w := m.opts.Parent.Window(media.Main)
+	if w != nil && len(m.tracks) > 0 {
+		m.mixWindow(ctx, w, now)
+	} else {
+		m.original.stop()
+	}
+	isMixing = len(m.tracks) > 0 && (m.isLocal || w != nil && m.next <= w.Last().Number)
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.pending, m.isMixing = m.next, isMixing
+	return isMixing
+}
+
+// plan adds and removes tracks. Nothing is kept of what arrived before a language was added, or was
+// still waiting when it was removed.
+func (m *Mixer) plan(ctx context.Context, now time.Time) {
+	m.plannedAt, m.isLocal = now, m.opts.IsLocal()
+	if !m.isLocal {
+		return // the tracks stay, because the broadcast's last segments may be pending
+	}
+	languages, err := m.opts.Languages(ctx)
+	if err != nil {
+		return
+	}
+	tracks := map[media.RenditionID]*track{}
+	for _, l := range languages {
+		id := recording.LanguageID(l.Code)
+		t := m.tracks[id]
+		if t == nil {
+			t = &track{id: id, since: now}
+		}
+		t.language = l
+		tracks[id] = t
+	}
+	if len(m.tracks) == 0 {
+		m.parent = &source{} // its measurements are outdated
+	}
+	m.tracks = tracks
+}
+
+func (m *Mixer) mixWindow(ctx context.Context, w *live.Window, now time.Time) {
+	if m.isLocal {
+		m.parent.observe(m.opts.Parent, now)
+	}
+	for _, t := range m.tracks {
+		t.interpreter.observe(t.language.Stream, now)
+	}
+	m.original.feed(w)
+	for _, s := range w.Retained() {
+		if s.Number < m.next {
+			continue
+		}
+		if !s.Complete || !m.mixSegment(ctx, w, s, now) {
+			return
+		}
+		m.next = s.Number + 1
+	}
+}
+
+// mixSegment mixes one of the parent's complete segments. It returns false if that has to wait.
+func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment, now time.Time) bool {
+	run := m.parent.runOf(s.Init)
+	if run == nil || !run.isTimed() {
+		return true // the segment is from another node, or from before the first language was added
+	}
+	zero := run.zero()
+	end := zero.Add(s.Start + s.Duration)
+	m.mu.Lock()
+	isFlushing := s.Number < m.flushEnd
+	m.mu.Unlock()
+	needsOriginal := false
+	for _, t := range m.tracks {
+		if t.interpreter.isAwaited(end, now, isFlushing) {
+			return false
+		}
+		needsOriginal = needsOriginal || t.lacksInterpreter(s, zero)
+	}
+	var original frames
+	var originalErr error
+	if needsOriginal && !s.Unrecorded {
+		var isReady bool
+		original, isReady, originalErr = m.original.framesOf(ctx, w, s, now)
+		if !isReady {
+			return false
+		}
+	} else {
+		m.original.stop()
+	}
+	for _, t := range m.tracks {
+		if end.After(t.since) {
+			m.publish(t.id, t.mix(s, zero, original), w.Retained()[0].Number, originalErr)
+		}
+	}
+	return true
+}
+
+// publish adds a segment to a language's window, and drops those before the parent's oldest one.
+func (m *Mixer) publish(id media.RenditionID, s *media.Segment, oldest uint64, originalErr error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	var segments []*media.Segment
+	if w := m.windows[id]; w != nil && w.Last().Number+1 == s.Number {
+		segments = slices.DeleteFunc(slices.Clone(w.Segments), func(old *media.Segment) bool { return old.Number < oldest })
+	}
+	m.windows[id] = &live.Window{Rendition: id, Segments: append(segments, s)}
+	status := m.statuses[id]
+	status.OriginalErr = nil
+	if !s.Init.Interpretation.Interpreted {
+		status.OriginalErr = originalErr
+	}
+	m.statuses[id] = status
+}
+
+// Windows implements recorder.Languages.
+func (m *Mixer) Windows() []*live.Window {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return slices.Collect(maps.Values(m.windows))
+}
+
+// Flush implements recorder.Languages.
+func (m *Mixer) Flush(end uint64) {
+	isPending := func() bool {
+		m.mu.Lock()
+		defer m.mu.Unlock()
+		m.flushEnd = max(m.flushEnd, end)
+		return m.isMixing && m.pending < end
+	}
+	for deadline := time.Now().Add(flushTimeout); isPending() && time.Now().Before(deadline); {
+		time.Sleep(pollInterval / 2)
+	}
+}
+
+// Written implements recorder.Languages.
+func (m *Mixer) Written(id media.RenditionID, s *media.Segment) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	status := m.statuses[id]
+	status.WrittenAt = time.Now()
+	if s.Init.Interpretation.Interpreted {
+		status.InterpretedAt = status.WrittenAt
+	}
+	m.statuses[id] = status
+}
+
+// Status describes the recording of the language with the given tag.
+func (m *Mixer) Status(code string) Status {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.statuses[recording.LanguageID(code)]
+}

@@ -1,0 +1,124 @@
+package mixer
+
+import (
+	"slices"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+)
+
+const (
+	// maxArrivals is the number of parts from which a run's timing is measured. That is about 10 s.
+	maxArrivals = 50
+	// maxRuns is the number of a stream's latest runs that are remembered.
+	maxRuns = 8
+)
+
+// source measures when a stream's media arrives on this node.
+type source struct {
+	runs       []*run // oldest first
+	stream     *live.Stream
+	window     *live.Window // as of the latest observe
+	advancedAt time.Time
+}
+
+// run is the media that shares one Init, and so has one clock.
+type run struct {
+	init   *media.Init
+	window *live.Window // the latest one that has its segments
+	edge   time.Duration
+	// zeros holds, for each of the latest parts, its arrival minus its end's media time.
+	zeros []time.Time
+}
+
+func isSameRun(a, b *media.Init) bool {
+	return a.Live == b.Live && a.Epoch == b.Epoch && a.Index == b.Index
+}
+
+func (r *run) isTimed() bool { return len(r.zeros) > 0 }
+
+// zero returns when media time 0 would have arrived. Networks and polls only add delay, so the
+// earliest estimate is the best. Forgetting old ones follows the drift of the source's clock.
+func (r *run) zero() time.Time { return slices.MinFunc(r.zeros, time.Time.Compare) }
+
+// observe notes what has arrived since the last call. The stream may be nil, or another one than before.
+func (s *source) observe(stream *live.Stream, now time.Time) {
+	if stream != s.stream {
+		s.stream, s.window = stream, nil
+	}
+	if stream == nil {
+		return
+	}
+	previous, w := s.window, stream.Window(media.Main)
+	if w == nil || w == previous {
+		return
+	}
+	s.window = w
+	last := w.Last()
+	if previous != nil {
+		// The previous run may have received its last part since.
+		if r := s.runOf(previous.Last().Init); r != nil && w.Segment(previous.Last().Number) != nil {
+			r.window = w
+		}
+	}
+	r := s.runOf(last.Init)
+	if r == nil {
+		r = &run{init: last.Init}
+		s.runs = append(s.runs[max(0, len(s.runs)+1-maxRuns):], r)
+	}
+	edge := last.Start + last.Duration
+	// The first window of a stream may be arbitrarily old, so it shows no arrival.
+	if previous != nil && edge > r.edge {
+		r.zeros = append(r.zeros[max(0, len(r.zeros)+1-maxArrivals):], now.Add(-edge))
+		s.advancedAt = now
+	}
+	r.window, r.edge = w, edge
+}
+
+func (s *source) runOf(init *media.Init) *run {
+	for _, r := range s.runs {
+		if isSameRun(r.init, init) {
+			return r
+		}
+	}
+	return nil
+}
+
+// isAwaited reports whether to wait for more media, in order to have what was due to arrive by end.
+func (s *source) isAwaited(end, now time.Time, isFlushing bool) bool {
+	if n := len(s.runs); n > 0 && s.runs[n-1].isTimed() {
+		newest := s.runs[n-1]
+		if newest.zero().Add(newest.edge).After(end.Add(2 * maxDrift)) {
+			return false
+		}
+	}
+	wait := minWait
+	switch {
+	case isFlushing:
+		wait = flushWait
+	case now.Sub(s.advancedAt) < maxWait:
+		wait = maxWait
+	}
+	return now.Sub(end) < wait
+}
+
+// framesBetween returns the Opus packets that were due to arrive between two times, which like
+// those of the result count from zero.
+func (s *source) framesBetween(zero time.Time, from, to time.Duration) (all frames) {
+	for _, r := range s.runs {
+		if !r.isTimed() {
+			continue
+		}
+		shift := r.zero().Sub(zero)
+		for _, f := range opusFrames(r.window, r.init, from-shift, to-shift) {
+			f.start += shift
+			// At a handover, the earlier run has been padded, and so yields to the later one.
+			for len(all) > 0 && all[len(all)-1].start >= f.start {
+				all = all[:len(all)-1]
+			}
+			all = append(all, f)
+		}
+	}
+	return all
+}

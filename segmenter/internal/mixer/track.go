@@ -1,0 +1,134 @@
+package mixer
+
+import (
+	"slices"
+	"time"
+
+	"shoal/internal/media"
+	"shoal/segmenter/cmaf"
+)
+
+// framesPerChunk keeps a chunk's header small enough to be read at once.
+const framesPerChunk = 50
+
+var (
+	opusTrack = media.Track{ID: 1, Codec: stereo, Timescale: opusRate, Channels: 2}
+	// initSegment is the same for every run, so a track never changes its codec.
+	initSegment, _ = cmaf.Init([]media.Track{opusTrack}) // Opus can always be described
+)
+
+// track builds the segments of one language.
+type track struct {
+	id          media.RenditionID
+	language    Language
+	since       time.Time // audio that arrived earlier was not to be recorded
+	interpreter source
+
+	init *media.Init // of the previous segment
+	position
+}
+
+// position is where a track continues.
+type position struct {
+	parent *media.Init
+	number uint64 // of the segment that continues it
+	dts    int64  // in ticks of opusRate
+
+	interpreterCursor, originalCursor cursor
+}
+
+// positionAt returns where one of the parent's segments starts in the track.
+func (t *track) positionAt(s *media.Segment) position {
+	hasNoJump := (media.TicksToDuration(t.dts, opusRate) - s.Start).Abs() <= margin
+	if t.parent != nil && isSameRun(t.parent, s.Init) && t.number == s.Number && hasNoJump {
+		return t.position
+	}
+	return position{parent: s.Init, dts: max(0, s.Start.Microseconds()*opusRate/1e6)}
+}
+
+// fill chooses the packets up to the end of a segment, and counts those of the interpreter.
+func (p *position) fill(s *media.Segment, interpreter, original frames) (samples []cmaf.Sample, interpreted int) {
+	silence := frame{ticks: stereo.FrameTicks(opusRate), data: stereo.Silence()}
+	p.number = s.Number + 1
+	for {
+		at := media.TicksToDuration(p.dts, opusRate)
+		if at+frameDuration/2 > s.Start+s.Duration {
+			return samples, interpreted
+		}
+		f := p.interpreterCursor.take(interpreter, at)
+		if f != nil {
+			interpreted++
+		} else {
+			f = p.originalCursor.take(original, at)
+		}
+		if f == nil {
+			f = &silence
+		}
+		samples = append(samples, cmaf.Sample{Duration: f.ticks, Sync: true, Payload: f.data})
+		p.dts += f.ticks
+	}
+}
+
+// interpreterFrames returns the interpreter's packets around a segment, on the parent's clock. zero
+// is when the parent's media time 0 would have arrived.
+func (t *track) interpreterFrames(s *media.Segment, zero time.Time) frames {
+	return t.interpreter.framesBetween(zero, max(s.Start-margin, t.since.Sub(zero)), s.Start+s.Duration+margin)
+}
+
+// lacksInterpreter reports whether any part of a segment needs the original audio.
+func (t *track) lacksInterpreter(s *media.Segment, zero time.Time) bool {
+	p := t.positionAt(s)
+	samples, interpreted := p.fill(s, t.interpreterFrames(s, zero), nil)
+	return interpreted < len(samples)
+}
+
+// mix returns the language's version of one of the parent's segments.
+func (t *track) mix(s *media.Segment, zero time.Time, original frames) *media.Segment {
+	mixed := &media.Segment{
+		Number:        s.Number,
+		Discontinuity: s.Discontinuity,
+		Date:          s.Date,
+		Start:         s.Start,
+		Duration:      s.Duration,
+		Complete:      true,
+		Independent:   true,
+		Unrecorded:    s.Unrecorded,
+	}
+	if s.Unrecorded {
+		mixed.Init = t.initFor(s.Init, false)
+		return mixed
+	}
+	t.position = t.positionAt(s)
+	dts := t.dts
+	samples, interpreted := t.fill(s, t.interpreterFrames(s, zero), original)
+	mixed.Init = t.initFor(s.Init, interpreted > 0)
+	part := &media.Part{Segment: s.Number, Duration: s.Duration, Independent: true}
+	for group := range slices.Chunk(samples, framesPerChunk) {
+		c := &media.Chunk{Track: opusTrack.ID, DTS: dts, Timescale: opusRate, Independent: true, Segment: s.Number}
+		for _, sample := range group {
+			c.Duration += sample.Duration
+		}
+		c.Data = cmaf.Chunk(nil, uint32(s.Number), c.Track, dts, group)
+		part.Chunks = append(part.Chunks, c)
+		part.Size += len(c.Data)
+		dts += c.Duration
+	}
+	mixed.Parts, mixed.Size = []*media.Part{part}, part.Size
+	return mixed
+}
+
+// initFor returns the language's Init for a run of the parent. A recorder starts new files for each
+// new Init, so the previous one is kept while it applies.
+func (t *track) initFor(parent *media.Init, isInterpreted bool) *media.Init {
+	interpretation := media.Interpretation{Name: t.language.Name, Interpreted: isInterpreted}
+	if t.init != nil && isSameRun(t.init, parent) && t.init.Interpretation == interpretation {
+		return t.init
+	}
+	init := *parent
+	init.Tracks = []media.Track{opusTrack}
+	init.Alternates = []media.Rendition{{ID: t.id, Tracks: []uint32{opusTrack.ID}}}
+	init.Data = map[media.RenditionID][]byte{t.id: initSegment}
+	init.Interpretation = interpretation
+	t.init = &init
+	return t.init
+}
