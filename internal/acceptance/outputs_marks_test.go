@@ -55,7 +55,14 @@ const (
 	siteText        mark = "site"
 )
 
+// The marks of an interpreter, which are texts in their packets. The language's name has the first.
+const (
+	earlyVoice mark = "voice"
+	laterVoice mark = "latervoice"
+)
+
 var textMarks = []mark{
+	earlyVoice, laterVoice,
 	titleText, descriptionText, captionsText, commentText, speakerText, playlistText, channelText, accountText, emailText, siteText,
 }
 

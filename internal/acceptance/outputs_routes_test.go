@@ -215,7 +215,7 @@ func kindOfRoute(path string) outputKind {
 
 // kindOfFile returns the kind of output that a linked file with a mark is.
 func kindOfFile(m mark) outputKind {
-	if m == earlyMedia || m == laterMedia {
+	if m == earlyMedia || m == laterMedia || m == earlyVoice || m == laterVoice {
 		return replayFiles
 	}
 	return pagesAndAPI

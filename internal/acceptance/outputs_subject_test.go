@@ -53,7 +53,8 @@ type subject struct {
 	control  string // the key of its control link
 	carrier  string // the stream that plays it as a fallback
 
-	isScheduled bool // a calendar puts it on the air
+	isScheduled   bool // a calendar puts it on the air
+	isInterpreted bool // it records a language
 
 	folder      *webDAVFolder
 	account     *peerTubeAccount
@@ -270,6 +271,10 @@ func (s *subject) recordReplay(in ingestEndpoint) {
 	s.startEncoder(in.Key, recordingSource(s.t, s.markedLength(), &isComplete))
 	s.noteFiles()
 	s.await("the encoder", isComplete.Load)
+	if s.isInterpreted {
+		s.owner.awaitInterpreter(s.uuid, "")
+		s.owner.awaitRecorded(s.uuid, 3)
+	}
 	s.owner.awaitRecorded(s.uuid, 1)
 	s.stopEncoder()
 	s.owner.awaitVideo(s.uuid, "a replay", isReplay)

@@ -58,7 +58,7 @@ var (
 // recorded is where media must not appear that may be broadcast, but not recorded.
 const recorded = rewinding | replayFiles | pagesAndAPI | copies
 
-var allWithdrawals = slices.Concat(audienceWithdrawals, broadcastWithdrawals, recordingWithdrawals, detailWithdrawals)
+var allWithdrawals = slices.Concat(audienceWithdrawals, broadcastWithdrawals, recordingWithdrawals, languageWithdrawals, detailWithdrawals)
 
 // ownerSends returns an action that sends one request as the subject's owner. A string is JSON.
 func ownerSends(method, path string, body any) func(*subject) {

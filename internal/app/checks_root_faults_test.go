@@ -9,6 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,6 +34,7 @@ var rootFaults = []fault{
 	{check: "recording", name: "disk freezes", reason: "recording_stalled", flags: smallReserve, arrange: frozenRecording},
 	{check: "recording", name: "disk fails", reason: "recording_stopped", flags: smallReserve, arrange: onRecordedStream(failedDisk)},
 	{check: "recording", name: "disk fills up", reason: "recording_stopped", flags: smallReserve, arrange: onRecordedStream(fullDisk(0))},
+	{check: "language_recording", name: "disk fills up", reason: "language_not_recorded", flags: smallReserve, arrange: unrecordedLanguage},
 	{check: "disk", name: "disk fails", reason: "disk_failed", flags: smallReserve, arrange: failedDisk},
 	{check: "disk", name: "disk freezes", reason: "disk_failed", flags: smallReserve, arrange: frozenDisk},
 	{check: "disk", name: "disk is unplugged", reason: "disk_missing", flags: smallReserve, arrange: unpluggedDisk},
@@ -89,6 +91,15 @@ func onRecordedStream(arrange func(*checkSite) scene) func(*checkSite) scene {
 		scene.stream, _ = s.recordedOnAir()
 		return scene
 	}
+}
+
+func unrecordedLanguage(s *checkSite) scene {
+	scene := onRecordedStream(fullDisk(0))(s)
+	scene.finding, scene.alarm = "recording_stopped", "recording_stopped"
+	key := s.field("key", "PUT", "/lives/"+scene.stream+"/languages", `{"languages":[{"code":"fr","record":true}]}`)
+	s.microphoneOn(s.node.Addr("rtmp").String(), key, new(atomic.Bool))
+	s.awaitHeard("language_recording")
+	return scene
 }
 
 func frozenRecording(s *checkSite) scene {

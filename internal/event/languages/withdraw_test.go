@@ -25,3 +25,14 @@ func TestRemovedLanguageWinsConflict(t *testing.T) {
 		t.Errorf("got %+v", got)
 	}
 }
+
+func TestTurningRecordingOffWinsConflict(t *testing.T) {
+	recorded := language{Code: "fr", Key: "a", Record: true}
+	old := setting{Languages: []language{recorded}}
+	board := setting{Languages: []language{{Code: "fr", Key: "a"}}}
+	server := setting{Languages: []language{recorded, {Code: "de", Key: "b", Record: true}}}
+	got := streamconfigtest.Merge(t, Declaration, old, board, server).Languages
+	if len(got) != 2 || got[0].Record || !got[1].Record {
+		t.Errorf("got %+v", got)
+	}
+}

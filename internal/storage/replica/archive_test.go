@@ -86,6 +86,7 @@ func (a *archiveCluster) attachBucket(n *node) {
 	bucket, err := objects.Open(a.config, prometheus.NewRegistry())
 	assert.NoError(a.t, err)
 	n.archive = newArchive(Options{Bucket: bucket, IndexCacheDir: filepath.Join(a.folder(), "indexes"), Config: Config{Rate: 1 << 30}, Log: slog.New(&a.logs)})
+	n.archive.languages = a.deleted
 	n.archive.metrics, err = newArchiveMetrics(prometheus.NewRegistry())
 	assert.NoError(a.t, err)
 	n.archive.now = func() time.Time { return a.now }

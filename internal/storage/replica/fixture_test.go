@@ -41,6 +41,7 @@ type cluster struct {
 	catalog *catalog.Catalog
 	nodes   map[string]*node
 	now     time.Time
+	deleted deletedLanguages
 
 	mu       sync.Mutex
 	members  []Node
@@ -77,7 +78,7 @@ func newCluster(t testing.TB, ids ...string) *cluster {
 
 func newClusterOn(t testing.TB, db *fsmtest.State, ids ...string) *cluster {
 	t.Helper()
-	c := &cluster{t: t, state: db, nodes: map[string]*node{}, now: time.Now(), gone: map[string]bool{}}
+	c := &cluster{t: t, state: db, nodes: map[string]*node{}, now: time.Now(), gone: map[string]bool{}, deleted: deletedLanguages{}}
 	c.catalog = catalog.New(c.state, c.state)
 	t.Cleanup(c.serving.Wait)
 	_, err := c.catalog.CreateUser(t.Context(), catalog.NewUser{Name: "root", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
@@ -131,6 +132,7 @@ func (c *cluster) open(id, data string) *node {
 	var err error
 	n.store, err = blob.Open(data, blob.Config{}, log, prometheus.NewRegistry())
 	assert.NoError(c.t, err)
+	n.store.HideLanguages(c.deleted.IsDeleted)
 	net := network{c, id}
 	proxy, err := forward.New(net.Open, prometheus.NewRegistry())
 	assert.NoError(c.t, err)
@@ -138,6 +140,7 @@ func (c *cluster) open(id, data string) *node {
 		Self: id, Config: Config{Copies: 2, Rate: 1 << 30}, Proposer: c.state, State: c.state, Catalog: c.catalog, Store: limited{n.store, n},
 		Nodes: c.Nodes, Network: net, Forwarder: proxy, Log: log, Metrics: prometheus.NewRegistry(),
 		OnFallbackRecovered: func(context.Context, string) error { return n.fallbackErr },
+		Languages:           c.deleted,
 	})
 	assert.NoError(c.t, err)
 	n.now = func() time.Time { return c.now }

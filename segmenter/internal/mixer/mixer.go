@@ -6,9 +6,9 @@
 // of different machines.
 //
 // For each of the parent's segments, it builds a segment of gapless Opus with the same number and
-// times. An interpreter's packets are copied. Where there are none, it inserts the original audio,
-// which ffmpeg converts unless it is Opus, or else silence. A break has no segments, and an
-// unrecorded segment gets no media, so neither needs a rule of its own.
+// times. An interpreter's packets are copied. Where there are none, it inserts the original audio, or
+// else silence. ffmpeg converts what is not Opus. A break has no segments, and an unrecorded segment
+// gets no media, so neither needs a rule of its own.
 //
 // Two nodes would build different bytes, so only the parent's ingest node mixes.
 package mixer
@@ -102,6 +102,7 @@ func New(o Options) *Mixer {
 // Run mixes until ctx ends.
 func (m *Mixer) Run(ctx context.Context) {
 	defer m.original.stop()
+	defer m.setTracks(nil)
 	for {
 		interval := planInterval
 		if m.poll(ctx, time.Now()) {
@@ -157,6 +158,15 @@ func (m *Mixer) plan(ctx context.Context, now time.Time) {
 	if len(m.tracks) == 0 {
 		m.parent = &source{} // its measurements are outdated
 	}
+	m.setTracks(tracks)
+}
+
+func (m *Mixer) setTracks(tracks map[media.RenditionID]*track) {
+	for id, t := range m.tracks {
+		if tracks[id] != t {
+			t.interpreter.stop()
+		}
+	}
 	m.tracks = tracks
 }
 
@@ -166,6 +176,7 @@ func (m *Mixer) mixWindow(ctx context.Context, w *live.Window, now time.Time) {
 	}
 	for _, t := range m.tracks {
 		t.interpreter.observe(t.language.Stream, now)
+		t.interpreter.convert(ctx, m.opts.Sandbox, now)
 	}
 	m.original.feed(w)
 	for _, s := range w.Retained() {

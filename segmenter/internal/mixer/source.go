@@ -1,11 +1,13 @@
 package mixer
 
 import (
+	"context"
 	"slices"
 	"time"
 
 	"shoal/internal/live"
 	"shoal/internal/media"
+	"shoal/internal/sys/sandbox"
 )
 
 const (
@@ -30,6 +32,10 @@ type run struct {
 	edge   time.Duration
 	// zeros holds, for each of the latest parts, its arrival minus its end's media time.
 	zeros []time.Time
+
+	// conversion is set for an interpreter's run that is not Opus.
+	conversion  *conversion
+	convertedAt time.Time // when it was started
 }
 
 func isSameRun(a, b *media.Init) bool {
@@ -65,7 +71,11 @@ func (s *source) observe(stream *live.Stream, now time.Time) {
 	r := s.runOf(last.Init)
 	if r == nil {
 		r = &run{init: last.Init}
-		s.runs = append(s.runs[max(0, len(s.runs)+1-maxRuns):], r)
+		if len(s.runs) == maxRuns {
+			s.runs[0].stop()
+			s.runs = s.runs[1:]
+		}
+		s.runs = append(s.runs, r)
 	}
 	edge := last.Start + last.Duration
 	// The first window of a stream may be arbitrarily old, so it shows no arrival.
@@ -74,6 +84,58 @@ func (s *source) observe(stream *live.Stream, now time.Time) {
 		s.advancedAt = now
 	}
 	r.window, r.edge = w, edge
+}
+
+// convert runs ffmpeg for as long as an interpreter sends another codec than Opus. If that fails,
+// nothing is recorded of them, which the health check reports.
+func (s *source) convert(ctx context.Context, box *sandbox.Sandbox, now time.Time) {
+	for i, r := range s.runs {
+		audio := r.init.Track(media.Audio)
+		if audio == nil || isOpus(audio) || !r.isTimed() {
+			continue
+		}
+		isOver := now.Sub(r.zero().Add(r.edge)) > stallTimeout
+		if isOver {
+			r.stop()
+			continue
+		}
+		isStopped := r.conversion == nil || r.conversion.hasFailed()
+		if isStopped && i == len(s.runs)-1 && now.Sub(r.convertedAt) > stallTimeout {
+			r.convertedAt = now
+			r.conversion, _ = startConversion(ctx, box, r.window.Last())
+		}
+		if r.conversion != nil {
+			r.conversion.feed(r.window)
+		}
+	}
+}
+
+func (r *run) stop() {
+	if r.conversion != nil {
+		r.conversion.stop()
+	}
+}
+
+func (s *source) stop() {
+	for _, r := range s.runs {
+		r.stop()
+	}
+}
+
+// opusEnd returns the media time up to which the run is available as Opus.
+func (r *run) opusEnd() time.Duration {
+	if r.conversion != nil {
+		return r.conversion.convertedEnd()
+	}
+	return r.edge
+}
+
+// framesBetween returns the Opus packets that start between two of the run's media times.
+func (r *run) framesBetween(from, to time.Duration) frames {
+	if r.conversion != nil {
+		return r.conversion.framesBetween(from, to)
+	}
+	return opusFrames(r.window, r.init, from, to)
 }
 
 func (s *source) runOf(init *media.Init) *run {
@@ -89,7 +151,7 @@ func (s *source) runOf(init *media.Init) *run {
 func (s *source) isAwaited(end, now time.Time, isFlushing bool) bool {
 	if n := len(s.runs); n > 0 && s.runs[n-1].isTimed() {
 		newest := s.runs[n-1]
-		if newest.zero().Add(newest.edge).After(end.Add(2 * maxDrift)) {
+		if newest.zero().Add(newest.opusEnd()).After(end.Add(2 * maxDrift)) {
 			return false
 		}
 	}
@@ -111,7 +173,7 @@ func (s *source) framesBetween(zero time.Time, from, to time.Duration) (all fram
 			continue
 		}
 		shift := r.zero().Sub(zero)
-		for _, f := range opusFrames(r.window, r.init, from-shift, to-shift) {
+		for _, f := range r.framesBetween(from-shift, to-shift) {
 			f.start += shift
 			// At a handover, the earlier run has been padded, and so yields to the later one.
 			for len(all) > 0 && all[len(all)-1].start >= f.start {

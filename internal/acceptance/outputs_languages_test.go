@@ -1,0 +1,58 @@
+//go:build linux
+
+package acceptance
+
+import (
+	"net/http"
+	"time"
+)
+
+// languageWithdrawals take an interpreter's voice out of a replay.
+var languageWithdrawals = []*withdrawal{
+	{
+		name:         "delete a language",
+		declarations: []string{"command replaylanguages.delete"},
+		phases:       onlyAfterwards,
+		hides:        []mark{earlyVoice},
+		from:         everywhere,
+		prepare:      recordLanguage,
+		apply:        ownerSends(http.MethodDelete, "/shoal/videos/{uuid}/languages/fr", nil),
+		worksOffline: true,
+	},
+	{
+		name:         "private with a language",
+		phases:       onlyAfterwards,
+		hides:        []mark{earlyVoice},
+		from:         everywhere,
+		prepare:      recordLanguage,
+		apply:        makePrivate,
+		group:        "private",
+		worksOffline: true,
+	},
+	{
+		name:         "stop recording a language",
+		declarations: []string{"setting languages"},
+		phases:       onlyOnAir,
+		hides:        []mark{laterVoice},
+		from:         replayFiles | copies,
+		prepare:      recordLanguage,
+		apply:        func(s *subject) { s.saveLanguage(false) },
+		worksOffline: true,
+	},
+}
+
+// saveLanguage returns the interpreter's key.
+func (s *subject) saveLanguage(isRecorded bool) string {
+	return s.owner.saveLanguage(s.uuid, map[string]any{"code": "fr", "name": s.word(earlyVoice), "record": isRecorded})
+}
+
+func recordLanguage(s *subject) {
+	s.isInterpreted = true
+	s.startEncoder(s.saveLanguage(true), opusSource(s.t, func(time.Time) []byte {
+		voice := earlyVoice
+		if s.sendsLater.Load() {
+			voice = laterVoice
+		}
+		return []byte(silentOpus + s.word(voice))
+	}))
+}

@@ -1,0 +1,193 @@
+package mixer
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"io"
+	"strings"
+	"sync"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+	"shoal/internal/media/audiopipe"
+	"shoal/internal/sys/ffmpeg"
+	"shoal/internal/sys/sandbox"
+)
+
+// At a constant bit rate all packets have the same size, so the output needs no container. A run's
+// audio is gapless and aresample replaces what cannot be decoded, so counting packets gives their times.
+const (
+	inputArgs  = "-threads 1 -probesize 32 -analyzeduration 0 -f"
+	outputArgs = "-i pipe:0 -map 0:a -filter_threads 1 -af aresample=48000:async=1:min_hard_comp=0.01:first_pts=0 -ac 2 " +
+		"-c:a libopus -b:a 64k -vbr off -application lowdelay -frame_duration 20 -compression_level 3 -flush_packets 1 -f data pipe:1"
+	packetSize = 64_000 / 8 / 50
+)
+
+const (
+	// heldBack is how much of its input ffmpeg may keep until more follows.
+	heldBack = 250 * time.Millisecond
+	// stallTimeout is how long ffmpeg may produce nothing although it has input.
+	stallTimeout = 8 * time.Second
+	retryDelay   = 30 * time.Second
+)
+
+var (
+	ffmpegLimits = sandbox.Limits{Memory: 512 << 20, Time: 24 * time.Hour}
+	errStalled   = errors.New("ffmpeg is not producing audio")
+)
+
+// conversion is an ffmpeg process that converts one run's audio, from some segment on.
+type conversion struct {
+	init   *media.Init
+	framer *audiopipe.Framer
+	input  chan []byte
+	cancel context.CancelFunc
+	done   chan struct{}
+	err    error // set before done is closed
+
+	segment    uint64 // the next part to feed
+	part       int
+	hasInput   bool
+	start, end time.Duration // of the input so far
+	fedAt      time.Time     // when the input last grew after ffmpeg had caught up
+
+	mu       sync.Mutex
+	output   frames // with times since start
+	outputAt time.Time
+}
+
+func startConversion(ctx context.Context, box *sandbox.Sandbox, first *media.Segment) (*conversion, error) {
+	framer, err := audiopipe.NewFramer(first.Init.Track(media.Audio).Codec)
+	if err != nil {
+		return nil, err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	c := &conversion{
+		init:    first.Init,
+		framer:  framer,
+		input:   make(chan []byte, 256),
+		cancel:  cancel,
+		done:    make(chan struct{}),
+		segment: first.Number,
+	}
+	args := strings.Fields(inputArgs + " " + framer.Demuxer + " " + outputArgs)
+	go func() {
+		defer close(c.done)
+		err := ffmpeg.Run(ctx, box, ffmpeg.Command{Args: args, Limits: ffmpegLimits, Input: c.input, Output: c.read})
+		c.err = cmp.Or(err, errStalled)
+	}()
+	return c, nil
+}
+
+func (c *conversion) read(out io.Reader) error {
+	for start := time.Duration(0); ; start += frameDuration {
+		packet := make([]byte, packetSize)
+		if _, err := io.ReadFull(out, packet); err != nil {
+			return err
+		}
+		c.mu.Lock()
+		c.output = append(c.output, frame{start: start, ticks: stereo.FrameTicks(opusRate), data: packet})
+		c.outputAt = time.Now()
+		c.mu.Unlock()
+	}
+}
+
+// feed queues the run's new parts without blocking. It stops before unrecorded media.
+func (c *conversion) feed(w *live.Window) {
+	for len(c.input) < cap(c.input) {
+		s := w.Segment(c.segment)
+		switch {
+		case s == nil || s.Unrecorded || !isSameRun(s.Init, c.init):
+			return
+		case c.part < len(s.Parts):
+			c.feedPart(s.Parts[c.part])
+			c.part++
+		case s.Complete:
+			c.segment, c.part = c.segment+1, 0
+		default:
+			return
+		}
+	}
+}
+
+func (c *conversion) feedPart(p *media.Part) {
+	if c.end-c.convertedEnd() <= heldBack {
+		c.fedAt = time.Now()
+	}
+	var data []byte
+	for _, chunk := range p.Chunks {
+		if chunk.Track != c.init.Track(media.Audio).ID {
+			continue
+		}
+		if !c.hasInput {
+			c.hasInput, c.start = true, chunk.Start()
+		}
+		c.end = chunk.Start() + chunk.Length()
+		for sample := range chunk.Samples() {
+			data = c.framer.Append(data, sample.Payload)
+		}
+	}
+	if len(data) > 0 {
+		c.input <- data
+	}
+}
+
+// convertedEnd returns the media time at which the output ends.
+func (c *conversion) convertedEnd() time.Duration {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if len(c.output) == 0 {
+		return c.start
+	}
+	return c.start + c.output[len(c.output)-1].end()
+}
+
+// hasReached reports whether no more packets can be expected before a media time.
+func (c *conversion) hasReached(to time.Duration, now time.Time) (bool, error) {
+	if c.hasFailed() {
+		return false, c.err
+	}
+	if c.convertedEnd() >= min(to, c.end-heldBack) {
+		return true, nil
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if min(now.Sub(c.fedAt), now.Sub(c.outputAt)) > stallTimeout {
+		return false, errStalled
+	}
+	return false, nil
+}
+
+func (c *conversion) hasFailed() bool {
+	select {
+	case <-c.done:
+		return true
+	default:
+		return false
+	}
+}
+
+// framesBetween returns the packets that start between two media times. It forgets much earlier ones.
+func (c *conversion) framesBetween(from, to time.Duration) (between frames) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	// The last packet stays, for convertedEnd.
+	for len(c.output) > 1 && c.start+c.output[0].start < from-time.Second {
+		c.output = c.output[1:]
+	}
+	for _, f := range c.output {
+		f.start += c.start
+		if f.start >= from && f.start < to {
+			between = append(between, f)
+		}
+	}
+	return between
+}
+
+// stop ends the process. Its packets remain available.
+func (c *conversion) stop() {
+	c.cancel()
+	<-c.done
+}

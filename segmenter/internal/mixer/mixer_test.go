@@ -1,0 +1,274 @@
+package mixer
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+	"shoal/internal/storage/recording"
+	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/testenv"
+	"shoal/segmenter/cmaf"
+	"shoal/segmenter/recorder"
+)
+
+const (
+	framesPerPart    = 10
+	framesPerSegment = 100
+)
+
+var french = recording.LanguageID("fr")
+
+// sender feeds a stream with silent Opus packets, which name their speaker and the time of sending.
+type sender struct {
+	t       *testing.T
+	stream  *live.Stream
+	speaker string
+	began   time.Time
+
+	inits        uint32
+	chunks       uint64
+	frames       int64
+	isUnrecorded atomic.Bool
+}
+
+func newSender(t *testing.T, speaker string) *sender {
+	id := media.LiveID(speaker)
+	return &sender{t: t, stream: live.NewHub(live.DefaultConfig()).Open(id, media.Position{}), speaker: speaker, began: time.Now()}
+}
+
+// send sends one run of whole segments, with a packet at each interval.
+func (s *sender) send(segments int, interval time.Duration) {
+	init := &media.Init{
+		Live: s.stream.ID(), Epoch: media.Epoch{N: 1}, Index: s.inits, Tracks: []media.Track{opusTrack}, Discontinuity: s.inits > 0,
+		PartTarget: framesPerPart * frameDuration, Segment: uint64(s.frames / framesPerSegment), Date: time.Now(),
+		Start: time.Duration(s.frames) * frameDuration, Data: map[media.RenditionID][]byte{media.Main: initSegment},
+	}
+	s.inits++
+	assert.NoError(s.t, s.stream.Begin(init))
+	for range segments * framesPerSegment {
+		packet := fmt.Appendf(bytes.Clone(stereo.Silence()), "<%s %d>", s.speaker, time.Since(s.began).Milliseconds())
+		time.Sleep(interval)
+		c := &media.Chunk{
+			Live: init.Live, Epoch: init.Epoch, Seq: s.chunks, Track: opusTrack.ID, DTS: s.frames * 960, Duration: 960, Timescale: opusRate,
+			Independent: true, Segment: uint64(s.frames / framesPerSegment), Part: uint32(s.frames % framesPerSegment / framesPerPart),
+			EndsPart: (s.frames+1)%framesPerPart == 0, EndsSegment: (s.frames+1)%framesPerSegment == 0, Unrecorded: s.isUnrecorded.Load(),
+		}
+		c.Data = cmaf.Chunk(nil, uint32(c.Seq), c.Track, c.DTS, []cmaf.Sample{{Duration: c.Duration, Sync: true, Payload: packet}})
+		assert.NoError(s.t, s.stream.Append(c))
+		s.chunks++
+		s.frames++
+	}
+}
+
+// room is a recorded stream with an interpreter.
+type room struct {
+	floor, booth *sender
+	isRecorded   atomic.Bool
+}
+
+// record runs a script on a simulated clock, and returns the recording.
+func record(t *testing.T, script func(*room, *sync.WaitGroup)) *recording.Recording {
+	dir := t.TempDir()
+	synctest.Test(t, func(t *testing.T) {
+		r := &room{floor: newSender(t, "floor"), booth: newSender(t, "booth")}
+		r.isRecorded.Store(true)
+		m := New(Options{
+			Parent:  r.floor.stream,
+			IsLocal: func() bool { return true },
+			Languages: func(context.Context) ([]Language, error) {
+				if !r.isRecorded.Load() {
+					return nil, nil
+				}
+				return []Language{{Code: "fr", Name: "Cabine", Stream: r.booth.stream}}, nil
+			},
+		})
+		go m.Run(t.Context())
+		rec, err := recorder.Record(r.floor.stream, dir, recorder.Config{Languages: m}, nil)
+		assert.NoError(t, err)
+		var running sync.WaitGroup
+		script(r, &running)
+		running.Wait()
+		_, err = rec.Finish(t.Context())
+		assert.NoError(t, err)
+	})
+	rec, err := recording.Open(dir)
+	assert.NoError(t, err)
+	return rec
+}
+
+// word is a packet of a sender.
+type word struct {
+	speaker string
+	sent    time.Duration
+}
+
+func contentOf(t *testing.T, m *recording.MP4, err error) []byte {
+	t.Helper()
+	assert.NoError(t, err)
+	r := m.Open()
+	defer r.Close()
+	data, err := io.ReadAll(r)
+	assert.NoError(t, err)
+	return data
+}
+
+// wordsIn returns the senders' packets in a file, in order.
+func wordsIn(data []byte) (words []word) {
+	for _, text := range bytes.Split(data, append(bytes.Clone(stereo.Silence()), '<'))[1:] {
+		var w word
+		_, _ = fmt.Sscanf(string(text[:min(len(text), 20)]), "%s %d>", &w.speaker, &w.sent) // a mismatch shows as a wrong word
+		w.sent *= time.Millisecond
+		words = append(words, w)
+	}
+	return words
+}
+
+// checkSync compares a language with the original, packet by packet. It returns who is heard in turn.
+func checkSync(t *testing.T, rec *recording.Recording) string {
+	t.Helper()
+	main, err := rec.ProgressiveMP4(media.Main)
+	original := wordsIn(contentOf(t, main, err))
+	language, err := rec.LanguageMP4(french)
+	mixed := wordsIn(contentOf(t, language, err))
+	if len(mixed) != len(original) {
+		t.Fatalf("the language has %d packets, and the original %d", len(mixed), len(original))
+	}
+	var turns []string
+	for i, w := range mixed {
+		if (w.sent - original[i].sent).Abs() > 100*time.Millisecond {
+			t.Fatalf("packet %d is %+v, but the original has %+v", i, w, original[i])
+		}
+		if len(turns) == 0 || turns[len(turns)-1] != w.speaker {
+			turns = append(turns, w.speaker)
+		}
+	}
+	return strings.Join(turns, " ")
+}
+
+func TestOriginalPlaysWithoutInterpreter(t *testing.T) {
+	rec := record(t, func(r *room, running *sync.WaitGroup) {
+		running.Go(func() { r.floor.send(20, frameDuration) })
+		time.Sleep(7130 * time.Millisecond)
+		r.booth.send(4, frameDuration)
+		time.Sleep(12 * time.Second)
+		r.booth.send(3, frameDuration)
+	})
+	if got := checkSync(t, rec); got != "floor booth floor booth floor" {
+		t.Errorf("the turns are %q", got)
+	}
+	languages, err := rec.Languages()
+	assert.NoError(t, err)
+	if got := fmt.Sprint(languages); got != "[{lang6672 Cabine [{6s 16s} {26s 34s}]}]" {
+		t.Errorf("the languages are %s", got)
+	}
+	if qualities := rec.Qualities(); len(qualities) > 0 {
+		t.Errorf("a language counts as a quality: %+v", qualities)
+	}
+
+	segment := func(n uint64) recording.Position { return recording.Position{Epoch: media.Epoch{N: 1}, Number: n} }
+	trimmed, err := rec.Section(recording.Section{From: segment(5), To: segment(15)})
+	assert.NoError(t, err)
+	if got := checkSync(t, trimmed); got != "booth floor booth" {
+		t.Errorf("after a trim, the turns are %q", got)
+	}
+	uninterpreted, err := rec.Section(recording.Section{From: segment(9), To: segment(12)})
+	assert.NoError(t, err)
+	languages, err = uninterpreted.Languages()
+	assert.NoError(t, err)
+	if len(languages) > 0 {
+		t.Errorf("a part without an interpreter has %+v", languages)
+	}
+}
+
+// The clocks differ by 0.5%, which is 0.6 s in this test.
+func TestDriftingInterpreterStaysInSync(t *testing.T) {
+	for _, interval := range []time.Duration{frameDuration * 995 / 1000, frameDuration * 1005 / 1000} {
+		rec := record(t, func(r *room, running *sync.WaitGroup) {
+			running.Go(func() { r.booth.send(62, interval) })
+			time.Sleep(time.Second)
+			r.floor.send(60, frameDuration)
+		})
+		if got := checkSync(t, rec); got != "booth" {
+			t.Errorf("with a packet every %v, the turns are %q", interval, got)
+		}
+	}
+}
+
+func TestBreakAndUnrecordedTalkAreLeftOut(t *testing.T) {
+	rec := record(t, func(r *room, running *sync.WaitGroup) {
+		running.Go(func() { r.booth.send(20, frameDuration) })
+		time.Sleep(time.Second)
+		r.floor.send(3, frameDuration)
+		time.Sleep(9 * time.Second)
+		r.floor.send(3, frameDuration)
+		r.floor.isUnrecorded.Store(true)
+		r.floor.send(3, frameDuration)
+		r.floor.isUnrecorded.Store(false)
+		r.floor.send(3, frameDuration)
+	})
+	if got := checkSync(t, rec); got != "booth" {
+		t.Errorf("the turns are %q", got)
+	}
+	expectNoneBetween(t, rec, 7100*time.Millisecond, 15900*time.Millisecond)
+	expectNoneBetween(t, rec, 22100*time.Millisecond, 27900*time.Millisecond)
+}
+
+// expectNoneBetween searches the files for what the interpreter said in a period.
+func expectNoneBetween(t *testing.T, rec *recording.Recording, from, to time.Duration) {
+	t.Helper()
+	for _, run := range rec.Runs(french) {
+		data, err := os.ReadFile(filepath.Join(rec.Dir(), run.Name+".mp4"))
+		assert.NoError(t, err)
+		for _, w := range wordsIn(data) {
+			if w.speaker == "booth" && w.sent > from && w.sent < to {
+				t.Fatalf("%s has %+v", run.Name, w)
+			}
+		}
+	}
+}
+
+// A hole of over 327 s needs longer packets of silence.
+func TestRecordingTurnedOnAndOff(t *testing.T) {
+	const on, off, onAgain = 341 * time.Second, 351 * time.Second, 361 * time.Second
+	rec := record(t, func(r *room, running *sync.WaitGroup) {
+		r.isRecorded.Store(false)
+		running.Go(func() { r.floor.send(185, frameDuration) })
+		running.Go(func() { r.booth.send(186, frameDuration) })
+		for _, at := range []time.Duration{on, off, onAgain} {
+			time.Sleep(at - time.Since(r.floor.began))
+			r.isRecorded.Store(!r.isRecorded.Load())
+		}
+	})
+	expectNoneBetween(t, rec, 0, on-100*time.Millisecond)
+	expectNoneBetween(t, rec, off+planInterval, onAgain-100*time.Millisecond)
+
+	main, err := rec.ProgressiveMP4(media.Main)
+	assert.NoError(t, err)
+	withLanguages, err := rec.WithLanguages(main)
+	file := filepath.Join(t.TempDir(), "download.mp4")
+	assert.NoError(t, os.WriteFile(file, contentOf(t, withLanguages, err), 0o600))
+	entries := "stream=codec_name:stream_tags=language:stream_disposition=default"
+	tracks, err := testenv.Command(t, "ffprobe", "-v", "warning", "-show_entries", entries, "-of", "csv=p=0", file).CombinedOutput()
+	assert.NoError(t, err)
+	if got := strings.Fields(string(tracks)); strings.Join(got, " ") != "opus,1,und opus,0,fra" {
+		t.Errorf("the tracks are %q", got)
+	}
+	// Played back to back, the packets must last as long as the original.
+	pcm, err := testenv.Command(t, "ffmpeg", "-v", "error", "-i", file, "-map", "0:a:1", "-ac", "1", "-f", "u8", "-").Output()
+	assert.NoError(t, err)
+	if got := media.TicksToDuration(int64(len(pcm)), opusRate); (got - 370*time.Second).Abs() > 100*time.Millisecond {
+		t.Errorf("the language lasts %v, want 370 s", got)
+	}
+}
