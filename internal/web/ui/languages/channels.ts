@@ -27,6 +27,6 @@ export function channelName({ code, name }: { code: string; name?: string }, loc
 }
 
 /** Returns the lang attribute for a channel's name. */
-export function nameLanguage({ code, name }: Channel): string | undefined {
+export function nameLanguage({ code, name }: Pick<Channel, "code" | "name">): string | undefined {
   return name || code === roomCode ? undefined : code;
 }

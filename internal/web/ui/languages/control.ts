@@ -1,6 +1,7 @@
 // The watch page's one control for the audio language and the captions.
 import { ignoreFailure, path } from "../api/call.ts";
 import { el, find, refill } from "../dom.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { language, t } from "../i18n.ts";
 import { icon } from "../icons.ts";
 import type { Player } from "../player/player.ts";
@@ -8,11 +9,15 @@ import type { Subtitles } from "../player/view/subtitles.ts";
 import { setPressed } from "../pocket/toggle.ts";
 import { isBetweenBroadcasts } from "../rooms/state.ts";
 import "../words/watch.ts";
+import type { LanguageChooser } from "./chooser.ts";
+import { getRecordedLanguages, tokenOf } from "./recorded.ts";
 
 export function offerLanguageControl(player: Player, subtitles: Subtitles): void {
   const button = find("#language-button");
   const panel = find("#language-panel");
-  let chooserRequested = false;
+  let chooser: Promise<LanguageChooser> | undefined;
+  let isListRequested = false;
+  let hasRecorded = false;
   /** The name of the chosen interpretation, or "" for the original. */
   let audioName = "";
 
@@ -28,18 +33,30 @@ export function offerLanguageControl(player: Player, subtitles: Subtitles): void
     draw();
   }
 
-  async function loadChooser(): Promise<void> {
-    chooserRequested = true;
-    const { LanguageChooser } = await import("./chooser.ts");
-    new LanguageChooser(find("#languages"), find("#languages-status"), player, onAudioChosen);
+  function loadChooser(): Promise<LanguageChooser> {
+    chooser ??= import("./chooser.ts").then(
+      (module) => new module.LanguageChooser(find("#languages"), find("#languages-status"), player, onAudioChosen),
+    );
+    return chooser;
+  }
+
+  async function offerRecorded(): Promise<void> {
+    isListRequested = true;
+    const load = () => getRecordedLanguages(player.id, tokenOf(player), player.servers.prefix);
+    const languages = await load();
+    if (languages.length === 0) return;
+    (await loadChooser()).addRecorded(languages, load);
+    hasRecorded = true;
+    draw();
   }
 
   function draw(): void {
     const { live } = player;
-    const hasAudio = !!live?.languages;
+    const hasAudio = player.replaying ? hasRecorded : !!live?.languages;
     const hasCaptions = subtitles.options.length > 1;
-    if (hasAudio && !chooserRequested) void loadChooser().catch(ignoreFailure);
-    const over = live?.state === "ended" && !live.scheduledAt && !isBetweenBroadcasts(live);
+    if (hasAudio && !chooser) void loadChooser().catch(ignoreFailure);
+    if (player.replaying && !isListRequested) void offerRecorded().catch(reportOutage);
+    const over = !player.replaying && live?.state === "ended" && !live.scheduledAt && !isBetweenBroadcasts(live);
     button.hidden = over || (!hasAudio && !hasCaptions);
     if (button.hidden) setOpen(false);
     const chosen = [audioName, subtitles.chosen && t("watch.captionsOn")].filter(Boolean).join(" · ");

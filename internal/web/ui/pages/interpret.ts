@@ -1,10 +1,11 @@
 // The page on which an interpreter speaks (/interpret#KEY).
 import { path } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
-import { find } from "../dom.ts";
+import { find, refill } from "../dom.ts";
 import { language } from "../i18n.ts";
 import { channelName } from "../languages/channels.ts";
 import { MicrophonePage } from "../languages/microphone.ts";
+import { text } from "../studio/text.ts";
 import { startPage } from "./common.ts";
 
 const speechBitRate = 40_000;
@@ -23,6 +24,8 @@ const page = new MicrophonePage<Reply<"getInterpreterStatus">>({
   }),
   describe(status) {
     find<HTMLAnchorElement>("#floor").href = path`/hall/${status.stream}?interpreter`;
+    refill(find("#recording"), status.recording, () => [text("span", `interpreter.recording.${status.recording}`)]);
+    find("#recording").className = status.recording === "off" ? "hint" : "notice";
     return {
       heading: channelName(status, language()),
       details: status.streamName,

@@ -10,6 +10,7 @@ import { addSharePanel, type SharePanel } from "../sharing/panel.ts";
 import { offerToContinue } from "../studio/ended.ts";
 import { showAudience } from "./audience.ts";
 import { startCaptions } from "./captions.ts";
+import { offerRecordedLanguages } from "./languages.ts";
 import { Preview } from "./preview.ts";
 import { thumbnailPanel } from "./thumbnail.ts";
 
@@ -41,6 +42,7 @@ export class EditorPanels {
     if (video.isLive) return;
     startCaptions(uuid, video.language?.id ?? "");
     if (isOwner) find("#distribution").append(publishingPanel(uuid));
+    offerRecordedLanguages(find("#captions-panel"), uuid).catch(reportOutage);
   }
 
   /** Call it once the video has been processed, which may also give it a thumbnail. */

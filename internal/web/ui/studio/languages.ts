@@ -21,7 +21,7 @@ import { secretField } from "./secret.ts";
 
 type Languages = SettingOf<"getLanguagesSetting">;
 type Language = Languages["languages"][number];
-type Change = Pick<Language, "code" | "name" | "input"> & { resetKey?: boolean };
+type Change = Pick<Language, "code" | "name" | "input"> & { record?: boolean; resetKey?: boolean };
 
 const pollInterval = 2000; // ms
 
@@ -95,7 +95,7 @@ class LanguagesPanel {
     this.inputRow.hidden = true;
     this.setup.append(...(context.admin ? setupOffer() : [text("p", "interpreter.panel.setup")]));
     const { element } = this.frame;
-    element.setAttribute("data-checks", "interpreter language_input");
+    element.setAttribute("data-checks", "interpreter language_input language_recording");
     element.addEventListener("toggle", () => element.open && this.attempt(() => this.prepare()));
     onSubmit(this.form, { done: "form.saved", send: () => this.addLanguage() });
   }
@@ -146,7 +146,7 @@ class LanguagesPanel {
   /** Edits the latest list, which another member of the crew may have changed. */
   private async change(edit: (all: Change[]) => Change[]): Promise<void> {
     const { value } = await call<Setting<Languages>>("GET", this.url);
-    const languages = edit(value?.languages.map(({ key: _key, speaking: _speaking, ...rest }) => rest) ?? []);
+    const languages = edit(value?.languages.map(({ key: _key, speaking: _speaking, record: _record, ...rest }) => rest) ?? []);
     const saved = await (languages.length > 0
       ? call<Setting<Languages>>("PUT", this.url, { json: { languages } })
       : call<undefined>("DELETE", this.url));
@@ -163,7 +163,9 @@ class LanguagesPanel {
     else this.frame.state.textContent = all.map((l) => channelName(l, language())).join(", ");
     const state = [this.origins, language(), all.map((l) => [l.code, l.name, l.key.slice(0, 4), l.input])];
     refill(this.list, state, () => all.map((l) => this.item(l)));
-    for (const [i, { code, speaking }] of all.entries()) {
+    for (const [i, { code, speaking, record }] of all.entries()) {
+      const box = this.list.children[i]?.querySelector<HTMLInputElement>("input[name=record]:not([aria-busy])");
+      if (box) box.checked = record;
       const [mark, problems] = this.list.children[i]?.querySelectorAll(".badge, .feature-status") ?? [];
       if (!mark || !problems) continue;
       say(mark, speaking ? "interpreter.panel.connected" : "interpreter.panel.absent");
@@ -171,6 +173,28 @@ class LanguagesPanel {
       const jobs = status.filter((job) => job.part === code);
       refill(problems, jobs, () => jobs.flatMap((job) => describeJob("capture", job)));
     }
+  }
+
+  /** The box saves itself, like the other controls of a language. */
+  private recordBox(l: Language, name: string): HTMLElement {
+    const id = `languages-record-${l.code}`;
+    const box = el("input", { id, type: "checkbox", name: "record" });
+    label(box, "interpreter.record.label", { name });
+    box.addEventListener("change", () =>
+      this.attempt(async () => {
+        const record = box.checked;
+        box.setAttribute("aria-busy", "true");
+        try {
+          await this.change((all) => all.map((old) => (old.code === l.code ? { ...old, record } : old)));
+        } catch (error) {
+          box.checked = !record;
+          throw error;
+        } finally {
+          box.removeAttribute("aria-busy");
+        }
+      }),
+    );
+    return el("div", { class: "check" }, box, text("label", "interpreter.record", { for: id }));
   }
 
   private item(l: Language): HTMLElement {
@@ -200,6 +224,7 @@ class LanguagesPanel {
       { "data-code": l.code },
       el("div", { class: "source-head" }, el("strong", {}, name), el("span", { class: "badge" })),
       el("div", { class: "feature-status" }),
+      l.code !== roomCode && this.recordBox(l, name),
       ...(l.input
         ? [text("p", `interpreter.input.${l.input.channels}`, { class: "hint" }, { name: l.input.audio })]
         : [l.code === roomCode && text("p", "interpreter.panel.room", { class: "hint" }), ...links]),
