@@ -54,6 +54,8 @@ type subject struct {
 	carrier  string // the stream that plays it as a fallback
 
 	isScheduled   bool // a calendar puts it on the air
+	deletionWaits bool // its owner must delete it again once there is quorum
+
 	isInterpreted bool // it records a language
 
 	folder      *webDAVFolder
