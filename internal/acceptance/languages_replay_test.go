@@ -167,9 +167,9 @@ func (h *site) awaitRecordingState(key, want string) {
 // TestRecordedLanguage records a room with AAC on one node, while its interpreter sends Opus to another.
 func TestRecordedLanguage(t *testing.T) {
 	parallel(t, 50*time.Second)
-	c := startCluster(t, 2, node.Options{})
-	h := logInAsRoot(t, c.nodes[0])
-	other := &site{T: t, Account: h.At(c.nodes[1]), node: c.nodes[1], channel: h.channel}
+	h, second := newSite(t, node.Options{}), node.Start(t, node.Options{})
+	second.Join(waitContext(t), h.node, "media")
+	other := &site{T: t, Account: h.At(second), node: second, channel: h.channel}
 	room, in := h.createLive("Main hall", map[string]any{"permanentLive": true, "replaySettings": map[string]any{"privacy": 1}})
 	route, talks := "/api/v1/shoal/lives/"+room.UUID, h.saveTalks(room.UUID)
 	h.expectStatus(h.Account, http.StatusBadRequest, http.MethodPut, route+"/languages",
@@ -205,7 +205,7 @@ func TestRecordedLanguage(t *testing.T) {
 	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": "secret"}, nil)
 	sayNothingPublic(2 * time.Second)
 	h.mustCall(http.MethodPut, talks+"/now", map[string]any{"talk": "three"}, nil)
-	time.Sleep(7 * time.Second)
+	time.Sleep(9 * time.Second)
 	h.mustCall(http.MethodPost, "/api/v1/shoal/studio/"+room.UUID+"/end", nil, nil)
 	replays := h.awaitTalks(room.UUID, "one", "three")
 

@@ -1,5 +1,5 @@
 // The watch page's one control for the audio language and the captions.
-import { ignoreFailure, path } from "../api/call.ts";
+import { Failure, ignoreFailure, path } from "../api/call.ts";
 import { el, find, refill } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { language, t } from "../i18n.ts";
@@ -11,6 +11,8 @@ import { isBetweenBroadcasts } from "../rooms/state.ts";
 import "../words/watch.ts";
 import type { LanguageChooser } from "./chooser.ts";
 import { getRecordedLanguages, tokenOf } from "./recorded.ts";
+
+const retryDelay = 5000; // ms
 
 export function offerLanguageControl(player: Player, subtitles: Subtitles): void {
   const button = find("#language-button");
@@ -50,12 +52,18 @@ export function offerLanguageControl(player: Player, subtitles: Subtitles): void
     draw();
   }
 
+  function retryList(error: unknown): void {
+    reportOutage(error);
+    const isRefused = error instanceof Failure && error.status >= 400 && error.status < 500;
+    if (!isRefused) setTimeout(() => void offerRecorded().catch(retryList), retryDelay);
+  }
+
   function draw(): void {
     const { live } = player;
     const hasAudio = player.replaying ? hasRecorded : !!live?.languages;
     const hasCaptions = subtitles.options.length > 1;
     if (hasAudio && !chooser) void loadChooser().catch(ignoreFailure);
-    if (player.replaying && !isListRequested) void offerRecorded().catch(reportOutage);
+    if (player.replaying && !isListRequested) void offerRecorded().catch(retryList);
     const over = !player.replaying && live?.state === "ended" && !live.scheduledAt && !isBetweenBroadcasts(live);
     button.hidden = over || (!hasAudio && !hasCaptions);
     if (button.hidden) setOpen(false);
