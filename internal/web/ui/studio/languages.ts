@@ -146,7 +146,9 @@ class LanguagesPanel {
   /** Edits the latest list, which another member of the crew may have changed. */
   private async change(edit: (all: Change[]) => Change[]): Promise<void> {
     const { value } = await call<Setting<Languages>>("GET", this.url);
-    const languages = edit(value?.languages.map(({ key: _key, speaking: _speaking, record: _record, ...rest }) => rest) ?? []);
+    const languages = edit(
+      value?.languages.map(({ key: _key, speaking: _speaking, record: _record, ...rest }) => rest) ?? [],
+    );
     const saved = await (languages.length > 0
       ? call<Setting<Languages>>("PUT", this.url, { json: { languages } })
       : call<undefined>("DELETE", this.url));
