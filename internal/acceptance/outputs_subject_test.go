@@ -56,6 +56,8 @@ type subject struct {
 	isScheduled   bool // a calendar puts it on the air
 	deletionWaits bool // its owner must delete it again once there is quorum
 
+	isInterpreted bool // it records a language
+
 	folder      *webDAVFolder
 	account     *peerTubeAccount
 	publishings []*publisherSite
@@ -271,6 +273,10 @@ func (s *subject) recordReplay(in ingestEndpoint) {
 	s.startEncoder(in.Key, recordingSource(s.t, s.markedLength(), &isComplete))
 	s.noteFiles()
 	s.await("the encoder", isComplete.Load)
+	if s.isInterpreted {
+		s.owner.awaitInterpreter(s.uuid, "")
+		s.owner.awaitRecorded(s.uuid, 3)
+	}
 	s.owner.awaitRecorded(s.uuid, 1)
 	s.stopEncoder()
 	s.owner.awaitVideo(s.uuid, "a replay", isReplay)

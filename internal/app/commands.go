@@ -38,6 +38,7 @@ import (
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/effect"
@@ -108,6 +109,7 @@ func commands(version string) *state.Registry {
 	partial.Register(reg)
 	replica.RegisterUnexplained(reg)
 	trim.RegisterRecuts(reg)
+	replaylanguages.Register(reg)
 	markEssential(reg)
 	return reg
 }

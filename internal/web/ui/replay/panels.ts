@@ -12,6 +12,7 @@ import { offerToContinue } from "../studio/ended.ts";
 import { showAudience } from "./audience.ts";
 import { startCaptions } from "./captions.ts";
 import type { EditorPart, MediaParts } from "./part.ts";
+import { offerRecordedLanguages } from "./languages.ts";
 import { Preview } from "./preview.ts";
 import { thumbnailEditor } from "./thumbnail.ts";
 
@@ -46,6 +47,7 @@ export class EditorPanels {
     this.captions = startCaptions(uuid, video.language?.id ?? "");
     trackUnsaved({ element: find("#captions-form"), hasChanges: this.captions.hasChanges });
     if (isOwner) find("#distribution").append(publishingPanel(uuid));
+    offerRecordedLanguages(find("#captions-panel"), uuid).catch(reportOutage);
   }
 
   get parts(): MediaParts {

@@ -1,0 +1,62 @@
+package mixer
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/live"
+	"shoal/internal/media"
+	"shoal/internal/sys/sandbox"
+)
+
+// original supplies the parent's own audio as Opus. It runs ffmpeg only while that is needed.
+type original struct {
+	sandbox    *sandbox.Sandbox
+	conversion *conversion // may be nil
+	err        error       // why the latest conversion failed
+	failedAt   time.Time
+}
+
+// framesOf returns the packets around a segment, unless they are still to be waited for. With an
+// error, it is ready and has none.
+func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segment, now time.Time) (_ frames, isReady bool, _ error) {
+	from, to := s.Start-margin, s.Start+s.Duration+margin
+	audio := s.Init.Track(media.Audio)
+	if audio == nil || isOpus(audio) {
+		o.stop()
+		return opusFrames(w, s.Init, from, to), true, nil
+	}
+	if o.conversion != nil && !isSameRun(o.conversion.init, s.Init) {
+		o.stop()
+	}
+	if o.conversion == nil && o.err != nil && now.Sub(o.failedAt) < retryDelay {
+		return nil, true, o.err
+	}
+	if o.conversion == nil {
+		o.conversion, o.err = startConversion(ctx, o.sandbox, s)
+	}
+	if o.err == nil {
+		o.conversion.feed(w)
+		isReady, o.err = o.conversion.hasReached(to, now)
+		if o.err == nil {
+			return o.conversion.framesBetween(from, to), isReady, nil
+		}
+	}
+	o.stop()
+	o.failedAt = now
+	return nil, true, o.err
+}
+
+// feed passes new audio to a running conversion.
+func (o *original) feed(w *live.Window) {
+	if o.conversion != nil {
+		o.conversion.feed(w)
+	}
+}
+
+func (o *original) stop() {
+	if o.conversion != nil {
+		o.conversion.stop()
+		o.conversion = nil
+	}
+}
