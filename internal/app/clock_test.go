@@ -80,9 +80,10 @@ func TestWrongClock(t *testing.T) {
 
 			clock.set(0)
 			awaitDate("its true date", 0)
-			name, err := time.Parse("2006-01-02 15:04 UTC", strings.TrimPrefix(replay().Name, "radio - "))
-			if err != nil || name.Before(began) {
-				t.Errorf("the replay is called %q (%v)", replay().Name, err)
+			// If this machine has a time server, the node trusts a plausible clock, and corrects the date later.
+			date, _ := time.Parse("2006-01-02 15:04 UTC", strings.TrimPrefix(replay().Name, "radio - "))
+			if replay().Name != "radio - #1" && date.Before(began) {
+				t.Errorf("the replay is called %q", replay().Name)
 			}
 			clock.set(400 * day)
 			awaitDate("a wrong jump", 400*day)

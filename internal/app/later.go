@@ -90,6 +90,9 @@ func (l *laterParts) languageAccessRules(ctx context.Context, id media.LiveID) (
 	return l.languages.Get().AccessRules(ctx, id)
 }
 
+// isClockConfirmed implements register.Options.IsClockConfirmed.
+func (l *laterParts) isClockConfirmed() bool { return l.calendar.Get().IsClockConfirmed() }
+
 // replayZone implements register.Options.Zone.
 func (l *laterParts) replayZone(ctx context.Context, id media.LiveID) (*time.Location, error) {
 	return l.calendar.Get().ReplayZone(ctx, id)

@@ -227,7 +227,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.later.titles.Bind(n.titles)
 	reg := register.New(n.catalog, n.replicas, register.Options{
 		Now: n.cluster.Now, Presenter: n.stations.Login, Shows: shows, OnReplay: n.replaySaved,
-		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone,
+		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone, IsClockConfirmed: n.later.isClockConfirmed,
 	})
 	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}

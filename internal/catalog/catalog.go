@@ -26,6 +26,7 @@ type Catalog struct {
 	continuations memo.Cache[string, Continuation]
 	events        memo.Cache[string, Event]
 	passwords     memo.Cache[string, []string]
+	datedTitles   memo.Cache[string, *DatedTitle] // by UUID and title
 }
 
 // memoSize is the capacity of the per-video caches. Every media request looks up its video, so the
@@ -45,6 +46,7 @@ func New(p state.Proposer, r state.Reader) *Catalog {
 		continuations: memo.New[string, Continuation](memoSize),
 		events:        memo.New[string, Event](memoSize),
 		passwords:     memo.New[string, []string](memoSize),
+		datedTitles:   memo.New[string, *DatedTitle](memoSize),
 	}
 }
 

@@ -12,6 +12,13 @@ import (
 // defaultName is a GLOB pattern for the name of a replay that nobody has renamed.
 const defaultName = `* - ????-??-?? ??:?? UTC`
 
+// hasDefaultName returns an SQL condition that is true if nobody has renamed the replay v. Without a
+// confirmed clock, its name has a number in place of the time.
+func hasDefaultName(ctx context.Context, q state.Querier) (string, error) {
+	isNumbered, err := catalog.HasNumberedTitle(ctx, q)
+	return `(v.name GLOB '` + defaultName + `' OR ` + isNumbered + `)`, err
+}
+
 // SetEpisode records the name of the show that a session is recording, or "" between shows. The
 // show cannot be derived from the session's start time, because that time changes when the clock is
 // corrected.
@@ -38,9 +45,13 @@ func (s *Store) Episode(ctx context.Context, session string) (name string, ok bo
 // has renamed counts as an episode.
 func (s *Store) ReplaysBetweenShows(ctx context.Context, channel int64) ([]int64, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]int64, error) {
+		isDefault, err := hasDefaultName(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		return state.List(ctx, q, "replays between shows", state.ScanColumn[int64], `SELECT v.id
 			FROM episode e CROSS JOIN session s ON s.id = e.session_id CROSS JOIN video v ON v.uuid = s.replay
-			WHERE e.name = '' AND v.channel_id = ? AND v.name GLOB ?`, channel, defaultName)
+			WHERE e.name = '' AND v.channel_id = ? AND `+isDefault, channel)
 	})
 }
 
@@ -49,13 +60,17 @@ func (s *Store) ReplaysBetweenShows(ctx context.Context, channel int64) ([]int64
 // its replay's channel and publication time, and a label in parentheses after the name.
 func (s *Store) PublishedMusic(ctx context.Context, id media.LiveID) ([]string, error) {
 	return state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]string, error) {
+		isDefault, err := hasDefaultName(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		// The first SELECT lists the replays, and the second lists their split-off parts.
 		return state.List(ctx, q, "published music", state.ScanColumn[string], `WITH music AS (
 				SELECT v.uuid, v.privacy, v.channel_id, v.published FROM session s CROSS JOIN video v ON v.uuid = s.replay
-				WHERE s.video_id = (SELECT id FROM video WHERE uuid = ?1) AND v.name GLOB ?2
+				WHERE s.video_id = (SELECT id FROM video WHERE uuid = ?1) AND `+isDefault+`
 					AND NOT EXISTS (SELECT 1 FROM episode WHERE session_id = s.id AND name <> ''))
 			SELECT uuid FROM music WHERE privacy <> ?3
-			UNION ALL SELECT uuid FROM video WHERE privacy <> ?3 AND name GLOB ?2 || ' (*)'
+			UNION ALL SELECT uuid FROM video WHERE privacy <> ?3 AND (name GLOB ?2 || ' (*)' OR name GLOB '* - #[0-9]* (*)')
 				AND (+channel_id, +published) IN (SELECT channel_id, published FROM music)`, string(id), defaultName, catalog.Private)
 	})
 }

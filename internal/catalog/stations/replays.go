@@ -66,18 +66,21 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		return r, err
 	}
 	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
+		isDefault, err := hasDefaultName(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		// In the query, v is the replay and e names the show of its session. The name is empty
 		// between shows, and e is NULL if no show was recorded for the session. The columns are in
-		// the order of replayRow's fields. A replay counts as renamed if its name does not match
-		// the pattern defaultName.
+		// the order of replayRow's fields.
 		return state.List(ctx, q, "replays of stations", scan, `SELECT v.uuid, stream.uuid,
 				(SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
-				v.privacy = ?, v.name NOT GLOB ?, COALESCE(e.name <> '', FALSE), e.name IS ''
+				v.privacy = ?, NOT `+isDefault+`, COALESCE(e.name <> '', FALSE), e.name IS ''
 			FROM session s
 			CROSS JOIN video v ON v.uuid = s.replay
 			CROSS JOIN video stream ON stream.id = s.video_id
 			LEFT JOIN episode e ON e.session_id = s.id
-			WHERE s.replay <> ''`, catalog.Private, defaultName)
+			WHERE s.replay <> ''`, catalog.Private)
 	})
 	if err != nil {
 		return nil, err

@@ -42,14 +42,20 @@ func (s *Service) putZone(c *api.Call, _ *api.None, in *streamZone) (api.None, e
 	return api.None{}, s.opts.Settings.Set(c.Context(), c.Video.LiveID(), zoneSetting, in, false)
 }
 
+// IsClockConfirmed reports whether the time is known to be correct.
+func (s *Service) IsClockConfirmed() bool {
+	_, confirmed := s.opts.Clock.Read()
+	return confirmed
+}
+
 // ReplayZone returns the time zone for the titles of a stream's replays, or nil if they must keep the
 // default title, which is in UTC.
 //
 // It returns nil on an unconfirmed clock, because package redate later corrects a wrong date only in
 // default titles. It also returns nil for a radio station, because package stations treats a replay
-// with a default title as music, and one with any other title as an episode of a show.
+// with a default or numbered title as music, and one with a local time as an episode of a show.
 func (s *Service) ReplayZone(ctx context.Context, id media.LiveID) (*time.Location, error) {
-	if _, confirmed := s.opts.Clock.Read(); !confirmed {
+	if !s.IsClockConfirmed() {
 		return nil, nil
 	}
 	for _, name := range []string{stations.StationSetting, stations.ScheduleSetting} {

@@ -31,6 +31,7 @@ type Catalog interface {
 	Sessions(ctx context.Context, videoUUID string, p catalog.Page) ([]catalog.Session, int, error)
 	RecordingStatus(ctx context.Context, session string) (catalog.RecordingStatus, error)
 	Continuation(ctx context.Context, session string) (catalog.Continuation, error)
+	NumberedTitle(ctx context.Context, stream *catalog.Video, session string) (string, error)
 	WithholdReplay(ctx context.Context, session string) error
 	ReplayPrivacy(ctx context.Context, stream, session string) (catalog.Privacy, error)
 }
@@ -61,6 +62,8 @@ type Options struct {
 	Shows Shows
 	// Zone returns the time zone for the titles of a stream's replays, or nil for UTC.
 	Zone func(context.Context, media.LiveID) (*time.Location, error)
+	// IsClockConfirmed, which must be set with Zone, reports whether a title may have a date.
+	IsClockConfirmed func() bool
 	// Talks gives the talks of a program their own replays.
 	Talks *talks.Store
 	// LengthFrom, which must be set with Talks, returns the length of a session's local recording from

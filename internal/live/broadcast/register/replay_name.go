@@ -4,10 +4,11 @@ import (
 	"context"
 
 	"shoal/internal/catalog"
+	"shoal/internal/sys/clock"
 )
 
-// ReplayName returns the name of a session's talk or show, or else its stream's name with the local
-// time. It returns "" for the catalog's default, also after an error: any name is better than no replay.
+// ReplayName returns the name of a session's talk or show, or else its stream's name with a date or a
+// number. It returns "" for the catalog's default, also after an error: any name is better than no replay.
 func (r *Register) ReplayName(ctx context.Context, session string) string {
 	if talk, _ := r.talk(ctx, session); talk != nil && talk.Title != "" {
 		return talk.Title
@@ -17,13 +18,13 @@ func (r *Register) ReplayName(ctx context.Context, session string) string {
 			return name
 		}
 	}
-	return r.localName(ctx, session)
+	return r.generatedName(ctx, session)
 }
 
-// localName returns the name of a permanent stream followed by the session's start in local time,
-// or "". The catalog's default name cannot use local time: it is computed in a Raft command, which
-// must give the same result on nodes with different time zone databases.
-func (r *Register) localName(ctx context.Context, session string) string {
+// generatedName returns the name of a permanent stream followed by the session's start in local time,
+// or by its number if that time may be false. Without a zone, it returns "". The catalog's default name
+// can do neither: it is computed in a Raft command, which must give the same result on every node.
+func (r *Register) generatedName(ctx context.Context, session string) string {
 	if r.Zone == nil {
 		return ""
 	}
@@ -37,6 +38,10 @@ func (r *Register) localName(ctx context.Context, session string) string {
 	}
 	if stream.Live == nil || !stream.Live.Permanent {
 		return ""
+	}
+	if !r.IsClockConfirmed() || !clock.Plausible(s.Start) {
+		name, _ := r.catalog.NumberedTitle(ctx, &stream, session) // "" after an error
+		return name
 	}
 	zone, err := r.Zone(ctx, stream.LiveID())
 	if err != nil {
