@@ -112,6 +112,7 @@ func (c *call) videoBase(v *catalog.Video) shape.VideoBase {
 		IsLive:                v.IsLive,
 		MediaMissing:          c.mediaMissing(v),
 		EndedAt:               c.endedAt(v),
+		DatedTitle:            c.datedTitle(v),
 	}
 	c.addInterruption(&b, v)
 	if talk := c.recordedTalk(v); talk != nil {

@@ -73,6 +73,7 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 	if !v.IsLive {
 		c.addReplayDetails(&reply, v, query)
 		reply.Talk = c.recordedTalk(v)
+		reply.DatedTitle = c.datedTitle(v)
 		return reply, nil
 	}
 	playlistDir := links.Media + v.UUID + "/"

@@ -42,7 +42,7 @@ const (
 		/hall/{public} /interpret /present /phone-test
 		/admin/access /admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts /admin/automation
 		/help /help/venue /my/hall-check
-		/streams /archive /poster /poster/{public}
+		/streams /archive /program /poster /poster/{public}
 		/feeds/subscriptions.xml /feeds/subscriptions.atom /feeds/subscriptions.json
 		/services/oembed?url=https://shoal.test/w/{upload}`
 	federationRoutes = `/.well-known/nodeinfo /.well-known/host-meta /nodeinfo/2.0.json

@@ -420,6 +420,17 @@ var detailWithdrawals = []*withdrawal{
 		worksOffline: true,
 	},
 	{
+		name:         "event name",
+		declarations: []string{"command eventname.set"},
+		phases:       onlyOnAir,
+		hides:        []mark{channelText},
+		from:         everywhere,
+		prepare:      nameEvent,
+		apply:        ownerSends(http.MethodPut, "/shoal/videos/{uuid}/event-name", `{"name": "Days of a sponsor who has no name"}`),
+		group:        "remove a speaker",
+		worksOffline: true,
+	},
+	{
 		name:         "captions",
 		declarations: []string{"command catalog.caption.drop"},
 		phases:       onlyAfterwards,
@@ -542,6 +553,11 @@ var detailWithdrawals = []*withdrawal{
 // the old ones, so that their length does not show that something was removed.
 func editVideo(field string, text func(*subject) string) func(*subject) {
 	return func(s *subject) { s.call(http.MethodPut, "/videos/{uuid}", map[string]any{field: text(s)}, nil) }
+}
+
+// nameEvent needs the program that startRecordedTalk has saved.
+func nameEvent(s *subject) {
+	s.call(http.MethodPut, "/shoal/videos/{uuid}/event-name", map[string]any{"name": "Days of " + s.word(channelText)}, nil)
 }
 
 func removeSpeaker(s *subject) {

@@ -15,7 +15,6 @@ import (
 	"shoal/internal/api/appliance"
 	clusterapi "shoal/internal/api/cluster"
 	"shoal/internal/catalog"
-	"shoal/internal/event/collections"
 	"shoal/internal/media"
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
@@ -83,9 +82,9 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 	}
 	api.UseLiveCaptions(n.captions.Languages)
 	api.UseCuts(n.controller.AwaitCut)
-	api.UseTalks(guesttalks.New(n.programs, n.talks, n.queue, n.cluster))
+	api.UseTalks(guesttalks.New(n.programs, n.talks, n.eventNames, n.queue, n.cluster))
 	api.UsePlans(n.calendar, n.programs)
-	api.UseCollections(collections.New(n.queue))
+	api.UseCollections(n.listings)
 	api.UseGrants(n.grants)
 	api.UseUpdateCheck(n.updateCheck.IsAvailable())
 	api.UseLine(n.videoAdmission().Access)

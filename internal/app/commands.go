@@ -35,6 +35,7 @@ import (
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/catalog/withdrawals"
+	"shoal/internal/event/eventname"
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/publishing"
@@ -96,6 +97,8 @@ func commands(version string) *state.Registry {
 	talks.RegisterEndings(reg)
 	talks.RegisterDetails(reg)
 	talks.RegisterRefusals(reg)
+	eventname.Register(reg)
+	catalog.RegisterGeneratedTitles(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)

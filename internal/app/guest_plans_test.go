@@ -75,6 +75,38 @@ func TestReplayTitleWithoutSchedule(t *testing.T) {
 		r.connect(key, false).play("Hymn", 6*time.Second)
 		r.call("POST", "/api/v1/shoal/studio/"+stream+"/end", "", nil)
 		time.Sleep(5 * time.Second)
-		r.expectText("/api/v1/videos", true, `"Service - 2027-07-04 11:00"`)
+		r.expectText("/api/v1/videos", true, `"Service - 2027-07-04 11:00"`, `"datedTitle":{"name":"Service","start":"2027-07-04T09:00`)
+		r.expectText("/api/v1/shoal/collections", true, `"kind":"series"`)
+	})
+}
+
+// A board without a clock boots with a plausible date, which may still be false.
+func TestReplayTitlesWithoutClock(t *testing.T) {
+	runRadio(t, func(_ *testing.T, r *radio) {
+		r.noTimeServer.Store(true)
+		r.skipTo(in2027(time.July, 4, 9, 0))
+		r.start()
+		r.login()
+		stream, key := r.newStream("Service", true)
+		for range 2 {
+			source := r.connect(key, false)
+			source.play("Hymn", 6*time.Second)
+			r.call("POST", "/api/v1/shoal/studio/"+stream+"/end", "", nil)
+			time.Sleep(time.Minute)
+		}
+		for _, path := range []string{"/api/v1/videos", "/feeds/videos.xml"} {
+			r.expectText(path, true, "Service - #1", "Service - #2")
+			r.expectText(path, false, "Service - 2027")
+		}
+
+		// A numbered replay counts as a station's music until someone renames it.
+		api := "/api/v1/shoal/lives/" + stream
+		r.call("PUT", api+"/station", `{"name": "service", "codec": "aac", "publish": "shows"}`, nil)
+		var archive struct {
+			Data []struct{ Videos []struct{ UUID string } }
+		}
+		r.call("GET", "/api/v1/shoal/collections", "", &archive)
+		r.call("PUT", "/api/v1/videos/"+archive.Data[0].Videos[0].UUID, `{"name": "Service - #12"}`, nil)
+		r.expectText(api+"/music-replays", true, `"published":1`)
 	})
 }

@@ -47,6 +47,7 @@ func newSite(n *features) (*site, error) {
 	pages.UseAPI(api, n.catalog.Index, api.Origin)
 	pages.UsePush(n.pushPath)
 	pages.UseHall(n.hall)
+	pages.UseSections(n.listings.Sections)
 	pages.AllowRemoteMedia(content.RemoteMediaURLs)
 	pages.AddStylesheets(func(r *http.Request) []string {
 		if !web.AllowsTheme(r.URL.Path) {

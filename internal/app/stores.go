@@ -17,6 +17,8 @@ import (
 	"shoal/internal/catalog/stations"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/catalog/tracks"
+	"shoal/internal/event/collections"
+	"shoal/internal/event/eventname"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/trim"
@@ -29,6 +31,8 @@ type stores struct {
 	settings   *streamconfig.Store // per-stream settings
 	stations   *stations.Store
 	talks      *talks.Store
+	eventNames *eventname.Store
+	listings   *collections.Store
 	trims      *trim.Store
 	shortLinks *shortlinks.Store
 	publishing *publishing.Store
@@ -57,6 +61,8 @@ func newStores(committed *cluster.Node, queue *offline.Queue, withQueue *offline
 		settings:   streamconfig.New(queue, queue, streamSettings()...),
 		stations:   stations.New(queue, queue),
 		talks:      talks.New(queue, queue),
+		eventNames: eventname.New(queue, queue),
+		listings:   collections.New(queue),
 		trims:      trim.NewStore(queue, queue),
 		shortLinks: shortlinks.New(queue, queue),
 		publishing: publishing.NewStore(queue, queue),

@@ -5,6 +5,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
+	"shoal/internal/event/eventname"
 	"shoal/internal/event/program"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/legacytalks"
@@ -14,9 +15,10 @@ import (
 func (n *streams) attachTalks() *program.Routes {
 	routes := program.NewRoutes(program.Options{
 		Store: n.talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
-		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal,
+		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal, Names: n.eventNames,
 	})
 	n.mount(routes)
+	n.mount(eventname.Routes{Store: n.eventNames})
 	n.serve(task("unrecorded talks", n.talkStarter.Run))
 	n.serve(task("postponed talks", n.legacyTalks.ReleaseHeld))
 	n.serve(task("talks during an upgrade", n.legacyTalks.RecordDuringUpgrade))

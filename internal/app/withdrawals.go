@@ -20,6 +20,7 @@ func (n *services) withdrawalKinds() withdrawals.Registry {
 		[]withdrawals.Kind{
 			n.avatars.Withdrawals(),
 			branding.Withdrawals(n.siteConfig),
+			n.eventNames.Withdrawals(),
 			n.plugins.Withdrawals(),
 			n.shortLinks.Withdrawals(),
 			n.publications().Withdrawals(),

@@ -8,6 +8,8 @@ import (
 	"net/http"
 	"regexp"
 	"strings"
+
+	"shoal/internal/event/collections"
 )
 
 // Brand replaces Shoal's name and appearance in the pages. The zero value changes nothing.
@@ -40,6 +42,7 @@ func (h *Handler) AddStylesheets(paths func(*http.Request) []string) { h.stylesh
 // produced.
 type customization struct {
 	Brand
+	sections    collections.Sections
 	head        string // replaces the title element
 	stylesheets string // link elements
 	origin      string
@@ -49,7 +52,7 @@ type customization struct {
 }
 
 func (h *Handler) customize(r *http.Request, head string) customization {
-	c := customization{head: head}
+	c := customization{head: head, sections: h.sectionsFor(r)}
 	if h.brand != nil {
 		c.Brand = h.brand(r.Context())
 	}
@@ -116,6 +119,7 @@ func (c *customization) apply(page []byte) []byte {
 	if c.FrontPage != "" {
 		page = bytes.Replace(page, []byte(`<a hidden href="/streams"`), []byte(`<a href="/streams"`), 1)
 	}
+	page = revealSections(page, c.sections)
 	// bootTag is the start of the tag of the page's inline boot script. The attributes that are
 	// added to it tell the script to connect for media, and to request media, before the other
 	// scripts load.

@@ -33,6 +33,7 @@ const pages = [
   "searchindex",
   "poster",
   "archive",
+  "program",
   "demo",
   "relay",
   ...["hall", "interpret", "present", "phonetest"],

@@ -28,6 +28,8 @@ func TestGuestPages(t *testing.T) {
 	t.Parallel()
 	e := &guestEvent{site: ownSite(t), test: t, stops: map[stream]func(){}}
 	e.root.changeSettings(object{"name": "Harbour Conf", "short": "A day of talks about boats, maps and small computers"})
+	e.guest = e.open(guestPhone)
+	e.expectSections("")
 	e.addRoom("Main hall", "Opening keynote", "Charting the estuary with a depth sounder and a small computer", "Closing panel")
 	e.addRoom("Workshop", "What <video> can do", "Incident review", "Soldering at sea")
 	e.addRoom("Library", "A history of tide tables", "Lightning talks")
@@ -36,13 +38,15 @@ func TestGuestPages(t *testing.T) {
 		e.root.put(roomRoute(room, "talks/now"), object{"talk": "0"})
 		e.stops[room] = e.publish(room)
 	}
-	e.guest = e.open(guestPhone)
 	e.checkHome()
+	e.checkProgram()
 	e.checkRememberedLanguage()
 	e.checkAllRooms()
 	e.checkPoster()
 	e.checkLostSource()
 	e.checkAfterwards()
+	e.checkOtherTalks()
+	e.checkRename()
 }
 
 func roomRoute(room stream, name string) string { return "/shoal/lives/" + room.uuid + "/" + name }

@@ -46,6 +46,12 @@ func TestImportSpreadsheet(t *testing.T) {
 	chooseFiles(p, form+" [name=file]", `['a.csv', decodeURIComponent(document.querySelector('#import-form [download]').href.split(',')[1])]`)
 	p.Wait(waitTimeout, contains(form, "Organizing team"))
 
+	const eventName = `document.querySelector('[name=eventName]').value`
+	chooseFiles(p, form+" [name=file]",
+		`['a.ics', 'BEGIN:VCALENDAR\nNAME:Boat Days\nBEGIN:VEVENT\nSUMMARY:Tides\nDTSTART:20310403T120000Z\nEND:VEVENT\nEND:VCALENDAR']`)
+	p.Wait(waitTimeout, eventName+` === 'Boat Days'`)
+	p.Do(eventName + ` = 'Sea Days'; document.querySelector('[name=eventName]').dispatchEvent(new Event('input'))`)
+
 	chooseFiles(p, form+" [name=file]", `['a.csv', 'Time,Hall,Annex\nSaturday\n11:00,Opening,Knots\n12:15,Lunch,\n1:30,Maps,Clay']`)
 	p.Wait(waitTimeout, contains(form, "Maps")+" && "+visible(form+" [name=titleColumn]")+" && "+visible(form+` [aria-label^="Break: Lunch"]:checked`))
 	auditLayouts(t, p, "import-grid")
@@ -64,6 +70,7 @@ func TestImportSpreadsheet(t *testing.T) {
 	p.Click(form + " [type=submit]")
 	p.Wait(waitTimeout, contains("#talk-program", "<b>Tides</b>"))
 	me.get("/shoal/lives/" + room.uuid + "/talks").expect(object{"talks.0.start": "2031-04-03T12:00:00Z"})
+	me.get("/shoal/upcoming?account=" + me.get("/users/me").text("username")).expect(object{"lives.0.lineup.event": "Sea Days"})
 
 	correctImport(t, p)
 	p.Wait(waitTimeout, contains("#talk-program", "Soldering"))

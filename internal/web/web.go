@@ -14,6 +14,8 @@ import (
 	"net/http"
 	"net/url"
 	"strings"
+
+	"shoal/internal/event/collections"
 )
 
 // Kind is the type of object that a page shows.
@@ -55,6 +57,8 @@ type Handler struct {
 	origin func(*http.Request) (string, error)
 	// stylesheets may be nil: see AddStylesheets.
 	stylesheets func(*http.Request) []string
+	// sections may be nil: see UseSections.
+	sections func(context.Context) (collections.Sections, error)
 	// pushPath may be nil: see UsePush.
 	pushPath func(ctx context.Context, ref string) string
 
@@ -77,6 +81,7 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	for pattern, name := range map[string]string{
 		"/streams":    "home",
 		"/archive":    "archive",
+		"/program":    "program",
 		"/poster":     "poster",
 		"/about":      "about",
 		"/search":     "search",

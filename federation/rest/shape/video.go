@@ -45,6 +45,8 @@ type VideoBase struct {
 	EndedAt *time.Time `json:"endedAt,omitempty" doc:"Shoal extension: the end of a waiting permanent stream's last broadcast, unless it has a new start time."`
 
 	Talk *RecordedTalk `json:"talk,omitempty" doc:"Shoal extension: set for the replay of a talk."`
+
+	DatedTitle *DatedTitle `json:"datedTitle,omitempty" doc:"Shoal extension: set while a replay has a generated title with a date."`
 }
 
 // Video is a video in a list.

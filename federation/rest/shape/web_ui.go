@@ -77,6 +77,8 @@ type Live struct {
 
 	Talk *RecordedTalk `json:"talk,omitempty" doc:"Set for the replay of a talk."`
 
+	DatedTitle *DatedTitle `json:"datedTitle,omitempty" doc:"Set while a replay has a generated title with a date."`
+
 	Languages bool `json:"languages,omitempty" doc:"The stream offers interpretation or listening in the room. Not set in lists."`
 
 	Credit *payload.Credit `json:"credit,omitempty" doc:"Set if the stream is relayed from another server. Not set in lists."`
@@ -252,11 +254,19 @@ type Room struct {
 
 // Lineup has a room's current and next talk.
 type Lineup struct {
+	Event    string      `json:"event,omitempty" doc:"The name of the event between start and end, if it has one."`
 	Revision int64       `json:"revision" doc:"Changes when the program is edited."`
 	Start    time.Time   `json:"start" doc:"The planned start of the current, next or last event. A pause of over 48 hours separates events."`
 	End      time.Time   `json:"end"`
 	Now      *LineupTalk `json:"now,omitempty" doc:"Absent between talks and while the stream is off the air."`
 	Next     *LineupTalk `json:"next,omitempty"`
+}
+
+// DatedTitle holds the parts of a generated title, so that a page can write the date in its reader's
+// language and time zone.
+type DatedTitle struct {
+	Name  string     `json:"name" doc:"The title without the date."`
+	Start *time.Time `json:"start,omitempty" doc:"When the recording began. Absent if the server's clock was not set."`
 }
 
 // RecordedTalk describes the talk in a replay.

@@ -9,6 +9,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/offline"
 	"shoal/internal/event/collections"
+	"shoal/internal/event/eventname"
 	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 	"shoal/internal/sys/memo"
@@ -22,6 +23,7 @@ const cachedReplays = 256
 type Source struct {
 	programs *program.Routes
 	store    *talks.Store
+	names    *eventname.Store
 	queue    *offline.Queue
 	cluster  *cluster.Node
 	recorded memo.Cache[replayVersion, *shape.RecordedTalk]
@@ -33,10 +35,11 @@ type Source struct {
 type replayVersion struct{ uuid, description string }
 
 // New returns a Source. The store must read from the queue.
-func New(programs *program.Routes, store *talks.Store, queue *offline.Queue, node *cluster.Node) *Source {
+func New(programs *program.Routes, store *talks.Store, names *eventname.Store, queue *offline.Queue, node *cluster.Node) *Source {
 	return &Source{
 		programs: programs,
 		store:    store,
+		names:    names,
 		queue:    queue,
 		cluster:  node,
 		recorded: memo.New[replayVersion, *shape.RecordedTalk](cachedReplays),
@@ -71,7 +74,12 @@ func (s *Source) Lineup(ctx context.Context, stream int64) (*shape.Lineup, error
 	if err != nil {
 		return nil, err
 	}
+	name, err := s.names.OfRoom(ctx, stream, event.Start)
+	if err != nil {
+		return nil, err
+	}
 	return &shape.Lineup{
+		Event:    name,
 		Revision: current.Revision,
 		Start:    event.Start,
 		End:      event.End,

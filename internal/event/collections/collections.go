@@ -20,7 +20,7 @@ const EventGap = 48 * time.Hour
 // The kinds of collections.
 const (
 	Event  = "event"  // a channel's talks on consecutive days
-	Series = "series" // the episodes of a show or the other replays of a stream, if there are several
+	Series = "series" // the episodes of a show or the other replays of a stream
 	Other  = "other"  // all remaining videos
 )
 
@@ -29,6 +29,9 @@ type Collection struct {
 	ID          string
 	Kind        string
 	Name        string // of an event's channel or a series' show or stream
+	EventName   string // that an organizer or a program has given to an event, or ""
+	Stream      string // UUID of a series' stream
+	IsShow      bool   // the series is a station's show
 	First, Last time.Time
 	Videos      []string // UUIDs: an event's from the oldest, and others from the newest
 }
@@ -46,6 +49,7 @@ type entry struct {
 	privacy       catalog.Privacy
 	date          time.Time
 	isTalk        bool
+	eventName     string
 	account       string
 	channel       string
 	channelName   string
@@ -59,9 +63,16 @@ type entry struct {
 // stream for a series. Several events of one channel share a key; group separates them by EventGap.
 type key struct{ kind, source, show string }
 
-func (e *entry) streamKey() key { return key{kind: Series, source: e.stream} }
-
-func (e *entry) showKey() key { return key{kind: Series, source: e.stream, show: e.show} }
+func (f Filter) keyOf(e *entry) key {
+	switch {
+	case e.isTalk:
+		return key{kind: Event, source: e.channel}
+	// A series reveals the name of its stream or show, so the stream must be listed too.
+	case f.lists(e.streamPrivacy):
+		return key{kind: Series, source: e.stream, show: e.show}
+	}
+	return key{kind: Other}
+}
 
 func (f Filter) lists(p catalog.Privacy) bool {
 	return p.IsListedFor(f.LoggedIn)
@@ -75,19 +86,10 @@ func (f Filter) includes(e *entry) bool {
 // group returns the collections, the most recent first. The entries must be in order of their dates.
 func group(entries []entry, f Filter) []*Collection {
 	entries = slices.DeleteFunc(slices.Clone(entries), func(e entry) bool { return !f.includes(&e) })
-	sizes := seriesSizes(entries, f)
 	var all []*Collection
 	latest := map[key]*Collection{}
 	for _, e := range entries {
-		k := key{kind: Other}
-		switch {
-		case e.isTalk:
-			k = key{kind: Event, source: e.channel}
-		case sizes[e.showKey()] > 1:
-			k = e.showKey()
-		case sizes[e.streamKey()] > 1:
-			k = e.streamKey()
-		}
+		k := f.keyOf(&e)
 		c := latest[k]
 		startsNextEvent := c != nil && e.isTalk && e.date.Sub(c.Last) > EventGap
 		if c == nil || startsNextEvent {
@@ -96,6 +98,7 @@ func group(entries []entry, f Filter) []*Collection {
 			all = append(all, c)
 		}
 		c.Last = e.date
+		c.EventName = cmp.Or(c.EventName, e.eventName)
 		c.Videos = append(c.Videos, e.uuid)
 	}
 	for _, c := range all {
@@ -107,25 +110,6 @@ func group(entries []entry, f Filter) []*Collection {
 	return all
 }
 
-// seriesSizes counts the videos that each series would have. A show with only one episode gets no
-// series of its own, so that episode is also counted in its stream's series.
-func seriesSizes(entries []entry, f Filter) map[key]int {
-	sizes := map[key]int{}
-	for _, e := range entries {
-		// A series reveals the name of its stream or show, so the stream must be listed too. For a
-		// video without a show, showKey equals streamKey.
-		if !e.isTalk && f.lists(e.streamPrivacy) {
-			sizes[e.showKey()]++
-		}
-	}
-	for _, e := range entries {
-		if !e.isTalk && e.show != "" && sizes[e.showKey()] == 1 {
-			sizes[e.streamKey()]++
-		}
-	}
-	return sizes
-}
-
 func newCollection(k key, first *entry) *Collection {
 	c := &Collection{ID: k.kind, Kind: k.kind, First: first.date}
 	switch {
@@ -134,10 +118,10 @@ func newCollection(k key, first *entry) *Collection {
 		c.Name = first.channelName
 	case k.show != "":
 		c.ID = first.stream + "-" + k.show
-		c.Name = k.show
+		c.Name, c.Stream, c.IsShow = k.show, first.stream, true
 	case k.kind == Series:
 		c.ID = first.stream
-		c.Name = first.streamName
+		c.Name, c.Stream = first.streamName, first.stream
 	}
 	return c
 }

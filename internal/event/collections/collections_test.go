@@ -28,7 +28,7 @@ func TestGroup(t *testing.T) {
 		replay("week2", 9, "Service", catalog.Public),
 		talk("reunion", 20, catalog.Public),
 	}
-	const replays = "Service 2-9 [week2 week1]; other 4-6 [excerpt2 excerpt1 single]"
+	const replays = "Service 2-9 [week2 week1]; other 5-6 [excerpt2 excerpt1]; Concert 4-4 [single]"
 	for name, tt := range map[string]struct {
 		filter Filter
 		want   string
@@ -69,7 +69,7 @@ func TestGroupShows(t *testing.T) {
 			t.Errorf("got  %s\nwant %s", got, want)
 		}
 	}
-	expect(`id "Radio" [4 3 1]; id-Jazz "Jazz" [2 0]`)
+	expect(`id-Quiz "Quiz" [4]; id "Radio" [3]; id-Jazz "Jazz" [2 0]; id-News "News" [1]`)
 	for i := range entries {
 		entries[i].streamPrivacy = catalog.Unlisted
 	}

@@ -20,18 +20,20 @@ const cachedFilters = 16
 // Store reads collections from the replicated state, and caches them until it changes, because every
 // guest's home page lists them. It is safe for concurrent use.
 type Store struct {
-	reader  state.Reader
-	reads   singleflight.Group
-	entries memo.Cache[struct{}, []entry]
-	lists   memo.Cache[string, []*Collection] // by filter
+	reader   state.Reader
+	reads    singleflight.Group
+	entries  memo.Cache[struct{}, []entry]
+	lists    memo.Cache[string, []*Collection] // by filter
+	sections memo.Cache[struct{}, Sections]
 }
 
 // New returns a Store.
 func New(r state.Reader) *Store {
 	return &Store{
-		reader:  r,
-		entries: memo.New[struct{}, []entry](1),
-		lists:   memo.New[string, []*Collection](cachedFilters),
+		reader:   r,
+		entries:  memo.New[struct{}, []entry](1),
+		lists:    memo.New[string, []*Collection](cachedFilters),
+		sections: memo.New[struct{}, Sections](1),
 	}
 }
 
@@ -64,7 +66,7 @@ func (s *Store) load(ctx context.Context, index uint64) ([]entry, error) {
 // readEntries returns the local public and internal videos, oldest first. scanEntry names the
 // columns.
 func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
-	// The tables of talks and episodes may not exist. The query then uses constants in their place.
+	// The tables of talks, episodes and names may not exist. The query then uses constants in their place.
 	hasTalks, err := state.HasTable(ctx, q, "talk_replay")
 	if err != nil {
 		return nil, err
@@ -81,6 +83,14 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	if hasEpisodes {
 		episode = "(SELECT name FROM episode WHERE session_id = (SELECT id FROM session WHERE replay = v.uuid AND replay <> ''))"
 	}
+	hasNames, err := state.HasTable(ctx, q, "event_name")
+	if err != nil {
+		return nil, err
+	}
+	eventName := "NULL"
+	if hasNames {
+		eventName = "(SELECT name FROM event_name WHERE video_id = v.id)"
+	}
 	// v is the listed video, and stream is the live stream in the same channel that recorded it, if
 	// any. A talk is dated by when it was held (v.original, 0 if unknown).
 	//
@@ -89,7 +99,7 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	return state.List(ctx, q, "listed videos", scanEntry, `
 		SELECT v.uuid, v.privacy, iif(`+isTalk+` AND v.original <> 0, v.original, v.published) AS date, `+isTalk+`,
 			a.name, c.name, c.display, coalesce(stream.uuid, ''), coalesce(stream.name, ''), coalesce(stream.privacy, 0),
-			v.name, coalesce(`+episode+`, '')
+			v.name, coalesce(`+episode+`, ''), coalesce(`+eventName+`, '')
 		FROM video v
 		CROSS JOIN channel c ON c.id = v.channel_id
 		CROSS JOIN account a ON a.id = v.account_id
@@ -104,7 +114,7 @@ func scanEntry(row state.Row) (e entry, err error) {
 	var date int64
 	var title, episode string
 	err = row.Scan(&e.uuid, &e.privacy, &date, &e.isTalk, &e.account, &e.channel, &e.channelName,
-		&e.stream, &e.streamName, &e.streamPrivacy, &title, &episode)
+		&e.stream, &e.streamName, &e.streamPrivacy, &title, &episode, &e.eventName)
 	// The video counts for a show only while its title contains the show's name. An owner who takes
 	// the name out of the title must not find it in the collection's heading.
 	if show := stations.ShowOf(episode); strings.Contains(title, show) {

@@ -18,6 +18,7 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/event/eventname"
 	"shoal/internal/event/talks"
 	"shoal/internal/media"
 	"shoal/internal/sys/keyed"
@@ -26,6 +27,7 @@ import (
 // Options holds the dependencies of Routes. All fields are required.
 type Options struct {
 	Store *talks.Store
+	Names *eventname.Store
 	// Start starts a talk in a stream, or finishes the current one if the talk is zero.
 	Start func(context.Context, *catalog.Video, talks.Talk) error
 	// Held returns the unrecorded talk that was started on this node but is not stored yet, or nil.

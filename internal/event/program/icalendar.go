@@ -94,6 +94,15 @@ func parseProperty(text string) (p property, ok bool) {
 	return p, false
 }
 
+// nameAfterCalendar takes the event's name from the rest of a line. A personal calendar is often named
+// after its owner's email address, which must not be published.
+func (im *importer) nameAfterCalendar(rest string) {
+	p, _ := parseProperty(rest) // an invalid line has no value
+	if im.EventName == "" && !strings.Contains(p.value, "@") {
+		im.EventName = cleanText(ics.FromText(p.value[:min(len(p.value), maxPropertyBytes)]))
+	}
+}
+
 // calendarReader holds what the events of one file share.
 type calendarReader struct {
 	*importer
@@ -138,6 +147,8 @@ func (im *importer) readCalendar(data []byte) error {
 			}
 		case name == "X-WR-TIMEZONE":
 			zone = rest[1:] // without the colon
+		case name == "X-WR-CALNAME", name == "NAME" && len(open) == 1: // the latter is from RFC 7986
+			im.nameAfterCalendar(rest)
 		case slices.Contains(usedProperties, name):
 			if isDateList(name) {
 				im.listedDates += 1 + strings.Count(rest, ",")

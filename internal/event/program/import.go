@@ -50,6 +50,7 @@ var (
 )
 
 type importedProgram struct {
+	EventName   string           `json:"eventName,omitempty" doc:"The title of a schedule's conference, or the name of a calendar."`
 	Rooms       []importedRoom   `json:"rooms"`
 	Notes       []string         `json:"notes" doc:"assumed_zone: some times had no known zone. all_day: all-day events were left out. recurring: long or irregular series appear at most once. no_opt_out: the file does not say which talks must not be recorded. untitled, no_time: entries without a title or a time were left out. two_times: a talk has two different starts. date_order: day and month could be swapped; see monthFirst. assumed_date: a date or a year was missing, or a day has only a name or a number; see date. night: a talk in a table starts before 6:00. afternoon: times without AM or PM seem to be in the afternoon; see clock24. merged_time: a row without a time got that of the row above. all_rooms: a talk for all rooms was copied into each. short_break: a break was shortened, because it overlapped another row. other_files: some programs in a ZIP file were not read."`
 	Breaks      []string         `json:"breaks" doc:"The IDs of the entries that have doNotRecord only because they seem to be breaks. An entry for several rooms has the same ID in each."`

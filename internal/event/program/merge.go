@@ -34,6 +34,7 @@ type mergedProgram struct {
 	Rooms     []mergedRoom      `json:"rooms" doc:"One for each room of the request. A skipped room has no talks."`
 	Questions []refusalQuestion `json:"questions" doc:"The refusals that could not be matched to exactly one talk."`
 	Saved     bool              `json:"saved" doc:"False for a preview, and while a question has no answer."`
+	EventName *string           `json:"eventName,omitempty" doc:"The name that the event had before this import. Absent until every node is upgraded."`
 }
 
 func (p mergedProgram) hasOpenQuestions() bool {

@@ -24,6 +24,8 @@ type mergeRequest struct {
 	Rooms   []fileRoom      `json:"rooms" rule:"required" doc:"All rooms of the file, as readProgram returns them."`
 	Answers []refusalAnswer `json:"answers"`
 	Save    bool            `json:"save" doc:"False for a preview."`
+
+	EventName *string `json:"eventName" rule:"line,max=200" doc:"The name of the event, or empty for none. Omit it to keep the stored name."`
 }
 
 type doubtDecision struct {
@@ -74,6 +76,10 @@ func (r *Routes) merge(c *api.Call) error {
 		return err
 	}
 	merged, change := mergeFile(event, request.Rooms, request.Answers, streams)
+	merged.EventName, err = r.storedEventName(c.Context(), c.Channel.ID, change)
+	if err != nil {
+		return err
+	}
 	if !request.Save || merged.hasOpenQuestions() {
 		return c.Finish(merged)
 	}
@@ -83,6 +89,9 @@ func (r *Routes) merge(c *api.Call) error {
 		}
 	}
 	if err := saveChange(c.Context(), r.o.Store, event, change); err != nil {
+		return err
+	}
+	if err := r.saveEventName(c.Context(), c.Channel.ID, change, request.EventName); err != nil {
 		return err
 	}
 	merged.Saved = true

@@ -137,6 +137,8 @@ func (r *scheduleReader) begin(path string, attributes []xml.Attr) {
 func (r *scheduleReader) end(path string, content []byte) error {
 	text := func() string { return cleanText(string(content)) }
 	switch field := strings.TrimPrefix(path, eventPath+"/"); field {
+	case "/schedule/conference/title":
+		r.EventName = text()
 	case "/schedule/conference/time_zone_name":
 		r.zoneName = text()
 	case "/schedule/conference/day_change":

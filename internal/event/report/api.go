@@ -51,10 +51,33 @@ func (r Routes) get(c *api.Call, q *reportQuery, _ *api.None) (eventReport, erro
 		return eventReport{}, err
 	}
 	report, err := r.build(c.Context(), filter, c.Now)
+	if err != nil {
+		return eventReport{}, err
+	}
 	for i, talk := range report.Talks {
 		report.Talks[i].Start = talk.Start.In(zone)
+		if err := addUndatedNames(c, talk); err != nil {
+			return eventReport{}, err
+		}
 	}
-	return report, err
+	return report, nil
+}
+
+// addUndatedNames lets a page show the time between talks without a second, differently written date.
+func addUndatedNames(c *api.Call, talk reportedTalk) error {
+	if talk.Talk != "" {
+		return nil
+	}
+	for i, replay := range talk.Replays {
+		parts, err := c.Server.Catalog.DatedTitle(c.Context(), replay.UUID, replay.Name)
+		if err != nil {
+			return err
+		}
+		if parts != nil {
+			talk.Replays[i].UndatedName = parts.Name
+		}
+	}
+	return nil
 }
 
 func (q *reportQuery) filter(c *api.Call, zone *time.Location) (f talks.HistoryFilter, err error) {

@@ -41,6 +41,8 @@ type reportedReplay struct {
 	Privacy  int     `json:"privacy" enum:"1,2,3,4,5"`
 	Duration float64 `json:"duration" doc:"In seconds."`
 	HasCut   bool    `json:"hasCut" doc:"It directly follows another replay; see moveCut."`
+
+	UndatedName string `json:"undatedName,omitempty" doc:"The name without its date, if Shoal has generated it."`
 }
 
 // build returns the report, with one entry for each talk. A talk that was interrupted has several

@@ -1,5 +1,6 @@
 // The card of a live or of a replay.
 import { isPoster, type Live } from "./api/lives.ts";
+import { shortTitle, titleDate } from "./dated-title.ts";
 import { el, find, refill } from "./dom.ts";
 import { figures } from "./duration.ts";
 import { face } from "./face.ts";
@@ -11,7 +12,7 @@ import { school } from "./school.ts";
 import { describeTalk, nowAndNext } from "./talks/view.ts";
 import "./words/site.ts";
 
-export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & { href?: string };
+export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & { href?: string; /** Draws a picture for a video without a thumbnail. */ artwork?: () => Element };
 
 /** @returns shows cards in a list. Those that stay keep their links, and so the focus. */
 export function cards(list: HTMLElement): (lives: Shown[]) => void {
@@ -27,11 +28,12 @@ function card({ uuid, href }: Shown): Kept<Shown> {
   return {
     node: el("li", {}, link),
     update: (live) => {
-      const { name, startedAt, endedAt, scheduledAt, duration, poster, host, viewers, views, talk, lineup } = live;
+      const { startedAt, endedAt, scheduledAt, duration, poster, host, viewers, views, talk, lineup } = live;
+      const name = shortTitle(live);
       const state = stateName(live);
       link.className = `card ${live.state}`;
-      refill(seen, [name, poster, state, duration, live.mediaMissing], () => [picture(live), badge(live)]);
-      refill(text, [name, state, startedAt, endedAt, scheduledAt, live.channel, host, viewers, views, talk, isAudio(live), language()], () => {
+      refill(seen, [name, poster, state, duration, live.mediaMissing], () => [picture({ ...live, name }), badge(live)]);
+      refill(text, [name, state, startedAt, endedAt, scheduledAt, live.channel, host, viewers, views, talk, live.datedTitle, isAudio(live), language()], () => {
         const speakers = talk?.speakers ? el("span", { class: "card-speakers", dir: "auto" }, talk.speakers) : undefined;
         return [el("span", { class: "card-name", dir: "auto" }, name), speakers ?? channel(live), facts(live)].filter((n) => n !== undefined);
       });
@@ -50,17 +52,17 @@ function channel({ channel, host }: Shown): HTMLElement | undefined {
 }
 
 /** The poster, or the drawn card while there is none, or none any more. */
-export function picture(live: Pick<Live, "uuid" | "poster"> & { name?: string }): Element {
+export function picture(live: Pick<Live, "uuid" | "poster"> & Partial<Pick<Shown, "name" | "artwork">>): Element {
   if (!isPoster(live.poster)) return titleCard(live);
   const img = el("img", { src: live.poster, alt: "", class: "poster", loading: "lazy", decoding: "async", width: "850", height: "480" });
   img.addEventListener("error", () => img.replaceWith(titleCard(live)), { once: true });
   return img;
 }
 
-/** CSS draws the title, because the text beside the card repeats it. A replay's date would be cut off. */
-function titleCard({ uuid, name }: { uuid: string; name?: string }): HTMLElement {
-  const title = name?.replace(/ - \d{4}-\d\d-\d\d \d\d:\d\d( UTC)?$/, "");
-  return el("span", { class: "title-card", "data-title": title, "aria-hidden": "true" }, school(uuid));
+/** CSS draws the title, because the text beside the card repeats it. */
+function titleCard({ uuid, name, artwork }: Pick<Shown, "uuid"> & Partial<Pick<Shown, "name" | "artwork">>): HTMLElement {
+  if (artwork) return el("span", { class: "card-artwork" }, artwork());
+  return el("span", { class: "title-card", "data-title": name, "aria-hidden": "true" }, school(uuid));
 }
 
 export function badge(live: Pick<Live, "state"> & Partial<Live>): HTMLElement {
@@ -75,7 +77,8 @@ export function badge(live: Pick<Live, "state"> & Partial<Live>): HTMLElement {
 export function sayWhen(node: HTMLElement, live: Shown): void {
   const { state, startedAt, scheduledAt, endedAt } = live;
   const date = live.talk?.date ?? startedAt;
-  if (state === "replay" && date) say(node, "card.day", { day: day(new Date(date)) });
+  if (live.datedTitle) say(node, "card.day", { day: titleDate(live) });
+  else if (state === "replay" && date) say(node, "card.day", { day: day(new Date(date)) });
   else if (scheduledAt) say(node, "card.starts", { time: time(new Date(scheduledAt)) });
   else if (endedAt) say(node, "card.ended", { time: time(new Date(endedAt)) });
   else if (state === "waiting") say(node, "card.never");

@@ -3,6 +3,7 @@ import type { Video } from "./api/videos.ts";
 import { cardOf } from "./api/videos.ts";
 import { badge, picture } from "./card.ts";
 import { privacyWords } from "./choices.ts";
+import { shortTitle } from "./dated-title.ts";
 import { el, refill } from "./dom.ts";
 import { count, language, say, time } from "./i18n.ts";
 import type { Kept } from "./keyed.ts";
@@ -20,12 +21,13 @@ export function row({ uuid }: Video, href: string, ...more: (Node | undefined)[]
       const { duration, poster, mediaMissing = false } = card;
       const state = hasEnded(card) ? "ended" : card.state;
       const views = video.isLive || video.views === 0 ? undefined : video.views;
-      if (link.textContent !== video.name) link.textContent = video.name;
+      const title = shortTitle(video);
+      if (link.textContent !== title) link.textContent = title;
       refill(seen, poster, () => [picture({ uuid, poster })]);
       refill(facts, [state, duration, mediaMissing, video.privacy.id, video.publishedAt, views, language()], () => {
         const [who, when, seenBy] = [el("span"), el("span"), el("span")] as const;
         say(who, privacyWords[video.privacy.id]);
-        if (state !== "waiting") when.textContent = time(new Date(video.publishedAt ?? video.createdAt));
+        if (state !== "waiting") when.textContent = time(new Date(video.datedTitle?.start ?? video.publishedAt ?? video.createdAt));
         if (views !== undefined) count(seenBy, "views", views);
         return [badge({ state, duration, mediaMissing }), who, when, ...(views === undefined ? [] : [seenBy])];
       });

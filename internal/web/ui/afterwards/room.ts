@@ -97,7 +97,11 @@ function rowsOf(talk: AiredTalk): HTMLElement[] {
 function row(talk: AiredTalk, replay: AiredReplay | undefined, facts: HTMLElement[]): HTMLElement {
   const badge = (key: Key) => text("span", key, { class: "badge" });
   const title = replay
-    ? el("a", { class: "row-name", dir: "auto", href: `/w/${replay.uuid}`, target: "_blank" }, replay.name)
+    ? el(
+        "a",
+        { class: "row-name", dir: "auto", href: `/w/${replay.uuid}`, target: "_blank" },
+        replay.undatedName ?? replay.name,
+      )
     : el("span", { class: "row-name", dir: "auto" }, talk.title);
   const details = el(
     "p",

@@ -36,9 +36,11 @@ export interface Live {
   /** The room's place among the others. Only in lists. */
   order?: number;
   /** Set if the stream has a program. Only in lists. */
-  lineup?: { revision: number; start: string; end: string; now?: TalkSummary; next?: TalkSummary };
+  lineup?: { revision: number; event?: string; start: string; end: string; now?: TalkSummary; next?: TalkSummary };
   /** Set for the replay of a talk. */
   talk?: RecordedTalk;
+  /** The parts of a replay's generated title. */
+  datedTitle?: { name: string; start?: string };
   /** The owner's message to viewers during a break. */
   breakMessage?: string;
   /** The languages of the live captions. */

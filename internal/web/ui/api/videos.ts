@@ -38,6 +38,7 @@ export interface Video {
   sourceLost?: boolean;
   endedAt?: string;
   talk?: NonNullable<Live["talk"]>;
+  datedTitle?: NonNullable<Live["datedTitle"]>;
 }
 
 /** Lists omit these fields. */
@@ -197,11 +198,11 @@ export function stateOf(video: Video): State {
 }
 
 /** A video as the cards show it. */
-export function cardOf(video: Video): Pick<Live, "uuid" | "name" | "state" | "startedAt" | "channel" | "viewers" | "poster" | "duration" | "views" | "host" | "scheduledAt" | "endedAt" | "mediaMissing" | "onBreak" | "sourceLost" | "talk"> {
+export function cardOf(video: Video): Pick<Live, "uuid" | "name" | "state" | "startedAt" | "channel" | "viewers" | "poster" | "duration" | "views" | "host" | "scheduledAt" | "endedAt" | "mediaMissing" | "onBreak" | "sourceLost" | "talk" | "datedTitle"> {
   const { uuid, name, channel, views } = video;
   const host = video.isLocal === false ? (channel.host ?? "") : "";
   const whose = { name: channel.name, displayName: channel.displayName, avatar: pathOf(channel.avatars) };
-  const card = { uuid, name, channel: whose, views, host, state: stateOf(video), startedAt: video.publishedAt, duration: video.duration, ...(video.talk && { talk: video.talk }), ...(video.endedAt && { endedAt: video.endedAt }) };
+  const card = { uuid, name, channel: whose, views, host, state: stateOf(video), startedAt: video.publishedAt, duration: video.duration, ...(video.talk && { talk: video.talk }), ...(video.datedTitle && { datedTitle: video.datedTitle }), ...(video.endedAt && { endedAt: video.endedAt }) };
   const next = card.state === "waiting" && !video.endedAt ? video.liveSchedules?.find((s) => Date.parse(s.startAt) > Date.now()) : undefined;
   return { ...card, ...(next ? { scheduledAt: next.startAt } : {}), viewers: video.viewers ?? 0, poster: video.previewPath ?? "", mediaMissing: video.mediaMissing ?? false, onBreak: video.onBreak ?? false, sourceLost: video.sourceLost ?? false };
 }

@@ -3,10 +3,11 @@ import { call, query } from "../api/call.ts";
 import { siteName } from "../api/names.ts";
 import type { Query, Reply } from "../api/types.ts";
 import { cardOf, type List, type Video } from "../api/videos.ts";
-import { cards } from "../card.ts";
+import { cards, type Shown } from "../card.ts";
 import { el } from "../dom.ts";
 import { number, plural, t } from "../i18n.ts";
 import { type Kept, keyed } from "../keyed.ts";
+import { art } from "../radio/art.ts";
 import "../words/archive.ts";
 import { dateRange } from "./summary.ts";
 
@@ -16,16 +17,24 @@ export function getCollections(filter: Query<"listCollections">): Promise<List<C
   return call("GET", `/api/v1/shoal/collections${query({ ...filter })}`);
 }
 
-export function collectionPath({ id }: Collection): string {
-  return `/archive${query({ id })}`;
+/** The remaining videos are those of the channel that the page is about, if any. */
+export function collectionPath({ id, kind }: Collection): string {
+  const channel = kind === "other" && new URLSearchParams(location.search).get("channel");
+  return `/archive${query(channel ? { id, channel } : { id })}`;
 }
 
-/** An event in the site's own channel is known by its dates. */
+/** An episode without a thumbnail has its show's picture. */
+export function cardsOf({ videos, isShow, name }: Collection): Shown[] {
+  return videos.map((video) => ({ ...cardOf(video), ...(isShow && { artwork: () => art(name) }) }));
+}
+
+/** An event without a name is known by its channel, or by its dates if that is the site's own. */
 export function describeCollection(collection: Collection): { title: string; facts: string } {
-  const { kind, name, first, last, total, videos } = collection;
+  const { kind, name, eventName, first, last, total, videos } = collection;
   const size = t(plural(kind === "event" ? "archive.talks" : "archive.videos", total), { n: number(total) });
   if (kind === "other") return { title: t("archive.remaining"), facts: size };
   const dates = dateRange(first, last);
+  if (eventName) return { title: eventName, facts: `${dates} · ${size}` };
   const title = kind === "event" ? videos[0]?.channel.displayName : name;
   if (!title || (kind === "event" && title === siteName())) return { title: dates, facts: size };
   return { title, facts: `${dates} · ${size}` };
@@ -37,8 +46,14 @@ function shelf(first: Collection, level: "h2" | "h3"): Kept<Collection> {
   const all = el("a", { class: "button slim", href: collectionPath(first) });
   const list = el("ul", { class: "cards replays" });
   const showVideos = cards(list);
+  const picture = first.isShow && el("span", { class: "artwork" }, art(first.name));
   return {
-    node: el("div", { class: `shelf ${first.kind}` }, el("header", {}, el("div", {}, heading, details), all), list),
+    node: el(
+      "div",
+      { class: `shelf ${first.kind}` },
+      el("header", {}, picture, el("div", {}, heading, details), all),
+      list,
+    ),
     update: (collection) => {
       const { title, facts } = describeCollection(collection);
       heading.textContent = title;
@@ -46,7 +61,7 @@ function shelf(first: Collection, level: "h2" | "h3"): Kept<Collection> {
       all.textContent = t("archive.all");
       all.setAttribute("aria-label", `${t("archive.all")}: ${title}`);
       all.hidden = collection.videos.length >= collection.total;
-      showVideos(collection.videos.map(cardOf));
+      showVideos(cardsOf(collection));
     },
   };
 }

@@ -16,15 +16,16 @@ export function mergeStreams(...lists: Live[][]): Live[] {
 }
 
 /** Uses only public streams, because an owner's lists have the others too. */
-export function summarizeEvent(streams: Live[]): { dates: string; rooms: Live[] } {
+export function summarizeEvent(streams: Live[]): { name: string; dates: string; rooms: Live[] } {
   const listed = streams.filter((stream) => stream.privacy === privacy.public).sort(byRoom);
   const event = eventDates(listed, Date.now());
-  if (!event) return { dates: "", rooms: listed.filter((stream) => !hasEnded(stream)) };
+  if (!event) return { name: "", dates: "", rooms: listed.filter((stream) => !hasEnded(stream)) };
   const rooms = event.rooms.sort(byRoom);
   if (event.end === undefined) {
     const time = new Date(event.start).toLocaleString(dateLocale(), { dateStyle: "full", timeStyle: "short" });
-    return { dates: t("archive.nextStream", { time }), rooms };
+    return { name: "", dates: t("archive.nextStream", { time }), rooms };
   }
   const lastMoment = Math.max(event.start, event.end - 1); // an end at midnight adds no day
-  return { dates: dateRange(event.start, lastMoment), rooms };
+  const name = rooms.find(({ lineup }) => lineup?.event)?.lineup?.event ?? "";
+  return { name, dates: dateRange(event.start, lastMoment), rooms };
 }

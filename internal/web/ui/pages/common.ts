@@ -41,7 +41,7 @@ export function startPage(): void {
 
 /** Marks where one is, and brings it into sight: a narrow screen does not show all tabs. */
 function markTabs(): void {
-  for (const link of document.querySelectorAll<HTMLAnchorElement>(".tabs a")) {
+  for (const link of document.querySelectorAll<HTMLAnchorElement>(".tabs a, .sections a")) {
     const here = link.pathname === location.pathname;
     const below = location.pathname.startsWith(`${link.dataset["area"] ?? link.pathname}/`);
     if (!here && !below) continue;

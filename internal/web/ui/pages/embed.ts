@@ -3,6 +3,7 @@
 import { failed, ignoreFailure } from "../api/call.ts";
 import { countIn } from "../audience.ts";
 import { creditLine } from "../credit.ts";
+import { fullTitle } from "../dated-title.ts";
 import { el, find } from "../dom.ts";
 import { reloadViewerPage } from "../early.ts";
 import { adaptToSandbox } from "../embed/sandbox.ts";
@@ -74,7 +75,7 @@ player.onChange(() => {
   find("#partial").hidden = !player.live?.partial;
   video.loop = wants("loop") && player.replaying;
   find("#player").hidden = player.phase === "locked" || player.phase === "login" || player.phase === "forbidden";
-  if (player.live) nameTab(player.live.name);
+  if (player.live) nameTab(fullTitle(player.live));
 });
 playlist?.attach(player, find("#player"));
 if (wants("api") && parent !== window) {

@@ -7,6 +7,7 @@ import { button, outcome, words } from "../buttons.ts";
 import { badge, picture } from "../card.ts";
 import { copyButton } from "../clipboard.ts";
 import { confirmed } from "../confirm.ts";
+import { fullTitle } from "../dated-title.ts";
 import { el, find } from "../dom.ts";
 import { face } from "../face.ts";
 import { showFailure } from "../failure.ts";
@@ -59,7 +60,7 @@ function row(e: Element, total: number): HTMLElement {
     ? el(
         "div",
         { class: "row-text" },
-        el("a", { class: "row-name", href: queued(e, playlist.uuid) }, v.name),
+        el("a", { class: "row-name", href: queued(e, playlist.uuid) }, fullTitle(v)),
         el("p", { class: "facts" }, badge(cardOf(v)), el("span", {}, [v.channel.displayName, v.isLocal === false && v.channel.host].filter(Boolean).join(" · "))),
       )
     : el("div", { class: "row-text" }, words("p", "playlists.hidden", undefined, "hint"));

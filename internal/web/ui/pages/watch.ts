@@ -5,10 +5,12 @@ import { knownSession } from "../api/session.ts";
 import { countIn } from "../audience.ts";
 import { sayWhen } from "../card.ts";
 import { creditLine } from "../credit.ts";
+import { fullTitle, shortTitle } from "../dated-title.ts";
 import { showDiscussion } from "../discussion.ts";
 import { el, find, refill } from "../dom.ts";
 import { explainRefusal } from "../download.ts";
 import { face } from "../face.ts";
+import { reportOutage } from "../failure-notice.ts";
 import { Gate } from "../gate.ts";
 import { offerEncryption, offerHallWifi } from "../hallwifi.ts";
 import { count, label, say, t } from "../i18n.ts";
@@ -63,7 +65,7 @@ function show(): void {
   find("#details").hidden = shut;
   if (!live || shut) return;
   showTitle(live);
-  nameTab(live.name);
+  nameTab(fullTitle(live));
   badge.className = `badge ${live.state}`;
   badge.hidden = false;
   // Of what is elsewhere it is not known whether it was a live.
@@ -81,7 +83,8 @@ function show(): void {
   offerProgram();
   offerTalks();
   offerToContinue(live);
-  if ("mediaSession" in navigator && !isRadio(player)) navigator.mediaSession.metadata = new MediaMetadata({ title: live.name, artist: live.channel?.displayName ?? t("site.name") });
+  offerRelated(live);
+  if ("mediaSession" in navigator && !isRadio(player)) navigator.mediaSession.metadata = new MediaMetadata({ title: fullTitle(live), artist: live.channel?.displayName ?? t("site.name") });
 }
 
 let endedAs = "";
@@ -92,6 +95,15 @@ function offerToContinue({ uuid, state }: Live): void {
   if (ended === endedAs || !knownSession()) return;
   endedAs = ended;
   void import("../studio/ended.ts").then((m) => m.offerToContinue(find("#main-actions"), uuid)).catch(ignoreFailure);
+}
+
+let relatedOffered = false;
+
+/** Leads from a replay to the rest of its event or series. */
+function offerRelated({ uuid, state, host, uploaded }: Live): void {
+  if (relatedOffered || state !== "replay" || host || uploaded) return;
+  relatedOffered = true;
+  void started.then(async () => (await import("../event/related.ts")).showRelated(find("#related"), uuid)).catch(reportOutage);
 }
 
 let programOffered = false;
@@ -121,7 +133,7 @@ function offerTalks(): void {
 /** During a talk, its title takes the place of the room's name. */
 function showTitle(live: Live): void {
   const talk = isOnAir(live) ? currentTalk : null;
-  setText("#name", talk?.title ?? live.name);
+  setText("#name", talk?.title ?? shortTitle(live));
   setText("#speakers", (talk ?? live.talk)?.speakers);
   setText("#room-name", talk ? live.name : live.talk?.room);
   find("#since").hidden = !!talk;

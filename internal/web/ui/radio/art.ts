@@ -14,5 +14,14 @@ export function art(name: string): SVGElement {
     const d = `M${-random() * 80} ${y}q25 ${-8 - random() * 12} 50 0t50 0 50 0 50 0V100H-80Z`;
     return svg("path", { d, fill: color(-15 - i * 14, 36 - i * 10) });
   });
-  return svg("svg", { viewBox: "0 0 100 100", "aria-hidden": "true" }, ...rings, ...waves);
+  return svg(
+    "svg",
+    { viewBox: "0 0 100 100", preserveAspectRatio: "xMidYMid slice", "aria-hidden": "true" },
+    ...rings,
+    ...waves,
+  );
+}
+
+export function siteLogo(): string | undefined {
+  return document.querySelector<HTMLLinkElement>('link[rel="apple-touch-icon"]')?.href;
 }

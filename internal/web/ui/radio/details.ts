@@ -1,4 +1,5 @@
 // Recent titles and links for other players, below the radio view.
+import { query } from "../api/call.ts";
 import type { Live } from "../api/lives.ts";
 import { copyField } from "../clipboard.ts";
 import { el, find, refill } from "../dom.ts";
@@ -17,7 +18,7 @@ export function showDetails(root: HTMLElement, live: Live | undefined, titles: T
   // A station's page can be the site's front page, so it has to lead to the episodes.
   const channel = live?.permanent && !live.host ? live.channel?.name : undefined;
   episodes.hidden = !channel;
-  refill(episodes, [channel], () => (channel ? [pastShows(channel)] : []));
+  refill(episodes, [channel], () => (live && channel ? [pastShows(live.uuid, channel)] : []));
   if (!live || !titles) return;
   refill(recent, [titles.recent, language()], () => [
     text("h2", "radio.recent"),
@@ -38,8 +39,8 @@ function row(live: Live, played: Played): HTMLElement {
   );
 }
 
-function pastShows(channel: string): HTMLElement {
-  const link = el("a", { class: "button", href: `/c/${encodeURIComponent(channel)}` });
+function pastShows(stream: string, channel: string): HTMLElement {
+  const link = el("a", { class: "button", href: `/archive${query({ stream, channel })}` });
   say(link, "radio.episodes");
   return link;
 }

@@ -3,12 +3,13 @@ import { call, fallBackTo, ignoreFailure } from "../api/call.ts";
 import { pathOf } from "../api/faces.ts";
 import { isPoster, type Live } from "../api/lives.ts";
 import { getOwner } from "../api/videos.ts";
+import { shortTitle } from "../dated-title.ts";
 import { el, find, refill } from "../dom.ts";
 import { label } from "../i18n.ts";
 import { icon, setIcon } from "../icons.ts";
 import type { Player } from "../player/player.ts";
 import { handleMediaKeys, showOnLockScreen } from "../pocket/lockscreen.ts";
-import { art } from "./art.ts";
+import { art, siteLogo } from "./art.ts";
 import { showDetails } from "./details.ts";
 import { isRadio } from "./detect.ts";
 import { coverUrl, listenUrl, type Titles } from "./listen.ts";
@@ -102,13 +103,13 @@ export class Radio {
   private showTrack(live: Live): void {
     // A listener who has rewound hears an earlier title.
     const titles = this.player.recorded ? undefined : this.titles;
-    const now = nowPlaying(live.name, live.channel?.displayName ?? "", titles);
+    const now = nowPlaying(shortTitle(live), live.channel?.displayName ?? "", titles);
     const lines = ["program", "title", "artist", "album"] as const;
     refill(this.lines, now, () =>
       lines.filter((line) => now[line]).map((line) => el("p", { class: `radio-${line}`, dir: "auto" }, now[line])),
     );
     const logo = isPoster(live.poster) ? live.poster : (this.avatarOf(live) ?? siteLogo());
-    const name = titles?.show || live.name;
+    const name = titles?.show || shortTitle(live);
     // A new access token must not load the same cover again.
     refill(this.artwork, [name, now.cover ?? logo], () => {
       this.image = now.cover ? coverUrl(live, now.cover) : logo;
@@ -136,8 +137,4 @@ export class Radio {
     }
     return this.avatars.get(small);
   }
-}
-
-function siteLogo(): string | undefined {
-  return document.querySelector<HTMLLinkElement>('link[rel="apple-touch-icon"]')?.href;
 }

@@ -4,7 +4,9 @@ import { el, find, refill } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { Mistake } from "../form.ts";
 import { language } from "../i18n.ts";
+import { row } from "../studio/panel.ts";
 import { text } from "../studio/text.ts";
+import "../words/archive.ts";
 import { nameTalk } from "./name.ts";
 
 export type FileRoom = MergeRequest["rooms"][number];
@@ -27,12 +29,31 @@ const questionKey = ({ refusal, options }: Question) => [refusal.key, ...options
 
 export class EventImport {
   readonly questions = el("div", { id: "import-refusals", class: "notice form", role: "status", hidden: true });
+  private readonly name = el("input", { name: "eventName", maxlength: "200", dir: "auto" });
+  readonly nameRow = row("archive.eventName", this.name, "archive.eventName.hint");
+  private nameInFile = "";
+  private isNameEdited = false;
   /** By questionKey. */
   private readonly answers = new Map<string, { refusal: string; talk: string }>();
   private previews: Promise<unknown> = Promise.resolve();
   private latestPreview = 0;
 
-  constructor(private readonly source: ImportSource) {}
+  constructor(private readonly source: ImportSource) {
+    this.name.addEventListener("input", () => {
+      this.isNameEdited = true;
+    });
+  }
+
+  /** Takes the name that the file gives its event. The next preview shows it. */
+  suggestName(name: string): void {
+    this.nameInFile = name;
+  }
+
+  /** A name that the organizer has typed, now or earlier, counts before the file's. */
+  private showName({ eventName }: MergedProgram): void {
+    this.nameRow.hidden = eventName === undefined; // some servers are not upgraded yet
+    if (!this.isNameEdited) this.name.value = eventName || this.nameInFile;
+  }
 
   /** Updates the preview and the questions. Only one request runs at a time. */
   refresh(): void {
@@ -42,6 +63,7 @@ export class EventImport {
       const merged = await this.send(false).catch(reportOutage);
       if (preview !== this.latestPreview) return;
       if (merged) this.showQuestions(merged.questions);
+      if (merged) this.showName(merged);
       this.source.showPreview(merged?.rooms);
     };
     this.previews = Promise.allSettled([this.previews]).then(update);
@@ -50,7 +72,9 @@ export class EventImport {
   /** Saves the import, or throws if a question is open. prepare runs only once every question has an answer. */
   async save(prepare?: () => Promise<void>): Promise<void> {
     await Promise.allSettled([this.previews]);
-    this.requireAnswers(await this.send(false));
+    const preview = await this.send(false);
+    this.showName(preview);
+    this.requireAnswers(preview);
     await prepare?.();
     this.requireAnswers(await this.send(true));
   }
@@ -60,7 +84,8 @@ export class EventImport {
       const needsAbstracts = save && !room.skip;
       return needsAbstracts ? room : { ...room, talks: room.talks?.map((talk) => ({ ...talk, abstract: "" })) ?? [] };
     });
-    return mergeProgram(this.source.channel(), { rooms, answers: [...this.answers.values()], save });
+    const name = this.nameRow.hidden ? {} : { eventName: this.name.value };
+    return mergeProgram(this.source.channel(), { rooms, answers: [...this.answers.values()], save, ...name });
   }
 
   private requireAnswers({ questions, saved }: MergedProgram): void {

@@ -37,6 +37,8 @@ export interface Room extends Draft {
 /** What is done with a file's rooms. */
 export interface ImportTarget {
   fields: Node[];
+  /** Receives the name that the file gives its event, or "". */
+  suggestName: (name: string) => void;
   preview: Node;
   /** Returns the Break checkboxes of each room in the preview. */
   breakChoices: () => BreakChoices[];
@@ -110,6 +112,7 @@ export function openImportDialog(target: ImportTarget): HTMLFormElement {
     const roomNames = JSON.stringify(rooms.map(({ name }) => name));
     const chosen = imported.rows.filter(({ kind, reason }) => kind === "talk" && reason === "chosen");
     const chosenTalks = chosen.flatMap(({ talks }) => talks ?? []);
+    target.suggestName(imported.eventName ?? "");
     target.show(rooms, result.hidden === true || roomNames !== shownRooms, chosenTalks);
     shownRooms = roomNames;
     review.show(imported);

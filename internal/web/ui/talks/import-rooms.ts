@@ -103,6 +103,7 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     },
   });
   const fields = [
+    event.nameRow,
     list,
     row("video.channel", channel),
     event.questions,
@@ -110,7 +111,9 @@ export async function importRooms(channels: MyChannel[]): Promise<void> {
     row("video.passwords", el("textarea", { name: "passwords", rows: "2" }), "video.passwords.hint"),
   ];
   const breakChoices = () => choices.map((room) => room.breakChoices);
-  const who = new PrivacyChoice(openImportDialog({ fields, preview, breakChoices, show, save }), privacy.public, false);
+  const suggestName = (name: string) => event.suggestName(name);
+  const form = openImportDialog({ fields, suggestName, preview, breakChoices, show, save });
+  const who = new PrivacyChoice(form, privacy.public, false);
   fillChannels(channel, channels);
   channel.addEventListener("change", showEffects);
   list.addEventListener("change", () => event.refresh());

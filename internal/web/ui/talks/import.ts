@@ -47,7 +47,8 @@ export function importTalks(
   }
 
   openImportDialog({
-    fields: [row("talkedit.import.room", room, "talkedit.import.replaces"), event.questions],
+    fields: [event.nameRow, row("talkedit.import.room", room, "talkedit.import.replaces"), event.questions],
+    suggestName: (name) => event.suggestName(name),
     preview,
     breakChoices: () => [choices],
     show,
