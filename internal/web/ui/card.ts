@@ -1,15 +1,16 @@
 // The card of a live or of a replay.
 import { isPoster, type Live } from "./api/lives.ts";
-import { shortTitle, titleDate } from "./dated-title.ts";
+import { shortTitle } from "./dated-title.ts";
 import { el, find, refill } from "./dom.ts";
 import { figures } from "./duration.ts";
 import { face } from "./face.ts";
-import { count, day, hush, language, say, time } from "./i18n.ts";
+import { count, language, say } from "./i18n.ts";
 import { icon } from "./icons.ts";
 import { keyed, type Kept } from "./keyed.ts";
-import { hasEnded, nextTalk, stateName } from "./rooms/state.ts";
+import { nextTalk, stateName } from "./rooms/state.ts";
 import { school } from "./school.ts";
 import { describeTalk, nowAndNext } from "./talks/view.ts";
+import { sayWhen } from "./when.ts";
 import "./words/site.ts";
 
 export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & { href?: string; /** Draws a picture for a video without a thumbnail. */ artwork?: () => Element };
@@ -71,19 +72,6 @@ export function badge(live: Pick<Live, "state"> & Partial<Live>): HTMLElement {
   else if (live.state === "replay" && live.duration) node.textContent = figures(live.duration);
   else say(node, `state.${stateName(live)}`);
   return node;
-}
-
-/** Writes when a stream starts, started or ended, or the day of a video. */
-export function sayWhen(node: HTMLElement, live: Shown): void {
-  const { state, startedAt, scheduledAt, endedAt } = live;
-  const date = live.talk?.date ?? startedAt;
-  if (live.datedTitle) say(node, "card.day", { day: titleDate(live) });
-  else if (state === "replay" && date) say(node, "card.day", { day: day(new Date(date)) });
-  else if (scheduledAt) say(node, "card.starts", { time: time(new Date(scheduledAt)) });
-  else if (endedAt) say(node, "card.ended", { time: time(new Date(endedAt)) });
-  else if (state === "waiting") say(node, "card.never");
-  else if (startedAt && !hasEnded(live)) say(node, "card.since", { time: time(new Date(startedAt)) });
-  else hush(node);
 }
 
 function facts(live: Shown): HTMLElement {

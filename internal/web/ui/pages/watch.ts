@@ -3,7 +3,6 @@ import { ignoreFailure } from "../api/call.ts";
 import type { Live, TalkSummary } from "../api/lives.ts";
 import { knownSession } from "../api/session.ts";
 import { countIn } from "../audience.ts";
-import { sayWhen } from "../card.ts";
 import { creditLine } from "../credit.ts";
 import { fullTitle, shortTitle } from "../dated-title.ts";
 import { showDiscussion } from "../discussion.ts";
@@ -29,6 +28,7 @@ import { showSubscribe } from "../subscribe.ts";
 import { showTalks } from "../talks/guest.ts";
 import { render } from "../text.ts";
 import { offersAccount } from "../visitor.ts";
+import { sayWhen } from "../when.ts";
 import "../words/watch.ts";
 import { moment, nameTab, part, startPage } from "./common.ts";
 
