@@ -101,7 +101,8 @@ func TestNewStation(t *testing.T) {
 
 	// The show's first episode has its name and picture under Past shows.
 	owner.put(api+"/schedule", object{"timeZone": "UTC", "includePrivate": true, "slots": []any{music}})
-	owner.await("/shoal/collections", "data.0.name", "Late jazz")
+	episode := owner.await("/users/me/videos?search=jazz", "data.0.datedTitle.name", "Late jazz")
+	owner.put("/videos/"+episode.text("data.0.uuid"), object{"privacy": public}) // a very short one is private
 	guest.Click("#past-shows a")
 	guest.Wait(waitTimeout, textsAre("h1, .shelf h2, .card-name", "Past shows|Late jazz|Late jazz")+" && "+visible("#artwork > *"))
 	guest.Wait(waitTimeout, visible(".shelf .artwork svg")+" && "+visible("#above a"))

@@ -64,12 +64,12 @@ func readMembers(ctx context.Context, q state.Querier, where string, args ...any
 	scanRoom := func(row state.Row) (member, error) {
 		m := member{isRoom: true}
 		var start, end, until string
-		err := row.Scan(&m.uuid, &start, &end, &m.name, &until)
+		err := row.Scan(&m.uuid, &m.privacy, &start, &end, &m.name, &until)
 		m.room, m.start, m.end, m.until = m.uuid, parseTime(start), parseTime(end), parseTime(until)
 		return m, err
 	}
 	rooms, err := state.List(ctx, q, "rooms", scanRoom, `
-		SELECT v.uuid, min(e.value ->> 'start'), max(e.value ->> 'start'), coalesce(n.name, ''), coalesce(n.until, '')
+		SELECT v.uuid, v.privacy, min(e.value ->> 'start'), max(e.value ->> 'start'), coalesce(n.name, ''), coalesce(n.until, '')
 		FROM talk_program p CROSS JOIN video v ON v.id = p.video_id CROSS JOIN json_each(p.talks) e
 		LEFT JOIN event_name n ON n.video_id = v.id WHERE `+where+` GROUP BY v.id ORDER BY v.id`, args...)
 	if err != nil {
@@ -143,16 +143,17 @@ func nameIn(all []member, p recurrence.Period) string {
 }
 
 // NameRooms names the event that some rooms of a channel, given by UUID, hold in a period. That includes
-// the talks that they have recorded in it, and whatever else has the name that OfPeriod returns. An
-// empty name removes theirs.
+// the talks that they have recorded in it, and whatever else has the name that OfPeriod returns. If that
+// is none, the channel's other rooms and talks follow only a public room. An empty name removes theirs.
 func (s *Store) NameRooms(ctx context.Context, channel int64, rooms []string, p recurrence.Period, name string) error {
 	all, err := s.members(ctx, channel)
 	if err != nil {
 		return err
 	}
 	old := nameIn(all, p)
+	isPublic := slices.ContainsFunc(all, func(m member) bool { return slices.Contains(rooms, m.uuid) && m.privacy == catalog.Public })
 	event := slices.DeleteFunc(all, func(m member) bool {
-		belongs := slices.Contains(rooms, m.room) || old != "" && m.name == old
+		belongs := slices.Contains(rooms, m.room) || m.name == old && (old != "" || isPublic)
 		return !belongs || !m.overlaps(p)
 	})
 	return s.propose(ctx, setName{Name: name, ForProgram: true}, event)

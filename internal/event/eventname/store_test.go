@@ -150,6 +150,17 @@ func TestRestrictedTalkJoinsNoEvents(t *testing.T) {
 	}
 }
 
+func TestOtherRoomsFollowOnlyPublicRoom(t *testing.T) {
+	for privacy, want := range map[catalog.Privacy]string{catalog.Public: "hall=Conf, annex=Conf", catalog.Private: "hall=Conf, annex="} {
+		v := newVenue(t, fsmtest.New(t, register))
+		v.plan(1)
+		v.sql(catalogtest.Video(2, "annex", 1).SQL + fmt.Sprintf(`; UPDATE video SET privacy = %d WHERE id = 1;
+			INSERT INTO talk_program SELECT 2, 1, talks FROM talk_program`, privacy))
+		assert.NoError(t, v.importAs(1, "Conf"))
+		v.expect(want)
+	}
+}
+
 // A board renames the event offline, while someone else does so on its server.
 func TestConflictKeepsWithdrawal(t *testing.T) {
 	v := newVenue(t, fsmtest.New(t, register))

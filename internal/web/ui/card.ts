@@ -1,5 +1,6 @@
 // The card of a live or of a replay.
-import { isPoster, type Live } from "./api/lives.ts";
+import type { Live } from "./api/lives.ts";
+import { type Pictured, picture } from "./card-picture.ts";
 import { shortTitle } from "./dated-title.ts";
 import { el, find, refill } from "./dom.ts";
 import { figures } from "./duration.ts";
@@ -8,12 +9,11 @@ import { count, language, say } from "./i18n.ts";
 import { icon } from "./icons.ts";
 import { keyed, type Kept } from "./keyed.ts";
 import { nextTalk, stateName } from "./rooms/state.ts";
-import { school } from "./school.ts";
 import { describeTalk, nowAndNext } from "./talks/view.ts";
 import { sayWhen } from "./when.ts";
 import "./words/site.ts";
 
-export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & { href?: string; /** Draws a picture for a video without a thumbnail. */ artwork?: () => Element };
+export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & Pick<Pictured, "artwork"> & { href?: string };
 
 /** @returns shows cards in a list. Those that stay keep their links, and so the focus. */
 export function cards(list: HTMLElement): (lives: Shown[]) => void {
@@ -50,20 +50,6 @@ function card({ uuid, href }: Shown): Kept<Shown> {
 function channel({ channel, host }: Shown): HTMLElement | undefined {
   const words = [channel?.displayName, host].filter(Boolean).join(" · ");
   return words ? el("span", { class: "card-channel" }, channel && face(channel), el("span", {}, words)) : undefined;
-}
-
-/** The poster, or the drawn card while there is none, or none any more. */
-export function picture(live: Pick<Live, "uuid" | "poster"> & Partial<Pick<Shown, "name" | "artwork">>): Element {
-  if (!isPoster(live.poster)) return titleCard(live);
-  const img = el("img", { src: live.poster, alt: "", class: "poster", loading: "lazy", decoding: "async", width: "850", height: "480" });
-  img.addEventListener("error", () => img.replaceWith(titleCard(live)), { once: true });
-  return img;
-}
-
-/** CSS draws the title, because the text beside the card repeats it. */
-function titleCard({ uuid, name, artwork }: Pick<Shown, "uuid"> & Partial<Pick<Shown, "name" | "artwork">>): HTMLElement {
-  if (artwork) return el("span", { class: "card-artwork" }, artwork());
-  return el("span", { class: "title-card", "data-title": name, "aria-hidden": "true" }, school(uuid));
 }
 
 export function badge(live: Pick<Live, "state"> & Partial<Live>): HTMLElement {

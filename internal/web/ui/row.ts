@@ -1,7 +1,8 @@
 // The row of a video in a list of one's own.
 import type { Video } from "./api/videos.ts";
 import { cardOf } from "./api/videos.ts";
-import { badge, picture } from "./card.ts";
+import { picture } from "./card-picture.ts";
+import { badge } from "./card.ts";
 import { privacyWords } from "./choices.ts";
 import { shortTitle } from "./dated-title.ts";
 import { el, refill } from "./dom.ts";

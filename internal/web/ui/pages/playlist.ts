@@ -4,7 +4,8 @@ import { changePlaylist, deletePlaylist, getElements, getPlaylist, moveIn, remov
 import { getMe, knownSession } from "../api/session.ts";
 import { cardOf } from "../api/videos.ts";
 import { button, outcome, words } from "../buttons.ts";
-import { badge, picture } from "../card.ts";
+import { picture } from "../card-picture.ts";
+import { badge } from "../card.ts";
 import { copyButton } from "../clipboard.ts";
 import { confirmed } from "../confirm.ts";
 import { fullTitle } from "../dated-title.ts";

@@ -1,7 +1,7 @@
 // One's playlists, and a new one.
 import { addPlaylist, getPlaylistsOf, type Playlist } from "../api/playlists.ts";
 import { PlaylistForm } from "../playlistform.ts";
-import { picture } from "../card.ts";
+import { picture } from "../card-picture.ts";
 import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { onSubmit } from "../form.ts";

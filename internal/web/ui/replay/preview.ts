@@ -1,6 +1,6 @@
 // The edit page's player. It plays the part that viewers see, or the whole original while Trim is open.
 import { getTrim, originalUrl, type Trim } from "../api/sharing.ts";
-import { picture } from "../card.ts";
+import { picture } from "../card-picture.ts";
 import { el, find } from "../dom.ts";
 import { figures } from "../duration.ts";
 import { label, say } from "../i18n.ts";

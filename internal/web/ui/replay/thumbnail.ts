@@ -1,7 +1,7 @@
 // The panel that uploads the thumbnail of a video or a station.
 import { isPoster } from "../api/lives.ts";
 import { putPoster } from "../api/videos.ts";
-import { picture } from "../card.ts";
+import { picture } from "../card-picture.ts";
 import { button, worded } from "../controls.ts";
 import { el, refill } from "../dom.ts";
 import { Mistake, onSubmit } from "../form.ts";

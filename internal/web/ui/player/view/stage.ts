@@ -1,7 +1,7 @@
 // Stage is all that a viewer sees of a Player: picture, words over it, controls, and the panel of figures.
 import { el, refill, svg } from "../../dom.ts";
 import { icon } from "../../icons.ts";
-import { picture } from "../../card.ts";
+import { picture } from "../../card-picture.ts";
 import { hush, label, say, time } from "../../i18n.ts";
 import { sharingQuestion } from "../../mesh/question.ts";
 import { sharingSwitch } from "../../mesh/switch.ts";
