@@ -1,6 +1,9 @@
 package web_test
 
 import (
+	"testing"
+	"time"
+
 	"shoal/internal/testkit/browser"
 )
 
@@ -57,4 +60,34 @@ func (e *guestEvent) checkRename() {
 	owner.await(textsAre("h1", "Harbour Days"), `!document.querySelector('dialog[open]')`)
 	e.guest.Goto(e.URL + "/program")
 	e.await(textsAre("h1", "Harbour Days"))
+}
+
+// TestPastShows records a show's first episode.
+func TestPastShows(t *testing.T) {
+	t.Parallel()
+	s := sharedSite(t)
+	owner := s.newUser(roleUser)
+	station := owner.newStream("Valley FM", object{"permanentLive": true, "saveReplay": true})
+	show := object{"name": "Monday Mix", "show": true, "days": []int{1, 2, 3, 4, 5, 6, 7}, "start": "00:00", "end": "00:00"}
+	owner.put(roomRoute(station, "schedule"), object{"timeZone": "UTC", "slots": []object{show}})
+	owner.put(roomRoute(station, "station"), object{"name": "valley", "codec": "aac", "publish": "shows"})
+	sendAtOnce(t, s.rtmp, station.key, 8*time.Second)
+	filter := "?stream=" + station.uuid + "&channel=" + owner.get("/videos/"+station.uuid).text("channel.name")
+	episode := s.anonymous.await("/shoal/collections"+filter, "data.0.name", "Monday Mix").list("data.0.videos")[0]
+
+	guest := s.open(guestPhone)
+	guest.Goto(s.URL + "/archive" + filter)
+	guest.Wait(waitTimeout, textsAre("#above, h1, .shelf h2, .card-name", "Valley FM|Past shows|Monday Mix|Monday Mix"))
+	guest.Wait(waitTimeout, visible("#artwork > *")+" && "+visible(".shelf .artwork svg"))
+	auditLayouts(t, guest, "past-shows")
+
+	// The page writes the title's date in the reader's way, until a person edits the title.
+	page := s.URL + "/w/" + episode.text("uuid")
+	guest.Goto(page)
+	guest.Wait(waitTimeout, textsAre("#name", "Monday Mix")+` && /\d:\d\d/.test(document.querySelector('#since').textContent)`)
+	typed := "Last " + episode.text("name")
+	owner.put("/videos/"+episode.text("uuid"), object{"name": typed})
+	guest.Goto(page)
+	guest.Wait(waitTimeout, textsAre("#name", typed))
+	expectNoPageErrors(t, guest)
 }

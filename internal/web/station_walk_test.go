@@ -98,14 +98,7 @@ func TestNewStation(t *testing.T) {
 	guest.Wait(waitTimeout, visible(".radio-artwork svg")+" && "+visible("#program circle")+" && "+visible("#past-shows a"))
 	auditPage(t, guest, "new-station-presenter")
 	p.Wait(waitTimeout, contains("#playing-title", "Late jazz"))
-
-	// The show's first episode has its name and picture under Past shows.
-	owner.put(api+"/schedule", object{"timeZone": "UTC", "includePrivate": true, "slots": []any{music}})
-	episode := owner.await("/users/me/videos?search=jazz", "data.0.datedTitle.name", "Late jazz")
-	owner.put("/videos/"+episode.text("data.0.uuid"), object{"privacy": public}) // a very short one is private
 	guest.Click("#past-shows a")
-	guest.Wait(waitTimeout, textsAre("h1, .shelf h2, .card-name", "Past shows|Late jazz|Late jazz")+" && "+visible("#artwork > *"))
-	guest.Wait(waitTimeout, visible(".shelf .artwork svg")+" && "+visible("#above a"))
-	auditLayouts(t, guest, "new-station-past-shows")
+	guest.Wait(waitTimeout, textsAre("#above, h1", "Radio Été|Past shows")+" && "+visible("#artwork > *"))
 	expectNoPageErrors(t, guest)
 }
