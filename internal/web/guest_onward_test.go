@@ -23,7 +23,8 @@ func (e *guestEvent) checkProgram() {
 	e.root.post("/shoal/video-channels/root_channel/program", object{"rooms": rooms, "save": true, "eventName": "Boat <Days>"})
 	e.expectSections("Program")
 	e.guest.Click(`.sections [href="/program"]`)
-	e.await(textsAre("h1", "Boat <Days>"), `document.querySelectorAll('.timetable-talk').length === 8`, `!document.querySelector('#rename-event')`)
+	e.await(textsAre("h1", "Boat <Days>"), `document.querySelectorAll('.timetable-talk').length === 8`,
+		`!document.querySelector('#rename-event')`)
 	e.audit("program")
 }
 
