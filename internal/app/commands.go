@@ -35,6 +35,7 @@ import (
 	"shoal/internal/catalog/subscriptions"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/catalog/withdrawals"
+	"shoal/internal/event/eventname"
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
 	"shoal/internal/storage/publishing"
@@ -98,6 +99,8 @@ func commands(version string) *state.Registry {
 	talks.RegisterDetails(reg)
 	talks.RegisterRefusals(reg)
 	talks.RegisterBreaks(reg)
+	eventname.Register(reg)
+	catalog.RegisterGeneratedTitles(reg)
 	publishing.Register(reg)
 	apitokens.Register(reg)
 	catalog.RegisterDeletions(reg)

@@ -5,6 +5,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/api"
+	"shoal/internal/event/eventname"
 	"shoal/internal/event/program"
 	"shoal/internal/media"
 	"shoal/internal/network/forward"
@@ -17,8 +18,10 @@ func (n *streams) attachTalks() *program.Routes {
 		Store: n.talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
 		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal, Clock: n.calendarClock.Read, ClusterTime: n.cluster.Now,
 		OnAir: func(id media.LiveID) (bool, bool) { return n.isOnAir(id), n.lives.IsPaused(id) },
+		Names: n.eventNames,
 	})
 	n.mount(routes)
+	n.mount(eventname.Routes{Store: n.eventNames})
 	n.serve(task("unrecorded talks", n.talkStarter.Run))
 	n.serve(task("postponed talks", n.legacyTalks.ReleaseHeld))
 	n.serve(task("talks during an upgrade", n.legacyTalks.RecordDuringUpgrade))

@@ -106,5 +106,7 @@ func TestNewStation(t *testing.T) {
 	guest.Wait(waitTimeout, visible(".radio-artwork svg")+" && "+visible("#program circle")+" && "+visible("#past-shows a"))
 	auditPage(t, guest, "new-station-presenter")
 	p.Wait(waitTimeout, contains("#playing-title", "Late jazz"))
+	guest.Click("#past-shows a")
+	guest.Wait(waitTimeout, textsAre("#above, h1", "Radio Été|Past shows")+" && "+visible("#artwork > *"))
 	expectNoPageErrors(t, guest)
 }

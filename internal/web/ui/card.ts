@@ -1,17 +1,19 @@
 // The card of a live or of a replay.
-import { isPoster, type Live } from "./api/lives.ts";
+import type { Live } from "./api/lives.ts";
+import { type Pictured, picture } from "./card-picture.ts";
+import { shortTitle } from "./dated-title.ts";
 import { el, find, refill } from "./dom.ts";
 import { figures } from "./duration.ts";
 import { face } from "./face.ts";
-import { count, day, hush, language, say, time } from "./i18n.ts";
+import { count, language, say } from "./i18n.ts";
 import { icon } from "./icons.ts";
 import { keyed, type Kept } from "./keyed.ts";
-import { hasEnded, nextTalk, stateName } from "./rooms/state.ts";
-import { school } from "./school.ts";
+import { nextTalk, stateName } from "./rooms/state.ts";
 import { describeTalk, nowAndNext } from "./talks/view.ts";
+import { sayWhen } from "./when.ts";
 import "./words/site.ts";
 
-export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & { href?: string };
+export type Shown = Pick<Live, "uuid" | "name" | "state" | "startedAt"> & Partial<Live> & Pick<Pictured, "artwork"> & { href?: string };
 
 /** @returns shows cards in a list. Those that stay keep their links, and so the focus. */
 export function cards(list: HTMLElement): (lives: Shown[]) => void {
@@ -27,11 +29,12 @@ function card({ uuid, href }: Shown): Kept<Shown> {
   return {
     node: el("li", {}, link),
     update: (live) => {
-      const { name, startedAt, endedAt, scheduledAt, duration, poster, host, viewers, views, talk, lineup } = live;
+      const { startedAt, endedAt, scheduledAt, duration, poster, host, viewers, views, talk, lineup } = live;
+      const name = shortTitle(live);
       const state = stateName(live);
       link.className = `card ${live.state}`;
-      refill(seen, [name, poster, state, duration, live.mediaMissing], () => [picture(live), badge(live)]);
-      refill(text, [name, state, startedAt, endedAt, scheduledAt, live.channel, host, viewers, views, talk, isAudio(live), language()], () => {
+      refill(seen, [name, poster, state, duration, live.mediaMissing], () => [picture({ ...live, name }), badge(live)]);
+      refill(text, [name, state, startedAt, endedAt, scheduledAt, live.channel, host, viewers, views, talk, live.datedTitle, isAudio(live), language()], () => {
         const speakers = talk?.speakers ? el("span", { class: "card-speakers", dir: "auto" }, talk.speakers) : undefined;
         return [el("span", { class: "card-name", dir: "auto" }, name), speakers ?? channel(live), facts(live)].filter((n) => n !== undefined);
       });
@@ -49,38 +52,12 @@ function channel({ channel, host }: Shown): HTMLElement | undefined {
   return words ? el("span", { class: "card-channel" }, channel && face(channel), el("span", {}, words)) : undefined;
 }
 
-/** The poster, or the drawn card while there is none, or none any more. */
-export function picture(live: Pick<Live, "uuid" | "poster"> & { name?: string }): Element {
-  if (!isPoster(live.poster)) return titleCard(live);
-  const img = el("img", { src: live.poster, alt: "", class: "poster", loading: "lazy", decoding: "async", width: "850", height: "480" });
-  img.addEventListener("error", () => img.replaceWith(titleCard(live)), { once: true });
-  return img;
-}
-
-/** CSS draws the title, because the text beside the card repeats it. A replay's date would be cut off. */
-function titleCard({ uuid, name }: { uuid: string; name?: string }): HTMLElement {
-  const title = name?.replace(/ - \d{4}-\d\d-\d\d \d\d:\d\d( UTC)?$/, "");
-  return el("span", { class: "title-card", "data-title": title, "aria-hidden": "true" }, school(uuid));
-}
-
 export function badge(live: Pick<Live, "state"> & Partial<Live>): HTMLElement {
   const node = el("span", { class: `badge ${live.mediaMissing ? "warn" : live.state}` });
   if (live.mediaMissing) say(node, "state.missing");
   else if (live.state === "replay" && live.duration) node.textContent = figures(live.duration);
   else say(node, `state.${stateName(live)}`);
   return node;
-}
-
-/** Writes when a stream starts, started or ended, or the day of a video. */
-export function sayWhen(node: HTMLElement, live: Shown): void {
-  const { state, startedAt, scheduledAt, endedAt } = live;
-  const date = live.talk?.date ?? startedAt;
-  if (state === "replay" && date) say(node, "card.day", { day: day(new Date(date)) });
-  else if (scheduledAt) say(node, "card.starts", { time: time(new Date(scheduledAt)) });
-  else if (endedAt) say(node, "card.ended", { time: time(new Date(endedAt)) });
-  else if (state === "waiting") say(node, "card.never");
-  else if (startedAt && !hasEnded(live)) say(node, "card.since", { time: time(new Date(startedAt)) });
-  else hush(node);
 }
 
 function facts(live: Shown): HTMLElement {
