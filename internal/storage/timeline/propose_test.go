@@ -53,11 +53,13 @@ func TestProposal(t *testing.T) {
 		},
 		"a talk is skipped": {morning, []string{"9:00-9:55 one, 9:55-10:30 three"}, ""},
 		"a cut is not made": {
-			morning, []string{"9:00-9:47 one, 9:47-10:25 ~two, 10:25-11:00 three"},
+			morning,
+			[]string{"9:00-9:47 one, 9:47-10:25 ~two, 10:25-11:00 three"},
 			"presses 0s: 9:00-9:47 one, 9:47-10:25 two",
 		},
 		"an outage in a talk": {
-			morning, []string{"9:00-10:00", "10:05-11:00"},
+			morning,
+			[]string{"9:00-10:00", "10:05-11:00"},
 			"clock 0s: 9:00-9:50 one, 9:50-10:30 two, 10:30-11:00 three",
 		},
 		"a long pause": {

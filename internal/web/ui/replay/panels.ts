@@ -11,8 +11,8 @@ import { addSharePanel, type SharePanel } from "../sharing/panel.ts";
 import { offerToContinue } from "../studio/ended.ts";
 import { showAudience } from "./audience.ts";
 import { startCaptions } from "./captions.ts";
-import type { EditorPart, MediaParts } from "./part.ts";
 import { offerRecordedLanguages } from "./languages.ts";
+import type { EditorPart, MediaParts } from "./part.ts";
 import { Preview } from "./preview.ts";
 import { thumbnailEditor } from "./thumbnail.ts";
 
