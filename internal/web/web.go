@@ -133,6 +133,8 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/c/{ref}":            {"channel", Channel},
 		"/a/{ref}":            {"channel", Account},
 
+		"/studio/{ref}/timeline": {name: "timeline", kind: Video},
+
 		// PeerTube's tabs are sections of one page here.
 		"/c/{ref}/videos":          {"channel", Channel},
 		"/c/{ref}/video-playlists": {"channel", Channel},
