@@ -11,13 +11,16 @@ import { reportOutage } from "../failure-notice.ts";
 import { type Key, language, number, t, time } from "../i18n.ts";
 import { addressFor } from "../share.ts";
 import { text } from "../studio/text.ts";
+import { timelineUrl } from "../timeline/url.ts";
 import "../words/talks.ts";
 import { offerArchive, replaysOf } from "./download.ts";
 import { minutes, totals } from "./figures.ts";
+import { type MissingTalk, missingNotices } from "./missing.ts";
 
 const pollInterval = 4000; // ms
 
 let talks: AiredTalk[] = [];
+let missing: MissingTalk[] = [];
 /** The address for guests may differ from the one that the studio was opened with. */
 let origin: string | undefined;
 let loading: Promise<void> | undefined;
@@ -26,6 +29,7 @@ let nextPoll = 0;
 
 const failure = el("div", { class: "notice", role: "alert", hidden: true });
 const readouts = el("dl", { class: "readouts totals" });
+const notices = el("div", { id: "missing-talks" });
 const list = el("ol", { id: "talk-replays", class: "aired-list" });
 const downloadAll = text("button", "after.downloadAll", { id: "download-all", type: "button", class: "button strong" });
 downloadAll.addEventListener("click", () => void offerArchive(replaysOf(talks)));
@@ -44,6 +48,7 @@ const section = el(
   "section",
   { id: "aired", "aria-labelledby": "aired-heading", hidden: true },
   head,
+  notices,
   readouts,
   failure,
   list,
@@ -69,6 +74,7 @@ async function load(room: string, previous: Promise<void> | undefined): Promise<
   await previous;
   const report = await getReport({ room }).catch(reportOutage);
   talks = report?.talks.filter((talk) => !talk.running || talk.replays.length > 0) ?? talks;
+  missing = report?.withoutReplay ?? missing;
   if (talks.length > 0) origin ??= new URL((await addressFor(room)) ?? location.href).origin;
   nextPoll = performance.now() + pollInterval;
 }
@@ -78,6 +84,10 @@ function draw(): void {
   const focused = document.activeElement;
   section.hidden = talks.length === 0;
   downloadAll.hidden = replaysOf(talks).length === 0;
+  notices.hidden = missing.length === 0;
+  // Leaving a studio that is on the air would stop a browser source.
+  const target = section.closest("#summary") ? undefined : "_blank";
+  refill(notices, [missing, target, language()], () => missingNotices(missing, target));
   refill(list, [talks, language()], () => {
     readouts.replaceChildren(...totals(talks.filter((talk) => talk.talk)));
     return talks.flatMap(rowsOf);
@@ -110,10 +120,11 @@ function row(talk: AiredTalk, replay: AiredReplay | undefined, facts: HTMLElemen
   );
   const speakers = talk.speakers && el("p", { dir: "auto" }, talk.speakers);
   const description = el("div", { class: "row-text" }, title, speakers, details);
-  return el("li", { class: !talk.talk && "pause" }, description, replay && actions(replay, talk.talk !== ""));
+  return el("li", { class: !talk.talk && "pause" }, description, replay && actions(replay, talk));
 }
 
-function actions(replay: AiredReplay, isTalk: boolean): HTMLElement {
+function actions(replay: AiredReplay, talk: AiredTalk): HTMLElement {
+  const isTalk = talk.talk !== "";
   const { uuid, name } = replay;
   const attributes = (id: string, key: Key) => ({
     id: `${id}-${uuid}`,
@@ -136,7 +147,7 @@ function actions(replay: AiredReplay, isTalk: boolean): HTMLElement {
   return el(
     "div",
     { class: "actions", role: "group", "aria-label": name },
-    replay.hasCut && button("cut", "after.cut", async () => (await import("../talks/cut.ts")).editCut(replay)),
+    link("timeline", "nav.timeline", timelineUrl(talk.room, uuid)),
     isTalk && button("trim", "after.trim", () => editTrim(replay)),
     isTalk && copyButton(() => `${origin}/w/${uuid}`, "copy.link"),
     isTalk && checkDownload(link("download", "after.download", downloadUrl(uuid))),

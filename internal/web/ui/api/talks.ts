@@ -1,4 +1,4 @@
-// A room's program of talks, and the cuts between their replays.
+// A room's program of talks.
 import { call, path, query } from "./call.ts";
 import type { Body, Query, Reply } from "./types.ts";
 
@@ -8,7 +8,6 @@ export type TalkReplay = Program["replays"][number];
 export type ImportedProgram = Reply<"readProgram">;
 export type MergeRequest = Body<"mergeProgram">;
 export type MergedProgram = Reply<"mergeProgram">;
-export type Cut = Reply<"getCut">;
 
 export const maxTalks = 120;
 
@@ -47,12 +46,4 @@ export function mergeProgram(channel: string, json: MergeRequest): Promise<Merge
 
 export function decideTalk(stream: string, talk: string, refused: boolean): Promise<Program> {
   return call("POST", `${base(stream)}/decision`, { json: { talk, refused }, patience });
-}
-
-export function getCut(replay: string): Promise<Cut> {
-  return call("GET", path`/api/v1/shoal/videos/${replay}/cut`);
-}
-
-export function moveCut(replay: string, version: string, offset: number): Promise<Cut> {
-  return call("POST", path`/api/v1/shoal/videos/${replay}/cut`, { json: { version, offset } });
 }

@@ -1,6 +1,7 @@
 // The event report (/my/event-report): each talk's live audience, as a table with bars.
 import { offerArchive, replaysOf } from "../afterwards/download.ts";
 import { highestPeak, minutes, roomOptions, totals } from "../afterwards/figures.ts";
+import { missingNotices } from "../afterwards/missing.ts";
 import { type AiredTalk, getReport, type ReportFilter, reportCsvUrl } from "../api/afterwards.ts";
 import { el, find } from "../dom.ts";
 import { checkDownload } from "../download.ts";
@@ -30,6 +31,7 @@ async function load(): Promise<void> {
     if (request !== requests) return;
     talks = report.talks.filter((talk) => talk.talk);
     if (rooms.length === 1) rooms.append(...roomOptions(talks));
+    find("#missing-talks").replaceChildren(...missingNotices(report.withoutReplay));
     find("#report-truncated").hidden = !report.truncated;
     csv.href = reportCsvUrl(filter);
     csv.hidden = report.truncated || talks.length === 0;

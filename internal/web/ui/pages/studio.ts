@@ -16,6 +16,7 @@ import { choiceCards } from "../parts/choice-cards.ts";
 import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { row } from "../row.ts";
 import { brief, getStatuses, type Statuses } from "../studio/brief.ts";
+import { timelineUrl } from "../timeline/url.ts";
 import "../words/event.ts";
 import "../words/studio.ts";
 import { startMyPage, whileSeen } from "./common.ts";
@@ -36,7 +37,9 @@ let statuses: Statuses = {};
 const show = keyed<Video>(find("#lives"), (v) => v.uuid, (v) => {
   const watch = el("a", { class: "button", href: `/w/${v.uuid}` });
   say(watch, "card.watch");
-  const item = row(v, `/studio/${v.uuid}`, watch);
+  const timeline = el("a", { class: "button", href: timelineUrl(v.uuid) });
+  say(timeline, "nav.timeline");
+  const item = row(v, `/studio/${v.uuid}`, timeline, watch);
   if (v.privacy.id !== privacy.public) void warnAboutReplay(v.uuid, find(".row-text", item.node));
   const line = find(".row-text", item.node).appendChild(el("p"));
   const update = (video: Video) => {

@@ -1,12 +1,28 @@
 // A stream's timeline (/studio/ID/timeline): everything that it recorded, by the clock.
 import { path } from "../api/call.ts";
-import { getVideo } from "../api/videos.ts";
 import { find } from "../dom.ts";
-import { say } from "../i18n.ts";
+import { showFailure } from "../failure.ts";
+import { say, t } from "../i18n.ts";
+import type { Draft } from "../timeline/draft.ts";
+import { startEditor } from "../timeline/editor.ts";
 import "../words/timeline.ts";
-import { part, startMyPage } from "./common.ts";
+import { nameTab, part, startMyPage } from "./common.ts";
+
+async function load(): Promise<Draft> {
+  for (;;) {
+    try {
+      return await startEditor(part(2));
+    } catch (error) {
+      find("#timeline-loading").hidden = true;
+      await new Promise<void>((again) => showFailure(find("#failure"), error, again));
+      showFailure(find("#failure"), undefined);
+    }
+  }
+}
 
 await startMyPage();
-const stream = await getVideo(part(2));
-say(find("#name"), "timeline.heading", { name: stream.name });
-find<HTMLAnchorElement>("#studio").href = path`/studio/${stream.uuid}`;
+const { timeline } = await load();
+find("#timeline-loading").hidden = true;
+say(find("#name"), "timeline.heading", { name: timeline.name });
+nameTab(t("timeline.heading", { name: timeline.name }));
+find<HTMLAnchorElement>("#studio").href = path`/studio/${timeline.stream}`;

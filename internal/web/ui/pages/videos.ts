@@ -12,6 +12,7 @@ import { startBulkActions } from "../myvideos/actions.ts";
 import { VideoFilter } from "../myvideos/filter.ts";
 import { pageOf, showPager } from "../pager.ts";
 import { row } from "../row.ts";
+import { timelineUrl } from "../timeline/url.ts";
 import "../words/library.ts";
 import "../words/my.ts";
 import "../words/upload.ts";
@@ -54,7 +55,9 @@ async function look(): Promise<void> {
         if (watch) say(watch, "card.watch");
         const studio = v.isLive ? el("a", { class: "button", href: `/studio/${v.uuid}` }) : undefined;
         if (studio) say(studio, "nav.studio");
-        const { node, update } = row(v, `/my/videos/${v.uuid}`, studio, watch);
+        const timeline = v.isLive ? el("a", { class: "button", href: timelineUrl(v.uuid) }) : undefined;
+        if (timeline) say(timeline, "nav.timeline");
+        const { node, update } = row(v, `/my/videos/${v.uuid}`, studio, timeline, watch);
         update(v);
         node.prepend(bulk.checkbox(v));
         find(".facts", node).append(...filter.facts(v));

@@ -1,5 +1,4 @@
 // The player and the panels of a video's edit page, which load after its fields.
-import { offerCut } from "../afterwards/cut-offer.ts";
 import { cardOf, getVideo, type VideoDetails } from "../api/videos.ts";
 import { find } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
@@ -48,7 +47,6 @@ export class EditorPanels {
     if (this.video.isLive) return;
     this.preview.load();
     this.reload().catch(reportOutage);
-    offerCut(find("#trim"), this.video.uuid, () => this.preview.load()).catch(reportOutage);
   }
 
   private async reload(): Promise<void> {

@@ -29,7 +29,7 @@ export class Preview {
     else this.screen.replaceChildren(picture(card));
   }
 
-  /** Shows the player. Call it again when a moved cut has changed the recording. */
+  /** Shows the player. */
   load(): void {
     // Editing a title should not make a small server assemble a long recording.
     const video = el("video", { id: "trim-video", controls: true, playsinline: true, preload: "none" });

@@ -7,6 +7,7 @@ import { wordsOf } from "../findings.ts";
 import { hush, type Key, say, time } from "../i18n.ts";
 import { type IconName, icon, setIcon } from "../icons.ts";
 import { nameTab } from "../pages/common.ts";
+import { timelineUrl } from "../timeline/url.ts";
 import "../words/event.ts";
 import "../words/room.ts";
 import "../words/studio.ts";
@@ -55,6 +56,7 @@ export class Header {
     find("#name").textContent = live.name;
     find<HTMLAnchorElement>("#watch").href = `/w/${encodeURIComponent(live.uuid)}`;
     find<HTMLAnchorElement>("#edit").href = `/my/videos/${encodeURIComponent(live.uuid)}`;
+    find<HTMLAnchorElement>("#timeline-link").href = timelineUrl(live.uuid);
     const badge = find("#state");
     badge.className = `badge ${state === "break" || state === "rehearsal" ? "warn" : state}`;
     badge.setAttribute("data-state", state === "break" ? "interrupted" : state);
