@@ -39,7 +39,7 @@ const (
 		/admin/network /admin/internet /admin/backup
 		/admin/search /search-index
 		/admin/plugins
-		/hall/{public} /interpret /present /phone-test
+		/hall/{public} /studio/{public}/timeline /interpret /present /phone-test
 		/admin/access /admin/delivery /admin/signup /admin/webhooks /admin/overview /admin/alerts /admin/automation
 		/help /help/venue /my/hall-check
 		/streams /archive /poster /poster/{public}

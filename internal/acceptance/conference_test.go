@@ -104,15 +104,20 @@ func (p adminTab) enterProgram() {
 	p.awaitText("#talk-program", "Closing")
 }
 
-// moveCutEarlier moves the start of a replay on the studio's Talks tab.
+// moveCutEarlier follows a replay's link from the studio's Talks tab to the timeline, moves its start, and returns.
 func (p adminTab) moveCutEarlier(replay string) {
-	p.press("#cut-" + replay)
+	studio := browser.Eval[string](p.Page, `location.href`)
+	link := `document.querySelector("#timeline-` + replay + `")`
+	p.Wait(waitTimeout, link)
+	p.Goto(browser.Eval[string](p.Page, link+".href")) // a click would open another tab
+	p.Wait(waitTimeout, `document.querySelector("#timeline-video").readyState >= 2`)
 	p.press("#cut-earlier")
-	p.awaitText("#cut-offset", " earlier")
-	p.Wait(waitTimeout, `document.querySelector("#cut-form video").readyState >= 2`)
+	p.awaitText("#pending", "2 parts")
 	p.checkLayout("conference-cut")
-	p.press("#cut-form [type=submit]")
-	p.awaitText("#cut-form .outcome.good", "")
+	p.press("#apply")
+	p.press("#confirm-yes")
+	p.awaitText("#apply-outcome.good", "")
+	p.Goto(studio)
 }
 
 // TestConferenceInBrowser runs a conference from a new node: four rooms, a crew member, an imported

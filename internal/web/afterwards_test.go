@@ -101,28 +101,33 @@ func (r *endedRoom) stayOnAir(entry, viewers, seconds int) {
 	})
 }
 
-// audit checks the page on a phone and a laptop, in both themes. The soak suite adds all languages.
 func (r *endedRoom) audit(name string) {
 	r.Helper()
+	auditSizes(r.T, r.page, "after-"+name)
+}
+
+// auditSizes checks a page on a phone and a laptop, in both themes. The soak suite adds all languages.
+func auditSizes(t *testing.T, p *browser.Page, name string) {
+	t.Helper()
 	for _, width := range []int{390, 1366} {
 		for _, theme := range []string{"dark", "light"} {
-			r.page.Emulate(browser.Emulation{Width: width, Height: max(900, *height), Dark: theme == "dark"})
-			r.page.Wait(waitTimeout, `!document.getAnimations().some((a) => a instanceof CSSTransition)`)
-			auditPage(r.T, r.page, fmt.Sprintf("after-%s-%d-%s", name, width, theme))
+			p.Emulate(browser.Emulation{Width: width, Height: max(900, *height), Dark: theme == "dark"})
+			p.Wait(waitTimeout, `!document.getAnimations().some((a) => a instanceof CSSTransition)`)
+			auditPage(t, p, fmt.Sprintf("%s-%d-%s", name, width, theme))
 		}
 	}
 	if !testenv.Soak() {
 		return
 	}
-	r.page.Emulate(browser.Emulation{Width: 390, Height: 900})
+	p.Emulate(browser.Emulation{Width: 390, Height: 900})
 	for _, language := range []string{"de", "es", "fr", "it", "pt", "en"} {
-		r.choose("#language", language)
-		r.page.Wait(waitTimeout, `document.documentElement.lang === `+quote(language))
-		for _, finding := range browser.Eval[[]string](r.page, audit) {
-			r.Errorf("%s in %s: %s", name, language, finding)
+		p.Do(`Object.assign(document.querySelector("#language"), { value: ` + quote(language) + ` }).dispatchEvent(new Event("change"))`)
+		p.Wait(waitTimeout, `document.documentElement.lang === `+quote(language))
+		for _, finding := range browser.Eval[[]string](p, audit) {
+			t.Errorf("%s in %s: %s", name, language, finding)
 		}
 	}
-	r.page.Emulate(browser.Emulation{Width: 1366, Height: 900})
+	p.Emulate(browser.Emulation{Width: 1366, Height: 900})
 }
 
 func (r *endedRoom) expectAll(what, got string, want ...string) {
@@ -150,16 +155,20 @@ func (r *endedRoom) editTalks() {
 
 	duration := func() int { return r.owner.get("/videos/" + r.opening).number("duration") }
 	before := duration()
-	p.Click("#cut-" + r.opening)
-	p.Wait(waitTimeout, contains("#cut-offset", "Current start"))
+	p.Goto(browser.Eval[string](p, `document.querySelector("#timeline-`+r.opening+`").href`))
+	p.Wait(waitTimeout, contains("#part-title", openingTitle))
 	p.Click("#cut-earlier")
+	p.Wait(waitTimeout, contains("#pending", "2 parts"))
+	p.Click("#apply")
+	p.Click("#keep-privacy") // the talk gains video from the private pause
 	r.audit("cut")
-	submit(p, "#cut-form")
-	p.Wait(waitTimeout, formResult("#cut-form", "Saved."))
+	p.Click("#confirm-yes")
+	p.Wait(waitTimeout, visible("#apply-outcome.good"))
+	r.owner.get("/videos/" + r.opening).expect(object{"privacy.id": public})
 	moved := duration()
 
 	p.Goto(r.site.URL + "/my/videos/" + r.opening + "#trim")
-	p.Wait(waitTimeout, visible("#move-cut"))
+	p.Wait(waitTimeout, visible("#timeline-link"))
 	chooseFiles(p, "#captions-file", `["talk.vtt", "WEBVTT\n\n00:03.000 --> 00:03.900\nWelcome\n"]`)
 	p.Do(fill("#captions-form", map[string]string{"language": "en"}))
 	submit(p, "#captions-form")
@@ -179,7 +188,7 @@ func (r *endedRoom) editTalks() {
 	p.Wait(waitTimeout, contains("#trim-form", "Saved."))
 	p.Click("#trim-dialog .close")
 	if trimmed := duration(); moved <= before || trimmed != moved-2 {
-		r.Errorf("the talk had %d s, %d s after Move cut and %d s after the trim", before, moved, trimmed)
+		r.Errorf("the talk had %d s, %d s after the moved cut and %d s after the trim", before, moved, trimmed)
 	}
 }
 

@@ -16,7 +16,7 @@ import (
 // allPages has one URL for each page.
 var allPages = []string{
 	"/", "/about", "/search", "/no", "/w/" + liveUUID, "/videos/embed/" + liveUUID, "/c/root_channel", "/a/root", "/login", "/setup",
-	"/help", "/my/hall-check",
+	"/help", "/my/hall-check", "/studio/" + liveUUID + "/timeline",
 	"/search-index", "/admin/search",
 	"/studio", "/studio/" + liveUUID, "/my/videos", "/my/videos/" + otherUUID, "/my/upload", "/my/library", "/my/event-report", "/my/account",
 	"/admin/edge", "/admin/internet", "/admin/automation",

@@ -51,9 +51,13 @@ func (r Routes) get(c *api.Call, q *reportQuery, _ *api.None) (eventReport, erro
 		return eventReport{}, err
 	}
 	report, err := r.build(c.Context(), filter, c.Now)
+	if err != nil {
+		return eventReport{}, err
+	}
 	for i, talk := range report.Talks {
 		report.Talks[i].Start = talk.Start.In(zone)
 	}
+	report.WithoutReplay, err = r.listMissing(c.Context(), c.Server.Catalog, report.Talks, filter, c.Now)
 	return report, err
 }
 

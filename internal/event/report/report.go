@@ -17,6 +17,8 @@ const maxSessions = 2000
 type eventReport struct {
 	Talks     []reportedTalk `json:"talks" doc:"Oldest first."`
 	Truncated bool           `json:"truncated" doc:"Older talks were left out. Choose a room or a shorter period."`
+
+	WithoutReplay []missingTalk `json:"withoutReplay" doc:"The talks of the programs that are over and have no replay; see getTimeline."`
 }
 
 type reportedTalk struct {

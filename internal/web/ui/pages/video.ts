@@ -13,6 +13,8 @@ import { explain, showFailure } from "../failure.ts";
 import { entries, field, Mistake, onSubmit } from "../form.ts";
 import { say } from "../i18n.ts";
 import { showMaking } from "../making.ts";
+import { timelineUrl } from "../timeline/url.ts";
+import "../words/afterwards.ts";
 import "../words/comments.ts";
 import "../words/my.ts";
 import "../words/trim.ts";
@@ -103,7 +105,10 @@ function tags(): string[] {
 explainRefusal(find("#download"), find("#download-failure"));
 
 async function showDownload({ uuid }: Video): Promise<void> {
-  const { downloadUrl = "" } = (await getLive(uuid).catch(reportOutage)) ?? {};
+  const live = await getLive(uuid).catch(reportOutage);
+  const downloadUrl = live?.downloadUrl ?? "";
+  find<HTMLAnchorElement>("#timeline-link").href = timelineUrl(uuid, uuid);
+  for (const id of ["#timeline-link", "#timeline-hint"]) find(id).hidden = !live || Boolean(live.uploaded);
   find("#download").hidden = downloadUrl === "";
   if (downloadUrl) find<HTMLAnchorElement>("#download").href = downloadUrl;
 }
