@@ -262,28 +262,30 @@ func (p *timelineTab) editByHand() {
 
 func (p *timelineTab) applyDespiteFailures() {
 	// The shared server's disk cannot be filled.
-	restore := p.site.rewrite("/api/v1"+p.route()+"/check", func(preview object) { preview["fits"], preview["free"] = false, 1000 })
+	p.site.intercept("/api/v1"+p.route()+"/check", func(w http.ResponseWriter, _ *http.Request) {
+		fmt.Fprint(w, `{"parts": [], "removed": [], "bytes": 2000000, "free": 1000, "fits": false}`)
+	})
 	p.click("#apply")
 	p.await("#apply-outcome", "the server has 1 kB")
-	restore()
-	restore = p.site.fail("/api/v1"+p.route()+"/edit", http.StatusInternalServerError)
+	p.site.restore()
+	p.site.fail("/api/v1"+p.route()+"/edit", http.StatusInternalServerError)
 	p.click("#apply")
 	p.click("#confirm-yes")
 	p.await("#apply-outcome.bad", "Server error")
-	restore()
+	p.site.restore()
 
-	// Copying a minute ends too soon to be watched.
-	halfway := object{"state": "running", "done": 1, "total": 2}
 	p.click("#apply")
 	p.click("#confirm-yes")
 	p.await("#apply-outcome.good", "applied")
-	restorePoll := p.site.rewrite("/api/v1"+p.route()+"/edit", func(progress object) { maps.Copy(progress, halfway) })
-	restore = p.site.rewrite("/api/v1"+p.route(), func(timeline object) { timeline["edit"] = halfway })
+
+	// Copying a minute ends too soon to be watched.
+	halfway := object{"state": "running", "done": 1, "total": 2}
+	p.site.rewrite("/api/v1"+p.route()+"/edit", func(progress object) { maps.Copy(progress, halfway) })
+	p.site.rewrite("/api/v1"+p.route(), func(timeline object) { timeline["edit"] = halfway })
 	p.page.Reload()
 	p.await("#applying", "50")
 	p.audit("progress")
-	restore()
-	restorePoll()
+	p.site.restore()
 	p.click("#publish")
 	p.page.Wait(waitTimeout, `document.querySelector("#publish-form .check")`)
 	offered := browser.Eval[[]string](p.page, `[...document.querySelectorAll("#publish-form .check")].map((row) => row.textContent)`)
