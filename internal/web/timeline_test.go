@@ -314,7 +314,7 @@ func (p *timelineTab) joinPublished() {
 }
 
 func (p *timelineTab) chooseDays() {
-	// A test cannot record more than 500 parts, or for weeks.
+	// A test cannot record for days.
 	p.site.rewrite("/api/v1"+p.route(), func(timeline object) { timeline["earlier"] = true })
 	p.page.Reload()
 	p.click("#join")

@@ -104,10 +104,10 @@ function tags(): string[] {
 
 explainRefusal(find("#download"), find("#download-failure"));
 
-async function showDownload({ uuid }: Video): Promise<void> {
+async function showDownload({ uuid, isLive }: Video): Promise<void> {
   const live = await getLive(uuid).catch(reportOutage);
   const downloadUrl = live?.downloadUrl ?? "";
-  find<HTMLAnchorElement>("#timeline-link").href = timelineUrl(uuid, uuid);
+  find<HTMLAnchorElement>("#timeline-link").href = timelineUrl(uuid, isLive ? undefined : uuid);
   for (const id of ["#timeline-link", "#timeline-hint"]) find(id).hidden = !live || Boolean(live.uploaded);
   find("#download").hidden = downloadUrl === "";
   if (downloadUrl) find<HTMLAnchorElement>("#download").href = downloadUrl;

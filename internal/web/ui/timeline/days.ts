@@ -10,6 +10,16 @@ import { dayOf, daysOf, type Period, periodOf, periodOfDay } from "./periods.ts"
 /** Recordings within this many ms are shown together, even if they pass midnight. */
 const longestWhole = 20 * 3600_000;
 
+const recent = 48 * 3600_000; // ms
+
+/** Loads the latest parts. The server reads each one's index, so weeks of them are loaded only if needed. */
+export async function loadLatest(ref: string): Promise<Timeline> {
+  const timeline = await getTimeline(ref, { from: new Date(Date.now() - recent).toISOString() });
+  const video = new URLSearchParams(location.search).get("video");
+  const suffices = timeline.parts.some((part) => !video || part.video === video);
+  return suffices || !timeline.earlier ? timeline : getTimeline(ref);
+}
+
 function extentOf({ parts }: Timeline): Period | undefined {
   const [first, last] = [parts[0], parts.at(-1)];
   return first && last && periodOf({ start: first.start, end: last.end });

@@ -1,10 +1,9 @@
 // Connects the parts of the timeline page to one draft.
-import { getTimeline } from "../api/timeline.ts";
 import { find } from "../dom.ts";
 import { day } from "../i18n.ts";
 import { whileSeen } from "../pages/common.ts";
 import { ApplyBar } from "./apply.ts";
-import { Days } from "./days.ts";
+import { Days, loadLatest } from "./days.ts";
 import { Draft } from "./draft.ts";
 import { drawParts, drawProgram } from "./lists.ts";
 import { PartEditor } from "./part-editor.ts";
@@ -18,7 +17,7 @@ const recordingInterval = 15_000;
 
 /** @param ref the stream, or any of its replays */
 export async function startEditor(ref: string): Promise<Draft> {
-  const days = new Days(await getTimeline(ref));
+  const days = new Days(await loadLatest(ref));
   const draft = new Draft(await days.first());
   days.connect(draft);
   const refresh = async () => {

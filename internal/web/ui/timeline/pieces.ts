@@ -6,6 +6,9 @@ export interface Piece extends Period {
   talk: string;
 }
 
+/** Times that are this close, in ms, differ only by rounding. */
+const sameMoment = 20;
+
 export const isSame = (a: Piece, b: Piece) => a.start === b.start && a.end === b.end && a.talk === b.talk;
 
 /** Returns the pieces that differ from the stored parts. */
@@ -61,7 +64,7 @@ export function setTalk(pieces: Piece[], index: number, talk: string): Piece[] {
  * small step therefore never stays where it is, and jumps over a gap.
  */
 export function pointToward(points: number[], from: number, target: number): number | undefined {
-  const beyond = points.filter((point) => Math.sign(point - from) === Math.sign(target - from));
+  const beyond = points.filter((point) => (point - from) * Math.sign(target - from) > sameMoment);
   return closestPoint(beyond, target);
 }
 
