@@ -92,7 +92,6 @@ func recordDay(t *testing.T, day recordings.Day) (s *site, room string) {
 	// The program is a day earlier than the recording, as on a board whose clock is wrong.
 	s.root.put(route, object{"talks": day.Program(time.Now().Add(-24 * time.Hour))})
 	sendAtOnce(t, s.rtmp, live.key, 4*time.Second)
-	s.root.post("/shoal/studio/"+live.uuid+"/end", nil)
 	s.root.await(route, "replays.0.talk", "")
 	first.Stop()
 	assert.NoError(t, day.Replace(t.Context(), first.Data))
@@ -219,7 +218,6 @@ func (p *timelineTab) recordWorkshop(key string) {
 	}
 	plan(0, time.Now())
 	sendAtOnce(p, p.site.rtmp, key, time.Minute)
-	p.owner.post("/shoal/studio/"+p.room+"/end", nil)
 	p.owner.await(route, "replays.0.talk", "")
 	plan(1, p.timeOf(p.parts()[0], "start"))
 }

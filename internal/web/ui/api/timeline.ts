@@ -16,7 +16,7 @@ const base = (stream: string) => path`/api/v1/shoal/lives/${stream}/timeline`;
 
 /** @param stream the stream, or any of its replays */
 export function getTimeline(stream: string, range: Query<"getTimeline"> = {}): Promise<Timeline> {
-  return call("GET", base(stream) + query({ ...range }), { patience });
+  return call("GET", base(stream) + query({ ...range, shift: range.shift ?? undefined }), { patience });
 }
 
 export function getProgress(stream: string): Promise<Progress> {
