@@ -102,6 +102,8 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/my/library":       "library",
 		"/my/playlists":     "playlists",
 
+		"/studio/{ref}/timeline": "timeline",
+
 		"/search-index": "searchindex",
 		"/captioner":    "captioner",
 		"/phone-test":   "phonetest",
@@ -132,8 +134,6 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/hall/{ref}":         {name: "hall", kind: Video},
 		"/c/{ref}":            {"channel", Channel},
 		"/a/{ref}":            {"channel", Account},
-
-		"/studio/{ref}/timeline": {name: "timeline", kind: Video},
 
 		// PeerTube's tabs are sections of one page here.
 		"/c/{ref}/videos":          {"channel", Channel},

@@ -74,8 +74,10 @@ function redraw(): void {
 /** A stream is "ended" only for minutes, but a room lists its talks until it has more to come. */
 async function summarizeIfProgramIsOver(): Promise<void> {
   const program = await getProgram(ref).catch(reportOutage);
-  if (!program || program.now || !program.replays.some((replay) => replay.talk)) return;
-  const hasMore = program.next && Date.parse(program.next.end) > Date.now();
+  if (!program || program.now || program.talks.length === 0 || program.replays.length === 0) return;
+  // If nobody pressed Next talk, the first talk is still the next one.
+  const awaited = program.replays.some((replay) => replay.talk) ? program.next : program.talks.at(-1);
+  const hasMore = awaited && Date.parse(awaited.end) > Date.now();
   if (hasMore || view !== "before" || !last) return;
   summarizing = true;
   show(last);

@@ -5,6 +5,7 @@ import { showFailure } from "../failure.ts";
 import { say, t } from "../i18n.ts";
 import type { Draft } from "../timeline/draft.ts";
 import { startEditor } from "../timeline/editor.ts";
+import { timelineUrl } from "../timeline/url.ts";
 import "../words/timeline.ts";
 import { nameTab, part, startMyPage } from "./common.ts";
 
@@ -23,6 +24,8 @@ async function load(): Promise<Draft> {
 await startMyPage();
 const { timeline } = await load();
 find("#timeline-loading").hidden = true;
+// The URL may name a replay, which an edit can join into another.
+history.replaceState(null, "", timelineUrl(timeline.stream) + location.search);
 say(find("#name"), "timeline.heading", { name: timeline.name });
 nameTab(t("timeline.heading", { name: timeline.name }));
 find<HTMLAnchorElement>("#studio").href = path`/studio/${timeline.stream}`;

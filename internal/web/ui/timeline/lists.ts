@@ -30,9 +30,6 @@ export function drawParts(draft: Draft): void {
   if (!selected || selected.hasAttribute("aria-current")) return;
   list.querySelector("[aria-current]")?.removeAttribute("aria-current");
   selected.setAttribute("aria-current", "true");
-  // Scroll only the list, which on a wide screen has its own scroll bar.
-  const bottom = selected.offsetTop + selected.offsetHeight - list.clientHeight;
-  list.scrollTop = Math.min(Math.max(list.scrollTop, bottom), selected.offsetTop);
 }
 
 function partRow(draft: Draft, piece: Piece, index: number): HTMLElement {

@@ -124,6 +124,7 @@ export class PartEditor {
   }
 
   private report(key: Key, at?: number): void {
+    this.status.classList.toggle("unseen", key === "timeline.start"); // the slider's label shows it
     say(this.status, key, at === undefined ? undefined : { time: secondOf(at) });
   }
 
