@@ -15,7 +15,6 @@ import { AccessPart, DetailsPart } from "../replay/details.ts";
 import type { EditorPanels } from "../replay/panels.ts";
 import { startSave } from "../replay/save.ts";
 import { timelineUrl } from "../timeline/url.ts";
-import "../words/afterwards.ts";
 import "../words/comments.ts";
 import "../words/my.ts";
 import "../words/trim.ts";

@@ -1,4 +1,5 @@
 // Chooses the day that the timeline shows, and loads it.
+import { ignoreFailure } from "../api/call.ts";
 import { getTimeline, type Timeline } from "../api/timeline.ts";
 import { getVideo } from "../api/videos.ts";
 import { confirmed } from "../confirm.ts";
@@ -32,7 +33,10 @@ async function firstDay(all: Timeline): Promise<string> {
   if (/^\d{4}-\d\d-\d\d$/.test(day) && periodOfDay(day).start) return day;
   const video = search.get("video");
   let start = all.parts.find((part) => part.video === video)?.start;
-  if (video && !start && all.earlier) start = (await getVideo(video)).publishedAt ?? undefined;
+  if (video && !start && all.earlier) {
+    const older = await getVideo(video).catch(ignoreFailure); // it may have been joined into another
+    start = older?.publishedAt ?? undefined;
+  }
   start ??= all.proposal?.parts[0]?.start ?? all.parts.at(-1)?.start;
   return dayOf(start ? Date.parse(start) : Date.now());
 }
