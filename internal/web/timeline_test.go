@@ -122,6 +122,12 @@ func TestTimelineOfForgottenDay(t *testing.T) {
 		t.Error("an untouched proposal counts as an unsaved change")
 	}
 
+	p.page.Do(fmt.Sprintf(`Object.assign(document.querySelector("#proposal-start"), { value: new Date(%d).toTimeString().slice(0, 5) })
+		.dispatchEvent(new Event("change"))`, p.timeOf(whole, "start").Add(2*time.Minute).UnixMilli()))
+	p.await("#parts li:first-child", "Between talks")
+	p.page.Reload()
+	p.await("#parts li:first-child", "Talk 1")
+
 	var moved time.Time
 	for n := 2; n <= day.Talks; n++ {
 		p.click("#next-part")
@@ -176,7 +182,8 @@ func (p *timelineTab) expectTalks(whole reply, count int) {
 		}
 		end = p.timeOf(part, "end")
 	}
-	if want := p.timeOf(whole, "end"); end.Sub(want).Abs() > 100*time.Millisecond {
+	// The former end is the catalog's, which may be slightly before the last frame.
+	if want := p.timeOf(whole, "end"); end.Sub(want).Abs() > time.Second {
 		p.Errorf("the last talk ends at %v, want %v", end, want)
 	}
 }
@@ -250,6 +257,8 @@ func (p *timelineTab) editByHand() {
 	if by := p.start().Sub(before).Round(time.Second); by != 4*time.Second {
 		p.Errorf("Start here moved the cut by %v, want 4 s", by)
 	}
+	p.click("#cut-slider") // its middle is where the split was
+	p.page.Wait(waitTimeout, fmt.Sprintf(`document.querySelector("#cut-slider").valueAsNumber === %d`, before.UnixMilli()))
 	p.page.Do(`Object.assign(document.querySelector("#part-talk"), { value: "3" }).dispatchEvent(new Event("change"))`)
 	p.await("#part-title", "Cancelled")
 	if !p.asksBeforeLeaving() {
