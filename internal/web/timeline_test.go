@@ -324,6 +324,7 @@ func (p *timelineTab) chooseDays() {
 	// A test cannot record for days.
 	p.site.rewrite("/api/v1"+p.route(), func(timeline object) { timeline["earlier"] = true })
 	p.page.Reload()
+	p.click("#parts li:last-child button")
 	p.click("#join")
 	p.click("#previous-day")
 	p.await("#confirm-heading", "Discard")
