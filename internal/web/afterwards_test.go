@@ -168,7 +168,7 @@ func (r *endedRoom) editTalks() {
 	moved := duration()
 
 	p.Goto(r.site.URL + "/my/videos/" + r.opening + "#trim")
-	p.Wait(waitTimeout, visible("#timeline-hint"))
+	p.Wait(waitTimeout, visible("#timeline-hint")+` && document.querySelector("#captions-language option")`)
 	chooseFiles(p, "#captions-file", `["talk.vtt", "WEBVTT\n\n00:03.000 --> 00:03.900\nWelcome\n"]`)
 	p.Do(fill("#captions-form", map[string]string{"language": "en"}))
 	submit(p, "#video-form")
