@@ -56,7 +56,8 @@ func TestTimeline(t *testing.T) {
 		var program []talks.Talk
 		for i, id := range []string{"one", "two", "secret", "three"} {
 			start := r.now().Add(time.Duration(i) * 20 * time.Second)
-			program = append(program, talks.Talk{ID: id, Title: "Talk " + id, Start: start, End: start.Add(20 * time.Second), DoNotRecord: i == 2})
+			end := start.Add(20 * time.Second)
+			program = append(program, talks.Talk{ID: id, Title: "Talk " + id, Start: start, End: end, DoNotRecord: id == "secret"})
 		}
 		r.call("PUT", r.api, encodeJSON(t, map[string]any{"revision": 1, "talks": program}), nil)
 		for _, talk := range program {
@@ -140,8 +141,9 @@ func (s *checkSite) recordPart(stream, key string) timeline.Part {
 		var studio struct{ Recording struct{ Seconds float64 } }
 		return s.call("GET", "/studio/"+stream, "", &studio) == nil && studio.Recording.Seconds >= 7
 	})
-	s.must("POST", "/studio/"+stream+"/end", "", nil)
-	stop()
+	stop() // first, or it would connect again
+	// The encoder may have ended the stream by saying goodbye.
+	_ = s.call("POST", "/studio/"+stream+"/end", "", nil)
 	var parts []timeline.Part
 	eventually.True(s, "the replay", func() bool {
 		parts = s.timelineOf(stream).Parts

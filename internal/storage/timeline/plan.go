@@ -223,7 +223,8 @@ func (p *planner) label(index int, all []draft, estimates []slot) error {
 func (p *planner) textsOf(t *trim.Target) trim.Labels {
 	if i := p.indexOf(t.Talk); i >= 0 {
 		talk := p.program[i]
-		labels := trim.Labels{Name: &talk.Title, Description: new(talk.Description(p.stream.Name, p.stream.Description)), Room: &p.stream.Name}
+		description := talk.Description(p.stream.Name, p.stream.Description)
+		labels := trim.Labels{Name: &talk.Title, Description: &description, Room: &p.stream.Name}
 		if p.isBreak(t.Talk) {
 			labels.Room = new("")
 		}
@@ -264,7 +265,11 @@ func (p *planner) preview(ctx context.Context, all []draft, estimates []slot) (P
 	}
 	disk, bytes := p.Files.Disk(), p.recut.Bytes()
 	free := max(disk.Spare(), 0)
-	return Preview{Parts: parts, Removed: removed, Bytes: bytes, Free: free, Fits: bytes <= free || disk.Err != nil}, nil
+	fits := bytes <= free
+	if disk.Err != nil {
+		fits = true // the space is unknown, so the copy has to show
+	}
+	return Preview{Parts: parts, Removed: removed, Bytes: bytes, Free: free, Fits: fits}, nil
 }
 
 func (p *planner) previewTarget(ctx context.Context, t *trim.Target) (PlannedPart, error) {
