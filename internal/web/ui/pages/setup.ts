@@ -1,11 +1,9 @@
 // The first set-up: what the admin is asked once.
 import { ignoreFailure } from "../api/call.ts";
 import { getNode } from "../api/lives.ts";
-import { getNetworkSettings } from "../api/network.ts";
 import { find } from "../dom.ts";
 import { reportOutage } from "../failure-notice.ts";
 import { addReveal, field, onSubmit } from "../form.ts";
-import { applyNetwork } from "../network/apply.ts";
 import { startChooser } from "../setup/chooser.ts";
 import { createFirstStation, setUpSite } from "../setup/site.ts";
 import { offerStoredBackup } from "../setup/stored.ts";
@@ -39,6 +37,7 @@ if (form.hidden && location.hash === "#join") {
 /** Turns on those of the protocols that are off, unless that would interrupt a stream. */
 async function openProtocols(names: string[]): Promise<void> {
   if (names.length === 0) return;
+  const [{ getNetworkSettings }, { applyNetwork }] = await Promise.all([import("../api/network.ts"), import("../network/apply.ts")]);
   const { protocols, streams } = await getNetworkSettings();
   const off = protocols.filter((p) => names.includes(p.name) && !p.on && !p.lockedBy);
   if (off.length === 0 || streams > 0) return;

@@ -1,5 +1,4 @@
 // The studio: one's lives, and a new one.
-import { getSettings } from "../api/admin.ts";
 import { ignoreFailure } from "../api/call.ts";
 import { privacy } from "../api/lives.ts";
 import { role } from "../api/session.ts";
@@ -122,7 +121,8 @@ find("#import-program").addEventListener("click", () =>
 );
 if (me.role === role.admin) {
   // Others learn it from the refusal.
-  void getSettings()
+  void import("../api/admin.ts")
+    .then((m) => m.getSettings())
     .then((s) => {
       find("#create-none").hidden = s.live.enabled;
       if (!s.replays.allowed) settings.withoutReplays();
