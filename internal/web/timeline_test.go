@@ -73,7 +73,8 @@ func (p *timelineTab) moveStart(key string) time.Duration {
 	before := p.start()
 	p.page.Do(`document.querySelector("#cut-slider").focus()`)
 	p.page.Press(key)
-	p.page.Wait(waitTimeout, fmt.Sprintf(`document.querySelector("#cut-slider").valueAsNumber !== %d && %s`, before.UnixMilli(), showsFrame))
+	hasMoved := fmt.Sprintf(`document.querySelector("#cut-slider").valueAsNumber !== %d`, before.UnixMilli())
+	p.page.Wait(waitTimeout, hasMoved+" && "+showsFrame)
 	return p.start().Sub(before)
 }
 
@@ -133,11 +134,13 @@ func TestTimelineOfForgottenDay(t *testing.T) {
 		p.click("#next-part")
 		p.await("#part-title", fmt.Sprint("Talk ", n))
 		position := (day.Length / time.Duration(day.Talks) * time.Duration(n-1)).Seconds()
-		p.page.Wait(waitTimeout, fmt.Sprintf(`%s && Math.abs(document.querySelector("#timeline-video").currentTime - %f) < 1`, showsFrame, position))
+		isAtCut := fmt.Sprintf(`Math.abs(document.querySelector("#timeline-video").currentTime - %f) < 1`, position)
+		p.page.Wait(waitTimeout, isAtCut+" && "+showsFrame)
 		if n != 3 {
 			continue
 		}
-		if by := p.moveStart(kb.ArrowRight) + p.moveStart(kb.ArrowRight) + p.moveStart(kb.ArrowLeft); by.Round(time.Second) != 2*time.Second {
+		by := p.moveStart(kb.ArrowRight) + p.moveStart(kb.ArrowRight) + p.moveStart(kb.ArrowLeft)
+		if by.Round(time.Second) != 2*time.Second {
 			t.Errorf("the keys moved the cut by %v, want one keyframe", by)
 		}
 		moved = p.start()
@@ -219,7 +222,8 @@ func (p *timelineTab) recordWorkshop(key string) {
 			if title == "Cancelled" {
 				begin = start.Add(time.Hour)
 			}
-			talks = append(talks, object{"id": fmt.Sprint(i), "title": title, "start": begin, "end": begin.Add(20 * time.Second), "doNotRecord": i == 1})
+			end := begin.Add(20 * time.Second)
+			talks = append(talks, object{"id": fmt.Sprint(i), "title": title, "start": begin, "end": end, "doNotRecord": i == 1})
 		}
 		p.owner.put(route, object{"revision": revision, "talks": talks})
 	}
