@@ -107,6 +107,8 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 		"/my/library":       "library",
 		"/my/playlists":     "playlists",
 
+		"/studio/{ref}/timeline": "timeline",
+
 		"/search-index": "searchindex",
 		"/captioner":    "captioner",
 		"/phone-test":   "phonetest",

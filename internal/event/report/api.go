@@ -60,7 +60,8 @@ func (r Routes) get(c *api.Call, q *reportQuery, _ *api.None) (eventReport, erro
 			return eventReport{}, err
 		}
 	}
-	return report, nil
+	report.WithoutReplay, err = r.listMissing(c.Context(), c.Server.Catalog, report.Talks, filter, c.Now)
+	return report, err
 }
 
 // addUndatedNames lets a page show the time between talks without a second, differently written date.

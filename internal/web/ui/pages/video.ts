@@ -14,6 +14,7 @@ import { discardUnsaved } from "../parts/unsaved.ts";
 import { AccessPart, DetailsPart } from "../replay/details.ts";
 import type { EditorPanels } from "../replay/panels.ts";
 import { startSave } from "../replay/save.ts";
+import { timelineUrl } from "../timeline/url.ts";
 import "../words/comments.ts";
 import "../words/my.ts";
 import "../words/trim.ts";
@@ -77,8 +78,11 @@ function name(text: string): void {
 
 explainRefusal(find("#download"), find("#download-failure"));
 
-async function showDownload({ uuid }: Video): Promise<void> {
-  const { downloadUrl = "" } = (await getLive(uuid).catch(reportOutage)) ?? {};
+async function showDownload({ uuid, isLive }: Video): Promise<void> {
+  const live = await getLive(uuid).catch(reportOutage);
+  const downloadUrl = live?.downloadUrl ?? "";
+  find<HTMLAnchorElement>("#timeline-link").href = timelineUrl(uuid, isLive ? undefined : uuid);
+  for (const id of ["#timeline-link", "#timeline-hint"]) find(id).hidden = !live || Boolean(live.uploaded);
   find("#download").hidden = downloadUrl === "";
   if (downloadUrl) find<HTMLAnchorElement>("#download").href = downloadUrl;
 }
