@@ -37,6 +37,7 @@ import (
 	"shoal/internal/catalog/withdrawals"
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
+	"shoal/internal/storage/aircheck"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
@@ -106,6 +107,8 @@ func commands(version string) *state.Registry {
 	publishing.RegisterOrphans(reg)
 	partial.Register(reg)
 	replica.RegisterUnexplained(reg)
+	catalog.RegisterDropouts(reg)
+	aircheck.Register(reg)
 	markEssential(reg)
 	return reg
 }

@@ -58,6 +58,7 @@ func streamSettings() []*streamconfig.Declaration {
 		restream.Declaration,
 		restream.AccountsDeclaration,
 		soundout.Declaration,
+		stations.ArchiveDeclaration,
 		stations.PresenterDeclaration,
 		stations.ScheduleDeclaration,
 		stations.StationDeclaration,

@@ -56,6 +56,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
 	n.mount(trim.Routes{Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery}, Replicas: n.replicas})
 	n.station = n.attachStations()
+	n.attachStationArchive()
 	n.capture = &capture.Service{
 		Capturer: &capture.Capturer{Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log},
 		Limiter:  n.limiter(capture.Name), Jobs: n.jobs, Self: n.agent.ID(), Nodes: n.captureNodes, Open: n.agent.Open,

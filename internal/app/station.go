@@ -11,6 +11,7 @@ import (
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/deadair"
 	"shoal/internal/media"
+	"shoal/internal/storage/aircheck"
 )
 
 // attachStations sets up radio stations and fallbacks. A fallback plays stored videos while a
@@ -47,6 +48,16 @@ func (n *services) attachStations() *station.Service {
 	n.serve(task("presenters", s.Run))
 	n.serve(untilCanceled("play log", func(ctx context.Context) error { return n.playLog.Run(ctx, n.viewerCount) }))
 	return s
+}
+
+// attachStationArchive lets owners download a station's output by the clock, and copy it into episodes.
+func (n *services) attachStationArchive() {
+	archive := aircheck.New(aircheck.Options{
+		Self: n.agent.ID(), State: n.queue, Proposer: n.queue, Catalog: n.catalog, Stations: n.stations, Trims: n.trims,
+		Files: n.store, Replicas: n.replicas, Retention: n.retention, OnEpisode: n.gallery.Want, Now: n.cluster.Now, Log: n.log,
+	})
+	n.mount(archive)
+	n.serve(untilCanceled("episodes from archives", archive.Run))
 }
 
 // publish is called by a source to start publishing. It applies the stations' rules first.

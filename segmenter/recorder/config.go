@@ -2,6 +2,8 @@ package recorder
 
 import (
 	"time"
+
+	"shoal/internal/media"
 )
 
 // Config holds a recorder's options. The zero value records everything in the stream.
@@ -12,6 +14,9 @@ type Config struct {
 	// Keep is the retention period of a recording that exists only for rewind (DVR). Older media
 	// may be deleted. Zero keeps everything.
 	Keep time.Duration
+	// DropoutOf, if set, makes the recorder write only what it otherwise leaves out of that session: the fallback
+	// that fills a show's dropouts.
+	DropoutOf string
 	// Room reports whether there is enough free disk space. Recording pauses while it returns
 	// false. It is called up to eight times a second on the recorder's goroutine. If Room is nil,
 	// the recorder assumes that there is always space.
@@ -53,6 +58,14 @@ const (
 )
 
 func (c *Config) hasRoom() bool { return c.Room == nil || c.Room() }
+
+// omits reports whether a segment is left out on purpose.
+func (c *Config) omits(s *media.Segment) bool {
+	if c.DropoutOf == "" {
+		return s.Unrecorded
+	}
+	return !s.Unrecorded || s.Init.Reason != media.ReasonFallback
+}
 
 // rewindRuns is the number of runs (sets of files) in a recording with Config.Keep. The recording
 // is split so that its oldest run can be deleted.

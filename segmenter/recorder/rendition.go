@@ -181,7 +181,10 @@ func (rw *renditionWriter) writeParts(w *live.Window, final bool) (newMedia time
 		if s == nil {
 			return newMedia, nil
 		}
-		if s.Unrecorded {
+		if rw.cfg.DropoutOf != "" && !s.Complete {
+			return newMedia, nil // it may yet get the flag
+		}
+		if rw.cfg.omits(s) {
 			if err := rw.omit(s); err != nil {
 				return newMedia, err
 			}
@@ -242,7 +245,7 @@ func (rw *renditionWriter) omit(s *media.Segment) error {
 // relaying node, the bytes can arrive after the segment is listed. The final poll cannot wait for
 // them, so localSegment then skips ahead to the first segment that it can return.
 func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final bool) *media.Segment {
-	rw.awaitsMedia = s.Absent() && !s.Unrecorded
+	rw.awaitsMedia = s.Absent() && !rw.cfg.omits(s)
 	if !rw.awaitsMedia {
 		return s
 	}
@@ -250,7 +253,7 @@ func (rw *renditionWriter) localSegment(w *live.Window, s *media.Segment, final 
 		return nil
 	}
 	for s = w.Segment(s.Number + 1); s != nil; s = w.Segment(s.Number + 1) {
-		if !s.Absent() || s.Unrecorded {
+		if !s.Absent() || rw.cfg.omits(s) {
 			rw.unreceived += rw.skip(s)
 			return s
 		}
@@ -304,7 +307,7 @@ func (rw *renditionWriter) ensureRun(s *media.Segment) error {
 		}
 	}
 	run := recording.RunOf(rw.id, s)
-	run.RewindOnly = rw.cfg.Keep > 0
+	run.RewindOnly, run.DropoutOf = rw.cfg.Keep > 0, rw.cfg.DropoutOf
 	run.Discontinuity = run.Discontinuity || rw.hasGap
 	create := recording.Create
 	if rw.cfg.CachesSamples != nil && !rw.cfg.CachesSamples() {
@@ -358,7 +361,7 @@ func (rw *renditionWriter) passedIn(w *live.Window) time.Duration {
 func (rw *renditionWriter) unwritten(w *live.Window) time.Duration {
 	var total time.Duration
 	for _, s := range w.Retained() {
-		if s.Number >= max(rw.nextSegment, rw.cfg.From) && s.Complete && !s.Unrecorded {
+		if s.Number >= max(rw.nextSegment, rw.cfg.From) && s.Complete && !rw.cfg.omits(s) {
 			total += s.Duration
 		}
 	}
@@ -415,7 +418,7 @@ func (rw *renditionWriter) close() error {
 func (rw *renditionWriter) finish(end *uint64) error {
 	if rw.window != nil && rw.started {
 		for s := rw.window.Segment(rw.nextSegment); s != nil && (end == nil || s.Number < *end); s = rw.window.Segment(s.Number + 1) {
-			if s.Unrecorded {
+			if rw.cfg.omits(s) {
 				continue
 			}
 			rw.addLost(s.Duration)

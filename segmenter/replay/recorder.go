@@ -41,6 +41,8 @@ type Recorder struct {
 var (
 	_ broadcast.Joiner     = Recorder{}
 	_ broadcast.Backfiller = Recorder{}
+
+	_ broadcast.DropoutRecorder = Recorder{}
 )
 
 // Backfill completes a recording that this node started at the given segment number. It copies the
@@ -64,18 +66,31 @@ func (r Recorder) Record(
 	session string,
 	firstSegment uint64,
 ) (broadcast.Recording, error) {
+	return r.start(ctx, stream, liveInfo.Name, session, recorder.Config{From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics})
+}
+
+// RecordDropouts implements broadcast.DropoutRecorder.
+func (r Recorder) RecordDropouts(
+	ctx context.Context,
+	stream *live.Stream,
+	liveInfo *broadcast.Live,
+	show string,
+	firstSegment uint64,
+) (broadcast.Recording, error) {
+	return r.start(ctx, stream, liveInfo.Name, broadcast.DropoutSession(show), recorder.Config{From: firstSegment, DropoutOf: show})
+}
+
+// start adds the session's storage to cfg, and starts to record the named stream.
+func (r Recorder) start(ctx context.Context, stream *live.Stream, name, session string, cfg recorder.Config) (broadcast.Recording, error) {
 	dir, err := r.Store.Recording(session)
 	if err != nil {
 		return nil, err
 	}
 	target := r.Store.Target(session)
 	prepare := func() error { return r.prepare(context.WithoutCancel(ctx), session) }
-	storage := &preparedTarget{Target: target, prepare: sync.OnceValue(prepare)}
-	cfg := recorder.Config{
-		From: firstSegment, Keep: liveInfo.Keep, Metrics: r.Metrics, Storage: storage, Room: target.HasRoom, Watch: target.WatchWrite,
-		CachesSamples: r.Store.CachesSamples,
-	}
-	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(liveInfo.Name))
+	cfg.Storage = &preparedTarget{Target: target, prepare: sync.OnceValue(prepare)}
+	cfg.Room, cfg.Watch, cfg.CachesSamples = target.HasRoom, target.WatchWrite, r.Store.CachesSamples
+	rec, err := recorder.Record(stream, dir, cfg, r.logFaults(name))
 	if err != nil {
 		return nil, err
 	}

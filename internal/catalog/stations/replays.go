@@ -26,16 +26,20 @@ type Replay struct {
 	Stream   media.LiveID
 	Content  Content
 	Duration time.Duration
+	Session  string // names its recording
+	// DropoutOf is the session of a show, if the replay has the music that filled its dropouts.
+	DropoutOf string
 }
 
 // replayRow is what the database knows about a replay's content.
 type replayRow struct {
-	video, stream string
-	duration      time.Duration
-	isPrivate     bool
-	isRenamed     bool
-	isShow        bool
-	betweenShows  bool // false if the stream had no schedule
+	video, stream      string
+	session, dropoutOf string
+	duration           time.Duration
+	isPrivate          bool
+	isRenamed          bool
+	isShow             bool
+	betweenShows       bool // false if the stream had no schedule
 }
 
 // content classifies a replay by the radio settings of its stream.
@@ -62,22 +66,30 @@ func (r replayRow) content(stream Stream) Content {
 // Replays returns the replays that hold music or an episode, by UUID.
 func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 	scan := func(row state.Row) (r replayRow, err error) {
-		err = row.Scan(&r.video, &r.stream, &r.duration, &r.isPrivate, &r.isRenamed, &r.isShow, &r.betweenShows)
+		err = row.Scan(&r.video, &r.stream, &r.session, &r.dropoutOf, &r.duration, &r.isPrivate, &r.isRenamed, &r.isShow, &r.betweenShows)
 		return r, err
 	}
 	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
+		dropouts, err := catalog.DropoutTable(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		// In the query, v is the replay and e names the show of its session. The name is empty
-		// between shows, and e is NULL if no show was recorded for the session. The columns are in
-		// the order of replayRow's fields. A replay counts as renamed if its name does not match
+		// between shows, and e is NULL if no show was recorded for the session. The music of a show's
+		// dropouts counts as between shows. A replay counts as renamed if its name does not match
 		// the pattern defaultName.
-		return state.List(ctx, q, "replays of stations", scan, `SELECT v.uuid, stream.uuid,
+		return state.List(ctx, q, "replays of stations", scan, `WITH `+dropouts+`,
+			replay (video_id, stream_id, dropout_of, show) AS (
+				SELECT v.id, s.video_id, '', e.name
+					FROM session s CROSS JOIN video v ON v.uuid = s.replay LEFT JOIN episode e ON e.session_id = s.id
+					WHERE s.replay <> ''
+				UNION ALL SELECT d.video_id, s.video_id, s.uuid, '' FROM dropout_replay d CROSS JOIN session s ON s.id = d.session_id)
+			SELECT v.uuid, stream.uuid, (SELECT COALESCE(MIN(session), '') FROM recording WHERE video_id = v.id), r.dropout_of,
 				(SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
-				v.privacy = ?, v.name NOT GLOB ?, COALESCE(e.name <> '', FALSE), e.name IS ''
-			FROM session s
-			CROSS JOIN video v ON v.uuid = s.replay
-			CROSS JOIN video stream ON stream.id = s.video_id
-			LEFT JOIN episode e ON e.session_id = s.id
-			WHERE s.replay <> ''`, catalog.Private, defaultName)
+				v.privacy = ?, v.name NOT GLOB ?, COALESCE(r.show <> '', FALSE), r.show IS ''
+			FROM replay r
+			CROSS JOIN video v ON v.id = r.video_id
+			CROSS JOIN video stream ON stream.id = r.stream_id`, catalog.Private, defaultName)
 	})
 	if err != nil {
 		return nil, err
@@ -94,7 +106,9 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		stream := media.LiveID(row.stream)
 		content := row.content(snap.streams[stream])
 		if content != Ordinary {
-			replays[row.video] = Replay{Stream: stream, Content: content, Duration: row.duration}
+			replays[row.video] = Replay{
+				Stream: stream, Content: content, Duration: row.duration, Session: row.session, DropoutOf: row.dropoutOf,
+			}
 		}
 	}
 	return replays, nil

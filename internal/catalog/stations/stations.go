@@ -54,6 +54,7 @@ func (s *Settings) Format() mpegaudio.Format {
 type Stream struct {
 	Station    *Settings // nil unless the stream is a station
 	Schedule   *Schedule // nil if it has none
+	Archive    *Archive  // nil if it has none
 	Presenters []Presenter
 	// Fallback is the stream's fallback setting as JSON (see package ingest/fallback), or "".
 	Fallback string
@@ -126,6 +127,9 @@ func (snap *snapshot) add(e streamconfig.Entry) (err error) {
 	case e.Name == ScheduleSetting:
 		stream.Schedule = new(Schedule)
 		err = e.Decode(stream.Schedule)
+	case e.Name == ArchiveSetting:
+		stream.Archive = new(Archive)
+		err = e.Decode(stream.Archive)
 	case e.Name == fallbackSetting:
 		stream.Fallback = e.JSON
 	case strings.HasPrefix(e.Name, PresenterPrefix):

@@ -7,4 +7,5 @@ var (
 	StationDeclaration   = streamconfig.Declare[Settings](StationSetting)
 	ScheduleDeclaration  = streamconfig.Declare[Schedule](ScheduleSetting)
 	PresenterDeclaration = streamconfig.Declare[Presenter](PresenterPrefix)
+	ArchiveDeclaration   = streamconfig.Declare[Archive](ArchiveSetting)
 )

@@ -67,6 +67,8 @@ type actor struct {
 	hadNoMedia     bool          // the stream had carried no media when the last encoder connected
 	decidedEpoch   media.Epoch   // epoch of the last session that ended here; see initTalkFlag
 
+	dropoutsOf string // the session whose dropouts are being recorded, if any
+
 	departure DisconnectReason // how the last source left; 0 if none has
 	restart   *restart         // set while a broadcast of the previous process may be an earlier event
 

@@ -9,7 +9,8 @@ import (
 
 // A dropout is the time just after a show has lost its source. Listeners hear the fallback, but its
 // frames are flagged as unrecorded, and the cut before it is postponed. A source that returns
-// therefore continues the same recording, which holds none of the fallback on any node.
+// therefore continues the same recording, which holds none of the fallback on any node. The ingest
+// node keeps that fallback in a second recording, for the station's archive.
 
 // maxDropout is how long the source is expected back. It allows for a router or a laptop to restart.
 const maxDropout = 2 * time.Minute

@@ -57,6 +57,7 @@ func (a *actor) cutAndUnlock(ctx context.Context, s *Session) {
 	// fallback is left out of the recording.
 	if a.startsDropout(ctx, s) {
 		s.inDropout.Store(true)
+		a.recordDropouts(s)
 		a.unlockTransition()
 		return
 	}

@@ -32,6 +32,7 @@ type Catalog interface {
 	Replacements(ctx context.Context, session string) ([]catalog.Replacement, error)
 	ReplacedSessions(ctx context.Context) ([]string, error)
 	RecoverRecording(ctx context.Context, f catalog.FoundRecording) (*catalog.Video, error)
+	SaveDropouts(ctx context.Context, show string, r catalog.Recording) (*catalog.Video, error)
 	RecoverRollover(ctx context.Context, r catalog.Recording, next string, segment uint64) error
 	CorrectRecording(ctx context.Context, r catalog.Recording) (changed bool, err error)
 }

@@ -59,6 +59,20 @@ func (m *Manager) createVideo(ctx context.Context, session string, runs []record
 	if status.State == catalog.RecordingDiscarded || status.State == catalog.RecordingSaved {
 		return errLater
 	}
+	if show := runs[0].Run.DropoutOf; show != "" {
+		showStatus, err := m.Status(ctx, show)
+		if err != nil {
+			return err
+		}
+		if showStatus.State == catalog.RecordingOpen {
+			return errLater // there may be further dropouts
+		}
+		err = m.saveDropouts(ctx, show, CatalogEntry(session, summary))
+		// If the show's stream is gone, the recording is recovered like any other.
+		if !errors.Is(err, catalog.ErrNotFound) {
+			return err
+		}
+	}
 	v, err := m.opts.Catalog.RecoverRecording(ctx, catalog.FoundRecording{
 		Recording:  CatalogEntry(session, summary),
 		Node:       m.opts.Self,
@@ -73,6 +87,19 @@ func (m *Manager) createVideo(ctx context.Context, session string, runs []record
 	}
 	m.opts.Log.Warn("recording recovered",
 		"session", session, "video", v.UUID, "length", summary.Duration.Round(time.Second), "private", v.Privacy == catalog.Private)
+	m.Recovery.OnVideo(v.UUID)
+	return nil
+}
+
+// saveDropouts gives a video to the fallback that filled a show's dropouts.
+func (m *Manager) saveDropouts(ctx context.Context, show string, r catalog.Recording) error {
+	v, err := m.opts.Catalog.SaveDropouts(ctx, show, r)
+	if err != nil {
+		return err
+	}
+	if v == nil {
+		return errLater
+	}
 	m.Recovery.OnVideo(v.UUID)
 	return nil
 }

@@ -1,6 +1,7 @@
 package recording
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -35,7 +36,7 @@ func readHeader(f io.ReaderAt, name Name) (Run, error) {
 func openIndex(dir string, run *Run) (*index, error) {
 	name := run.Name
 	if run.cut != nil {
-		name = run.cut.source.Name
+		dir, name = cmp.Or(run.cut.dir, dir), run.cut.source.Name
 	}
 	f, err := os.Open(filepath.Join(dir, name+indexExt))
 	if err != nil {

@@ -30,6 +30,10 @@ type Recording struct {
 	shift         time.Duration // subtracted from decode times, so that a trimmed replay starts at 0
 	unshiftedFrom media.Epoch   // first epoch without shift; zero if shift applies to all
 
+	// isConcat is set for the result of Concat, which has no directory. Its runs never change either.
+	isConcat       bool
+	borrowedCaches []sampleCache // of the recordings that it reads
+
 	mu         sync.Mutex
 	headers    map[string]Run // cached headers, by name
 	runs       []Run          // sorted by compareRuns
@@ -60,8 +64,8 @@ const mtimeGranularity = time.Second
 
 // refresh rereads the directory if it may have changed.
 func (r *Recording) refresh() error {
-	if r.parent != nil {
-		return nil // a section's runs never change
+	if r.parent != nil || r.isConcat {
+		return nil // a view's runs never change
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()

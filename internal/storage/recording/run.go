@@ -36,6 +36,8 @@ type Run struct {
 	Feed string `json:"feed,omitempty"`
 	// RewindOnly is set if the broadcast saves no replay, so that the run must not be recovered.
 	RewindOnly bool `json:"rewindOnly,omitempty"`
+	// DropoutOf is set in a recording of the fallback that filled a show's dropouts. It is the show's session.
+	DropoutOf string `json:"dropoutOf,omitempty"`
 	// Date is the wall-clock time that corresponds to Start, a decode time on the epoch's clock.
 	Date  time.Time     `json:"date"`
 	Start time.Duration `json:"start"` // in ns

@@ -95,6 +95,8 @@ func isSampleRecord(b []byte) bool {
 type recordLocation struct {
 	offset int64
 	size   int
+	// borrowed is the cache that has the record, unless that is the recording's own.
+	borrowed sampleCache
 
 	salvaged []byte // if not nil, the encoded samples of a damaged segment, which replace the record
 }

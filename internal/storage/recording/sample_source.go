@@ -14,6 +14,8 @@ import (
 type sampleSource struct {
 	files Reader   // has the current piece and its open files
 	cache *os.File // nil if there is none
+	// borrowed is the path of that file, unless it is the recording's own cache.
+	borrowed sampleCache
 
 	number   int64 // of the current segment, or -1
 	position int   // of the current segment in its piece
@@ -32,6 +34,10 @@ func (m *MP4) openSamples() *sampleSource {
 
 func (s *sampleSource) close() {
 	s.files.closePiece()
+	s.closeCache()
+}
+
+func (s *sampleSource) closeCache() {
 	if s.cache != nil {
 		_ = s.cache.Close() // closing a read-only file cannot lose data
 	}
@@ -108,6 +114,11 @@ func (s *sampleSource) loadComplete() error {
 
 // readRecord reads a record into s.recorded, and reports whether it is the current segment's.
 func (s *sampleSource) readRecord(at recordLocation) bool {
+	if at.borrowed != noSampleCache && at.borrowed != s.borrowed {
+		s.closeCache()
+		s.borrowed = at.borrowed
+		s.cache, _ = os.Open(string(at.borrowed)) // without it, the media is read
+	}
 	if s.cache == nil || at.size == 0 {
 		return false
 	}

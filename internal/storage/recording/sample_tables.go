@@ -26,6 +26,7 @@ type sampleTables struct {
 	rendition   media.RenditionID
 	cache       sampleCache
 	remoteCache RemoteSampleCaches // may be nil
+	borrowed    []sampleCache      // see Recording.borrowedCaches
 
 	stamp uint64 // of the recording's files; see Stamp
 
@@ -75,6 +76,7 @@ func (r *Recording) sampleTablesOf(id media.RenditionID, m *MP4) *sampleTables {
 		cache:       r.sampleCache(id),
 		stamp:       stamp,
 		remoteCache: remoteCache,
+		borrowed:    r.borrowedCaches,
 		turn:        make(chan struct{}, 1),
 		tracks:      make([]trackTables, len(m.movie.tracks)),
 		encoders:    make([]trackEncoder, len(m.movie.tracks)),
@@ -114,7 +116,7 @@ func (t *sampleTables) build(ctx context.Context, m *MP4) error {
 		if t.remoteCache != nil {
 			_ = t.cache.fetch(t.remoteCache, t.rendition) // without it, the media is read
 		}
-		t.cached = t.cache.locate()
+		t.cached = t.locateRecords()
 	}
 	source := m.openSamples()
 	defer source.close()
@@ -132,6 +134,21 @@ func (t *sampleTables) build(ctx context.Context, m *MP4) error {
 		t.remoteCache.KeepSampleCache(t.rendition)
 	}
 	return nil
+}
+
+// locateRecords returns the locations of the records in all caches.
+func (t *sampleTables) locateRecords() map[sampleKey]recordLocation {
+	if len(t.borrowed) == 0 {
+		return t.cache.locate()
+	}
+	all := map[sampleKey]recordLocation{}
+	for _, cache := range t.borrowed {
+		for key, location := range cache.locate() {
+			location.borrowed = cache
+			all[key] = location
+		}
+	}
+	return all
 }
 
 // addSegment adds the next segment to the tables, and to the cache if that lacks it.

@@ -11,10 +11,11 @@ import (
 // runCut is the range of a recorded run's segments that a Section includes. It exists only for a
 // run that is partly included or retimed.
 type runCut struct {
-	source         Run   // the recorded run
-	skipped, count int   // number of segments before the range, and number within the range
-	first          entry // first entry of the range, as recorded
-	size           int64 // total size of the range's segments in bytes
+	source         Run    // the recorded run
+	dir            string // of the recorded run, if the view has runs of several recordings
+	skipped, count int    // number of segments before the range, and number within the range
+	first          entry  // first entry of the range, as recorded
+	size           int64  // total size of the range's segments in bytes
 }
 
 // parse decodes the entry at position i of the range. It adjusts the offset and the running totals

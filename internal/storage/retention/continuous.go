@@ -25,6 +25,7 @@ type RunningRecordings struct {
 		OpenSessions(ctx context.Context) ([]catalog.Session, error)
 		Continuation(ctx context.Context, session string) (catalog.Continuation, error)
 		RolledSessions(ctx context.Context, stream string, minLength time.Duration, now time.Time) ([]catalog.Session, error)
+		QuotaLeft(ctx context.Context, user int64) (bytes int64, isLimited bool, err error)
 	}
 	Store interface {
 		Size(session string) int64
@@ -140,8 +141,17 @@ func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog
 	if err != nil {
 		return nil, err
 	}
+	dropouts := map[string]catalog.Session{} // by the show's session
+	for video, r := range contents {
+		if r.DropoutOf != "" && r.Content == stations.Music {
+			dropouts[r.DropoutOf] = catalog.Session{UUID: r.Session, Replay: video}
+		}
+	}
 	byContent := map[stations.Content][]catalog.Session{}
 	for _, s := range all {
+		if music, ok := dropouts[s.UUID]; ok {
+			byContent[stations.Music] = append(byContent[stations.Music], music)
+		}
 		content := contents[s.Replay].Content
 		byContent[content] = append(byContent[content], s)
 	}

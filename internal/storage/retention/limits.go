@@ -16,10 +16,17 @@ const maxBatch = 20
 
 // replay is a candidate for deletion.
 type replay struct {
-	video   string // UUID
-	bytes   int64
-	age     time.Duration
-	station stations.Replay // zero for an ordinary replay
+	video    string // UUID
+	bytes    int64
+	age      time.Duration
+	station  stations.Replay // zero for an ordinary replay
+	keepDays int             // how long its station keeps music; 0 for no limit
+}
+
+// leftArchive reports whether the replay is music that its station no longer keeps. The age counts from the replay's
+// end, so all of it is at least that old.
+func (r replay) leftArchive() bool {
+	return r.station.Content == stations.Music && r.keepDays > 0 && r.age > time.Duration(r.keepDays)*day
 }
 
 // deletion is a replay that exceeds a limit.
@@ -53,8 +60,12 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read the settings: %w", err)
 	}
+	archiveDays, err := e.stations.ArchiveDays(ctx)
+	if err != nil {
+		return nil, err
+	}
 	limits := settings.Replays
-	if limits.MaxBytes == catalog.Unlimited && limits.MaxAge == 0 {
+	if limits.MaxBytes == catalog.Unlimited && limits.MaxAge == 0 && len(archiveDays) == 0 {
 		// There is no limit. Clear the warnings, and keep measuring ages in case one is set later.
 		e.updateWarnings(nil, limits)
 		if time.Since(e.agesMeasuredAt) >= idleMeasureInterval {
@@ -72,6 +83,7 @@ func (e *Enforcer) dueDeletions(ctx context.Context) ([]deletion, error) {
 	}
 	for i := range replays {
 		replays[i].station = contents[replays[i].video]
+		replays[i].keepDays = archiveDays[replays[i].station.Stream]
 	}
 	// Read the running recordings after the replays, so that a recording that has just ended is not
 	// counted twice.
@@ -96,7 +108,7 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 	// Replays that are too old are deleted first, then a station's music, and then all others.
 	rank := func(r replay) int {
 		switch {
-		case tooOld(r.age):
+		case tooOld(r.age), r.leftArchive():
 			return 0
 		case r.station.Content == stations.Music:
 			return 1
@@ -122,6 +134,8 @@ func applyLimits(replays []replay, limits catalog.ReplayLimits, reserved int64) 
 		switch {
 		case tooOld(r.age):
 			due = append(due, deletion{replay: r, reason: fmt.Sprintf("the replay was older than %v", limits.MaxAge)})
+		case r.leftArchive():
+			due = append(due, deletion{replay: r, reason: fmt.Sprintf("the replay was older than the archive's %d days", r.keepDays)})
 		case tooLarge(needed):
 			due = append(due, deletion{replay: r, reason: "replays exceeded this instance's storage limit"})
 		}

@@ -2,7 +2,8 @@
 // and the oldest replays when the total size is too large or the disk is full.
 //
 // A radio station's music is deleted before any other replay. Its episodes are never deleted for a
-// full disk, and a limit deletes them only after a warning.
+// full disk, and a limit deletes them only after a warning. A station may set how many days it
+// keeps: older music is then deleted, and a check predicts whether those days fit.
 package retention
 
 import (
@@ -15,6 +16,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/media"
 )
 
 // checkInterval is the interval at which the limits are checked.
@@ -31,6 +33,7 @@ type Catalog interface {
 // Stations tells music from episodes; stations.Store implements it.
 type Stations interface {
 	Replays(ctx context.Context) (map[string]stations.Replay, error)
+	ArchiveDays(ctx context.Context) (map[media.LiveID]int, error)
 }
 
 // Store deletes the files of deleted videos; replica.Manager implements it.

@@ -13,6 +13,7 @@ import (
 
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/media"
 	"shoal/internal/sys/clock"
 	"shoal/internal/testkit/assert"
 )
@@ -21,13 +22,14 @@ var now = time.Date(2030, 5, 1, 12, 0, 0, 0, time.UTC)
 
 // fakeStore is a catalog and a store.
 type fakeStore struct {
-	mu         sync.Mutex // the keeper and the test call concurrently
-	settings   catalog.Settings
-	videos     []catalog.Video
-	contents   map[string]stations.Replay
-	removed    []string
-	thumbnails []string
-	err        error
+	mu          sync.Mutex // the keeper and the test call concurrently
+	settings    catalog.Settings
+	videos      []catalog.Video
+	contents    map[string]stations.Replay
+	archiveDays map[media.LiveID]int
+	removed     []string
+	thumbnails  []string
+	err         error
 }
 
 func (s *fakeStore) RemovePosters(video string) error {
@@ -54,6 +56,10 @@ func (s *fakeStore) setError(err error) {
 
 func (s *fakeStore) Replays(context.Context) (map[string]stations.Replay, error) {
 	return s.contents, nil
+}
+
+func (s *fakeStore) ArchiveDays(context.Context) (map[media.LiveID]int, error) {
+	return s.archiveDays, nil
 }
 
 func (s *fakeStore) Video(_ context.Context, uuid string) (catalog.Video, error) {

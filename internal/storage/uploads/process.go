@@ -148,7 +148,8 @@ func (u *Uploads) failLost(ctx context.Context) error {
 			u.mu.Lock()
 			_, hasFile := u.files[upload.Video]
 			u.mu.Unlock()
-			if !hasFile {
+			// An episode from a station's archive has no file, and is copied straight into its recording.
+			if !hasFile && !u.Store.IsGrowing(upload.Session) {
 				reason = "The uploaded file is missing from the server. Upload it again."
 			}
 		} else if u.isNodeLost(upload.Node) {

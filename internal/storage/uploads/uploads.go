@@ -60,6 +60,7 @@ type Catalog interface {
 type Store interface {
 	Begin(session string) (dir string, err error)
 	MarkFinished(session string) error
+	IsGrowing(session string) bool
 	Free() (bytes int64, ok bool)
 	Err() error
 }

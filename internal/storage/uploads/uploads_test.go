@@ -149,6 +149,7 @@ func (w *fixture) UpdateVideo(_ context.Context, uuid string, c catalog.VideoCha
 func (w *fixture) Begin(session string) (string, error) { return filepath.Join(w.dir, session), nil }
 func (w *fixture) MarkFinished(string) error            { return nil }
 func (w *fixture) Err() error                           { return w.diskErr }
+func (w *fixture) IsGrowing(string) bool                { return false }
 func (w *fixture) Free() (int64, bool)                  { return w.free, w.free > 0 }
 
 func (w *fixture) Remove(session string) error {
