@@ -23,6 +23,8 @@ var storageFaults = []fault{
 	{check: "quota", name: "quota is used up", reason: "quota_exceeded", flags: shortGrace, arrange: usedUpQuota},
 	{check: "recovered_videos", name: "recording is unknown", reason: "videos_recovered", flags: shortGrace, arrange: unknownRecording},
 	{check: "episodes", name: "storage limit is too low", reason: "episodes_at_risk", flags: shortGrace, arrange: episodeOverLimit},
+	{check: "archive", name: "days do not fit", reason: "archive_too_large", arrange: archiveOverLimit},
+	{check: "archive", name: "replays are off", reason: "archive_not_saved", arrange: archiveWithoutReplays},
 	{check: "saved_captions", name: "journal is full", reason: "captions_dropped", arrange: fullCaptionJournal},
 	{check: "refusals", name: "refused talk is typed again", reason: "talk_in_doubt", arrange: retypedTalk},
 }
@@ -96,6 +98,35 @@ func episodeOverLimit(s *checkSite) scene {
 	return scene{
 		delay:   time.Minute, // the limits are enforced once a minute
 		breakIt: func() { s.limitReplays(1000) },
+	}
+}
+
+// archiveCheckInterval is how often the check "archive" runs.
+const archiveCheckInterval = 30 * time.Second
+
+// archivingStation creates a station that keeps a week of its output.
+func (s *checkSite) archivingStation() (stream string) {
+	stream, _ = s.newRecordedStream()
+	s.must("PUT", "/lives/"+stream+"/station", `{}`, nil)
+	s.must("PUT", "/lives/"+stream+"/archive", `{"days":7}`, nil)
+	return stream
+}
+
+func archiveOverLimit(s *checkSite) scene {
+	s.archivingStation()
+	return scene{
+		delay:   archiveCheckInterval,
+		breakIt: func() { s.limitReplays(1 << 30) },
+		repair:  func() { s.limitReplays(-1) },
+	}
+}
+
+func archiveWithoutReplays(s *checkSite) scene {
+	live := "/../videos/live/" + s.archivingStation()
+	return scene{
+		delay:   archiveCheckInterval,
+		breakIt: func() { s.must("PUT", live, `{"saveReplay":false}`, nil) },
+		repair:  func() { s.must("PUT", live, `{"saveReplay":true}`, nil) },
 	}
 }
 

@@ -26,7 +26,7 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 	}
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	for _, server := range n.servers {
-		if slices.Contains([]string{"captions", "titles", "play log", "presenters", "breaks", "dead air", "checks", "alerts", "radio listeners", "audience history"}, server.name) {
+		if slices.Contains([]string{"captions", "titles", "play log", "presenters", "breaks", "dead air", "checks", "alerts", "radio listeners", "audience history", "episodes from archives"}, server.name) {
 			g.add(server)
 		}
 	}

@@ -17,7 +17,7 @@ const (
 	Ordinary Content = iota
 	// Music is the time between a station's shows.
 	Music
-	// Episode is a show, or a station's replay that its owner has renamed or published by hand.
+	// Episode is a show, or a station's replay that its owner has renamed, edited on the timeline or published by hand.
 	Episode
 )
 

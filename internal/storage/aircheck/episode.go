@@ -51,15 +51,17 @@ type episodeReply struct {
 func (a *Archive) withoutTrimmed(clips []clip) ([]clip, error) {
 	var kept []clip
 	for _, c := range clips {
-		section, err := a.opts.Trims.Section(c.source.session)
+		section, err := a.opts.Trims.Section(c.source.recording)
 		if err != nil {
 			return nil, err
 		}
-		shown, err := within([]clip{c}, section)
+		shown, ok, err := c.Within(section)
 		if err != nil {
 			return nil, err
 		}
-		kept = append(kept, shown...)
+		if ok {
+			kept = append(kept, c.with(shown))
+		}
 	}
 	return kept, nil
 }
@@ -136,7 +138,7 @@ func (a *Archive) createVideo(c *api.Call, e episode, f file, title string) erro
 	if err != nil {
 		return err
 	}
-	return a.linkSources(ctx, e.video, f.clips)
+	return a.linkSources(ctx, station.LiveID(), e.video, f.clips)
 }
 
 // Run copies the episodes, one at a time, until ctx ends.

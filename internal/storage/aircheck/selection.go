@@ -73,20 +73,20 @@ func (a *Archive) selectPeriod(ctx context.Context, stream string, p Period) (*s
 func (a *Archive) addSession(selected *selection, s session) error {
 	period := Period{Start: s.start, End: s.end}
 	isNeeded := period.overlaps(selected.period)
-	if s.isDeleted && isNeeded {
+	if s.hasDeleted && isNeeded {
 		selected.missing = append(selected.missing, Gap{Period: period, Reason: gapDeleted})
 	}
 	var clips []clip
 	for _, src := range s.sources {
 		more, err := a.clipsOf(src)
 		if isNeeded && !src.isOptional {
-			selected.sessions = append(selected.sessions, src.session)
+			selected.sessions = append(selected.sessions, src.recording)
 		}
 		switch {
 		case err == nil:
 			clips = append(clips, more...)
 		case !isUnavailable(err):
-			return fmt.Errorf("read recording %s: %w", src.session, err)
+			return fmt.Errorf("read recording %s: %w", src.recording, err)
 		case isNeeded && !src.isOptional:
 			selected.missing = append(selected.missing, Gap{Period: period, Reason: gapUnavailable})
 		}
@@ -98,7 +98,7 @@ func (a *Archive) addSession(selected *selection, s session) error {
 	for _, c := range clips {
 		part, ok, err := c.Overlapping(selected.period.Start.Sub(c.start), selected.period.End.Sub(c.start))
 		if err != nil {
-			return fmt.Errorf("read recording %s: %w", c.source.session, err)
+			return fmt.Errorf("read recording %s: %w", c.source.recording, err)
 		}
 		if ok {
 			selected.clips = append(selected.clips, c.with(part))
@@ -109,10 +109,10 @@ func (a *Archive) addSession(selected *selection, s session) error {
 
 // clipsOf returns a recording's media, without their start.
 func (a *Archive) clipsOf(src source) ([]clip, error) {
-	if a.opts.Replicas.Truncated(src.session) {
+	if a.opts.Replicas.Truncated(src.recording) {
 		return nil, replica.ErrIncomplete
 	}
-	rec, err := a.opts.Replicas.Open(src.session)
+	rec, err := a.opts.Replicas.Open(src.recording)
 	if err != nil {
 		return nil, err
 	}
@@ -120,31 +120,26 @@ func (a *Archive) clipsOf(src source) ([]clip, error) {
 	if err != nil {
 		return nil, err
 	}
-	section, err := a.opts.Trims.Section(src.session)
+	section, err := a.opts.Trims.Section(src.recording)
 	if err != nil {
 		return nil, err
 	}
-	var clips []clip
-	for _, s := range passages {
-		clips = append(clips, clip{Passage: s, start: s.Date(), source: src})
+	end := src.to
+	if section.Limited { // later segments belong to the next session, or must not be recorded
+		end = min(end, section.Limit)
 	}
-	// The limit hides what belongs to the next session, or must not be recorded.
-	return within(clips, recording.Section{Limited: section.Limited, Limit: section.Limit})
-}
-
-// within returns the parts of some clips of one recording that lie in a section of it.
-func within(clips []clip, section recording.Section) ([]clip, error) {
-	var kept []clip
-	for _, c := range clips {
-		part, ok, err := c.Within(section)
+	var clips []clip
+	for _, p := range passages {
+		first := recording.Position{Epoch: p.First().Epoch, Number: src.from}
+		part, ok, err := p.Within(recording.Section{From: first, Limited: true, Limit: end})
 		if err != nil {
 			return nil, err
 		}
 		if ok {
-			kept = append(kept, c.with(part))
+			clips = append(clips, clip{Passage: part, source: src})
 		}
 	}
-	return kept, nil
+	return clips, nil
 }
 
 func isUnavailable(err error) bool {

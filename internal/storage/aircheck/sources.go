@@ -5,19 +5,20 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/media"
 	"shoal/internal/sys/effect"
 )
 
-// tables lists the shows that an episode from the archive has media of, with the range of their segments. If a person
-// deletes such a show, or trims it within that range, the episode becomes private in the same transaction. Privacy 3
-// is private. A show that was deleted only to free space withdraws nothing.
+// tables lists the recordings of shows that an episode from the archive has media of, with the range of their segments.
+// If a person deletes such a recording, or trims it within that range, the episode becomes private (3) in the same
+// transaction. A recording that was deleted only to free space, or replaced in an edit, withdraws nothing.
 const tables = `
 CREATE TABLE excerpt_source (
-	source TEXT NOT NULL, -- UUID of the show's replay
+	session TEXT NOT NULL,
 	video_id INTEGER NOT NULL REFERENCES video ON DELETE CASCADE,
 	from_segment INTEGER NOT NULL,
 	to_segment INTEGER NOT NULL,
-	PRIMARY KEY (source, video_id)
+	PRIMARY KEY (session, video_id, from_segment)
 ) STRICT, WITHOUT ROWID;
 CREATE INDEX excerpt_source_video ON excerpt_source (video_id);
 
@@ -25,20 +26,27 @@ CREATE TRIGGER excerpt_withdrawn AFTER UPDATE OF privacy ON video
 WHEN NEW.privacy = 3 AND NEW.id IN (SELECT video_id FROM excerpt_source) BEGIN
 	DELETE FROM video_password WHERE video_id = NEW.id;
 END;
-CREATE TRIGGER excerpt_source_deleted AFTER DELETE ON video WHEN OLD.uuid IN (SELECT source FROM excerpt_source) BEGIN
+CREATE TRIGGER excerpt_source_deleted AFTER DELETE ON recording
+WHEN OLD.session NOT IN (SELECT session FROM freed_recording) AND OLD.session NOT IN (SELECT session FROM replacement) BEGIN
 	UPDATE video SET privacy = 3, access = access + 1
-		WHERE privacy <> 3 AND id IN (SELECT video_id FROM excerpt_source WHERE source = OLD.uuid)
-			AND NOT EXISTS (SELECT 1 FROM freed_recording WHERE video = OLD.uuid);
-	DELETE FROM excerpt_source WHERE source = OLD.uuid;
+		WHERE privacy <> 3 AND id IN (SELECT video_id FROM excerpt_source WHERE session = OLD.session);
 END;
 CREATE TRIGGER excerpt_source_trimmed AFTER INSERT ON trim BEGIN
 	UPDATE video SET privacy = 3, access = access + 1 WHERE privacy <> 3 AND id IN (
-		SELECT e.video_id FROM recording r CROSS JOIN video v ON v.id = r.video_id CROSS JOIN excerpt_source e ON e.source = v.uuid
-		WHERE r.session = NEW.session
-			AND (NEW.section ->> '$.from.number' > e.from_segment OR NEW.section ->> '$.to.number' < e.to_segment));
+		SELECT video_id FROM excerpt_source WHERE session = NEW.session
+			AND (NEW.section ->> '$.from.number' > from_segment OR NEW.section ->> '$.to.number' < to_segment));
+END;
+-- A to_segment of -1 in replacement means no end.
+CREATE TRIGGER excerpt_source_replaced AFTER INSERT ON replacement BEGIN
+	INSERT INTO excerpt_source
+		SELECT NEW.successor, video_id, max(from_segment, NEW.from_segment),
+			iif(NEW.to_segment < 0, to_segment, min(to_segment, NEW.to_segment))
+		FROM excerpt_source WHERE session = NEW.session
+			AND to_segment > NEW.from_segment AND (NEW.to_segment < 0 OR from_segment < NEW.to_segment)
+		ON CONFLICT DO NOTHING;
 END;`
 
-// Register adds the table and the command. The catalog, its deletions and package trim must be registered first.
+// Register adds the table and the command. The catalog, its deletions, and package trim with its cuts must be registered first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "aircheck", Steps: []string{tables}})
 	reg.AddSince(state.CommandSet070, linkExcerpt{})
@@ -50,11 +58,11 @@ type linkExcerpt struct {
 	Sources []excerptSource `json:"sources"`
 }
 
-// excerptSource names the segments [From, To) of a replay.
+// excerptSource names the segments [From, To) of a recording.
 type excerptSource struct {
-	Video string `json:"video"`
-	From  uint64 `json:"from"`
-	To    uint64 `json:"to"`
+	Session string `json:"session"`
+	From    uint64 `json:"from"`
+	To      uint64 `json:"to"`
 }
 
 func (linkExcerpt) Kind() string { return "aircheck.excerpt.link/1" }
@@ -69,7 +77,7 @@ func (c linkExcerpt) Apply(tx *state.Tx) (any, error) {
 	}
 	for _, s := range c.Sources {
 		_, err := tx.Exec(`INSERT INTO excerpt_source SELECT ?, id, ?, ? FROM video WHERE uuid = ? ON CONFLICT DO NOTHING`,
-			s.Video, int64(s.From), int64(s.To), c.Video)
+			s.Session, int64(s.From), int64(s.To), c.Video)
 		if err != nil {
 			return nil, err
 		}
@@ -79,21 +87,26 @@ func (c linkExcerpt) Apply(tx *state.Tx) (any, error) {
 
 // linkSources records the replays that an episode has media of. It leaves out private music, whose deletion takes
 // nothing from any audience.
-func (a *Archive) linkSources(ctx context.Context, video string, clips []clip) error {
+func (a *Archive) linkSources(ctx context.Context, stream media.LiveID, video string, clips []clip) error {
 	contents, err := a.opts.Stations.Replays(ctx)
 	if err != nil {
 		return err
 	}
+	station, err := a.opts.Stations.Get(ctx, stream)
+	if err != nil {
+		return err
+	}
+	publishesMusic := !station.Station.ShowsOnly()
 	cmd := linkExcerpt{Video: video}
 	index := map[string]int{} // into cmd.Sources, by session
 	for _, c := range clips {
-		if r, ok := contents[c.source.video]; ok && r.Content == stations.Music {
+		if c.source.isDropout || contents[c.source.video].Content == stations.Music && !publishesMusic {
 			continue
 		}
-		i, ok := index[c.source.session]
+		i, ok := index[c.source.recording]
 		if !ok {
-			i, index[c.source.session] = len(cmd.Sources), len(cmd.Sources)
-			cmd.Sources = append(cmd.Sources, excerptSource{Video: c.source.video, From: c.First().Number})
+			i, index[c.source.recording] = len(cmd.Sources), len(cmd.Sources)
+			cmd.Sources = append(cmd.Sources, excerptSource{Session: c.source.recording, From: c.First().Number})
 		}
 		cmd.Sources[i].To = c.End().Number
 	}

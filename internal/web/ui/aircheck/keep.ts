@@ -1,0 +1,47 @@
+// The card that sets how many days of its output a station keeps, and says how many fit.
+import { call } from "../api/call.ts";
+import type { Reply } from "../api/types.ts";
+import { confirmed } from "../confirm.ts";
+import { el } from "../dom.ts";
+import { onSubmit } from "../form.ts";
+import { bytes, number } from "../i18n.ts";
+import { card } from "../station/parts.ts";
+import { row, text } from "../studio/panel.ts";
+
+type Space = Reply<"getArchiveSpace">;
+
+function describe({ days, fitDays, limit, bytesPerDay, savesReplays }: Space): HTMLElement[] {
+  if (!savesReplays) return [text("p", "aircheck.keep.off", { class: "notice" })];
+  const rate = text("p", "aircheck.keep.rate", {}, { size: bytes(bytesPerDay) });
+  if (!limit) return [rate];
+  const fit = text("p", `aircheck.keep.fit.${limit}`, {}, { n: number(fitDays) });
+  if (days <= fitDays) return [rate, fit];
+  return [rate, fit, text("p", "aircheck.keep.short", { class: "notice" })];
+}
+
+/** @param api the path of the archive's setting */
+export async function keepCard(api: string): Promise<HTMLElement> {
+  const load = () => call<Space>("GET", `${api}/space`);
+  let space = await load();
+  const days = el("input", { id: "archive-days", name: "days", type: "number", min: "1", max: "3650", inputmode: "numeric" });
+  days.value = space.days > 0 ? String(space.days) : "";
+  const forecast = el("div", { id: "archive-forecast", role: "status" });
+  const draw = () => forecast.replaceChildren(...describe(space));
+  const save = text("button", "form.save", { type: "submit", class: "button" });
+  const form = el("form", { class: "form" }, row("aircheck.keep.days", days, "aircheck.keep.hint"), el("div", { class: "form-actions" }, save));
+  onSubmit(form, {
+    send: async (_, keepUnsaved) => {
+      const wanted = Number(days.value);
+      const keepsLess = wanted > 0 && (space.days === 0 || wanted < space.days);
+      const question = { title: "aircheck.keep.confirm", text: "aircheck.keep.confirm.text", yes: "aircheck.keep.confirm.yes" } as const;
+      if (keepsLess && !(await confirmed({ ...question, args: { n: number(wanted) } }))) return keepUnsaved();
+      await (wanted > 0 ? call("PUT", api, { json: { days: wanted } }) : call("DELETE", api));
+      space = await load();
+      draw();
+      return "form.saved";
+    },
+  });
+  draw();
+  document.addEventListener("shoal:language", draw);
+  return card("archive-keep", "aircheck.keep", forecast, form);
+}
