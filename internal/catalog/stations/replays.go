@@ -38,6 +38,7 @@ type replayRow struct {
 	duration           time.Duration
 	isPrivate          bool
 	isRenamed          bool
+	isEdited           bool // on the timeline, so it may have any session's media
 	isShow             bool
 	betweenShows       bool // false if the stream had no schedule
 }
@@ -49,7 +50,7 @@ func (r replayRow) content(stream Stream) Content {
 		return Episode
 	case stream.Station == nil && stream.Schedule == nil:
 		return Ordinary
-	case r.isRenamed:
+	case r.isRenamed, r.isEdited:
 		return Episode
 	// A station that publishes only its shows saves its music as private. If such a replay is not
 	// private, the owner has published it by hand.
@@ -66,7 +67,8 @@ func (r replayRow) content(stream Stream) Content {
 // Replays returns the replays that hold music or an episode, by UUID.
 func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 	scan := func(row state.Row) (r replayRow, err error) {
-		err = row.Scan(&r.video, &r.stream, &r.session, &r.dropoutOf, &r.duration, &r.isPrivate, &r.isRenamed, &r.isShow, &r.betweenShows)
+		err = row.Scan(&r.video, &r.stream, &r.session, &r.dropoutOf, &r.duration,
+			&r.isPrivate, &r.isRenamed, &r.isEdited, &r.isShow, &r.betweenShows)
 		return r, err
 	}
 	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
@@ -74,19 +76,25 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		if err != nil {
 			return nil, err
 		}
+		parts, err := partsTable(ctx, q)
+		if err != nil {
+			return nil, err
+		}
 		// In the query, v is the replay and e names the show of its session. The name is empty
 		// between shows, and e is NULL if no show was recorded for the session. The music of a show's
 		// dropouts counts as between shows. A replay counts as renamed if its name does not match
 		// the pattern defaultName.
-		return state.List(ctx, q, "replays of stations", scan, `WITH `+dropouts+`,
+		return state.List(ctx, q, "replays of stations", scan, `WITH `+dropouts+`, `+parts+`,
 			replay (video_id, stream_id, dropout_of, show) AS (
 				SELECT v.id, s.video_id, '', e.name
 					FROM session s CROSS JOIN video v ON v.uuid = s.replay LEFT JOIN episode e ON e.session_id = s.id
 					WHERE s.replay <> ''
-				UNION ALL SELECT d.video_id, s.video_id, s.uuid, '' FROM dropout_replay d CROSS JOIN session s ON s.id = d.session_id)
+				UNION ALL SELECT d.video_id, s.video_id, s.uuid, '' FROM dropout_replay d CROSS JOIN session s ON s.id = d.session_id
+				UNION ALL SELECT video_id, stream_id, '', NULL FROM edited)
 			SELECT v.uuid, stream.uuid, (SELECT COALESCE(MIN(session), '') FROM recording WHERE video_id = v.id), r.dropout_of,
 				(SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
-				v.privacy = ?, v.name NOT GLOB ?, COALESCE(r.show <> '', FALSE), r.show IS ''
+				v.privacy = ?, v.name NOT GLOB ?, v.id IN (SELECT video_id FROM edited),
+				COALESCE(r.show <> '', FALSE), r.show IS ''
 			FROM replay r
 			CROSS JOIN video v ON v.id = r.video_id
 			CROSS JOIN video stream ON stream.id = r.stream_id`, catalog.Private, defaultName)
@@ -112,6 +120,17 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		}
 	}
 	return replays, nil
+}
+
+// partsTable returns SQL for a WITH clause that defines the table edited, which lists the replays that were edited
+// on a timeline. It is empty until every node can do that.
+func partsTable(ctx context.Context, q state.Querier) (string, error) {
+	exists, err := state.HasTable(ctx, q, "replay_part")
+	if exists {
+		return `edited (video_id, stream_id) AS (SELECT r.video_id, s.video_id
+			FROM replay_part p CROSS JOIN recording r ON r.session = p.recording CROSS JOIN session s ON s.uuid = p.session)`, nil
+	}
+	return `edited (video_id, stream_id) AS (SELECT 0, 0 WHERE 0)`, err
 }
 
 // MusicKept returns the total length of a station's recordings of music.

@@ -36,6 +36,9 @@ func place(clips []clip, s session) {
 	last := clips[len(clips)-1]
 	fromEnd := s.end.Sub(last.Date().Add(last.Duration()))
 	earliest, shift := s.start, s.start.Sub(clips[0].Date())
+	if clips[0].source.isDropout { // the show's start is deleted
+		shift = fromEnd
+	}
 	for i := range clips {
 		c := &clips[i]
 		c.start = earliest

@@ -1,6 +1,7 @@
 // A station's archive, on its timeline.
 import { call, failed, path } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
+import { getVideo } from "../api/videos.ts";
 import { find } from "../dom.ts";
 import "../words/aircheck.ts";
 import { keepCard } from "./keep.ts";
@@ -25,8 +26,9 @@ async function isStation(api: string): Promise<boolean> {
 }
 
 /** Shows the archive if the stream is a station. */
-export async function showArchive(stream: { uuid: string; name: string; isLive: boolean }): Promise<void> {
-  const api = path`/api/v1/shoal/lives/${stream.uuid}`;
+export async function showArchive(uuid: string): Promise<void> {
+  const api = path`/api/v1/shoal/lives/${uuid}`;
+  const stream = await getVideo(uuid);
   if (!stream.isLive || !(await isStation(api))) return;
   range = new RangeCard(`${api}/archive`, stream.name);
   const now = new Date();

@@ -1,4 +1,5 @@
 // A stream's timeline (/studio/ID/timeline): everything that it recorded, by the clock.
+import { showArchive } from "../aircheck/archive.ts";
 import { path } from "../api/call.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -26,3 +27,4 @@ find("#timeline-loading").hidden = true;
 say(find("#name"), "timeline.heading", { name: timeline.name });
 nameTab(t("timeline.heading", { name: timeline.name }));
 find<HTMLAnchorElement>("#studio").href = path`/studio/${timeline.stream}`;
+await showArchive(timeline.stream);

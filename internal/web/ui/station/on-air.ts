@@ -195,7 +195,7 @@ export async function showOnAir({ uuid, api }: Station): Promise<Node[]> {
   find("#page-actions").append(stop);
   const page = text("a", "station.page", { class: "button", href: path`/w/${uuid}` });
   const listen = card("listen", "station.listen", address, el("div", { class: "form-actions" }, page));
-  const details = el("div", {}, listen, recordingsCard(api));
+  const details = el("div", {}, listen, recordingsCard(api, uuid));
   return [
     stopFailure,
     steps,
