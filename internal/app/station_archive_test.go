@@ -106,7 +106,9 @@ func (r *radio) decodeTones(file string) (tones []heardTone) {
 func (r *radio) expectTones(what, path string, want ...heardTone) {
 	r.Helper()
 	got := r.decodeTones(r.call("GET", path, "", nil))
-	isClose := func(a, b heardTone) bool { return a.hz == b.hz && math.Abs(a.seconds-b.seconds) <= max(2.2, b.seconds*0.03) }
+	isClose := func(a, b heardTone) bool {
+		return a.hz == b.hz && math.Abs(a.seconds-b.seconds) <= max(2.2, b.seconds*0.03)
+	}
 	if !slices.EqualFunc(got, want, isClose) {
 		r.Errorf("%s has the tones %v, want %v", what, got, want)
 	}
@@ -271,6 +273,14 @@ func TestStationArchiveOfTwoFormats(t *testing.T) {
 			r.request("POST", "/api/v1/shoal/studio/"+h.uuid+"/end", "application/json", "")
 			time.Sleep(20 * time.Second)
 		}
+		// An edit of the timeline replaces the first two recordings by three others.
+		var timeline struct{ Version string }
+		r.call("GET", h.api+"/timeline", "", &timeline)
+		part := fmt.Sprintf(`{"start": %q, "end": %q}`, start.Add(4*time.Second).Format(time.RFC3339), start.Add(36*time.Second).Format(time.RFC3339))
+		r.call("POST", h.api+"/timeline/edit", fmt.Sprintf(`{"version": %q, "parts": [%s]}`, timeline.Version, part), nil)
+		time.Sleep(10 * time.Second)
+		h.equal(len(r.replaysNamed("Harbor Radio")), "4")
+
 		all := rangeQuery(start, r.now())
 		var got archiveRange
 		r.call("GET", h.api+"/archive/range"+all, "", &got)
@@ -284,6 +294,12 @@ func TestStationArchiveOfTwoFormats(t *testing.T) {
 		r.expectTones("the first file", h.api+"/archive/download"+all, heardTone{beforeHz, 10}, heardTone{afterHz, 10})
 		r.expectTones("the second file", h.api+"/archive/download"+all+"&file=1", heardTone{musicHz, 10})
 		r.refuses("POST", h.api+"/archive/episodes"+all, `{"title": "Both"}`, "cannot be joined")
+
+		// What a person has edited does not count as music.
+		var music struct{ KeptSeconds int }
+		if r.call("GET", h.api+"/music-replays", "", &music); music.KeptSeconds > 10 {
+			t.Errorf("%d s count as music, want only the third broadcast", music.KeptSeconds)
+		}
 
 		var created struct{ Video string }
 		r.call("POST", h.api+"/archive/episodes"+rangeQuery(start.Add(4*time.Second), start.Add(50*time.Second)), `{"title": "AAC"}`, &created)

@@ -22,7 +22,7 @@ func (n *Node) RunWithoutSockets(ctx context.Context) error {
 	g.add(untilCanceled("recording replication", n.replicas.Run))
 	splitter := &trim.Splitter{
 		Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts},
-		OnAir: func() bool { return len(n.hub.Streams()) > 0 },
+		OnAir:  func() bool { return len(n.hub.Streams()) > 0 },
 		Files:  n.store, Replicas: n.replicas, Log: n.log,
 	}
 	g.add(untilCanceled("replay splitting", splitter.Run))

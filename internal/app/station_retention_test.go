@@ -52,10 +52,10 @@ func TestStorageLimitDeletesMusicBeforeEpisodes(t *testing.T) {
 		setLimit(catalog.Unlimited)
 		expect(true, false)
 
-		// Everything but the last minute of music fits, which is newer than the episode.
-		used, replays, err := videos.ReplayUsage(t.Context())
+		// The episode fits, but not the last minute of music, which is newer.
+		episode, err := videos.Video(t.Context(), r.replaysNamed("Jazz")[0].UUID)
 		assert.NoError(r, err)
-		setLimit(used - replays[len(replays)-1].Recordings[0].Bytes/2)
+		setLimit(episode.Recordings[0].Bytes * 3 / 2)
 		expect(false, false)
 
 		setLimit(1000)

@@ -32,8 +32,9 @@ func TestStationArchivePage(t *testing.T) {
 	p := s.openAs(me, browser.Emulation{Width: 1366, Height: 900})
 	saved := p.SaveDownloads()
 	p.Goto(s.URL + "/station/on-air")
-	p.Wait(waitTimeout, visible("#recordings a"))
+	p.Wait(waitTimeout, `document.querySelector("#recordings a")`)
 	p.Click("#recordings a")
+	p.Wait(waitTimeout, `document.querySelector("#archive-keep") && document.querySelector("#archive-gaps")`)
 	p.Wait(waitTimeout, contains("#archive-summary", "A download skips the gaps.")+" && "+contains("#archive-gaps", "off the air"))
 
 	p.Click("#archive-downloads button")

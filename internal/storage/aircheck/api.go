@@ -105,7 +105,7 @@ func (a *Archive) selectRange(c *api.Call, q rangeQuery) (*selection, error) {
 	if err := c.CheckConfigure(); err != nil {
 		return nil, err
 	}
-	return a.selectPeriod(c.Context(), c.Video.UUID, Period{Start: q.From, End: q.To})
+	return a.selectPeriod(c.Context(), c.Video.ID, Period{Start: q.From, End: q.To})
 }
 
 // selectComplete is like selectRange, but fails if this node lacks a recording. A file would hide that.

@@ -1,8 +1,11 @@
 package aircheck
 
 import (
+	"cmp"
+	"slices"
 	"time"
 
+	"shoal/internal/event/talks"
 	"shoal/internal/storage/recording"
 )
 
@@ -33,9 +36,13 @@ func place(clips []clip, s session) {
 	if len(clips) == 0 {
 		return
 	}
+	if s.placement != nil {
+		placeEdited(clips, s.Start, s.placement.Resumes)
+		return
+	}
 	last := clips[len(clips)-1]
-	fromEnd := s.end.Sub(last.Date().Add(last.Duration()))
-	earliest, shift := s.start, s.start.Sub(clips[0].Date())
+	fromEnd := s.End.Sub(last.Date().Add(last.Duration()))
+	earliest, shift := s.Start, s.Start.Sub(clips[0].Date())
 	if clips[0].source.isDropout { // the show's start is deleted
 		shift = fromEnd
 	}
@@ -44,11 +51,36 @@ func place(clips []clip, s session) {
 		c.start = earliest
 		for _, candidate := range []time.Duration{0, shift, fromEnd} {
 			start := c.Date().Add(candidate)
-			if !start.Before(earliest.Add(-clockTolerance)) && !start.Add(c.Duration()).After(s.end.Add(clockTolerance)) {
+			if !start.Before(earliest.Add(-clockTolerance)) && !start.Add(c.Duration()).After(s.End.Add(clockTolerance)) {
 				c.start = start
 				break
 			}
 		}
 		earliest, shift = c.end(), c.start.Sub(c.Date())
 	}
+}
+
+// placeEdited places the clips of a part as its timeline does.
+func placeEdited(clips []clip, start time.Time, resumes []talks.Resumption) {
+	next := start
+	for i := range clips {
+		c := &clips[i]
+		c.start = next
+		if j := slices.IndexFunc(resumes, func(r talks.Resumption) bool { return r.Segment == c.First().Number }); j >= 0 {
+			c.start = start.Add(resumes[j].At)
+		}
+		next = c.end()
+	}
+}
+
+func byPosition(a, b clip) int {
+	return cmp.Or(a.First().Epoch.Compare(b.First().Epoch), cmp.Compare(a.First().Number, b.First().Number))
+}
+
+// byTime orders clips of different sessions. Their times can be a few seconds off, so close ones go by position.
+func byTime(a, b clip) int {
+	if a.start.Sub(b.start).Abs() < clockTolerance {
+		return byPosition(a, b)
+	}
+	return a.start.Compare(b.start)
 }

@@ -3,15 +3,13 @@ package aircheck
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"io/fs"
 	"slices"
 	"time"
 
-	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 	"shoal/internal/storage/replica"
+	"shoal/internal/storage/trim"
 )
 
 const (
@@ -56,7 +54,7 @@ func (s *selection) isComplete() bool {
 }
 
 // selectPeriod finds a station's media in a period. It includes what trims hide, because listeners heard that too.
-func (a *Archive) selectPeriod(ctx context.Context, stream string, p Period) (*selection, error) {
+func (a *Archive) selectPeriod(ctx context.Context, stream int64, p Period) (*selection, error) {
 	sessions, err := a.sessions(ctx, stream, p)
 	if err != nil {
 		return nil, err
@@ -67,14 +65,15 @@ func (a *Archive) selectPeriod(ctx context.Context, stream string, p Period) (*s
 			return nil, err
 		}
 	}
+	slices.SortStableFunc(selected.clips, byTime)
+	slices.SortStableFunc(selected.missing, func(x, y Gap) int { return x.Start.Compare(y.Start) })
 	return selected, nil
 }
 
 func (a *Archive) addSession(selected *selection, s session) error {
-	period := Period{Start: s.start, End: s.end}
-	isNeeded := period.overlaps(selected.period)
+	isNeeded := s.overlaps(selected.period)
 	if s.hasDeleted && isNeeded {
-		selected.missing = append(selected.missing, Gap{Period: period, Reason: gapDeleted})
+		selected.missing = append(selected.missing, Gap{Period: s.Period, Reason: gapDeleted})
 	}
 	var clips []clip
 	for _, src := range s.sources {
@@ -85,15 +84,13 @@ func (a *Archive) addSession(selected *selection, s session) error {
 		switch {
 		case err == nil:
 			clips = append(clips, more...)
-		case !isUnavailable(err):
+		case !trim.IsUnavailable(err):
 			return fmt.Errorf("read recording %s: %w", src.recording, err)
 		case isNeeded && !src.isOptional:
-			selected.missing = append(selected.missing, Gap{Period: period, Reason: gapUnavailable})
+			selected.missing = append(selected.missing, Gap{Period: s.Period, Reason: gapUnavailable})
 		}
 	}
-	slices.SortStableFunc(clips, func(x, y clip) int {
-		return cmp.Or(x.First().Epoch.Compare(y.First().Epoch), cmp.Compare(x.First().Number, y.First().Number))
-	})
+	slices.SortStableFunc(clips, byPosition)
 	place(clips, s)
 	for _, c := range clips {
 		part, ok, err := c.Overlapping(selected.period.Start.Sub(c.start), selected.period.End.Sub(c.start))
@@ -124,14 +121,11 @@ func (a *Archive) clipsOf(src source) ([]clip, error) {
 	if err != nil {
 		return nil, err
 	}
-	end := src.to
-	if section.Limited { // later segments belong to the next session, or must not be recorded
-		end = min(end, section.Limit)
-	}
+	// The limit hides what belongs to the next session, or must not be recorded.
+	limit := recording.Section{Limited: section.Limited, Limit: section.Limit}
 	var clips []clip
 	for _, p := range passages {
-		first := recording.Position{Epoch: p.First().Epoch, Number: src.from}
-		part, ok, err := p.Within(recording.Section{From: first, Limited: true, Limit: end})
+		part, ok, err := p.Within(limit)
 		if err != nil {
 			return nil, err
 		}
@@ -140,11 +134,6 @@ func (a *Archive) clipsOf(src source) ([]clip, error) {
 		}
 	}
 	return clips, nil
-}
-
-func isUnavailable(err error) bool {
-	reasons := []error{blob.ErrNotFound, fs.ErrNotExist, replica.ErrUnreachable, replica.ErrIncomplete}
-	return slices.ContainsFunc(reasons, func(reason error) bool { return errors.Is(err, reason) })
 }
 
 // gaps returns the parts of the period up to now that have no media, in order.

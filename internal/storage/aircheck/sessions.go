@@ -2,71 +2,91 @@ package aircheck
 
 import (
 	"context"
-	"errors"
 	"time"
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/event/talks"
 	"shoal/internal/live/broadcast"
 )
 
-// session is one of a station's sessions, with the recordings that have its media.
+// session is one of a station's sessions, with the recordings that have its media. A part that was cut on the timeline
+// takes the place of a session too.
 type session struct {
-	uuid       string
-	start, end time.Time // the catalog corrects these when the clock is corrected
+	Period     // the catalog corrects its dates when the clock is corrected
 	sources    []source
-	hasDeleted bool // some or all of its own media is gone
+	hasDeleted bool // some or all of its media is gone
+
+	uuid      string           // empty for a part
+	placement *talks.Placement // nil unless it is a part
 }
 
-// source names the segments [from, to) of a recording.
+// source is a recording.
 type source struct {
 	recording string // the session that names it
-	from, to  uint64
 	video     string // UUID; empty until the recording has one
 	isDropout bool
 	// isOptional is set if the recording may not exist, because nothing has been committed about it.
 	isOptional bool
 }
 
-// sessions lists the sessions of a stream that may have media in a period, in order.
-func (a *Archive) sessions(ctx context.Context, stream string, p Period) ([]session, error) {
+// sessions lists the sessions of a stream that may have media in a period, in order, and then its edited parts.
+func (a *Archive) sessions(ctx context.Context, stream int64, p Period) ([]session, error) {
+	p = Period{Start: p.Start.Add(-clockTolerance), End: p.End.Add(clockTolerance)}
 	now := a.opts.Now()
 	scan := func(row state.Row) (s session, err error) {
 		var start, end int64
 		err = row.Scan(&s.uuid, &start, &end)
-		s.start, s.end = time.UnixMilli(start).UTC(), time.UnixMilli(end).UTC()
+		s.Start, s.End = time.UnixMilli(start).UTC(), time.UnixMilli(end).UTC()
 		if end == 0 {
-			s.end = now
+			s.End = now
 		}
 		return s, err
 	}
 	all, err := state.Get(ctx, a.opts.State, func(q state.Querier) ([]session, error) {
 		return state.List(ctx, q, "sessions of an archive", scan, `SELECT uuid, start_at, end_at FROM session
-			WHERE video_id = (SELECT id FROM video WHERE uuid = ?1) AND save_replay AND start_at < ?3 AND (end_at = 0 OR end_at > ?2)
-			ORDER BY id`, stream, p.Start.Add(-clockTolerance).UnixMilli(), p.End.Add(clockTolerance).UnixMilli())
+			WHERE video_id = ?1 AND save_replay AND start_at < ?3 AND (end_at = 0 OR end_at > ?2) ORDER BY id`,
+			stream, p.Start.UnixMilli(), p.End.UnixMilli())
 	})
 	if err != nil {
 		return nil, err
 	}
 	for i := range all {
 		s := &all[i]
-		own := source{recording: s.uuid, to: catalog.NoEndSegment}
-		dropouts := source{recording: broadcast.DropoutSession(s.uuid), to: catalog.NoEndSegment, isDropout: true}
-		if err := errors.Join(a.addSource(ctx, s, own), a.addSource(ctx, s, dropouts)); err != nil {
-			return nil, err
+		for _, src := range []source{{recording: s.uuid}, {recording: broadcast.DropoutSession(s.uuid), isDropout: true}} {
+			if err := a.addSource(ctx, s, src); err != nil {
+				return nil, err
+			}
 		}
 	}
-	return all, nil
+	parts, err := a.editedParts(ctx, stream, p)
+	return append(all, parts...), err
 }
 
-// addSource adds a recording to a session, or else those that have replaced it in an edit of the timeline.
+// editedParts lists the parts in a period whose recordings have replaced those of sessions.
+func (a *Archive) editedParts(ctx context.Context, stream int64, p Period) ([]session, error) {
+	parts, err := state.Get(ctx, a.opts.State, func(q state.Querier) ([]talks.Part, error) { return talks.Parts(ctx, q, stream) })
+	var edited []session
+	for _, part := range parts {
+		period := Period{Start: part.Start, End: part.End}
+		if part.Recording != "" && part.Recording != part.Session && period.overlaps(p) {
+			src := source{recording: part.Recording, video: part.Video}
+			edited = append(edited, session{Period: period, sources: []source{src}, placement: &part.Placement})
+		}
+	}
+	return edited, err
+}
+
+// addSource adds a recording to a session, unless it was deleted or replaced.
 func (a *Archive) addSource(ctx context.Context, s *session, src source) error {
 	status, err := a.opts.Replicas.Lifecycle.Status(ctx, src.recording)
 	if err != nil {
 		return err
 	}
 	if status.State == catalog.RecordingDiscarded {
-		return a.addSuccessors(ctx, s, src)
+		isDeleted, err := a.lostMedia(ctx, src.recording)
+		s.hasDeleted = s.hasDeleted || isDeleted
+		return err
 	}
 	v, err := a.opts.Catalog.VideoOfRecording(ctx, src.recording)
 	if catalog.IgnoreNotFound(err) != nil {
@@ -78,20 +98,24 @@ func (a *Archive) addSource(ctx context.Context, s *session, src source) error {
 	return nil
 }
 
-func (a *Archive) addSuccessors(ctx context.Context, s *session, src source) error {
-	replacements, err := a.opts.Catalog.Replacements(ctx, src.recording)
+// lostMedia reports whether a recording was deleted, or any of those that have replaced it.
+func (a *Archive) lostMedia(ctx context.Context, recording string) (bool, error) {
+	replacements, err := a.opts.Catalog.Replacements(ctx, recording)
 	if err != nil {
-		return err
+		return false, err
 	}
-	s.hasDeleted = s.hasDeleted || len(replacements) == 0
+	if len(replacements) == 0 {
+		status, err := a.opts.Replicas.Lifecycle.Status(ctx, recording)
+		return status.State == catalog.RecordingDiscarded, err
+	}
 	for _, r := range replacements {
-		successor := source{recording: r.Successor, from: max(src.from, r.From), to: min(src.to, r.To), isDropout: src.isDropout}
-		if successor.from >= successor.to {
-			continue
+		isLost, err := a.lostMedia(ctx, r.Successor)
+		if err != nil {
+			return false, err
 		}
-		if err := a.addSource(ctx, s, successor); err != nil {
-			return err
+		if isLost {
+			return true, nil
 		}
 	}
-	return nil
+	return false, nil
 }

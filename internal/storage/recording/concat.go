@@ -40,7 +40,7 @@ func CopyPassages(dir string, all []Passage, check func() error) error {
 	for i, s := range all {
 		piece, err := s.piece(i > 0 && !s.Continues(all[i-1]))
 		if err == nil {
-			err = s.rec.copyRun(dir, s.run, piece, check)
+			err = s.rec.copyRun(dir, s.run, piece, func(int64) error { return check() })
 		}
 		if err != nil {
 			return fmt.Errorf("copy run %s of %s: %w", s.run.Name, filepath.Base(s.rec.dir), err)
