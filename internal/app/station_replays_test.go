@@ -90,7 +90,9 @@ func TestStationPublishesOnlyShows(t *testing.T) {
 			}
 		}
 		// The early show was cut by the clock while everything was published, so it starts with music.
-		if want := []string{"Harbor Radio 3", "Early 3", "Harbor Radio 3", "Late 1", "Harbor Radio 3"}; !slices.Equal(got, want) {
+		// The two minutes of music after Anna left are a replay of their own.
+		want := []string{"Harbor Radio 3", "Early 3", "Harbor Radio 3", "Late 1", "Harbor Radio 3", "Harbor Radio 3"}
+		if !slices.Equal(got, want) {
 			t.Errorf("the replays and their privacy are %q, want %q", got, want)
 		}
 		expect("GET", "/listener-hours", "", `"months":[{"month":"2027-03","hours":0,"seconds":0,"peak":0,"estimated":false}]`)

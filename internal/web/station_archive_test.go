@@ -21,8 +21,8 @@ func TestStationArchivePage(t *testing.T) {
 	broadcastFor := func(length time.Duration) {
 		stop := s.publish(live)
 		time.Sleep(length) // the archive goes by the clock
-		me.post("/shoal/studio/"+live.uuid+"/end", nil)
 		stop()
+		me.post("/shoal/studio/"+live.uuid+"/end", nil)
 	}
 	broadcastFor(3 * time.Second)
 	time.Sleep(4 * time.Second) // the gap

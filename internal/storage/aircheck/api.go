@@ -89,6 +89,9 @@ func (a *Archive) saveDays(ctx context.Context, r api.SettingRequest, in station
 }
 
 func (a *Archive) getSpace(c *api.Call, _, _ *api.None) (retention.Forecast, error) {
+	if err := c.CheckConfigure(); err != nil {
+		return retention.Forecast{}, err
+	}
 	return a.opts.Retention.Forecast(c.Context(), c.Video.LiveID())
 }
 

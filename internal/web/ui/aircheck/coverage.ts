@@ -35,10 +35,23 @@ function bar({ files, gaps }: Coverage, from: Date, to: Date): HTMLElement {
 function gapList(gaps: Gap[]): HTMLElement {
   const items = gaps
     .slice(0, maxListedGaps)
-    .map((gap) => text("li", `aircheck.gap.${gap.reason}`, {}, { start: moment(gap.start), length: span(secondsOf(gap)) }));
-  if (gaps.length > maxListedGaps) items.push(text("li", "aircheck.gaps.more", {}, { n: number(gaps.length - maxListedGaps) }));
-  const summary = text("summary", "aircheck.gaps", {}, { n: number(gaps.length), length: span(sum(gaps.map(secondsOf))) });
-  return el("details", { id: "archive-gaps", class: "more", open: gaps.length <= maxOpenGaps }, summary, el("ul", {}, ...items));
+    .map((gap) =>
+      text("li", `aircheck.gap.${gap.reason}`, {}, { start: moment(gap.start), length: span(secondsOf(gap)) }),
+    );
+  if (gaps.length > maxListedGaps)
+    items.push(text("li", "aircheck.gaps.more", {}, { n: number(gaps.length - maxListedGaps) }));
+  const summary = text(
+    "summary",
+    "aircheck.gaps",
+    {},
+    { n: number(gaps.length), length: span(sum(gaps.map(secondsOf))) },
+  );
+  return el(
+    "details",
+    { id: "archive-gaps", class: "more", open: gaps.length <= maxOpenGaps },
+    summary,
+    el("ul", {}, ...items),
+  );
 }
 
 /** Returns the sentence that sums a range up. */
@@ -53,6 +66,7 @@ export function details(coverage: Coverage, from: Date, to: Date): HTMLElement[]
   const nodes = [bar(coverage, from, to)];
   if (coverage.gaps.length > 0) nodes.push(gapList(coverage.gaps));
   if (coverage.files.length > 1) nodes.push(text("p", "aircheck.formats", { class: "hint" }));
-  if (coverage.trimmed > 0) nodes.push(text("p", "aircheck.trimmed", { class: "hint" }, { length: span(coverage.trimmed / 1000) }));
+  if (coverage.trimmed > 0)
+    nodes.push(text("p", "aircheck.trimmed", { class: "hint" }, { length: span(coverage.trimmed / 1000) }));
   return nodes;
 }

@@ -15,7 +15,7 @@ export function episodeLine(uuid: string, title: string): HTMLElement {
   const line = el("p", { class: "outcome" }, status);
   whileSeen(pollInterval, async () => {
     const state = await getVideo(uuid).then(
-      (video) => video.state.id,
+      (video) => video.state?.id,
       (error: unknown) => {
         if (!failed(error, 404)) throw error;
       },

@@ -23,17 +23,33 @@ function describe({ days, fitDays, limit, bytesPerDay, savesReplays }: Space): H
 export async function keepCard(api: string): Promise<HTMLElement> {
   const load = () => call<Space>("GET", `${api}/space`);
   let space = await load();
-  const days = el("input", { id: "archive-days", name: "days", type: "number", min: "1", max: "3650", inputmode: "numeric" });
+  const days = el("input", {
+    id: "archive-days",
+    name: "days",
+    type: "number",
+    min: "1",
+    max: "3650",
+    inputmode: "numeric",
+  });
   days.value = space.days > 0 ? String(space.days) : "";
   const forecast = el("div", { id: "archive-forecast", role: "status" });
   const draw = () => forecast.replaceChildren(...describe(space));
   const save = text("button", "form.save", { type: "submit", class: "button" });
-  const form = el("form", { class: "form" }, row("aircheck.keep.days", days, "aircheck.keep.hint"), el("div", { class: "form-actions" }, save));
+  const form = el(
+    "form",
+    { class: "form" },
+    row("aircheck.keep.days", days, "aircheck.keep.hint"),
+    el("div", { class: "form-actions" }, save),
+  );
   onSubmit(form, {
     send: async (_, keepUnsaved) => {
       const wanted = Number(days.value);
       const keepsLess = wanted > 0 && (space.days === 0 || wanted < space.days);
-      const question = { title: "aircheck.keep.confirm", text: "aircheck.keep.confirm.text", yes: "aircheck.keep.confirm.yes" } as const;
+      const question = {
+        title: "aircheck.keep.confirm",
+        text: "aircheck.keep.confirm.text",
+        yes: "aircheck.keep.confirm.yes",
+      } as const;
       if (keepsLess && !(await confirmed({ ...question, args: { n: number(wanted) } }))) return keepUnsaved();
       await (wanted > 0 ? call("PUT", api, { json: { days: wanted } }) : call("DELETE", api));
       space = await load();

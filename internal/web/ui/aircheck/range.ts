@@ -23,14 +23,27 @@ function toField(date: Date): string {
 }
 
 function timeField(name: string): HTMLInputElement {
-  return el("input", { id: `archive-${name}`, name, type: "datetime-local", step: "1", max: "9999-12-31T23:59", required: true });
+  return el("input", {
+    id: `archive-${name}`,
+    name,
+    type: "datetime-local",
+    step: "1",
+    max: "9999-12-31T23:59",
+    required: true,
+  });
 }
 
 export class RangeCard {
   readonly element: HTMLElement;
   private readonly from = timeField("from");
   private readonly to = timeField("to");
-  private readonly title = el("input", { id: "archive-title", name: "title", minlength: "3", maxlength: "120", dir: "auto" });
+  private readonly title = el("input", {
+    id: "archive-title",
+    name: "title",
+    minlength: "3",
+    maxlength: "120",
+    dir: "auto",
+  });
   private readonly summary = el("div", { id: "archive-summary", role: "status" });
   private readonly details = el("div", { class: "archive-details" });
   private readonly downloads = el("div", { id: "archive-downloads", class: "form-actions" });
@@ -48,7 +61,10 @@ export class RangeCard {
     const times = el("div", { class: "archive-times" }, row("aircheck.from", this.from), row("aircheck.to", this.to));
     const zone = Intl.DateTimeFormat().resolvedOptions().timeZone;
     const create = text("button", "aircheck.episode.create", { type: "submit", class: "button" });
-    this.episodeForm.append(row("aircheck.episode.title", this.title, "aircheck.episode.hint"), el("div", { class: "form-actions" }, create));
+    this.episodeForm.append(
+      row("aircheck.episode.title", this.title, "aircheck.episode.hint"),
+      el("div", { class: "form-actions" }, create),
+    );
     this.element = card(
       "archive-range",
       "aircheck.title",
@@ -134,7 +150,10 @@ export class RangeCard {
     const { range } = this;
     if (!range) throw new Mistake(this.to, "aircheck.invalid");
     const title = this.title.value.trim() || this.title.placeholder;
-    const { video } = await call<Reply<"createArchiveEpisode">>("POST", this.url("episodes", range), { json: { title }, patience });
+    const { video } = await call<Reply<"createArchiveEpisode">>("POST", this.url("episodes", range), {
+      json: { title },
+      patience,
+    });
     this.title.value = "";
     this.episodes.append(episodeLine(video, title));
   }

@@ -21,7 +21,11 @@ export function recordingsCard(api: string, uuid: string): HTMLElement {
     element.append(
       text("p", "station.recordings.music", {}, { days }),
       text("p", "station.recordings.hint", { class: "hint" }),
-      el("div", { class: "form-actions" }, text("a", "station.recordings.archive", { class: "button", href: timelineUrl(uuid) })),
+      el(
+        "div",
+        { class: "form-actions" },
+        text("a", "station.recordings.archive", { class: "button", href: timelineUrl(uuid) }),
+      ),
     );
     element.hidden = false;
   }
