@@ -225,7 +225,7 @@ func TestLateMusicStaysOutOfEpisode(t *testing.T) {
 		expect(catalog.Public)
 
 		// If music does get into the episode, it is withdrawn.
-		_ = os.Remove(filepath.Join(dir, recording.HashCacheFile))
+		recording.RemoveCaches(dir)
 		assert.NoError(r, os.CopyFS(filepath.Join(filepath.Dir(dir), episode), os.DirFS(dir)))
 		expect(catalog.Private)
 	})
