@@ -77,9 +77,10 @@ func (r *radio) decodeTones(file string) (tones []heardTone) {
 	ffmpeg := exec.Command(r.ffmpeg, "-v", "error", "-i", path, "-ac", "1", "-ar", fmt.Sprint(rate), "-f", "s16le", "-")
 	ffmpeg.Stderr = &complaints
 	pcm, err := ffmpeg.Output()
-	if err != nil || complaints.Len() > 0 {
-		r.Fatalf("ffmpeg: %v: %s", err, &complaints)
+	if complaints.Len() > 0 {
+		r.Fatalf("ffmpeg: %s", &complaints)
 	}
+	assert.NoError(r, err)
 	for samples := range slices.Chunk(pcm, 2*window) {
 		crossings, wasNegative := 0, false
 		for sample := range slices.Chunk(samples, 2) {
@@ -187,7 +188,8 @@ func TestStationArchive(t *testing.T) {
 		time.Sleep(20 * time.Second)
 		r.connect(anna.Password, false).sendTone(after, 20, broadcast.Lost)
 		show := rangeQuery(at(20), at(60))
-		r.expectTones("the running show", h.api+"/archive/download"+show, heardTone{beforeHz, 10}, heardTone{musicHz, 20}, heardTone{afterHz, 10})
+		r.expectTones("the running show", h.api+"/archive/download"+show,
+			heardTone{beforeHz, 10}, heardTone{musicHz, 20}, heardTone{afterHz, 10})
 		time.Sleep(140 * time.Second)
 		r.stop()
 		time.Sleep(time.Minute)
@@ -276,7 +278,8 @@ func TestStationArchiveOfTwoFormats(t *testing.T) {
 		// An edit of the timeline replaces the first two recordings by three others.
 		var timeline struct{ Version string }
 		r.call("GET", h.api+"/timeline", "", &timeline)
-		part := fmt.Sprintf(`{"start": %q, "end": %q}`, start.Add(4*time.Second).Format(time.RFC3339), start.Add(36*time.Second).Format(time.RFC3339))
+		part := fmt.Sprintf(`{"start": %q, "end": %q}`,
+			start.Add(4*time.Second).Format(time.RFC3339), start.Add(36*time.Second).Format(time.RFC3339))
 		r.call("POST", h.api+"/timeline/edit", fmt.Sprintf(`{"version": %q, "parts": [%s]}`, timeline.Version, part), nil)
 		time.Sleep(10 * time.Second)
 		h.equal(len(r.replaysNamed("Harbor Radio")), "4")
@@ -302,7 +305,8 @@ func TestStationArchiveOfTwoFormats(t *testing.T) {
 		}
 
 		var created struct{ Video string }
-		r.call("POST", h.api+"/archive/episodes"+rangeQuery(start.Add(4*time.Second), start.Add(50*time.Second)), `{"title": "AAC"}`, &created)
+		aac := rangeQuery(start.Add(4*time.Second), start.Add(50*time.Second))
+		r.call("POST", h.api+"/archive/episodes"+aac, `{"title": "AAC"}`, &created)
 		time.Sleep(2 * time.Second)
 		r.expectTones("the episode", "/api/v1/shoal/videos/"+created.Video+"/download", heardTone{beforeHz, 6}, heardTone{afterHz, 10})
 	})

@@ -45,8 +45,9 @@ func TestStationArchivePage(t *testing.T) {
 			return "no file was saved"
 		}
 		length, warnings, err := mediacheck.Duration(t.Context(), names[0])
-		if err != nil || warnings != "" || length < 5*time.Second {
-			t.Errorf("the file lasts %v: %s %v", length, warnings, err)
+		assert.NoError(t, err)
+		if warnings != "" || length < 5*time.Second {
+			t.Errorf("the file lasts %v: %s", length, warnings)
 		}
 		return ""
 	})

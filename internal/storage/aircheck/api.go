@@ -172,14 +172,23 @@ func (a *Archive) getRange(c *api.Call, q *rangeQuery, _ *api.None) (rangeReply,
 	}
 	whole, _ := totals(selected.clips)
 	untrimmed, _ := totals(publishable)
-	reply := rangeReply{Files: []fileReply{}, Gaps: api.EmptyIfNil(selected.gaps(a.opts.Now())), Trimmed: (whole - untrimmed).Milliseconds()}
+	reply := rangeReply{
+		Files:   []fileReply{},
+		Gaps:    api.EmptyIfNil(selected.gaps(a.opts.Now())),
+		Trimmed: (whole - untrimmed).Milliseconds(),
+	}
 	for _, f := range filesOf(selected.clips) {
 		d, err := f.open()
 		if err != nil {
 			return rangeReply{}, err
 		}
 		length, _ := totals(f.clips)
-		reply.Files = append(reply.Files, fileReply{Period: f.period(), Duration: length.Milliseconds(), Bytes: d.Size(), Extension: d.extension})
+		reply.Files = append(reply.Files, fileReply{
+			Period:    f.period(),
+			Duration:  length.Milliseconds(),
+			Bytes:     d.Size(),
+			Extension: d.extension,
+		})
 	}
 	return reply, nil
 }

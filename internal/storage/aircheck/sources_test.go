@@ -1,6 +1,7 @@
 package aircheck
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"testing"
@@ -93,7 +94,7 @@ func dropoutScript(t *testing.T, db *fsmtest.State) {
 	apply(t, db, catalogtest.User(1, "alice"), catalogtest.Video(100, videoUUID(100), 1),
 		sql(`INSERT INTO session (id, uuid, video_id, start_at, end_at, save_replay, replay_privacy, replay, error)
 			VALUES (1, 'show', 100, 1000, 2000, 1, 1, '', '')`))
-	if _, err := c.SaveDropouts(t.Context(), "unknown", music); catalog.IgnoreNotFound(err) != nil || err == nil {
+	if _, err := c.SaveDropouts(t.Context(), "unknown", music); !errors.Is(err, catalog.ErrNotFound) {
 		t.Errorf("an unknown show gives %v", err)
 	}
 	v, err := c.SaveDropouts(t.Context(), "show", music)

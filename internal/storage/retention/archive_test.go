@@ -28,7 +28,8 @@ func TestArchiveDaysCountOnlyKnownTime(t *testing.T) {
 		}
 		s.settings.Replays.MaxBytes = catalog.Unlimited
 		for _, name := range []string{"music", "episode", "other", "ordinary"} {
-			s.videos = append(s.videos, catalog.Video{UUID: name, Published: time.Unix(0, 0), Recordings: []catalog.Recording{{Session: name}}})
+			v := catalog.Video{UUID: name, Published: time.Unix(0, 0), Recordings: []catalog.Recording{{Session: name}}}
+			s.videos = append(s.videos, v)
 		}
 		file := filepath.Join(t.TempDir(), "ages")
 		start := func() *Enforcer {
@@ -66,7 +67,8 @@ func week() (replays []datedReplay) {
 			r = stations.Replay{Content: stations.Episode, Duration: 6 * time.Hour}
 		}
 		at = at.Add(r.Duration)
-		replays = append(replays, datedReplay{Replay: r, ReplayDate: catalog.ReplayDate{Recorded: at, Bytes: int64(r.Duration.Hours()) * 100}})
+		date := catalog.ReplayDate{Recorded: at, Bytes: int64(r.Duration.Hours()) * 100}
+		replays = append(replays, datedReplay{Replay: r, ReplayDate: date})
 	}
 	return replays
 }
