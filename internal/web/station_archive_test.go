@@ -22,7 +22,6 @@ func TestStationArchivePage(t *testing.T) {
 		stop := s.publish(live)
 		time.Sleep(length) // the archive goes by the clock
 		stop()
-		me.post("/shoal/studio/"+live.uuid+"/end", nil)
 	}
 	broadcastFor(3 * time.Second)
 	time.Sleep(4 * time.Second) // the gap
