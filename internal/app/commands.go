@@ -38,6 +38,7 @@ import (
 	"shoal/internal/event/eventname"
 	"shoal/internal/event/talks"
 	"shoal/internal/network/acme"
+	"shoal/internal/storage/aircheck"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
@@ -113,6 +114,8 @@ func commands(version string) *state.Registry {
 	replica.RegisterUnexplained(reg)
 	trim.RegisterRecuts(reg)
 	replaylanguages.Register(reg)
+	catalog.RegisterDropouts(reg)
+	aircheck.Register(reg)
 	markEssential(reg)
 	return reg
 }

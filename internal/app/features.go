@@ -59,6 +59,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(trim.Routes{Editor: editor, Replicas: n.replicas})
 	n.mount(&timeline.Service{Editor: editor, Talks: n.talks, State: n.queue, Replicas: n.replicas, Files: n.store, Now: n.cluster.Now})
 	n.station = n.attachStations()
+	n.attachStationArchive()
 	n.capture = &capture.Service{
 		Capturer: &capture.Capturer{Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log},
 		Limiter:  n.limiter(capture.Name), Jobs: n.jobs, Self: n.agent.ID(), Nodes: n.captureNodes, Open: n.agent.Open,

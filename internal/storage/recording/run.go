@@ -38,6 +38,8 @@ type Run struct {
 	RewindOnly bool `json:"rewindOnly,omitempty"`
 	// Language is set only in the runs of a language; see IsLanguage.
 	Language media.Interpretation `json:"language,omitzero"`
+	// DropoutOf is set in a recording of the fallback that filled a show's dropouts. It is the show's session.
+	DropoutOf string `json:"dropoutOf,omitempty"`
 	// Date is the wall-clock time that corresponds to Start, a decode time on the epoch's clock.
 	Date  time.Time     `json:"date"`
 	Start time.Duration `json:"start"` // in ns

@@ -1,4 +1,5 @@
 // A stream's timeline (/studio/ID/timeline): everything that it recorded, by the clock.
+import { showArchive } from "../aircheck/archive.ts";
 import { path } from "../api/call.ts";
 import { find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
@@ -29,3 +30,4 @@ history.replaceState(null, "", timelineUrl(timeline.stream) + location.search);
 say(find("#name"), "timeline.heading", { name: timeline.name });
 nameTab(t("timeline.heading", { name: timeline.name }));
 find<HTMLAnchorElement>("#studio").href = path`/studio/${timeline.stream}`;
+await showArchive(timeline.stream);
