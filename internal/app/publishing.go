@@ -37,6 +37,7 @@ func (n *outputs) attachPublishing() {
 			Boards:           n.otherBoards,
 			Alive:            n.agent.Alive,
 			HasRecording:     n.replicas.IsRegistered,
+			IsPartial:        n.monitor.IsPartial,
 			HasQueuedChanges: n.queue.ChangesVideos,
 			IsUpgraded:       n.upgradedTo(state.CommandSet070),
 		},

@@ -33,6 +33,9 @@ type Cluster struct {
 	Alive  func(node string) bool
 	// HasRecording reports whether a node has a replica of a session's recording.
 	HasRecording func(session, node string) bool
+	// IsPartial reports whether a part of a replay is on an unreachable node right now. The replay's
+	// mark follows that within seconds. If IsPartial is nil, the mark is trusted.
+	IsPartial func(context.Context, *catalog.Video) bool
 	// HasQueuedChanges reports whether changes to videos wait on this node.
 	HasQueuedChanges func() bool
 	// IsUpgraded reports whether all nodes are newer than Shoal 0.6.0.

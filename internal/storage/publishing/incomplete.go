@@ -4,6 +4,7 @@ import (
 	"context"
 	"time"
 
+	"shoal/internal/catalog"
 	"shoal/internal/storage/publishing/remote"
 )
 
@@ -23,6 +24,14 @@ const (
 
 // errIncomplete means that a short copy waits for its owner to replace it.
 var errIncomplete = &remote.Error{Reason: reasonIncomplete}
+
+// errStaleMark postpones an upload, whose copy would otherwise be called incomplete until growthTimeout.
+var errStaleMark = &remote.Error{Reason: reasonMedia, Detail: "The rest of the recording is arriving."}
+
+// hasStaleMark reports whether a replay is still marked as partial, although its missing node is back.
+func (q *Queue) hasStaleMark(ctx context.Context, it *item, v *catalog.Video) bool {
+	return it.source.partial && q.Cluster.IsPartial != nil && !q.Cluster.IsPartial(ctx, v)
+}
 
 // extent says how much of a video was uploaded.
 type extent struct {

@@ -33,6 +33,9 @@ func (q *Queue) send(ctx context.Context, t task, it *item) error {
 		return err
 	}
 	if !it.hasUpload() {
+		if q.hasStaleMark(ctx, it, &v.Video) {
+			return errStaleMark
+		}
 		if err := q.checkChannel(ctx, it.to); err != nil {
 			return err
 		}
