@@ -53,7 +53,6 @@ func newFeatures(o *outputs) *features {
 	n.mount(crew.Routes{Catalog: n.catalog, Auth: n.auth, Store: n.siteConfig})
 	n.mount(floating.API{Manager: n.floating, Board: n.statusBoard})
 	n.attachRestream()
-	n.attachPublishing()
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
 	editor := &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts}
 	n.mount(trim.Routes{Editor: editor, Replicas: n.replicas})
@@ -79,6 +78,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(breaks.Routes(n.lives))
 	deadAir := n.attachDeadAir(n.station)
 	n.monitor = n.attachStreamMonitor(deadAir)
+	n.attachPublishing()
 	n.attachChecks()
 	n.alerts = n.attachAlerts()
 	n.attachAttendance()
