@@ -14,18 +14,22 @@ import (
 )
 
 var (
-	errChanged = conflict("timeline_changed", "The recordings have changed. Reload the page and try again.")
-	errBusy    = conflict("timeline_busy", "Other changes are being applied. Try again when they are done.")
-	errLocked  = conflict("timeline_locked", "That would change a part that cannot be edited now.")
-	errApart   = conflict("timeline_locked", "Those parts cannot be joined, because the server was reset between them.")
-	errCodecs  = conflict("cut_codecs", "Those parts cannot be joined, because the encoder's codecs or audio settings changed.")
+	errChanged = api.CodeErrorf(http.StatusConflict, "timeline_changed",
+		"The recordings have changed. Reload the page and try again.")
+	errBusy = api.CodeErrorf(http.StatusConflict, "timeline_busy",
+		"Other changes are being applied. Try again when they are done.")
+	errLocked = api.CodeErrorf(http.StatusConflict, "timeline_locked",
+		"That would change a part that cannot be edited now.")
+	errApart = api.CodeErrorf(http.StatusConflict, "timeline_locked",
+		"Those parts cannot be joined, because the server was reset between them.")
+	errCodecs = api.CodeErrorf(http.StatusConflict, "cut_codecs",
+		"Those parts cannot be joined, because the encoder's codecs or audio settings changed.")
 
-	errUnrecorded = conflict("cut_unrecorded", "That part may contain a talk that must not be recorded, so it has to become private.")
-	errNoSpace    = api.CodeErrorf(http.StatusInsufficientStorage, "timeline_no_space",
+	errUnrecorded = api.CodeErrorf(http.StatusConflict, "cut_unrecorded",
+		"That part may contain a talk that must not be recorded, so it has to become private.")
+	errNoSpace = api.CodeErrorf(http.StatusInsufficientStorage, "timeline_no_space",
 		"There is not enough free disk space to apply these changes. Free some space, or change fewer parts at a time.")
 )
-
-func conflict(code, detail string) error { return api.CodeErrorf(http.StatusConflict, code, detail) }
 
 func lockError(e *entry) error {
 	if e.locked == lockedUnavailable {
