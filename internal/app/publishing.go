@@ -12,7 +12,7 @@ import (
 )
 
 // attachPublishing copies videos and streams to users' accounts on other servers.
-func (n *outputs) attachPublishing() {
+func (n *features) attachPublishing() {
 	files := publishedmedia.Media{
 		Catalog: n.catalog,
 		Auth:    n.auth,
