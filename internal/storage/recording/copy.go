@@ -34,9 +34,6 @@ func (r *Recording) CopyRange(dir string, from, to uint64, check func() error) e
 // CopyOptions describes a copy of the segments numbered in [From, To).
 type CopyOptions struct {
 	From, To uint64
-	// AfterGap marks the first copied segment as a discontinuity, so that players do not wait for the
-	// time that is missing before it.
-	AfterGap bool
 	// Step is called after each megabyte or segment that was written or verified, with its size, so the
 	// sizes add up to twice the copy's. An error stops the copy.
 	Step func(bytes int64) error
@@ -47,9 +44,6 @@ func (r *Recording) Copy(dir string, o CopyOptions) error {
 	runs, err := r.listRange(o.From, o.To)
 	if err != nil {
 		return err
-	}
-	if o.AfterGap {
-		markDiscontinuous(runs)
 	}
 	existing, err := readListings(dir)
 	if err != nil {
@@ -104,15 +98,6 @@ func (r *Recording) listRunRange(run Run, from, to uint64) (Listing, error) {
 		run.Piece, run.Discontinuity = pieceAt(run.First), entries[0].Discontinuity
 	}
 	return Listing{Run: run, entries: entries}, nil
-}
-
-// markDiscontinuous flags the first run of each rendition. The runs must be ordered by rendition.
-func markDiscontinuous(runs []Listing) {
-	for i := range runs {
-		if i == 0 || runs[i].Run.Rendition != runs[i-1].Run.Rendition {
-			runs[i].Run.Discontinuity, runs[i].entries[0].Discontinuity = true, true
-		}
-	}
 }
 
 // copyRun copies a piece of a run into the recording in dir.

@@ -164,8 +164,10 @@ func (m *MP4) layOutTimes() error {
 	for i := range m.pieces {
 		p := &m.pieces[i]
 		// A piece on the same clock as the previous piece keeps its shift, which preserves the time
-		// between them. Any other piece is shifted to start where the download so far ends.
-		sameEpoch := i > 0 && !p.run.Discontinuity && m.pieces[i-1].run.Epoch == p.run.Epoch
+		// between them. Any other piece is shifted to start where the download so far ends. So is one
+		// after missing segments, whose time a playlist leaves out too.
+		isNext := i > 0 && p.run.First <= m.pieces[i-1].last.Number+1
+		sameEpoch := isNext && !p.run.Discontinuity && m.pieces[i-1].run.Epoch == p.run.Epoch
 		if sameEpoch || i > 0 && p.continues(&m.pieces[i-1]) {
 			p.shift = m.pieces[i-1].shift // continues on the same clock
 		} else {

@@ -210,13 +210,12 @@ type copier struct {
 func (c *copier) write(ctx context.Context, index int, dir string) error {
 	t, result := &c.order.Targets[index], &c.command.Targets[index]
 	session := c.order.Sessions[index]
-	for i, p := range t.Pieces {
+	for _, p := range t.Pieces {
 		source := c.sources[p.Source]
 		options := recording.CopyOptions{
-			From:     p.From,
-			To:       min(p.To, source.end),
-			AfterGap: i > 0 && c.sources[t.Pieces[i-1].Source].endNumber() != source.firstNumber(),
-			Step:     func(bytes int64) error { return c.step(ctx, bytes) },
+			From: p.From,
+			To:   min(p.To, source.end),
+			Step: func(bytes int64) error { return c.step(ctx, bytes) },
 		}
 		if err := source.rec.Copy(dir, options); err != nil {
 			return err
