@@ -2,6 +2,7 @@ package lifecycle
 
 import (
 	"errors"
+	"slices"
 
 	"shoal/internal/media"
 	"shoal/internal/storage/recording"
@@ -22,4 +23,20 @@ func (m *Manager) EraseLanguage(session string, id media.RenditionID) error {
 		return err
 	}
 	return errors.Join(err, m.opts.Store.MarkFinished(session))
+}
+
+// confirmLanguages returns ErrNoCopy if a session's recording lacks a language of the given runs. Only
+// the ingest node records languages, so the runs may be the only copy.
+func (m *Manager) confirmLanguages(runs []recording.Listing, session string) error {
+	wanted := slices.DeleteFunc(slices.Clone(runs), func(l recording.Listing) bool {
+		return !recording.IsLanguage(l.Run.Rendition) || m.opts.Store.IsLanguageDeleted(session, l.Run.Rendition)
+	})
+	existing, err := m.Listings(session)
+	if err != nil {
+		return err
+	}
+	if len(recording.PlanMerge(existing, wanted).Pieces) > 0 {
+		return ErrNoCopy
+	}
+	return nil
 }

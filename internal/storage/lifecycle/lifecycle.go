@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/media"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/recording"
 )
@@ -47,6 +48,7 @@ type Store interface {
 	Open(session string) (*recording.Recording, error)
 	Size(session string) int64
 	IsGrowing(session string) bool
+	IsLanguageDeleted(session string, id media.RenditionID) bool
 	MarkFinished(session string) error
 	FillSampleCaches(ctx context.Context, session string)
 	StagingDir(session string) (dir string, err error)

@@ -78,5 +78,8 @@ func (m *Manager) handOver(ctx context.Context, src, owner string, runs []record
 	if hasRoom && !isBeingRecorded {
 		err = m.copyRuns(ctx, src, owner, runs)
 	}
+	if !hasRoom {
+		err = m.confirmLanguages(runs, owner)
+	}
 	return cmp.Or(err, m.confirmCopy(runs, owner))
 }
