@@ -125,15 +125,16 @@ var codePattern = regexp.MustCompile(`^[a-z]{2,3}(-[A-Za-z0-9]{2,4}){0,2}$`)
 
 // delete does not need the recording, so that a language can be withdrawn while its holder is off.
 func (r Routes) delete(c *api.Call, _, _ *api.None) (api.None, error) {
-	cmd := deleteLanguage{Video: c.Video.UUID, Session: sessionOf(c), Code: c.Request.PathValue("code")}
+	session, code := sessionOf(c), c.Request.PathValue("code")
 	notFound := api.Errorf(http.StatusNotFound, "The replay has no such language.")
-	if cmd.Session == "" || !codePattern.MatchString(cmd.Code) {
+	if session == "" || !codePattern.MatchString(code) {
 		return api.None{}, notFound
 	}
-	if rec, err := r.Replicas.Open(cmd.Session); err == nil {
-		cmd.Bytes = rec.Extent(recording.LanguageID(cmd.Code)).Bytes
+	var bytes int64
+	if rec, err := r.Replicas.Open(session); err == nil {
+		bytes = rec.Extent(recording.LanguageID(code)).Bytes
 	}
-	if _, err := r.Store.proposer.Propose(c.Context(), cmd); err != nil {
+	if err := r.Store.Delete(c.Context(), c.Video.UUID, session, code, bytes); err != nil {
 		return api.None{}, err
 	}
 	r.Replicas.Wake()

@@ -46,6 +46,10 @@ func (c deleteLanguage) Restrict(tx *state.Tx) error {
 	if err := tx.RequireTable(table); err != nil {
 		return err
 	}
+	successors, err := c.successors(tx)
+	if err != nil {
+		return err
+	}
 	if err := c.deleteFrom(tx, c.Session, c.Bytes); err != nil {
 		return err
 	}
@@ -54,12 +58,29 @@ func (c deleteLanguage) Restrict(tx *state.Tx) error {
 	if err != nil {
 		return err
 	}
-	for _, session := range current {
+	for _, session := range append(current, successors...) {
 		if err := c.deleteFrom(tx, session, 0); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// successors lists the recordings into which edits have copied the language, while a board had the
+// command in its queue. Edits that followed the deletion have copied none of it.
+func (c deleteLanguage) successors(tx *state.Tx) ([]string, error) {
+	ctx := context.Background()
+	hasEdits, err := state.HasTable(ctx, tx, "replacement")
+	if err != nil {
+		return nil, err
+	}
+	if !hasEdits {
+		return nil, nil
+	}
+	return state.List(ctx, tx, "successors", state.ScanColumn[string], `WITH RECURSIVE copy (session) AS (
+			SELECT ?1 UNION SELECT r.successor FROM copy c CROSS JOIN replacement r ON r.session = c.session
+			WHERE NOT EXISTS (SELECT 1 FROM deleted_language WHERE session = c.session AND code = ?2)
+		) SELECT session FROM copy ORDER BY session`, c.Session, c.Code)
 }
 
 func (c deleteLanguage) deleteFrom(tx *state.Tx, session string, bytes int64) error {

@@ -39,6 +39,12 @@ func NewStore(p state.Proposer, r state.Reader, log *slog.Logger) *Store {
 	return &Store{proposer: p, reader: state.TableReader(r, table), log: log}
 }
 
+// Delete deletes a language from a video's recording, which shrinks by the given bytes.
+func (s *Store) Delete(ctx context.Context, video, session, code string, bytes int64) error {
+	_, err := s.proposer.Propose(ctx, deleteLanguage{Video: video, Session: session, Code: code, Bytes: bytes})
+	return err
+}
+
 // Deleted returns the deleted languages by session. The caller must not modify the result.
 func (s *Store) Deleted(ctx context.Context) (map[string][]media.RenditionID, error) {
 	index := s.reader.Index()

@@ -192,9 +192,20 @@ func (e *Editor) newOrder(ctx context.Context, r *Recut) (order, error) {
 		if err != nil {
 			return o, err
 		}
+		deleted, err := state.Get(ctx, e.reader, func(q state.Querier) ([]string, error) {
+			return deletedLanguages(ctx, q, s.Part.Recording)
+		})
+		if err != nil {
+			return o, err
+		}
 		o.Lengths = append(o.Lengths, s.Duration)
-		o.Sources = append(o.Sources,
-			recutSource{Video: s.Video.UUID, Session: s.Part.Recording, Version: version, Privacy: s.Video.Privacy})
+		o.Sources = append(o.Sources, recutSource{
+			Video:            s.Video.UUID,
+			Session:          s.Part.Recording,
+			Version:          version,
+			Privacy:          s.Video.Privacy,
+			DeletedLanguages: deleted,
+		})
 	}
 	return o, nil
 }
@@ -236,14 +247,14 @@ func (e *Editor) proposeRecut(ctx context.Context, c recut, isMove bool, older m
 func sourceVersion(ctx context.Context, q state.Querier, session string) (string, error) {
 	query := `SELECT '', coalesce((SELECT section FROM trim WHERE session = ?1), '{}')
 		UNION ALL SELECT c.language, c.body FROM recording r CROSS JOIN caption c ON c.video_id = r.video_id WHERE r.session = ?1`
-	hasLanguages, err := state.HasTable(ctx, q, "deleted_language")
+	deleted, err := deletedLanguages(ctx, q, session)
 	if err != nil {
 		return "", err
 	}
-	if hasLanguages {
-		query += ` UNION ALL SELECT 'deleted ' || code, '' FROM deleted_language WHERE session = ?1`
-	}
 	digest := sha256.New()
+	for _, code := range deleted {
+		fmt.Fprintln(digest, "deleted", code)
+	}
 	err = state.Each(ctx, q, "version of a replay", func(row state.Row) error {
 		var name string
 		var content []byte
@@ -252,4 +263,17 @@ func sourceVersion(ctx context.Context, q state.Querier, session string) (string
 		return err
 	}, query+` ORDER BY 1`, session)
 	return fmt.Sprintf("%.12x", digest.Sum(nil)), err
+}
+
+// deletedLanguages lists the tags of the languages that were deleted from a recording; see package replaylanguages.
+func deletedLanguages(ctx context.Context, q state.Querier, session string) ([]string, error) {
+	exists, err := state.HasTable(ctx, q, "deleted_language")
+	if err != nil {
+		return nil, err
+	}
+	if !exists {
+		return nil, nil
+	}
+	return state.List(ctx, q, "deleted languages", state.ScanColumn[string],
+		`SELECT code FROM deleted_language WHERE session = ? ORDER BY code`, session)
 }

@@ -33,6 +33,8 @@ type recutSource struct {
 	Session string          `json:"session"`
 	Version string          `json:"version"` // see sourceVersion
 	Privacy catalog.Privacy `json:"privacy"`
+	// DeletedLanguages has the tags of the languages that the copies already lack.
+	DeletedLanguages []string `json:"deletedLanguages,omitempty"`
 }
 
 type recutTarget struct {
@@ -271,6 +273,9 @@ func (a *recutting) applyMedia(t *recutTarget, first int) (string, error) {
 		if err := catalog.AddReplacement(a.tx, r); err != nil {
 			return "", err
 		}
+		if err := a.repeatLanguageDeletions(a.Sources[i], r.Successor); err != nil {
+			return "", err
+		}
 	}
 	if kept := a.kept(t); kept != nil {
 		media.Video, media.OldSession = kept.UUID, a.Sources[t.Keeps].Session
@@ -290,6 +295,24 @@ func (a *recutting) applyMedia(t *recutTarget, first int) (string, error) {
 		return "", err
 	}
 	return media.Trim.Session, media.applyCaptionsAndTrim(a.tx)
+}
+
+// repeatLanguageDeletions deletes from a copy the languages that its source has lost since an offline
+// board made it.
+func (a *recutting) repeatLanguageDeletions(source recutSource, successor string) error {
+	codes, err := deletedLanguages(context.Background(), a.tx, source.Session)
+	if err != nil {
+		return err
+	}
+	for _, code := range codes {
+		if slices.Contains(source.DeletedLanguages, code) {
+			continue
+		}
+		if _, err := a.tx.Exec(`INSERT OR IGNORE INTO deleted_language VALUES (?, ?)`, successor, code); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // join deletes the videos that a target replaces, and gives it what has referred to them.

@@ -13,6 +13,8 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/catalogtest"
 	"shoal/internal/event/talks"
+	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/testkit/assert"
 )
 
@@ -122,4 +124,45 @@ func TestEditThatStallsOrCrashes(t *testing.T) {
 		}
 		expect(open(q.path), editFailed.Code)
 	})
+}
+
+// refusedRecut is what the merge makes of a board's recut that the server refuses.
+type refusedRecut struct{ recut }
+
+func (refusedRecut) Kind() string                      { return "test.recut.refused/1" }
+func (c refusedRecut) Apply(tx *state.Tx) (any, error) { return nil, c.Restrict(tx) }
+
+// A board moves media into a replay that has lost German. Its server meanwhile deletes French from that media.
+func TestOfflineEditKeepsLanguageDeleted(t *testing.T) {
+	ctx := t.Context()
+	r := newRoomWith(t, 3, "", func(reg *state.Registry) {
+		registerRecuts(reg)
+		replaylanguages.Register(reg)
+		reg.Add(refusedRecut{})
+	})
+	n := r.boot("board", t.TempDir(), "aaa", "...aaa")
+	languages := replaylanguages.NewStore(r.db, r.db, n.Log)
+	assert.NoError(t, languages.Delete(ctx, r.replays[0], r.sessions[0], "de", 0))
+	c, err := n.findCut(ctx, r.replays[1])
+	assert.NoError(t, err)
+	opened, err := n.openCut(ctx, c, n.replicas.Open)
+	assert.NoError(t, err)
+	last := opened.targets[len(opened.targets)-1]
+	o, err := n.newOrder(ctx, opened.moveTo(last))
+	assert.NoError(t, err)
+	sources, err := n.openSources(ctx, o)
+	assert.NoError(t, err)
+	edit := &copier{Splitter: n.Splitter, order: o, sources: sources, command: newRecut(o, sources)}
+	for i := range o.Targets {
+		assert.NoError(t, edit.write(ctx, i, t.TempDir()))
+	}
+
+	assert.NoError(t, languages.Delete(ctx, r.replays[1], r.sessions[1], "fr", 0))
+	_, err = r.db.Propose(ctx, refusedRecut{edit.command})
+	assert.NoError(t, err)
+	for i, session := range o.Sessions {
+		if !languages.IsDeleted(session, recording.LanguageID("fr")) || languages.IsDeleted(session, recording.LanguageID("de")) {
+			t.Errorf("replay %d has media of the second, so it should lack French and keep German", i)
+		}
+	}
 }
