@@ -1,6 +1,7 @@
 package web_test
 
 import (
+	"flag"
 	"fmt"
 	"maps"
 	"net/http"
@@ -16,6 +17,8 @@ import (
 	"shoal/internal/testkit/recordings"
 	"shoal/internal/testkit/testenv"
 )
+
+var dayBitRate = flag.Int("day-bit-rate", 0, "bit/s of the soak suite's eight-hour recording; 3000000 needs 24 GB")
 
 // showsFrame is true once the timeline's player has the frame at its position.
 const showsFrame = `((video) => video.readyState >= 2 && !video.seeking)(document.querySelector("#timeline-video"))`
@@ -95,19 +98,19 @@ func recordDay(t *testing.T, day recordings.Day) (s *site, room string) {
 	sendAtOnce(t, s.rtmp, live.key, 4*time.Second)
 	s.root.await(route, "replays.0.talk", "")
 	first.Stop()
-	assert.NoError(t, day.Replace(t.Context(), first.Data))
+	day.Replace(t, first.Data)
 	second := process.Start(t, process.Options{Data: first.Data})
 	return setUpServer(t, second.URL(""), second.RTMP).site(t), live.uuid
 }
 
-// TestTimelineOfForgottenDay turns one recording into twelve published talks, starting in the studio.
+// TestTimelineOfForgottenDay turns one recording with two languages into twelve published talks, starting in the studio.
 func TestTimelineOfForgottenDay(t *testing.T) {
 	t.Parallel()
 	const maxClicks = 40
 	day := recordings.Day{Length: 4 * time.Minute, Talks: 12}
 	applyTimeout := waitTimeout
 	if testenv.Soak() {
-		day.Length, applyTimeout = 8*time.Hour, 20*time.Minute
+		day.Length, day.BitRate, applyTimeout = 8*time.Hour, *dayBitRate, 20*time.Minute
 	}
 	s, room := recordDay(t, day)
 	p := newTimelineTab(t, s, s.root, room)
@@ -149,7 +152,9 @@ func TestTimelineOfForgottenDay(t *testing.T) {
 	p.click("#apply")
 	p.await("#confirm-text", "of space")
 	p.click("#confirm-yes")
+	began := time.Now()
 	p.page.Wait(applyTimeout, visible("#apply-outcome.good"))
+	t.Logf("applying took %v", time.Since(began).Round(time.Millisecond))
 	s.anonymous.get("/search/videos?search=Speaker").expect(object{"total": 0})
 	p.click("#publish")
 	p.audit("publish")
@@ -169,6 +174,7 @@ func TestTimelineOfForgottenDay(t *testing.T) {
 		t.Errorf("%d talks are still reported without a replay", len(left))
 	}
 	expectNoPageErrors(t, p.page, "original.mp4")
+	p.expectLanguages(day)
 }
 
 // expectTalks checks that public talks in the order of the program cover a former part.

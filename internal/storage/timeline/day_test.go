@@ -2,11 +2,13 @@ package timeline
 
 import (
 	"context"
+	"crypto/sha256"
 	"flag"
 	"io/fs"
 	"path/filepath"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"sync"
 	"testing"
 	"time"
@@ -14,13 +16,14 @@ import (
 	"github.com/google/uuid"
 
 	"shoal/internal/catalog"
+	"shoal/internal/media"
 	"shoal/internal/sys/retry"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/recordings"
 	"shoal/internal/testkit/testenv"
 )
 
-var dayLength = flag.Duration("day", 0, "length of TestWholeDay's longer recording, a multiple of 96 s; it needs 2.7 GB an hour")
+var dayLength = flag.Duration("day", 0, "length of TestWholeDay's longer recording, a multiple of 96 s; it needs 2.9 GB an hour")
 
 // cost is what an edit has taken.
 type cost struct {
@@ -28,7 +31,7 @@ type cost struct {
 	heap, disk, recorded int64 // in bytes
 }
 
-// TestWholeDay cuts a 3 Mbit/s recording into twelve talks, and one of four times its length.
+// TestWholeDay cuts a 3 Mbit/s recording with two languages into twelve talks, and one of four times its length.
 //
 //shoal:test delivery norace
 func TestWholeDay(t *testing.T) {
@@ -66,24 +69,32 @@ func cutDay(t *testing.T, day recordings.Day) cost {
 	assert.NoError(t, err)
 	dir, err := r.service.Files.Recording(session)
 	assert.NoError(t, err)
-	assert.NoError(t, day.Write(ctx, dir))
+	day.Write(t, dir)
 	entry := r.finishRecording(session)
 	_, err = r.catalog.EndSession(ctx, catalog.EndSession{UUID: session, At: start.Add(day.Length), Recording: &entry})
 	assert.NoError(t, err)
-	frames := r.countChunks()
+	before := r.checksums()
 
 	var preview Preview
 	c := measure(t, r.data, func() { preview = r.apply(r.timeline().Proposal.Parts) })
 	c.recorded = entry.Bytes
 	parts := r.timeline().Parts
-	if len(parts) != day.Talks || r.countChunks() != frames || preview.Bytes != entry.Bytes {
-		t.Errorf("got %d parts with %d of %d chunks, which were to need %d bytes", len(parts), r.countChunks(), frames, preview.Bytes)
+	if len(parts) != day.Talks || preview.Bytes != entry.Bytes {
+		t.Errorf("got %d parts, which were to need %d of %d bytes", len(parts), preview.Bytes, entry.Bytes)
+	}
+	after := r.checksums()
+	for _, id := range []media.RenditionID{media.Main, media.AudioOnly, french, german} {
+		if len(before[id]) == 0 || !slices.Equal(after[id], before[id]) {
+			t.Errorf("the parts have %d segments of %s, which differ from the day's %d", len(after[id]), id, len(before[id]))
+		}
 	}
 	return c
 }
 
-// countChunks counts the frames and audio chunks of all renditions of all parts.
-func (r *room) countChunks() (n int) {
+// checksums lists those of each rendition's segments, through all parts. An edit has verified them
+// against the media that it wrote.
+func (r *room) checksums() map[media.RenditionID][][sha256.Size]byte {
+	all := map[media.RenditionID][][sha256.Size]byte{}
 	for _, part := range r.timeline().Parts {
 		rec, err := r.service.Files.Open(r.video(part.Video).Recordings[0].Session)
 		assert.NoError(r, err)
@@ -92,12 +103,12 @@ func (r *room) countChunks() (n int) {
 				segments, err := rec.Segments(run, 0, rec.Len(run))
 				assert.NoError(r, err)
 				for _, s := range segments {
-					n += s.Chunks
+					all[id] = append(all[id], s.SHA256)
 				}
 			}
 		}
 	}
-	return n
+	return all
 }
 
 // measure returns the time that f takes, and the most that it adds to the heap and to a directory.

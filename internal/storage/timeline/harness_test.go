@@ -31,6 +31,7 @@ import (
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/lifecycle"
 	"shoal/internal/storage/recording"
+	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
 	"shoal/internal/sys/retry"
@@ -38,10 +39,23 @@ import (
 	"shoal/internal/testkit/segments"
 )
 
-// renditions are those of a room's recordings. The second has only every other pair of segments.
-var renditions = []media.RenditionID{media.Main, "360p"}
+var french, german = recording.LanguageID("fr"), recording.LanguageID("de")
 
-func hasSegment(id media.RenditionID, number uint64) bool { return id == media.Main || number/2%2 == 0 }
+// hasSegment gives holes to two of the renditions.
+func hasSegment(id media.RenditionID, number uint64) bool {
+	switch id {
+	case "360p":
+		return number/2%2 == 0
+	case german:
+		return number%16 > 3
+	}
+	return true
+}
+
+// isInterpreted reports whether a language's segment has an interpreter instead of the original.
+func isInterpreted(id media.RenditionID, number uint64) bool {
+	return recording.IsLanguage(id) && hasSegment(id, number) && number%11 < 8
+}
 
 // room is a stream on a node without servers. Its segments last a minute, and each has its number as its media.
 type room struct {
@@ -49,8 +63,12 @@ type room struct {
 	db      *fsmtest.State
 	catalog *catalog.Catalog
 	talks   *talks.Store
+	deleted *replaylanguages.Store
 	stream  catalog.Video
 	data    string
+	disk    blob.Config
+
+	renditions []media.RenditionID // of its recordings
 
 	service  *Service
 	splitter *trim.Splitter
@@ -74,6 +92,7 @@ func register(reg *state.Registry) {
 	trim.Register(reg)
 	trim.RegisterCuts(reg)
 	trim.RegisterRecuts(reg)
+	replaylanguages.Register(reg)
 	reg.Add(catalogtest.SQLCommand{})
 }
 
@@ -88,20 +107,30 @@ func newRoom(t *testing.T, permanent bool) *room {
 	live := catalog.NewLive{ChannelID: channel.ID, Name: "Hall", Privacy: catalog.Public, SaveReplay: true, Permanent: permanent}
 	r.stream, err = r.catalog.CreateLive(t.Context(), live)
 	assert.NoError(t, err)
+	r.renditions = []media.RenditionID{media.Main, "360p"}
 	r.boot()
+	return r
+}
+
+// newInterpretedRoom returns a permanent room that also records two languages.
+func newInterpretedRoom(t *testing.T) *room {
+	r := newRoom(t, true)
+	r.renditions = append(r.renditions, french, german)
 	return r
 }
 
 // boot starts the node, or restarts it with nothing but its files.
 func (r *room) boot() {
 	log := slog.New(slog.NewTextHandler(r.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	files, err := blob.Open(r.data, blob.Config{}, log, prometheus.NewRegistry())
+	files, err := blob.Open(r.data, r.disk, log, prometheus.NewRegistry())
 	assert.NoError(r, err)
+	r.deleted = replaylanguages.NewStore(r.db, r.db, log)
+	files.HideLanguages(r.deleted.IsDeleted)
 	recuts := trim.OpenRecuts(filepath.Join(r.data, "edits.json"), log)
 	editor := &trim.Editor{Store: trim.NewStore(r.db, r.db), Catalog: r.catalog, Thumbnails: noThumbnails{}, Recuts: recuts}
 	replicas, err := replica.New(replica.Options{
 		Self: "a", Config: replica.DefaultConfig(), Proposer: r.db, State: r.db, Catalog: r.catalog, Store: files,
-		Sections: editor.Section, Network: noPeers{}, Log: log, Metrics: prometheus.NewRegistry(),
+		Sections: editor.Section, Languages: r.deleted, Network: noPeers{}, Log: log, Metrics: prometheus.NewRegistry(),
 		Nodes: func(context.Context) ([]replica.Node, error) { return []replica.Node{{ID: "a", Media: true}}, nil },
 	})
 	assert.NoError(r, err)
@@ -278,14 +307,15 @@ func (r *room) press(talk string, segment uint64) {
 func (r *room) record(session string, first uint64, origin time.Time, originSegment uint64) catalog.Recording {
 	dir, err := r.service.Files.Recording(session)
 	assert.NoError(r, err)
-	aac, err := codec.ParseAAC([]byte{0x11, 0x90})
+	opus, err := codec.NewOpus(2)
 	assert.NoError(r, err)
 	var header seekablebuffer.Buffer
-	assert.NoError(r, (&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: 48000, Codec: aac.SampleEntry()}}}).Marshal(&header))
-	for _, id := range renditions {
+	assert.NoError(r, (&fmp4.Init{Tracks: []*fmp4.InitTrack{{ID: 2, TimeScale: 48000, Codec: opus.SampleEntry()}}}).Marshal(&header))
+	for _, id := range r.renditions {
 		var w *recording.Writer
 		for number := first; number <= r.segment; number++ {
-			if w != nil && (number == r.segment || !hasSegment(id, number)) {
+			language := media.Interpretation{Interpreted: isInterpreted(id, number)}
+			if w != nil && (number == r.segment || !hasSegment(id, number) || language != w.Run().Language) {
 				assert.NoError(r, w.Close())
 				w = nil
 			}
@@ -299,8 +329,9 @@ func (r *room) record(session string, first uint64, origin time.Time, originSegm
 			part := &media.Part{Segment: number, Duration: time.Minute, Size: len(data), Chunks: []*media.Chunk{chunk}}
 			if w == nil {
 				run := recording.Run{
-					Rendition: id, Epoch: media.Epoch{N: r.epoch}, First: number, Piece: uint32(number), Date: origin, Codecs: "mp4a.40.2",
+					Rendition: id, Epoch: media.Epoch{N: r.epoch}, First: number, Piece: uint32(number), Date: origin, Codecs: "opus",
 					Tracks: []recording.Track{{ID: 2, Kind: "audio", Timescale: 48000, Channels: 2}}, Feed: recording.FeedSource,
+					Language: language,
 				}
 				w, err = recording.Create(dir, run, bytes.Clone(header.Bytes()))
 				assert.NoError(r, err)
@@ -387,4 +418,9 @@ func (r *room) trim(video string, start, end time.Duration) error {
 	rec, err := r.service.Files.Open(v.Recordings[0].Session)
 	assert.NoError(r, err)
 	return r.service.Editor.Set(r.Context(), &v, rec, trim.Request{Start: start, End: end})
+}
+
+func (r *room) deleteLanguage(video string, id media.RenditionID) {
+	session := r.video(video).Recordings[0].Session
+	assert.NoError(r, r.deleted.Delete(r.Context(), video, session, recording.LanguageCode(id), 0))
 }

@@ -19,18 +19,23 @@ import (
 )
 
 // TestRandomEdits checks after each of many edits and kills that every segment of every rendition is in
-// exactly one part, at its time of day, and has no viewer whom it lacked before.
+// exactly one part, at its time of day, and has no viewer whom it lacked before. The languages must
+// stay in sync, and a deleted one must not return.
 func TestRandomEdits(t *testing.T) {
 	t.Parallel()
 	random := rand.New(rand.NewPCG(testenv.Seed(t, 1), 0))
-	r := newRoom(t, true)
+	r := newInterpretedRoom(t)
 	r.plan("9:00-9:08 one, 9:08-9:12 secret, 9:12-9:20 two, 9:24-9:32 three")
 	r.broadcast("9:00-9:02, 9:02-9:14 one, 9:14-9:20 two")
 	r.broadcast("9:24-9:32 three")
 	privacies := []catalog.Privacy{catalog.Public, catalog.Public, catalog.Unlisted, catalog.Internal, catalog.Private}
 	kills := 0
-	for range testenv.Scale(12, 1000) {
+	edits := testenv.Scale(12, 1000)
+	for i := range edits {
 		parts := r.timeline().Parts
+		if i == edits/2 || i == edits*3/4 {
+			r.deleteLanguage(parts[random.IntN(len(parts))].Video, german)
+		}
 		r.setPrivacy(parts[random.IntN(len(parts))].Video, privacies[random.IntN(len(privacies))])
 		start := time.Duration(random.IntN(3)) * time.Minute
 		err := r.trim(parts[random.IntN(len(parts))].Video, start, time.Duration(random.IntN(2))*(start+2*time.Minute))
@@ -41,11 +46,11 @@ func TestRandomEdits(t *testing.T) {
 		preview, err := r.submit(randomEdit(random))
 		assert.NoError(t, err)
 		for r.killAfter.Store(random.Int64N(60)); r.work(); kills++ {
-			r.boot()
-			assert.NoError(t, r.service.Replicas.Lifecycle.Sweep(t.Context()))
+			r.restart()
 			r.checkInventory(before)
 		}
 		r.checkInventory(before)
+		r.checkLanguages()
 		after := r.timeline()
 		if after.Edit.State != StateIdle {
 			t.Fatalf("the edit has ended with %+v", r.service.Editor.Recuts.Progress(r.stream.UUID))
@@ -106,6 +111,9 @@ func (r *room) inventory() map[segmentID]place {
 					if visible.Contains(recording.Position{Epoch: run.Epoch, Number: number}) {
 						p.viewers = catalog.Privacy(part.Privacy)
 					}
+					if run.Language.Interpreted != isInterpreted(id, number) {
+						r.Fatalf("segment %d of %s is in the run %+v", number, id, run)
+					}
 					if _, seen := found[segmentID{id, number}]; seen {
 						r.Fatalf("segment %d of %s exists twice", number, id)
 					}
@@ -114,7 +122,7 @@ func (r *room) inventory() map[segmentID]place {
 			}
 		}
 	}
-	dirs, err := os.ReadDir(filepath.Join(r.data, "recordings"))
+	dirs, err := os.ReadDir(r.recordings())
 	assert.NoError(r, err)
 	if len(dirs) != len(parts) {
 		r.Fatalf("%d parts have the directories %v", len(parts), dirs)
@@ -152,11 +160,13 @@ func (r *room) numbersIn(rec *recording.Recording, run recording.Run) (all []uin
 func (r *room) checkInventory(before map[segmentID]place) {
 	r.Helper()
 	after := r.inventory()
-	for _, rendition := range renditions {
+	for _, rendition := range r.renditions {
 		for number := uint64(1); number < r.segment; number++ {
 			id := segmentID{rendition, number}
 			now, exists := after[id]
-			if exists != hasSegment(rendition, number) || !now.at.Equal(before[id].at) || now.viewers.MorePublicThan(before[id].viewers) {
+			_, existed := before[id]
+			mustExist := hasSegment(rendition, number) && (existed || rendition != german)
+			if exists != mustExist || !now.at.Equal(before[id].at) || now.viewers.MorePublicThan(before[id].viewers) {
 				r.Fatalf("segment %v was %v, and is %v", id, before[id], now)
 			}
 		}

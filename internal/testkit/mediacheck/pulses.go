@@ -25,6 +25,7 @@ const (
 // Pulses holds the times at which the flashes and beeps of a clips.Pulses clip begin.
 type Pulses struct {
 	Flashes, Beeps []time.Duration
+	Frames         []time.Duration // the times of all video frames
 }
 
 // DecodePulses decodes a file or a finished playlist as a browser plays it: each video frame
@@ -36,6 +37,26 @@ func DecodePulses(ctx context.Context, url string) (Pulses, error) {
 	if err != nil {
 		return Pulses{}, err
 	}
+	var kinds []string
+	for _, s := range streams {
+		kinds = append(kinds, s.Kind)
+	}
+	return decodePulses(ctx, url, kinds, "0:a:0")
+}
+
+// DecodeBeeps is like DecodePulses, but decodes only the audio track that is tagged with a language,
+// such as "fra", or the first one if the language is empty.
+func DecodeBeeps(ctx context.Context, url, language string) ([]time.Duration, error) {
+	track := "0:a:0"
+	if language != "" {
+		track = "0:a:m:language:" + language
+	}
+	p, err := decodePulses(ctx, url, []string{"audio"}, track)
+	return p.Beeps, err
+}
+
+// decodePulses decodes one track of each of the given kinds. audioTrack is an ffmpeg stream specifier.
+func decodePulses(ctx context.Context, url string, kinds []string, audioTrack string) (Pulses, error) {
 	dir, err := os.MkdirTemp("", "shoal-pulses-")
 	if err != nil {
 		return Pulses{}, err
@@ -45,7 +66,7 @@ func DecodePulses(ctx context.Context, url string) (Pulses, error) {
 	// Each track is written twice: as raw data, and as a list of frames with their timestamps.
 	args := []string{"-v", "error", "-nostdin", "-threads", "1", "-copyts", "-i", url}
 	addOutputs := func(kind, options, format string) {
-		if !slices.ContainsFunc(streams, func(s Stream) bool { return s.Kind == kind }) {
+		if !slices.Contains(kinds, kind) {
 			return
 		}
 		path := filepath.Join(dir, kind)
@@ -56,7 +77,7 @@ func DecodePulses(ctx context.Context, url string) (Pulses, error) {
 	// s keeps those timestamps distinct.
 	addOutputs("video",
 		"-map 0:v:0 -s 1x1 -sws_flags area -pix_fmt gray -fps_mode passthrough -enc_time_base 1:90000 -c:v rawvideo", "rawvideo")
-	addOutputs("audio", fmt.Sprintf("-map 0:a:0 -ac 1 -ar %d -c:a pcm_s16le", pulseRate), "s16le")
+	addOutputs("audio", fmt.Sprintf("-map %s -ac 1 -ar %d -c:a pcm_s16le", audioTrack, pulseRate), "s16le")
 	_, warnings, err := run(ctx, "ffmpeg", args...)
 	if err != nil {
 		return Pulses{}, err
@@ -66,30 +87,29 @@ func DecodePulses(ctx context.Context, url string) (Pulses, error) {
 	}
 
 	var p Pulses
-	for _, s := range streams {
-		switch path := filepath.Join(dir, s.Kind); s.Kind {
+	for _, kind := range kinds {
+		switch path := filepath.Join(dir, kind); kind {
 		case "video":
-			p.Flashes, err = findFlashes(path)
+			p.Flashes, p.Frames, err = findFlashes(path)
 		case "audio":
 			p.Beeps, err = findBeeps(path)
 		}
 		if err != nil {
-			return Pulses{}, fmt.Errorf("decode the %s of %s: %w", s.Kind, url, err)
+			return Pulses{}, fmt.Errorf("decode the %s of %s: %w", kind, url, err)
 		}
 	}
 	return p, nil
 }
 
-// findFlashes reads a file with one pixel per frame.
-func findFlashes(path string) ([]time.Duration, error) {
+// findFlashes reads a file with one pixel per frame. It also returns the times of all frames.
+func findFlashes(path string) (flashes, times []time.Duration, err error) {
 	pixels, times, err := readTrack(path)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	if len(pixels) != len(times) {
-		return nil, fmt.Errorf("%d frames have %d timestamps", len(pixels), len(times))
+		return nil, nil, fmt.Errorf("%d frames have %d timestamps", len(pixels), len(times))
 	}
-	var flashes []time.Duration
 	wasBright := false
 	for i, pixel := range pixels {
 		bright := pixel >= flashLevel
@@ -98,7 +118,7 @@ func findFlashes(path string) ([]time.Duration, error) {
 		}
 		wasBright = bright
 	}
-	return flashes, nil
+	return flashes, times, nil
 }
 
 // findBeeps reads a file of 16-bit samples.

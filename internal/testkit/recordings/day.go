@@ -2,17 +2,22 @@ package recordings
 
 import (
 	"bytes"
-	"context"
 	"encoding/binary"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"testing"
 	"time"
 
 	"shoal/internal/event/talks"
 	"shoal/internal/simulate/encoder"
+	"shoal/internal/testkit/assert"
+	"shoal/internal/testkit/clips"
 )
+
+// FrameRate is that of a Day, in frames per second.
+const FrameRate = 25
 
 // Day is a room's day in which nobody pressed Next talk. A test saves its Program, broadcasts for a
 // moment, ends the stream, stops the node, and calls Replace. After the node's next start, the replay
@@ -20,7 +25,7 @@ import (
 type Day struct {
 	Length  time.Duration // a multiple of 2 s for each talk, so that each starts with a keyframe
 	Talks   int
-	BitRate int // in bit/s; at least that of encoder.Demo is used
+	BitRate int // of the main rendition, in bit/s; it is at least 56,000
 }
 
 // Program returns talks of equal length that fill the day. Their IDs are talk-1, talk-2 and so on.
@@ -41,30 +46,38 @@ func (d Day) Program(start time.Time) []talks.Talk {
 	return all
 }
 
-// Write records the day in a new directory. The media is encoder.Demo, so browsers can play it.
-func (d Day) Write(ctx context.Context, dir string) error {
-	const framesPerSecond, demoBitRate = 30, 270_000
-	demo, err := encoder.Demo()
-	if err != nil {
-		return err
+// Write records the day in a new directory. The media is clips.Pulses at FrameRate, with the Languages.
+func (d Day) Write(tb testing.TB, dir string) {
+	tb.Helper()
+	const pulsesBitRate = 56_000
+	clip := Inflate(loopOfPulses(tb), max(d.BitRate-pulsesBitRate, 0)/8/FrameRate)
+	assert.NoError(tb, Write(tb.Context(), dir, encoder.Until(d.Length)(clip.Loop())))
+	for _, l := range Languages {
+		d.writeLanguage(tb, dir, l)
 	}
-	clip := Inflate(demo, max(d.BitRate-demoBitRate, 0)/8/framesPerSecond)
-	return Write(ctx, dir, encoder.Until(d.Length)(clip.Loop()))
+}
+
+// loopOfPulses returns a clip whose tracks have exactly the same length, so that it loops without a gap.
+func loopOfPulses(tb testing.TB) *encoder.Clip {
+	const length = 8 * time.Second // 375 AAC frames
+	pulses := clips.Pulses{Seconds: 9, Encode: "-c:v libx264 -preset ultrafast -g 50 -c:a aac -aac_coder fast -b:a 48k"}
+	clip, err := encoder.LoadFLV(bytes.NewReader(pulses.Bytes(tb)))
+	assert.NoError(tb, err)
+	clip.Frames = slices.DeleteFunc(clip.Frames, func(tag encoder.Tag) bool { return tag.Time >= length.Milliseconds() })
+	clip.Duration = length
+	return clip
 }
 
 // Replace puts the day in place of the only recording in a stopped node's data directory.
-func (d Day) Replace(ctx context.Context, data string) error {
+func (d Day) Replace(tb testing.TB, data string) {
+	tb.Helper()
 	dirs, err := filepath.Glob(filepath.Join(data, "recordings", "????????-*"))
-	if err != nil {
-		return err
-	}
+	assert.NoError(tb, err)
 	if len(dirs) != 1 {
-		return fmt.Errorf("found the recordings %q, want one", dirs)
+		tb.Fatalf("found the recordings %q, want one", dirs)
 	}
-	if err := os.RemoveAll(dirs[0]); err != nil {
-		return err
-	}
-	return d.Write(ctx, dirs[0])
+	assert.NoError(tb, os.RemoveAll(dirs[0]))
+	d.Write(tb, dirs[0])
 }
 
 // Inflate returns a copy of an H.264 clip in which an SEI filler payload enlarges each frame.
