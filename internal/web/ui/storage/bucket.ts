@@ -98,14 +98,17 @@ export function startBucket(nodeQuery: string): void {
     throw new Mistake(field(form, problemFields[result.problem]), `bucket.problem.${result.problem}`, { names });
   }
 
-  async function send(pressed: HTMLElement | null, keepUnsaved: () => void): Promise<Key | void> {
+  async function send(pressed: HTMLElement | null, keepUnsaved: () => void): Promise<Key | undefined> {
     const json = pressed?.id === "bucket-remove" ? {} : read(form);
     const result = await test(json);
     if (pressed?.id === "bucket-test") {
       keepUnsaved();
       return "bucket.works";
     }
-    if (!(await confirmChange(result))) return keepUnsaved();
+    if (!(await confirmChange(result))) {
+      keepUnsaved();
+      return undefined;
+    }
     await call("PUT", url(), { json, patience: testTimeout });
     fill(form, await pollUntil(getState, (state) => !state.pending || state.streams > 0));
     return "form.saved";
