@@ -127,8 +127,8 @@ func (t publishedTalk) expectBeeps(l recordings.Language, url, tag string, start
 func (t publishedTalk) watch() {
 	french := recordings.Languages[1]
 	find := func(isInterpreted bool) int {
-		for second := t.from; second < t.to-4; second += 2 {
-			if t.day.IsInterpreted(french, second) == isInterpreted && t.day.IsInterpreted(french, second+3) == isInterpreted {
+		for second := t.from; second < t.to; second += 2 {
+			if t.day.IsInterpreted(french, second) == isInterpreted && t.day.IsInterpreted(french, second+1) == isInterpreted {
 				return second - t.from
 			}
 		}

@@ -18,7 +18,10 @@ import (
 	"shoal/internal/testkit/testenv"
 )
 
-var dayBitRate = flag.Int("day-bit-rate", 0, "bit/s of the soak suite's eight-hour recording; 3000000 needs 24 GB")
+var (
+	dayLength  = flag.Duration("day", 8*time.Hour, "length of the forgotten day in the soak suite, a multiple of 4 minutes")
+	dayBitRate = flag.Int("day-bit-rate", 0, "its bit/s; 3000000 needs 2.9 GB an hour")
+)
 
 // showsFrame is true once the timeline's player has the frame at its position.
 const showsFrame = `((video) => video.readyState >= 2 && !video.seeking)(document.querySelector("#timeline-video"))`
@@ -110,7 +113,7 @@ func TestTimelineOfForgottenDay(t *testing.T) {
 	day := recordings.Day{Length: 4 * time.Minute, Talks: 12}
 	applyTimeout := waitTimeout
 	if testenv.Soak() {
-		day.Length, day.BitRate, applyTimeout = 8*time.Hour, *dayBitRate, 20*time.Minute
+		day.Length, day.BitRate, applyTimeout = *dayLength, *dayBitRate, 20*time.Minute
 	}
 	s, room := recordDay(t, day)
 	p := newTimelineTab(t, s, s.root, room)
@@ -218,23 +221,23 @@ func TestTimelineEditing(t *testing.T) {
 	p.chooseDays()
 }
 
-// recordWorkshop records a minute, in which three talks were planned.
+// recordWorkshop records 48 s, in which three talks were planned.
 func (p *timelineTab) recordWorkshop(key string) {
 	route := "/shoal/lives/" + p.room + "/talks"
 	plan := func(revision int, start time.Time) {
 		var talks []object
 		for i, title := range []string{"Knots", "Closed session", "<b>Sails</b>", "Cancelled"} {
-			begin := start.Add(time.Duration(i) * 20 * time.Second)
+			begin := start.Add(time.Duration(i) * 16 * time.Second)
 			if title == "Cancelled" {
 				begin = start.Add(time.Hour)
 			}
-			end := begin.Add(20 * time.Second)
+			end := begin.Add(16 * time.Second)
 			talks = append(talks, object{"id": fmt.Sprint(i), "title": title, "start": begin, "end": end, "doNotRecord": i == 1})
 		}
 		p.owner.put(route, object{"revision": revision, "talks": talks})
 	}
 	plan(0, time.Now())
-	sendAtOnce(p, p.site.rtmp, key, time.Minute)
+	sendAtOnce(p, p.site.rtmp, key, 48*time.Second)
 	p.owner.await(route, "replays.0.talk", "")
 	plan(1, p.timeOf(p.parts()[0], "start"))
 }
@@ -253,7 +256,7 @@ func (p *timelineTab) editByHand() {
 		p.page.Do(fmt.Sprintf(`document.querySelector("#timeline-video").currentTime = %d`, seconds))
 		p.page.Wait(waitTimeout, showsFrame)
 	}
-	seek(50)
+	seek(40)
 	p.click("#split")
 	p.await("#part-number", "4 of 4")
 	p.click("#join")
@@ -261,7 +264,7 @@ func (p *timelineTab) editByHand() {
 	p.click("#undo")
 	p.await("#part-number", "4 of 4")
 	before := p.start()
-	seek(54)
+	seek(44)
 	p.click("#cut-here")
 	p.await("#part-status", "Starts at")
 	if by := p.start().Sub(before).Round(time.Second); by != 4*time.Second {
@@ -295,7 +298,7 @@ func (p *timelineTab) applyDespiteFailures() {
 	p.click("#confirm-yes")
 	p.await("#apply-outcome.good", "applied")
 
-	// Copying a minute ends too soon to be watched.
+	// Copying so little ends too soon to be watched.
 	halfway := object{"state": "running", "done": 1, "total": 2}
 	p.site.rewrite("/api/v1"+p.route()+"/edit", func(progress object) { maps.Copy(progress, halfway) })
 	p.site.rewrite("/api/v1"+p.route(), func(timeline object) { timeline["edit"] = halfway })
