@@ -1,7 +1,13 @@
 package web_test
 
 import (
+	"errors"
 	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"os"
+	"path/filepath"
 	"slices"
 	"testing"
 	"time"
@@ -59,7 +65,8 @@ func (p *timelineTab) expectLanguages(day recordings.Day) {
 func (t publishedTalk) decode() (frames []time.Duration, worst time.Duration) {
 	video := t.site.anonymous.get("/videos/" + t.video)
 	playlist := t.site.base + "/static/streaming-playlists/hls/" + t.video + "/" + t.video + "-master.m3u8"
-	download := fmt.Sprintf("%s/download/web-videos/%s-%d.mp4", t.site.base, t.video, video.number("files.0.resolution.id"))
+	download := t.save(video.text("files.0.fileDownloadUrl"))
+	defer os.Remove(download) // the twelve are as large as the day
 	hls, saved := t.decodeOriginal(playlist), t.decodeOriginal(download)
 	if start := hls.Frames[0].Round(time.Second); start != time.Duration(t.from)*time.Second {
 		t.Errorf("the talk from second %d has the frames from %v", t.from, start)
@@ -75,14 +82,28 @@ func (t publishedTalk) decode() (frames []time.Duration, worst time.Duration) {
 	return hls.Frames, worst
 }
 
+// save downloads a file, and returns its path.
+func (t publishedTalk) save(link string) string {
+	parsed, err := url.Parse(link)
+	assert.NoError(t, err)
+	response, err := http.Get(t.site.base + parsed.RequestURI())
+	assert.NoError(t, err)
+	defer response.Body.Close()
+	file, err := os.Create(filepath.Join(t.TempDir(), "talk.mp4"))
+	assert.NoError(t, err)
+	_, err = io.Copy(file, response.Body)
+	assert.NoError(t, errors.Join(err, file.Close()))
+	return file.Name()
+}
+
 // decodeOriginal checks the number of frames, and the original audio.
-func (t publishedTalk) decodeOriginal(url string) mediacheck.Pulses {
-	pulses, err := mediacheck.DecodePulses(t.Context(), url)
+func (t publishedTalk) decodeOriginal(source string) mediacheck.Pulses {
+	pulses, err := mediacheck.DecodePulses(t.Context(), source)
 	assert.NoError(t, err)
 	assert.NoError(t, pulses.CheckSync(syncTolerance, t.to-t.from, 0))
 	want := (t.to - t.from) * recordings.FrameRate
 	if len(pulses.Frames) != want {
-		t.Fatalf("%s has %d frames, want %d", url, len(pulses.Frames), want)
+		t.Fatalf("%s has %d frames, want %d", source, len(pulses.Frames), want)
 	}
 	return pulses
 }
@@ -107,17 +128,17 @@ func (t publishedTalk) expectListed(l recordings.Language) (listed *reply) {
 }
 
 // expectBeeps decodes a language, and returns its largest offset from a video that begins at start.
-func (t publishedTalk) expectBeeps(l recordings.Language, url, tag string, start time.Duration) (worst time.Duration) {
-	got, err := mediacheck.DecodeBeeps(t.Context(), url, tag)
+func (t publishedTalk) expectBeeps(l recordings.Language, source, tag string, start time.Duration) (worst time.Duration) {
+	got, err := mediacheck.DecodeBeeps(t.Context(), source, tag)
 	assert.NoError(t, err)
 	want := t.day.Beeps(l, t.from, t.to)
 	if len(got) != len(want) {
-		t.Fatalf("%s has %d beeps in %s, want %d", url, len(got), l.Code, len(want))
+		t.Fatalf("%s has %d beeps in %s, want %d", source, len(got), l.Code, len(want))
 	}
 	for i := range want {
 		worst = max(worst, (got[i] - start - want[i]).Abs())
 		if worst > syncTolerance {
-			t.Fatalf("%s has a beep in %s at %v, want %v", url, l.Code, got[i]-start, want[i])
+			t.Fatalf("%s has a beep in %s at %v, want %v", source, l.Code, got[i]-start, want[i])
 		}
 	}
 	return worst
