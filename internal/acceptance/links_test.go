@@ -6,6 +6,7 @@ package acceptance
 
 import (
 	"bytes"
+	"flag"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -41,9 +42,13 @@ var (
 
 const linkFrameRate = 30
 
-// paddedClip has small numbered frames, with noise up to a bit rate. Shoal would remove filler data.
+// linkSize is small by default, so that decoding leaves CPU for the simulated links.
+var linkSize = flag.String("link-size", "256x144", "video size in TestViewerLinks and the other tests of links, such as 1280x720")
+
+// paddedClip has numbered frames, with noise up to a bit rate. Shoal would remove filler data.
 func paddedClip(t *testing.T, length time.Duration, kbits int) *encoder.Clip {
-	options := fmt.Sprintf("-vf scale=256:144:flags=neighbor,noise=c0s=30:c0f=t -i_qfactor 0.3 -b:v %dk -maxrate %[1]dk -bufsize %[1]dk", kbits)
+	options := fmt.Sprintf("-vf scale=%s:flags=neighbor,noise=c0s=30:c0f=t -i_qfactor 0.3", *linkSize)
+	options += fmt.Sprintf(" -b:v %dk -maxrate %[1]dk -bufsize %[1]dk", kbits)
 	clip, size := paint.Clip(t, length, linkFrameRate, 2*linkFrameRate, strings.Fields(options)...), 0
 	for _, frame := range clip.Frames {
 		size += len(frame.Data)
