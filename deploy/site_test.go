@@ -26,6 +26,7 @@ func TestSite(t *testing.T) {
 		t.Skip("run make deps-npm")
 	}
 	useNewKey(t)
+	t.Setenv("CONTACT", "source@example.org")
 	t.Setenv("WORK", t.TempDir())
 	t.Setenv("DEB", buildDeb(t, "/bin/true", "0.5.0"))
 	t.Setenv("URL", "https://example.org/shoal/")

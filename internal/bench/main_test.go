@@ -68,6 +68,7 @@ func fakeNode(args []string) int {
 		if err != nil {
 			return 1
 		}
+		defer l.Close() // otherwise the garbage collector may close it
 		addresses[name] = l.Addr().String()
 	}
 	b, _ := json.Marshal(addresses)

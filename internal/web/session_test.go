@@ -198,9 +198,9 @@ func TestLoadFailures(t *testing.T) {
 	s.fail("/api/v1/shoal/settings", http.StatusInternalServerError)
 	s.fail("/api/v1/shoal/federation/mirrors", http.StatusBadGateway)
 	p.Goto(s.URL + "/admin/federation")
-	p.Wait(waitTimeout, `document.querySelectorAll('#on .notice:not([hidden])').length === 2 && !document.querySelector('#on').hidden`)
 	for _, form := range []string{rules, mirrors} {
-		p.Reveal(form)
+		// The failure opens the form's panel.
+		p.Wait(waitTimeout, `document.querySelector('.notice:has(+ `+form+`)')?.checkVisibility()`)
 		if browser.Eval[bool](p, `document.querySelector('`+form+`').checkVisibility()`) {
 			t.Errorf("%s can be submitted before its settings have loaded", form)
 		}

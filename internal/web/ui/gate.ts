@@ -1,8 +1,7 @@
 // Gate stands where the player is while a viewer is not let in: it asks for the password, or leads to the log-in.
-import { failed } from "./api/call.ts";
 import { knownSession, logInUrl } from "./api/session.ts";
 import { el } from "./dom.ts";
-import { addReveal, onSubmit } from "./form.ts";
+import { reportOutage } from "./failure-notice.ts";
 import { label, say, type Key } from "./i18n.ts";
 import type { Player } from "./player/player.ts";
 import "./words/player.ts";
@@ -42,22 +41,10 @@ export class Gate {
   }
 
   private password(): Node[] {
-    const field = el("input", { type: "password", name: "password", id: "gate-password", required: true, autocomplete: "off" });
-    const name = el("label", { for: field.id });
-    say(name, "player.password");
-    const button = el("button", { type: "submit", class: "button strong" });
-    say(button, "player.password.send");
-    const form = el("form", { id: "gate-form", class: "form" }, el("div", { class: "form-row" }, name, field), el("div", { class: "form-actions" }, button));
-    addReveal(field);
-    onSubmit(form, {
-      transient: true,
-      send: async () => {
-        await this.player.pass.unlock(field.value);
-        this.player.knock();
-      },
-      explain: (f) => (failed(f, 401) || failed(f, 403) ? { key: "player.password.wrong" } : undefined),
-    });
-    return [said("h1", "player.locked"), said("p", "player.locked.more"), form];
+    const text = said("p", "player.locked.more");
+    // If the gate has changed meanwhile, the text has no parent and nothing is added.
+    import("./gate-password.ts").then((m) => text.after(m.passwordForm(this.player))).catch(reportOutage);
+    return [said("h1", "player.locked"), text];
   }
 }
 

@@ -3,9 +3,7 @@ import { call, failed, path } from "../api/call.ts";
 import type { Reply } from "../api/types.ts";
 import { getVideo } from "../api/videos.ts";
 import { find } from "../dom.ts";
-import "../words/aircheck.ts";
-import { keepCard } from "./keep.ts";
-import { RangeCard } from "./range.ts";
+import type { RangeCard } from "./range.ts";
 
 /** The period that the timeline shows. It is announced before the archive is. */
 let shown: { from: Date; to: Date } | undefined;
@@ -30,7 +28,8 @@ export async function showArchive(uuid: string): Promise<void> {
   const api = path`/api/v1/shoal/lives/${uuid}`;
   const stream = await getVideo(uuid);
   if (!stream.isLive || !(await isStation(api))) return;
-  range = new RangeCard(`${api}/archive`, stream.name);
+  const [rangeModule, { keepCard }] = await Promise.all([import("./range.ts"), import("./keep.ts")]);
+  range = new rangeModule.RangeCard(`${api}/archive`, stream.name);
   const now = new Date();
   range.suggest(shown?.from ?? new Date(now.getTime() - 3600_000), shown?.to ?? now);
   find("#station-archive").append(range.element, await keepCard(`${api}/archive`));

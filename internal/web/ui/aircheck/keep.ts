@@ -7,6 +7,7 @@ import { onSubmit } from "../form.ts";
 import { bytes, number } from "../i18n.ts";
 import { card } from "../station/parts.ts";
 import { row, text } from "../studio/panel.ts";
+import "../words/aircheck.ts";
 
 type Space = Reply<"getArchiveSpace">;
 

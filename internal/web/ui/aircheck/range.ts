@@ -8,6 +8,7 @@ import { Mistake, onSubmit } from "../form.ts";
 import { day, say } from "../i18n.ts";
 import { actionButton, card, failureNotice } from "../station/parts.ts";
 import { row, text } from "../studio/panel.ts";
+import "../words/aircheck.ts";
 import { type Coverage, details, moment, summary } from "./coverage.ts";
 import { episodeLine } from "./episode.ts";
 

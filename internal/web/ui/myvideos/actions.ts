@@ -1,5 +1,4 @@
 // Downloading, restricting and deleting several videos at once.
-import { offerArchive } from "../afterwards/download.ts";
 import { ignoreFailure } from "../api/call.ts";
 import { type Privacy, privacy } from "../api/lives.ts";
 import { getMe } from "../api/session.ts";
@@ -46,7 +45,8 @@ export function startBulkActions(filter: VideoFilter, reload: () => Promise<void
   return bulk;
 }
 
-function download(videos: Video[]): Promise<void> {
+async function download(videos: Video[]): Promise<void> {
+  const { offerArchive } = await import("../afterwards/download.ts");
   return offerArchive(videos.map((video) => ({ id: video.id, privacy: video.privacy.id })));
 }
 

@@ -4,7 +4,6 @@ import { el, find } from "../dom.ts";
 import { showFailure } from "../failure.ts";
 import { type Key, number, say } from "../i18n.ts";
 import { text } from "../studio/text.ts";
-import "../words/afterwards.ts";
 
 export class BulkActions {
   private readonly selected = new Map<string, Video>();

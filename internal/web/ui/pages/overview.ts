@@ -7,7 +7,6 @@ import { showFailure } from "../failure.ts";
 import { bytes, hush, number, percent, plural, say, t } from "../i18n.ts";
 import type { Kept } from "../keyed.ts";
 import { brief, getStatuses, type Statuses } from "../studio/brief.ts";
-import { SystemDrawing } from "../system/drawing.ts";
 import type { Server } from "../system/links.ts";
 import "../words/overview.ts";
 import { isAdmin, startMyPage, whileSeen } from "./common.ts";
@@ -98,6 +97,6 @@ async function refresh(): Promise<void> {
   }
 }
 
-await startMyPage(isAdmin);
+const [{ SystemDrawing }] = await Promise.all([import("../system/drawing.ts"), startMyPage(isAdmin)]);
 const drawing = new SystemDrawing<Server & NodeState>(find("#system"), "overview.sources", serverDetails);
 whileSeen(refreshInterval, refresh);

@@ -14,7 +14,7 @@ import { pageOf, showPager } from "../pager.ts";
 import { choiceCards } from "../parts/choice-cards.ts";
 import { ReplayPrivacyField } from "../replayprivacy.ts";
 import { row } from "../row.ts";
-import { brief, getStatuses, type Statuses } from "../studio/brief.ts";
+import type { Statuses } from "../studio/brief.ts";
 import { timelineUrl } from "../timeline/url.ts";
 import "../words/event.ts";
 import "../words/studio.ts";
@@ -24,7 +24,7 @@ const size = 20;
 const every = 5000; // ms
 
 const whenModule = import("../calendar/new-stream.ts");
-const me = await startMyPage();
+const [me, { brief, getStatuses }] = await Promise.all([startMyPage(), import("../studio/brief.ts")]);
 void import("../studio/ended.ts").then((m) => m.listEndedStreams(find("#ended-streams")));
 if (me.crews) void import("../crew/invitations.ts").then((m) => m.showInvitations(me));
 void import("../studio/alerts.ts").then((m) => whileSeen(m.alertsInterval, () => m.refreshAlerts(me.role === role.admin)));
