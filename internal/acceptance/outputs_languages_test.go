@@ -4,6 +4,7 @@ package acceptance
 
 import (
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -55,4 +56,12 @@ func recordLanguage(s *subject) {
 		}
 		return []byte(silentOpus + s.word(voice))
 	}))
+}
+
+// isInterpreterRecorded reports whether a segment with the interpreter's voice has reached the disk.
+func (s *subject) isInterpreterRecorded() bool {
+	type check struct{ Check, State string }
+	var reply struct{ Checks []check }
+	s.call(http.MethodGet, "/shoal/studio/{uuid}/checks", nil, &reply)
+	return slices.Contains(reply.Checks, check{Check: "language_recording", State: "good"})
 }

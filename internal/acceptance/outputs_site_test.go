@@ -194,6 +194,14 @@ func (s *outputSite) awaitQuorum(want bool) {
 	}))
 }
 
+// reconnect restores a board's line, and waits until its media reaches the server again. The server
+// then also receives the last of what a fallback played before its video was withdrawn.
+func (s *outputSite) reconnect() {
+	s.network.Heal()
+	s.awaitQuorum(true)
+	s.each("reconnect", (*subject).awaitControlRestream)
+}
+
 // backUp returns the path of a new backup.
 func (s *outputSite) backUp() string {
 	s.root.mustCall(http.MethodPost, "/api/v1/shoal/backups", nil, nil)

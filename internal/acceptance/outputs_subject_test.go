@@ -275,6 +275,7 @@ func (s *subject) recordReplay(in ingestEndpoint) {
 	s.await("the encoder", isComplete.Load)
 	if s.isInterpreted {
 		s.owner.awaitInterpreter(s.uuid, "")
+		s.await("the interpreter is recorded", s.isInterpreterRecorded)
 		s.owner.awaitRecorded(s.uuid, 3)
 	}
 	s.owner.awaitRecorded(s.uuid, 1)
@@ -372,6 +373,10 @@ func (s *subject) resume() {
 	if s.phase == betweenShows {
 		s.playMusic()
 	}
+	s.awaitControlRestream()
+}
+
+func (s *subject) awaitControlRestream() {
 	if s.isControl() {
 		s.await("the control is restreamed", func() bool { return slices.Contains(s.site.target.marks(s, s.name), laterMedia) })
 	}

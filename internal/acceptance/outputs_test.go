@@ -163,8 +163,7 @@ func withdrawOffline(site *outputSite) {
 	time.Sleep(reactionTime)
 	site.each("mark later media", (*subject).markLaterMedia)
 	site.each("check the hall", (*subject).checkHall)
-	site.network.Heal()
-	site.awaitQuorum(true)
+	site.reconnect()
 	time.Sleep(reactionTime)
 	site.setDeadline()
 }
@@ -175,8 +174,7 @@ func withdrawBrieflyOffline(site *outputSite) {
 	site.awaitQuorum(false)
 	site.each("withdraw", (*subject).withdraw)
 	site.each("mark later media", (*subject).markLaterMedia)
-	site.network.Heal()
-	site.awaitQuorum(true)
+	site.reconnect()
 	time.Sleep(reactionTime)
 	site.setDeadline()
 }

@@ -99,7 +99,6 @@ func commands(version string) *state.Registry {
 	talks.RegisterEndings(reg)
 	talks.RegisterDetails(reg)
 	talks.RegisterRefusals(reg)
-	talks.RegisterBreaks(reg)
 	eventname.Register(reg)
 	catalog.RegisterGeneratedTitles(reg)
 	publishing.Register(reg)

@@ -75,7 +75,8 @@ func (n *Node) Run(ctx context.Context) error {
 	splitter := &trim.Splitter{
 		Editor: &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts},
 		Files:  n.store, Replicas: n.replicas, Log: n.log,
-		OnAir: func() bool { return len(n.hub.Streams()) > 0 },
+		OnAir:        func() bool { return len(n.hub.Streams()) > 0 },
+		Restrictions: n.backups,
 	}
 	g.add(untilCanceled("replay splitting", splitter.Run))
 	g.add(untilCanceled("uploads", n.runUploads))

@@ -22,7 +22,7 @@ func (s *Scheduler) SyncBeforeReply(next http.Handler) http.Handler {
 			return
 		}
 		ctx, proposed := watch.Withdrawals(r.Context())
-		held := &heldReply{ResponseWriter: w, proposed: proposed, sync: func() { s.syncDisk(ctx) }}
+		held := &heldReply{ResponseWriter: w, proposed: proposed, sync: func() { s.SyncDisk(ctx) }}
 		next.ServeHTTP(held, r.WithContext(ctx))
 		held.await()
 	})
@@ -34,12 +34,12 @@ func (s *Scheduler) PrepareBackup(ctx context.Context) {
 	for _, k := range s.keepers {
 		k.needed.Store(true)
 	}
-	s.syncDisk(ctx)
+	s.SyncDisk(ctx)
 }
 
-// syncDisk waits until the keeper of the disk has tried to store the current state. It only wakes the
+// SyncDisk waits until the keeper of the disk has tried to store the current state. It only wakes the
 // keeper of the bucket, which may be far away.
-func (s *Scheduler) syncDisk(ctx context.Context) {
+func (s *Scheduler) SyncDisk(ctx context.Context) {
 	// The first keeper is the disk's. The second, if there is one, is the bucket's.
 	for _, k := range s.keepers[1:] {
 		select {

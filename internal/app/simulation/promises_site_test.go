@@ -164,13 +164,15 @@ func (e *event) fillQueue() {
 			}
 		}
 	}
-	for _, talks := range []int{100, 10} {
+	const talks = 100
+	for _, changed := range []int{talks, 10} {
 		fill(func() error {
-			return e.editProgram(e.board, spare, func([]talk) (all []talk) {
-				for range talks {
-					t := newTalk(rand.Text(), len(all))
-					t.Abstract = randomText(1900)
-					all = append(all, t)
+			return e.editProgram(e.board, spare, func(all []talk) []talk {
+				for len(all) < talks {
+					all = append(all, newTalk(rand.Text(), len(all)))
+				}
+				for i := range changed {
+					all[i].Abstract = randomPunctuation(1900)
 				}
 				return all
 			})

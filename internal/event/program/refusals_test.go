@@ -39,7 +39,6 @@ func newConference(t *testing.T, isUpgraded bool) *conference {
 		talks.Register(reg)
 		if isUpgraded {
 			talks.RegisterRefusals(reg)
-			talks.RegisterBreaks(reg)
 		}
 	})
 	c := &conference{t: t, db: db, store: talks.New(db, db)}

@@ -7,12 +7,6 @@ import (
 	"shoal/cluster/state"
 )
 
-// RegisterBreaks adds the table and the command for marked breaks. RegisterRefusals must be called first.
-func RegisterBreaks(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "talks_breaks", Steps: []string{breakTables}})
-	reg.AddSince(state.CommandSet070, setBreaks{})
-}
-
 const breaksTable = "talk_break"
 
 // breakTables stores Talk.MarkedBreak beside the programs, whose released commands cannot carry it. A

@@ -31,7 +31,6 @@ func registerVenue(reg *state.Registry) {
 	offline.Register(reg)
 	Register(reg)
 	RegisterRefusals(reg)
-	RegisterBreaks(reg)
 	catalog.RegisterOutcomes(reg)
 	offline.RegisterStaging(reg)
 }

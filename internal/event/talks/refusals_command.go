@@ -9,11 +9,11 @@ import (
 	"shoal/internal/catalog"
 )
 
-// RegisterRefusals adds the tables and the command for an event's refusals. Register must be called
-// first.
+// RegisterRefusals adds the tables and the commands for an event's refusals and marked breaks.
+// Register must be called first.
 func RegisterRefusals(reg *state.Registry) {
-	reg.AddSchema(state.Schema{Package: "talks_refusals", Steps: []string{refusalTables + leftMarkTables}})
-	reg.AddSince(state.CommandSet070, changeRefusals{})
+	reg.AddSchema(state.Schema{Package: "talks_refusals", Steps: []string{refusalTables + leftMarkTables + breakTables}})
+	reg.AddSince(state.CommandSet070, changeRefusals{}, setBreaks{})
 }
 
 // EventSpan is how far apart two talks of one event can be. A refusal says nothing about the

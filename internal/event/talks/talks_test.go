@@ -20,7 +20,6 @@ func register(reg *state.Registry) {
 	catalogtest.Register(reg, catalog.RegisterWithheld)
 	Register(reg)
 	RegisterRefusals(reg)
-	RegisterBreaks(reg)
 }
 
 // registerReleased gives the state of a cluster that still has a node with Shoal 0.4.0.

@@ -35,6 +35,10 @@ func (s *Splitter) runOrder(ctx context.Context, o order) {
 	if err != nil {
 		s.Log.Warn("failed to edit replays", "stream", o.Stream, "error", err)
 	}
+	// An edit may withdraw media, so it counts as done only once a restore would not undo that.
+	if s.Restrictions != nil {
+		s.Restrictions.SyncDisk(ctx)
+	}
 	if err := s.Recuts.finish(o, err); err != nil {
 		s.Log.Warn("failed to save the list of edits", "error", err)
 	}

@@ -33,16 +33,24 @@ type Replicas interface {
 	Wake()
 }
 
+// Restrictions keeps withdrawals from being undone by a restore. recovery.Scheduler implements it.
+type Restrictions interface {
+	// SyncDisk returns once the withdrawals so far are stored, or after a timeout.
+	SyncDisk(ctx context.Context)
+}
+
 // Splitter turns a replay whose format changes into one replay per format (see recording.Format),
 // because most players fail at such a change. The additional replays are called parts. It checks
 // the recordings on this node, and the recordings that viewers play from the bucket. All exported
-// fields are required.
+// fields but Restrictions are required.
 type Splitter struct {
 	*Editor
 	Files    *blob.Store
 	Replicas Replicas
 	OnAir    func() bool // reports whether this node has a running stream
 	Log      *slog.Logger
+	// Restrictions is nil if there are no backups.
+	Restrictions Restrictions
 
 	checked map[string]checkedVersion
 	failed  map[string]failedCheck
