@@ -60,7 +60,10 @@ func recordLanguage(s *subject) {
 
 // isInterpreterRecorded reports whether a segment with the interpreter's voice has reached the disk.
 func (s *subject) isInterpreterRecorded() bool {
-	type check struct{ Check, State string }
+	type check struct {
+		Check, State string
+		Idle         bool
+	}
 	var reply struct{ Checks []check }
 	s.call(http.MethodGet, "/shoal/studio/{uuid}/checks", nil, &reply)
 	return slices.Contains(reply.Checks, check{Check: "language_recording", State: "good"})
