@@ -48,7 +48,7 @@ func (files dataImage) write(t *testing.T) (dir string) {
 func (files dataImage) pickSector(random *rand.Rand, suffix string) (name string, start, end int) {
 	var names []string
 	for name, content := range files {
-		if dir := filepath.Dir(name); (dir == "." || dir == "cluster") && len(content) > 0 && strings.HasSuffix(name, suffix) {
+		if dir := filepath.Dir(name); (dir == "." || dir == "cluster") && holdsData(content) && strings.HasSuffix(name, suffix) {
 			names = append(names, name)
 		}
 	}
@@ -58,16 +58,20 @@ func (files dataImage) pickSector(random *rand.Rand, suffix string) (name string
 	slices.Sort(names)
 	name = names[random.IntN(len(names))]
 	content, size := files[name], []int{512, 4096}[random.IntN(2)]
-	if random.IntN(5) == 0 {
-		content = content[:min(len(content), 8192)] // headers and meta pages
+	head := content[:min(len(content), 8192)] // headers and meta pages
+	if random.IntN(5) == 0 && holdsData(head) {
+		content = head
 	}
 	for {
 		start = random.IntN(len(content)) / size * size
-		if end = min(len(content), start+size); len(bytes.Trim(content[start:end], "\x00")) > 0 {
+		if end = min(len(content), start+size); holdsData(content[start:end]) {
 			return name, start, end
 		}
 	}
 }
+
+// holdsData is false for space that is only reserved, such as an empty journal.
+func holdsData(content []byte) bool { return len(bytes.Trim(content, "\x00")) > 0 }
 
 // damageFixture is a lone node with users, videos, recordings and cluster credentials.
 type damageFixture struct {
