@@ -199,14 +199,16 @@ func TestLoadFailures(t *testing.T) {
 	s.fail("/api/v1/shoal/federation/mirrors", http.StatusBadGateway)
 	p.Goto(s.URL + "/admin/federation")
 	for _, form := range []string{rules, mirrors} {
-		// The failure opens the form's panel.
-		p.Wait(waitTimeout, `document.querySelector('.notice:has(+ `+form+`)')?.checkVisibility()`)
-		if browser.Eval[bool](p, `document.querySelector('`+form+`').checkVisibility()`) {
+		p.Wait(waitTimeout, `document.querySelector('.notice:not([hidden]) + `+form+`')`)
+		if !browser.Eval[bool](p, `document.querySelector('`+form+`').hidden`) {
 			t.Errorf("%s can be submitted before its settings have loaded", form)
 		}
 	}
 	s.restore()
 	p.Do(`for (const b of document.querySelectorAll('#on .notice button')) b.click()`)
+	// Each failure has opened its panel and closed the others, in any order.
+	p.Wait(waitTimeout, `!document.querySelector('#mirrors-form').hidden && !document.querySelector('#rules-form').hidden`)
+	p.Reveal(mirrors)
 	p.Wait(waitTimeout, visible(mirrors))
 	p.Reveal(rules)
 	p.Wait(waitTimeout, visible(rules)+` && document.querySelector('#rules-approve').checked`)
