@@ -8,6 +8,7 @@ import (
 
 	"github.com/chromedp/chromedp/kb"
 
+	"shoal/internal/live/m3u8"
 	"shoal/internal/simulate/encoder"
 	"shoal/internal/testkit/browser"
 )
@@ -218,7 +219,7 @@ func TestAirPlay(t *testing.T) {
 	p.Goto(s.URL + "/w/" + live.uuid)
 	offered := func(playlist string) string {
 		return playing + ` && !` + video + `.disableRemotePlayback && document.querySelectorAll('video source').length === 2 &&
-			document.querySelector('source[src^="blob:"] ~ source[src$="/` + playlist + `"]')`
+			document.querySelector('source[src^="blob:"] ~ source[src$="/` + playlist + "?" + m3u8.NoAudioOnlyQuery + `"]')`
 	}
 	p.Wait(waitTimeout, offered("classic.m3u8"))
 	p.Press("a")

@@ -30,6 +30,9 @@ const (
 	masterForm        // main rendition only
 	classicMasterForm // main rendition only
 	rewindMasterForm  // like classicMasterForm, with m3u8.RewindQuery in the URIs
+	// These two are masterForm and classicMasterForm for m3u8.NoAudioOnlyQuery.
+	videoMasterForm
+	classicVideoMasterForm
 	numForms
 )
 
@@ -126,9 +129,9 @@ func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 		return text
 	}
 	if form.isMaster() {
-		return r.appendMaster(s.ID(), describeVariants(s, arrivingVariants(s, w), func(r media.RenditionID) string {
+		variants := describeVariants(s, arrivingVariants(s, w), func(r media.RenditionID) string {
 			switch form {
-			case classicMasterForm:
+			case classicMasterForm, classicVideoMasterForm:
 				return mediaPlaylistName(r, true)
 			case rewindMasterForm:
 				return mediaPlaylistName(r, true) + "?" + m3u8.RewindQuery
@@ -140,7 +143,11 @@ func (rd *renderer) render(s *live.Stream, w *live.Window, form playlistForm, r 
 				rendition.ID = r
 			}
 			return variantURI(w.Last().Init, rendition)
-		}))
+		})
+		if form == videoMasterForm || form == classicVideoMasterForm {
+			variants = m3u8.WithoutAudioOnly(variants)
+		}
+		return r.appendMaster(s.ID(), variants)
 	}
 	var buf [1]m3u8.RenditionReport
 	m := m3u8.MediaPlaylist{

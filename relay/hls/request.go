@@ -101,10 +101,15 @@ func parseRequest(req *Request) (t target, refused *refusal) {
 	switch {
 	case file == masterFile:
 		t.kind, t.form, t.rendition = masterKind, masterForm, media.Main
+		if m3u8.HasNoAudioOnlyQuery(req.Query) {
+			t.form = videoMasterForm
+		}
 	case file == classicFile:
 		t.kind, t.form, t.rendition = masterKind, classicMasterForm, media.Main
 		if m3u8.HasRewindQuery(req.Query) {
 			t.form = rewindMasterForm
+		} else if m3u8.HasNoAudioOnlyQuery(req.Query) {
+			t.form = classicVideoMasterForm
 		}
 	case file == steeringFile:
 		t.kind, t.pathway = steeringKind, pathwayOf(req.Query)

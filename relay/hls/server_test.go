@@ -10,6 +10,7 @@ import (
 	"testing"
 	"testing/synctest"
 
+	"shoal/internal/live/m3u8"
 	"shoal/internal/media"
 	"shoal/internal/testkit/assert"
 )
@@ -358,6 +359,19 @@ func TestMaster(t *testing.T) {
 		f.parts(1)
 		if text := get(newServer(t, f), base+"master.m3u8").Body.String(); strings.Count(text, "STREAM-INF") != 1 || strings.Contains(text, "BANDWIDTH=0") {
 			t.Errorf("%s:\n%s", name, text)
+		}
+	}
+}
+
+func TestNoAudioOnlyQueryKeepsRadio(t *testing.T) {
+	f := newFeed(t)
+	f.begin("", true)
+	f.parts(12)
+	s := newServer(t, f)
+	for _, file := range []string{"master.m3u8", "classic.m3u8"} {
+		text := get(s, base+file+"?"+m3u8.NoAudioOnlyQuery).Body.String()
+		if strings.Count(text, `CODECS="mp4a.40.2"`) != 1 {
+			t.Errorf("%s does not list the audio once:\n%s", file, text)
 		}
 	}
 }

@@ -123,7 +123,7 @@ func (s *Server) serveRewindMaster(ex *exchange, res *resource) error {
 		}
 		return err
 	}
-	return s.serveSteered(ex, steering, m3u8.AppendMultivariant(nil, s.rewindVariants(stream, w, rewind)...))
+	return s.serveVariants(ex, steering, s.rewindVariants(stream, w, rewind))
 }
 
 // firstKept returns the number of the first segment that may be offered for rewinding, or 0 for no

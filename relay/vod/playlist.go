@@ -132,7 +132,7 @@ func (s *Server) serveMaster(ex *exchange, res *resource) error {
 	if len(variants) == 0 {
 		return errNoVideo
 	}
-	return s.serveSteered(ex, steering, m3u8.AppendMultivariant(nil, variants...))
+	return s.serveVariants(ex, steering, variants)
 }
 
 // mp4Variant returns the MP4 equivalent of an MPEG-TS variant, for programs that save a replay.

@@ -56,6 +56,14 @@ func (s *Server) hasBestCopy(sessions []string) bool {
 	return len(sessions) > 0
 }
 
+// serveVariants responds with a multivariant playlist of the variants that the request asks for.
+func (s *Server) serveVariants(ex *exchange, steering *hls.SteeringInput, variants []m3u8.Variant) error {
+	if m3u8.HasNoAudioOnlyQuery(ex.r.URL.RawQuery) {
+		variants = m3u8.WithoutAudioOnly(variants)
+	}
+	return s.serveSteered(ex, steering, m3u8.AppendMultivariant(nil, variants...))
+}
+
 // serveSteered responds with a multivariant playlist, adding the steering pathways. For a forwarded
 // request, the forwarding node adds the pathways instead, because the player resolves relative URIs
 // against that node.

@@ -20,6 +20,24 @@ type Variant struct {
 	Subtitles          []Subtitles // must be the same in all variants
 }
 
+// NoAudioOnlyQuery is a query parameter that removes the audio-only variant from a multivariant
+// playlist with video. The player sets it for AirPlay, because tvOS forbids such a variant (Apple,
+// "HLS Authoring Specification for Apple Devices", rule 9.20).
+const NoAudioOnlyQuery = "audioOnly=no"
+
+// HasNoAudioOnlyQuery reports whether a raw query contains NoAudioOnlyQuery.
+func HasNoAudioOnlyQuery(query string) bool { return hasPair(query, NoAudioOnlyQuery) }
+
+// WithoutAudioOnly returns the variants that have video, in the same slice. If none has, as for a
+// radio station, it returns all of them.
+func WithoutAudioOnly(variants []Variant) []Variant {
+	hasVideo := func(v Variant) bool { return v.Height > 0 }
+	if !slices.ContainsFunc(variants, hasVideo) {
+		return variants
+	}
+	return slices.DeleteFunc(variants, func(v Variant) bool { return !hasVideo(v) })
+}
+
 // AppendMultivariant appends a multivariant playlist with the variants in the given order. Players
 // start with the first.
 func AppendMultivariant(dst []byte, variants ...Variant) []byte {

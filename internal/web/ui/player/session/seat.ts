@@ -23,15 +23,15 @@ export class Seat {
   }
 }
 
-const withFlag = (url: string, name: string) => `${url}${url.includes("?") ? "&" : "?"}${name}=1`;
+export const withParameter = (url: string, pair: string) => url + (url.includes("?") ? "&" : "?") + pair;
 
 export function resumeUrl(url: string): string {
-  return withFlag(url, "resume");
+  return withParameter(url, "resume=1");
 }
 
 /** Marks the playlist of a newcomer who has agreed to share. */
 export function shareUrl(url: string): string {
-  return withFlag(url, "share");
+  return withParameter(url, "share=1");
 }
 
 /** Marks the URLs of the transports other than HLS. */

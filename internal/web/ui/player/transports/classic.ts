@@ -1,4 +1,5 @@
 // Chooses playlists of whole segments for the clients that cannot use LL-HLS.
+import { withParameter } from "../session/seat.ts";
 import { overHttp2 } from "./link.ts";
 import type { Request } from "./transport.ts";
 
@@ -10,7 +11,10 @@ export function classicUrl(url: string): string {
 /**
  * Returns the URL for the browser's own player and for AirPlay. Without HTTP/2, Apple's player
  * ignores parts, and a low-latency playlist's segments need not start with a keyframe.
+ * Either way the URL can reach an Apple TV, whose playlists must not list audio alone beside video.
  */
 export function nativeUrl({ url, live, mode }: Request): string {
-  return mode.kind === "live" && !live.host && !overHttp2() ? classicUrl(url) : url;
+  if (live.host) return url;
+  const playlist = mode.kind === "live" && !overHttp2() ? classicUrl(url) : url;
+  return withParameter(playlist, "audioOnly=no");
 }
