@@ -21,6 +21,7 @@ type command struct {
 	details     string
 	example     string
 	flags       []option
+	dataHelp    string // describes --data, if that is not a node's data directory
 	config      configUse
 	run         func(context.Context, *invocation) error
 	subcommands []command

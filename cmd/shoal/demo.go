@@ -14,9 +14,10 @@ import (
 
 var demoCommand = command{
 	name: "shoal demo", run: runDemo, config: wholeConfig,
-	summary: "Run three temporary servers with a small live event",
-	details: "The demo creates a temporary directory, inside --data if that is set, and deletes it on exit.",
-	example: "shoal demo --http :9000",
+	summary:  "Run three temporary servers with a small live event",
+	details:  "The demo keeps its data in a temporary directory, and deletes that on exit.",
+	example:  "shoal demo --http :9000",
+	dataHelp: "where to create the temporary directory (default: the system's directory for temporary files)",
 	flags: []option{{
 		name:        "nodes",
 		placeholder: "N",

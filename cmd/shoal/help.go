@@ -45,6 +45,9 @@ func (c *command) printHelp(w io.Writer) {
 	case c.config != noConfig:
 		fmt.Fprintln(table, "\nFlags:")
 		for _, f := range slices.Concat(c.flags, dataDirFlags) {
+			if f.name == "data" && c.dataHelp != "" {
+				f.help = c.dataHelp
+			}
 			fmt.Fprintf(table, "  --%s %s\t%s\n", f.name, f.placeholder, f.help)
 		}
 	}

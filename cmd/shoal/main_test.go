@@ -57,6 +57,13 @@ func TestHelp(t *testing.T) {
 	}
 }
 
+func TestDemoHelpNamesItsOwnDataDefault(t *testing.T) {
+	_, out, _ := shoal(t, "demo", "--help")
+	if strings.Contains(out, "/var/lib/shoal") || !strings.Contains(out, "directory for temporary files") {
+		t.Errorf("the help does not describe the demo's default for --data:\n%s", out)
+	}
+}
+
 func TestExitStatus(t *testing.T) {
 	cfg := apptest.Config(t)
 	apptest.Start(t, cfg)
