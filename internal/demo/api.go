@@ -70,21 +70,24 @@ type nodeStatus struct {
 	Port    int32                `json:"port"` // HTTP
 	Running bool                 `json:"running"`
 	Leader  bool                 `json:"leader"`
+	Encoder bool                 `json:"encoder"` // the main stage's encoder is connected to it
 	ID      string               `json:"id"`
 	Viewers int                  `json:"viewers"`
 	Traffic *cluster.NodeTraffic `json:"traffic,omitempty"`
 }
 
-func (n *node) status() nodeStatus {
+func (d *demo) status(n *node) nodeStatus {
 	running := n.current.Load()
 	if running == nil {
 		return nodeStatus{Port: n.httpPort.Load()}
 	}
 	id, own := running.OwnStatus()
+	stage := d.stageSource.Load()
 	return nodeStatus{
 		Port:    n.httpPort.Load(),
 		Running: true,
 		Leader:  running.IsLeader(),
+		Encoder: stage != nil && stage.receiver.Load() == running.Node,
 		ID:      id,
 		Viewers: own.Viewers,
 		Traffic: cluster.TrafficOf(own),
@@ -94,7 +97,7 @@ func (n *node) status() nodeStatus {
 func (d *demo) listNodes(w http.ResponseWriter, _ *http.Request) error {
 	var all []nodeStatus
 	for _, n := range d.nodes {
-		all = append(all, n.status())
+		all = append(all, d.status(n))
 	}
 	w.Header().Set("Content-Type", "application/json")
 	return json.NewEncoder(w).Encode(all)

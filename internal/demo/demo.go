@@ -58,6 +58,7 @@ type demo struct {
 	password string
 
 	stage, yours, radio catalog.Declared
+	stageSource         atomic.Pointer[source] // nil until the main stage is live
 
 	nodes   []*node
 	ready   atomic.Bool // the event is live

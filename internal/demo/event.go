@@ -166,7 +166,7 @@ func (d *demo) startStage(ctx context.Context, api client) error {
 	if err := api.put(ctx, d.startTalk(liveTalk)); err != nil {
 		return err
 	}
-	return d.startSource(ctx, stageClip, &source{
+	stage := &source{
 		stream: d.stage,
 		cues:   lines(stageTranscript),
 		sendCue: func(n *app.Node, caption string) error {
@@ -174,7 +174,9 @@ func (d *demo) startStage(ctx context.Context, api client) error {
 			body := file{contentType: "text/plain", data: []byte(caption + "\n")}
 			return typist.call(ctx, http.MethodPost, "/closedcaption?cid="+url.QueryEscape(link.Value.Key), body, nil)
 		},
-	})
+	}
+	d.stageSource.Store(stage)
+	return d.startSource(ctx, stageClip, stage)
 }
 
 // startRadio loops the radio's clip, and sends its track titles as Icecast metadata updates. The

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"shoal/internal/app"
@@ -30,6 +31,8 @@ type source struct {
 	clip     *encoder.Clip
 	due      chan string   // cues that are waiting to be sent
 	keyframe time.Duration // the last one that was sent, as an offset into the clip
+
+	receiver atomic.Pointer[app.Node] // the node of the current connection; nil between connections
 }
 
 // startSource plays an FLV file until ctx ends.
@@ -67,7 +70,9 @@ func (d *demo) keepPublishing(ctx context.Context, s *source) {
 		n, err := d.anyNode()
 		if err == nil {
 			publisher := encoder.Publisher{URL: rtmpURL(n, s.stream), Source: s.packets}
+			s.receiver.Store(n)
 			err = publisher.Run(ctx)
+			s.receiver.Store(nil)
 		}
 		// The connection worked for a while, so reset the backoff.
 		if time.Since(began) > time.Second {

@@ -165,6 +165,13 @@ func TestDemo(t *testing.T) {
 		p.Do(`document.addEventListener('copy', () => window.copied = String(document.activeElement.value ?? getSelection()))`)
 		p.Click("#tour-encoder .field:nth-of-type(2) button")
 		p.Wait(waitTimeout, `window.copied === `+quote(d.printed("Stream key")))
+
+		for link, heading := range map[string]string{"a:first-child": "Shoal manual", "a:last-child": "Install"} {
+			p.Goto(origin + "/demo")
+			p.Wait(waitTimeout, visible("#tour-webcam")+" && "+visible("#node-3"))
+			p.Click("#tour-docs " + link)
+			p.Wait(waitTimeout, contains("h1", heading))
+		}
 	})
 
 	t.Run("event", func(t *testing.T) {
@@ -300,27 +307,50 @@ func checkDemoHall(t *testing.T, d *runningDemo) {
 	phone.Wait(waitTimeout, contains("#volunteer-step", "Done, thank you"))
 }
 
-// stopDemoServers stops the server that receives the stream and served the page, and then the one
-// that the player uses.
+// awaitOutcome returns what the page reports once it has measured the effect of stopping a server.
+func awaitOutcome(p *browser.Page, server string) string {
+	p.Wait(waitTimeout, contains("#outcome", "You stopped server "+server+".")+" && !("+contains("#outcome", "Measuring")+")")
+	return browser.Eval[string](p, `document.querySelector('#outcome').textContent`)
+}
+
+// servingServer returns the number of the server that the drawing shows as the player's.
+func servingServer(p *browser.Page) string {
+	p.Wait(waitTimeout, visible(".serving"))
+	return strings.TrimPrefix(browser.Eval[string](p, `document.querySelector('.serving').id`), "node-")
+}
+
+// stopDemoServer stops a server, checks that the video plays on, and returns the reported outcome.
+func stopDemoServer(t *testing.T, p *browser.Page, server string) string {
+	t.Helper()
+	node := "#node-" + server
+	p.Click(node + " button")
+	pause := awaitDemoPlayback(p, 125) // 5 s, which is more than the player buffers
+	p.Wait(waitTimeout, contains(node, "Stopped")+` && `+visible(".serving"))
+	p.Wait(waitTimeout, `document.querySelectorAll('#system .badge:not([hidden])').length === 1`)
+	outcome := awaitOutcome(p, server)
+	t.Logf("longest time without a decoded frame: %v; the page reports %q", pause, outcome)
+	if !regexp.MustCompile(`The picture (did not pause|paused for \d+\.\d.s)\.$`).MatchString(outcome) {
+		t.Errorf("the outcome says nothing about the picture: %q", outcome)
+	}
+	return outcome
+}
+
+// stopDemoServers stops the server that receives the stream and served the page, then the one that
+// the player uses, and then one that neither uses.
 func stopDemoServers(t *testing.T, d *runningDemo) {
 	d.expectStatus("nodes/2/stop", "", http.StatusForbidden)
 	d.expectStatus("nodes/4/stop", d.secret, http.StatusNotFound)
 
 	p := d.open(t, d.printed("Start here:"))
 	awaitDemoPlayback(p, 50)
-	stop := func(node string) {
-		p.Click(node + " button")
-		pause := awaitDemoPlayback(p, 125) // 5 s, which is more than the player buffers
-		t.Logf("longest pause after stopping %s: %v", node, pause)
-		p.Wait(waitTimeout, contains(node, "Stopped")+` && `+visible(".serving"))
-		p.Wait(waitTimeout, `document.querySelectorAll('#system .badge:not([hidden])').length === 1`)
+	p.Wait(waitTimeout, contains("#system-hint", "One server is enough. The demo runs 3 "))
+	if outcome := stopDemoServer(t, p, "1"); !strings.Contains(outcome, "The encoder moved to server 2.") {
+		t.Errorf("after stopping the encoder's server, the page reports %q", outcome)
 	}
-
-	stop("#node-1")
 	awaitLink(p, "Encoder to Server 2")
 	awaitLink(p, "Server [23] to viewers")
 	p.Click("#node-2 button")
-	p.Wait(waitTimeout, contains("#problem", "More than half"))
+	p.Wait(waitTimeout, contains("#problem", "More than half")+" && "+contains("#outcome", "You stopped server 1."))
 	auditDemoPage(t, p, "stopped")
 
 	// The visitor stays logged in at the stopped server's address.
@@ -338,8 +368,41 @@ func stopDemoServers(t *testing.T, d *runningDemo) {
 	p.Wait(waitTimeout/2, `!document.querySelector('.stopped')`) // sooner than it would start by itself
 	p.Wait(waitTimeout, `fetch('/readyz').then(r => r.ok)`)
 	awaitDemoPlayback(p, 50)
-	p.Wait(waitTimeout, visible(".serving"))
-	stop("#" + browser.Eval[string](p, `document.querySelector('.serving').id`))
+	stopped := servingServer(p)
+	outcome := stopDemoServer(t, p, stopped)
+	if !strings.Contains(outcome, "Your player moved to server "+servingServer(p)+".") {
+		t.Errorf("after stopping the player's server, the page reports %q", outcome)
+	}
+
+	p.Click("#node-" + stopped + " button")
+	p.Wait(waitTimeout, `!document.querySelector('.stopped')`)
+	checkReportedPause(t, p, stopped)
+}
+
+// checkReportedPause stops an idle server again, and freezes the picture for a known time.
+func checkReportedPause(t *testing.T, p *browser.Page, idle string) {
+	p.Click("#node-" + idle + " button")
+	p.Wait(waitTimeout, contains("#outcome", "Measuring"))
+	// The player sets the rate itself, so the test hides the property from it meanwhile.
+	p.Do(`{
+		const video = document.querySelector('.player video');
+		video.playbackRate = 0;
+		Object.defineProperty(video, 'playbackRate', { configurable: true, get: () => 1, set() {} });
+		setTimeout(() => {
+			delete video.playbackRate;
+			video.playbackRate = 1;
+		}, 1500);
+	}`)
+	outcome := awaitOutcome(p, idle)
+	t.Logf("after a freeze of 1.5 s, the page reports %q", outcome)
+	if strings.Contains(outcome, "encoder moved") {
+		t.Errorf("after stopping an idle server, the page reports %q", outcome)
+	}
+	pause := browser.Eval[float64](p, `Number(/paused for ([\d.]+)/.exec(document.querySelector('#outcome').textContent)?.[1] ?? 0)`)
+	if pause < 1 {
+		t.Errorf("after a freeze of 1.5 s, the page reports %q", outcome)
+	}
+	testenv.Within(t, "the reported pause", time.Duration(pause*float64(time.Second)), 2*time.Second)
 }
 
 func TestDemoFlags(t *testing.T) {
@@ -357,4 +420,5 @@ func TestDemoFlags(t *testing.T) {
 	p := d.open(t, d.printed("Start here:"))
 	awaitLink(p, "Server 1 to viewers")
 	p.Wait(waitTimeout, `document.querySelector('#node-1 button').hidden`)
+	p.Wait(waitTimeout, `document.querySelector('#system-hint').textContent === 'This server runs on your computer.'`)
 }

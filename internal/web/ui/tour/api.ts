@@ -24,7 +24,12 @@ export async function logIn(secret: string): Promise<void> {
   remember(secretKey, secret);
 }
 
-export async function getNodes(): Promise<Omit<Server, "name">[]> {
+export interface DemoNode extends Omit<Server, "name"> {
+  /** The main stage's encoder is connected to it. */
+  encoder: boolean;
+}
+
+export async function getNodes(): Promise<DemoNode[]> {
   const response = await request("nodes");
   return response.json();
 }

@@ -7,7 +7,8 @@ import { whileSeen } from "../pages/common.ts";
 import type { Player } from "../player/player.ts";
 import { SystemDrawing } from "../system/drawing.ts";
 import type { Server } from "../system/links.ts";
-import { getNodes, switchNode } from "./api.ts";
+import { type DemoNode, getNodes, switchNode } from "./api.ts";
+import { Outcome } from "./outcome.ts";
 import { showProblem } from "./problem.ts";
 
 /** In ms. */
@@ -15,21 +16,23 @@ const refreshInterval = 700;
 /** A request may fail while another server takes over the page's address. */
 const toleratedFailures = 4;
 
-interface DemoServer extends Server {
+interface DemoServer extends Server, DemoNode {
   number: number;
   /** It sends this page's video. */
   serving: boolean;
   alone: boolean;
 }
 
-function controls({ number, alone }: DemoServer): Kept<DemoServer> {
+function controls({ number, alone }: DemoServer, outcome: Outcome): Kept<DemoServer> {
   const state = el("span");
   const button = el("button", { type: "button", class: "button slim", hidden: alone });
   const node = el("div", { id: `node-${number}` }, state, button);
   let action: "stop" | "start" = "stop";
   button.addEventListener("click", () => {
     find("#problem").hidden = true;
-    switchNode(number, action).catch(showProblem);
+    const send = () => switchNode(number, action);
+    const request = action === "stop" ? outcome.measure(number, send) : send();
+    request.catch(showProblem);
   });
   return {
     node,
@@ -56,7 +59,8 @@ function announce(servers: DemoServer[]): void {
 }
 
 export function showCluster(player: Player): void {
-  const drawing = new SystemDrawing(find("#system"), "tour.source", controls);
+  const outcome = new Outcome(find("#outcome"), player);
+  const drawing = new SystemDrawing<DemoServer>(find("#system"), "tour.source", (server) => controls(server, outcome));
   let servers: DemoServer[] = [];
   let failures = 0;
   whileSeen(refreshInterval, async () => {
@@ -73,7 +77,11 @@ export function showCluster(player: Player): void {
         serving: alone || (!!shortId && node.id.startsWith(shortId)),
         alone,
       }));
-      say(find("#system-hint"), alone ? "tour.system.single" : "tour.system.text");
+      say(find("#system-hint"), alone ? "tour.system.single" : "tour.system.text", { n: String(nodes.length) });
+      outcome.update({
+        encoder: servers.find(({ encoder }) => encoder)?.number,
+        player: servers.find(({ serving }) => serving)?.number,
+      });
     } else if (failures > toleratedFailures) {
       servers = servers.map((server) => ({ ...server, running: false, serving: false }));
       say(find("#system-hint"), "failure.offline");
