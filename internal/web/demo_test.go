@@ -336,7 +336,7 @@ func stopDemoServer(t *testing.T, p *browser.Page, server string) string {
 }
 
 // stopDemoServers stops the server that receives the stream and served the page, then the one that
-// the player uses, and then one that neither uses.
+// the player uses, twice.
 func stopDemoServers(t *testing.T, d *runningDemo) {
 	d.expectStatus("nodes/2/stop", "", http.StatusForbidden)
 	d.expectStatus("nodes/4/stop", d.secret, http.StatusNotFound)
@@ -379,9 +379,9 @@ func stopDemoServers(t *testing.T, d *runningDemo) {
 	checkReportedPause(t, p, stopped)
 }
 
-// checkReportedPause stops an idle server again, and freezes the picture for a known time.
-func checkReportedPause(t *testing.T, p *browser.Page, idle string) {
-	p.Click("#node-" + idle + " button")
+// checkReportedPause stops a server that the encoder does not use, and freezes the picture for a known time.
+func checkReportedPause(t *testing.T, p *browser.Page, server string) {
+	p.Click("#node-" + server + " button")
 	p.Wait(waitTimeout, contains("#outcome", "Measuring"))
 	// The player sets the rate itself, so the test hides the property from it meanwhile.
 	p.Do(`{
@@ -393,10 +393,10 @@ func checkReportedPause(t *testing.T, p *browser.Page, idle string) {
 			video.playbackRate = 1;
 		}, 1500);
 	}`)
-	outcome := awaitOutcome(p, idle)
+	outcome := awaitOutcome(p, server)
 	t.Logf("after a freeze of 1.5 s, the page reports %q", outcome)
 	if strings.Contains(outcome, "encoder moved") {
-		t.Errorf("after stopping an idle server, the page reports %q", outcome)
+		t.Errorf("after stopping a server without the encoder, the page reports %q", outcome)
 	}
 	pause := browser.Eval[float64](p, `Number(/paused for ([\d.]+)/.exec(document.querySelector('#outcome').textContent)?.[1] ?? 0)`)
 	if pause < 1 {
