@@ -198,15 +198,17 @@ func TestLoadFailures(t *testing.T) {
 	s.fail("/api/v1/shoal/settings", http.StatusInternalServerError)
 	s.fail("/api/v1/shoal/federation/mirrors", http.StatusBadGateway)
 	p.Goto(s.URL + "/admin/federation")
-	p.Wait(waitTimeout, `document.querySelectorAll('#on .notice:not([hidden])').length === 2 && !document.querySelector('#on').hidden`)
 	for _, form := range []string{rules, mirrors} {
-		p.Reveal(form)
-		if browser.Eval[bool](p, `document.querySelector('`+form+`').checkVisibility()`) {
+		p.Wait(waitTimeout, `document.querySelector('.notice:not([hidden]) + `+form+`')`)
+		if !browser.Eval[bool](p, `document.querySelector('`+form+`').hidden`) {
 			t.Errorf("%s can be submitted before its settings have loaded", form)
 		}
 	}
 	s.restore()
 	p.Do(`for (const b of document.querySelectorAll('#on .notice button')) b.click()`)
+	// Each failure has opened its panel and closed the others, in any order.
+	p.Wait(waitTimeout, `!document.querySelector('#mirrors-form').hidden && !document.querySelector('#rules-form').hidden`)
+	p.Reveal(mirrors)
 	p.Wait(waitTimeout, visible(mirrors))
 	p.Reveal(rules)
 	p.Wait(waitTimeout, visible(rules)+` && document.querySelector('#rules-approve').checked`)
