@@ -211,7 +211,7 @@ func (a API) getInterpreterStatus(c *api.Call, _ *api.None, in *interpreterKey) 
 		live, err = a.Register.current(c.Context(), l)
 	}
 	_, refused := errors.AsType[*broadcast.Refusal](err)
-	isUnknownKey := err == nil && !ok
+	isUnknownKey := err == nil && !ok || errors.Is(err, broadcast.ErrUnknownKey)
 	if refused || isUnknownKey {
 		return reply, api.Errorf(http.StatusNotFound, "This link was revoked, or its stream has ended.")
 	} else if err != nil {

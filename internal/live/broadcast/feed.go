@@ -126,12 +126,16 @@ func (f *Feed) openNext(current *Session) error {
 	defer cancel()
 	f.moveDueSince, f.request.previous = time.Time{}, current
 	next, err := f.lives.Publish(ctx, f.request)
+	_, refused := errors.AsType[*Refusal](err)
 	switch {
 	case err == nil:
 		f.next = next
 	case errors.Is(err, errWithdrawn): // the move is no longer wanted, so the feed stays
 	case errors.Is(err, ErrKeyInUse), errors.Is(err, ErrStopping), errors.Is(err, errDraining):
 		return err
+	// A one-time stream loses its keys when it ends, which is also when its languages move.
+	case !f.rehearsing && errors.Is(err, ErrUnknownKey), f.isLanguage && refused:
+		return ErrExpelled
 	case !f.rehearsing: // a paused broadcast must not stay on the air
 		return fmt.Errorf("start break: %w", err)
 	default:

@@ -278,6 +278,21 @@ func TestEndDuringPauseDisconnects(t *testing.T) {
 	})
 }
 
+// An interpreter's feed moves at the end of a stream, and a one-time stream loses its keys just then.
+func TestKeyIsRevokedDuringMove(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		r := newRehearsal(t)
+		defer r.close()
+		r.register.released.Store(true)
+		assert.NoError(t, r.send("Aa"))
+		r.pause(true)
+		r.reg.keys = -1
+		if err := r.send("X"); !errors.Is(err, ErrExpelled) {
+			t.Errorf("got %v, want ErrExpelled", err)
+		}
+	})
+}
+
 func TestPauseWithoutRehearsalDisconnects(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := newRehearsal(t)
