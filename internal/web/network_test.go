@@ -33,4 +33,12 @@ func TestNetworkPage(t *testing.T) {
 
 	submit(p, "#network-form")
 	p.Wait(waitTimeout, `document.querySelector('#protocol-icecast-state').textContent === 'Listening' && document.querySelector('#network-form .outcome.good')`)
+
+	// WebRTC needs no restart, so the button must not promise one.
+	boot = s.root.get("/shoal/network").text("boot")
+	p.Do(`document.querySelector('#protocol-webrtc').click()`)
+	p.Wait(waitTimeout, `document.querySelector('#network-form [type=submit]').textContent === 'Apply'`)
+	submit(p, "#network-form")
+	p.Wait(waitTimeout, `document.querySelector('#protocol-webrtc-state').textContent === 'Listening'`)
+	s.root.get("/shoal/network").expect(object{"boot": boot})
 }
