@@ -7,6 +7,7 @@ import (
 
 	"shoal/ingest"
 	"shoal/ingest/limit"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/storage/trim"
 )
 
@@ -51,3 +52,6 @@ func (n *Node) SetTitle(ctx context.Context, password, title string) error {
 func (n *Node) ServeIcecast(ctx context.Context, l net.Listener, open ingest.Open) error {
 	return n.newIcecastServer(limit.New("icecast", n.cfg.Ingest, open, n.log, nil)).Serve(ctx, l)
 }
+
+// Stations returns the store that tells music from episodes.
+func (n *Node) Stations() *stations.Store { return n.stations }

@@ -49,9 +49,16 @@ func (s *Store) ReplaysBetweenShows(ctx context.Context, channel int64) ([]int64
 		if err != nil {
 			return nil, err
 		}
-		return state.List(ctx, q, "replays between shows", state.ScanColumn[int64], `SELECT v.id
+		parts, err := partsTable(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		return state.List(ctx, q, "replays between shows", state.ScanColumn[int64], `WITH `+parts+` SELECT v.id
 			FROM episode e CROSS JOIN session s ON s.id = e.session_id CROSS JOIN video v ON v.uuid = s.replay
-			WHERE e.name = '' AND v.channel_id = ? AND `+isDefault, channel)
+			WHERE e.name = '' AND v.channel_id = ?1 AND `+isDefault+`
+			UNION SELECT v.id FROM edited part CROSS JOIN session s ON s.uuid = part.begins_in
+				CROSS JOIN episode e ON e.session_id = s.id CROSS JOIN video v ON v.id = part.video_id
+			WHERE part.is_music AND e.name = '' AND v.channel_id = ?1 AND `+isDefault, channel)
 	})
 }
 
@@ -64,11 +71,17 @@ func (s *Store) PublishedMusic(ctx context.Context, id media.LiveID) ([]string, 
 		if err != nil {
 			return nil, err
 		}
-		// The first SELECT lists the replays, and the second lists their split-off parts.
-		return state.List(ctx, q, "published music", state.ScanColumn[string], `WITH music AS (
+		parts, err := partsTable(ctx, q)
+		if err != nil {
+			return nil, err
+		}
+		// The table music has the replays, including those from the timeline. The last SELECT lists their split-off parts.
+		return state.List(ctx, q, "published music", state.ScanColumn[string], `WITH `+parts+`, music AS (
 				SELECT v.uuid, v.privacy, v.channel_id, v.published FROM session s CROSS JOIN video v ON v.uuid = s.replay
 				WHERE s.video_id = (SELECT id FROM video WHERE uuid = ?1) AND `+isDefault+`
-					AND NOT EXISTS (SELECT 1 FROM episode WHERE session_id = s.id AND name <> ''))
+					AND NOT EXISTS (SELECT 1 FROM episode WHERE session_id = s.id AND name <> '')
+				UNION SELECT v.uuid, v.privacy, v.channel_id, v.published FROM edited part CROSS JOIN video v ON v.id = part.video_id
+				WHERE part.is_music AND part.stream_id = (SELECT id FROM video WHERE uuid = ?1) AND `+isDefault+`)
 			SELECT uuid FROM music WHERE privacy <> ?3
 			UNION ALL SELECT uuid FROM video WHERE privacy <> ?3 AND (name GLOB ?2 || ' (*)' OR name GLOB '* - #[0-9]* (*)')
 				AND (+channel_id, +published) IN (SELECT channel_id, published FROM music)`, string(id), defaultName, catalog.Private)

@@ -17,7 +17,8 @@ const (
 	Ordinary Content = iota
 	// Music is the time between a station's shows.
 	Music
-	// Episode is a show, or a station's replay that its owner has renamed, edited on the timeline or published by hand.
+	// Episode is a show, or a station's replay that its owner has renamed or published by hand. So is a part
+	// from the timeline that has any media of an episode.
 	Episode
 )
 
@@ -27,18 +28,21 @@ type Replay struct {
 	Content  Content
 	Duration time.Duration
 	Session  string // names its recording
-	// DropoutOf is the session of a show, if the replay has the music that filled its dropouts.
-	DropoutOf string
+	// BeginsIn is the session in which the replay begins, unless its recording is that session's own.
+	// It is set for the music of a show's dropouts, and for a part that was cut on the timeline.
+	BeginsIn string
+	// Overhang is the most by which such a part can end after the recording from which it has its age.
+	Overhang time.Duration
 }
 
 // replayRow is what the database knows about a replay's content.
 type replayRow struct {
 	video, stream      string
-	session, dropoutOf string
-	duration           time.Duration
+	session, beginsIn  string
+	duration, overhang time.Duration
 	isPrivate          bool
 	isRenamed          bool
-	isEdited           bool // on the timeline, so it may have any session's media
+	isMixed            bool // it was cut on the timeline, and has more than music
 	isShow             bool
 	betweenShows       bool // false if the stream had no schedule
 }
@@ -50,7 +54,7 @@ func (r replayRow) content(stream Stream) Content {
 		return Episode
 	case stream.Station == nil && stream.Schedule == nil:
 		return Ordinary
-	case r.isRenamed, r.isEdited:
+	case r.isRenamed, r.isMixed:
 		return Episode
 	// A station that publishes only its shows saves its music as private. If such a replay is not
 	// private, the owner has published it by hand.
@@ -67,8 +71,8 @@ func (r replayRow) content(stream Stream) Content {
 // Replays returns the replays that hold music or an episode, by UUID.
 func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 	scan := func(row state.Row) (r replayRow, err error) {
-		err = row.Scan(&r.video, &r.stream, &r.session, &r.dropoutOf, &r.duration,
-			&r.isPrivate, &r.isRenamed, &r.isEdited, &r.isShow, &r.betweenShows)
+		err = row.Scan(&r.video, &r.stream, &r.session, &r.beginsIn, &r.duration, &r.overhang,
+			&r.isPrivate, &r.isRenamed, &r.isMixed, &r.isShow, &r.betweenShows)
 		return r, err
 	}
 	rows, err := state.Get(ctx, state.TableReader(s.reader, "episode"), func(q state.Querier) ([]replayRow, error) {
@@ -86,21 +90,23 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		}
 		// In the query, v is the replay and e names the show of its session. The name is empty
 		// between shows, and e is NULL if no show was recorded for the session. The music of a show's
-		// dropouts counts as between shows. The columns are in the order of replayRow's fields.
+		// dropouts counts as between shows, and so does edited music. The columns are in the order of
+		// replayRow's fields.
 		return state.List(ctx, q, "replays of stations", scan, `WITH `+dropouts+`, `+parts+`,
 			replay (video_id, stream_id, dropout_of, show) AS (
 				SELECT v.id, s.video_id, '', e.name
 					FROM session s CROSS JOIN video v ON v.uuid = s.replay LEFT JOIN episode e ON e.session_id = s.id
 					WHERE s.replay <> ''
 				UNION ALL SELECT d.video_id, s.video_id, s.uuid, '' FROM dropout_replay d CROSS JOIN session s ON s.id = d.session_id
-				UNION ALL SELECT video_id, stream_id, '', NULL FROM edited)
-			SELECT v.uuid, stream.uuid, (SELECT COALESCE(MIN(session), '') FROM recording WHERE video_id = v.id), r.dropout_of,
-				(SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
-				v.privacy = ?, NOT `+isDefault+`, v.id IN (SELECT video_id FROM edited),
+				UNION ALL SELECT video_id, stream_id, '', iif(is_music, '', NULL) FROM edited)
+			SELECT v.uuid, stream.uuid, (SELECT COALESCE(MIN(session), '') FROM recording WHERE video_id = v.id),
+				COALESCE(part.begins_in, r.dropout_of), (SELECT COALESCE(SUM(duration), 0) FROM recording WHERE video_id = v.id),
+				COALESCE(part.overhang, 0), v.privacy = ?, NOT `+isDefault+`, COALESCE(NOT part.is_music, FALSE),
 				COALESCE(r.show <> '', FALSE), r.show IS ''
 			FROM replay r
 			CROSS JOIN video v ON v.id = r.video_id
-			CROSS JOIN video stream ON stream.id = r.stream_id`, catalog.Private)
+			CROSS JOIN video stream ON stream.id = r.stream_id
+			LEFT JOIN edited part ON part.video_id = v.id`, catalog.Private)
 	})
 	if err != nil {
 		return nil, err
@@ -118,7 +124,12 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 		content := row.content(snap.streams[stream])
 		if content != Ordinary {
 			replays[row.video] = Replay{
-				Stream: stream, Content: content, Duration: row.duration, Session: row.session, DropoutOf: row.dropoutOf,
+				Stream:   stream,
+				Content:  content,
+				Duration: row.duration,
+				Session:  row.session,
+				BeginsIn: row.beginsIn,
+				Overhang: row.overhang,
 			}
 		}
 	}
@@ -128,12 +139,14 @@ func (s *Store) Replays(ctx context.Context) (map[string]Replay, error) {
 // partsTable returns SQL for a WITH clause that defines the table edited, which lists the replays that were edited
 // on a timeline. It is empty until every node can do that.
 func partsTable(ctx context.Context, q state.Querier) (string, error) {
+	const table = `edited (video_id, stream_id, is_music, begins_in, overhang) AS `
 	exists, err := state.HasTable(ctx, q, "replay_part")
 	if exists {
-		return `edited (video_id, stream_id) AS (SELECT r.video_id, s.video_id
+		return table + `(SELECT r.video_id, s.video_id, COALESCE(p.placement ->> 'music', FALSE),
+				iif(p.recording = p.session, '', p.session), iif(p.recording = p.session, 0, p.placement ->> 'length')
 			FROM replay_part p CROSS JOIN recording r ON r.session = p.recording CROSS JOIN session s ON s.uuid = p.session)`, nil
 	}
-	return `edited (video_id, stream_id) AS (SELECT 0, 0 WHERE 0)`, err
+	return table + `(SELECT 0, 0, FALSE, '', 0 WHERE 0)`, err
 }
 
 // MusicKept returns the total length of a station's recordings of music.

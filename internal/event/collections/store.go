@@ -12,6 +12,7 @@ import (
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
+	"shoal/internal/event/talks"
 	"shoal/internal/sys/memo"
 )
 
@@ -83,14 +84,13 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 	if hasEpisodes {
 		episode = "(SELECT name FROM episode WHERE session_id = (SELECT id FROM session WHERE replay = v.uuid AND replay <> ''))"
 	}
-	hasParts, err := state.HasTable(ctx, q, "replay_part")
+	hasParts, err := state.HasTable(ctx, q, talks.PartsTable)
 	if err != nil {
 		return nil, err
 	}
-	streamOfPart := "NULL"
+	streamID := "(SELECT video_id FROM session WHERE replay = v.uuid AND replay <> '')"
 	if hasParts {
-		streamOfPart = `(SELECT s.video_id FROM recording r CROSS JOIN replay_part p ON p.recording = r.session
-			CROSS JOIN session s ON s.uuid = p.session WHERE r.video_id = v.id)`
+		streamID = talks.StreamOfReplay
 	}
 	hasNames, err := state.HasTable(ctx, q, "event_name")
 	if err != nil {
@@ -112,8 +112,7 @@ func readEntries(ctx context.Context, q state.Querier) ([]entry, error) {
 		FROM video v
 		CROSS JOIN channel c ON c.id = v.channel_id
 		CROSS JOIN account a ON a.id = v.account_id
-		LEFT JOIN video stream ON stream.is_live AND stream.channel_id = v.channel_id
-			AND stream.id = coalesce((SELECT video_id FROM session WHERE replay = v.uuid AND replay <> ''), `+streamOfPart+`)
+		LEFT JOIN video stream ON stream.is_live AND stream.channel_id = v.channel_id AND stream.id = `+streamID+`
 		WHERE (v.class BETWEEN 256 * ?1 AND 256 * ?1 + 255 OR v.class BETWEEN 256 * ?2 AND 256 * ?2 + 255)
 			AND v.state = ?3 AND NOT v.is_live
 		ORDER BY date, v.id`, catalog.Public, catalog.Internal, catalog.Published)

@@ -9,7 +9,7 @@ import (
 	"shoal/internal/sys/narrow"
 )
 
-// Register adds the table and the command. talks.RegisterDetails must be called first.
+// Register adds the table and the command. talks.RegisterDetails and talks.RegisterParts must be called first.
 func Register(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "event_names", Steps: []string{tables}})
 	reg.AddSince(state.CommandSet070, setName{})
@@ -31,13 +31,25 @@ CREATE TABLE event_name (
 	until TEXT NOT NULL DEFAULT '' -- a room's talks that are planned later belong to another event; RFC 3339 in UTC
 ) STRICT;
 
+-- A replay that was cut on the timeline has its room and its talk from its placement, and any other from its session.
 CREATE TRIGGER event_name_copied AFTER INSERT ON talk_replay BEGIN
 	INSERT OR IGNORE INTO event_name (video_id, name) SELECT NEW.video_id, n.name
-		FROM session s CROSS JOIN event_name n ON n.video_id = s.video_id
-		WHERE s.replay = (SELECT uuid FROM video WHERE id = NEW.video_id) AND s.replay <> '' AND NOT EXISTS (
-			SELECT 1 FROM talk_session t CROSS JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark
-			CROSS JOIN talk_program p ON p.video_id = s.video_id CROSS JOIN json_each(p.talks) e
-			WHERE t.session = s.uuid AND e.value ->> 'id' = m.talk AND e.value ->> 'start' > n.until);
+		FROM (
+			SELECT 0 AS rank, s.video_id AS room, p.placement ->> 'talk' AS talk
+				FROM recording r CROSS JOIN replay_part p ON p.recording = r.session CROSS JOIN session s ON s.uuid = p.session
+				WHERE r.video_id = NEW.video_id
+			UNION ALL SELECT 1, s.video_id, m.talk FROM session s
+				LEFT JOIN talk_session t ON t.session = s.uuid LEFT JOIN talk_mark m ON m.video_id = s.video_id AND m.number = t.mark
+				WHERE s.replay = (SELECT uuid FROM video WHERE id = NEW.video_id) AND s.replay <> ''
+			ORDER BY rank LIMIT 1) origin
+		CROSS JOIN event_name n ON n.video_id = origin.room
+		WHERE NOT EXISTS (SELECT 1 FROM talk_program p CROSS JOIN json_each(p.talks) e
+			WHERE p.video_id = origin.room AND e.value ->> 'id' = origin.talk AND e.value ->> 'start' > n.until);
+END;
+
+-- No command would reach the name of a video that is neither a talk nor a room.
+CREATE TRIGGER event_name_dropped AFTER DELETE ON talk_replay BEGIN
+	DELETE FROM event_name WHERE video_id = OLD.video_id AND video_id NOT IN (SELECT video_id FROM talk_program);
 END;`
 
 // namedVideo is a room or a talk's replay.

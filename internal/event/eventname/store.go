@@ -14,6 +14,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/withdrawals"
 	"shoal/internal/event/collections"
+	"shoal/internal/event/talks"
 	"shoal/internal/sys/memo"
 	"shoal/internal/sys/recurrence"
 )
@@ -81,12 +82,11 @@ func readMembers(ctx context.Context, q state.Querier, where string, args ...any
 		m.start, m.end = time.UnixMilli(date), time.UnixMilli(date)
 		return m, err
 	}
-	talks, err := state.List(ctx, q, "talks", scanTalk, `
-		SELECT v.uuid, v.privacy, iif(v.original <> 0, v.original, v.published), coalesce(n.name, ''), coalesce(
-			(SELECT uuid FROM video WHERE id = (SELECT video_id FROM session WHERE replay = v.uuid AND replay <> '')), '')
-		FROM talk_replay t CROSS JOIN video v ON v.id = t.video_id
+	replays, err := state.List(ctx, q, "talks", scanTalk, `
+		SELECT v.uuid, v.privacy, iif(v.original <> 0, v.original, v.published), coalesce(n.name, ''), coalesce(room.uuid, '')
+		FROM talk_replay t CROSS JOIN video v ON v.id = t.video_id LEFT JOIN video room ON room.id = `+talks.StreamOfReplay+`
 		LEFT JOIN event_name n ON n.video_id = v.id WHERE `+where+` ORDER BY v.id`, args...)
-	all := slices.Concat(rooms, talks)
+	all := slices.Concat(rooms, replays)
 	slices.SortStableFunc(all, func(a, b member) int { return a.start.Compare(b.start) })
 	return all, err
 }

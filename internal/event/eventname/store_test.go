@@ -23,7 +23,7 @@ import (
 var update = flag.Bool("update", false, "record missing corpus files")
 
 func registerEarlier(reg *state.Registry) {
-	catalogtest.Register(reg, catalog.RegisterWithheld, talks.Register, talks.RegisterDetails)
+	catalogtest.Register(reg, catalog.RegisterWithheld, talks.Register, talks.RegisterDetails, talks.RegisterParts)
 }
 
 func register(reg *state.Registry) {
@@ -196,4 +196,19 @@ func TestDuringUpgrade(t *testing.T) {
 	if err := v.importAs(1, "Conf"); !errors.Is(err, state.ErrNotYet) {
 		t.Errorf("got %v, want ErrNotYet", err)
 	}
+}
+
+// An import names the talks that its room has recorded, also those that were cut on the timeline.
+func TestImportNamesPartsOfPrivateRoom(t *testing.T) {
+	v := newVenue(t, fsmtest.New(t, register))
+	v.plan(1)
+	v.record("opening", 1, catalog.Public)
+	v.sql(catalogtest.Video(3, "part", 1).SQL + fmt.Sprintf(`;
+		UPDATE video SET original = %d WHERE id = 3;
+		UPDATE video SET privacy = 3 WHERE id = 1;
+		INSERT INTO recording VALUES ('copy', 3, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1);
+		INSERT INTO replay_part VALUES ('copy', 's2', '{"talk": "1"}');
+		INSERT INTO talk_replay VALUES (3, 'Hall')`, may(1).UnixMilli()))
+	assert.NoError(t, v.importAs(1, "Conf"))
+	v.expect("hall=Conf, opening=Conf, part=Conf")
 }

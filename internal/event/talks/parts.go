@@ -166,6 +166,11 @@ func (p *Part) placeAfter(previous *Part) {
 // session's times do not describe it.
 func (p *Part) hasUnplacedCut() bool { return !p.Edited && p.Video != "" && p.Recording != p.Session }
 
+// StreamOfReplay is SQL for the ID of the stream that has recorded the video v, or NULL. It needs PartsTable.
+const StreamOfReplay = `coalesce((SELECT video_id FROM session WHERE replay = v.uuid AND replay <> ''),
+	(SELECT s.video_id FROM recording r CROSS JOIN replay_part p ON p.recording = r.session
+		CROSS JOIN session s ON s.uuid = p.session WHERE r.video_id = v.id))`
+
 // StreamOf returns the ID of the stream that a video is, was, or is a part of. It returns
 // catalog.ErrNotFound for any other video.
 func StreamOf(ctx context.Context, q state.Querier, video string) (int64, error) {

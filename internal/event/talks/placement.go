@@ -51,6 +51,8 @@ type Placement struct {
 	Unrecorded []string `json:"unrecorded,omitempty"`
 	// Manual reports that a person has chosen the part and its talk on the timeline.
 	Manual bool `json:"manual,omitempty"`
+	// Music reports that the part was made only of a station's music. The command decides that.
+	Music bool `json:"music,omitempty"`
 }
 
 // Resumption is the end of a gap in a part.
@@ -71,12 +73,14 @@ func PlaceTx(tx *state.Tx, recording string, p Placement) error {
 	return err
 }
 
-// SetRoomTx lists a video as a talk that was held in a room, or as no talk if room is empty.
+// SetRoomTx lists a video as a talk that was held in a room, or as no talk if room is empty. PlaceTx
+// must come first, because the placement decides which event the talk belongs to.
 func SetRoomTx(tx *state.Tx, video int64, room string) error {
-	if _, err := tx.Exec(`DELETE FROM talk_replay WHERE video_id = ?`, video); err != nil {
+	if room == "" {
+		_, err := tx.Exec(`DELETE FROM talk_replay WHERE video_id = ?`, video)
 		return err
 	}
-	_, err := tx.Exec(`INSERT INTO talk_replay SELECT ?1, ?2 WHERE ?2 <> ''`, video, room)
+	_, err := tx.Exec(`INSERT INTO talk_replay VALUES (?, ?) ON CONFLICT DO UPDATE SET room = excluded.room`, video, room)
 	return err
 }
 

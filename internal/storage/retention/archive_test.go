@@ -23,11 +23,12 @@ func TestArchiveDaysCountOnlyKnownTime(t *testing.T) {
 			contents: map[string]stations.Replay{
 				"music":   {Stream: "radio", Content: stations.Music},
 				"episode": {Stream: "radio", Content: stations.Episode},
+				"joined":  {Stream: "radio", Content: stations.Music, Overhang: time.Hour},
 				"other":   {Stream: "other radio", Content: stations.Music},
 			},
 		}
 		s.settings.Replays.MaxBytes = catalog.Unlimited
-		for _, name := range []string{"music", "episode", "other", "ordinary"} {
+		for _, name := range []string{"music", "joined", "episode", "other", "ordinary"} {
 			v := catalog.Video{UUID: name, Published: time.Unix(0, 0), Recordings: []catalog.Recording{{Session: name}}}
 			s.videos = append(s.videos, v)
 		}
@@ -54,7 +55,8 @@ func TestArchiveDaysCountOnlyKnownTime(t *testing.T) {
 		after(0)
 		after(day - time.Minute)
 		after(2*time.Minute, "music")
-		after(100*day, "music")
+		after(time.Hour, "music", "joined")
+		after(100*day, "music", "joined")
 	})
 }
 

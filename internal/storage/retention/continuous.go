@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -141,21 +142,30 @@ func (e *Enforcer) diskCandidates(ctx context.Context, now time.Time) ([]catalog
 	if err != nil {
 		return nil, err
 	}
-	dropouts := map[string]catalog.Session{} // by the show's session
-	for video, r := range contents {
-		if r.DropoutOf != "" && r.Content == stations.Music {
-			dropouts[r.DropoutOf] = catalog.Session{UUID: r.Session, Replay: video}
-		}
-	}
+	otherMusic := musicBySession(contents)
 	byContent := map[stations.Content][]catalog.Session{}
 	for _, s := range all {
-		if music, ok := dropouts[s.UUID]; ok {
-			byContent[stations.Music] = append(byContent[stations.Music], music)
+		// The session's own replay comes last, because the session is listed only while it has that.
+		others := slices.DeleteFunc(otherMusic[s.UUID], func(other catalog.Session) bool { return other.Replay == s.Replay })
+		byContent[stations.Music] = append(byContent[stations.Music], others...)
+		if own := contents[s.Replay]; own.Content == stations.Music && own.BeginsIn == s.UUID {
+			s.UUID = own.Session // an edit has replaced its recording
 		}
 		content := contents[s.Replay].Content
 		byContent[content] = append(byContent[content], s)
 	}
 	return slices.Concat(byContent[stations.Music], byContent[stations.Ordinary]), nil
+}
+
+// musicBySession lists the music of dropouts and from the timeline, by the session in which it begins.
+func musicBySession(contents map[string]stations.Replay) map[string][]catalog.Session {
+	music := map[string][]catalog.Session{}
+	for _, video := range slices.Sorted(maps.Keys(contents)) {
+		if r := contents[video]; r.BeginsIn != "" && r.Content == stations.Music {
+			music[r.BeginsIn] = append(music[r.BeginsIn], catalog.Session{UUID: r.Session, Replay: video})
+		}
+	}
+	return music
 }
 
 // deletableSessions lists the sessions of a stream's continuous broadcasts whose replays may be

@@ -110,3 +110,35 @@ func TestFreeDisk(t *testing.T) {
 		})
 	}
 }
+
+// An edit has split a station's first session into three parts, of which one has media of a show.
+func TestEditedMusicMakesRoom(t *testing.T) {
+	db, ctx := fsmtest.New(t, register), t.Context()
+	c := catalog.New(db, db)
+	_, err := c.CreateUser(ctx, catalog.NewUser{Name: "alice", Quota: catalog.Unlimited, DailyQuota: catalog.Unlimited})
+	assert.NoError(t, err)
+	stream, err := c.CreateLive(ctx, catalog.NewLive{ChannelID: 1, Name: "Radio", SaveReplay: true, Permanent: true})
+	assert.NoError(t, err)
+	first := uuid.NewString()
+	_, err = c.BeginSession(ctx, catalog.NewSession{UUID: first, Video: stream.UUID, At: db.Now(), MaxLives: 1, MaxUser: 1})
+	assert.NoError(t, err)
+	db.Advance(2 * day)
+	_, err = c.RollOver(ctx, catalog.Rollover{Session: first, Next: uuid.NewString(), At: db.Now(), Recording: catalog.Recording{Bytes: 400}})
+	assert.NoError(t, err)
+	kept, err := c.VideoOfRecording(ctx, first)
+	assert.NoError(t, err)
+
+	radio := &fakeStore{contents: map[string]stations.Replay{
+		kept.UUID: {Content: stations.Music, Session: "kept", BeginsIn: first},
+		"video 2": {Content: stations.Music, Session: "new", BeginsIn: first},
+		"video 3": {Content: stations.Episode, Session: "mixed", BeginsIn: first},
+	}}
+	e := New(c, radio, smallDisk{}, upgraded(t), slog.New(slog.DiscardHandler))
+	keepsAll := func(context.Context, string) (bool, error) { return false, nil }
+	e.TrackRunning(RunningRecordings{Catalog: c, Store: smallDisk{}, Talks: talks.New(db, db), KeepsAllReplays: keepsAll})
+	got, err := e.diskCandidates(ctx, db.Now())
+	assert.NoError(t, err)
+	if len(got) != 2 || got[0].UUID != "new" || got[1].UUID != "kept" {
+		t.Errorf("got %+v, want the recordings new and kept", got)
+	}
+}

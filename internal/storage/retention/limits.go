@@ -26,7 +26,8 @@ type replay struct {
 // leftArchive reports whether the replay is music that its station no longer keeps. The age counts from the replay's
 // end, so all of it is at least that old.
 func (r replay) leftArchive() bool {
-	return r.station.Content == stations.Music && r.keepDays > 0 && r.age > time.Duration(r.keepDays)*day
+	age := r.age - r.station.Overhang
+	return r.station.Content == stations.Music && r.keepDays > 0 && age > time.Duration(r.keepDays)*day
 }
 
 // deletion is a replay that exceeds a limit.

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/storage/recording"
 )
 
@@ -33,6 +34,8 @@ type Editor struct {
 	Catalog    *catalog.Catalog
 	Thumbnails Thumbnails
 	Recuts     *Recuts
+	// Stations tells an edit which of its sources are music. If it is nil, none is.
+	Stations *stations.Store
 }
 
 // Request describes the part of a recording to keep.

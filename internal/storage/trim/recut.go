@@ -12,6 +12,7 @@ import (
 
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/event/talks"
 )
 
@@ -187,16 +188,33 @@ func (e *Editor) newOrder(ctx context.Context, r *Recut) (order, error) {
 	for range r.Targets {
 		o.Sessions = append(o.Sessions, uuid.NewString())
 	}
+	contents, err := e.contents(ctx)
+	if err != nil {
+		return o, err
+	}
 	for _, s := range r.Sources {
 		version, err := e.versionOf(ctx, s)
 		if err != nil {
 			return o, err
 		}
 		o.Lengths = append(o.Lengths, s.Duration)
-		o.Sources = append(o.Sources,
-			recutSource{Video: s.Video.UUID, Session: s.Part.Recording, Version: version, Privacy: s.Video.Privacy})
+		o.Sources = append(o.Sources, recutSource{
+			Video:   s.Video.UUID,
+			Session: s.Part.Recording,
+			Version: version,
+			Privacy: s.Video.Privacy,
+			Name:    s.Video.Name,
+			Music:   contents[s.Video.UUID].Content == stations.Music,
+		})
 	}
 	return o, nil
+}
+
+func (e *Editor) contents(ctx context.Context) (map[string]stations.Replay, error) {
+	if e.Stations == nil {
+		return nil, nil
+	}
+	return e.Stations.Replays(ctx)
 }
 
 // versionOf returns the sourceVersion that goes with the trim from which an edit was planned.

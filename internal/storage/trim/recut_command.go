@@ -33,6 +33,8 @@ type recutSource struct {
 	Session string          `json:"session"`
 	Version string          `json:"version"` // see sourceVersion
 	Privacy catalog.Privacy `json:"privacy"`
+	Name    string          `json:"name,omitempty"`
+	Music   bool            `json:"music,omitempty"` // see stations.Music
 }
 
 type recutTarget struct {
@@ -165,11 +167,23 @@ func (a *recutting) check() error {
 		return err
 	}
 	for _, t := range a.Targets {
-		if t.Placement.Manual && !t.Refused && slices.Contains(refused, t.Placement.Talk) {
+		isRefusedSince := t.Placement.Manual && !t.Refused && slices.Contains(refused, t.Placement.Talk)
+		if isRefusedSince || a.undoesPublishing(&t) {
 			return errCutChanged
 		}
 	}
 	return nil
+}
+
+// undoesPublishing reports whether a target's video was published since the edit was planned, and would
+// become private without anyone having been warned.
+func (a *recutting) undoesPublishing(t *recutTarget) bool {
+	kept := a.kept(t)
+	if kept == nil || !kept.Privacy.MorePublicThan(a.Sources[t.Keeps].Privacy) {
+		return false
+	}
+	widens := slices.ContainsFunc(t.From, func(i int) bool { return a.viewers[t.Keeps].Exceeds(a.viewers[i]) })
+	return t.Private || widens && !t.KeepAudience
 }
 
 // replace carries the edit out. New videos come first, because they copy the sources' rows.
@@ -229,6 +243,11 @@ func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 			revision.Private = true
 		}
 	}
+	placement := t.Placement
+	placement.Music = a.isMusic(t.From)
+	if err := talks.PlaceTx(a.tx, session, placement); err != nil {
+		return err
+	}
 	if t.Room != nil {
 		revision.Original, err = a.startOf(t)
 		if err != nil {
@@ -244,10 +263,19 @@ func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 	// Nodes may still have the end of the broadcast in memory; see setTrim.Apply.
 	_, err = a.tx.Exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT video_id FROM session WHERE uuid = ?)`,
 		t.Placement.Session)
-	if err != nil {
-		return err
+	return err
+}
+
+// isMusic reports whether all of the given sources are music that nobody has renamed or published since
+// the edit was planned. Anything else may be an episode, which must not be deleted as music.
+func (a *recutting) isMusic(sources []int) bool {
+	for _, i := range sources {
+		planned, v := a.Sources[i], a.videos[i]
+		if v == nil || !planned.Music || v.Name != planned.Name || v.Privacy != planned.Privacy {
+			return false
+		}
 	}
-	return talks.PlaceTx(a.tx, session, t.Placement)
+	return true
 }
 
 // startOf returns a target's start in Unix milliseconds, or nil if its stream has been deleted.

@@ -1,6 +1,7 @@
 package trim
 
 import (
+	"errors"
 	"fmt"
 	"log/slog"
 	"path/filepath"
@@ -122,4 +123,39 @@ func TestEditThatStallsOrCrashes(t *testing.T) {
 		}
 		expect(open(q.path), editFailed.Code)
 	})
+}
+
+// The owner has not seen that the edit would make a video private, so it is a conflict.
+func TestRecutIntoVideoThatWasPublishedMeanwhile(t *testing.T) {
+	db := fsmtest.New(t, registerWithRecuts)
+	for _, c := range []state.Command{
+		catalogtest.User(1, "alice"),
+		catalogtest.Video(1, "00000000-0000-4000-8000-000000000001", 1),
+		catalogtest.Video(2, "00000000-0000-4000-8000-000000000002", 1),
+		catalogtest.SQLCommand{SQL: `INSERT INTO recording SELECT 's' || id, id, 1, 0, 0, 100, 0, 0, 0, 0, 1, 1 FROM video;
+			UPDATE video SET privacy = 3 WHERE id = 2`},
+	} {
+		_, err := db.Propose(t.Context(), c)
+		assert.NoError(t, err)
+	}
+	version, err := state.Get(t.Context(), db, func(q state.Querier) (string, error) { return sourceVersion(t.Context(), q, "s1") })
+	assert.NoError(t, err)
+	cmd := recut{
+		Sources: []recutSource{
+			{Session: "s1", Version: version, Privacy: catalog.Private},
+			{Session: "s2", Version: version, Privacy: catalog.Private},
+		},
+		Targets: []recutTarget{{
+			From:         []int{0, 1},
+			Joins:        []int{1},
+			Media:        &movedReplay{Trim: setTrim{Session: "new", Section: "{}", Duration: 200}, Duration: 200},
+			Replacements: []catalog.Replacement{{Session: "s1", Successor: "new"}, {Session: "s2", Successor: "new"}},
+		}},
+	}
+	if _, err := db.Propose(t.Context(), cmd); !errors.Is(err, ErrChanged) {
+		t.Errorf("got %v, want ErrChanged", err)
+	}
+	cmd.Sources[0].Privacy = catalog.Public
+	_, err = db.Propose(t.Context(), cmd)
+	assert.NoError(t, err)
 }
