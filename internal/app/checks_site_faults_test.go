@@ -27,6 +27,7 @@ var siteFaults = []fault{
 	{check: "servers", name: "server is drained and removed", reason: "node_removed", arrange: removedNode},
 	{check: "queue", name: "outage lasts too long", reason: "queue_filling", arrange: fillingQueue},
 	{check: "queued_changes", name: "both sides edit a stream", reason: "change_dropped", arrange: conflictingChange},
+	{check: "queued_changes", name: "an edited replay is restricted", reason: "edit_conflict", arrange: conflictingEdit},
 	{check: "review", name: "backup is restored", reason: "review_pending", arrange: unreviewedRestore},
 	{check: "repairs", name: "database is damaged", reason: "repaired", arrange: damagedDatabase},
 	{check: "network", name: "port is taken", reason: "network_error", arrange: takenPort},

@@ -28,3 +28,18 @@ func unreadableEdit(s *checkSite) scene {
 	clear(damaged[len(damaged)/3 : len(damaged)/2]) // several chunks, with their headers
 	return scene{breakIt: func() { splitWith(damaged) }, repair: func() { splitWith(content) }}
 }
+
+// conflictingEdit splits a replay on a board without its server, where someone restricts that replay.
+func conflictingEdit(s *checkSite) scene {
+	stream, key := s.newRecordedStream()
+	server := s.moveToBoard()
+	whole := s.recordPart(stream, key)
+	return scene{breakIt: func() {
+		s.loseServer(server)
+		s.splitInTwo(stream, whole, 2*time.Second, "", "")
+		s.whileOff(func() {
+			server.start(server.cfg)
+			eventually.NoError(s, "the restriction", func() error { return server.call("PUT", "/../videos/"+whole.Video, `{"privacy":2}`, nil) })
+		})
+	}}
+}

@@ -215,10 +215,85 @@ func TestTimelineWithoutServer(t *testing.T) {
 					return nil
 				})
 			}
+			eventually.True(t, "the room's owner is told of a conflict, and only of one", func() bool {
+				problems, err := server.problems("edit_conflict")
+				return err == nil && (len(problems) == 1 && problems[0].Subject == stream) == isRefused
+			})
 			var videos struct{ Total int }
 			if server.must("GET", "/../users/me/videos?isLive=false", "", &videos); videos.Total != 2 {
 				t.Errorf("the server has %d videos, want 2", videos.Total)
 			}
 		})
 	}
+}
+
+// TestTalksFromTimelineJoinTheirEvent uses a room for two events, of which only the first has a name.
+func TestTalksFromTimelineJoinTheirEvent(t *testing.T) {
+	runRadio(t, func(t *testing.T, node *radio) {
+		node.start()
+		node.login()
+		r := &talkRoom{radio: node}
+		r.uuid, r.key = r.newStream("Main hall", true)
+		r.api = "/api/v1/shoal/lives/" + r.uuid + "/talks"
+		plan := func(revision int, ids ...string) {
+			var program []talks.Talk
+			for i, id := range ids {
+				start := r.now().Add(time.Duration(i) * 20 * time.Second)
+				program = append(program, talks.Talk{ID: id, Title: "Talk " + id, Start: start, End: start.Add(20 * time.Second)})
+			}
+			r.call("PUT", r.api, encodeJSON(t, map[string]any{"revision": revision, "talks": program}), nil)
+		}
+		record := func(count int) []timeline.Part {
+			r.call("POST", "/api/v1/shoal/studio/"+r.uuid+"/release", "", nil)
+			r.source = r.connect(r.key, true)
+			r.say("talks", time.Duration(count)*20)
+			r.end()
+			r.source.Close(broadcast.CleanStop)
+			parts := r.edit(r.timeline().Proposal.Parts...)
+			return parts[len(parts)-count:]
+		}
+		setPrivacy := func(p timeline.Part, privacy catalog.Privacy) {
+			r.call("PUT", "/api/v1/videos/"+p.Video, fmt.Sprintf(`{"privacy": %d}`, privacy), nil)
+		}
+		expect := func(p timeline.Part, want string) {
+			t.Helper()
+			var reply struct {
+				Data []struct {
+					Kind, EventName string
+					Total           int
+				}
+			}
+			r.call("GET", "/api/v1/shoal/collections?video="+p.Video, "", &reply)
+			if got := fmt.Sprint(reply.Data); got != want {
+				t.Errorf("%s is in %s, want %s", p.Title, got, want)
+			}
+		}
+		// Any talk lends its name to the whole event, so each is published alone.
+		expectEach := func(parts []timeline.Part, name string) {
+			t.Helper()
+			for _, p := range parts {
+				setPrivacy(p, catalog.Public)
+				expect(p, "[{event "+name+" 1}]")
+				setPrivacy(p, catalog.Private)
+			}
+		}
+
+		plan(0, "a", "b", "c")
+		r.call("PUT", "/api/v1/shoal/videos/"+r.uuid+"/event-name", `{"name": "Boat Days"}`, nil)
+		parts := record(3)
+		expectEach(parts, "Boat Days")
+		for _, p := range parts {
+			setPrivacy(p, catalog.Public)
+		}
+		expect(parts[2], "[{event Boat Days 3}]")
+
+		// Nothing could remove the name from a part that is no longer a talk.
+		r.edit(timeline.WantedPart{Start: parts[0].Start, End: parts[0].End})
+		expect(parts[0], "[{series  1}]")
+
+		r.skipTo(r.now().AddDate(0, 0, 20))
+		r.login()
+		plan(1, "x", "y")
+		expectEach(record(2), "")
+	})
 }

@@ -24,13 +24,20 @@ var (
 		Page:         "/studio",
 		EmailedSince: health.Release040,
 	}
+	editConflict = &health.Reason{
+		Code:         "edit_conflict",
+		IsEvent:      true,
+		Audience:     health.Owners,
+		Page:         health.StudioPage + "/timeline",
+		EmailedSince: health.Release070,
+	}
 )
 
 // Checks report that the queue is running out of room, and the changes that the cluster has refused.
 func (q *Queue) Checks() []health.Check {
 	return []health.Check{
 		{Name: "queue", Reasons: []*health.Reason{queueFilling}, Observe: q.observeRoom},
-		{Name: "queued_changes", Reasons: []*health.Reason{changeDropped}, Interval: 6 * time.Second, Observe: q.observeDropped},
+		{Name: "queued_changes", Reasons: []*health.Reason{changeDropped, editConflict}, Interval: 6 * time.Second, Observe: q.observeDropped},
 	}
 }
 
@@ -49,7 +56,11 @@ func (q *Queue) observeDropped(ctx context.Context) ([]health.Result, error) {
 	}
 	var results []health.Result
 	for _, c := range dropped {
-		r := changeDropped.Broken(c.Video, c.Reasons).Named(c.Title)
+		reason := changeDropped
+		if c.IsEdit {
+			reason = editConflict
+		}
+		r := reason.Broken(c.Video, c.Reasons).Named(c.Title)
 		r.Event = c.Queue
 		results = append(results, r)
 	}

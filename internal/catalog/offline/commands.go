@@ -85,8 +85,8 @@ func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
 		return nil
 	}
 	// Users see a refusal only if the entry has a label. Clear the label of an automatic change
-	// (user 0), unless it starts or ends a broadcast.
-	if user == 0 && r.subject != effect.Session {
+	// (user 0), unless it starts or ends a broadcast, or completes a user's edit.
+	if user == 0 && r.subject != effect.Session && r.EditedSession == "" {
 		e.Label = ""
 	}
 	return e.readBasis(q, r)

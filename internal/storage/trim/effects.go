@@ -15,13 +15,13 @@ func (c *setTrim) Declare() effect.Declaration {
 // Declare names a source whose video stays. The queue would take the video of any other for one that a
 // user has deleted. The command is proposed in the background, without its user.
 func (c *recut) Declare() effect.Declaration {
-	var target effect.Target
+	offline := &effect.Offline{Label: effect.TimelineLabel, Automatic: true}
 	for _, t := range c.Targets {
 		if t.Keeps != NewVideo {
-			target.Session = c.Sources[t.Keeps].Session
+			offline.Target.Session, offline.EditedSession = c.Sources[t.Keeps].Session, t.Placement.Session
 		}
 	}
-	return effect.Declaration{Subject: effect.Trim, Withdraws: effect.Sometimes, Offline: &effect.Offline{Target: target, Automatic: true}}
+	return effect.Declaration{Subject: effect.Trim, Withdraws: effect.Sometimes, Offline: offline}
 }
 
 func (*moveCut) Declare() effect.Declaration { return effect.Online(effect.Trim, effect.Sometimes) }

@@ -12,6 +12,9 @@ type Offline struct {
 	Target Target
 	// Label names a refused command to users. It is empty if they need not know.
 	Label string
+	// EditedSession is set for an edit of a timeline. Its refusal is reported for the stream of that
+	// session, although the command is proposed without its user.
+	EditedSession string
 	// ReplayName is the title of the replay that the command creates, unless that is the default.
 	ReplayName string
 	// Find reports whether this command withdraws something from the given state. If it is nil, the
@@ -27,6 +30,9 @@ type Offline struct {
 	Bulky       bool // is the first to be refused when the queue fills up
 	HasDeadline bool // must follow the end of a broadcast within some time
 }
+
+// TimelineLabel is the Label of an edit of a timeline, which a refusal does not undo.
+const TimelineLabel = "timeline"
 
 // Target names the video that a command changes. It is zero if the command cannot conflict with
 // anything. A merge writes through the pointers, because the cluster may know the video by another
