@@ -54,11 +54,13 @@ func newFeatures(o *outputs) *features {
 	n.mount(floating.API{Manager: n.floating, Board: n.statusBoard})
 	n.attachRestream()
 	n.mount(n.ladder.Register(n.jobs, n.metrics, n.ownerNotifier(notices.RungDropped)))
-	editor := &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts}
+	editor := &trim.Editor{Store: n.trims, Catalog: n.catalog, Thumbnails: n.gallery, Recuts: n.recuts, Stations: n.stations}
 	n.mount(trim.Routes{Editor: editor, Replicas: n.replicas})
-	n.mount(&timeline.Service{Editor: editor, Talks: n.talks, State: n.queue, Replicas: n.replicas, Files: n.store, Now: n.cluster.Now})
 	n.station = n.attachStations()
-	n.attachStationArchive()
+	archive := n.attachStationArchive()
+	n.mount(&timeline.Service{
+		Editor: editor, Talks: n.talks, State: n.queue, Replicas: n.replicas, Files: n.store, Now: n.cluster.Now, Archive: archive,
+	})
 	n.capture = &capture.Service{
 		Capturer: &capture.Capturer{Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log},
 		Limiter:  n.limiter(capture.Name), Jobs: n.jobs, Self: n.agent.ID(), Nodes: n.captureNodes, Open: n.agent.Open,

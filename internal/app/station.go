@@ -51,13 +51,14 @@ func (n *services) attachStations() *station.Service {
 }
 
 // attachStationArchive lets owners download a station's output by the clock, and copy it into episodes.
-func (n *services) attachStationArchive() {
+func (n *services) attachStationArchive() *aircheck.Archive {
 	archive := aircheck.New(aircheck.Options{
 		Self: n.agent.ID(), State: n.queue, Proposer: n.queue, Catalog: n.catalog, Stations: n.stations, Trims: n.trims,
 		Files: n.store, Replicas: n.replicas, Retention: n.retention, OnEpisode: n.gallery.Want, Now: n.cluster.Now, Log: n.log,
 	})
 	n.mount(archive)
 	n.serve(untilCanceled("episodes from archives", archive.Run))
+	return archive
 }
 
 // publish is called by a source to start publishing. It applies the stations' rules first.

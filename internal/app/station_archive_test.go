@@ -18,9 +18,11 @@ import (
 	"github.com/bluenviron/mediacommon/v2/pkg/codecs/mpeg4audio"
 
 	"shoal/ingest"
+	"shoal/internal/catalog/stations"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/media"
 	"shoal/internal/media/mpegaudio"
+	"shoal/internal/storage/timeline"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/clips"
 )
@@ -200,6 +202,7 @@ func TestStationArchive(t *testing.T) {
 		whole := []heardTone{{musicHz, 10}, {beforeHz, 20}, {musicHz, 20}, {afterHz, 20}, {musicHz, 160}}
 		r.expectTones("the archive", h.api+"/archive/download"+all, whole...)
 		h.expectGap(all, "unrecorded", at(210), time.Minute)
+		h.checkTimelineGaps(at)
 		episode := r.replaysNamed("Jazz")[0].UUID
 		r.expectTones("the show's episode", publicAudio(episode), heardTone{beforeHz, 20}, heardTone{afterHz, 20})
 
@@ -226,6 +229,18 @@ func TestStationArchive(t *testing.T) {
 		r.expectTones("the archive", h.api+"/archive/download"+rangeQuery(start, at(50)), heardTone{musicHz, 30})
 		h.expectGap(rangeQuery(start, at(48)), "deleted", at(10), 20*time.Second)
 	})
+}
+
+// checkTimelineGaps expects that the dropouts of TestStationArchive do not count as gaps.
+func (h *musicStation) checkTimelineGaps(at func(seconds time.Duration) time.Time) {
+	var got struct{ Gaps, Dropouts []timeline.Period }
+	h.call("GET", h.api+"/timeline", "", &got)
+	startsAt := func(p timeline.Period, seconds time.Duration) bool {
+		return p.Start.Sub(at(seconds)).Abs() <= 3*time.Second
+	}
+	if !slices.EqualFunc(got.Dropouts, []time.Duration{30, 70}, startsAt) || len(got.Gaps) > 0 {
+		h.Errorf("the timeline from %v has %+v", at(0), got)
+	}
 }
 
 // checkEpisodeOfRange creates an episode from the first 40 s of a show and some music before it, and withdraws the show.
@@ -276,11 +291,11 @@ func TestStationArchiveOfTwoFormats(t *testing.T) {
 			time.Sleep(20 * time.Second)
 		}
 		// An edit of the timeline replaces the first two recordings by three others.
-		var timeline struct{ Version string }
-		r.call("GET", h.api+"/timeline", "", &timeline)
+		var unedited timeline.Timeline
+		r.call("GET", h.api+"/timeline", "", &unedited)
 		part := fmt.Sprintf(`{"start": %q, "end": %q}`,
 			start.Add(4*time.Second).Format(time.RFC3339), start.Add(36*time.Second).Format(time.RFC3339))
-		r.call("POST", h.api+"/timeline/edit", fmt.Sprintf(`{"version": %q, "parts": [%s]}`, timeline.Version, part), nil)
+		r.call("POST", h.api+"/timeline/edit", fmt.Sprintf(`{"version": %q, "parts": [%s]}`, unedited.Version, part), nil)
 		time.Sleep(10 * time.Second)
 		h.equal(len(r.replaysNamed("Harbor Radio")), "4")
 
@@ -298,16 +313,57 @@ func TestStationArchiveOfTwoFormats(t *testing.T) {
 		r.expectTones("the second file", h.api+"/archive/download"+all+"&file=1", heardTone{musicHz, 10})
 		r.refuses("POST", h.api+"/archive/episodes"+all, `{"title": "Both"}`, "cannot be joined")
 
-		// What a person has edited does not count as music.
-		var music struct{ KeptSeconds int }
-		if r.call("GET", h.api+"/music-replays", "", &music); music.KeptSeconds > 10 {
-			t.Errorf("%d s count as music, want only the third broadcast", music.KeptSeconds)
-		}
-
 		var created struct{ Video string }
 		aac := rangeQuery(start.Add(4*time.Second), start.Add(50*time.Second))
 		r.call("POST", h.api+"/archive/episodes"+aac, `{"title": "AAC"}`, &created)
 		time.Sleep(2 * time.Second)
 		r.expectTones("the episode", "/api/v1/shoal/videos/"+created.Video+"/download", heardTone{beforeHz, 6}, heardTone{afterHz, 10})
+	})
+}
+
+// TestEditedMusicStaysMusic cuts four recordings anew, of which the owner has made the last two episodes.
+func TestEditedMusicStaysMusic(t *testing.T) {
+	music := mp3Tone(t, musicHz)
+	runRadio(t, func(t *testing.T, r *radio) {
+		h := newMusicStation(r)
+		var anna struct{ Password string }
+		r.call("POST", h.api+"/presenters", `{"name": "Anna"}`, &anna)
+		for range 4 {
+			r.connect(anna.Password, false).sendTone(music, 24, broadcast.CleanStop)
+			r.request("POST", "/api/v1/shoal/studio/"+h.uuid+"/end", "application/json", "")
+			time.Sleep(20 * time.Second)
+		}
+		room := &talkRoom{radio: r, uuid: h.uuid}
+		old := room.timeline().Parts
+		r.call("PUT", "/api/v1/videos/"+old[2].Video, `{"name": "Election night"}`, nil)
+		r.call("PUT", "/api/v1/videos/"+old[3].Video, `{"privacy": 1}`, nil)
+		part := func(first int, from time.Duration, last int, to time.Duration) timeline.WantedPart {
+			return timeline.WantedPart{Start: old[first].Start.Add(from * time.Second), End: old[last].Start.Add(to * time.Second)}
+		}
+		interview := part(0, 8, 0, 16)
+		interview.Title = "Interview"
+		room.edit(interview, part(1, 8, 2, 4), part(3, 8, 3, 24))
+		parts := room.edit(part(0, 0, 0, 4)) // a second edit of the same music
+		const want = "music music episode music music episode episode episode episode"
+		if len(parts) != len(strings.Fields(want)) {
+			t.Fatalf("the parts are %+v", parts)
+		}
+
+		contents, err := r.node.Stations().Replays(t.Context())
+		assert.NoError(t, err)
+		var got []string
+		for _, p := range parts {
+			got = append(got, map[stations.Content]string{stations.Music: "music", stations.Episode: "episode"}[contents[p.Video].Content])
+		}
+		h.equal(strings.Join(got, " "), want)
+
+		// A station that begins to publish only its shows withdraws edited music too.
+		r.call("PUT", h.api+"/station", `{"name": "harbor", "publish": "all"}`, nil)
+		before, err := r.node.Stations().PublishedMusic(t.Context(), media.LiveID(h.uuid))
+		assert.NoError(t, err)
+		r.call("PUT", "/api/v1/videos/"+parts[4].Video, `{"privacy": 1}`, nil)
+		after, err := r.node.Stations().PublishedMusic(t.Context(), media.LiveID(h.uuid))
+		assert.NoError(t, err)
+		h.equal(len(after)-len(before), "1")
 	})
 }

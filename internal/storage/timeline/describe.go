@@ -32,6 +32,10 @@ func (s *Service) Get(ctx context.Context, stream *catalog.Video, mayManage Acce
 		}
 		parts = append(parts, v.describe(e, guess.slots))
 	}
+	gaps, dropouts, err := s.separateDropouts(ctx, stream.ID, gapsOf(parts))
+	if err != nil {
+		return Timeline{}, err
+	}
 	return Timeline{
 		Stream:   stream.UUID,
 		Name:     stream.Name,
@@ -39,7 +43,8 @@ func (s *Service) Get(ctx context.Context, stream *catalog.Video, mayManage Acce
 		Version:  v.version(),
 		Parts:    parts,
 		Earlier:  v.hasEarlier(listed, q),
-		Gaps:     gapsOf(parts),
+		Gaps:     gaps,
+		Dropouts: dropouts,
 		Talks:    v.describeProgram(),
 		Proposal: v.proposal(guess, listed),
 		Edit:     progress,

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
+	"shoal/internal/storage/aircheck"
 	"shoal/internal/storage/blob"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/trim"
@@ -27,7 +28,7 @@ const (
 	lockedMoved       = "moved"
 )
 
-// Service reads and edits timelines. All fields are required.
+// Service reads and edits timelines. All fields but Archive are required.
 type Service struct {
 	Editor   *trim.Editor
 	Talks    *talks.Store
@@ -35,6 +36,7 @@ type Service struct {
 	Replicas *replica.Manager
 	Files    *blob.Store
 	Now      func() time.Time
+	Archive  *aircheck.Archive
 }
 
 // Access reports whether the user may manage a video.

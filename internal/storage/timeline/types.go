@@ -18,7 +18,8 @@ type Timeline struct {
 	Version  string    `json:"version" doc:"Changes when a part ends, or gets other media, another trim or another talk. It does not depend on the range."`
 	Parts    []Part    `json:"parts" doc:"In order. They never overlap. At most the latest 500 of the range."`
 	Earlier  bool      `json:"earlier" doc:"There are parts before the first one that is listed."`
-	Gaps     []Period  `json:"gaps" doc:"The times between and inside the parts that have no media."`
+	Gaps     []Period  `json:"gaps" doc:"The times between and inside the parts that have no media, apart from the dropouts."`
+	Dropouts []Period  `json:"dropouts" doc:"The times at which a station's music replaced a presenter. No part has that music, but the archive does."`
 	Talks    []Talk    `json:"talks" doc:"The whole program, with its breaks, in order."`
 	Proposal *Proposal `json:"proposal" doc:"Null if the timetable suggests no change."`
 	Edit     Progress  `json:"edit"`

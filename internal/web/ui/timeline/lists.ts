@@ -8,20 +8,22 @@ import { type Key, language, time } from "../i18n.ts";
 import { text } from "../studio/text.ts";
 import "../words/talks.ts";
 import type { Draft } from "./draft.ts";
+import { type Gap, gapsOf } from "./gaps.ts";
 import { kindOf, minuteOf, rangeOf, titleOf } from "./labels.ts";
-import { contains, dayOf, type Period, periodOf, recordedIn } from "./periods.ts";
+import { contains, dayOf, recordedIn } from "./periods.ts";
 import type { Piece } from "./pieces.ts";
 
 const badge = (key: Key, tone = "") => text("span", key, { class: `badge ${tone}` });
 
 export function drawParts(draft: Draft): void {
   const list = find("#parts");
-  const { parts, gaps, talks } = draft.timeline;
+  const { parts, talks } = draft.timeline;
+  const gaps = gapsOf(draft.timeline);
   const focused = document.activeElement;
   refill(list, [draft.pieces, parts, gaps, talks, language()], () =>
     draft.pieces.flatMap((piece, i) => {
       const untilNext = { start: piece.start, end: draft.pieces[i + 1]?.start ?? piece.end };
-      const following = gaps.map(periodOf).filter((gap) => contains(untilNext, gap.start));
+      const following = gaps.filter((gap) => contains(untilNext, gap.start));
       return [partRow(draft, piece, i), ...following.map(gapRow)];
     }),
   );
@@ -64,8 +66,8 @@ function badgesOf(draft: Draft, piece: Piece): (HTMLElement | false)[] {
   ];
 }
 
-function gapRow(gap: Period): HTMLElement {
-  return el("li", { class: "part-gap" }, text("span", "timeline.gap"), el("span", {}, rangeOf(gap)));
+function gapRow(gap: Gap): HTMLElement {
+  return el("li", { class: "part-gap" }, text("span", gap.label), el("span", {}, rangeOf(gap)));
 }
 
 /** Lists the talks of the days that the page shows, or all of them if the recording's clock matches none. */

@@ -2,6 +2,7 @@
 import { el, find, refill } from "../dom.ts";
 import { language } from "../i18n.ts";
 import type { Draft } from "./draft.ts";
+import { gapsOf } from "./gaps.ts";
 import { kindOf, minuteOf, secondOf, titleOf } from "./labels.ts";
 import { overlaps, type Period, periodOf } from "./periods.ts";
 import type { ClockPlayer } from "./player.ts";
@@ -47,7 +48,7 @@ export class Strip {
       block.classList.toggle("selected", i === draft.index);
       return block;
     });
-    const gaps = timeline.gaps.map((gap) => this.block(periodOf(gap), "gap", ""));
+    const gaps = gapsOf(timeline).map((gap) => this.block(gap, "gap", ""));
     find("#strip-parts").replaceChildren(...blocks, ...gaps);
     this.drawRuler();
     this.drawPlayhead();

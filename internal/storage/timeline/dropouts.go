@@ -1,0 +1,53 @@
+package timeline
+
+import (
+	"context"
+	"time"
+
+	"shoal/internal/storage/aircheck"
+)
+
+// dropoutTolerance is how far the archive's times may be from the timeline's.
+const dropoutTolerance = 4 * time.Second
+
+// separateDropouts divides gaps into those without any media, and those whose music a station's archive has.
+func (s *Service) separateDropouts(ctx context.Context, stream int64, all []Period) (gaps, dropouts []Period, err error) {
+	if s.Archive == nil || len(all) == 0 {
+		return all, []Period{}, nil
+	}
+	music, err := s.Archive.Dropouts(ctx, stream, aircheck.Period{Start: all[0].Start, End: all[len(all)-1].End})
+	if err != nil {
+		return nil, nil, err
+	}
+	gaps, dropouts = divideGaps(all, music)
+	return gaps, dropouts, nil
+}
+
+func divideGaps(all []Period, music []aircheck.Period) (gaps, dropouts []Period) {
+	gaps, dropouts = []Period{}, []Period{}
+	for _, rest := range all {
+		for _, m := range music {
+			if rest.overlap(Period(m)) == 0 {
+				continue
+			}
+			filled := rest
+			if m.Start.Sub(rest.Start) > dropoutTolerance {
+				filled.Start = m.Start
+				gaps = append(gaps, Period{Start: rest.Start, End: m.Start})
+			}
+			if rest.End.Sub(m.End) > dropoutTolerance {
+				filled.End = m.End
+			}
+			rest.Start = filled.End
+			if last := len(dropouts) - 1; last >= 0 && dropouts[last].End.Equal(filled.Start) {
+				dropouts[last].End = filled.End
+			} else {
+				dropouts = append(dropouts, filled)
+			}
+		}
+		if rest.length() > 0 {
+			gaps = append(gaps, rest)
+		}
+	}
+	return gaps, dropouts
+}
