@@ -29,6 +29,7 @@ const (
 	copies                              // on WebDAV and PeerTube
 	followers                           // what a remote instance keeps
 	webhooks                            // events that call their video public
+	ownArchive                          // what a station's owner can download
 
 	// everywhere leaves out what does not depend on a stream's privacy.
 	everywhere = liveEdge | rewinding | viewerMesh | replayFiles | pagesAndAPI | shortLinks | fallbacks | copies | followers | webhooks
@@ -142,7 +143,7 @@ func kindOfLiveProbe(p mediaProbe) outputKind {
 func (s *subject) awaitMarks() {
 	n := s.site.public.node
 	probes := slices.Concat(s.sentProbes(), s.storedProbes())
-	if s.phase != betweenShows { // mediaProbes need video
+	if !s.phase.isStation() { // mediaProbes need video
 		probes = append(probes, s.playbackProbes(n, s.uuid)...)
 	}
 	for _, p := range probes {
@@ -163,13 +164,20 @@ func (s *subject) awaitMarks() {
 	if !isComplete {
 		s.t.Fatalf("no output shows the %s before the withdrawal", strings.Join(missing, " or the "))
 	}
+	if s.phase == fromArchive {
+		s.awaitEpisodeMarks(n)
+	}
 	s.forgetAllowedFiles()
 }
 
 // unseenMarks returns the marks that a withdrawal is about, but that no output has shown yet.
 func (s *subject) unseenMarks() (missing []string) {
 	for _, w := range s.withdrawals {
-		for _, m := range w.hides {
+		marks := w.hides
+		if s.isInterpreted && s.phase == afterStream && w.covers(replayFiles, earlyVoice) {
+			marks = append(slices.Clone(marks), earlyVoice)
+		}
+		for _, m := range marks {
 			if !s.canShowEarly(w, m) {
 				continue
 			}
@@ -233,6 +241,13 @@ func (s *subject) awaitControlReplay() {
 		return seen.has(func(seen sighting) bool { return seen.mark == laterMedia })
 	})
 	s.awaitLaterMedia(copies, s.storedProbes())
+	if s.isInterpreted {
+		s.await("the later voice in a replay", func() bool {
+			seen := sightings{}
+			s.crawl(s.site.public.node, seen)
+			return seen.has(func(seen sighting) bool { return seen.mark == laterVoice })
+		})
+	}
 }
 
 // awaitLaterMedia waits until the expected probes of a kind see media, and one of them later media.
@@ -272,6 +287,9 @@ func (s *subject) lookAtRoutes(n *node.Node) sightings {
 	seen := sightings{}
 	if s.affects(replayFiles | pagesAndAPI | shortLinks | controlLinks) {
 		s.crawl(n, seen)
+	}
+	if s.phase == fromArchive {
+		s.lookAtArchive(n, seen)
 	}
 	for _, uuid := range append(s.replays(), s.uuid) {
 		for _, p := range s.playbackProbes(n, uuid) {

@@ -4,6 +4,7 @@ package acceptance
 
 import (
 	"net/http"
+	"slices"
 	"time"
 )
 
@@ -13,18 +14,16 @@ var languageWithdrawals = []*withdrawal{
 		name:         "delete a language",
 		declarations: []string{"command replaylanguages.delete"},
 		phases:       onlyAfterwards,
-		hides:        []mark{earlyVoice},
+		hides:        []mark{earlyVoice, languageText},
 		from:         everywhere,
-		prepare:      recordLanguage,
 		apply:        ownerSends(http.MethodDelete, "/shoal/videos/{uuid}/languages/fr", nil),
 		worksOffline: true,
 	},
 	{
 		name:         "private with a language",
 		phases:       onlyAfterwards,
-		hides:        []mark{earlyVoice},
+		hides:        []mark{earlyVoice, languageText},
 		from:         everywhere,
-		prepare:      recordLanguage,
 		apply:        makePrivate,
 		group:        "private",
 		worksOffline: true,
@@ -35,7 +34,6 @@ var languageWithdrawals = []*withdrawal{
 		phases:       onlyOnAir,
 		hides:        []mark{laterVoice},
 		from:         replayFiles | copies,
-		prepare:      recordLanguage,
 		apply:        func(s *subject) { s.saveLanguage(false) },
 		worksOffline: true,
 	},
@@ -43,16 +41,28 @@ var languageWithdrawals = []*withdrawal{
 
 // saveLanguage returns the interpreter's key.
 func (s *subject) saveLanguage(isRecorded bool) string {
-	return s.owner.saveLanguage(s.uuid, map[string]any{"code": "fr", "name": s.word(earlyVoice), "record": isRecorded})
+	return s.owner.saveLanguage(s.uuid, map[string]any{"code": "fr", "name": s.word(languageText), "record": isRecorded})
 }
 
-func recordLanguage(s *subject) {
+var mediaOfVoice = map[mark]mark{earlyVoice: earlyMedia, laterVoice: laterMedia}
+
+// needsLanguage reports whether the subject must have an interpreter. That is so if a withdrawal is about
+// one. On some sites, it is also so for the control, and wherever media is withdrawn from a replay.
+func (s *subject) needsLanguage() bool {
+	isAboutVoice := slices.ContainsFunc(s.withdrawals, func(w *withdrawal) bool { return slices.Contains(languageWithdrawals, w) })
+	losesVoice := s.hides(replayFiles, earlyVoice) || s.hides(replayFiles, laterVoice)
+	return isAboutVoice || s.site.hasAllLanguages && !s.phase.isStation() && (losesVoice || s.isControl())
+}
+
+func (s *subject) recordLanguage() {
 	s.isInterpreted = true
 	s.startEncoder(s.saveLanguage(true), opusSource(s.t, func(time.Time) []byte {
-		voice := earlyVoice
-		if s.sendsLater.Load() {
-			voice = laterVoice
+		switch {
+		case s.isHarmless.Load():
+			return []byte(silentOpus)
+		case s.sendsLater.Load():
+			return []byte(silentOpus + s.word(laterVoice))
 		}
-		return []byte(silentOpus + s.word(voice))
+		return []byte(silentOpus + s.word(earlyVoice))
 	}))
 }

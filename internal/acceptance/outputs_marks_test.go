@@ -53,16 +53,17 @@ const (
 	accountText     mark = "account"
 	emailText       mark = "email"
 	siteText        mark = "site"
+	languageText    mark = "language"
 )
 
-// The marks of an interpreter, which are texts in their packets. The language's name has the first.
+// The marks of an interpreter, which are texts in their packets.
 const (
 	earlyVoice mark = "voice"
 	laterVoice mark = "latervoice"
 )
 
 var textMarks = []mark{
-	earlyVoice, laterVoice,
+	earlyVoice, laterVoice, languageText,
 	titleText, descriptionText, captionsText, commentText, speakerText, playlistText, channelText, accountText, emailText, siteText,
 }
 
@@ -174,14 +175,13 @@ func markedSource(t *testing.T, id uint32) iter.Seq[encoder.Packet] {
 	return withTrack(main, watermarked(plainClip(t, colorName, "160x90"), id), 1, 0)
 }
 
-// recordingSource quickly sends marked media of the given length and then harmless media, and sets
-// isComplete. It continues with harmless media in real time.
-func recordingSource(t *testing.T, length time.Duration, isComplete *atomic.Bool) iter.Seq[encoder.Packet] {
+// recordingSource quickly sends marked media of the given length, sets isHarmless, sends harmless
+// media, and sets isComplete. It continues with harmless media in real time.
+func recordingSource(t *testing.T, length time.Duration, isHarmless, isComplete *atomic.Bool) iter.Seq[encoder.Packet] {
 	const speed = 12
 	marked, harmless := markedSource(t, earlyID), markedSource(t, harmlessID)
 	return func(yield func(encoder.Packet) bool) {
-		var isHarmless atomic.Bool
-		for p := range switchSource(marked, harmless, &isHarmless) {
+		for p := range switchSource(marked, harmless, isHarmless) {
 			isHarmless.Store(p.Time >= length.Milliseconds())
 			isComplete.Store(p.Due > length+harmlessLength)
 			p.Due -= min(p.Due, length+harmlessLength) * (speed - 1) / speed

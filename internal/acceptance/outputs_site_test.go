@@ -39,6 +39,8 @@ type outputSite struct {
 	follower *fediverseFollower
 
 	holdsEncoders atomic.Bool // keeps them from reconnecting
+	// hasAllLanguages is set in only one situation, because each language needs an ffmpeg. See needsLanguage.
+	hasAllLanguages bool
 
 	admissions sync.Mutex
 	subjects   []*subject

@@ -27,9 +27,14 @@ const (
 	duringStream phase = iota // a permanent stream is on the air
 	afterStream               // a one-time stream has become a replay
 	betweenShows              // a station has played music, and plays more after the withdrawal
+	fromArchive               // a station has played music, and an episode has a copy of it
 )
 
-func (p phase) String() string { return [...]string{"on the air", "afterwards", "station"}[p] }
+func (p phase) String() string {
+	return [...]string{"on the air", "afterwards", "station", "archive"}[p]
+}
+
+func (p phase) isStation() bool { return p == betweenShows || p == fromArchive }
 
 // subject is the marked stream or replay of one case. It has its own user, channel and copies.
 // Its methods run in its own subtest.
@@ -57,6 +62,7 @@ type subject struct {
 	deletionWaits bool // its owner must delete it again once there is quorum
 
 	isInterpreted bool // it records a language
+	excerpt       excerpt
 
 	folder      *webDAVFolder
 	account     *peerTubeAccount
@@ -65,6 +71,7 @@ type subject struct {
 	run         *privacyRun // for mediaProbes
 	model       *modelVideo
 	sendsLater  atomic.Bool
+	isHarmless  atomic.Bool // a replay's marked part has been sent
 	stopEncoder func()
 
 	before   sightings       // what the outputs showed before the withdrawal
@@ -145,6 +152,9 @@ func (s *subject) publish() {
 			w.prepare(s)
 		}
 	}
+	if s.needsLanguage() {
+		s.recordLanguage()
+	}
 	switch s.phase {
 	case duringStream:
 		s.startStream(ingest)
@@ -152,6 +162,9 @@ func (s *subject) publish() {
 		s.recordReplay(ingest)
 	case betweenShows:
 		s.startStation()
+	case fromArchive:
+		s.startStation()
+		s.publishExcerpt()
 	}
 }
 
@@ -260,9 +273,9 @@ func (s *subject) noteFiles() {
 }
 
 // markedLength is the length of a replay's marked part. A fallback must still be playing that part
-// when the test looks.
+// when the test looks, and an interpreter must have time to speak in it.
 func (s *subject) markedLength() time.Duration {
-	if s.hides(fallbacks, earlyMedia) {
+	if s.hides(fallbacks, earlyMedia) || s.isInterpreted {
 		return 2 * time.Minute
 	}
 	return 6 * time.Second
@@ -270,13 +283,9 @@ func (s *subject) markedLength() time.Duration {
 
 func (s *subject) recordReplay(in ingestEndpoint) {
 	var isComplete atomic.Bool
-	s.startEncoder(in.Key, recordingSource(s.t, s.markedLength(), &isComplete))
+	s.startEncoder(in.Key, recordingSource(s.t, s.markedLength(), &s.isHarmless, &isComplete))
 	s.noteFiles()
 	s.await("the encoder", isComplete.Load)
-	if s.isInterpreted {
-		s.owner.awaitInterpreter(s.uuid, "")
-		s.owner.awaitRecorded(s.uuid, 3)
-	}
 	s.owner.awaitRecorded(s.uuid, 1)
 	s.stopEncoder()
 	s.owner.awaitVideo(s.uuid, "a replay", isReplay)
@@ -403,6 +412,9 @@ func (s *subject) replays() (uuids []string) {
 	_ = h.Call(waitContext(s.t), http.MethodGet, "/api/v1/video-channels/"+s.name+"_channel/videos?isLive=false", nil, &listed)
 	for _, v := range listed.Data {
 		uuids = append(uuids, v.UUID)
+	}
+	if s.excerpt.episode != "" {
+		uuids = append(uuids, s.excerpt.episode) // no list has it once it is private
 	}
 	slices.Sort(uuids)
 	return slices.DeleteFunc(slices.Compact(uuids), func(uuid string) bool { return slices.Contains(s.exempt, uuid) })

@@ -126,6 +126,7 @@ func planSites(s situation, all []*withdrawal) map[string][]*outputCase {
 
 func testSite(t *testing.T, s situation, cases []*outputCase) {
 	site := s.start(t)
+	site.hasAllLanguages = s.name == "connected"
 	site.configure()
 	defer site.finish()
 	for _, c := range cases {

@@ -44,7 +44,12 @@ type withdrawal struct {
 func (w *withdrawal) subjectName() string { return cmp.Or(w.group, w.name) }
 
 func (w *withdrawal) covers(kind outputKind, m mark) bool {
-	return w.from&kind != 0 && slices.Contains(w.hides, m)
+	if w.from&kind == 0 {
+		return false
+	}
+	// A recorded voice goes with the media that it accompanies.
+	media, isVoice := mediaOfVoice[m]
+	return slices.Contains(w.hides, m) || isVoice && slices.Contains(w.hides, media)
 }
 
 var (
@@ -59,7 +64,9 @@ var (
 // recorded is where media must not appear that may be broadcast, but not recorded.
 const recorded = rewinding | replayFiles | pagesAndAPI | copies
 
-var allWithdrawals = slices.Concat(audienceWithdrawals, broadcastWithdrawals, recordingWithdrawals, languageWithdrawals, detailWithdrawals)
+var allWithdrawals = slices.Concat(
+	audienceWithdrawals, broadcastWithdrawals, recordingWithdrawals, languageWithdrawals, archiveWithdrawals, detailWithdrawals,
+)
 
 // ownerSends returns an action that sends one request as the subject's owner. A string is JSON.
 func ownerSends(method, path string, body any) func(*subject) {
