@@ -58,11 +58,22 @@ func (s *subject) recordLanguage() {
 	s.isInterpreted = true
 	s.startEncoder(s.saveLanguage(true), opusSource(s.t, func(time.Time) []byte {
 		switch {
-		case s.isHarmless.Load():
+		case s.isSilent.Load():
 			return []byte(silentOpus)
 		case s.sendsLater.Load():
 			return []byte(silentOpus + s.word(laterVoice))
 		}
 		return []byte(silentOpus + s.word(earlyVoice))
 	}))
+}
+
+// recordVoice puts the interpreter into a replay, but not into an end that a withdrawal leaves public.
+// That takes real time, because a voice is aligned by its arrival.
+func (s *subject) recordVoice() {
+	s.owner.awaitInterpreter(s.uuid, "")
+	s.owner.awaitRecorded(s.uuid, 3)
+	if slices.ContainsFunc(s.withdrawals, func(w *withdrawal) bool { return w.keepsPlaylists }) {
+		s.isSilent.Store(true)
+		s.owner.awaitRecorded(s.uuid, harmlessLength.Seconds())
+	}
 }

@@ -175,13 +175,14 @@ func markedSource(t *testing.T, id uint32) iter.Seq[encoder.Packet] {
 	return withTrack(main, watermarked(plainClip(t, colorName, "160x90"), id), 1, 0)
 }
 
-// recordingSource quickly sends marked media of the given length, sets isHarmless, sends harmless
-// media, and sets isComplete. It continues with harmless media in real time.
-func recordingSource(t *testing.T, length time.Duration, isHarmless, isComplete *atomic.Bool) iter.Seq[encoder.Packet] {
+// recordingSource quickly sends marked media of the given length and then harmless media, and sets
+// isComplete. It continues with harmless media in real time.
+func recordingSource(t *testing.T, length time.Duration, isComplete *atomic.Bool) iter.Seq[encoder.Packet] {
 	const speed = 12
 	marked, harmless := markedSource(t, earlyID), markedSource(t, harmlessID)
 	return func(yield func(encoder.Packet) bool) {
-		for p := range switchSource(marked, harmless, isHarmless) {
+		var isHarmless atomic.Bool
+		for p := range switchSource(marked, harmless, &isHarmless) {
 			isHarmless.Store(p.Time >= length.Milliseconds())
 			isComplete.Store(p.Due > length+harmlessLength)
 			p.Due -= min(p.Due, length+harmlessLength) * (speed - 1) / speed

@@ -71,7 +71,7 @@ type subject struct {
 	run         *privacyRun // for mediaProbes
 	model       *modelVideo
 	sendsLater  atomic.Bool
-	isHarmless  atomic.Bool // a replay's marked part has been sent
+	isSilent    atomic.Bool // its interpreter has stopped saying marks
 	stopEncoder func()
 
 	before   sightings       // what the outputs showed before the withdrawal
@@ -273,9 +273,9 @@ func (s *subject) noteFiles() {
 }
 
 // markedLength is the length of a replay's marked part. A fallback must still be playing that part
-// when the test looks, and an interpreter must have time to speak in it.
+// when the test looks.
 func (s *subject) markedLength() time.Duration {
-	if s.hides(fallbacks, earlyMedia) || s.isInterpreted {
+	if s.hides(fallbacks, earlyMedia) {
 		return 2 * time.Minute
 	}
 	return 6 * time.Second
@@ -283,9 +283,12 @@ func (s *subject) markedLength() time.Duration {
 
 func (s *subject) recordReplay(in ingestEndpoint) {
 	var isComplete atomic.Bool
-	s.startEncoder(in.Key, recordingSource(s.t, s.markedLength(), &s.isHarmless, &isComplete))
+	s.startEncoder(in.Key, recordingSource(s.t, s.markedLength(), &isComplete))
 	s.noteFiles()
 	s.await("the encoder", isComplete.Load)
+	if s.isInterpreted {
+		s.recordVoice()
+	}
 	s.owner.awaitRecorded(s.uuid, 1)
 	s.stopEncoder()
 	s.owner.awaitVideo(s.uuid, "a replay", isReplay)
