@@ -39,7 +39,8 @@ func conflictingEdit(s *checkSite) scene {
 		s.splitInTwo(stream, whole, 2*time.Second, "", "")
 		s.whileOff(func() {
 			server.start(server.cfg)
-			eventually.NoError(s, "the restriction", func() error { return server.call("PUT", "/../videos/"+whole.Video, `{"privacy":2}`, nil) })
+			restrict := func() error { return server.call("PUT", "/../videos/"+whole.Video, `{"privacy":2}`, nil) }
+			eventually.NoError(s, "the restriction", restrict)
 		})
 	}}
 }

@@ -37,7 +37,12 @@ var (
 func (q *Queue) Checks() []health.Check {
 	return []health.Check{
 		{Name: "queue", Reasons: []*health.Reason{queueFilling}, Observe: q.observeRoom},
-		{Name: "queued_changes", Reasons: []*health.Reason{changeDropped, editConflict}, Interval: 6 * time.Second, Observe: q.observeDropped},
+		{
+			Name:     "queued_changes",
+			Reasons:  []*health.Reason{changeDropped, editConflict},
+			Interval: 6 * time.Second,
+			Observe:  q.observeDropped,
+		},
 	}
 }
 

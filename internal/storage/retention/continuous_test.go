@@ -123,7 +123,8 @@ func TestEditedMusicMakesRoom(t *testing.T) {
 	_, err = c.BeginSession(ctx, catalog.NewSession{UUID: first, Video: stream.UUID, At: db.Now(), MaxLives: 1, MaxUser: 1})
 	assert.NoError(t, err)
 	db.Advance(2 * day)
-	_, err = c.RollOver(ctx, catalog.Rollover{Session: first, Next: uuid.NewString(), At: db.Now(), Recording: catalog.Recording{Bytes: 400}})
+	rollover := catalog.Rollover{Session: first, Next: uuid.NewString(), At: db.Now(), Recording: catalog.Recording{Bytes: 400}}
+	_, err = c.RollOver(ctx, rollover)
 	assert.NoError(t, err)
 	kept, err := c.VideoOfRecording(ctx, first)
 	assert.NoError(t, err)
