@@ -71,9 +71,21 @@ func (s *subject) recordLanguage() {
 // That takes real time, because a voice is aligned by its arrival.
 func (s *subject) recordVoice() {
 	s.owner.awaitInterpreter(s.uuid, "")
+	s.await("the interpreter is recorded", s.isInterpreterRecorded)
 	s.owner.awaitRecorded(s.uuid, 3)
 	if slices.ContainsFunc(s.withdrawals, func(w *withdrawal) bool { return w.keepsPlaylists }) {
 		s.isSilent.Store(true)
 		s.owner.awaitRecorded(s.uuid, harmlessLength.Seconds())
 	}
+}
+
+// isInterpreterRecorded reports whether a segment with the interpreter's voice has reached the disk.
+func (s *subject) isInterpreterRecorded() bool {
+	type check struct {
+		Check, State string
+		Idle         bool
+	}
+	var reply struct{ Checks []check }
+	s.call(http.MethodGet, "/shoal/studio/{uuid}/checks", nil, &reply)
+	return slices.Contains(reply.Checks, check{Check: "language_recording", State: "good"})
 }

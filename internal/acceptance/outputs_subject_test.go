@@ -384,6 +384,10 @@ func (s *subject) resume() {
 	if s.phase == betweenShows {
 		s.playMusic()
 	}
+	s.awaitControlRestream()
+}
+
+func (s *subject) awaitControlRestream() {
 	if s.isControl() {
 		s.await("the control is restreamed", func() bool { return slices.Contains(s.site.target.marks(s, s.name), laterMedia) })
 	}
