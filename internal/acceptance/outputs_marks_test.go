@@ -53,16 +53,17 @@ const (
 	accountText     mark = "account"
 	emailText       mark = "email"
 	siteText        mark = "site"
+	languageText    mark = "language"
 )
 
-// The marks of an interpreter, which are texts in their packets. The language's name has the first.
+// The marks of an interpreter, which are texts in their packets.
 const (
 	earlyVoice mark = "voice"
 	laterVoice mark = "latervoice"
 )
 
 var textMarks = []mark{
-	earlyVoice, laterVoice,
+	earlyVoice, laterVoice, languageText,
 	titleText, descriptionText, captionsText, commentText, speakerText, playlistText, channelText, accountText, emailText, siteText,
 }
 

@@ -27,9 +27,14 @@ const (
 	duringStream phase = iota // a permanent stream is on the air
 	afterStream               // a one-time stream has become a replay
 	betweenShows              // a station has played music, and plays more after the withdrawal
+	fromArchive               // a station has played music, and an episode has a copy of it
 )
 
-func (p phase) String() string { return [...]string{"on the air", "afterwards", "station"}[p] }
+func (p phase) String() string {
+	return [...]string{"on the air", "afterwards", "station", "archive"}[p]
+}
+
+func (p phase) isStation() bool { return p == betweenShows || p == fromArchive }
 
 // subject is the marked stream or replay of one case. It has its own user, channel and copies.
 // Its methods run in its own subtest.
@@ -57,6 +62,7 @@ type subject struct {
 	deletionWaits bool // its owner must delete it again once there is quorum
 
 	isInterpreted bool // it records a language
+	excerpt       excerpt
 
 	folder      *webDAVFolder
 	account     *peerTubeAccount
@@ -65,6 +71,7 @@ type subject struct {
 	run         *privacyRun // for mediaProbes
 	model       *modelVideo
 	sendsLater  atomic.Bool
+	isSilent    atomic.Bool // its interpreter has stopped saying marks
 	stopEncoder func()
 
 	before   sightings       // what the outputs showed before the withdrawal
@@ -145,6 +152,9 @@ func (s *subject) publish() {
 			w.prepare(s)
 		}
 	}
+	if s.needsLanguage() {
+		s.recordLanguage()
+	}
 	switch s.phase {
 	case duringStream:
 		s.startStream(ingest)
@@ -152,6 +162,9 @@ func (s *subject) publish() {
 		s.recordReplay(ingest)
 	case betweenShows:
 		s.startStation()
+	case fromArchive:
+		s.startStation()
+		s.publishExcerpt()
 	}
 }
 
@@ -274,9 +287,7 @@ func (s *subject) recordReplay(in ingestEndpoint) {
 	s.noteFiles()
 	s.await("the encoder", isComplete.Load)
 	if s.isInterpreted {
-		s.owner.awaitInterpreter(s.uuid, "")
-		s.await("the interpreter is recorded", s.isInterpreterRecorded)
-		s.owner.awaitRecorded(s.uuid, 3)
+		s.recordVoice()
 	}
 	s.owner.awaitRecorded(s.uuid, 1)
 	s.stopEncoder()
@@ -408,6 +419,9 @@ func (s *subject) replays() (uuids []string) {
 	_ = h.Call(waitContext(s.t), http.MethodGet, "/api/v1/video-channels/"+s.name+"_channel/videos?isLive=false", nil, &listed)
 	for _, v := range listed.Data {
 		uuids = append(uuids, v.UUID)
+	}
+	if s.excerpt.episode != "" {
+		uuids = append(uuids, s.excerpt.episode) // no list has it once it is private
 	}
 	slices.Sort(uuids)
 	return slices.DeleteFunc(slices.Compact(uuids), func(uuid string) bool { return slices.Contains(s.exempt, uuid) })

@@ -44,7 +44,7 @@ func TestEdge(t *testing.T) {
 	p.fill("Public URL", url)
 	p.fill("HTTPS", "For the local network")
 	p.fill("HTTPS port", port(https))
-	p.click("Federation", "Apply and restart")
+	p.click("Federation", "Apply")
 	p.await("Listening")
 	p = s.logIn(url)
 	p.Goto(url + "/admin/network")
