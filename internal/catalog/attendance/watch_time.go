@@ -2,6 +2,8 @@ package attendance
 
 import (
 	"context"
+	"maps"
+	"slices"
 	"time"
 
 	"shoal/cluster/state"
@@ -81,34 +83,83 @@ type Total struct {
 
 // Total returns the audience of a talk's session, including the counts that are not saved yet.
 func (r *Recorder) Total(ctx context.Context, session string) (total Total, err error) {
-	unsaved := r.pending(session) // read first, or a concurrent save could hide counts
+	all, err := r.watchTime(ctx, session)
+	for _, c := range all {
+		total.Peak = max(total.Peak, c.viewers)
+		total.Watched += c.watched
+	}
+	return total, err
+}
+
+// Interval is the audience of the part of a minute that lies in one session.
+type Interval struct {
+	Start, End time.Time
+	Total
+}
+
+// Intervals divides the Total of a session that ran from start to end into its minutes, in no
+// particular order. Minutes without viewers are omitted.
+func (r *Recorder) Intervals(ctx context.Context, session string, start, end time.Time) ([]Interval, error) {
+	all, err := r.watchTime(ctx, session)
+	if err != nil {
+		return nil, err
+	}
+	corrected, err := r.Counts(ctx, session)
+	if err != nil {
+		return nil, err
+	}
+	// A correction of the clock moves the session and its Counts, but not the watch time that was
+	// saved before it. Those minutes are now outside the session, and were its first with viewers.
+	isMisdated := func(minute int64) bool { return minute < minuteOf(start) || minute > minuteOf(end)+1 }
+	misdated := slices.DeleteFunc(slices.Collect(maps.Keys(all)), func(minute int64) bool { return !isMisdated(minute) })
+	var correction int64
+	if len(misdated) > 0 {
+		first := minuteOf(start)
+		if len(corrected) > 0 {
+			first = slices.Min(slices.Collect(maps.Keys(corrected)))
+		}
+		correction = first - slices.Min(misdated)
+	}
+	var intervals []Interval
+	for minute, c := range all {
+		if isMisdated(minute) {
+			minute += correction
+		}
+		minute = min(max(minute, minuteOf(start)), minuteOf(end.Add(-time.Millisecond)))
+		intervals = append(intervals, Interval{
+			Start: time.UnixMilli(max(minute*60_000, start.UnixMilli())),
+			End:   time.UnixMilli(min((minute+1)*60_000, end.UnixMilli())),
+			Total: Total{Peak: c.viewers, Watched: c.watched},
+		})
+	}
+	return intervals, nil
+}
+
+// watchTime returns the minutes of a talk's session, including those that are not saved yet.
+func (r *Recorder) watchTime(ctx context.Context, session string) (minutes, error) {
+	all := minutes{}
+	maps.Copy(all, r.pending(session)) // read first, or a concurrent save could hide counts
 	// The query converts seconds to nanoseconds, the unit of time.Duration.
-	err = state.TableReader(r.opts.Reader, "watch_time").Read(ctx, func(q state.Querier) error {
+	err := state.TableReader(r.opts.Reader, "watch_time").Read(ctx, func(q state.Querier) error {
 		return state.Each(ctx, q, "watch time", func(row state.Row) error {
 			var minute int64
 			var saved count
 			err := row.Scan(&minute, &saved.viewers, &saved.watched)
 			// A minute can be both saved and still in memory. Count it once, with the higher values.
-			total.Peak = max(total.Peak, saved.viewers, unsaved[minute].viewers)
-			total.Watched += max(saved.watched, unsaved[minute].watched)
-			delete(unsaved, minute)
+			all[minute] = count{viewers: max(saved.viewers, all[minute].viewers), watched: max(saved.watched, all[minute].watched)}
 			return err
 		}, `SELECT minute, viewers, seconds * 1000000000 FROM watch_time WHERE session = ?`, session)
 	})
-	for _, c := range unsaved {
-		total.Peak = max(total.Peak, c.viewers)
-		total.Watched += c.watched
-	}
 	if err != nil {
-		return total, err
+		return nil, err
 	}
-	if total.Peak > 0 {
-		return total, nil
+	if len(all) > 0 {
+		return all, nil
 	}
-	// Shoal 0.4.0 wrote only the table attendance, which gives a peak but no watch time.
+	// Shoal 0.4.0 wrote only the table attendance, which gives the viewers but no watch time.
 	older, err := loadCounts(ctx, r.opts.Reader, session, 0)
-	for _, viewers := range older {
-		total.Peak = max(total.Peak, viewers)
+	for minute, viewers := range older {
+		all[minute] = count{viewers: viewers}
 	}
-	return total, err
+	return all, err
 }

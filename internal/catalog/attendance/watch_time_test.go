@@ -3,6 +3,7 @@ package attendance
 import (
 	"context"
 	"log/slog"
+	"slices"
 	"testing"
 	"time"
 
@@ -70,4 +71,32 @@ func watchTimeScript(t *testing.T, db *fsmtest.State) {
 	r = New(options)
 	check("a", Total{Peak: 100, Watched: time.Hour})
 	check("b", Total{Peak: 3, Watched: 2 * time.Hour})
+}
+
+// TestIntervalsAfterClockCorrection has a session from 1000:30 to 1004:20, in minutes since 1970. The
+// clock was 900 minutes behind until minute 1003, and nobody watched in the first minute.
+func TestIntervalsAfterClockCorrection(t *testing.T) {
+	db := fsmtest.New(t, register)
+	for _, c := range []state.Command{
+		catalogtest.User(1, "alice"),
+		catalogtest.Video(1, "live", 1),
+		catalogtest.SQLCommand{SQL: `INSERT INTO session VALUES (1, 'a', 1, 1, 2, 0, 0, '', '');
+			INSERT INTO attendance VALUES ('a', 1001, 1), ('a', 1002, 2), ('a', 1004, 3);
+			INSERT INTO watch_time VALUES ('a', 101, 1, 60), ('a', 102, 2, 120), ('a', 1004, 3, 60)`},
+	} {
+		_, err := db.Propose(t.Context(), c)
+		assert.NoError(t, err)
+	}
+	at := func(minute, second int64) time.Time { return time.Unix(minute*60+second, 0) }
+	got, err := New(Options{Reader: db}).Intervals(t.Context(), "a", at(1000, 30), at(1004, 20))
+	assert.NoError(t, err)
+	slices.SortFunc(got, func(a, b Interval) int { return a.Start.Compare(b.Start) })
+	want := []Interval{
+		{Start: at(1001, 0), End: at(1002, 0), Total: Total{Peak: 1, Watched: time.Minute}},
+		{Start: at(1002, 0), End: at(1003, 0), Total: Total{Peak: 2, Watched: 2 * time.Minute}},
+		{Start: at(1004, 0), End: at(1004, 20), Total: Total{Peak: 3, Watched: time.Minute}},
+	}
+	if !slices.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
+	}
 }

@@ -59,14 +59,14 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 	report := eventReport{Talks: []reportedTalk{}, Truncated: len(sessions) > maxSessions}
 	type key struct{ room, talk string }
 	positions := map[key]int{}
-	for _, s := range sessions {
+	audiences, err := r.audiences(ctx, sessions, now)
+	if err != nil {
+		return eventReport{}, err
+	}
+	for n, s := range sessions {
 		entry := talks.Talk{Title: s.Title, Speakers: s.Speakers, DoNotRecord: s.Unrecorded, MarkedBreak: s.IsMarkedBreak}
 		if (s.Talk == "" || program.IsBreak(entry)) && s.ReplayID == 0 {
 			continue
-		}
-		audience, err := r.Attendance.Total(ctx, s.Session)
-		if err != nil {
-			return eventReport{}, err
 		}
 		// The sessions of one talk share an entry, but each pause between talks gets its own.
 		i, seen := positions[key{s.Room, s.Talk}]
@@ -76,7 +76,7 @@ func (r Routes) build(ctx context.Context, filter talks.HistoryFilter, now time.
 			report.Talks = append(report.Talks, newTalk(&s))
 		}
 		report.Talks[i].addSession(&s, now)
-		report.Talks[i].addAudience(audience)
+		report.Talks[i].addAudience(audiences[n])
 	}
 	return report, nil
 }

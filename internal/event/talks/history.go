@@ -25,6 +25,11 @@ type Aired struct {
 	ReplayID      int64     // 0 if there is no replay that the user may manage
 	Replay        Replay
 
+	// IsDivided reports that the timeline has given the session, or parts of it, to other talks.
+	IsDivided bool
+	// SessionStart and SessionEnd differ from Start and End if the replay was cut on the timeline.
+	SessionStart, SessionEnd time.Time
+
 	stream    int64
 	hasByline bool // Speakers come from the replay's description
 }
@@ -137,6 +142,7 @@ func (r *airedRow) columns(hasDetails bool) (expressions []string, targets []any
 func (r *airedRow) aired() Aired {
 	a := r.Aired
 	a.Start, a.End = state.Time(r.start), state.Time(r.end)
+	a.SessionStart, a.SessionEnd = a.Start, a.End
 	a.Replay.Talk = a.Talk
 	a.hasByline = r.bylineRoom != ""
 	a.Speakers, _ = splitDescription(r.description, r.bylineRoom)

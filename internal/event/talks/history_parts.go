@@ -52,6 +52,7 @@ func addPart(all []Aired, p *Part, program *Program) []Aired {
 	if isListed || i < 0 || p.InOtherChannel {
 		return all
 	}
+	all[i].IsDivided = true
 	added := Aired{Room: all[i].Room, RoomName: all[i].RoomName, stream: all[i].stream}
 	added.describe(p, program)
 	return append(all, added)
@@ -70,6 +71,7 @@ func (a *Aired) describe(p *Part, program *Program) {
 	if i := program.index(p.Talk); i >= 0 {
 		talk = program.Talks[i]
 	}
+	a.IsDivided = a.Session != ""
 	a.Talk, a.Title, a.Unrecorded = p.Talk, talk.Title, talk.DoNotRecord
 	if !a.hasByline {
 		a.Speakers = talk.Speakers

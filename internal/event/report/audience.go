@@ -1,0 +1,67 @@
+package report
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"shoal/internal/catalog/attendance"
+	"shoal/internal/event/talks"
+)
+
+// cutTolerance is how far a part may reach into a minute without getting that minute's peak. A cut
+// is at a keyframe, and a session's times are those of the clock.
+const cutTolerance = 5 * time.Second
+
+// audiences returns the audience of each entry of a history. Viewers are counted by session, so those
+// of a session that was divided on the timeline go to the entries that were on the air at the time.
+func (r Routes) audiences(ctx context.Context, history []talks.Aired, now time.Time) ([]attendance.Total, error) {
+	totals := make([]attendance.Total, len(history))
+	divided := map[string][]attendance.Interval{} // by room
+	for i, s := range history {
+		var intervals []attendance.Interval
+		var err error
+		if s.IsDivided {
+			intervals, err = r.Attendance.Intervals(ctx, s.Session, s.SessionStart, cmp.Or(s.SessionEnd, now))
+		} else if s.Session != "" {
+			totals[i], err = r.Attendance.Total(ctx, s.Session)
+		}
+		if err != nil {
+			return nil, err
+		}
+		divided[s.Room] = append(divided[s.Room], intervals...)
+	}
+	// A session whose replay was deleted has its own times again, which include its other parts.
+	nextStart := map[string]time.Time{} // by room
+	for i, s := range slices.Backward(history) {
+		end := cmp.Or(s.End, now)
+		if !end.After(s.Start) {
+			continue
+		}
+		if next, ok := nextStart[s.Room]; ok && next.Before(end) {
+			end = next
+		}
+		nextStart[s.Room] = s.Start
+		for _, interval := range divided[s.Room] {
+			share := shareOf(interval, s.Start, end)
+			totals[i].Peak = max(totals[i].Peak, share.Peak)
+			totals[i].Watched += share.Watched
+		}
+	}
+	return totals, nil
+}
+
+// shareOf returns the part of an interval's audience that lies between start and end.
+func shareOf(interval attendance.Interval, start, end time.Time) attendance.Total {
+	length := interval.End.Sub(interval.Start)
+	overlap := min(length, end.Sub(start), end.Sub(interval.Start), interval.End.Sub(start))
+	if overlap <= 0 {
+		return attendance.Total{}
+	}
+	share := attendance.Total{Watched: time.Duration(float64(interval.Watched) * overlap.Seconds() / length.Seconds())}
+	if overlap >= min(cutTolerance, length, end.Sub(start)) {
+		share.Peak = interval.Peak
+	}
+	return share
+}
