@@ -4,6 +4,7 @@ package acceptance
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"iter"
 	"net/http"
@@ -125,7 +126,23 @@ func (s *subject) admin(n *node.Node) *site {
 // call sends a request as the owner. The path is below /api/v1, and may have placeholders.
 func (s *subject) call(method, path string, body, reply any) {
 	s.t.Helper()
-	assert.NoError(s.t, s.owner.Call(waitContext(s.t), method, "/api/v1"+s.expand(path, s.uuid), body, reply))
+	path = "/api/v1" + s.expand(path, s.uuid)
+	err := s.owner.Call(waitContext(s.t), method, path, body, reply)
+	// All subjects write at once, so a slow disk can delay a commit beyond the node's timeout.
+	if hasRefusal(err, "unknown_outcome") {
+		assert.LogRetry(s.t, "an unconfirmed change", err)
+		err = s.owner.Call(waitContext(s.t), method, path, body, reply)
+		if method == http.MethodDelete && hasRefusal(err, `"status":404`) {
+			return // the first request has worked
+		}
+	}
+	assert.NoError(s.t, err)
+}
+
+// hasRefusal reports whether a request was refused with a reply that contains the text.
+func hasRefusal(err error, text string) bool {
+	refusal, ok := errors.AsType[*node.StatusError](err)
+	return ok && strings.Contains(refusal.Body, text)
 }
 
 func (s *subject) title() string { return s.name + " with " + s.word(titleText) }

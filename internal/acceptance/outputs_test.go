@@ -67,7 +67,7 @@ var situations = []situation{
 //
 // It uses only the node's protocols and its CLI, so TEST_BINARY can name another release.
 func TestOutputs(t *testing.T) {
-	parallelHeavy(t, 150*time.Second)
+	parallelHeavy(t, 10*time.Minute)
 	testSituations(t, allWithdrawals)
 
 	// The soak suite tries each race twenty times.
@@ -77,12 +77,21 @@ func TestOutputs(t *testing.T) {
 	}
 }
 
-// testSituations runs all sites at once, because they mostly wait.
+// maxSmallSite is the most subjects of a site that mostly waits.
+const maxSmallSite = 5
+
+// testSituations runs the small sites at once. The large ones take turns, because together they
+// would need more than two cores.
 func testSituations(t *testing.T, all []*withdrawal) {
 	var running sync.WaitGroup
+	turn := make(chan struct{}, 1)
 	for _, s := range situations {
 		for name, cases := range planSites(s, all) {
 			running.Go(func() {
+				if len(cases) > maxSmallSite {
+					turn <- struct{}{}
+					defer func() { <-turn }()
+				}
 				t.Run(name, func(t *testing.T) { testSite(t, s, cases) })
 			})
 		}
@@ -126,7 +135,8 @@ func planSites(s situation, all []*withdrawal) map[string][]*outputCase {
 
 func testSite(t *testing.T, s situation, cases []*outputCase) {
 	site := s.start(t)
-	site.hasAllLanguages = s.name == "connected"
+	// Each language needs an ffmpeg, so only the soak suite gives one to every replay.
+	site.hasAllLanguages = s.name == "connected" && testenv.Soak()
 	site.configure()
 	defer site.finish()
 	for _, c := range cases {
