@@ -216,8 +216,16 @@ func TestRecordedLanguage(t *testing.T) {
 	}
 	expectSpeakers(t, download(h, first), "ooo", "iii", 4)
 	expectSpeakers(t, download(h, last), "iii", "iii", 2)
-	other.waitFor("the other node has the languages", func() bool {
-		return len(other.recordedFiles("lang*.mp4")) == len(h.recordedFiles("lang*.mp4"))
+	// Replicas may divide the same media into different files, so count the recordings.
+	eventually.NoError(t, "the other node has the language of both replays", func() error {
+		files, recordings := other.recordedFiles("lang*.mp4"), map[string]bool{}
+		for _, file := range files {
+			recordings[filepath.Dir(file)] = true
+		}
+		if len(recordings) < len(replays) {
+			return fmt.Errorf("it has %q, and the ingest node %q", files, h.recordedFiles("lang*.mp4"))
+		}
+		return nil
 	})
 	for _, file := range slices.Concat(h.recordedFiles("*.mp4"), other.recordedFiles("*.mp4")) {
 		data, err := os.ReadFile(file)
