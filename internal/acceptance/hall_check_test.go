@@ -217,7 +217,7 @@ func (g *hallGuests) watch(loops int) hallPlayback {
 //
 //shoal:test delivery
 func TestHallCheck(t *testing.T) {
-	parallelHeavy(t, 80*time.Second)
+	// It runs before the parallel tests, because a browser that is short of CPU measures a slow link.
 	halls := []struct {
 		name, answer string
 		front, back  int64
