@@ -28,22 +28,22 @@ const (
 func (a *actor) schedule(d time.Duration, f func()) {
 	a.stopTimer()
 	var t *time.Timer
-	a.lives.background.Add(1)
-	t = time.AfterFunc(d, func() {
-		defer a.lives.background.Done()
+	runIfCurrent := func(context.Context) {
 		a.mu.Lock()
 		isCurrent := a.timer == t && !a.stopped
 		a.mu.Unlock()
 		if isCurrent {
 			f()
 		}
-	})
+	}
+	// Close waits only for a timer that has fired, because it cannot stop that of a dropped actor.
+	t = time.AfterFunc(d, func() { a.lives.goBackground(runIfCurrent) })
 	a.timer = t
 }
 
 func (a *actor) stopTimer() {
-	if a.timer != nil && a.timer.Stop() {
-		a.lives.background.Done()
+	if a.timer != nil {
+		a.timer.Stop()
 	}
 	a.timer = nil
 }

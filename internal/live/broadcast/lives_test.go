@@ -232,6 +232,23 @@ func TestCloseExpels(t *testing.T) {
 	})
 }
 
+// TestCloseIgnoresTimerOfDroppedActor covers a stream that is handed over while its broadcast ends.
+func TestCloseIgnoresTimerOfDroppedActor(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := newFixture(t)
+		f.publish().Close(CleanStop)
+		synctest.Wait()
+		f.want(Ended, true)
+		f.lives.dropActorKeepStream(f.lives.findActor(id))
+
+		began := time.Now()
+		f.close()
+		if took := time.Since(began); took > time.Second {
+			t.Errorf("Close took %v", took)
+		}
+	})
+}
+
 func TestReconnectBeforeOldConnectionCloses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := newFixture(t)
