@@ -12,7 +12,7 @@ import (
 // Limits of a Reader's queue.
 const (
 	// A Reader can resume from a cursor that is at most maxResumeLag or maxResumeBytes behind.
-	// Viewers are better served by the live edge after a longer interruption.
+	// Viewers are better served by the live edge after a longer interruption. See Stream.isResumable.
 	maxResumeLag   = 10 * time.Second
 	maxResumeBytes = 2 << 20
 	// readerStallTimeout is how long any event may be queued before the reader is closed as

@@ -415,3 +415,38 @@ func BenchmarkAppendWithReader(b *testing.B) {
 		}
 	}
 }
+
+func TestReaderResumesOnlyRecentFallback(t *testing.T) {
+	tests := []struct {
+		name          string
+		reason        string
+		missedParts   int // of 200 ms each
+		silence       time.Duration
+		wantsSnapshot bool
+	}{
+		{name: "short outage", reason: media.ReasonFallback, missedParts: 5, silence: 2 * time.Second},
+		{name: "long outage", reason: media.ReasonFallback, missedParts: 55, wantsSnapshot: true},
+		{name: "stopped during the outage", reason: media.ReasonFallback, missedParts: 5, silence: 15 * time.Second, wantsSnapshot: true},
+		{name: "nothing missed", reason: media.ReasonFallback, silence: 15 * time.Second},
+		{name: "encoder", missedParts: 55, silence: 15 * time.Second},
+	}
+	for _, test := range tests {
+		t.Run(test.name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) {
+				f := newFeed(t, DefaultConfig(), media.Video, media.Audio)
+				f.s.init.Reason = test.reason
+				f.segments(1)
+				cursor, _ := f.s.Cursor()
+				f.segments(test.missedParts / 10)
+				f.parts(test.missedParts%10, true)
+				time.Sleep(test.silence)
+
+				snapshot, r := f.s.Subscribe(&cursor)
+				defer r.Close()
+				if got := snapshot != nil; got != test.wantsSnapshot {
+					t.Errorf("restarted from a snapshot: %v, want %v", got, test.wantsSnapshot)
+				}
+			})
+		})
+	}
+}

@@ -170,7 +170,21 @@ func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
 		return nil, false
 	}
 	slices.SortFunc(all, func(a, b *media.Chunk) int { return int(int64(a.Seq) - int64(b.Seq)) })
-	return all, size <= maxResumeBytes || all[len(all)-1].Start()-all[0].Start() <= maxResumeLag
+	return all, s.isResumable(all, size)
+}
+
+// isResumable reports whether the chunks that a reader has missed may still be sent as live media.
+func (s *Stream) isResumable(missed []*media.Chunk, size int) bool {
+	if len(missed) == 0 {
+		return true
+	}
+	length := missed[len(missed)-1].Start() - missed[0].Start()
+	if s.init.Reason == media.ReasonFallback {
+		// A fallback checks a video only while it plays it, so older chunks may have been withdrawn.
+		age := length + time.Since(s.updatedAt)
+		return age <= maxResumeLag
+	}
+	return size <= maxResumeBytes || length <= maxResumeLag
 }
 
 // Seed brings the stream up to date with another stream's snapshot. It keeps the bytes that it
