@@ -13,11 +13,12 @@ const firstPort, portCount = 11000, 10000
 
 // FreeAddress returns a loopback address that is unused for both TCP and UDP, for programs that must
 // be told their address before they start. No other call, in any process, returns the same address
-// until the test ends.
+// until the test ends. Its port is even and the next one is unused too, because RTP needs such a pair.
 func FreeAddress(tb testing.TB) string {
 	tb.Helper()
 	for range 100 {
-		if port := firstPort + rand.IntN(portCount); lockPort(tb, port) && portUnused(port) {
+		port := firstPort + 2*rand.IntN(portCount/2)
+		if lockPort(tb, port) && portUnused(port) && portUnused(port+1) {
 			return loopback(port)
 		}
 	}
