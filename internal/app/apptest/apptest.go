@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"sync"
+	"syscall"
 	"testing"
 	"time"
 
@@ -59,7 +60,7 @@ func StartWithClock(tb testing.TB, cfg *config.Config, now func() time.Time) *No
 func StartWithOptions(tb testing.TB, cfg *config.Config, o app.Options) *Node {
 	tb.Helper()
 	o.Version, o.Log = cmp.Or(o.Version, "test"), slog.New(slog.NewTextHandler(tb.Output(), nil))
-	node, err := app.New(tb.Context(), cfg, o)
+	node, err := newNode(tb.Context(), cfg, o)
 	if err != nil {
 		tb.Fatal(err)
 	}
@@ -110,8 +111,22 @@ func run(ctx context.Context, node interface{ Run(context.Context) error }, cfg 
 			return err // nil after an orderly stop
 		}
 		// Finish building the node even if ctx has just ended. Its Run then stops it in order.
-		if node, err = app.New(context.WithoutCancel(ctx), cfg, o); err != nil {
+		if node, err = newNode(context.WithoutCancel(ctx), cfg, o); err != nil {
 			return err
 		}
+	}
+}
+
+// newNode is like app.New, but waits for the ports of a node that has just stopped. While another test
+// starts a program, the child process holds copies of all sockets until its exec.
+func newNode(ctx context.Context, cfg *config.Config, o app.Options) (*app.Node, error) {
+	const maxAttempts, retryDelay = 10, 200 * time.Millisecond
+	for attempt := 1; ; attempt++ {
+		node, err := app.New(ctx, cfg, o)
+		if !errors.Is(err, syscall.EADDRINUSE) || attempt == maxAttempts {
+			return node, err
+		}
+		o.Log.Warn("waiting for a port", "error", err)
+		time.Sleep(retryDelay)
 	}
 }
