@@ -136,7 +136,7 @@ func TestTimeoutNamesUnfinishedTest(t *testing.T) {
 func TestSummaryRepeatsCauseBeforeLongLogs(t *testing.T) {
 	enterModule(t, map[string]string{"a_test.go": header + `
 		func TestA(t *testing.T) {
-			t.Cleanup(func() { t.Log("daemon's log:\nnoise\nnoise") })
+			t.Cleanup(func() { for range 20 { t.Log("daemon's log:\nnoise\nnoise") } })
 			t.Run("sub", func(t *testing.T) { t.Fatal("wrong checksum") })
 		}`})
 	var out strings.Builder

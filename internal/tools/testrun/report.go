@@ -18,6 +18,8 @@ const (
 	// maxRepeatedMessages is how many of a failed test's last messages the summary repeats. Cleanup
 	// functions log after the failure, so the last message is rarely the cause.
 	maxRepeatedMessages = 12
+	// maxRepeatedLines limits those of a test and all its failed subtests. Subtests come first.
+	maxRepeatedLines = 60
 )
 
 // event is a line of go test -json; see go doc test2json.
@@ -56,7 +58,7 @@ type report struct {
 	skips    map[string]int // by reason
 	retries  map[string]int // by package, test and step
 	failures []failure
-	// messages holds the first line of each message of a failed top-level test and its failed
+	// messages holds the first lines of the last messages of a failed top-level test and its failed
 	// subtests. The keys are the names of failures.
 	messages map[string][]string
 }
@@ -164,10 +166,14 @@ func (r *report) endTest(e event) {
 		r.printOutput(e.Package, e.Test, lines)
 		parent, _, _ := strings.Cut(e.Test, "/")
 		f := failure{pkg: e.Package, test: parent}
-		r.messages[f.name()] = append(r.messages[f.name()], messageOpenings(lines)...)
+		messages := messageOpenings(lines)
+		messages = messages[max(0, len(messages)-maxRepeatedMessages):]
 		if topLevel {
 			r.failures = append(r.failures, f)
+		} else {
+			messages = slices.Insert(messages, 0, e.Test+":")
 		}
+		r.messages[f.name()] = append(r.messages[f.name()], messages...)
 	case "skip":
 		// Count every skipped top-level test, but a subtest only if it lacked a prerequisite.
 		if reason := skipReason(lines); topLevel {
@@ -255,7 +261,7 @@ func (r *report) summarize() {
 	for _, f := range r.failures {
 		fmt.Fprintln(r.out, "FAILED:", f)
 		messages := r.messages[f.name()]
-		for _, message := range messages[max(0, len(messages)-maxRepeatedMessages):] {
+		for _, message := range messages[:min(len(messages), maxRepeatedLines)] {
 			fmt.Fprintf(r.out, "    %.1000s\n", message)
 		}
 	}
