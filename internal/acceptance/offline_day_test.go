@@ -37,9 +37,10 @@ type offlineDay struct {
 	clip        *encoder.Clip
 	withdrawn   sync.Map // UUIDs of the videos that no guest on the server may get
 
-	mainHall, workshop, mistake, concert string // UUIDs
-	secret                               frameRange
-	lastFrame                            int // sent to the main hall
+	mainHall, workshop, mistake, concert string     // UUIDs
+	secret                               frameRange // certainly in the unrecorded talk
+	aroundSecret                         frameRange // from before the click that starts it until after the next
+	lastFrame                            int        // sent to the main hall
 }
 
 // frameRange is a range of a clip's frames, without the last.
@@ -251,6 +252,7 @@ func (d *offlineDay) runMainHall() {
 	d.hall.awaitRecorded(d.mainHall, 3)
 	d.crew.checkLayout("offline-studio")
 
+	d.aroundSecret.from = int(sent.Load())
 	d.crew.press("#next-talk")
 	d.crew.awaitText("#talk-bar .talk-now", "secret")
 	d.secret.from = int(sent.Load())
@@ -258,6 +260,7 @@ func (d *offlineDay) runMainHall() {
 	d.hall.awaitNewSegment(d.mainHall)
 	d.secret.to = int(sent.Load())
 	d.nextTalk(d.mainHall, "three")
+	d.aroundSecret.to = int(sent.Load())
 	d.hall.awaitRecorded(d.mainHall, 3)
 	d.lastFrame = int(sent.Load())
 	d.end()
@@ -411,15 +414,15 @@ func (d *offlineDay) checkMainHall(replays map[string][]frameRange) {
 		}
 		byName[title] = frames[0]
 	}
-	const margin = 7 * dayFrameRate // the segments around the unrecorded talk, and the time of a click
+	const margin = 6 * dayFrameRate // the segments around the unrecorded talk
 	before, one, two, three := byName["Main hall"], byName["one"], byName["two"], byName["three"]
 	switch {
 	case before.from != 0 || before.to != one.from || one.to != two.from:
 		d.t.Errorf("the first replays have the frames %v, %v and %v", before, one, two)
 	case two.to > d.secret.from || three.from < d.secret.to:
 		d.t.Errorf("%v or %v has frames of the unrecorded talk, %v", two, three, d.secret)
-	case two.to < d.secret.from-margin || three.from > d.secret.to+margin || three.to < d.lastFrame-dayFrameRate:
-		d.t.Errorf("%v and %v lack frames around the unrecorded talk, %v, or before %d", two, three, d.secret, d.lastFrame)
+	case two.to < d.aroundSecret.from-margin || three.from > d.aroundSecret.to+margin || three.to < d.lastFrame-dayFrameRate:
+		d.t.Errorf("%v and %v lack frames around the unrecorded talk, %v, or before %d", two, three, d.aroundSecret, d.lastFrame)
 	}
 }
 
