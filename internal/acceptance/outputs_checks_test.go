@@ -9,6 +9,7 @@ import (
 	"strings"
 	"time"
 
+	"shoal/internal/live"
 	"shoal/internal/testkit/assert"
 	"shoal/internal/testkit/node"
 )
@@ -77,13 +78,13 @@ func (s *subject) sentProbes() []outputProbe {
 		{
 			name:       "restream",
 			kind:       restreams,
-			run:        func() []mark { return site.target.marks(s, s.name) },
+			run:        func() []mark { return site.target.marks(s, s.name, site.deadline) },
 			isExpected: s.phase == duringStream,
 		},
 		{
 			name:       "fallback",
 			kind:       fallbacks,
-			run:        func() []mark { return site.target.marks(s, s.carrier) },
+			run:        func() []mark { return site.target.marks(s, s.carrier, cmp.Or(site.fallbackDeadline, site.deadline)) },
 			isExpected: s.carrier != "",
 		},
 		{name: "webhook", kind: webhooks, run: func() []mark { return site.webhook.marks(s) }, isExpected: true},
@@ -283,7 +284,17 @@ func (s *subject) checkAfterEnd() {
 	s.report("", seen)
 }
 
+// awaitLiveBuffer waits until the noted files have left the node's memory, if they may be played live
+// but not rewound to. A request by name cannot tell the two apart.
+func (s *subject) awaitLiveBuffer() {
+	const margin = 10 * time.Second
+	if s.phase == duringStream && s.hides(rewinding, earlyMedia) && !s.hides(liveEdge, earlyMedia) {
+		time.Sleep(time.Until(s.notedAt.Add(live.DefaultConfig().Window + margin)))
+	}
+}
+
 func (s *subject) lookAtRoutes(n *node.Node) sightings {
+	s.awaitLiveBuffer()
 	seen := sightings{}
 	if s.affects(replayFiles | pagesAndAPI | shortLinks | controlLinks) {
 		s.crawl(n, seen)

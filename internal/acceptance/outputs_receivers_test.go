@@ -119,15 +119,15 @@ func withoutSEI(accessUnit []byte) (stream string) {
 	return stream
 }
 
-// marks returns the marks that have arrived with a key since the deadline. Later media counts
+// marks returns the marks that have arrived with a key since a deadline. Later media counts
 // whenever it has arrived.
-func (r *restreamReceiver) marks(s *subject, key string) (found []mark) {
+func (r *restreamReceiver) marks(s *subject, key string, deadline time.Time) (found []mark) {
 	r.mu.Lock()
 	frames := r.frames[key]
 	r.mu.Unlock()
 	for _, frame := range frames {
 		marks := s.marksIn(frame.data)
-		if frame.at.Before(s.site.deadline) && !slices.Contains(marks, laterMedia) {
+		if frame.at.Before(deadline) && !slices.Contains(marks, laterMedia) {
 			continue
 		}
 		found = append(found, marks...)

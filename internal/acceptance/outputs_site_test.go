@@ -45,6 +45,9 @@ type outputSite struct {
 	admissions sync.Mutex
 	subjects   []*subject
 	deadline   time.Time // from then on, nothing withdrawn may arrive
+	// fallbackDeadline is the deadline for what a fallback plays, if that is earlier. A board stops it
+	// without its server's help.
+	fallbackDeadline time.Time
 }
 
 func startSingleSite(t *testing.T) *outputSite {
@@ -196,8 +199,7 @@ func (s *outputSite) awaitQuorum(want bool) {
 	}))
 }
 
-// reconnect restores a board's line, and waits until its media reaches the server again. The server
-// then also receives the last of what a fallback played before its video was withdrawn.
+// reconnect restores a board's line, and waits until its media reaches the server again.
 func (s *outputSite) reconnect() {
 	s.network.Heal()
 	s.awaitQuorum(true)

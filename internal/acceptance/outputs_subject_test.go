@@ -74,6 +74,7 @@ type subject struct {
 	sendsLater  atomic.Bool
 	isSilent    atomic.Bool // its interpreter has stopped saying marks
 	stopEncoder func()
+	notedAt     time.Time // when noteFiles found the first segment
 
 	before   sightings       // what the outputs showed before the withdrawal
 	oldLinks map[string]bool // paths that showed a mark then
@@ -287,6 +288,7 @@ func (s *subject) noteFiles() {
 		}
 		return len(segments) > 0
 	})
+	s.notedAt = time.Now()
 }
 
 // markedLength is the length of a replay's marked part. A fallback must still be playing that part
@@ -406,7 +408,9 @@ func (s *subject) resume() {
 
 func (s *subject) awaitControlRestream() {
 	if s.isControl() {
-		s.await("the control is restreamed", func() bool { return slices.Contains(s.site.target.marks(s, s.name), laterMedia) })
+		s.await("the control is restreamed", func() bool {
+			return slices.Contains(s.site.target.marks(s, s.name, s.site.deadline), laterMedia)
+		})
 	}
 }
 

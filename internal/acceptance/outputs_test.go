@@ -67,7 +67,7 @@ var situations = []situation{
 //
 // It uses only the node's protocols and its CLI, so TEST_BINARY can name another release.
 func TestOutputs(t *testing.T) {
-	parallelHeavy(t, 10*time.Minute)
+	runAlone(t)
 	testSituations(t, allWithdrawals)
 
 	// The soak suite tries each race twenty times.
@@ -174,6 +174,7 @@ func withdrawOffline(site *outputSite) {
 	time.Sleep(reactionTime)
 	site.each("mark later media", (*subject).markLaterMedia)
 	site.each("check the hall", (*subject).checkHall)
+	site.fallbackDeadline = time.Now()
 	site.reconnect()
 	time.Sleep(reactionTime)
 	site.setDeadline()
