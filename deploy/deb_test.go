@@ -55,7 +55,7 @@ func TestDebVersionsAscend(t *testing.T) {
 	current := buildDeb(t, "/bin/true", shoal.Version())
 	field := func(deb string) string { return strings.TrimSpace(run(t, "dpkg-deb", "--field", deb, "Version")) }
 	// Releases without a number were named by their commit.
-	for _, released := range []string{"9f09750f", "0.3.0", "0.4.0", "0.5.0"} {
+	for _, released := range []string{"9f09750f", "0.3.0", "0.4.0", "0.5.0", "0.6.0"} {
 		run(t, "dpkg", "--compare-versions", field(buildDeb(t, "/bin/true", released)), "lt", field(current))
 	}
 
