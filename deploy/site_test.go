@@ -37,8 +37,8 @@ func TestSite(t *testing.T) {
 		touch "$release"/shoal-{pi,pi5}-0.5.0.{img,raucb}
 		xz "$release"/*.img
 		release/finish.sh 0.5.0 "$release"
-		DOWNLOAD_URL= site/build.sh 0.5.0 "$release" "$WORK/site"
-		DOWNLOAD_URL=https://files.example.org site/build.sh 0.5.0 "$release" "$WORK/small"
+		DOWNLOAD_URL= GITHUB_REPOSITORY= site/build.sh 0.5.0 "$release" "$WORK/site"
+		DOWNLOAD_URL=https://files.example.org GITHUB_REPOSITORY=Example/Shoal site/build.sh 0.5.0 "$release" "$WORK/small"
 		cd "$WORK/site"
 		test ! -e ../small/download
 		grep -oP 'href="\K[^"#]+' index.html | sed "s,^$URL,," | xargs ls -d manual/index.html
@@ -48,9 +48,10 @@ func TestSite(t *testing.T) {
 		grep "$(sha256sum "$DEB" | cut -c -64)" apt/Packages
 		openssl dgst -sha256 -prverify "$UPDATE_KEY" -signature download/update.json.sig download/update.json
 		grep "$(sha256sum download/shoal-pi5.raucb | cut -c -64)" download/update.json
-		cat os_list.json download/update.json ../small/os_list.json`)
+		cat os_list.json download/update.json ../small/os_list.json index.html ../small/index.html`)
 	wantAll(t, out, "https://example.org/shoal/download/shoal-pi-0.5.0.img.xz",
-		`"pi5": {`, "https://files.example.org/shoal-pi-0.5.0.img.xz")
+		`"pi5": {`, "https://files.example.org/shoal-pi-0.5.0.img.xz",
+		"-fsSLO https://example.org/shoal/download/shoal-container.tar", "podman pull ghcr.io/example/shoal:0.5.0")
 	if strings.Contains(out, `"changelog": ""`) {
 		t.Error("the manifest has no changelog")
 	}

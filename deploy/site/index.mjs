@@ -3,7 +3,7 @@ import { readFileSync, statSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 const [version, release, directory] = process.argv.slice(2);
-const { URL: site, DOWNLOAD_URL: downloads } = process.env;
+const { URL: site, DOWNLOAD_URL: downloads, GITHUB_REPOSITORY: repository } = process.env;
 const escapeHTML = (text) => text.replace(/[&<>"]/g, (character) => `&#${character.charCodeAt(0)};`);
 
 const items = [];
@@ -15,7 +15,12 @@ for (const line of readFileSync(join(release, "SHA256SUMS"), "utf8").trim().spli
   items.push(`<li><a href="${escapeHTML(url)}">${escapeHTML(name)}</a>${note}</li>`);
 }
 
-const values = { version, site, downloads };
+// Only a release on GitHub puts the container in a registry; see deploy/github/publish.sh.
+const container = repository
+  ? `podman pull ghcr.io/${repository.toLowerCase()}:${version}`
+  : `curl -fsSLO ${downloads}/shoal-container.tar\npodman load --input shoal-container.tar`;
+
+const values = { version, site, downloads, container };
 const page = readFileSync(new URL("index.html", import.meta.url), "utf8")
   .replace(/{{(\w+)}}/g, (_, name) => escapeHTML(values[name]))
   .replace("<!-- files -->", () => items.join("\n"));
