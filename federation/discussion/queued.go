@@ -39,12 +39,14 @@ func (d *Discussion) IsWithdrawn(ctx context.Context, body []byte) (bool, error)
 	if c.State == comments.Deleted {
 		return true, nil
 	}
+	// A reply to a remote comment on a local video has a stricter rule, which depends on that author's software.
 	if recipient := d.parentActor(ctx, &c); recipient != "" && v.Remote == nil {
 		return !mayReceiveReply(&v, recipient), nil
 	}
 	return !isFederated(&v), nil
 }
 
+// isLocalComment reports whether an ID is the URL of a local video, followed by "/comments/ID".
 func (d *Discussion) isLocalComment(id string) bool {
 	p, ok := d.o.At.Place(id)
 	return ok && p.Kind == activitypub.VideoPlace && len(p.Below) == 2 && p.At(0) == "comments"

@@ -23,6 +23,7 @@ func (f *Flows) handleConsentRequest(ctx context.Context, a *activitypub.Activit
 	if err != nil {
 		return catalog.IgnoreNotFound(err)
 	}
+	// The target decides the type: a post can be quoted, and an actor listed. Ignore a request for the other.
 	isQuote := authorization.Type == activitypub.TypeQuoteAuthorization
 	if isQuote != (a.Type == activitypub.TypeQuoteRequest) {
 		return nil

@@ -12,9 +12,13 @@ import (
 	"shoal/internal/catalog"
 )
 
+// An authorization is the proof that a remote user may quote a local post, or list a local actor in a
+// collection (see activitypub.Authorization). That post or actor is its "target".
+//
 // An authorization is not stored. Its URL is that of its target, followed by AuthorizationSegment
 // and a token. The token holds the URL of the remote post or collection, and a MAC that proves that
-// this instance has issued it. An authorization thus ends as soon as its target is withdrawn.
+// this instance has issued it. Each request checks the target again, so an authorization ends as soon
+// as its target is deleted or is no longer public.
 
 const (
 	// AuthorizationSegment is the last but one segment in the path of an authorization.
@@ -75,7 +79,7 @@ func (p *Publisher) authorOf(ctx context.Context, target string) (string, error)
 	if err != nil {
 		return "", err
 	}
-	if actor.ID != target || !actor.Discoverable {
+	if actor.ID != target || !actor.Discoverable { // the target may be another URL with that name, such as an inbox
 		return "", catalog.ErrNotFound
 	}
 	return actor.ID, nil
@@ -88,9 +92,9 @@ func (p *Publisher) authorOfPost(ctx context.Context, place activitypub.Place) (
 		return "", err
 	}
 	switch {
-	case v.UUID != place.Name, !v.Privacy.IsFederated():
+	case v.UUID != place.Name, !v.Privacy.IsFederated(): // a video's ID always has its full UUID
 		return "", catalog.ErrNotFound
-	case len(place.Below) == 0:
+	case len(place.Below) == 0: // the video itself; a post's URL continues with "/posts/ID"
 		return p.At().Account(v.Channel.Account.Name), nil
 	case len(place.Below) != 2 || place.At(0) != "posts":
 		return "", catalog.ErrNotFound

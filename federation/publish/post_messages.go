@@ -10,11 +10,13 @@ import (
 	"shoal/internal/catalog/posts"
 )
 
-// The delivery of a channel's posts is not tracked. Their messages accompany the change log entries
-// of their video, and recipients ignore those that bring nothing new.
+// A post is the Note with which a channel announces a broadcast or its replay to its followers, such as
+// those on Mastodon. Posts have no entries of their own in the change log (catalog.News), from which
+// remote instances are notified. Their messages accompany the entries of their video instead, and
+// recipients ignore those that bring nothing new.
 
-// editedPosts is how many of a stream's latest posts are kept up to date. The entry for the end of a
-// broadcast can be replaced by the one for the next start before an inbox gets it.
+// editedPosts is how many of a stream's latest posts are kept up to date. One is not enough, because the
+// entry for the end of a broadcast can be replaced by the one for the next start before an inbox gets it.
 const editedPosts = 3
 
 // addLivePost adds the Create of the post for the running broadcast, if there is one.
@@ -72,10 +74,11 @@ func (b *messageBatch) addPostEdits() {
 	}
 }
 
-// addPostDeletes adds the Deletes of a withdrawn video's posts.
+// addPostDeletes adds the Deletes of the posts about a video that was deleted or is no longer public.
 func (b *messageBatch) addPostDeletes(ctx context.Context, change *catalog.News) error {
 	p := b.publisher
-	// These have been recorded since before the posts' own tables existed, and PeerTube gets them too.
+	// There are two lists of such posts. The catalog's is the older one, and its Deletes go to PeerTube
+	// too. Package posts lists further ones, which go only to other software.
 	broadcasts, err := p.store.WithdrawnBroadcasts(ctx, change.Video)
 	if err != nil {
 		return err

@@ -36,8 +36,9 @@ func (p *Publisher) teaser(ctx context.Context, v *catalog.Video, input *activit
 	return translate(language, "planned", "{time}", start) + "\n\n" + text
 }
 
-// earliestStart returns the time after which a stream's start times are announced. As on the stream's
-// page, a program that was broadcast ahead of its plan is not announced again.
+// earliestStart returns the time after which a stream's start times are announced, which is usually now.
+// If the stream's talks were broadcast ahead of their plan, their planned times still lie in the future.
+// As on the stream's page, those are skipped.
 func (p *Publisher) earliestStart(ctx context.Context, v *catalog.Video) time.Time {
 	now := p.now()
 	if p.FinishedUntil == nil {

@@ -35,7 +35,7 @@ func (c *call) topLevelFiles(v *catalog.Video, playlist *shape.StreamingPlaylist
 	files := []shape.VideoFile{c.webVideoFile(v, size)}
 	for _, q := range c.qualities(v) {
 		f := c.webVideoFile(q.Of(v), q.ProgressiveSize)
-		f.ID += int64(q.Height) << qualityIDShift
+		f.ID += int64(q.Height) << qualityIDShift // each file needs its own ID
 		files = append(files, f)
 	}
 	return files

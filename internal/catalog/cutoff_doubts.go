@@ -7,9 +7,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// withDoubts narrows a cutoff for the talks that may be ones whose speakers have refused a recording
-// (see talks.Doubt). Such a talk is recorded, but gets no thumbnail and cannot be rewound. Once its
-// session has ended, its private replay keeps viewers from rewinding into it.
+// withDoubts narrows a Cutoff for a stream's talks that are "in doubt": they resemble a talk whose
+// speaker has refused a recording, and nobody has decided yet whether they are that talk (see
+// talks.Doubt). Such a talk is recorded, but its stream gets no thumbnail, and it cannot be rewound.
+// Only the open session matters for that, because an ended one has a private replay.
 func withDoubts(ctx context.Context, q state.Querier, stream int64, c Cutoff) (Cutoff, error) {
 	migrated, err := state.HasTable(ctx, q, "talk_doubt")
 	if err != nil {
@@ -18,7 +19,8 @@ func withDoubts(ctx context.Context, q state.Querier, stream int64, c Cutoff) (C
 	if !migrated {
 		return c, nil
 	}
-	// The inner query lists the talks of the open session: the one that it began with, and later ones.
+	// isPlanned: the program has a talk in doubt. isRecording: the open session contains one. The inner
+	// query lists that session's talks, which are the one that it began with, and later ones.
 	var isPlanned, isRecording bool
 	row := q.QueryRowContext(ctx, `SELECT count(*) > 0, coalesce(max(d.talk IN (
 			SELECT m.talk FROM session s CROSS JOIN talk_session t ON t.session = s.uuid
@@ -27,7 +29,7 @@ func withDoubts(ctx context.Context, q state.Querier, stream int64, c Cutoff) (C
 	err = row.Scan(&isPlanned, &isRecording)
 	c.plansUnrecorded = c.plansUnrecorded || isPlanned
 	if isRecording {
-		c.firstRecorded = math.MaxUint64
+		c.firstRecorded = math.MaxUint64 // no recorded segment may be served
 	}
 	return c, err
 }

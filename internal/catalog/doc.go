@@ -10,6 +10,10 @@
 // on a remote instance, and "news" is the change log from which remote instances are notified (see
 // News).
 //
+// A "withdrawal" is a change that takes content or access away (see package effect). A node without
+// Raft quorum keeps some commands in its "offline queue", and the cluster applies them later, in a
+// "merge" (see package offline). DESIGN.md defines the project's other terms.
+//
 // Each unexported type with Kind and Apply methods is a Raft command (see state.Command), and the
 // Catalog method next to it validates the input and proposes it. A schema version is applied only
 // once every node supports it, so queries must allow for a newer table being missing.

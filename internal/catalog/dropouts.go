@@ -7,8 +7,11 @@ import (
 	"shoal/internal/sys/effect"
 )
 
-// dropoutTable links the replay of the fallback that filled a show's dropouts to the show's session. That replay
-// has no session of its own, because the show's was open at the time.
+// A dropout is a time during a radio station's live show in which the presenter's source is missing, so
+// that the station's fallback music plays instead. That music is recorded apart from the show.
+
+// dropoutTable links the replay of a show's dropouts to the show's session. That replay has no session
+// of its own, because the show's was open at the time.
 const dropoutTable = `
 CREATE TABLE dropout_replay (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -61,7 +64,7 @@ func (cmd saveDropouts) Apply(tx *state.Tx) (any, error) {
 	if err != nil {
 		return nil, err
 	}
-	if status.State != RecordingUnknown {
+	if status.State != RecordingUnknown { // it has a video already, or was deleted
 		return (*Video)(nil), nil // the typed nil matches the result type
 	}
 	show, err := sessionBy(ctx, tx, `s.uuid = ?`, cmd.Show)
@@ -75,6 +78,7 @@ func (cmd saveDropouts) Apply(tx *state.Tx) (any, error) {
 	// Copy the stream without its ID, alias, views, access version and thumbnail.
 	v.ID, v.UUID, v.Alias, v.Views, v.Access, v.Poster = 0, cmd.Video, "", 0, 0, 0
 	v.Name, v.Created = datedName(v.Name, show.Start), tx.Now()
+	// No session ends here. The command is built only for its methods that create a replay.
 	end := endSession{At: max(state.Millis(show.End), state.Millis(show.Start)), Recording: &cmd.Recording}
 	end.publishReplay(tx, &v, Private)
 	if err := writeVideo(tx, &v); err != nil {

@@ -29,9 +29,10 @@ const (
 	numberedTitleGlob = `* - #[0-9]*`
 )
 
-// generatedTitleTables uses triggers, so that the released commands stay as they are. They set
-// session.replay before they insert the replay. A one-time stream is never inserted as a replay, so
-// its title is never marked.
+// generatedTitleTables lists the replays whose title Shoal has generated. Triggers maintain the list,
+// because the released commands that create replays must not change. Those commands set session.replay
+// before they insert the video, which is how the trigger recognizes a replay. A one-time stream
+// becomes its replay without an insert, so it is never listed.
 const generatedTitleTables = `
 CREATE TABLE generated_title (video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE) STRICT;
 
@@ -100,7 +101,7 @@ func (c *Catalog) DatedTitle(ctx context.Context, uuid, title string) (*DatedTit
 
 // NumberedTitle returns a title without a date for a session's replay: the stream's name, and the
 // session's place among those of the stream. It returns "" until every node is upgraded, because
-// earlier releases take such a title for one that a person has typed.
+// earlier releases would take such a title for one that a person has typed.
 func (c *Catalog) NumberedTitle(ctx context.Context, stream *Video, session string) (string, error) {
 	return state.Get(ctx, state.TableReader(c.reader, generatedTitleTable), func(q state.Querier) (string, error) {
 		number, err := state.Value[int](ctx, q, "number of a session",

@@ -47,11 +47,11 @@ func (cmd recoverRecording) Apply(tx *state.Tx) (any, error) {
 		return nil, err
 	}
 	switch status.State {
-	case RecordingAwaited:
+	case RecordingAwaited: // the broadcast has ended without its media
 		err = cmd.createReplay(tx)
 	case RecordingUploading:
 		err = cmd.finishUpload(tx)
-	case RecordingUnknown:
+	case RecordingUnknown: // the catalog does not know whose media this is
 		err = cmd.createUpload(tx)
 		if err == nil {
 			err = cmd.finishUpload(tx)

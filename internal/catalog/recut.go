@@ -9,9 +9,11 @@ import (
 	"shoal/cluster/state"
 )
 
-// This file has the catalog's share of an edit that cuts replays anew. The functions whose names end
-// in Tx are steps of a Raft command, so their effects must not change once they are released.
+// On a stream's timeline, a user can split, join and cut its replays anew. Another package has the Raft
+// command for that edit, and calls this file's functions whose names end in Tx to change the catalog.
+// Their effects must therefore not change once they are released.
 
+// joinedTable remembers the replays that were joined into another, so that their links keep working.
 const joinedTable = `
 CREATE TABLE joined_video (
 	uuid TEXT PRIMARY KEY, -- of a video that no longer exists
@@ -68,8 +70,9 @@ func CopyReplayTx(tx *state.Tx, replay Video, video string) (int64, error) {
 	return v.ID, writeTags(tx, &v)
 }
 
-// AddRecordingTx gives a video a recording that was copied from others. It gets the age of the first,
-// so that an edit does not postpone a limit on the age of replays.
+// AddRecordingTx gives a video a recording that was copied from other recordings. first is the session
+// of the first of those. The copy gets its creation time, so that an edit does not postpone a limit on
+// the age of replays.
 func AddRecordingTx(tx *state.Tx, video int64, r Recording, first string) error {
 	_, err := tx.Exec(`INSERT INTO recording
 		(session, video_id, account_id, position, made, duration, bytes, width, height, rate, has_video, has_audio)

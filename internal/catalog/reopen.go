@@ -15,6 +15,9 @@ const reopenWindow = 24 * time.Hour
 // endedStreamTable keeps what Reopen restores. Its trigger saves a one-time stream as it becomes
 // its replay, whichever command causes that. It also forgets the streams that ended more than
 // reopenWindow (86400000 ms) earlier.
+//
+// The condition on OLD.declared skips a stream from a configuration file (see Declared). That file
+// controls the stream's key, whereas savedStream.restore creates an ordinary stream.
 const endedStreamTable = `
 CREATE TABLE ended_stream (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE,
@@ -140,10 +143,11 @@ func (cmd reopenStream) Apply(tx *state.Tx) (any, error) {
 	if err := writeVideo(tx, v); err != nil {
 		return nil, err
 	}
-	// A stream with rehearsals waits for Go live, and so does one that ended during a break.
+	// Clearing released (see Event.Released) makes a stream with rehearsals wait for Go live again.
 	if _, err := tx.Exec(`UPDATE live_event SET released = 0 WHERE video_id = ?`, v.ID); err != nil {
 		return nil, err
 	}
+	// A stream that ended during a break must wait too, so it gets a rehearsal.
 	if err := RehearseAfterBreak(tx, e.last.UUID); err != nil {
 		return nil, err
 	}
@@ -161,22 +165,22 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	if taken {
 		return ErrKeyTaken
 	}
-	// Compare the replay's access version with the one at the end of the broadcast.
+	// The access version (Video.Access) increases whenever the privacy or the passwords change.
+	// broadcast_end has its value from the end of the broadcast.
 	accessChanged, err := state.Value[bool](context.Background(), tx, "access version",
 		`SELECT NOT EXISTS (SELECT 1 FROM broadcast_end WHERE video_id = ? AND access = ?)`, v.ID, v.Access)
 	if err != nil {
 		return err
 	}
-	// The replay's privacy limits the stream's only if a user has changed it since the end. A
-	// raised access version does not prove that, because a trim raises it too. The privacy must
+	// The replay's privacy limits the stream's only if a user has changed it since the end.
+	// accessChanged does not prove that, because a trim raises the version too. The privacy must
 	// therefore also differ from the one that the session had planned for its replay.
-	limited := accessChanged && limit != e.last.ReplayPrivacy
-	if limited && e.saved.Privacy.MorePublicThan(limit) {
-		e.saved.Privacy, e.saved.Passwords = narrowTo(e.saved.Privacy, limit), nil
+	privacyChanged := accessChanged && limit != e.last.ReplayPrivacy
+	if privacyChanged {
+		e.limitPrivacy(limit)
 	}
-	// The replay's passwords may be newer than the saved ones, so the stream takes them.
-	if accessChanged && e.saved.Privacy == limit {
-		if e.saved.Passwords, err = replayPasswords(tx, v, v.ID); err != nil {
+	if accessChanged {
+		if err := e.inheritPasswords(tx); err != nil {
 			return err
 		}
 	}
@@ -186,10 +190,8 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	if err := e.saved.restore(tx, v); err != nil {
 		return err
 	}
-	// Apply the same limit to the stream's next replay.
-	if limited && e.last.ReplayPrivacy.MorePublicThan(limit) {
-		if _, err := tx.Exec(`UPDATE live SET replay_privacy = ? WHERE video_id = ?`,
-			narrowTo(e.last.ReplayPrivacy, limit), v.ID); err != nil {
+	if privacyChanged {
+		if err := e.limitNextReplay(tx, limit); err != nil {
 			return err
 		}
 	}
@@ -197,9 +199,37 @@ func (e *endedStream) restore(tx *state.Tx) error {
 	return err
 }
 
-// narrowTo returns the replacement for a privacy that is more public than limit. Internal and
-// PasswordProtected each admit viewers that the other refuses, so only Private is within both.
+// limitPrivacy makes the saved stream no more public than limit.
+func (e *endedStream) limitPrivacy(limit Privacy) {
+	if e.saved.Privacy.MorePublicThan(limit) {
+		e.saved.Privacy, e.saved.Passwords = narrowTo(e.saved.Privacy, limit), nil
+	}
+}
+
+// inheritPasswords gives the saved stream the replay's passwords, which may be newer, provided that
+// both have the same privacy.
+func (e *endedStream) inheritPasswords(tx *state.Tx) (err error) {
+	if e.saved.Privacy != e.video.Privacy {
+		return nil
+	}
+	e.saved.Passwords, err = replayPasswords(tx, &e.video, e.video.ID)
+	return err
+}
+
+// limitNextReplay makes the restored stream's next replay no more public than limit.
+func (e *endedStream) limitNextReplay(tx *state.Tx, limit Privacy) error {
+	if !e.last.ReplayPrivacy.MorePublicThan(limit) {
+		return nil
+	}
+	_, err := tx.Exec(`UPDATE live SET replay_privacy = ? WHERE video_id = ?`,
+		narrowTo(e.last.ReplayPrivacy, limit), e.video.ID)
+	return err
+}
+
+// narrowTo returns the replacement for a privacy p that is more public than limit.
 func narrowTo(p, limit Privacy) Privacy {
+	// MorePublicThan can hold in both directions: Internal and PasswordProtected each admit viewers
+	// that the other refuses. Only Private is then within both.
 	if limit.MorePublicThan(p) {
 		return Private
 	}
@@ -235,7 +265,7 @@ func (cmd forgetEnded) Apply(tx *state.Tx) (any, error) {
 		return nil, nil
 	}
 	// A broadcast that the cluster ended without its node (abandoned_session) resumes only if its
-	// saved access version still matches. No video has version -1, so storing that prevents it.
+	// saved Video.Access still matches. No video has the value -1, so storing that prevents it.
 	// This applies only to the streams that have become replays, and so have no row in the table
 	// live.
 	_, err = tx.Exec(`UPDATE abandoned_session SET stream = json_set(stream, '$.access', -1) WHERE session IN (

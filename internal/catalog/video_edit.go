@@ -11,7 +11,11 @@ import (
 	"shoal/internal/sys/narrow"
 )
 
-// untitled replaces a title of which a withdrawal has left too little.
+// A node without quorum keeps edits of videos in its offline queue. If the cluster changes the same
+// details meanwhile, it refuses the edit. What the edit has withdrawn, such as a name that it removed
+// from the title, must disappear all the same. Package narrow finds that part, and Restrict applies it.
+
+// untitled replaces a title that is too short once the withdrawn words are removed from it.
 const untitled = "Untitled"
 
 var (
@@ -67,7 +71,8 @@ func (u updateVideoV2) Queued(q state.Querier) (state.Command, error) {
 	if err != nil {
 		return nil, IgnoreNotFound(err)
 	}
-	// A form also sends the fields that the user has left alone. Those would overwrite the cluster's.
+	// A form also sends the fields that the user has left alone. Those would overwrite the cluster's, so
+	// they are dropped from u. edited becomes the video as it is after the edit.
 	given, edited := u.updateVideo, v
 	u.Name = applyIfChanged(&edited.Name, u.Name)
 	u.Description = applyIfChanged(&edited.Description, u.Description)
@@ -118,11 +123,13 @@ func isContested[T any](old T, edited *T, current T) bool {
 	return edited != nil && !isSameValue(current, old) && !isSameValue(current, *edited)
 }
 
+// Apply refuses the edit if it conflicts with a change that the cluster has made since u.Old.
 func (u updateVideoV4) Apply(tx *state.Tx) (any, error) {
 	v, err := localVideo(tx, u.UUID)
 	if err != nil {
 		return nil, err
 	}
+	// Two new titles conflict only if this one has words that the cluster has removed.
 	clusterEdit := narrow.TextEdit{Old: u.Old.Name, New: v.Name, IsTitle: true}
 	restoresWords := u.Name != nil && clusterEdit.Withdraw(*u.Name) != *u.Name
 	switch {

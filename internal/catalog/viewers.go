@@ -37,12 +37,13 @@ func (v Viewers) Within(limit Viewers) Viewers {
 	return Viewers{Privacy: Private}
 }
 
-// ExceedsReplay reports whether stream v admits any viewer that one of its replays excludes. A replay
-// starts with its stream's passwords, and is taken to have others once its access has changed.
+// ExceedsReplay reports whether stream v admits any viewer that one of its replays excludes. privacy is
+// the replay's, and accessChanged says that its Access has increased. A replay starts with its stream's
+// passwords, and is taken to have others after such a change.
 func (v *Video) ExceedsReplay(privacy Privacy, accessChanged bool) bool {
 	replay := Viewers{Privacy: privacy}
 	if accessChanged {
-		replay.Passwords = []string{"unknown"}
+		replay.Passwords = []string{"unknown"} // any value that differs from the stream's empty list below
 	}
 	return Viewers{Privacy: v.Privacy}.Exceeds(replay)
 }

@@ -17,7 +17,7 @@ func MoveTx(tx *state.Tx, from, to string) error {
 		return nil
 	}
 	// Someone who has rated both videos keeps the rating of the second. No trigger counts a row that
-	// moves, so the counts are renewed afterwards.
+	// moves, so the counts are renewed afterwards. A "remark" is a comment, and state 0 is a published one.
 	for _, statement := range []string{
 		`UPDATE remark SET video = ?2 WHERE video = ?1`,
 		`UPDATE OR IGNORE remark_rating SET video = ?2 WHERE video = ?1`,

@@ -8,7 +8,7 @@ import (
 
 var reviewPending = &health.Reason{Code: "review_pending", Warning: true, Page: "/admin/access"}
 
-// Check reports that grants from a restored backup wait for an administrator.
+// Check reports that grants (keys, links and roles) from a restored backup wait for an administrator.
 func (r *Review) Check() health.Check {
 	return health.Check{Name: "review", Reasons: []*health.Reason{reviewPending}, Observe: r.observe}
 }

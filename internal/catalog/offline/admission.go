@@ -7,9 +7,10 @@ import (
 	"shoal/cluster/state"
 )
 
-// A venue's board is meant to work without quorum, and queues every command that can wait. Any
-// other node only has to keep a running event safe until quorum returns. It queues the commands
-// that are declared AnyCluster, its users' withdrawals, and the changes that are marked Essential.
+// A board, which is the node at a venue, is meant to work without quorum, and queues every command that
+// can wait. Any other node only has to keep a running event safe until quorum returns. It queues the
+// commands with effect.Offline.AnyCluster, the changes that are marked Essential, and its users'
+// withdrawals, which are changes that take content or access away (see package effect).
 
 // admission says whether a command may enter the queue.
 type admission int
@@ -38,10 +39,10 @@ func (q *Queue) admit(ctx context.Context, r rule, user int64) admission {
 	switch {
 	case user == 0 && !r.Automatic && !isEssential:
 		return refused
-	// Shoal 0.4.0 can commit only the commands with Since040.
+	// While the cluster has a node with Shoal 0.4.0, it can commit only the commands with Since040.
 	case !r.Since040 && !q.hasEventCommands():
 		return refused
-	case r.AnyCluster || q.Enabled():
+	case r.AnyCluster || q.Enabled(): // Enabled is true on a board
 		return ifSlow
 	case isEssential:
 		return ifCutOff
@@ -57,6 +58,7 @@ func (q *Queue) tryCluster(ctx context.Context, c state.Command, a admission) (v
 	if q.Node.Isolated() {
 		return nil, true, errNeedsQuorum
 	}
+	// Only an ifSlow command has a time limit, after which it is queued although quorum may exist.
 	if a != ifSlow {
 		value, err = q.proposeInOrder(ctx, c)
 		return value, errors.Is(err, state.ErrNoQuorum), err

@@ -13,7 +13,8 @@ import (
 // A node without quorum queues its commands as entries. This file applies them to the cluster's
 // state when the node returns. Each entry records the state that it relied on: its guard covers the
 // user and the stream, and its basis covers the rest. The basis also has the entry's limits, which
-// are the audiences that the command chose on the node.
+// are the audiences (see catalog.Audience) that the command chose on the node. A command that the
+// cluster refuses still "withdraws": whatever it has hidden or deleted stays that way.
 //
 // A session step is a command that begins a session, ends one, or does both (a rollover).
 

@@ -7,7 +7,8 @@ import (
 	"shoal/internal/sys/narrow"
 )
 
-// A Declaration says which values of a setting are narrower, so that a restore can keep those.
+// A Declaration says which values of a setting are narrower, meaning that they publish less. When an
+// older backup is restored, a setting that has been narrowed since then keeps the narrower value.
 type Declaration struct {
 	// Name is the setting's name. One that ends with "/" stands for all names that start with it.
 	Name string
@@ -32,7 +33,7 @@ func (d *Declaration) Covers(name string) bool {
 // Declarations returns those that were passed to New.
 func (s *Store) Declarations() []*Declaration { return s.declarations }
 
-// checkDeclared returns an error if the store must not write a setting.
+// checkDeclared returns an error if a setting has no Declaration. A Store without any accepts all.
 func (s *Store) checkDeclared(name string) error {
 	if len(s.declarations) == 0 {
 		return nil

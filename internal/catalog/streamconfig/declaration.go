@@ -9,8 +9,9 @@ import (
 	"shoal/internal/sys/narrow"
 )
 
-// A Declaration says which values of a setting are narrower, so that an edit that narrows it counts as
-// a withdrawal. Such an edit is never refused for lack of space, and survives a conflict and a restore.
+// A Declaration says which values of a setting are narrower, meaning that they publish less. An edit
+// to a narrower value is a withdrawal (see the package comment). It is never refused for lack of
+// space, and survives a conflict and the restore of an older backup.
 type Declaration struct {
 	// Name is the setting's name. One that ends with "/" stands for all names that start with it.
 	Name string
@@ -45,12 +46,14 @@ func (d *Declaration) Covers(name string) bool {
 // Withdrawn returns what a setting's new JSON, or "" for its removal, takes away from the stored one.
 func (d *Declaration) Withdrawn(old Entry, next string) []narrow.Step {
 	switch {
-	case old.Name == BreakSetting: // see declare
+	case old.Name == BreakSetting: // the function declare recognizes the start of a break by itself
 		return nil
+	// Removing a restriction, or a setting that does not exist, takes nothing away.
 	case next == "" && (d.Restricts || old.JSON == ""):
 		return nil
 	case next == "":
 		return []narrow.Step{{Remove: true}}
+	// Neither does adding a setting, unless it is a restriction.
 	case old.JSON == "" && !d.Restricts:
 		return nil
 	}

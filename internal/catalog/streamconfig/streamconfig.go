@@ -3,6 +3,10 @@
 // Each feature defines the type of its own setting, and a Declaration. Settings may hold secrets, so
 // they must not be logged. They are deleted with their stream, and when a one-time stream becomes
 // a replay.
+//
+// A change that makes a stream publish less, such as pausing a restream, is a "withdrawal" (see package
+// effect). A node without quorum keeps changes in its offline queue, and the cluster may store another
+// value meanwhile. The queued change is then refused, but the part that withdraws still applies.
 package streamconfig
 
 import (
@@ -26,8 +30,8 @@ type Store struct {
 	declarations []*Declaration
 }
 
-// New returns a Store for the replicated state, which writes only the declared settings. Without any
-// declarations it writes all settings, and only a removal counts as a withdrawal.
+// New returns a Store for the replicated state, which writes only the settings that have a Declaration.
+// Without any declarations it writes all settings, and only a removal counts as a withdrawal.
 func New(p state.Proposer, r state.Reader, declarations ...*Declaration) *Store {
 	return &Store{proposer: p, reader: state.TableReader(r, "stream_config"), cache: &cache{}, declarations: declarations}
 }
@@ -84,9 +88,12 @@ func (s *Store) Set(ctx context.Context, stream media.LiveID, name string, value
 	if err != nil {
 		return err
 	}
+	// Steps lists what the new value withdraws from the old one. That list is right only while the old
+	// value is still stored, so modify checks this, and starts over after a conflict.
 	if len(change.Steps) > 0 {
 		return s.modify(ctx, stream, name, func(Entry) (any, bool, error) { return value, admin, nil })
 	}
+	// Nothing is withdrawn, so the plain command is enough, which overwrites any stored value.
 	_, err = s.proposer.Propose(ctx, change.replace.Older())
 	return err
 }
@@ -97,7 +104,9 @@ func (s *Store) Delete(ctx context.Context, stream media.LiveID, name string) er
 	if err != nil {
 		return err
 	}
-	// The removal widens what is published, so it must lose a conflict with another change.
+	// Without a setting that restricts, such as a delay, the stream publishes more. After waiting in the
+	// offline queue, the plain command below would also remove a value that the cluster has stored
+	// meanwhile. modify proposes one that is refused in that case. Its nil value means "delete".
 	if d.Restricts {
 		return s.modify(ctx, stream, name, func(Entry) (any, bool, error) { return nil, false, nil })
 	}

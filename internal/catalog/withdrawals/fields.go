@@ -10,9 +10,10 @@ import (
 	"shoal/internal/sys/narrow"
 )
 
-// Fields is a Kind for records whose fields declare which of their values is narrower, such as a
-// stream's setting. A list has a line for each record, with its summary (see narrow.Rules.Summary).
-// Applying the list narrows the older state's record to that summary.
+// Fields is a Kind for records, such as a stream's setting, whose struct tags say which values of a
+// field are narrower, meaning that they publish less (see package narrow). The list of withdrawals (see
+// withdrawals.go) has a line for each record, with a summary of those fields. When an older state such
+// as a backup comes into use, each of its records gets the summary's values where they are narrower.
 type Fields struct {
 	Info
 	Rules *narrow.Rules
@@ -36,6 +37,8 @@ func (n Newer) Narrow(older string) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	// Former has the checksums of the versions that the newer state has replaced. If this record is not
+	// among them, it may be more recent than the list.
 	isFormer := slices.Contains(n.line.Former, Checksum(summary))
 	narrowed, err := n.rules.Restore(older, n.line.Value, isFormer)
 	if err != nil {
@@ -76,6 +79,7 @@ func (f Fields) listSummaries(ctx context.Context, q state.Querier, visit func(I
 	})
 }
 
+// write writes a line for each record. Content does the work, with the summaries as its values.
 func (f Fields) write(ctx context.Context, q state.Querier, previous []json.RawMessage, out *json.Encoder) error {
 	summaries := Content[json.RawMessage]{
 		Info:     f.Info,

@@ -36,12 +36,16 @@ func OfStreamSettings(store *streamconfig.Store) (kinds []Kind) {
 	return kinds
 }
 
+// narrowStreamSetting withdraws from a stored setting what the newer state has withdrawn from it. The key
+// is the stream's UUID, a slash and the setting's name.
 func narrowStreamSetting(ctx context.Context, store *streamconfig.Store, d *streamconfig.Declaration, key string, newer Newer) error {
 	stream, name, _ := strings.Cut(key, "/")
 	if !d.Covers(name) {
 		return nil // a damaged line
 	}
 	edit := func(stored *json.RawMessage, admin bool) (*json.RawMessage, bool, error) {
+		// A missing setting publishes nothing, unless it is a restriction such as a delay. That one is
+		// created, by narrowing an empty object.
 		older := "{}"
 		if stored != nil {
 			older = string(*stored)
@@ -55,7 +59,7 @@ func narrowStreamSetting(ctx context.Context, store *streamconfig.Store, d *stre
 		case narrowed == older:
 			return nil, false, streamconfig.ErrUnchanged
 		case narrowed == "":
-			return nil, false, nil
+			return nil, false, nil // deletes the setting
 		}
 		return new(json.RawMessage(narrowed)), admin, nil
 	}
@@ -80,6 +84,7 @@ func OfSiteSettings(store *siteconfig.Store) (kinds []Kind) {
 	return kinds
 }
 
+// narrowSiteSetting is like narrowStreamSetting, but never creates a setting.
 func narrowSiteSetting(ctx context.Context, store *siteconfig.Store, d *siteconfig.Declaration, name string, newer Newer) error {
 	if !d.Covers(name) {
 		return nil // a damaged line

@@ -95,13 +95,15 @@ func (c *checker) loadActive(ctx context.Context, id media.LiveID) (*view, error
 	return c.load(ctx, id)
 }
 
-// resultsOf checks one stream. The active map holds the calendars of all streams that can still start.
+// resultsOf checks one stream: its clock, whether its next start will be admitted, and shortly before
+// that start, whether its source is connected.
+// The active map holds the calendars of all streams that can still start.
 func (c *checker) resultsOf(ctx context.Context, id media.LiveID, active map[media.LiveID]*view) []health.Result {
 	v, subject := active[id], string(id)
 	switch {
 	case !v.confirmed:
 		return []health.Result{ClockUnconfirmed.Broken(subject, "")}
-	case len(v.waiting) > 0: // the review has its own check
+	case len(v.waiting) > 0: // times from a restored backup wait for an administrator; grants.Review reports that
 		return nil
 	case c.isOpen(id): // an open broadcast has its own checks
 		return []health.Result{health.Kept(subject)}

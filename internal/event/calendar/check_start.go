@@ -30,9 +30,9 @@ func startWarning(code string) *health.Reason {
 	}
 }
 
-// facts holds what the catalog says about the scheduled streams, as of one index.
+// facts caches what the catalog says about the scheduled streams, until the catalog changes.
 type facts struct {
-	index    uint64
+	index    uint64 // the catalog's Index when they were read
 	settings catalog.Settings
 	open     []catalog.Session
 	streams  map[media.LiveID]streamFacts
@@ -93,7 +93,7 @@ func (f *facts) stream(ctx context.Context, c *catalog.Catalog, id media.LiveID,
 }
 
 // nextStart reports whether a stream's next broadcast will be admitted and recorded. It predicts the
-// decisions of register.Register.
+// decisions of register.Register. The map all holds the calendars of the streams that can still start.
 func (c *checker) nextStart(ctx context.Context, id media.LiveID, all map[media.LiveID]*view) (health.Result, error) {
 	v, subject := all[id], string(id)
 	start := v.coming[0].Start
@@ -101,7 +101,7 @@ func (c *checker) nextStart(ctx context.Context, id media.LiveID, all map[media.
 	if err != nil {
 		return health.Result{}, err
 	}
-	if stream.Live == nil {
+	if stream.Live == nil { // a one-time stream has become its replay
 		return health.NotDue(subject), nil
 	}
 	if start.Before(v.now) { // the period has begun, so the streams that are on the air now count
@@ -113,7 +113,7 @@ func (c *checker) nextStart(ctx context.Context, id media.LiveID, all map[media.
 	}
 	limits := c.facts.settings.Live
 	switch {
-	case stream.Live.Declared: // the configuration file overrides the settings
+	case stream.Live.Declared: // a stream from the configuration file is exempt from the other cases
 	case !limits.Enabled:
 		return startDisabled.Broken(subject, "Live streaming is turned off."), nil
 	case stream.ownerBlocked:
@@ -123,13 +123,15 @@ func (c *checker) nextStart(ctx context.Context, id media.LiveID, all map[media.
 	case isReached(limits.MaxUser, own):
 		return startOverLimit.Broken(subject, catalog.ErrLimitUserLives.Text), nil
 	}
+	// The stream will be admitted. The remaining rules matter only if it is to be recorded.
 	if !stream.Live.SaveReplay || !c.facts.settings.Replays.Allowed {
 		return health.Kept(subject), nil
 	}
 	if stream.isQuotaFull {
 		return startUnrecorded.Broken(subject, catalog.ErrQuota.Text), nil
 	}
-	// In a cluster, the node that will record is known only once the source has connected.
+	// This node's disk matters only if this node will record. In a cluster, that is known only once
+	// the source has connected here, and rehearses.
 	if c.recorder.IsOnlyNode() || c.opts.Lives.IsLocal(catalog.RehearsalID(id)) {
 		if err := c.recorder.DiskErr(); err != nil {
 			return startUnrecorded.Broken(subject, err.Error()), nil

@@ -8,14 +8,14 @@ import (
 	"shoal/internal/sys/memo"
 )
 
-// Sections says which of the pages that the header leads to have anything for a guest.
+// Sections says which of the pages that the site's header links to have any content for a guest.
 type Sections struct {
 	Program bool // a public stream has talks
 	Archive bool // a video is public
 }
 
-// Sections is cheap enough to call for every page: it reads at most a row for each room, and only after
-// the replicated state has changed.
+// Sections returns the pages that have content. It is cheap enough to call for every page: it reads at
+// most a row for each room, and only after the replicated state has changed.
 func (s *Store) Sections(ctx context.Context) (Sections, error) {
 	return memo.Load(s.sections, s.reader.Index(), struct{}{}, func() (Sections, error) {
 		return state.Get(ctx, s.reader, func(q state.Querier) (Sections, error) { return readSections(ctx, q) })
@@ -23,7 +23,7 @@ func (s *Store) Sections(ctx context.Context) (Sections, error) {
 }
 
 func readSections(ctx context.Context, q state.Querier) (found Sections, err error) {
-	// As in readEntries, the range of v.class selects the public videos.
+	// The indexed column v.class is 256 times the privacy, plus flags, so this range selects the public videos.
 	found.Archive, err = state.Value[bool](ctx, q, "public videos", `SELECT EXISTS (SELECT 1 FROM video v
 		WHERE v.class BETWEEN 256 * ?1 AND 256 * ?1 + 255 AND v.state = ?2 AND NOT v.is_live)`, catalog.Public, catalog.Published)
 	if err != nil {

@@ -17,13 +17,14 @@ func Register(reg *state.Registry) {
 
 const (
 	table = "event_name"
-	// nameLifetime is how long after the last talk of its program a room's name of the event applies. It
-	// equals collections.EventGap, but is part of a command, so it must never change.
+	// nameLifetime is how long a room keeps its event's name after the last talk of its program starts.
+	// It equals collections.EventGap, but is part of a command, so it must never change.
 	nameLifetime = 48 * time.Hour
 )
 
-// tables copies a room's name of the event to each talk in the transaction that creates its replay.
-// The planned start decides, so a wrong clock changes nothing.
+// tables stores the event's name for each room and each talk's replay. A trigger copies the room's name
+// to a replay as that is created, unless the talk is planned after the column until. It compares only
+// planned times, so a wrong clock changes nothing.
 const tables = `
 CREATE TABLE event_name (
 	video_id INTEGER PRIMARY KEY REFERENCES video ON DELETE CASCADE, -- a room or a talk's replay
@@ -81,7 +82,8 @@ func (c setName) Apply(tx *state.Tx) (any, error) {
 	return nil, nil
 }
 
-// applyTo keeps a name that someone else has set meanwhile, less the words that this command removes.
+// applyTo stores the name for one video. If someone else has set another name since v.Old was read,
+// that name stays, but loses the words that this command removes from v.Old.
 func (c setName) applyTo(tx *state.Tx, v namedVideo) error {
 	current, err := state.One(context.Background(), tx, "name of an event", nil, state.ScanColumn[string],
 		`SELECT name FROM event_name WHERE video_id = (SELECT id FROM video WHERE uuid = ?)`, v.UUID)
@@ -128,7 +130,8 @@ func (c setName) editOf(v namedVideo) narrow.TextEdit {
 	return narrow.TextEdit{Old: v.Old, New: c.Name, IsTitle: true}
 }
 
-// Declare names no target, because the command settles its own conflicts.
+// Declare lets the command wait in the offline queue. It names no effect.Target, which would get it
+// refused after a concurrent change, because applyTo resolves such conflicts itself.
 func (c *setName) Declare() effect.Declaration {
 	return effect.Declaration{Subject: effect.Channel, Withdraws: effect.Sometimes, Offline: &effect.Offline{Find: c.findWithdrawal}}
 }

@@ -37,7 +37,7 @@ func New(p state.Proposer, r state.Reader) *Store {
 	return &Store{proposer: p, reader: state.TableReader(r, table), rooms: memo.New[int64, member](cachedRooms)}
 }
 
-// member is a room with a program, or a talk's replay.
+// member is a video that can hold an event's name: a room (a stream with a program), or a talk's replay.
 type member struct {
 	uuid       string
 	isRoom     bool
@@ -45,7 +45,7 @@ type member struct {
 	privacy    catalog.Privacy
 	start, end time.Time // a room's first and last talk begin then; both are a replay's date
 	name       string
-	until      time.Time // see the table; zero for a replay
+	until      time.Time // a room's name does not apply to later talks; zero for a replay
 }
 
 // nameAt returns the name of the member's event that begins at the given time.
@@ -93,6 +93,7 @@ func readMembers(ctx context.Context, q state.Querier, where string, args ...any
 
 // members returns a channel's members, or state.ErrNotYet until every node is upgraded.
 func (s *Store) members(ctx context.Context, channel int64) (all []member, err error) {
+	// The reader skips the callback while the table does not exist.
 	isStored := false
 	err = s.reader.Read(ctx, func(q state.Querier) error {
 		isStored = true
@@ -142,9 +143,12 @@ func nameIn(all []member, p recurrence.Period) string {
 	return ""
 }
 
-// NameRooms names the event that some rooms of a channel, given by UUID, hold in a period. That includes
-// the talks that they have recorded in it, and whatever else has the name that OfPeriod returns. If that
-// is none, the channel's other rooms and talks follow only a public room. An empty name removes theirs.
+// NameRooms names the event that some rooms of a channel, given by UUID, hold in a period. An empty name
+// removes the stored one. Of the channel's rooms and replays in that period, it changes:
+//   - the given rooms, and the talks that they have recorded;
+//   - those that have the event's previous name (see OfPeriod);
+//   - if there was no previous name, those without one, but only if one of the given rooms is public.
+//     A private event's name would otherwise appear on public videos.
 func (s *Store) NameRooms(ctx context.Context, channel int64, rooms []string, p recurrence.Period, name string) error {
 	all, err := s.members(ctx, channel)
 	if err != nil {
@@ -169,11 +173,13 @@ func (s *Store) Name(ctx context.Context, v *catalog.Video, name string) error {
 	if i < 0 {
 		return catalog.ErrNotFound
 	}
+	// A room's event is everything in the channel that overlaps its program.
 	if all[i].isRoom {
 		period := recurrence.Period{Start: all[i].start, End: all[i].end}
 		event := slices.DeleteFunc(all, func(m member) bool { return !m.overlaps(period) })
 		return s.propose(ctx, setName{Name: name, ForProgram: true}, event)
 	}
+	// A replay's event is the unbroken series of talks before and after it.
 	before := slices.Clone(all[:i])
 	slices.Reverse(before)
 	event := slices.Concat(all[i:i+1], adjoiningTalks(all[i], before), adjoiningTalks(all[i], all[i+1:]))
@@ -195,6 +201,7 @@ func adjoiningTalks(first member, others []member) (event []member) {
 		if m.isRoom {
 			continue
 		}
+		// The archive shows only listed talks, so their gap counts from the previous listed one.
 		if m.privacy.IsListedFor(true) {
 			previous, previousListed = previousListed, m.start
 		}
@@ -210,6 +217,7 @@ func adjoiningTalks(first member, others []member) (event []member) {
 // propose applies a command to those of the members that it would change.
 func (s *Store) propose(ctx context.Context, c setName, members []member) error {
 	for _, m := range members {
+		// A room that already has the name still needs the command if its program now ends at another time.
 		hasOtherProgram := c.ForProgram && m.isRoom && m.name != "" && !m.until.Equal(m.end.Add(nameLifetime))
 		if m.name != c.Name || hasOtherProgram {
 			c.Videos = append(c.Videos, namedVideo{UUID: m.uuid, Old: m.name})

@@ -52,6 +52,7 @@ func (i Interpreters) observe(ctx context.Context) ([]health.Result, error) {
 			results = append(results, i.observeRehearsal(id, languages)...)
 			continue
 		}
+		// The language's stream ID depends on the parent's last withheld epoch; see onAirID.
 		_, lastWithheld, err := i.Store.library.Stream(id)
 		if catalog.IgnoreNotFound(err) != nil {
 			return nil, err
@@ -87,7 +88,7 @@ func (i Interpreters) observeLanguage(ctx context.Context, l language, id media.
 	hasReceiver := s.State.IsOpen() && (s.Node == "" && i.Lives.IsLocal(id) || s.Node != "" && i.Lives.Cluster.Alive(s.Node))
 	switch {
 	case hasReceiver && i.Lives.IsLocal(id): // this node receives the language, and judges it below
-	case !i.Lives.IsLocal(l.parent):
+	case !i.Lives.IsLocal(l.parent): // neither stream is received here
 		return health.Result{}, false
 	case hasReceiver: // the node that receives the language is expected to report it
 		return health.Expected(subject), true

@@ -37,10 +37,12 @@ func (s *Store) Recorded(ctx context.Context, parent media.LiveID) ([]RecordedLa
 	return all, nil
 }
 
-// savesReplay reports whether an open broadcast is recorded for more than rewinding.
+// savesReplay reports whether an open broadcast is recorded for a replay. If Keep is set, only that much
+// recent media is kept, for rewinding.
 func savesReplay(s *broadcast.Status) bool { return s.Record && s.Keep == 0 }
 
-// recordingState returns interpreterStatus.Recording.
+// recordingState returns interpreterStatus.Recording: "on" while the language is being recorded,
+// "standby" if it will be once recordable media is on the air, and otherwise "off".
 func (a API) recordingState(c *api.Call, l language, parent *catalog.Video, isOnAir bool) (string, error) {
 	if !l.Record || parent.Live == nil {
 		return "off", nil
@@ -70,7 +72,8 @@ type Progress struct {
 	// WrittenAt is when the latest segment reached the disk, and InterpretedAt when one with an
 	// interpreter did.
 	WrittenAt, InterpretedAt time.Time
-	// OriginalErr is why the latest segment has silence instead of the original.
+	// While no interpreter is connected, the parent's own audio (the "original") is recorded instead.
+	// OriginalErr is why the latest segment has silence in its place.
 	OriginalErr error
 }
 
@@ -129,6 +132,7 @@ func (a API) observeRecordings(ctx context.Context, recordings Recordings) ([]he
 	return results, nil
 }
 
+// judgeRecording returns the health of one language's recording.
 func (a API) judgeRecording(parent *broadcast.Status, l RecordedLanguage, p Progress) health.Result {
 	subject := string(parent.ID)
 	if parent.State != broadcast.Running || a.Register.Store.library.InUnrecordedTalk(parent.ID) {

@@ -87,7 +87,8 @@ func (im *importer) leaveOut(reason string) {
 	}
 }
 
-// reserve keeps breaks out of the time of the current row, which is left out. It may be a real session.
+// reserve notes the time of the current row, which is left out. It may be a real session all the same,
+// so settleTimes keeps breaks, which are not recorded, out of that time.
 func (im *importer) reserve(room string, start, end time.Time) {
 	im.row.Room, im.row.Start = room, start.UTC()
 	im.reserved = append(im.reserved, span{room: room, start: start.UTC(), end: end.UTC()})
@@ -100,7 +101,7 @@ func (im *importer) reject(err error) error {
 	switch {
 	case err == nil, exceedsLimit:
 		return err
-	case im.choice().excludes():
+	case im.choice().excludes(): // the user does not want the row, so its error does not matter
 		im.leaveOut(reasonChosen)
 		return nil
 	case !im.defaults.partial:

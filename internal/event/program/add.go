@@ -27,11 +27,11 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 		return err
 	}
 	room, t.Title, t.Speakers = plainText(room, " "), cleanText(t.Title), cleanText(t.Speakers)
-	isFar := im.defaults.isFar(t.Start)
+	isFar := im.defaults.isFar(t.Start) // by the file's own year, so that the question stays once it is answered
 	t.Start, t.End = im.defaults.inChosenYear(t.Start, t.End)
 	t.Start, t.End = t.Start.UTC(), t.End.UTC()
 	choice := im.choice()
-	if choice.includes() {
+	if choice.includes() { // the user wants the row, even if it has no title
 		t.Title = cmp.Or(t.Title, im.row.Text, "?")
 	}
 	if t.Title == "" {
@@ -44,9 +44,12 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 		return err
 	}
 	seemsBreak := isPause || isBreak(t.Title, t.Speakers)
-	t.ID = im.newID(t, seemsBreak) // even if it is left out, so that its namesakes keep their IDs
+	// Entries with the same title are numbered. One that is left out counts too, so that the later ones
+	// keep their IDs.
+	t.ID = im.newID(t, seemsBreak)
 	if choice.kind == breakRow {
-		// With its usual ID, it would count as a break that the organizer has cleared; see newID.
+		// An earlier import may have stored the entry as a talk. With the same ID, the merge would take
+		// that for the organizer's decision that it is no break; see roomMerge.isBreak.
 		t.ID = hashID("chosen break " + t.ID)
 	}
 	if choice.excludes() {
@@ -54,7 +57,7 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 		im.reserve(room, t.Start, t.End)
 		return nil
 	}
-	if im.row.Start.IsZero() {
+	if im.row.Start.IsZero() { // a series adds several talks, and its row shows the first
 		im.row.Room, im.row.Start = room, t.Start
 	}
 	if isFar {
@@ -71,7 +74,8 @@ func (im *importer) add(room string, t talks.Talk, isPause bool) error {
 	if mentionsCancellation(t.Title) {
 		im.ask(askCancelled, im.row)
 	}
-	im.places[key] = im.insert(room, t, choice.kind == breakRow || seemsBreak && choice.kind != talkRow)
+	countsAsBreak := choice.kind == breakRow || seemsBreak && choice.kind != talkRow
+	im.places[key] = im.insert(room, t, countsAsBreak)
 	return nil
 }
 
@@ -110,6 +114,8 @@ func (im *importer) insert(room string, t talks.Talk, isPause bool) entryPlace {
 		kind = breakRow
 	}
 	im.setKind(kind, im.row.Reason)
+	// Breaks lists the entries that are unrecorded only because they are breaks. If the file itself
+	// forbids the recording, the entry is not listed.
 	if isPause && !t.DoNotRecord {
 		t.DoNotRecord = true
 		im.Breaks = append(im.Breaks, t.ID)

@@ -1,5 +1,15 @@
 // Package program serves the program of a conference room, and imports it from CSV, iCalendar and
 // the schedule XML of frab and pretalx. Package talks stores it.
+//
+// An import has two requests. In the first, an importer reads the file, and replies with its rooms, its
+// rows, and questions about its guesses. A CSV file is a "list", with a row for each talk, or a "grid",
+// with a row for each time and a column for each room. The second request merges those rooms into the
+// stored programs (see mergeFile).
+//
+// An entry with DoNotRecord is either a break (see IsBreak) or a "refusal": its speaker has refused a
+// recording. A refusal must follow its talk through edits and imports, even to another room or title.
+// A talk that may be the refused one is "in doubt", and its replay stays private until a person has
+// decided. If it is another talk, the two are "told apart", and the doubt is "settled".
 package program
 
 import (

@@ -178,6 +178,7 @@ func isUnsureBreak(title, speakers string) bool {
 	return v == probablyTalk || v == probablyBreak
 }
 
+// judgeTitle decides from the words of a title whether its entry is a break, and how sure that is.
 func judgeTitle(title, speakers string) verdict {
 	const maxTitleBytes = 120
 	if len(title) > maxTitleBytes {

@@ -43,11 +43,14 @@ func (all rowChoices) of(id string) rowChoice {
 	return cmp.Or(all[id], all[record])
 }
 
+// includes reports whether the user wants the row in the program. Without a choice, both it and
+// excludes are false.
 func (c rowChoice) includes() bool { return c.kind == talkRow || c.kind == breakRow }
+
 func (c rowChoice) excludes() bool { return c.kind == headingRow || c.kind == leftOutRow }
 
-// rowID returns the ID of a file's record, or of a cell in a grid's record. Both are counted from 1,
-// and the cell is 0 for a whole record.
+// rowID returns the ID of a file's record, such as "7", or of a cell in a grid's record, such as "7.2".
+// A record is a line of a table, or an event. Both are counted from 1, and cell is 0 for a whole record.
 func rowID(record, cell int) string {
 	if cell == 0 {
 		return strconv.Itoa(record)

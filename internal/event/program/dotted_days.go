@@ -8,9 +8,9 @@ import (
 // dottedPair matches what can be a time or a date without a year, such as 18.05.
 var dottedPair = regexp.MustCompile(`^\d\d?\.\d\d$`)
 
-// markDottedDays appends a dot to cells such as "Samstag 18.05", which makes them dates instead of days
-// with a time. It does so only if the file's first rows write their times without a day, and every cell
-// of that form is a possible date.
+// markDottedDays resolves cells such as "Samstag 18.05", which can mean 18 May or five past six. Such a
+// cell is normally read as a time, and an appended dot makes it a date. The dots are added only if the
+// file's first rows have times without a day, and every cell with a day and a time there can be a date.
 func markDottedDays(text string, separator rune) string {
 	hasDottedDay := false
 	hasPlainTime := false
@@ -20,7 +20,7 @@ func markDottedDays(text string, separator rune) string {
 			switch {
 			case isDottedDay(cleanText(raw)):
 				hasDottedDay = true
-			case hasDay:
+			case hasDay: // this is surely a day with a time, so the file writes its times that way
 				return text
 			case isTime(raw):
 				hasPlainTime = true

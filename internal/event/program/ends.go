@@ -16,7 +16,8 @@ const defaultLength = 30 * time.Minute
 func (im *importer) settleTimes() {
 	starts := im.allStarts()
 	for _, room := range im.Rooms {
-		// Of two entries with the same start, the later one gets the length, so breaks go first.
+		// fillEnds ends each entry at the next one's start, so of two with the same start, the first gets
+		// no length. That must be the break. sortTalks keeps this order among equal starts.
 		slices.SortStableFunc(room.Talks, func(a, b talks.Talk) int { return im.rank(a) - im.rank(b) })
 		sortTalks(room.Talks)
 		if im.hasOpenEnds {
@@ -33,6 +34,7 @@ func (im *importer) settleTimes() {
 	}
 }
 
+// rank orders breaks before talks.
 func (im *importer) rank(t talks.Talk) int {
 	if im.isBreak[t.ID] {
 		return 0
@@ -99,9 +101,9 @@ func (im *importer) fitBreak(pause *talks.Talk, busy []span) {
 		if !s.start.Before(end) {
 			break
 		}
-		if s.start.After(start) {
+		if s.start.After(start) { // s begins during the break
 			end = s.start
-		} else if s.end.After(start) {
+		} else if s.end.After(start) { // s covers the break's beginning
 			start = s.end
 		}
 	}

@@ -72,8 +72,8 @@ type gridHeading struct {
 // such only if another one names the same room, because "Speakers' corner" is a room itself.
 func (h *header) gridHeadings() (all []gridHeading) {
 	positions := h.textColumns()
-	mentions := map[string]int{}   // by room
-	hasTitles := map[string]bool{} // by room
+	mentions := map[string]int{}   // by room: how many headings name it
+	hasTitles := map[string]bool{} // by room: one of them is its bare name, or names its titles
 	for _, i := range positions {
 		text := cell(h.cells, i)
 		mentions[plainWord(text)]++
@@ -87,6 +87,7 @@ func (h *header) gridHeadings() (all []gridHeading) {
 		g := gridHeading{position: i, text: cell(h.cells, i), role: roomTitlesColumn}
 		_, isAssigned := h.roles[i]
 		room, part, isSplit := splitHeading(g.text)
+		// isPart is true if the column is one of several for a room, such as "Hall speakers" beside "Hall".
 		isPart := isSplit && !isAssigned && mentions[plainWord(room)] > 1 && hasTitles[plainWord(room)]
 		switch role, hasRole := h.roleAt(i); {
 		case isPart && part == titleColumn:
@@ -105,6 +106,7 @@ func (h *header) gridHeadings() (all []gridHeading) {
 // grid's headings. The row above the headings may name the days. It may also name the rooms, if the
 // headings only repeat "Title" and "Speakers".
 func (h *header) gridBlocks() (blocks []block) {
+	// timing returns a block's first columns: its own titles, and the times that all blocks share.
 	timing := func(title int) layout {
 		columns := layout{titleColumn: title}
 		for _, c := range timingColumns {
@@ -129,7 +131,7 @@ func (h *header) gridBlocks() (blocks []block) {
 			blocks = append(blocks, block{columns: timing(i), date: day})
 		case g.role == roomTitlesColumn:
 			blocks = append(blocks, block{columns: timing(i), room: g.text, date: date})
-		case g.role == titleColumn:
+		case g.role == titleColumn: // the heading is "Title", so the room's name is above it
 			blocks = append(blocks, block{columns: timing(i), room: cmp.Or(above, g.text), date: date})
 		case g.role != ignoredColumn:
 			details[g.role] = append(details[g.role], g)
@@ -150,6 +152,7 @@ func attachDetails(blocks []block, details []gridHeading) {
 		if owner < 0 && len(details) == len(blocks) {
 			owner = n
 		}
+		// So far the owner is certain. The fallback below is only a guess, so it adds nothing to block.details.
 		if owner >= 0 && (g.role == speakersColumn || g.role == kindColumn) {
 			blocks[owner].details = append(blocks[owner].details, g.position)
 		}
@@ -232,7 +235,7 @@ func (r *rowReader) addUntitledRecord(rec record) {
 	switch filled := countFilled(rec.cells); {
 	case filled == 1 && !isTime(c[startColumn]) && c[dateColumn] == "":
 		current.kind = headingRow
-	case filled == times:
+	case filled == times: // the record has nothing but its times
 		current.reason = reasonEmpty
 	}
 	r.rows = append(r.rows, current)

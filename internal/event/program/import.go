@@ -91,7 +91,7 @@ type importer struct {
 	tables        int             // that have been read
 	hasOpenEnds   bool            // a talk without an end lasts until the next one
 	observances   []observance
-	count         int
+	count         int // talks so far, including those that were left out
 	abstractBytes int
 	listedDates   int // in RDATE and EXDATE
 	skippedDates  int // occurrences that were left out

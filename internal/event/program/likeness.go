@@ -7,6 +7,9 @@ import (
 	"unicode"
 )
 
+// This file decides whether two entries may be the same talk. From the strictest to the loosest, the
+// comparisons are equal, isSame, isSimilar and isRelated.
+
 const (
 	// maxComparedWords limits the work of comparing two titles or names.
 	maxComparedWords = 12
@@ -48,7 +51,8 @@ func comparedWords(text string) []string {
 	return words
 }
 
-// equal also accepts a title that ends with the speakers, as in a calendar.
+// equal reports whether two talks have the same title and speakers. It compares them joined, because a
+// calendar has no field for the speakers, and appends them to the title.
 func (n talkName) equal(other talkName) bool { return n.title+n.speakers == other.title+other.speakers }
 
 // isSame reports whether two talks have one title, and their speakers do not tell them apart.
@@ -68,6 +72,7 @@ func (n talkName) isRelated(other talkName) bool {
 	return sharesTitle || n.sharesSpeaker(other) || n.equal(other)
 }
 
+// speakersFit reports whether two talks share a speaker, or one of them names none.
 func (n talkName) speakersFit(other talkName) bool {
 	return n.speakers == "" || other.speakers == "" || n.sharesSpeaker(other)
 }
@@ -115,6 +120,7 @@ func isSameWord(a, b string) bool {
 	if length <= shortWord || hasDigit(a) || hasDigit(b) {
 		return a == b
 	}
+	// Remove the common prefix and suffix. What remains is the difference.
 	for a != "" && b != "" && a[0] == b[0] {
 		a, b = a[1:], b[1:]
 	}

@@ -7,7 +7,9 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// This file finds each of an event's refusals in an imported file, or asks a person where it is.
+// A refusal says that a talk must not be recorded (see the package comment). An imported file may have
+// that talk in another room or under another title. This file finds the talk for each of an event's
+// refusals, or asks a person which one it is. An "entry" is a talk of the file, as opposed to a stored one.
 
 // refusalQuestion asks which talk a refusal is about.
 type refusalQuestion struct {
@@ -114,6 +116,7 @@ func (m *matcher) isReplaced(r refusal) bool {
 func (m *matcher) certainEntries(r refusal) []*fileEntry {
 	isReplaced := m.isReplaced(r)
 	same := m.filter(func(e *fileEntry) bool { return r.name.isSame(e.name) && (isReplaced || r.isInEvent(e.candidate)) })
+	// A talk with the same room, start and name has not changed, whatever else resembles it.
 	for _, e := range same {
 		if r.isPlaced && e.room == r.Room && e.Start.Equal(r.Start) && e.name.equal(r.name) {
 			return []*fileEntry{e}
@@ -123,6 +126,8 @@ func (m *matcher) certainEntries(r refusal) []*fileEntry {
 		// A file with IDs of its own identifies a talk under a new title.
 		return m.filter(func(e *fileEntry) bool { return e.ID == r.Talk && r.name.speakersFit(e.name) && m.isNew(e) })
 	}
+	// Otherwise the name must be unambiguous: the file has one talk with it, and the event has no
+	// recorded talk with it (a twin), which the entry could be instead.
 	isOneTalk := !slices.ContainsFunc(same, func(e *fileEntry) bool { return e.ID != same[0].ID })
 	hasTwin := slices.ContainsFunc(m.recorded, func(c candidate) bool { return r.isInEvent(c) && r.name.isSame(c.name) })
 	// Each room may have its own "Opening", so a title alone does not show that a talk has moved.
@@ -140,12 +145,15 @@ func (m *matcher) options(r refusal, isFound bool) (entries []*fileEntry, mustAs
 		if e.isUnrecorded() {
 			return false
 		}
+		// Once the talk is found, only a second entry for it is of interest, which needs a closer likeness.
 		if isFound {
 			return r.isSimilar(e.candidate) || m.isInDoubt(e, r)
 		}
 		return r.isRelated(e.candidate) || m.isInDoubt(e, r) || m.isReplaced(r) && r.name.isSame(e.name)
 	})
 	isUnrecordedAnyway := slices.ContainsFunc(m.entries, func(e *fileEntry) bool { return e.isUnrecorded() && r.name.isSame(e.name) })
+	// The import would drop the refused talk. It may have been renamed beyond recognition, so always ask,
+	// and offer every new talk too.
 	if m.isReplaced(r) && !isFound && !isUnrecordedAnyway {
 		others := m.filter(func(e *fileEntry) bool { return !e.isUnrecorded() && !slices.Contains(similar, e) && m.isNew(e) })
 		return append(similar, others...), true
@@ -164,8 +172,9 @@ func (m *matcher) isInDoubt(e *fileEntry, r refusal) bool {
 	return slices.ContainsFunc(m.recorded, func(c candidate) bool { return m.doubts[c.key()].Refusal == r.Key && c.name.equal(e.name) })
 }
 
-// isToldApart reports whether the entry is a stored talk that may be published. If it has the name of a
-// refusal that was not found, only its room and its time show that.
+// isToldApart reports whether the entry is a stored talk whose doubt is settled, so that nobody needs to
+// be asked again. If the entry has the name of a refusal that was not found, it could be the refused talk
+// instead. It must then also have the stored talk's room and start.
 func (m *matcher) isToldApart(e *fileEntry, r refusal, isFound bool) bool {
 	nameSuffices := isFound || !r.name.isSame(e.name)
 	return slices.ContainsFunc(m.recorded, func(c candidate) bool {

@@ -9,6 +9,10 @@ import (
 	"shoal/internal/event/talks"
 )
 
+// This file merges an imported file into the stored programs. The file's talks replace the stored ones,
+// but no speaker's refusal to be recorded may get lost (see the package comment). A matcher first finds
+// the talk of each refusal. A roomMerge then builds each room's program.
+
 // fileRoom is a room of an imported file.
 type fileRoom struct {
 	Name         string        `json:"name" rule:"max=200"`
@@ -61,18 +65,20 @@ func mergeFile(e talks.Event, rooms []fileRoom, answers []refusalAnswer, streams
 		program := talks.Program{Revision: stored.Revision, Talks: merged.Talks}
 		change.rooms = append(change.rooms, talks.Room{ID: streams[room.Stream], UUID: room.Stream, Program: program})
 		for _, t := range merged.Talks {
-			// The matcher has asked about every talk of the file. The running talk may not be one of them.
+			// The matcher has checked every talk of the file against the refusals, so none needs to come
+			// into doubt. The running talk is the exception, because it stays even if the file lacks it.
 			change.allowed[roomTalk{room: room.Stream, talk: t.ID}] = stored.Now == nil || stored.Now.ID != t.ID
 		}
 	}
-	if !e.KeepsRefusals {
+	if !e.KeepsRefusals { // during an upgrade, a refusal cannot be stored apart from a program
 		change.added = nil
 	}
 	return result, change
 }
 
-// passOn ends the refusals that imported entries have taken over. An entry of a skipped room adds a
-// refusal under its own name, so that the import of that room will find it.
+// passOn ends the refusals of the given entries, which get DoNotRecord and so become refusals themselves.
+// An entry of a skipped room is not saved, so its refusal remains. If the entry has another name, a
+// refusal with that name is added, so that a later import of the room will find it.
 func (c *eventChange) passOn(refused []*fileEntry) {
 	for _, e := range refused {
 		for _, r := range e.refusals {
@@ -103,7 +109,7 @@ func (m roomMerge) run() mergedRoom {
 		old, isStored := pairs[t.ID]
 		isBreak := m.isBreak(t, old)
 		t.DoNotRecord = m.isRefused(t) || isBreak
-		canBeBreak := !t.DoNotRecord || isBreak
+		canBeBreak := !t.DoNotRecord || isBreak // false for a refusal, which no choice may clear
 		if isStored {
 			t.ID, t.Abstract = old.ID, cmp.Or(t.Abstract, old.Abstract)
 		} else {
@@ -121,6 +127,7 @@ func (m roomMerge) run() mergedRoom {
 	}
 	for _, old := range unpaired {
 		isRunning := m.stored.Now != nil && m.stored.Now.ID == old.ID
+		// During an upgrade only programs can hold refusals, so a refused talk stays too.
 		if isRunning || isRefused(old) && !m.keepsRefusals {
 			merged.Talks = append(merged.Talks, old)
 		}
@@ -140,8 +147,10 @@ func (m roomMerge) isBreak(t, old talks.Talk) bool {
 	if m.isRefused(t) {
 		return false
 	}
-	// A break's ID differs from that of a talk with its title, so only the organizer can have cleared it.
+	// An import gives a break DoNotRecord, and another ID than a talk with its title (see newID). If that
+	// ID is stored without DoNotRecord, the organizer has therefore decided that it is no break.
 	wasCleared := old.ID == t.ID && !old.DoNotRecord
+	// t is not refused, so if old is unrecorded, it is a break (see mayPair) and stays one.
 	return slices.Contains(m.file.Breaks, t.ID) && !wasCleared || old.DoNotRecord
 }
 
@@ -155,7 +164,8 @@ func (m roomMerge) unusedID(id string) string {
 
 // pair returns the stored version of the file's talks, by their IDs, and the stored talks that are left.
 func (m roomMerge) pair() (pairs map[string]talks.Talk, unpaired []talks.Talk) {
-	// The rules are tried in order.
+	// The rules go from the strongest evidence to the weakest. Each is tried for all talks before the
+	// next, so that a weak match cannot take a stored talk away from a better one.
 	rules := []func(old, t candidate) bool{
 		m.hasRefusalOf,
 		func(old, t candidate) bool {
@@ -199,9 +209,11 @@ func (m roomMerge) hasRefusalOf(old, t candidate) bool {
 	return slices.ContainsFunc(m.refused, func(e *fileEntry) bool { return e.ID == t.ID && slices.ContainsFunc(e.refusals, isOfOld) })
 }
 
-// mayPair keeps a refused talk from passing its mark to a talk that the matcher has found to be another.
+// mayPair reports whether t may be the new version of old. If old is refused, t must be too. Otherwise the
+// matcher has found t to be another talk, which must not inherit the ID and DoNotRecord of old.
 func (m roomMerge) mayPair(old, t candidate) bool { return !isRefused(old.Talk) || m.isRefused(t.Talk) }
 
+// isRenamedBreak reports whether t has no speakers, and exactly the times of a stored break.
 func isRenamedBreak(old, t candidate) bool {
 	return t.Speakers == "" && old.Start.Equal(t.Start) && old.End.Equal(t.End) && IsBreak(old.Talk)
 }

@@ -125,6 +125,7 @@ func readMergeRequest(c *api.Call) (request mergeRequest, err error) {
 func streamsOf(c *api.Call, request mergeRequest) (map[string]int64, error) {
 	streams := map[string]int64{}
 	for i, room := range request.Rooms {
+		// A preview may include rooms whose streams have yet to be created.
 		if room.Skip || room.Stream == "" && !request.Save {
 			continue
 		}
@@ -145,7 +146,8 @@ func streamsOf(c *api.Call, request mergeRequest) (map[string]int64, error) {
 	return streams, nil
 }
 
-// decide settles the doubt about a talk.
+// decide stores a person's answer to whether a talk in doubt (see talks.Doubt) is the refused one. If so,
+// the talk gets DoNotRecord. Otherwise it may be published.
 func (r *Routes) decide(c *api.Call, _ *api.None, body *doubtDecision) (talkList, error) {
 	refuses := func(p *snapshot) bool { return body.Refused && !isUnrecorded(p.Talks, body.Talk) }
 	if err := r.admitWithdrawal(c, refuses); err != nil {

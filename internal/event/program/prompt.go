@@ -6,7 +6,9 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// This file decides what the crew is asked to press. See docs/design/events.md#prompts.
+// This file decides which button the crew is reminded to press, such as Next talk. An entry has a planned
+// start, from the program, and an expected one, which is later by as much as the day runs late. It is
+// "due" from its expected start. See docs/design/events.md#prompts.
 
 const (
 	// A gap of this length between two entries is a planned break. A longer one is the night.
@@ -15,7 +17,7 @@ const (
 	shortestBreak = 15 * time.Minute
 	// staleAfter is how long an entry is offered after its expected end.
 	staleAfter = 30 * time.Minute
-	// settleTime is the beginning of a talk, and the end of a break.
+	// settleTime is how long a talk counts as just begun, and a break as nearly over.
 	settleTime = 5 * time.Minute
 )
 
@@ -51,7 +53,7 @@ type room struct {
 type slot struct {
 	talks.Talk
 	isBreak bool
-	late    time.Duration
+	late    time.Duration // how long after its planned start it is expected
 }
 
 func (s slot) expected() time.Time { return s.Start.Add(s.late) }
@@ -101,10 +103,12 @@ func (r room) prompt(now time.Time) *Prompt {
 	}
 	next := nextTalkSlot(slots, due+1)
 	isNextPlanned := next >= 0 && !now.Before(slots[next].Start)
-	// The day may be less late than it seems, so this talk does not wait for its expected time.
+	// The day may be less late than it seems, and a talk that must not be recorded would then end up in
+	// the previous talk's replay. Its prompt therefore appears at its planned start.
 	if isNextPlanned && slots[next].isRefused() {
 		return r.talkPrompt(slots, next, now)
 	}
+	// Nothing is due yet, but a break that comes next is offered from its planned start.
 	if due < 0 && len(slots) > 0 && slots[0].isBreak && !now.Before(slots[0].Start) {
 		due = 0
 	}
@@ -113,6 +117,7 @@ func (r room) prompt(now time.Time) *Prompt {
 			return p
 		}
 	}
+	// The next talk is also offered from its planned start, even if it is expected later.
 	if isNextPlanned {
 		return r.talkPrompt(slots, next, now)
 	}
@@ -147,12 +152,15 @@ func nextTalkSlot(slots []slot, from int) int {
 func (r room) newPrompt(action string, slots []slot, i int, now time.Time) *Prompt {
 	s := slots[i]
 	p := &Prompt{Action: action, Urgency: urgencyNormal, Talk: *withoutAbstract(&s.Talk), Start: &s.ID, Expected: s.expected()}
+	// The day runs late and another entry is still running, so this is only an offer.
 	if now.Before(p.Expected) && r.current != nil && r.current.ID != s.ID {
 		p.Urgency = urgencyLow
 	}
 	if s.isRefused() {
 		p.Urgency = urgencyHigh
 	}
+	// Name a talk that the crew never started. One that must not be recorded takes precedence if it may
+	// have been recorded as part of the running talk.
 	for _, earlier := range slots[:i] {
 		if earlier.isRefused() && r.inTalk() && !r.current.DoNotRecord {
 			p.Skipped, p.Urgency = withoutAbstract(&earlier.Talk), urgencyHigh
@@ -191,7 +199,7 @@ func (r room) breakPrompt(slots []slot, i int, now time.Time) *Prompt {
 	if p.Until != nil && p.Until.Sub(now) < settleTime {
 		return nil
 	}
-	p.Start = nil
+	p.Start = nil // no talk is running, so only the break screen is missing
 	return p
 }
 

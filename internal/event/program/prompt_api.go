@@ -80,10 +80,11 @@ func (r *Routes) startTime(ctx context.Context, stream int64, talk string, isRun
 		return time.Time{}, err
 	}
 	if !stored.IsZero() {
-		// The cluster's clock may be wrong, but it measures the age.
+		// stored is by the cluster's clock, which may be wrong. Its age by that clock is still right.
 		return now.Add(-r.o.ClusterTime().Sub(stored)), nil
 	}
-	// A talk has no session until the next keyframe, and none at all in a room without replays.
+	// A talk has no session until the next keyframe, and none at all in a room without replays. Use the
+	// time at which this node first saw it running.
 	key := streamTalk{stream, talk}
 	if isRunning {
 		r.firstSeen.ContainsOrAdd(key, time.Now())
@@ -95,8 +96,8 @@ func (r *Routes) startTime(ctx context.Context, stream int64, talk string, isRun
 	return now.Add(-time.Since(seen)), nil
 }
 
-// lastTalk returns the index of the last talk up to the entry that was started last, leaving out
-// breaks, or -1.
+// lastTalk returns the index of the last entry before s.Next that is no break, or -1. That is the talk
+// that the crew has reached.
 func (s *snapshot) lastTalk() int {
 	next := len(s.Talks)
 	if s.Next != nil {

@@ -99,6 +99,7 @@ func (im *importer) askAboutResult() {
 		im.askAboutOverlaps(room.Talks)
 	}
 	for _, room := range im.Rooms {
+		// The question about a room points to a row, so find the first one that is listed under this room.
 		own := slices.IndexFunc(room.Talks, func(t talks.Talk) bool { return im.rowOf[t.ID].Room == room.Name })
 		if own < 0 || plainWord(room.Name) == "" {
 			continue

@@ -6,8 +6,9 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// This file finds the talks that an event's refusals may be about. A refusal is placed while its talk
-// is in its room's program with DoNotRecord, and displaced once that talk was removed or replaced. See
+// A refusal says that a speaker does not want a talk recorded. This file finds the other talks that it
+// may be about, and puts them in doubt (see the package comment). A refusal is "placed" while its talk is
+// in its room's program with DoNotRecord, and "displaced" once that talk was removed or replaced. See
 // docs/design/events.md#refusals.
 
 // minUniqueID is the length from which a talk's ID is taken to be unique beyond its room, as a hash or
@@ -30,6 +31,7 @@ func isRefused(t talks.Talk) bool { return t.DoNotRecord && !IsBreak(t) }
 
 // refusalsOf returns an event's placed refusals, followed by the displaced ones.
 func refusalsOf(e talks.Event) []refusal {
+	// unplaced starts with all stored refusals, and loses each one whose talk is found in a program.
 	unplaced := map[string]bool{}
 	for _, r := range e.Refusals {
 		unplaced[r.Key] = true
@@ -115,12 +117,13 @@ func (r refusal) isRelated(c candidate) bool {
 func (r refusal) castsDoubtOn(c candidate) bool {
 	switch {
 	case r.isNew:
-		// Whoever has marked one of two similar talks has told them apart. A copy is no other talk.
+		// A person who has just refused one of two similar talks has seen both, and told them apart.
+		// Only a copy of the refused talk, with the same unique ID and name, comes into doubt.
 		return c.ID == r.Talk && len(c.ID) >= minUniqueID && r.isInEvent(c) && r.name.equal(c.name)
-	case r.isPlaced:
+	case r.isPlaced: // the refused talk is still there, so c can only be a second entry for it
 		return r.isSimilar(c)
 	}
-	return r.isRelated(c)
+	return r.isRelated(c) // the refused talk is gone, and c may be what has become of it
 }
 
 // reviewRefusals returns the event with the refusals and doubts that follow from its programs. A person has
@@ -137,9 +140,11 @@ func reviewRefusals(e talks.Event, allowed map[roomTalk]bool) talks.Event {
 	for _, c := range recordedTalks(e) {
 		old := earlier[c.key()]
 		isAllowed := allowed[c.key()]
-		// An open doubt remains until a person decides, however the talk is edited.
+		// cause is the index of the refusal that puts c in doubt, or -1. An open doubt keeps its refusal
+		// until a person decides, however the talk is edited.
 		cause := slices.IndexFunc(refusals, func(r refusal) bool { return r.Key == old.Refusal || r.castsDoubtOn(c) })
-		// Such a talk is settled now, so that it does not come into doubt when the refusal is displaced.
+		// A person has just seen this talk beside a related refusal, and left it recorded. That is stored
+		// as a settled doubt, so that the talk does not come into doubt when the refusal is displaced.
 		isToldApart := slices.ContainsFunc(refusals, func(r refusal) bool { return (r.isNew || isAllowed) && r.isRelated(c) })
 		d := talks.Doubt{Room: c.room, Talk: c.ID, Title: c.Title, Speakers: c.Speakers}
 		switch {
@@ -159,6 +164,7 @@ func reviewRefusals(e talks.Event, allowed map[roomTalk]bool) talks.Event {
 // talks are in a program again with DoNotRecord.
 func withoutObsolete(e talks.Event, ended []talks.Refusal) talks.Event {
 	all := refusalsOf(e)
+	// A displaced refusal is obsolete if a placed or an ended one is about the same talk.
 	successors := slices.DeleteFunc(slices.Clone(all), func(r refusal) bool { return !r.isPlaced })
 	for _, r := range ended {
 		successors = append(successors, refusal{Refusal: r, name: nameOf(r.Title, r.Speakers)})

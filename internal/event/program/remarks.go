@@ -9,7 +9,8 @@ import (
 // This file asks about the cells and columns of a file that say something which the import does not use.
 
 var (
-	// cancellations say that a talk does not take place, as plainWord returns them. Two words may be joined.
+	// cancellations are words for a talk that does not take place, in the form that plainWord returns.
+	// A phrase of two words is written as one, as "fällt aus" is in "falltaus".
 	cancellations = strings.Fields(`cancelled canceled postponed withdrawn entfallt entfallen falltaus abgesagt verschoben gestrichen
 		annule annulee reporte reportee cancelado cancelada aplazado aplazada suspendido suspendida
 		annullato annullata rinviato rinviata adiado adiada`)
@@ -39,7 +40,7 @@ func isUnclearConsent(text string) bool {
 func (r *rowReader) readRemarks(rec record, current *row) {
 	for i, text := range rec.cells[:min(len(rec.cells), maxHeadings)] {
 		switch {
-		case !isFilled(text), r.blocks[0].columns.uses(i):
+		case !isFilled(text), r.blocks[0].columns.uses(i): // empty, or one of the talk's fields
 		case r.isStatus[i]:
 			current.status = cleanText(text)
 		case mentionsCancellation(text):
@@ -62,7 +63,7 @@ func (h *header) findStatusColumns() map[int]bool {
 func usualStatus(rows []row) (usual string) {
 	counts := map[string]int{}
 	for _, r := range rows {
-		if r.kind != "" || isBreak(r.cells[titleColumn], r.cells[speakersColumn]) {
+		if r.kind != "" || isBreak(r.cells[titleColumn], r.cells[speakersColumn]) { // a row with a kind is no talk
 			continue
 		}
 		status := plainWord(r.status)
@@ -106,8 +107,8 @@ func (im *importer) askAboutUnknownColumns(r *rowReader, columns []tableColumn) 
 	}
 }
 
-// noteGuessedRooms records the rooms of a grid that nothing but their place among the headings shows to
-// be rooms. The table may be a list whose headings are unknown.
+// noteGuessedRooms records the rooms of a grid whose names do not look like those of rooms. The table
+// may really be a list with unknown headings, so askAboutResult asks about them.
 func (im *importer) noteGuessedRooms(r *rowReader) {
 	const maxLabelLength = 2 // as in "A" or "II"
 	for _, b := range r.usedBlocks {

@@ -7,6 +7,8 @@ import (
 )
 
 // This file applies the user's choices for a table's columns, and reports what each column was used for.
+// The type column is a column's meaning, or "role", such as the title. A "position" is its index, from 0.
+// See header.go for lists and grids.
 
 // roleNames are the API's names for the meanings of columns.
 var roleNames = [...]string{
@@ -54,7 +56,7 @@ func (im *importer) assignRoles(h *header) {
 		case isChosen:
 			h.roles[i] = role
 			maps.DeleteFunc(h.columns, func(_ column, position int) bool { return position == i })
-			if role < columnCount {
+			if role < columnCount { // the roles beyond it can have several positions, and are only in h.roles
 				h.columns[role] = i
 			}
 		case !h.columns.uses(i) && h.holdsFiles(i):
@@ -72,6 +74,7 @@ func (h *header) findRooms() {
 	if h.columns.has(roomColumn) || !h.columns.has(startColumn) {
 		return
 	}
+	// The title's heading was recognized, and not chosen by the user, so the headings are not unknown.
 	if h.columns.has(titleColumn) && !h.hasRole(titleColumn) {
 		return
 	}
@@ -85,8 +88,8 @@ func (h *header) findRooms() {
 	}
 }
 
-// separatesParallelRows reports whether some neighboring rows have the same start, which those of a grid
-// do not, and a column always tells them apart.
+// separatesParallelRows reports whether some neighboring rows have the same start, and always differ in
+// the given column, as parallel talks do in their room. A grid has no such rows.
 func (h *header) separatesParallelRows(position int) bool {
 	start, found := h.columns[startColumn], false
 	for i := 1; i < len(h.below); i++ {
@@ -154,7 +157,7 @@ func (im *importer) listColumns(r *rowReader) {
 		_, isChosen := im.defaults.columns[c.ID]
 		switch {
 		case role != ignoredColumn:
-		case r.roles[i] != ignoredColumn:
+		case r.roles[i] != ignoredColumn: // assignRoles has not set it aside
 			c.Reason = reasonUnused
 		case isChosen:
 			c.Reason = reasonChosen

@@ -146,11 +146,12 @@ func (r *rowReader) read(rec record) {
 		r.addChosenRow(rec, isDay)
 	case rec.line == r.line, slices.Equal(rec.cells, r.cells): // the header, or a repetition of it
 		r.readHeadings(rec)
+	// A date above the header, as in "Last updated 2030-04-01", starts no day unless the user says so.
 	case isDay && rec.line < r.line && isAboutFile(rec.cells) && r.choices[rowID(rec.number, 0)].kind != headingRow:
 		r.addOther(rec, leftOutRow, reasonAboveTable)
 	case isDay:
 		r.addOther(rec, headingRow, reasonDay).cells[dateColumn] = day
-	case rec.line < r.line:
+	case rec.line < r.line: // above the header
 		r.addOther(rec, leftOutRow, reasonAboveTable)
 	case r.isGrid && r.hasHeadings(rec.cells, afterDay):
 		r.readHeadings(rec)
@@ -191,6 +192,7 @@ func (r *rowReader) addChosenRow(rec record, seemsDay bool) {
 		return
 	}
 	current := r.firstBlock().read(rec)
+	// The record does not follow the table's columns, so its whole text becomes the title.
 	if seemsDay || countFilled(rec.cells) == 1 && !isTime(current.cells[startColumn]) {
 		current.cells = [columnCount]string{titleColumn: current.text}
 	}
@@ -254,7 +256,7 @@ func (r *rowReader) addListRow(rec record) {
 	_, isDayNumber := parseRelativeDay(c[dateColumn])
 	isDay := isDayNumber || namesDay(c[dateColumn])
 	switch {
-	case r.addsSpeakers(rec, &current):
+	case r.addsSpeakers(rec, &current): // repeat the row above with these speakers; importer.join combines them
 		speakers, optOut, consent := c[speakersColumn], c[optOutColumn], c[consentColumn]
 		above := &r.rows[len(r.rows)-1]
 		*c, current.rawTitle = above.cells, above.rawTitle

@@ -8,7 +8,8 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// eventChange is an edit, an import or a decision.
+// eventChange is an edit of a program, an import, or a decision about a talk in doubt. The package
+// comment explains refusals and doubts.
 type eventChange struct {
 	rooms   []talks.Room      // the new programs, with the revisions that they replace
 	allowed map[roomTalk]bool // talks that a person has told apart from all refusals
@@ -27,7 +28,8 @@ func programOf(e talks.Event, room string) talks.Program {
 }
 
 // editOf returns the change that gives a room a new program. It lifts the refusal of each talk that
-// loses DoNotRecord and keeps its ID, title and speakers. Any other talk may only have inherited the ID.
+// loses DoNotRecord and keeps its ID, title and speakers. An equal ID is not enough, because another talk
+// may have been given that ID.
 func editOf(e talks.Event, room talks.Room) eventChange {
 	room.Talks = withMarkedBreaks(room.Talks, programOf(e, room.UUID).Talks)
 	change := eventChange{rooms: []talks.Room{room}, allowed: map[roomTalk]bool{}}
@@ -43,8 +45,9 @@ func editOf(e talks.Event, room talks.Room) eventChange {
 	return change
 }
 
-// withMarkedBreaks returns the edited talks with the marks of the stored breaks. A break that gets
-// another title or speakers loses its mark, because it may now be a talk whose speaker has refused.
+// withMarkedBreaks copies Talk.MarkedBreak, which the API does not carry, from the stored talks to the
+// edited ones. A break that gets another title or speakers loses it, because it may now be a talk whose
+// speaker has refused.
 func withMarkedBreaks(edited, stored []talks.Talk) []talks.Talk {
 	edited = slices.Clone(edited)
 	for i, t := range edited {

@@ -14,7 +14,8 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// table turns the rows of a spreadsheet into talks.
+// table turns the rows of a spreadsheet into talks. See header.go for lists and grids, and account.go
+// for how the reply lists each row.
 type table struct {
 	*importer
 	monthFirst bool
@@ -61,6 +62,7 @@ func (im *importer) readTable(text string) error {
 	if err != nil {
 		return err
 	}
+	// The reply also lists the records that are no part of a turned grid, such as its title.
 	for _, rec := range others {
 		im.records++
 		rec.number = im.records
@@ -196,6 +198,7 @@ func (t *table) accountFor(r *row) error {
 	if r.kind == "" || choice.kind != leftOutRow { // a heading that is left out starts no day
 		t.followDay(r)
 	}
+	// A row that already has a kind is no talk, unless the user says so.
 	if r.kind != "" && !choice.includes() {
 		t.addHeading(r)
 		return nil
@@ -475,6 +478,7 @@ func (t *table) completeDate(d writtenDate, text string) (time.Time, error) {
 		if text == "" {
 			return near, nil
 		}
+		// Choose the year that puts the date within the twelve months from earliest on.
 		earliest := near.AddDate(0, -2, 0) // a program is rarely about the past
 		d.year = earliest.Year()
 		if d.month < int(earliest.Month()) {

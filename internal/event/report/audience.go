@@ -10,12 +10,13 @@ import (
 	"shoal/internal/event/talks"
 )
 
-// cutTolerance is how far a part may reach into a minute without getting that minute's peak. A cut
-// is at a keyframe, and a session's times are those of the clock.
+// cutTolerance is how far a talk may reach into a counted interval without getting that interval's peak.
+// Talks are cut at keyframes and intervals by the clock, so their boundaries rarely match exactly.
 const cutTolerance = 5 * time.Second
 
-// audiences returns the audience of each entry of a history. Viewers are counted by session, so those
-// of a session that was divided on the timeline go to the entries that were on the air at the time.
+// audiences returns the audience of each entry of a history. Viewers are counted by session, and an
+// entry usually is one session. But a user may have divided a session among several talks afterwards
+// (see talks.Aired.IsDivided). Its viewers then go to the entries that were on the air at the time.
 func (r Routes) audiences(ctx context.Context, history []talks.Aired, now time.Time) ([]attendance.Total, error) {
 	totals := make([]attendance.Total, len(history))
 	divided := map[string][]attendance.Interval{} // by room
@@ -32,7 +33,9 @@ func (r Routes) audiences(ctx context.Context, history []talks.Aired, now time.T
 		}
 		divided[s.Room] = append(divided[s.Room], intervals...)
 	}
-	// A session whose replay was deleted has its own times again, which include its other parts.
+	// Share out the intervals of the divided sessions. Each entry is cut off where the room's next one
+	// starts, so that no viewer counts twice: if an entry's replay was deleted, it has the times of its
+	// whole session again, which include the session's other parts.
 	nextStart := map[string]time.Time{} // by room
 	for i, s := range slices.Backward(history) {
 		end := cmp.Or(s.End, now)

@@ -18,7 +18,7 @@ type missingTalk struct {
 }
 
 // listMissing returns the talks that should have a replay by now and have none. It skips the rooms
-// that have recorded nothing, because their timeline could not help.
+// that have recorded nothing, because there a missing talk cannot be cut out of another replay.
 func (r Routes) listMissing(
 	ctx context.Context, videos *catalog.Catalog, aired []reportedTalk, filter talks.HistoryFilter, now time.Time,
 ) ([]missingTalk, error) {
@@ -71,7 +71,7 @@ func withoutReplay(program *talks.Program, replays []talks.Replay, now time.Time
 		hasReplay[replay.Talk] = true
 	}
 	var missing []talks.Talk
-	isPassed := false
+	isPassed := false // a later talk has a replay
 	for _, talk := range slices.Backward(program.Talks) {
 		isRunning := program.Now != nil && program.Now.ID == talk.ID
 		isOver := isPassed || talk.End.Before(now)

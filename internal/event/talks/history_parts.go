@@ -7,8 +7,9 @@ import (
 	"shoal/cluster/state"
 )
 
-// withParts corrects a history for the replays that were cut on the timeline. A session takes the
-// times and the talk of the part that has its replay. Each other part gets an entry without a session.
+// withParts corrects a history, which has an entry for each session, for the replays that a user has cut
+// anew (see Part). A session takes the times and the talk of the part that has its replay. Each other
+// part gets an entry without a session.
 func withParts(ctx context.Context, q state.Querier, all []Aired) ([]Aired, error) {
 	var streams []int64
 	for _, a := range all {
@@ -35,6 +36,7 @@ func withParts(ctx context.Context, q state.Querier, all []Aired) ([]Aired, erro
 	return all, nil
 }
 
+// addPart updates the entries whose replay is the part p, or adds an entry if there is none.
 func addPart(all []Aired, p *Part, program *Program) []Aired {
 	isListed := false
 	for i := range all {
@@ -48,6 +50,8 @@ func addPart(all []Aired, p *Part, program *Program) []Aired {
 		}
 		isListed = true
 	}
+	// A part that is no session's replay was cut out of a session. It is listed only if that session is,
+	// and if it is still in the room's channel.
 	i := slices.IndexFunc(all, func(a Aired) bool { return a.Session == p.Session })
 	if isListed || i < 0 || p.InOtherChannel {
 		return all
@@ -58,6 +62,7 @@ func addPart(all []Aired, p *Part, program *Program) []Aired {
 	return append(all, added)
 }
 
+// describe gives an entry a part's replay and, if a person has chosen them, the part's times and talk.
 func (a *Aired) describe(p *Part, program *Program) {
 	a.ReplayID, a.Replay = p.VideoID, p.replay()
 	if !p.Manual {
@@ -71,6 +76,7 @@ func (a *Aired) describe(p *Part, program *Program) {
 	if i := program.index(p.Talk); i >= 0 {
 		talk = program.Talks[i]
 	}
+	// The part was given to another talk than the one that its session was recorded for.
 	a.IsDivided = a.Session != ""
 	a.Talk, a.Title, a.Unrecorded = p.Talk, talk.Title, talk.DoNotRecord
 	if !a.hasByline {

@@ -6,9 +6,12 @@ import (
 	"shoal/cluster/state"
 )
 
-// Releases up to 0.6.0 store a refusal only as DoNotRecord in a room's program, and it becomes a Refusal
-// at the event's next change. If the room leaves its channel before that, triggers keep its marks. They
-// cannot store a Refusal themselves, because SQL cannot tell a refused talk from a break.
+// In this file, a "mark" is the DoNotRecord of a program's entry, and not a row of talk_mark.
+//
+// Releases up to 0.6.0 store a speaker's refusal only as such a mark, which becomes a Refusal at the
+// event's next change. If the room is deleted or moves to another channel before that, the refusal would
+// be lost, so triggers keep the marks that the room has left behind. They cannot store a Refusal
+// themselves, because SQL cannot tell a refused talk from a break.
 
 // leftMarkTables holds those marks. changeRefusals removes one when it stores its Refusal.
 const leftMarkTables = `
@@ -29,7 +32,7 @@ CREATE TRIGGER talk_room_moved AFTER UPDATE OF channel_id ON video
 WHEN NEW.channel_id <> OLD.channel_id AND OLD.id IN (SELECT video_id FROM talk_program) BEGIN` + keepMarks + `END;`
 
 // keepMarks copies the marks that have no Refusal, unless the channel itself is being deleted. Breaks
-// never get one, so only the channel's latest marks are kept.
+// never get a Refusal and would pile up, so only the channel's latest marks are kept.
 const keepMarks = `
 	INSERT OR REPLACE INTO talk_left_mark
 	SELECT c.id, OLD.uuid, e.value ->> 'id', e.value ->> 'title', e.value ->> 'speakers', e.value ->> 'start'

@@ -9,7 +9,8 @@ import (
 	"shoal/internal/catalog"
 )
 
-// Part is one of a stream's replays, or the recording that is still running.
+// Part is one of the replays on a stream's timeline (see the package comment), or the recording that is
+// still running.
 type Part struct {
 	Placement
 	Video     string // UUID; "" while the part is being recorded
@@ -46,8 +47,7 @@ func Parts(ctx context.Context, q state.Querier, stream int64) ([]Part, error) {
 		return nil, err
 	}
 	// listed pairs each recording with the session s that places it. A session whose replay was edited
-	// is represented by rows of replay_part instead. t and m are as in sessionTables. The media of an
-	// unrecorded talk's session is from other talks, unless the talk was marked late.
+	// is represented by rows of replay_part instead. t and m are as in sessionTables.
 	all, err := state.List(ctx, q, "parts of a stream", scanPart, with+`,
 		listed (session, recording, placement) AS (
 			SELECT s.uuid, r.session, '' FROM session s
@@ -93,6 +93,7 @@ func optionalTables(ctx context.Context, q state.Querier) (string, error) {
 		late (video_id, number) AS NOT MATERIALIZED (` + late + `)`, err
 }
 
+// scanPart scans a row of the query in Parts. Without a stored Placement, it derives one from the session.
 func scanPart(row state.Row) (p Part, err error) {
 	var start, end int64
 	var stored string
@@ -108,11 +109,14 @@ func scanPart(row state.Row) (p Part, err error) {
 		p.Placement = Placement{}
 		return p, json.Unmarshal([]byte(stored), &p.Placement)
 	}
+	// A talk with DoNotRecord is not written, so any media in its session is from other talks. The
+	// exception is a talk that got DoNotRecord only after it had started ("marked late").
 	if unrecorded && markedLate {
 		p.Unrecorded = append(p.Unrecorded, p.Talk)
 	} else if unrecorded {
 		p.Talk = ""
 	}
+	// held means that some unrecorded talk may be in the session, but not which one.
 	if held {
 		p.Unrecorded = append(p.Unrecorded, "")
 	}
@@ -136,7 +140,8 @@ func place(all []Part) {
 		}
 		p.End = p.Start.Add(max(p.duration, p.Length).Truncate(time.Millisecond))
 	}
-	// A session that lasted longer than its media may have gaps.
+	// A session that lasted longer than its media may have gaps. Its part extends to the session's end,
+	// or to the next part's start if that is earlier.
 	for i := range all {
 		p := &all[i]
 		limit := p.sessionEnd
@@ -149,14 +154,19 @@ func place(all []Part) {
 	}
 }
 
+// placeAfter fits a part to the previous one. A start comes from the node's clock and a length from the
+// media, so two parts can overlap or leave a gap although their media is continuous.
 func (p *Part) placeAfter(previous *Part) {
 	p.Follows = p.FirstSegment != 0 && p.FirstSegment == previous.EndSegment && previous.Video != ""
 	lead := previous.End.Sub(p.Start) // positive if the two overlap
 	switch {
+	// The media is continuous, and the times differ only slightly or mean nothing.
 	case p.Follows && (lead.Abs() <= rolloverTolerance || p.hasUnplacedCut() && previous.hasUnplacedCut()):
 		p.Start = previous.End
+	// A long part's media has run ahead of the clock, so shorten it. Moving p instead would let the error
+	// add up for years on a station that never stops.
 	case lead > rolloverTolerance && lead <= maxDrift && previous.duration > 2*maxDrift:
-		previous.End = p.Start // otherwise a station's error would add up for years
+		previous.End = p.Start
 	case lead > 0:
 		p.Start = previous.End
 	}
@@ -186,8 +196,8 @@ func StreamOf(ctx context.Context, q state.Querier, video string) (int64, error)
 		LIMIT 1`, video)
 }
 
-// Presses lists a stream's marks in order, without those that were set and passed while it was off
-// the air.
+// Presses lists a stream's marks in order. Each is a press of the crew that started or finished a talk.
+// It leaves out those that were set and passed while the stream was off the air.
 func Presses(ctx context.Context, q state.Querier, stream int64) ([]Mark, error) {
 	return state.List(ctx, q, "marks", func(row state.Row) (m Mark, err error) {
 		err = row.Scan(&m.Number, &m.Segment, &m.Talk, &m.Unrecorded)

@@ -33,8 +33,8 @@ CREATE TRIGGER replay_part_deleted AFTER DELETE ON recording BEGIN
 	DELETE FROM replay_part WHERE recording = OLD.session;
 END;`
 
-// Placement says where a part belongs in its stream. It is part of a Raft command, so its encoding
-// must not change.
+// Placement says where a Part, which is a replay, lies on its stream's timeline. It is stored once a user
+// has cut that replay anew. It is included in a Raft command, so its encoding must not change.
 type Placement struct {
 	// Session is the session in which the part begins. Offset counts from that session's start, so it
 	// stays right when a board corrects its dates.
@@ -137,7 +137,8 @@ func refusedParts(tx *state.Tx, condition string, arg int64) (videos []string, e
 }
 
 // withdrawingParts runs a change, and makes the parts private whose talks it has refused or put in
-// doubt. The others are left alone, because their owner may have published them since.
+// doubt. Parts that were refused before are left alone, because their owner may have published them
+// since. The condition and its argument are those of refusedParts.
 func withdrawingParts(tx *state.Tx, condition string, arg int64, change func() error) error {
 	before, err := refusedParts(tx, condition, arg)
 	if err != nil {

@@ -34,8 +34,9 @@ func NewRefusal(room string, t Talk) Refusal {
 	}
 }
 
-// Doubt says that a talk without DoNotRecord may be the one that a Refusal is about. The talk is
-// recorded, but its replay is private unless the doubt is settled by then.
+// Doubt says that a talk without DoNotRecord may be the one that a Refusal is about, for example
+// because their titles are similar. The doubt is "open" until a person decides. The talk is recorded,
+// but its replay is private unless the doubt is settled by then.
 type Doubt struct {
 	Room     string `json:"room"` // UUID
 	Talk     string `json:"talk"`

@@ -2,6 +2,13 @@
 //
 // Starting a talk stores a mark with the stream's current segment number. The ingest node then rolls
 // the recording over at that segment. See docs/design/recordings.md#talks.
+//
+// A room is a stream with a Program, and an Event consists of a channel's rooms. A program's entry with
+// DoNotRecord is either a break or a Refusal, which means that its speaker has refused a recording.
+// Another talk that may be the refused one is "in doubt" until a person decides (see Doubt).
+//
+// A stream's timeline shows its replays one after the other, each as a Part. A user can cut them anew
+// there, and give them to other talks. Such a part no longer matches a session, and has a Placement.
 package talks
 
 import (

@@ -17,7 +17,8 @@ const programEntries = ` FROM talk_program p CROSS JOIN video v ON v.id = p.vide
 
 // Withdrawals declares the changes that must survive the restore of an older backup: a talk that was
 // removed or edited, a talk's Do not record flag, an unrecorded talk that is running, and the event's
-// refusals and open doubts.
+// refusals and open doubts. Each Apply gets an item as it is in the backup (old), and as it was just
+// before the restore (newer). Either is nil where the item did not exist.
 func (s *Store) Withdrawals() []withdrawals.Kind {
 	return []withdrawals.Kind{
 		withdrawals.Content[Talk]{

@@ -7,10 +7,11 @@ import (
 	"strings"
 )
 
-// Withdrawn returns the steps that take from any version of a value what an edit has taken from the
-// old one. Both are JSON, and old is "" if there was no value. The function newKey replaces the keys
-// that are tagged "renew". The edit's own key is not used, because the user who saw it may have lost
-// access by the time the steps are applied.
+// Withdrawn compares a value before and after an edit, and returns steps that withdraw the same things
+// from any other version of it. Both values are JSON, and old is "" if there was none.
+//
+// The function newKey replaces the keys that are tagged "renew". The edit's own key is not used,
+// because the user who saw it may have lost access by the time the steps are applied.
 func (r *Rules) Withdrawn(old, next string, newKey func() string) []Step {
 	d := diff{newKey: newKey}
 	d.compareObject(r.root, nil, asObject(decode(old)), asObject(decode(next)))
@@ -22,7 +23,8 @@ type diff struct {
 	newKey func() string
 	// forRestore means that the next value is a summary; see Rules.Restore.
 	forRestore bool
-	// keepsContent limits the steps to the rules that order a field's values.
+	// keepsContent means that the old value may really be the more recent one. Its texts and the items
+	// of its lists are then left alone, and only the rules of compareOrder apply.
 	keepsContent bool
 
 	steps []Step
@@ -57,6 +59,7 @@ func (d *diff) add(s Step) {
 	}
 }
 
+// compareObject adds the steps for each field of the object at path. o declares those fields.
 func (d *diff) compareObject(o object, path []string, old, next map[string]any) {
 	at := place{path: path, where: o.identity(old)}
 	for _, f := range o {
@@ -88,10 +91,10 @@ func (d *diff) compareOrder(f field, at place, was, now any) {
 	case rulePrefer:
 		rank := f.rank(now)
 		switch {
-		case rank >= f.rank(was):
-		case rank == 0:
+		case rank >= f.rank(was): // the new value is not narrower
+		case rank == 0: // it is the narrowest, so it can replace any value
 			d.add(at.set(f.name, now))
-		default:
+		default: // another version may have an even narrower value, which must stay
 			d.add(at.limit(Limit{Field: f.name, OneOf: f.preferred[:rank+1]}))
 		}
 	case ruleHigher:
@@ -119,6 +122,7 @@ func (d *diff) compareContent(f field, at place, was, now any) {
 	if d.keepsContent || equal(was, f.zero) || !f.isReplaced(was, now) {
 		return
 	}
+	// Only the old value is withdrawn. A step at this place spares a version that has another one.
 	unchanged := at.having(f.name, was)
 	switch f.rule {
 	case ruleText, ruleTitle:
@@ -166,7 +170,7 @@ func (d *diff) compareItems(f field, at place, was, now []any) {
 		}
 		i := slices.IndexFunc(now, func(other any) bool { return !f.isReplaced(old, other) })
 		switch {
-		case i >= 0:
+		case i >= 0: // the item was edited; in the other cases it was removed
 			d.compareObject(f.inner, path, old, asObject(now[i]))
 		case d.keepsContent:
 		case d.forRestore && f.isRevokedByKind():

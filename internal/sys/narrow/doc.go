@@ -1,5 +1,12 @@
 // Package narrow finds what an edit of a struct withdraws, and repeats only that on another version
-// of the struct. A merge of the offline queue and a restore both use it to keep the narrower value.
+// of the struct. A value is "narrower" than another if it publishes less. What an edit stops publishing,
+// such as a sentence of a description, is "withdrawn", and is described by a list of [Step] values.
+//
+// Two versions of a struct meet in two situations, and the narrower values must win in both:
+//
+//   - A merge. A node without quorum has queued an edit, and the cluster has changed the same struct
+//     meanwhile. See [Rules.Withdrawn] and [Apply].
+//   - A restore. A backup has the struct as it was before an edit. See [Rules.Restore].
 //
 // Every field says in a "narrow" tag which of its values publishes less. A nested struct without a
 // tag is declared by its own fields.

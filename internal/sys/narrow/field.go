@@ -41,7 +41,7 @@ type field struct {
 	name     string // in JSON
 	rule     rule
 	argument string // what follows the rule's "="
-	kind     string
+	kind     string // what follows "kind="
 	isID     bool
 	isGrant  bool
 
@@ -51,6 +51,7 @@ type field struct {
 	inner     object       // the fields of a struct, or of the items of a list or a map
 }
 
+// readField reads and validates the "narrow" tag of a struct's member.
 func readField(member reflect.StructField, jsonName string) (f field, err error) {
 	t := member.Type
 	if t.Kind() == reflect.Pointer && !isObject(t.Elem()) {
@@ -163,6 +164,7 @@ func (f *field) readInner(t reflect.Type) (err error) {
 	if err != nil {
 		return err
 	}
+	// A nested struct is found by its name, and a map's item by its key. Anything else needs id fields.
 	needsID := f.rule != ruleNested && f.shape != reflect.Map
 	if needsID && len(f.inner.identity(nil)) == 0 {
 		return errors.New(`none of its fields is tagged "id"`)

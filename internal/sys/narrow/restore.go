@@ -7,7 +7,8 @@ import (
 )
 
 // A restore compares a value from a backup with a summary of the newer value, which a node has
-// written to an unencrypted list. The summary has only the fields that can narrow, and no grants.
+// written to an unencrypted list (see package withdrawals). The summary therefore has only the fields
+// that can narrow, and no grants, which are keys or addresses. Package grants handles those.
 
 // NeedsSummary reports whether Restore can change any value.
 func (r *Rules) NeedsSummary() bool {
@@ -28,7 +29,8 @@ func (r *Rules) Restore(older string, summary json.RawMessage, isFormer bool) (s
 	switch {
 	case summary == nil && !isFormer:
 		return older, nil
-	case summary == nil && r.RenewsKeys(): // its grants.Kind would only replace the keys
+	// The value has been removed. Its grants.Kind would only replace the keys and keep it, so remove it here.
+	case summary == nil && r.RenewsKeys():
 		return "", nil
 	}
 	d := diff{forRestore: true, keepsContent: !isFormer}
@@ -36,6 +38,7 @@ func (r *Rules) Restore(older string, summary json.RawMessage, isFormer bool) (s
 	return Apply(older, d.steps)
 }
 
+// summarize returns the fields of a value that a restore compares, and the ids that are no secrets.
 func (o object) summarize(value map[string]any) Fields {
 	summary := Fields{}
 	for _, f := range o {
@@ -71,7 +74,8 @@ func (f field) hasItems() bool {
 func (f field) isSummarized() bool {
 	hasSummarizedPart := slices.ContainsFunc(f.inner, field.isSummarized)
 	switch {
-	case f.kind != "", f.shape == reflect.Map: // the keys of a map can be secret addresses
+	// A field tagged "kind" has its own lines in the list. The keys of a map can be secret addresses.
+	case f.kind != "", f.shape == reflect.Map:
 		return false
 	case f.rule == ruleNested:
 		return hasSummarizedPart
