@@ -9,7 +9,7 @@ import (
 	"shoal/cluster/state"
 )
 
-// On a stream's timeline, a user can split, join and cut its replays anew. Another package has the Raft
+// On a stream's timeline, a user can split, join and cut its replays anew. Package trim has the Raft
 // command for that edit, and calls this file's functions whose names end in Tx to change the catalog.
 // Their effects must therefore not change once they are released.
 

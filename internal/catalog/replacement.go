@@ -6,8 +6,8 @@ import (
 	"shoal/cluster/state"
 )
 
-// replacementTable tells where the media of a deleted recording now belongs. Like a deletion, a row
-// never expires, because a disk can return after years.
+// replacementTable tells where the media of a deleted recording now belongs, as after a user has cut
+// replays anew. A row never expires, because a disk with the old recording can return after years.
 const replacementTable = `
 CREATE TABLE replacement (
 	session TEXT NOT NULL,

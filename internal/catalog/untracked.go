@@ -8,9 +8,11 @@ import (
 	"shoal/cluster/state"
 )
 
-// A session that ends with FaultUntracked may have been restricted or rolled over without this
-// catalog's knowledge. Its media is recovered as private, and nothing is merged into it. It also gets
-// a fixed error text, because a node may have to be promoted in the middle of an upgrade.
+// After a restore, or the forced promotion of a node that lags, the catalog is older than the media on
+// the disks. Its open sessions are "untracked": they may have been restricted or rolled over without its
+// knowledge. They end with FaultUntracked, so their media is recovered as private, and nothing is merged
+// into it. They also get a fixed error text, because a node may have to be promoted in the middle of an
+// upgrade.
 
 // EndRestoredSessions ends, as untracked, the broadcasts that were running when a restored backup was
 // made. They must not resume: the next rollover would take the UUID, and so the media, of a session

@@ -238,7 +238,7 @@ func (s *Store) commitRelease(ctx context.Context, r release) error {
 	if valid && !*r.Released { // a broadcast that runs on another node stays on the air
 		var v catalog.Video
 		v, err = s.Video(ctx, r.Video)
-		valid = v.State != catalog.Published
+		valid = v.State != catalog.Published // a stream has this state while it is live
 	}
 	if valid && err == nil {
 		err = s.UpdateEvent(ctx, r.Video, catalog.EventChange{Released: r.Released})

@@ -42,7 +42,8 @@ func listTimes(s grants.Stored[calendar]) (all []grants.Grant) {
 	return all
 }
 
-// waitingRules returns the rules of a stream's calendar that wait for review.
+// waitingRules returns the rules of a stream's calendar that came from a restored backup, and that an
+// administrator has yet to review (see grants.Review).
 func waitingRules(id media.LiveID, rules []recurrence.Rule, waiting grants.Waiting) (unreviewed []recurrence.Rule) {
 	if !waiting.Has(kindName, string(id), "") { // "" matches any rule
 		return nil

@@ -12,6 +12,7 @@ import (
 // The Declare methods describe each command to package effect: whether it can withdraw content, and
 // how it may wait in a node's offline queue while there is no quorum.
 
+// Declare is like that of a saveProgram, except for the target and for how it finds a withdrawal.
 func (c *editProgram) Declare() effect.Declaration {
 	d := (&saveProgram{Stream: c.Stream, Talks: c.Changed}).Declare()
 	d.Offline.Target = effect.Target{ID: &c.Stream}
