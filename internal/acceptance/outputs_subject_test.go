@@ -376,6 +376,18 @@ func (s *subject) editOnServer() {
 		"description": strings.Replace(s.description(), "Welcome", "Opening", 1),
 	}
 	s.admin(s.site.public.node).mustCall(http.MethodPut, "/api/v1/videos/"+s.uuid, edit, nil)
+	if s.hides(pagesAndAPI, speakerText) {
+		s.moveTalkOnServer()
+	}
+}
+
+func (s *subject) moveTalkOnServer() {
+	server, path := s.admin(s.site.public.node), "/api/v1/shoal/lives/"+s.uuid+"/talks"
+	var program struct{ Revision int64 }
+	server.mustCall(http.MethodGet, path, nil, &program)
+	talk := s.talk(false)
+	talk["end"] = talk["end"].(time.Time).Add(time.Minute)
+	server.mustCall(http.MethodPut, path, map[string]any{"revision": program.Revision, "talks": []map[string]any{talk}}, nil)
 }
 
 func (s *subject) markLaterMedia() { s.sendsLater.Store(true) }

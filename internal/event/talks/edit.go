@@ -97,8 +97,10 @@ func (c editProgram) Older() state.Command { return c.whole.oldestForm() }
 
 // Restrict implements effect.Restrictor. If the edit as a whole is refused, this still applies its Do
 // not record flags.
-func (c editProgram) Restrict(tx *state.Tx) error {
-	restriction, err := c.Restriction(tx)
+func (c editProgram) Restrict(tx *state.Tx) error { return applyRestriction(tx, c.Restriction) }
+
+func applyRestriction(tx *state.Tx, find func(state.Querier) (state.Command, error)) error {
+	restriction, err := find(tx)
 	if err == nil && restriction != nil {
 		_, err = restriction.Apply(tx)
 	}
@@ -109,11 +111,25 @@ func (c editProgram) Restrict(tx *state.Tx) error {
 // record flags to the stored program, and adds the flagged talks that the program lacks. It returns
 // nil if that would change nothing.
 func (c editProgram) Restriction(q state.Querier) (state.Command, error) {
+	return c.restrictionBy(q, c.addFlags)
+}
+
+// restrictionBy returns the command that saves the stored program as restrict leaves it, or nil if
+// restrict reports no change.
+func (c editProgram) restrictionBy(q state.Querier, restrict func(*Program) (changed bool)) (state.Command, error) {
 	p, err := readProgram(context.Background(), q, c.Stream)
 	if err != nil {
 		return nil, err
 	}
-	changed := false
+	if !restrict(&p) {
+		return nil, nil
+	}
+	slices.SortStableFunc(p.Talks, func(a, b Talk) int { return a.Start.Compare(b.Start) })
+	return saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}.oldestForm(), nil
+}
+
+// addFlags sets the edit's Do not record flags in p.
+func (c editProgram) addFlags(p *Program) (changed bool) {
 	for _, t := range c.Changed {
 		switch i := p.index(t.ID); {
 		case !t.DoNotRecord:
@@ -123,9 +139,5 @@ func (c editProgram) Restriction(q state.Querier) (state.Command, error) {
 			p.Talks[i].DoNotRecord, changed = true, true
 		}
 	}
-	if !changed {
-		return nil, nil
-	}
-	slices.SortStableFunc(p.Talks, func(a, b Talk) int { return a.Start.Compare(b.Start) })
-	return saveProgram{Stream: c.Stream, Revision: p.Revision, Talks: p.Talks}.oldestForm(), nil
+	return changed
 }

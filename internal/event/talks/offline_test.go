@@ -71,7 +71,7 @@ type venueRoom struct {
 
 // newBoard returns a board that has just lost its line, and its rooms.
 func newBoard(t *testing.T, rooms, talksPerRoom int) (*board, []*venueRoom) {
-	return newBoardAt(t, state.CommandSet060, rooms, talksPerRoom)
+	return newBoardAt(t, state.CommandSet070, rooms, talksPerRoom)
 }
 
 func newBoardAt(t *testing.T, commandSet, rooms, talksPerRoom int) (*board, []*venueRoom) {
@@ -203,6 +203,34 @@ func TestThreeDaysOffline(t *testing.T) {
 func TestDoNotRecordWinsOnBothSides(t *testing.T) {
 	for _, commandSet := range []int{state.CommandSet050, state.CommandSet060} {
 		t.Run(fmt.Sprint("command set ", commandSet), func(t *testing.T) { testDoNotRecordWins(t, commandSet) })
+	}
+}
+
+func TestRemovalsWinConflict(t *testing.T) {
+	b, all := newBoard(t, 1, 6)
+	r, server := all[0], New(b.State, b.State)
+	r.program[1].Speakers, r.program[1].Abstract = "Harbor pilots, Coast guard", "Tides and maps. The guard joins us."
+	r.program[4].Speakers = "Ferry crew"
+	b.save(server, r.ID, r.program)
+	assert.NoError(t, server.Start(b.ctx, &r.Video, r.program[0], Position{}))
+
+	// The board removes words from two talks, adds words to a third, and removes the last two.
+	onBoard := slices.Clone(r.program[:4])
+	onBoard[1].Speakers, onBoard[1].Abstract = "Harbor pilots", "Tides and maps."
+	onBoard[2].Title = "Renamed"
+	onBoard[3].Speakers = "Lock keepers"
+	b.save(b.talks, r.ID, onBoard)
+	r.program[1].Speakers = "Divers, " + r.program[1].Speakers
+	r.program[4].DoNotRecord = true
+	b.save(server, r.ID, r.program)
+
+	b.reconnect()
+	want := slices.Clone(r.program[:5])
+	want[1].Speakers, want[1].Abstract = "Divers, Harbor pilots", "Tides and maps."
+	want[2].Title = untitled
+	want[4].Speakers, want[4].Abstract = "", ""
+	if got := b.program(server, r.ID).Talks; !slices.Equal(got, want) {
+		t.Errorf("the program is %+v, want %+v", got, want)
 	}
 }
 

@@ -9,11 +9,11 @@ import (
 	"shoal/internal/catalog"
 )
 
-// RegisterRefusals adds the tables and the commands for an event's refusals and marked breaks.
-// Register must be called first.
+// RegisterRefusals adds the tables and the commands for an event's refusals and marked breaks, and
+// the other commands of the same release. Register must be called first.
 func RegisterRefusals(reg *state.Registry) {
 	reg.AddSchema(state.Schema{Package: "talks_refusals", Steps: []string{refusalTables + leftMarkTables + breakTables}})
-	reg.AddSince(state.CommandSet070, changeRefusals{}, setBreaks{})
+	reg.AddSince(state.CommandSet070, changeRefusals{}, setBreaks{}, editProgramV2{})
 }
 
 // EventSpan is how far apart two talks of one event can be. A refusal says nothing about the

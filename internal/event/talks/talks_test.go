@@ -4,6 +4,7 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -33,6 +34,7 @@ func TestCorpus(t *testing.T) {
 		fsmtest.Script{Name: "talks-2", Run: latePresses},
 		fsmtest.Script{Name: "abstracts-1", Run: saveAbstract},
 		fsmtest.Script{Name: "edits-1", Run: saveAbstract},
+		fsmtest.Script{Name: "edits-2", Run: applyQueuedEdit},
 		fsmtest.Script{Name: "refusals-1", Run: changeDoubts},
 		fsmtest.Script{Name: "breaks-1", Run: markBreaks},
 	)
@@ -44,6 +46,24 @@ func saveAbstract(t *testing.T, db *fsmtest.State) {
 	assert.NoError(t, New(db, db).Save(t.Context(), 1, 1, h.program))
 	if got := h.get().Talks[0]; got != h.program[0] {
 		t.Errorf("stored %+v, want %+v", got, h.program[0])
+	}
+}
+
+func applyQueuedEdit(t *testing.T, db *fsmtest.State) {
+	h := newHall(t, db)
+	h.program[0].Title = "Renamed"
+	edit := editProgram{Stream: 1, Order: []string{"a", "secret"}, Changed: h.program[:1]}
+	queued, err := state.Get(t.Context(), db, func(q state.Querier) (_ state.Command, err error) {
+		edit.Base, err = readDigest(t.Context(), q, edit.Stream)
+		if err != nil {
+			return nil, err
+		}
+		return edit.Queued(q)
+	})
+	assert.NoError(t, err)
+	h.apply(queued)
+	if got := h.get().Talks; !slices.Equal(got, h.program[:2]) {
+		t.Errorf("stored %+v, want %+v", got, h.program[:2])
 	}
 }
 
