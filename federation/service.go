@@ -115,6 +115,9 @@ type Options struct {
 	MP3Size func(*catalog.Video) int64
 	// PodcastExclusions returns the IDs of the videos to leave out of a channel's podcast feed.
 	PodcastExclusions func(ctx context.Context, channel int64) ([]int64, error)
+	// Icon and Accent become the Service's fields of those names. They may be nil.
+	Icon   func(context.Context) string
+	Accent func() (color.RGBA, bool)
 
 	// NewEdge creates the server for mirrored videos, which is mounted at EdgePrefix.
 	NewEdge    func(*fetch.Client, *mirrors.Mirrors) (Edge, error)
@@ -168,6 +171,8 @@ type Service struct {
 // New builds a Service. The caller must call Run, and call Close after Run has returned.
 func New(ctx context.Context, o Options) (*Service, error) {
 	s := &Service{
+		Icon:          o.Icon,
+		Accent:        o.Accent,
 		o:             o,
 		comments:      comments.New(o.State, o.State),
 		moderation:    moderation.New(o.State, o.State),

@@ -6,6 +6,7 @@
 package limit
 
 import (
+	"cmp"
 	"errors"
 	"log/slog"
 	"net"
@@ -56,8 +57,19 @@ type Limiter struct {
 // New returns a Limiter that opens sessions with open. It registers the protocol's metrics on reg,
 // which may be nil, so a node can have only one Limiter per protocol name.
 func New(protocol string, cfg Config, open ingest.Open, log *slog.Logger, reg prometheus.Registerer) *Limiter {
+	return NewWith(protocol, cfg, open, log, reg, Options{})
+}
+
+// Options holds the optional dependencies of a Limiter.
+type Options struct {
+	// Mistakes, if set, records wrong keys and URLs. Several protocols can share it.
+	Mistakes *Mistakes
+}
+
+// NewWith is like New, with options.
+func NewWith(protocol string, cfg Config, open ingest.Open, log *slog.Logger, reg prometheus.Registerer, o Options) *Limiter {
 	return &Limiter{
-		Metrics: NewMetrics(protocol, reg), Mistakes: new(Mistakes), protocol: protocol, cfg: cfg, open: open,
+		Metrics: NewMetrics(protocol, reg), Mistakes: cmp.Or(o.Mistakes, new(Mistakes)), protocol: protocol, cfg: cfg, open: open,
 		log: log.With("protocol", protocol), logRate: rate.NewLimiter(1, logBurst),
 		wrongGuesses: keyed.NewLimiter[netip.Prefix](wrongKeyBurst, wrongKeyInterval, maxThrottledNetworks),
 	}

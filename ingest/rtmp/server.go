@@ -40,8 +40,21 @@ type Server struct {
 
 // New returns a server. cfg must be valid. Metrics are registered on reg, which may be nil.
 func New(cfg Config, open Open, log *slog.Logger, reg prometheus.Registerer) *Server {
-	l := limit.New("rtmp", cfg, open, log, reg)
+	return NewWith(cfg, open, log, reg, Options{})
+}
+
+// Options holds the optional dependencies of a Server.
+type Options struct {
+	Converter *convert.Converter // see Server.Converter
+	Mistakes  *limit.Mistakes    // records wrong keys and URLs
+}
+
+// NewWith is like New, with options.
+func NewWith(cfg Config, open Open, log *slog.Logger, reg prometheus.Registerer, o Options) *Server {
+	l := limit.NewWith("rtmp", cfg, open, log, reg, limit.Options{Mistakes: o.Mistakes})
 	s := &Server{
+		Converter: o.Converter,
+
 		cfg: cfg, log: log, limiter: l, metrics: l.Metrics, backend: newBackend(log),
 		packets: map[guard.Kind]prometheus.Counter{
 			guard.Audio: l.Metrics.Packets.WithLabelValues("audio"),

@@ -15,15 +15,19 @@ import (
 	"shoal/internal/media"
 )
 
-// attachCalendar lets streams go live and end by themselves.
-func (n *streams) attachCalendar(ctx context.Context) (err error) {
-	n.calendarClock = calendar.OpenClock(calendar.ClockOptions{
+// openCalendarClock returns the clock that knows whether its time can be trusted.
+func (n *core) openCalendarClock() *calendar.Clock {
+	return calendar.OpenClock(calendar.ClockOptions{
 		Now:       n.clock.Now,
 		IsCorrect: n.isClockCorrect,
 		Boot:      n.machineBoot,
 		File:      filepath.Join(n.cfg.Data, "clock-confirmed.json"),
 		Log:       n.log,
 	})
+}
+
+// attachCalendar lets streams go live and end by themselves.
+func (n *streams) attachCalendar(ctx context.Context) (err error) {
 	n.calendar, err = calendar.New(ctx, calendar.Options{
 		Settings: n.settings,
 		Catalog:  n.offline,
@@ -84,4 +88,10 @@ func (n *core) machineBoot() calendar.Boot {
 func (n *streams) clockSet() {
 	n.dates.NotifyClockSet()
 	n.calendarClock.Confirm()
+}
+
+// isClockConfirmed implements register.Options.IsClockConfirmed.
+func (n *streams) isClockConfirmed() bool {
+	_, isConfirmed := n.calendarClock.Read()
+	return isConfirmed
 }

@@ -38,14 +38,12 @@ type core struct {
 	restart chan struct{}  // signals that the node must restart
 	helper  *helper.Client // nil unless this is an appliance
 
-	networkFailures func() string // why network settings were left out of this run, one per line
+	networkState
 
 	mux           recordingMux
-	apiRoutes     []api.Routes      // for the REST API
-	endpoints     []rest.Endpoint   // the connection details that the studio shows
-	addrs         listen.Addresses  // by listener name
-	previousPorts map[string]uint16 // before the restart, by listener name
-	urlOnTrial    bool              // the new public URL reverts unless an admin confirms it
+	apiRoutes     []api.Routes     // for the REST API
+	endpoints     []rest.Endpoint  // the connection details that the studio shows
+	addrs         listen.Addresses // by listener name
 	tcpListeners  map[string]*listen.TCP
 	listenMetrics *listen.Metrics
 	servers       []actor // in start order
@@ -56,12 +54,19 @@ type core struct {
 	spareLine atomic.Bool // the appliance uses its spare Internet line
 }
 
-func newCore(cfg *config.Config, o Options) *core {
+// networkState is what a node's earlier runs and its network settings pass to the next start.
+type networkState struct {
+	previousPorts   map[string]uint16 // before the restart, by listener name
+	urlOnTrial      bool              // the new public URL reverts unless an admin confirms it
+	networkFailures func() string     // why network settings were left out of this run, one per line
+}
+
+func newCore(cfg *config.Config, o Options, network networkState) *core {
 	metrics := obs.NewRegistry(o.Version)
 	n := &core{
 		cfg: cfg, opts: o, log: o.Log, metrics: metrics, health: obs.NewHealth(), started: time.Now(), bootID: rand.Text(),
 		clock: &clock.Clock{Wall: o.Now, Synchronized: board.ClockSynchronized}, restart: make(chan struct{}, 1),
-		tcpListeners: map[string]*listen.TCP{}, listenMetrics: listen.NewMetrics(metrics),
+		tcpListeners: map[string]*listen.TCP{}, listenMetrics: listen.NewMetrics(metrics), networkState: network,
 	}
 	if socket := cfg.Appliance.Helper; socket != "" {
 		n.helper = helper.NewClient(socket)

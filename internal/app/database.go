@@ -94,7 +94,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	n.onClose(n.offline.Close)
 	n.agent.Handle(offline.CopyService, n.queue.ServeCopy)
 	n.cluster, n.catalog = db, n.offline.Catalog
-	n.stores = newStores(db, n.queue, n.offline)
+	n.stores = newStores(db, n.queue, n.offline, n.log)
 	n.recuts = trim.OpenRecuts(filepath.Join(n.cfg.Data, "cluster", "edits.json"), n.log)
 	n.review = grants.NewReview(&n.later.grants)
 	n.auth = auth.New(auth.Options{
@@ -127,6 +127,7 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	if len(db.Servers()) > 1 { // the stored state may be empty or stale
 		earliest = db.Now()
 	}
+	// The leader corrects the dates, so the watcher works on committed state.
 	n.dates = redate.New(db, n.clock, earliest, n.log)
 	return n, nil
 }

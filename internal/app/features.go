@@ -17,7 +17,6 @@ import (
 	"shoal/internal/admin/streammon"
 	"shoal/internal/catalog/tracks"
 	"shoal/internal/event/crew"
-	"shoal/internal/event/program"
 	"shoal/internal/event/rooms"
 	"shoal/internal/live/breaks"
 	"shoal/internal/live/capacity"
@@ -36,11 +35,10 @@ import (
 // services that later steps need.
 type features struct {
 	*outputs
-	capture  *capture.Service
-	station  *station.Service
-	monitor  *streammon.Monitor
-	alerts   *alerts.Monitor
-	programs *program.Routes
+	capture *capture.Service
+	station *station.Service
+	monitor *streammon.Monitor
+	alerts  *alerts.Monitor
 }
 
 // newFeatures registers the jobs and routes of the features that have no server of their own.
@@ -88,8 +86,7 @@ func newFeatures(o *outputs) *features {
 	n.attachDelay()
 	n.attachLanguages()
 	n.attachSpeechChecks()
-	n.programs = n.attachTalks()
-	n.later.programs.Bind(n.programs)
+	n.attachTalks()
 	n.attachAutomation()
 	sender := &webhooks.Sender{
 		Store:     n.webhooks,

@@ -29,8 +29,10 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 		IsMP3:             downloads.IsMP3,
 		PodcastExclusions: n.stations.ReplaysBetweenShows,
 		SafetyDelay:       func(uuid string) time.Duration { return n.delays.InEffect(media.LiveID(uuid)) },
+		Icon:              n.brand.Icon,
+		Accent:            n.brand.Accent,
 		Zones:             n.calendar,
-		FinishedUntil:     n.later.programFinishedUntil,
+		FinishedUntil:     n.programs.FinishedUntil,
 		ListedSegments:    n.listedSegments,
 		Log:               n.log, Metrics: n.metrics,
 	}
@@ -49,12 +51,7 @@ func (n *services) newFederation(ctx context.Context) (_ *federation.Service, er
 	if err != nil {
 		return nil, err
 	}
-	service, err := federation.New(ctx, o)
-	if err != nil {
-		return nil, err
-	}
-	service.Icon, service.Accent = n.brand.Icon, n.brand.Accent
-	return service, nil
+	return federation.New(ctx, o)
 }
 
 // newEdge returns the cache that serves the remote videos that this instance mirrors.

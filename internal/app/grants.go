@@ -90,7 +90,7 @@ func (n *services) grantKinds() []*grants.Kind {
 		cdn.Grants,
 		search.Grants,
 		pool.Grants,
-		publishing.Grants(restream.NewAccounts(n.settings)),
+		publishing.Grants(n.restreamAccounts),
 		n.hallCheck.Grants(),
 		apitokens.Grants,
 		crew.Grants(n.cluster.Now),

@@ -11,7 +11,6 @@ import (
 	"shoal/internal/event/calendar"
 	"shoal/internal/event/languages"
 	"shoal/internal/event/livecaptions"
-	"shoal/internal/event/program"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/delay"
 	"shoal/internal/live/titles"
@@ -44,7 +43,6 @@ type laterParts struct {
 
 	grants   late.Ref[*grants.Registry] // for the review
 	services late.Ref[*services]        // for the recovery of recordings, the status board and rollouts
-	programs late.Ref[*program.Routes]  // for federation
 	mesh     late.Ref[*mesh.Server]     // for admission
 	tracker  late.Ref[*socket.Server]   // for admission
 	outputs  late.Ref[*outputs]         // for the status board and the deletion of recordings
@@ -92,15 +90,7 @@ func (l *laterParts) languageAccessRules(ctx context.Context, id media.LiveID) (
 	return l.languages.Get().AccessRules(ctx, id)
 }
 
-// isClockConfirmed implements register.Options.IsClockConfirmed.
-func (l *laterParts) isClockConfirmed() bool { return l.calendar.Get().IsClockConfirmed() }
-
 // replayZone implements register.Options.Zone.
 func (l *laterParts) replayZone(ctx context.Context, id media.LiveID) (*time.Location, error) {
 	return l.calendar.Get().ReplayZone(ctx, id)
-}
-
-// programFinishedUntil implements federation.Options.FinishedUntil.
-func (l *laterParts) programFinishedUntil(ctx context.Context, stream int64) (time.Time, error) {
-	return l.programs.Get().FinishedUntil(ctx, stream)
 }

@@ -17,7 +17,7 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) *netconfig.Service 
 	node := netconfig.Node{
 		ID: n.agent.ID(), BootID: n.bootID, Config: n.cfg, Port: n.port, Streams: n.runningStreams, Restart: n.requestRestart,
 		FederationSuspended: n.federation.Suspended(), OnConfirmed: n.federation.ConfirmDomain, WasReached: n.internet.WasReached,
-		Open: n.openListener,
+		Open: n.openListener, LockedBy: n.restartLockedBy(),
 		Domain: func(ctx context.Context) (string, error) {
 			host, _, err := n.follows.Domain(ctx)
 			return host, err
@@ -30,7 +30,6 @@ func (n *site) attachNetworkSettings(store *netconfig.Store) *netconfig.Service 
 	if n.acme != nil {
 		node.Certificate = n.acme.Diagnose
 	}
-	node.LockedBy = n.networkLockedBy()
 	service := netconfig.NewService(store, node)
 	n.mount(service)
 	n.mount(n.internet)
@@ -85,8 +84,8 @@ func (n *core) webListeners(cfg *config.Config) rest.Listeners {
 	return rest.Listeners{HTTP: n.addrPort("http"), HTTPS: n.addrPort("https"), LocalCA: cfg.TLS.LocalCA}
 }
 
-// networkLockedBy names what locks all network settings, or returns "".
-func (n *core) networkLockedBy() string {
+// restartLockedBy names what locks all settings that need a restart, or returns "".
+func (n *core) restartLockedBy() string {
 	if n.opts.Demo != nil { // a demo does not restart
 		return "shoal demo"
 	}
@@ -105,7 +104,7 @@ func (n *identity) newInternet() *internet.Service {
 		WebRTC:     n.webrtc,
 		ACME:       n.acme,
 		NewManager: n.newACMEManager,
-		LockedBy:   n.networkLockedBy(),
+		LockedBy:   n.restartLockedBy(),
 	}
 	if !n.hasOwnDomain {
 		node.InheritedURL = n.cfg.PublicURL

@@ -115,9 +115,11 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 	settings, ports := netconfig.Open(cfg, o.Log), listen.TakePorts(cfg.Data)
 	// If the network settings keep the node from starting, try again without the faulty settings.
 	for {
-		core := newCore(settings.Config(), o)
-		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
-		core.networkFailures = settings.Failures
+		core := newCore(settings.Config(), o, networkState{
+			previousPorts:   maps.Clone(ports),
+			urlOnTrial:      settings.URLOnTrial(),
+			networkFailures: settings.Failures,
+		})
 		node, err := build(ctx, core, settings)
 		if err == nil {
 			// Closers run in reverse order, so the data directory is unlocked last.

@@ -45,9 +45,7 @@ func closeBroadcastsOnStop(n *site) error {
 
 // limiter returns n.publish wrapped in a protocol's connection limits and metrics.
 func (n *features) limiter(protocol string) *limit.Limiter {
-	l := limit.New(protocol, n.cfg.Ingest, n.publish, n.log, n.metrics)
-	l.Mistakes = &n.mistakes
-	return l
+	return limit.NewWith(protocol, n.cfg.Ingest, n.publish, n.log, n.metrics, limit.Options{Mistakes: &n.mistakes})
 }
 
 // advertise lists a protocol's connection details on the studio page, where users set up their

@@ -8,7 +8,6 @@ import (
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
-	"shoal/relay/restream"
 )
 
 // attachPublishing copies videos and streams to users' accounts on other servers.
@@ -22,11 +21,11 @@ func (n *features) attachPublishing() {
 		Trims:   n.trims,
 	}
 	queue := publishing.New(publishing.Options{
-		Store:     n.publications(),
+		Store:     n.publishing,
 		Catalog:   n.catalog,
 		Media:     files,
 		Uploads:   n.uploads,
-		Restreams: restream.NewAccounts(n.settings),
+		Restreams: n.restreamAccounts,
 		Uplink:    &uplink.Background{Scheduler: n.uplink, IsLive: n.isAnyStreamLive},
 		Review:    n.review,
 		Log:       n.log,

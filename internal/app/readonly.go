@@ -16,7 +16,7 @@ func awaitWritable(ctx context.Context, cfg *config.Config, o Options) error {
 		return nil
 	}
 	o.Log.Error("data directory is read-only; serving a page until it is writable", "data", cfg.Data)
-	n := newCore(netconfig.ConfirmedConfig(cfg), o)
+	n := newCore(netconfig.ConfirmedConfig(cfg), o, networkState{})
 	defer n.Close()
 	handler, err := startup.ReadOnlyHandler(n.health.HandleAlive, n.log)
 	if err != nil {

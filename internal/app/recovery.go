@@ -40,7 +40,7 @@ func NewRecovery(ctx context.Context, cfg *config.Config, o Options, cause *dama
 	if err != nil {
 		return nil, err
 	}
-	n := &Recovery{core: newCore(netconfig.ConfirmedConfig(cfg), o), Code: rand.Text()}
+	n := &Recovery{core: newCore(netconfig.ConfirmedConfig(cfg), o, networkState{}), Code: rand.Text()}
 	n.onClose(unlock)
 	defer func() {
 		if err != nil {

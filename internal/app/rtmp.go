@@ -24,9 +24,7 @@ func listenRTMP(ctx context.Context, n *core) (attachFunc, error) {
 		}
 	}
 	return func(n *site) error {
-		server := rtmp.New(n.cfg.Ingest, n.publish, n.log, n.metrics)
-		server.Converter = n.converter
-		server.ReportMistakes(&n.mistakes)
+		server := rtmp.NewWith(n.cfg.Ingest, n.publish, n.log, n.metrics, rtmp.Options{Converter: n.converter, Mistakes: &n.mistakes})
 		n.serve(actor{"rtmp", func() error { return server.Serve(listener) }, server.Shutdown})
 		if secure != nil {
 			n.advertise("rtmps", "rtmps", rest.Field{Name: "server", Value: "rtmps://{addr}/live"}, rest.Field{Name: "key", Value: "{key}"})

@@ -6,7 +6,6 @@ import (
 
 	"shoal/cluster/members"
 	"shoal/federation/assets"
-	"shoal/federation/moderation"
 	"shoal/federation/search"
 	"shoal/federation/search/crawl"
 	"shoal/internal/network/fetch"
@@ -32,8 +31,7 @@ func (n *services) newSearchIndex() (searchIndex, error) {
 	n.onClose(client.Close)
 	service := search.New(search.Options{
 		Dir: filepath.Join(n.cfg.Data, "search"), Settings: n.siteConfig, Client: client,
-		// Committed state, as in the federation, which has its own moderation store.
-		Blocks:  moderation.New(n.cluster, n.cluster).InstanceBlocks,
+		Blocks:  n.committedModeration.InstanceBlocks,
 		HasRoom: func() bool { return search.HasRoom(n.store.Disk()) },
 		Self:    n.agent.ID(), Nodes: n.searchNodes, Open: n.agent.Open, Log: n.log,
 	})

@@ -34,57 +34,20 @@ func newSite(n *features) (*site, error) {
 	if err != nil {
 		return nil, err
 	}
-	content := web.Catalog{Catalog: n.catalog}
-	pages, err := web.New(content, n.log)
+	previews := n.newPreviews(api)
+	pages, err := n.newPages(api, previews)
 	if err != nil {
 		return nil, err
 	}
-	pages.AllowMediaFrom(nodeURLs(n.statusBoard))
-	pages.AllowServers(n.attachCDN())
-	if n.webtransport != nil {
-		pages.AllowWebTransport(n.webtransport.Origin)
-	}
-	pages.UseAPI(api, n.catalog.Index, api.Origin)
-	pages.UsePush(n.pushPath)
-	pages.UseHall(n.hall)
-	pages.UseSections(n.listings.Sections)
-	pages.AllowRemoteMedia(content.RemoteMediaURLs)
-	pages.AddStylesheets(func(r *http.Request) []string {
-		if !web.AllowsTheme(r.URL.Path) {
-			return nil
-		}
-		return n.plugins.Stylesheets(r.Context())
-	})
 	n.mux.Handle(plugins.FilePattern, http.HandlerFunc(n.plugins.ServeFile))
-
 	n.mount(shortlinks.Routes{Store: n.shortLinks})
 	n.mux.Handle(shortlinks.Pattern, n.shortLinks.Handler(n.redirectToHTTPS(pages)))
-
 	n.mount(branding.LogoRoutes{Source: n.brand})
 	n.mount(branding.AppearanceRoutes(n.catalog))
 	n.mux.Handle("GET "+branding.Prefix, n.brand)
-	pages.UseBrand(content.Brand(n.brand), api.Origin)
-
-	previews := cards.New(n.catalog, n.avatars, api.Origin)
-	previews.UseShortLinks(n.shortLinks)
-	previews.DescribePlaylists(n.playlists, n.catalog)
-	pages.UsePlaylistVideos(n.playlists.SharedVideos)
-	describeVideo := cacheMetadata(previews.Video, n.catalog, api)
-	pages.UseMetadata(func(r *http.Request, kind web.Kind, ref string) string {
-		switch kind {
-		case web.Video:
-			return describeVideo(r, ref)
-		case web.Playlist:
-			return previews.Playlist(r, ref)
-		case web.Channel:
-			return previews.Channel(r, ref)
-		}
-		return previews.Account(r, ref)
-	})
 	n.mux.Handle(cards.OEmbed, previews)
 	n.mux.Handle("GET "+web.PlaylistEmbedPattern, pages)
 	if demo := n.opts.Demo; demo != nil {
-		pages.ServeDemo()
 		n.mux.Handle(DemoPrefix, demo.Handler)
 	}
 	var root http.Handler = pages
@@ -97,6 +60,65 @@ func newSite(n *features) (*site, error) {
 	s.attachPushState()
 	s.attachSearch(index.Service)
 	return s, nil
+}
+
+// newPreviews builds the link previews.
+func (n *database) newPreviews(api *rest.API) *cards.Cards {
+	previews := cards.New(n.catalog, n.avatars, api.Origin)
+	previews.UseShortLinks(n.shortLinks)
+	previews.DescribePlaylists(n.playlists, n.catalog)
+	return previews
+}
+
+// newPages builds the web UI.
+func (n *features) newPages(api *rest.API, previews *cards.Cards) (*web.Handler, error) {
+	content := web.Catalog{Catalog: n.catalog}
+	o := web.Options{
+		Pages:           content,
+		Log:             n.log,
+		Demo:            n.opts.Demo != nil,
+		Origin:          api.Origin,
+		API:             api,
+		Index:           n.catalog.Index,
+		Hall:            n.hall,
+		PushPath:        n.pushPath,
+		Brand:           content.Brand(n.brand),
+		Stylesheets:     n.themeStylesheets,
+		Sections:        n.listings.Sections,
+		Metadata:        pageMetadata(previews, n.catalog, api),
+		MediaURLs:       nodeURLs(n.statusBoard),
+		ServerURLs:      n.attachCDN(),
+		RemoteMediaURLs: content.RemoteMediaURLs,
+		PlaylistVideos:  n.playlists.SharedVideos,
+	}
+	if n.webtransport != nil {
+		o.WebTransportOrigin = n.webtransport.Origin
+	}
+	return web.New(o)
+}
+
+// themeStylesheets implements web.Options.Stylesheets.
+func (n *database) themeStylesheets(r *http.Request) []string {
+	if !web.AllowsTheme(r.URL.Path) {
+		return nil
+	}
+	return n.plugins.Stylesheets(r.Context())
+}
+
+// pageMetadata returns web.Options.Metadata.
+func pageMetadata(previews *cards.Cards, c *catalog.Catalog, api *rest.API) func(*http.Request, web.Kind, string) string {
+	describeVideo := cacheMetadata(previews.Video, c, api)
+	return func(r *http.Request, kind web.Kind, ref string) string {
+		switch kind {
+		case web.Video:
+			return describeVideo(r, ref)
+		case web.Playlist:
+			return previews.Playlist(r, ref)
+		case web.Channel:
+			return previews.Channel(r, ref)
+		}
+		return previews.Account(r, ref)
+	}
 }
 
 // cacheMetadata keeps the results of describe until the replicated state changes. They must depend

@@ -19,7 +19,6 @@ import (
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/origin"
 	"shoal/internal/storage/publishing"
-	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/sandbox"
@@ -29,17 +28,16 @@ import (
 // storage holds the parts that store, replicate and expire recordings and thumbnails.
 type storage struct {
 	*identity
-	hub             *live.Hub         // the live streams in memory
-	store           *blob.Store       // recordings and thumbnails on this node's disk
-	proxy           *forward.Proxy    // nil on a standalone node
-	uplink          *uplink.Scheduler // orders what is sent to other machines
-	replicas        *replica.Manager
-	retention       *retention.Enforcer
-	replayLanguages *replaylanguages.Store
-	sandbox         *sandbox.Sandbox
-	brand           *branding.Source
-	origins         *origin.Checker  // judges thumbnails, stills and other derived items
-	gallery         *gallery.Gallery // generates thumbnails
+	hub       *live.Hub         // the live streams in memory
+	store     *blob.Store       // recordings and thumbnails on this node's disk
+	proxy     *forward.Proxy    // nil on a standalone node
+	uplink    *uplink.Scheduler // orders what is sent to other machines
+	replicas  *replica.Manager
+	retention *retention.Enforcer
+	sandbox   *sandbox.Sandbox
+	brand     *branding.Source
+	origins   *origin.Checker  // judges thumbnails, stills and other derived items
+	gallery   *gallery.Gallery // generates thumbnails
 
 	bucketLockedBy      string // the flag, variable or file line that sets the bucket, if any
 	hasConfiguredBucket bool   // the bucket was not chosen in the browser
@@ -48,12 +46,13 @@ type storage struct {
 // openStorage opens the store of recordings, and builds the parts that manage its files.
 func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	n := &storage{identity: id, uplink: new(uplink.Scheduler), hub: live.NewHub(id.cfg.Live)}
-	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
+	n.store, err = blob.OpenWith(n.cfg.Data, n.cfg.Storage, n.log, n.metrics, blob.Options{
+		Upgraded:          n.upgradedTo(state.CommandSet070),
+		IsLanguageDeleted: n.replayLanguages.IsDeleted,
+	})
+	if err != nil {
 		return nil, err
 	}
-	n.store.AwaitUpgrade(n.upgradedTo(state.CommandSet070))
-	n.replayLanguages = replaylanguages.NewStore(n.queue, n.queue, n.log)
-	n.store.HideLanguages(n.replayLanguages.IsDeleted)
 	n.serve(untilCanceled("recordings disk", n.store.Run))
 	shows := station.Shows{Store: n.stations, Catalog: n.catalog}
 	o := replica.Options{
@@ -98,17 +97,15 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 }
 
 func (n *storage) newRetention() *retention.Enforcer {
-	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publications()}
-	enforcer := retention.New(keepingCopies, n.stations, n.replicas, retention.Clock{
-		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
-	}, n.log)
-	enforcer.TrackRunning(retention.RunningRecordings{
+	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publishing}
+	running := &retention.RunningRecordings{
 		Catalog: n.catalog, Store: n.store, Talks: n.talks, Trims: n.trims,
 		KeepsAllReplays: func(ctx context.Context, stream string) (bool, error) {
 			return replay.KeepsAll(n.settings, n.later.lives.Get())(ctx, stream)
 		},
-	})
-	return enforcer
+	}
+	ages := retention.Clock{Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json")}
+	return retention.New(keepingCopies, n.stations, n.replicas, running, ages, n.log)
 }
 
 // recordingRecovery configures the job that creates videos for recordings that have none. The job

@@ -1,6 +1,7 @@
 package app
 
 import (
+	"cmp"
 	"context"
 	"slices"
 
@@ -14,15 +15,12 @@ import (
 func (n *site) attachStorageSettings() {
 	bucket := &bucketconfig.Service{
 		Active:   n.cfg.S3,
-		LockedBy: n.bucketLockedBy,
+		LockedBy: cmp.Or(n.restartLockedBy(), n.bucketLockedBy),
 		Store:    n.siteConfig,
 		Catalog:  n.catalog,
 		Replicas: n.replicas,
 		Streams:  n.runningStreams,
 		Restart:  n.requestRestart,
-	}
-	if n.opts.Demo != nil { // a demo does not restart
-		bucket.LockedBy = "shoal demo"
 	}
 	n.mount(bucket)
 	n.serve(task("bucket setting", bucket.Run))

@@ -1,8 +1,11 @@
 package app
 
 import (
+	"log/slog"
+
 	"shoal/cluster"
 	"shoal/federation/follows"
+	"shoal/federation/moderation"
 	"shoal/federation/notices"
 	"shoal/federation/webhooks"
 	"shoal/internal/catalog"
@@ -11,6 +14,7 @@ import (
 	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/playlists"
 	"shoal/internal/catalog/plugins"
+	"shoal/internal/catalog/podcasts"
 	"shoal/internal/catalog/sharing"
 	"shoal/internal/catalog/shortlinks"
 	"shoal/internal/catalog/siteconfig"
@@ -21,7 +25,9 @@ import (
 	"shoal/internal/event/eventname"
 	"shoal/internal/event/talks"
 	"shoal/internal/storage/publishing"
+	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/trim"
+	"shoal/relay/restream"
 )
 
 // stores holds the stores that work on the replicated state. Code that needs one takes it from here, so
@@ -36,6 +42,10 @@ type stores struct {
 	trims      *trim.Store
 	shortLinks *shortlinks.Store
 	publishing *publishing.Store
+	podcasts   *podcasts.Store
+
+	replayLanguages  *replaylanguages.Store
+	restreamAccounts *restream.Accounts // keeps its targets in settings
 
 	// These use committed state, because none of their commands can be queued.
 	siteConfig *siteconfig.Store // instance-wide settings
@@ -53,12 +63,17 @@ type stores struct {
 	// of them federates, and package broadcast keeps its own journal of a language's open broadcasts.
 	committedCatalog  *catalog.Catalog
 	committedSettings *streamconfig.Store
+
+	// The search index reads the blocked instances from committed state, as the federation does. The
+	// federation builds its own stores; see queuedWrites.
+	committedModeration *moderation.Moderation
 }
 
-func newStores(committed *cluster.Node, queue *offline.Queue, withQueue *offline.Store) stores {
+func newStores(committed *cluster.Node, queue *offline.Queue, withQueue *offline.Store, log *slog.Logger) stores {
+	settings := streamconfig.New(queue, queue, streamSettings()...)
 	siteConfig := siteconfig.New(committed, committed, siteSettings()...)
 	return stores{
-		settings:   streamconfig.New(queue, queue, streamSettings()...),
+		settings:   settings,
 		stations:   stations.New(queue, queue),
 		talks:      talks.New(queue, queue),
 		eventNames: eventname.New(queue, queue),
@@ -66,6 +81,10 @@ func newStores(committed *cluster.Node, queue *offline.Queue, withQueue *offline
 		trims:      trim.NewStore(queue, queue),
 		shortLinks: shortlinks.New(queue, queue),
 		publishing: publishing.NewStore(queue, queue),
+		podcasts:   podcasts.New(queue, queue),
+
+		replayLanguages:  replaylanguages.NewStore(queue, queue, log),
+		restreamAccounts: restream.NewAccounts(settings),
 
 		siteConfig: siteConfig,
 		sharing:    sharing.New(withQueue.Catalog, siteConfig),
@@ -80,8 +99,7 @@ func newStores(committed *cluster.Node, queue *offline.Queue, withQueue *offline
 
 		committedCatalog:  catalog.New(committed, committed),
 		committedSettings: streamconfig.New(committed, committed, streamSettings()...),
+
+		committedModeration: moderation.New(committed, committed),
 	}
 }
-
-// publications returns the store of the copies on users' accounts elsewhere.
-func (s *stores) publications() *publishing.Store { return s.publishing }

@@ -21,6 +21,7 @@ import (
 	"shoal/internal/event/calendar"
 	"shoal/internal/event/languages"
 	"shoal/internal/event/livecaptions"
+	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 	"shoal/internal/live/audience"
 	"shoal/internal/live/breaks"
@@ -67,6 +68,7 @@ type streams struct {
 	register        *register.Register // persists streams and broadcasts
 	talkHolds       *talks.Holds
 	talkStarter     *talks.Starter
+	programs        *program.Routes
 	legacyTalks     *legacytalks.Service
 	recorder        replay.Recorder
 	relay           *peer.Relay        // nil on a standalone node
@@ -92,7 +94,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		return nil, err
 	}
 	n := &streams{
-		storage: s, library: s.newLibrary(),
+		storage: s, library: s.newLibrary(), calendarClock: s.openCalendarClock(),
 		converter: convert.New(s.sandbox), encoders: ffmpeg.NewEncoders(s.sandbox, s.log),
 	}
 	n.checks = health.NewMonitor(n.agent, n.library, web.ProblemTexts("en"))
@@ -120,6 +122,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.attachCaptions()
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.talks, Lives: n.lives, Holds: n.talkHolds})
+	n.programs = n.newPrograms()
 	// In a cluster, outputs find streams through the relay, which can pull them from other nodes.
 	var playable relay.Lives = n.hub
 	if n.relay != nil {
@@ -177,14 +180,9 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	return n, nil
 }
 
-// newLibrary returns the library, in which the outputs look up videos and their access rules. The
-// hooks for interpreters' audio (Attached) and for delayed streams (Delays) are set as fields,
-// which are part of the released API of lookup.Gate.
+// newLibrary returns the library, in which the outputs look up videos and their access rules.
 func (n *database) newLibrary() *library.Library {
-	lib := library.New(n.catalog, n.auth, n.log)
-	lib.Attached = n.later.languageAccessRules
-	lib.Delays = n.later.playsDelayed
-	return lib
+	return library.NewWith(n.catalog, n.auth, n.log, library.Options{Attached: n.later.languageAccessRules, Delays: n.later.playsDelayed})
 }
 
 // buildAdmission builds the parts that count viewers and decide whether there is room for more.
@@ -228,7 +226,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.later.titles.Bind(n.titles)
 	reg := register.New(n.catalog, n.replicas, register.Options{
 		Now: n.cluster.Now, Presenter: n.stations.Login, Shows: shows, OnReplay: n.replaySaved,
-		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone, IsClockConfirmed: n.later.isClockConfirmed,
+		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone, IsClockConfirmed: n.isClockConfirmed,
 	})
 	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}

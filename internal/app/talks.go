@@ -12,20 +12,23 @@ import (
 	"shoal/internal/storage/legacytalks"
 )
 
-// attachTalks serves the programs of conference rooms.
-func (n *streams) attachTalks() *program.Routes {
-	routes := program.NewRoutes(program.Options{
+// newPrograms builds the programs of conference rooms.
+func (n *streams) newPrograms() *program.Routes {
+	return program.NewRoutes(program.Options{
 		Store: n.talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
 		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal, Clock: n.calendarClock.Read, ClusterTime: n.cluster.Now,
 		OnAir: func(id media.LiveID) (bool, bool) { return n.isOnAir(id), n.lives.IsPaused(id) },
 		Names: n.eventNames,
 	})
-	n.mount(routes)
+}
+
+// attachTalks serves the programs, and runs the work that follows talks.
+func (n *streams) attachTalks() {
+	n.mount(n.programs)
 	n.mount(eventname.Routes{Store: n.eventNames})
 	n.serve(task("unrecorded talks", n.talkStarter.Run))
 	n.serve(task("postponed talks", n.legacyTalks.ReleaseHeld))
 	n.serve(task("talks during an upgrade", n.legacyTalks.RecordDuringUpgrade))
-	return routes
 }
 
 func (n *streams) newLegacyTalks() *legacytalks.Service {

@@ -45,6 +45,7 @@ func (n *services) attachUpdates() {
 }
 
 func (n *services) newRollouts() *rollout.Service {
+	// All nodes must agree on whose turn it is, so rollouts work on committed state.
 	return rollout.New(rollout.Options{
 		Self: n.agent.ID(), Helper: n.helper, URL: n.cfg.Appliance.UpdateURL, State: n.cluster,
 		Members: n.rolloutMembers, Alive: n.agent.Alive, CheckReady: n.agent.CheckReady,

@@ -42,7 +42,7 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 	if o.UseDataDir {
 		cfg = netconfig.ConfirmedConfig(cfg) // keep serving the page at the node's former address
 	}
-	n := &Relay{newCore(cfg, Options{Version: o.Version, Log: o.Log})}
+	n := &Relay{newCore(cfg, Options{Version: o.Version, Log: o.Log}, networkState{})}
 	defer func() {
 		if err != nil {
 			n.Close()

@@ -4,7 +4,6 @@ import (
 	"slices"
 
 	"shoal/internal/catalog/branding"
-	"shoal/internal/catalog/podcasts"
 	"shoal/internal/catalog/withdrawals"
 )
 
@@ -14,7 +13,7 @@ func (n *services) withdrawalKinds() withdrawals.Registry {
 		withdrawals.OfCatalog(n.queue, n.queue),
 		withdrawals.OfStreamSettings(n.settings),
 		withdrawals.OfSiteSettings(n.siteConfig),
-		podcasts.New(n.queue, n.queue).Withdrawals(),
+		n.podcasts.Withdrawals(),
 		n.talks.Withdrawals(),
 		n.federation.Withdrawals(),
 		[]withdrawals.Kind{
@@ -24,7 +23,7 @@ func (n *services) withdrawalKinds() withdrawals.Registry {
 			n.plugins.Withdrawals(),
 			n.replayLanguages.Withdrawals(),
 			n.shortLinks.Withdrawals(),
-			n.publications().Withdrawals(),
+			n.publishing.Withdrawals(),
 		},
 	)
 }

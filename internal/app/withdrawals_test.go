@@ -83,7 +83,7 @@ func (n *Node) CheckWithdrawalsSurvive(t *testing.T) {
 
 // FreeReplay deletes a replay as a storage limit does.
 func (n *Node) FreeReplay(ctx context.Context, video string) error {
-	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publications()}
+	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publishing}
 	return keepingCopies.DropRecording(ctx, video, "the disk was nearly full")
 }
 

@@ -2,7 +2,6 @@ package web
 
 import (
 	"bytes"
-	"context"
 	"crypto/sha256"
 	"encoding/base64"
 	"encoding/json"
@@ -10,11 +9,6 @@ import (
 
 // bootTag starts ui/boot.ts, which is every page's only inline script.
 const bootTag = `<script id="boot"`
-
-// UsePush lets a player's page open its media connection while its scripts load. The function
-// returns the path of a video's moq-lite endpoint, or "" unless anyone who knows ref may watch it
-// now. Call UsePush before the first request.
-func (h *Handler) UsePush(path func(ctx context.Context, ref string) string) { h.pushPath = path }
 
 // mayPreload reports whether a page may request media before its scripts have loaded. The status
 // argument is the stream's playback details (shape.Live). The early request uses up a place for a

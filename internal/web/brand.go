@@ -2,7 +2,6 @@ package web
 
 import (
 	"bytes"
-	"context"
 	"fmt"
 	"html"
 	"net/http"
@@ -27,17 +26,6 @@ type Brand struct {
 	FrontPage string
 }
 
-// UseBrand sets the function that returns the brand for each page. It must be called before the
-// first request. The origin function returns the instance's URL, which link previews need.
-func (h *Handler) UseBrand(brand func(context.Context) Brand, origin func(*http.Request) (string, error)) {
-	h.brand, h.origin = brand, origin
-}
-
-// AddStylesheets adds stylesheets to every page, after the UI's own and before Brand.Stylesheet. It
-// must be called before the first request. The function must return paths on this origin, and must
-// not do I/O.
-func (h *Handler) AddStylesheets(paths func(*http.Request) []string) { h.stylesheets = paths }
-
 // customization is everything that makes a response differ from the static page that the UI build
 // produced.
 type customization struct {
@@ -53,15 +41,15 @@ type customization struct {
 
 func (h *Handler) customize(r *http.Request, head string) customization {
 	c := customization{head: head, sections: h.sectionsFor(r)}
-	if h.brand != nil {
-		c.Brand = h.brand(r.Context())
+	if h.opts.Brand != nil {
+		c.Brand = h.opts.Brand(r.Context())
 	}
 	if c.Logo != "" {
-		c.origin, _ = h.origin(r) // if the origin is unknown, link previews have no image
+		c.origin, _ = h.opts.Origin(r) // if the origin is unknown, link previews have no image
 	}
 	var paths []string
-	if h.stylesheets != nil {
-		paths = append(paths, h.stylesheets(r)...)
+	if h.opts.Stylesheets != nil {
+		paths = append(paths, h.opts.Stylesheets(r)...)
 	}
 	for _, path := range append(paths, c.Stylesheet) {
 		if path != "" {
@@ -73,8 +61,8 @@ func (h *Handler) customize(r *http.Request, head string) customization {
 
 // home serves the front page.
 func (h *Handler) home(w http.ResponseWriter, r *http.Request) {
-	if h.brand != nil {
-		if path := h.brand(r.Context()).FrontPage; path != "" {
+	if h.opts.Brand != nil {
+		if path := h.opts.Brand(r.Context()).FrontPage; path != "" {
 			w.Header().Set("Cache-Control", "no-store")
 			http.Redirect(w, r, path, http.StatusFound)
 			return

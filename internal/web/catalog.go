@@ -46,7 +46,7 @@ func (c Catalog) JoinedInto(ctx context.Context, ref string) string {
 	return catalog.ShortUUID(v.UUID)
 }
 
-// Brand returns a function for Handler.UseBrand that reads the instance's branding from source.
+// Brand returns a function for Options.Brand that reads the instance's branding from source.
 func (c Catalog) Brand(source *branding.Source) func(context.Context) Brand {
 	return func(ctx context.Context) Brand {
 		b := source.Brand(ctx)

@@ -6,14 +6,6 @@ import (
 	"net/http"
 )
 
-// UseMetadata sets the function that supplies a page's metadata for clients that run no scripts.
-// The function returns HTML elements for the page's head, title first, or "" to keep the default.
-// It must escape user content. It is called for every request of such a page, so it must be cheap.
-// Call UseMetadata before the first request.
-func (h *Handler) UseMetadata(head func(r *http.Request, kind Kind, ref string) string) {
-	h.describeHead = head
-}
-
 // sendCustomized sends a page with the customization c. The state argument, unless it is nil, is an
 // HTML element with API replies for this visitor (see stateSource), which is added to the page.
 func (h *Handler) sendCustomized(w http.ResponseWriter, r *http.Request, f *file, c customization, state []byte, status int) {

@@ -1,7 +1,6 @@
 package web
 
 import (
-	"context"
 	"net/http"
 	"net/url"
 	"slices"
@@ -32,34 +31,13 @@ func (h *Handler) contentSecurityPolicy(origins []string, sockets ...string) str
 	return strings.Join(rules, "; ")
 }
 
-// AllowMediaFrom lets players load media from the nodes at the returned URLs, such as
-// "https://node2.example.org:8443". Invalid URLs are ignored. The function is called for every
-// response and must not do I/O. Call AllowMediaFrom before the first request.
-func (h *Handler) AllowMediaFrom(urls func() []string) { h.mediaOrigins = urls }
-
-// AllowServers lets a page's player connect to other nodes over any transport. The function returns
-// those nodes' URLs for the page's request. It must be called before the first request.
-func (h *Handler) AllowServers(urls func(*http.Request) []string) { h.servers = urls }
-
-// AllowRemoteMedia lets the pages that play a remote video, and no others, load media from the
-// origins of the returned URLs. The function must return no URLs for a local video. It is called
-// for every request of such a page, so it must be cheap. Call AllowRemoteMedia before the first
-// request.
-func (h *Handler) AllowRemoteMedia(urls func(ctx context.Context, ref string) []string) {
-	h.remoteOrigins = urls
-}
-
-// AllowWebTransport lets pages connect to the origin that the function returns for the page's
-// request. An empty result allows nothing. It must be called before the first request.
-func (h *Handler) AllowWebTransport(origin func(*http.Request) string) { h.webTransport = origin }
-
 // policy returns the Content-Security-Policy for a request. It collects the other origins that the
 // page may use: those of mediaURLs, this node's WebTransport endpoint, and the cluster's other
 // nodes. It skips malformed URLs.
 func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 	webTransport := ""
-	if h.webTransport != nil {
-		webTransport = h.webTransport(r)
+	if h.opts.WebTransportOrigin != nil {
+		webTransport = h.opts.WebTransportOrigin(r)
 		mediaURLs = append(mediaURLs, webTransport)
 	}
 	var sockets []string
@@ -79,8 +57,8 @@ func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 			sockets = append(sockets, "https://"+u.Hostname()+":*")
 		}
 	}
-	if h.mediaOrigins != nil {
-		mediaURLs = append(mediaURLs, h.mediaOrigins()...)
+	if h.opts.MediaURLs != nil {
+		mediaURLs = append(mediaURLs, h.opts.MediaURLs()...)
 	}
 	var origins []string
 	for _, text := range mediaURLs {
@@ -95,10 +73,10 @@ func (h *Handler) policy(r *http.Request, mediaURLs []string) string {
 }
 
 func (h *Handler) serverURLs(r *http.Request) []string {
-	if h.servers == nil {
+	if h.opts.ServerURLs == nil {
 		return nil
 	}
-	return h.servers(r)
+	return h.opts.ServerURLs(r)
 }
 
 // setHeaders sets the headers that all responses share.
@@ -119,12 +97,12 @@ const noFraming = "; frame-ancestors 'none'"
 
 // allowMedia lets the page load the media of the given remote videos.
 func (h *Handler) allowMedia(w http.ResponseWriter, r *http.Request, refs ...string) {
-	if h.remoteOrigins == nil {
+	if h.opts.RemoteMediaURLs == nil {
 		return
 	}
 	var urls []string
 	for _, ref := range refs {
-		urls = append(urls, h.remoteOrigins(r.Context(), ref)...)
+		urls = append(urls, h.opts.RemoteMediaURLs(r.Context(), ref)...)
 	}
 	if len(urls) == 0 {
 		return

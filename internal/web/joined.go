@@ -14,7 +14,7 @@ type joinedVideos interface {
 
 // serveMissing answers a request for the page of an object that does not exist.
 func (h *Handler) serveMissing(w http.ResponseWriter, r *http.Request, kind Kind) {
-	if videos, ok := h.pages.(joinedVideos); ok && kind == Video {
+	if videos, ok := h.opts.Pages.(joinedVideos); ok && kind == Video {
 		if ref := videos.JoinedInto(r.Context(), r.PathValue("ref")); ref != "" {
 			target := *r.URL
 			target.Path, target.RawPath = path.Join(path.Dir(r.URL.Path), ref), ""

@@ -24,15 +24,15 @@ func (allExist) Exists(context.Context, web.Kind, string) bool { return true }
 //shoal:test quick
 func TestPageMetadata(t *testing.T) {
 	t.Parallel()
-	h, err := web.New(allExist{}, slog.New(slog.DiscardHandler))
-	assert.NoError(t, err)
 	metadata := "<title>Told</title>\n<meta name=\"description\" content=\"of it\">\n"
-	h.UseMetadata(func(_ *http.Request, kind web.Kind, ref string) string {
+	describe := func(_ *http.Request, kind web.Kind, ref string) string {
 		if kind == web.Account {
 			return ""
 		}
 		return strings.ReplaceAll(metadata, "of it", "of "+string(kind)+" "+ref)
-	})
+	}
+	h, err := web.New(web.Options{Pages: allExist{}, Log: slog.New(slog.DiscardHandler), Metadata: describe})
+	assert.NoError(t, err)
 	s := httptest.NewServer(h)
 	t.Cleanup(s.Close)
 	for path, want := range map[string]string{

@@ -23,7 +23,7 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			crowd.count()
 			h.arrivals.wait(r.Context(), cpuBusy)
 		}
-		if !h.pages.Exists(r.Context(), kind, r.PathValue("ref")) {
+		if !h.opts.Pages.Exists(r.Context(), kind, r.PathValue("ref")) {
 			h.serveMissing(w, r, kind)
 			return
 		}
@@ -43,12 +43,12 @@ func (h *Handler) resourcePage(name string, kind Kind) http.HandlerFunc {
 			if h.state != nil {
 				state, status = h.state.element(r, r.PathValue("ref"))
 			}
-			if h.pushPath != nil {
-				pushPath = h.pushPath(r.Context(), r.PathValue("ref"))
+			if h.opts.PushPath != nil {
+				pushPath = h.opts.PushPath(r.Context(), r.PathValue("ref"))
 			}
 		}
-		if h.describeHead != nil && (name == "watch" || name == "embed" || name == "channel") {
-			head = h.describeHead(r, kind, r.PathValue("ref"))
+		if h.opts.Metadata != nil && (name == "watch" || name == "embed" || name == "channel") {
+			head = h.opts.Metadata(r, kind, r.PathValue("ref"))
 		}
 		if head != "" || pushPath != "" || state != nil {
 			c := h.customize(r, head)
@@ -124,12 +124,12 @@ func (h *Handler) asset(w http.ResponseWriter, r *http.Request) {
 
 func (h *Handler) send(w http.ResponseWriter, r *http.Request, f *encodedFile, status int) {
 	if err := f.send(w, r, status); err != nil {
-		h.log.DebugContext(r.Context(), "failed to write response", "path", r.URL.Path, "error", err)
+		h.opts.Log.DebugContext(r.Context(), "failed to write response", "path", r.URL.Path, "error", err)
 	}
 }
 
 // bundleError reports a file that the web UI's build has left unusable.
 func (h *Handler) bundleError(w http.ResponseWriter, r *http.Request, err error) {
-	h.log.ErrorContext(r.Context(), "failed to read web UI bundle", "route", r.Pattern, "error", err)
+	h.opts.Log.ErrorContext(r.Context(), "failed to read web UI bundle", "route", r.Pattern, "error", err)
 	http.Error(w, "Internal server error.", http.StatusInternalServerError)
 }

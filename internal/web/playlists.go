@@ -1,7 +1,6 @@
 package web
 
 import (
-	"context"
 	"net/http"
 	"strconv"
 )
@@ -14,13 +13,6 @@ const Playlist Kind = "playlist"
 // constant "block" in ui/embed/sequence.ts.
 const playlistBlock = 100
 
-// UsePlaylistVideos sets the function that returns references to some videos of a playlist,
-// starting at an index. The page of an embedded playlist may load those videos' media (see
-// AllowRemoteMedia). UsePlaylistVideos must be called before the first request.
-func (h *Handler) UsePlaylistVideos(videos func(ctx context.Context, ref string, start, count int) []string) {
-	h.playlistVideos = videos
-}
-
 // playlistPage serves a playlist's page or embed. Whether the playlist exists depends on the user,
 // so the page's script checks that through the API.
 func (h *Handler) playlistPage(name string) http.HandlerFunc {
@@ -29,15 +21,15 @@ func (h *Handler) playlistPage(name string) http.HandlerFunc {
 		if name == "embed" {
 			h.allowFraming(w.Header(), r)
 		}
-		if name == "embed" && h.playlistVideos != nil {
+		if name == "embed" && h.opts.PlaylistVideos != nil {
 			// A missing or invalid position means the start.
 			position, _ := strconv.Atoi(r.URL.Query().Get("playlistPosition"))
 			// Positions count from 1. Find the index at which the position's block begins.
 			start := (max(position, 1) - 1) / playlistBlock * playlistBlock
-			h.allowMedia(w, r, h.playlistVideos(r.Context(), ref, start, playlistBlock)...)
+			h.allowMedia(w, r, h.opts.PlaylistVideos(r.Context(), ref, start, playlistBlock)...)
 		}
-		if h.describeHead != nil {
-			if head := h.describeHead(r, Playlist, ref); head != "" {
+		if h.opts.Metadata != nil {
+			if head := h.opts.Metadata(r, Playlist, ref); head != "" {
 				h.sendCustomized(w, r, h.localizedPage(w, r, name), h.customize(r, head), nil, http.StatusOK)
 				return
 			}

@@ -12,7 +12,7 @@ func NewRecovery(log *slog.Logger) (*Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Handler{log: log, files: files, mux: http.NewServeMux()}
+	h := &Handler{opts: Options{Log: log}, files: files, mux: http.NewServeMux()}
 	h.mux.HandleFunc("/", h.page("recovery", http.StatusServiceUnavailable))
 	h.mux.HandleFunc("GET /assets/{name}", h.asset)
 	return h, nil

@@ -13,7 +13,7 @@ func NewRelay(log *slog.Logger) (*Handler, error) {
 	if err != nil {
 		return nil, err
 	}
-	h := &Handler{log: log, files: files, mux: http.NewServeMux()}
+	h := &Handler{opts: Options{Log: log}, files: files, mux: http.NewServeMux()}
 	player := func(w http.ResponseWriter, r *http.Request) {
 		h.allowFraming(w.Header(), r)
 		h.servePage(w, r, "embed", http.StatusOK)

@@ -2,26 +2,19 @@ package web
 
 import (
 	"bytes"
-	"context"
 	"net/http"
 
 	"shoal/internal/event/collections"
 )
 
-// UseSections lets the header link to the program and the archive while they have anything for a guest.
-// The function is called for every page. Call UseSections before the first request.
-func (h *Handler) UseSections(sections func(context.Context) (collections.Sections, error)) {
-	h.sections = sections
-}
-
 // sectionsFor returns the same for all visitors, so that they share one cached page.
 func (h *Handler) sectionsFor(r *http.Request) collections.Sections {
-	if h.sections == nil {
+	if h.opts.Sections == nil {
 		return collections.Sections{}
 	}
-	sections, err := h.sections(r.Context())
+	sections, err := h.opts.Sections(r.Context())
 	if err != nil {
-		h.log.DebugContext(r.Context(), "failed to read the header's links", "error", err)
+		h.opts.Log.DebugContext(r.Context(), "failed to read the header's links", "error", err)
 	}
 	return sections
 }

@@ -12,15 +12,6 @@ import (
 	"shoal/internal/sys/memo"
 )
 
-// UseAPI makes the watch and embed pages include the API replies that their scripts would otherwise
-// have to request before playing. The index function returns the version of the replicated state,
-// which shows when cached replies are outdated. The origin function returns the instance's URL.
-// Call UseAPI before the first request.
-func (h *Handler) UseAPI(handler http.Handler, index func() uint64, origin func(*http.Request) (string, error)) {
-	const cachedOrigins = 8
-	h.state = &stateSource{api: handler, index: index, origin: origin, sites: memo.New[string, *siteState](cachedOrigins)}
-}
-
 // Hall tells a watch page about other ways in which its viewer can reach the node at a venue (the
 // "board"), such as over the venue's local network (the "hall").
 type Hall struct {
@@ -28,9 +19,6 @@ type Hall struct {
 	Near    bool   `json:"near,omitempty"`    // the viewer uses the same Internet connection as the board
 	Trusted bool   `json:"trusted,omitempty"` // this node also has a name with a public certificate
 }
-
-// UseHall sets the source of a watch page's Hall. Call it after UseAPI and before the first request.
-func (h *Handler) UseHall(hall func(*http.Request) Hall) { h.state.hall = hall }
 
 // pageState is the JSON that is embedded in a player's page, and matches PageState in ui/state.ts.
 // Status is the video's playback details, which is the API's reply for StatusPath. If Site or
@@ -62,6 +50,15 @@ type stateSource struct {
 	sites  memo.Cache[string, *siteState] // by origin
 
 	hall func(*http.Request) Hall // may be nil
+}
+
+// newStateSource returns nil if o has no API.
+func newStateSource(o Options) *stateSource {
+	if o.API == nil {
+		return nil
+	}
+	const cachedOrigins = 8
+	return &stateSource{api: o.API, index: o.Index, origin: o.Origin, sites: memo.New[string, *siteState](cachedOrigins), hall: o.Hall}
 }
 
 // element returns the HTML element with the state of a video's page, and the status in it, if any.

@@ -22,9 +22,8 @@ func TestNodeMediaPolicy(t *testing.T) {
 		"two":      {[]string{"https://b.example:8443/", "http://10.0.0.2", "https://b.example:8443"}, "'self' blob: http://10.0.0.2 https://b.example:8443"},
 		"nonsense": {[]string{"", "b.example", "javascript:1", "https://b.example; script-src *", "https://*", "data:x"}, "'self' blob:"},
 	} {
-		h, err := web.New(allExist{}, slog.New(slog.DiscardHandler))
+		h, err := web.New(web.Options{Pages: allExist{}, Log: slog.New(slog.DiscardHandler), MediaURLs: func() []string { return tc.urls }})
 		assert.NoError(t, err)
-		h.AllowMediaFrom(func() []string { return tc.urls })
 		for _, path := range []string{"/", "/videos/embed/" + liveUUID} {
 			w := httptest.NewRecorder()
 			h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, path, nil))

@@ -10,12 +10,9 @@ package web
 
 import (
 	"context"
-	"log/slog"
 	"net/http"
 	"net/url"
 	"strings"
-
-	"shoal/internal/event/collections"
 )
 
 // Kind is the type of object that a page shows.
@@ -38,32 +35,11 @@ type Pages interface {
 
 // Handler serves the web UI's pages and assets, and a 404 page for all other paths.
 type Handler struct {
-	pages        Pages
-	log          *slog.Logger
-	arrivals     arrivals
-	state        *stateSource    // may be nil: see UseAPI
-	mediaOrigins func() []string // nil for none: see AllowMediaFrom
-	// remoteOrigins may be nil: see AllowRemoteMedia.
-	remoteOrigins func(ctx context.Context, ref string) []string
-	// webTransport may be nil: see AllowWebTransport.
-	webTransport func(*http.Request) string
-	servers      func(*http.Request) []string // may be nil
-	// describeHead may be nil: see UseMetadata.
-	describeHead func(r *http.Request, kind Kind, ref string) string
-	// playlistVideos may be nil: see UsePlaylistVideos.
-	playlistVideos func(ctx context.Context, ref string, start, count int) []string
-	// brand and origin are nil or both set: see UseBrand.
-	brand  func(context.Context) Brand
-	origin func(*http.Request) (string, error)
-	// stylesheets may be nil: see AddStylesheets.
-	stylesheets func(*http.Request) []string
-	// sections may be nil: see UseSections.
-	sections func(context.Context) (collections.Sections, error)
-	// pushPath may be nil: see UsePush.
-	pushPath func(ctx context.Context, ref string) string
-
-	files *bundle
-	mux   *http.ServeMux
+	opts     Options
+	arrivals arrivals
+	state    *stateSource // nil without Options.API
+	files    *bundle
+	mux      *http.ServeMux
 }
 
 // PlaylistEmbedPattern is the pattern of embedded playlists. This handler serves it, although
@@ -72,12 +48,12 @@ const PlaylistEmbedPattern = "/video-playlists/embed/{ref}"
 
 // New returns the handler. It fails only if the embedded bundle is incomplete, which is a build
 // error.
-func New(pages Pages, log *slog.Logger) (*Handler, error) {
+func New(o Options) (*Handler, error) {
 	files, err := openBundle(dist)
 	if err != nil {
 		return nil, err
 	}
-	h := &Handler{arrivals: make(arrivals, 1), pages: pages, log: log, files: files, mux: http.NewServeMux()}
+	h := &Handler{opts: o, arrivals: make(arrivals, 1), state: newStateSource(o), files: files, mux: http.NewServeMux()}
 	for pattern, name := range map[string]string{
 		"/streams":    "home",
 		"/archive":    "archive",
@@ -170,6 +146,9 @@ func New(pages Pages, log *slog.Logger) (*Handler, error) {
 	h.mountPlugins()
 	h.mountManual()
 	h.mux.HandleFunc("/", h.page("notfound", http.StatusNotFound))
+	if o.Demo {
+		h.mountDemo()
+	}
 	return h, h.mountAdmin()
 }
 

@@ -106,7 +106,7 @@ func (n *node) start() {
 	}})
 	p.Handle(replica.Service, p.replicas.Handle)
 	p.Handle(peer.Service, p.relay.Serve)
-	limits := retention.New(p.catalog, stations.New(p, n.db), observedRemover{p.replicas, c.ledger}, retention.Clock{
+	limits := retention.New(p.catalog, stations.New(p, n.db), observedRemover{p.replicas, c.ledger}, nil, retention.Clock{
 		Now: time.Now, Ages: clock.OpenAges(filepath.Join(n.data, "ages"), new(clock.Clock)),
 		Warnings: clock.OpenAges(filepath.Join(n.data, "warnings"), new(clock.Clock)),
 	}, log)

@@ -72,9 +72,26 @@ type entry struct {
 	attached bool // see Library.Attached
 }
 
+// Options holds the initial values of a Library's fields of the same names. They may be nil.
+type Options struct {
+	Attached func(context.Context, media.LiveID) (catalog.Video, error)
+	Delays   func(media.LiveID) bool
+}
+
 // New returns a Library.
-func New(c Catalog, t Tokens, log *slog.Logger) *Library {
-	return &Library{catalog: c, tokens: t, log: log, cache: map[string]*entry{}, suspended: map[media.LiveID]int{}}
+func New(c Catalog, t Tokens, log *slog.Logger) *Library { return NewWith(c, t, log, Options{}) }
+
+// NewWith is like New, with options.
+func NewWith(c Catalog, t Tokens, log *slog.Logger, o Options) *Library {
+	return &Library{
+		Attached:  o.Attached,
+		Delays:    o.Delays,
+		catalog:   c,
+		tokens:    t,
+		log:       log,
+		cache:     map[string]*entry{},
+		suspended: map[media.LiveID]int{},
+	}
 }
 
 // Video returns the video with a UUID. The result is shared and must not be modified.

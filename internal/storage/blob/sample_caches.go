@@ -7,11 +7,6 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// AwaitUpgrade keeps sample caches out of the recordings until upgraded reports that no node can
-// return to release 0.6.0, which takes them for damaged files. It must be called before the store
-// is used.
-func (s *Store) AwaitUpgrade(upgraded func() bool) { s.upgraded = upgraded }
-
 // CachesSamples reports whether recordings may have sample caches; see recording.SampleCacheFile.
 func (s *Store) CachesSamples() bool { return s.upgraded == nil || s.upgraded() }
 

@@ -57,9 +57,9 @@ type Store struct {
 	statfs                    func(dir string) (free, total int64, err error)
 	readUncached              func(path string) error
 	deviceList                string      // the directory in which the kernel lists block devices
-	upgraded                  func() bool // see AwaitUpgrade; may be nil
+	upgraded                  func() bool // see Options
 
-	isLanguageDeleted func(session string, id media.RenditionID) bool // see HideLanguages; may be nil
+	isLanguageDeleted func(session string, id media.RenditionID) bool // see Options
 
 	mu               sync.Mutex
 	sizes            map[string]int64 // size of each recording in bytes, by session
@@ -79,10 +79,24 @@ type Store struct {
 	posterMu sync.Mutex // serializes changes to thumbnails
 }
 
+// Options holds a Store's dependencies on the replicated state. All fields may be nil.
+type Options struct {
+	// Upgraded keeps sample caches out of the recordings until it reports that no node can return to
+	// release 0.6.0, which takes them for damaged files.
+	Upgraded func() bool
+	// IsLanguageDeleted reports the languages that the recordings from Store.Open must lack.
+	IsLanguageDeleted func(session string, id media.RenditionID) bool
+}
+
 // Open opens the store in a data directory. It creates the subdirectories, completes deletions that
 // a crash interrupted, and measures the recordings. It succeeds even if the recordings disk is
 // unavailable; see Err.
 func Open(dataDir string, cfg Config, log *slog.Logger, reg prometheus.Registerer) (*Store, error) {
+	return OpenWith(dataDir, cfg, log, reg, Options{})
+}
+
+// OpenWith is like Open, with options.
+func OpenWith(dataDir string, cfg Config, log *slog.Logger, reg prometheus.Registerer, o Options) (*Store, error) {
 	// NewLRU fails only if the size is not positive.
 	cache, _ := simplelru.NewLRU[string, *recording.Recording](maxCachedRecordings, nil)
 	s := &Store{
@@ -91,6 +105,7 @@ func Open(dataDir string, cfg Config, log *slog.Logger, reg prometheus.Registere
 		cfg: cfg, log: log, now: time.Now, statfs: statfs, readUncached: readUncached, deviceList: "/sys/dev/block",
 		sizes: map[string]int64{}, growing: map[string]bool{}, copied: map[string]bool{}, openCache: cache,
 		writingSince: map[*Target]time.Time{},
+		upgraded:     o.Upgraded, isLanguageDeleted: o.IsLanguageDeleted,
 	}
 	err := os.MkdirAll(s.postersDir, 0o750)
 	if err == nil {

@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -42,6 +43,8 @@ type cluster struct {
 	nodes   map[string]*node
 	now     time.Time
 	deleted deletedLanguages
+
+	upgrading atomic.Bool // a node may still return to release 0.6.0
 
 	mu       sync.Mutex
 	members  []Node
@@ -130,9 +133,11 @@ func (c *cluster) open(id, data string) *node {
 	log := slog.New(slog.DiscardHandler)
 	n := &node{id: id}
 	var err error
-	n.store, err = blob.Open(data, blob.Config{}, log, prometheus.NewRegistry())
+	n.store, err = blob.OpenWith(data, blob.Config{}, log, prometheus.NewRegistry(), blob.Options{
+		Upgraded:          func() bool { return !c.upgrading.Load() },
+		IsLanguageDeleted: c.deleted.IsDeleted,
+	})
 	assert.NoError(c.t, err)
-	n.store.HideLanguages(c.deleted.IsDeleted)
 	net := network{c, id}
 	proxy, err := forward.New(net.Open, prometheus.NewRegistry())
 	assert.NoError(c.t, err)

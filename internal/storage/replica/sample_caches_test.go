@@ -5,7 +5,6 @@ package replica
 import (
 	"io"
 	"path/filepath"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -17,10 +16,7 @@ import (
 // 0.6.0 takes for damage, until the cluster can no longer return to it.
 func TestSampleCachesAwaitUpgrade(t *testing.T) {
 	a := newArchiveCluster(t, "a", "b")
-	var upgraded atomic.Bool
-	for _, n := range a.nodes {
-		n.store.AwaitUpgrade(upgraded.Load)
-	}
+	a.upgrading.Store(true)
 	replicate := func() string {
 		b := a.begin()
 		a.record(a.nodes["a"], b.session, 7, 0, length)
@@ -46,7 +42,7 @@ func TestSampleCachesAwaitUpgrade(t *testing.T) {
 	if hasCache("a", earlier) || hasCache("b", earlier) {
 		t.Error("a cache was written before the upgrade")
 	}
-	upgraded.Store(true)
+	a.upgrading.Store(false)
 	download(earlier)
 	if !hasCache("b", earlier) {
 		t.Error("a download after the upgrade has not written the cache")

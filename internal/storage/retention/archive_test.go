@@ -36,7 +36,7 @@ func TestArchiveDaysCountOnlyKnownTime(t *testing.T) {
 		start := func() *Enforcer {
 			clk := upgraded(t)
 			clk.Ages = clock.OpenAges(file, new(clock.Clock))
-			return New(s, s, s, clk, slog.New(slog.DiscardHandler))
+			return New(s, s, s, nil, clk, slog.New(slog.DiscardHandler))
 		}
 		e := start()
 		after := func(d time.Duration, gone ...string) {

@@ -20,7 +20,9 @@ import (
 // event are never deleted for that reason.
 const continuousAfter = 24 * time.Hour
 
-// RunningRecordings gives an Enforcer access to the broadcasts that are being recorded.
+// RunningRecordings gives an Enforcer access to the broadcasts that are being recorded. The size limit
+// then includes running recordings, and the Enforcer deletes the oldest replays of continuous broadcasts
+// when the disk is nearly full.
 type RunningRecordings struct {
 	Catalog interface {
 		OpenSessions(ctx context.Context) ([]catalog.Session, error)
@@ -39,11 +41,6 @@ type RunningRecordings struct {
 	// its replays.
 	KeepsAllReplays func(ctx context.Context, stream string) (bool, error)
 }
-
-// TrackRunning makes the size limit include running recordings, and lets the Enforcer delete the
-// oldest replays of continuous broadcasts when the disk is nearly full. It must be called before
-// Run.
-func (e *Enforcer) TrackRunning(r RunningRecordings) { e.running = &r }
 
 // Wake makes Run apply the limits now. It does not block.
 func (e *Enforcer) Wake() {

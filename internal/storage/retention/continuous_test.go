@@ -97,9 +97,9 @@ func TestFreeDisk(t *testing.T) {
 				must(c.RollOver(ctx, catalog.Rollover{Session: sessions[i], Next: sessions[i+1], At: db.Now(), Recording: catalog.Recording{Bytes: 400}}))
 			}
 
-			k := New(c, stations.New(db, db), disk, upgraded(t), slog.New(slog.DiscardHandler))
 			keepsAll := func(context.Context, string) (bool, error) { return tt.keepAll, nil }
-			k.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: programs, Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll})
+			running := &RunningRecordings{Catalog: c, Store: disk, Talks: programs, Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll}
+			k := New(c, stations.New(db, db), disk, running, upgraded(t), slog.New(slog.DiscardHandler))
 			must(nil, k.FreeDisk(ctx, db.Now()))
 			for i, session := range sessions[:tt.replays] {
 				_, err := c.Recording(ctx, session)
@@ -134,9 +134,9 @@ func TestEditedMusicMakesRoom(t *testing.T) {
 		"video 2": {Content: stations.Music, Session: "new", BeginsIn: first},
 		"video 3": {Content: stations.Episode, Session: "mixed", BeginsIn: first},
 	}}
-	e := New(c, radio, smallDisk{}, upgraded(t), slog.New(slog.DiscardHandler))
 	keepsAll := func(context.Context, string) (bool, error) { return false, nil }
-	e.TrackRunning(RunningRecordings{Catalog: c, Store: smallDisk{}, Talks: talks.New(db, db), KeepsAllReplays: keepsAll})
+	running := &RunningRecordings{Catalog: c, Store: smallDisk{}, Talks: talks.New(db, db), KeepsAllReplays: keepsAll}
+	e := New(c, radio, smallDisk{}, running, upgraded(t), slog.New(slog.DiscardHandler))
 	got, err := e.diskCandidates(ctx, db.Now())
 	assert.NoError(t, err)
 	if len(got) != 2 || got[0].UUID != "new" || got[1].UUID != "kept" {

@@ -75,8 +75,8 @@ func (u usage) fitDays(free float64) int {
 	return days
 }
 
-// Forecast returns the forecast for a station, whether or not it has set days to keep. It needs TrackRunning, and is
-// safe to call while Run is running.
+// Forecast returns the forecast for a station, whether or not it has set days to keep. It needs
+// RunningRecordings, and is safe to call while Run is running.
 func (e *Enforcer) Forecast(ctx context.Context, id media.LiveID) (Forecast, error) {
 	days, err := e.stations.ArchiveDays(ctx)
 	if err != nil {

@@ -75,9 +75,9 @@ func TestFullDiskDeletesParts(t *testing.T) {
 	}
 	must(c.UpdateVideo(ctx, published.Video, catalog.VideoChange{Privacy: new(catalog.Public)}))
 
-	e := New(c, stations.New(db, db), disk, upgraded(t), slog.New(slog.DiscardHandler))
 	keepsAll := func(context.Context, string) (bool, error) { return false, nil }
-	e.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll})
+	running := &RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll}
+	e := New(c, stations.New(db, db), disk, running, upgraded(t), slog.New(slog.DiscardHandler))
 	must(nil, e.FreeDisk(ctx, db.Now()))
 	for _, tt := range []struct {
 		name, session string

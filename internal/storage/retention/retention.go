@@ -50,15 +50,15 @@ type Enforcer struct {
 	clock    Clock
 	log      *slog.Logger
 	wake     chan struct{}
-	running  *RunningRecordings // nil unless TrackRunning was called
+	running  *RunningRecordings // may be nil
 
 	agesMeasuredAt time.Time // when the ages were last updated
 	warnings       atomic.Pointer[[]Warning]
 }
 
-// New returns an Enforcer.
-func New(c Catalog, radio Stations, s Store, clk Clock, log *slog.Logger) *Enforcer {
-	return &Enforcer{catalog: c, stations: radio, store: s, clock: clk, log: log, wake: make(chan struct{}, 1)}
+// New returns an Enforcer. If running is nil, it considers only finished recordings.
+func New(c Catalog, radio Stations, s Store, running *RunningRecordings, clk Clock, log *slog.Logger) *Enforcer {
+	return &Enforcer{catalog: c, stations: radio, store: s, running: running, clock: clk, log: log, wake: make(chan struct{}, 1)}
 }
 
 // Run enforces the limits until ctx ends.

@@ -118,7 +118,7 @@ func TestEnforceLimits(t *testing.T) {
 		t.Run(tc.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				s := &fakeStore{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: catalog.Unlimited}}}
-				e := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
+				e := New(s, s, s, nil, upgraded(t), slog.New(slog.DiscardHandler))
 				for _, name := range []string{"a", "b", "c", "d", "e"} { // five days' replays of 100 bytes
 					time.Sleep(24 * time.Hour)
 					s.videos = append(s.videos, catalog.Video{
@@ -141,7 +141,7 @@ func TestEnforceLimits(t *testing.T) {
 func TestAgeIsMeasured(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: catalog.Unlimited, MaxAge: 24 * time.Hour}}}
-		k := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
+		k := New(s, s, s, nil, upgraded(t), slog.New(slog.DiscardHandler))
 		after := func(d time.Duration, gone ...string) {
 			t.Helper()
 			time.Sleep(d)
@@ -178,7 +178,7 @@ func TestRestoredReplaysStartAtAgeZero(t *testing.T) {
 					videos:   []catalog.Video{v},
 					contents: map[string]stations.Replay{name: {Stream: "radio", Content: content}},
 				}
-				e := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
+				e := New(s, s, s, nil, upgraded(t), slog.New(slog.DiscardHandler))
 				start := time.Now()
 				assert.NoError(t, e.EnforceLimits(t.Context()))
 				for len(s.removed) == 0 && time.Since(start) < 2*limit {
@@ -197,7 +197,7 @@ func TestRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := &fakeStore{settings: catalog.Settings{Replays: catalog.ReplayLimits{MaxBytes: 0}}, err: errors.New("no disk")}
 		s.videos = []catalog.Video{{UUID: "v", Recordings: []catalog.Recording{{Session: "old", Bytes: 1}}}}
-		k := New(s, s, s, upgraded(t), slog.New(slog.DiscardHandler))
+		k := New(s, s, s, nil, upgraded(t), slog.New(slog.DiscardHandler))
 		ctx, cancel := context.WithCancel(t.Context())
 		done := make(chan error)
 		go func() { done <- k.Run(ctx) }()

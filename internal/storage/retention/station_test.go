@@ -72,9 +72,9 @@ func TestFullDiskSparesEpisodes(t *testing.T) {
 				}
 			}
 
-			e := New(c, radio, disk, upgraded(t), slog.New(slog.DiscardHandler))
 			keepsAll := func(context.Context, string) (bool, error) { return false, nil }
-			e.TrackRunning(RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll})
+			running := &RunningRecordings{Catalog: c, Store: disk, Talks: talks.New(db, db), Trims: trim.NewStore(db, db), KeepsAllReplays: keepsAll}
+			e := New(c, radio, disk, running, upgraded(t), slog.New(slog.DiscardHandler))
 			must(nil, e.FreeDisk(ctx, db.Now()))
 			got := []byte(tt.recorded)
 			for i := range got {
@@ -143,7 +143,7 @@ func TestNoticePeriod(t *testing.T) {
 		start := func() *Enforcer {
 			clk := upgraded(t)
 			clk.Warnings = clock.OpenAges(file, new(clock.Clock))
-			return New(s, s, s, clk, slog.New(slog.DiscardHandler))
+			return New(s, s, s, nil, clk, slog.New(slog.DiscardHandler))
 		}
 		e := start()
 		after := func(d time.Duration, maxBytes int64, warnings int, gone ...string) {

@@ -122,10 +122,9 @@ func newInterpretedRoom(t *testing.T) *room {
 // boot starts the node, or restarts it with nothing but its files.
 func (r *room) boot() {
 	log := slog.New(slog.NewTextHandler(r.Output(), &slog.HandlerOptions{Level: slog.LevelWarn}))
-	files, err := blob.Open(r.data, r.disk, log, prometheus.NewRegistry())
-	assert.NoError(r, err)
 	r.deleted = replaylanguages.NewStore(r.db, r.db, log)
-	files.HideLanguages(r.deleted.IsDeleted)
+	files, err := blob.OpenWith(r.data, r.disk, log, prometheus.NewRegistry(), blob.Options{IsLanguageDeleted: r.deleted.IsDeleted})
+	assert.NoError(r, err)
 	recuts := trim.OpenRecuts(filepath.Join(r.data, "edits.json"), log)
 	editor := &trim.Editor{Store: trim.NewStore(r.db, r.db), Catalog: r.catalog, Thumbnails: noThumbnails{}, Recuts: recuts}
 	replicas, err := replica.New(replica.Options{
