@@ -1,13 +1,11 @@
 package app
 
 import (
-	"context"
 	"net/http"
 
 	"shoal/internal/catalog/attendance"
 	"shoal/internal/event/report"
 	"shoal/internal/storage/archive"
-	"shoal/internal/storage/recording"
 	"shoal/relay/vod"
 )
 
@@ -39,24 +37,4 @@ func (n *outputs) attachArchive() {
 			return n.replays.ServeExport(w, r, vod.Export{UUID: file.UUID, Height: file.Height, Token: file.Token, Languages: true})
 		},
 	})
-}
-
-// downloadTags implements vod.Tagger.
-func (n *streams) downloadTags(ctx context.Context, uuid string) (*recording.Tags, error) {
-	v, ok := n.library.Video(uuid)
-	if !ok {
-		return nil, vod.ErrUnavailable
-	}
-	talk, err := n.talks.Details(ctx, v)
-	if talk == nil {
-		return nil, err // err is nil if the video is not a talk, and so gets no tags
-	}
-	return &recording.Tags{
-		Title:       v.Name,
-		Artist:      talk.Speakers,
-		Album:       talk.Room,
-		Description: talk.Abstract,
-		Date:        talk.Date,
-		Modified:    v.Updated,
-	}, nil
 }

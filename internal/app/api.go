@@ -1,14 +1,12 @@
 package app
 
 import (
-	"net/http"
 	"time"
 
 	"shoal/cluster"
 	"shoal/cluster/admin"
 	"shoal/federation"
 	"shoal/federation/rest"
-	"shoal/federation/rest/shape"
 	"shoal/firmware/machine"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/guesttalks"
@@ -19,9 +17,7 @@ import (
 	"shoal/internal/network/listen"
 	"shoal/internal/network/nodes"
 	"shoal/internal/storage/replica"
-	"shoal/relay/moq"
 	"shoal/relay/vod"
-	"shoal/relay/whep"
 )
 
 // mountAPI builds the REST API and registers its routes. rest.Options documents the fields.
@@ -45,8 +41,8 @@ func (n *features) mountAPI(index searchIndex) (*rest.API, error) {
 		RTMPAddr: n.addrPort("rtmp").Addr(), RTMPPort: int(n.port("rtmp")), RTMPSPort: int(n.port("rtmps")),
 		Endpoints: n.openEndpoints,
 
-		Audience: n.audience, Mesh: n.mesh, WHEP: n.whepEndpoint, MoQ: n.moqEndpoint,
-		Delivery: func(id media.LiveID) nodes.Delivery { return n.statusBoard.Delivery(string(id), n.delivery(id)) },
+		Audience: n.audience, Mesh: n.mesh, WHEP: n.playback.WHEPPath, MoQ: n.playback.PushURLs,
+		Delivery: func(id media.LiveID) nodes.Delivery { return n.statusBoard.Delivery(string(id), n.held.Delivery(id)) },
 	}
 	for _, l := range n.cfg.Lives {
 		o.Declared = append(o.Declared, l.ID())
@@ -151,34 +147,4 @@ func nodeAddresses(board *nodes.Board) func() []rest.NodeAddresses {
 		}
 		return all
 	}
-}
-
-// whepEndpoint returns the path for playing a stream over WebRTC. If WebRTC playback is
-// unavailable, it returns the reason instead.
-func (n *outputs) whepEndpoint(id media.LiveID) (path, unavailable string) {
-	if n.whep == nil || !n.webrtc.IsOn() {
-		return "", "disabled"
-	}
-	stream, _ := n.hub.Stream(id) // unlike n.source, does not pull the stream from another node
-	if reason := n.whep.Unavailable(stream); reason != "" {
-		return "", string(reason)
-	}
-	if !n.capacity.HasSpareCPU() {
-		return "", string(whep.Full)
-	}
-	return whep.Prefix + string(id), ""
-}
-
-// moqEndpoint returns the URLs for push playback (Media over QUIC), or nil if it is off or full.
-func (n *outputs) moqEndpoint(r *http.Request, id media.LiveID, query string) *shape.MoQ {
-	if n.moq == nil || n.moq.Full() {
-		return nil
-	}
-	e := &shape.MoQ{URL: moq.Prefix + string(id) + query}
-	// A viewer who has come through the router cannot reach the WebTransport port, which is not
-	// forwarded.
-	if n.webtransport != nil && n.capacity.HasSpareCPU() && !n.internet.IsForwarded(r) {
-		e.WebTransportURL, e.CertificateHash = n.webtransport.Origin(r)+e.URL, n.webtransport.Hash(r)
-	}
-	return e
 }

@@ -2,9 +2,7 @@ package app
 
 import (
 	"context"
-	"slices"
 
-	"shoal/federation/webhooks"
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/heartbeat"
 	"shoal/internal/catalog/siteconfig"
@@ -30,9 +28,7 @@ func (n *features) attachHeartbeat(monitor *alerts.Monitor) {
 		Healthy: func(ctx context.Context) bool {
 			// Alerts ignore a venue's node that is off between broadcasts. It may be broken
 			// instead, so any offline node stops the heartbeat.
-			nodes, err := n.webhookNodes(ctx)
-			anyOffline := slices.ContainsFunc(nodes, func(node webhooks.Node) bool { return !node.Online })
-			return err == nil && !anyOffline && monitor.Healthy(ctx)
+			return n.members.AreAllOnline(ctx) && monitor.Healthy(ctx)
 		},
 	}
 	n.mount(sender)

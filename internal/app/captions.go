@@ -4,13 +4,9 @@ import (
 	"context"
 	"path/filepath"
 
-	"shoal/federation/links"
-	"shoal/federation/rest/shape"
-	"shoal/internal/catalog"
 	"shoal/internal/event/livecaptions"
 	"shoal/internal/media"
 	"shoal/internal/storage/captiontimes"
-	"shoal/relay/vod"
 )
 
 // memoryPerCaptionReader, in bytes, turns the memory budget into a limit on readers of live captions.
@@ -32,17 +28,4 @@ func (n *streams) attachCaptions() {
 	n.agent.Handle(livecaptions.ServiceName, n.captions.Serve)
 	n.captions.Mount(n.mux.Handle)
 	n.mount(livecaptions.Link.Routes)
-}
-
-// replayCaptions implements vod.CaptionLister.
-func (n *streams) replayCaptions(ctx context.Context, uuid string) (all []vod.Caption, err error) {
-	tracks, err := n.catalog.Captions(ctx, uuid)
-	for _, track := range tracks {
-		all = append(all, vod.Caption{
-			Language: track.Language,
-			Name:     shape.Spoken(track.Language).Label,
-			Path:     links.Caption(&catalog.Video{UUID: uuid}, track.Language),
-		})
-	}
-	return all, err
 }

@@ -10,8 +10,10 @@ import (
 	"shoal/cluster/session"
 	"shoal/cluster/state"
 	"shoal/firmware/update/rollout"
+	"shoal/internal/admin/memberlist"
 	"shoal/internal/admin/recovery"
 	"shoal/internal/admin/startup"
+	"shoal/internal/admin/venue"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/catalog/expiry"
@@ -29,6 +31,8 @@ type database struct {
 	// updateTrial delays migrations until an update is confirmed. It is nil except on an appliance.
 	updateTrial  *rollout.Trial
 	agent        *agent.Agent
+	venue        venue.Layout
+	members      memberlist.Lists
 	cluster      *cluster.Node
 	catalog      *catalog.Catalog
 	offline      *offline.Store // the catalog, with the changes made without quorum
@@ -77,13 +81,15 @@ func openDatabase(ctx context.Context, s *sockets) (_ *database, err error) {
 	})
 	n.health.Ready("state", n.agent.CheckReady)
 
+	n.venue = venue.Layout{Agent: n.agent}
+	n.members = memberlist.Lists{Agent: n.agent}
 	db := n.agent.Node()
 	queue := offline.Options{
 		Node:     db,
 		Self:     n.agent.ID(),
 		Registry: o.Registry,
-		Enabled:  n.queuesChanges,
-		InVenue:  n.inVenue,
+		Enabled:  n.venue.QueuesChanges,
+		InVenue:  n.venue.IsBoard,
 		Peers:    n.agent.OnlinePeers,
 		Open:     n.agent.Open,
 

@@ -3,7 +3,6 @@ package app
 import (
 	"context"
 	"errors"
-	"slices"
 
 	"shoal/cluster/floating"
 	"shoal/cluster/state"
@@ -61,7 +60,7 @@ func newFeatures(o *outputs) *features {
 	})
 	n.capture = &capture.Service{
 		Capturer: &capture.Capturer{Sandbox: n.sandbox, Encoders: n.encoders, Log: n.log},
-		Limiter:  n.limiter(capture.Name), Jobs: n.jobs, Self: n.agent.ID(), Nodes: n.captureNodes, Open: n.agent.Open,
+		Limiter:  n.limiter(capture.Name), Jobs: n.jobs, Self: n.agent.ID(), Nodes: n.members.ForCapture, Open: n.agent.Open,
 	}
 	n.mount(n.capture.Register())
 	n.agent.Handle(capture.DevicesService, capture.ServeDevices)
@@ -91,7 +90,7 @@ func newFeatures(o *outputs) *features {
 	sender := &webhooks.Sender{
 		Store:     n.webhooks,
 		Cluster:   n.cluster,
-		Nodes:     n.webhookNodes,
+		Nodes:     n.members.ForWebhooks,
 		PublicURL: n.cfg.PublicURL,
 		Review:    n.review,
 		Log:       n.log,
@@ -118,20 +117,6 @@ func (n *database) ownerNotifier(kind notices.Kind) func(context.Context, media.
 	}
 }
 
-// captureNodes returns the nodes that can have capture devices, starting with this node.
-func (n *database) captureNodes() (nodes []capture.Node) {
-	if n.agent.Carries() { // this node serves media
-		nodes = append(nodes, capture.Node{ID: n.agent.ID(), Name: n.agent.Name()})
-	}
-	// MediaNodes returns two lists: the online nodes and the offline ones.
-	for _, m := range slices.Concat(n.agent.MediaNodes()) {
-		if m.ID != n.agent.ID() {
-			nodes = append(nodes, capture.Node{ID: m.ID, Name: m.Name})
-		}
-	}
-	return nodes
-}
-
 // attachDeadAir reports streams that are silent or have no source, by notification and webhook.
 func (n *streams) attachDeadAir(stations *station.Service) *deadair.Monitor {
 	selector := &deadair.Selector{
@@ -149,18 +134,4 @@ func (n *streams) attachDeadAir(stations *station.Service) *deadair.Monitor {
 	n.mount(deadair.Routes)
 	n.serve(untilCanceled("dead air", monitor.Run))
 	return monitor
-}
-
-// webhookNodes lists the nodes whose outages webhooks report. It is empty for a single node.
-func (n *database) webhookNodes(ctx context.Context) (nodes []webhooks.Node, err error) {
-	if !n.agent.Several() {
-		return nil, nil
-	}
-	members, err := n.agent.Members(ctx)
-	for _, m := range members {
-		if !m.Expected { // skip nodes that have never connected
-			nodes = append(nodes, webhooks.Node{ID: m.ID, Name: m.Name, Online: n.agent.Alive(m.ID)})
-		}
-	}
-	return nodes, err
 }

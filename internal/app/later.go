@@ -37,7 +37,7 @@ type laterParts struct {
 	livesForQueue  late.Ref[offline.Broadcasts]
 	livesForClaims late.Ref[session.Local]
 
-	calendar         late.Ref[*calendar.Service] // for the register
+	calendar         late.Ref[*calendar.Service] // for the register and the restarts
 	calendarForQueue late.Ref[offline.Calendar]
 	captions         late.Ref[*livecaptions.Service] // for the register
 

@@ -28,6 +28,7 @@ import (
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/admin/netconfig"
+	"shoal/internal/admin/nodesettings"
 	"shoal/internal/admin/updatecheck"
 	"shoal/internal/config"
 	"shoal/internal/event/calendar"
@@ -109,7 +110,7 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		unlock()
 		return nil, err
 	}
-	if err := adoptSettings(cfg.Data); err != nil {
+	if err := nodesettings.Adopt(cfg.Data); err != nil {
 		o.Log.Error("failed to restore the network settings", "error", err)
 	}
 	settings, ports := netconfig.Open(cfg, o.Log), listen.TakePorts(cfg.Data)

@@ -3,17 +3,15 @@ package app
 import (
 	"cmp"
 	"io/fs"
-	"math"
 	"net/http"
-	"slices"
-	"time"
 
 	"shoal/cluster/state"
 	"shoal/federation/rest"
 	"shoal/internal/admin/admission"
+	"shoal/internal/admin/heldstreams"
+	"shoal/internal/admin/playback"
+	"shoal/internal/admin/replaydetails"
 	"shoal/internal/live/titles"
-	"shoal/internal/media"
-	"shoal/internal/network/nodes"
 	"shoal/relay/edge"
 	"shoal/relay/hls"
 	"shoal/relay/icecast"
@@ -46,6 +44,8 @@ type outputs struct {
 	webtransport *webtransport.Server // nil if WebTransport is off
 	radio        *icecast.Server      // nil if /listen is off
 	radioFeeds   *icecast.Server      // the same server, but never nil
+	playback     playback.Endpoints
+	held         heldstreams.Reporter
 }
 
 func newOutputs(s *services) (_ *outputs, err error) {
@@ -68,6 +68,18 @@ func newOutputs(s *services) (_ *outputs, err error) {
 	if n.cfg.Radio.MaxListeners > 0 {
 		n.radio = n.radioFeeds
 	}
+	n.playback = playback.Endpoints{
+		Catalog:      n.catalog,
+		Hub:          n.hub,
+		Source:       &n.source,
+		Capacity:     n.capacity,
+		Internet:     n.internet,
+		WebRTC:       n.webrtc,
+		WHEP:         n.whep,
+		MoQ:          n.moq,
+		WebTransport: n.webtransport,
+	}
+	n.held = heldstreams.Reporter{Hub: n.hub, Relay: n.relay, Languages: n.languages.Store, Audience: n.audience, Mesh: n.mesh}
 	n.later.outputs.Bind(n)
 	return n, nil
 }
@@ -80,8 +92,9 @@ func (n *services) attachHLS() (*vod.Server, *hls.Server, error) {
 		return nil, nil, err
 	}
 	replays.EnableForwarding(n.replicas) // forwards requests for recordings on other nodes
-	replays.ListCaptions(n.replayCaptions)
-	replays.TagDownloads(n.downloadTags)
+	details := replaydetails.Source{Catalog: n.catalog, Library: n.library, Talks: n.talks}
+	replays.ListCaptions(details.Captions)
+	replays.TagDownloads(details.Tags)
 	replays.AwaitUpgrade(n.upgradedTo(state.CommandSet070))
 	server, err := hls.New(n.source.Lives, n.gate, replays, n.cfg.HLS, n.metrics)
 	if err != nil {
@@ -155,10 +168,8 @@ func (n *services) attachRadio() *icecast.Server {
 		Public:   stations.Public,
 		Cover: func(c titles.Cover, large bool) ([]byte, error) {
 			v, ok := n.library.Video(c.Video)
-			// Refuse a cover whose video has been deleted, has another poster, or is less public
-			// than when it played.
-			if !ok || v.Poster != c.Version || c.Privacy.MorePublicThan(v.Privacy) {
-				return nil, fs.ErrNotExist // withdrawn since it played
+			if !ok || c.IsWithdrawn(v) {
+				return nil, fs.ErrNotExist
 			}
 			return n.gallery.Cover(v, large)
 		},
@@ -200,46 +211,4 @@ func (n *outputs) servePush() {
 	n.serve(untilCanceled("captions", n.captions.Run))
 	n.serve(untilCanceled("titles", n.titles.Run))
 	n.serve(onStop("radio listeners", n.radioFeeds.Close))
-}
-
-// heldStreams lists the streams in this node's memory, for the status that it reports to its peers.
-func (n *outputs) heldStreams() (all []nodes.HeldStream) {
-	var following map[media.LiveID]string
-	if n.relay != nil {
-		following = n.relay.Following()
-	}
-	var parents []media.LiveID
-	for _, s := range n.hub.Streams() {
-		if s.Info().Ended {
-			continue
-		}
-		// A language is an interpreter's audio, carried as a separate stream that belongs to a
-		// parent stream. It is not listed itself.
-		if parent := n.languages.Store.Parent(s.ID()); parent != s.ID() {
-			parents = append(parents, parent)
-			continue
-		}
-		// A followed stream is one that this node pulls from another node, its upstream.
-		upstream, isFollowed := following[s.ID()]
-		all = append(all, nodes.HeldStream{
-			Live: string(s.ID()), Owned: !isFollowed, Followed: isFollowed, From: upstream,
-			Viewers: n.audience.Count(string(s.ID()), time.Now()), Delivery: n.delivery(s.ID()),
-		})
-	}
-	// A language's listeners count as viewers of its parent. List a parent that this node does not
-	// have in memory too, so that those listeners are reported.
-	for _, id := range parents {
-		viewers := n.audience.Count(string(id), time.Now())
-		if viewers > 0 && !slices.ContainsFunc(all, func(h nodes.HeldStream) bool { return h.Live == string(id) }) {
-			all = append(all, nodes.HeldStream{Live: string(id), Viewers: viewers, Delivery: n.delivery(id)})
-		}
-	}
-	return all
-}
-
-// delivery returns statistics on how this node's viewers receive a stream.
-func (n *outputs) delivery(id media.LiveID) nodes.Delivery {
-	d := n.audience.Delivery(string(id), time.Now())
-	d.SavedBitrate = int(min(n.mesh.SavedBitrate(id), math.MaxInt))
-	return d
 }

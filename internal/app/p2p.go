@@ -4,7 +4,6 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/sharing"
 	"shoal/internal/media"
-	"shoal/internal/network/rendezvous"
 	"shoal/relay/mesh"
 	"shoal/tracker/socket"
 )
@@ -28,7 +27,7 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 	tracker, err := socket.New(socket.Options{
 		Self:    n.agent.ID(),
 		Mode:    func() socket.Mode { return modes[n.line.Sharing()] },
-		Home:    n.trackerNode,
+		Home:    n.members.TrackerNode,
 		Network: n.agent,
 		Metrics: n.metrics,
 		Videos:  sharedVideos{server},
@@ -52,12 +51,3 @@ func (n *services) attachP2P() (*mesh.Server, error) {
 type sharedVideos struct{ mesh *mesh.Server }
 
 func (v sharedVideos) MayShare(uuid string) bool { return v.mesh.MayShare(media.LiveID(uuid)) }
-
-// trackerNode returns the node that runs the P2P tracker for the whole cluster. Nodes that see the
-// same online members choose the same node.
-func (n *database) trackerNode() string {
-	if online := n.agent.OnlineIDs(); len(online) > 0 {
-		return rendezvous.Rank("tracker", online)[0]
-	}
-	return n.agent.ID()
-}

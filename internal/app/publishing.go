@@ -1,8 +1,6 @@
 package app
 
 import (
-	"slices"
-
 	"shoal/cluster/state"
 	"shoal/internal/admin/publishedmedia"
 	"shoal/internal/network/uplink"
@@ -32,7 +30,7 @@ func (n *features) attachPublishing() {
 		Cluster: publishing.Cluster{
 			Node:             n.cluster,
 			Open:             n.agent.Open,
-			Boards:           n.otherBoards,
+			Boards:           n.venue.OtherBoards,
 			Alive:            n.agent.Alive,
 			HasRecording:     n.replicas.IsRegistered,
 			IsPartial:        n.monitor.IsPartial,
@@ -44,11 +42,6 @@ func (n *features) attachPublishing() {
 	n.mount(queue)
 	n.checks.Add(queue.Checks()...)
 	n.serve(untilCanceled("publishing", queue.Run))
-}
-
-// otherBoards lists the venue's nodes, except this one.
-func (n *database) otherBoards() []string {
-	return slices.DeleteFunc(n.venueNodes(), func(id string) bool { return id == n.agent.ID() })
 }
 
 // isAnyStreamLive includes the streams of other nodes, which may share this one's line.

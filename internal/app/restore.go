@@ -3,7 +3,6 @@ package app
 import (
 	"cmp"
 	"context"
-	"errors"
 	"io"
 	"log/slog"
 	"path/filepath"
@@ -16,18 +15,14 @@ import (
 	"shoal/cluster/backup"
 	"shoal/cluster/members"
 	"shoal/cluster/state"
-	"shoal/federation/follows"
+	"shoal/internal/admin/nodesettings"
 	"shoal/internal/admin/recovery"
 	"shoal/internal/admin/recovery/restrictions"
 	"shoal/internal/admin/startup"
-	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
-	"shoal/internal/catalog/grants"
-	"shoal/internal/catalog/siteconfig"
 	"shoal/internal/catalog/streamconfig"
 	"shoal/internal/config"
 	"shoal/internal/storage/objects"
-	"shoal/internal/storage/replica"
 )
 
 // Restore fills the empty data directory of cfg from a backup, as a new cluster of one node.
@@ -48,7 +43,7 @@ func restoreTarget(cfg *config.Config, version string) backup.Target {
 	reg := commands(version)
 	self := members.Node{Name: cmp.Or(cfg.Cluster.Name, filepath.Base(cfg.Data)), Role: members.Media}
 	return backup.Target{
-		Data: cfg.Data, Recordings: "recordings", Pictures: "posters", Registry: reg, Adopt: prepareRestored,
+		Data: cfg.Data, Recordings: "recordings", Pictures: "posters", Registry: reg, Adopt: startup.PrepareRestored,
 		Self: agent.WithVersions(self, reg), Log: slog.New(slog.DiscardHandler),
 		// Assign the capture devices in the restored settings to this node.
 		Inherit: func(ctx context.Context, p state.Proposer, r state.Reader, node string) error {
@@ -57,7 +52,7 @@ func restoreTarget(cfg *config.Config, version string) backup.Target {
 		// Once the backup is unpacked, stage the node's own settings from it, and record that the
 		// state may lack the changes made after the backup.
 		Staged: func(dataDir string, s backup.Summary) error {
-			if err := stageSettings(dataDir, s.Settings); err != nil {
+			if err := nodesettings.Stage(dataDir, s.Settings); err != nil {
 				return err
 			}
 			return recovery.MarkBehind(dataDir, recovery.Position{Generation: s.Generation, Index: s.Index})
@@ -95,10 +90,10 @@ func (n *services) attachBackups(ctx context.Context) error {
 		WriteState: writer.BackupState,
 		Target:     restoreTarget(n.cfg, n.opts.Version),
 		Restart:    n.requestRestart,
-		IsNew:      n.isNew,
+		IsNew:      n.startup.IsNew,
 	}
 	n.backups = recovery.NewScheduler(store, recovery.Source{
-		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.isNew, DiskErr: n.store.Err, WorksOffline: n.queuesChanges,
+		Node: n.agent.ID(), Index: n.cluster.Index, IsNew: n.startup.IsNew, DiskErr: n.store.Err, WorksOffline: n.venue.QueuesChanges,
 		Write: writer.BackupState,
 
 		BucketWaits: n.bucketUploadsWait,
@@ -146,39 +141,7 @@ func (a backupAdmin) BackupState(ctx context.Context, w io.Writer) error {
 	return a.Service.BackupState(ctx, w)
 }
 
-// isNew reports whether the node is unused, so that a restore would destroy no data.
-func (n *database) isNew(ctx context.Context) (bool, error) {
-	settings, settingsErr := n.catalog.Settings(ctx)
-	pristine, err := n.catalog.IsPristine(ctx)
-	return pristine && !settings.SetUp && !n.agent.Joined() && !n.agent.Several(), errors.Join(settingsErr, err)
-}
-
 // checkClaim keeps the first visitor of a new appliance from taking over an old recordings disk.
 func (n *services) checkClaim(ctx context.Context, password string) error {
 	return n.backups.Store.CheckClaim(ctx, n.auth, password, n.store)
-}
-
-// prepareRestored adapts a restored database to its new cluster. It forgets the replicas of
-// recordings on the old cluster's nodes, ends the open broadcasts, sets root's password if asked to,
-// and marks the grants and the instance's domain as unconfirmed.
-func prepareRestored(ctx context.Context, p state.Proposer, r state.Reader, removed []members.Node) error {
-	for _, n := range removed {
-		if err := replica.Forget(ctx, p, n.ID); err != nil {
-			return err
-		}
-	}
-	restored := catalog.New(p, r)
-	if err := startup.KeepUnsavedSessions(ctx, restored); err != nil {
-		return err
-	}
-	if err := restored.EndRestoredSessions(ctx); err != nil {
-		return err
-	}
-	if err := grants.RequireReview(ctx, siteconfig.New(p, r)); err != nil {
-		return err
-	}
-	if err := recovery.SaveLogin(ctx, p, r); err != nil {
-		return err
-	}
-	return follows.New(p, r).UnconfirmDomain(ctx)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"path/filepath"
 
-	"shoal/cluster/members"
 	"shoal/federation/assets"
 	"shoal/federation/search"
 	"shoal/federation/search/crawl"
@@ -33,7 +32,8 @@ func (n *services) newSearchIndex() (searchIndex, error) {
 		Dir: filepath.Join(n.cfg.Data, "search"), Settings: n.siteConfig, Client: client,
 		Blocks:  n.committedModeration.InstanceBlocks,
 		HasRoom: func() bool { return search.HasRoom(n.store.Disk()) },
-		Self:    n.agent.ID(), Nodes: n.searchNodes, Open: n.agent.Open, Log: n.log,
+		Self:    n.agent.ID(), Open: n.agent.Open, Log: n.log,
+		Nodes: func(ctx context.Context) ([]search.Node, error) { return n.members.ForSearch(ctx, n.statusBoard) },
 	})
 	return searchIndex{Service: service, Assets: assets.New(client)}, nil
 }
@@ -47,15 +47,4 @@ func (n *site) attachSearch(service *search.Service) {
 	}
 	n.mount(service)
 	n.serve(untilCanceled("search index", service.Run))
-}
-
-// searchNodes returns the members that can store the search index.
-func (n *services) searchNodes(ctx context.Context) (nodes []search.Node, err error) {
-	all, err := n.agent.Members(ctx)
-	for _, m := range all {
-		if !m.Expected && m.Role != members.Witness { // Expected: has never connected
-			nodes = append(nodes, search.Node{ID: m.ID, Name: n.statusBoard.NameOf(m.ID)})
-		}
-	}
-	return nodes, err
 }

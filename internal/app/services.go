@@ -13,6 +13,7 @@ import (
 	"shoal/firmware/firstboot"
 	"shoal/firmware/update/rollout"
 	"shoal/internal/admin/hallcheck"
+	"shoal/internal/admin/nodesettings"
 	"shoal/internal/admin/recovery"
 	"shoal/internal/admin/updatecheck"
 	"shoal/internal/catalog/grants"
@@ -101,7 +102,7 @@ func (n *streams) newStatusBoard() *nodes.Board {
 		Full:          func() bool { return n.capacity.Status().Full },
 		Viewers:       func() int { return n.audience.Total(time.Now()) },
 		Traffic:       func() (ingest, sentBytes int64) { return n.later.lives.Get().IngestBitRate(), n.capacity.Sent.Load() },
-		Held:          func() []nodes.HeldStream { return n.later.outputs.Get().heldStreams() },
+		Held:          func() []nodes.HeldStream { return n.later.outputs.Get().held.List() },
 		RemoteViewers: func() []nodes.RemoteViewerCount { return n.later.services.Get().federation.RemoteViewers() },
 		Bandwidth: func() (uplink, ingest int64) {
 			for _, s := range n.hub.Streams() {
@@ -138,7 +139,7 @@ func (n *services) admin() *admin.Service {
 		Replicas: n.replicas, Broadcasts: n.controller, Board: n.statusBoard, Restart: n.requestRestart, Revoker: n.revoker,
 		Grants:     n.grants,
 		Music:      n.tracks.Sessions,
-		Settings:   n.exportSettings,
+		Settings:   func() string { return nodesettings.Export(n.cfg, n.log) },
 		FloatingIP: floating.API{Manager: n.floating, Board: n.statusBoard}.ControlStatus,
 
 		ReplaceACMEKeys: n.keyRollover.Request,

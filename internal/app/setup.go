@@ -14,6 +14,7 @@ func (n *database) newStartup() *startup.State {
 		Config:        n.cfg,
 		Agent:         n.agent,
 		Catalog:       n.catalog,
+		Queue:         n.queue,
 		Auth:          n.auth,
 		Sharing:       n.sharing,
 		Log:           n.log,

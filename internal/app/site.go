@@ -1,7 +1,6 @@
 package app
 
 import (
-	"context"
 	"net/http"
 
 	"shoal/federation/cards"
@@ -13,8 +12,6 @@ import (
 	"shoal/internal/network/nodes"
 	"shoal/internal/sys/memo"
 	"shoal/internal/web"
-	"shoal/relay"
-	"shoal/relay/moq"
 )
 
 // site is the last build step. It adds the REST API and the web pages, and so holds all of a node's
@@ -81,7 +78,7 @@ func (n *features) newPages(api *rest.API, previews *cards.Cards) (*web.Handler,
 		API:             api,
 		Index:           n.catalog.Index,
 		Hall:            n.hall,
-		PushPath:        n.pushPath,
+		PushPath:        n.playback.PushPath,
 		Brand:           content.Brand(n.brand),
 		Stylesheets:     n.themeStylesheets,
 		Sections:        n.listings.Sections,
@@ -137,33 +134,6 @@ func cacheMetadata(describe func(*http.Request, string) string, c *catalog.Catal
 		})
 		return head
 	}
-}
-
-// pushPath returns the path at which a watch page can play a video over Media over QUIC. It returns
-// "" unless the video is running on this node and can be watched without a token.
-func (n *outputs) pushPath(ctx context.Context, ref string) string {
-	if n.moq == nil || n.moq.Full() {
-		return ""
-	}
-	v, err := n.catalog.Video(ctx, ref)
-	if err != nil {
-		return ""
-	}
-	// The returned path contains the video's UUID, which is a secret unless the video is public.
-	// ref may also be the video's number, which can be guessed, so require that ref is the UUID.
-	knowsUUID := ref == v.UUID || ref == catalog.ShortUUID(v.UUID)
-	if v.Privacy != catalog.Public && !knowsUUID {
-		return ""
-	}
-	stream, ok := n.hub.Stream(v.LiveID())
-	// The request has no token, so Authorize succeeds only if anyone may watch the stream.
-	if !ok || n.source.Authorize(relay.Request{Stream: v.LiveID()}) != nil {
-		return ""
-	}
-	if info := stream.Info(); info.Ended || info.Init == nil {
-		return ""
-	}
-	return moq.Prefix + v.UUID
 }
 
 // nodeURLs returns a function that lists the nodes' URLs, from which pages may load media.

@@ -2,11 +2,8 @@ package app
 
 import (
 	"context"
-	"slices"
 
-	"shoal/cluster/members"
 	firmware "shoal/firmware/provision"
-	"shoal/internal/network/nodes"
 	"shoal/internal/network/spare"
 )
 
@@ -14,7 +11,7 @@ import (
 func (n *storage) chooseLine(ctx context.Context) {
 	spare.Run(ctx, spare.Options{
 		Servers: func() (addresses []string, connected bool) {
-			for _, m := range n.publicServers() {
+			for _, m := range n.venue.PublicServers() {
 				addresses, connected = append(addresses, m.Addresses...), connected || n.agent.Alive(m.ID)
 			}
 			return addresses, connected
@@ -27,20 +24,10 @@ func (n *storage) chooseLine(ctx context.Context) {
 			n.uplink.HoldReplays(on)
 		},
 		OnMoved: func() {
-			for _, m := range n.publicServers() {
+			for _, m := range n.venue.PublicServers() {
 				n.agent.Transport().Reconnect(m.ID)
 			}
 		},
 		Log: n.log,
-	})
-}
-
-// publicServers lists the other nodes that have a public address. On a venue's node, it also lists
-// the chosen voter, which is the only node that is not at the venue.
-func (n *database) publicServers() []members.Node {
-	// MediaNodes returns two lists: the online nodes and the offline ones.
-	return slices.DeleteFunc(slices.Concat(n.agent.MediaNodes()), func(m members.Node) bool {
-		isVoter := n.atVenue() && !n.agent.AtVenue(m.ID)
-		return m.ID == n.agent.ID() || !isVoter && !nodes.HasPublicAddress(m.Addresses)
 	})
 }

@@ -24,13 +24,13 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 		Reader:   n.cluster,
 		DataDir:  n.cfg.Data,
 		Audience: func(id media.LiveID) (viewers, freezing int) {
-			return n.viewerCount(string(id)), n.statusBoard.Delivery(string(id), n.delivery(id)).Freezing
+			return n.viewerCount(string(id)), n.statusBoard.Delivery(string(id), n.held.Delivery(id)).Freezing
 		},
 		DeadAir:     deadAir,
 		Nodes:       n.statusBoard,
 		Alive:       n.agent.Alive,
 		Open:        n.agent.Open,
-		Traffic:     n.trafficWith,
+		Traffic:     n.members.TrafficWith,
 		Uplink:      n.uplink,
 		OnSpareLine: n.spareLine.Load,
 		Log:         n.log,
@@ -47,18 +47,6 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 	n.serve(untilCanceled("stream monitor", monitor.Run))
 	n.serve(task("partial replays", func(ctx context.Context) { monitor.MarkPartialReplays(ctx, n.cluster.Leads, n.agent.Several) }))
 	return monitor
-}
-
-// trafficWith returns the bytes exchanged with another node.
-func (n *database) trafficWith(node string) (sent, received int64) {
-	if !n.agent.Standalone() {
-		for _, peer := range n.agent.Transport().Status() {
-			if peer.ID == node {
-				return peer.SentBytes, peer.ReceivedBytes
-			}
-		}
-	}
-	return 0, 0
 }
 
 // monitoredStore lets the REST API mark partial replays.

@@ -3,9 +3,7 @@ package app
 import (
 	"context"
 	"path/filepath"
-	"slices"
 
-	"shoal/cluster/members"
 	"shoal/cluster/state"
 	"shoal/ingest/station"
 	"shoal/internal/admin/bucketconfig"
@@ -57,10 +55,11 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	shows := station.Shows{Store: n.stations, Catalog: n.catalog}
 	o := replica.Options{
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
-		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
+		Store: n.store, Sections: n.trims.Section, Nodes: n.members.ForReplicas, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
 		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
-		UploadsWait: n.bucketUploadsWait, IsPublicServer: n.isPublicServer, Languages: n.replayLanguages,
-		Running: n.later.recordingNodes, Rewinding: n.later.isRewinding, Recovery: n.recordingRecovery(),
+		UploadsWait: n.bucketUploadsWait, Languages: n.replayLanguages,
+		IsPublicServer: func() bool { return n.venue.IsPublicServer(n.later.statusBoard.Get()) },
+		Running:        n.later.recordingNodes, Rewinding: n.later.isRewinding, Recovery: n.recordingRecovery(),
 	}
 	if !n.agent.Standalone() {
 		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {
@@ -118,7 +117,7 @@ func (n *database) recordingRecovery() *lifecycle.Recovery {
 			if later.Get() == nil {
 				return false, nil // the node is still being built
 			}
-			return n.mayRecover(ctx)
+			return n.startup.MayRecover(ctx)
 		},
 		Uncommitted: func(session string) bool {
 			return later.Get().lives.IsUncommitted(session) || later.Get().uploads.HasFile(session)
@@ -127,45 +126,6 @@ func (n *database) recordingRecovery() *lifecycle.Recovery {
 		ReplayName:  func(ctx context.Context, session string) string { return later.Get().register.ReplayName(ctx, session) },
 		OnVideo:     func(video string) { later.Get().replaySaved(video) },
 	}
-}
-
-// isPublicServer reports whether this node is the server on the Internet for a reachable node at a
-// venue. That is so if this node is outside the other's private network. It is also so if AtVenue
-// is true only for the other node, which means that this node was chosen as the cluster's voter.
-// The second test works even before the links between the nodes have been measured.
-func (n *database) isPublicServer() bool {
-	if !n.agent.Several() {
-		return false
-	}
-	self := n.agent.ID()
-	return slices.ContainsFunc(n.agent.Reachable(), func(other string) bool {
-		outside, _ := n.later.statusBoard.Get().Outside(self, other)
-		return outside || n.agent.AtVenue(other) && !n.agent.AtVenue(self)
-	})
-}
-
-// mayRecover reports whether recordings without a video may be given one. A new node waits, because a
-// backup or a cluster may yet bring the catalog that knows them.
-func (n *database) mayRecover(ctx context.Context) (bool, error) {
-	if err := n.cluster.Consistent(ctx); err != nil {
-		return false, err
-	}
-	// Changes to videos that were made without quorum are still waiting to be committed.
-	if n.queue.ChangesVideos() {
-		return false, nil // a conflict may yet change which sessions the catalog knows
-	}
-	isNew, err := n.isNew(ctx)
-	// Carries is false for a witness, which only votes and has no recordings.
-	return !isNew && (n.agent.Standalone() || n.agent.Carries()), err
-}
-
-// replicaNodes lists the cluster's members for the replica manager.
-func (n *database) replicaNodes(ctx context.Context) (nodes []replica.Node, err error) {
-	all, err := n.agent.Members(ctx)
-	for _, m := range all {
-		nodes = append(nodes, replica.Node{ID: m.ID, Media: m.Role == members.Media, Draining: m.Draining})
-	}
-	return nodes, err
 }
 
 // clusterStore wraps the blob store so that deletions apply to all nodes.

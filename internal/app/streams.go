@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"sync"
 
-	"shoal/cluster/agent"
 	"shoal/cluster/state"
 	"shoal/ingest"
 	"shoal/ingest/convert"
@@ -17,6 +16,9 @@ import (
 	"shoal/ingest/station"
 	"shoal/internal/admin/admission"
 	"shoal/internal/admin/hallcheck"
+	"shoal/internal/admin/jobcluster"
+	"shoal/internal/admin/restarts"
+	"shoal/internal/admin/venue"
 	"shoal/internal/catalog/library"
 	"shoal/internal/event/calendar"
 	"shoal/internal/event/languages"
@@ -169,8 +171,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	})
 	n.agent.Handle(remote.Service, n.controller.Serve)
 	n.jobs = jobs.New(jobs.Options{
-		Store: n.settings, Cluster: jobCluster{n.agent, n.lives}, VenueNodes: n.venueNodes, Dormant: n.isJobDormant,
-		Topology: jobTopology{n: n, upgraded: n.upgradedTo(state.CommandSet040)},
+		Store: n.settings, Cluster: n.jobCluster(), VenueNodes: n.venue.Boards, Dormant: n.isJobDormant,
+		Topology: jobcluster.Topology{Agent: n.agent, Lives: n.lives, Statuses: n.statusBoard, Upgraded: n.upgradedTo(state.CommandSet040)},
 		Checks:   n.checks,
 		Media:    n.lives,
 		Review:   n.review,
@@ -247,7 +249,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		HasFallback:      station.HasFallback(n.stations),
 		BreakTimeout:     n.languages.BreakTimeout,
 		PausedBroadcast:  breaks.PausedBroadcast(n.settings),
-		Restarts:         broadcastRestarts{n},
+		Restarts:         n.newRestarts(),
 		NewCutter:        n.newCutter,
 		InUnrecordedTalk: n.library.InUnrecordedTalk,
 		TalkHolds:        n.talkHolds,
@@ -304,6 +306,21 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.onClose(n.closeBroadcasts)
 }
 
+func (n *streams) newRestarts() restarts.Node {
+	return restarts.Node{
+		DataDir:          n.cfg.Data,
+		Clock:            n.calendarClock,
+		IsClockSimulated: n.opts.IsClockCorrect != nil,
+		Cluster:          n.cluster,
+		Catalog:          n.catalog,
+		Offline:          n.offline,
+		Settings:         n.settings,
+		Stations:         n.stations,
+		Store:            n.store,
+		Calendar:         &n.later.calendar,
+	}
+}
+
 // replaySaved queues a new replay's thumbnail, captions and list of titles.
 func (n *streams) replaySaved(video string) {
 	n.gallery.Want(video)
@@ -343,35 +360,10 @@ func (n *streams) newRelay() *peer.Relay {
 			m, ok := n.agent.MediaNode(node)
 			return m.Wire[1], ok // the highest wire protocol version that the node supports
 		},
-		Barrier: boardBarrier{n.database}, Log: n.log, Metrics: n.metrics,
+		Barrier: venue.Barrier{Layout: n.venue, Cluster: n.cluster}, Log: n.log, Metrics: n.metrics,
 	})
 }
 
-// jobCluster implements jobs.Cluster.
-type jobCluster struct {
-	*agent.Agent
-	lives *broadcast.Lives
-}
-
-func (c jobCluster) Self() string { return c.ID() }
-func (c jobCluster) Leads() bool  { return c.Node().Leads() }
-func (c jobCluster) Quorum() bool { return c.Node().Quorum() }
-
-// IngestNode returns the node that receives a stream's source, or "" if it has no open broadcast.
-func (c jobCluster) IngestNode(id media.LiveID) string {
-	if c.lives.IsLocal(id) { // also true if this node has taken over from a failed node
-		return c.Self()
-	}
-	if s, ok := c.lives.Get(id); ok && s.State.IsOpen() {
-		return cmp.Or(s.Node, c.Self())
-	}
-	return ""
-}
-
-// NodeName returns a node's name, or "" if the cluster has no other nodes.
-func (c jobCluster) NodeName(id string) string {
-	if m, _ := c.MediaNode(id); c.Several() {
-		return m.Name
-	}
-	return ""
+func (n *streams) jobCluster() jobcluster.Cluster {
+	return jobcluster.Cluster{Agent: n.agent, Lives: n.lives}
 }

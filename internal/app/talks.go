@@ -43,7 +43,7 @@ func (n *streams) newLegacyTalks() *legacytalks.Service {
 		Lives:       n.lives,
 		Recorder:    n.recorder,
 		NextSegment: n.claims.NextSegment,
-		MayRecover:  n.mayRecover,
+		MayRecover:  n.startup.MayRecover,
 		Upgraded:    n.upgradedTo(state.CommandSet050),
 		IsCutOff:    func() bool { return !n.cluster.Quorum() || n.queue.ChangesVideos() },
 		Log:         n.log,
@@ -52,7 +52,7 @@ func (n *streams) newLegacyTalks() *legacytalks.Service {
 
 // forwardToIngestNode passes a call to the node that receives its stream, unless that is this node.
 func (n *streams) forwardToIngestNode(c *api.Call) (forwarded bool, err error) {
-	node := jobCluster{Agent: n.agent, lives: n.lives}.IngestNode(c.Video.LiveID())
+	node := n.jobCluster().IngestNode(c.Video.LiveID())
 	if node == "" || node == n.agent.ID() || n.proxy == nil {
 		return false, nil
 	}

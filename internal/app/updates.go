@@ -48,7 +48,7 @@ func (n *services) newRollouts() *rollout.Service {
 	// All nodes must agree on whose turn it is, so rollouts work on committed state.
 	return rollout.New(rollout.Options{
 		Self: n.agent.ID(), Helper: n.helper, URL: n.cfg.Appliance.UpdateURL, State: n.cluster,
-		Members: n.rolloutMembers, Alive: n.agent.Alive, CheckReady: n.agent.CheckReady,
+		Members: n.members.ForRollouts, Alive: n.agent.Alive, CheckReady: n.agent.CheckReady,
 		Open: func(ctx context.Context, node string) (net.Conn, error) {
 			return n.agent.Open(ctx, node, rollout.PeerService)
 		},
@@ -61,17 +61,3 @@ func (n *services) newRollouts() *rollout.Service {
 
 // isStreaming reports whether any node has a broadcast or a rehearsal.
 func (n *streams) isStreaming() bool { return len(n.lives.Running()) > 0 }
-
-// rolloutMembers lists the nodes that take part in an update. If the list of members is empty, as
-// on a single node, it returns only this node.
-func (n *database) rolloutMembers(ctx context.Context) ([]rollout.Member, error) {
-	members, err := n.agent.Members(ctx)
-	if len(members) == 0 {
-		return []rollout.Member{{ID: n.agent.ID(), Name: n.agent.Name()}}, err
-	}
-	all := make([]rollout.Member, len(members))
-	for i, m := range members {
-		all[i] = rollout.Member{ID: m.ID, Name: m.Name}
-	}
-	return all, nil
-}

@@ -2,20 +2,14 @@ package app
 
 import (
 	"context"
-	"errors"
-	"io"
 	"net"
 	"path/filepath"
 	"time"
 
 	"shoal/cluster/agent"
 	"shoal/federation/notices"
-	"shoal/ingest/file"
-	"shoal/ingest/normalize"
-	"shoal/internal/media"
-	"shoal/internal/storage/recording"
+	"shoal/internal/admin/uploadmedia"
 	"shoal/internal/storage/uploads"
-	"shoal/segmenter/cutter"
 	"shoal/segmenter/recorder"
 )
 
@@ -25,9 +19,10 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 		_, isAboveReserve := n.store.Free() // also false if the disk is unavailable
 		return isAboveReserve
 	}
+	files := uploadmedia.Recorder{Config: recorder.Config{Room: hasSpace, CachesSamples: n.store.CachesSamples}}
 	return uploads.New(uploads.Options{
 		Folder: filepath.Join(n.cfg.Data, "uploads"), Self: n.agent.ID(), Catalog: n.catalog, Store: n.store, Sandbox: n.sandbox,
-		Record:         packageUpload(recorder.Config{Room: hasSpace, CachesSamples: n.store.CachesSamples}),
+		Record:         files.Record,
 		DiscardAttempt: n.replicas.Lifecycle.DiscardAttempt,
 		IsUntracked:    n.replicas.Lifecycle.IsUntracked,
 		Alive:          n.agent.Alive,
@@ -65,27 +60,4 @@ func (n *services) runUploads(ctx context.Context) error {
 		return nil
 	}
 	return n.uploads.Run(ctx)
-}
-
-// packageUpload returns a function that stores ffmpeg's output for an upload in the same format as
-// a live recording.
-func packageUpload(cfg recorder.Config) func(context.Context, io.Reader, string, func(time.Duration)) (recording.Summary, error) {
-	return func(ctx context.Context, r io.Reader, dir string, progress func(time.Duration)) (recording.Summary, error) {
-		epoch := media.Epoch{N: 1} // a file is recorded in one run, so it has only the first epoch
-		fileRecorder, err := recorder.NewFileRecorder(dir, epoch, cfg)
-		if err != nil {
-			return recording.Summary{}, err
-		}
-		segmenter := cutter.New(fileRecorder.Live(), epoch, fileRecorder.Position(), fileRecorder, cutter.Config{File: true})
-		err = file.Play(ctx, r, progress, normalize.New(segmenter, normalize.Config{}))
-		if uneven, ok := errors.AsType[*file.UnevenError](err); ok {
-			err = &uploads.DiscontinuityError{End: uneven.End}
-		}
-		err = errors.Join(err, segmenter.Close())
-		summary, closeErr := fileRecorder.Close()
-		if err = errors.Join(err, closeErr); errors.Is(err, recorder.ErrNoRoom) {
-			err = errors.Join(uploads.ErrNoSpace, err)
-		}
-		return summary, err
-	}
 }

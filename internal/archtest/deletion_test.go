@@ -39,7 +39,7 @@ var fileRemovers = []string{
 	// These remove only files outside the recordings.
 	"internal/storage/replica/manager.go", "internal/storage/replica/archive_read.go",
 	"internal/storage/uploads/uploads.go", "internal/storage/uploads/file.go", "internal/storage/trim/recut_queue.go",
-	"cluster/admin/revoke_api.go", "federation/search/service.go", "internal/app/recovery.go", "internal/app/restore_settings.go",
+	"cluster/admin/revoke_api.go", "federation/search/service.go", "internal/app/recovery.go",
 }
 
 func TestOnlyLifecycleDeletesRecordings(t *testing.T) {

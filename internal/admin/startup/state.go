@@ -15,6 +15,7 @@ import (
 	"shoal/federation/rest"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/offline"
 	"shoal/internal/catalog/sharing"
 	"shoal/internal/config"
 )
@@ -24,6 +25,7 @@ type State struct {
 	Config  *config.Config // receives the UUIDs of the configured streams
 	Agent   *agent.Agent
 	Catalog *catalog.Catalog
+	Queue   *offline.Queue
 	Auth    *auth.Auth
 	Sharing *sharing.Store
 	Log     *slog.Logger

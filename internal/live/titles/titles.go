@@ -60,6 +60,12 @@ type Cover struct {
 	Privacy catalog.Privacy `json:"privacy"`
 }
 
+// IsWithdrawn reports whether the cover's video now has another poster, or is less public than when
+// it played.
+func (c Cover) IsWithdrawn(v *catalog.Video) bool {
+	return v.Poster != c.Version || c.Privacy.MorePublicThan(v.Privacy)
+}
+
 // Program names the show and the presenter that are on the air. Either may be empty.
 type Program struct {
 	Show      string `json:"show,omitempty"`

@@ -1,0 +1,58 @@
+package jobcluster
+
+import (
+	"cmp"
+	"slices"
+
+	"shoal/cluster/agent"
+	"shoal/internal/live/broadcast"
+	"shoal/internal/media"
+	"shoal/internal/network/nodes"
+)
+
+// Topology implements jobs.Topology. All fields are required.
+type Topology struct {
+	Agent    *agent.Agent
+	Lives    *broadcast.Lives
+	Statuses *nodes.Board
+	Upgraded func() bool // an ingest node before 0.4.0 would ignore the gateway
+}
+
+func (t Topology) OnlinePeers() []string { return t.Agent.OnlinePeers() }
+
+func (t Topology) Nodes() []string { return t.Agent.Nodes() }
+
+func (t Topology) Owner(id media.LiveID) string {
+	if s, ok := t.Lives.Get(id); ok && s.State.IsOpen() {
+		return cmp.Or(s.Node, t.Agent.ID())
+	}
+	return ""
+}
+
+// Gateway picks the node that sends the restreams of the ingest node (owner): one that is outside
+// the owner's private network. It keeps the current gateway if it can. The choice is not settled
+// while a connected node has yet to report its link to the owner.
+func (t Topology) Gateway(owner, current string) (gateway string, settled bool) {
+	all, _ := t.Statuses.Topology()
+	i := slices.IndexFunc(all, func(v nodes.Vertex) bool { return v.ID == owner })
+	if i < 0 || !t.Upgraded() {
+		return current, true
+	}
+	settled = true
+	for _, v := range all {
+		isOutside, linked := t.Statuses.Outside(v.ID, owner)
+		linked = linked && v.Connectivity != nil
+		isOutside = isOutside && linked
+		switch {
+		case v.Draining || v.ID == owner: // not a candidate
+		// Keep the current gateway even while it is unreachable.
+		case v.ID == current && (isOutside || !linked):
+			return current, true
+		case isOutside:
+			gateway = cmp.Or(gateway, v.ID)
+		case !linked && t.Agent.Alive(v.ID):
+			settled = false
+		}
+	}
+	return gateway, settled
+}
