@@ -27,8 +27,10 @@ func (n *features) attachAlerts() *alerts.Monitor {
 		},
 		Setting: siteconfig.Cached[alerts.Setting](n.siteConfig, alerts.SettingName),
 		Texts:   web.ProblemTexts, PublicURL: n.cfg.PublicURL, HistoryFile: filepath.Join(n.cfg.Data, "alerts.json"),
-		DismissedFile: filepath.Join(n.cfg.Data, "alerts-dismissed.json"), ForgetDisk: n.store.ForgetDisk, Video: n.library.Video,
-		ConfirmClock: n.calendarClock.ConfirmAt, ReadClock: n.calendarClock.Read,
+		DismissedFile: filepath.Join(n.cfg.Data, "alerts-dismissed.json"),
+		Store:         n.store,
+		Clock:         n.calendarClock,
+		Library:       n.library,
 		SiteName: func(ctx context.Context) string {
 			settings, _ := n.catalog.Settings(ctx)
 			return cmp.Or(settings.Name, catalog.DefaultSettings().Name)

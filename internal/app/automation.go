@@ -12,9 +12,8 @@ import (
 // attachAutomation serves control links and API tokens.
 func (n *features) attachAutomation() {
 	n.mount(controllink.NewRoutes(controllink.Options{
-		Talks:   n.programs.Current,
-		Prompt:  n.programs.Prompt,
-		Forward: n.forwardToIngestNode,
+		Programs: n.programs,
+		Forward:  n.forwardToIngestNode,
 	}))
 	n.mount(n.apiTokens)
 	n.serve(task("API tokens", n.apiTokens.Run))

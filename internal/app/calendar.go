@@ -34,8 +34,7 @@ func (n *streams) attachCalendar(ctx context.Context) (err error) {
 		Lives:    n.lives,
 		Clock:    n.calendarClock,
 		Self:     n.agent.ID(),
-		Leads:    n.cluster.Leads,
-		Quorum:   n.cluster.Quorum,
+		Cluster:  n.cluster,
 		Review:   n.review,
 		Log:      n.log,
 	})

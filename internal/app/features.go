@@ -46,7 +46,7 @@ func newFeatures(o *outputs) *features {
 	n.mount(replay.Routes)
 	n.mount(capacity.Routes{Limiter: n.capacity, NodeName: n.nameInCluster, UplinkConfigured: n.cfg.Limits.Uplink > 0})
 	n.attachLimits()
-	n.mount(rooms.Routes{Catalog: n.catalog, Now: n.cluster.Now, MaxStreams: n.capacity.MaxStreams, OnReplay: n.gallery.Want})
+	n.mount(rooms.Routes{Catalog: n.catalog, Now: n.cluster.Now, Capacity: n.capacity, OnReplay: n.gallery.Want})
 	n.mount(crew.Routes{Catalog: n.catalog, Auth: n.auth, Store: n.siteConfig})
 	n.mount(floating.API{Manager: n.floating, Board: n.statusBoard})
 	n.attachRestream()

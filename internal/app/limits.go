@@ -50,16 +50,9 @@ func (n *outputs) attachLimits() {
 		Hub:              n.hub,
 		Lives:            n.lives,
 		Viewers:          n.videoAdmission(),
-		Self:             n.agent.ID(),
-		Peers:            n.agent.OnlinePeers,
-		Open:             n.agent.Open,
+		Agent:            n.agent,
+		Statuses:         n.statusBoard,
 		Cluster:          n.cluster,
-		NameOf: func(node string) string {
-			if !n.agent.Several() {
-				return ""
-			}
-			return n.statusBoard.NameOf(node)
-		},
 	}
 	n.mount(service)
 	n.agent.Handle(limits.PeerService, service.ServePeer)

@@ -29,9 +29,8 @@ func (n *features) attachPublishing() {
 		Log:       n.log,
 		Cluster: publishing.Cluster{
 			Node:             n.cluster,
-			Open:             n.agent.Open,
+			Network:          n.agent,
 			Boards:           n.venue.OtherBoards,
-			Alive:            n.agent.Alive,
 			HasRecording:     n.replicas.IsRegistered,
 			IsPartial:        n.monitor.IsPartial,
 			HasQueuedChanges: n.queue.ChangesVideos,

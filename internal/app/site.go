@@ -74,32 +74,23 @@ func (n *features) newPages(api *rest.API, previews *cards.Cards) (*web.Handler,
 		Pages:           content,
 		Log:             n.log,
 		Demo:            n.opts.Demo != nil,
-		Origin:          api.Origin,
 		API:             api,
 		Index:           n.catalog.Index,
 		Hall:            n.hall,
 		PushPath:        n.playback.PushPath,
 		Brand:           content.Brand(n.brand),
-		Stylesheets:     n.themeStylesheets,
-		Sections:        n.listings.Sections,
+		Plugins:         n.plugins,
+		Listings:        n.listings,
 		Metadata:        pageMetadata(previews, n.catalog, api),
 		MediaURLs:       nodeURLs(n.statusBoard),
 		ServerURLs:      n.attachCDN(),
 		RemoteMediaURLs: content.RemoteMediaURLs,
-		PlaylistVideos:  n.playlists.SharedVideos,
+		Playlists:       n.playlists,
 	}
 	if n.webtransport != nil {
 		o.WebTransportOrigin = n.webtransport.Origin
 	}
 	return web.New(o)
-}
-
-// themeStylesheets implements web.Options.Stylesheets.
-func (n *database) themeStylesheets(r *http.Request) []string {
-	if !web.AllowsTheme(r.URL.Path) {
-		return nil
-	}
-	return n.plugins.Stylesheets(r.Context())
 }
 
 // pageMetadata returns web.Options.Metadata.

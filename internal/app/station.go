@@ -54,7 +54,7 @@ func (n *services) attachStations() *station.Service {
 func (n *services) attachStationArchive() *aircheck.Archive {
 	archive := aircheck.New(aircheck.Options{
 		Self: n.agent.ID(), State: n.queue, Proposer: n.queue, Catalog: n.catalog, Stations: n.stations, Trims: n.trims,
-		Files: n.store, Replicas: n.replicas, Retention: n.retention, OnEpisode: n.gallery.Want, Now: n.cluster.Now, Log: n.log,
+		Files: n.store, Replicas: n.replicas, Retention: n.retention, Gallery: n.gallery, Now: n.cluster.Now, Log: n.log,
 	})
 	n.mount(archive)
 	n.serve(untilCanceled("episodes from archives", archive.Run))

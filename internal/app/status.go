@@ -2,7 +2,6 @@ package app
 
 import (
 	"context"
-	"time"
 
 	"shoal/firmware/machine"
 	"shoal/internal/admin/streammon"
@@ -28,18 +27,11 @@ func (n *outputs) attachStreamMonitor(deadAir *deadair.Monitor) *streammon.Monit
 		},
 		DeadAir:     deadAir,
 		Nodes:       n.statusBoard,
-		Alive:       n.agent.Alive,
-		Open:        n.agent.Open,
-		Traffic:     n.members.TrafficWith,
+		Agent:       n.agent,
+		Relay:       n.relay,
 		Uplink:      n.uplink,
 		OnSpareLine: n.spareLine.Load,
 		Log:         n.log,
-		Reserve: func(id media.LiveID) (delay, reserve time.Duration, ok bool) {
-			if n.relay == nil {
-				return 0, 0, false
-			}
-			return n.relay.Reserve(id)
-		},
 	})
 	n.agent.Handle(streammon.Service, monitor.Serve)
 	n.agent.Handle(streammon.TestService, streammon.ServeTest)

@@ -56,7 +56,7 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	o := replica.Options{
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
 		Store: n.store, Sections: n.trims.Section, Nodes: n.members.ForReplicas, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
-		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
+		Uplink: n.uplink, Fallbacks: shows,
 		UploadsWait: n.bucketUploadsWait, Languages: n.replayLanguages,
 		IsPublicServer: func() bool { return n.venue.IsPublicServer(n.later.statusBoard.Get()) },
 		Running:        n.later.recordingNodes, Rewinding: n.later.isRewinding, Recovery: n.recordingRecovery(),

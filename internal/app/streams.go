@@ -215,7 +215,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	}
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
-		Delayed: n.delays.Title, Lag: n.delays.Lag, Program: shows.Program,
+		Delays: n.delays, Program: shows.Program,
 		IsWithdrawn: func(s titles.Source) bool {
 			return n.origins.Check(context.Background(), origin.OfDetails(s.Video, s.Name, s.Privacy)) != nil
 		},

@@ -7,7 +7,6 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/event/eventname"
 	"shoal/internal/event/program"
-	"shoal/internal/media"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/legacytalks"
 )
@@ -15,10 +14,15 @@ import (
 // newPrograms builds the programs of conference rooms.
 func (n *streams) newPrograms() *program.Routes {
 	return program.NewRoutes(program.Options{
-		Store: n.talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
-		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal, Clock: n.calendarClock.Read, ClusterTime: n.cluster.Now,
-		OnAir: func(id media.LiveID) (bool, bool) { return n.isOnAir(id), n.lives.IsPaused(id) },
-		Names: n.eventNames,
+		Store:       n.talks,
+		Names:       n.eventNames,
+		Starter:     n.talkStarter,
+		Holds:       n.talkHolds,
+		Lives:       n.lives,
+		Queue:       n.queue,
+		Clock:       n.calendarClock,
+		Forward:     n.forwardToIngestNode,
+		ClusterTime: n.cluster.Now,
 	})
 }
 

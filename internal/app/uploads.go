@@ -22,13 +22,11 @@ func (n *services) newUploads() (*uploads.Uploads, error) {
 	files := uploadmedia.Recorder{Config: recorder.Config{Room: hasSpace, CachesSamples: n.store.CachesSamples}}
 	return uploads.New(uploads.Options{
 		Folder: filepath.Join(n.cfg.Data, "uploads"), Self: n.agent.ID(), Catalog: n.catalog, Store: n.store, Sandbox: n.sandbox,
-		Record:         files.Record,
-		DiscardAttempt: n.replicas.Lifecycle.DiscardAttempt,
-		IsUntracked:    n.replicas.Lifecycle.IsUntracked,
-		Alive:          n.agent.Alive,
-		NameOf:         n.statusBoard.NameOf,
-		Busy:           func() bool { return n.hub.HasLive() && n.statusBoard.Overloaded() },
-		FreeMemory:     n.statusBoard.Memory,
+		Record:    files.Record,
+		Lifecycle: n.replicas.Lifecycle,
+		Statuses:  n.statusBoard,
+		Alive:     n.agent.Alive,
+		Busy:      func() bool { return n.hub.HasLive() && n.statusBoard.Overloaded() },
 		ReplicaCandidates: func() []string {
 			if n.cfg.Recordings.Copies < 2 {
 				return nil

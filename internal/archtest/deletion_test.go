@@ -22,7 +22,7 @@ var deleters = map[string][]string{
 	"EraseDamaged":       {"internal/storage/lifecycle"},
 	"recording.Truncate": {"internal/storage/lifecycle"},
 	"EraseLanguage":      {"internal/storage/lifecycle", "internal/storage/replica/languages.go"},
-	"DiscardAttempt":     {"internal/storage/uploads", "internal/app/uploads.go", "internal/storage/aircheck/episode.go"},
+	"DiscardAttempt":     {"internal/storage/uploads", "internal/storage/aircheck/episode.go"},
 	// A recording that is only for rewind drops its oldest runs.
 	"recording.TrimOldest": {"segmenter/recorder"},
 	// A merge replaces the segments whose boundaries a repair had to guess.

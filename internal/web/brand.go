@@ -45,11 +45,11 @@ func (h *Handler) customize(r *http.Request, head string) customization {
 		c.Brand = h.opts.Brand(r.Context())
 	}
 	if c.Logo != "" {
-		c.origin, _ = h.opts.Origin(r) // if the origin is unknown, link previews have no image
+		c.origin, _ = h.opts.API.Origin(r) // if the origin is unknown, link previews have no image
 	}
 	var paths []string
-	if h.opts.Stylesheets != nil {
-		paths = append(paths, h.opts.Stylesheets(r)...)
+	if h.opts.Plugins != nil && AllowsTheme(r.URL.Path) {
+		paths = append(paths, h.opts.Plugins.Stylesheets(r.Context())...)
 	}
 	for _, path := range append(paths, c.Stylesheet) {
 		if path != "" {

@@ -5,8 +5,17 @@ import (
 	"log/slog"
 	"net/http"
 
+	"shoal/internal/catalog/playlists"
+	"shoal/internal/catalog/plugins"
 	"shoal/internal/event/collections"
 )
+
+// API is the part of rest.API that a Handler uses.
+type API interface {
+	http.Handler
+	// Origin returns the instance's URL.
+	Origin(*http.Request) (string, error)
+}
 
 // Options holds the dependencies of a Handler. All fields but Pages and Log are optional.
 type Options struct {
@@ -14,12 +23,10 @@ type Options struct {
 	Log   *slog.Logger
 	// Demo adds the pages of "shoal demo".
 	Demo bool
-	// Origin returns the instance's URL. API and Brand need it.
-	Origin func(*http.Request) (string, error)
 
 	// API makes the watch and embed pages include the replies that their scripts would otherwise have
 	// to request before playing.
-	API http.Handler
+	API API
 	// Index returns the version of the replicated state, which shows when cached replies are outdated.
 	// API needs it.
 	Index func() uint64
@@ -29,14 +36,12 @@ type Options struct {
 	// path of a video's moq-lite endpoint, or "" unless anyone who knows ref may watch it now.
 	PushPath func(ctx context.Context, ref string) string
 
-	// Brand returns the brand for each page.
+	// Brand returns the brand for each page. It needs API, for the URLs in link previews.
 	Brand func(context.Context) Brand
-	// Stylesheets adds stylesheets to every page, after the UI's own and before Brand.Stylesheet. It
-	// must return paths on this origin, and must not do I/O.
-	Stylesheets func(*http.Request) []string
-	// Sections lets the header link to the program and the archive while they have anything for a
-	// guest. It is called for every page.
-	Sections func(context.Context) (collections.Sections, error)
+	// Plugins adds the theme's stylesheets to pages, after the UI's own and before Brand.Stylesheet.
+	Plugins *plugins.Store
+	// Listings lets the header link to the program and the archive while they have anything for a guest.
+	Listings *collections.Store
 	// Metadata supplies a page's metadata for clients that run no scripts. It returns HTML elements
 	// for the page's head, title first, or "" to keep the default. It must escape user content. It is
 	// called for every request of such a page, so it must be cheap.
@@ -53,9 +58,8 @@ type Options struct {
 	// origins of the returned URLs. It must return no URLs for a local video. It is called for every
 	// request of such a page, so it must be cheap.
 	RemoteMediaURLs func(ctx context.Context, ref string) []string
-	// PlaylistVideos returns references to some videos of a playlist, starting at an index. The page
-	// of an embedded playlist may load those videos' media; see RemoteMediaURLs.
-	PlaylistVideos func(ctx context.Context, ref string, start, count int) []string
+	// Playlists lets the page of an embedded playlist load the media of its videos; see RemoteMediaURLs.
+	Playlists *playlists.Playlists
 	// WebTransportOrigin lets pages connect to the origin that it returns for the page's request. An
 	// empty result allows nothing.
 	WebTransportOrigin func(*http.Request) string

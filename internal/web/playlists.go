@@ -21,12 +21,12 @@ func (h *Handler) playlistPage(name string) http.HandlerFunc {
 		if name == "embed" {
 			h.allowFraming(w.Header(), r)
 		}
-		if name == "embed" && h.opts.PlaylistVideos != nil {
+		if name == "embed" && h.opts.Playlists != nil {
 			// A missing or invalid position means the start.
 			position, _ := strconv.Atoi(r.URL.Query().Get("playlistPosition"))
 			// Positions count from 1. Find the index at which the position's block begins.
 			start := (max(position, 1) - 1) / playlistBlock * playlistBlock
-			h.allowMedia(w, r, h.opts.PlaylistVideos(r.Context(), ref, start, playlistBlock)...)
+			h.allowMedia(w, r, h.opts.Playlists.SharedVideos(r.Context(), ref, start, playlistBlock)...)
 		}
 		if h.opts.Metadata != nil {
 			if head := h.opts.Metadata(r, Playlist, ref); head != "" {

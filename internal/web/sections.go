@@ -9,10 +9,10 @@ import (
 
 // sectionsFor returns the same for all visitors, so that they share one cached page.
 func (h *Handler) sectionsFor(r *http.Request) collections.Sections {
-	if h.opts.Sections == nil {
+	if h.opts.Listings == nil {
 		return collections.Sections{}
 	}
-	sections, err := h.opts.Sections(r.Context())
+	sections, err := h.opts.Listings.Sections(r.Context())
 	if err != nil {
 		h.opts.Log.DebugContext(r.Context(), "failed to read the header's links", "error", err)
 	}

@@ -58,7 +58,7 @@ func newStateSource(o Options) *stateSource {
 		return nil
 	}
 	const cachedOrigins = 8
-	return &stateSource{api: o.API, index: o.Index, origin: o.Origin, sites: memo.New[string, *siteState](cachedOrigins), hall: o.Hall}
+	return &stateSource{api: o.API, index: o.Index, origin: o.API.Origin, sites: memo.New[string, *siteState](cachedOrigins), hall: o.Hall}
 }
 
 // element returns the HTML element with the state of a video's page, and the status in it, if any.

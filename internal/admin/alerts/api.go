@@ -92,7 +92,7 @@ func (m *Monitor) listForStudio(c *api.Call, _, _ *api.None) (studioProblems, er
 			visible = append(visible, Problem{Kind: p.Kind, Warning: p.Warning, Seconds: p.Seconds})
 		case audience == health.Owners:
 			// The subject is a video's UUID, and only those who manage that video see the problem.
-			if v, ok := m.opts.Video(p.Subject); ok && c.CanManage(v) {
+			if v, ok := m.opts.Library.Video(p.Subject); ok && c.CanManage(v) {
 				p.Detail = ""
 				visible = append(visible, p)
 			}

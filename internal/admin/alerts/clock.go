@@ -30,7 +30,7 @@ func (m *Monitor) confirmClocks(c *api.Call, _ *api.None, in *confirmClockReques
 
 // confirmClock reports whether this node's clock is now confirmed, and if so stops listing it.
 func (m *Monitor) confirmClock(checked time.Time) bool {
-	if !m.opts.ConfirmClock(checked) {
+	if !m.opts.Clock.ConfirmAt(checked) {
 		return false
 	}
 	m.opts.Checks.Clear(calendar.ClockUnconfirmed)
@@ -41,10 +41,10 @@ func (m *Monitor) confirmClock(checked time.Time) bool {
 // confirmed. The doctor knows only about time servers, and its findings may be minutes old.
 func (m *Monitor) withoutClockFinding(problems []Problem) []Problem {
 	i := slices.IndexFunc(problems, func(p Problem) bool { return p.Kind == DoctorCheck && p.Check == ClockCheck })
-	if i < 0 || m.opts.ReadClock == nil {
+	if i < 0 || m.opts.Clock == nil {
 		return problems
 	}
-	if _, confirmed := m.opts.ReadClock(); !confirmed {
+	if _, confirmed := m.opts.Clock.Read(); !confirmed {
 		return problems
 	}
 	return slices.Concat(problems[:i], problems[i+1:])

@@ -9,10 +9,12 @@ import (
 	"time"
 
 	"shoal/internal/admin/streammon"
-	"shoal/internal/catalog"
 	"shoal/internal/catalog/grants"
+	"shoal/internal/catalog/library"
+	"shoal/internal/event/calendar"
 	"shoal/internal/media"
 	"shoal/internal/network/rpc"
+	"shoal/internal/storage/blob"
 	"shoal/internal/sys/health"
 	"shoal/internal/sys/retry"
 )
@@ -47,14 +49,10 @@ type Options struct {
 	HistoryFile string
 	// DismissedFile is the path of the file that records which events have been dismissed.
 	DismissedFile string
-	// ForgetDisk makes this node stop waiting for its missing recordings disk.
-	ForgetDisk func() error
-	// ConfirmClock confirms this node's clock if it shows the given time, and reports whether it is confirmed.
-	ConfirmClock func(time.Time) bool
-	// ReadClock, if set, returns the time and whether this node's clock is confirmed.
-	ReadClock func() (time.Time, bool)
-	Video     func(uuid string) (*catalog.Video, bool)
-	Log       *slog.Logger
+	Store         *blob.Store     // this node's recordings
+	Clock         *calendar.Clock // this node's clock
+	Library       *library.Library
+	Log           *slog.Logger
 }
 
 // Monitor collects the cluster's results, and sends alerts.

@@ -76,7 +76,7 @@ func (r report) cannotSend() bool {
 
 // forgetDisk stops waiting for this node's missing disk, and reports whether that succeeded.
 func (m *Monitor) forgetDisk() bool {
-	if err := m.opts.ForgetDisk(); err != nil {
+	if err := m.opts.Store.ForgetDisk(); err != nil {
 		m.opts.Log.Error("failed to forget the recordings disk", "error", err)
 		return false
 	}

@@ -83,8 +83,8 @@ func (s *Service) bitRate(id media.LiveID) int64 {
 // (on the venue's local network) is stored by the node, which deletes it. In all other cases, the
 // node suspends the limit until the broadcast ends.
 func (s *Service) lift(c *api.Call, _ *api.None, body *liftBody) (api.None, error) {
-	node := cmp.Or(body.Node, s.Self)
-	if node != s.Self && !slices.Contains(s.Peers(), node) {
+	node := cmp.Or(body.Node, s.Agent.ID())
+	if node != s.Agent.ID() && !slices.Contains(s.Agent.OnlinePeers(), node) {
 		return api.None{}, errUnreachable
 	}
 	request := peerRequest{Stream: c.Video.LiveID(), Lift: body.Kind}

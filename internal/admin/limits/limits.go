@@ -11,12 +11,14 @@ import (
 	"time"
 
 	"shoal/cluster"
+	"shoal/cluster/agent"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/catalog"
 	"shoal/internal/live"
 	"shoal/internal/live/broadcast"
 	"shoal/internal/live/capacity"
 	"shoal/internal/media"
+	"shoal/internal/network/nodes"
 	"shoal/internal/network/rpc"
 )
 
@@ -39,11 +41,9 @@ type Service struct {
 	Lives            *broadcast.Lives
 	Viewers          Viewers
 
-	Self    string
-	Peers   func() []string // the other reachable nodes
-	Open    rpc.Open
-	NameOf  func(node string) string // returns "" outside a cluster
-	Cluster *cluster.Node
+	Agent    *agent.Agent
+	Statuses *nodes.Board
+	Cluster  *cluster.Node
 }
 
 // NodeLimits describes the limits of one node.
@@ -120,11 +120,11 @@ func (s *Service) localBitRate(id media.LiveID) int64 {
 
 // ask sends a request to a node, which may be this one.
 func (s *Service) ask(ctx context.Context, node string, request peerRequest) (NodeLimits, error) {
-	if node == s.Self {
+	if node == s.Agent.ID() {
 		return s.answer(request)
 	}
 	var reply peerReply
-	if err := peerService.Call(ctx, s.Open, node, request, &reply); err != nil {
+	if err := peerService.Call(ctx, s.Agent.Open, node, request, &reply); err != nil {
 		return NodeLimits{}, errUnreachable
 	}
 	if reply.Error != "" {
@@ -135,7 +135,7 @@ func (s *Service) ask(ctx context.Context, node string, request peerRequest) (No
 
 // askAll returns the limits of all reachable nodes, with this node first.
 func (s *Service) askAll(ctx context.Context, request peerRequest) []NodeLimits {
-	nodes := append([]string{s.Self}, s.Peers()...)
+	nodes := append([]string{s.Agent.ID()}, s.Agent.OnlinePeers()...)
 	all := make([]NodeLimits, len(nodes))
 	var calls sync.WaitGroup
 	for i, node := range nodes {
@@ -145,10 +145,18 @@ func (s *Service) askAll(ctx context.Context, request peerRequest) []NodeLimits 
 				limits = NodeLimits{Unknown: true, Limits: []capacity.Limit{}}
 			}
 			limits.Node = node
-			limits.Name = s.NameOf(node)
+			limits.Name = s.nameOf(node)
 			all[i] = limits
 		})
 	}
 	calls.Wait()
 	return all
+}
+
+// nameOf returns a node's name, or "" if the cluster has no other nodes.
+func (s *Service) nameOf(node string) string {
+	if !s.Agent.Several() {
+		return ""
+	}
+	return s.Statuses.NameOf(node)
 }

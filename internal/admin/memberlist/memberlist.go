@@ -99,15 +99,3 @@ func (l Lists) TrackerNode() string {
 	}
 	return l.Agent.ID()
 }
-
-// TrafficWith returns the bytes exchanged with another node.
-func (l Lists) TrafficWith(node string) (sent, received int64) {
-	if !l.Agent.Standalone() {
-		for _, peer := range l.Agent.Transport().Status() {
-			if peer.ID == node {
-				return peer.SentBytes, peer.ReceivedBytes
-			}
-		}
-	}
-	return 0, 0
-}

@@ -170,7 +170,7 @@ func (m *Monitor) describeLine(bits int64) lineReply {
 	if server == "" {
 		return lineReply{}
 	}
-	reply := lineReply{Server: m.o.Nodes.NameOf(server), Connected: m.o.Alive(server), Spare: m.o.OnSpareLine()}
+	reply := lineReply{Server: m.o.Nodes.NameOf(server), Connected: m.o.Agent.Alive(server), Spare: m.o.OnSpareLine()}
 	if bits > 0 {
 		reply.Rate = bits
 		// A test sends no faster than maxTestRate, so a result near that is only a lower bound.

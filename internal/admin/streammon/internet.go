@@ -84,8 +84,8 @@ func (r *reception) update(f *Flow, mustFollow bool, now time.Time) vitals.Recep
 // line's rate if the stream fills the line.
 func (m *Monitor) internet(ctx context.Context, s *broadcast.Status, server string, r *reception) *vitals.Internet {
 	in := &vitals.Internet{Server: m.o.Nodes.NameOf(server), Line: vitals.Nothing, Spare: m.o.OnSpareLine()}
-	delay, reserve, isDelayed := m.o.Reserve(s.ID)
-	if m.o.Alive(server) {
+	delay, reserve, isDelayed := m.reserve(s.ID)
+	if m.o.Agent.Alive(server) {
 		var f *Flow
 		hasMedia := s.State == broadcast.Running && time.Since(s.Info.Updated) < maxBacklog
 		if hasMedia {
@@ -156,13 +156,33 @@ func (m *Monitor) flowTo(ctx context.Context, id media.LiveID, server string) *F
 
 // sampleTraffic returns the bit rate at which this node has lately sent to the server.
 func (m *Monitor) sampleTraffic(server string) int64 {
-	if server == "" || !m.o.Alive(server) {
+	if server == "" || !m.o.Agent.Alive(server) {
 		m.traffic = nil
 		return 0
 	}
-	sent, _ := m.o.Traffic(server)
+	sent, _ := m.trafficWith(server)
 	latest := counter{Bytes: sent, At: time.Since(m.started)}
 	// Keep only the last trafficSamples readings.
 	m.traffic = append(m.traffic[max(0, len(m.traffic)+1-trafficSamples):], latest)
 	return latest.rateSince(m.traffic[0])
+}
+
+// trafficWith returns the bytes exchanged with another node.
+func (m *Monitor) trafficWith(node string) (sent, received int64) {
+	if !m.o.Agent.Standalone() {
+		for _, peer := range m.o.Agent.Transport().Status() {
+			if peer.ID == node {
+				return peer.SentBytes, peer.ReceivedBytes
+			}
+		}
+	}
+	return 0, 0
+}
+
+// reserve returns a local stream's safety delay, and what is left of it.
+func (m *Monitor) reserve(id media.LiveID) (delay, reserve time.Duration, ok bool) {
+	if m.o.Relay == nil {
+		return 0, 0, false
+	}
+	return m.o.Relay.Reserve(id)
 }

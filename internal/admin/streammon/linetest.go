@@ -97,7 +97,7 @@ var errSuperseded = errors.New("carrier was superseded")
 
 // testCarrier measures the carrier that live media would use now.
 func (m *Monitor) testCarrier(ctx context.Context, server string) (int64, error) {
-	c, err := m.o.Open(ctx, server, TestService)
+	c, err := m.o.Agent.Open(ctx, server, TestService)
 	if err != nil {
 		return 0, err
 	}

@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"shoal/cluster/agent"
 	"shoal/cluster/state"
 	"shoal/internal/catalog"
 	"shoal/internal/live/broadcast"
@@ -17,10 +18,10 @@ import (
 	"shoal/internal/live/vitals"
 	"shoal/internal/media"
 	"shoal/internal/network/nodes"
-	"shoal/internal/network/rpc"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/replica"
 	"shoal/internal/sys/retry"
+	"shoal/relay/peer"
 )
 
 const (
@@ -44,14 +45,10 @@ type Options struct {
 	DeadAir  *deadair.Monitor
 
 	Nodes *nodes.Board
-	Alive func(node string) bool
-	Open  rpc.Open
-	// Traffic returns the bytes that this node has exchanged with another.
-	Traffic func(node string) (sent, received int64)
+	Agent *agent.Agent
 	// Uplink schedules the streams that this node sends to others.
-	Uplink *uplink.Scheduler
-	// Reserve returns a local stream's safety delay, and what is left of it.
-	Reserve     func(media.LiveID) (delay, reserve time.Duration, ok bool)
+	Uplink      *uplink.Scheduler
+	Relay       *peer.Relay // nil on a standalone node
 	OnSpareLine func() bool
 
 	Log *slog.Logger

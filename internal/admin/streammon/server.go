@@ -101,7 +101,7 @@ func (m *Monitor) Serve(node string, c net.Conn) {
 }
 
 func (m *Monitor) answer(node string, q query) answer {
-	_, received := m.o.Traffic(node)
+	_, received := m.trafficWith(node)
 	a := answer{Received: counter{Bytes: received, At: time.Since(m.started)}}
 	if q.Stream != "" {
 		a.Flow = m.localFlow(q.Stream, q.To)
@@ -116,6 +116,6 @@ func (m *Monitor) ask(ctx context.Context, node string, q query) (a answer, err 
 	if node == m.o.Self {
 		return m.answer(node, q), nil
 	}
-	err = service.Call(ctx, m.o.Open, node, q, &a)
+	err = service.Call(ctx, m.o.Agent.Open, node, q, &a)
 	return a, err
 }

@@ -44,7 +44,7 @@ type progress struct {
 // upload returns the progress of a broadcast's recordings. It returns nil if there is nothing to upload.
 func (m *Monitor) upload(ctx context.Context, parts []part) *replayUpload {
 	server := cmp.Or(m.PublicServer(), m.o.Self) // this node may be the server
-	u := &replayUpload{Server: m.o.Nodes.NameOf(server), Connected: server == m.o.Self || m.o.Alive(server), Held: m.o.OnSpareLine()}
+	u := &replayUpload{Server: m.o.Nodes.NameOf(server), Connected: server == m.o.Self || m.o.Agent.Alive(server), Held: m.o.OnSpareLine()}
 	deadline := time.Now().Add(uploadTimeout)
 	var all []progress
 	anyShort := false
@@ -89,7 +89,7 @@ func (m *Monitor) progressOf(ctx context.Context, session, server string, deadli
 	if t.SeemsDone {
 		p.percent = new(100)
 	}
-	if ok && m.o.Alive(server) {
+	if ok && m.o.Agent.Alive(server) {
 		ctx, cancel := context.WithDeadline(ctx, deadline)
 		defer cancel()
 		if a, err := m.ask(ctx, server, query{Session: session}); err == nil {
@@ -135,7 +135,7 @@ func (m *Monitor) Uploads(ctx context.Context) (n int) {
 		// SeemsDone means that the server has registered a copy of the full size. A copy that is
 		// registered with another size may still be complete, so ask the server what it has.
 		done := t.SeemsDone
-		if t.Registered && m.o.Alive(server) {
+		if t.Registered && m.o.Agent.Alive(server) {
 			if a, err := m.ask(askCtx, server, query{Session: session}); err == nil {
 				done = t.Percent(a.Stored) == 100
 			}
@@ -192,6 +192,6 @@ func (m *Monitor) endedWithoutIngest(ctx context.Context, session string) bool {
 		return false
 	}
 	return slices.ContainsFunc(reports, func(r report) bool {
-		return r.LostNode != "" && !m.o.Alive(r.LostNode) && !m.o.Replicas.IsRegistered(session, r.LostNode)
+		return r.LostNode != "" && !m.o.Agent.Alive(r.LostNode) && !m.o.Replicas.IsRegistered(session, r.LostNode)
 	})
 }

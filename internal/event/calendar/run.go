@@ -180,7 +180,7 @@ func (s *Service) storeChanges(ctx context.Context) {
 }
 
 func (s *Service) storeUnsaved(ctx context.Context, id media.LiveID, v *view) error {
-	if v.unsaved == (change{}) || !s.opts.Quorum() {
+	if v.unsaved == (change{}) || !s.opts.Cluster.Quorum() {
 		return nil
 	}
 	return s.store(ctx, id, v)
@@ -190,7 +190,7 @@ func (s *Service) storeUnsaved(ctx context.Context, id media.LiveID, v *view) er
 // and its broadcast has ended. Only the Raft leader does so.
 func (s *Service) finishRemoval(ctx context.Context, id media.LiveID, v *view) error {
 	_, onAir := v.current()
-	if !v.isRemoved() || onAir || !s.opts.Leads() || s.isOpen(id) {
+	if !v.isRemoved() || onAir || !s.opts.Cluster.Leads() || s.isOpen(id) {
 		return nil
 	}
 	if err := s.opts.Catalog.UpdateEvent(ctx, string(id), withoutCalendar()); err != nil {
@@ -203,7 +203,7 @@ func (s *Service) finishRemoval(ctx context.Context, id media.LiveID, v *view) e
 // announce copies the next starts to the catalog, for lists, calendar files and remote instances.
 // Only the Raft leader does so, and only while its clock is confirmed.
 func (s *Service) announce(ctx context.Context, id media.LiveID, v *view) error {
-	if !v.confirmed || !s.opts.Leads() {
+	if !v.confirmed || !s.opts.Cluster.Leads() {
 		return nil
 	}
 	starts := v.starts()

@@ -20,6 +20,14 @@ import (
 
 const settingName = offline.CalendarSetting
 
+// Cluster is the part of cluster.Node that a Service uses.
+type Cluster interface {
+	// Leads reports whether the node is the Raft leader.
+	Leads() bool
+	// Quorum reports whether the node can commit changes.
+	Quorum() bool
+}
+
 // Options configures a Service.
 type Options struct {
 	Settings *streamconfig.Store
@@ -27,12 +35,9 @@ type Options struct {
 	Lives    *broadcast.Lives
 	Clock    *Clock
 	Self     string // the node's ID
-	// Leads reports whether the node is the Raft leader.
-	Leads func() bool
-	// Quorum reports whether the node can commit changes.
-	Quorum func() bool
-	Review *grants.Review // may be nil
-	Log    *slog.Logger
+	Cluster  Cluster
+	Review   *grants.Review // may be nil
+	Log      *slog.Logger
 }
 
 // Service runs the calendars on one node, and implements offline.Calendar. It is safe for

@@ -1,12 +1,10 @@
 package controllink
 
 import (
-	"context"
 	"net/http"
 	"time"
 
 	"shoal/internal/api"
-	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
 	"shoal/internal/event/program"
 	"shoal/internal/sys/keyed"
@@ -22,10 +20,7 @@ const (
 
 // Options holds the dependencies of Routes. All fields are required.
 type Options struct {
-	// Talks returns a stream's current and next talk.
-	Talks func(ctx context.Context, stream int64) (program.Current, error)
-	// Prompt is program.Routes.Prompt.
-	Prompt func(ctx context.Context, stream *catalog.Video, callerTime time.Time) (*program.Prompt, error)
+	Programs *program.Routes
 	// Forward passes a request to the stream's ingest node, and reports whether that is another node.
 	Forward func(*api.Call) (bool, error)
 }
@@ -106,7 +101,7 @@ func (r *Routes) startBreak(c *api.Call, q *breakQuery, _ *api.None) (api.None, 
 }
 
 func (r *Routes) nextTalk(c *api.Call, _, _ *api.None) (api.None, error) {
-	talks, err := r.opts.Talks(c.Context(), c.Video.ID)
+	talks, err := r.opts.Programs.Current(c.Context(), c.Video.ID)
 	if err != nil {
 		return api.None{}, err
 	}

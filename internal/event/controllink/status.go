@@ -40,7 +40,7 @@ func (r *Routes) status(c *api.Call, _, _ *api.None) (controlStatus, error) {
 	if reply.Phase != "offline" && reply.Phase != "rehearsal" {
 		reply.Seconds = int(studio.Session.Seconds)
 	}
-	talks, err := r.opts.Talks(c.Context(), c.Video.ID)
+	talks, err := r.opts.Programs.Current(c.Context(), c.Video.ID)
 	if err != nil {
 		return controlStatus{}, err
 	}
@@ -50,7 +50,7 @@ func (r *Routes) status(c *api.Call, _, _ *api.None) (controlStatus, error) {
 	if talks.Next != nil {
 		reply.NextTalk = talks.Next.Title
 	}
-	prompt, err := r.opts.Prompt(c.Context(), &c.Video, time.Time{})
+	prompt, err := r.opts.Programs.Prompt(c.Context(), &c.Video, time.Time{})
 	if prompt != nil {
 		reply.Prompt, reply.PromptUrgency, reply.PromptTalk = prompt.Action, prompt.Urgency, prompt.Talk.Title
 	}

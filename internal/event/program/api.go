@@ -18,30 +18,25 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/catalog/offline"
+	"shoal/internal/event/calendar"
 	"shoal/internal/event/eventname"
 	"shoal/internal/event/talks"
-	"shoal/internal/media"
+	"shoal/internal/live/broadcast"
 	"shoal/internal/sys/keyed"
 )
 
 // Options holds the dependencies of Routes. All fields are required.
 type Options struct {
-	Store *talks.Store
-	Names *eventname.Store
-	// Start starts a talk in a stream, or finishes the current one if the talk is zero.
-	Start func(context.Context, *catalog.Video, talks.Talk) error
-	// Held returns the unrecorded talk that was started on this node but is not stored yet, or nil.
-	Held func(stream int64) *talks.Talk
-	// Receives reports whether this node is a stream's ingest node.
-	Receives func(media.LiveID) bool
+	Store   *talks.Store
+	Names   *eventname.Store
+	Starter *talks.Starter
+	Holds   *talks.Holds // the unrecorded talks that were started on this node but are not stored yet
+	Lives   *broadcast.Lives
+	Queue   *offline.Queue // gives the version of the replicated state
+	Clock   *calendar.Clock
 	// Forward passes a request to the stream's ingest node, and reports whether that is another node.
 	Forward func(*api.Call) (bool, error)
-	// Index returns the version of the replicated state.
-	Index func() uint64
-	// OnAir reports whether a stream has an open broadcast, and whether that shows the break screen.
-	OnAir func(media.LiveID) (isOnAir, isPaused bool)
-	// Clock returns the node's time, and whether it is known to be correct.
-	Clock func() (now time.Time, isConfirmed bool)
 	// ClusterTime returns the time with which sessions are dated.
 	ClusterTime func() time.Time
 }
@@ -182,12 +177,12 @@ func (r *Routes) importOperation(id, path string, access api.Access) api.Operati
 }
 
 // load returns a stream's program. If this node has started an unrecorded talk but could not store
-// that yet (see Options.Held), that talk is the current one.
+// that yet (see Options.Holds), that talk is the current one.
 func (r *Routes) load(ctx context.Context, stream int64) (*snapshot, error) {
 	// Held returns nil once the talk's start is stored. Reading the program first could therefore miss
 	// the talk in both places.
-	held := r.o.Held(stream)
-	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Index())
+	held := r.o.Holds.Talk(stream)
+	p, err := r.cache.get(ctx, r.o.Store, stream, r.o.Queue.Index())
 	if err != nil {
 		return p, err
 	}
@@ -326,7 +321,7 @@ func (r *Routes) stopRecordingIfMarked(c *api.Call, edited []talks.Talk) error {
 	if err != nil {
 		return err
 	}
-	if p.Now == nil || p.Now.DoNotRecord || !r.o.Receives(c.Video.LiveID()) {
+	if p.Now == nil || p.Now.DoNotRecord || !r.o.Lives.IsLocal(c.Video.LiveID()) {
 		return nil
 	}
 	for _, talk := range edited {
@@ -338,7 +333,7 @@ func (r *Routes) stopRecordingIfMarked(c *api.Call, edited []talks.Talk) error {
 }
 
 func (r *Routes) startTalk(c *api.Call, talk talks.Talk) error {
-	err := r.o.Start(c.Context(), &c.Video, talk)
+	err := r.o.Starter.Start(c.Context(), &c.Video, talk)
 	if errors.Is(err, talks.ErrHeld) {
 		return api.CodeErrorf(http.StatusServiceUnavailable, "talk_not_saved",
 			"Recording has stopped, but the change could not be saved yet. Shoal keeps trying. "+

@@ -48,7 +48,9 @@ func (r *Routes) getPrompt(c *api.Call, q *promptQuery, _ *api.None) (promptRepl
 // Prompt returns what a stream's crew should press now, or nil. While the node's clock is not
 // confirmed, it uses callerTime, and returns nil if that is zero. It does not check access.
 func (r *Routes) Prompt(ctx context.Context, stream *catalog.Video, callerTime time.Time) (*Prompt, error) {
-	isOnAir, isPaused := r.o.OnAir(stream.LiveID())
+	status, isKnown := r.o.Lives.Get(stream.LiveID())
+	isOnAir := isKnown && status.State.IsOpen()
+	isPaused := r.o.Lives.IsPaused(stream.LiveID())
 	if !isOnAir {
 		return nil, nil
 	}
@@ -56,7 +58,7 @@ func (r *Routes) Prompt(ctx context.Context, stream *catalog.Video, callerTime t
 	if err != nil {
 		return nil, err
 	}
-	now, isConfirmed := r.o.Clock()
+	now, isConfirmed := r.o.Clock.Read()
 	if !isConfirmed {
 		now = callerTime
 	}

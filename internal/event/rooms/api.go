@@ -11,14 +11,14 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/auth"
+	"shoal/internal/live/capacity"
 )
 
 // Routes implements api.Routes.
 type Routes struct {
-	Catalog *catalog.Catalog
-	Now     func() time.Time // the cluster's time
-	// MaxStreams estimates how many streams fit in this node's memory.
-	MaxStreams func() int
+	Catalog  *catalog.Catalog
+	Now      func() time.Time // the cluster's time
+	Capacity *capacity.Limiter
 	// OnReplay receives the UUID of a replay that has become a separate video.
 	OnReplay func(video string)
 }
@@ -62,7 +62,7 @@ func (r Routes) getLimit(c *api.Call, _, _ *api.None) (streamLimit, error) {
 	}
 	own, all, err := r.countStreams(c.Context(), c.Channel.Account.UserID) // err is returned below
 	limits := []streamLimit{
-		{Limit: r.MaxStreams(), Reason: "memory", Streams: all},
+		{Limit: r.Capacity.MaxStreams(), Reason: "memory", Streams: all},
 		{Limit: settings.Live.MaxLives, Reason: "instance", Streams: all},
 		{Limit: settings.Live.MaxUser, Reason: "user", Streams: own},
 	}

@@ -81,6 +81,15 @@ type history struct {
 	Program   Program `json:"program,omitzero"`
 }
 
+// Delays tells which title a stream with a safety delay is playing. *delay.Delays implements it.
+type Delays interface {
+	// Title returns the title that is playing, if this node delays the stream.
+	Title(media.LiveID) (title string, ok bool)
+	// Lag returns how far a stream is behind its ingest node if Title does not know the title, as
+	// when another node delays the stream for this one.
+	Lag(media.LiveID) time.Duration
+}
+
 // Options holds the dependencies of a Store. The functions other than Owner, Peers and Open
 // are optional.
 type Options struct {
@@ -90,11 +99,7 @@ type Options struct {
 	// Paused reports whether a stream is paused. During a pause, the source feeds the stream's
 	// rehearsal (its private preview) instead.
 	Paused func(media.LiveID) bool
-	// Delayed returns the title that is playing, if this node delays the stream.
-	Delayed func(media.LiveID) (title string, ok bool)
-	// Lag returns how far a stream is behind its ingest node if Delayed does not know the title, as
-	// when another node delays the stream for this one.
-	Lag func(media.LiveID) time.Duration
+	Delays Delays // may be nil
 	// Program returns what is on the air on a stream that this node ingests.
 	Program func(context.Context, media.LiveID) Program
 	// IsWithdrawn reports whether the title of a stored track must no longer be shown.
@@ -187,16 +192,16 @@ func (s *Store) audibleHistory(id media.LiveID) history {
 	s.mu.Lock()
 	h := s.streams[id]
 	s.mu.Unlock()
-	if s.opts.Delayed == nil {
+	if s.opts.Delays == nil {
 		return h
 	}
-	if title, ok := s.opts.Delayed(id); ok {
+	if title, ok := s.opts.Delays.Title(id); ok {
 		// Hide the titles that are newer than the one that this node's listeners hear.
 		playing := slices.IndexFunc(h.Recent, func(t Title) bool { return t.Text == title })
 		h.Recent = h.Recent[max(0, playing):]
 		h = h.withCurrent(title, Track{})
-	} else if s.opts.Lag != nil {
-		h = h.before(s.opts.Lag(id))
+	} else {
+		h = h.before(s.opts.Delays.Lag(id))
 	}
 	return h
 }

@@ -167,8 +167,7 @@ func TestTitlesWaitForDelayedMedia(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		p := newPair(t)
 		synctest.Wait()
-		p.b.opts.Delayed = func(media.LiveID) (string, bool) { return "", false }
-		p.b.opts.Lag = func(media.LiveID) time.Duration { return time.Minute }
+		p.b.opts.Delays = delayedUpstream(time.Minute)
 		p.a.Begin(stream, "first", false)
 		for i, step := range []struct{ sent, want string }{{"One", ""}, {"Two", "One"}, {"Two", "Two"}} {
 			p.a.Set(stream, step.sent)
@@ -204,3 +203,10 @@ func TestTracksOutlastJinglesAndRollovers(t *testing.T) {
 		}
 	})
 }
+
+// delayedUpstream is the Delays of a node for which another node delays every stream.
+type delayedUpstream time.Duration
+
+func (delayedUpstream) Title(media.LiveID) (string, bool) { return "", false }
+
+func (d delayedUpstream) Lag(media.LiveID) time.Duration { return time.Duration(d) }

@@ -12,6 +12,7 @@ import (
 	"shoal/internal/catalog"
 	"shoal/internal/catalog/stations"
 	"shoal/internal/storage/blob"
+	"shoal/internal/storage/gallery"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/storage/trim"
@@ -37,8 +38,7 @@ type Options struct {
 	Files     *blob.Store
 	Replicas  *replica.Manager
 	Retention *retention.Enforcer
-	// OnEpisode receives the UUID of each episode that is ready. It must not block.
-	OnEpisode func(video string)
+	Gallery   *gallery.Gallery // generates the thumbnails of episodes
 	Now       func() time.Time
 	Log       *slog.Logger
 }

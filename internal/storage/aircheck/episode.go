@@ -173,7 +173,7 @@ func (a *Archive) copyEpisode(ctx context.Context, e episode) error {
 		a.opts.Log.Error("failed to measure recording size", "session", e.session, "error", err)
 	}
 	a.opts.Replicas.Wake()
-	a.opts.OnEpisode(e.video)
+	a.opts.Gallery.Want(e.video)
 	return nil
 }
 

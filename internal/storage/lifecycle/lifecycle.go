@@ -59,6 +59,15 @@ type Store interface {
 	EraseDamaged(owner string) error
 }
 
+// Fallbacks decides about the media in a recording that came from the stream's fallback.
+// station.Shows implements it.
+type Fallbacks interface {
+	// ExcludesMusic reports whether a session's owner has chosen to keep the fallback out of its replay.
+	ExcludesMusic(ctx context.Context, session string) (bool, error)
+	// MusicRecovered is called before a replay is extended, if its recording has media from the fallback.
+	MusicRecovered(ctx context.Context, session string) error
+}
+
 // Options holds a Manager's dependencies.
 type Options struct {
 	Self    string // this node's ID
@@ -78,13 +87,8 @@ type Options struct {
 	Rewinding func(session string) bool
 	// OnExtended is called when the local replica of a video's recording has gained media.
 	OnExtended func(ctx context.Context, session string) error
-	// OnFallbackRecovered, if set, is called before a replay is extended, if its
-	// recording has media from the stream's fallback.
-	OnFallbackRecovered func(ctx context.Context, session string) error
-	// ExcludesFallback, if set, reports whether a session's owner has chosen to keep
-	// the stream's fallback out of its replay.
-	ExcludesFallback func(ctx context.Context, session string) (bool, error)
-	Log              *slog.Logger
+	Fallbacks  Fallbacks // may be nil
+	Log        *slog.Logger
 }
 
 // Recovery connects recovery to the rest of the node.

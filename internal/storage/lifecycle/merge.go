@@ -88,12 +88,12 @@ func (m *Manager) checkSpace(bytes int64) error {
 	return nil
 }
 
-// BeforeExtend calls Options.OnFallbackRecovered if a replay is about to grow and has media from
+// BeforeExtend calls Fallbacks.MusicRecovered if a replay is about to grow and has media from
 // the fallback, the video that plays while the source is disconnected. It must succeed before
 // media is added to a recording, because players get that media at once. The summary describes the
 // recording as it will be afterwards.
 func (m *Manager) BeforeExtend(ctx context.Context, session string, s recording.Summary) error {
-	if !s.HasFallback || m.opts.OnFallbackRecovered == nil {
+	if !s.HasFallback || m.opts.Fallbacks == nil {
 		return nil
 	}
 	status, err := m.Status(ctx, session)
@@ -103,7 +103,7 @@ func (m *Manager) BeforeExtend(ctx context.Context, session string, s recording.
 	if status.State != catalog.RecordingSaved || s.Duration <= status.Recording.Duration {
 		return nil
 	}
-	return m.opts.OnFallbackRecovered(ctx, session)
+	return m.opts.Fallbacks.MusicRecovered(ctx, session)
 }
 
 // copyRuns adds the segments that dst lacks from the given runs of src.
@@ -207,10 +207,10 @@ func (m *Manager) moveTail(ctx context.Context, session string, runs []recording
 // chosen to keep the fallback out of the replay. Nothing is lost, because the fallback only
 // repeats videos that are stored anyway.
 func (m *Manager) withoutExcluded(ctx context.Context, session string, runs []recording.Listing) ([]recording.Listing, error) {
-	if m.opts.ExcludesFallback == nil {
+	if m.opts.Fallbacks == nil {
 		return runs, nil
 	}
-	excludes, err := m.opts.ExcludesFallback(ctx, session)
+	excludes, err := m.opts.Fallbacks.ExcludesMusic(ctx, session)
 	return slices.DeleteFunc(runs, func(l recording.Listing) bool { return excludes && l.Run.Feed == recording.FeedFallback }), err
 }
 

@@ -24,13 +24,18 @@ type Node interface {
 	Now() time.Time
 }
 
+// Network reaches the other nodes. *agent.Agent implements it.
+type Network interface {
+	Alive(node string) bool
+	Open(ctx context.Context, node, service string) (net.Conn, error)
+}
+
 // Cluster connects a Queue to the other nodes.
 type Cluster struct {
-	Node Node
-	Open rpc.Open
+	Node    Node
+	Network Network
 	// Boards lists the other nodes that accept changes without quorum (see package offline).
 	Boards func() []string
-	Alive  func(node string) bool
 	// HasRecording reports whether a node has a replica of a session's recording.
 	HasRecording func(session, node string) bool
 	// IsPartial reports whether a part of a replay is on an unreachable node right now. The replay's
@@ -56,10 +61,10 @@ func (q *Queue) Serve(_ string, c net.Conn) {
 }
 
 func (c *Cluster) reportOf(ctx context.Context, node string) (r report, ok bool) {
-	if node == "" || !c.Alive(node) {
+	if node == "" || !c.Network.Alive(node) {
 		return r, false
 	}
-	err := service.Call(ctx, c.Open, node, struct{}{}, &r)
+	err := service.Call(ctx, c.Network.Open, node, struct{}{}, &r)
 	return r, err == nil
 }
 

@@ -62,8 +62,12 @@ type node struct {
 	openErr error
 	web     *forward.Server
 
-	fallbackErr error // returned by Options.OnFallbackRecovered
+	fallbackErr error // returned by MusicRecovered
 }
+
+func (n *node) ExcludesMusic(context.Context, string) (bool, error) { return false, nil }
+
+func (n *node) MusicRecovered(context.Context, string) error { return n.fallbackErr }
 
 func register(reg *state.Registry) {
 	catalog.Register(reg)
@@ -144,8 +148,8 @@ func (c *cluster) open(id, data string) *node {
 	n.Manager, err = New(Options{
 		Self: id, Config: Config{Copies: 2, Rate: 1 << 30}, Proposer: c.state, State: c.state, Catalog: c.catalog, Store: limited{n.store, n},
 		Nodes: c.Nodes, Network: net, Forwarder: proxy, Log: log, Metrics: prometheus.NewRegistry(),
-		OnFallbackRecovered: func(context.Context, string) error { return n.fallbackErr },
-		Languages:           c.deleted,
+		Fallbacks: n,
+		Languages: c.deleted,
 	})
 	assert.NoError(c.t, err)
 	n.now = func() time.Time { return c.now }

@@ -89,11 +89,10 @@ type Options struct {
 	// IsPublicServer, if set, reports whether this node must be able to play every recording while the
 	// venue's nodes are off.
 	IsPublicServer func() bool
-	// Recovery, Rewinding, ExcludesFallback and OnFallbackRecovered are passed on to lifecycle.Options.
-	Recovery            *lifecycle.Recovery
-	Rewinding           func(session string) bool
-	ExcludesFallback    func(ctx context.Context, session string) (bool, error)
-	OnFallbackRecovered func(ctx context.Context, session string) error
+	// Recovery, Rewinding and Fallbacks are passed on to lifecycle.Options.
+	Recovery  *lifecycle.Recovery
+	Rewinding func(session string) bool
+	Fallbacks lifecycle.Fallbacks
 	// Uplink, if set, makes uploads to the bucket yield to live media.
 	Uplink *uplink.Scheduler
 	// Bucket, if set, stores a replica of every recording. IndexCacheDir is a directory that caches
@@ -209,8 +208,8 @@ func New(o Options) (*Manager, error) {
 	}
 	m.Lifecycle = lifecycle.New(lifecycle.Options{
 		Self: o.Self, Catalog: o.Catalog, Store: o.Store, HasTombstone: m.isDeleted, OnExtended: m.markChanged, Log: o.Log,
-		ExcludesFallback: o.ExcludesFallback, OnFallbackRecovered: o.OnFallbackRecovered,
-		Recovery: o.Recovery, Rewinding: o.Rewinding,
+		Fallbacks: o.Fallbacks,
+		Recovery:  o.Recovery, Rewinding: o.Rewinding,
 		IsUnexplained: m.isUnexplained, Now: func() time.Time { return m.now() },
 	})
 	m.knownComplete, _ = lru.New[string, struct{}](256) // the size is valid

@@ -94,7 +94,7 @@ const transcodeMemory = 512 << 20
 // reserveNext returns a file that can start now and reserves its lane. It returns nil if no file
 // can start.
 func (u *Uploads) reserveNext() (*file, lane) {
-	queued, freeMemory := u.queuedFiles(), u.FreeMemory()
+	queued, freeMemory := u.queuedFiles(), u.Statuses.Memory()
 	u.mu.Lock()
 	defer u.mu.Unlock()
 	isTranscoding := u.laneBusy[laneQuick] || u.laneBusy[laneMedium] || u.laneBusy[laneLong]
@@ -154,7 +154,7 @@ func (u *Uploads) failLost(ctx context.Context) error {
 			}
 		} else if u.isNodeLost(upload.Node) {
 			reason = fmt.Sprintf("The server that stores this file (%s) is offline. "+
-				"Processing will resume when it returns, or you can upload the file again.", u.NameOf(upload.Node))
+				"Processing will resume when it returns, or you can upload the file again.", u.Statuses.NameOf(upload.Node))
 		}
 		if reason == "" {
 			continue
@@ -204,7 +204,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	}
 	// "Untracked" means that the catalog knows neither the upload nor its deletion, as after the
 	// restore of an older backup.
-	if untracked, err := u.IsUntracked(ctx, meta.Video.Session); err != nil {
+	if untracked, err := u.Lifecycle.IsUntracked(ctx, meta.Video.Session); err != nil {
 		return err
 	} else if untracked {
 		return u.recoverFile(ctx, f, l, &meta)
@@ -215,7 +215,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 		var upload catalog.Upload
 		if upload, err = u.Catalog.Upload(ctx, video); err == nil && upload.Session != meta.Video.Session {
 			u.discard(f) // another node has taken over the upload
-			return u.DiscardAttempt(ctx, meta.Video.Session)
+			return u.Lifecycle.DiscardAttempt(ctx, meta.Video.Session)
 		}
 	}
 	switch {
@@ -251,7 +251,7 @@ func (u *Uploads) process(ctx context.Context, f *file, l lane) error {
 	_, err = u.Catalog.FinishUpload(ctx, video, *meta.Film)
 	deleted := errors.Is(err, catalog.ErrNotFound) // deleted meanwhile
 	if deleted {
-		err = u.DiscardAttempt(ctx, meta.Video.Session)
+		err = u.Lifecycle.DiscardAttempt(ctx, meta.Video.Session)
 	}
 	if err != nil {
 		return err
@@ -284,11 +284,11 @@ func (u *Uploads) probeOrConvert(ctx context.Context, f *file, l lane, meta *Met
 		return ctx.Err()
 	case canceled || errors.Is(err, errRemoved):
 		u.discard(f)
-		return u.DiscardAttempt(ctx, meta.Video.Session)
+		return u.Lifecycle.DiscardAttempt(ctx, meta.Video.Session)
 	case err == nil && l == laneUnprobed:
 		return nil
 	case errors.Is(err, errRequeued):
-		return u.DiscardAttempt(ctx, meta.Video.Session)
+		return u.Lifecycle.DiscardAttempt(ctx, meta.Video.Session)
 	case err == nil && summary.Duration == 0:
 		err = badFileError("The file contains no playable media.")
 	}
@@ -336,7 +336,7 @@ func (u *Uploads) fail(ctx context.Context, f *file, meta *Metadata, reason erro
 		isPermanent = errors.Is(reason, ErrFormat)
 	}
 	u.Log.Warn("failed to process upload", "video", meta.Video.UUID, "error", reason)
-	if err := u.DiscardAttempt(ctx, meta.Video.Session); err != nil {
+	if err := u.Lifecycle.DiscardAttempt(ctx, meta.Video.Session); err != nil {
 		return err
 	}
 	if err := u.Catalog.FailUpload(ctx, meta.Video.UUID, meta.Video.Session, text); err != nil {
@@ -477,7 +477,7 @@ func (u *Uploads) record(
 	meta *Metadata,
 ) (summary recording.Summary, err error) {
 	session := meta.Video.Session
-	if err := u.DiscardAttempt(ctx, session); err != nil { // left by an earlier attempt
+	if err := u.Lifecycle.DiscardAttempt(ctx, session); err != nil { // left by an earlier attempt
 		return summary, err
 	}
 	dir, err := u.Store.Begin(session)

@@ -50,7 +50,7 @@ func (u *Uploads) Progress(ctx context.Context, video string) (p Progress, err e
 	if err != nil {
 		return p, err
 	}
-	p = Progress{Stage: Unreachable, Node: u.NameOf(upload.Node)}
+	p = Progress{Stage: Unreachable, Node: u.Statuses.NameOf(upload.Node)}
 	switch {
 	case v.State == catalog.Published:
 		p.Stage, p.Done = Done, 1
@@ -62,7 +62,7 @@ func (u *Uploads) Progress(ctx context.Context, video string) (p Progress, err e
 
 // progress returns the status of a local file. The caller must hold u.mu.
 func (u *Uploads) progress(f *file) Progress {
-	p := Progress{Stage: Waiting, Node: u.NameOf(u.Self)}
+	p := Progress{Stage: Waiting, Node: u.Statuses.NameOf(u.Self)}
 	switch {
 	case !f.Failed.IsZero():
 		p.Stage, p.Until = Failed, f.Failed.Add(failedRetention)

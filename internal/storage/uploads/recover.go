@@ -28,7 +28,7 @@ func (u *Uploads) recoverFile(ctx context.Context, f *file, l lane, meta *Metada
 // isDeleted reports whether an upload's video is known to have been deleted.
 func (u *Uploads) isDeleted(ctx context.Context, upload *catalog.NewUpload) bool {
 	// In this order, a video that is replicated between the two reads is not mistaken for deleted.
-	untracked, err := u.IsUntracked(ctx, upload.Session)
+	untracked, err := u.Lifecycle.IsUntracked(ctx, upload.Session)
 	if err != nil {
 		return false
 	}
@@ -50,7 +50,7 @@ func (u *Uploads) removeDeleted(ctx context.Context) error {
 	}
 	u.mu.Unlock()
 	for f, upload := range failed {
-		switch untracked, err := u.IsUntracked(ctx, upload.Session); {
+		switch untracked, err := u.Lifecycle.IsUntracked(ctx, upload.Session); {
 		case err != nil:
 			return err
 		case untracked:

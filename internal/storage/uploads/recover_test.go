@@ -47,7 +47,7 @@ func TestFileIsRemovedOnlyAfterConversionOrDeletion(t *testing.T) {
 				kept = true
 				return record(ctx, flv, dir, at)
 			}
-			u.DiscardAttempt = func(context.Context, string) error { kept = false; return nil }
+			w.discard = func(string) error { kept = false; return nil }
 			assert.NoError(t, u.removeDeleted(t.Context()))
 			for f, l := u.reserveNext(); f != nil; f, l = u.reserveNext() {
 				assert.NoError(t, u.process(t.Context(), f, l))

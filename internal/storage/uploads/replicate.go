@@ -227,7 +227,7 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	meta, isOwnerLost := f.Metadata, u.isNodeLost(f.Of) // f.Of is the node that owns the upload
 	// If the catalog does not know the upload, keep the replica, and adopt it once its owner is
 	// lost.
-	switch untracked, err := u.IsUntracked(ctx, meta.Video.Session); {
+	switch untracked, err := u.Lifecycle.IsUntracked(ctx, meta.Video.Session); {
 	case err != nil:
 		return err
 	case untracked && !isOwnerLost:

@@ -65,29 +65,40 @@ type Store interface {
 	Err() error
 }
 
-// Options configures Uploads. All fields but OnTags, OnLoudness, OnSilence and OnTrackLost are required.
-type Options struct {
-	Folder  string // created if necessary
-	Self    string // this node's ID
-	Catalog Catalog
-	Store   Store
-	Sandbox *sandbox.Sandbox // for ffmpeg
+// Lifecycle is the part of lifecycle.Manager that Uploads uses.
+type Lifecycle interface {
 	// DiscardAttempt deletes the recording that an attempt to process a file has written.
-	DiscardAttempt func(ctx context.Context, session string) error
+	DiscardAttempt(ctx context.Context, session string) error
 	// IsUntracked reports whether the catalog has neither a session nor a record of its deletion, as
 	// after the restore of an older backup.
-	IsUntracked func(ctx context.Context, session string) (bool, error)
+	IsUntracked(ctx context.Context, session string) (bool, error)
+}
+
+// Statuses is the part of nodes.Board that Uploads uses.
+type Statuses interface {
+	// NameOf returns a node's display name.
+	NameOf(node string) string
+	// Memory returns this node's free memory in bytes, or 0 if that is unknown.
+	Memory() int64
+}
+
+// Options configures Uploads. All fields but OnTags, OnLoudness, OnSilence and OnTrackLost are required.
+type Options struct {
+	Folder    string // created if necessary
+	Self      string // this node's ID
+	Catalog   Catalog
+	Store     Store
+	Sandbox   *sandbox.Sandbox // for ffmpeg
+	Lifecycle Lifecycle
+	Statuses  Statuses
 	// Record converts an FLV stream with H.264 and AAC to a recording in dir, as if the stream came
 	// from an encoder. It calls the last argument with the media time reached so far. It returns
 	// *DiscontinuityError if the media's timestamps are not continuous.
 	Record func(ctx context.Context, flv io.Reader, dir string, at func(time.Duration)) (recording.Summary, error)
-	// Alive reports whether another node is reachable. NameOf returns a node's display name.
-	Alive  func(node string) bool
-	NameOf func(node string) string
-	// Busy reports whether live streams need the CPU. FreeMemory returns the free memory in bytes,
-	// or 0 if that is unknown.
-	Busy       func() bool
-	FreeMemory func() int64
+	// Alive reports whether another node is reachable.
+	Alive func(node string) bool
+	// Busy reports whether live streams need the CPU.
+	Busy func() bool
 	// ReplicaCandidates returns the nodes that can store a replica of a file, best first. Open
 	// opens a stream to Service on such a node.
 	ReplicaCandidates func() []string

@@ -47,6 +47,8 @@ type fixture struct {
 	finishErr    error // returned by FinishUpload, as if the cluster were unreachable
 	restored     bool  // the catalog has lost track of every upload
 	commitAnyway bool  // FinishUpload takes effect despite finishErr
+
+	discard func(session string) error // if set, replaces Remove in DiscardAttempt
 }
 
 func (w *fixture) CheckQuota(_ context.Context, _, bytes int64, _ time.Time) error {
@@ -169,19 +171,35 @@ func newFixture(t *testing.T) *fixture {
 	}
 }
 
+func (w *fixture) DiscardAttempt(_ context.Context, session string) error {
+	if w.discard != nil {
+		return w.discard(session)
+	}
+	return w.Remove(session)
+}
+
+func (w *fixture) IsUntracked(context.Context, string) (bool, error) { return w.restored, nil }
+
+func (w *fixture) NameOf(node string) string { return strings.ToUpper(node) }
+
+func (w *fixture) Memory() int64 { return w.memory }
+
 func (w *fixture) open(t *testing.T) *Uploads { t.Helper(); return w.openAs(t, "n1", "uploads") }
 
 // openAs opens the uploads of one of several nodes.
 func (w *fixture) openAs(t *testing.T, node, folder string) *Uploads {
 	t.Helper()
 	u, err := New(Options{
-		ReplicaCandidates: func() []string { return nil }, Folder: filepath.Join(w.dir, folder), Self: node, Catalog: w, Store: w, DiscardAttempt: func(_ context.Context, session string) error { return w.Remove(session) }, Sandbox: box, Alive: func(string) bool { return false }, NameOf: strings.ToUpper, Busy: func() bool { return false }, FreeMemory: func() int64 { return w.memory }, OnReady: func(string) {},
+		Folder: filepath.Join(w.dir, folder), Self: node, Catalog: w, Store: w, Lifecycle: w, Statuses: w, Sandbox: box,
+		ReplicaCandidates: func() []string { return nil },
+		Alive:             func(string) bool { return false },
+		Busy:              func() bool { return false },
+		OnReady:           func(string) {},
 		Record: func(_ context.Context, flv io.Reader, _ string, _ func(time.Duration)) (recording.Summary, error) {
 			n, err := io.Copy(io.Discard, flv)
 			return recording.Summary{Duration: time.Duration(n), Bytes: n}, err
 		},
-		IsUntracked: func(context.Context, string) (bool, error) { return w.restored, nil },
-		Now:         func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
+		Now: func() time.Time { return w.now }, Log: slog.New(slog.DiscardHandler),
 	})
 	assert.NoError(t, err)
 	return u
