@@ -161,8 +161,8 @@ func TestBreaksKeepToTheirTime(t *testing.T) {
 			file: "Time,Room,Title\n8:00-17:00,All,Registration\n9:00-10:00,Hall,A\n12:00-13:00,All,Lunch",
 			want: "Hall: 17 08:00-09:00 [Registration], 17 09:00-10:00 A, 17 12:00-13:00 [Lunch]",
 		},
-		{file: calendar(event("Tea", "1000", "2H"), event("", "1030", "1H"), event("A", "1200", "30M")), want: untilHalfPast},
-		{file: calendar(event("A", "1100", "75M"), event("Lunch", "1200", "1H")), want: ": 17 11:00-12:15 A, 17 12:15-13:00 [Lunch]"},
+		{file: icsFile(event("Tea", "1000", "2H"), event("", "1030", "1H"), event("A", "1200", "30M")), want: untilHalfPast},
+		{file: icsFile(event("A", "1100", "75M"), event("Lunch", "1200", "1H")), want: ": 17 11:00-12:15 A, 17 12:15-13:00 [Lunch]"},
 		// The file's own refusal is never shortened.
 		{file: "Time,Title,Do not record\n12:00-14:00,Lunch,x\n13:00,A,", want: ": 17 12:00-14:00 Lunch, 17 13:00-13:30 A"},
 	})
@@ -263,7 +263,7 @@ func TestQuestions(t *testing.T) {
 	room := func(name string) string { return "Time,Room,Title,Speaker\n9:00," + name + ",A,ana" }
 	for file, want := range map[string]string{
 		"Date,Time,Title\n2029-05-17,9:00,A\n2031-05-17,9:00,B\n2040-05-17,9:00,C": "far_year 2 4",
-		calendar("SUMMARY:A\nDTSTART:20010517T090000Z"):                            "far_year 1; no_length 1",
+		icsFile("SUMMARY:A\nDTSTART:20010517T090000Z"):                            "far_year 1; no_length 1",
 		"Time,Hall,Annex\n9:00,A,B\n16:00,C,D\nDag 2,,\n8:00,E,F":                  "times_restart 5.2",
 		"Time,Room,Title\n9:00,Hall,A\n16:00,Hall,B\n9:00,Annex,C":                 "",
 		"Date,Time,Title\n2030-05-17,16:00,A\n2030-05-17,9:00,B":                   "",
@@ -324,7 +324,7 @@ func TestEveryRowIsListed(t *testing.T) {
 			"Time: start, Hall: room_titles Hall, Annex: room_titles Annex, Type: type Annex",
 		"Fair\nRoom,9:00,10:00\nHall,A,B,C": "1 heading column_names, 2.2 talk, 3.2 talk, 4.2 left_out no_time, " +
 			"5 left_out above_table, Time: start, Hall: room_titles Hall",
-		calendar("SUMMARY:A"+start, "STATUS:CANCELLED"+start, "SUMMARY:B\nDTSTART:20300517", "SUMMARY:C\nDTSTART:soon", "UID:1"+start,
+		icsFile("SUMMARY:A"+start, "STATUS:CANCELLED"+start, "SUMMARY:B\nDTSTART:20300517", "SUMMARY:C\nDTSTART:soon", "UID:1"+start,
 			"CATEGORIES:Posters"+start, "SUMMARY:D\nRRULE:FREQ=DAILY"+start): "" +
 			"1 talk, 2 left_out cancelled, 3 left_out all_day, 4 left_out unreadable, 5 left_out untitled, " +
 			"6 talk other_title, 7 talk recurring",
@@ -349,8 +349,8 @@ func TestRowChoices(t *testing.T) {
 		{file: list, query: rows("2:left_out,3:talk:08:00"), want: ": 17 08:00-10:00 Saturday, 17 10:00-10:30 Yoga"},
 		{file: "Time,Title,Notes\n9:00,,Posters", query: rows("2:talk"), want: ": 17 09:00-09:30 9:00 · Posters"},
 		{file: "Time,Hall,Annex\n9:00,Coffee,", query: rows("2.2:talk"), want: "Hall: 17 09:00-09:30 Coffee"},
-		{file: calendar("SUMMARY:A\nDTSTART:20300517"), query: rows("1:talk"), want: ": 17 00:00-00:00 A"},
-		{file: calendar(series + "STATUS:CANCELLED\nDURATION:PT1H"), query: rows("1:talk"), want: ": 17 07:00-08:00 A"},
+		{file: icsFile("SUMMARY:A\nDTSTART:20300517"), query: rows("1:talk"), want: ": 17 00:00-00:00 A"},
+		{file: icsFile(series + "STATUS:CANCELLED\nDURATION:PT1H"), query: rows("1:talk"), want: ": 17 07:00-08:00 A"},
 	})
 
 	// The user cannot clear a speaker's refusal here.
@@ -389,7 +389,7 @@ func FuzzChoices(f *testing.F) {
 	f.Add(sample(f, "field/markup.csv"), "", "", "1:ignored", 0)
 	f.Add(sample(f, "field/day-after-date.csv"), "2:heading", "", "", 0)
 	f.Add(sample(f, "field/stray-colon.csv"), "", "", "", 0)
-	f.Add(calendar(series+"RRULE:FREQ=DAILY;COUNT=2", series), "1:break", "", "", 0)
+	f.Add(icsFile(series+"RRULE:FREQ=DAILY;COUNT=2", series), "1:break", "", "", 0)
 	f.Fuzz(func(t *testing.T, file, rows, newDays, columns string, year int) {
 		q := importQuery{TimeZone: "UTC", Date: "2030-05-17", Partial: true, Rows: rows, NewDays: newDays, Columns: columns, Year: year}
 		if d, err := q.defaults(friday); err == nil {

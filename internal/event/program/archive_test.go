@@ -29,7 +29,7 @@ func zipped(tb testing.TB, files ...string) string {
 }
 
 func TestArchives(t *testing.T) {
-	one := calendar(series)
+	one := icsFile(series)
 	for _, tt := range []struct{ file, want string }{
 		{zipped(t, "a.ics", one, "b.ICS", strings.Replace(one, ":A", ":B", 1), "c.xml", "<other/>"), "|A||false\n|17 07:00|0|B|"},
 		{zipped(t, "a.ics", one, "a.xml", sample(t, "frab.xml")), "Quiz||true\nassumed_zone"},
@@ -56,9 +56,9 @@ func TestLargeFiles(t *testing.T) {
 		fmt.Fprintf(&rooms, "2030-05-17,9:00,%d,A\n", i)
 	}
 	for _, tt := range []struct{ name, file, want string }{
-		{"parameters", fill(calendar("SUMMARY" + strings.Repeat(";A=b", 2000) + ":B\n" + series)), "|B|"},
-		{"deleted dates", calendar(series + fill("EXDATE:1\n")), "deleted dates"},
-		{"series", strings.Repeat(calendar(series+"RRULE:FREQ=DAILY;COUNT=30"), 2000), "recurring"},
+		{"parameters", fill(icsFile("SUMMARY" + strings.Repeat(";A=b", 2000) + ":B\n" + series)), "|B|"},
+		{"deleted dates", icsFile(series + fill("EXDATE:1\n")), "deleted dates"},
+		{"series", strings.Repeat(icsFile(series+"RRULE:FREQ=DAILY;COUNT=30"), 2000), "recurring"},
 		{"cells", head + fill(","), "line 2: the row is longer"},
 		{"cells on many lines", head + fill("\"\n\","), "line 2: the row is longer"},
 		{"rows", head + fill("2030-05-17,9:00,A\n"), "more than 5000"},

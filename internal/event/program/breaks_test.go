@@ -71,11 +71,11 @@ func TestBreaksInFiles(t *testing.T) {
 			"Hall: 17 09:00-10:00 A, 17 10:00-11:00 [Tea]; Annex: 17 09:00-12:00 B; Garden: 18 09:00-10:00 C", "",
 		},
 		{
-			calendar(event("A", "Hall", "0900", ""), event("Pranzo", "Tutte", "1000", ""), event("Soup", "Hall", "1100", "\nCATEGORIES:Food,Break")),
+			icsFile(event("A", "Hall", "0900", ""), event("Pranzo", "Tutte", "1000", ""), event("Soup", "Hall", "1100", "\nCATEGORIES:Food,Break")),
 			"Hall: 17 09:00-10:00 A, 17 10:00-11:00 [Pranzo], 17 11:00-12:00 [Soup]", "",
 		},
 		{
-			calendar(event("A", "", "0900", ""), event("Lunch - Team", "", "1200", "\nRRULE:FREQ=DAILY;COUNT=2")),
+			icsFile(event("A", "", "0900", ""), event("Lunch - Team", "", "1200", "\nRRULE:FREQ=DAILY;COUNT=2")),
 			": 17 09:00-10:00 A, 17 12:00-13:00 [Lunch - Team], 18 12:00-13:00 [Lunch - Team]", "",
 		},
 		{

@@ -62,7 +62,7 @@ Workshop|17 08:00|1560|Hackathon||false
 	}
 }
 
-func calendar(events ...string) string {
+func icsFile(events ...string) string {
 	return "BEGIN:VCALENDAR\nBEGIN:VEVENT\n" + strings.Join(events, "\nEND:VEVENT\nBEGIN:VEVENT\n") + "\nEND:VEVENT\nEND:VCALENDAR\n"
 }
 
@@ -70,18 +70,18 @@ func TestUnusualFiles(t *testing.T) {
 	const talk = "SUMMARY:A\nDTSTART:20300517T090000Z"
 	schedule := sample(t, "pretalx.xml")
 	for _, tt := range []struct{ file, want string }{
-		{calendar("SUMMARY;LANGUAGE=de:A\nDTSTART;TZID=\"W. Europe Standard Time\":20300517T090000\nDURATION:PT1H5M"), "|17 07:00|65|A|"},
-		{calendar("SUMMARY:A\nDTSTART;TZID=/mozilla.org/20050126_1/Asia/Tokyo:20300517T090000"), "|17 00:00|0|A|"},
-		{calendar("SUMMARY:A\nDTSTART;TZID=Mars:20300517T090000"), "|17 10:00|0|A||false\nno_opt_out assumed_zone"},
-		{calendar("BEGIN:VALARM\nSUMMARY:Alarm\nDURATION:PT5M\nEND:VALARM\n" + talk), "|0|A|"},
-		{calendar("SUMMARY:caf\xc3\n \xa9\n" + talk), "|café|"},
-		{calendar(talk+"\nRRULE:FREQ=DAILY", "SUMMARY:B\nDTSTART;VALUE=DATE:20300517"), "|A||false\nno_opt_out recurring all_day"},
-		{calendar(talk + "\nSTATUS:CANCELLED"), "no talks"},
-		{calendar(talk + "\nDTEND:20300517T080000Z"), `"A" ends before it starts`},
-		{calendar("SUMMARY:A\nDTSTART:17.5.2030"), `"A" has an invalid DTSTART "17.5.2030"`},
-		{calendar("SUMMARY:" + strings.Repeat("x", 300) + "\n" + talk), "|" + strings.Repeat("x", 199) + "…|"},
-		{strings.TrimSuffix(calendar(talk), "END:VCALENDAR\n"), "incomplete"},
-		{strings.Repeat(calendar(talk+"\nSTATUS:CANCELLED"), maxFileTalks+1), "more than 5000"},
+		{icsFile("SUMMARY;LANGUAGE=de:A\nDTSTART;TZID=\"W. Europe Standard Time\":20300517T090000\nDURATION:PT1H5M"), "|17 07:00|65|A|"},
+		{icsFile("SUMMARY:A\nDTSTART;TZID=/mozilla.org/20050126_1/Asia/Tokyo:20300517T090000"), "|17 00:00|0|A|"},
+		{icsFile("SUMMARY:A\nDTSTART;TZID=Mars:20300517T090000"), "|17 10:00|0|A||false\nno_opt_out assumed_zone"},
+		{icsFile("BEGIN:VALARM\nSUMMARY:Alarm\nDURATION:PT5M\nEND:VALARM\n" + talk), "|0|A|"},
+		{icsFile("SUMMARY:caf\xc3\n \xa9\n" + talk), "|café|"},
+		{icsFile(talk+"\nRRULE:FREQ=DAILY", "SUMMARY:B\nDTSTART;VALUE=DATE:20300517"), "|A||false\nno_opt_out recurring all_day"},
+		{icsFile(talk + "\nSTATUS:CANCELLED"), "no talks"},
+		{icsFile(talk + "\nDTEND:20300517T080000Z"), `"A" ends before it starts`},
+		{icsFile("SUMMARY:A\nDTSTART:17.5.2030"), `"A" has an invalid DTSTART "17.5.2030"`},
+		{icsFile("SUMMARY:" + strings.Repeat("x", 300) + "\n" + talk), "|" + strings.Repeat("x", 199) + "…|"},
+		{strings.TrimSuffix(icsFile(talk), "END:VCALENDAR\n"), "incomplete"},
+		{strings.Repeat(icsFile(talk+"\nSTATUS:CANCELLED"), maxFileTalks+1), "more than 5000"},
 		{strings.Replace(schedule, "Incident ", "Incident\v", 1), "|Incident stories||true"},
 		{strings.Replace(schedule, "Incident ", "Incident\ufffe\uffff", 1), "|Incident stories||true"},
 		{strings.Replace(schedule, "Incident ", "Incident&#65534;&#65535;", 1), "|Incident stories||true"},
@@ -98,14 +98,14 @@ func TestUnusualFiles(t *testing.T) {
 		{"<!DOCTYPE html><html>", "neither"},
 		{`{"schedule": {}}`, "neither"},
 		{" ", "empty"},
-		{calendar("SUMMARY:Café für alle\nDESCRIPTION:cut \xc3\n" + talk), "|Café für alle|"},
+		{icsFile("SUMMARY:Café für alle\nDESCRIPTION:cut \xc3\n" + talk), "|Café für alle|"},
 		{strings.Replace(schedule, "Hackathon", "Hackathon \xc3", 1), "Équipe vidéo"},
-		{calendar(talk, "DTSTART:20300517T100000Z"), "|A||false\nno_opt_out untitled"},
+		{icsFile(talk, "DTSTART:20300517T100000Z"), "|A||false\nno_opt_out untitled"},
 		{strings.Replace(schedule, ">Hackathon<", "><", 1), "board||false\nuntitled"},
-		{calendar(talk, talk+"\nX-MICROSOFT-CDO-ALLDAYEVENT:TRUE"), "all_day"},
-		{calendar(talk, "SUMMARY:B\nDTSTART;TZID=Asia/Tokyo:20300517T000000\nDURATION:P2D"), "all_day"},
-		{calendar(talk, "SUMMARY:B\nDTSTART:20300517T010000Z\nDTEND:20300518T005900Z"), "all_day"},
-		{calendar("SUMMARY;ALTREP=\"cid:a;b\":B: C\n" + talk), "|B: C|"},
+		{icsFile(talk, talk+"\nX-MICROSOFT-CDO-ALLDAYEVENT:TRUE"), "all_day"},
+		{icsFile(talk, "SUMMARY:B\nDTSTART;TZID=Asia/Tokyo:20300517T000000\nDURATION:P2D"), "all_day"},
+		{icsFile(talk, "SUMMARY:B\nDTSTART:20300517T010000Z\nDTEND:20300518T005900Z"), "all_day"},
+		{icsFile("SUMMARY;ALTREP=\"cid:a;b\":B: C\n" + talk), "|B: C|"},
 		{strings.Replace(schedule, "<start>09:30", "<start>07:30", 1), "two_times"},
 		{"Date,Start,Title\n2030-05-17,9:00,\xc4\xee\xf0\xee\xe3\xe0 \xe4\xee\xec\xee\xe9", "|Дорога домой|"},
 	} {
@@ -137,7 +137,7 @@ func TestCalendarZoneMatchesDatabase(t *testing.T) {
 }
 
 func FuzzCalendar(f *testing.F) {
-	f.Add([]byte(calendar(series+"RRULE:FREQ=WEEKLY;BYDAY=MO;UNTIL=20300601\nEXDATE:20300520\nRDATE:20300521", series+"RECURRENCE-ID:20300517T090000")))
+	f.Add([]byte(icsFile(series+"RRULE:FREQ=WEEKLY;BYDAY=MO;UNTIL=20300601\nEXDATE:20300520\nRDATE:20300521", series+"RECURRENCE-ID:20300517T090000")))
 	fuzzImport(f, "pretalx.ics", "frab.ics")
 }
 
