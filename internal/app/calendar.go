@@ -15,23 +15,26 @@ import (
 	"shoal/internal/media"
 )
 
-// attachCalendar lets streams go live and end by themselves.
-func (n *streams) attachCalendar(ctx context.Context) (err error) {
-	n.calendarClock = calendar.OpenClock(calendar.ClockOptions{
+// openCalendarClock returns the clock that knows whether its time can be trusted.
+func (n *core) openCalendarClock() *calendar.Clock {
+	return calendar.OpenClock(calendar.ClockOptions{
 		Now:       n.clock.Now,
 		IsCorrect: n.isClockCorrect,
 		Boot:      n.machineBoot,
 		File:      filepath.Join(n.cfg.Data, "clock-confirmed.json"),
 		Log:       n.log,
 	})
+}
+
+// attachCalendar lets streams go live and end by themselves.
+func (n *streams) attachCalendar(ctx context.Context) (err error) {
 	n.calendar, err = calendar.New(ctx, calendar.Options{
 		Settings: n.settings,
 		Catalog:  n.offline,
 		Lives:    n.lives,
 		Clock:    n.calendarClock,
 		Self:     n.agent.ID(),
-		Leads:    n.cluster.Leads,
-		Quorum:   n.cluster.Quorum,
+		Cluster:  n.cluster,
 		Review:   n.review,
 		Log:      n.log,
 	})
@@ -84,4 +87,10 @@ func (n *core) machineBoot() calendar.Boot {
 func (n *streams) clockSet() {
 	n.dates.NotifyClockSet()
 	n.calendarClock.Confirm()
+}
+
+// isClockConfirmed implements register.Options.IsClockConfirmed.
+func (n *streams) isClockConfirmed() bool {
+	_, isConfirmed := n.calendarClock.Read()
+	return isConfirmed
 }

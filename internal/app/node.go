@@ -28,6 +28,7 @@ import (
 	"shoal/internal/admin/alerts"
 	"shoal/internal/admin/hallcheck"
 	"shoal/internal/admin/netconfig"
+	"shoal/internal/admin/nodesettings"
 	"shoal/internal/admin/updatecheck"
 	"shoal/internal/config"
 	"shoal/internal/event/calendar"
@@ -109,15 +110,17 @@ func New(ctx context.Context, cfg *config.Config, o Options) (*Node, error) {
 		unlock()
 		return nil, err
 	}
-	if err := adoptSettings(cfg.Data); err != nil {
+	if err := nodesettings.Adopt(cfg.Data); err != nil {
 		o.Log.Error("failed to restore the network settings", "error", err)
 	}
 	settings, ports := netconfig.Open(cfg, o.Log), listen.TakePorts(cfg.Data)
 	// If the network settings keep the node from starting, try again without the faulty settings.
 	for {
-		core := newCore(settings.Config(), o)
-		core.previousPorts, core.urlOnTrial = maps.Clone(ports), settings.URLOnTrial()
-		core.networkFailures = settings.Failures
+		core := newCore(settings.Config(), o, networkState{
+			previousPorts:   maps.Clone(ports),
+			urlOnTrial:      settings.URLOnTrial(),
+			networkFailures: settings.Failures,
+		})
 		node, err := build(ctx, core, settings)
 		if err == nil {
 			// Closers run in reverse order, so the data directory is unlocked last.

@@ -1,14 +1,11 @@
 package app
 
 import (
-	"slices"
-
 	"shoal/cluster/state"
 	"shoal/internal/admin/publishedmedia"
 	"shoal/internal/network/uplink"
 	"shoal/internal/storage/publishing"
 	"shoal/internal/storage/replica"
-	"shoal/relay/restream"
 )
 
 // attachPublishing copies videos and streams to users' accounts on other servers.
@@ -22,19 +19,18 @@ func (n *features) attachPublishing() {
 		Trims:   n.trims,
 	}
 	queue := publishing.New(publishing.Options{
-		Store:     n.publications(),
+		Store:     n.publishing,
 		Catalog:   n.catalog,
 		Media:     files,
 		Uploads:   n.uploads,
-		Restreams: restream.NewAccounts(n.settings),
+		Restreams: n.restreamAccounts,
 		Uplink:    &uplink.Background{Scheduler: n.uplink, IsLive: n.isAnyStreamLive},
 		Review:    n.review,
 		Log:       n.log,
 		Cluster: publishing.Cluster{
 			Node:             n.cluster,
-			Open:             n.agent.Open,
-			Boards:           n.otherBoards,
-			Alive:            n.agent.Alive,
+			Network:          n.agent,
+			Boards:           n.venue.OtherBoards,
 			HasRecording:     n.replicas.IsRegistered,
 			IsPartial:        n.monitor.IsPartial,
 			HasQueuedChanges: n.queue.ChangesVideos,
@@ -45,11 +41,6 @@ func (n *features) attachPublishing() {
 	n.mount(queue)
 	n.checks.Add(queue.Checks()...)
 	n.serve(untilCanceled("publishing", queue.Run))
-}
-
-// otherBoards lists the venue's nodes, except this one.
-func (n *database) otherBoards() []string {
-	return slices.DeleteFunc(n.venueNodes(), func(id string) bool { return id == n.agent.ID() })
 }
 
 // isAnyStreamLive includes the streams of other nodes, which may share this one's line.

@@ -1,7 +1,6 @@
 package app
 
 import (
-	"context"
 	"net/http"
 
 	"shoal/federation/cards"
@@ -13,8 +12,6 @@ import (
 	"shoal/internal/network/nodes"
 	"shoal/internal/sys/memo"
 	"shoal/internal/web"
-	"shoal/relay"
-	"shoal/relay/moq"
 )
 
 // site is the last build step. It adds the REST API and the web pages, and so holds all of a node's
@@ -34,57 +31,20 @@ func newSite(n *features) (*site, error) {
 	if err != nil {
 		return nil, err
 	}
-	content := web.Catalog{Catalog: n.catalog}
-	pages, err := web.New(content, n.log)
+	previews := n.newPreviews(api)
+	pages, err := n.newPages(api, previews)
 	if err != nil {
 		return nil, err
 	}
-	pages.AllowMediaFrom(nodeURLs(n.statusBoard))
-	pages.AllowServers(n.attachCDN())
-	if n.webtransport != nil {
-		pages.AllowWebTransport(n.webtransport.Origin)
-	}
-	pages.UseAPI(api, n.catalog.Index, api.Origin)
-	pages.UsePush(n.pushPath)
-	pages.UseHall(n.hall)
-	pages.UseSections(n.listings.Sections)
-	pages.AllowRemoteMedia(content.RemoteMediaURLs)
-	pages.AddStylesheets(func(r *http.Request) []string {
-		if !web.AllowsTheme(r.URL.Path) {
-			return nil
-		}
-		return n.plugins.Stylesheets(r.Context())
-	})
 	n.mux.Handle(plugins.FilePattern, http.HandlerFunc(n.plugins.ServeFile))
-
 	n.mount(shortlinks.Routes{Store: n.shortLinks})
 	n.mux.Handle(shortlinks.Pattern, n.shortLinks.Handler(n.redirectToHTTPS(pages)))
-
 	n.mount(branding.LogoRoutes{Source: n.brand})
 	n.mount(branding.AppearanceRoutes(n.catalog))
 	n.mux.Handle("GET "+branding.Prefix, n.brand)
-	pages.UseBrand(content.Brand(n.brand), api.Origin)
-
-	previews := cards.New(n.catalog, n.avatars, api.Origin)
-	previews.UseShortLinks(n.shortLinks)
-	previews.DescribePlaylists(n.playlists, n.catalog)
-	pages.UsePlaylistVideos(n.playlists.SharedVideos)
-	describeVideo := cacheMetadata(previews.Video, n.catalog, api)
-	pages.UseMetadata(func(r *http.Request, kind web.Kind, ref string) string {
-		switch kind {
-		case web.Video:
-			return describeVideo(r, ref)
-		case web.Playlist:
-			return previews.Playlist(r, ref)
-		case web.Channel:
-			return previews.Channel(r, ref)
-		}
-		return previews.Account(r, ref)
-	})
 	n.mux.Handle(cards.OEmbed, previews)
 	n.mux.Handle("GET "+web.PlaylistEmbedPattern, pages)
 	if demo := n.opts.Demo; demo != nil {
-		pages.ServeDemo()
 		n.mux.Handle(DemoPrefix, demo.Handler)
 	}
 	var root http.Handler = pages
@@ -97,6 +57,56 @@ func newSite(n *features) (*site, error) {
 	s.attachPushState()
 	s.attachSearch(index.Service)
 	return s, nil
+}
+
+// newPreviews builds the link previews.
+func (n *database) newPreviews(api *rest.API) *cards.Cards {
+	previews := cards.New(n.catalog, n.avatars, api.Origin)
+	previews.UseShortLinks(n.shortLinks)
+	previews.DescribePlaylists(n.playlists, n.catalog)
+	return previews
+}
+
+// newPages builds the web UI.
+func (n *features) newPages(api *rest.API, previews *cards.Cards) (*web.Handler, error) {
+	content := web.Catalog{Catalog: n.catalog}
+	o := web.Options{
+		Pages:           content,
+		Log:             n.log,
+		Demo:            n.opts.Demo != nil,
+		API:             api,
+		Index:           n.catalog.Index,
+		Hall:            n.hall,
+		PushPath:        n.playback.PushPath,
+		Brand:           content.Brand(n.brand),
+		Plugins:         n.plugins,
+		Listings:        n.listings,
+		Metadata:        pageMetadata(previews, n.catalog, api),
+		MediaURLs:       nodeURLs(n.statusBoard),
+		ServerURLs:      n.attachCDN(),
+		RemoteMediaURLs: content.RemoteMediaURLs,
+		Playlists:       n.playlists,
+	}
+	if n.webtransport != nil {
+		o.WebTransportOrigin = n.webtransport.Origin
+	}
+	return web.New(o)
+}
+
+// pageMetadata returns web.Options.Metadata.
+func pageMetadata(previews *cards.Cards, c *catalog.Catalog, api *rest.API) func(*http.Request, web.Kind, string) string {
+	describeVideo := cacheMetadata(previews.Video, c, api)
+	return func(r *http.Request, kind web.Kind, ref string) string {
+		switch kind {
+		case web.Video:
+			return describeVideo(r, ref)
+		case web.Playlist:
+			return previews.Playlist(r, ref)
+		case web.Channel:
+			return previews.Channel(r, ref)
+		}
+		return previews.Account(r, ref)
+	}
 }
 
 // cacheMetadata keeps the results of describe until the replicated state changes. They must depend
@@ -115,33 +125,6 @@ func cacheMetadata(describe func(*http.Request, string) string, c *catalog.Catal
 		})
 		return head
 	}
-}
-
-// pushPath returns the path at which a watch page can play a video over Media over QUIC. It returns
-// "" unless the video is running on this node and can be watched without a token.
-func (n *outputs) pushPath(ctx context.Context, ref string) string {
-	if n.moq == nil || n.moq.Full() {
-		return ""
-	}
-	v, err := n.catalog.Video(ctx, ref)
-	if err != nil {
-		return ""
-	}
-	// The returned path contains the video's UUID, which is a secret unless the video is public.
-	// ref may also be the video's number, which can be guessed, so require that ref is the UUID.
-	knowsUUID := ref == v.UUID || ref == catalog.ShortUUID(v.UUID)
-	if v.Privacy != catalog.Public && !knowsUUID {
-		return ""
-	}
-	stream, ok := n.hub.Stream(v.LiveID())
-	// The request has no token, so Authorize succeeds only if anyone may watch the stream.
-	if !ok || n.source.Authorize(relay.Request{Stream: v.LiveID()}) != nil {
-		return ""
-	}
-	if info := stream.Info(); info.Ended || info.Init == nil {
-		return ""
-	}
-	return moq.Prefix + v.UUID
 }
 
 // nodeURLs returns a function that lists the nodes' URLs, from which pages may load media.

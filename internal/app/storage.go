@@ -3,9 +3,7 @@ package app
 import (
 	"context"
 	"path/filepath"
-	"slices"
 
-	"shoal/cluster/members"
 	"shoal/cluster/state"
 	"shoal/ingest/station"
 	"shoal/internal/admin/bucketconfig"
@@ -19,7 +17,6 @@ import (
 	"shoal/internal/storage/objects"
 	"shoal/internal/storage/origin"
 	"shoal/internal/storage/publishing"
-	"shoal/internal/storage/replaylanguages"
 	"shoal/internal/storage/replica"
 	"shoal/internal/storage/retention"
 	"shoal/internal/sys/sandbox"
@@ -29,17 +26,16 @@ import (
 // storage holds the parts that store, replicate and expire recordings and thumbnails.
 type storage struct {
 	*identity
-	hub             *live.Hub         // the live streams in memory
-	store           *blob.Store       // recordings and thumbnails on this node's disk
-	proxy           *forward.Proxy    // nil on a standalone node
-	uplink          *uplink.Scheduler // orders what is sent to other machines
-	replicas        *replica.Manager
-	retention       *retention.Enforcer
-	replayLanguages *replaylanguages.Store
-	sandbox         *sandbox.Sandbox
-	brand           *branding.Source
-	origins         *origin.Checker  // judges thumbnails, stills and other derived items
-	gallery         *gallery.Gallery // generates thumbnails
+	hub       *live.Hub         // the live streams in memory
+	store     *blob.Store       // recordings and thumbnails on this node's disk
+	proxy     *forward.Proxy    // nil on a standalone node
+	uplink    *uplink.Scheduler // orders what is sent to other machines
+	replicas  *replica.Manager
+	retention *retention.Enforcer
+	sandbox   *sandbox.Sandbox
+	brand     *branding.Source
+	origins   *origin.Checker  // judges thumbnails, stills and other derived items
+	gallery   *gallery.Gallery // generates thumbnails
 
 	bucketLockedBy      string // the flag, variable or file line that sets the bucket, if any
 	hasConfiguredBucket bool   // the bucket was not chosen in the browser
@@ -48,20 +44,22 @@ type storage struct {
 // openStorage opens the store of recordings, and builds the parts that manage its files.
 func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 	n := &storage{identity: id, uplink: new(uplink.Scheduler), hub: live.NewHub(id.cfg.Live)}
-	if n.store, err = blob.Open(n.cfg.Data, n.cfg.Storage, n.log, n.metrics); err != nil {
+	n.store, err = blob.OpenWith(n.cfg.Data, n.cfg.Storage, n.log, n.metrics, blob.Options{
+		Upgraded:          n.upgradedTo(state.CommandSet070),
+		IsLanguageDeleted: n.replayLanguages.IsDeleted,
+	})
+	if err != nil {
 		return nil, err
 	}
-	n.store.AwaitUpgrade(n.upgradedTo(state.CommandSet070))
-	n.replayLanguages = replaylanguages.NewStore(n.queue, n.queue, n.log)
-	n.store.HideLanguages(n.replayLanguages.IsDeleted)
 	n.serve(untilCanceled("recordings disk", n.store.Run))
 	shows := station.Shows{Store: n.stations, Catalog: n.catalog}
 	o := replica.Options{
 		Self: n.agent.ID(), Config: n.cfg.Recordings, Proposer: n.queue, State: n.queue, Catalog: n.catalog,
-		Store: n.store, Sections: n.trims.Section, Nodes: n.replicaNodes, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
-		Uplink: n.uplink, ExcludesFallback: shows.ExcludesMusic, OnFallbackRecovered: shows.MusicRecovered,
-		UploadsWait: n.bucketUploadsWait, IsPublicServer: n.isPublicServer, Languages: n.replayLanguages,
-		Running: n.later.recordingNodes, Rewinding: n.later.isRewinding, Recovery: n.recordingRecovery(),
+		Store: n.store, Sections: n.trims.Section, Nodes: n.members.ForReplicas, Network: n.gatedNetwork(), Log: n.log, Metrics: n.metrics,
+		Uplink: n.uplink, Fallbacks: shows,
+		UploadsWait: n.bucketUploadsWait, Languages: n.replayLanguages,
+		IsPublicServer: func() bool { return n.venue.IsPublicServer(n.later.statusBoard.Get()) },
+		Running:        n.later.recordingNodes, Rewinding: n.later.isRewinding, Recovery: n.recordingRecovery(),
 	}
 	if !n.agent.Standalone() {
 		if n.proxy, err = forward.New(n.agent.Open, n.metrics); err != nil {
@@ -98,17 +96,15 @@ func openStorage(ctx context.Context, id *identity) (_ *storage, err error) {
 }
 
 func (n *storage) newRetention() *retention.Enforcer {
-	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publications()}
-	enforcer := retention.New(keepingCopies, n.stations, n.replicas, retention.Clock{
-		Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json"),
-	}, n.log)
-	enforcer.TrackRunning(retention.RunningRecordings{
+	keepingCopies := publishing.RetentionCatalog{Catalog: n.catalog, Publications: n.publishing}
+	running := &retention.RunningRecordings{
 		Catalog: n.catalog, Store: n.store, Talks: n.talks, Trims: n.trims,
 		KeepsAllReplays: func(ctx context.Context, stream string) (bool, error) {
 			return replay.KeepsAll(n.settings, n.later.lives.Get())(ctx, stream)
 		},
-	})
-	return enforcer
+	}
+	ages := retention.Clock{Now: n.cluster.Now, Ages: n.openAges("replay-ages.json"), Warnings: n.openAges("warning-ages.json")}
+	return retention.New(keepingCopies, n.stations, n.replicas, running, ages, n.log)
 }
 
 // recordingRecovery configures the job that creates videos for recordings that have none. The job
@@ -121,7 +117,7 @@ func (n *database) recordingRecovery() *lifecycle.Recovery {
 			if later.Get() == nil {
 				return false, nil // the node is still being built
 			}
-			return n.mayRecover(ctx)
+			return n.startup.MayRecover(ctx)
 		},
 		Uncommitted: func(session string) bool {
 			return later.Get().lives.IsUncommitted(session) || later.Get().uploads.HasFile(session)
@@ -130,45 +126,6 @@ func (n *database) recordingRecovery() *lifecycle.Recovery {
 		ReplayName:  func(ctx context.Context, session string) string { return later.Get().register.ReplayName(ctx, session) },
 		OnVideo:     func(video string) { later.Get().replaySaved(video) },
 	}
-}
-
-// isPublicServer reports whether this node is the server on the Internet for a reachable node at a
-// venue. That is so if this node is outside the other's private network. It is also so if AtVenue
-// is true only for the other node, which means that this node was chosen as the cluster's voter.
-// The second test works even before the links between the nodes have been measured.
-func (n *database) isPublicServer() bool {
-	if !n.agent.Several() {
-		return false
-	}
-	self := n.agent.ID()
-	return slices.ContainsFunc(n.agent.Reachable(), func(other string) bool {
-		outside, _ := n.later.statusBoard.Get().Outside(self, other)
-		return outside || n.agent.AtVenue(other) && !n.agent.AtVenue(self)
-	})
-}
-
-// mayRecover reports whether recordings without a video may be given one. A new node waits, because a
-// backup or a cluster may yet bring the catalog that knows them.
-func (n *database) mayRecover(ctx context.Context) (bool, error) {
-	if err := n.cluster.Consistent(ctx); err != nil {
-		return false, err
-	}
-	// Changes to videos that were made without quorum are still waiting to be committed.
-	if n.queue.ChangesVideos() {
-		return false, nil // a conflict may yet change which sessions the catalog knows
-	}
-	isNew, err := n.isNew(ctx)
-	// Carries is false for a witness, which only votes and has no recordings.
-	return !isNew && (n.agent.Standalone() || n.agent.Carries()), err
-}
-
-// replicaNodes lists the cluster's members for the replica manager.
-func (n *database) replicaNodes(ctx context.Context) (nodes []replica.Node, err error) {
-	all, err := n.agent.Members(ctx)
-	for _, m := range all {
-		nodes = append(nodes, replica.Node{ID: m.ID, Media: m.Role == members.Media, Draining: m.Draining})
-	}
-	return nodes, err
 }
 
 // clusterStore wraps the blob store so that deletions apply to all nodes.

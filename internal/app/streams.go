@@ -6,7 +6,6 @@ import (
 	"path/filepath"
 	"sync"
 
-	"shoal/cluster/agent"
 	"shoal/cluster/state"
 	"shoal/ingest"
 	"shoal/ingest/convert"
@@ -17,10 +16,14 @@ import (
 	"shoal/ingest/station"
 	"shoal/internal/admin/admission"
 	"shoal/internal/admin/hallcheck"
+	"shoal/internal/admin/jobcluster"
+	"shoal/internal/admin/restarts"
+	"shoal/internal/admin/venue"
 	"shoal/internal/catalog/library"
 	"shoal/internal/event/calendar"
 	"shoal/internal/event/languages"
 	"shoal/internal/event/livecaptions"
+	"shoal/internal/event/program"
 	"shoal/internal/event/talks"
 	"shoal/internal/live/audience"
 	"shoal/internal/live/breaks"
@@ -67,6 +70,7 @@ type streams struct {
 	register        *register.Register // persists streams and broadcasts
 	talkHolds       *talks.Holds
 	talkStarter     *talks.Starter
+	programs        *program.Routes
 	legacyTalks     *legacytalks.Service
 	recorder        replay.Recorder
 	relay           *peer.Relay        // nil on a standalone node
@@ -92,7 +96,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 		return nil, err
 	}
 	n := &streams{
-		storage: s, library: s.newLibrary(),
+		storage: s, library: s.newLibrary(), calendarClock: s.openCalendarClock(),
 		converter: convert.New(s.sandbox), encoders: ffmpeg.NewEncoders(s.sandbox, s.log),
 	}
 	n.checks = health.NewMonitor(n.agent, n.library, web.ProblemTexts("en"))
@@ -120,6 +124,7 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	}
 	n.attachCaptions()
 	n.talkStarter = talks.NewStarter(talks.StarterOptions{Store: n.talks, Lives: n.lives, Holds: n.talkHolds})
+	n.programs = n.newPrograms()
 	// In a cluster, outputs find streams through the relay, which can pull them from other nodes.
 	var playable relay.Lives = n.hub
 	if n.relay != nil {
@@ -166,8 +171,8 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	})
 	n.agent.Handle(remote.Service, n.controller.Serve)
 	n.jobs = jobs.New(jobs.Options{
-		Store: n.settings, Cluster: jobCluster{n.agent, n.lives}, VenueNodes: n.venueNodes, Dormant: n.isJobDormant,
-		Topology: jobTopology{n: n, upgraded: n.upgradedTo(state.CommandSet040)},
+		Store: n.settings, Cluster: n.jobCluster(), VenueNodes: n.venue.Boards, Dormant: n.isJobDormant,
+		Topology: jobcluster.Topology{Agent: n.agent, Lives: n.lives, Statuses: n.statusBoard, Upgraded: n.upgradedTo(state.CommandSet040)},
 		Checks:   n.checks,
 		Media:    n.lives,
 		Review:   n.review,
@@ -177,14 +182,9 @@ func newStreams(ctx context.Context, s *storage) (*streams, error) {
 	return n, nil
 }
 
-// newLibrary returns the library, in which the outputs look up videos and their access rules. The
-// hooks for interpreters' audio (Attached) and for delayed streams (Delays) are set as fields,
-// which are part of the released API of lookup.Gate.
+// newLibrary returns the library, in which the outputs look up videos and their access rules.
 func (n *database) newLibrary() *library.Library {
-	lib := library.New(n.catalog, n.auth, n.log)
-	lib.Attached = n.later.languageAccessRules
-	lib.Delays = n.later.playsDelayed
-	return lib
+	return library.NewWith(n.catalog, n.auth, n.log, library.Options{Attached: n.later.languageAccessRules, Delays: n.later.playsDelayed})
 }
 
 // buildAdmission builds the parts that count viewers and decide whether there is room for more.
@@ -215,7 +215,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	}
 	n.titles = titles.New(titles.Options{
 		Self: n.agent.ID(), Peers: n.agent.OnlinePeers, Open: n.agent.Open, Log: n.log, OnSet: n.playLog.TitleSet,
-		Delayed: n.delays.Title, Lag: n.delays.Lag, Program: shows.Program,
+		Delays: n.delays, Program: shows.Program,
 		IsWithdrawn: func(s titles.Source) bool {
 			return n.origins.Check(context.Background(), origin.OfDetails(s.Video, s.Name, s.Privacy)) != nil
 		},
@@ -228,7 +228,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.later.titles.Bind(n.titles)
 	reg := register.New(n.catalog, n.replicas, register.Options{
 		Now: n.cluster.Now, Presenter: n.stations.Login, Shows: shows, OnReplay: n.replaySaved,
-		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone, IsClockConfirmed: n.later.isClockConfirmed,
+		Talks: n.talks, LengthFrom: n.replicas.LengthFrom, Zone: n.later.replayZone, IsClockConfirmed: n.isClockConfirmed,
 	})
 	n.register = reg
 	rehearsals := register.Rehearsals{Register: reg, Catalog: n.offline}
@@ -249,7 +249,7 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 		HasFallback:      station.HasFallback(n.stations),
 		BreakTimeout:     n.languages.BreakTimeout,
 		PausedBroadcast:  breaks.PausedBroadcast(n.settings),
-		Restarts:         broadcastRestarts{n},
+		Restarts:         n.newRestarts(),
 		NewCutter:        n.newCutter,
 		InUnrecordedTalk: n.library.InUnrecordedTalk,
 		TalkHolds:        n.talkHolds,
@@ -306,6 +306,21 @@ func (n *streams) buildBroadcasts(languageStore *languages.Store) {
 	n.onClose(n.closeBroadcasts)
 }
 
+func (n *streams) newRestarts() restarts.Node {
+	return restarts.Node{
+		DataDir:          n.cfg.Data,
+		Clock:            n.calendarClock,
+		IsClockSimulated: n.opts.IsClockCorrect != nil,
+		Cluster:          n.cluster,
+		Catalog:          n.catalog,
+		Offline:          n.offline,
+		Settings:         n.settings,
+		Stations:         n.stations,
+		Store:            n.store,
+		Calendar:         &n.later.calendar,
+	}
+}
+
 // replaySaved queues a new replay's thumbnail, captions and list of titles.
 func (n *streams) replaySaved(video string) {
 	n.gallery.Want(video)
@@ -345,35 +360,10 @@ func (n *streams) newRelay() *peer.Relay {
 			m, ok := n.agent.MediaNode(node)
 			return m.Wire[1], ok // the highest wire protocol version that the node supports
 		},
-		Barrier: boardBarrier{n.database}, Log: n.log, Metrics: n.metrics,
+		Barrier: venue.Barrier{Layout: n.venue, Cluster: n.cluster}, Log: n.log, Metrics: n.metrics,
 	})
 }
 
-// jobCluster implements jobs.Cluster.
-type jobCluster struct {
-	*agent.Agent
-	lives *broadcast.Lives
-}
-
-func (c jobCluster) Self() string { return c.ID() }
-func (c jobCluster) Leads() bool  { return c.Node().Leads() }
-func (c jobCluster) Quorum() bool { return c.Node().Quorum() }
-
-// IngestNode returns the node that receives a stream's source, or "" if it has no open broadcast.
-func (c jobCluster) IngestNode(id media.LiveID) string {
-	if c.lives.IsLocal(id) { // also true if this node has taken over from a failed node
-		return c.Self()
-	}
-	if s, ok := c.lives.Get(id); ok && s.State.IsOpen() {
-		return cmp.Or(s.Node, c.Self())
-	}
-	return ""
-}
-
-// NodeName returns a node's name, or "" if the cluster has no other nodes.
-func (c jobCluster) NodeName(id string) string {
-	if m, _ := c.MediaNode(id); c.Several() {
-		return m.Name
-	}
-	return ""
+func (n *streams) jobCluster() jobcluster.Cluster {
+	return jobcluster.Cluster{Agent: n.agent, Lives: n.lives}
 }

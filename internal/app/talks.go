@@ -7,25 +7,32 @@ import (
 	"shoal/internal/api"
 	"shoal/internal/event/eventname"
 	"shoal/internal/event/program"
-	"shoal/internal/media"
 	"shoal/internal/network/forward"
 	"shoal/internal/storage/legacytalks"
 )
 
-// attachTalks serves the programs of conference rooms.
-func (n *streams) attachTalks() *program.Routes {
-	routes := program.NewRoutes(program.Options{
-		Store: n.talks, Forward: n.forwardToIngestNode, Start: n.talkStarter.Start, Index: n.queue.Index,
-		Held: n.talkHolds.Talk, Receives: n.lives.IsLocal, Clock: n.calendarClock.Read, ClusterTime: n.cluster.Now,
-		OnAir: func(id media.LiveID) (bool, bool) { return n.isOnAir(id), n.lives.IsPaused(id) },
-		Names: n.eventNames,
+// newPrograms builds the programs of conference rooms.
+func (n *streams) newPrograms() *program.Routes {
+	return program.NewRoutes(program.Options{
+		Store:       n.talks,
+		Names:       n.eventNames,
+		Starter:     n.talkStarter,
+		Holds:       n.talkHolds,
+		Lives:       n.lives,
+		Queue:       n.queue,
+		Clock:       n.calendarClock,
+		Forward:     n.forwardToIngestNode,
+		ClusterTime: n.cluster.Now,
 	})
-	n.mount(routes)
+}
+
+// attachTalks serves the programs, and runs the work that follows talks.
+func (n *streams) attachTalks() {
+	n.mount(n.programs)
 	n.mount(eventname.Routes{Store: n.eventNames})
 	n.serve(task("unrecorded talks", n.talkStarter.Run))
 	n.serve(task("postponed talks", n.legacyTalks.ReleaseHeld))
 	n.serve(task("talks during an upgrade", n.legacyTalks.RecordDuringUpgrade))
-	return routes
 }
 
 func (n *streams) newLegacyTalks() *legacytalks.Service {
@@ -40,7 +47,7 @@ func (n *streams) newLegacyTalks() *legacytalks.Service {
 		Lives:       n.lives,
 		Recorder:    n.recorder,
 		NextSegment: n.claims.NextSegment,
-		MayRecover:  n.mayRecover,
+		MayRecover:  n.startup.MayRecover,
 		Upgraded:    n.upgradedTo(state.CommandSet050),
 		IsCutOff:    func() bool { return !n.cluster.Quorum() || n.queue.ChangesVideos() },
 		Log:         n.log,
@@ -49,7 +56,7 @@ func (n *streams) newLegacyTalks() *legacytalks.Service {
 
 // forwardToIngestNode passes a call to the node that receives its stream, unless that is this node.
 func (n *streams) forwardToIngestNode(c *api.Call) (forwarded bool, err error) {
-	node := jobCluster{Agent: n.agent, lives: n.lives}.IngestNode(c.Video.LiveID())
+	node := n.jobCluster().IngestNode(c.Video.LiveID())
 	if node == "" || node == n.agent.ID() || n.proxy == nil {
 		return false, nil
 	}

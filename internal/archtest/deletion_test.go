@@ -22,7 +22,7 @@ var deleters = map[string][]string{
 	"EraseDamaged":       {"internal/storage/lifecycle"},
 	"recording.Truncate": {"internal/storage/lifecycle"},
 	"EraseLanguage":      {"internal/storage/lifecycle", "internal/storage/replica/languages.go"},
-	"DiscardAttempt":     {"internal/storage/uploads", "internal/app/uploads.go", "internal/storage/aircheck/episode.go"},
+	"DiscardAttempt":     {"internal/storage/uploads", "internal/storage/aircheck/episode.go"},
 	// A recording that is only for rewind drops its oldest runs.
 	"recording.TrimOldest": {"segmenter/recorder"},
 	// A merge replaces the segments whose boundaries a repair had to guess.
@@ -39,7 +39,7 @@ var fileRemovers = []string{
 	// These remove only files outside the recordings.
 	"internal/storage/replica/manager.go", "internal/storage/replica/archive_read.go",
 	"internal/storage/uploads/uploads.go", "internal/storage/uploads/file.go", "internal/storage/trim/recut_queue.go",
-	"cluster/admin/revoke_api.go", "federation/search/service.go", "internal/app/recovery.go", "internal/app/restore_settings.go",
+	"cluster/admin/revoke_api.go", "federation/search/service.go", "internal/app/recovery.go",
 }
 
 func TestOnlyLifecycleDeletesRecordings(t *testing.T) {

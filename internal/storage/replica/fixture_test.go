@@ -13,6 +13,7 @@ import (
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -43,6 +44,8 @@ type cluster struct {
 	now     time.Time
 	deleted deletedLanguages
 
+	upgrading atomic.Bool // a node may still return to release 0.6.0
+
 	mu       sync.Mutex
 	members  []Node
 	gone     map[string]bool // nodes that cannot be reached
@@ -59,8 +62,12 @@ type node struct {
 	openErr error
 	web     *forward.Server
 
-	fallbackErr error // returned by Options.OnFallbackRecovered
+	fallbackErr error // returned by MusicRecovered
 }
+
+func (n *node) ExcludesMusic(context.Context, string) (bool, error) { return false, nil }
+
+func (n *node) MusicRecovered(context.Context, string) error { return n.fallbackErr }
 
 func register(reg *state.Registry) {
 	catalog.Register(reg)
@@ -130,17 +137,19 @@ func (c *cluster) open(id, data string) *node {
 	log := slog.New(slog.DiscardHandler)
 	n := &node{id: id}
 	var err error
-	n.store, err = blob.Open(data, blob.Config{}, log, prometheus.NewRegistry())
+	n.store, err = blob.OpenWith(data, blob.Config{}, log, prometheus.NewRegistry(), blob.Options{
+		Upgraded:          func() bool { return !c.upgrading.Load() },
+		IsLanguageDeleted: c.deleted.IsDeleted,
+	})
 	assert.NoError(c.t, err)
-	n.store.HideLanguages(c.deleted.IsDeleted)
 	net := network{c, id}
 	proxy, err := forward.New(net.Open, prometheus.NewRegistry())
 	assert.NoError(c.t, err)
 	n.Manager, err = New(Options{
 		Self: id, Config: Config{Copies: 2, Rate: 1 << 30}, Proposer: c.state, State: c.state, Catalog: c.catalog, Store: limited{n.store, n},
 		Nodes: c.Nodes, Network: net, Forwarder: proxy, Log: log, Metrics: prometheus.NewRegistry(),
-		OnFallbackRecovered: func(context.Context, string) error { return n.fallbackErr },
-		Languages:           c.deleted,
+		Fallbacks: n,
+		Languages: c.deleted,
 	})
 	assert.NoError(c.t, err)
 	n.now = func() time.Time { return c.now }
