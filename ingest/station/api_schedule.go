@@ -183,11 +183,15 @@ func (s *Service) choosePlaylists(ctx context.Context, r api.SettingRequest, sch
 			return api.Invalid("includePrivate", fmt.Sprintf("must be set, because the videos of %s are not public", name))
 		case errors.Is(err, fallback.ErrNotOwner):
 			return api.Invalid("includePrivate", "can be set only by the owner of the videos")
-		case choice.Consent != nil:
+		case err != nil:
+			return err
+		}
+		if choice.Consent != nil {
 			addConsent(schedule, choice.Consent)
 		}
-		uuids[*playlist], *playlist = choice.Playlist, choice.Playlist
-		return err
+		uuids[*playlist] = choice.Playlist
+		*playlist = choice.Playlist
+		return nil
 	}
 	for i := range schedule.Slots {
 		slot, field := &schedule.Slots[i], slotField(i, "playlist")

@@ -100,8 +100,11 @@ func (sess *session) run() {
 	case <-sess.ctx.Done():
 		return
 	}
-	if onViewer := sess.server.opts.Source.OnViewer; onViewer != nil && sess.request.Transport != "" {
-		defer onViewer(sess.request)()
+	// Shoal's own player is counted by its heartbeats, so viewerRequest gives it no Transport.
+	needsCounting := sess.request.Transport != ""
+	if onViewer := sess.server.opts.Source.OnViewer; onViewer != nil && needsCounting {
+		leave := onViewer(sess.request)
+		defer leave()
 	}
 	for _, t := range []*track{sess.video, sess.audio} {
 		if t != nil {
@@ -117,12 +120,8 @@ func (sess *session) run() {
 		}
 		return
 	}
-	// The buffered video may have been meant for a smaller audience, so send it only if the gate still
-	// admits it. Otherwise the video starts at the next keyframe.
-	gate, stream := sess.server.opts.Source.Gate, sess.request.Stream
-	first, _ := relay.FirstSegment(gate, stream)
-	const streamHasEnded = false
-	if len(gop) > 0 && gop[0].segment >= first && gate.AdmitEpoch(stream, gop[0].epoch, streamHasEnded) {
+	// If the buffered video must not be sent, the video starts at the next keyframe.
+	if len(gop) > 0 && sess.maySendBuffered(gop[0]) {
 		sess.startedAt, sess.startPTS, sess.startEdge = time.Now(), gop[0].pts, gop[len(gop)-1].pts
 		for _, f := range gop {
 			sess.send(f)
@@ -140,6 +139,17 @@ func (sess *session) run() {
 			return
 		}
 	}
+}
+
+// maySendBuffered reports whether the viewer may get the buffered video that starts at a keyframe.
+// That video may have been meant for a smaller audience, so the gate (the stream's access control)
+// can withhold it in two ways: by segment number, for an earlier part of this broadcast, and by
+// epoch, for an earlier broadcast. The epoch increases each time a node accepts the stream's source.
+func (sess *session) maySendBuffered(keyframe *frame) bool {
+	gate, stream := sess.server.opts.Source.Gate, sess.request.Stream
+	first, _ := relay.FirstSegment(gate, stream)
+	const streamHasEnded = false
+	return keyframe.segment >= first && gate.AdmitEpoch(stream, keyframe.epoch, streamHasEnded)
 }
 
 // checkActive reports whether the session is still open. It first ends the session if the viewer

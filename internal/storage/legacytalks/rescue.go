@@ -15,7 +15,9 @@ type talkRescue struct {
 	Sessions []string
 	From, To uint64 // the segments; To is valid only if Closed is set
 	Closed   bool
-	FirstRun uint64 // a run that starts earlier may still have the unrecorded talk
+	// A run is a series of consecutive segments in a recording. The runs that start before segment
+	// FirstRun may still have the unrecorded talk.
+	FirstRun uint64
 	Copy     string // UUID of the new recording
 }
 
@@ -88,9 +90,8 @@ func (s *Service) copyHidden(ctx context.Context, dir, session string, hidden ui
 }
 
 // firstKeyframe returns the number of the first segment at or after from that starts with a
-// keyframe, or catalog.NoEndSegment. A run is a series of consecutive segments in the recording.
-// The runs that start before segment firstRun are ignored, because they may show the unrecorded
-// talk.
+// keyframe, or catalog.NoEndSegment. It ignores the runs that start before segment firstRun; see
+// talkRescue.FirstRun.
 func firstKeyframe(rec *recording.Recording, firstRun, from uint64) (uint64, error) {
 	for _, run := range rec.Runs(media.Main) {
 		segments, err := rec.Segments(run, 0, rec.Len(run))
