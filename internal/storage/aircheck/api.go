@@ -111,7 +111,8 @@ func (a *Archive) selectRange(c *api.Call, q rangeQuery) (*selection, error) {
 	return a.selectPeriod(c.Context(), c.Video.ID, Period{Start: q.From, End: q.To})
 }
 
-// selectComplete is like selectRange, but fails if this node lacks a recording. A file would hide that.
+// selectComplete is like selectRange, but fails if this node lacks a recording. A download or an episode
+// would leave that media out without notice.
 func (a *Archive) selectComplete(c *api.Call, q rangeQuery) (*selection, error) {
 	selected, err := a.selectRange(c, q)
 	if err != nil {

@@ -9,8 +9,9 @@ import (
 	"shoal/internal/storage/recording"
 )
 
-// clockTolerance is how far the dates in a recording may lie outside its session and still count as correct. A
-// rollover is dated a few seconds after its cut.
+// clockTolerance is how far the dates in a recording may lie outside its session and still count as
+// correct. The change from one session to the next is dated a few seconds after the recording was
+// cut.
 const clockTolerance = 30 * time.Second
 
 // clip is a passage of a recording, and the time at which listeners heard it.
@@ -41,13 +42,20 @@ func place(clips []clip, s session) {
 		return
 	}
 	last := clips[len(clips)-1]
+	// fromEnd and shift are corrections for a clip's date. fromEnd aligns the last clip with the
+	// session's end. shift aligns the first one with its start, and later is the previous clip's
+	// correction.
 	fromEnd := s.End.Sub(last.Date().Add(last.Duration()))
 	earliest, shift := s.Start, s.Start.Sub(clips[0].Date())
-	if clips[0].source.isDropout { // the show's start is deleted
+	// A session does not begin with a dropout. If the first clip is one, the show's own recording is
+	// missing, and the session's start says nothing about the clip.
+	if clips[0].source.isDropout {
 		shift = fromEnd
 	}
 	for i := range clips {
 		c := &clips[i]
+		// Use the first correction that fits. If none does, the clip directly follows the previous
+		// one.
 		c.start = earliest
 		for _, candidate := range []time.Duration{0, shift, fromEnd} {
 			start := c.Date().Add(candidate)
@@ -60,7 +68,8 @@ func place(clips []clip, s session) {
 	}
 }
 
-// placeEdited places the clips of a part as its timeline does.
+// placeEdited places the clips of a part as its timeline does: back to back, except that resumes
+// has the time at which the media continues after each gap.
 func placeEdited(clips []clip, start time.Time, resumes []talks.Resumption) {
 	next := start
 	for i := range clips {
@@ -73,6 +82,7 @@ func placeEdited(clips []clip, start time.Time, resumes []talks.Resumption) {
 	}
 }
 
+// byPosition orders clips by their segments, which does not depend on any clock.
 func byPosition(a, b clip) int {
 	return cmp.Or(a.First().Epoch.Compare(b.First().Epoch), cmp.Compare(a.First().Number, b.First().Number))
 }

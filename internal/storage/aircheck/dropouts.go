@@ -26,6 +26,8 @@ func (a *Archive) hasDropouts(src source) bool {
 	return src.isDropout && (!src.isOptional || a.opts.Files.Size(src.recording) > 0)
 }
 
+// dropoutsOf returns the times of a session's dropouts in a period, or the whole session if they
+// cannot be read.
 func (a *Archive) dropoutsOf(s session, p Period) (all []Period) {
 	selected := &selection{period: p}
 	// The show's own recording is opened too, because it helps to place the music.

@@ -108,7 +108,7 @@ func (a *Archive) createEpisode(c *api.Call, q *rangeQuery, form *episodeForm) (
 		case a.episodes <- e:
 			return episodeReply{Video: e.video}, nil
 		default:
-			err = errBusy
+			err = errBusy // another request has filled the queue since the check above
 		}
 	}
 	a.abandon(c.Context(), e, err)

@@ -70,7 +70,11 @@ func (a *Archive) selectPeriod(ctx context.Context, stream int64, p Period) (*se
 	return selected, nil
 }
 
+// addSession adds a session's media in the selected period, and a gap if some of it is deleted or
+// unavailable.
 func (a *Archive) addSession(selected *selection, s session) error {
+	// A session just outside the period may add clips, because its dates are not exact, but it
+	// causes no gap.
 	isNeeded := s.overlaps(selected.period)
 	if s.hasDeleted && isNeeded {
 		selected.missing = append(selected.missing, Gap{Period: s.Period, Reason: gapDeleted})
@@ -139,7 +143,7 @@ func (a *Archive) clipsOf(src source) ([]clip, error) {
 // gaps returns the parts of the period up to now that have no media, in order.
 func (s *selection) gaps(now time.Time) []Gap {
 	var gaps []Gap
-	covered := s.period.Start
+	covered := s.period.Start // the end of the media so far
 	for i, c := range s.clips {
 		if i == 0 || !c.Continues(s.clips[i-1].Passage) {
 			gaps = append(gaps, s.explain(Period{Start: covered, End: c.start})...)
@@ -202,6 +206,8 @@ func filesOf(clips []clip) []file {
 		}
 		f := &files[len(files)-1]
 		f.clips = append(f.clips, c)
+		// An unknown AAC configuration fits any other, so compare later clips with the first known
+		// one.
 		f.format.AAC = cmp.Or(f.format.AAC, c.Format().AAC)
 	}
 	return files

@@ -38,7 +38,7 @@ func (a *Archive) sessions(ctx context.Context, stream int64, p Period) ([]sessi
 		var start, end int64
 		err = row.Scan(&s.uuid, &start, &end)
 		s.Start, s.End = time.UnixMilli(start).UTC(), time.UnixMilli(end).UTC()
-		if end == 0 {
+		if end == 0 { // the session is still open
 			s.End = now
 		}
 		return s, err
@@ -69,6 +69,7 @@ func (a *Archive) editedParts(ctx context.Context, stream int64, p Period) ([]se
 	var edited []session
 	for _, part := range parts {
 		period := Period{Start: part.Start, End: part.End}
+		// A part that still has its session's own recording is already listed as that session.
 		if part.Recording != "" && part.Recording != part.Session && period.overlaps(p) {
 			src := source{recording: part.Recording, video: part.Video}
 			edited = append(edited, session{Period: period, sources: []source{src}, placement: &part.Placement})
@@ -83,6 +84,7 @@ func (a *Archive) addSource(ctx context.Context, s *session, src source) error {
 	if err != nil {
 		return err
 	}
+	// An edit discards a recording too, but loses no media. editedParts lists its replacements.
 	if status.State == catalog.RecordingDiscarded {
 		isDeleted, err := a.lostMedia(ctx, src.recording)
 		s.hasDeleted = s.hasDeleted || isDeleted

@@ -9,9 +9,12 @@ import (
 	"shoal/internal/sys/effect"
 )
 
-// tables lists the recordings of shows that an episode from the archive has media of, with the range of their segments.
-// If a person deletes such a recording, or trims it within that range, the episode becomes private (3) in the same
-// transaction. A recording that was deleted only to free space, or replaced in an edit, withdraws nothing.
+// tables lists the recordings of shows that an episode from the archive has media of, with the
+// range of their segments. An episode is a copy, and must not keep publishing what a person has
+// taken out of the original. So if such a recording is deleted, or trimmed within that range, the
+// episode becomes private (3) in the same transaction. Increasing access invalidates its media
+// tokens. A recording that was deleted only to free space, or replaced in an edit, leaves the
+// episode as it is.
 const tables = `
 CREATE TABLE excerpt_source (
 	session TEXT NOT NULL,
@@ -105,7 +108,8 @@ func (a *Archive) linkSources(ctx context.Context, stream media.LiveID, video st
 		}
 		i, ok := index[c.source.recording]
 		if !ok {
-			i, index[c.source.recording] = len(cmd.Sources), len(cmd.Sources)
+			i = len(cmd.Sources)
+			index[c.source.recording] = i
 			cmd.Sources = append(cmd.Sources, excerptSource{Session: c.source.recording, From: c.First().Number})
 		}
 		cmd.Sources[i].To = c.End().Number

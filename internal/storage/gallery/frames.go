@@ -14,7 +14,9 @@ import (
 	"shoal/internal/storage/origin"
 )
 
-// This file finds the frame for a thumbnail, together with its origin.
+// This file finds the frame for a thumbnail, together with its origin: a record of the media that
+// the frame came from. With that, package origin can later decide whether the frame may still be
+// shown.
 
 // awaitFirstSegment waits for a stream's first complete segment that starts with a keyframe. It
 // returns an empty Clip if the stream has no video, has ended or must have no thumbnail. If the
@@ -66,6 +68,7 @@ func (g *Gallery) liveClip(ctx context.Context, v *catalog.Video, w *live.Window
 	if err != nil {
 		return Clip{}, false, err
 	}
+	// Leave out the segments of earlier sessions, and those that viewers may no longer get.
 	if w != nil {
 		w = w.From(o.Span.From.Number)
 	}
@@ -79,12 +82,12 @@ func (g *Gallery) liveClip(ctx context.Context, v *catalog.Video, w *live.Window
 		return Clip{}, false, catalog.IgnoreNotFound(err)
 	}
 	if !w.Ended && !session.End.IsZero() {
-		return Clip{}, false, nil
+		return Clip{}, false, nil // the origin names the previous session
 	}
 	for _, s := range w.Segments {
 		switch {
 		case s.Init.Track(media.Video) == nil:
-			return Clip{}, true, nil
+			return Clip{}, true, nil // the stream has only audio
 		case !s.Complete || !s.Independent || s.Absent() || s.Unrecorded || !origin.IsTraceable(s.Init):
 			continue
 		}
@@ -115,7 +118,7 @@ func (g *Gallery) PutFrame(uuid string, img io.Reader) (version int64, err error
 	var o origin.Origin
 	i := slices.IndexFunc(v.Recordings, func(r catalog.Recording) bool { return r.HasVideo })
 	switch {
-	case v.IsLive && g.playsFallback(v.LiveID()): // the frame is untraceable
+	case v.IsLive && g.playsFallback(v.LiveID()): // the frame is from another video, so o stays origin.Untraceable
 	case v.IsLive:
 		o, err = g.origins.OfBroadcast(ctx, &v)
 	case i >= 0:

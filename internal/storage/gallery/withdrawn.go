@@ -15,9 +15,10 @@ import (
 	"shoal/internal/sys/effect/precondition"
 )
 
-// A captured frame is served only while package origin allows it. Run also takes a withdrawn frame out
-// of the catalog. That changes the thumbnail's URL, so that pages, remote instances and the copies on
-// other sites replace their image.
+// A captured frame is "withdrawn" if its media may no longer be shown, as after a trim. Package
+// origin decides that, and the frame is then not served. Run also takes it out of the catalog. That
+// changes the thumbnail's URL, so that pages, remote instances and the copies on other sites
+// replace their image.
 
 var errReplaced = errors.New("the thumbnail has been replaced")
 
@@ -31,7 +32,7 @@ func (g *Gallery) read(ctx context.Context, v *catalog.Video, version int64, siz
 		return nil, err
 	}
 	if size == blob.Preview {
-		return file, nil
+		return file, nil // only the smaller image has a mark
 	}
 	return withoutOrigin(file), nil
 }
@@ -67,7 +68,7 @@ func (g *Gallery) removeWithdrawn(ctx context.Context, v *catalog.Video) (bool, 
 	if err := g.origins.Check(ctx, o); !errors.Is(err, origin.ErrWithdrawn) {
 		return false, err
 	}
-	err = g.replace(ctx, v, 0)
+	err = g.replace(ctx, v, 0) // version 0 means no thumbnail
 	return err == nil, err
 }
 
@@ -101,6 +102,8 @@ func (g *Gallery) reviewStreams(ctx context.Context) {
 	}
 }
 
+// reviewStream removes a stream's thumbnail if it is withdrawn, and requests a new one if it has
+// none.
 func (g *Gallery) reviewStream(ctx context.Context, uuid string) error {
 	v, err := g.catalog.Video(ctx, uuid)
 	if err != nil {
@@ -115,6 +118,8 @@ func (g *Gallery) reviewStream(ctx context.Context, uuid string) error {
 			return nil
 		}
 	}
+	// A new frame needs media: either a one-time stream has become its replay, or this node has the
+	// running broadcast.
 	_, isOnThisNode := g.streams.Stream(v.LiveID())
 	if !v.IsLive || v.OnAir() && isOnThisNode {
 		g.Want(uuid)

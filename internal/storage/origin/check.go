@@ -89,6 +89,7 @@ func (c *Checker) allowsRecording(ctx context.Context, o Origin) (bool, error) {
 }
 
 // allowsStill requires that viewers could still get the frame's segment, and that it may be kept.
+// The stream's catalog.Cutoff says which of its live media that applies to.
 func (c *Checker) allowsStill(ctx context.Context, o Origin) (bool, error) {
 	cutoff, err := c.catalog.Cutoff(ctx, o.Video)
 	if err != nil {
@@ -98,6 +99,7 @@ func (c *Checker) allowsStill(ctx context.Context, o Origin) (bool, error) {
 	if o.Span.From.Number < max(firstBuffered, cutoff.FirstKept()) {
 		return false, nil
 	}
+	// With a safety delay, this node may still play a broadcast whose successor has started.
 	const hasEnded = false
 	return cutoff.Delayed().Allows(o.Span.From.Epoch, hasEnded), nil
 }
@@ -115,6 +117,8 @@ func (c *Checker) allowsBroadcast(ctx context.Context, o Origin) (bool, error) {
 	if o.Session == "" {
 		return true, nil // nothing else is known about the frame
 	}
+	// The broadcast's earlier part keeps its old audience, even if the stream has become more
+	// public.
 	if o.Span.From.Number < cutoff.AudienceStart() {
 		return false, nil
 	}
@@ -132,8 +136,9 @@ func (c *Checker) allowsBroadcast(ctx context.Context, o Origin) (bool, error) {
 	return c.allowsReplay(ctx, o, session)
 }
 
-// sessionOf returns the session to which a live frame belongs. A rollover is committed after the
-// fact, so that can be a later one than the origin names.
+// sessionOf returns the session to which a live frame belongs. A long broadcast rolls over into new
+// sessions. That is committed after the fact, so the result can be a later session than the origin
+// names.
 func (c *Checker) sessionOf(ctx context.Context, o Origin) (catalog.Session, error) {
 	uuid := o.Session
 	for {
@@ -167,7 +172,7 @@ func (c *Checker) allowsReplay(ctx context.Context, o Origin, session catalog.Se
 	}
 	hasNoReplayYet := status.State == catalog.RecordingOpen || status.State == catalog.RecordingAwaited
 	if !session.SaveReplay || hasNoReplayYet {
-		return true, nil
+		return true, nil // without a replay, nobody can have trimmed or restricted it
 	}
 	span := o.Span
 	if !hasEnd(span) { // the frame is somewhere in the rest of the session
@@ -191,6 +196,8 @@ func isRestrictedSince(o Origin, stream, replay *catalog.Video) bool {
 	if replay.UUID == stream.UUID {
 		return false // a one-time stream has become its replay
 	}
+	// Access counts the changes to a video's privacy and passwords. Without any, the replay has the
+	// audience that was planned when the frame was captured.
 	replayChanged := replay.Access > 0
 	if !replayChanged && stream.Access == o.Access {
 		return false
@@ -217,7 +224,9 @@ func (c *Checker) videoShowing(ctx context.Context, session string, span recordi
 	return v, nil
 }
 
-// videoShowingMoved is like videoShowing, for a recording that a moved cut may have replaced.
+// videoShowingMoved is like videoShowing, for a recording that no video has. An edit of the
+// timeline may have moved its segments to other recordings, one of which must then have the whole
+// span.
 func (c *Checker) videoShowingMoved(ctx context.Context, session string, span recording.Section) (catalog.Video, error) {
 	all, err := c.catalog.Replacements(ctx, session)
 	if err != nil {

@@ -1,8 +1,10 @@
 // Package origin decides whether something that was derived from a video may still be sent.
 //
 // A thumbnail, a repeated frame, an open reader and a track's title outlive the moment at which they
-// were made. Each keeps an Origin, and passes it to Checker.Check whenever it is about to be used. A
-// withdrawal therefore only changes the replicated state, and needs no list of things to clean up.
+// were made. Each such "item" keeps an Origin, and passes it to Checker.Check whenever it is about to
+// be used. A withdrawal (a change that takes content or access away, such as a trim, a deletion or a
+// narrower privacy) therefore only changes the replicated state, and needs no list of things to
+// clean up.
 package origin
 
 import (
@@ -44,6 +46,7 @@ type Origin struct {
 	Span recording.Section `json:"span,omitzero"`
 
 	// These are the video's values at the time: Access for a Broadcast, and the others for Details.
+	// Access increases with each change to the video's privacy or passwords.
 	Access  int64           `json:"access,omitempty"`
 	Privacy catalog.Privacy `json:"privacy,omitempty"`
 	Name    string          `json:"name,omitempty"`
@@ -93,6 +96,8 @@ func (c *Checker) OfBroadcast(ctx context.Context, stream *catalog.Video) (Origi
 	if err != nil {
 		return Origin{}, err
 	}
+	// The span starts at the session's first segment, or at the first one that viewers may still
+	// get if that is later.
 	firstBuffered, _ := cutoff.FirstSegment()
 	span := recording.Section{From: recording.Position{Number: max(link.Segment, firstBuffered)}}
 	return Origin{Kind: Broadcast, Video: stream.UUID, Session: session, Span: span, Access: stream.Access}, nil

@@ -7,6 +7,9 @@ import (
 	"shoal/internal/storage/recording"
 )
 
+// A "span" is the range of segments from which an item may have been derived; see Origin.Span. As a
+// recording.Section, it can end in two ways: at To, or at Limit if Limited is set.
+
 // Segment returns the span of one segment.
 func Segment(epoch media.Epoch, number uint64) recording.Section {
 	return recording.Section{
@@ -17,6 +20,7 @@ func Segment(epoch media.Epoch, number uint64) recording.Section {
 
 // covers reports whether visible is certain to include every segment of span.
 func covers(visible, span recording.Section) bool {
+	// A replay whose codecs changed has been split, and shows only one format.
 	if visible.Format != (recording.Format{}) && visible.Format != span.Format {
 		return false // the other formats have become videos of their own
 	}

@@ -52,7 +52,7 @@ var (
 	}
 )
 
-// defectReasons has the failures that further attempts would not change.
+// defectReasons has a copy's "defects": the failures that further attempts would not change.
 var defectReasons = map[remote.Reason]*health.Reason{reasonIncomplete: copyIncomplete, remote.ProcessingFailed: copyUnplayable}
 
 // stepsWithDefect lists the steps that find a copy's defect, or may come before those.

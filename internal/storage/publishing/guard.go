@@ -48,14 +48,16 @@ func (q *Queue) guardCopy(ctx context.Context, it *item, s step) context.Context
 		if err != nil {
 			return false, err
 		}
-		// An upload outlasts edits of the texts, which the following steps send.
+		// The step must still be the next one, and the video must be unchanged. Only an upload
+		// outlasts edits of the texts, because the following steps send those.
 		return now.nextStep() == s && (s == stepUpload || now.source == planned), nil
 	}
 	return remote.WithGuard(ctx, &stepGuard{store: q.Store, isWanted: isWanted})
 }
 
-// guardLive returns a context whose requests fail once a task's remote live is no longer to be prepared
-// for the stream as it is now.
+// guardLive returns a context for preparing a remoteLive, the live stream on PeerTube that receives
+// a local one. Its requests fail once the remoteLive is no longer wanted, or needs other details
+// than those of the given stream.
 func (q *Queue) guardLive(ctx context.Context, t task, stream *catalog.Video) context.Context {
 	isWanted := func(ctx context.Context) (bool, error) {
 		if q.awaitsReview(ctx, t.to) {

@@ -8,9 +8,9 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
-// A replay can be uploaded while its end is on an unreachable node. The replay's own mark (see package
-// partial) is cleared as soon as that node answers, but the copy still lacks the end. Its record
-// therefore decides whether its description says so:
+// A replay can be uploaded while its end is on an unreachable node. The replay is then "marked" as
+// partial (see package partial). That mark is cleared as soon as the node answers, but the copy still
+// lacks the end. The copy's own record therefore decides whether its description says so:
 //
 //   - "Partial": the copy may lack the end, because its replay has been marked.
 //   - "Short": the copy is known to lack the end, because the replay has grown since the upload.
@@ -47,8 +47,9 @@ type extent struct {
 // isShort reports whether the video shows something after the end of the copy.
 func (it *item) isShort() bool {
 	sent, shown := it.Extent.Length, it.source.excerpt
+	// sent is 0 in a record of Shoal 0.6.0, and the lengths of different recordings cannot be compared.
 	hasGrown := sent != 0 && shown.Session == it.Excerpt.Session && it.source.length > sent+minGrowth
-	showsGrowth := shown.End == 0 || shown.End > sent
+	showsGrowth := shown.End == 0 || shown.End > sent // no trim hides the new end
 	return it.Extent.Short || hasGrown && showsGrowth
 }
 
@@ -64,6 +65,7 @@ func (it *item) hasUnrecordedGap() bool {
 	return it.source.partial && (!it.Extent.Partial || !it.Extent.UnmarkedAt.IsZero())
 }
 
+// recordGap notes in the copy's record that its replay is marked, which clears hasUnrecordedGap.
 func (q *Queue) recordGap(ctx context.Context, it *item) error {
 	return q.save(ctx, it, func(c *videoCopy) {
 		c.Extent.Partial, c.Extent.UnmarkedAt = true, time.Time{}
@@ -84,6 +86,8 @@ func (q *Queue) compare(ctx context.Context, it *item) error {
 	if err != nil {
 		return err
 	}
+	// The files' sizes can be compared only if the video has not been trimmed or split since the
+	// upload.
 	isComparable := it.Extent.Size != 0 && it.Media == it.source.media
 	return q.save(ctx, it, func(c *videoCopy) {
 		switch e := &c.Extent; {

@@ -7,9 +7,11 @@ import (
 	"shoal/internal/storage/publishing/remote"
 )
 
-// Where PeerTube allows it, a replacement "overwrites" the old copy's file, and so keeps its link and
-// comments. It begins like any other, by making the old copy private. Once the file has arrived, the
-// old copy becomes the current one, and is described, revealed and listed like a new upload.
+// A "replacement" uploads a video again, as after a trim. The old copy (videoCopy.Replaced) stays
+// until the new one works. Where PeerTube allows it, a replacement "overwrites" the old copy's
+// file, and so keeps its link and comments. It begins like any other, by making the old copy
+// private. Once the file has arrived, the old copy becomes the current one, and goes through the
+// same steps as a new upload.
 
 // canOverwrite reports whether a destination's copies can be overwritten. Shoal 0.6.0 would take such
 // an upload for an ordinary one, so it waits for all nodes to be upgraded.
@@ -34,6 +36,7 @@ func (q *Queue) begin(ctx context.Context, it *item, v *remote.Video, file remot
 		if !errors.Is(err, remote.ErrGone) {
 			return upload, err
 		}
+		// The old copy has been deleted on the server, so there is nothing to overwrite.
 	}
 	return q.server(it.to).Begin(ctx, v, file)
 }
@@ -43,6 +46,7 @@ func (q *Queue) begin(ctx context.Context, it *item, v *remote.Video, file remot
 func (q *Queue) finishOverwrite(ctx context.Context, it *item) error {
 	account, old := q.account(it.to), it.Replaced
 	for _, language := range old.Languages {
+		// A refusal is ignored, because another attempt would not change it.
 		if _, err := splitRefusal(account.DeleteCaption(ctx, old.Ref, language)); err != nil {
 			return err
 		}
@@ -63,7 +67,7 @@ func (q *Queue) abortOverwrite(ctx context.Context, it *item) error {
 	if err != nil {
 		return err
 	}
-	if result.ID != "" {
+	if result.ID != "" { // the upload had finished
 		return q.finishOverwrite(ctx, it)
 	}
 	return q.save(ctx, it, func(c *videoCopy) { c.Discard, c.transfer = false, transfer{} })

@@ -13,10 +13,15 @@ import (
 	"shoal/internal/storage/publishing/webdav"
 )
 
+// A copy on WebDAV is "withdrawn" once its video may no longer be seen there. It is normally
+// erased. If it may be the video's only copy and cannot be downloaded to this node, it is "sealed"
+// instead: replaced with an encrypted file (see webdav.Client.Seal).
+
 // isSealed reports whether the copy has been replaced with an encrypted file, at Hidden.
 func (t *transfer) isSealed() bool { return webdav.IsSealed(t.Hidden) }
 
-// place returns where a copy on WebDAV is now.
+// place returns where a copy on WebDAV is now. There, Confirmed means that it has been moved to
+// Hidden.
 func (t *transfer) place() remote.Ref {
 	if t.Confirmed || t.isSealed() {
 		return t.Hidden
@@ -24,12 +29,13 @@ func (t *transfer) place() remote.Ref {
 	return t.Ref
 }
 
-// seal leaves nothing readable of a withdrawn copy on WebDAV that can be neither erased nor saved here.
+// seal replaces a copy with its encrypted version, and deletes the readable files. It continues an
+// earlier call that was interrupted.
 func (q *Queue) seal(ctx context.Context, it *item) error {
 	folder := q.folder(it.to)
 	if !it.isSealed() {
 		if webdav.IsOutsideFolder(it.place()) {
-			return nil
+			return nil // only the account's owner can see it there
 		}
 		// Save the folder first, so that it is deleted even if this step is interrupted.
 		hidingPlace := cmp.Or(it.Hidden, folder.HidingPlace(it.Ref))

@@ -16,9 +16,11 @@ func Concat(all []Passage) *Recording {
 		run.Name = fmt.Sprintf("%d-%s", i, s.run.Name) // two recordings may use the same name
 		run.First = s.first.Number
 		run.Discontinuity = i > 0 && !s.Continues(all[i-1])
+		// The view has no files, so the cut points to the passage's range in the recorded run.
 		run.cut = &runCut{source: s.run, dir: s.rec.dir, skipped: s.from, count: s.to - s.from, first: s.first, size: s.Bytes()}
 		files[run.Name] = sectionFiles{parent: s.rec, cuts: map[string]*runCut{run.Name: run.cut}}
 		view.runs = append(view.runs, run)
+		// The view has no sample cache either, so it reads those of the passages' recordings.
 		if cache := s.rec.sampleCache(run.Rendition); !slices.Contains(view.borrowedCaches, cache) {
 			view.borrowedCaches = append(view.borrowedCaches, cache)
 		}
@@ -62,7 +64,10 @@ func (s Passage) piece(isDiscontinuous bool) (*Piece, error) {
 	}
 	entries[0].Discontinuity = isDiscontinuous
 	run := s.run
-	run.First, run.Piece, run.Discontinuity, run.DropoutOf = s.first.Number, pieceAt(s.first.Number), isDiscontinuous, ""
+	run.First = s.first.Number
+	run.Piece = pieceAt(s.first.Number)
+	run.Discontinuity = isDiscontinuous
+	run.DropoutOf = "" // the copy is an ordinary recording
 	run.deriveFields()
 	return &Piece{Run: run, From: s.run.Name, entries: entries}, nil
 }

@@ -95,11 +95,12 @@ func (r *Recording) languageIDs() []media.RenditionID {
 type placedLanguage struct {
 	id     media.RenditionID
 	view   *Recording      // has only those parts
-	shifts []time.Duration // for each of view.runs, the shift of the download's piece
+	shifts []time.Duration // for each of view.runs, what turns its recorded times into the download's
 }
 
-// placeLanguage cuts a language's runs to the pieces of a download of r. The download thus decides
-// what is trimmed or missing, and where each segment plays.
+// placeLanguage cuts a language's runs to the pieces of a download of r. A piece is one of the main
+// rendition's runs, with its place in the download. The download thus decides what is trimmed or
+// missing, and where each segment plays.
 func (r *Recording) placeLanguage(download *MP4, id media.RenditionID) (*placedLanguage, error) {
 	whole := r.Whole()
 	files := sectionFiles{parent: whole, cuts: map[string]*runCut{}}

@@ -34,7 +34,8 @@ func (r *Recording) Passages() ([]Passage, error) {
 	return all, nil
 }
 
-// passagesOf splits a run at its gaps. It reads only two entries of a run that has none.
+// passagesOf splits a run at its gaps, which are index entries without media. It reads only two
+// entries of a run that has none.
 func (r *Recording) passagesOf(run Run) ([]Passage, error) {
 	x, err := openIndex(r.dir, &run)
 	if err != nil {
@@ -45,7 +46,7 @@ func (r *Recording) passagesOf(run Run) ([]Passage, error) {
 	if !ok {
 		return nil, err // nil if the run is merely empty
 	}
-	if last.total().mediaSegments == int64(x.entryCount) {
+	if last.total().mediaSegments == int64(x.entryCount) { // no gaps
 		first, err := x.readEntry(0)
 		return []Passage{{rec: r, run: run, to: x.entryCount, first: first, last: last}}, err
 	}
@@ -118,7 +119,8 @@ func (s Passage) Within(section Section) (_ Passage, ok bool, err error) {
 	return s.narrow(section.segmentRange(&s.run, s.to))
 }
 
-// narrow returns the segments of s at the run's positions [from, to). A later start moves on to a keyframe.
+// narrow returns the segments of s at the run's positions [from, to). If that cuts off the start of
+// s, the result begins at the next keyframe, so that it can be decoded.
 func (s Passage) narrow(from, to int) (_ Passage, ok bool, err error) {
 	from, to = max(from, s.from), min(to, s.to)
 	if from == s.from && to == s.to {

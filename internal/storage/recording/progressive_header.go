@@ -10,6 +10,10 @@ import (
 	"shoal/internal/media"
 )
 
+// This file builds a progressive MP4's header (see progressive.go) as a list of parts. The "long
+// tables", which can have an entry for every sample, are too large to keep in memory. Their parts
+// only name a block, which is encoded when it is read; see sampleTables.
+
 // headerPart is a range of a progressive MP4's header. It is either bytes in memory, a block of a
 // track's long table, or zeros if neither data nor track is set.
 type headerPart struct {

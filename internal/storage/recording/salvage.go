@@ -71,6 +71,8 @@ func (s *sampleSource) salvage() ([]byte, error) {
 		readable.addChunk(&chunks[i].fragment)
 	}
 	found, err := s.segment.loadSamples(s.files.piece, &s.entry, &readable)
+	// The download's layout was computed from the index, so samples that exceed its counts do not
+	// fit. The segment then lists none at all.
 	room := s.entry.counts
 	fits := found.payloadBytes <= room.payloadBytes && found.samples <= room.samples && found.keyframes <= room.keyframes
 	if err == nil && fits {
@@ -85,6 +87,7 @@ func (r *Reader) assemble(e *entry) error {
 	if p == nil {
 		return r.assembly.read(&r.scan, r.piece, e)
 	}
+	// This is the segment's number in the download, as sampleSource counts them.
 	number := r.piece.firstSequence - 1 + e.priorCounts.mediaSegments
 	// The media must match the tables, even if the segment has been repaired since they were built.
 	if !p.tables.isSalvaged(number) {

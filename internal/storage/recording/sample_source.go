@@ -14,7 +14,7 @@ import (
 type sampleSource struct {
 	files Reader   // has the current piece and its open files
 	cache *os.File // nil if there is none
-	// borrowed is the path of that file, unless it is the recording's own cache.
+	// borrowed is the path of that file if it is another recording's cache, as in a Concat.
 	borrowed sampleCache
 
 	number   int64 // of the current segment, or -1
@@ -54,6 +54,7 @@ func (s *sampleSource) seek(number int64) error {
 	if err := s.files.openPiece(piece); err != nil {
 		return err
 	}
+	// The next segment needs no search. The loop below skips the gaps, which have no number.
 	position := s.position + 1
 	if !isNext {
 		var err error

@@ -15,9 +15,9 @@ import (
 // segmentsPerBlock is the number of segments whose entries in the long tables are encoded together.
 const segmentsPerBlock = 64
 
-// sampleTables holds what a progressive MP4's header needs to know about the samples. The long
-// tables take about 2 MB per hour of video, so only their sizes are kept, block by block, and
-// readers encode each block again when they reach it.
+// sampleTables holds what a progressive MP4's header needs to know about the samples. The "long
+// tables", which can have an entry for every sample, take about 2 MB per hour of video. Only their
+// sizes are therefore kept, block by block, and readers encode each block again when they reach it.
 //
 // All downloads of a rendition share its tables, and take turns to build them. Once isComplete is
 // set, the tables are immutable.
@@ -31,7 +31,7 @@ type sampleTables struct {
 	stamp uint64 // of the recording's files; see Stamp
 
 	isComplete atomic.Bool
-	hasDamage  atomic.Bool   // a segment was salvaged
+	hasDamage  atomic.Bool   // a damaged segment was salvaged; see salvage.go
 	turn       chan struct{} // holds a value while a download is building the tables
 
 	tracks  []trackTables    // in the order of movie.tracks
@@ -223,6 +223,7 @@ func (t *sampleTables) addChunk(trackIndex int, chunk *assembledTrack, piece *do
 	track, encoder := &t.tracks[trackIndex], &t.encoders[trackIndex]
 	track.chunkOffsets = append(track.chunkOffsets, offset)
 	layout := appendUint32s(nil, uint32(len(chunk.samples)), chunk.mapping.description)
+	// An entry applies to all following chunks, so add one only if the layout changes.
 	if !bytes.HasSuffix(track.chunkLayouts, layout) {
 		track.chunkLayouts = appendUint32s(track.chunkLayouts, uint32(len(track.chunkOffsets)))
 		track.chunkLayouts = append(track.chunkLayouts, layout...)

@@ -26,7 +26,8 @@ type deleteLanguage struct {
 	Session string `json:"session"`
 	Code    string `json:"code"`
 	Bytes   int64  `json:"bytes,omitempty"` // by which the recording shrinks
-	// Video also loses the language if it has got another recording since, by a moved cut.
+	// Video also loses the language if an edit of its timeline has given it another recording
+	// since.
 	Video string `json:"video,omitempty"`
 }
 
@@ -41,7 +42,8 @@ func (c *deleteLanguage) Declare() effect.Declaration {
 
 func (c deleteLanguage) Apply(tx *state.Tx) (any, error) { return nil, c.Restrict(tx) }
 
-// Restrict implements effect.Restrictor.
+// Restrict implements effect.Restrictor. An offline board may commit the command long after the
+// request, so it also covers the recordings that edits have created meanwhile.
 func (c deleteLanguage) Restrict(tx *state.Tx) error {
 	if err := tx.RequireTable(table); err != nil {
 		return err
@@ -88,7 +90,7 @@ func (c deleteLanguage) deleteFrom(tx *state.Tx, session string, bytes int64) er
 	if err != nil {
 		return err
 	}
-	if added == 0 {
+	if added == 0 { // it was deleted before
 		return nil
 	}
 	if _, err := tx.Exec(`UPDATE recording SET bytes = max(bytes - ?, 0) WHERE session = ?`, bytes, session); err != nil {

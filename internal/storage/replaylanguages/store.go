@@ -68,8 +68,9 @@ func (s *Store) Deleted(ctx context.Context) (map[string][]media.RenditionID, er
 	return deleted, nil
 }
 
-// IsDeleted reports whether a language of a session's recording is deleted. While the state cannot be
-// read, it goes by the last answer, because a copy of the recording would lose what is hidden.
+// IsDeleted reports whether a language of a session's recording is deleted. While the state cannot
+// be read, it goes by the last answer. Hiding all languages would be safe for viewers, but a copy
+// of the recording would then lose them. They are all hidden only if there has been no answer yet.
 func (s *Store) IsDeleted(session string, id media.RenditionID) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), lookupTimeout)
 	defer cancel()

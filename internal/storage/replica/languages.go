@@ -93,12 +93,12 @@ func (m *Manager) resizeReplica(ctx context.Context, session, holder string, byt
 	return err
 }
 
-// eraseBucketLanguages removes the deleted languages from the bucket, even of recordings that no node
-// has. It checks each once per audit, on the node that is responsible for the bucket's deletions.
+// eraseBucketLanguages removes the deleted languages from the bucket, even of recordings that no
+// node has. It checks each once per audit, the daily comparison of the bucket with the state.
 func (m *Manager) eraseBucketLanguages(ctx context.Context) error {
 	a := m.archive
 	if a.lastAudit.IsZero() {
-		return nil
+		return nil // another node handles the bucket's audits and deletions
 	}
 	deleted, err := m.languages.Deleted(ctx)
 	if err != nil {
@@ -153,6 +153,7 @@ func (m *Manager) unlistDeletedLanguages(ctx context.Context, session string) er
 	next.Runs = slices.DeleteFunc(slices.Clone(next.Runs), func(r manifestRun) bool {
 		return !slices.ContainsFunc(kept, func(l recording.Listing) bool { return l.Run.Name == r.Run })
 	})
+	// commitManifest deletes the runs that only the previous manifest lists, so pass next as both.
 	if err := m.commitManifest(ctx, &next, &next); err != nil {
 		return err
 	}

@@ -13,7 +13,9 @@ import (
 	"shoal/internal/media"
 )
 
-// This file predicts whether the days that a station is to keep will fit. It may use dates, because it deletes nothing.
+// This file predicts whether the days that a station is to keep will fit. A station's replays are
+// either "music", which is deleted after those days, or "episodes" of its shows, which stay. The
+// forecast deletes nothing, so it may rely on dates, although a node's clock can be wrong.
 
 const (
 	day = 24 * time.Hour
@@ -58,8 +60,9 @@ type usage struct {
 	isLocal                     bool    // this node stores some of it
 }
 
-// growth returns how many more bytes the station needs than it has, once it keeps the given days. It is negative if
-// older music will be deleted.
+// growth returns how many more bytes the station needs than it has, once it keeps the given days.
+// It is negative if older music will be deleted. The music stops growing at that many days.
+// Episodes add up until then, and are counted for leadDays more.
 func (u usage) growth(days int) float64 {
 	daysToFill := max(0, float64(days)-u.keptDays)
 	return u.musicPerDay*float64(days+marginDays) - float64(u.musicBytes) + u.episodesPerDay*(daysToFill+leadDays)
@@ -112,6 +115,7 @@ func (e *Enforcer) forecasts(ctx context.Context, days map[media.LiveID]int) (ma
 				others += max(0, otherUsage.growth(days[other]))
 			}
 		}
+		// fits has the most days that each limit allows.
 		fits := map[Limit]int{}
 		if disk := e.running.Store.Disk(); u.isLocal && disk.Err == nil {
 			fits[LimitDisk] = u.fitDays(float64(disk.Spare()) - others)
@@ -148,6 +152,7 @@ func (e *Enforcer) withQuota(ctx context.Context, fits map[Limit]int, u usage, u
 	return fits, nil
 }
 
+// tightest returns the limit that allows the fewest days, or "" if there is none.
 func tightest(fits map[Limit]int) (limit Limit, days int) {
 	if len(fits) == 0 {
 		return "", 0
@@ -202,6 +207,8 @@ type datedReplay struct {
 // usageOf measures a station's replays, which must be sorted oldest first.
 func usageOf(replays []datedReplay) usage {
 	var u usage
+	// Go back from the newest replay. elapsed is the time covered so far, and sampled the part of
+	// it over which the rates are measured.
 	var elapsed, sampled time.Duration
 	var sampledMusic, sampledEpisodes int64
 	for i, r := range slices.Backward(replays) {
@@ -216,7 +223,7 @@ func usageOf(replays []datedReplay) usage {
 			u.musicBytes, u.keptDays = u.musicBytes+r.Bytes, float64(elapsed)/float64(day)
 		}
 		switch {
-		case sampled >= sampleLength:
+		case sampled >= sampleLength: // the sample is complete
 		case isMusic:
 			sampled, sampledMusic = elapsed, sampledMusic+r.Bytes
 		default:

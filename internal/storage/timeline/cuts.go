@@ -17,9 +17,9 @@ import (
 
 // cut is a place between two segments. A cut between two parts is at the start of the second.
 type cut struct {
-	part    int    // index in view.parts, or their number for the end
-	segment uint64 // 0 at the part's start
-	offset  time.Duration
+	part    int           // index in view.parts, or their number for the end
+	segment uint64        // 0 at the part's start
+	offset  time.Duration // from the start of the part's recording
 }
 
 func (c cut) compare(o cut) int {
@@ -42,6 +42,7 @@ type cutter struct {
 
 // nearest returns the cut that is nearest to a time.
 func (c *cutter) nearest(ctx context.Context, t time.Time) (cut, error) {
+	// Find the last part that starts before t.
 	i := sort.Search(len(c.parts), func(i int) bool { return !c.parts[i].Start.Before(t) }) - 1
 	if i < 0 {
 		return cut{}, nil
@@ -53,6 +54,7 @@ func (c *cutter) nearest(ctx context.Context, t time.Time) (cut, error) {
 	switch {
 	case !t.Before(e.End):
 		return end, nil
+	// A locked part cannot be divided, so t must be close to one of its ends.
 	case e.locked != "" && t.Sub(e.Start) < trim.MinGap:
 		return cut{part: i}, nil
 	case e.locked != "" && e.End.Sub(t) < trim.MinGap:
@@ -67,6 +69,7 @@ func (c *cutter) nearest(ctx context.Context, t time.Time) (cut, error) {
 		}
 		c.loaded, c.keyframes = e, keyframes
 	}
+	// Choose the nearest of the part's start, its keyframes and its end.
 	offset := e.source.OffsetAt(t)
 	best, distance := cut{part: i}, offset
 	for _, p := range c.keyframes {
@@ -88,7 +91,8 @@ func (v *view) drafts(ctx context.Context, wanted []WantedPart) (all []draft, er
 		if !w.Start.Before(w.End) || i > 0 && w.Start.Before(wanted[i-1].End) {
 			return nil, api.Invalid("parts", "must be in order, and must not be empty or overlap")
 		}
-		// The running part has grown since the client saw it.
+		// Skip the part that is still being recorded, if the edit leaves it as it is. It is
+		// recognized by its start, because it has grown since the client saw it.
 		if slices.ContainsFunc(v.parts, func(e *entry) bool { return e.Video == "" && e.Start.Equal(w.Start) && e.Talk == w.Talk }) {
 			continue
 		}
@@ -100,15 +104,17 @@ func (v *view) drafts(ctx context.Context, wanted []WantedPart) (all []draft, er
 		if err != nil {
 			return nil, err
 		}
-		if from.compare(to) >= 0 {
+		if from.compare(to) >= 0 { // no media lies between the cuts
 			continue
 		}
-		for _, e := range v.parts[from.part:to.part] { // nearest has opened a part that to divides
+		// Open the parts that have its media. If to lies inside a part, nearest has opened that one.
+		for _, e := range v.parts[from.part:to.part] {
 			if err := v.open(ctx, e); err != nil {
 				return nil, err
 			}
 		}
-		all = append(append(all, v.rests(previous, from)...), draft{WantedPart: w, pieces: v.pieces(from, to)})
+		all = append(all, v.rests(previous, from)...)
+		all = append(all, draft{WantedPart: w, pieces: v.pieces(from, to)})
 		previous = to
 	}
 	if len(all) == 0 {
@@ -117,7 +123,8 @@ func (v *view) drafts(ctx context.Context, wanted []WantedPart) (all []draft, er
 	return append(all, v.rests(previous, cut{part: len(v.parts)})...), nil
 }
 
-// rests returns a draft for each incomplete part between two cuts.
+// rests returns a draft for each piece between two cuts that is not a whole part. Whole parts that
+// nobody has listed stay as they are.
 func (v *view) rests(from, to cut) (all []draft) {
 	for _, p := range v.pieces(from, to) {
 		if !p.IsWhole() {

@@ -51,6 +51,7 @@ func (s *Service) Get(ctx context.Context, stream *catalog.Video, mayManage Acce
 	}, nil
 }
 
+// hasEarlier reports whether the stream has parts before the listed ones.
 func (v *view) hasEarlier(listed []*entry, q Query) bool {
 	if len(listed) > 0 {
 		return listed[0] != v.parts[0]
@@ -58,6 +59,7 @@ func (v *view) hasEarlier(listed []*entry, q Query) bool {
 	return len(v.parts) > 0 && v.parts[0].Start.Before(q.From)
 }
 
+// describe returns an opened part as the API shows it. estimates has the talks' estimated times.
 func (v *view) describe(e *entry, estimates []slot) Part {
 	p := Part{
 		Video:      e.Video,
@@ -91,6 +93,7 @@ func (v *view) describe(e *entry, estimates []slot) Part {
 	return p
 }
 
+// gapsOf returns the times without media between and inside the parts.
 func gapsOf(parts []Part) []Period {
 	gaps := []Period{}
 	var previous *Span

@@ -4,6 +4,21 @@
 // the same media, which covers splitting, joining, moving a cut and naming a part's talk. See
 // docs/design/recordings.md#timeline.
 //
+// # Terms
+//
+//   - The program, or timetable, lists a stream's talks and breaks with their planned times.
+//   - A press is the crew's start or end of a talk during a broadcast (talks.Mark). It normally cuts
+//     the recording.
+//   - A refused, or unrecorded, talk is one that is marked Do not record, or for which that is in
+//     doubt. If nobody pressed for it, a part may contain it all the same, and must not be
+//     published.
+//   - The shift is how much later than planned the talks took place.
+//   - The proposal is the edit that the program suggests where presses are missing.
+//   - In an edit, the old parts are the sources and the new ones the targets (see trim.Recut). A
+//     target consists of pieces of sources.
+//
+// # Routes
+//
 // The routes are under /api/v1/shoal. {id} is a stream, also a one-time stream that has become its
 // replay, or any of its parts. The caller must be allowed to manage the stream.
 //

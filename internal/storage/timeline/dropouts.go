@@ -10,7 +10,9 @@ import (
 // dropoutTolerance is how far the archive's times may be from the timeline's.
 const dropoutTolerance = 4 * time.Second
 
-// separateDropouts divides gaps into those without any media, and those whose music a station's archive has.
+// separateDropouts divides gaps into those without any media, and dropouts. In a dropout, a radio
+// station's music replaced a lost presenter. No part has that music, but the station's archive
+// does.
 func (s *Service) separateDropouts(ctx context.Context, stream int64, all []Period) (gaps, dropouts []Period, err error) {
 	if s.Archive == nil || len(all) == 0 {
 		return all, []Period{}, nil
@@ -23,8 +25,12 @@ func (s *Service) separateDropouts(ctx context.Context, stream int64, all []Peri
 	return gaps, dropouts, nil
 }
 
+// divideGaps returns the times in all that music does not cover, and those that it covers. Both
+// arguments must be in order. Music that comes within dropoutTolerance of a gap's end reaches that
+// end.
 func divideGaps(all []Period, music []aircheck.Period) (gaps, dropouts []Period) {
 	gaps, dropouts = []Period{}, []Period{}
+	// rest is what is left of a gap after the music so far.
 	for _, rest := range all {
 		for _, m := range music {
 			if rest.overlap(Period(m)) == 0 {

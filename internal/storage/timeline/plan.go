@@ -76,6 +76,7 @@ type planner struct {
 	drafts  []*draft // of recut.Targets
 }
 
+// plan checks an edit, and returns the Recut that carries it out, with its outcome.
 func (s *Service) plan(ctx context.Context, stream *catalog.Video, mayManage Access, edit Edit) (*trim.Recut, Preview, error) {
 	v, err := s.load(ctx, stream, mayManage)
 	if err != nil {
@@ -113,9 +114,10 @@ func isWanted(drafts []draft, talk string) bool {
 	return talk != "" && slices.ContainsFunc(drafts, func(d draft) bool { return !d.isRest && d.Talk == talk })
 }
 
-// add makes a draft a target, unless it is an existing part.
+// add makes a draft a target, unless it is an existing part that stays as it is.
 func (p *planner) add(ctx context.Context, d *draft, all []draft) error {
 	first := p.parts[d.pieces[0].Source]
+	// The rest of a part keeps that part's talk, unless the edit gives the talk to another.
 	if d.isRest && !isWanted(all, first.Talk) {
 		d.Talk = first.Talk
 	}
@@ -138,7 +140,8 @@ func (p *planner) add(ctx context.Context, d *draft, all []draft) error {
 		if previous != nil && !previous.Precedes(e.source) {
 			return errApart
 		}
-		piece.Source, previous = slices.Index(p.entries, e), e.source
+		piece.Source = slices.Index(p.entries, e) // now an index in recut.Sources, not in view.parts
+		previous = e.source
 		target.Pieces = append(target.Pieces, piece)
 	}
 	p.recut.Targets, p.drafts = append(p.recut.Targets, target), append(p.drafts, d)
@@ -160,24 +163,26 @@ func (p *planner) addSource(ctx context.Context, e *entry) error {
 	return err
 }
 
-// assignVideos decides which target keeps each video, with its links and comments.
+// assignVideos decides which target keeps each source's video, with its links and comments. Each
+// piece is a claim on its source's video. The claims are granted in order of rank, and a target
+// keeps at most one video.
 func (p *planner) assignVideos() {
 	type claim struct {
 		target, source int
-		rank           []time.Duration // the highest wins
+		rank           []time.Duration // compared element by element; the highest wins
 	}
-	weight := map[bool]time.Duration{true: 1}
+	weight := map[bool]time.Duration{true: 1} // lets a condition be part of a rank
 	var claims []claim
 	for i, t := range p.recut.Targets {
 		for _, piece := range t.Pieces {
 			e := p.entries[piece.Source]
 			start, end := e.source.Visible()
 			claims = append(claims, claim{target: i, source: piece.Source, rank: []time.Duration{
-				weight[e.Video == p.stream.UUID], // a one-time stream must stay, because its sessions do
-				weight[t.Talk != "" && t.Talk == e.Talk],
-				weight[!slices.Contains(p.refused, t.Talk)],
-				max(min(piece.End, end)-max(piece.Start, start), 0),
-				piece.End - piece.Start,
+				weight[e.Video == p.stream.UUID],                    // deleting a one-time stream's video would delete its sessions
+				weight[t.Talk != "" && t.Talk == e.Talk],            // the target has the video's talk
+				weight[!slices.Contains(p.refused, t.Talk)],         // it is not a break or an unrecorded talk
+				max(min(piece.End, end)-max(piece.Start, start), 0), // how much of the piece viewers see now
+				piece.End - piece.Start,                             // the piece's whole length
 			}})
 		}
 	}
@@ -202,24 +207,32 @@ func (p *planner) label(index int, all []draft, estimates []slot) error {
 		t.Name = &d.Title
 	}
 	t.Refused = slices.Contains(p.refused, t.Talk)
+	// If the cut after an unrecorded talk lies inside a source, that talk's captions may trail into t.
 	t.FollowsUnrecorded = index > 0 && p.isRefusal(p.recut.Targets[index-1].Talk) && t.Pieces[0].From > 0
 
+	// Collect the unrecorded talks that the target may contain. It gains one if that comes from
+	// another source than the one whose video it keeps.
 	gainsUnrecorded := false
 	for _, piece := range t.Pieces {
 		e := p.entries[piece.Source]
 		found := p.unrecordedIn(e, Period{Start: e.source.StartAt(piece.Start), End: e.source.EndAt(piece.End)}, estimates)
 		gainsUnrecorded = gainsUnrecorded || piece.Source != t.Keeps && len(found) > 0
-		// Whoever gives an unrecorded talk a part says that it is not in the others that they list.
-		t.Unrecorded = append(t.Unrecorded, slices.DeleteFunc(found, func(talk string) bool { return !d.isRest && isWanted(all, talk) })...)
+		// A person who gives an unrecorded talk its own part thereby says that the other listed
+		// parts do not contain it. That does not clear a rest, which they have not looked at.
+		isElsewhere := func(talk string) bool { return !d.isRest && isWanted(all, talk) }
+		t.Unrecorded = append(t.Unrecorded, slices.DeleteFunc(found, isElsewhere)...)
 	}
 	slices.Sort(t.Unrecorded)
 	t.Unrecorded = slices.Compact(t.Unrecorded)
 
+	// The owner may keep a video's audience for media that was trimmed or restricted, but not for a
+	// talk that must not be recorded.
 	t.KeepAudience = d.KeepPrivacy && !isNew
-	if t.KeepAudience && (gainsUnrecorded || t.Refused && talkChanges) && p.entries[t.Keeps].Privacy != catalog.Private {
+	becomesRefused := t.Refused && talkChanges
+	if t.KeepAudience && (gainsUnrecorded || becomesRefused) && p.entries[t.Keeps].Privacy != catalog.Private {
 		return errUnrecorded
 	}
-	t.Private = t.Refused && talkChanges || t.Untrims(p.recut.Sources) && !t.KeepAudience
+	t.Private = becomesRefused || t.Untrims(p.recut.Sources) && !t.KeepAudience
 	return nil
 }
 
@@ -247,7 +260,7 @@ func (p *planner) preview(ctx context.Context, all []draft, estimates []slot) (P
 	var positions []int // of the targets in parts
 	for i := range all {
 		index := slices.Index(p.drafts, &all[i])
-		if index < 0 {
+		if index < 0 { // the draft is a part that stays as it is
 			same := p.describe(p.parts[all[i].pieces[0].Source], estimates)
 			parts = append(parts, PlannedPart{
 				Video: same.Video, Title: same.Title, Start: same.Start, End: same.End,
@@ -271,7 +284,7 @@ func (p *planner) preview(ctx context.Context, all []draft, estimates []slot) (P
 	free := max(disk.Spare(), 0)
 	fits := bytes <= free
 	if disk.Err != nil {
-		fits = true // the space is unknown, so the copy has to show
+		fits = true // the free space is unknown, so let the copy find out
 	}
 	return Preview{Parts: parts, Removed: removed, Bytes: bytes, Free: free, Fits: fits}, nil
 }
@@ -305,7 +318,7 @@ func (p *planner) previewTarget(ctx context.Context, t *trim.Target) (PlannedPar
 }
 
 // widens reports whether the video that a target keeps has viewers whom one of its sources excludes.
-// The command decides that again.
+// This is only for the preview. The Raft command decides it again, from the state at that time.
 func (p *planner) widens(ctx context.Context, t *trim.Target) (bool, error) {
 	viewers := map[int]catalog.Viewers{}
 	for _, piece := range t.Pieces {

@@ -9,6 +9,10 @@ import (
 	"shoal/internal/storage/trim"
 )
 
+// This file estimates where the talks are that nobody pressed for. It divides each day at its
+// presses into runs, places the missed talks in those runs by their planned times and the shift,
+// and proposes the resulting slots as parts.
+
 const (
 	// A talk's part reaches to the next talk if that begins within maxChangeover. Otherwise it gets
 	// overrun beyond its planned end.
@@ -27,7 +31,7 @@ type slot struct {
 type run struct {
 	slot
 	fixed           bool // a person has cut it, or it cannot be edited
-	beginsBroadcast bool
+	beginsBroadcast bool // it starts with the broadcast, so its talk may have been chosen in advance
 }
 
 // guess is what the presses and the timetable say about the parts that nobody has cut.
@@ -79,6 +83,7 @@ func (v *view) runsOf(ctx context.Context, d *day) (all []run, err error) {
 		}
 		for i, s := range slots {
 			r := run{slot: s, fixed: e.Manual || e.locked != "", beginsBroadcast: i == 0 && e.FirstSegment == 0}
+			// Neighbors with the same talk, as after an outage, are one run.
 			if last := len(all) - 1; last >= 0 && !r.fixed && !all[last].fixed && all[last].talk == r.talk {
 				all[last].End = r.End
 			} else {
@@ -89,8 +94,8 @@ func (v *view) runsOf(ctx context.Context, d *day) (all []run, err error) {
 	return all, nil
 }
 
-// pressedSlots divides a part at the presses that it has run past. A part whose cut was moved has done
-// so on purpose.
+// pressedSlots divides a part at the presses that lie inside it, because the recording was not cut
+// there. It does not divide a locked part, or an edited one, which runs past a press on purpose.
 func (v *view) pressedSlots(e *entry) ([]slot, error) {
 	all := []slot{{Period: e.period(), talk: e.Talk}}
 	if e.locked != "" || e.Edited || e.Recording != e.Session {
@@ -98,6 +103,7 @@ func (v *view) pressedSlots(e *entry) ([]slot, error) {
 	}
 	var keyframes []recording.CutPoint
 	for _, press := range v.presses {
+		// e.Mark is the press at which the part began.
 		if press.Number <= e.Mark || !e.source.HasSegment(press.Segment) {
 			continue
 		}
@@ -122,8 +128,10 @@ func (v *view) pressedSlots(e *entry) ([]slot, error) {
 // They must lie between the talks before and after that run in the program.
 func (v *view) missedTalks(runs []run, index int, s shift) (missed []slot) {
 	if s.basis == "" {
-		return nil
+		return nil // the shift is unknown, so the planned times say nothing
 	}
+	// The candidates are v.program[first:end]: after the last talk that was started up to this run,
+	// and before any that was started later.
 	first, end := 0, len(v.program)
 	for i, r := range runs {
 		position := v.indexOf(r.talk)
@@ -135,7 +143,9 @@ func (v *view) missedTalks(runs []run, index int, s shift) (missed []slot) {
 	}
 	for _, t := range v.program[first:end] {
 		planned := Period{Start: t.Start.Add(s.by).UTC(), End: t.End.Add(s.by).UTC()}
-		// The run before may just have overrun. That is no excuse next to an unrecorded talk.
+		// A small overlap may only mean that the run's own talk took longer, so half of a talk must
+		// fall into the run. An unrecorded talk needs less, because overlooking it could publish
+		// it.
 		needed := planned.length() / 2
 		if v.isRefusal(t.ID) {
 			needed = min(needed, overrun)
@@ -152,11 +162,13 @@ func (v *view) divide(r run, missed []slot, s shift) (all []slot) {
 	if len(missed) == 0 {
 		return []slot{r.slot}
 	}
+	// The run's own talk is taken to end as planned.
 	own := r.slot
 	if i := v.indexOf(r.talk); i >= 0 {
 		own.End = v.program[i].End.Add(s.by).UTC()
 	}
 	at := r.Start
+	// add appends a slot from the end of the previous one up to end, but not beyond the run.
 	add := func(talk string, end time.Time) {
 		if end.After(r.End) {
 			end = r.End
@@ -197,6 +209,7 @@ func (v *view) proposal(g guess, listed []*entry) *Proposal {
 				continue
 			}
 			p.Parts = append(p.Parts, wanted)
+			// Nobody pressed for this unrecorded talk, so it was probably recorded.
 			if v.isRefusal(s.talk) && !v.wasStarted(s.talk) && !slices.Contains(p.Unrecorded, s.talk) {
 				p.Unrecorded = append(p.Unrecorded, s.talk)
 			}

@@ -58,9 +58,10 @@ type entry struct {
 	talks.Part
 	opened bool
 	source *trim.Source // nil if it cannot be played
-	locked string
+	locked string       // see Part.Locked
 }
 
+// load reads a stream's parts, program and presses. It opens no recording.
 func (s *Service) load(ctx context.Context, stream *catalog.Video, mayManage Access) (*view, error) {
 	p, err := s.Talks.Get(ctx, stream.ID)
 	if err != nil {
@@ -88,6 +89,7 @@ func (s *Service) load(ctx context.Context, stream *catalog.Video, mayManage Acc
 	})
 	var entries []*entry
 	for _, part := range parts {
+		// A part without a video is still being recorded, so it lasts until now.
 		if now := s.Now().UTC().Truncate(time.Millisecond); part.Video == "" && now.After(part.Start) {
 			part.End = now
 		}
@@ -155,7 +157,8 @@ func (v *view) between(from, to time.Time) []*entry {
 	return selected[max(len(selected)-maxParts, 0):]
 }
 
-// version must be the same on every node, so it covers only the replicated state.
+// version returns a digest of the finished parts, by which an outdated Edit is recognized. It must
+// be the same on every node, so it covers only the replicated state.
 func (v *view) version() string {
 	digest := sha256.New()
 	for _, e := range v.parts {
@@ -187,7 +190,8 @@ func (v *view) wasStarted(talk string) bool {
 
 // unrecordedIn lists the unrecorded talks that a range of a part may contain.
 func (v *view) unrecordedIn(e *entry, p Period, estimates []slot) []string {
-	// A talk that has left the program still counts. One whose mark was cleared does not.
+	// Start with the talks that are stored with the part. One that has left the program still
+	// counts, but one that is no longer marked Do not record does not.
 	found := slices.DeleteFunc(append([]string{}, e.Unrecorded...), func(talk string) bool {
 		return v.indexOf(talk) >= 0 && !v.isRefusal(talk)
 	})

@@ -62,6 +62,8 @@ func (v *view) days() []*day {
 		d.matchByClock(planned)
 	}
 	for _, d := range all {
+		// A day that fits no planned one by the clock, and has no talks yet, may have had a wrong
+		// clock.
 		if d.shift.basis == "" && !slices.ContainsFunc(d.parts, func(e *entry) bool { return e.Talk != "" }) {
 			d.matchByOrder(planned)
 		}
@@ -88,7 +90,8 @@ func (v *view) isPlaced(talk string) bool {
 	return v.wasStarted(talk) || slices.ContainsFunc(v.parts, func(e *entry) bool { return e.Talk == talk })
 }
 
-// matchByClock finds the day of the program that shares most of its time with d.
+// matchByClock finds the first day of the program that overlaps d for at least half of the shorter
+// one, and derives d's shift from it.
 func (d *day) matchByClock(planned []*programDay) {
 	for _, p := range planned {
 		if overlap := d.overlap(p.Period); overlap == 0 || overlap < min(d.length(), p.length())/2 {
@@ -120,6 +123,7 @@ func (d *day) matchByOrder(planned []*programDay) {
 func (v *view) shiftAt(d *day, runs []run, index int) shift {
 	var nearest *run
 	for i := range runs {
+		// A later run of the same talk says nothing about when that talk began.
 		continues := nearest != nil && nearest.talk == runs[i].talk
 		if v.indexOf(runs[i].talk) >= 0 && !continues && (i <= index || nearest == nil) {
 			nearest = &runs[i]
@@ -129,6 +133,7 @@ func (v *view) shiftAt(d *day, runs []run, index int) shift {
 		return d.shift
 	}
 	by := nearest.Start.Sub(v.program[v.indexOf(nearest.talk)].Start)
+	// A broadcast starts before its first talk. That does not mean that the talks were early.
 	if nearest.beginsBroadcast && by < 0 && by > -maxLead {
 		return shift{basis: basisClock}
 	}

@@ -16,6 +16,13 @@ import (
 	"shoal/internal/event/talks"
 )
 
+// A Recut is an edit of a stream's timeline: it splits, joins or relabels replays. The old replays
+// are its "sources" and the new ones its "targets", each of which consists of "pieces" of sources.
+// A target either "keeps" a source's video, with its links and comments, or gets a new one.
+//
+// Submit stores the Recut as an order in Recuts. The Splitter then copies the media
+// (recut_copy.go), and one Raft command replaces the replays (recut_command.go).
+
 // NewVideo is the Target.Keeps of a part that gets a new, private video.
 const NewVideo = -1
 
@@ -87,6 +94,8 @@ func (t *Target) Untrims(sources []*Source) bool {
 	keepsStart, keepsEnd := t.keptTrim(sources)
 	for i, p := range t.Pieces {
 		section := sources[p.Source].Trim.Section
+		// The piece reaches into what its source's trim hides, and the target does not keep that
+		// trim.
 		showsStart := p.From < section.From.Number && !(i == 0 && keepsStart)
 		showsEnd := section.To.Number != 0 && section.To.Number < p.To && !(i == len(t.Pieces)-1 && keepsEnd)
 		if showsStart || showsEnd {
@@ -111,12 +120,14 @@ func (t *Target) placement(sources []*Source) talks.Placement {
 		Unrecorded:   t.Unrecorded,
 		Manual:       t.Manual,
 	}
+	// At a source's ends, a piece has no real segment numbers, so take those of the source's part.
 	if first.From == 0 {
 		p.FirstSegment = anchor.FirstSegment
 	}
 	if last.To == catalog.NoEndSegment {
 		p.EndSegment = sources[last.Source].Part.EndSegment
 	}
+	// Record where the media resumes after each gap, including the gaps between the sources.
 	for _, piece := range t.Pieces {
 		for _, span := range sources[piece.Source].Spans {
 			if span.Start.After(start) && piece.From <= span.segment && span.segment < piece.To {
@@ -134,7 +145,7 @@ type Recut struct {
 	Sources []*Source
 	Targets []Target
 
-	move *cutMove // set if it comes from moveCut
+	move *cutMove // set if it only moves the cut between two neighboring replays
 }
 
 // Bytes returns the disk space that the copies need until the old recordings are deleted.
@@ -230,6 +241,7 @@ func (e *Editor) versionOf(ctx context.Context, s *Source) (string, error) {
 	if err != nil {
 		return "", err
 	}
+	// Read the trim after the version. If it is still the planned one, the version goes with it.
 	current, err := e.Get(ctx, s.Part.Recording)
 	if err == nil && current.Section != s.Trim.Section {
 		err = errCutChanged
@@ -242,7 +254,7 @@ func (e *Editor) versionOf(ctx context.Context, s *Source) (string, error) {
 func (e *Editor) checkReady(ctx context.Context, o order) error {
 	err := e.proposeRecut(ctx, recut{}, o.Move != nil, moveCutV2{})
 	if errors.Is(err, errCutChanged) {
-		return nil
+		return nil // the command got through, and was refused only because it is empty
 	}
 	return err
 }

@@ -13,7 +13,8 @@ import (
 // captionLag is how far live captions may trail the speech; see package livecaptions.
 const captionLag = 20 * time.Second
 
-// carryCaptions returns a target's compressed captions by language. starts has the times of its pieces.
+// carryCaptions joins the captions of a target's pieces, and returns them compressed, by language.
+// starts has the time at which each piece starts in the new recording.
 func (c *copier) carryCaptions(ctx context.Context, t *Target, starts []time.Duration) (map[string][]byte, error) {
 	cues, isLive := map[string][]byte{}, map[string]bool{}
 	for i, p := range t.Pieces {
@@ -56,14 +57,16 @@ func (c *copier) carryCaptions(ctx context.Context, t *Target, starts []time.Dur
 	return packed, nil
 }
 
-// cuesOf returns the cues of a piece without a header, for a recording in which it starts at a time.
+// cuesOf returns the cues of a piece without a header, moved so that the piece begins at start.
+// After an unrecorded talk, it drops the first captionLag of live captions, which may be that
+// talk's words.
 func (c *copier) cuesOf(track []byte, p Piece, start time.Duration, followsUnrecorded bool) []byte {
 	from := p.Start
 	if followsUnrecorded && bytes.HasPrefix(track, []byte(captions.LiveHeader)) {
 		from = min(from+captionLag, p.End)
 	}
-	// A live caption that spans a cut could show words of a private part in a public one. A moved cut
-	// keeps it if both replays have the same privacy.
+	// A live caption that spans a cut could show words of a private part in a public one, so drop
+	// it. The exception is a moved cut between two replays with the same privacy.
 	if c.order.Move == nil || c.sources[0].Video.Privacy != c.sources[1].Video.Privacy {
 		if from > 0 {
 			track = captions.DropLiveAcross(track, from)

@@ -10,6 +10,10 @@ import (
 	"shoal/internal/event/talks"
 )
 
+// See recut.go for the terms. A "board" is a venue's node, which may be offline. It then applies an
+// edit locally and queues the command, so the cluster may get it long after the sources have
+// changed.
+
 // RegisterRecuts adds the command that edits a timeline, and its tables. Register and RegisterCuts must
 // be called too, and talks.RegisterDetails first.
 func RegisterRecuts(reg *state.Registry) {
@@ -54,8 +58,8 @@ type recutTarget struct {
 
 func (recut) Kind() string { return "trim.recut/1" }
 
-// Apply refuses the command if a source has changed or was restricted, or if a talk was refused, since
-// the edit was planned.
+// Apply refuses the command if, since the edit was planned, a source has changed or become less
+// public, or a target's talk was marked Do not record.
 func (c recut) Apply(tx *state.Tx) (any, error) {
 	a, err := c.read(tx)
 	if err != nil {
@@ -74,9 +78,9 @@ func (c recut) Apply(tx *state.Tx) (any, error) {
 	return nil, a.replace(false)
 }
 
-// Restrict implements effect.Restrictor. A board that was offline has already deleted the old
-// recordings. The edit therefore applies to the sources that are left, and all its videos are private.
-// The board recovers any other copy as a private video.
+// Restrict implements effect.Restrictor, so it runs if Apply refuses a board's queued command. That
+// board has already deleted the old recordings. The edit therefore applies to the sources that are
+// left, and all its videos are private. The board recovers any other copy as a private video.
 func (c recut) Restrict(tx *state.Tx) error {
 	a, err := c.read(tx)
 	if err != nil {
@@ -118,7 +122,7 @@ func (c recut) read(tx *state.Tx) (*recutting, error) {
 			return nil, err
 		}
 		if err != nil {
-			continue
+			continue // the source is gone
 		}
 		a, err := catalog.ReadAudience(context.Background(), tx, v.UUID, "")
 		if err != nil {
@@ -140,6 +144,7 @@ func (a *recutting) isDone() (bool, error) {
 		a.Targets[i].Replacements[0].Session, a.Targets[i].Media.Trim.Session)
 }
 
+// check returns an error if the state no longer allows the edit; see Apply.
 func (a *recutting) check() error {
 	ctx := context.Background()
 	if slices.Contains(a.videos, nil) {
@@ -222,6 +227,8 @@ func (a *recutting) remaining(sources []int) []int {
 	return slices.DeleteFunc(slices.Clone(sources), func(i int) bool { return a.videos[i] == nil })
 }
 
+// applyTarget gives a target its video, recording, texts, audience and place on the timeline. It
+// does nothing if all of the target's sources are gone.
 func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 	from := a.remaining(t.From)
 	if len(from) == 0 {
@@ -236,6 +243,8 @@ func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 		return err
 	}
 	revision := catalog.ReplayRevision{Name: t.Name, Description: t.Description, Private: private || t.Private}
+	// Unless the owner keeps the audience, the video must allow no more than each of its sources
+	// does.
 	for _, i := range from {
 		if t.KeepAudience {
 			break
@@ -250,6 +259,8 @@ func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 	if err := talks.PlaceTx(a.tx, session, placement); err != nil {
 		return err
 	}
+	// Room is set if the target's talk changes, and the video's original date then follows its
+	// start.
 	if t.Room != nil {
 		revision.Original, err = a.startOf(t)
 		if err != nil {
@@ -262,7 +273,8 @@ func (a *recutting) applyTarget(t *recutTarget, private bool) error {
 	if err := catalog.ReviseReplayTx(a.tx, video.UUID, revision); err != nil {
 		return err
 	}
-	// Nodes may still have the end of the broadcast in memory; see setTrim.Apply.
+	// Nodes may still have the end of the broadcast in memory, including media that is now private.
+	// An access of -1 stops them from serving it; see setTrim.Apply.
 	_, err = a.tx.Exec(`UPDATE broadcast_end SET access = -1 WHERE video_id = (SELECT video_id FROM session WHERE uuid = ?)`,
 		t.Placement.Session)
 	return err
@@ -312,6 +324,7 @@ func (a *recutting) applyMedia(t *recutTarget, first int) (string, error) {
 		}
 		return media.Trim.Session, media.apply(a.tx)
 	}
+	// The target gets a new video, as a copy of its first source's.
 	media.Video = t.NewVideo
 	id, err := catalog.CopyReplayTx(a.tx, *a.videos[first], media.Video)
 	if err != nil {
@@ -360,6 +373,9 @@ func (a *recutting) join(t *recutTarget) error {
 		if err != nil {
 			return err
 		}
+		// Move the entries of playlists that lack the target. Their start and stop times no longer
+		// apply. A playlist reveals its videos' links, so an unlisted target takes only the entries
+		// of an unlisted video.
 		err = a.execIfTable("playlist_video", `UPDATE playlist_video SET video = ?1, start = NULL, stop = NULL
 			WHERE video = ?2 AND playlist NOT IN (SELECT playlist FROM playlist_video WHERE video = ?1) AND ?3`,
 			into.ID, from.ID, into.Privacy != catalog.Unlisted || from.Privacy == catalog.Unlisted)

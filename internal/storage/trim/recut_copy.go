@@ -15,6 +15,9 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// This file carries out an order: it copies the targets' media into new recordings, and then
+// proposes the Raft command. See recut.go for the terms.
+
 const (
 	// While a stream is on the air, a copy rests restFactor times as long as it has worked, at most for
 	// maxRest at a time. It therefore takes a quarter of any disk and CPU, however slow they are.
@@ -49,7 +52,7 @@ func (s *Splitter) runOrder(ctx context.Context, o order) {
 // place, package lifecycle copies them again from the old ones.
 func (s *Splitter) recut(ctx context.Context, o order) error {
 	if s.isCommitted(ctx, o) {
-		return nil
+		return nil // an attempt before a restart has succeeded
 	}
 	sources, err := s.awaitSources(ctx, o)
 	if err != nil {
@@ -75,6 +78,7 @@ func (s *Splitter) recut(ctx context.Context, o order) error {
 		}
 		return err
 	})
+	// Once the command is committed, the edit has succeeded, and a later error is only logged.
 	if err != nil && !s.isCommitted(ctx, o) {
 		return err
 	}
@@ -110,7 +114,8 @@ func (s *Splitter) cleanUp(ctx context.Context, o order) (failure error) {
 	return failure
 }
 
-// awaitSources is like openSources, but gives a node that has just started some time.
+// awaitSources is like openSources. For an order that a restart has interrupted (Attempts > 0), it
+// also waits up to resumeTimeout for the disk and the other nodes.
 func (s *Splitter) awaitSources(ctx context.Context, o order) ([]*Source, error) {
 	deadline := time.Now().Add(resumeTimeout)
 	for {
@@ -166,7 +171,7 @@ func (s *Splitter) openSources(ctx context.Context, o order) (sources []*Source,
 func newRecut(o order, sources []*Source) recut {
 	c := recut{Sources: o.Sources}
 	if o.Move != nil {
-		c.Move = &[2]int{o.Move.From, 1 - o.Move.From}
+		c.Move = &[2]int{o.Move.From, 1 - o.Move.From} // a moved cut has exactly two sources
 	}
 	for i := range o.Targets {
 		t := &o.Targets[i]
@@ -287,6 +292,7 @@ func (c *copier) pieceStarts(t *Target, rec *recording.Recording) ([]time.Durati
 		return nil, err
 	}
 	starts := []time.Duration{0}
+	// Every piece but the first begins at the start of its source.
 	for _, p := range t.Pieces[1:] {
 		first := c.sources[p.Source].stretches[0].First
 		i := slices.IndexFunc(stretches, func(s recording.Stretch) bool { return s.First == first })
@@ -316,6 +322,8 @@ func (c *copier) carryTrim(t *Target, rec *recording.Recording, starts []time.Du
 	}
 	trim.Section, trim.Duration, trim.BaseStart = storedSection{Section: section}.encode(), view.Summary().Duration, trim.Start
 
+	// The description comes from the kept video, or else from the first source. Its chapters count
+	// from that source's trim, so shift them to count from the new one.
 	own := max(slices.IndexFunc(t.Pieces, func(p Piece) bool { return p.Source == t.Keeps }), 0)
 	source := c.sources[t.Pieces[own].Source]
 	shift := source.Trim.Start - t.Pieces[own].Start + starts[own] - trim.Start

@@ -44,9 +44,9 @@ type Recuts struct {
 	saveMu sync.Mutex // held while the file is written
 
 	mu      sync.Mutex
-	waiting []order // the first one runs
-	worked  int64   // bytes that the first has written and verified
-	movedAt time.Time
+	waiting []order   // the first one runs
+	worked  int64     // bytes that the first has written and verified
+	movedAt time.Time // when the queue last made progress
 	failed  []failedRecut
 }
 
@@ -79,7 +79,7 @@ func (q *Recuts) load() error {
 		return err
 	}
 	for _, o := range stored {
-		o.Attempts++
+		o.Attempts++ // the previous process ended before the order was done
 		if o.Attempts < maxAttempts {
 			q.waiting = append(q.waiting, o)
 		} else {
@@ -108,7 +108,8 @@ func (q *Recuts) save() error {
 	return atomicfile.Write(q.path, text, 0o600)
 }
 
-// add queues an order. Only different cuts of a stream can wait together.
+// add queues an order, or returns ErrBusy. A stream has one order at a time, except that moves of
+// different cuts can wait together.
 func (q *Recuts) add(o order) error {
 	isInTheWay := func(other order) bool {
 		return other.key() == o.key() || other.Stream == o.Stream && (o.Move == nil || other.Move == nil)

@@ -96,12 +96,14 @@ func (e *Editor) OpenSource(ctx context.Context, part talks.Part, open Opener) (
 	}, nil
 }
 
-// spansOf places a recording's runs between a part's start and end. The dates in a recording give only
-// the lengths of its gaps, because a board may have learned the time since.
+// spansOf places a recording's stretches between a part's start and end. Playback times leave out
+// the gaps between stretches, so those are added back here. The dates in a recording give only the
+// lengths of its gaps, because the node's clock may have been corrected since.
 func spansOf(part *talks.Part, stretches []recording.Stretch) (all []Span) {
 	at := func(d time.Duration) time.Time {
 		return part.Start.Add(min(d, part.End.Sub(part.Start))).Truncate(time.Millisecond)
 	}
+	// The gaps together cannot exceed the time in the part that has no media.
 	room := max(part.End.Sub(part.Start)-stretches[len(stretches)-1].End, 0)
 	var gaps time.Duration // that the playback times leave out, so far
 	for i, s := range stretches {
@@ -111,6 +113,7 @@ func spansOf(part *talks.Part, stretches []recording.Stretch) (all []Span) {
 		}
 		previous := &stretches[i-1]
 		gap := s.Date.Sub(previous.Date) - (s.Begin - previous.Begin)
+		// An edited part stores its gaps, because its media may come from several recordings.
 		if part.Edited {
 			gap = 0
 			if j := slices.IndexFunc(part.Resumes, func(r talks.Resumption) bool { return r.Segment == s.First.Number }); j >= 0 {
@@ -164,8 +167,9 @@ func (s *Source) Fits(next *Source) bool {
 	return s.HasOneFormat() && next.HasOneFormat() && s.view.Formats()[0].Fits(next.view.Formats()[0])
 }
 
-// Precedes reports whether a recording with the segments of both sources would play next's last, and
-// could be cut again by segment numbers. That is so unless the nodes have lost count.
+// Precedes reports whether next's segments all come after those of s, by epoch and by number. Only
+// then does a joined recording play in order, and can be cut again by segment numbers. That is so
+// unless the numbering has started over, as after a reset.
 func (s *Source) Precedes(next *Source) bool {
 	last, first := s.stretches[len(s.stretches)-1], next.stretches[0]
 	return last.First.Epoch.Compare(first.First.Epoch) <= 0 && s.endNumber() <= next.firstNumber()
@@ -198,6 +202,8 @@ func (s *Source) Keyframes() ([]recording.CutPoint, error) {
 	if err != nil {
 		return nil, fmt.Errorf("read cut points: %w", err)
 	}
+	// Going backward, rule out the points that a lower number follows. Going forward, rule out
+	// those that a higher number precedes.
 	lowest := catalog.NoEndSegment
 	for i := len(points) - 1; i >= 0; i-- {
 		points[i].Keyframe = points[i].Keyframe && points[i].Number < lowest

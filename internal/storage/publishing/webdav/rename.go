@@ -25,6 +25,7 @@ func (c *Client) PlaceFor(ref remote.Ref, title string) remote.Ref {
 	if strings.EqualFold(norm.NFC.String(oldName), norm.NFC.String(name)) {
 		return remote.Ref{}
 	}
+	// The folder's name is the date, the title and a key, separated by spaces; see copyID.
 	words := strings.Fields(path.Clean(folder))
 	date, key := words[0], words[len(words)-1]
 	id = copyID(date, name, key)
@@ -44,7 +45,7 @@ func (c *Client) Rename(ctx context.Context, from, to remote.Ref, languages []st
 		if err != nil {
 			return err
 		}
-		if size < 0 {
+		if size < 0 { // the copy has no such file, or it has been renamed already
 			continue
 		}
 		if err := c.move(ctx, c.URL+sidecar(moved, extension), c.URL+sidecar(to, extension), http.Header{}); err != nil {
