@@ -43,14 +43,18 @@ type catchUp struct {
 // observeCatchUp adds the next audio frame to the current catchUp.
 func (n *Normalizer) observeCatchUp(s *sample) {
 	a, c := &n.audio, n.stall.catchUp
+	// The earlier frames are still waiting, so this one belongs c.ticks after the audio's end.
 	late := n.timestampOffset(s) + a.shift - int64(n.audioMillis(c.ticks))
 	c.late = append(c.late, late)
 	c.ticks += a.duration(s)
 
+	// A frame that is sent twice is less late by its own duration, which is not catching up.
 	if i := len(c.late) - 1; !c.hasBacklog && c.best < i-1 && isDuplicate(&n.stall.audio[i-1], s) {
 		c.hasDuplicate = true
 		return
 	}
+	// The frame becomes the best one if it is the first, is on time, or has gained more on the best
+	// one than jitter explains.
 	duration, jitter := n.audioMillis(a.duration(s)), a.clock.jitter.spread()
 	gain := float64(c.late[c.best] - late)
 	isOnTime := float64(late) <= duration/2
@@ -89,6 +93,7 @@ func (c *catchUp) restoreTimes(frames []sample) {
 	if !c.hasBacklog && !c.caughtUp {
 		return
 	}
+	// gap is how late the frames before the best one remain. With 0, they follow the earlier audio.
 	gap := int64(0)
 	if !c.caughtUp && c.late[0]-c.late[c.best] < longJumpMillis {
 		gap = c.late[c.best]

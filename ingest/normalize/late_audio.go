@@ -65,6 +65,8 @@ func (n *Normalizer) observeDroppedAudio(reason Drop) {
 	if !hasNoPlace || n.run.audio == nil || !outage.isLateAt(n.stall.now) {
 		return
 	}
+	// A few dropped frames are normal when lost audio resumes. Only more than maxResumeOverlap show
+	// that the audio was late, and the first report then includes those earlier frames.
 	outage.dropped++
 	if outage.dropped <= maxResumeOverlap {
 		return

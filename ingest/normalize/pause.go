@@ -1,7 +1,9 @@
 package normalize
 
 // This file handles a pause in the video when the frame that ends it arrives. Short pauses are
-// normal with a variable frame rate. See repeatIfVideoPaused for a pause that is still going on.
+// normal with a variable frame rate, and the segmenter, which later turns frames into MP4 samples,
+// bridges them by lengthening a sample. A longer pause is "filled" here with repeats of the last
+// frame. See repeatIfVideoPaused for a pause that is still going on.
 
 const (
 	// maxSampleTicks is how long the segmenter can make a sample, which must fit into an HLS part.
@@ -23,9 +25,11 @@ const (
 func (n *Normalizer) resumeVideo(s *sample) error {
 	fill := &n.fill
 	switch {
+	// Repeats began during the pause, so only its rest is missing.
 	case fill.repeated && s.time <= n.audio.lastTime+jumpThresholdMillis:
 		fill.still = nil
 		return n.repeatUntil(s.time, n.video.repeatDuration(), fill.reorderDelay, s.arrival)
+	// Nothing has been repeated yet, or the audio has paused too.
 	case n.needsRepeats(s) && n.endsPause(s):
 		fill.still = nil
 		return n.fillPause(s)
@@ -58,9 +62,9 @@ func (n *Normalizer) endsPause(s *sample) bool {
 	case a.started && a.lastTime-v.time-v.duration/ticksPerMilli > maxVideoWaitMillis:
 		return false // the segmenter has already continued with audio alone
 	case gap <= v.interval/ticksPerMilli+jumpThresholdMillis:
-		return true
+		return true // the step is too small to be a timestamp jump
 	case a.started && s.time <= a.lastTime+jumpThresholdMillis:
-		return true
+		return true // the audio has continued up to the frame
 	}
 	// All tracks have paused, or else the encoder's clock has jumped. The arrival times tell which.
 	fill := &n.fill

@@ -10,6 +10,9 @@ import (
 // This file holds frames back while it is unknown whether audio is late or lost. Silence cannot be
 // taken back once it is emitted, so real audio for the same time would have to be dropped. The
 // frames of a steady encoder never wait. See late_audio.go for the length of the wait.
+//
+// In a "stall", the encoder cannot send and queues its frames. Those then arrive as a "backlog",
+// perhaps with timestamps that are too late; see catchUp.
 
 const (
 	// maxVideoBurst is how much video may wait within a shorter audioWait. After a stall of both
@@ -67,7 +70,7 @@ func (n *Normalizer) admit(s sample) error {
 	}
 	awaitsAudio := s.kind == media.Video && n.awaitsAudio(&s)
 	if b.frames() == 0 && b.catchUp == nil && !awaitsAudio {
-		return n.dispatch(s)
+		return n.dispatch(s) // the usual case: nothing waits, and this frame need not either
 	}
 	if b.frames() == 0 {
 		b.since = s.arrival
@@ -84,6 +87,7 @@ func (n *Normalizer) admit(s sample) error {
 	if b.isFull() {
 		return n.releaseAll()
 	}
+	// The audio's times are not known until the catch-up is over, so both tracks keep waiting.
 	if b.catchUp != nil && !b.catchUp.isOver(&s) {
 		return nil
 	}
@@ -106,6 +110,7 @@ func (n *Normalizer) mayStartBacklog(s *sample) bool {
 	switch {
 	case late >= longJumpMillis:
 		return late <= maxStallMillis
+	// A smaller delay counts only if the audio clock can tell it from jitter now.
 	case late <= 0, a.clock.isWarmingUp(), len(a.undecided) > 0:
 		return false
 	}
@@ -163,6 +168,7 @@ func (n *Normalizer) releaseUntil(mustWait func(video *sample) bool) error {
 		case len(b.video) == 0, len(b.audio) > 0 && b.audio[0].time+n.audio.shift < b.video[0].time:
 			track = &b.audio
 		case len(b.audio) == 0 && n.awaitsAudio(&b.video[0]):
+			// The frame has waited in vain, and will cause silence.
 			n.wait.outage = audioOutage{start: b.video[0].arrival}
 		}
 		if err := n.dispatch(b.takeFirst(track)); err != nil {

@@ -6,7 +6,8 @@ import (
 	"path"
 )
 
-// joinedVideos is implemented by Pages that know what has become of a replay that was joined to another.
+// joinedVideos is implemented by Pages that know what has become of a replay that an edit of its
+// stream's timeline has joined to another. The replay is gone, so its page redirects.
 type joinedVideos interface {
 	// JoinedInto returns a reference to that other video, or "".
 	JoinedInto(ctx context.Context, ref string) string

@@ -5,10 +5,11 @@ import (
 	"fmt"
 )
 
-// Barrier keeps a node from having media that is newer than its replicated state.
+// Barrier keeps a node from having media that is newer than its replicated state. The node could
+// otherwise serve that media by outdated rules, such as a stream's earlier privacy.
 type Barrier interface {
-	// CatchUp returns once this node knows the changes that a source committed before it agreed to
-	// send a stream.
+	// CatchUp returns once this node knows the changes that the node named source committed before
+	// it agreed to send a stream.
 	CatchUp(ctx context.Context, source string) error
 }
 

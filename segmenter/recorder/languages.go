@@ -25,6 +25,8 @@ func (r *Recorder) pollLanguages(now time.Time, final bool) {
 	if r.cfg.Languages == nil {
 		return
 	}
+	// end is the first segment that is not to be recorded here: the main rendition (writers[0]) has
+	// not reached it, or it belongs to the next recording.
 	end := r.writers[0].nextSegment
 	if handedOver := r.handedOver.Load(); handedOver != nil {
 		end = min(end, *handedOver)

@@ -6,8 +6,9 @@ import (
 )
 
 // A browser's microphone needs HTTPS and WebRTC, and an interpreter is often added during an event.
-// A change that only turns these on is therefore applied to the running node. It is on trial like
-// any other change.
+// A change that only turns these on is therefore applied to the running node, without a restart.
+// Like any other change, it is "on trial": if it changes the web address, it is undone unless an
+// administrator confirms it.
 
 // listenersToOpen returns the listeners that c turns on, if the running node can open them and they
 // are the whole difference to next. Otherwise it returns nil.
@@ -21,6 +22,7 @@ func (s *Service) listenersToOpen(c Change, next settings) []listener {
 		requested = append(requested, webRTC)
 	}
 	closed := slices.DeleteFunc(requested, func(l listener) bool { return s.node.Port(l.name) != 0 })
+	// Add only those listeners to the current settings. Any remaining difference needs a restart.
 	result := s.store.wanted()
 	for _, l := range closed {
 		result = result.withListener(l, next)
@@ -57,7 +59,9 @@ func (s *Service) open(closed []listener, next settings) error {
 	return nil
 }
 
-// beginTrial records that the running node now has other settings.
+// beginTrial records that the running node now has other settings. They are final at once if the
+// web address stays the same. Otherwise the file keeps the confirmed settings, so that a restart
+// without a confirmation undoes the change; see settingsFile.
 func (s *Service) beginTrial(now settings) {
 	wasWaiting := s.needsConfirmation()
 	confirmed := s.confirmed()
@@ -66,7 +70,7 @@ func (s *Service) beginTrial(now settings) {
 	if now.sameWebAddress(confirmed) {
 		file, s.store.trial = settingsFile{Settings: now}, nil
 	} else if !wasWaiting {
-		s.deadline = time.Now().Add(confirmTimeout)
+		s.deadline = time.Now().Add(confirmTimeout) // a trial that was already waiting keeps its deadline
 	}
 	// The listener works even if the disk is full.
 	if err := s.store.save(file); err != nil {

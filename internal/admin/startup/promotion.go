@@ -13,6 +13,10 @@ import (
 	"shoal/internal/storage/replica"
 )
 
+// A "forced promotion" makes this node the cluster's only voter after the previous one was lost;
+// see agent.Agent.PromoteAlone. The node continues with its own copy of the state, which may lack
+// the lost voter's last changes.
+
 // RecordPromotion notes that the state may lack the lost voter's last changes, if this start completes
 // a forced promotion. It must be called before Prepare.
 func (s *State) RecordPromotion() error {

@@ -14,8 +14,9 @@ import (
 // ErrAwaitingRepair is the reply to requests while NeedsRepair is true.
 var ErrAwaitingRepair = errors.New("this node's database was damaged, and the node is waiting for the other nodes to restore it")
 
-// NeedsRepair reports whether the node's database was set back, so that it must catch up with the
-// other members before it serves anything.
+// NeedsRepair reports whether the node's database has lost changes to damage, so that it must catch
+// up with the other members before it serves anything. After a forced promotion, the node's own
+// state is the one that counts, so there is nothing to catch up with.
 func (s *State) NeedsRepair() bool { return s.Agent.Node().Status().Stale && !s.Agent.Promoted() }
 
 // WaitingHandler serves the recovery page, which offers no actions while the node is waiting. Other

@@ -12,6 +12,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// A "dropout" is the time just after a radio show has lost its source; see dropout.go. The fallback
+// that fills it is flagged as unrecorded, which keeps it out of the show's recording. This file
+// writes those segments to a second recording, for the station's archive.
+
 // dropoutPollInterval is how often the recording of a show's dropouts checks whether the show is over.
 const dropoutPollInterval = 250 * time.Millisecond
 
@@ -58,6 +62,7 @@ func (a *actor) recordDropouts(s *Session) {
 // mayHaveDropout reports whether the stream may still get segments of a dropout in the show's session.
 func (a *actor) mayHaveDropout(show string, stream *live.Stream) bool {
 	a.mu.Lock()
+	// isHere means that this node still runs the stream.
 	isHere := a.stream == stream && !a.stopped && !a.dropped && !a.takenOver
 	isOpen := a.broadcastUUID == show && a.state.IsOpen()
 	source, isNextShow := a.session, a.dropoutsOf != show
@@ -65,7 +70,8 @@ func (a *actor) mayHaveDropout(show string, stream *live.Stream) bool {
 	if !isHere {
 		return false
 	}
-	// The last flagged segment is completed after the cut that ends a dropout.
+	// The show's session may be over while flagged segments still follow: the last one is completed
+	// only after the cut that ends a dropout.
 	isLastFallback := source != nil && source.request.isFiller() && !isNextShow
 	return isOpen || isLastFallback && (source.inDropout.Load() || endsUnrecorded(stream))
 }

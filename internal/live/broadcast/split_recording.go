@@ -7,7 +7,9 @@ import (
 	"time"
 )
 
-// splitRecording is a recording whose rollover has not been committed yet.
+// splitRecording is a recording whose rollover has not been committed yet. A rollover ends the
+// previous session's recording as a replay, and continues the broadcast as the next session. Until
+// the commit, the two recordings can still be joined again.
 //
 // Everything that waits for the disk runs on its own goroutine. A disk that hangs in the middle of
 // a rollover therefore delays only the commit, and keeps no encoder out.

@@ -8,6 +8,10 @@ import (
 	"shoal/internal/sys/retry"
 )
 
+// An encoder needs actor.transition, the lock that is held while a broadcast is started or ended.
+// This file keeps a holder that waits for a hanging disk, or for quorum, from locking the encoder
+// out.
+
 const (
 	// yieldDelay is how long an encoder waits for a.transition before it interrupts the holder.
 	yieldDelay = time.Second

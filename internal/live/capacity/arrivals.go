@@ -2,7 +2,8 @@ package capacity
 
 import "math/bits"
 
-// recentArrivals is how many of the latest guests show how the audience arrives.
+// recentArrivals is how many of the latest guests (viewers who are not crew) show how the audience
+// arrives.
 const recentArrivals = 16
 
 // arrivals describes how the latest guests reached the node.

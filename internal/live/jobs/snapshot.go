@@ -16,8 +16,12 @@ var errWithdrawn = errors.New("the job's setting has changed, or waits for revie
 
 // snapshot is what one version of the replicated state requires of all jobs. It is immutable.
 //
-// Its settings and its review come from the same transaction. A revoked grant no longer waits for
-// review, so an older setting together with a newer review would allow what neither state did.
+// A job's setting may hold a "grant": a key, link or address that gives access or receives data.
+// The job must not run while that grant waits for an administrator's review (see package grants).
+//
+// The settings and the waiting grants come from the same transaction. A revoked grant no longer
+// waits, so an older setting together with a newer list of waiting grants would allow what neither
+// state did.
 type snapshot struct {
 	index   uint64
 	entries []streamconfig.Entry
@@ -53,8 +57,8 @@ func (s *Supervisor) current(ctx context.Context) (*snapshot, error) {
 	return next, nil
 }
 
-// awaitsReview reports whether one of a plan's jobs must not run yet, because its grant (a key,
-// link or address that gives access or receives data) waits for an administrator's review.
+// awaitsReview reports whether one of a plan's jobs must not run yet, because its grant waits for
+// review.
 func (p plan) awaitsReview(waiting grants.Waiting, part string) bool {
 	return p.grants != nil && waiting.Has(p.grants.Name, string(p.Stream), part)
 }
@@ -77,7 +81,7 @@ func (j *Job) Authorize(ctx context.Context) error {
 	wanted, exists := p.parts[j.id.part]
 	switch {
 	case !exists:
-		j.cancel(ErrFinished)
+		j.cancel(ErrFinished) // the job was turned off
 		return errWithdrawn
 	case wanted.version != j.version, p.awaitsReview(now.waiting, j.id.part):
 		j.cancel(nil)

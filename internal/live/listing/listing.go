@@ -54,6 +54,9 @@ func (c Catalog) Videos(ctx context.Context, f catalog.VideoFilter) (videos []ca
 	videos = make([]catalog.Video, 0, len(stored))
 	for _, v := range stored {
 		state := c.StateOf(&v)
+		// The catalog has applied the filter to the old state only. OnlyScheduled depends on the
+		// stream's next start, which is not checked here, so it selects no stream that has just
+		// ended.
 		if state != v.State && (f.OnlyScheduled || !slices.Contains(f.States, state)) {
 			total--
 			continue

@@ -76,7 +76,7 @@ func startConversion(ctx context.Context, box *sandbox.Sandbox, first *media.Seg
 	go func() {
 		defer close(c.done)
 		err := ffmpeg.Run(ctx, box, ffmpeg.Command{Args: args, Limits: ffmpegLimits, Input: c.input, Output: c.read})
-		c.err = cmp.Or(err, errStalled)
+		c.err = cmp.Or(err, errStalled) // a clean exit also ends the audio
 	}()
 	return c, nil
 }
@@ -113,6 +113,7 @@ func (c *conversion) feed(w *live.Window) {
 }
 
 func (c *conversion) feedPart(p *media.Part) {
+	// Restart the stall timer only if ffmpeg has caught up. Otherwise new input would hide a stall.
 	if c.end-c.convertedEnd() <= heldBack {
 		c.fedAt = time.Now()
 	}

@@ -1,4 +1,5 @@
-// Package mixer turns interpreters' audio into renditions of their parent stream, for its recording.
+// Package mixer turns interpreters' audio into renditions of their "parent", the stream that they
+// translate, for its recording.
 //
 // An interpreter's stream has its own clock, and may come from another node. Live players keep it as
 // far from its live edge as the video is from its own, so what reaches a node together is heard
@@ -9,6 +10,10 @@
 // times. An interpreter's packets are copied. Where there are none, it inserts the original audio, or
 // else silence. ffmpeg converts what is not Opus. A break has no segments, and an unrecorded segment
 // gets no media, so neither needs a rule of its own.
+//
+// A "run" is the media that shares one media.Init, and so has one clock. Its "zero" is the wall-clock
+// time at which its media time 0 would have arrived here. The difference between two zeros converts
+// one run's media times to another's.
 //
 // Two nodes would build different bytes, so only the parent's ingest node mixes.
 package mixer
@@ -127,6 +132,7 @@ func (m *Mixer) poll(ctx context.Context, now time.Time) (isMixing bool) {
 	} else {
 		m.original.stop()
 	}
+	// A node that has stopped ingesting the parent still mixes the segments that are left.
 	isMixing = len(m.tracks) > 0 && (m.isLocal || w != nil && m.next <= w.Last().Number)
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -197,7 +203,7 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 		return true // the segment is from another node, or from before the first language was added
 	}
 	zero := run.zero()
-	end := zero.Add(s.Start + s.Duration)
+	end := zero.Add(s.Start + s.Duration) // when the segment's end arrived
 	m.mu.Lock()
 	isFlushing := s.Number < m.flushEnd
 	m.mu.Unlock()
@@ -220,6 +226,7 @@ func (m *Mixer) mixSegment(ctx context.Context, w *live.Window, s *media.Segment
 		m.original.stop()
 	}
 	for _, t := range m.tracks {
+		// A language gets no segments from before it was added.
 		if end.After(t.since) {
 			m.publish(t.id, t.mix(s, zero, original), w.Retained()[0].Number, originalErr)
 		}
@@ -232,6 +239,7 @@ func (m *Mixer) publish(id media.RenditionID, s *media.Segment, oldest uint64, o
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	var segments []*media.Segment
+	// A window's segments must be consecutive, so it starts anew after a skipped one.
 	if w := m.windows[id]; w != nil && w.Last().Number+1 == s.Number {
 		segments = slices.DeleteFunc(slices.Clone(w.Segments), func(old *media.Segment) bool { return old.Number < oldest })
 	}

@@ -17,8 +17,9 @@ type original struct {
 	failedAt   time.Time
 }
 
-// framesOf returns the packets around a segment, unless they are still to be waited for. With an
-// error, it is ready and has none.
+// framesOf returns the packets around a segment. isReady is false while ffmpeg has yet to produce
+// them. After an error, isReady is true and there are no packets, so that the caller continues with
+// silence.
 func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segment, now time.Time) (_ frames, isReady bool, _ error) {
 	from, to := s.Start-margin, s.Start+s.Duration+margin
 	audio := s.Init.Track(media.Audio)
@@ -30,7 +31,7 @@ func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segmen
 		o.stop()
 	}
 	if o.conversion == nil && o.err != nil && now.Sub(o.failedAt) < retryDelay {
-		return nil, true, o.err
+		return nil, true, o.err // it is too early for another attempt
 	}
 	if o.conversion == nil {
 		o.conversion, o.err = startConversion(ctx, o.sandbox, s)
@@ -42,6 +43,7 @@ func (o *original) framesOf(ctx context.Context, w *live.Window, s *media.Segmen
 			return o.conversion.framesBetween(from, to), isReady, nil
 		}
 	}
+	// The conversion could not be started, or has failed.
 	o.stop()
 	o.failedAt = now
 	return nil, true, o.err

@@ -28,8 +28,8 @@ type source struct {
 // run is the media that shares one Init, and so has one clock.
 type run struct {
 	init   *media.Init
-	window *live.Window // the latest one that has its segments
-	edge   time.Duration
+	window *live.Window  // the latest one that has its segments
+	edge   time.Duration // the media time at which its latest part ends
 	// zeros holds, for each of the latest parts, its arrival minus its end's media time.
 	zeros []time.Time
 
@@ -94,11 +94,13 @@ func (s *source) convert(ctx context.Context, box *sandbox.Sandbox, now time.Tim
 		if audio == nil || isOpus(audio) || !r.isTimed() {
 			continue
 		}
+		// The run is over if no media has arrived for stallTimeout.
 		isOver := now.Sub(r.zero().Add(r.edge)) > stallTimeout
 		if isOver {
 			r.stop()
 			continue
 		}
+		// Start ffmpeg only for the newest run, and at most once per stallTimeout.
 		isStopped := r.conversion == nil || r.conversion.hasFailed()
 		if isStopped && i == len(s.runs)-1 && now.Sub(r.convertedAt) > stallTimeout {
 			r.convertedAt = now
@@ -152,7 +154,7 @@ func (s *source) isAwaited(end, now time.Time, isFlushing bool) bool {
 	if n := len(s.runs); n > 0 && s.runs[n-1].isTimed() {
 		newest := s.runs[n-1]
 		if newest.zero().Add(newest.opusEnd()).After(end.Add(2 * maxDrift)) {
-			return false
+			return false // the media is here, with a margin for drift
 		}
 	}
 	wait := minWait
@@ -160,13 +162,13 @@ func (s *source) isAwaited(end, now time.Time, isFlushing bool) bool {
 	case isFlushing:
 		wait = flushWait
 	case now.Sub(s.advancedAt) < maxWait:
-		wait = maxWait
+		wait = maxWait // an interpreter has been sending lately
 	}
 	return now.Sub(end) < wait
 }
 
-// framesBetween returns the Opus packets that were due to arrive between two times, which like
-// those of the result count from zero.
+// framesBetween returns the Opus packets that were due to arrive between zero+from and zero+to.
+// Their start times also count from zero.
 func (s *source) framesBetween(zero time.Time, from, to time.Duration) (all frames) {
 	for _, r := range s.runs {
 		if !r.isTimed() {

@@ -37,7 +37,9 @@ type position struct {
 	interpreterCursor, originalCursor cursor
 }
 
-// positionAt returns where one of the parent's segments starts in the track.
+// positionAt returns where one of the parent's segments starts in the track. The track continues
+// without a gap if the segment follows the previous one. Otherwise it starts anew at the segment's
+// time.
 func (t *track) positionAt(s *media.Segment) position {
 	hasNoJump := (media.TicksToDuration(t.dts, opusRate) - s.Start).Abs() <= margin
 	if t.parent != nil && isSameRun(t.parent, s.Init) && t.number == s.Number && hasNoJump {
@@ -46,7 +48,8 @@ func (t *track) positionAt(s *media.Segment) position {
 	return position{parent: s.Init, dts: max(0, s.Start.Microseconds()*opusRate/1e6)}
 }
 
-// fill chooses the packets up to the end of a segment, and counts those of the interpreter.
+// fill chooses the packets up to the end of a segment, and counts those of the interpreter. For
+// each moment, it prefers the interpreter, then the original audio, and then silence.
 func (p *position) fill(s *media.Segment, interpreter, original frames) (samples []cmaf.Sample, interpreted int) {
 	silence := frame{ticks: stereo.FrameTicks(opusRate), data: stereo.Silence()}
 	p.number = s.Number + 1

@@ -18,7 +18,9 @@ const (
 
 // Policy holds the settings of a stream that the decision depends on.
 type Policy struct {
+	// Permanent is set if the stream can have another broadcast. A one-time stream cannot.
 	Permanent bool
+	// Rehearses is set if a new source stays private until the owner chooses Go live.
 	Rehearses bool
 	// Unattended is set if the stream returns to the air without Go live.
 	Unattended bool
@@ -65,15 +67,19 @@ func Decide(s Situation) Action {
 	case s.Downtime.Certain && s.isOverdue():
 		return End
 	case s.Downtime.Certain, s.OnBreak, s.Unattended, s.looksLikePowerCut():
+		// It is probably the same event. If not, a break keeps the source private anyway, and an
+		// unattended stream is meant to be on the air.
 		return Continue
+
+	// From here on, the downtime is only a guess, and a source may belong to a new event.
 	case s.Permanent && (s.Connecting || s.Waited >= clockWait):
 		return End // a wrong guess costs only a second replay
 	case !s.Connecting:
-		return Continue
+		return Continue // waiting does no harm without a source, and the clock may yet be confirmed
 	case s.Rehearses:
 		return Pause // a one-time stream must not lose its link and key on a guess
 	}
-	return Withhold
+	return Withhold // the source goes on the air anyway, but the replay may mix two events
 }
 
 // isOverdue reports whether the source has been away for too long, if Downtime is right.

@@ -26,7 +26,8 @@ type Record struct {
 	Source Source `json:"source"`
 	// Absent is how long the source had been gone at that moment.
 	Absent time.Duration `json:"absent,omitempty"`
-	// Epoch is the stream's latest claim. After a later one, the record is outdated.
+	// Epoch is the stream's media.Epoch.N, which increases each time a node accepts a source for
+	// it. The record is outdated once the stream has a higher one.
 	Epoch uint64 `json:"epoch,omitempty"`
 }
 
