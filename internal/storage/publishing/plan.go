@@ -115,10 +115,10 @@ func (it *item) nextStep() step {
 func (it *item) nextCopyStep() step {
 	switch {
 	case it.Discard:
-		// The record must move to another video that now has the recording, or it comes from a
-		// restore and its video exists again.
 		return stepRemove
 	case it.source.movedTo != "", it.Restored != nil && it.source.privacy != 0:
+		// The record must move to another video that now has the recording, or it comes from a
+		// restore and its video exists again.
 		return stepAdopt
 	case it.isUnmatched():
 		return stepNone

@@ -51,8 +51,8 @@ func TestWholeDay(t *testing.T) {
 			costs = append(costs, c)
 		})
 	}
-	if t.Failed() {
-		return
+	if len(costs) < 2 {
+		return // a subtest has failed or was skipped
 	}
 	short, long := costs[0], costs[1]
 	if long.disk > long.recorded*105/100 || long.heap > 4*short.heap+8e6 {
