@@ -11,18 +11,20 @@ import (
 
 // This file records what a command relies on when a node without quorum queues it as an entry. When
 // the entry is committed, the cluster uses those records to detect conflicts with its own changes.
-// The guard holds digests of the user's credentials, the stream's audience and one stream setting.
-// The basis holds the other facts, such as a replay's recording, audience and trim.
+// There are two records, because the first releases had only the guard. It holds digests of the
+// user's credentials, the stream's audience and one stream setting. The basis holds the other facts,
+// such as a replay's recording, audience and trim.
 
-// errNeedsQuorum refuses a change that cannot wait, such as making a video of the cluster more public.
+// errNeedsQuorum refuses a change that cannot be queued, such as making a video more public that the
+// other nodes know too.
 var errNeedsQuorum = errors.Join(state.ErrUnavailable, state.ErrNoQuorum)
 
 // rule is the declaration of a command that works offline.
 type rule struct {
 	effect.Offline
 	subject   effect.Subject
-	withdraws effect.Withdraws
-	newer     Newer // the command that this one stands for, if any
+	withdraws effect.Withdraws // whether the command can take content or access away
+	newer     Newer            // the command that was proposed, if an older one is queued in its place
 }
 
 // ruleOf returns a command's rule, or false if the command needs quorum.
@@ -74,14 +76,15 @@ func (e *entry) describe(q state.Querier, r rule, user int64) (err error) {
 	isStream := g.Audience != "" // a guard records an audience only for a stream
 	// An entry has no basis while the cluster runs an older release, which queues changes only to
 	// streams.
-	needsStream := r.needsStream() || e.Basis == nil
+	isOlderCluster := e.Basis == nil
+	needsStream := r.needsStream() || isOlderCluster
 	if needsStream && !isStream && !r.Creates {
 		return errNeedsQuorum
 	}
 	if r.isGuarded() {
 		e.Guard = &g
 	}
-	if e.Basis == nil {
+	if isOlderCluster {
 		return nil
 	}
 	// Users see a refusal only if the entry has a label. Clear the label of an automatic change

@@ -88,7 +88,7 @@ func (im *importer) leaveOut(reason string) {
 }
 
 // reserve notes the time of the current row, which is left out. It may be a real session all the same,
-// so settleTimes keeps breaks, which are not recorded, out of that time.
+// so completeTimes keeps breaks, which are not recorded, out of that time.
 func (im *importer) reserve(room string, start, end time.Time) {
 	im.row.Room, im.row.Start = room, start.UTC()
 	im.reserved = append(im.reserved, span{room: room, start: start.UTC(), end: end.UTC()})

@@ -263,7 +263,7 @@ func TestQuestions(t *testing.T) {
 	room := func(name string) string { return "Time,Room,Title,Speaker\n9:00," + name + ",A,ana" }
 	for file, want := range map[string]string{
 		"Date,Time,Title\n2029-05-17,9:00,A\n2031-05-17,9:00,B\n2040-05-17,9:00,C": "far_year 2 4",
-		icsFile("SUMMARY:A\nDTSTART:20010517T090000Z"):                            "far_year 1; no_length 1",
+		icsFile("SUMMARY:A\nDTSTART:20010517T090000Z"):                             "far_year 1; no_length 1",
 		"Time,Hall,Annex\n9:00,A,B\n16:00,C,D\nDag 2,,\n8:00,E,F":                  "times_restart 5.2",
 		"Time,Room,Title\n9:00,Hall,A\n16:00,Hall,B\n9:00,Annex,C":                 "",
 		"Date,Time,Title\n2030-05-17,16:00,A\n2030-05-17,9:00,B":                   "",

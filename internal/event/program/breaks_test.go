@@ -128,7 +128,7 @@ func FuzzBreak(f *testing.F) {
 			talk.Start, talk.End = start, start
 			assert.NoError(t, im.add(room, talk, false))
 		}
-		assert.NoError(t, im.shareEntries())
+		assert.NoError(t, im.copyEntriesToRooms())
 		hasFoyer := slices.ContainsFunc(im.Rooms, func(r importedRoom) bool { return r.Name == "Foyer" })
 		if isBreak(cleanText(title), cleanText(speakers)) && (hasFoyer || len(im.Breaks) != 1) {
 			t.Errorf("got %+v", im.importedProgram)

@@ -10,10 +10,10 @@ import (
 // defaultLength is the length of a day's last talk in a table without end times.
 const defaultLength = 30 * time.Minute
 
-// settleTimes sorts each room's talks, fills in the missing ends, and keeps the breaks out of the
+// completeTimes sorts each room's talks, fills in the missing ends, and keeps the breaks out of the
 // time of other rows. A talk that runs into the time of an unrecorded entry gets a private replay
 // (see talks.Store.Withheld), so a break that is too long would hide real sessions.
-func (im *importer) settleTimes() {
+func (im *importer) completeTimes() {
 	starts := im.allStarts()
 	for _, room := range im.Rooms {
 		// fillEnds ends each entry at the next one's start, so of two with the same start, the first gets

@@ -168,7 +168,7 @@ func (im *importer) readCalendar(data []byte) error {
 		return errors.New("the calendar is incomplete; download it again")
 	}
 	// Time zones and changes to a series may follow the events.
-	c := calendarReader{importer: im, zoneName: zone, spare: maxFileTalks - im.count - len(events)}
+	c := calendarReader{importer: im, zoneName: zone, spare: maxFileTalks - im.talkCount - len(events)}
 	c.findChanges(events)
 	for _, e := range events {
 		im.records++

@@ -23,7 +23,7 @@ const (
 	maxAbstract  = 2000
 )
 
-// Notes about an imported file.
+// Notes about an imported file. The doc tag of importedProgram.Notes explains each.
 const (
 	noteAssumedZone = "assumed_zone"
 	noteAllDay      = "all_day"
@@ -75,23 +75,31 @@ type importedRoom struct {
 // importer collects the talks of a file.
 type importer struct {
 	importedProgram
-	defaults      defaults
-	zones         map[string]*time.Location // by name; nil if unknown
-	ids           map[string]int            // how often each of the file's IDs has occurred
-	isBreak       map[string]bool           // by ID
-	isRefused     map[string]bool           // by ID: the file itself forbids a recording
-	isGuessedRoom map[string]bool           // by name; see noteGuessedRooms
-	rowOf         map[string]*importedRow   // by the talk's ID
-	places        map[entryKey]entryPlace
-	asked         map[string]bool // by the question's code and the row's ID
-	listed        []*importedRow  // they become Rows
-	row           *importedRow    // the current one
-	reserved      []span          // the times of rows that were left out
-	records       int             // rows and events that have been numbered, in all files of an archive
-	tables        int             // that have been read
-	hasOpenEnds   bool            // a talk without an end lasts until the next one
-	observances   []observance
-	count         int // talks so far, including those that were left out
+	defaults defaults
+
+	// The talks so far.
+	ids           map[string]int          // how often each of the file's IDs has occurred
+	isBreak       map[string]bool         // by ID
+	isRefused     map[string]bool         // by ID: the file itself forbids a recording
+	isGuessedRoom map[string]bool         // by name; see noteGuessedRooms
+	places        map[entryKey]entryPlace // finds the talk that an earlier row has added
+	reserved      []span                  // the times of rows that were left out
+	hasOpenEnds   bool                    // a talk without an end lasts until the next one
+
+	// The report for the preview.
+	listed     []*importedRow          // parse copies them to Rows at the end
+	row        *importedRow            // the row that is being read
+	rowOf      map[string]*importedRow // by the talk's ID
+	asked      map[string]bool         // by the question's code and the row's ID
+	records    int                     // rows and events that have been numbered, in all files of an archive
+	tablesRead int
+
+	// Time zones.
+	zones       map[string]*time.Location // by name; nil if unknown
+	observances []observance              // the rules that an iCalendar file defines
+
+	// Totals, to which limits apply.
+	talkCount     int // including the talks that were left out
 	abstractBytes int
 	listedDates   int // in RDATE and EXDATE
 	skippedDates  int // occurrences that were left out
@@ -144,11 +152,11 @@ func parse(data []byte, d defaults) (importedProgram, error) {
 		}
 		return im.importedProgram, errors.New("the file has no talks with a title and a start time")
 	}
-	if err := im.shareEntries(); err != nil {
+	if err := im.copyEntriesToRooms(); err != nil {
 		return im.importedProgram, err
 	}
-	im.settleTimes()
-	im.askAboutResult()
+	im.completeTimes()
+	im.addFinalQuestions()
 	return im.importedProgram, nil
 }
 
@@ -186,10 +194,10 @@ func (im *importer) readScheduleOrTable(data []byte) error {
 
 // checkLimits counts a talk toward the limits of a file.
 func (im *importer) checkLimits(t talks.Talk) error {
-	im.count++
+	im.talkCount++
 	im.abstractBytes += len(t.Abstract)
 	switch {
-	case im.count > maxFileTalks:
+	case im.talkCount > maxFileTalks:
 		return errTooMany
 	case im.abstractBytes > maxFileBytes: // a series repeats its abstract
 		return errLongAbstracts

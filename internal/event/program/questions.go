@@ -84,8 +84,8 @@ func (d *defaults) inChosenYear(start, end time.Time) (time.Time, time.Time) {
 	return moved, moved.Add(end.Sub(start))
 }
 
-// askAboutResult asks the questions that need the finished rooms.
-func (im *importer) askAboutResult() {
+// addFinalQuestions adds the questions that need the finished rooms.
+func (im *importer) addFinalQuestions() {
 	speakers := map[string]bool{}
 	for _, room := range im.Rooms {
 		for _, t := range room.Talks {

@@ -108,7 +108,7 @@ func (im *importer) askAboutUnknownColumns(r *rowReader, columns []tableColumn) 
 }
 
 // noteGuessedRooms records the rooms of a grid whose names do not look like those of rooms. The table
-// may really be a list with unknown headings, so askAboutResult asks about them.
+// may really be a list with unknown headings, so addFinalQuestions asks about them.
 func (im *importer) noteGuessedRooms(r *rowReader) {
 	const maxLabelLength = 2 // as in "A" or "II"
 	for _, b := range r.usedBlocks {

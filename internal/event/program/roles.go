@@ -44,7 +44,7 @@ type tableColumn struct {
 }
 
 // columnID returns the ID of a position in the current table.
-func (im *importer) columnID(position int) int { return im.tables*maxHeadings + position + 1 }
+func (im *importer) columnID(position int) int { return im.tablesRead*maxHeadings + position + 1 }
 
 // assignRoles gives the columns that the user has explained their meanings, and sets aside those that
 // hold files.
@@ -167,7 +167,7 @@ func (im *importer) listColumns(r *rowReader) {
 		im.TableColumns = append(im.TableColumns, c)
 	}
 	im.askAboutUnknownColumns(r, im.TableColumns[first:])
-	im.tables++
+	im.tablesRead++
 }
 
 // roleOf returns what a position was used for and, in a grid, for which room.

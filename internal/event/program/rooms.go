@@ -17,9 +17,9 @@ func meansAllRooms(name string) bool {
 	return name == "*" || slices.Contains(allRoomsNames, plainWord(name))
 }
 
-// shareEntries copies the entries that belong to no single room into the rooms. Those are the entries for
+// copyEntriesToRooms copies the entries that belong to no single room into the rooms. Those are the entries for
 // all rooms, the breaks without a room, and the breaks in a place without talks, such as a foyer.
-func (im *importer) shareEntries() error {
+func (im *importer) copyEntriesToRooms() error {
 	isTalk := func(t talks.Talk) bool { return !im.isBreak[t.ID] }
 	var shared []talks.Talk
 	var rooms []importedRoom

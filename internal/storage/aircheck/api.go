@@ -146,7 +146,7 @@ func (a *Archive) forward(c *api.Call) bool {
 	if err != nil {
 		return false
 	}
-	return !selected.isComplete() && a.opts.Replicas.Pass(c.Writer, c.Request, selected.sessions)
+	return !selected.isComplete() && a.opts.Replicas.Pass(c.Writer, c.Request, selected.required)
 }
 
 type rangeReply struct {

@@ -28,12 +28,12 @@ func (c clip) with(part recording.Passage) clip {
 	return clip{Passage: part, start: c.start.Add(part.Date().Sub(c.Date())), source: c.source}
 }
 
-// place sets the start of a session's clips, which must be in order.
+// setStartTimes sets the start of a session's clips, which must be in order.
 //
 // Files keep the dates of the clock that the node had, even if that was 1970, whereas the session's dates are
 // corrected later. A date from a file is therefore used only if it fits the session. Otherwise the clip moves like the
 // previous one, or is counted from the session's start or, after a restart, back from its end.
-func place(clips []clip, s session) {
+func setStartTimes(clips []clip, s session) {
 	if len(clips) == 0 {
 		return
 	}

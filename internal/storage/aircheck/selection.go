@@ -45,7 +45,7 @@ type selection struct {
 	period   Period
 	clips    []clip   // in order, and widened to whole segments
 	missing  []Gap    // the sessions that are deleted or unavailable
-	sessions []string // the recordings that another node would need
+	required []string // the recordings that another node must have to serve the period instead
 }
 
 // isComplete reports whether this node can read all that the archive has of the period.
@@ -81,21 +81,22 @@ func (a *Archive) addSession(selected *selection, s session) error {
 	}
 	var clips []clip
 	for _, src := range s.sources {
-		more, err := a.clipsOf(src)
-		if isNeeded && !src.isOptional {
-			selected.sessions = append(selected.sessions, src.recording)
+		isRequired := isNeeded && !src.isOptional
+		if isRequired {
+			selected.required = append(selected.required, src.recording)
 		}
+		more, err := a.clipsOf(src)
 		switch {
 		case err == nil:
 			clips = append(clips, more...)
 		case !trim.IsUnavailable(err):
 			return fmt.Errorf("read recording %s: %w", src.recording, err)
-		case isNeeded && !src.isOptional:
+		case isRequired:
 			selected.missing = append(selected.missing, Gap{Period: s.Period, Reason: gapUnavailable})
 		}
 	}
 	slices.SortStableFunc(clips, byPosition)
-	place(clips, s)
+	setStartTimes(clips, s)
 	for _, c := range clips {
 		part, ok, err := c.Overlapping(selected.period.Start.Sub(c.start), selected.period.End.Sub(c.start))
 		if err != nil {
@@ -108,7 +109,7 @@ func (a *Archive) addSession(selected *selection, s session) error {
 	return nil
 }
 
-// clipsOf returns a recording's media, without their start.
+// clipsOf returns a recording's clips. Their start times are not set yet.
 func (a *Archive) clipsOf(src source) ([]clip, error) {
 	if a.opts.Replicas.Truncated(src.recording) {
 		return nil, replica.ErrIncomplete
@@ -125,7 +126,8 @@ func (a *Archive) clipsOf(src source) ([]clip, error) {
 	if err != nil {
 		return nil, err
 	}
-	// The limit hides what belongs to the next session, or must not be recorded.
+	// Ignore the owner's trim, and keep only the limit. That hides what belongs to the next session, or
+	// must not be recorded.
 	limit := recording.Section{Limited: section.Limited, Limit: section.Limit}
 	var clips []clip
 	for _, p := range passages {

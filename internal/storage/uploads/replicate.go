@@ -235,34 +235,50 @@ func (u *Uploads) takeOver(ctx context.Context, f *file) error {
 	case untracked:
 		return u.adopt(f, meta.Video.Session)
 	}
-	v, err := u.Catalog.Video(ctx, meta.Video.UUID)
-	var upload catalog.Upload
-	if err == nil {
-		upload, err = u.Catalog.Upload(ctx, meta.Video.UUID)
+	v, upload, err := u.claimIfOwnerLost(ctx, &meta, isOwnerLost)
+	if errors.Is(err, catalog.ErrNotFound) { // the video was deleted
+		u.discardReplica(f)
+		return nil
 	}
-	if err == nil && upload.Node == meta.Of && isOwnerLost && v.State != catalog.Published {
-		upload, err = u.Catalog.TakeOverUpload(ctx, meta.Video.UUID, meta.Of, u.Self)
+	if err != nil {
+		return err
 	}
 	// Trust a failed state only if the owner is reachable. Otherwise another node may have set that
 	// state just because it declared the owner lost first, and the replica is still needed.
-	failedOnOwner := err == nil && v.State == catalog.ProcessingFailed && upload.Node == meta.Of && u.Alive(meta.Of)
-	published := err == nil && v.State == catalog.Published
-	takenOver := err == nil && upload.Node != meta.Of && upload.Node != u.Self
+	failedOnOwner := v.State == catalog.ProcessingFailed && upload.Node == meta.Of && u.Alive(meta.Of)
+	isOnThirdNode := upload.Node != meta.Of && upload.Node != u.Self
 	switch {
-	// The replica is obsolete if processing failed, its video was deleted or published, or a third
-	// node has taken over.
-	case failedOnOwner || errors.Is(err, catalog.ErrNotFound) || published || takenOver:
-		u.mu.Lock()
-		delete(u.replicas, meta.Video.UUID)
-		u.mu.Unlock()
-		f.remove()
+	case failedOnOwner, isOnThirdNode, v.State == catalog.Published:
+		u.discardReplica(f)
 		return nil
-	case err != nil:
-		return err
 	case upload.Node != u.Self:
 		return nil
 	}
 	return u.adopt(f, upload.Session)
+}
+
+// claimIfOwnerLost returns a replica's video and upload. If the upload is unfinished and still belongs
+// to a lost node, it first assigns the upload to this node.
+func (u *Uploads) claimIfOwnerLost(ctx context.Context, meta *Metadata, isOwnerLost bool) (catalog.Video, catalog.Upload, error) {
+	v, err := u.Catalog.Video(ctx, meta.Video.UUID)
+	if err != nil {
+		return v, catalog.Upload{}, err
+	}
+	upload, err := u.Catalog.Upload(ctx, meta.Video.UUID)
+	if err != nil {
+		return v, upload, err
+	}
+	if isOwnerLost && upload.Node == meta.Of && v.State != catalog.Published {
+		upload, err = u.Catalog.TakeOverUpload(ctx, meta.Video.UUID, meta.Of, u.Self)
+	}
+	return v, upload, err
+}
+
+func (u *Uploads) discardReplica(f *file) {
+	u.mu.Lock()
+	delete(u.replicas, f.Video.UUID)
+	u.mu.Unlock()
+	f.remove()
 }
 
 // adopt queues a replica for processing under the given session.
