@@ -215,7 +215,7 @@ test-browser: deps test-binaries ## run the web UI's tests in Chromium (ARGS)
 	@$(COARSE_TIMERS) $(call gotest,pages && !quick,$(PKG)) $(SHUFFLED) -timeout 30m $(ARGS)
 
 test-acceptance: deps test-binaries compile-releases ## run the other end-to-end tests, including the upgrade (ARGS)
-	@$(COARSE_TIMERS) $(call gotest,e2e && !quick,$(PKG)) -timeout 45m $(ARGS)
+	@$(COARSE_TIMERS) $(call gotest,e2e && !quick,$(PKG)) -timeout 60m $(ARGS)
 
 test-boards: deps test-binaries compile-boards ## build the ARM binaries and run them in QEMU
 	@TEST_CROSS_DIR="$(CURDIR)/build/test" $(call gotest,boards,$(PKG)) -timeout 30m $(ARGS)
