@@ -8,6 +8,7 @@ source deploy/test/lib.sh
 work=$root/srv/apt-test
 export URL=http://127.0.0.1/site DOWNLOAD_URL=http://127.0.0.1/site/download
 export APT_KEY=$work/apt.key UPDATE_KEY=$work/update.key UPDATE_CERT=$work/update.crt
+export CONTACT=source@example.org
 deploy/release/keys.sh "$work"
 
 publish() {
