@@ -106,6 +106,19 @@ func (d *Discussion) signAndQueue(ctx context.Context, inbox string, a *activity
 	return d.o.Letters.Post(ctx, inbox, a.Actor, body)
 }
 
+// queueInDialect is like signAndQueue, but sends other software the same comment as its followers get.
+// That form has terms that package ldsig cannot sign, so only its HTTP request is signed.
+func (d *Discussion) queueInDialect(ctx context.Context, inbox string, dialect activitypub.Dialect, a *activitypub.Activity) error {
+	if dialect == activitypub.PeerTube || a.Type != activitypub.TypeCreate {
+		return d.signAndQueue(ctx, inbox, a)
+	}
+	body, err := activitypub.Encode(dialect.Translate(a))
+	if err != nil {
+		return err
+	}
+	return d.o.Letters.Post(ctx, inbox, a.Actor, body)
+}
+
 // sendDirect sends an activity to an affected remote actor, even if the actor's instance is not a
 // follower. The err argument is the error, if any, from building the activity. Failures are only
 // logged, because the local change is kept either way.
@@ -115,7 +128,7 @@ func (d *Discussion) sendDirect(ctx context.Context, actor string, a *activitypu
 		inbox, err = d.resolveInbox(ctx, actor)
 	}
 	if err == nil {
-		err = d.signAndQueue(ctx, inbox, a)
+		err = d.queueInDialect(ctx, inbox, activitypub.DialectOf(actor), a)
 	}
 	if err != nil {
 		d.o.Log.Info("failed to notify remote actor of comment", "host", activitypub.HostOf(actor), "error", err)

@@ -54,6 +54,9 @@ func TestReplyOnUnlistedVideo(t *testing.T) {
 		if s.sent() == "" {
 			t.Errorf("%s gets no reply on a public video", actor)
 		}
+		if isPeerTube := actor == bea; s.postedHTML == isPeerTube {
+			t.Errorf("%s gets a reply in the wrong dialect", actor)
+		}
 
 		_, err = s.catalog.UpdateVideo(t.Context(), s.localVideo.UUID, catalog.VideoChange{Privacy: new(catalog.Unlisted)})
 		assert.NoError(t, err)
