@@ -73,9 +73,20 @@ var lineCases = []lineCase{
 		s.joinAll(100, 100, 100)
 		s.wantProtection(5*time.Second, earlier...)
 		s.wantSpeed(9.5)
-		if s.knock() {
-			s.t.Error("a seventh viewer was admitted")
+		s.wantRefusal()
+	}},
+	{name: "newcomers who get less", speed: 9.5, run: func(s *lineSite) {
+		earlier := s.joinAll(100, 100, 100)
+		s.run(settlingTime)
+		// The earlier viewers get most of the full line, so that only the newcomers fall behind.
+		weakLink := linkOf(100)
+		weakLink.weakness = 1
+		for range 3 {
+			s.join(weakLink, pushPlayer)
 		}
+		s.wantProtection(5*time.Second, earlier...)
+		s.wantSpeed(9.5)
+		s.wantRefusal()
 	}},
 	{name: "the owner comes last", speed: 9.5, run: func(s *lineSite) {
 		earlier := s.joinAll(100, 100, 100)
@@ -93,9 +104,7 @@ var lineCases = []lineCase{
 			s.join(linkOf(100), segmentPlayer)
 			s.wantProtection(5*time.Second, earlier...)
 		}
-		if s.knock() {
-			s.t.Error("a seventh viewer was admitted")
-		}
+		s.wantRefusal()
 		s.wantProtection(time.Minute, earlier...)
 		s.wantRecovery()
 	}},
@@ -165,6 +174,13 @@ func (s *lineSite) wantSpeed(mbits float64) {
 	s.t.Logf("the line measures %.1f Mbit/s", got)
 	if got < 0.85*mbits || got > 1.15*mbits {
 		s.t.Errorf("want %.1f Mbit/s: %+v", mbits, s.meter.Reading())
+	}
+}
+
+func (s *lineSite) wantRefusal() {
+	s.t.Helper()
+	if s.knock() {
+		s.t.Errorf("one more viewer was admitted: %+v", s.meter.Reading())
 	}
 }
 

@@ -183,7 +183,7 @@ func (n *modelNetwork) divideLine() (isFull bool) {
 		f.pull = 1
 		if !n.isFair {
 			f.weight += -0.02*f.weight + 0.05*n.random.NormFloat64()
-			f.pull = math.Exp(f.weight + 0.5*n.random.NormFloat64())
+			f.pull = math.Exp(f.weight - f.link.weakness + 0.5*n.random.NormFloat64())
 		}
 		pull += f.pull
 	}

@@ -30,7 +30,8 @@ type ownLink struct {
 	rate      float64 // in bit/s of payload
 	roundTrip time.Duration
 	loss      float64
-	isRough   bool // its rate wanders, and it pauses; only in the model
+	isRough   bool    // its rate wanders, and it pauses; only in the model
+	weakness  float64 // lowers its share of a full line, as a logarithm; only in the model
 }
 
 func linkOf(mbits float64) ownLink {

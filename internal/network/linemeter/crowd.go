@@ -48,6 +48,19 @@ func (a audience) isCompeting(t *timeline, bitRate int64) bool {
 	return balanced >= minBalanced
 }
 
+// disturbsWitnesses reports whether viewers who played well also wait in a queue, even if they keep
+// up. If they do while a crowd competes, the full link is the node's line, and not one far away that
+// only the crowd shares. The crowd counts as the weaker sign that allows one witness fewer.
+func (a audience) disturbsWitnesses() bool {
+	disturbed := 0
+	for _, v := range a {
+		if v.isWitness() && !v.isUndisturbed() {
+			disturbed++
+		}
+	}
+	return disturbed >= minStarved-1
+}
+
 // isBalanced reports whether some viewers gained what others lost, from one block to the next.
 func (a audience) isBalanced(t *timeline, block int) bool {
 	var sum, squares float64

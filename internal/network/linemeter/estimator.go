@@ -91,7 +91,7 @@ func (e *estimator) update(t *timeline, a audience, p Policy) {
 		}
 		e.discard()
 	case e.isCongested:
-		e.conclude(rate, isHarmed, now)
+		e.conclude(rate, isHarmed || a.disturbsWitnesses(), now)
 		e.confirm(a, p, now)
 	case e.lastSpeed > 0 && rate-uncertainty > refuteFactor*e.lastSpeed:
 		e.lastSpeed = rate // the line is clearly faster than was measured
@@ -136,14 +136,14 @@ func (e *estimator) weighHarm(h harm, elapsed time.Duration) bool {
 	return e.harmedFor == harmDelay
 }
 
-// conclude takes the rate of a congested line as its speed. The speed is tentative if the only
-// evidence is a competing crowd, in which nobody had played well.
-func (e *estimator) conclude(rate float64, isHarmed bool, now time.Time) {
+// conclude takes the rate of a congested line as its speed. The speed is tentative if no witnesses
+// are affected, so that the only evidence is a competing crowd in which nobody had played well.
+func (e *estimator) conclude(rate float64, affectsWitnesses bool, now time.Time) {
 	if e.confirmedAt.IsZero() {
 		e.concludedAt = now
 		e.isTentative = true
 	}
-	if isHarmed {
+	if affectsWitnesses {
 		e.isTentative = false
 	}
 	switch {
