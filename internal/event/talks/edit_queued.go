@@ -104,10 +104,20 @@ func (c editProgramV2) removeWords(p *Program) {
 		title := narrow.TextEdit{Old: old.Title, New: after.Title, IsTitle: true}
 		speakers := narrow.TextEdit{Old: old.Speakers, New: after.Speakers, IsTitle: true}
 		abstract := narrow.TextEdit{Old: old.Abstract, New: after.Abstract}
-		t.Title = cmp.Or(title.Withdraw(t.Title), untitled)
-		t.Speakers = speakers.Withdraw(t.Speakers)
-		t.Abstract = abstract.Withdraw(t.Abstract)
+		t.Title = cmp.Or(withdrawWords(title, t.Title), untitled)
+		t.Speakers = withdrawWords(speakers, t.Speakers)
+		t.Abstract = withdrawWords(abstract, t.Abstract)
 	}
+}
+
+// withdrawWords returns the cluster's current text without the words that an edit has removed. If
+// the cluster has not changed that text, the edit applies whole, so that a corrected word is replaced
+// instead of only being cut out.
+func withdrawWords(edit narrow.TextEdit, current string) string {
+	if edit.RemovesWords() && current == edit.Old {
+		return edit.New
+	}
+	return edit.Withdraw(current)
 }
 
 // removeTalks leaves two kinds of talk in p, without their speakers and abstract. The crew needs the

@@ -214,18 +214,21 @@ func TestRemovalsWinConflict(t *testing.T) {
 	b.save(server, r.ID, r.program)
 	assert.NoError(t, server.Start(b.ctx, &r.Video, r.program[0], Position{}))
 
-	// The board removes words from two talks, adds words to a third, and removes the last two.
+	// The board removes words from three talks, adds words to a fourth, and removes the last two.
 	onBoard := slices.Clone(r.program[:4])
 	onBoard[1].Speakers, onBoard[1].Abstract = "Harbor pilots", "Tides and maps."
-	onBoard[2].Title = "Renamed"
+	onBoard[0].Title = "Renamed on the board"
+	onBoard[2].Title = "Renamed on both sides"
 	onBoard[3].Speakers = "Lock keepers"
 	b.save(b.talks, r.ID, onBoard)
 	r.program[1].Speakers = "Divers, " + r.program[1].Speakers
+	r.program[2].Title += " -"
 	r.program[4].DoNotRecord = true
 	b.save(server, r.ID, r.program)
 
 	b.reconnect()
 	want := slices.Clone(r.program[:5])
+	want[0].Title = "Renamed on the board"
 	want[1].Speakers, want[1].Abstract = "Divers, Harbor pilots", "Tides and maps."
 	want[2].Title = untitled
 	want[4].Speakers, want[4].Abstract = "", ""
