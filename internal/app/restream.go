@@ -12,8 +12,7 @@ import (
 
 // attachRestream forwards streams to other servers.
 func (n *outputs) attachRestream() {
-	f := restream.New(n.source.Lives, n.metrics)
-	f.Capacity = n.source.Capacity
+	f := restream.NewWithCapacity(n.source.Lives, n.source.Capacity, n.metrics)
 	n.mount(f.Register(n.jobs, restream.Options{
 		Radio: n.radioFeeds, Break: n.breakMessage, Sandbox: n.sandbox, Log: n.log,
 		Privacy: n.privacyOf, Origins: n.origins, Uplink: n.uplink,

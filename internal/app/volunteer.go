@@ -39,10 +39,18 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 	if err != nil {
 		return nil, err
 	}
+	var network networkState
+	unlock := func() {}
 	if o.UseDataDir {
 		cfg = netconfig.ConfirmedConfig(cfg) // keep serving the page at the node's former address
+		unlock, err = lockData(cfg.Data)
+		if err != nil {
+			return nil, err
+		}
+		network.previousPorts = listen.TakePorts(cfg.Data)
 	}
-	n := &Relay{newCore(cfg, Options{Version: o.Version, Log: o.Log}, networkState{})}
+	n := &Relay{newCore(cfg, Options{Version: o.Version, Log: o.Log}, network)}
+	n.onClose(unlock)
 	defer func() {
 		if err != nil {
 			n.Close()
@@ -50,12 +58,6 @@ func NewRelay(ctx context.Context, cfg *config.Config, o RelayOptions) (_ *Relay
 	}()
 	var store *volunteer.Store
 	if o.UseDataDir {
-		unlock, err := lockData(cfg.Data)
-		if err != nil {
-			return nil, err
-		}
-		n.onClose(unlock)
-		n.previousPorts = listen.TakePorts(cfg.Data)
 		store = &volunteer.Store{Dir: cfg.Data, Restart: n.requestRestart}
 	}
 	udp, err := n.listenUDP(ctx, "relay", ":0")

@@ -56,9 +56,7 @@ func (o Options) needsUpgrade(t Target) bool {
 
 // Register calls Forwarder.Register on a new Forwarder, without options.
 func Register(s *jobs.Supervisor, streams relay.Lives, capacity relay.Capacity, reg prometheus.Registerer) api.Routes {
-	f := New(streams, reg)
-	f.Capacity = capacity
-	return f.Register(s, Options{})
+	return NewWithCapacity(streams, capacity, reg).Register(s, Options{})
 }
 
 // Register adds the jobs that forward a stream to its targets, and returns the setting's routes.

@@ -45,10 +45,16 @@ type Forwarder struct {
 
 // New returns a Forwarder for a registry of streams, which may be a relay.Follower. reg may be nil.
 func New(streams relay.Lives, reg prometheus.Registerer) *Forwarder {
+	return NewWithCapacity(streams, relay.Capacity{}, reg)
+}
+
+// NewWithCapacity is like New, but the Forwarder counts what it sends against the node's capacity.
+func NewWithCapacity(streams relay.Lives, capacity relay.Capacity, reg prometheus.Registerer) *Forwarder {
 	f := obs.Must(reg)
 	latestCard := make(chan encodedCard, 1)
 	latestCard <- encodedCard{}
 	return &Forwarder{
+		Capacity:    capacity,
 		latestCard:  latestCard,
 		streams:     streams,
 		connections: f.Gauge("shoal_restream_connections", "Open connections to restream targets."),
