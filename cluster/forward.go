@@ -147,19 +147,28 @@ func (n *Node) announceCommit(ctx context.Context, leader string, term, index ui
 //     briefly reports the old leader with the new term while leadership moves.
 func (n *Node) awaitLaterTerm(ctx context.Context, sentTo string, term uint64) bool {
 	for ctx.Err() == nil && !n.closing() && n.Err() == nil {
-		if leader := n.Leader(); leader != sentTo || n.raft.CurrentTerm() > term {
-			resp, err := n.requestReadIndex(ctx, leader)
-			if err == nil {
-				sentToNonLeader := resp.term == term && leader != sentTo
-				caughtUpInLaterTerm := resp.term > term && n.awaitApplied(ctx, resp.index) == nil
-				if sentToNonLeader || caughtUpInLaterTerm {
-					return true
-				}
-			}
+		if n.outcomeIsCertain(ctx, sentTo, term) {
+			return true
 		}
 		n.waitBeforeRetry(ctx)
 	}
 	return false
+}
+
+// outcomeIsCertain checks the two cases of awaitLaterTerm once.
+func (n *Node) outcomeIsCertain(ctx context.Context, sentTo string, term uint64) bool {
+	leader := n.Leader()
+	if leader == sentTo && n.raft.CurrentTerm() <= term {
+		return false // leadership has not changed
+	}
+	resp, err := n.requestReadIndex(ctx, leader)
+	if err != nil {
+		return false
+	}
+	if resp.term > term {
+		return n.awaitApplied(ctx, resp.index) == nil
+	}
+	return resp.term == term && leader != sentTo
 }
 
 // applyAsLeader appends an entry to the log and waits for it to be applied, provided that this node

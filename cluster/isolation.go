@@ -56,21 +56,32 @@ func (n *Node) yieldLeadership(reason error) {
 	if n.link == nil || n.raft.State() != raft.Leader || n.isOnlyMember() {
 		return
 	}
-	lastAttempt, now := n.lastYieldNanos.Load(), int64(time.Since(n.openedAt))
-	triedRecently := lastAttempt != 0 && now-lastAttempt < int64(yieldInterval)
-	// Of several concurrent callers, only one wins the swap. The stored time is at least 1, because
-	// 0 means that there has been no attempt.
-	if triedRecently || !n.lastYieldNanos.CompareAndSwap(lastAttempt, max(now, 1)) {
+	if !n.claimYieldAttempt() {
 		return
 	}
 	n.goTracked(func() {
 		for _, s := range n.Servers() {
-			if s.ID != n.id && s.Voter && !n.closing() && n.tryTransferLeadership(s.ID) {
+			if s.ID == n.id || !s.Voter || n.closing() {
+				continue
+			}
+			if n.tryTransferLeadership(s.ID) {
 				n.log.Warn("leadership transferred because the disk is full", "node", s.ID, "error", reason)
 				return
 			}
 		}
 	})
+}
+
+// claimYieldAttempt reports whether yieldInterval has passed since the last attempt, and if so records
+// a new one. Of several concurrent callers, only one gets true.
+func (n *Node) claimYieldAttempt() bool {
+	lastAttempt, now := n.lastYieldNanos.Load(), int64(time.Since(n.openedAt))
+	triedRecently := lastAttempt != 0 && now-lastAttempt < int64(yieldInterval)
+	if triedRecently {
+		return false
+	}
+	// The stored time is at least 1, because 0 means that there has been no attempt.
+	return n.lastYieldNanos.CompareAndSwap(lastAttempt, max(now, 1))
 }
 
 // tryTransferLeadership transfers leadership to a node if it has disk space, and reports whether it

@@ -91,21 +91,29 @@ func (p *pendingProposals) deliver(appliedIndex uint64, logs []*raft.Log, result
 	defer p.mu.Unlock()
 	if len(p.waiting) > 0 {
 		for i, l := range logs {
-			s, ok := parseStamp(l.Extensions)
-			if !ok {
-				continue
-			}
-			if c := p.waiting[s.nonce]; c != nil {
-				if r, ok := results[i].(fsm.Result); ok {
-					c <- r
-				}
-				delete(p.waiting, s.nonce)
-			}
+			p.deliverEntry(l, results[i])
 		}
 	}
 	p.delivered = max(p.delivered, appliedIndex)
 	close(p.advanced)
 	p.advanced = make(chan struct{})
+}
+
+// deliverEntry passes an entry's result to its proposer, if that is waiting on this node. The caller
+// must hold p.mu.
+func (p *pendingProposals) deliverEntry(l *raft.Log, result any) {
+	s, ok := parseStamp(l.Extensions)
+	if !ok {
+		return
+	}
+	c := p.waiting[s.nonce]
+	if c == nil {
+		return
+	}
+	if r, ok := result.(fsm.Result); ok {
+		c <- r // never blocks, because the channel has room for its only result
+	}
+	delete(p.waiting, s.nonce)
 }
 
 // progress returns the index up to which results have been delivered, and a channel that is closed

@@ -17,32 +17,8 @@ import (
 // Migrate). Until Ready returns, reads may be stale and proposals may be rejected. Ready fails if
 // ctx ends or the node fails.
 func (n *Node) Ready(ctx context.Context) error {
-	for {
-		err := n.awaitLeader(ctx)
-		if err == nil && n.isOnlyMember() {
-			err = n.awaitLogApplied(ctx)
-		} else if err == nil {
-			err = n.Consistent(ctx)
-		}
-		if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, raft.ErrLeadershipLost) {
-			continue
-		}
-		// Retry after a timeout, because receiving the first copy of the state, or a slow write, can
-		// take longer than Consistent waits. Do not retry if waiting cannot help: ctx has ended, or
-		// the node has failed, was removed or is closing.
-		canRetry := errors.Is(err, state.ErrUnavailable) && ctx.Err() == nil && n.Err() == nil &&
-			!n.removed.Load() && !errors.Is(err, errClosing)
-		if canRetry {
-			n.waitBeforeRetry(ctx)
-			continue
-		}
-		if err == nil {
-			err = n.Err()
-		}
-		if err != nil {
-			return fmt.Errorf("wait for cluster: %w", err)
-		}
-		break
+	if err := n.awaitCurrentState(ctx); err != nil {
+		return fmt.Errorf("wait for cluster: %w", err)
 	}
 	if !n.isOnlyMember() {
 		s := n.Status()
@@ -65,6 +41,44 @@ func (n *Node) Ready(ctx context.Context) error {
 	s := n.Status()
 	n.log.Info("cluster state ready", "node", s.ID, "leader", s.Leader, "term", s.Term, "index", s.LastLog)
 	return nil
+}
+
+// awaitCurrentState repeats tryCurrentState until it succeeds or waiting cannot help.
+func (n *Node) awaitCurrentState(ctx context.Context) error {
+	for {
+		err := n.tryCurrentState(ctx)
+		switch {
+		case err == nil:
+			return n.Err()
+		case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrLeadershipLost):
+			// Wait for the next leader.
+		case n.waitingMayHelp(ctx, err):
+			n.waitBeforeRetry(ctx)
+		default:
+			return err
+		}
+	}
+}
+
+// tryCurrentState waits for a leader, and then until this node's state is up to date.
+func (n *Node) tryCurrentState(ctx context.Context) error {
+	if err := n.awaitLeader(ctx); err != nil {
+		return err
+	}
+	if n.isOnlyMember() {
+		return n.awaitLogApplied(ctx)
+	}
+	return n.Consistent(ctx)
+}
+
+// waitingMayHelp reports whether to retry after err. A timeout is retried, because receiving the first
+// copy of the state, or a slow write, can take longer than Consistent waits. Nothing is retried once
+// ctx has ended, or the node has failed, was removed or is closing.
+func (n *Node) waitingMayHelp(ctx context.Context, err error) bool {
+	if !errors.Is(err, state.ErrUnavailable) || errors.Is(err, errClosing) {
+		return false
+	}
+	return ctx.Err() == nil && n.Err() == nil && !n.removed.Load()
 }
 
 // awaitLogApplied waits until every command in the log has been applied. Waiting takes a Raft barrier,

@@ -86,18 +86,8 @@ func (r *repairer) rebuildLog() error {
 			tail, reached = append(tail, l), l.Index
 		}
 	}
-	switch last := r.salvaged.LastCommand; {
-	// There is nothing to rebuild from if no command has survived in either file, or if the database
-	// still lacks changes that it lost to earlier damage (stale).
-	case r.db.Applied == 0 && last == 0, r.isStale():
-		return fmt.Errorf("%w: the database is incomplete too", errUnrepairable)
-	case r.promote && r.db.Applied > 0: // the operator has accepted the loss of the latest changes
-	case reached < last:
-		return fmt.Errorf("%w: entry %d is in neither the log nor the database", errUnrepairable, reached+1)
-	// The database may lack the latest commands, and the log cannot rule that out: either its end is
-	// unreadable, or its last known command is even older than the database.
-	case r.databaseMayLag() && (!r.salvaged.TailKnown || last < r.db.Applied):
-		return fmt.Errorf("%w: the node did not stop cleanly, and the end of the log is lost", errUnrepairable)
+	if err := r.checkLogRebuildable(reached); err != nil {
+		return err
 	}
 	if err := errors.Join(r.closeLog(), r.removeDatabase(scratchName), r.begin(damage.FromDatabase, logFile)); err != nil {
 		return err
@@ -127,6 +117,26 @@ func (r *repairer) rebuildLog() error {
 	}
 	// The node was waiting for the leader to refill its log. It now has a usable log and may vote.
 	return r.updateRecord(func(record *identityRecord) { record.Resync = nil })
+}
+
+// checkLogRebuildable returns errUnrepairable if rebuildLog could lose commands. Together, the database
+// and the salvaged entries have everything up to the index reached.
+func (r *repairer) checkLogRebuildable(reached uint64) error {
+	switch last := r.salvaged.LastCommand; {
+	// There is nothing to rebuild from if no command has survived in either file, or if the database
+	// still lacks changes that it lost to earlier damage (stale).
+	case r.db.Applied == 0 && last == 0, r.isStale():
+		return fmt.Errorf("%w: the database is incomplete too", errUnrepairable)
+	case r.promote && r.db.Applied > 0:
+		return nil // the operator has accepted the loss of the latest changes
+	case reached < last:
+		return fmt.Errorf("%w: entry %d is in neither the log nor the database", errUnrepairable, reached+1)
+	// The database may lack the latest commands, and the log cannot rule that out: either its end is
+	// unreadable, or its last known command is even older than the database.
+	case r.databaseMayLag() && (!r.salvaged.TailKnown || last < r.db.Applied):
+		return fmt.Errorf("%w: the node did not stop cleanly, and the end of the log is lost", errUnrepairable)
+	}
+	return nil
 }
 
 // rebuildDatabase replays the log, onto the base copy if the log's start has been deleted.

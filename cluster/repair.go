@@ -73,8 +73,7 @@ func (r *repairer) explain(cause, err error) error {
 		return nil
 	}
 	e := &damage.Error{Part: r.report.Part, File: filepath.Join(r.dataDir(), r.report.File), Member: r.hasPeers()}
-	isDamage := errors.Is(err, fsm.ErrDamaged) || errors.Is(err, logstore.ErrDamaged) || damage.IsUnreadable(err)
-	isPermanent := errors.Is(err, errUnrepairable) || isDamage
+	isPermanent := errors.Is(err, errUnrepairable) || isFileDamage(err)
 	advice := "Restore a backup; if the disk is failing, replace it first"
 	switch {
 	// An unexplained error is attributed to a full disk if less than 1 MiB is free.
@@ -149,8 +148,10 @@ func (r *repairer) salvage() {
 // hasPeers reports whether the cluster has other nodes. If no list of members has survived, a node
 // that joined a cluster is assumed to have peers.
 func (r *repairer) hasPeers() bool {
-	return len(r.members.Servers) == 0 && r.joined ||
-		slices.ContainsFunc(r.members.Servers, func(s raft.Server) bool { return string(s.ID) != r.id })
+	if len(r.members.Servers) == 0 {
+		return r.joined
+	}
+	return slices.ContainsFunc(r.members.Servers, func(s raft.Server) bool { return string(s.ID) != r.id })
 }
 
 // decidesAlone reports whether this node is the only voter or is being promoted to that. Every
@@ -160,28 +161,33 @@ func (r *repairer) decidesAlone() bool { return r.promote || isOnlyVoter(r.membe
 // run tries the possible repairs, starting with the one that discards the least.
 func (r *repairer) run() error {
 	canResync := !r.decidesAlone() && r.hasPeers() && r.link != nil
+	logIsIntact, dbIsIntact := r.logErr == nil, r.dbErr == nil
 	err := errUnrepairable
 	switch {
-	// Only the database's write-ahead log (WAL) is damaged.
-	case r.logErr == nil && r.dbErr == nil:
+	case logIsIntact && dbIsIntact: // only the database's write-ahead log (WAL) is damaged
 		return r.dropWAL()
-	// Only the database is damaged.
-	case r.logErr == nil:
+	case logIsIntact:
 		err = r.rebuildDatabase()
-	// Only the log is damaged. First try to replace a damaged bbolt meta page (useOtherMeta). If that
-	// is not enough and no leader can refill the log, rebuild the log from the database. The repair
-	// is reported as unverified if the log's last write may be lost, and neither the database nor a
-	// leader is sure to have it.
-	case r.dbErr == nil && (canResync || r.decidesAlone()):
-		mayLoseWrite := r.salvaged.MayHideWrite || !r.salvaged.TailKnown
-		r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && mayLoseWrite
-		err = r.useOtherMeta()
-		if errors.Is(err, errUnrepairable) && r.decidesAlone() {
-			err = r.rebuildLog()
-		}
+	case dbIsIntact && (canResync || r.decidesAlone()):
+		err = r.repairLog()
 	}
 	if errors.Is(err, errUnrepairable) && canResync {
 		return r.discard()
+	}
+	return err
+}
+
+// repairLog repairs the log while the database is intact. It first tries to replace a damaged bbolt
+// meta page. If that is not enough and no leader can refill the log, it rebuilds the log from the
+// database.
+func (r *repairer) repairLog() error {
+	// The repair is reported as unverified if the log's last write may be lost, and neither the
+	// database nor a leader is sure to have it.
+	mayLoseWrite := r.salvaged.MayHideWrite || !r.salvaged.TailKnown
+	r.report.Unverified = r.decidesAlone() && r.databaseMayLag() && mayLoseWrite
+	err := r.useOtherMeta()
+	if errors.Is(err, errUnrepairable) && r.decidesAlone() {
+		return r.rebuildLog()
 	}
 	return err
 }

@@ -25,8 +25,11 @@ const (
 	opPromote  byte = 'p'
 	opDemote   byte = 'd'
 	opRemove   byte = 'r'
-	opTransfer byte = 't' // transfer leadership to the node, or to any voter for "-"
+	opTransfer byte = 't' // transfer leadership to the node, which may be anyVoter
 )
+
+// anyVoter replaces the empty node ID of opTransfer, which a request cannot carry.
+const anyVoter = "-"
 
 // Servers returns the nodes in Raft's configuration, sorted by ID.
 func (n *Node) Servers() []Server {
@@ -173,7 +176,7 @@ func (n *Node) Remove(ctx context.Context, id string) error {
 // is "".
 func (n *Node) TransferLeadership(ctx context.Context, to string) error {
 	if to == "" {
-		to = "-" // stands for any voter, because a request cannot carry an empty ID
+		to = anyVoter
 	}
 	return n.requestMembershipChange(ctx, opTransfer, to)
 }
@@ -197,9 +200,11 @@ func (n *Node) retryMembershipChange(ctx context.Context, op byte, id string) er
 		default:
 			_, err = n.request(ctx, leader, []byte{requestServer, op}, []byte(id))
 		}
-		// Only ErrUnavailable guarantees that the change was not made, and so allows a retry. Also give
-		// up if this node has failed or is closing, or if ctx has ended.
-		if err == nil || !errors.Is(err, state.ErrUnavailable) || n.Err() != nil || ctx.Err() != nil || n.closing() {
+		// Only ErrUnavailable guarantees that the change was not made, and so allows a retry.
+		if !errors.Is(err, state.ErrUnavailable) {
+			return err
+		}
+		if n.Err() != nil || ctx.Err() != nil || n.closing() {
 			return err
 		}
 		n.waitBeforeRetry(ctx)
@@ -224,7 +229,7 @@ func (n *Node) applyMembershipChange(ctx context.Context, op byte, id string) er
 		case opRemove:
 			return n.raft.RemoveServer(raft.ServerID(id), anyIndex, timeout)
 		case opTransfer:
-			if id == "-" {
+			if id == anyVoter {
 				return n.raft.LeadershipTransfer()
 			}
 			return n.raft.LeadershipTransferToServer(raft.ServerID(id), address)

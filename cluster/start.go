@@ -64,6 +64,12 @@ func (n *Node) start(configure func(*raft.Config)) (err error) {
 	if n.raft, err = startRaft(c, machine, log, snapshots, transport); err != nil {
 		return err
 	}
+	return n.finishStart(transport, normal)
+}
+
+// finishStart checks the membership once Raft is running, and starts the work that depends on Raft.
+// normal holds the settings to restore after a resync.
+func (n *Node) finishStart(transport raft.Transport, normal raft.ReloadableConfig) error {
 	n.started.Store(true)
 	servers := n.servers()
 	isMember := slices.ContainsFunc(servers, func(s raft.Server) bool { return string(s.ID) == n.id })

@@ -76,20 +76,10 @@ func (n *Node) openMachine(name string) (*fsm.Machine, error) {
 func (n *Node) diagnose() (d diagnosis, err error) {
 	var wg sync.WaitGroup
 	wg.Go(func() { d.db, d.dbErr = fsm.Inspect(n.path(stateName), n.reg) })
-	// A missing log is damage if node.json says that the log was created (Begun). The exception is a
-	// node that abstains from voting: it has discarded its log on purpose, to receive it again.
-	if n.record.Load().Begun && !n.abstains() && isMissing(n.path(logFile)) {
-		d.logErr = fmt.Errorf("%w: %s is missing from an initialized node", logstore.ErrDamaged, n.path(logFile))
-	} else {
-		n.store, d.logErr = logstore.Open(n.path(logFile))
-	}
+	n.store, d.logErr = n.openExpectedLog()
 	wg.Wait()
 	for _, err := range []error{d.logErr, d.dbErr} {
-		if err == nil {
-			continue
-		}
-		isDamage := errors.Is(err, logstore.ErrDamaged) || errors.Is(err, fsm.ErrDamaged) || damage.IsUnreadable(err)
-		if !isDamage {
+		if err != nil && !isFileDamage(err) {
 			return d, err
 		}
 	}
@@ -101,26 +91,12 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 	}
 	// A gap in the database's write-ahead log (WAL) is normal after a power failure. It counts as
 	// damage only if the Raft log is damaged too, or if a lost command is too old for that cause.
-	if d.db.WALHasGap {
-		if d.logErr != nil {
-			d.db.WALDamaged = true
-		} else if n.lacksOldCommand(d.db.Applied, span.last) {
-			d.db.WALDamaged = true
-		}
+	logIsDamaged := d.logErr != nil
+	if d.db.WALHasGap && (logIsDamaged || n.lacksOldCommand(d.db.Applied, span.last)) {
+		d.db.WALDamaged = true
 	}
-	hadLog := span.last > 0
-	if d.logErr != nil {
-		hadLog = true // a damaged log cannot be read, so assume that it had entries
-	}
-	switch {
-	case d.dbErr != nil: // the database is already known to be damaged
-	// The database is intact, but has lost changes that were durable when the snapshot was taken.
-	case d.db.Applied < span.durable:
-		d.dbErr = fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d",
-			fsm.ErrBehind, n.path(stateName), d.db.Applied, span.durable)
-	// The database is empty, although the log or a damaged WAL shows that it had contents.
-	case d.db.Missing && hadLog, d.db.WALDamaged && d.db.Applied == 0:
-		d.dbErr = fmt.Errorf("%w: %s is missing or empty", fsm.ErrDamaged, n.path(stateName))
+	if d.dbErr == nil {
+		d.dbErr = n.checkDatabaseAgainstLog(d.db, span, logIsDamaged)
 	}
 	applied := d.db.Applied
 	if n.abstains() {
@@ -133,6 +109,37 @@ func (n *Node) diagnose() (d diagnosis, err error) {
 		return d, n.closeLog()
 	}
 	return d, nil
+}
+
+// openExpectedLog opens the log. A missing log is damage if node.json says that the log was created
+// (Begun). The exception is a node that abstains from voting: it has discarded its log on purpose, to
+// receive it again.
+func (n *Node) openExpectedLog() (*logstore.Store, error) {
+	if n.record.Load().Begun && !n.abstains() && isMissing(n.path(logFile)) {
+		return nil, fmt.Errorf("%w: %s is missing from an initialized node", logstore.ErrDamaged, n.path(logFile))
+	}
+	return logstore.Open(n.path(logFile))
+}
+
+// isFileDamage reports whether err means that the log or the database is corrupt or unreadable.
+func isFileDamage(err error) bool {
+	return errors.Is(err, logstore.ErrDamaged) || errors.Is(err, fsm.ErrDamaged) || damage.IsUnreadable(err)
+}
+
+// checkDatabaseAgainstLog returns an error if a database that is intact in itself has lost changes.
+func (n *Node) checkDatabaseAgainstLog(db fsm.Inspection, span logSpan, logIsDamaged bool) error {
+	// A damaged log cannot be read, so assume that it had entries.
+	hadLog := span.last > 0 || logIsDamaged
+	switch {
+	// The database has lost changes that were durable when the snapshot was taken.
+	case db.Applied < span.durable:
+		return fmt.Errorf("%w: %s is at index %d, but the snapshot is at index %d",
+			fsm.ErrBehind, n.path(stateName), db.Applied, span.durable)
+	// The database is empty, although the log or a damaged WAL shows that it had contents.
+	case db.Missing && hadLog, db.WALDamaged && db.Applied == 0:
+		return fmt.Errorf("%w: %s is missing or empty", fsm.ErrDamaged, n.path(stateName))
+	}
+	return nil
 }
 
 // maxWritebackDelay bounds the age of the writes that a power failure can undo. Linux starts to

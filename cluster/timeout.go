@@ -95,7 +95,8 @@ func (n *Node) awaitAbortReason(ctx context.Context) error {
 		// A running migration or lengthy command also counts as progress, and so does any wait on the
 		// only voter if the caller used WithoutDiskTimeout. Nothing counts while the disk is nearly
 		// full, which is when checkReserve returns an error.
-		progressing := n.machine.IsBusy() || onlyVoter && (finishedWrite || mayWaitForDisk)
+		progressingAlone := onlyVoter && (finishedWrite || mayWaitForDisk)
+		progressing := n.machine.IsBusy() || progressingAlone
 		switch {
 		case progressing && n.checkReserve() == nil:
 			lastProgress = time.Now()

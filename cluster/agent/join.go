@@ -185,8 +185,8 @@ func IsJoinRefused(err error) bool {
 	// The other node sends only the text of a refusal, without a code. A temporary refusal is
 	// recognized by the words "try again" in that text.
 	refusal, refused := errors.AsType[*join.RefusedError](err)
-	return errors.Is(err, ErrStandalone) || errors.Is(err, join.ErrOtherCluster) ||
-		refused && !strings.Contains(strings.ToLower(refusal.Text), "try again")
+	isPermanentRefusal := refused && !strings.Contains(strings.ToLower(refusal.Text), "try again")
+	return errors.Is(err, ErrStandalone) || errors.Is(err, join.ErrOtherCluster) || isPermanentRefusal
 }
 
 // discoverMembers returns the addresses of cluster members on the local networks.

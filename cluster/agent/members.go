@@ -218,12 +218,7 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 		}
 		_, isInCluster := a.creds.Have()
 		if isInCluster && time.Since(lastAnnounce) > announceInterval && a.node.Quorum() {
-			lastAnnounce = time.Now()
-			if err := a.members.Update(ctx, a.selfRecord()); err != nil && ctx.Err() == nil {
-				// Backdate the attempt, so that the next attempt is due in announceRetryDelay.
-				lastAnnounce = lastAnnounce.Add(announceRetryDelay - announceInterval)
-				a.log.Warn("failed to announce this node to the cluster; retrying", "error", err)
-			}
+			lastAnnounce = a.announceSelf(ctx)
 			a.removeAbsent(ctx)
 		}
 		if a.creds.Due() { // the certificate is due for renewal
@@ -241,6 +236,18 @@ func (a *Agent) trackMembers(ctx context.Context) error {
 			return nil
 		}
 	}
+}
+
+// announceSelf writes this node's record to the replicated state. It returns the time from which the
+// next announceInterval counts.
+func (a *Agent) announceSelf(ctx context.Context) time.Time {
+	began := time.Now()
+	if err := a.members.Update(ctx, a.selfRecord()); err != nil && ctx.Err() == nil {
+		a.log.Warn("failed to announce this node to the cluster; retrying", "error", err)
+		// Backdate the attempt, so that the next attempt is due in announceRetryDelay.
+		return began.Add(announceRetryDelay - announceInterval)
+	}
+	return began
 }
 
 // removeAbsent removes nodes that were admitted long ago but never connected, for example because

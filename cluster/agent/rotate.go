@@ -39,13 +39,8 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 	if err != nil {
 		return nil, nil, err
 	}
-	for _, id := range stolen {
-		if id == a.id {
-			return nil, nil, &state.Refusal{Code: "remove_own_node", Text: "A node cannot revoke itself. Use another node."}
-		}
-		if !slices.ContainsFunc(records, func(n members.Node) bool { return n.ID == id }) {
-			return nil, nil, members.ErrNoMember
-		}
+	if err := a.checkRevocable(stolen, records); err != nil {
+		return nil, nil, err
 	}
 	if a.node.SupportedVersions().Commands < rotationCommandSet {
 		return nil, nil, errOutdated(a.Name())
@@ -54,17 +49,9 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 		// No cluster has been created, so this node is the only one to keep.
 		return []members.Node{{ID: a.id, Name: a.Name()}}, nil, nil
 	}
-	var survivorIDs []string
-	for _, n := range records {
-		if a.Alive(n.ID) && !slices.Contains(stolen, n.ID) {
-			survivorIDs = append(survivorIDs, n.ID)
-		}
-	}
-	if !slices.Contains(survivorIDs, a.id) {
-		return nil, nil, errors.New("this node was removed from the cluster")
-	}
-	if !a.isMajority(survivorIDs) {
-		survivorIDs = []string{a.id} // a forced promotion is needed, which excludes all other nodes
+	survivorIDs, err := a.rotationSurvivors(stolen, records)
+	if err != nil {
+		return nil, nil, err
 	}
 	var offlineNames []string
 	for _, n := range records {
@@ -87,6 +74,36 @@ func (a *Agent) PlanRotation(ctx context.Context, stolen []string, force bool) (
 			strings.Join(offlineNames, ", "))}
 	}
 	return keep, drop, nil
+}
+
+// checkRevocable checks that each stolen node is a member other than this node.
+func (a *Agent) checkRevocable(stolen []string, records []members.Node) error {
+	for _, id := range stolen {
+		if id == a.id {
+			return &state.Refusal{Code: "remove_own_node", Text: "A node cannot revoke itself. Use another node."}
+		}
+		if !slices.ContainsFunc(records, func(n members.Node) bool { return n.ID == id }) {
+			return members.ErrNoMember
+		}
+	}
+	return nil
+}
+
+// rotationSurvivors returns the IDs of the members that can receive new credentials.
+func (a *Agent) rotationSurvivors(stolen []string, records []members.Node) ([]string, error) {
+	var ids []string
+	for _, n := range records {
+		if a.Alive(n.ID) && !slices.Contains(stolen, n.ID) {
+			ids = append(ids, n.ID)
+		}
+	}
+	if !slices.Contains(ids, a.id) {
+		return nil, errors.New("this node was removed from the cluster")
+	}
+	if !a.isMajority(ids) {
+		return []string{a.id}, nil // a forced promotion is needed, which excludes all other nodes
+	}
+	return ids, nil
 }
 
 func errOutdated(name string) error {

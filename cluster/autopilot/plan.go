@@ -75,80 +75,129 @@ func Plan(self string, members []Member, servers []Server, replaceAfter time.Dur
 	if len(byID) == 0 {
 		return Step{} // a single node that has not created a cluster
 	}
-	isVoter := map[string]bool{}
-	var voters, nonMembers, deadVoters []string
-	needsReplacement := false // a voter has been unreachable for at least replaceAfter
-	aliveVoters := 0
-	for _, s := range servers {
-		m, known := byID[s.ID]
-		isVoter[s.ID] = s.Voter
-		switch {
-		case !known && s.ID != self:
-			nonMembers = append(nonMembers, s.ID)
-		case s.Voter && m.Healthy == 0 && s.ID != self:
-			deadVoters = append(deadVoters, s.ID)
-			needsReplacement = needsReplacement || m.Gone >= replaceAfter
-		}
-		if s.Voter {
-			voters = append(voters, s.ID)
-			if known && m.Healthy > 0 || s.ID == self {
-				aliveVoters++
-			}
-		}
-	}
+	r := newRoster(self, byID, servers, replaceAfter)
 	for _, m := range members {
-		// isVoter has an entry for every server in Raft's configuration. Add a member that has none.
-		if _, inConfig := isVoter[m.ID]; !inConfig && m.ID != "" {
+		if _, inConfig := r.isVoter[m.ID]; !inConfig && m.ID != "" {
 			return Step{Add, m.ID}
 		}
 	}
 	// Remove servers that are no longer members. Remove a voter only if the remaining reachable
 	// voters are a majority.
-	for _, id := range nonMembers {
-		if !isVoter[id] || aliveVoters > len(voters)/2 {
+	for _, id := range r.nonMembers {
+		if !r.isVoter[id] || r.hasQuorum() {
 			return Step{Remove, id}
 		}
 	}
 	// If an administrator has chosen a reachable node as the only voter, the rules below do not
 	// apply.
-	if i := slices.IndexFunc(members, func(m Member) bool { return m.Chosen && byID[m.ID].Healthy > 0 }); i >= 0 {
-		return handOver(self, members[i].ID, voters, deadVoters)
-	}
-	var candidates []string // non-voters that could be promoted
 	for _, m := range members {
-		// Use the copy in byID, in which the leader's Healthy was raised above.
-		m = byID[m.ID]
-		if !isVoter[m.ID] && !m.Draining && m.Healthy >= max(replaceAfter, 1) {
-			candidates = append(candidates, m.ID)
+		if m.Chosen && byID[m.ID].Healthy > 0 {
+			return handOver(self, m.ID, r.voters, r.deadVoters)
 		}
 	}
-	// Order the unreachable voters by downtime, longest first. The first is demoted.
-	slices.SortStableFunc(deadVoters, func(a, b string) int { return cmp.Compare(byID[b].Gone, byID[a].Gone) })
-	// Order the candidates with media nodes before witnesses, and then by ID.
-	slices.SortStableFunc(candidates, func(a, b string) int { return promotionRank(byID[a]) - promotionRank(byID[b]) })
-	switch voterCount := len(voters); {
-	case aliveVoters <= voterCount/2: // no quorum, so no change is safe
-	case voterCount%2 == 0 && len(candidates) > 0 && voterCount < maxVoters:
-		return Step{Promote, candidates[0]} // reach an odd number
-	case voterCount%2 == 0 && voterCount > 1 && len(deadVoters) > 0:
-		return Step{Demote, deadVoters[0]} // no candidate can replace the unreachable voter
-	case voterCount%2 == 0 && voterCount > 1:
-		// No candidate can make the number odd, so demote a healthy voter.
-		if id := pickDemotion(voters, self, byID); id != "" {
-			return Step{Demote, id}
+	if step := r.adjustVoters(r.candidates(members, replaceAfter)); step.Act != Nothing {
+		return step
+	}
+	return r.moveLeadership()
+}
+
+// roster compares Raft's configuration with the members. Its lists hold node IDs, sorted by ID.
+type roster struct {
+	self             string
+	byID             map[string]Member
+	isVoter          map[string]bool // has an entry for every server in Raft's configuration
+	voters           []string
+	deadVoters       []string // members that vote and are unreachable
+	nonMembers       []string // servers that are no longer members
+	aliveVoters      int
+	needsReplacement bool // a voter has been unreachable for at least replaceAfter
+}
+
+func newRoster(self string, byID map[string]Member, servers []Server, replaceAfter time.Duration) *roster {
+	r := &roster{self: self, byID: byID, isVoter: map[string]bool{}}
+	for _, s := range servers {
+		r.isVoter[s.ID] = s.Voter
+		m, isMember := byID[s.ID]
+		if !isMember && s.ID != self {
+			r.nonMembers = append(r.nonMembers, s.ID)
 		}
-	case needsReplacement && len(candidates) > 0 && voterCount <= maxVoters:
+		if !s.Voter {
+			continue
+		}
+		r.voters = append(r.voters, s.ID)
+		switch {
+		case s.ID == self || m.Healthy > 0:
+			r.aliveVoters++
+		case isMember && m.Healthy == 0:
+			r.deadVoters = append(r.deadVoters, s.ID)
+			r.needsReplacement = r.needsReplacement || m.Gone >= replaceAfter
+		}
+	}
+	return r
+}
+
+// hasQuorum reports whether the reachable voters are a majority.
+func (r *roster) hasQuorum() bool { return r.aliveVoters > len(r.voters)/2 }
+
+// candidates returns the non-voters that could be promoted. Media nodes come before witnesses, and
+// otherwise the order of members is kept.
+func (r *roster) candidates(members []Member, replaceAfter time.Duration) []string {
+	var ids []string
+	for _, m := range members {
+		// Use the copy in byID, in which Plan has raised the leader's Healthy.
+		m = r.byID[m.ID]
+		if !r.isVoter[m.ID] && !m.Draining && m.Healthy >= max(replaceAfter, 1) {
+			ids = append(ids, m.ID)
+		}
+	}
+	slices.SortStableFunc(ids, func(a, b string) int { return promotionRank(r.byID[a]) - promotionRank(r.byID[b]) })
+	return ids
+}
+
+// adjustVoters returns the next promotion or demotion, or the zero Step if none is needed or safe.
+func (r *roster) adjustVoters(candidates []string) Step {
+	voterCount := len(r.voters)
+	switch {
+	case !r.hasQuorum(): // no change is safe
+		return Step{}
+	case voterCount%2 == 0:
+		return r.reachOddCount(candidates)
+	case r.needsReplacement && len(candidates) > 0 && voterCount <= maxVoters:
 		return Step{Promote, candidates[0]} // the next step demotes the dead voter
 	case voterCount+2 <= maxVoters && len(candidates) >= 2:
 		// Grow by two voters. The next step promotes the second.
 		return Step{Promote, candidates[0]}
 	}
-	// A witness, a draining node or a non-member hands leadership to a healthy media voter.
-	if m, known := byID[self]; !known || m.Witness || m.Draining {
-		for _, id := range voters {
-			if target := byID[id]; id != self && target.Healthy > 0 && !target.Witness && !target.Draining {
-				return Step{Transfer, id}
-			}
+	return Step{}
+}
+
+// reachOddCount returns the step that makes an even number of voters odd. If no candidate can be
+// promoted, it demotes the voter with the longest downtime, or else a healthy one.
+func (r *roster) reachOddCount(candidates []string) Step {
+	if len(candidates) > 0 && len(r.voters) < maxVoters {
+		return Step{Promote, candidates[0]}
+	}
+	if len(r.deadVoters) > 0 {
+		byDowntime := func(a, b string) int { return cmp.Compare(r.byID[a].Gone, r.byID[b].Gone) }
+		return Step{Demote, slices.MaxFunc(r.deadVoters, byDowntime)}
+	}
+	if id := pickDemotion(r.voters, r.self, r.byID); id != "" {
+		return Step{Demote, id}
+	}
+	return Step{}
+}
+
+// moveLeadership makes a leader that is a witness, a draining node or a non-member hand leadership
+// to a healthy media voter. It returns the zero Step if the leader stays.
+func (r *roster) moveLeadership() Step {
+	shouldLead := func(m Member) bool { return !m.Witness && !m.Draining }
+	if leader, isMember := r.byID[r.self]; isMember && shouldLead(leader) {
+		return Step{}
+	}
+	for _, id := range r.voters {
+		target := r.byID[id]
+		if id != r.self && target.Healthy > 0 && shouldLead(target) {
+			return Step{Transfer, id}
 		}
 	}
 	return Step{}
@@ -214,9 +263,9 @@ func Advice(members []Member, servers []Server) string {
 			unreachable = append(unreachable, cmp.Or(members[i].Name, members[i].ID))
 		}
 	}
+	hasBareMajority := voterCount-len(unreachable) == voterCount/2+1
 	switch nodeCount := len(members); {
-	// The reachable voters are only just a majority.
-	case voterCount >= 3 && len(unreachable) > 0 && voterCount-len(unreachable) == voterCount/2+1:
+	case voterCount >= 3 && len(unreachable) > 0 && hasBareMajority:
 		return fmt.Sprintf("The cluster has %d voters and cannot reach %d (%s). "+
 			"One more failure will break quorum and block all changes. Bring unreachable nodes back online. "+
 			"To replace a node permanently, join a new node, then remove the old one (shoal cluster remove).",
@@ -242,7 +291,7 @@ func Advice(members []Member, servers []Server) string {
 
 // Promotion returns the nodes to promote, in order, so that the given node becomes a voter without
 // waiting for the Patience delay. If that is impossible, it returns an explanation for the
-// operator.
+// operator. Both results are empty if the node is a voter already.
 func Promotion(node string, members []Member, servers []Server) (nodes []string, reason string) {
 	voterCount, otherCandidates := 0, []string(nil)
 	for _, s := range servers {

@@ -137,6 +137,23 @@ func (bw *writer) writeBytes(s section, content []byte) error {
 // themselves: all of them if src.Include is set, and otherwise those in the src.Selected
 // directories. It adds the list and the totals to summary.
 func (bw *writer) writeRecordings(src Source, summary *Summary) error {
+	localFiles, err := listLocalRecordings(src)
+	summary.Recordings = localFiles
+	if err != nil {
+		return err
+	}
+	for _, r := range src.Remote {
+		summary.Recordings = append(summary.Recordings, r.Files...)
+	}
+	if err := bw.writeRecordingList(summary.Recordings); err != nil {
+		return err
+	}
+	return bw.writeRecordingFiles(src, localFiles, summary)
+}
+
+// listLocalRecordings lists the files in src.Recordings.
+func listLocalRecordings(src Source) ([]Recording, error) {
+	var files []Recording
 	isRemoteDir := map[string]bool{}
 	for _, r := range src.Remote {
 		isRemoteDir[r.Dir] = true
@@ -151,7 +168,7 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		if err == nil && d.Type().IsRegular() && !isHidden {
 			var info fs.FileInfo
 			if info, err = d.Info(); err == nil {
-				summary.Recordings = append(summary.Recordings, Recording{path, info.Size()})
+				files = append(files, Recording{Name: path, Bytes: info.Size()})
 			}
 		}
 		if errors.Is(err, fs.ErrNotExist) {
@@ -164,26 +181,30 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		}
 		return err
 	})
-	if err != nil {
-		return err
-	}
-	localFiles := summary.Recordings
-	for _, r := range src.Remote {
-		summary.Recordings = append(summary.Recordings, r.Files...)
-	}
+	return files, err
+}
+
+// writeRecordingList writes the list as one section, with a JSON object on each line.
+func (bw *writer) writeRecordingList(files []Recording) error {
 	var list bytes.Buffer
-	for _, r := range summary.Recordings {
+	for _, r := range files {
 		raw, err := json.Marshal(r)
 		if err != nil {
 			return err
 		}
 		list.Write(append(raw, '\n'))
 	}
-	if err := bw.writeBytes(section{What: recordingsSection}, list.Bytes()); err != nil {
-		return err
-	}
+	return bw.writeBytes(section{What: recordingsSection}, list.Bytes())
+}
+
+// writeRecordingFiles writes a section for each requested file, local ones first, and counts the
+// files in summary.
+func (bw *writer) writeRecordingFiles(src Source, localFiles []Recording, summary *Summary) error {
+	isRequested := func(dir string) bool { return src.Include || src.Selected[dir] }
 	addFile := func(name string, write func(io.Writer) error) error {
-		trailer, err := bw.writeSection(section{fileSection, name}, func(w io.Writer) (sectionEnd, error) { return sectionEnd{}, write(w) })
+		trailer, err := bw.writeSection(section{fileSection, name}, func(w io.Writer) (sectionEnd, error) {
+			return sectionEnd{}, write(w)
+		})
 		if err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -192,7 +213,7 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		return nil
 	}
 	for _, r := range localFiles {
-		if dir, _, _ := strings.Cut(r.Name, "/"); !src.Include && !src.Selected[dir] {
+		if dir, _, _ := strings.Cut(r.Name, "/"); !isRequested(dir) {
 			continue
 		}
 		f, err := src.Recordings.Open(r.Name)
@@ -202,13 +223,16 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 		if err != nil {
 			return err
 		}
-		err = addFile(r.Name, func(w io.Writer) error { _, err := io.Copy(w, f); return err })
+		err = addFile(r.Name, func(w io.Writer) error {
+			_, err := io.Copy(w, f)
+			return err
+		})
 		if err := errors.Join(err, f.Close()); err != nil {
 			return err
 		}
 	}
 	for _, r := range src.Remote {
-		if !src.Include && !src.Selected[r.Dir] {
+		if !isRequested(r.Dir) {
 			continue
 		}
 		if err := r.Fetch(addFile); err != nil {
@@ -220,6 +244,19 @@ func (bw *writer) writeRecordings(src Source, summary *Summary) error {
 
 // sectionOrder is the required order of the sections.
 var sectionOrder = []string{stateSection, secretSection, thumbnailSection, thumbnailSummarySection, recordingsSection, fileSection}
+
+// sectionMayFollow reports whether a known section may come directly after the section previous,
+// which is "" at the start. The state must come first, the sections must be in order, and only files
+// and thumbnails may repeat.
+func sectionMayFollow(previous, next string) bool {
+	switch previous {
+	case "":
+		return next == stateSection
+	case next:
+		return next == fileSection || next == thumbnailSection
+	}
+	return slices.Index(sectionOrder, next) > slices.Index(sectionOrder, previous)
+}
 
 // Check verifies a whole backup and returns its summary. It returns ErrNotBackup, ErrDamaged,
 // ErrTooNew or an error from r.
@@ -243,21 +280,15 @@ func readBackup(ctx context.Context, r io.Reader, openSection func(section) (io.
 		return summary, err
 	}
 	summary.Header = h
-	// A section's rank is its position in sectionOrder. lastRank is -1 before the first section.
-	lastRank := -1
+	previous := "" // the last section that was read
 	err = records.walk(func(s section) (io.WriteCloser, error) {
-		rank := slices.Index(sectionOrder, s.What)
-		switch {
-		case rank < 0:
+		if !slices.Contains(sectionOrder, s.What) {
 			return nil, damagedError("unknown section %q", s.What)
-		case lastRank < 0 && rank != 0,
-			lastRank >= 0 && rank < lastRank,
-			rank == lastRank && s.What != fileSection && s.What != thumbnailSection:
-			// The state must come first, the sections must be in order, and only files and thumbnails
-			// may repeat.
+		}
+		if !sectionMayFollow(previous, s.What) {
 			return nil, damagedError("section %q is out of order", s.What)
 		}
-		lastRank = rank
+		previous = s.What
 		switch s.What {
 		case recordingsSection:
 			return &listParser{recordings: &summary.Recordings}, nil
@@ -265,24 +296,28 @@ func readBackup(ctx context.Context, r io.Reader, openSection func(section) (io.
 			return &summaryParser{missingCount: &summary.Missing}, nil
 		}
 		sectionWriter, err := openSection(s)
-		return &trailerWriter{sectionWriter, func(e sectionEnd) {
-			switch s.What {
-			case stateSection:
-				summary.Index, summary.State = e.Index, e.Bytes
-			case secretSection:
-				summary.Secret = true
-			case thumbnailSection:
-				summary.Pictures++
-			case fileSection:
-				summary.Included++
-				summary.Media += e.Bytes
-			}
-		}}, err
+		onTrailer := func(e sectionEnd) { summary.countSection(s, e) }
+		return &trailerWriter{w: sectionWriter, onTrailer: onTrailer}, err
 	})
-	if err == nil && lastRank < 0 {
+	if err == nil && previous == "" {
 		err = damagedError("missing database")
 	}
 	return summary, err
+}
+
+// countSection adds a section that has been read to the summary.
+func (summary *Summary) countSection(s section, trailer sectionEnd) {
+	switch s.What {
+	case stateSection:
+		summary.Index, summary.State = trailer.Index, trailer.Bytes
+	case secretSection:
+		summary.Secret = true
+	case thumbnailSection:
+		summary.Pictures++
+	case fileSection:
+		summary.Included++
+		summary.Media += trailer.Bytes
+	}
 }
 
 // trailerWriter wraps a section's writer and calls onTrailer with the section's trailer.

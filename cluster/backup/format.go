@@ -282,23 +282,13 @@ func (br *reader) walk(openSection func(section) (io.WriteCloser, error)) error 
 		case err != nil:
 			return err
 		case kind == kindLast:
-			// The file must end after the last record, so EOF is the successful outcome.
-			switch _, err := br.r.ReadByte(); {
-			case errors.Is(err, io.EOF):
-				return nil
-			case err != nil:
-				return fmt.Errorf("read backup: %w", err)
-			}
-			return damagedError("unexpected trailing data")
+			return br.expectEOF()
 		case kind != kindSection:
 			return damagedError("expected a section header")
 		}
-		var s section
-		if err := json.Unmarshal(content, &s); err != nil {
-			return damagedError("invalid section header: %v", err)
-		}
-		if (s.What == fileSection || s.What == thumbnailSection) && (!fs.ValidPath(s.Name) || s.Name == ".") {
-			return damagedError("invalid file name %q", s.Name)
+		s, err := parseSectionHeader(content)
+		if err != nil {
+			return err
 		}
 		w, err := openSection(s)
 		if err != nil {
@@ -308,6 +298,33 @@ func (br *reader) walk(openSection func(section) (io.WriteCloser, error)) error 
 			return err
 		}
 	}
+}
+
+// expectEOF checks that the file ends after its last record.
+func (br *reader) expectEOF() error {
+	_, err := br.r.ReadByte()
+	if errors.Is(err, io.EOF) {
+		return nil
+	}
+	if err != nil {
+		return fmt.Errorf("read backup: %w", err)
+	}
+	return damagedError("unexpected trailing data")
+}
+
+// parseSectionHeader parses a kindSection record. It rejects a file name that is not a path below a
+// directory.
+func parseSectionHeader(content []byte) (section, error) {
+	var s section
+	if err := json.Unmarshal(content, &s); err != nil {
+		return s, damagedError("invalid section header: %v", err)
+	}
+	needsName := s.What == fileSection || s.What == thumbnailSection
+	isValidName := fs.ValidPath(s.Name) && s.Name != "."
+	if needsName && !isValidName {
+		return s, damagedError("invalid file name %q", s.Name)
+	}
+	return s, nil
 }
 
 // copySection copies a section to w. If w has a method named end, copySection calls it with the

@@ -48,16 +48,21 @@ func (n Node) txtRecord() []string {
 	fields := []string{"node=" + n.ID, "cluster=" + n.Cluster}
 	if n.Site != nil {
 		if s := (*n.Site)(); s.HTTPPort != 0 {
-			// Percent-encode the name, because the DNS library would escape backslashes and
-			// non-ASCII bytes. Drop characters from the end until the encoded name fits.
-			name := url.PathEscape(s.Name)
-			for r := []rune(s.Name); len(name) > maxNameSize; name = url.PathEscape(string(r)) {
-				r = r[:len(r)-1]
-			}
-			fields = append(fields, "http="+strconv.Itoa(s.HTTPPort), "name="+name)
+			fields = append(fields, "http="+strconv.Itoa(s.HTTPPort), "name="+encodeSiteName(s.Name))
 		}
 	}
 	return fields
+}
+
+// encodeSiteName percent-encodes a name, because the DNS library would escape backslashes and
+// non-ASCII bytes. It drops characters from the end until the encoded name fits.
+func encodeSiteName(name string) string {
+	encoded, chars := url.PathEscape(name), []rune(name)
+	for len(encoded) > maxNameSize {
+		chars = chars[:len(chars)-1]
+		encoded = url.PathEscape(string(chars))
+	}
+	return encoded
 }
 
 // validate reports why n cannot be announced.
@@ -140,27 +145,7 @@ func (a *Announcer) refresh() {
 	present := map[int]bool{}
 	for _, iface := range ifaces {
 		present[iface.Index] = true
-		// A server that started before DHCP gave the interface an address listens only on IPv6, so
-		// it is restarted when the interface gets an IPv4 address.
-		ips, _ := addresses(iface)
-		hasIPv4 := slices.ContainsFunc(ips, func(ip net.IP) bool { return ip.To4() != nil })
-		if s := a.servers[iface.Index]; s != nil {
-			if !hasIPv4 || a.hadIPv4[iface.Index] {
-				continue
-			}
-			s.stop()
-			delete(a.servers, iface.Index)
-		}
-		a.hadIPv4[iface.Index] = hasIPv4
-		s, err := startResponder(&zone{iface: iface, node: a.node})
-		switch {
-		case err == nil:
-			a.servers[iface.Index] = s
-			delete(a.failureLogged, iface.Index)
-		case !a.failureLogged[iface.Index]:
-			a.failureLogged[iface.Index] = true
-			a.log.Warn("mDNS discovery unavailable on interface; joining by address still works", "interface", iface.Name, "error", err)
-		}
+		a.ensureServer(iface)
 	}
 	for index, s := range a.servers {
 		if !present[index] {
@@ -168,12 +153,35 @@ func (a *Announcer) refresh() {
 			delete(a.servers, index)
 		}
 	}
-	for index := range a.failureLogged {
-		if !present[index] {
-			delete(a.failureLogged, index)
+	isGone := func(index int, _ bool) bool { return !present[index] }
+	maps.DeleteFunc(a.failureLogged, isGone)
+	maps.DeleteFunc(a.hadIPv4, isGone)
+}
+
+// ensureServer starts a server on an interface that has none. A server that started before DHCP gave
+// the interface an address listens only on IPv6, so it is restarted when the interface gets an IPv4
+// address.
+func (a *Announcer) ensureServer(iface net.Interface) {
+	ips, _ := addresses(iface)
+	hasIPv4 := slices.ContainsFunc(ips, func(ip net.IP) bool { return ip.To4() != nil })
+	if s := a.servers[iface.Index]; s != nil {
+		gainedIPv4 := hasIPv4 && !a.hadIPv4[iface.Index]
+		if !gainedIPv4 {
+			return
 		}
+		s.stop()
+		delete(a.servers, iface.Index)
 	}
-	maps.DeleteFunc(a.hadIPv4, func(index int, _ bool) bool { return !present[index] })
+	a.hadIPv4[iface.Index] = hasIPv4
+	s, err := startResponder(&zone{iface: iface, node: a.node})
+	switch {
+	case err == nil:
+		a.servers[iface.Index] = s
+		delete(a.failureLogged, iface.Index)
+	case !a.failureLogged[iface.Index]:
+		a.failureLogged[iface.Index] = true
+		a.log.Warn("mDNS discovery unavailable on interface; joining by address still works", "interface", iface.Name, "error", err)
+	}
 }
 
 // stop shuts down all servers.
@@ -196,7 +204,8 @@ func (z *zone) Records(q dns.Question) []dns.RR {
 	host := n.ID + "." + domain + "."
 	// isOurQuery matches the names of Shoal's service. Stay silent for any name other than those and
 	// the host name, and also if the node's details are invalid.
-	if !isOurQuery(q.Name) && !strings.EqualFold(q.Name, host) || n.validate() != nil {
+	isOurName := isOurQuery(q.Name) || strings.EqualFold(q.Name, host)
+	if !isOurName || n.validate() != nil {
 		return nil
 	}
 	ips, err := addresses(z.iface)

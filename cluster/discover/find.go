@@ -68,8 +68,10 @@ func find(ctx context.Context, ifaces []net.Interface, timeout time.Duration) ([
 				for range queryAttempts {
 					got, err := query(ctx, i, useIPv6, timeout)
 					mu.Lock()
-					results, anySent = append(results, got...), anySent || err == nil
-					if err != nil {
+					results = append(results, got...)
+					if err == nil {
+						anySent = true
+					} else {
 						failures = append(failures, fmt.Errorf("on %s: %w", i.Name, err))
 					}
 					mu.Unlock()
@@ -182,26 +184,42 @@ func parseResponse(packet []byte, id uint16, zone string) []Result {
 		if !ok || !strings.HasSuffix(strings.ToLower(srv.Hdr.Name), suffix) || srv.Port == 0 {
 			continue
 		}
-		for _, r := range records {
-			txt, ok := r.(*dns.TXT)
-			if !ok || !strings.EqualFold(txt.Hdr.Name, srv.Hdr.Name) {
-				continue
-			}
-			f := Result{Node: txtValue(txt.Txt, "node="), Cluster: txtValue(txt.Txt, "cluster=")}
-			if f.Node == "" || !isPrintableID(f.Node) || !isPrintableID(f.Cluster) {
-				continue
-			}
-			if port, err := strconv.ParseUint(txtValue(txt.Txt, "http="), 10, 16); err == nil {
-				name, _ := url.PathUnescape(txtValue(txt.Txt, "name="))
-				f.Site = Site{strings.ToValidUTF8(name, ""), int(port)}
-			}
-			for _, host := range hostAddresses(records, srv.Target, zone) {
-				f.Address = net.JoinHostPort(host, strconv.Itoa(int(srv.Port)))
-				results = append(results, f)
-			}
-		}
+		results = append(results, serviceResults(srv, records, zone)...)
 	}
 	return results[:min(len(results), maxResponses)]
+}
+
+// serviceResults returns a Result for each address of the node that an SRV record announces. The TXT
+// record of the same name identifies the node.
+func serviceResults(srv *dns.SRV, records []dns.RR, zone string) (results []Result) {
+	for _, r := range records {
+		txt, ok := r.(*dns.TXT)
+		if !ok || !strings.EqualFold(txt.Hdr.Name, srv.Hdr.Name) {
+			continue
+		}
+		node, ok := parseNodeTXT(txt.Txt)
+		if !ok {
+			continue
+		}
+		for _, host := range hostAddresses(records, srv.Target, zone) {
+			node.Address = net.JoinHostPort(host, strconv.Itoa(int(srv.Port)))
+			results = append(results, node)
+		}
+	}
+	return results
+}
+
+// parseNodeTXT returns the node that a TXT record describes, without its Address.
+func parseNodeTXT(fields []string) (node Result, ok bool) {
+	node = Result{Node: txtValue(fields, "node="), Cluster: txtValue(fields, "cluster=")}
+	if node.Node == "" || !isPrintableID(node.Node) || !isPrintableID(node.Cluster) {
+		return Result{}, false
+	}
+	if port, err := strconv.ParseUint(txtValue(fields, "http="), 10, 16); err == nil {
+		name, _ := url.PathUnescape(txtValue(fields, "name="))
+		node.Site = Site{strings.ToValidUTF8(name, ""), int(port)}
+	}
+	return node, true
 }
 
 // hostAddresses returns the addresses that the records list for the given host name. The zone

@@ -71,22 +71,8 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 	if value != nil {
 		stored = *value
 	}
-	localConns, remaining, sentReset := s.localConns(addr), map[encoderConn]int{}, false
-	for _, c := range localConns {
-		remaining[c] = 0 // this node's own encoders are never reset, even after they disconnect
-	}
-	for _, c := range stored {
-		resets, known := s.remaining[c]
-		if !known {
-			resets = resetAttempts
-		}
-		if resets > 0 && !slices.Contains(localConns, c) {
-			s.reset(addr, c)
-			sentReset = true
-		}
-		remaining[c] = max(resets-1, 0)
-	}
-	s.remaining = remaining
+	localConns := s.localConns(addr)
+	sentReset := s.resetStaleConns(addr, stored, localConns)
 	// Replace the stored list only after all resets have been sent, only if it has changed, and only
 	// if the cluster has the quorum to accept the write.
 	if sentReset || slices.Equal(localConns, stored) || !s.manager.agent.Node().Quorum() {
@@ -111,6 +97,28 @@ func (s *encoderResetter) step(ctx context.Context, addr netip.Addr) {
 		return
 	}
 	s.manager.opts.Log.Debug("floating IP's encoders replicated", "count", len(localConns))
+}
+
+// resetStaleConns sends one reset for each stored connection that is not local and has attempts left.
+// It reports whether there was such a connection.
+func (s *encoderResetter) resetStaleConns(addr netip.Addr, stored, local []encoderConn) (sentReset bool) {
+	remaining := map[encoderConn]int{}
+	for _, c := range local {
+		remaining[c] = 0 // this node's own encoders are never reset, even after they disconnect
+	}
+	for _, c := range stored {
+		resets, known := s.remaining[c]
+		if !known {
+			resets = resetAttempts
+		}
+		if resets > 0 && !slices.Contains(local, c) {
+			s.reset(addr, c)
+			sentReset = true
+		}
+		remaining[c] = max(resets-1, 0)
+	}
+	s.remaining = remaining
+	return sentReset
 }
 
 // localConns lists this node's encoders that may have connected to addr over TCP. Their protocol

@@ -185,7 +185,8 @@ func (k *Keeper) step(ctx context.Context) {
 // localReport returns the interface for the address and the node's report before the step.
 func (k *Keeper) localReport() (iface *net.Interface, local report) {
 	local.Address = k.currentSetting.Address
-	if local.Activity, local.Problem = k.opts.Local(); local.Problem.Code == "" {
+	local.Activity, local.Problem = k.opts.Local()
+	if local.Problem.Code == "" {
 		var err error
 		if iface, err = findInterface(local.Address); err == nil {
 			err = k.device.do(opCheck, local.Address)
@@ -208,7 +209,8 @@ func (k *Keeper) acquire() {
 	if !k.holding && time.Now().Before(k.attemptAfter) {
 		return
 	}
-	switch problem := problemOf(k.device.do(opHold, k.currentSetting.Address)); {
+	problem := problemOf(k.device.do(opHold, k.currentSetting.Address))
+	switch {
 	case problem.Code != "":
 		k.release()
 		// After an address conflict (InUse), the next step may try again at once.
@@ -243,9 +245,12 @@ func (k *Keeper) checkConflicts(all reports) {
 	if contested || nothingDue {
 		return
 	}
-	k.problem, k.probeAfter = problemOf(k.device.do(opProbe, k.currentSetting.Address)), now.Add(conflictInterval)
-	switch local := all[k.opts.Self]; {
-	case k.problem.Code == InUse && local.Streams == 0 && !local.Viewers:
+	k.problem = problemOf(k.device.do(opProbe, k.currentSetting.Address))
+	k.probeAfter = now.Add(conflictInterval)
+	local := all[k.opts.Self]
+	isIdle := local.Streams == 0 && !local.Viewers
+	switch {
+	case k.problem.Code == InUse && isIdle:
 		// An idle holder gives up the address.
 		k.release()
 	case k.problem.Code == InUse:

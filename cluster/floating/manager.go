@@ -150,11 +150,13 @@ func (m *Manager) replicateConfig(ctx context.Context) {
 		return
 	}
 	want := storedSetting{m.configured, m.agent.ID()}
-	switch isOurs := stored != nil && stored.Node == want.Node; {
-	case !want.Address.IsValid() && isOurs: // the key was removed from this node's configuration
+	isConfigured := want.Address.IsValid()
+	isOurs := stored != nil && stored.Node == want.Node
+	switch {
+	case !isConfigured && isOurs: // the key was removed from this node's configuration
 		err = m.settings.Delete(ctx, settingName)
-	// This node's value has changed, or no member's configuration file defines the setting yet.
-	case want.Address.IsValid() && (isOurs && *stored != want || !m.isFromConfigFile(stored)):
+	case isConfigured && isOurs && *stored != want, // this node's value has changed
+		isConfigured && !m.isFromConfigFile(stored): // no member's file defines the setting yet
 		err = m.settings.Set(ctx, settingName, want)
 	}
 	if err != nil { // this also happens while any node runs an older version
@@ -172,38 +174,50 @@ func (m *Manager) sampleNode(n Node) {
 	if !m.Setting().Address.IsValid() {
 		return
 	}
-	address := func(listener string) (a netip.AddrPort) {
-		l := n.Listeners[listener]
-		if listener == "https" && n.HTTPS != nil {
-			l = n.HTTPS()
-		}
-		if l != nil {
-			a = l.Addr().(*net.TCPAddr).AddrPort()
-		}
-		return a
-	}
-	isBoundToOneAddress := func(listener string) bool { return !listen.HostOf(n.Listeners[listener].Addr()).IsUnspecified() }
 	nodeStatus := m.agent.Node().Status()
 	sample := nodeSample{activity: Activity{
 		Healthy: !m.agent.RefusesEncoders() && nodeStatus.Err == nil && !nodeStatus.Stalled && !nodeStatus.DiskFull,
 		Viewers: n.Audience.Total(time.Now()) > 0,
-		Ports:   fmt.Sprint(address("http").Port(), address("https").Port(), address("rtmp").Port()),
+		Ports:   fmt.Sprint(n.port("http"), n.port("https"), n.port("rtmp")),
+		Streams: n.connectedSources(),
 	}}
-	for _, l := range n.Lives.Running() {
-		if n.Lives.HasSource(l.ID) && !slices.Contains(n.LocalSources, l.Protocol) {
-			sample.activity.Streams++
-		}
-	}
 	switch {
 	case nodeStatus.Removed || m.agent.Rejected():
 		sample.problem.Code = Removed
 	case !m.agent.Carries(): // the node carries no media
 		sample.problem.Code = Witness
 	// A listener that is bound to one address would not accept connections to the floating IP.
-	case isBoundToOneAddress("http") || isBoundToOneAddress("rtmp"):
+	case n.isBoundToOneAddress("http") || n.isBoundToOneAddress("rtmp"):
 		sample.problem.Code = Listener
 	}
 	m.sample.Store(&sample)
+}
+
+// port returns the port of the named listener, or 0 if that listener is off.
+func (n Node) port(listener string) uint16 {
+	l := n.Listeners[listener]
+	if listener == "https" && n.HTTPS != nil {
+		l = n.HTTPS()
+	}
+	if l == nil {
+		return 0
+	}
+	return l.Addr().(*net.TCPAddr).AddrPort().Port()
+}
+
+func (n Node) isBoundToOneAddress(listener string) bool {
+	return !listen.HostOf(n.Listeners[listener].Addr()).IsUnspecified()
+}
+
+// connectedSources counts the running streams whose source has connected to this node.
+func (n Node) connectedSources() int {
+	count := 0
+	for _, l := range n.Lives.Running() {
+		if n.Lives.HasSource(l.ID) && !slices.Contains(n.LocalSources, l.Protocol) {
+			count++
+		}
+	}
+	return count
 }
 
 // Held returns the floating IP if a reachable node holds it, and the zero Addr otherwise. The

@@ -63,19 +63,34 @@ func probe(iface *net.Interface, addr netip.Addr) error {
 		if err := c.solicit(); err != nil {
 			return fmt.Errorf("probe for %s: %w", addr, err)
 		}
-		// Read answers until an error occurs. The expected error is the deadline: no one answered.
-		for err = c.SetReadDeadline(time.Now().Add(probeTimeout)); err == nil; {
-			var mac net.HardwareAddr
-			mac, err = c.owner()
-			if mac != nil && !slices.ContainsFunc(ownInterfaces, func(i net.Interface) bool { return bytes.Equal(i.HardwareAddr, mac) }) {
-				return Problem{InUse, mac.String()}
-			}
+		mac, err := awaitOtherOwner(c, ownInterfaces)
+		if err == nil {
+			return Problem{InUse, mac.String()}
 		}
+		// The expected error is the deadline: no one answered.
 		if !errors.Is(err, os.ErrDeadlineExceeded) {
 			return fmt.Errorf("probe for %s: %w", addr, err)
 		}
 	}
 	return nil
+}
+
+// awaitOtherOwner waits up to probeTimeout for another machine to claim the address, and returns its
+// MAC address.
+func awaitOtherOwner(c neighborConn, ownInterfaces []net.Interface) (net.HardwareAddr, error) {
+	if err := c.SetReadDeadline(time.Now().Add(probeTimeout)); err != nil {
+		return nil, err
+	}
+	for {
+		mac, err := c.owner()
+		if err != nil {
+			return nil, err
+		}
+		isOwn := slices.ContainsFunc(ownInterfaces, func(i net.Interface) bool { return bytes.Equal(i.HardwareAddr, mac) })
+		if mac != nil && !isOwn {
+			return mac, nil
+		}
+	}
 }
 
 // announce makes the neighbors on iface update their ARP or NDP caches for addr.

@@ -233,14 +233,7 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 	if err != nil && isStorageError(err) {
 		return Result{}, fmt.Errorf("apply entry %d, %s: %w", e.index, e.command.Kind(), err)
 	}
-
-	refusal, isRefusal := errors.AsType[*state.Refusal](err)
-	if err != nil && !isRefusal && isConstraint(err) {
-		refusal, isRefusal = &state.Refusal{
-			Code: "constraint",
-			Text: "This change conflicts with existing data. Reload the page and try again.",
-		}, true
-	}
+	refusal, isRefusal := refusalFor(err)
 	if err == nil {
 		next.rowSum, next.time = b.w.rowSum, tx.Now().UnixMilli()
 	} else {
@@ -249,7 +242,8 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 		}
 		// Undo the command's effects in memory too. The index and the clock still advance.
 		next.rowSum = b.rowSum
-		b.w.rowSum, b.w.layout, b.w.err, b.versions = b.rowSum, layout, nil, versions
+		b.w.rowSum, b.w.err = b.rowSum, nil
+		b.w.layout, b.versions = layout, versions
 	}
 	if _, err := b.tx.Exec(`RELEASE command`); err != nil {
 		return Result{}, fmt.Errorf("release savepoint of entry %d: %w", e.index, err)
@@ -265,6 +259,21 @@ func (b *batch) applyEntry(e entry) (Result, error) {
 		b.stopErr = fmt.Errorf("log entry %d (%s): %w", e.index, e.command.Kind(), err)
 		return Result{}, nil
 	}
+}
+
+// refusalFor returns the refusal that a command's error stands for, if any. A violated SQL constraint
+// counts as a refusal too.
+func refusalFor(err error) (*state.Refusal, bool) {
+	if refusal, ok := errors.AsType[*state.Refusal](err); ok {
+		return refusal, true
+	}
+	if err != nil && isConstraint(err) {
+		return &state.Refusal{
+			Code: "constraint",
+			Text: "This change conflicts with existing data. Reload the page and try again.",
+		}, true
+	}
+	return nil, false
 }
 
 // execute runs a command and converts a panic to an error.

@@ -178,7 +178,11 @@ func verifyContents(ctx context.Context, q state.Querier, path string, reg *stat
 	if err != nil {
 		return wrapDBError(path, "inspect database", err)
 	}
-	supported := reg.Versions()
+	return checkVersionsSupported(path, versions, reg.Versions())
+}
+
+// checkVersionsSupported returns ErrTooNew if a database uses versions that this program lacks.
+func checkVersionsSupported(path string, versions, supported state.Versions) error {
 	if supported.Covers(versions) {
 		return nil
 	}

@@ -26,25 +26,14 @@ func inspectWAL(wal io.Reader) (damaged, hasGap bool) {
 	if _, err := io.ReadFull(r, header); err != nil {
 		return damage.IsUnreadable(err), false
 	}
-	var order binary.ByteOrder = binary.LittleEndian
-	if header[3]&1 == 1 {
-		order = be
-	}
-	// The checksum is cumulative over the header and all frames. Each call of matches adds the
-	// given bytes to it, and reports whether it then equals the stored checksum.
-	var s0, s1 uint32
-	matches := func(stored []byte, parts ...[]byte) bool {
-		for _, b := range parts {
-			for ; len(b) >= 8; b = b[8:] {
-				s0 += order.Uint32(b) + s1
-				s1 += order.Uint32(b[4:]) + s0
-			}
-		}
-		return s0 == be.Uint32(stored) && s1 == be.Uint32(stored[4:])
+	sum := walChecksum{order: binary.LittleEndian}
+	if header[3]&1 == 1 { // the lowest bit of the magic number
+		sum.order = be
 	}
 	// Header offsets: 0 magic, 8 page size, 16 salt, 24 checksum.
 	pageSize := be.Uint32(header[8:])
-	if be.Uint32(header)&^1 != walMagic || pageSize > maxPageSize || !matches(header[24:], header[:24]) {
+	sum.add(header[:24])
+	if be.Uint32(header)&^1 != walMagic || pageSize > maxPageSize || !sum.matches(header[24:]) {
 		// SQLite syncs the header before it writes any frame. An invalid header is therefore damage
 		// if data follows it, and otherwise only an interrupted write.
 		_, err := r.Peek(1)
@@ -52,15 +41,40 @@ func inspectWAL(wal io.Reader) (damaged, hasGap bool) {
 	}
 	// Frame offsets: 4 database size (nonzero only in a commit), 8 salt, 16 checksum, 24 page.
 	frame := make([]byte, walFrameHeaderSize+pageSize)
-	for valid := true; ; {
+	pastInvalidFrame := false
+	for {
 		if _, err := io.ReadFull(r, frame); err != nil {
 			return damage.IsUnreadable(err), false
 		}
 		// Frames with another salt are left over from before the last checkpoint.
-		isCurrent, isCommit := bytes.Equal(frame[8:16], header[16:24]), be.Uint32(frame[4:]) != 0
-		if !valid && isCurrent && isCommit {
-			return false, true
+		isCurrent := bytes.Equal(frame[8:16], header[16:24])
+		isCommit := be.Uint32(frame[4:]) != 0
+		if pastInvalidFrame {
+			if isCurrent && isCommit {
+				return false, true
+			}
+			continue
 		}
-		valid = valid && isCurrent && matches(frame[16:], frame[:8], frame[walFrameHeaderSize:])
+		sum.add(frame[:8])
+		sum.add(frame[walFrameHeaderSize:])
+		pastInvalidFrame = !isCurrent || !sum.matches(frame[16:])
 	}
+}
+
+// walChecksum is the WAL's checksum, which is cumulative over the header and all frames.
+type walChecksum struct {
+	order  binary.ByteOrder // of the input words
+	s0, s1 uint32
+}
+
+func (c *walChecksum) add(b []byte) {
+	for ; len(b) >= 8; b = b[8:] {
+		c.s0 += c.order.Uint32(b) + c.s1
+		c.s1 += c.order.Uint32(b[4:]) + c.s0
+	}
+}
+
+// matches compares the checksum with a stored one, which is always big endian.
+func (c *walChecksum) matches(stored []byte) bool {
+	return c.s0 == binary.BigEndian.Uint32(stored) && c.s1 == binary.BigEndian.Uint32(stored[4:])
 }

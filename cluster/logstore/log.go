@@ -65,7 +65,9 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 	s.writeMu.Lock()
 	defer s.writeMu.Unlock()
 	first, previousLast := logs[0].Index, s.last.Load()
-	if first == 0 || previousLast != 0 && first != previousLast+1 {
+	isEmpty := previousLast == 0
+	continuesLog := isEmpty || first == previousLast+1
+	if first == 0 || !continuesLog {
 		return fmt.Errorf("%w: entry %d should follow entry %d", ErrGap, first, previousLast)
 	}
 	size := 0
@@ -77,29 +79,33 @@ func (s *Store) StoreLogs(logs []*raft.Log) error {
 		size += entryHeaderSize + elementSize + 8 + len(l.Extensions) + len(l.Data)
 	}
 	last := logs[len(logs)-1].Index
-	if err := s.write(size, func(tx *bbolt.Tx) error {
-		b := tx.Bucket(logBucket)
-		b.FillPercent = 1 // entries are only appended
-		if err := s.dropAfter(b, previousLast); err != nil {
-			return err
-		}
-		for _, l := range logs {
-			if err := b.Put(entryKey(l.Index), encodeEntry(l)); err != nil {
-				return fmt.Errorf("store entry %d: %w", l.Index, err)
-			}
-		}
-		for _, l := range slices.Backward(logs) {
-			if l.Type == raft.LogCommand {
-				// Record the last command's index, from which Salvage can tell whether any were lost.
-				return recordLastCommand(tx, l.Index)
-			}
-		}
-		return nil
-	}); err != nil {
+	err := s.write(size, func(tx *bbolt.Tx) error { return s.appendEntries(tx, previousLast, logs) })
+	if err != nil {
 		return err
 	}
 	s.first.CompareAndSwap(0, first) // changes only if the log was empty
 	s.last.Store(last)
+	return nil
+}
+
+// appendEntries stores entries after the index previousLast.
+func (s *Store) appendEntries(tx *bbolt.Tx, previousLast uint64, logs []*raft.Log) error {
+	b := tx.Bucket(logBucket)
+	b.FillPercent = 1 // entries are only appended
+	if err := s.dropAfter(b, previousLast); err != nil {
+		return err
+	}
+	for _, l := range logs {
+		if err := b.Put(entryKey(l.Index), encodeEntry(l)); err != nil {
+			return fmt.Errorf("store entry %d: %w", l.Index, err)
+		}
+	}
+	for _, l := range slices.Backward(logs) {
+		if l.Type == raft.LogCommand {
+			// Record the last command's index, from which Salvage can tell whether any were lost.
+			return recordLastCommand(tx, l.Index)
+		}
+	}
 	return nil
 }
 

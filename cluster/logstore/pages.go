@@ -172,37 +172,59 @@ func parseElements(b []byte) (kind uint16, elements []element, err error) {
 	}
 	elements = make([]element, count)
 	for i := range elements {
-		var e element
 		headerOffset := pageHeaderSize + i*elementSize
-		var dataOffset, keySize, valueSize uint64
-		// A branch element holds its data offset, key size and child page. A leaf element holds its
-		// flags, data offset, key size and value size. The offset is relative to the element, and the
-		// data must start where the previous element's data ended.
-		if kind == branchPage {
-			dataOffset = uint64(le.Uint32(b[headerOffset:]))
-			keySize = uint64(le.Uint32(b[headerOffset+4:]))
-			e.page = le.Uint64(b[headerOffset+8:])
-		} else {
-			flags := le.Uint32(b[headerOffset:])
-			if flags > bucketElementFlag {
-				return 0, nil, fmt.Errorf("invalid element flags %#x", flags)
-			}
-			e.isBucket = flags == bucketElementFlag
-			dataOffset = uint64(le.Uint32(b[headerOffset+4:]))
-			keySize = uint64(le.Uint32(b[headerOffset+8:]))
-			valueSize = uint64(le.Uint32(b[headerOffset+12:]))
+		h, err := parseElementHeader(kind, b[headerOffset:])
+		if err != nil {
+			return 0, nil, err
 		}
-		if uint64(headerOffset)+dataOffset != uint64(end) || keySize+valueSize > uint64(len(b)-end) {
+		// The data must start where the previous element's data ended.
+		isContiguous := uint64(headerOffset)+h.dataOffset == uint64(end)
+		fitsInPage := h.keySize+h.valueSize <= uint64(len(b)-end)
+		if !isContiguous || !fitsInPage {
 			return 0, nil, fmt.Errorf("element %d has an invalid offset or length", i)
 		}
-		e.key, e.value = b[end:end+int(keySize)], b[end+int(keySize):end+int(keySize+valueSize)]
-		end += int(keySize + valueSize)
-		if len(e.key) == 0 || i > 0 && string(elements[i-1].key) >= string(e.key) {
+		keyEnd := end + int(h.keySize)
+		valueEnd := keyEnd + int(h.valueSize)
+		e := element{isBucket: h.isBucket, page: h.childPage, key: b[end:keyEnd], value: b[keyEnd:valueEnd]}
+		isAscending := i == 0 || string(elements[i-1].key) < string(e.key)
+		if len(e.key) == 0 || !isAscending {
 			return 0, nil, fmt.Errorf("keys are out of order")
 		}
 		elements[i] = e
+		end = valueEnd
 	}
 	return kind, elements, nil
+}
+
+// elementHeader is the fixed-size part of an element. The headers of a page precede all of its data.
+type elementHeader struct {
+	dataOffset uint64 // relative to the header
+	keySize    uint64
+	childPage  uint64 // only in a branch page
+	valueSize  uint64 // only in a leaf page
+	isBucket   bool   // only in a leaf page
+}
+
+// parseElementHeader decodes the header at the start of b, which is part of a page of the given kind.
+func parseElementHeader(kind uint16, b []byte) (elementHeader, error) {
+	le := binary.LittleEndian
+	if kind == branchPage {
+		return elementHeader{
+			dataOffset: uint64(le.Uint32(b)),
+			keySize:    uint64(le.Uint32(b[4:])),
+			childPage:  le.Uint64(b[8:]),
+		}, nil
+	}
+	flags := le.Uint32(b)
+	if flags > bucketElementFlag {
+		return elementHeader{}, fmt.Errorf("invalid element flags %#x", flags)
+	}
+	return elementHeader{
+		isBucket:   flags == bucketElementFlag,
+		dataOffset: uint64(le.Uint32(b[4:])),
+		keySize:    uint64(le.Uint32(b[8:])),
+		valueSize:  uint64(le.Uint32(b[12:])),
+	}, nil
 }
 
 // walk visits the leaf elements under a page in ascending order. Every key must be in the range
@@ -223,7 +245,9 @@ func (t *pageTree) walk(id uint64, low, high []byte, depth int, visit func(eleme
 	if n == 0 { // bbolt stores an empty bucket inline
 		return fmt.Errorf("page %d is empty", id)
 	}
-	if string(elements[0].key) < string(low) || high != nil && string(elements[n-1].key) >= string(high) {
+	startsTooLow := string(elements[0].key) < string(low)
+	endsTooHigh := high != nil && string(elements[n-1].key) >= string(high)
+	if startsTooLow || endsTooHigh {
 		return fmt.Errorf("page %d: keys are outside the parent's range", id)
 	}
 	for i, e := range elements {

@@ -62,34 +62,9 @@ func salvage(r io.ReaderAt, size int64, applied uint64) Salvaged {
 		byIndex:  map[uint64]*raft.Log{},
 		applied:  applied,
 	}
-	pages := pageTree{r: r, meta: meta{pageCount: uint64(size / pageSize)}, used: make([]bool, size/pageSize)}
-	for id := uint64(2); id < pages.meta.pageCount; id++ { // pages 0 and 1 are the meta pages
-		// readPage rejects a page that it has seen before. Forget those pages, because the overflow
-		// pages of a free page may have been reused, and must then be read again on their own.
-		clear(pages.used)
-		if b, err := pages.readPage(id); err == nil {
-			const isInlineBucket = false
-			s.scanLeaf(b, isInlineBucket)
-		}
-	}
-	var term uint64
-	for _, index := range slices.Sorted(maps.Keys(s.byIndex)) {
-		// Terms never decrease within a log. An entry with a lower term than its predecessor must
-		// therefore be a deleted entry from a free page, and is skipped.
-		if l := s.byIndex[index]; l.Term >= term {
-			s.Entries, term = append(s.Entries, l), l.Term
-			if l.Type == raft.LogCommand {
-				s.LastCommand = index
-			}
-		}
-	}
-	// Free pages hold outdated values of lastCommandKey, so use the highest.
-	var recorded uint64
-	for _, v := range s.Values[string(lastCommandKey)] {
-		if index, err := entryIndex(v); err == nil {
-			recorded = max(recorded, index)
-		}
-	}
+	s.scanPages(r, size)
+	s.orderEntries()
+	recorded := s.recordedLastCommand()
 	// The tail is known if the current root page identifies the last command, or if every page that
 	// holds entries is intact.
 	if t, err := openTree(r, size); err == nil {
@@ -110,6 +85,50 @@ type scanner struct {
 	Salvaged
 	byIndex map[uint64]*raft.Log
 	applied uint64
+}
+
+// scanPages scans every readable page of the file.
+func (s *scanner) scanPages(r io.ReaderAt, size int64) {
+	pages := pageTree{r: r, meta: meta{pageCount: uint64(size / pageSize)}, used: make([]bool, size/pageSize)}
+	for id := uint64(2); id < pages.meta.pageCount; id++ { // pages 0 and 1 are the meta pages
+		// readPage rejects a page that it has seen before. Forget those pages, because the overflow
+		// pages of a free page may have been reused, and must then be read again on their own.
+		clear(pages.used)
+		if b, err := pages.readPage(id); err == nil {
+			const isInlineBucket = false
+			s.scanLeaf(b, isInlineBucket)
+		}
+	}
+}
+
+// orderEntries sets Entries and LastCommand from the entries that the scan has found.
+func (s *scanner) orderEntries() {
+	var term uint64
+	for _, index := range slices.Sorted(maps.Keys(s.byIndex)) {
+		l := s.byIndex[index]
+		// Terms never decrease within a log. An entry with a lower term than its predecessor must
+		// therefore be a deleted entry from a free page, and is skipped.
+		if l.Term < term {
+			continue
+		}
+		term = l.Term
+		s.Entries = append(s.Entries, l)
+		if l.Type == raft.LogCommand {
+			s.LastCommand = index
+		}
+	}
+}
+
+// recordedLastCommand returns the value of lastCommandKey, or 0. Free pages hold outdated values, so
+// it returns the highest.
+func (s *scanner) recordedLastCommand() uint64 {
+	var recorded uint64
+	for _, v := range s.Values[string(lastCommandKey)] {
+		if index, err := entryIndex(v); err == nil {
+			recorded = max(recorded, index)
+		}
+	}
+	return recorded
 }
 
 // scanLeaf collects the intact elements of a page or an inline bucket.

@@ -217,22 +217,8 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 	return s.catchPanic(func() error {
 		committing := false
 		err := s.db.Update(func(tx *bbolt.Tx) error {
-			// The margin is a rough allowance for partly filled pages and for the pages that bbolt copies.
-			sizeWithMargin := tx.Size() + 2*int64(size) + allocationStep/4
-			// A change that adds nothing can usually reuse pages, so it is attempted even on a full
-			// disk.
-			if err := s.allocate(sizeWithMargin); err != nil && (size > 0 || !IsFull(err)) {
-				return fmt.Errorf("allocate space for raft log: %w", err)
-			}
-			// The file stores the index of the last command, from which Salvage can tell after damage
-			// whether commands were lost. Mark that index as still valid in this transaction.
-			if err := renewRecord(tx); err != nil {
+			if err := s.prepareWrite(tx, size); err != nil {
 				return err
-			}
-			for key, value := range s.staged {
-				if err := put(tx, []byte(key), value); err != nil {
-					return err
-				}
 			}
 			err := f(tx)
 			committing = err == nil
@@ -253,6 +239,28 @@ func (s *Store) write(size int, f func(*bbolt.Tx) error) error {
 			return s.fail(fmt.Errorf("cannot persist the raft log: write %s: %w. Check the disk, then restart the node", s.path, err))
 		}
 	})
+}
+
+// prepareWrite does what every write begins with. It allocates space for about size bytes, renews the
+// index of the last command, and stores the staged values.
+func (s *Store) prepareWrite(tx *bbolt.Tx, size int) error {
+	// The margin is a rough allowance for partly filled pages and for the pages that bbolt copies.
+	sizeWithMargin := tx.Size() + 2*int64(size) + allocationStep/4
+	// A change that adds nothing can usually reuse pages, so it is attempted even on a full disk.
+	if err := s.allocate(sizeWithMargin); err != nil && (size > 0 || !IsFull(err)) {
+		return fmt.Errorf("allocate space for raft log: %w", err)
+	}
+	// The file stores the index of the last command, from which Salvage can tell after damage whether
+	// commands were lost. Mark that index as still valid in this transaction.
+	if err := renewRecord(tx); err != nil {
+		return err
+	}
+	for key, value := range s.staged {
+		if err := put(tx, []byte(key), value); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // allocate preallocates the file up to at least size bytes.

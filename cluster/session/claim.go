@@ -52,22 +52,7 @@ func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.
 	// terms.Last, if set, is the epoch that the caller expects to be the current one. The shortcut for
 	// a single node does not check it, so such a claim takes the general path below.
 	if s.Alone() && terms.Last == nil {
-		c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
-		s.mu.Lock()
-		if h := s.held[live]; h != nil { // this process has claimed the stream before
-			// A cursor needs no stream ID, because the command has one.
-			cursor := newMark("", h.epoch.N, h.position)
-			// A provisional epoch (P > 0) may have used sequence numbers above the reservation. Its
-			// position is included but is not marked as exact, because other nodes may have
-			// advanced further.
-			c.Cursor, c.Exact = &cursor, h.epoch.P == 0
-		}
-		s.mu.Unlock()
-		epoch, pos, err := s.propose(ctx, c)
-		if errors.Is(err, state.ErrUnknownOutcome) {
-			s.rememberNonce(live, nonce)
-		}
-		return epoch, pos, err
+		return s.claimAlone(ctx, live, nonce)
 	}
 	for attempt := 1; ; attempt++ {
 		c, omitted, err := s.prepareClaim(ctx, live, terms)
@@ -87,6 +72,26 @@ func (s *Store) ClaimIf(ctx context.Context, live media.LiveID, terms broadcast.
 		}
 		return epoch, pos, err
 	}
+}
+
+// claimAlone claims a stream on a single node, which has no peers to ask for the position.
+func (s *Store) claimAlone(ctx context.Context, live media.LiveID, nonce string) (media.Epoch, media.Position, error) {
+	c := claimCommand{Live: live, Node: s.self, Nonce: nonce, Spare: reservationSize}
+	s.mu.Lock()
+	if h := s.held[live]; h != nil { // this process has claimed the stream before
+		// A cursor needs no stream ID, because the command has one.
+		cursor := newMark("", h.epoch.N, h.position)
+		// A provisional epoch (P > 0) may have used sequence numbers above the reservation. Its
+		// position is included but is not marked as exact, because other nodes may have advanced
+		// further.
+		c.Cursor, c.Exact = &cursor, h.epoch.P == 0
+	}
+	s.mu.Unlock()
+	epoch, pos, err := s.propose(ctx, c)
+	if errors.Is(err, state.ErrUnknownOutcome) {
+		s.rememberNonce(live, nonce)
+	}
+	return epoch, pos, err
 }
 
 // NextSegment returns the media sequence number at which a claim would now continue a stream that
@@ -204,15 +209,18 @@ func (s *Store) proposeClaim(ctx context.Context, c claimCommand) (media.Epoch, 
 	defer cancel()
 	for {
 		epoch, pos, err := s.propose(ctx, c)
-		if !errors.Is(err, state.ErrUnknownOutcome) || ctx.Err() != nil {
-			// If ctx ended before the proposal started, err is a plain context error. Mark it as
-			// ErrUnavailable, which tells the caller that the claim was definitely not committed.
-			if err != nil && ctx.Err() != nil && !errors.Is(err, state.ErrUnavailable) && !errors.Is(err, state.ErrUnknownOutcome) {
-				err = fmt.Errorf("%w: %w", state.ErrUnavailable, err) // the proposal never started
-			}
-			return epoch, pos, err
+		isUnknown := errors.Is(err, state.ErrUnknownOutcome)
+		if isUnknown && ctx.Err() == nil {
+			_ = retry.Sleep(ctx, 50*time.Millisecond)
+			continue
 		}
-		_ = retry.Sleep(ctx, 50*time.Millisecond)
+		// If ctx ended before the proposal started, err is a plain context error. Mark it as
+		// ErrUnavailable, which tells the caller that the claim was definitely not committed.
+		isUnclassified := err != nil && !isUnknown && !errors.Is(err, state.ErrUnavailable)
+		if isUnclassified && ctx.Err() != nil {
+			err = fmt.Errorf("%w: %w", state.ErrUnavailable, err)
+		}
+		return epoch, pos, err
 	}
 }
 

@@ -89,9 +89,10 @@ func (s *Store) adoptLateClaim(live media.LiveID, row *claimRow) (media.Epoch, m
 	defer s.mu.Unlock()
 	held := s.held[live]
 	epoch := media.Epoch{N: row.Epoch}
-	// Continue only if this node has a claim with an unknown outcome (it has a nonce), the row shows
-	// that very claim, and the node does not use that epoch or a later one already.
-	if held == nil || held.nonce == "" || held.nonce != row.nonce || held.epoch.Compare(epoch) >= 0 {
+	// A claim with an unknown outcome has left its nonce in held.
+	rowShowsOwnClaim := held != nil && held.nonce != "" && held.nonce == row.nonce
+	// There is nothing to adopt either if the node already uses that epoch or a later one.
+	if !rowShowsOwnClaim || held.epoch.Compare(epoch) >= 0 {
 		return media.Epoch{}, media.Position{}, false
 	}
 	// row.Segment is the end of the claim's reservation. The stream continues where the epoch

@@ -8,8 +8,6 @@ import (
 	"net/netip"
 	"time"
 
-	"github.com/quic-go/quic-go"
-
 	"shoal/internal/network/carrier"
 	"shoal/internal/network/listen"
 	"shoal/internal/sys/retry"
@@ -35,16 +33,20 @@ func (p *peer) dial(ctx context.Context, k linkKind, targets []string) (*link, e
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	results := make(chan dialResult, len(addrs))
+	dialAfter := func(delay time.Duration, addr net.Addr) (*link, error) {
+		if err := retry.Sleep(ctx, delay); err != nil {
+			return nil, err
+		}
+		conn, err := p.t.quic.Dial(ctx, addr, conf, p.t.dialConfig)
+		if err != nil {
+			return nil, err
+		}
+		return p.establishLink(ctx, carrier.QUIC(conn), k)
+	}
 	for i, addr := range addrs {
 		p.t.wg.Go(func() {
-			var result dialResult
-			if result.err = retry.Sleep(ctx, time.Duration(i)*dialStagger); result.err == nil {
-				var conn *quic.Conn
-				if conn, result.err = p.t.quic.Dial(ctx, addr, conf, p.t.dialConfig); result.err == nil {
-					result.link, result.err = p.establishLink(ctx, carrier.QUIC(conn), k)
-				}
-			}
-			results <- result
+			l, err := dialAfter(time.Duration(i)*dialStagger, addr)
+			results <- dialResult{link: l, err: err}
 		})
 	}
 	var winner *link

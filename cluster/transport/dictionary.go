@@ -59,31 +59,44 @@ func newDictionary(a, b string) *dictionary {
 func (d *dictionary) append(dst, p []byte) []byte {
 	// A long message is only escaped, without a search for words.
 	if len(p) > maxDictionaryMessage {
-		for {
-			i := bytes.IndexByte(p, escapeByte)
-			if i < 0 {
-				return append(dst, p...)
-			}
-			dst = append(append(dst, p[:i+1]...), 0)
-			p = p[i+1:]
-		}
+		return appendEscaped(dst, p)
 	}
-next:
-	for i := 0; i < len(p); {
-		for _, index := range d.byFirstByte[p[i]] {
-			if word := d.words[index]; bytes.HasPrefix(p[i:], word) {
-				dst = append(dst, escapeByte, index+1)
-				i += len(word)
-				continue next
-			}
+	for len(p) > 0 {
+		if index, ok := d.longestWordAt(p); ok {
+			dst = append(dst, escapeByte, index+1)
+			p = p[len(d.words[index]):]
+			continue
 		}
-		dst = append(dst, p[i])
-		if p[i] == escapeByte {
+		dst = append(dst, p[0])
+		if p[0] == escapeByte {
 			dst = append(dst, 0)
 		}
-		i++
+		p = p[1:]
 	}
 	return dst
+}
+
+// longestWordAt returns the index of the longest word with which p starts. p must not be empty.
+func (d *dictionary) longestWordAt(p []byte) (index uint8, ok bool) {
+	for _, index := range d.byFirstByte[p[0]] {
+		if bytes.HasPrefix(p, d.words[index]) {
+			return index, true
+		}
+	}
+	return 0, false
+}
+
+// appendEscaped appends p to dst, with a 0 after each escapeByte.
+func appendEscaped(dst, p []byte) []byte {
+	for {
+		i := bytes.IndexByte(p, escapeByte)
+		if i < 0 {
+			return append(dst, p...)
+		}
+		dst = append(dst, p[:i+1]...)
+		dst = append(dst, 0)
+		p = p[i+1:]
+	}
 }
 
 // wordReader expands the codes in a stream. It is not safe for concurrent use.
@@ -105,15 +118,10 @@ func (r *wordReader) Read(b []byte) (int, error) {
 			r.pending = r.pending[k:]
 			n += k
 		case len(r.raw) == 0:
-			if n > 0 {
+			if n > 0 { // return what is ready, because reading more could block
 				return n, nil
 			}
-			k, err := r.src.Read(r.buf[:])
-			r.raw = r.buf[:k]
-			if k == 0 && err != nil {
-				if r.afterEscape {
-					err = unexpectedEOF(err)
-				}
+			if err := r.fill(); err != nil {
 				return 0, err
 			}
 		case r.afterEscape:
@@ -141,6 +149,19 @@ func (r *wordReader) Read(b []byte) (int, error) {
 		}
 	}
 	return n, nil
+}
+
+// fill reads more input into r.raw. It fails only if it got no bytes.
+func (r *wordReader) fill() error {
+	n, err := r.src.Read(r.buf[:])
+	r.raw = r.buf[:n]
+	if n > 0 {
+		return nil
+	}
+	if err != nil && r.afterEscape { // the stream ended in the middle of a code
+		return unexpectedEOF(err)
+	}
+	return err
 }
 
 // raftStream is a stream with dictionary compression.

@@ -218,8 +218,7 @@ func (l *link) readControl() error {
 // when packet loss limits the connection.
 func (l *link) sendHeartbeats() {
 	tick := retry.NewTicker(heartbeatInterval)
-	var sentVersion uint64
-	var monitor carrier.Monitor
+	var heartbeats heartbeatState
 	for {
 		if l.t.generation() != l.generation {
 			_ = l.conn.CloseWithError(codeBye, "") // reconnect with the new generation
@@ -229,20 +228,8 @@ func (l *link) sendHeartbeats() {
 		// Send heartbeats on the active link, and also on a TCP link that QUIC has replaced. That keeps
 		// the TCP link usable in case the QUIC link fails.
 		if l.peer.isActive(l) || carrier.IsTCP(l.conn) {
-			frame := []byte{frameHeartbeat}
-			soft := l.t.softState.Load()
-			if soft != nil && soft.version != sentVersion {
-				frame = appendSoftState(nil, soft.bytes)
-			}
-			if monitor.NeedsTCP(l.conn.ConnectionStats(), time.Now()) {
-				l.peer.markLossy()
-				frame = append(frame, frameLossy, 0) // 0 is the length of the frame's empty body
-			}
-			if _, err := l.control.Write(frame); err != nil {
+			if err := l.writeHeartbeat(&heartbeats); err != nil {
 				return // readControl fails too
-			}
-			if soft != nil {
-				sentVersion = soft.version
 			}
 		}
 		select {
@@ -251,6 +238,31 @@ func (l *link) sendHeartbeats() {
 			return
 		}
 	}
+}
+
+// heartbeatState is what sendHeartbeats remembers between heartbeats.
+type heartbeatState struct {
+	sentVersion uint64          // version of the soft state that the peer has
+	monitor     carrier.Monitor // detects packet loss
+}
+
+func (l *link) writeHeartbeat(h *heartbeatState) error {
+	frame := []byte{frameHeartbeat}
+	soft := l.t.softState.Load()
+	if soft != nil && soft.version != h.sentVersion {
+		frame = appendSoftState(nil, soft.bytes)
+	}
+	if h.monitor.NeedsTCP(l.conn.ConnectionStats(), time.Now()) {
+		l.peer.markLossy()
+		frame = append(frame, frameLossy, 0) // 0 is the length of the frame's empty body
+	}
+	if _, err := l.control.Write(frame); err != nil {
+		return err
+	}
+	if soft != nil {
+		h.sentVersion = soft.version
+	}
+	return nil
 }
 
 // acceptStreams accepts the peer's streams until the connection closes.

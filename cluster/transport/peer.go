@@ -97,7 +97,8 @@ func (p *peer) wakeDialers() {
 func (p *peer) setAddresses(addresses []string) (replaced bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if replaced = len(p.addresses) > 0 && !slices.Equal(p.addresses, addresses); replaced {
+	replaced = len(p.addresses) > 0 && !slices.Equal(p.addresses, addresses)
+	if replaced {
 		p.hints = nil
 	}
 	p.addresses = addresses
@@ -119,16 +120,7 @@ func (p *peer) add(l *link) bool {
 	}
 	var stale []*link
 	for _, other := range p.links {
-		if other.hello.instance != l.hello.instance {
-			stale = append(stale, other) // left over from before the peer restarted
-			continue
-		}
-		involvesTCP := carrier.IsTCP(l.conn) || carrier.IsTCP(other.conn)
-		endsOutage := l.kind == kindPeer && !p.alive
-		if endsOutage && involvesTCP && !carrier.ReceivedWithin(other.conn, deadAfter) {
-			// The new link ends an outage, and the other link is still silent, so close the other one.
-			// A TCP link would take seconds to retransmit, and cannot survive a change of address. A
-			// QUIC link is presumably dead if the new link had to use TCP.
+		if p.provesDead(l, other) {
 			stale = append(stale, other)
 		}
 	}
@@ -156,6 +148,20 @@ func (p *peer) add(l *link) bool {
 	return true
 }
 
+// provesDead reports whether the arrival of a new link shows that an older one is dead. The caller
+// must hold p.mu.
+func (p *peer) provesDead(added, older *link) bool {
+	if older.hello.instance != added.hello.instance {
+		return true // left over from before the peer restarted
+	}
+	// The older link is also dead if it is still silent when the new link ends an outage. A TCP link
+	// would take seconds to retransmit, and cannot survive a change of address. A QUIC link is
+	// presumably dead if the new link had to use TCP.
+	involvesTCP := carrier.IsTCP(added.conn) || carrier.IsTCP(older.conn)
+	endsOutage := added.kind == kindPeer && !p.alive
+	return endsOutage && involvesTCP && !carrier.ReceivedWithin(older.conn, deadAfter)
+}
+
 // drop unregisters a closed link and records why it closed.
 func (p *peer) drop(l *link, err error) {
 	stats := l.conn.ConnectionStats()
@@ -180,21 +186,15 @@ func (p *peer) drop(l *link, err error) {
 // selectLinks selects the active links and reports whether p.alive changed. The caller must hold
 // p.mu.
 func (p *peer) selectLinks(now time.Time) (changed bool) {
-	for k := range p.active {
-		var best *link
-		for _, l := range p.links {
-			isCandidate := l.kind == linkKind(k) && l.usable(now) && l.conn.Context().Err() == nil
-			if isCandidate && (best == nil || p.isBetterLink(l, best)) {
-				best = l
-			}
-		}
+	for k := range numLinkKinds {
+		best := p.bestLink(k, now)
 		if p.active[k] != best {
 			p.active[k] = best
 			close(p.activeChanged)
 			p.activeChanged = make(chan struct{})
 		}
 		for _, l := range p.links {
-			if l.kind == linkKind(k) {
+			if l.kind == k {
 				l.setRetired(best != nil && best != l, now)
 			}
 		}
@@ -207,17 +207,31 @@ func (p *peer) selectLinks(now time.Time) (changed bool) {
 	return true
 }
 
+// bestLink returns the best usable link of kind k, or nil. The caller must hold p.mu.
+func (p *peer) bestLink(k linkKind, now time.Time) *link {
+	var best *link
+	for _, l := range p.links {
+		isCandidate := l.kind == k && l.usable(now) && l.conn.Context().Err() == nil
+		if isCandidate && (best == nil || p.isBetterLink(l, best)) {
+			best = l
+		}
+	}
+	return best
+}
+
 // isBetterLink reports whether the newer link a is preferable to b. The newer link wins, unless the
 // two links connect the same process in opposite directions. In that case the preferred direction
 // wins, so that both sides choose the same link. QUIC wins over TCP in either direction.
 func (p *peer) isBetterLink(a, b *link) bool {
-	if a.hello.instance == b.hello.instance && carrier.IsTCP(a.conn) != carrier.IsTCP(b.conn) {
-		return carrier.IsTCP(b.conn)
-	}
-	if a.hello.instance != b.hello.instance || a.isDialer == b.isDialer {
+	switch {
+	case a.hello.instance != b.hello.instance: // the peer has restarted
 		return true
+	case carrier.IsTCP(a.conn) != carrier.IsTCP(b.conn):
+		return carrier.IsTCP(b.conn)
+	case a.isDialer != b.isDialer:
+		return p.preferred(a.isDialer)
 	}
-	return p.preferred(a.isDialer)
+	return true
 }
 
 // notifyLiveness logs and announces a change of p.alive. It does nothing if its argument is false.
@@ -246,7 +260,8 @@ func (p *peer) watch(ctx context.Context) {
 		now := time.Now()
 		p.mu.Lock()
 		changed := p.selectLinks(now)
-		idle, retryQUIC := p.reviewLanes(now), p.alive && p.needsQUIC(now)
+		idle := p.reviewLanes(now)
+		retryQUIC := p.alive && p.needsQUIC(now)
 		for _, l := range p.links {
 			if l.shouldClose(now) {
 				idle = append(idle, l)

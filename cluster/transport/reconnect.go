@@ -55,9 +55,10 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 	var connectedAt time.Time // when the last attempt succeeded
 	for ctx.Err() == nil {
 		targets := p.dialTargets(k)
+		justConnected := time.Since(connectedAt) < minStableDuration
 		// There is nothing to dial now, so sleep until that may have changed.
 		if targets == nil {
-			if time.Since(connectedAt) >= minStableDuration {
+			if !justConnected {
 				backoff.Reset()
 			}
 			select {
@@ -67,7 +68,7 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 			}
 			continue
 		}
-		if time.Since(connectedAt) < minStableDuration {
+		if justConnected {
 			// The last link closed at once, so back off.
 			connectedAt = time.Time{}
 			if !p.pause(ctx, k, jittered(), uninterruptible) {
@@ -87,13 +88,8 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 			}
 			continue
 		}
-		if k == kindPeer && ctx.Err() == nil {
-			p.recordDialFailure(err)
-		}
-		if k == kindLive && ctx.Err() == nil && p.usableLink(k) == nil {
-			warning.Do(func() {
-				p.t.opts.Log.Warn("failed to connect to the node's web port; live streams may stall", "node", p.id, "error", err)
-			})
+		if ctx.Err() == nil {
+			p.reportFailedDial(k, err, &warning)
 		}
 		if p.inOutage(k) {
 			backoff.Reset()
@@ -101,6 +97,19 @@ func (p *peer) keepConnected(ctx context.Context, k linkKind) {
 		if !p.pause(ctx, k, jittered(), interruptible) {
 			return
 		}
+	}
+}
+
+// reportFailedDial records a failure of the main connection, and warns if live streams are left
+// without a connection. Failures of other kinds are only retried.
+func (p *peer) reportFailedDial(k linkKind, err error, warning *rate.Sometimes) {
+	switch {
+	case k == kindPeer:
+		p.recordDialFailure(err)
+	case k == kindLive && p.usableLink(k) == nil:
+		warning.Do(func() {
+			p.t.opts.Log.Warn("failed to connect to the node's web port; live streams may stall", "node", p.id, "error", err)
+		})
 	}
 }
 

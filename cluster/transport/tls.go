@@ -29,32 +29,37 @@ func nodeID(cert *x509.Certificate) (string, error) {
 
 // serverTLS returns a configuration that dispatches on the ALPNs in the ClientHello.
 func (t *Transport) serverTLS() *tls.Config {
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13,
-		GetConfigForClient: func(h *tls.ClientHelloInfo) (*tls.Config, error) {
-			if p, ok := t.guestProtocol(h.SupportedProtos...); ok {
-				return p.config(h)
-			}
-			switch {
-			case slices.ContainsFunc(h.SupportedProtos, func(p string) bool { return strings.HasPrefix(p, "shoal-") }):
-				return t.clusterTLS(h)
-			case t.opts.Public != nil && t.opts.ServePublic != nil:
-				// Call Public's own GetConfigForClient here, because crypto/tls does not call it on
-				// a config that this callback returns.
-				if choose := t.opts.Public.GetConfigForClient; choose != nil {
-					chosen, err := choose(h)
-					if err != nil {
-						return chosen, err
-					}
-					if chosen != nil {
-						return chosen, nil
-					}
-				}
-				return t.opts.Public, nil
-			}
-			return nil, errors.New("no supported ALPN protocol offered")
-		},
+	return &tls.Config{MinVersion: tls.VersionTLS13, GetConfigForClient: t.tlsForClient}
+}
+
+// tlsForClient selects the configuration for the protocols that a client offers.
+func (t *Transport) tlsForClient(h *tls.ClientHelloInfo) (*tls.Config, error) {
+	if p, ok := t.guestProtocol(h.SupportedProtos...); ok {
+		return p.config(h)
 	}
+	isClusterALPN := func(alpn string) bool { return strings.HasPrefix(alpn, "shoal-") }
+	switch {
+	case slices.ContainsFunc(h.SupportedProtos, isClusterALPN):
+		return t.clusterTLS(h)
+	case t.opts.Public != nil && t.opts.ServePublic != nil:
+		return t.publicTLS(h)
+	}
+	return nil, errors.New("no supported ALPN protocol offered")
+}
+
+// publicTLS returns the configuration for a connection that Options.ServePublic will serve. It calls
+// Public's own GetConfigForClient, because crypto/tls does not call it on a configuration that
+// another GetConfigForClient has returned.
+func (t *Transport) publicTLS(h *tls.ClientHelloInfo) (*tls.Config, error) {
+	choose := t.opts.Public.GetConfigForClient
+	if choose == nil {
+		return t.opts.Public, nil
+	}
+	chosen, err := choose(h)
+	if err != nil {
+		return chosen, err
+	}
+	return cmp.Or(chosen, t.opts.Public), nil
 }
 
 // clusterTLS returns the server's configuration for one of the cluster's own protocols.

@@ -166,20 +166,8 @@ func (t *Transport) Run(ctx context.Context) error {
 // rejected, and disconnected peers are dialed at once. With no peers, the transport sends nothing.
 func (t *Transport) SetPeers(peers []Peer) {
 	t.mu.Lock()
-	wanted := make(map[string]Peer, len(peers))
-	t.memberAddrs = make(map[netip.Addr]bool)
-	for _, p := range peers {
-		if p.ID == t.opts.ID || p.ID == "" {
-			continue
-		}
-		p.Addresses = slices.Clone(p.Addresses[:min(len(p.Addresses), maxAddrs)])
-		wanted[p.ID] = p
-		for _, a := range p.Addresses {
-			if ap, err := netip.ParseAddrPort(a); err == nil {
-				t.memberAddrs[ap.Addr().Unmap().WithZone("")] = true
-			}
-		}
-	}
+	var wanted map[string]Peer
+	wanted, t.memberAddrs = indexPeers(peers, t.opts.ID)
 	var removed []*peer
 	var redial []*link
 	for id, p := range t.peers {
@@ -215,6 +203,26 @@ func (t *Transport) SetPeers(peers []Peer) {
 	if len(removed) > 0 {
 		t.notifyChange()
 	}
+}
+
+// indexPeers returns the peers other than self, each with at most maxAddrs addresses, and the set of
+// their IP addresses.
+func indexPeers(peers []Peer, self string) (byID map[string]Peer, ips map[netip.Addr]bool) {
+	byID = make(map[string]Peer, len(peers))
+	ips = make(map[netip.Addr]bool)
+	for _, p := range peers {
+		if p.ID == self || p.ID == "" {
+			continue
+		}
+		p.Addresses = slices.Clone(p.Addresses[:min(len(p.Addresses), maxAddrs)])
+		byID[p.ID] = p
+		for _, a := range p.Addresses {
+			if ap, err := netip.ParseAddrPort(a); err == nil {
+				ips[ap.Addr().Unmap().WithZone("")] = true
+			}
+		}
+	}
+	return byID, ips
 }
 
 // start starts a peer's goroutines. The caller must hold t.mu, and t.ctx must be set.
