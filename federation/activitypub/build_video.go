@@ -62,17 +62,7 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 	}
 	playable := input.HLS
 	if live := input.Live; live != nil {
-		v.IsLiveBroadcast = true
-		v.LiveSaveReplay = &live.SaveReplay
-		v.PermanentLive = &live.Permanent
-		v.LatencyMode = &live.Latency
-		if live.Rewind > 0 {
-			v.DVRWindow = Seconds(int64(live.Rewind / time.Second))
-		}
-		for _, t := range live.Schedules {
-			v.Schedules = append(v.Schedules, Schedule{toTime(t)})
-		}
-		v.State = live.state()
+		v.setLiveFields(live)
 		if v.State != StatePublished { // a stream that is waiting or has ended has nothing to play
 			playable = nil
 		}
@@ -102,6 +92,21 @@ func (b Builder) Video(input VideoFacts) (*Video, error) {
 		})
 	}
 	return v, nil
+}
+
+// setLiveFields makes v describe a live stream.
+func (v *Video) setLiveFields(live *LiveFacts) {
+	v.IsLiveBroadcast = true
+	v.LiveSaveReplay = &live.SaveReplay
+	v.PermanentLive = &live.Permanent
+	v.LatencyMode = &live.Latency
+	if live.Rewind > 0 {
+		v.DVRWindow = Seconds(int64(live.Rewind / time.Second))
+	}
+	for _, t := range live.Schedules {
+		v.Schedules = append(v.Schedules, Schedule{toTime(t)})
+	}
+	v.State = live.state()
 }
 
 // omitIfShort returns "" for a text so short that PeerTube would reject the whole object

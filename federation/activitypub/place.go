@@ -70,26 +70,30 @@ func (a Addresses) Place(u string) (Place, bool) {
 		return Place{Kind: SharedInboxPlace}, true
 	}
 	for _, candidate := range placePrefixes {
-		rest, ok := strings.CutPrefix(path, candidate.prefix)
-		if !ok {
-			continue
+		if rest, ok := strings.CutPrefix(path, candidate.prefix); ok {
+			return parsePlace(candidate.kind, rest)
 		}
-		parts := strings.Split(rest, "/")
-		if len(parts) > maxBelow+1 { // the first segment is the name
-			return Place{}, false
-		}
-		for _, part := range parts {
-			if !isPlainSegment(part) {
-				return Place{}, false
-			}
-		}
-		p := Place{Kind: candidate.kind, Name: parts[0]}
-		if len(parts) > 1 {
-			p.Below = parts[1:]
-		}
-		return p, true
 	}
 	return Place{}, false
+}
+
+// parsePlace parses the part of a path that follows the kind's prefix: the name, and any segments below
+// it.
+func parsePlace(kind Kind, path string) (Place, bool) {
+	parts := strings.Split(path, "/")
+	if len(parts) > maxBelow+1 { // the first segment is the name
+		return Place{}, false
+	}
+	for _, part := range parts {
+		if !isPlainSegment(part) {
+			return Place{}, false
+		}
+	}
+	p := Place{Kind: kind, Name: parts[0]}
+	if len(parts) > 1 {
+		p.Below = parts[1:]
+	}
+	return p, true
 }
 
 // isPlainSegment reports whether s is a literal path segment: not "." or "..", and made only of

@@ -41,13 +41,7 @@ func (r Rules) Activity(a *Activity) error {
 	case TypeDelete:
 		v.require(SameHost(a.Object.ID(), a.Actor), "object (host differs from the actor's)")
 	case TypeView:
-		// A View may have a counter. The counter is either a total number of viewers, which needs
-		// an expiry time, or a positive weight (see Activity.Together).
-		if counter := a.Result; counter != nil {
-			isTotal := counter.InteractionType == interactionWatch && counter.Count >= 0 && a.Expires != nil
-			isWeight := counter.InteractionType == interactionView && counter.Count > 0
-			v.require(counter.Type == typeCounter && (isTotal || isWeight), "result")
-		}
+		v.require(a.Result == nil || hasValidCounter(a), "result")
 	case TypeFlag:
 		v.require(len(a.Object.IDs) > 0, "object")
 		// The content may be empty, because Mastodon does not require a reason.
@@ -60,6 +54,15 @@ func (r Rules) Activity(a *Activity) error {
 		v.require(r.validURL(a.InReplyTo), "inReplyTo")
 	}
 	return v.err(a)
+}
+
+// hasValidCounter checks the counter of a View that has one. The counter is either a total number of
+// viewers, which needs an expiry time, or a positive weight (see Activity.Together).
+func hasValidCounter(view *Activity) bool {
+	counter := view.Result
+	isTotal := counter.InteractionType == interactionWatch && counter.Count >= 0 && view.Expires != nil
+	isWeight := counter.InteractionType == interactionView && counter.Count > 0
+	return counter.Type == typeCounter && (isTotal || isWeight)
 }
 
 // checkUndo validates an Undo. The undone activity must be embedded, because PeerTube reads its

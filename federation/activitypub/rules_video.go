@@ -66,9 +66,7 @@ func (r Rules) normalize(o *Video) {
 	}
 	o.SubtitleLanguage = slices.DeleteFunc(o.SubtitleLanguage, func(s Subtitle) bool { return s.ID == "" || !r.validOptionalURL(s.URL) })
 	o.SubtitleLanguage = o.SubtitleLanguage[:min(len(o.SubtitleLanguage), maxSubtitles)]
-	o.Preview = slices.DeleteFunc(o.Preview, func(s Storyboard) bool {
-		return !slices.Contains(s.Rel, relStoryboard) || len(s.URL) == 0 || !r.validURL(s.URL[0].Href) || !isDuration(s.URL[0].TileDuration)
-	})
+	o.Preview = slices.DeleteFunc(o.Preview, func(s Storyboard) bool { return !r.isUsableStoryboard(s) })
 	// MediaType is the format of the description. Any format other than HTML is read as Markdown.
 	if o.MediaType != MediaHTML {
 		o.MediaType = Markdown
@@ -87,6 +85,15 @@ func (r Rules) normalize(o *Video) {
 	if o.LatencyMode != nil && (*o.LatencyMode < LatencyDefault || *o.LatencyMode > LatencySmall) {
 		o.LatencyMode = nil
 	}
+}
+
+// isUsableStoryboard reports whether a preview is a storyboard whose first image has a valid URL and
+// tile duration.
+func (r Rules) isUsableStoryboard(s Storyboard) bool {
+	if !slices.Contains(s.Rel, relStoryboard) || len(s.URL) == 0 {
+		return false
+	}
+	return r.validURL(s.URL[0].Href) && isDuration(s.URL[0].TileDuration)
 }
 
 // validLink reports whether an entry of a video's "url" property is usable. PeerTube silently drops

@@ -28,24 +28,8 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 	cp.Well, s.recovered = s.recovered, nil
 	hasMore := false
 	for _, h := range s.hosts {
-		// An inbox is urgent if it has not yet been notified of a live stream that is running, and
-		// a host is urgent if any of its inboxes is. Urgent ones are retried sooner, so addFailure
-		// needs this flag to store the right time for the next attempt.
-		urgent := false
-		for _, in := range h.inboxes {
-			urgent = urgent || s.missesStream(in)
-		}
-		hasMore = cp.addFailure(h.name, &h.failure, urgent, now) || hasMore
-		for _, in := range h.inboxes {
-			hasMore = cp.addFailure(in.url, &in.failure, s.missesStream(in), now) || hasMore
-			switch {
-			case !in.dirty:
-			case len(cp.Seen) >= maxCheckpointEntries:
-				hasMore = true
-			default:
-				in.dirty = false
-				cp.Seen = append(cp.Seen, cursor{in.url, in.seen, in.caughtUpSeq})
-			}
+		if full := s.addHostProgress(&cp, h, now); full {
+			hasMore = true
 		}
 	}
 	// Nothing remains uncommitted, unless some progress did not fit into this checkpoint.
@@ -54,6 +38,39 @@ func (s *scheduler) takeCheckpoint(now time.Time) checkpoint {
 		s.dirtySince = now
 	}
 	return cp
+}
+
+// addHostProgress adds the dirty failure states and cursors of a host and its inboxes to cp. It returns
+// true if cp has no room for some of them. The caller must hold s.mu.
+func (s *scheduler) addHostProgress(cp *checkpoint, h *host, now time.Time) (full bool) {
+	// An inbox is urgent if it has not yet been notified of a live stream that is running, and a host
+	// is urgent if any of its inboxes is. Urgent ones are retried sooner, so addFailure needs this flag
+	// to store the right time for the next attempt.
+	hostIsUrgent := false
+	for _, in := range h.inboxes {
+		hostIsUrgent = hostIsUrgent || s.missesStream(in)
+	}
+	full = cp.addFailure(h.name, &h.failure, hostIsUrgent, now)
+	for _, in := range h.inboxes {
+		failuresFull := cp.addFailure(in.url, &in.failure, s.missesStream(in), now)
+		cursorsFull := cp.addCursor(in)
+		full = full || failuresFull || cursorsFull
+	}
+	return full
+}
+
+// addCursor adds an inbox's cursor to the checkpoint if it has changed. It returns true if the
+// checkpoint has no room for the cursor.
+func (cp *checkpoint) addCursor(in *inbox) (full bool) {
+	if !in.dirty {
+		return false
+	}
+	if len(cp.Seen) >= maxCheckpointEntries {
+		return true
+	}
+	in.dirty = false
+	cp.Seen = append(cp.Seen, cursor{in.url, in.seen, in.caughtUpSeq})
+	return false
 }
 
 // addFailure adds the failure state of a host or inbox to the checkpoint if that state has changed.

@@ -152,13 +152,18 @@ func (l *leader) poll(ctx context.Context) {
 	l.hasWork = waiting+failing > 0
 	l.metrics.waiting.Set(float64(waiting))
 	l.metrics.failing.Set(float64(failing))
-	// Warn once about an unset clock, and only if it is holding up a delivery.
-	// Sane reports whether the system clock is set.
-	if clockOK := l.o.Sane(); clockOK || waiting > 0 {
-		if !clockOK && !l.waitingForClock {
-			l.o.Log.Warn("federation delivery paused until the system clock is set")
-		}
-		l.waitingForClock = !clockOK
+	l.warnIfClockUnset(waiting)
+}
+
+// warnIfClockUnset warns once about an unset system clock, and only if deliveries are waiting.
+func (l *leader) warnIfClockUnset(waiting int) {
+	isClockSet := l.o.Sane()
+	switch {
+	case isClockSet:
+		l.waitingForClock = false
+	case waiting > 0 && !l.waitingForClock:
+		l.o.Log.Warn("federation delivery paused until the system clock is set")
+		l.waitingForClock = true
 	}
 }
 
@@ -185,17 +190,7 @@ func (l *leader) refresh(ctx context.Context) error {
 		if l.loaded {
 			return l.readRetries(ctx, q, now)
 		}
-		// This is the first poll of the term, so load the progress of the previous leader.
-		cursors, err := readCursors(ctx, q)
-		if err != nil {
-			return err
-		}
-		// MaxInt64 selects all failure records, whenever they are due.
-		failures, err := readFailures(ctx, q, math.MaxInt64)
-		if err == nil {
-			l.scheduler.load(cursors, direct, failures, now)
-		}
-		return err
+		return l.loadProgress(ctx, q, direct, now)
 	})
 	if err != nil {
 		return fmt.Errorf("read delivery state: %w", err)
@@ -211,7 +206,8 @@ func (l *leader) refresh(ctx context.Context) error {
 	// Listing the followers is expensive, so skip it if the last listing was too recent (see
 	// listingDutyDivisor). It is never skipped on the first poll, nor if there are new direct
 	// activities, because one of those may accept a new follower.
-	if l.loaded && len(direct) == 0 && start.Sub(l.listedAt) < listingDutyDivisor*l.listingDuration {
+	listedRecently := start.Sub(l.listedAt) < listingDutyDivisor*l.listingDuration
+	if l.loaded && len(direct) == 0 && listedRecently {
 		l.scheduler.setLogPosition(logEnd)
 		return nil // l.index is unchanged, so a later poll lists the audience
 	}
@@ -225,6 +221,21 @@ func (l *leader) refresh(ctx context.Context) error {
 		l.lastDirectID = direct[len(direct)-1].id
 	}
 	l.index, l.loaded = index, true
+	return nil
+}
+
+// loadProgress loads the previous leader's cursors and failures, on the first poll of a term.
+func (l *leader) loadProgress(ctx context.Context, q state.Querier, direct []directActivity, now time.Time) error {
+	cursors, err := readCursors(ctx, q)
+	if err != nil {
+		return err
+	}
+	// MaxInt64 selects all failure records, whenever they are due.
+	failures, err := readFailures(ctx, q, math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	l.scheduler.load(cursors, direct, failures, now)
 	return nil
 }
 

@@ -92,9 +92,7 @@ func (l *leader) offerKey(ctx context.Context, work *item, retired []catalog.Ret
 	}
 	for progress := work.rekeying; progress.offered < len(progress.actors); progress.offered++ {
 		for _, key := range keys {
-			r := l.sendActor(ctx, work, progress.actors[progress.offered], func(r *http.Request, body []byte, actor string) error {
-				return httpsig.Sign(r, body, activitypub.KeyID(actor), key, l.o.Now())
-			})
+			r := l.sendActor(ctx, work, progress.actors[progress.offered], l.signerFor(key))
 			if r.outcome != outcomeDone && r.outcome != outcomeRefused {
 				return r
 			}
@@ -103,6 +101,13 @@ func (l *leader) offerKey(ctx context.Context, work *item, retired []catalog.Ret
 	// Nothing has failed. This outcome only pauses the host, so that it can apply the Updates
 	// before confirmKey tests the new key.
 	return result{outcome: outcomeLocalError, minRetryDelay: keyUpdateDelay}
+}
+
+// signerFor returns a replacement for Options.Sign that signs with the given key.
+func (l *leader) signerFor(key *rsa.PrivateKey) signFunc {
+	return func(r *http.Request, body []byte, actor string) error {
+		return httpsig.Sign(r, body, activitypub.KeyID(actor), key, l.o.Now())
+	}
 }
 
 // confirmKey sends each actor's Update, signed with the new key, and removes the accepted actors
@@ -131,7 +136,11 @@ func (l *leader) confirmKey(ctx context.Context, work *item) (refusal result, do
 	// Try another round unless the limit is reached. A 401 or 403 rejects the key itself, and the
 	// limit is then maxKeyRejections. Any other refusal may have an unrelated cause, and gets the
 	// higher limit maxRefusals.
-	if progress.failedRounds < maxKeyRejections || !refusal.unauthorized && progress.failedRounds < maxRefusals {
+	maxRounds := maxRefusals
+	if refusal.unauthorized {
+		maxRounds = maxKeyRejections
+	}
+	if progress.failedRounds < maxRounds {
 		return refusal, false
 	}
 	l.o.Log.Warn("remote instance does not accept the new signing key",

@@ -129,19 +129,8 @@ func (l *leader) findStreams(ctx context.Context) error {
 	l.streamsCheckedAt = time.Now()
 	var unannounced []catalog.News
 	if after, ok := l.scheduler.oldestFailingCursor(); ok {
-		streams, err := l.runningStreams(ctx)
-		for more := len(streams) > 0; more && err == nil; {
-			const pageSize = 500
-			var changes []catalog.News
-			changes, err = l.o.Catalog.News(ctx, after, pageSize)
-			for _, n := range changes {
-				after = n.Seq // the next page starts after this entry
-				if slices.ContainsFunc(streams, func(v catalog.Video) bool { return v.UUID == n.Video }) {
-					unannounced = append(unannounced, n)
-				}
-			}
-			more = len(changes) == pageSize
-		}
+		var err error
+		unannounced, err = l.runningStreamChanges(ctx, after)
 		if err != nil {
 			return fmt.Errorf("find unannounced streams: %w", err)
 		}
@@ -150,6 +139,34 @@ func (l *leader) findStreams(ctx context.Context) error {
 	defer l.scheduler.mu.Unlock()
 	l.scheduler.runningStreams = unannounced
 	return nil
+}
+
+// runningStreamChanges returns the change log entries of running streams after the given position.
+func (l *leader) runningStreamChanges(ctx context.Context, after int64) ([]catalog.News, error) {
+	streams, err := l.runningStreams(ctx)
+	if err != nil {
+		return nil, err
+	}
+	if len(streams) == 0 {
+		return nil, nil
+	}
+	const pageSize = 500
+	var found []catalog.News
+	for {
+		changes, err := l.o.Catalog.News(ctx, after, pageSize)
+		if err != nil {
+			return nil, err
+		}
+		for _, n := range changes {
+			after = n.Seq // the next page starts after this entry
+			if slices.ContainsFunc(streams, func(v catalog.Video) bool { return v.UUID == n.Video }) {
+				found = append(found, n)
+			}
+		}
+		if len(changes) != pageSize {
+			return found, nil
+		}
+	}
 }
 
 // oldestFailingCursor returns the lowest cursor (position in the change log) of the failing

@@ -31,6 +31,12 @@ const (
 	maxCheckpointEntries = 1000
 )
 
+// The indexes of scheduler.queues.
+const (
+	healthyQueue   = 0
+	unhealthyQueue = 1
+)
+
 // scheduler is the leader's in-memory delivery schedule for all inboxes. It does no I/O and is safe
 // for concurrent use.
 type scheduler struct {
@@ -183,28 +189,37 @@ func (s *scheduler) refresh(audience []follows.Receiver, direct []directActivity
 		inAudience[r.Inbox] = true
 		in := s.ensureInbox(r.Inbox)
 		in.follows, in.dialect = r.Locals, r.Dialect
-		// The inbox is new in the audience. Its first cursor must be committed before its host is
-		// sent anything (see dueInbox).
 		if !in.subscribed {
-			in.subscribed = true
-			in.seen, in.caughtUpSeq = logEnd, logEnd
-			in.committed, in.dirty = false, true
-			s.uncommittedInboxes++
-			s.markDirty(now)
+			s.subscribe(in, logEnd, now)
 		}
 	}
 	for url, in := range s.inboxes {
-		// The inbox has left the audience, so the next checkpoint deletes its cursor.
 		if in.subscribed && !inAudience[url] {
-			if !in.committed {
-				s.uncommittedInboxes--
-			}
-			in.subscribed, in.follows, in.committed, in.dirty = false, nil, false, false
-			s.removedInboxes = append(s.removedInboxes, url)
-			s.markDirty(now)
+			s.unsubscribe(in, now)
 		}
 		s.removeIfUnused(in, now)
 	}
+}
+
+// subscribe adds an inbox to the audience. Its first cursor must be committed before its host is
+// sent anything (see dueInbox).
+func (s *scheduler) subscribe(in *inbox, logEnd int64, now time.Time) {
+	in.subscribed = true
+	in.seen, in.caughtUpSeq = logEnd, logEnd
+	in.committed, in.dirty = false, true
+	s.uncommittedInboxes++
+	s.markDirty(now)
+}
+
+// unsubscribe removes an inbox from the audience, so the next checkpoint deletes its cursor.
+func (s *scheduler) unsubscribe(in *inbox, now time.Time) {
+	if !in.committed {
+		s.uncommittedInboxes--
+	}
+	in.subscribed, in.follows = false, nil
+	in.committed, in.dirty = false, false
+	s.removedInboxes = append(s.removedInboxes, in.url)
+	s.markDirty(now)
 }
 
 // setLogPosition updates the log position without changing the audience.
@@ -271,9 +286,9 @@ func (s *scheduler) enqueueIfDue(h *host, now time.Time) {
 // queueFor returns the index in scheduler.queues for h.
 func queueFor(h *host) int {
 	if h.unhealthy() {
-		return 1
+		return unhealthyQueue
 	}
-	return 0
+	return healthyQueue
 }
 
 // pending reports whether the inbox has anything to receive. logEnd is the end of the change log.
@@ -308,7 +323,7 @@ func (s *scheduler) acquireHost(allowUnhealthy bool) (h *host, unhealthy bool) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	for i := range s.queues {
-		isUnhealthyQueue := i == 1
+		isUnhealthyQueue := i == unhealthyQueue
 		if len(s.queues[i]) > 0 && (!isUnhealthyQueue || allowUnhealthy) {
 			h = s.queues[i][0]
 			s.queues[i] = s.queues[i][1:]
@@ -336,7 +351,8 @@ func (s *scheduler) nextItem(h *host, now time.Time) (item, bool) {
 	in := s.dueInbox(h, now)
 	// A host that has become unhealthy must give up its worker, which was allotted to a healthy
 	// host.
-	if in == nil || queueFor(h) > h.queueIndex {
+	becameUnhealthy := h.queueIndex == healthyQueue && h.unhealthy()
+	if in == nil || becameUnhealthy {
 		return item{}, false
 	}
 	s.turns++
@@ -355,124 +371,6 @@ func (s *scheduler) nextItem(h *host, now time.Time) (item, bool) {
 		work.directID = in.direct[0]
 	}
 	return work, true
-}
-
-// recordResult records the result of a delivery. The lost result is true if the host or inbox has
-// just exceeded lostAfter. The deleted result is true if the inbox answered 410 Gone after an
-// earlier failure. A first 410 is retried a day later, so that one mistaken response does not
-// remove followers.
-func (s *scheduler) recordResult(h *host, work item, res result, now time.Time) (lost, deleted bool) {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if res.responded {
-		s.recordResponse(now)
-	}
-	// A forwarded activity may be slow because the recipient contacts a third party, so it does not
-	// mark the host as slow. The inbox is spared forwarded activities for a while instead.
-	if res.elapsed > 0 && !res.forwarded {
-		h.slow = res.elapsed > slowThreshold
-	}
-	in := s.inboxes[work.inbox]
-	if in == nil { // unsubscribed during the delivery
-		return false, false
-	}
-	if res.elapsed >= slowThreshold && res.forwarded {
-		in.skipForwardedUntil = now.Add(skipForwardedPeriod)
-	}
-	isExtraAttempt := in.failure.isExtraAttempt(now)
-	switch res.outcome {
-	case outcomeDone:
-		if res.responded {
-			s.recordSuccess(&h.failure, now)
-			s.recordSuccess(&in.failure, now)
-		}
-		s.advance(in, work, res, now)
-	case outcomeGone:
-		s.recordSuccess(&h.failure, now) // the host has responded; only the inbox has failed
-		// The inbox counts as deleted only if the previous failure was a 410 too, and the full
-		// retry delay has passed since then.
-		deleted = !isExtraAttempt && in.failure.failures > 0 && in.failure.error == res.error
-		lost = in.failure.recordFailure(now, res.error, lostRetryInterval, s.random())
-		s.dropDirect(in, now)
-	case outcomeRefused:
-		s.recordSuccess(&h.failure, now) // the host has responded; only the inbox has failed
-		lost = in.failure.recordFailure(now, res.error, res.minRetryDelay, s.random())
-		// Only scheduled attempts count, so that early retries do not use up maxRefusals.
-		if !isExtraAttempt {
-			in.refusals[work.refusalIndex()]++
-		}
-		// Skip a message that was refused too often, so that it does not block the later ones.
-		if in.refusals[work.refusalIndex()] >= maxRefusals {
-			s.advance(in, work, res, now)
-			in.failure.nextAt = now // the next message may be accepted
-		}
-		if in.failure.lost {
-			s.dropDirect(in, now)
-		}
-	case outcomeUnreachable:
-		lost = h.failure.recordFailure(now, res.error, res.minRetryDelay, s.random())
-		if h.failure.lost {
-			for _, in := range h.inboxes {
-				s.dropDirect(in, now)
-			}
-		}
-	case outcomeLocalError:
-		h.pausedUntil = now.Add(res.minRetryDelay)
-		return false, false
-	}
-	s.markDirty(now)
-	return lost, deleted
-}
-
-// recordSuccess clears the failure state of a host or inbox, if it was failing.
-func (s *scheduler) recordSuccess(failure *failureState, now time.Time) {
-	if failure.failures > 0 {
-		failure.clear()
-		s.markDirty(now)
-	}
-}
-
-// advance moves an inbox past a delivered or skipped item.
-func (s *scheduler) advance(in *inbox, work item, r result, now time.Time) {
-	in.refusals[work.refusalIndex()] = 0
-	switch {
-	case work.directID > 0:
-		if k := slices.Index(in.direct, work.directID); k >= 0 {
-			in.direct = slices.Delete(in.direct, k, k+1)
-			s.finishedDirect = append(s.finishedDirect, work.directID)
-		}
-	case in.subscribed && r.seen > in.seen:
-		in.seen, in.dirty = r.seen, true
-		if r.caughtUp {
-			in.caughtUpSeq = r.seen
-		}
-	}
-	s.markDirty(now)
-	s.removeIfUnused(in, now)
-}
-
-// dropDirect drops an inbox's direct activities.
-func (s *scheduler) dropDirect(in *inbox, now time.Time) {
-	s.finishedDirect = append(s.finishedDirect, in.direct...)
-	in.direct = nil
-	s.removeIfUnused(in, now)
-}
-
-// recordResponse records a response from any host. If no host had responded for at least
-// minBackoff, this node's own network was probably down. Each host that began to fail during that
-// silence is then retried at once, provided that it has been failing for at least minBackoff.
-func (s *scheduler) recordResponse(now time.Time) {
-	previousResponse := s.lastResponse
-	s.lastResponse = now
-	if now.Sub(previousResponse) < minBackoff {
-		return
-	}
-	for _, h := range s.hosts {
-		failure := &h.failure
-		if failure.failures > 0 && failure.failingSince.After(previousResponse) && now.Sub(failure.failingSince) >= minBackoff {
-			failure.nextAt = now
-		}
-	}
 }
 
 // followerInboxes returns the healthy inboxes that follow one of the named local actors.

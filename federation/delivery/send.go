@@ -70,15 +70,25 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 		return r
 	}
 	if work.directID > 0 {
-		actor, body, ok, err := l.loadDirect(ctx, work.directID)
-		switch {
-		case err != nil:
-			return l.localFailure(ctx, err)
-		case !ok:
-			return result{} // done: the activity was evicted from the full queue, or is withdrawn
-		}
-		return l.send(ctx, work.inbox, publish.Message{Actor: actor, Body: body})
+		return l.deliverDirectActivity(ctx, work)
 	}
+	return l.deliverNextChange(ctx, work)
+}
+
+// deliverDirectActivity delivers the direct activity that the item names.
+func (l *leader) deliverDirectActivity(ctx context.Context, work *item) result {
+	actor, body, ok, err := l.loadDirect(ctx, work.directID)
+	if err != nil {
+		return l.localFailure(ctx, err)
+	}
+	if !ok { // the activity was evicted from the full queue, or is withdrawn
+		return result{outcome: outcomeDone}
+	}
+	return l.send(ctx, work.inbox, publish.Message{Actor: actor, Body: body})
+}
+
+// deliverNextChange delivers the first change log entry after the item's cursor.
+func (l *leader) deliverNextChange(ctx context.Context, work *item) result {
 	// Only the first entry is sent. The second entry shows whether the inbox is then caught up.
 	changes, err := l.o.Catalog.News(ctx, work.cursor, 2)
 	if err != nil {
@@ -87,23 +97,22 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 	if len(changes) == 0 {
 		return result{seen: work.logPosition, caughtUp: true}
 	}
-	// The entry marks a replacement of the signing key that is newer than this item, so the call of
-	// rekey above may have missed it. Retry later instead of moving the cursor past it.
-	if changes[0].Video == catalog.KeyChange && changes[0].Seq > work.logPosition {
+	change := changes[0]
+	isKeyChange := change.Video == catalog.KeyChange
+	// The entry marks a replacement of the signing key that is newer than this item, so deliverItem's
+	// call of rekey may have missed it. Retry later instead of moving the cursor past it.
+	if isKeyChange && change.Seq > work.logPosition {
 		return l.localFailure(ctx, errNotReady)
 	}
-	all, err := l.messages(ctx, work, changes[0])
+	all, err := l.messages(ctx, work, change)
 	if err != nil {
 		return l.localFailure(ctx, err)
 	}
 	// The entry for a key replacement has no messages, because rekey has sent them. If the inbox
 	// accepted the new key, count that as a response, which ends any earlier failure.
-	r := result{responded: changes[0].Video == catalog.KeyChange && work.rekeying.accepted}
+	r := result{responded: isKeyChange && work.rekeying.accepted}
 	for _, m := range all {
-		// Except is set only on a forwarded activity, which is never sent back to its origin host.
-		isSkippedForward := m.Except != "" && (m.Except == activitypub.HostOf(work.inbox) || work.skipForwarded)
-		m, isWanted := m.In(work.dialect)
-		if isWanted && followsAny(m.Locals, work.follows) && !isSkippedForward {
+		if m, ok := work.messageToSend(m); ok {
 			elapsed := r.elapsed
 			r = l.send(ctx, work.inbox, m)
 			r.elapsed = max(r.elapsed, elapsed) // report the slowest of the messages
@@ -112,8 +121,16 @@ func (l *leader) deliverItem(ctx context.Context, work *item) result {
 			break
 		}
 	}
-	r.seen, r.caughtUp = changes[0].Seq, len(changes) == 1
+	r.seen, r.caughtUp = change.Seq, len(changes) == 1
 	return r
+}
+
+// messageToSend converts a message to the inbox's dialect, and reports whether the inbox should get it.
+func (i *item) messageToSend(m publish.Message) (publish.Message, bool) {
+	// Except is set only on a forwarded activity, which is never sent back to its origin host.
+	isSkippedForward := m.Except != "" && (m.Except == activitypub.HostOf(i.inbox) || i.skipForwarded)
+	m, isWanted := m.In(i.dialect)
+	return m, isWanted && followsAny(m.Locals, i.follows) && !isSkippedForward
 }
 
 // messages returns the messages that an inbox must receive for a change log entry.
@@ -192,20 +209,7 @@ func (l *leader) sendSigned(ctx context.Context, inbox string, m publish.Message
 	_, err := l.o.Client.Do(ctx, fetch.Request{
 		Method: http.MethodPost, URL: inbox, Accept: activitypub.Accept, ContentType: mediaType, Body: m.Body, Limit: maxResponse,
 		Timeout: timeout,
-		Sign: func(r *http.Request) error {
-			select {
-			case l.signLock <- struct{}{}:
-			case <-r.Context().Done():
-				return signError{r.Context().Err()}
-			}
-			defer func() { <-l.signLock }()
-			signStart := time.Now()
-			if err := sign(r, m.Body, m.Actor); err != nil {
-				return signError{err}
-			}
-			l.yieldCPU(r.Context(), time.Since(signStart))
-			return nil
-		},
+		Sign:    func(r *http.Request) error { return l.signInTurn(r, m, sign) },
 	})
 	if ctx.Err() != nil {
 		return result{outcome: outcomeLocalError}
@@ -227,6 +231,22 @@ func (l *leader) sendSigned(ctx context.Context, inbox string, m publish.Message
 	l.metrics.requestSeconds.Observe(r.elapsed.Seconds())
 	l.metrics.messages.WithLabelValues(outcomeLabel(r.outcome, err)).Inc()
 	return r
+}
+
+// signInTurn signs a request once no other request is being signed. Its errors are signErrors.
+func (l *leader) signInTurn(r *http.Request, m publish.Message, sign signFunc) error {
+	select {
+	case l.signLock <- struct{}{}:
+	case <-r.Context().Done():
+		return signError{r.Context().Err()}
+	}
+	defer func() { <-l.signLock }()
+	start := time.Now()
+	if err := sign(r, m.Body, m.Actor); err != nil {
+		return signError{err}
+	}
+	l.yieldCPU(r.Context(), time.Since(start))
+	return nil
 }
 
 // yieldCPU pauses after a signature, the main cost of a message, to leave CPU time for this node's

@@ -2,6 +2,7 @@ package delivery
 
 import (
 	"context"
+	"maps"
 	"strconv"
 	"sync"
 	"time"
@@ -95,9 +96,13 @@ func (l *leader) sendViewerCounts(ctx context.Context, sent map[string]countedSt
 			delete(sent, uuid)
 		}
 	}
-	for uuid, v := range current {
-		sent[uuid] = v
-	}
+	maps.Copy(sent, current)
+	runCountPosts(ctx, posts)
+}
+
+// runCountPosts runs the functions, countWorkers at a time, and waits for them. It skips those that
+// have not started when ctx ends.
+func runCountPosts(ctx context.Context, posts []func()) {
 	var tasks sync.WaitGroup
 	slots := make(chan struct{}, countWorkers)
 	for _, post := range posts {

@@ -94,27 +94,42 @@ func (h *Handler) load(ctx context.Context, origin, selfURL string, q query) (*f
 	if err != nil {
 		return nil, err
 	}
-	for i := range videos {
-		if h.MediaMissing != nil && h.MediaMissing(&videos[i]) {
-			continue
-		}
-		f.items = append(f.items, h.newItem(f, &videos[i]))
-		if t := videos[i].Updated; t.After(f.updated) {
-			f.updated = t
-		}
-	}
+	h.addItems(f, videos)
 	if q.podcast {
 		return f, h.loadPodcast(ctx, f)
 	}
-	if f.imageURL == "" && h.Icon != nil {
-		if path := h.Icon(ctx); path != "" {
-			f.imageURL = origin + path
-		}
-	}
-	if f.imageURL == "" && len(f.items) > 0 {
-		f.imageURL = f.items[0].preview
+	if f.imageURL == "" {
+		f.imageURL = h.fallbackImageURL(ctx, f)
 	}
 	return f, nil
+}
+
+// addItems adds the videos whose media is not missing, and advances the feed's date to the latest.
+func (h *Handler) addItems(f *feed, videos []catalog.Video) {
+	for i := range videos {
+		v := &videos[i]
+		if h.MediaMissing != nil && h.MediaMissing(v) {
+			continue
+		}
+		f.items = append(f.items, h.newItem(f, v))
+		if v.Updated.After(f.updated) {
+			f.updated = v.Updated
+		}
+	}
+}
+
+// fallbackImageURL returns the image of a feed without an avatar: the instance's icon, or else the
+// first video's preview, or "".
+func (h *Handler) fallbackImageURL(ctx context.Context, f *feed) string {
+	if h.Icon != nil {
+		if path := h.Icon(ctx); path != "" {
+			return f.origin + path
+		}
+	}
+	if len(f.items) > 0 {
+		return f.items[0].preview
+	}
+	return ""
 }
 
 // setAvatar uses an account's or channel's avatar, if any, as the feed's image.

@@ -48,28 +48,38 @@ func (h *Handler) mediaFiles(f *feed, v *catalog.Video) (main, audio mediaFile) 
 		}
 	}
 	hasVideo := slices.ContainsFunc(v.Recordings, func(r catalog.Recording) bool { return r.HasVideo })
-	if !hasVideo {
-		audio.size = main.size // the main file is the audio file
-		// If the episode's file cannot be read, for example because it is stored only in a bucket,
-		// its codec is unknown. Guess that it is MP3 if the item that was added to this channel's
-		// feed just before it is MP3. A wrong guess is harmless, because the episode's URL then
-		// redirects.
-		n := len(f.items)
-		previousIsMP3 := f.channel != nil && n > 0 && f.items[n-1].media.contentType == typeMP3
-		if unreadable && previousIsMP3 {
-			mp3Size = main.size
+	if hasVideo {
+		switch {
+		case mp3Size > 0:
+			return main, f.mp3File(v, mp3Size)
+		case audio.size == 0:
+			return main, mediaFile{}
 		}
+		return main, audio
 	}
-	switch {
-	case mp3Size > 0: // Apple's players do not open MP3 in MP4
-		audio = mediaFile{url: f.origin + strings.TrimSuffix(links.Episode(v), ".m4a") + ".mp3", contentType: typeMP3, size: mp3Size}
-	case audio.size == 0 && hasVideo:
-		audio = mediaFile{}
+	// Without video, the main file is the audio file.
+	//
+	// If the episode's file cannot be read, for example because it is stored only in a bucket, its
+	// codec is unknown. Guess that it is MP3 if the item that was added to this channel's feed just
+	// before it is MP3. A wrong guess is harmless, because the episode's URL then redirects.
+	if unreadable && f.channel != nil && f.lastItemIsMP3() {
+		mp3Size = main.size
 	}
-	if !hasVideo {
-		return audio, mediaFile{}
+	if mp3Size > 0 {
+		return f.mp3File(v, mp3Size), mediaFile{}
 	}
-	return main, audio
+	audio.size = main.size
+	return audio, mediaFile{}
+}
+
+// mp3File returns an episode's audio as a plain MP3 file, because Apple's players do not open MP3 in
+// MP4.
+func (f *feed) mp3File(v *catalog.Video, size int64) mediaFile {
+	return mediaFile{url: f.origin + strings.TrimSuffix(links.Episode(v), ".m4a") + ".mp3", contentType: typeMP3, size: size}
+}
+
+func (f *feed) lastItemIsMP3() bool {
+	return len(f.items) > 0 && f.items[len(f.items)-1].media.contentType == typeMP3
 }
 
 // mp4Files returns a replay's MP4 files, with sizes of 0 if they are unknown. It prefers ordinary

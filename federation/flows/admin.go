@@ -107,11 +107,7 @@ var privateTLDs = []string{"localhost", "local", "internal", "lan", "home", "arp
 
 // parseHost normalizes and validates a host entered by an admin.
 func (f *Flows) parseHost(text string) (string, error) {
-	host := strings.ToLower(strings.TrimSpace(text))
-	if u, err := url.Parse(host); err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") {
-		host = u.Host
-	}
-	host = strings.TrimSuffix(strings.TrimSuffix(host, "/"), ":443")
+	host := extractHost(text)
 	u, err := url.Parse("https://" + host)
 	valid := httpd.IsHost(host) && err == nil && u.Hostname() != "" && !strings.HasSuffix(host, ":")
 	name := host
@@ -120,9 +116,6 @@ func (f *Flows) parseHost(text string) (string, error) {
 	}
 	_, ipErr := netip.ParseAddr(name)
 	isIP := ipErr == nil
-	labels := strings.Split(name, ".")
-	tld := labels[len(labels)-1]
-	hasNumericTLD := strings.Trim(tld, "0123456789") == ""
 	switch {
 	case host == "":
 		return "", hostError("Enter the hostname of an instance, such as peertube.example.org.")
@@ -135,10 +128,29 @@ func (f *Flows) parseHost(text string) (string, error) {
 		return host, nil
 	case isIP:
 		return "", hostError("%s is an IP address. Enter the instance's hostname, such as peertube.example.org.", host)
-	case len(labels) < 2 || hasNumericTLD || slices.Contains(privateTLDs, tld):
+	case isPrivateHostName(name):
 		return "", hostError("%s is a private network hostname. Only public instances can be followed.", host)
 	}
 	return host, nil
+}
+
+// extractHost returns the host of a URL, or else the text itself, in lower case and without the
+// default HTTPS port.
+func extractHost(text string) string {
+	host := strings.ToLower(strings.TrimSpace(text))
+	if u, err := url.Parse(host); err == nil && u.Host != "" && (u.Scheme == "https" || u.Scheme == "http") {
+		host = u.Host
+	}
+	host = strings.TrimSuffix(host, "/")
+	return strings.TrimSuffix(host, ":443")
+}
+
+// isPrivateHostName reports whether a name cannot exist on the public Internet.
+func isPrivateHostName(name string) bool {
+	labels := strings.Split(name, ".")
+	tld := labels[len(labels)-1]
+	hasNumericTLD := strings.Trim(tld, "0123456789") == ""
+	return len(labels) < 2 || hasNumericTLD || slices.Contains(privateTLDs, tld)
 }
 
 // sendFollow stores an outgoing follow by calling the record function, and then sends the

@@ -7,8 +7,10 @@ import (
 	"shoal/federation/follows"
 )
 
+type activityHandler = func(*Flows, context.Context, *activitypub.Activity) error
+
 // handlers maps the keys returned by handlerKey to activity handlers.
-var handlers = map[string]func(*Flows, context.Context, *activitypub.Activity) error{
+var handlers = map[string]activityHandler{
 	"Follow":      (*Flows).handleFollow,
 	"Undo Follow": (*Flows).handleUndoFollow,
 	"Accept":      (*Flows).handleAccept,
@@ -53,29 +55,7 @@ func handlerKey(a *activitypub.Activity) string {
 //
 // Take returns only temporary errors. An activity that can never have an effect is not an error.
 func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity) error {
-	// Offer the activity to the comment handler and then to the mirror handler. If neither claims
-	// it, choose a handler by its type.
-	handled, err := f.handleComment(ctx, sender, a)
-	if !handled && err == nil {
-		handled, err = f.handleMirror(ctx, sender, a)
-	}
-	if !handled && err == nil {
-		handler := handlers[handlerKey(a)]
-		// A View may be forwarded, so its handler also needs the sender.
-		if a.Type == activitypub.TypeView {
-			handler = func(f *Flows, ctx context.Context, a *activitypub.Activity) error {
-				return f.handleView(ctx, sender, a)
-			}
-		} else if sender != a.Actor {
-			return nil // a forwarded activity
-		}
-		if handler == nil {
-			return nil
-		}
-		if err = f.o.Rules.Activity(a); err == nil {
-			err = f.unlessBlocked(ctx, a, handler)
-		}
-	}
+	err := f.dispatchActivity(ctx, sender, a)
 	if err == nil || isTemporary(err) {
 		return err
 	}
@@ -84,13 +64,50 @@ func (f *Flows) Take(ctx context.Context, sender string, a *activitypub.Activity
 	return nil
 }
 
+// dispatchActivity offers an activity to the comment handler and then to the mirror handler. If
+// neither claims it, it calls the handler for the activity's type.
+func (f *Flows) dispatchActivity(ctx context.Context, sender string, a *activitypub.Activity) error {
+	handled, err := f.handleComment(ctx, sender, a)
+	if err != nil {
+		return err
+	}
+	if handled {
+		return nil
+	}
+	handled, err = f.handleMirror(ctx, sender, a)
+	if err != nil {
+		return err
+	}
+	if handled {
+		return nil
+	}
+	handler := handlerFor(sender, a)
+	if handler == nil {
+		return nil
+	}
+	if err := f.o.Rules.Activity(a); err != nil {
+		return err
+	}
+	return f.unlessBlocked(ctx, a, handler)
+}
+
+// handlerFor returns an activity's handler, or nil if the activity is to be ignored.
+func handlerFor(sender string, a *activitypub.Activity) activityHandler {
+	// A View may be forwarded, so its handler also needs the sender.
+	if a.Type == activitypub.TypeView {
+		return func(f *Flows, ctx context.Context, a *activitypub.Activity) error {
+			return f.handleView(ctx, sender, a)
+		}
+	}
+	if sender != a.Actor {
+		return nil // a forwarded activity
+	}
+	return handlers[handlerKey(a)]
+}
+
 // unlessBlocked calls handler unless the actor or its host is blocked. A blocked actor's Follow is
 // rejected.
-func (f *Flows) unlessBlocked(
-	ctx context.Context,
-	a *activitypub.Activity,
-	handler func(*Flows, context.Context, *activitypub.Activity) error,
-) error {
+func (f *Flows) unlessBlocked(ctx context.Context, a *activitypub.Activity, handler activityHandler) error {
 	blocked, err := f.isBlocked(ctx, a)
 	switch {
 	case err != nil:

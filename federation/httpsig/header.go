@@ -3,6 +3,7 @@ package httpsig
 import (
 	"encoding/base64"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -132,10 +133,8 @@ func (h *Header) setParameters(params map[string]string) error {
 		return fmt.Errorf("%w: headers must list 1 to %d names", ErrMalformed, maxSignedHeaders)
 	}
 	for i, name := range h.Names {
-		for _, earlier := range h.Names[:i] {
-			if name == earlier {
-				return fmt.Errorf("%w: duplicate header %q", ErrMalformed, name)
-			}
+		if slices.Contains(h.Names[:i], name) {
+			return fmt.Errorf("%w: duplicate header %q", ErrMalformed, name)
 		}
 	}
 	invalid := fmt.Errorf("%w: signature must be base64 of at most %d bytes", ErrMalformed, maxSignatureSize)
@@ -162,7 +161,9 @@ func parseUnixTime(s string, allowFraction bool) (time.Time, error) {
 		return time.Time{}, nil
 	}
 	whole := s
-	if before, after, found := strings.Cut(s, "."); found && allowFraction && after != "" && strings.Trim(after, "0123456789") == "" {
+	before, fraction, _ := strings.Cut(s, ".")
+	hasFraction := fraction != "" && strings.Trim(fraction, "0123456789") == ""
+	if allowFraction && hasFraction {
 		whole = before
 	}
 	n, err := strconv.ParseInt(whole, 10, 64)

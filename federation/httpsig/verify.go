@@ -13,6 +13,9 @@ import (
 	"time"
 )
 
+// In this file, "the draft" is draft-cavage-http-signatures, the predecessor of RFC 9421. Section
+// numbers refer to the draft.
+
 // Skew is the maximum difference between a request's date and now, as in PeerTube.
 const Skew = 1800 * time.Second
 
@@ -39,7 +42,7 @@ type Signer struct {
 	KeyID string // as given in the request
 }
 
-// claim is a signature that is valid apart from what only its key can show.
+// claim is a signature that has passed every check that needs no key.
 type claim struct {
 	keyID    string
 	verifies func(*rsa.PublicKey) bool
@@ -192,10 +195,11 @@ func (v *Verifier) checkTimestamps(h Header, r *http.Request) error {
 		}
 	}
 	signsCreated := slices.Contains(h.Names, "(created)")
-	if signsCreated && h.Created.IsZero() || slices.Contains(h.Names, "(expires)") && h.Expires.IsZero() {
+	signsExpires := slices.Contains(h.Names, "(expires)")
+	if (signsCreated && h.Created.IsZero()) || (signsExpires && h.Expires.IsZero()) {
 		return fmt.Errorf("%w: (created) or (expires) is signed but missing", ErrMalformed)
 	}
-	if (signsCreated || slices.Contains(h.Names, "(expires)")) && strings.HasPrefix(h.Algorithm, "rsa") {
+	if (signsCreated || signsExpires) && strings.HasPrefix(h.Algorithm, "rsa") {
 		// Section 2.3 forbids (created) and (expires) with the RSA algorithms.
 		return fmt.Errorf("%w: (created) and (expires) require the hs2019 algorithm", ErrMalformed)
 	}
@@ -234,38 +238,38 @@ func (h Header) signedHashes(r *http.Request) ([][sha256.Size]byte, error) {
 
 // signatureString builds the signature string of section 2.3.
 func (h Header) signatureString(r *http.Request, target string) (string, error) {
-	var b strings.Builder
+	lines := make([]string, len(h.Names))
 	for i, name := range h.Names {
-		if i > 0 {
-			b.WriteByte('\n')
+		value, err := h.signedValue(r, target, name)
+		if err != nil {
+			return "", err
 		}
-		b.WriteString(name)
-		b.WriteString(": ")
-		switch name {
-		case "(request-target)":
-			b.WriteString(strings.ToLower(method(r)))
-			b.WriteByte(' ')
-			b.WriteString(target)
-		case "(created)":
-			b.WriteString(h.created)
-		case "(expires)":
-			b.WriteString(h.expires)
-		case "host":
-			b.WriteString(r.Host) // net/http removes Host from the headers
-		default:
-			values := r.Header.Values(name)
-			if len(values) == 0 {
-				return "", fmt.Errorf("%w: signed header %.40q is missing", ErrUnsigned, name)
-			}
-			for j, value := range values {
-				if j > 0 {
-					b.WriteString(", ")
-				}
-				b.WriteString(strings.TrimSpace(value))
-			}
-		}
+		lines[i] = name + ": " + value
 	}
-	return b.String(), nil
+	return strings.Join(lines, "\n"), nil
+}
+
+// signedValue returns the value of a header, or of a pseudo-header, as it appears in the signature
+// string.
+func (h Header) signedValue(r *http.Request, target, name string) (string, error) {
+	switch name {
+	case "(request-target)":
+		return strings.ToLower(method(r)) + " " + target, nil
+	case "(created)":
+		return h.created, nil
+	case "(expires)":
+		return h.expires, nil
+	case "host":
+		return r.Host, nil // net/http removes Host from the headers
+	}
+	var values []string
+	for _, value := range r.Header.Values(name) {
+		values = append(values, strings.TrimSpace(value))
+	}
+	if len(values) == 0 {
+		return "", fmt.Errorf("%w: signed header %.40q is missing", ErrUnsigned, name)
+	}
+	return strings.Join(values, ", "), nil
 }
 
 // lookupKey looks up a key and checks its size. It also checks that the key's owner is on the

@@ -29,21 +29,27 @@ func (in *Inbox) authenticate(r *http.Request, body []byte, a *activitypub.Activ
 	if a.Type == activitypub.TypeFeatureRequest && a.Actor == "" {
 		a.Actor = signer.Owner
 	}
-	switch {
-	case err != nil && a.Type == activitypub.TypeDelete && a.Actor != "" && a.Object.ID() == a.Actor:
-		// An actor has deleted itself, so its key may be gone.
-		return in.authenticateDeletion(r.Context(), a.Actor, keys), nil
-	case err != nil:
+	if err != nil {
+		deletesOwnActor := a.Type == activitypub.TypeDelete && a.Actor != "" && a.Object.ID() == a.Actor
+		if deletesOwnActor { // its key may be gone
+			return in.authenticateDeletion(r.Context(), a.Actor, keys), nil
+		}
 		return "", err
-	case a.Actor != signer.Owner && activitypub.HostOf(a.Actor) == in.o.Host:
-		return "", nil // a local activity forwarded back to this instance
-	case a.Actor != signer.Owner: // forwarded, so the actor's linked-data signature is required
+	}
+	if isForwarded := a.Actor != signer.Owner; isForwarded {
+		if activitypub.HostOf(a.Actor) == in.o.Host {
+			return "", nil // a local activity forwarded back to this instance
+		}
+		// Only the actor's linked-data signature can prove who wrote it.
 		return signer.Owner, in.verifyLDSignature(r.Context(), body, a.Actor, keys)
-	case a.Creator != "" && isForwardable(a) && in.verifyLDSignature(r.Context(), body, a.Actor, keys) != nil:
-		// The actor delivered the activity itself, so it is authentic, but its linked-data
-		// signature did not verify. Followers would reject that signature too. Clearing Creator
-		// keeps the activity from being forwarded to them.
-		a.Creator = ""
+	}
+	// The actor delivered the activity itself, so it is authentic. If its linked-data signature does not
+	// verify, followers would reject that signature too. Clearing Creator keeps the activity from being
+	// forwarded to them.
+	if a.Creator != "" && isForwardable(a) {
+		if err := in.verifyLDSignature(r.Context(), body, a.Actor, keys); err != nil {
+			a.Creator = ""
+		}
 	}
 	return signer.Owner, nil
 }

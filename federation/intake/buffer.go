@@ -51,28 +51,33 @@ func (b *writeBuffer) drop(ctx context.Context, id string) error { return b.enqu
 // enqueue buffers a video, or its deletion if v is nil, unless a newer version is already buffered.
 // It blocks while the buffer is full.
 func (b *writeBuffer) enqueue(ctx context.Context, id string, v *catalog.Video) error {
-	for {
-		b.mu.Lock()
-		old, exists := b.waiting[id]
-		if exists || len(b.waiting) < writeBufferSize {
-			isOutdated := old != nil && v != nil && v.Updated.Before(old.Updated)
-			if !isOutdated {
-				b.waiting[id] = v
-			}
-			if len(b.waiting) < writeBufferSize {
-				signal(b.drained) // wake the next blocked caller
-			}
-			b.mu.Unlock()
-			signal(b.added)
-			return nil
-		}
-		b.mu.Unlock()
+	for !b.tryEnqueue(id, v) {
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
 		case <-b.drained:
 		}
 	}
+	signal(b.added)
+	return nil
+}
+
+// tryEnqueue is like enqueue, but returns false instead of blocking.
+func (b *writeBuffer) tryEnqueue(id string, v *catalog.Video) bool {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	old, exists := b.waiting[id]
+	if !exists && len(b.waiting) >= writeBufferSize {
+		return false
+	}
+	isOutdated := old != nil && v != nil && v.Updated.Before(old.Updated)
+	if !isOutdated {
+		b.waiting[id] = v
+	}
+	if len(b.waiting) < writeBufferSize {
+		signal(b.drained) // wake the next blocked caller
+	}
+	return true
 }
 
 // latest returns the uncommitted version of a video. The video is nil for a pending deletion. The

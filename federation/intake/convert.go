@@ -37,7 +37,8 @@ func (i *Intake) firstActor(
 ) (*activitypub.Actor, error) {
 	var fetchErr error
 	for _, owner := range attributions[:min(len(attributions), maxOwners)] {
-		if owner.Type != "" && owner.Type != actorType || !activitypub.SameHost(video, owner.ID) {
+		mayHaveType := owner.Type == "" || owner.Type == actorType
+		if !mayHaveType || !activitypub.SameHost(video, owner.ID) {
 			continue
 		}
 		a, err := i.o.World.Get(ctx, owner.ID, false)
@@ -96,7 +97,6 @@ func (i *Intake) toCatalogVideo(object *activitypub.Video, channel, account *act
 		Remote: &catalog.Remote{
 			URL:       object.ID,
 			Host:      host,
-			Page:      object.Page(),
 			Permanent: object.PermanentLive != nil && *object.PermanentLive,
 			Fetched:   i.o.Now(),
 		},
@@ -115,22 +115,28 @@ func (i *Intake) toCatalogVideo(object *activitypub.Video, channel, account *act
 	if a := object.AspectRatio; a > 0.01 && a < 100 {
 		v.Aspect = int64(math.Round(a * 10000)) // the catalog stores the ratio in units of 1/10,000
 	}
+	i.addMediaLinks(v.Remote, object)
+	return v, nil
+}
+
+// addMediaLinks sets the URLs of a video's watch page, media, captions and images.
+func (i *Intake) addMediaLinks(remote *catalog.Remote, object *activitypub.Video) {
+	remote.Page = object.Page()
 	// A watch page on another host is not trusted, so link to the video's ID instead.
-	if !activitypub.SameHost(v.Remote.Page, object.ID) {
-		v.Remote.Page = object.ID
+	if !activitypub.SameHost(remote.Page, object.ID) {
+		remote.Page = object.ID
 	}
 	if l := object.HLS(); l != nil && i.isSecureURL(l.Href) {
-		v.Remote.Playlist = l.Href
-	} else if !v.IsLive {
-		v.Remote.File = i.selectFile(object.URL)
+		remote.Playlist = l.Href
+	} else if !object.IsLiveBroadcast {
+		remote.File = i.selectFile(object.URL)
 	}
 	for _, s := range object.SubtitleLanguage {
 		if languagePattern.MatchString(s.ID) && s.URL != "" {
-			v.Remote.Captions = append(v.Remote.Captions, catalog.RemoteCaption{Language: s.ID, URL: s.URL})
+			remote.Captions = append(remote.Captions, catalog.RemoteCaption{Language: s.ID, URL: s.URL})
 		}
 	}
-	v.Remote.Thumbnail, v.Remote.Preview = thumbnails(object.Icon)
-	return v, nil
+	remote.Thumbnail, remote.Preview = thumbnails(object.Icon)
 }
 
 // isSecureURL reports whether a page served over HTTPS can play media from url.

@@ -66,11 +66,8 @@ func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
 	defer cancel()
 	accounts := map[string]bool{}
 	for id := range ids {
-		// Wait until the video has left the write buffer.
-		for _, queued := i.buffer.latest(id); queued; _, queued = i.buffer.latest(id) {
-			if retry.Sleep(ctx, writeInterval/4) != nil {
-				return
-			}
+		if err := i.awaitWritten(ctx, id); err != nil {
+			return
 		}
 		if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil {
 			accounts[v.Channel.Account.URL] = true
@@ -86,6 +83,18 @@ func (i *Intake) reportAccounts(ctx context.Context, ids map[string]bool) {
 		}
 		if err != nil {
 			i.o.Log.Debug("failed to backfill remote account", "account", id, "error", err)
+		}
+	}
+}
+
+// awaitWritten waits until a video has left the write buffer. It fails only if ctx ends.
+func (i *Intake) awaitWritten(ctx context.Context, id string) error {
+	for {
+		if _, queued := i.buffer.latest(id); !queued {
+			return nil
+		}
+		if err := retry.Sleep(ctx, writeInterval/4); err != nil {
+			return err
 		}
 	}
 }
@@ -147,19 +156,11 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 			return videoCount, nil
 		}
 		seen[nextPage] = true
-		o, err := i.o.World.Object(ctx, nextPage)
+		page, err := i.fetchOutboxPage(ctx, nextPage)
 		if err != nil {
-			return videoCount, fmt.Errorf("fetch collection page: %w", err)
+			return videoCount, err
 		}
-		page, ok := o.(*activitypub.Collection)
-		if !ok {
-			return videoCount, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
-		}
-		nextPage = page.Next
-		// An outbox without items only links to its first page.
-		if len(page.Items) == 0 && nextPage == "" {
-			nextPage = page.First
-		}
+		nextPage = pageAfter(page)
 		for _, item := range page.Items {
 			id := videoIDOf(item)
 			if seen[id] || activitypub.HostOf(id) != host {
@@ -169,11 +170,7 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 			if videoCount >= maxVideos {
 				return videoCount, nil
 			}
-			// Skip a video that is already stored, because it is refreshed whenever someone views
-			// it. There are two exceptions. A live stream is fetched again because it may have
-			// ended. A video that was stored only because a user looked it up (Remote.Found) is
-			// fetched again to clear that flag, now that its owner is followed.
-			if v, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil && !v.IsLive && !v.Remote.Found {
+			if i.crawlMaySkip(ctx, id) {
 				videoCount++
 				continue
 			}
@@ -195,15 +192,52 @@ func (i *Intake) importOutbox(ctx context.Context, actor *activitypub.Actor, see
 	return videoCount, nil
 }
 
+// fetchOutboxPage fetches an outbox or one of its pages.
+func (i *Intake) fetchOutboxPage(ctx context.Context, url string) (*activitypub.Collection, error) {
+	o, err := i.o.World.Object(ctx, url)
+	if err != nil {
+		return nil, fmt.Errorf("fetch collection page: %w", err)
+	}
+	page, ok := o.(*activitypub.Collection)
+	if !ok {
+		return nil, fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
+	}
+	return page, nil
+}
+
+// pageAfter returns the URL of the page to fetch next, or "" after the last page.
+func pageAfter(page *activitypub.Collection) string {
+	// An outbox without items only links to its first page.
+	if len(page.Items) == 0 && page.Next == "" {
+		return page.First
+	}
+	return page.Next
+}
+
+// crawlMaySkip reports whether a video is already stored and need not be fetched, because it is
+// refreshed whenever someone views it. There are two exceptions. A live stream is fetched again
+// because it may have ended. A video that was stored only because a user looked it up
+// (Remote.Found) is fetched again to clear that flag, now that its owner is followed.
+func (i *Intake) crawlMaySkip(ctx context.Context, id string) bool {
+	v, err := i.o.Shelf.VideoElsewhere(ctx, id)
+	return err == nil && !v.IsLive && !v.Remote.Found
+}
+
 // videoIDOf returns the ID of the object that an outbox item announces or creates. It returns "" if
 // that object is known not to be a video.
 func videoIDOf(item activitypub.Item) string {
 	a, ok := item.Object.(*activitypub.Activity)
-	if !ok || a.Type != activitypub.TypeAnnounce && a.Type != activitypub.TypeCreate {
+	if !ok {
 		return ""
 	}
-	if a.Type == activitypub.TypeCreate && a.Object.Object != nil && a.Object.Object.ObjectType() != activitypub.TypeVideo {
-		return ""
+	switch a.Type {
+	case activitypub.TypeAnnounce:
+		return a.Object.ID()
+	case activitypub.TypeCreate:
+		// If the activity only links to its object, the type is unknown.
+		if embedded := a.Object.Object; embedded == nil || embedded.ObjectType() == activitypub.TypeVideo {
+			return a.Object.ID()
+		}
 	}
-	return a.Object.ID()
+	return ""
 }

@@ -222,15 +222,7 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 		return err
 	}
 	if existing == nil {
-		// Import an unknown video only if the signer or one of its owners is followed. The sender
-		// chooses the list of owners, so only the first few are looked up.
-		actors := []string{signer}
-		for _, a := range v.Owners() {
-			if activitypub.SameHost(signer, a.ID) && len(actors) < 8 {
-				actors = append(actors, a.ID)
-			}
-		}
-		ok, err := i.o.Follows.Follows(ctx, activitypub.HostOf(signer), actors...)
+		ok, err := i.followsSignerOrOwner(ctx, signer, v)
 		if err != nil {
 			return err
 		}
@@ -240,6 +232,19 @@ func (i *Intake) Updated(ctx context.Context, signer string, v *activitypub.Vide
 	}
 	wasLookedUp := existing != nil && existing.Remote.Found
 	return i.acceptVideo(ctx, signer, v, wasLookedUp)
+}
+
+// followsSignerOrOwner reports whether the signer or one of the video's owners is followed. The sender
+// chooses the list of owners, so only the first few are looked up.
+func (i *Intake) followsSignerOrOwner(ctx context.Context, signer string, v *activitypub.Video) (bool, error) {
+	const maxActors = 8
+	actors := []string{signer}
+	for _, a := range v.Owners() {
+		if activitypub.SameHost(signer, a.ID) && len(actors) < maxActors {
+			actors = append(actors, a.ID)
+		}
+	}
+	return i.o.Follows.Follows(ctx, activitypub.HostOf(signer), actors...)
 }
 
 // knownVideo returns a buffered or stored video, or nil if there is none.

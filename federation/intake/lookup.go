@@ -137,23 +137,29 @@ func (i *Intake) importNewest(ctx context.Context, actor *activitypub.Actor) err
 		if !ok {
 			return fmt.Errorf("%w: got type %.40s, expected a collection", ErrRefused, o.ObjectType())
 		}
-		for _, item := range page.Items[:min(len(page.Items), maxLookupVideos)] {
-			id := videoIDOf(item)
-			if !activitypub.SameHost(actor.ID, id) {
-				continue
-			}
-			if _, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil {
-				continue
-			}
-			if _, err := i.fetchForUser(ctx, id); err != nil {
-				i.o.Log.Debug("skipped video during remote channel lookup", "video", id, "error", err)
-			}
-		}
 		// One page of videos is enough. An outbox without items only links to its first page.
 		if len(page.Items) > 0 {
+			i.importItemsForUser(ctx, actor, page.Items[:min(len(page.Items), maxLookupVideos)])
 			return nil
 		}
 		nextPage = page.First
 	}
 	return nil
+}
+
+// importItemsForUser imports the videos of outbox items that are on the actor's host and not yet
+// stored. A failure is only logged.
+func (i *Intake) importItemsForUser(ctx context.Context, actor *activitypub.Actor, items []activitypub.Item) {
+	for _, item := range items {
+		id := videoIDOf(item)
+		if !activitypub.SameHost(actor.ID, id) {
+			continue
+		}
+		if _, err := i.o.Shelf.VideoElsewhere(ctx, id); err == nil {
+			continue
+		}
+		if _, err := i.fetchForUser(ctx, id); err != nil {
+			i.o.Log.Debug("skipped video during remote channel lookup", "video", id, "error", err)
+		}
+	}
 }

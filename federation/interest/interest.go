@@ -198,8 +198,10 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 	for i := range outgoing {
 		f := &outgoing[i]
 		followsByActor[f.Remote.URL] = f
-		followsInstance := f.Remote.Type == activitypub.TypeApplication && f.State == follows.Accepted
-		followedHosts[f.Remote.Host] = followedHosts[f.Remote.Host] || followsInstance
+		// An actor of the type Application stands for a whole instance.
+		if f.Remote.Type == activitypub.TypeApplication && f.State == follows.Accepted {
+			followedHosts[f.Remote.Host] = true
+		}
 	}
 	now := l.o.Now()
 	p.follow = map[string][]string{}
@@ -220,7 +222,8 @@ func (l *leader) plan(ctx context.Context) (p plan, err error) {
 		// This channel's follow is needed, so remove it from the map. The next loop ends the
 		// follows that remain in the map and exist only for subscribers (Quiet).
 		delete(followsByActor, c.URL)
-		if (f == nil || l.shouldResend(f, now)) && !l.backingOff(c.URL, now) {
+		needsFollow := f == nil || l.shouldResend(f, now)
+		if needsFollow && !l.backingOff(c.URL, now) {
 			p.follow[host] = append(p.follow[host], c.URL)
 		}
 	}

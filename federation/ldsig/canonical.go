@@ -119,18 +119,26 @@ func checkNames(v any, depth int, budget *int) error {
 		}
 	case map[string]any:
 		for key, value := range v {
-			if key == "" || key[0] == '@' || strings.ContainsRune(key, ':') {
-				return fmt.Errorf("%w: property name %.80q is not allowed", ErrContext, key)
-			}
-			if _, isMap := value.(map[string]any); !isMap && (key == "contentMap" || key == "nameMap" || key == "summaryMap") {
-				// With a plain string value, the property would be an alias of content, name or
-				// summary.
-				return fmt.Errorf("%w: %q requires a language map", ErrContext, key)
+			if err := checkPropertyName(key, value); err != nil {
+				return err
 			}
 			if err := checkNames(value, depth+1, budget); err != nil {
 				return err
 			}
 		}
+	}
+	return nil
+}
+
+// checkPropertyName checks that a property's name is a plain term, not a keyword, an IRI or an alias.
+func checkPropertyName(key string, value any) error {
+	if key == "" || key[0] == '@' || strings.ContainsRune(key, ':') {
+		return fmt.Errorf("%w: property name %.80q is not allowed", ErrContext, key)
+	}
+	// With a plain string value, these properties would be aliases of content, name and summary.
+	needsLanguageMap := key == "contentMap" || key == "nameMap" || key == "summaryMap"
+	if _, isMap := value.(map[string]any); needsLanguageMap && !isMap {
+		return fmt.Errorf("%w: %q requires a language map", ErrContext, key)
 	}
 	return nil
 }
@@ -155,29 +163,42 @@ func checkCovered(v any, described map[string]bool) error {
 		if _, ok := v["@value"]; ok {
 			return checkCoveredValue(v)
 		}
-		// A node that has only an @id is a reference, not a description, so it may be repeated.
-		if id, _ := v["@id"].(string); id != "" && len(v) > 1 {
-			if described[id] {
-				return fmt.Errorf("%w: duplicate node %.200q", ErrMalformed, id)
-			}
-			described[id] = true
+		return checkCoveredNode(v, described)
+	}
+	return nil
+}
+
+// checkCoveredNode is like checkCovered, for an object that is not a literal.
+func checkCoveredNode(node map[string]any, described map[string]bool) error {
+	// A node that has only an @id is a reference, not a description, so it may be repeated.
+	if id, _ := node["@id"].(string); id != "" && len(node) > 1 {
+		if described[id] {
+			return fmt.Errorf("%w: duplicate node %.200q", ErrMalformed, id)
 		}
-		for _, key := range slices.Sorted(maps.Keys(v)) {
-			switch {
-			case key == "@id" || key == "@type":
-				for _, item := range ld.Arrayify(v[key]) {
-					if text, _ := item.(string); !isAbsoluteIRI(text) {
-						return fmt.Errorf("%q: %w", strings.TrimPrefix(fmt.Sprint(item), "_:"), ErrUndefined)
-					}
-				}
-				continue
-			case key == "@list" || key == "@set":
-			case !isAbsoluteIRI(key):
-				return fmt.Errorf("%q: %w", strings.TrimPrefix(key, "_:"), ErrUndefined)
-			}
-			if err := checkCovered(v[key], described); err != nil {
-				return err
-			}
+		described[id] = true
+	}
+	for _, key := range slices.Sorted(maps.Keys(node)) {
+		var err error
+		switch {
+		case key == "@id" || key == "@type":
+			err = checkAbsoluteIRIs(node[key])
+		case key == "@list" || key == "@set" || isAbsoluteIRI(key):
+			err = checkCovered(node[key], described)
+		default:
+			err = fmt.Errorf("%q: %w", strings.TrimPrefix(key, "_:"), ErrUndefined)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// checkAbsoluteIRIs checks that v is an absolute IRI or a list of them.
+func checkAbsoluteIRIs(v any) error {
+	for _, item := range ld.Arrayify(v) {
+		if text, _ := item.(string); !isAbsoluteIRI(text) {
+			return fmt.Errorf("%q: %w", strings.TrimPrefix(fmt.Sprint(item), "_:"), ErrUndefined)
 		}
 	}
 	return nil
@@ -215,13 +236,28 @@ func isAbsoluteIRI(iri string) bool {
 	if !ok || rest == "" || scheme == "_" || !termPattern.MatchString(scheme) {
 		return false
 	}
-	return scheme != "http" && scheme != "https" || ld.IsURL(iri)
+	if scheme == "http" || scheme == "https" {
+		return ld.IsURL(iri)
+	}
+	return true
 }
 
 // checkComplexity checks that the statements are cheap to canonicalize. Blank nodes cannot be named
 // here ("_:b" is not an absolute IRI), so they form trees.
 func checkComplexity(dataset *ld.RDFDataset) error {
-	quadsOf := map[string][]*ld.Quad{} // a blank node's statements
+	quadsOf := statementsByBlankNode(dataset)
+	if len(quadsOf) > maxBlankNodes {
+		return fmt.Errorf("%w: %d blank nodes", ErrTooLarge, len(quadsOf))
+	}
+	if count := countAmbiguous(quadsOf); count > maxAmbiguous {
+		return fmt.Errorf("%w: %d indistinguishable blank nodes", ErrTooLarge, count)
+	}
+	return nil
+}
+
+// statementsByBlankNode maps each blank node's ID to the statements that mention it.
+func statementsByBlankNode(dataset *ld.RDFDataset) map[string][]*ld.Quad {
+	quadsOf := map[string][]*ld.Quad{}
 	for _, quads := range dataset.Graphs {
 		for _, q := range quads {
 			for _, node := range []ld.Node{q.Subject, q.Object} {
@@ -231,9 +267,11 @@ func checkComplexity(dataset *ld.RDFDataset) error {
 			}
 		}
 	}
-	if len(quadsOf) > maxBlankNodes {
-		return fmt.Errorf("%w: %d blank nodes", ErrTooLarge, len(quadsOf))
-	}
+	return quadsOf
+}
+
+// findIndistinguishable reports for each blank node whether another has the same statements.
+func findIndistinguishable(quadsOf map[string][]*ld.Quad) map[string]bool {
 	groups := map[string][]string{} // blank nodes grouped by their statements
 	for id, quads := range quadsOf {
 		lines := make([]string, 0, len(quads))
@@ -250,21 +288,26 @@ func checkComplexity(dataset *ld.RDFDataset) error {
 			indistinguishable[id] = len(ids) > 1
 		}
 	}
-	// Count the indistinguishable blank nodes that share a statement with another such node.
+	return indistinguishable
+}
+
+// countAmbiguous counts the indistinguishable blank nodes that share a statement with another such
+// node.
+func countAmbiguous(quadsOf map[string][]*ld.Quad) int {
+	indistinguishable := findIndistinguishable(quadsOf)
 	ambiguousCount := 0
 	for id, quads := range quadsOf {
 		linksToIndistinguishable := func(q *ld.Quad) bool {
-			s, o := q.Subject.GetValue(), q.Object.GetValue()
-			return s != id && indistinguishable[s] || o != id && ld.IsBlankNode(q.Object) && indistinguishable[o]
+			subject, object := q.Subject.GetValue(), q.Object.GetValue()
+			viaSubject := subject != id && indistinguishable[subject]
+			viaObject := object != id && ld.IsBlankNode(q.Object) && indistinguishable[object]
+			return viaSubject || viaObject
 		}
 		if indistinguishable[id] && slices.ContainsFunc(quads, linksToIndistinguishable) {
 			ambiguousCount++
 		}
 	}
-	if ambiguousCount > maxAmbiguous {
-		return fmt.Errorf("%w: %d indistinguishable blank nodes", ErrTooLarge, ambiguousCount)
-	}
-	return nil
+	return ambiguousCount
 }
 
 // formatNode formats the subject or object of a statement, so that blank nodes can be compared. The

@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"fmt"
 	"regexp"
+	"slices"
 	"strings"
 	"sync"
 
@@ -177,12 +178,9 @@ func (c *contexts) checkTerm(active *ld.Context, term string) error {
 	allowed, isKnown := c.termIRIs[term]
 	switch {
 	case isKnown:
-		for _, a := range allowed {
-			if a == iri {
-				return nil
-			}
+		if !slices.Contains(allowed, iri) {
+			return fmt.Errorf("%w: term %q is redefined", ErrContext, term)
 		}
-		return fmt.Errorf("%w: term %q is redefined", ErrContext, term)
 	case c.knownIRIs[iri] || ld.IsKeyword(iri):
 		return fmt.Errorf("%w: %q is an alias of %q", ErrContext, term, iri)
 	}
@@ -199,41 +197,54 @@ var reservedSchemes = map[string]bool{
 
 // checkDefinition checks that a definition sets only a term's IRI, value type and container.
 func checkDefinition(term string, definition any) error {
-	invalid := func(reason string) error { return fmt.Errorf("%w: %.80q %s", ErrContext, term, reason) }
 	// A leading underscore is allowed, because Mastodon defines _misskey_quote.
 	if !termPattern.MatchString(strings.TrimPrefix(term, "_")) || reservedSchemes[strings.ToLower(term)] {
-		return invalid("is not an allowed term")
+		return termError(term, "is not an allowed term")
 	}
+	// A definition is either the IRI itself or an object that has the IRI under "@id".
 	iri := definition
-	if d, ok := definition.(map[string]any); ok {
-		iri = d["@id"]
-		for key, value := range d {
+	if fields, ok := definition.(map[string]any); ok {
+		iri = fields["@id"]
+		for key, value := range fields {
 			text, _ := value.(string)
-			switch key {
-			case "@id":
-			case "@type":
-				// A type must be an IRI or "@id". The keyword "@vocab" is allowed only for
-				// proofPurpose, a property of embedded proofs.
-				byVocabulary := term == "proofPurpose" && text == "@vocab"
-				if text != "@id" && !byVocabulary && (text == "" || text[0] == '@') {
-					return invalid("has an unsupported type")
-				}
-			case "@container":
-				if text != "@list" && text != "@set" && text != "@language" {
-					return invalid("has an unsupported container")
-				}
-				// A container changes how a term's values are read, so a known term may not get
-				// one.
-				if _, isKnown := embeddedContexts().termIRIs[term]; isKnown {
-					return invalid("has a custom container")
-				}
-			default:
-				return invalid("has an unsupported definition")
+			if err := checkDefinitionField(term, key, text); err != nil {
+				return err
 			}
 		}
 	}
-	if text, _ := iri.(string); text == "" || text[0] == '@' {
-		return invalid("has no valid IRI mapping")
+	if text, _ := iri.(string); isEmptyOrKeyword(text) {
+		return termError(term, "has no valid IRI mapping")
 	}
 	return nil
+}
+
+// checkDefinitionField checks one field of a definition that is an object.
+func checkDefinitionField(term, key, value string) error {
+	switch key {
+	case "@id": // checked by the caller
+	case "@type":
+		// A type must be an IRI or "@id". The keyword "@vocab" is allowed only for proofPurpose, a
+		// property of embedded proofs.
+		isAllowedKeyword := value == "@id" || (term == "proofPurpose" && value == "@vocab")
+		if isEmptyOrKeyword(value) && !isAllowedKeyword {
+			return termError(term, "has an unsupported type")
+		}
+	case "@container":
+		if value != "@list" && value != "@set" && value != "@language" {
+			return termError(term, "has an unsupported container")
+		}
+		// A container changes how a term's values are read, so a known term may not get one.
+		if _, isKnown := embeddedContexts().termIRIs[term]; isKnown {
+			return termError(term, "has a custom container")
+		}
+	default:
+		return termError(term, "has an unsupported definition")
+	}
+	return nil
+}
+
+func isEmptyOrKeyword(text string) bool { return text == "" || text[0] == '@' }
+
+func termError(term, reason string) error {
+	return fmt.Errorf("%w: %.80q %s", ErrContext, term, reason)
 }

@@ -51,6 +51,17 @@ func Read(text []byte) (*Document, error) {
 	if !ok || sig["type"] != signatureType {
 		return nil, ErrUnsigned
 	}
+	d, err := parseSignatureObject(sig)
+	if err != nil {
+		return nil, err
+	}
+	delete(content, "signature")
+	d.content = content
+	return d, nil
+}
+
+// parseSignatureObject parses the value of "signature", and returns a Document without content.
+func parseSignatureObject(sig map[string]any) (*Document, error) {
 	for key := range sig {
 		switch key {
 		case "type", "id", "creator", "created", "expires", "signatureValue":
@@ -61,7 +72,7 @@ func Read(text []byte) (*Document, error) {
 	creator, _ := sig["creator"].(string)
 	created, _ := sig["created"].(string)
 	encoded, _ := sig["signatureValue"].(string)
-	d := &Document{Creator: creator, content: content}
+	d := &Document{Creator: creator}
 	var valid bool
 	if d.Created, valid = parseDateTime(created); !valid {
 		return nil, fmt.Errorf("%w: invalid signature creation time %.40q", ErrMalformed, created)
@@ -74,6 +85,7 @@ func Read(text []byte) (*Document, error) {
 	if !isValidCreator(creator) {
 		return nil, fmt.Errorf("%w: invalid signature creator %.100q", ErrMalformed, creator)
 	}
+	var err error
 	d.signature, err = base64.StdEncoding.DecodeString(encoded)
 	if err != nil {
 		return nil, fmt.Errorf("%w: signature is not valid base64", ErrMalformed)
@@ -82,7 +94,6 @@ func Read(text []byte) (*Document, error) {
 		return nil, fmt.Errorf("%w: signature is not valid base64", ErrMalformed)
 	}
 	d.options = optionsQuads(creator, created, expires)
-	delete(content, "signature")
 	return d, nil
 }
 

@@ -98,30 +98,11 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	stored := map[string]offer{} // by URL; offers left after the next loop are obsolete
-	for _, o := range storedOffers {
-		stored[o.URL] = o
-	}
-	var beforeSending, afterSending writeOffers // committed before and after the announcements
-	var due []offer
-	for _, o := range wanted {
-		if an.At.Owns(o.Playlist) || o.Inbox == "" {
-			continue // the playlist points back at this instance, or the origin has no known inbox
-		}
-		// The URL includes the publication time, so each broadcast of a stream gets a new offer.
-		o.URL = an.At.Redundancy(o.Video) + "/" + strconv.FormatInt(o.Since, 10)
-		previous, exists := stored[o.URL]
-		delete(stored, o.URL)
-		// Told is the time of the last announcement, or 0 if the offer was never announced.
-		o.Told = previous.Told
-		if !exists || o != previous {
-			beforeSending.Put = append(beforeSending.Put, o)
-		}
-		if store.now().Sub(time.UnixMilli(o.Told)) >= renewInterval {
-			due = append(due, o)
-		}
-	}
-	for url := range stored {
+	modified, due, obsolete := an.compareOffers(storedOffers, wanted)
+	// These writes are committed before and after the announcements.
+	beforeSending := writeOffers{Put: modified}
+	var afterSending writeOffers
+	for url := range obsolete {
 		afterSending.Drop = append(afterSending.Drop, url)
 	}
 	if err := store.commitOffers(ctx, beforeSending); err != nil {
@@ -137,7 +118,7 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 		}
 		errs = append(errs, err)
 	}
-	for _, o := range stored {
+	for _, o := range obsolete {
 		if o.Told != 0 { // the origin knows this obsolete offer
 			const active = false
 			// A failed Undo is not retried, because the offer expires anyway.
@@ -147,6 +128,33 @@ func (an *Announcer) reconcile(ctx context.Context) (changed bool, err error) {
 	errs = append(errs, store.commitOffers(ctx, afterSending))
 	changed = len(beforeSending.Put)+len(afterSending.Put)+len(afterSending.Drop) > 0
 	return changed, errors.Join(errs...)
+}
+
+// compareOffers returns the wanted offers that are new or modified, those that are due to be
+// announced, and the stored offers that are no longer wanted, by URL.
+func (an *Announcer) compareOffers(stored, wanted []offer) (modified, due []offer, obsolete map[string]offer) {
+	unmatched := map[string]offer{}
+	for _, o := range stored {
+		unmatched[o.URL] = o
+	}
+	for _, o := range wanted {
+		if an.At.Owns(o.Playlist) || o.Inbox == "" {
+			continue // the playlist points back at this instance, or the origin has no known inbox
+		}
+		// The URL includes the publication time, so each broadcast of a stream gets a new offer.
+		o.URL = an.At.Redundancy(o.Video) + "/" + strconv.FormatInt(o.Since, 10)
+		previous, exists := unmatched[o.URL]
+		delete(unmatched, o.URL)
+		// Told is the time of the last announcement, or 0 if the offer was never announced.
+		o.Told = previous.Told
+		if !exists || o != previous {
+			modified = append(modified, o)
+		}
+		if an.Mirrors.now().Sub(time.UnixMilli(o.Told)) >= renewInterval {
+			due = append(due, o)
+		}
+	}
+	return modified, due, unmatched
 }
 
 func (m *Mirrors) commitOffers(ctx context.Context, w writeOffers) error {

@@ -68,6 +68,11 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 	if strings.Contains(change.Video, "/") { // the path of an actor whose profile changed
 		return p.updateProfile(ctx, change)
 	}
+	return p.videoMessages(ctx, change, inboxKnowsSubject)
+}
+
+// videoMessages is like Tell, for an entry whose subject is a video.
+func (p *Publisher) videoMessages(ctx context.Context, change catalog.News, inboxKnowsSubject bool) ([]Message, error) {
 	if change.Gone { // deleted, or no longer public
 		if !inboxKnowsSubject {
 			return nil, nil
@@ -103,9 +108,11 @@ func (p *Publisher) Tell(ctx context.Context, change catalog.News, cursor int64)
 		batch.addCreate()
 	}
 	batch.addLivePost()
-	// Mastodon shows a video only once, even if it has deleted it since.
+	// Mastodon shows a video only once, even if it has deleted it since. A video that returns, or a
+	// replay that has its stream's ID, therefore needs a separate post.
 	isPublicAgain := !inboxKnowsSubject && change.First < change.Since
-	if isPublicAgain || replacesStream && inboxKnowsSubject {
+	replacesKnownStream := replacesStream && inboxKnowsSubject
+	if isPublicAgain || replacesKnownStream {
 		batch.addReplayPost()
 	}
 	if inboxKnowsSubject {
@@ -247,8 +254,8 @@ func (b *messageBatch) addUpdate(change catalog.News) {
 	if b.err != nil {
 		return
 	}
-	// Mastodon edits a post only for a later time of update, and a new start time leaves the video's
-	// own as it is.
+	// Mastodon edits a post only if its "updated" time has advanced, but a new start time does not
+	// change the video's Updated. The Standard dialect therefore gets the current time.
 	o.Updated = activitypub.At(b.publisher.now())
 	a, b.err = b.publisher.build.Update(a.Actor, o, o.Updated.Time)
 	if b.err == nil {

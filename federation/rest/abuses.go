@@ -157,18 +157,13 @@ func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape
 		},
 	}
 	if !asModerator && report.About.Kind != moderation.OfAccount {
-		video := report.About.Ref
-		if report.About.Kind == moderation.OfComment {
-			video = report.About.Video
-		}
-		v, err := c.api.catalog.Video(c.Context(), video)
-		isDeleted := errors.Is(err, catalog.ErrNotFound)
-		if err != nil && !isDeleted {
+		canList, isDeleted, err := c.reportedVideoAccess(report)
+		if err != nil {
 			return reply, err
 		}
 		// Reveal nothing about a video that the caller may not list. The reporter may have guessed
 		// its ID, or the video may have been hidden since the report.
-		if isDeleted || !c.CanList(&v) {
+		if !canList {
 			reply.Shoal = shape.AbuseExtra{Kind: reply.Shoal.Kind}
 			if report.About.Kind == moderation.OfVideo {
 				reply.Video = &shape.AbuseVideo{Deleted: isDeleted}
@@ -197,17 +192,40 @@ func (c *call) abuseOf(report *moderation.Report, asModerator bool) (reply shape
 	case moderation.OfVideo:
 		reply.Video, err = c.abuseVideo(report, counts)
 	case moderation.OfComment:
-		id, _ := strconv.ParseInt(report.About.Ref, 10, 64) // Ref was formatted from a number
-		reply.Comment = &shape.AbuseComment{ID: id, Text: report.About.Title, Account: reply.FlaggedAccount}
-		reply.Comment.Video.UUID = report.About.Video
-		if flags := c.api.Moderator.Flags; flags != nil {
-			// Look the comment up only to learn whether it still exists. The empty ActivityPub ID
-			// selects a lookup by number.
-			_, lookupErr := flags.Comment(c.Context(), id, "")
-			reply.Comment.Deleted = errors.Is(lookupErr, catalog.ErrNotFound)
-		}
+		reply.Comment = c.abuseComment(report, reply.FlaggedAccount)
 	}
 	return reply, err
+}
+
+// reportedVideoAccess reports whether the caller may list the reported video, or the video of the
+// reported comment. Nobody may list a deleted video.
+func (c *call) reportedVideoAccess(report *moderation.Report) (canList, isDeleted bool, err error) {
+	uuid := report.About.Ref
+	if report.About.Kind == moderation.OfComment {
+		uuid = report.About.Video
+	}
+	v, err := c.api.catalog.Video(c.Context(), uuid)
+	if errors.Is(err, catalog.ErrNotFound) {
+		return false, true, nil
+	}
+	if err != nil {
+		return false, false, err
+	}
+	return c.CanList(&v), false, nil
+}
+
+// abuseComment describes a reported comment.
+func (c *call) abuseComment(report *moderation.Report, author *shape.Account) *shape.AbuseComment {
+	id, _ := strconv.ParseInt(report.About.Ref, 10, 64) // Ref was formatted from a number
+	comment := &shape.AbuseComment{ID: id, Text: report.About.Title, Account: author}
+	comment.Video.UUID = report.About.Video
+	if flags := c.api.Moderator.Flags; flags != nil {
+		// Look the comment up only to learn whether it still exists. The empty ActivityPub ID selects
+		// a lookup by number.
+		_, err := flags.Comment(c.Context(), id, "")
+		comment.Deleted = errors.Is(err, catalog.ErrNotFound)
+	}
+	return comment
 }
 
 // abuseVideo describes a reported video. A negative start or end time means that the reporter gave

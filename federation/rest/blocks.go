@@ -189,24 +189,34 @@ func (a *API) getServerBlocks(personal bool) func(*call, *blocksQuery, *None) (s
 func (a *API) postAccountBlock(personal bool) func(*call, *None, *shape.NewAccountBlock) (None, error) {
 	return func(c *call, _ *None, b *shape.NewAccountBlock) (None, error) {
 		name := c.LocalName(strings.TrimPrefix(strings.TrimSpace(b.AccountName), "@"))
-		if _, host, remote := strings.Cut(name, "@"); !remote {
-			account, err := a.catalog.Account(c.Context(), name)
-			switch {
-			case errors.Is(err, catalog.ErrNotFound):
-				return None{}, api.Invalid("accountName", "does not match a local account; use name@host for a remote account")
-			case err != nil:
-				return None{}, err
-			case !personal:
-				return None{}, api.CodeErrorf(http.StatusConflict, codeBlockLocalUser,
-					"%s is a local user. Block them from the user list instead.", name)
-			case account.ID == c.User.Account.ID:
-				return None{}, api.CodeErrorf(http.StatusConflict, codeMuteSelf, "You cannot mute yourself.")
-			}
-		} else if !httpd.IsHost(host) {
-			return None{}, api.Invalid("accountName", "must have the form name or name@host")
+		if err := c.checkAccountBlockable(name, personal); err != nil {
+			return None{}, err
 		}
 		return c.block(moderation.Block{Account: name, Reason: b.Reason}, personal)
 	}
+}
+
+// checkAccountBlockable checks that the caller can block the account, or mute it if personal is set.
+func (c *call) checkAccountBlockable(name string, personal bool) error {
+	if _, host, isRemote := strings.Cut(name, "@"); isRemote {
+		if !httpd.IsHost(host) {
+			return api.Invalid("accountName", "must have the form name or name@host")
+		}
+		return nil
+	}
+	account, err := c.api.catalog.Account(c.Context(), name)
+	switch {
+	case errors.Is(err, catalog.ErrNotFound):
+		return api.Invalid("accountName", "does not match a local account; use name@host for a remote account")
+	case err != nil:
+		return err
+	case !personal:
+		return api.CodeErrorf(http.StatusConflict, codeBlockLocalUser,
+			"%s is a local user. Block them from the user list instead.", name)
+	case account.ID == c.User.Account.ID:
+		return api.CodeErrorf(http.StatusConflict, codeMuteSelf, "You cannot mute yourself.")
+	}
+	return nil
 }
 
 func (a *API) postServerBlock(personal bool) func(*call, *None, *shape.NewServerBlock) (None, error) {

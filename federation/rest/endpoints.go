@@ -41,19 +41,22 @@ func (c *call) endpoints() []shape.Endpoint {
 			if (f.Name == "play" || f.Name == "listen") && auth.NeedsToken(&c.Video) {
 				continue // the URL would not work without a token
 			}
-			// A passphrase is shown as it is and is always secret. Any other value is a template,
-			// and is secret only if it contains the stream key.
-			field := shape.EndpointField{Name: f.Name, Value: f.Value, Secret: true}
-			if f.Name != "passphrase" {
-				field.Value, field.Secret = c.expandTemplate(f, e.Listener), strings.Contains(f.Value, "{key}")
-			}
-			shown.Fields = append(shown.Fields, field)
+			shown.Fields = append(shown.Fields, c.endpointField(f, e.Listener))
 		}
 		if len(shown.Fields) > 0 {
 			all = append(all, shown)
 		}
 	}
 	return all
+}
+
+// endpointField converts a field. A passphrase is shown as it is and is always secret. Any other value
+// is a template, and is secret only if it contains the stream key.
+func (c *call) endpointField(f Field, listener netip.AddrPort) shape.EndpointField {
+	if f.Name == "passphrase" {
+		return shape.EndpointField{Name: f.Name, Value: f.Value, Secret: true}
+	}
+	return shape.EndpointField{Name: f.Name, Value: c.expandTemplate(f, listener), Secret: strings.Contains(f.Value, "{key}")}
 }
 
 // expandTemplate fills in the placeholders of a Field.Value for the stream in the request's path.

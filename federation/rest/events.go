@@ -114,7 +114,14 @@ func (c *call) onAir(v *catalog.Video) bool {
 // stream (v.Live is set). It must also be paused, or else be off the air and able to start another
 // broadcast, because it is waiting for one or is permanent.
 func (c *call) mayRehearse(v *catalog.Video) bool {
-	return v.Live != nil && (c.paused(v) || !c.onAir(v) && (v.State == catalog.WaitingForLive || v.Live.Permanent))
+	if v.Live == nil {
+		return false
+	}
+	if c.paused(v) {
+		return true
+	}
+	canBroadcastAgain := v.State == catalog.WaitingForLive || v.Live.Permanent
+	return !c.onAir(v) && canBroadcastAgain
 }
 
 // paused reports whether a stream's owner has started a break.
@@ -211,6 +218,27 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 	if err != nil {
 		return err
 	}
+	c.addBreakStatus(reply, v, status, &e)
+	if v.State == catalog.WaitingForLive {
+		reply.ScheduledAt, err = c.nextStart(v, e)
+		if err != nil {
+			return err
+		}
+	}
+	// Take the end time from this node's status if it has one, and otherwise from the catalog.
+	switch {
+	case reply.State == stateEnded && status.State == broadcast.Ended:
+		reply.EndedAt = shape.Time(status.Since)
+	// A permanent stream goes back to waiting after each broadcast, so it has an end time too.
+	case reply.State == stateEnded, reply.State == broadcast.Waiting.String() && reply.Permanent:
+		reply.EndedAt, err = c.sessionEnd(e.LastBroadcast)
+	}
+	return err
+}
+
+// addBreakStatus adds to the reply whether the stream is on a break or has lost its source. For a
+// delayed broadcast, it also sets e's break fields to what the viewers see.
+func (c *call) addBreakStatus(reply *shape.Live, v *catalog.Video, status *broadcast.Status, e *catalog.Event) {
 	// Viewers see an interruption as a break if the owner has paused the stream, or if the
 	// broadcast is set to wait for an absent encoder. Absence is the length of that wait.
 	allowsBreaks := e.Absence > 0 || e.Paused
@@ -229,21 +257,6 @@ func (c *call) addEventStatus(reply *shape.Live, v *catalog.Video, status *broad
 		reply.OnBreak, reply.BreakMessage = true, e.BreakMessage
 		reply.SourceLost = !e.Paused && !c.isResuming(v)
 	}
-	if v.State == catalog.WaitingForLive {
-		reply.ScheduledAt, err = c.nextStart(v, e)
-		if err != nil {
-			return err
-		}
-	}
-	// Take the end time from this node's status if it has one, and otherwise from the catalog.
-	switch {
-	case reply.State == stateEnded && status.State == broadcast.Ended:
-		reply.EndedAt = shape.Time(status.Since)
-	// A permanent stream goes back to waiting after each broadcast, so it has an end time too.
-	case reply.State == stateEnded, reply.State == broadcast.Waiting.String() && reply.Permanent:
-		reply.EndedAt, err = c.sessionEnd(e.LastBroadcast)
-	}
-	return err
 }
 
 // isResuming reports whether an interrupted stream's encoder is still connected. During a break,
@@ -274,7 +287,8 @@ func (c *call) sessionEnd(uuid string) (*time.Time, error) {
 func (c *call) rehearsalStatus(v *catalog.Video, rehearsalsOn bool) (broadcast.Status, bool) {
 	id := catalog.RehearsalID(v.LiveID())
 	_, isKnownHere := c.api.Lives.Get(id)
-	if !isKnownHere && !rehearsalsOn || !c.mayRehearse(v) {
+	isExpected := isKnownHere || rehearsalsOn
+	if !isExpected || !c.mayRehearse(v) {
 		return broadcast.Status{}, false
 	}
 	s, ok := c.api.inspect(c.Context(), id)

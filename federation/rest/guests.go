@@ -87,16 +87,8 @@ func (c *call) guestOrigin() api.Origin {
 		// URL may lead to a server outside the venue.
 		origin = c.encoderOrigin()
 	}
-	name := origin.Hostname()
-	ip, _ := netip.ParseAddr(name)
-	isLocalName := !ip.IsValid() && listen.IsLocalName(name) && !isLoopback(name)
-	// The node can judge the certificate only on its own HTTPS port, because any other port belongs
-	// to a proxy. Phones do not trust the certificate if it comes from the cluster's own authority,
-	// or if the host is a local name or a private IP address, for which no public certificate
-	// exists. The hall name is treated as untrusted too, because it may fail without the Internet.
-	isOwnHTTPS := origin.Scheme == "https" && portOf(origin) == listeners.HTTPS.Port()
-	untrusted := isOwnHTTPS && (listeners.LocalCA || isHall || isLocalName || ip.IsPrivate())
-	failsForGuests := untrusted || isLocalName && origin.Scheme == "http"
+	untrusted := hasUntrustedCertificate(origin, listeners, isHall)
+	failsForGuests := untrusted || (origin.Scheme == "http" && hasLocalHostName(origin))
 	isProxied := c.Request.Header.Get("X-Forwarded-For") != ""
 	// Keep the origin if it works for guests, or if there is no plain HTTP listener to offer
 	// instead. Also keep it behind a proxy, where the caller's connection says nothing about the
@@ -105,8 +97,10 @@ func (c *call) guestOrigin() api.Origin {
 		return origin
 	}
 	// Replace a host name with an IP address, which phones need not resolve.
-	if !ip.IsValid() && !isLoopback(name) {
-		if ip = c.addressForGuests(); !ip.IsValid() {
+	name := origin.Hostname()
+	if needsLookup(name) {
+		ip := c.addressForGuests()
+		if !ip.IsValid() {
 			return origin
 		}
 		name = ip.String()
@@ -116,6 +110,31 @@ func (c *call) guestOrigin() api.Origin {
 		port = listeners.HTTP.Port()
 	}
 	return newOrigin("http", name, port)
+}
+
+// hasUntrustedCertificate reports whether phones would reject the origin's certificate. They do if it
+// comes from the cluster's own authority, or if the host is a local name or a private IP address, for
+// which no public certificate exists. The hall name is treated as untrusted too, because it may fail
+// without the Internet.
+func hasUntrustedCertificate(origin api.Origin, listeners Listeners, isHallName bool) bool {
+	// The node can judge the certificate only on its own HTTPS port, because any other port belongs
+	// to a proxy.
+	if origin.Scheme != "https" || portOf(origin) != listeners.HTTPS.Port() {
+		return false
+	}
+	ip, _ := netip.ParseAddr(origin.Hostname())
+	return listeners.LocalCA || isHallName || hasLocalHostName(origin) || ip.IsPrivate()
+}
+
+// hasLocalHostName reports whether the origin's host is a name such as "shoal.local".
+func hasLocalHostName(origin api.Origin) bool {
+	return needsLookup(origin.Hostname()) && listen.IsLocalName(origin.Hostname())
+}
+
+// needsLookup reports whether a host is neither an IP address nor a name of the loopback interface.
+func needsLookup(host string) bool {
+	ip, _ := netip.ParseAddr(host)
+	return !ip.IsValid() && !isLoopback(host)
 }
 
 // addressForGuests returns the IP address at which the caller's network reaches the node. It
@@ -142,7 +161,8 @@ func (c *call) addressForGuests() netip.Addr {
 	// Prefer the address to which the caller connected, if it is an IPv4 address that other devices
 	// can use, or if the node has no list of its addresses. Otherwise use the first address in that
 	// list.
-	if local.Is4() && !local.IsLoopback() || c.api.Hosts == nil {
+	worksForOthers := local.Is4() && !local.IsLoopback()
+	if worksForOthers || c.api.Hosts == nil {
 		return local
 	}
 	var first netip.Addr

@@ -91,38 +91,47 @@ func (a *API) postToken(c *call, _ *None, b *shape.TokenGrant) (shape.OAuthToken
 // grant verifies the password or refresh token of a request, and returns new access and refresh
 // tokens.
 func (a *API) grant(c *call, b *shape.TokenGrant) (auth.TokenPair, error) {
-	missing := func(name string) error {
-		return api.CodeErrorf(http.StatusBadRequest, codeInvalidRequest, "Missing parameter: `"+name+"`")
-	}
 	switch b.GrantType {
 	case "":
-		return auth.TokenPair{}, missing("grant_type")
+		return auth.TokenPair{}, missingGrantParameter("grant_type")
 	case "password":
-		switch {
-		case b.Username == "":
-			return auth.TokenPair{}, missing("username")
-		case b.Password == "":
-			return auth.TokenPair{}, missing("password")
-		}
-		tokens, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
-		switch {
-		case errors.Is(err, auth.ErrInvalidCredentials):
-			err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: user credentials are invalid")
-		case errors.Is(err, auth.ErrBlocked):
-			err = api.CodeErrorf(http.StatusBadRequest, codeAccessDenied, "User is blocked.")
-		}
-		return tokens, err
+		return a.grantByPassword(c, b)
 	case "refresh_token":
-		if b.RefreshToken == "" {
-			return auth.TokenPair{}, missing("refresh_token")
-		}
-		tokens, err := a.auth.Refresh(c.Context(), b.RefreshToken)
-		if errors.Is(err, auth.ErrInvalidToken) || errors.Is(err, auth.ErrBlocked) {
-			err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: refresh token is invalid")
-		}
-		return tokens, err
+		return a.grantByRefreshToken(c, b)
 	}
 	return auth.TokenPair{}, api.CodeErrorf(http.StatusBadRequest, codeUnsupportedGrant, "Unsupported grant type: `grant_type` is invalid")
+}
+
+func (a *API) grantByPassword(c *call, b *shape.TokenGrant) (auth.TokenPair, error) {
+	switch {
+	case b.Username == "":
+		return auth.TokenPair{}, missingGrantParameter("username")
+	case b.Password == "":
+		return auth.TokenPair{}, missingGrantParameter("password")
+	}
+	tokens, err := a.auth.LogIn(c.Context(), b.Username, b.Password, api.RemoteAddr(c.Request))
+	switch {
+	case errors.Is(err, auth.ErrInvalidCredentials):
+		err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: user credentials are invalid")
+	case errors.Is(err, auth.ErrBlocked):
+		err = api.CodeErrorf(http.StatusBadRequest, codeAccessDenied, "User is blocked.")
+	}
+	return tokens, err
+}
+
+func (a *API) grantByRefreshToken(c *call, b *shape.TokenGrant) (auth.TokenPair, error) {
+	if b.RefreshToken == "" {
+		return auth.TokenPair{}, missingGrantParameter("refresh_token")
+	}
+	tokens, err := a.auth.Refresh(c.Context(), b.RefreshToken)
+	if errors.Is(err, auth.ErrInvalidToken) || errors.Is(err, auth.ErrBlocked) {
+		err = api.CodeErrorf(http.StatusBadRequest, codeInvalidGrant, "Invalid grant: refresh token is invalid")
+	}
+	return tokens, err
+}
+
+func missingGrantParameter(name string) error {
+	return api.CodeErrorf(http.StatusBadRequest, codeInvalidRequest, "Missing parameter: `"+name+"`")
 }
 
 func (a *API) postRevoke(c *call, _ *None, _ *None) (shape.Revoked, error) {

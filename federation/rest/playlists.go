@@ -162,8 +162,10 @@ func (c *call) findPlaylist(ref string) error {
 		return err
 	}
 	c.playlist = p
+	isOwner := c.User != nil && c.User.Account.ID == p.Account
+	isModerator := c.User != nil && auth.CanModerate(*c.User)
 	// p.Later is true for the built-in Watch later playlist.
-	canManage := c.User != nil && (c.User.Account.ID == p.Account || auth.CanModerate(*c.User) && !p.Later)
+	canManage := isOwner || (isModerator && !p.Later)
 	switch {
 	case p.URL != "" && c.Op.Access == api.Owner: // only a remote playlist has a URL
 		return api.Errorf(http.StatusForbidden, "Playlists from remote instances cannot be modified.")
@@ -308,12 +310,10 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 		if err != nil && !isDeleted {
 			return empty, err
 		}
-		isAccountMuted := slices.Contains(muted.Accounts, v.Channel.Account.Name)
-		isHostMuted := v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host))
 		switch {
 		case isDeleted || auth.CanWatch(c.Caller(), &v) != auth.Open:
 			kinds[i] = elementPrivate
-		case isAccountMuted || isHostMuted:
+		case isVideoMuted(&v, muted):
 			kinds[i] = elementUnavailable
 		default:
 			videos[i] = v // kinds[i] stays elementRegular
@@ -333,6 +333,13 @@ func (a *API) getPlaylistVideos(c *call, q *page, _ *None) (shape.Page[shape.Pla
 		}
 	}
 	return pageReply(q, withTotal, c.playlist.Videos, replies, func(e *shape.PlaylistElement) shape.PlaylistElement { return *e }), nil
+}
+
+// isVideoMuted reports whether a video's account or host is among the muted ones.
+func isVideoMuted(v *catalog.Video, muted catalog.Muted) bool {
+	isAccountMuted := slices.Contains(muted.Accounts, v.Channel.Account.Name)
+	isHostMuted := v.Remote != nil && slices.Contains(muted.Hosts, strings.ToLower(v.Remote.Host))
+	return isAccountMuted || isHostMuted
 }
 
 func (a *API) postPlaylistVideo(c *call, _ *None, b *shape.NewPlaylistElement) (reply shape.CreatedPlaylistElement, err error) {

@@ -100,15 +100,9 @@ func (c *call) renderLiveWithStatus(v *catalog.Video, status *broadcast.Status, 
 // addBroadcastDetails adds the details of the current or most recent broadcast. playlistDir is the
 // directory of its playlists, and query holds any media token.
 func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, playlistDir, query string) error {
-	// Offer rewind (DVR) only if the broadcast is being recorded. Any node can serve the recording,
-	// but only the ingest node knows whether the recorder works (Recording.On). Other nodes assume
-	// that it works if recording is enabled (Record).
-	//
-	// status.Node is the ingest node's full ID, or "" if it is unknown. This node's short ID is a
-	// prefix of its own full ID, and is "" outside a cluster.
-	ingestedElsewhere := c.api.shortNodeID() != "" && status.Node != "" && !strings.HasPrefix(status.Node, c.api.shortNodeID())
-	isRecording := status.Recording.On || status.Record && ingestedElsewhere
-	if isRecording && (status.State == broadcast.Running || status.State == broadcast.Interrupted) {
+	// Offer rewind (DVR) only if the broadcast is being recorded.
+	isOpen := status.State == broadcast.Running || status.State == broadcast.Interrupted
+	if c.isBeingRecorded(status) && isOpen {
 		settings, err := c.api.catalog.Settings(c.Context())
 		if err != nil {
 			return err
@@ -137,6 +131,17 @@ func (c *call) addBroadcastDetails(reply *shape.Live, status *broadcast.Status, 
 		reply.AudioCodec = a.Codec.Name()
 	}
 	return nil
+}
+
+// isBeingRecorded reports whether a broadcast's recorder works. Any node can serve the recording, but
+// only the ingest node knows whether the recorder works (Recording.On). Other nodes assume that it
+// works if recording is enabled (Record).
+func (c *call) isBeingRecorded(status *broadcast.Status) bool {
+	// status.Node is the ingest node's full ID, or "" if it is unknown. This node's short ID is a
+	// prefix of its own full ID, and is "" outside a cluster.
+	self := c.api.shortNodeID()
+	ingestedElsewhere := self != "" && status.Node != "" && !strings.HasPrefix(status.Node, self)
+	return status.Recording.On || (status.Record && ingestedElsewhere)
 }
 
 // addReplayDetails adds the URLs and format of a replay or upload. query holds any media token.
@@ -190,11 +195,7 @@ func stateOf(v *catalog.Video, s *broadcast.Status, hasStatus bool) string {
 	switch {
 	case !v.IsLive:
 		return stateReplay
-	// A one-time stream normally ends with its broadcast. This broadcast ended before any media
-	// arrived (Init is nil), and the catalog has not marked the stream as ended.
-	case hasStatus && s.State == broadcast.Ended && s.Info.Init == nil && v.State != catalog.LiveEnded &&
-		v.Live != nil && !v.Live.Permanent:
-		// The stream is therefore still open for another broadcast.
+	case hasStatus && isOpenAfterEmptyBroadcast(v, s):
 		return broadcast.Waiting.String()
 	case hasStatus:
 		return s.ViewerState().String()
@@ -205,6 +206,15 @@ func stateOf(v *catalog.Video, s *broadcast.Status, hasStatus bool) string {
 		return stateEnded
 	}
 	return broadcast.Waiting.String()
+}
+
+// isOpenAfterEmptyBroadcast reports whether a one-time stream, which normally ends with its broadcast,
+// is still open for another. That is so if the broadcast ended before any media arrived (Init is nil),
+// and the catalog has not marked the stream as ended.
+func isOpenAfterEmptyBroadcast(v *catalog.Video, s *broadcast.Status) bool {
+	isOneTime := v.Live != nil && !v.Live.Permanent
+	endedWithoutMedia := s.State == broadcast.Ended && s.Info.Init == nil
+	return isOneTime && endedWithoutMedia && v.State != catalog.LiveEnded
 }
 
 // endLive ends a stream's broadcast, if there is one.

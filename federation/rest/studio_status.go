@@ -23,17 +23,7 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 	ctx, cancel := context.WithTimeout(c.Context(), statusListTimeout)
 	defer cancel()
 	reply := streamStatuses{map[string]status.StreamStatus{}}
-	// The keys are all streams with a running broadcast or rehearsal. The value is true if a
-	// rehearsal is running.
-	hasRehearsal := map[media.LiveID]bool{}
-	for _, s := range a.Lives.Running() {
-		if s.RehearsalOf != "" {
-			hasRehearsal[s.RehearsalOf] = true
-		} else if !hasRehearsal[s.ID] {
-			hasRehearsal[s.ID] = false
-		}
-	}
-	for id, rehearses := range hasRehearsal {
+	for id, rehearses := range a.activeStreams() {
 		v, err := a.catalog.Video(c.Context(), string(id))
 		if catalog.IgnoreNotFound(err) != nil {
 			return reply, err
@@ -53,6 +43,20 @@ func (a *API) getStatuses(c *call, _ *None, _ *None) (streamStatuses, error) {
 		reply.Streams[v.UUID] = status.Of(&s, rehearsal, c.paused(&v))
 	}
 	return reply, nil
+}
+
+// activeStreams returns a map whose keys are all streams with a running broadcast or rehearsal. The
+// value is true if a rehearsal is running.
+func (a *API) activeStreams() map[media.LiveID]bool {
+	hasRehearsal := map[media.LiveID]bool{}
+	for _, s := range a.Lives.Running() {
+		if s.RehearsalOf != "" {
+			hasRehearsal[s.RehearsalOf] = true
+		} else if _, isListed := hasRehearsal[s.ID]; !isListed {
+			hasRehearsal[s.ID] = false
+		}
+	}
+	return hasRehearsal
 }
 
 // addInterruption marks a listed stream whose broadcast is open but has no media. PeerTube's state

@@ -192,10 +192,15 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 		}
 	}
 	ch, err := c.api.catalog.Channel(c.Context(), handle)
-	// Only a remote channel that is missing from the catalog needs to be fetched.
-	if err == nil || host == "" || !errors.Is(err, catalog.ErrNotFound) {
-		return subscriptions.Channel{Name: ch.Name, URL: ch.URL}, api.ConvertNotFound(err, "Video channel not found")
+	if host != "" && errors.Is(err, catalog.ErrNotFound) {
+		return c.fetchChannelToFollow(text, name, host)
 	}
+	return subscriptions.Channel{Name: ch.Name, URL: ch.URL}, api.ConvertNotFound(err, "Video channel not found")
+}
+
+// fetchChannelToFollow fetches a remote channel by "name@host" or URL. The name and host arguments are
+// for error messages.
+func (c *call) fetchChannelToFollow(text, name, host string) (found subscriptions.Channel, err error) {
 	if c.api.Finder == nil {
 		return found, api.ErrNotFederated
 	}
@@ -209,7 +214,7 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 		return subscriptions.Channel{Name: remote.PreferredUsername + "@" + activitypub.HostOf(remote.ID), URL: remote.ID}, nil
 	case c.Context().Err() != nil: // the caller's request has ended
 		return found, err
-	case errors.Is(err, activitypub.ErrRefused) || !fetch.Temporary(err) && !errors.Is(err, context.DeadlineExceeded):
+	case !lookupMaySucceedLater(err):
 		// The failure is permanent, or the actor is not a channel. Trying again would not help.
 		return found, api.CodeErrorf(http.StatusNotFound, subscriptions.ErrChannelNotFound.Code,
 			"Channel %s was not found on %s. Check the spelling.", name, host)
@@ -219,6 +224,13 @@ func (c *call) channelToFollow(text string) (found subscriptions.Channel, err er
 		"Could not subscribe because %s is not responding. Try again in a few minutes.", host)
 	apiErr.RetryAfter = unreachableRetryAfter
 	return found, apiErr
+}
+
+func lookupMaySucceedLater(err error) bool {
+	if errors.Is(err, activitypub.ErrRefused) {
+		return false
+	}
+	return fetch.Temporary(err) || errors.Is(err, context.DeadlineExceeded)
 }
 
 // checkChannelAllowed rejects a channel that is blocked, or whose host is blocked or not approved.

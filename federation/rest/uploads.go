@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"mime"
-	"mime/multipart"
 	"net/http"
 	"net/url"
 	"regexp"
@@ -17,7 +15,6 @@ import (
 	"shoal/federation/rest/shape"
 	"shoal/internal/api"
 	"shoal/internal/api/appliance"
-	"shoal/internal/api/schema"
 	"shoal/internal/catalog"
 	"shoal/internal/storage/uploads"
 )
@@ -41,18 +38,6 @@ func IsUpload(r *http.Request) bool {
 	isPutUpload := (path == ResumablePath || path == appliance.BundlePath) && r.Method == http.MethodPut
 	isFormUpload := path == multipartUploadPath && r.Method == http.MethodPost
 	return isPutUpload || isFormUpload
-}
-
-// multipartBoundary returns the boundary of a multipart form, or "" if the body is not such a form.
-func multipartBoundary(r *http.Request) string {
-	mediaType, params, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
-	if err != nil {
-		return ""
-	}
-	if mediaType != api.TypeMultipart {
-		return ""
-	}
-	return params["boundary"]
 }
 
 // Uploads receives files and processes them into videos. uploads.Uploads implements it, and
@@ -319,107 +304,6 @@ func (a *API) cancelUpload(c *call, _ *uploadQuery, _ *None) (None, error) {
 		err = uploadError(a.Uploads.Cancel(c.User.ID, id))
 	}
 	return None{}, err
-}
-
-// postMultipartUpload accepts an upload as one multipart form. The fields may precede or follow the
-// file.
-func (a *API) postMultipartUpload(c *call) error {
-	if err := a.checkUploadsEnabled(); err != nil {
-		return err
-	}
-	boundary := multipartBoundary(c.Request)
-	if boundary == "" {
-		return api.Errorf(http.StatusUnsupportedMediaType, "Content-Type must be %s.", api.TypeMultipart)
-	}
-	size := c.Request.ContentLength
-	if size < 0 {
-		return api.Errorf(http.StatusLengthRequired, "Set the Content-Length header or use a resumable upload.")
-	}
-	// Begin the upload before reading the form, so that the limit on concurrent uploads also limits
-	// the number of thumbnails held in memory.
-	id, err := a.Uploads.Begin(c.Context(), c.User.ID, size, catalog.NewUpload{})
-	if err != nil {
-		return uploadError(err)
-	}
-	defer func() { _ = a.Uploads.Cancel(c.User.ID, id) }() // no effect once the upload is complete
-	values, hasFile := url.Values{}, false
-	var thumbnail []byte
-	textBytes := int64(0)
-	for form, partCount := multipart.NewReader(c.Request.Body, boundary), 0; ; partCount++ {
-		part, err := form.NextRawPart()
-		// A bare io.EOF marks the end of the form, whereas a wrapped EOF means a truncated body.
-		if err == io.EOF { //nolint:errorlint // bare at the last boundary; wrapped where a body ends before it
-			break
-		}
-		if err != nil {
-			return api.ConvertReadError(err)
-		}
-		switch {
-		case partCount == api.MaxParts:
-			return api.Errorf(http.StatusBadRequest, "The form has more than %d parts.", api.MaxParts)
-		case part.FormName() == "videofile" && !hasFile:
-			hasFile = true
-			if _, err := a.Uploads.Write(c.Context(), c.User.ID, id, 0, part); err != nil {
-				return c.receiveError(err)
-			}
-		case part.FormName() == "previewfile", part.FormName() == "thumbnailfile" && len(thumbnail) == 0:
-			// Only one image is kept, and previewfile takes precedence.
-			if thumbnail, err = api.ReadAtMost(part, api.MaxImageBytes); err != nil {
-				return err
-			}
-		case part.FileName() != "": // any other file is skipped
-			if _, err := io.Copy(io.Discard, io.LimitReader(part, api.MaxImageBytes)); err != nil {
-				return api.ConvertReadError(err)
-			}
-		default:
-			data, err := api.ReadAtMost(part, api.MaxTextBytes-textBytes)
-			if err != nil {
-				return err
-			}
-			textBytes += int64(len(data))
-			values.Add(part.FormName(), string(data))
-		}
-	}
-	var body shape.NewUpload
-	tree, err := schema.FromValues(values)
-	if err == nil {
-		err = schema.Decode(tree, &body, schema.Mode{Lenient: true, Form: true})
-	}
-	if err != nil {
-		return api.ConvertDecodeError(err, "body")
-	}
-	if !hasFile {
-		return api.Invalid("videofile", "is required")
-	}
-	video, err := c.newUpload(&body)
-	if err != nil {
-		return err
-	}
-	if len(thumbnail) > 0 {
-		return c.completeWithThumbnail(id, &video, thumbnail)
-	}
-	return c.completeUpload(id, &video)
-}
-
-// completeWithThumbnail is like completeUpload, with a thumbnail. It stores the image first, so
-// that no video is created if the image is invalid. An upload's ID is the UUID of its video.
-func (c *call) completeWithThumbnail(id string, details *catalog.NewUpload, image []byte) error {
-	// Take one of the slots that limit how many images are decoded at once.
-	release, err := c.api.server.Images.Acquire(c.Context(), c.User.ID)
-	if err != nil {
-		return err
-	}
-	version, err := c.storeThumbnail(id, image, "thumbnailfile", false)
-	release()
-	if err != nil {
-		return err
-	}
-	details.Poster = &version
-	v, err := c.api.Uploads.Complete(c.Context(), c.User.ID, id, details)
-	if err != nil {
-		return errors.Join(uploadError(err), c.api.Storage.RemovePosters(id))
-	}
-	return c.Respond(shape.CreatedVideo{Video: videoID(&v)})
 }
 
 // uploadChunkSize is the chunk size suggested to clients. It limits how much data is sent again
