@@ -15,7 +15,7 @@ import (
 // only when it is complete and verified. By default, the backup holds the replicated state, the
 // thumbnails and the music. --recordings adds replays and uploaded videos, and --no-music leaves
 // the music out. After a successful backup, a note on standard error lists what was left out.
-func backUp(ctx context.Context, c *invocation) (err error) {
+func backUp(ctx context.Context, c *invocation) error {
 	if len(c.args) != 1 {
 		return fmt.Errorf("%w: expected a file name, or - for standard output", errUsage)
 	}
@@ -29,22 +29,28 @@ func backUp(ctx context.Context, c *invocation) (err error) {
 		write = func(w io.Writer) error { return c.node.BackupState(ctx, w) }
 		omitted = "replays, uploaded videos and music"
 	}
-	defer func() {
-		if err == nil && !withRecordings {
-			fmt.Fprintf(c.errOut, "Not included: %s. Use --recordings to include everything.\n", omitted)
-		}
-	}()
+	var err error
 	if c.args[0] == "-" {
-		return write(c.out)
+		err = write(c.out)
+	} else {
+		err = c.backUpToFile(ctx, c.args[0], write)
 	}
-	partialPath := c.args[0] + ".part"
+	if err == nil && !withRecordings {
+		fmt.Fprintf(c.errOut, "Not included: %s. Use --recordings to include everything.\n", omitted)
+	}
+	return err
+}
+
+// backUpToFile writes a backup under a temporary name, verifies it, renames it and prints its summary.
+func (c *invocation) backUpToFile(ctx context.Context, path string, write func(io.Writer) error) error {
+	partialPath := path + ".part"
 	f, err := os.OpenFile(partialPath, os.O_CREATE|os.O_TRUNC|os.O_RDWR, 0o600)
 	if err != nil {
 		return fmt.Errorf("write the backup: %w", err)
 	}
 	summary, err := writeVerified(ctx, f, func() error { return write(f) })
 	if err = errors.Join(err, f.Close()); err == nil {
-		err = os.Rename(partialPath, c.args[0])
+		err = os.Rename(partialPath, path)
 	}
 	if err != nil {
 		return errors.Join(fmt.Errorf("write the backup: %w", err), os.Remove(partialPath))
@@ -55,7 +61,7 @@ func backUp(ctx context.Context, c *invocation) (err error) {
 	}
 	_, err = fmt.Fprintf(c.out, "Wrote %s: state at index %d, %d thumbnails%s, %d of %d recording files on this node.\n"+
 		"The backup contains keys and password hashes. Keep it private.\n",
-		c.args[0], summary.Index, summary.Pictures, missing, summary.Included, len(summary.Recordings))
+		path, summary.Index, summary.Pictures, missing, summary.Included, len(summary.Recordings))
 	return err
 }
 

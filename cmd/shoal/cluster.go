@@ -152,25 +152,7 @@ func clusterStatus(ctx context.Context, c *invocation) error {
 	w := tabwriter.NewWriter(c.out, 0, 0, 2, ' ', 0)
 	fmt.Fprintln(w, "NODE\tID\tROLE\tVOTE\tLINK\tVERSION")
 	for _, m := range status.Nodes {
-		vote, link := "no", "offline"
-		switch {
-		case m.ID == status.Leader:
-			vote = "leader"
-		case m.Voter:
-			vote = "yes"
-		}
-		switch {
-		case m.ID == status.Node:
-			link = "this node"
-		case m.Alive:
-			link = fmt.Sprintf("%s, %.1f ms", m.Address, m.RTT)
-		case m.Expected:
-			link = "joined, not connected yet"
-		}
-		if m.Draining {
-			link += ", draining"
-		}
-		fmt.Fprintf(w, "%s\t%.8s\t%s\t%s\t%s\t%s\n", m.Name, m.ID, m.Role, vote, link, m.Version)
+		fmt.Fprintf(w, "%s\t%.8s\t%s\t%s\t%s\t%s\n", m.Name, m.ID, m.Role, voteColumn(status, m), linkColumn(status, m), m.Version)
 	}
 	if err := w.Flush(); err != nil {
 		return err
@@ -193,6 +175,33 @@ func clusterStatus(ctx context.Context, c *invocation) error {
 		}
 	}
 	return nil
+}
+
+func voteColumn(status control.Status, m control.Member) string {
+	switch {
+	case m.ID == status.Leader:
+		return "leader"
+	case m.Voter:
+		return "yes"
+	}
+	return "no"
+}
+
+// linkColumn describes the local node's connection to m.
+func linkColumn(status control.Status, m control.Member) string {
+	link := "offline"
+	switch {
+	case m.ID == status.Node:
+		link = "this node"
+	case m.Alive:
+		link = fmt.Sprintf("%s, %.1f ms", m.Address, m.RTT)
+	case m.Expected:
+		link = "joined, not connected yet"
+	}
+	if m.Draining {
+		link += ", draining"
+	}
+	return link
 }
 
 // upgradeStatus describes a pending cluster upgrade and lists the nodes that still run an older
