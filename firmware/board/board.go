@@ -30,7 +30,11 @@ func Read(root fs.FS) Status {
 	s := Status{Undervoltage: Undervoltage(root), WrittenBytes: writtenBytes(root)}
 	for _, zone := range glob(root, "sys/class/thermal/thermal_zone*") {
 		milliCelsius, err := strconv.Atoi(readAttribute(root, zone, "temp"))
-		if c := float64(milliCelsius) / 1000; err == nil && (s.Celsius == nil || c > *s.Celsius) {
+		if err != nil {
+			continue
+		}
+		c := float64(milliCelsius) / 1000
+		if s.Celsius == nil || c > *s.Celsius {
 			s.Celsius = &c
 		}
 	}
@@ -60,8 +64,16 @@ func throttled(root fs.FS, s Status) *bool {
 		}
 	}
 	if strings.HasPrefix(model(root), "Raspberry Pi") && s.Celsius != nil {
-		return new(*s.Celsius >= piThrottleCelsius || s.Undervoltage != nil && *s.Undervoltage)
+		isHot := *s.Celsius >= piThrottleCelsius
+		hasLowVoltage := s.Undervoltage != nil && *s.Undervoltage
+		return new(isHot || hasLowVoltage)
 	}
+	return throttledByKernel(root)
+}
+
+// throttledByKernel reports whether a cpufreq cooling device is active, or returns nil if there is
+// no such device.
+func throttledByKernel(root fs.FS) *bool {
 	var result *bool
 	for _, device := range glob(root, "sys/class/thermal/cooling_device*") {
 		state, err := strconv.Atoi(readAttribute(root, device, "cur_state"))

@@ -44,14 +44,47 @@ func (s *System) applyImagerFiles(st *state) error {
 		return s.markImagerErased(st)
 	}
 	cmdline, _ := s.cardFiles(cmdlineFileName)
-	var settings imagerSettings
-	var parsed []string
-	var errs []error
+	files, errs := s.readImagerFiles(slices.Concat(cmdline, names)) // a later file's country wins
+	_, onTrial := s.runningSlot()
+	switch {
+	case len(files.names) == 0:
+	case onTrial:
+		// This is the first boot of an update, which can still be rolled back. The files were left
+		// on the card by an older release that ignored them. Applying them now would replace newer
+		// settings and could enable SSH.
+		s.logToCard("Ignored the settings from Raspberry Pi Imager, because they are older than this update.")
+	case files.checksum == st.UnerasedImager:
+		// An earlier boot applied the same files, but could not erase them.
+	default:
+		warnings, err := s.storeImagerSettings(st, files)
+		if err != nil {
+			return errors.Join(append(errs, err)...)
+		}
+		errs = append(errs, warnings...)
+	}
+	for _, name := range files.names {
+		if err := s.eraseCardFile(name); err != nil {
+			return errors.Join(append(errs, fmt.Errorf("%s was applied, but is still on the card: %w", name, err))...)
+		}
+	}
+	return errors.Join(append(errs, s.markImagerErased(st))...)
+}
+
+// parsedImagerFiles describes those of Imager's files that could be parsed.
+type parsedImagerFiles struct {
+	names    []string
+	settings imagerSettings
+	checksum string // of their contents
+}
+
+// readImagerFiles parses the named files in order. It discards each file that it cannot read or
+// parse, and returns the errors.
+func (s *System) readImagerFiles(names []string) (files parsedImagerFiles, errs []error) {
 	sum := sha256.New()
-	for _, name := range slices.Concat(cmdline, names) { // a later file's country wins
+	for _, name := range names {
 		doc, err := s.readCardFile(name)
 		// Parse into a copy, so that a file with an error contributes no settings at all.
-		next := settings
+		next := files.settings
 		if err == nil {
 			// Trim zeros, so that a file counts as empty if a power cut came between overwriting it
 			// with zeros and removing it.
@@ -62,42 +95,32 @@ func (s *System) applyImagerFiles(st *state) error {
 				"enter the settings in shoal-setup.yaml", name, err), s.discardCardFile(name))
 			continue
 		}
-		settings, parsed = next, append(parsed, name)
+		files.settings = next
+		files.names = append(files.names, name)
 		sum.Write(doc.raw)
 	}
-	_, onTrial := s.runningSlot()
-	digest := fmt.Sprintf("%x", sum.Sum(nil))
-	// UnerasedImager is the checksum of files that an earlier boot applied, but could not erase.
-	isAlreadyApplied := digest == st.UnerasedImager
-	// Apply the settings, unless the same files have already been applied, or this boot is the
-	// trial of an update, which can still be rolled back.
-	if len(parsed) > 0 && onTrial {
-		// This is the first boot of an update, so the files were left on the card by an older
-		// release that ignored them. Applying them now would replace newer settings and could
-		// enable SSH.
-		s.logToCard("Ignored the settings from Raspberry Pi Imager, because they are older than this update.")
-	} else if len(parsed) > 0 && !isAlreadyApplied {
-		next, applied, lineErrors := settings.apply(*st)
-		next.UnerasedImager = digest
-		if err := s.saveState(next); err != nil {
-			return errors.Join(append(errs, fmt.Errorf("the settings from Raspberry Pi Imager were not applied: %w", err))...)
-		}
-		*st = next
-		if len(applied) > 0 {
-			s.logApplied("the settings from Raspberry Pi Imager", applied)
-		}
-		for _, lineErr := range lineErrors {
-			err := fmt.Errorf("a setting from Raspberry Pi Imager was not applied: %s; enter it in shoal-setup.yaml", lineErr.text)
-			s.logToCard("Warning: %v.", err) // the errors file lasts only until the next boot
-			errs = append(errs, err)
-		}
+	files.checksum = fmt.Sprintf("%x", sum.Sum(nil))
+	return files, errs
+}
+
+// storeImagerSettings applies the files' valid settings to st and saves it. It returns a warning for
+// each invalid setting.
+func (s *System) storeImagerSettings(st *state, files parsedImagerFiles) (warnings []error, _ error) {
+	next, applied, lineErrors := files.settings.apply(*st)
+	next.UnerasedImager = files.checksum
+	if err := s.saveState(next); err != nil {
+		return nil, fmt.Errorf("the settings from Raspberry Pi Imager were not applied: %w", err)
 	}
-	for _, name := range parsed {
-		if err := s.eraseCardFile(name); err != nil {
-			return errors.Join(append(errs, fmt.Errorf("%s was applied, but is still on the card: %w", name, err))...)
-		}
+	*st = next
+	if len(applied) > 0 {
+		s.logApplied("the settings from Raspberry Pi Imager", applied)
 	}
-	return errors.Join(append(errs, s.markImagerErased(st))...)
+	for _, lineErr := range lineErrors {
+		warning := fmt.Errorf("a setting from Raspberry Pi Imager was not applied: %s; enter it in shoal-setup.yaml", lineErr.text)
+		s.logToCard("Warning: %v.", warning) // the errors file lasts only until the next boot
+		warnings = append(warnings, warning)
+	}
+	return warnings, nil
 }
 
 // markImagerErased forgets the checksum of the erased files, so that later files take effect even

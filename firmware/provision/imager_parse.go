@@ -55,7 +55,7 @@ func (s *imagerSettings) parseScript(script []byte) error {
 // whether all quotes were closed.
 func shellWords(line string) (words []string, complete bool) {
 	var word []byte // nil between words
-	var quote byte
+	var quote byte  // the open quote, or 0 outside quotes
 	for i := 0; i < len(line); i++ {
 		c := line[i]
 		if quote == 0 && strings.IndexByte(" \t\r\n", c) >= 0 {
@@ -72,8 +72,7 @@ func shellWords(line string) (words []string, complete bool) {
 			quote = 0
 		case quote == 0 && (c == '\'' || c == '"'):
 			quote = c
-		case c == '\\' && i+1 < len(line) && (quote == 0 || quote == '"' && strings.IndexByte("\"\\$`", line[i+1]) >= 0):
-			// A backslash escapes any character outside quotes, but only these four in double quotes.
+		case c == '\\' && i+1 < len(line) && isEscapable(line[i+1], quote):
 			i++
 			word = append(word, line[i])
 		default:
@@ -84,6 +83,15 @@ func shellWords(line string) (words []string, complete bool) {
 		words = append(words, string(word))
 	}
 	return words, quote == 0
+}
+
+// isEscapable reports whether a backslash escapes c. It escapes any character outside quotes, only
+// four in double quotes, and none in single quotes.
+func isEscapable(c, quote byte) bool {
+	if quote == '"' {
+		return strings.IndexByte("\"\\$`", c) >= 0
+	}
+	return quote == 0
 }
 
 // parseCmdline reads the Wi-Fi country from the kernel command line.

@@ -142,7 +142,7 @@ func (n Network) FieldErrors() []*FieldError {
 		ssidRule     = "must be at most 32 bytes long, without control characters"
 		passwordRule = "must have 8 to 63 characters, or be empty for an open network"
 	)
-	check(n.Name == "" || hostNamePattern.MatchString(n.Name) && n.Name != "localhost", "name",
+	check(n.Name == "" || validHostName(n.Name), "name",
 		"must have at most 63 lower-case letters (a-z), digits and hyphens, such as studio-2, and cannot be localhost")
 	check(validSSID(n.WiFi.Name), "wifi.name", ssidRule)
 	check(n.WiFi.Name != "" || n.WiFi.Password == "", "wifi.name", "is required with a Wi-Fi password")
@@ -151,24 +151,15 @@ func (n Network) FieldErrors() []*FieldError {
 		"must be a two-letter country code such as US, GB or FR")
 
 	address, err := netip.ParsePrefix(n.Address)
-	check(n.Address == "" || err == nil && validHostPrefix(address), "address",
+	isValidAddress := err == nil && validHostPrefix(address)
+	check(n.Address == "" || isValidAddress, "address",
 		"must be a host address with a prefix length, such as 192.168.1.10/24")
 	if n.Gateway != "" {
-		gateway, err := netip.ParseAddr(n.Gateway)
-		// The gateway must be in the static address's network, or be an IPv6 link-local address,
-		// and must not be the board's own address. If the static address is missing or invalid,
-		// that has its own error, and only the gateway's syntax is checked.
-		reachable := address.Contains(gateway) || address.Addr().Is6() && gateway.Is6() && gateway.IsLinkLocalUnicast()
 		check(n.Address != "", "gateway", "requires a static address")
-		check(err == nil && gateway.Zone() == "" && (!address.IsValid() || reachable && gateway != address.Addr()), "gateway",
+		check(validGateway(n.Gateway, address), "gateway",
 			"must be another address in the network of the static address, such as 192.168.1.1")
 	}
-	validDNS := len(n.DNS) <= maxDNSServers
-	for _, server := range n.DNS {
-		a, err := netip.ParseAddr(server)
-		validDNS = validDNS && err == nil && a.Zone() == "" && a.IsGlobalUnicast()
-	}
-	check(validDNS, "dns", "must list at most 3 IP addresses, such as 192.168.1.1")
+	check(validDNSServers(n.DNS), "dns", "must list at most 3 IP addresses, such as 192.168.1.1")
 
 	mode := n.accessPointMode()
 	check(mode == AccessPointAuto || mode == AccessPointAlways || mode == AccessPointOff, "accessPoint.mode",
@@ -180,6 +171,39 @@ func (n Network) FieldErrors() []*FieldError {
 
 func (n Network) hostName() string        { return cmp.Or(n.Name, defaultName) }
 func (n Network) accessPointMode() string { return cmp.Or(n.AccessPoint.Mode, AccessPointAuto) }
+
+func validHostName(s string) bool { return hostNamePattern.MatchString(s) && s != "localhost" }
+
+// validGateway requires a gateway to be in the static address's network, or to be an IPv6
+// link-local address, and not to be the board's own address.
+func validGateway(text string, static netip.Prefix) bool {
+	gateway, err := netip.ParseAddr(text)
+	if err != nil {
+		return false
+	}
+	if gateway.Zone() != "" {
+		return false
+	}
+	if !static.IsValid() {
+		return true // a missing or invalid static address has its own error
+	}
+	isLinkLocal := static.Addr().Is6() && gateway.Is6() && gateway.IsLinkLocalUnicast()
+	isReachable := static.Contains(gateway) || isLinkLocal
+	return isReachable && gateway != static.Addr()
+}
+
+func validDNSServers(servers []string) bool {
+	for _, server := range servers {
+		a, err := netip.ParseAddr(server)
+		if err != nil {
+			return false
+		}
+		if a.Zone() != "" || !a.IsGlobalUnicast() {
+			return false
+		}
+	}
+	return len(servers) <= maxDNSServers
+}
 
 func validSSID(s string) bool { return len(s) <= 32 && printable(s) }
 

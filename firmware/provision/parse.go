@@ -72,49 +72,22 @@ var (
 
 // parse returns the entries of a setup file and its syntax errors.
 func parse(d document) (entries []entry, lineErrors []lineError) {
-	var section string // the last key without a value; the parent of indented lines and list items
-	var sectionIndent int
+	var splitter lineSplitter
 	for i, line := range d.lines() {
-		indent := slices.IndexFunc(line, func(c char) bool { return !unicode.IsSpace(c.r) })
-		content := strings.TrimSpace(charsToString(line))
-		// Skip blank lines, comments, YAML document markers and Markdown code fences.
-		if indent < 0 || content[0] == '#' || content == "---" || content == "..." || strings.HasPrefix(content, "```") {
+		if isIgnoredLine(strings.TrimSpace(charsToString(line))) {
 			continue
 		}
-		// Split the line into its key and the text after the key. That text is kept twice: content
-		// is a string to parse, and rest has the positions in the file, for erasing the value. A "-
-		// item" line takes its key from the section above it.
-		var key string
-		var rest []char
-		colon := slices.IndexFunc(line, func(c char) bool { return c.r == ':' })
-		switch {
-		case content[0] == '-' && setupKeys[section] == listValue:
-			key, rest = section, line[indent:]
-			content = content[1:]
-		case colon < 0:
+		key, text, source, ok := splitter.split(line)
+		if !ok {
 			const message = `expected a setting, a colon and a value on one line, such as "name: studio"; start comments with #`
 			lineErrors = append(lineErrors, lineError{i + 1, message})
 			continue
-		default:
-			key, rest = canonicalKey(charsToString(line[:colon])), line[colon+1:]
-			content = charsToString(rest)
-			// An indented key is combined with its section, so "name" under "wifi:" is wifi_name.
-			// Any other key ends the section, and starts a new section if it has no value.
-			if nested := canonicalKey(section + "_" + key); indent > sectionIndent && section != "" && isKey(nested) {
-				key = nested
-			} else {
-				section, sectionIndent = "", indent
-				hasValue := textComment.ReplaceAllString(strings.TrimSpace(content), "") != ""
-				if !hasValue {
-					section = key
-				}
-			}
 		}
 		// "wifi:" and "join:" only introduce nested keys, and are not settings themselves.
-		if section == key && (key == "wifi" || key == "join") {
+		if splitter.section == key && (key == "wifi" || key == "join") {
 			continue
 		}
-		e, err := parseValue(key, strings.TrimSpace(content), rest)
+		e, err := parseValue(key, strings.TrimSpace(text), source)
 		firstIndex := slices.IndexFunc(entries, func(other entry) bool { return other.key == key })
 		switch {
 		case err != nil:
@@ -129,6 +102,49 @@ func parse(d document) (entries []entry, lineErrors []lineError) {
 		}
 	}
 	return entries, lineErrors
+}
+
+// isIgnoredLine reports whether a trimmed line is blank, a comment, a YAML document marker or a
+// Markdown code fence.
+func isIgnoredLine(line string) bool {
+	return line == "" || line[0] == '#' || line == "---" || line == "..." || strings.HasPrefix(line, "```")
+}
+
+// lineSplitter finds the key of each line, which can depend on the lines above it.
+type lineSplitter struct {
+	section       string // the last key without a value; the parent of indented lines and list items
+	sectionIndent int
+}
+
+// split divides a line that is not blank into its key and the text after the key. That text is
+// returned twice: text is a string to parse, and source has the positions in the file, for erasing
+// the value. ok is false if the line has no key.
+func (s *lineSplitter) split(line []char) (key, text string, source []char, ok bool) {
+	indent := slices.IndexFunc(line, func(c char) bool { return !unicode.IsSpace(c.r) })
+	// A "- item" line takes its key from the section above it.
+	item, isItem := strings.CutPrefix(strings.TrimSpace(charsToString(line)), "-")
+	if isItem && setupKeys[s.section] == listValue {
+		return s.section, item, line[indent:], true
+	}
+	colon := slices.IndexFunc(line, func(c char) bool { return c.r == ':' })
+	if colon < 0 {
+		return "", "", nil, false
+	}
+	key = canonicalKey(charsToString(line[:colon]))
+	source = line[colon+1:]
+	text = charsToString(source)
+	// An indented key is combined with its section, so "name" under "wifi:" is wifi_name.
+	nested := canonicalKey(s.section + "_" + key)
+	if s.section != "" && indent > s.sectionIndent && isKey(nested) {
+		return nested, text, source, true
+	}
+	// Any other key ends the section, and starts a new section if it has no value.
+	s.section, s.sectionIndent = "", indent
+	hasValue := textComment.ReplaceAllString(strings.TrimSpace(text), "") != ""
+	if !hasValue {
+		s.section = key
+	}
+	return key, text, source, true
 }
 
 // canonicalKey normalizes the spelling of a key, so that "Wi-Fi Name" becomes wifi_name, and
@@ -149,11 +165,7 @@ func isKey(s string) bool {
 func parseValue(key, value string, source []char) (entry, error) {
 	kind, ok := setupKeys[key]
 	if !ok {
-		if suggestion := nearestKey(key); suggestion != "" {
-			return entry{}, fmt.Errorf("unknown setting %s; did you mean %s?", key, suggestion)
-		}
-		keys := slices.Sorted(maps.Keys(setupKeys))
-		return entry{}, errors.New("unknown setting; use one of " + strings.Join(keys, ", "))
+		return entry{}, unknownKeyError(key)
 	}
 	e := entry{key: key}
 	var comment string
@@ -190,4 +202,12 @@ func parseValue(key, value string, source []char) (entry, error) {
 	trimmed := strings.TrimRightFunc(charsToString(source), unicode.IsSpace)
 	e.source = source[:utf8.RuneCountInString(strings.TrimSuffix(trimmed, comment))]
 	return e, nil
+}
+
+func unknownKeyError(key string) error {
+	if suggestion := nearestKey(key); suggestion != "" {
+		return fmt.Errorf("unknown setting %s; did you mean %s?", key, suggestion)
+	}
+	keys := slices.Sorted(maps.Keys(setupKeys))
+	return errors.New("unknown setting; use one of " + strings.Join(keys, ", "))
 }

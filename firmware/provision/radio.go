@@ -40,39 +40,49 @@ func (r *radio) restartSearch() { r.fallbackOpen, r.lastOnline = false, time.Now
 // offlineTooLong reports whether the board has had no network for the whole fallback delay.
 func (r *radio) offlineTooLong() bool { return time.Since(r.lastOnline) >= r.timing.AccessPointDelay }
 
-// reconcile decides what the radio should do now and configures it.
-func (r *radio) reconcile(ctx context.Context, n Network, revision int, interfaces []Interface) (WiFiState, error) {
-	// Keep the wireless interface that is in use, or else take the first one. From then on, i is its
-	// index, or -1 if the board has none.
-	i := slices.IndexFunc(interfaces, func(i Interface) bool { return i.Wireless && i.Name == r.iface })
-	if i < 0 {
-		r.iface = ""
-		if i = slices.IndexFunc(interfaces, func(i Interface) bool { return i.Wireless }); i >= 0 {
-			r.iface = interfaces[i].Name
-			r.sys.replaceSharedMAC(ctx, interfaces[i])
-			r.restartSearch()
+// selectInterface keeps the wireless interface that is in use, or else takes the first one. It
+// reports whether the board has one.
+func (r *radio) selectInterface(ctx context.Context, interfaces []Interface) (Interface, bool) {
+	for _, candidate := range interfaces {
+		if candidate.Wireless && candidate.Name == r.iface {
+			return candidate, true
 		}
 	}
+	for _, candidate := range interfaces {
+		if candidate.Wireless {
+			r.iface = candidate.Name
+			r.sys.replaceSharedMAC(ctx, candidate)
+			r.restartSearch()
+			return candidate, true
+		}
+	}
+	r.iface = ""
+	return Interface{}, false
+}
+
+// reconcile decides what the radio should do now and configures it.
+func (r *radio) reconcile(ctx context.Context, n Network, revision int, interfaces []Interface) (WiFiState, error) {
+	wireless, hasRadio := r.selectInterface(ctx, interfaces)
 	online := slices.ContainsFunc(interfaces, Interface.online)
 	if online {
 		r.lastOnline = time.Now()
 	}
-	if i >= 0 {
+	if hasRadio {
 		r.updateFallback(ctx, n, online)
 	}
 
 	state, want := WiFiIdle, radioConfig{iface: r.iface, revision: revision}
 	switch {
-	case i < 0:
+	case !hasRadio:
 		state = WiFiAbsent
 	case r.fallbackOpen || n.accessPointMode() == AccessPointAlways:
 		state, want.unit = WiFiAccessPoint, hostapdUnit
-	case n.joinsWiFi() && interfaces[i].online():
+	case n.joinsWiFi() && wireless.online():
 		state, want.unit = WiFiConnected, supplicantUnit
 	case n.joinsWiFi():
 		state, want.unit = WiFiConnecting, supplicantUnit
 	}
-	neverHadRadio := r.applied == nil && i < 0
+	neverHadRadio := r.applied == nil && !hasRadio
 	isApplied := r.applied != nil && *r.applied == want
 	if neverHadRadio || isApplied {
 		return state, nil
@@ -98,7 +108,8 @@ func (r *radio) updateFallback(ctx context.Context, n Network, online bool) {
 	case !r.fallbackOpen:
 		// The fallback access point is closed. Open it if the board has been offline too long.
 		// retryAt is pushed ahead on every call, so it counts from the moment of opening.
-		r.fallbackOpen, r.retryAt = r.offlineTooLong(), now.Add(r.timing.WiFiRetryInterval)
+		r.fallbackOpen = r.offlineTooLong()
+		r.retryAt = now.Add(r.timing.WiFiRetryInterval)
 	case now.Before(r.busyUntil): // a client was connected a moment ago
 	case online || n.joinsWiFi() && !now.Before(r.retryAt):
 		// The access point is open, but the board has a network again, or it is time to retry the

@@ -64,13 +64,9 @@ func (f *setupFile) unmask(held map[string]string) {
 	f.entries = entries
 }
 
-// secrets finds the secrets in a file that has a mistake. It looks at the valid entries, except
+// secretEntries finds the secrets in a file that has a mistake. It looks at the valid entries, except
 // those in applied, which take effect in spite of the mistake, and at the invalid lines.
-//
-// exposed lists the characters that are still readable and must be masked. held maps each key to
-// the value to keep until the file is corrected. For a value that an earlier boot has already
-// masked, the real value comes from heldBefore.
-func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (exposed []char, held map[string]string) {
+func (f *setupFile) secretEntries(applied []entry) []entry {
 	var found []entry
 	for _, e := range f.entries {
 		isApplied := slices.ContainsFunc(applied, func(other entry) bool { return other.line == e.line })
@@ -84,8 +80,16 @@ func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (expo
 			found = append(found, e)
 		}
 	}
+	return found
+}
+
+// secrets decides what happens to the file's secretEntries. exposed lists the characters that are
+// still readable and must be masked. held maps each key to the value to keep until the file is
+// corrected. For a value that an earlier boot has already masked, the real value comes from
+// heldBefore.
+func (f *setupFile) secrets(applied []entry, heldBefore map[string]string) (exposed []char, held map[string]string) {
 	held = map[string]string{}
-	for _, e := range found {
+	for _, e := range f.secretEntries(applied) {
 		if isMasked(e.source) {
 			e.value = heldBefore[e.key]
 		} else {

@@ -142,19 +142,7 @@ func (s *Service) reconcile(ctx context.Context) {
 	interfaces, listErr := s.sys.Interfaces()
 	err = errors.Join(err, listErr)
 	if listErr == nil {
-		before := s.wifiState
-		var radioErr error
-		s.wifiState, radioErr = s.radio.reconcile(ctx, s.state.Network, s.revision, interfaces)
-		err = errors.Join(err, radioErr, s.updateDNS(ctx))
-		if s.wifiState != before {
-			s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
-		}
-		// Log a failure to join Wi-Fi once, when the attempt times out, instead of at every poll.
-		joinFailed := before == WiFiConnecting && s.radio.offlineTooLong()
-		if joinFailed && !s.joinFailed {
-			s.logJoinFailure()
-		}
-		s.joinFailed = joinFailed
+		err = errors.Join(err, s.reconcileWiFi(ctx, interfaces))
 		// Settings that were applied just now are judged in the next call, because the list of
 		// interfaces still reflects the old ones.
 		if !hasNewSettings {
@@ -168,6 +156,24 @@ func (s *Service) reconcile(ctx context.Context) {
 		s.lastError = err.Error()
 		s.sys.Log.Error("failed to configure the network", "error", err)
 	}
+}
+
+// reconcileWiFi configures the radio and the access point's DNS server, and logs what has changed.
+func (s *Service) reconcileWiFi(ctx context.Context, interfaces []Interface) error {
+	before := s.wifiState
+	var radioErr error
+	s.wifiState, radioErr = s.radio.reconcile(ctx, s.state.Network, s.revision, interfaces)
+	dnsErr := s.updateDNS(ctx)
+	if s.wifiState != before {
+		s.sys.Log.Info("Wi-Fi state changed", "state", s.wifiState, "interface", s.radio.iface)
+	}
+	// Log a failure to join Wi-Fi once, when the attempt times out, instead of at every poll.
+	joinFailed := before == WiFiConnecting && s.radio.offlineTooLong()
+	if joinFailed && !s.joinFailed {
+		s.logJoinFailure()
+	}
+	s.joinFailed = joinFailed
+	return errors.Join(radioErr, dnsErr)
 }
 
 // logJoinFailure lists the possible causes of a failure to join Wi-Fi in the log on the card.
@@ -299,7 +305,9 @@ func (s *Service) status() (NetworkStatus, error) {
 		HasWiFiPassword: n.WiFi.Password != "", HasAccessPointPassword: n.AccessPoint.Password != "",
 		Interfaces: interfaces, WiFiState: s.wifiState,
 	}
-	n.Name, n.AccessPoint.Mode, n.DNS = n.hostName(), n.accessPointMode(), append([]string{}, n.DNS...)
+	n.Name = n.hostName()
+	n.AccessPoint.Mode = n.accessPointMode()
+	n.DNS = append([]string{}, n.DNS...) // never nil, which JSON would encode as null
 	n.WiFi.Password, n.AccessPoint.Password = "", ""
 	status.Network = n
 	return status, err

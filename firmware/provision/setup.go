@@ -59,8 +59,18 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 			lineErrors = append(lineErrors, lineError{lines["factory_reset"], "factory_reset must be yes or no"})
 		}
 	}
-	// Replacing a value also clears the values that depend on it, and a new list replaces the old
-	// one.
+	s.clearReplaced(values)
+	for _, e := range entries {
+		if err := s.set(e.key, e.value); err != nil {
+			lineErrors = append(lineErrors, lineError{e.line, e.key + " " + err.Error()})
+		}
+	}
+	return s, append(lineErrors, s.checkCombinations(values, lines)...)
+}
+
+// clearReplaced clears the stored values that the file's values make obsolete. Replacing a value
+// also clears the values that depend on it, and a new list replaces the old one.
+func (s *setup) clearReplaced(values map[string][]string) {
 	if v := values["wifi_name"]; v != nil && v[0] != s.Network.WiFi.Name {
 		s.Network.WiFi.Password = ""
 	}
@@ -76,12 +86,13 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 	if values["ssh_key"] != nil {
 		s.SSHKeys = nil
 	}
-	for _, e := range entries {
-		if err := s.set(e.key, e.value); err != nil {
-			lineErrors = append(lineErrors, lineError{e.line, e.key + " " + err.Error()})
-		}
-	}
-	if values["join_token"] == nil && slices.ContainsFunc(values["join_address"], func(v string) bool { return v != "" }) {
+}
+
+// checkCombinations returns the mistakes that show only once all values are set. values and lines
+// hold the file's values and first line number for each key.
+func (s *setup) checkCombinations(values map[string][]string, lines map[string]int) (lineErrors []lineError) {
+	hasJoinAddress := slices.ContainsFunc(values["join_address"], func(v string) bool { return v != "" })
+	if hasJoinAddress && values["join_token"] == nil {
 		lineErrors = append(lineErrors, lineError{lines["join_address"], "join_address requires a join_token in the same file"})
 	}
 	// A board cannot both join a cluster and be a relay. A relay task with Stop set only turns the
@@ -99,7 +110,7 @@ func applyEntries(old state, entries []entry) (setup, []lineError) {
 		key := fieldKeys.Replace(e.Field)
 		lineErrors = append(lineErrors, lineError{cmp.Or(lines[key], lines[causes[key]]), key + " " + e.Problem})
 	}
-	return s, lineErrors
+	return lineErrors
 }
 
 // set stores one value. Network values are validated later, together.
@@ -141,7 +152,9 @@ func (s *setup) set(key, value string) error {
 	case "access_point_password":
 		n.AccessPoint.Password = value
 	case "admin_password":
-		if length := utf8.RuneCountInString(value); value != "" && (length < 8 || length > 255 || !printable(value)) {
+		length := utf8.RuneCountInString(value)
+		isValid := length >= 8 && length <= 255 && printable(value)
+		if value != "" && !isValid {
 			return errors.New("must have 8 to 255 characters, without tabs")
 		}
 		s.Tasks.AdminPassword = value

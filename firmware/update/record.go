@@ -15,8 +15,9 @@ import (
 
 const recordFile = "attempt.json"
 
-// record is the stored form of the last update attempt. The helpers in both slots use the same
-// file.
+// record is the stored form of the last update attempt. A board has two root partitions (slots),
+// and the running one installs an update into the other. The new slot then boots on trial, and is
+// either committed or rolled back. The helpers in both slots use the same file.
 type record struct {
 	Attempt
 	Slot string `json:"slot"` // the slot that ran the installation
@@ -98,6 +99,8 @@ func (in *Installer) recoverAttempt() {
 		last = *in.last
 	}
 	sys := in.system
+	// A record without a slot is matched by its version.
+	isNewSlotRunning := last.Slot != sys.slot && (last.Slot != "" || last.Version == sys.version)
 	switch {
 	case sys.onTrial && last.State == RolledBack && last.Boot == sys.bootID:
 		// A rollback is in progress, and runTrial finishes it.
@@ -105,16 +108,17 @@ func (in *Installer) recoverAttempt() {
 		// The running slot is on trial. The record belongs to some other installation if it was
 		// made by this same slot (a slot only installs into the other one), or if it describes a
 		// finished attempt for another version.
-		if in.last == nil || last.Slot == sys.slot || !last.State.Active() && last.Version != sys.version {
+		isOtherInstallation := last.Slot == sys.slot || (!last.State.Active() && last.Version != sys.version)
+		if in.last == nil || isOtherInstallation {
 			// No record describes the installation of the running slot, so it was installed without
 			// the helper, for example with rauc over SSH. Start a record for it.
 			in.last = &record{Attempt: Attempt{Version: sys.version}, EarlierRollbacks: in.last.rollbacks()}
 		}
 		in.setState(Trial, nil)
 	case !last.State.Active(): // the attempt has already ended
-	case last.Slot != sys.slot && (last.Slot != "" || last.Version == sys.version):
-		// The new slot is running and is no longer on trial, so the power was lost between marking
-		// it good and recording that. A record without a slot is matched by its version.
+	case isNewSlotRunning:
+		// The new slot is no longer on trial, so the power was lost between marking it good and
+		// recording that.
 		in.setState(Committed, nil)
 	case last.State == Installing:
 		in.setState(Interrupted, Errorf(CodeInterrupted,

@@ -303,10 +303,11 @@ func (s *Service) problem(ctx context.Context) string {
 func newPlan(nodes []Node, req Request) (Plan, error) {
 	p := Plan{ID: rand.Text(), State: Running, Force: req.Force, Automatic: req.Automatic, Started: time.Now()}
 	for _, n := range nodes {
-		switch b := n.System.Bundle; {
-		case n.System.Busy(), n.Transfer != nil && n.Transfer.Active:
+		isTransferring := n.Transfer != nil && n.Transfer.Active
+		if n.System.Busy() || isTransferring {
 			return p, update.ErrBusy
-		case b != nil && b.SHA256 == req.SHA256:
+		}
+		if b := n.System.Bundle; b != nil && b.SHA256 == req.SHA256 {
 			p.Source, p.Bundle = n.ID, *b
 		}
 	}
@@ -315,18 +316,7 @@ func newPlan(nodes []Node, req Request) (Plan, error) {
 	}
 	var source Step
 	for _, n := range nodes {
-		step := Step{Node: n.ID, Name: n.Name, State: Pending}
-		switch {
-		case n.Status != Ready:
-			// checkNodes has already ruled out the statuses Offline and HelperUnavailable.
-			step.State = NotAppliance
-		case n.System.Board != p.Bundle.Board:
-			step.State = OtherBoard
-		case n.System.Version == p.Bundle.Version && !req.Reinstall:
-			step.State = UpToDate
-		case req.Automatic && !update.IsNewer(p.Bundle.Version, n.System.Version):
-			step.State = UpToDate
-		}
+		step := newStep(n, p.Bundle, req)
 		if n.ID == p.Source {
 			source = step
 		} else {
@@ -339,6 +329,23 @@ func newPlan(nodes []Node, req Request) (Plan, error) {
 		return p, update.Errorf(CodeUpToDate, "Every node with this board already runs version %s.", p.Bundle.Version)
 	}
 	return p, nil
+}
+
+// newStep returns a node's step, whose state is Pending or the reason to skip the node.
+func newStep(n Node, bundle update.Bundle, req Request) Step {
+	step := Step{Node: n.ID, Name: n.Name, State: Pending}
+	switch {
+	case n.Status != Ready:
+		// checkNodes has already ruled out the statuses Offline and HelperUnavailable.
+		step.State = NotAppliance
+	case n.System.Board != bundle.Board:
+		step.State = OtherBoard
+	case n.System.Version == bundle.Version && !req.Reinstall:
+		step.State = UpToDate
+	case req.Automatic && !update.IsNewer(bundle.Version, n.System.Version):
+		step.State = UpToDate
+	}
+	return step
 }
 
 // Force makes the running rollout continue during streams.
