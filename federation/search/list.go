@@ -38,24 +38,16 @@ func parseWebURL(text string) (*url.URL, error) {
 	if err != nil {
 		return nil, errNotWebURL
 	}
-	if u.Scheme != "https" && u.Scheme != "http" || u.User != nil {
+	isHTTP := u.Scheme == "https" || u.Scheme == "http"
+	if !isHTTP || u.User != nil {
 		return nil, errNotWebURL
 	}
-	host, port := strings.TrimSuffix(u.Hostname(), "."), u.Port()
-	if ip, err := netip.ParseAddr(host); err != nil {
-		host, err = idna.Lookup.ToASCII(host)
-		if err != nil {
-			return nil, errNotWebURL
-		}
-		labels := strings.Split(host, ".")
-		// A name without a dot is accepted only with a port, as in localhost:9000.
-		if len(host) > 253 || slices.Contains(labels, "") || len(labels) == 1 && port == "" {
-			return nil, errNotWebURL
-		}
-	} else if ip.Is6() {
-		host = "[" + ip.WithZone("").String() + "]"
+	host, err := normalizedHost(u)
+	if err != nil {
+		return nil, err
 	}
-	isDefaultPort := u.Scheme+port == "https443" || u.Scheme+port == "http80"
+	port := u.Port()
+	isDefaultPort := (u.Scheme == "https" && port == "443") || (u.Scheme == "http" && port == "80")
 	if port != "" && !isDefaultPort {
 		if _, err := strconv.ParseUint(port, 10, 16); err != nil {
 			return nil, errNotWebURL
@@ -66,6 +58,30 @@ func parseWebURL(text string) (*url.URL, error) {
 	return u, nil
 }
 
+// normalizedHost returns a URL's host without its port: an IP address, or a name in lower-case ASCII.
+func normalizedHost(u *url.URL) (string, error) {
+	host := strings.TrimSuffix(u.Hostname(), ".")
+	if ip, err := netip.ParseAddr(host); err == nil {
+		if ip.Is6() {
+			return "[" + ip.WithZone("").String() + "]", nil
+		}
+		return host, nil
+	}
+	host, err := idna.Lookup.ToASCII(host)
+	if err != nil {
+		return "", errNotWebURL
+	}
+	labels := strings.Split(host, ".")
+	if len(host) > 253 || slices.Contains(labels, "") {
+		return "", errNotWebURL
+	}
+	// A name without a dot is accepted only with a port, as in localhost:9000.
+	if len(labels) == 1 && u.Port() == "" {
+		return "", errNotWebURL
+	}
+	return host, nil
+}
+
 // parseList parses a list of instances into a map from host to scheme://host. Entries are separated
 // by spaces, commas or semicolons, and may be quoted. The error names the first invalid entry; the
 // valid entries are still returned. Parsing stops once there are more than maxInstances entries,
@@ -74,16 +90,20 @@ func parseList(text string) (origins map[string]string, err error) {
 	origins = map[string]string{}
 	// The last two separators are invisible: a byte order mark and a zero-width space.
 	separator := func(r rune) bool { return unicode.IsSpace(r) || strings.ContainsRune(",;\"'\ufeff\u200b", r) }
-	for i, line := range strings.Split(strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text), "\n") {
+	text = strings.NewReplacer("\r\n", "\n", "\r", "\n").Replace(text)
+	for i, line := range strings.Split(text, "\n") {
 		line, _, _ = strings.Cut(line, "#") // remove a comment
 		for entry := range strings.FieldsFuncSeq(line, separator) {
-			if u, parseErr := parseWebURL(entry); parseErr == nil {
-				origins[u.Host] = u.Scheme + "://" + u.Host
-				if len(origins) > maxInstances {
-					return origins, err
+			u, parseErr := parseWebURL(entry)
+			if parseErr != nil {
+				if err == nil {
+					err = fmt.Errorf("has an invalid host on line %d: %.60q", i+1, entry)
 				}
-			} else if err == nil {
-				err = fmt.Errorf("has an invalid host on line %d: %.60q", i+1, entry)
+				continue
+			}
+			origins[u.Host] = u.Scheme + "://" + u.Host
+			if len(origins) > maxInstances {
+				return origins, err
 			}
 		}
 	}

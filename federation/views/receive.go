@@ -2,6 +2,7 @@ package views
 
 import (
 	"context"
+	"time"
 
 	"shoal/federation/activitypub"
 	"shoal/internal/catalog"
@@ -20,26 +21,38 @@ func (v *Views) Heard(ctx context.Context, sender string, a *activitypub.Activit
 		return nil
 	}
 	if localURL, isLocal := v.o.At.Place(id); isLocal {
-		if localURL.Kind != activitypub.VideoPlace || len(localURL.Below) > 0 || sender != a.Actor {
-			return nil
-		}
-		video, err := v.o.Videos.Video(ctx, localURL.Name)
-		if err != nil {
-			return catalog.IgnoreNotFound(err)
-		}
-		if video.Remote != nil || !video.Privacy.IsOpen() {
-			return nil
-		}
-		// Record current viewers, or add as many views as the host's hourly limit allows.
-		host := activitypub.HostOf(sender)
-		if a.ViewForm() != activitypub.ViewCount {
-			v.remote.putViewers(host, video.UUID, a.ID, a.ViewWeight(), a.Expires.Time, now)
-		} else if n := v.remote.allowViews(host, a.ViewWeight(), now); n > 0 {
-			v.o.Add(video.UUID, n)
-		}
+		return v.receiveForLocal(ctx, sender, a, localURL, now)
+	}
+	return v.receiveForRemote(ctx, sender, a, now)
+}
+
+// receiveForLocal processes a View whose object is a URL of this instance.
+func (v *Views) receiveForLocal(ctx context.Context, sender string, a *activitypub.Activity, url activitypub.Place, now time.Time) error {
+	isVideoURL := url.Kind == activitypub.VideoPlace && len(url.Below) == 0
+	isForwarded := sender != a.Actor
+	if !isVideoURL || isForwarded {
 		return nil
 	}
-	// The video is remote, so only its origin may deliver Views for it.
+	video, err := v.o.Videos.Video(ctx, url.Name)
+	if err != nil {
+		return catalog.IgnoreNotFound(err)
+	}
+	if video.Remote != nil || !video.Privacy.IsOpen() {
+		return nil
+	}
+	// Record current viewers, or add as many views as the host's hourly limit allows.
+	host := activitypub.HostOf(sender)
+	if a.ViewForm() != activitypub.ViewCount {
+		v.remote.putViewers(host, video.UUID, a.ID, a.ViewWeight(), a.Expires.Time, now)
+	} else if n := v.remote.allowViews(host, a.ViewWeight(), now); n > 0 {
+		v.o.Add(video.UUID, n)
+	}
+	return nil
+}
+
+// receiveForRemote processes a View of a remote video. Only the video's origin may deliver it.
+func (v *Views) receiveForRemote(ctx context.Context, sender string, a *activitypub.Activity, now time.Time) error {
+	id := a.Object.ID()
 	if a.ViewForm() == activitypub.ViewCount || !activitypub.SameHost(sender, id) {
 		return nil // a remote video's view count comes with its object
 	}

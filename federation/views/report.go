@@ -73,6 +73,13 @@ func (r *report) dueSlots(viewers int, now time.Time) (slots []int) {
 	return slots
 }
 
+// isObsolete reports whether nobody is watching, all views are reported, and the origin has
+// forgotten any viewers that were reported to it.
+func (r *report) isObsolete(viewers int, now time.Time) bool {
+	hasOriginForgotten := len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL
+	return viewers == 0 && r.views == 0 && hasOriginForgotten
+}
+
 // firstSlotWeight returns the number of viewers that the first slot represents.
 func firstSlotWeight(viewers int) int { return max(viewers-numSlots+1, 1) }
 
@@ -103,11 +110,10 @@ func (v *Views) sendReports(ctx context.Context) {
 	mostViewersFirst := func(a, b string) int { return cmp.Or(-cmp.Compare(viewers[a], viewers[b]), cmp.Compare(a, b)) }
 	for _, video := range slices.SortedFunc(maps.Keys(v.reports), mostViewersFirst) {
 		r, n := v.reports[video], viewers[video]
-		dueSlots, viewsDue := r.dueSlots(n, now), r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
+		dueSlots := r.dueSlots(n, now)
+		viewsDue := r.views > 0 && now.Sub(r.viewsSentAt) >= minResendInterval
 		if len(dueSlots) == 0 && !viewsDue {
-			if n == 0 && r.views == 0 && (len(r.sentAt) == 0 || now.Sub(r.sentAt[0]) > viewerTTL) {
-				// Nobody is watching, all views are reported, and the origin has forgotten any
-				// viewers that were reported to it, so the report is no longer needed.
+			if r.isObsolete(n, now) {
 				delete(v.reports, video)
 			}
 			continue
@@ -203,9 +209,10 @@ func (v *Views) buildMessages(
 		weight := 1
 		a := build.ViewViewer(remoteVideo.Remote.URL, videoID, fmt.Sprintf("%s-%d", r.idPrefix, i+1), now.Add(viewerTTL), owner)
 		if i == 0 {
-			if weight = firstSlotWeight(viewers); weight > 1 {
-				a.Together(int64(weight)) // sets the count that this activity represents
-			}
+			weight = firstSlotWeight(viewers)
+		}
+		if weight > 1 {
+			a.Together(int64(weight)) // sets the count that this activity represents
 		}
 		all = append(all, message{a, func() {
 			r.sentAt[i] = now
@@ -225,9 +232,10 @@ func (v *Views) buildMessages(
 		weight := int64(1)
 		a := build.ViewCount(remoteVideo.Remote.URL, videoID, uuid.NewString(), owner)
 		if i == 0 {
-			if weight = r.views - activityCount + 1; weight > 1 {
-				a.Together(weight) // sets the count that this activity represents
-			}
+			weight = r.views - activityCount + 1
+		}
+		if weight > 1 {
+			a.Together(weight) // sets the count that this activity represents
 		}
 		all = append(all, message{a, func() { r.views -= weight }})
 	}
@@ -238,11 +246,11 @@ func (v *Views) buildMessages(
 func (v *Views) sendBatches(ctx context.Context, hosts map[string]*hostBatch, now time.Time) {
 	var tasks sync.WaitGroup
 	var mu sync.Mutex // guards v.backoffUntil
-	slots := make(chan struct{}, maxConcurrentHosts)
+	semaphore := make(chan struct{}, maxConcurrentHosts)
 	for host, batch := range hosts {
-		slots <- struct{}{}
+		semaphore <- struct{}{}
 		tasks.Go(func() {
-			defer func() { <-slots }()
+			defer func() { <-semaphore }()
 			for _, msg := range batch.messages {
 				if err := v.send(ctx, batch.inbox, msg.activity); err != nil {
 					mu.Lock()

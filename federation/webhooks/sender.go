@@ -74,7 +74,8 @@ func (s *Sender) Run(ctx context.Context) error {
 		}
 		var err error
 		if current := s.Store.reader.Index(); current != index {
-			if nextDeliveries, err = query(ctx, s.Store, scanMessage, messageQuery); err == nil {
+			nextDeliveries, err = query(ctx, s.Store, scanMessage, messageQuery)
+			if err == nil {
 				err = watcher.load(ctx)
 			}
 			if err == nil {
@@ -85,20 +86,27 @@ func (s *Sender) Run(ctx context.Context) error {
 		if err := cmp.Or(err, watcher.check(ctx, s.now())); err != nil {
 			s.Log.Debug("failed to check for webhook events", "error", err)
 		}
-		for _, m := range nextDeliveries {
-			// After a restore, a webhook gets no deliveries while it is waiting for review.
-			if !s.due(m) || s.Review.Waiting(ctx).Has(Grants.Name, m.webhook, "") {
-				continue
-			}
-			if _, running := busy.LoadOrStore(m.webhook, true); !running {
-				workers.Go(func() {
-					defer busy.Delete(m.webhook)
-					s.drain(ctx, m.webhook)
-				})
-			}
-		}
+		s.startWorkers(ctx, nextDeliveries, &workers, &busy)
 	}
 	return nil
+}
+
+// startWorkers starts a worker for each webhook whose next delivery is due, unless it has one
+// already. busy holds the IDs of the webhooks that have a worker.
+func (s *Sender) startWorkers(ctx context.Context, nextDeliveries []message, workers *sync.WaitGroup, busy *sync.Map) {
+	for _, m := range nextDeliveries {
+		// After a restore, a webhook gets no deliveries while it is waiting for review.
+		if !s.due(m) || s.Review.Waiting(ctx).Has(Grants.Name, m.webhook, "") {
+			continue
+		}
+		if _, running := busy.LoadOrStore(m.webhook, true); running {
+			continue
+		}
+		workers.Go(func() {
+			defer busy.Delete(m.webhook)
+			s.drain(ctx, m.webhook)
+		})
+	}
 }
 
 // due reports whether it is time to send m. A retry that is further away than the longest delay is

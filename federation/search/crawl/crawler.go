@@ -208,13 +208,15 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 	now, freeWorkers, wait := time.Now(), maxWorkers, pollInterval
 	var due []*task
 	for host, t := range c.tasks {
-		switch untilDue := t.dueAt(plan.Interval).Sub(now); {
+		untilDue := t.dueAt(plan.Interval).Sub(now)
+		isPlanned := plan.Origins[host] != ""
+		switch {
 		case t.busy:
 			freeWorkers--
-		case t.deleting, plan.Origins[host] == "" && !plan.Partial:
+		case t.deleting, !isPlanned && !plan.Partial:
 			// Deletions run even if the disk is full.
 			due = append(due, t)
-		case plan.Origins[host] == "": // missing from a partial plan: neither crawled nor deleted
+		case !isPlanned: // missing from a partial plan: neither crawled nor deleted
 		case untilDue > 0:
 			wait = min(wait, untilDue)
 		case hasRoom:
@@ -226,16 +228,21 @@ func (c *Crawler) claim(plan *Plan, hasRoom bool) (claimed []task, wait time.Dur
 		t.origin = plan.Origins[t.Host]
 		t.busy = true
 		t.deleting = t.deleting || t.origin == "" // the instance has left the plan
-		if !t.Running && (t.requested || !now.Before(t.Finished.Add(plan.Interval))) {
-			// Start a new pass at the first page of the first list, and read robots.txt again.
-			t.Pass++
-			t.Running, t.requested = true, false
-			t.Kind, t.Start, t.Pages = 0, 0, 0
-			t.robots = nil
+		hasIntervalPassed := !now.Before(t.Finished.Add(plan.Interval))
+		if !t.Running && (t.requested || hasIntervalPassed) {
+			t.startPass()
 		}
 		claimed = append(claimed, *t)
 	}
 	return claimed, wait
+}
+
+// startPass starts a new pass at the first page of the first list, and has robots.txt read again.
+func (t *task) startPass() {
+	t.Pass++
+	t.Running, t.requested = true, false
+	t.Kind, t.Start, t.Pages = 0, 0, 0
+	t.robots = nil
 }
 
 // dueAt returns the time of the task's next step. An instance is idle if no pass is running or

@@ -21,10 +21,7 @@ var robotsLine = regexp.MustCompile(`(?i)^(?:user-agent\s*:\s*([^\s#]+)|` +
 // contrary to RFC 9309, section 2.3.1.5. Its memory use also grows with the number of agents times
 // the number of rules.
 func parseRobots(body []byte) *robotstxt.Group {
-	// Rules for Agent and rules for "*" are collected separately. The rules for "*" apply only if
-	// no group names Agent.
-	var agentRules, wildcardRules strings.Builder
-	var hasAgentGroup, inAgentGroup, inWildcardGroup, inRules bool
+	var groups robotsGroups
 	text := strings.TrimPrefix(string(body), "\ufeff")
 	for line := range strings.FieldsFuncSeq(text, func(r rune) bool { return r == '\n' || r == '\r' }) {
 		m := robotsLine.FindStringSubmatch(strings.TrimSpace(line))
@@ -33,41 +30,64 @@ func parseRobots(body []byte) *robotstxt.Group {
 		}
 		agent, verb, path, delay := strings.ToLower(m[1]), m[2], m[3], m[4]
 		if agent != "" {
-			if inRules { // a user-agent line after rules starts a new group
-				inAgentGroup, inWildcardGroup, inRules = false, false, false
-			}
-			// A group applies if its name is the crawler's name or the start of it.
-			inAgentGroup = inAgentGroup || strings.HasPrefix(strings.ToLower(Agent), agent)
-			inWildcardGroup = inWildcardGroup || agent == "*"
-			hasAgentGroup = hasAgentGroup || inAgentGroup
+			groups.addAgent(agent)
 			continue
 		}
-		inRules = true
-		rule := "Crawl-delay: " + delay + "\n"
-		if delay == "" {
-			// This is an allow or disallow rule. Keep it only if it can affect the crawler.
-			if !coversAPI(path) {
-				continue
-			}
-			rule = verb + ": " + path + "\n"
-		}
-		if inAgentGroup && agentRules.Len()+len(rule) <= maxRobotsRules {
-			agentRules.WriteString(rule)
-		}
-		if inWildcardGroup && wildcardRules.Len()+len(rule) <= maxRobotsRules {
-			wildcardRules.WriteString(rule)
+		groups.inRules = true
+		if delay != "" {
+			groups.addRule("Crawl-delay: " + delay + "\n")
+		} else if coversAPI(path) { // keep an allow or disallow rule only if it can affect the crawler
+			groups.addRule(verb + ": " + path + "\n")
 		}
 	}
-	rules := wildcardRules.String()
-	if hasAgentGroup {
-		rules = agentRules.String()
-	}
-	robots, err := robotstxt.FromString("User-agent: *\n" + rules)
+	robots, err := robotstxt.FromString("User-agent: *\n" + groups.applicableRules())
 	if err != nil {
 		// An empty group allows everything.
 		return &robotstxt.Group{}
 	}
 	return robots.FindGroup(Agent)
+}
+
+// robotsGroups collects the rules for Agent and the rules for "*" separately. In robots.txt, a group
+// is one or more user-agent lines, followed by their rules.
+type robotsGroups struct {
+	agentRules, wildcardRules strings.Builder
+	hasAgentGroup             bool // some group has named Agent
+
+	// The current group.
+	inAgentGroup, inWildcardGroup bool
+	inRules                       bool // its user-agent lines have ended
+}
+
+// addAgent handles a user-agent line, whose name must be in lower case.
+func (g *robotsGroups) addAgent(name string) {
+	if g.inRules { // a user-agent line after rules starts a new group
+		g.inAgentGroup, g.inWildcardGroup, g.inRules = false, false, false
+	}
+	// A group applies if its name is the crawler's name or the start of it.
+	if strings.HasPrefix(strings.ToLower(Agent), name) {
+		g.inAgentGroup, g.hasAgentGroup = true, true
+	}
+	if name == "*" {
+		g.inWildcardGroup = true
+	}
+}
+
+func (g *robotsGroups) addRule(rule string) {
+	if g.inAgentGroup && g.agentRules.Len()+len(rule) <= maxRobotsRules {
+		g.agentRules.WriteString(rule)
+	}
+	if g.inWildcardGroup && g.wildcardRules.Len()+len(rule) <= maxRobotsRules {
+		g.wildcardRules.WriteString(rule)
+	}
+}
+
+// applicableRules returns the rules for Agent. Those for "*" apply only if no group names Agent.
+func (g *robotsGroups) applicableRules() string {
+	if g.hasAgentGroup {
+		return g.agentRules.String()
+	}
+	return g.wildcardRules.String()
 }
 
 // coversAPI reports whether a rule's path can match a request of the crawler.

@@ -123,7 +123,9 @@ func (c *Crawler) backOff(ctx context.Context, s *site, cause error) error {
 		wait = max(wait, status.RetryAfter)
 	}
 	s.Failures++
-	s.NotBefore, s.Error, s.Throttled = now.Add(wait), cause.Error(), statusOf(cause) == http.StatusTooManyRequests
+	s.NotBefore = now.Add(wait)
+	s.Error = cause.Error()
+	s.Throttled = statusOf(cause) == http.StatusTooManyRequests
 	if now.Sub(s.FailingSince) < maxFailureAge {
 		return nil
 	}
@@ -204,6 +206,15 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 		return err
 	}
 	s.clearFailures()
+	if s.advancePage(page) {
+		return nil
+	}
+	return c.finishList(ctx, s)
+}
+
+// advancePage moves the position in the current list past a page, and reports whether more pages
+// follow.
+func (s *site) advancePage(page sepia.Page) (hasMore bool) {
 	// The list can change between two requests. If the instance deletes items, later items move up
 	// into pages that were already read, and would be missed. The offset is therefore moved back by
 	// the amount by which the total has shrunk. New items need no correction: they appear at the
@@ -212,15 +223,21 @@ func (c *Crawler) readPage(ctx context.Context, s *site) error {
 	s.Total = page.Total
 	s.Pages++
 	switch {
-	case s.Pages >= maxPages: // treat the list as finished
+	case s.Pages >= maxPages:
+		return false // treat the list as finished
 	case s.Start > 0 && removed > 0:
 		s.Start = max(s.Start-removed, 0)
-		return nil
-	case len(page.Data) > 0 && s.Start+len(page.Data) != page.Total: // more pages follow
+		return true
+	case len(page.Data) > 0 && s.Start+len(page.Data) != page.Total:
 		s.Start += len(page.Data)
-		return nil
+		return true
 	}
-	// The list is finished, so delete the items that this pass has not seen.
+	return false
+}
+
+// finishList deletes the current list's items that this pass has not seen, and moves to the next
+// list.
+func (c *Crawler) finishList(ctx context.Context, s *site) error {
 	if err := c.o.Index.Sweep(ctx, s.ID, s.Kind, s.Pass); err != nil {
 		return err
 	}

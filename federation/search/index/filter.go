@@ -35,26 +35,13 @@ type filter struct {
 
 // newFilter converts a query's conditions to a filter. It returns false if nothing can match.
 func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool) {
-	hidden := slices.Clone(scope.Hidden)
-	for _, host := range q.BlockedHosts {
-		if id, ok := scope.Visible[strings.ToLower(host)]; ok {
-			hidden = append(hidden, id)
-		}
-	}
-	if q.Host != "" {
-		id, ok := scope.Visible[strings.ToLower(q.Host)]
-		if !ok || slices.Contains(hidden, id) {
-			return f, false
-		}
-		f.require(numberFacet("instance", id))
-	} else if len(hidden) > 0 {
-		// The full-text row ID is the item's ID. Extract the instance from it, and skip hidden
-		// ones.
-		f.where = fmt.Sprintf(` AND (text.rowid >> %d) & %d NOT IN (%s)`, instanceShift, maxInstanceID, joinNumbers(hidden))
+	if !f.addInstanceFilters(q, scope) {
+		return f, false
 	}
 	for _, handle := range q.BlockedAccounts {
 		// An account on an instance that is not visible needs no term, because it cannot match.
-		if _, host, _ := strings.Cut(handle, "@"); scope.Visible[strings.ToLower(host)] != 0 {
+		_, host, _ := strings.Cut(handle, "@")
+		if scope.Visible[strings.ToLower(host)] != 0 {
 			f.excluded = append(f.excluded, facet("account", handle))
 		}
 	}
@@ -75,6 +62,29 @@ func newFilter(kind sepia.Kind, q *sepia.Query, scope Scope) (f filter, ok bool)
 	highestID := firstID(kind, oldest) | (1<<ageShift - 1)
 	f.where += fmt.Sprintf(` AND text.rowid BETWEEN %d AND %d`, lowestID, highestID)
 	return f, true
+}
+
+// addInstanceFilters limits the search to the instance that the query names, or else excludes the
+// hidden and blocked instances. It returns false if the named instance cannot be searched.
+func (f *filter) addInstanceFilters(q *sepia.Query, scope Scope) bool {
+	hidden := slices.Clone(scope.Hidden)
+	for _, host := range q.BlockedHosts {
+		if id, ok := scope.Visible[strings.ToLower(host)]; ok {
+			hidden = append(hidden, id)
+		}
+	}
+	if q.Host != "" {
+		id, ok := scope.Visible[strings.ToLower(q.Host)]
+		if !ok || slices.Contains(hidden, id) {
+			return false
+		}
+		f.require(numberFacet("instance", id))
+	} else if len(hidden) > 0 {
+		// The full-text row ID is the item's ID. Extract the instance from it, and skip hidden
+		// ones.
+		f.where = fmt.Sprintf(` AND (text.rowid >> %d) & %d NOT IN (%s)`, instanceShift, maxInstanceID, joinNumbers(hidden))
+	}
+	return true
 }
 
 func (f *filter) addVideoFilters(q *sepia.Query) {

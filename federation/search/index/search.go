@@ -108,17 +108,12 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 	if err := s.collect(uniqueTerms, field, descending); err != nil {
 		return page, err
 	}
-	ranked := slices.Collect(maps.Values(s.candidates))
 	if field == "match" {
-		for _, c := range ranked {
+		for _, c := range s.candidates {
 			c.score = score(c, terms, q.BoostLanguages)
 		}
 	}
-	compare, sign := sorts[field], 1
-	if descending {
-		sign = -1
-	}
-	slices.SortFunc(ranked, func(a, b *candidate) int { return cmp.Or(sign*compare(a, b), cmp.Compare(a.id, b.id)) })
+	ranked := s.sortedCandidates(field, descending)
 	page.Total = min(len(ranked), MaxResults)
 	for _, c := range ranked[min(q.Start, page.Total):min(q.Start+q.Count, page.Total)] {
 		var data []byte
@@ -128,6 +123,17 @@ func (x *Index) Search(ctx context.Context, kind sepia.Kind, q *sepia.Query, sco
 		page.Data = append(page.Data, data)
 	}
 	return page, nil
+}
+
+// sortedCandidates orders the candidates by a field of sorts. In a tie, the newer item comes first.
+func (s *search) sortedCandidates(field string, descending bool) []*candidate {
+	compare, sign := sorts[field], 1
+	if descending {
+		sign = -1
+	}
+	return slices.SortedFunc(maps.Values(s.candidates), func(a, b *candidate) int {
+		return cmp.Or(sign*compare(a, b), cmp.Compare(a.id, b.id))
+	})
 }
 
 // collect finds the candidates. If there are at most MaxResults matches, all are candidates.
@@ -214,7 +220,7 @@ func score(c *candidate, terms, languages []string) float64 {
 	found := 0.0
 	for _, term := range terms {
 		// In a script without spaces, a term may also appear anywhere within the title.
-		if slices.Contains(title, term) || strings.ContainsFunc(term, isUnspacedScript) && strings.Contains(c.name, term) {
+		if slices.Contains(title, term) || (strings.ContainsFunc(term, isUnspacedScript) && strings.Contains(c.name, term)) {
 			found++
 		}
 	}

@@ -19,34 +19,45 @@ import (
 const titlePrefix = "_"
 
 // splitWords splits text into words. It normalizes them with state.SearchFold and removes a plural
-// "s". Scripts without spaces, such as Chinese, yield overlapping pairs of characters. If the
-// boolean argument is true, each character of such a script is also a word.
+// "s". Scripts without spaces, such as Chinese, yield overlapping pairs of characters. If
+// withSingleChars is true, each character of such a script is also a word.
 func splitWords(text string, withSingleChars bool) []string {
 	var words []string
 	separator := func(r rune) bool { return !unicode.IsLetter(r) && !unicode.IsNumber(r) && !unicode.IsMark(r) }
 	for field := range strings.FieldsFuncSeq(state.SearchFold(text), separator) {
 		for field != "" {
-			// A field may mix scripts. First take the leading text in an ordinary script as one
-			// word. A short word, such as "bus", keeps its final "s".
+			// A field may mix scripts. First take the leading text in an ordinary script as one word.
 			end := indexOrEnd(field, isUnspacedScript)
-			if word := field[:end]; len(word) > 3 {
-				words = append(words, strings.TrimSuffix(word, "s"))
-			} else if word != "" {
-				words = append(words, word)
+			if end > 0 {
+				words = append(words, trimPlural(field[:end]))
 			}
 			field = field[end:]
 			// Then take the following run of a script without spaces.
 			end = indexOrEnd(field, func(r rune) bool { return !isUnspacedScript(r) })
-			run := []rune(field[:end])
-			for i := range run {
-				if withSingleChars || len(run) == 1 {
-					words = append(words, string(run[i]))
-				}
-				if i > 0 {
-					words = append(words, string(run[i-1:i+1]))
-				}
-			}
+			words = appendPairs(words, []rune(field[:end]), withSingleChars)
 			field = field[end:]
+		}
+	}
+	return words
+}
+
+// trimPlural removes a final "s". A short word, such as "bus", keeps it.
+func trimPlural(word string) string {
+	if len(word) <= 3 {
+		return word
+	}
+	return strings.TrimSuffix(word, "s")
+}
+
+// appendPairs appends each pair of adjacent characters as a word. A lone character is in no pair,
+// so it is a word even without withSingleChars.
+func appendPairs(words []string, chars []rune, withSingleChars bool) []string {
+	for i := range chars {
+		if withSingleChars || len(chars) == 1 {
+			words = append(words, string(chars[i]))
+		}
+		if i > 0 {
+			words = append(words, string(chars[i-1:i+1]))
 		}
 	}
 	return words
@@ -150,12 +161,14 @@ func newRecord(instance int64, kind sepia.Kind, item sepia.Item) record {
 		text = append(text, *description)
 	}
 	terms = append(terms, numberFacet("views", viewsBucket(r.views)))
-	// Stored text is split with single characters (true), so that a search for one Chinese
-	// character finds it.
-	for _, word := range splitWords(r.name, true) {
+	// Stored text is split with single characters, so that a search for one Chinese character finds
+	// it.
+	const withSingleChars = true
+	for _, word := range splitWords(r.name, withSingleChars) {
 		terms = append(terms, word, titlePrefix+word)
 	}
-	r.terms = strings.Join(append(terms, splitWords(strings.Join(text, " "), true)...), " ")
+	terms = append(terms, splitWords(strings.Join(text, " "), withSingleChars)...)
+	r.terms = strings.Join(terms, " ")
 	return r
 }
 

@@ -177,7 +177,8 @@ func (v *Video) normalize() error {
 	if v.UUID, v.ShortUUID, err = parseUUID(v.UUID); err != nil {
 		return err
 	}
-	if v.Name = truncate(v.Name, maxName); v.Name == "" || v.PublishedAt.IsZero() {
+	v.Name = truncate(v.Name, maxName)
+	if v.Name == "" || v.PublishedAt.IsZero() {
 		return errors.New("missing name or publication date")
 	}
 	v.Description = truncateOptional(cmp.Or(v.Description, v.TruncatedDescription), maxDescription)
@@ -201,8 +202,11 @@ func (v *Video) normalize() error {
 
 func (c *Channel) normalize() error {
 	_, err := checkOrigin(c.URL, &c.Actor, &c.OwnerAccount)
-	c.Description, c.Support = truncateOptional(c.Description, maxDescription), truncateOptional(c.Support, maxDescription)
-	c.FollowersCount, c.Banners, c.IsLocal = max(c.FollowersCount, 0), []Image{}, false
+	c.Description = truncateOptional(c.Description, maxDescription)
+	c.Support = truncateOptional(c.Support, maxDescription)
+	c.FollowersCount = max(c.FollowersCount, 0)
+	c.Banners = []Image{}
+	c.IsLocal = false
 	return err
 }
 
@@ -221,9 +225,13 @@ func (p *Playlist) normalize() error {
 	if p.UUID, p.ShortUUID, err = parseUUID(p.UUID); err != nil {
 		return err
 	}
-	p.DisplayName, p.Description = truncate(p.DisplayName, maxName), truncateOptional(p.Description, maxDescription)
-	p.Privacy.Label, p.Type.Label = truncate(p.Privacy.Label, maxName), truncate(p.Type.Label, maxName)
-	p.VideosLength, p.IsLocal, p.EmbedPath = max(p.VideosLength, 0), false, "/video-playlists/embed/"+p.UUID
+	p.DisplayName = truncate(p.DisplayName, maxName)
+	p.Description = truncateOptional(p.Description, maxDescription)
+	p.Privacy.Label = truncate(p.Privacy.Label, maxName)
+	p.Type.Label = truncate(p.Type.Label, maxName)
+	p.VideosLength = max(p.VideosLength, 0)
+	p.IsLocal = false
+	p.EmbedPath = "/video-playlists/embed/" + p.UUID
 	p.Links.normalize(origin, &p.ThumbnailPath, p.EmbedPath)
 	return nil
 }
@@ -258,18 +266,24 @@ func checkOrigin(address string, actors ...*Actor) (string, error) {
 		if a.Name == "" || a.Name != truncate(a.Name, maxName) {
 			return "", errors.New("invalid account or channel name")
 		}
-		a.Host, a.DisplayName = itemURL.Host, cmp.Or(truncate(a.DisplayName, maxName), a.Name)
-		avatars := []Image{}
-		for _, image := range a.Avatars[:min(len(a.Avatars), maxImages)] {
-			image.URL = resolve(origin, cmp.Or(image.FileURL, image.URL), &image.Path)
-			if image.URL != "" {
-				image.FileURL = image.URL
-				avatars = append(avatars, image)
-			}
-		}
-		a.Avatars = avatars
+		a.Host = itemURL.Host
+		a.DisplayName = cmp.Or(truncate(a.DisplayName, maxName), a.Name)
+		a.Avatars = resolveAvatars(origin, a.Avatars)
 	}
 	return origin, nil
+}
+
+// resolveAvatars returns those of the first maxImages images that have a valid URL, made absolute.
+func resolveAvatars(origin string, images []Image) []Image {
+	avatars := []Image{}
+	for _, image := range images[:min(len(images), maxImages)] {
+		image.URL = resolve(origin, cmp.Or(image.FileURL, image.URL), &image.Path)
+		if image.URL != "" {
+			image.FileURL = image.URL
+			avatars = append(avatars, image)
+		}
+	}
+	return avatars
 }
 
 // parseURL returns an absolute HTTP(S) URL with its host in lower case, or nil.
@@ -278,7 +292,8 @@ func parseURL(address string) *url.URL {
 	if err != nil {
 		return nil
 	}
-	if len(address) > maxURL || u.Scheme != "https" && u.Scheme != "http" || u.Host == "" || u.User != nil {
+	isHTTP := u.Scheme == "https" || u.Scheme == "http"
+	if len(address) > maxURL || !isHTTP || u.Host == "" || u.User != nil {
 		return nil
 	}
 	u.Host = strings.ToLower(u.Host)
@@ -312,7 +327,8 @@ func parseUUID(text string) (long, short string, err error) {
 // truncate returns the first n characters of text.
 func truncate(text string, n int) string {
 	for i := range text {
-		if n--; n < 0 {
+		n--
+		if n < 0 {
 			return text[:i]
 		}
 	}
