@@ -66,25 +66,41 @@ func (f *follower) unread(ctx context.Context) ([]segment, error) {
 	// i is the index of the last segment that was read, or -1 if the playlist starts right after
 	// it. If the playlist ends before that segment, i is the index of its final entry.
 	i := min(f.last.sequence, f.list.tail().sequence) - all[0].sequence
-	continues := i == -1 || i >= 0 && sameSegment(all[i], f.last)
+	startsRightAfter := i == -1
+	listsLast := i >= 0 && sameSegment(all[i], f.last)
+	continues := startsRightAfter || listsLast
 	// The numbering was different a moment ago and is now back, so several servers take turns.
 	if continues && !f.renumberedAt.IsZero() {
 		f.balanced = true
 	}
 	if !continues && i >= 0 && !f.awaitsOldNumbers() {
-		// Only the content tells a restarted encoder from an outdated copy of the playlist, or from
-		// new URLs for the same segments.
-		data, err := f.downloadSegment(ctx, all[i])
-		// A segment that is gone, empty or marked as a gap is no error here. It only fails to show
-		// that the playlist continues.
-		if err != nil && err != ErrOffline && err != errNoMedia && !all[i].gap {
-			return nil, f.segmentError(err)
+		var err error
+		if continues, err = f.hasReadContent(ctx, all[i]); err != nil {
+			return nil, err
 		}
-		continues = f.seen.contains(data)
 	}
 	if continues {
 		return f.limitBacklog(all[i+1:]), nil
 	}
+	return f.afterRenumbering(), nil
+}
+
+// hasReadContent downloads a segment, and reports whether the same content has been read before.
+// Only the content tells a restarted encoder from an outdated copy of the playlist, or from new URLs
+// for the same segments.
+func (f *follower) hasReadContent(ctx context.Context, s segment) (bool, error) {
+	data, err := f.downloadSegment(ctx, s)
+	// A segment that is gone, empty or marked as a gap is no error here. It only fails to show that
+	// the playlist continues.
+	isMissing := err == ErrOffline || err == errNoMedia || s.gap
+	if err != nil && !isMissing {
+		return false, f.segmentError(err)
+	}
+	return f.seen.contains(data), nil
+}
+
+// afterRenumbering returns the segments to read from a playlist that does not continue.
+func (f *follower) afterRenumbering() []segment {
 	if f.renumberedAt.IsZero() {
 		f.renumberedAt = time.Now()
 	}
@@ -92,12 +108,12 @@ func (f *follower) unread(ctx context.Context) ([]segment, error) {
 	if f.awaitsOldNumbers() {
 		f.source.client.http.CloseIdleConnections() // a balancer may choose by connection
 		f.list.ended, f.reloadAt = false, time.Now().Add(recheckInterval)
-		return nil, nil
+		return nil
 	}
 	if f.balanced {
-		return f.sinceLast(), nil
+		return f.sinceLast()
 	}
-	return f.liveEdge(), nil
+	return f.liveEdge()
 }
 
 // awaitsOldNumbers reports whether to ignore a playlist whose numbering has changed, and wait for

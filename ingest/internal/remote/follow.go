@@ -163,7 +163,9 @@ func (f *follower) segmentError(cause error) error {
 // reloadAfter schedules the next reload of the playlist. It also forgets the unread segments, whose
 // URLs may have expired by then.
 func (f *follower) reloadAfter(delay time.Duration) {
-	f.pending, f.list.ended, f.reloadAt = nil, false, time.Now().Add(delay)
+	f.pending = nil
+	f.list.ended = false // or await would take the empty f.pending for the end of the stream
+	f.reloadAt = time.Now().Add(delay)
 }
 
 // reload loads the playlist when that is due (RFC 8216, section 6.3.4), and finds its new segments.
@@ -205,7 +207,11 @@ func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	d.discontinuity = d.discontinuity || f.interrupted
 	// Schedule the segment so that the playlist's end plays lead() after the playlist was loaded.
 	// Playback may deviate by a third of that before the pacer adjusts its speed.
-	d.schedule = schedule{due: f.loadedAt.Add(f.lead() - totalDuration(f.pending)), early: f.lead() / 3, late: f.lead() / 3}
+	d.schedule = schedule{
+		due:   f.loadedAt.Add(f.lead() - totalDuration(f.pending)),
+		early: f.lead() / 3,
+		late:  f.lead() / 3,
+	}
 	if !d.gap {
 		d.initData, err = f.loadInit(ctx, d.segment)
 		if err == nil {
@@ -217,7 +223,8 @@ func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 		// The segment stays unread, so that it is requested again after a reload. It is skipped
 		// only if a retryable failure has recurred maxSegmentAttempts times and a later segment is
 		// listed.
-		if !isRetryable(err) || ctx.Err() != nil || f.attempts < maxSegmentAttempts || len(f.pending) == 1 {
+		maySkip := isRetryable(err) && ctx.Err() == nil && f.attempts >= maxSegmentAttempts && len(f.pending) > 1
+		if !maySkip {
 			f.reloadAfter(retryDelay)
 			return nil, err
 		}
@@ -232,7 +239,7 @@ func (f *follower) fetch(ctx context.Context) (d *download, err error) {
 	f.received, f.receivedAt = d.sequence, f.loadedAt.Add(-totalDuration(f.pending))
 	// Skip a segment that is marked as a gap. After an interruption, also skip segments whose
 	// content has been read before.
-	f.interrupted = d.gap || f.interrupted && f.seen.contains(d.data)
+	f.interrupted = d.gap || (f.interrupted && f.seen.contains(d.data))
 	if f.interrupted {
 		return nil, nil
 	}

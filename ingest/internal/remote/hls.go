@@ -105,14 +105,16 @@ func (r *hlsReader) advance(ctx context.Context) {
 	r.follower.source.client.memory.setPlaying()
 	r.queue.grow(queueSize(int64(cap(r.current.data))))
 	title := r.title
-	if raw := cmp.Or(parseID3(findID3(r.current)).title, playlistTitle(r.current.title)); raw != "" {
+	tag := parseID3(findID3(r.current))
+	if raw := cmp.Or(tag.title, playlistTitle(r.current.title)); raw != "" {
 		title = cleanTitle(raw)
 	}
 	if fromAPI := r.shared.title.Load(); fromAPI != nil {
 		title = *fromAPI
 	}
 	if title != r.title {
-		r.title, r.events = title, append(r.events, event{title: &title})
+		r.title = title
+		r.events = append(r.events, event{title: &title})
 	}
 }
 
@@ -120,49 +122,67 @@ func (r *hlsReader) advance(ctx context.Context) {
 // may continue from one segment to the next.
 func (r *hlsReader) readTS(ctx context.Context) error {
 	r.initData = nil
-	rest, done := r.current.media, false
-	var prefix []byte // to be read before rest
+	segments := &tsSegments{hls: r, rest: r.current.media}
 	// An init segment that starts with the same sync byte is MPEG-TS too, and holds the program tables.
-	if bytes.HasPrefix(r.current.initData, rest[:1]) {
-		prefix = r.current.initData
+	if bytes.HasPrefix(r.current.initData, segments.rest[:1]) {
+		segments.prefix = r.current.initData
 	}
-	return mpegts.Demux(ctx, readerFunc(func(p []byte) (int, error) {
-		if len(rest) == 0 && !done {
-			// Some servers cut segments in the middle of a transport packet. tail is the incomplete
-			// packet at the end of this segment, and the next segment's head completes it. It is
-			// copied because the next download reuses the buffer.
-			tail := bytes.Clone(r.current.tail)
-			r.advance(ctx)
-			if r.err != nil {
-				done = true
-			} else {
-				done = r.current.discontinuity || !r.current.isTS
-			}
-			if !done {
-				prefix, rest = joinPacket(tail, r.current.head), r.current.media
-			}
-		}
-		if n := copy(p, prefix); n > 0 {
-			prefix = prefix[n:]
-			return n, nil
-		}
-		if done {
-			return 0, io.EOF
-		}
-		n := copy(p, rest)
-		rest = rest[n:]
-		// Slow down for the audio converter (see Packet), in proportion to the share of the segment
-		// that was just read.
-		if r.readTime > 0 {
-			_ = retry.Sleep(ctx, time.Duration(r.readTime*float64(r.current.duration)*float64(n)/float64(len(r.current.data))))
-		}
-		return n, nil
-	}), r, r.follower.source.opts.Converter)
+	input := readerFunc(func(p []byte) (int, error) { return segments.read(ctx, p) })
+	return mpegts.Demux(ctx, input, r, r.follower.source.opts.Converter)
 }
 
 type readerFunc func([]byte) (int, error)
 
 func (f readerFunc) Read(p []byte) (int, error) { return f(p) }
+
+// tsSegments joins consecutive MPEG-TS segments into one byte stream.
+type tsSegments struct {
+	hls    *hlsReader
+	prefix []byte // to be read before rest
+	rest   []byte // the unread part of the current segment
+	done   bool   // no further segment continues this byte stream
+}
+
+func (s *tsSegments) read(ctx context.Context, p []byte) (int, error) {
+	if len(s.rest) == 0 && !s.done {
+		s.nextSegment(ctx)
+	}
+	if n := copy(p, s.prefix); n > 0 {
+		s.prefix = s.prefix[n:]
+		return n, nil
+	}
+	if s.done {
+		return 0, io.EOF
+	}
+	n := copy(p, s.rest)
+	s.rest = s.rest[n:]
+	// Slow down for the audio converter (see Packet), in proportion to the share of the segment
+	// that was just read.
+	if r := s.hls; r.readTime > 0 {
+		delay := r.readTime * float64(r.current.duration) * float64(n) / float64(len(r.current.data))
+		_ = retry.Sleep(ctx, time.Duration(delay))
+	}
+	return n, nil
+}
+
+func (s *tsSegments) nextSegment(ctx context.Context) {
+	r := s.hls
+	// Some servers cut segments in the middle of a transport packet. tail is the incomplete packet
+	// at the end of this segment, and the next segment's head completes it. It is copied because
+	// the next download reuses the buffer.
+	tail := bytes.Clone(r.current.tail)
+	r.advance(ctx)
+	if r.err != nil {
+		s.done = true
+		return
+	}
+	if r.current.discontinuity || !r.current.isTS {
+		s.done = true
+		return
+	}
+	s.prefix = joinPacket(tail, r.current.head)
+	s.rest = r.current.media
+}
 
 // readPackedAudio reads a segment of MP3 or ADTS frames (RFC 8216, section 3.4).
 func (r *hlsReader) readPackedAudio(ctx context.Context) error {
@@ -245,7 +265,9 @@ func (r *hlsReader) Packet(p ingest.Packet) error {
 		r.readTime = 0.5
 	}
 	if rate := int64(p.Timescale); rate != 0 {
-		p.Timescale, p.DTS, p.PTS = mpegClockRate, r.origin+p.DTS*mpegClockRate/rate, r.origin+p.PTS*mpegClockRate/rate
+		p.Timescale = mpegClockRate
+		p.DTS = r.origin + p.DTS*mpegClockRate/rate
+		p.PTS = r.origin + p.PTS*mpegClockRate/rate
 		r.shared.mpegClock.Store(p.DTS)
 	}
 	return r.add(p)

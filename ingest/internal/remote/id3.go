@@ -22,29 +22,40 @@ type id3Tag struct {
 }
 
 // findID3 returns data that starts with a segment's timed metadata, if it has any.
-func findID3(d *download) (tags []byte) {
-	if !d.isTS {
-		for _, message := range boxes(d.media, "emsg") {
-			for _, signature := range []string{"ID3\x04", "ID3\x03"} {
-				if i := bytes.Index(message, []byte(signature)); i >= 0 {
-					return message[i:]
-				}
+func findID3(d *download) []byte {
+	if d.isTS {
+		leadingTags := d.data[:len(d.data)-len(skipID3(d.data))]
+		return appendTSTags(bytes.Clone(leadingTags), d.media)
+	}
+	// Fragmented MP4 carries tags in event message boxes.
+	for _, message := range boxes(d.media, "emsg") {
+		for _, signature := range []string{"ID3\x04", "ID3\x03"} {
+			if i := bytes.Index(message, []byte(signature)); i >= 0 {
+				return message[i:]
 			}
 		}
-		return d.data
 	}
+	return d.data // a segment of MP3 or AAC frames starts with its tags
+}
+
+// appendTSTags appends the payloads of the MPEG-TS stream (PID) whose private PES packets start with
+// a tag.
+func appendTSTags(tags, ts []byte) []byte {
 	const privateStream, pesHeaderSize = "\x00\x00\x01\xbd", 9
-	tags = bytes.Clone(d.data[:len(d.data)-len(skipID3(d.data))])
-	// Collect the payloads of the MPEG-TS stream (PID) whose private PES packets start with a tag.
-	tagPID := -1
-	for p := range slices.Chunk(d.media[:len(d.media)-len(d.media)%tsPacketSize], tsPacketSize) {
-		// The 4-byte header has a 13-bit PID. In p[1], 0x40 marks the start of a PES packet.
-		pid, payload := int(binary.BigEndian.Uint16(p[1:])&0x1fff), p[4:]
-		if p[3]&0x20 != 0 { // an adaptation field
+	tagPID := -1 // not found yet
+	wholePackets := ts[:len(ts)-len(ts)%tsPacketSize]
+	for p := range slices.Chunk(wholePackets, tsPacketSize) {
+		// A packet has a 4-byte header, with a 13-bit PID.
+		pid := int(binary.BigEndian.Uint16(p[1:]) & 0x1fff)
+		startsPES := p[1]&0x40 != 0
+		hasAdaptationField := p[3]&0x20 != 0
+		payload := p[4:]
+		if hasAdaptationField {
 			payload = payload[min(1+int(p[4]), len(payload)):]
 		}
-		// If a private PES packet starts here, skip its header.
-		if p[1]&0x40 != 0 && len(payload) > pesHeaderSize && string(payload[:4]) == privateStream {
+		// If a private PES packet starts here, skip its header. Byte 8 is the size of the header's
+		// optional fields.
+		if startsPES && len(payload) > pesHeaderSize && string(payload[:4]) == privateStream {
 			payload = payload[min(pesHeaderSize+int(payload[8]), len(payload)):]
 			if bytes.HasPrefix(payload, []byte("ID3")) {
 				tagPID = pid
@@ -69,7 +80,8 @@ func parseID3(data []byte) (tag id3Tag) {
 			if version >= 4 {
 				size = syncSafe(frames[4:])
 			}
-			switch content, frames = cutID3(frames, size); name {
+			content, frames = cutID3(frames, size)
+			switch name {
 			case "TPE1":
 				artist = id3Text(content)
 			case "TIT2":
@@ -77,7 +89,8 @@ func parseID3(data []byte) (tag id3Tag) {
 			case "PRIV":
 				const owner = "com.apple.streaming.transportStreamTimestamp\x00"
 				if stamp, ok := bytes.CutPrefix(content, []byte(owner)); ok && len(stamp) == 8 {
-					tag.timestamp, tag.hasTimestamp = int64(binary.BigEndian.Uint64(stamp)&(1<<33-1)), true
+					tag.timestamp = int64(binary.BigEndian.Uint64(stamp) & (1<<33 - 1)) // the low 33 bits
+					tag.hasTimestamp = true
 				}
 			}
 		}

@@ -16,6 +16,23 @@ import (
 
 var errFragment = errors.New("an MP4 fragment is malformed")
 
+// Flags that say whether an optional field of a box is present, named after the box and the field.
+const (
+	tfhdBaseDataOffset         = 0x1
+	tfhdSampleDescriptionIndex = 0x2
+	tfhdDefaultDuration        = 0x8
+	tfhdDefaultSize            = 0x10
+
+	tfdtHighBits = 1 << 24 // version 1 of the box, whose decode time has 64 bits
+
+	trunDataOffset        = 0x1
+	trunFirstSampleFlags  = 0x4
+	trunDuration          = 0x100
+	trunSize              = 0x200
+	trunSampleFlags       = 0x400
+	trunCompositionOffset = 0x800
+)
+
 type mp4Track struct {
 	codec                        media.Codec
 	timescale                    uint32
@@ -43,7 +60,8 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 		if err != nil {
 			return nil, err
 		}
-		tracks[uint32(t.ID)], found[t.Codec.IsVideo()] = &mp4Track{codec: c, timescale: t.TimeScale}, true
+		tracks[uint32(t.ID)] = &mp4Track{codec: c, timescale: t.TimeScale}
+		found[t.Codec.IsVideo()] = true
 	}
 	if len(tracks) == 0 {
 		return nil, errors.New("the init segment has no audio or video")
@@ -62,63 +80,95 @@ func parseInit(data []byte) (map[uint32]*mp4Track, error) {
 // mediacommon ignores the init segment's defaults, and does not bound a segment's samples.
 //
 // Each moof box has one traf box per track. In a traf, tfhd holds the track ID and sample defaults,
-// tfdt the first decode time, and each trun a list of samples. The hexadecimal numbers below are
-// the flags that say whether an optional field is present.
+// tfdt the first decode time, and each trun a list of samples.
 func parseFragments(data []byte, tracks map[uint32]*mp4Track, emit func(ingest.Packet) error) error {
-	// unused limits the total size of the samples to that of the segment. Otherwise, samples that
-	// all point to the same bytes could make the copies far larger than the input.
-	unused, frames := int64(len(data)), 0
-	for start, moof := range boxes(data, "moof") {
+	r := sampleReader{data: data, tracks: tracks, emit: emit, bytesLeft: int64(len(data))}
+	for moofStart, moof := range boxes(data, "moof") {
 		for _, traf := range boxes(moof, "traf") {
-			tfhd := newFields(firstBox(traf, "tfhd"))
-			t := tracks[tfhd.next()]
-			if t == nil {
-				continue
-			}
-			if tfhd.flags&0x1 != 0 { // RFC 8216, section 3.3, forbids a base_data_offset
-				return errFragment
-			}
-			tfhd.optional(0x2, 0) // sample_description_index
-			defaultDuration, defaultSize := tfhd.optional(0x8, t.defaultDuration), tfhd.optional(0x10, t.defaultSize)
-			if tfdt := newFields(firstBox(traf, "tfdt")); !tfdt.truncated {
-				t.nextDTS = int64(tfdt.optional(1<<24, 0))<<32 | int64(tfdt.next()) // 64 bits in version 1
-			}
-			at := start
-			for _, box := range boxes(traf, "trun") {
-				trun := newFields(box)
-				count := trun.next()
-				// at is the position of the next sample. Without a data_offset, it stays after the
-				// previous run.
-				at = start + int64(int32(trun.optional(0x1, uint32(at-start))))
-				trun.optional(0x4, 0) // first_sample_flags
-				for range count {
-					duration, size := trun.optional(0x100, defaultDuration), int64(trun.optional(0x200, defaultSize))
-					trun.optional(0x400, 0) // sample_flags
-					// The last field is sample_composition_time_offset.
-					pts := t.nextDTS + int64(int32(trun.optional(0x800, 0)))
-					unused -= size
-					if trun.truncated || at < 0 || at+size > int64(len(data)) || unused < 0 {
-						return errFragment
-					}
-					frames++
-					if frames > maxSegmentFrames {
-						return errTooManyFrames
-					}
-					p := ingest.Packet{
-						Kind:      t.codec.Kind(),
-						Timescale: t.timescale,
-						DTS:       t.nextDTS,
-						PTS:       pts,
-						Data:      bytes.Clone(data[at : at+size]),
-					}
-					if err := emit(p); err != nil {
-						return err
-					}
-					at, t.nextDTS = at+size, t.nextDTS+int64(duration)
-				}
+			if err := r.readTraf(traf, moofStart); err != nil {
+				return err
 			}
 		}
 	}
+	return nil
+}
+
+// sampleReader emits the samples of one segment.
+type sampleReader struct {
+	data   []byte // the whole segment
+	tracks map[uint32]*mp4Track
+	emit   func(ingest.Packet) error
+
+	position int64 // of the next sample in data
+	frames   int
+	// bytesLeft limits the total size of the samples to that of the segment. Otherwise, samples that
+	// all point to the same bytes could make the copies far larger than the input.
+	bytesLeft int64
+}
+
+// readTraf emits one track's samples from the moof box at position moofStart.
+func (r *sampleReader) readTraf(traf []byte, moofStart int64) error {
+	tfhd := newFields(firstBox(traf, "tfhd"))
+	t := r.tracks[tfhd.next()]
+	if t == nil {
+		return nil // a track that parseInit did not choose
+	}
+	if tfhd.flags&tfhdBaseDataOffset != 0 { // forbidden by RFC 8216, section 3.3
+		return errFragment
+	}
+	tfhd.optional(tfhdSampleDescriptionIndex, 0)
+	defaultDuration := tfhd.optional(tfhdDefaultDuration, t.defaultDuration)
+	defaultSize := tfhd.optional(tfhdDefaultSize, t.defaultSize)
+	if tfdt := newFields(firstBox(traf, "tfdt")); !tfdt.truncated {
+		high := tfdt.optional(tfdtHighBits, 0)
+		low := tfdt.next()
+		t.nextDTS = int64(high)<<32 | int64(low)
+	}
+	r.position = moofStart
+	for _, box := range boxes(traf, "trun") {
+		trun := newFields(box)
+		count := trun.next()
+		// Without a data_offset, the samples follow those of the previous trun.
+		dataOffset := trun.optional(trunDataOffset, uint32(r.position-moofStart))
+		r.position = moofStart + int64(int32(dataOffset))
+		trun.optional(trunFirstSampleFlags, 0)
+		for range count {
+			if err := r.readSample(t, &trun, defaultDuration, defaultSize); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// readSample reads the next entry of a trun box and emits its sample.
+func (r *sampleReader) readSample(t *mp4Track, trun *fields, defaultDuration, defaultSize uint32) error {
+	duration := trun.optional(trunDuration, defaultDuration)
+	size := int64(trun.optional(trunSize, defaultSize))
+	trun.optional(trunSampleFlags, 0)
+	compositionOffset := int32(trun.optional(trunCompositionOffset, 0))
+
+	r.bytesLeft -= size
+	isOutside := r.position < 0 || r.position+size > int64(len(r.data))
+	if trun.truncated || isOutside || r.bytesLeft < 0 {
+		return errFragment
+	}
+	r.frames++
+	if r.frames > maxSegmentFrames {
+		return errTooManyFrames
+	}
+	p := ingest.Packet{
+		Kind:      t.codec.Kind(),
+		Timescale: t.timescale,
+		DTS:       t.nextDTS,
+		PTS:       t.nextDTS + int64(compositionOffset),
+		Data:      bytes.Clone(r.data[r.position : r.position+size]),
+	}
+	if err := r.emit(p); err != nil {
+		return err
+	}
+	r.position += size
+	t.nextDTS += int64(duration)
 	return nil
 }
 

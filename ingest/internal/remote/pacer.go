@@ -118,8 +118,10 @@ type input struct {
 	lastMillis int64
 }
 
-func (in *input) pop() (e event) {
-	e, in.events[0], in.events = in.events[0], event{}, in.events[1:]
+func (in *input) pop() event {
+	e := in.events[0]
+	in.events[0] = event{} // let the packet's data be freed before the rest of the batch
+	in.events = in.events[1:]
 	return e
 }
 
@@ -187,34 +189,41 @@ func (p *pacer) peek(in *input) *event {
 // choose returns the input with the next frame, or nil at the end.
 func (p *pacer) choose() (*input, error) {
 	main, audio := p.inputs[0], p.inputs[len(p.inputs)-1]
-	// a and b are the next frames of the two inputs. Without separate audio, they are the same
-	// frame.
-	a, b := p.peek(main), p.peek(audio)
+	// Without separate audio, the two inputs are the same, and so are their next frames.
+	mainFrame, audioFrame := p.peek(main), p.peek(audio)
 	// Before anything has been sent, drop the audio that precedes the first video frame.
-	for p.due.IsZero() && a != nil && b != nil && b.millis < a.millis {
-		if a.millis-audio.pop().millis > maxSkewMillis {
+	for p.due.IsZero() && mainFrame != nil && audioFrame != nil && audioFrame.millis < mainFrame.millis {
+		dropped := audio.pop()
+		if mainFrame.millis-dropped.millis > maxSkewMillis {
 			return nil, errSkew
 		}
-		b = p.peek(audio)
+		audioFrame = p.peek(audio)
 	}
 	switch {
 	case len(p.held) > maxHeldEvents:
 		return nil, fail(reasonFormat, "the stream has no audio or video")
-	case a == nil && b == nil:
+	case mainFrame == nil && audioFrame == nil:
 		return nil, nil
-	case a == nil:
+	case mainFrame == nil:
 		return audio, nil
-	case b == nil:
+	case audioFrame == nil:
 		return main, nil
 	// One input has fallen too far behind the other.
 	case p.millis-min(main.lastMillis, audio.lastMillis) > maxSkewMillis:
 		return nil, errSkew
-	// Audio goes first if both frames are on the same side of a jump and the audio is earlier, or
-	// if only the main input has jumped.
-	case p.jumps(a) == p.jumps(b) && b.millis < a.millis, p.jumps(a) && !p.jumps(b):
-		return audio, nil // both inputs finish the old clock before either starts the new one
+	case p.isAudioFirst(mainFrame, audioFrame):
+		return audio, nil
 	}
 	return main, nil
+}
+
+// isAudioFirst reports whether the next frame of the audio input goes before that of the main input.
+func (p *pacer) isAudioFirst(mainFrame, audioFrame *event) bool {
+	mainJumps, audioJumps := p.jumps(mainFrame), p.jumps(audioFrame)
+	if mainJumps != audioJumps {
+		return mainJumps // both inputs finish the old clock before either starts the new one
+	}
+	return audioFrame.millis < mainFrame.millis
 }
 
 // jumps reports whether a frame starts a new clock, because it is the first frame or its timestamp
@@ -235,13 +244,18 @@ func (p *pacer) advanceClock(in *input, e *event) {
 			other.lastMillis = e.millis
 		}
 	}
-	if step := time.Duration(e.millis-p.millis) * time.Millisecond; e.millis > p.millis {
-		p.millis, p.due = e.millis, p.due.Add(step+p.slewSign*step/slewDivisor)
+	if e.millis > p.millis {
+		step := time.Duration(e.millis-p.millis) * time.Millisecond
+		p.millis = e.millis
+		p.due = p.due.Add(step + p.slewSign*step/slewDivisor)
 	}
 	p.last[e.packet.Kind], in.lastMillis = e.millis, p.millis
 	// Restart from the batch's schedule if playback is too late to catch up, or if a jump would
 	// make it too early.
-	if now := time.Now(); now.Sub(p.due) > maxLateness || jumped && in.due.Sub(p.due) > in.early {
+	now := time.Now()
+	isTooLate := now.Sub(p.due) > maxLateness
+	isTooEarly := jumped && in.due.Sub(p.due) > in.early
+	if isTooLate || isTooEarly {
 		p.due = now.Add(max(0, in.due.Sub(now)))
 	}
 	// At the start of each batch of the main input, adjust the speed to stay near the batch's

@@ -53,12 +53,14 @@ func parsePlaylist(text string) (p playlist, err error) {
 	case !strings.Contains(text, "#EXT") && strings.TrimSpace(text) != "":
 		return p, fail(reasonPlaylist, "the server sent something other than a playlist")
 	}
+	// Tags describe the segment whose URI follows them, so they are collected in next.
 	var next segment
-	var rangeEnd int64
-	hasDuration := false
+	var rangeEnd int64   // of the previous segment; where a byte range without an offset starts
+	hasDuration := false // next has had its EXTINF tag, without which a URI is ignored
 	for line := range lines(text) {
 		tag, value, _ := strings.Cut(line, ":")
-		switch value = strings.TrimSpace(value); tag {
+		value = strings.TrimSpace(value)
+		switch tag {
 		case "#EXT-X-TARGETDURATION":
 			p.target, err = parseDuration(value)
 		case "#EXT-X-MEDIA-SEQUENCE":
@@ -97,16 +99,12 @@ func parsePlaylist(text string) (p playlist, err error) {
 			if line[0] == '#' || !hasDuration {
 				continue
 			}
-			// This line is the URI of a segment. To bound memory, drop the older half of a long
-			// list.
-			if len(p.segments) == 2*keptSegments {
-				p.segments = slices.Delete(p.segments, 0, keptSegments)
-			}
-			next.uri, rangeEnd, hasDuration = line, next.offset+next.length, false
-			p.segments = append(p.segments, next)
-			// Raise a target duration that is missing or shorter than a segment.
-			p.target = max(p.target, next.duration.Round(time.Second))
+			// This line is the URI of a segment.
+			next.uri = line
+			p.addSegment(next)
+			rangeEnd = next.offset + next.length
 			next = segment{sequence: next.sequence + 1, init: next.init}
+			hasDuration = false
 		}
 		if err != nil {
 			return p, fail(reasonFormat, "the playlist has an invalid %s tag", tag[1:])
@@ -114,6 +112,16 @@ func parsePlaylist(text string) (p playlist, err error) {
 	}
 	p.target = max(p.target, time.Second)
 	return p, nil
+}
+
+func (p *playlist) addSegment(s segment) {
+	// To bound memory, drop the older half of a long list.
+	if len(p.segments) == 2*keptSegments {
+		p.segments = slices.Delete(p.segments, 0, keptSegments)
+	}
+	p.segments = append(p.segments, s)
+	// Raise a target duration that is missing or shorter than a segment.
+	p.target = max(p.target, s.duration.Round(time.Second))
 }
 
 func parseDuration(seconds string) (time.Duration, error) {

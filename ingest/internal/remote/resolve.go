@@ -82,16 +82,26 @@ func (r *resolver) follow(ctx context.Context, u *url.URL) (target, error) {
 		return target{audio: audio}, err
 	case audio != nil:
 		return target{audio: audio}, nil
+	}
+	return r.followPlaylist(ctx, final, text)
+}
+
+// followPlaylist returns the stream that the text at base leads to.
+func (r *resolver) followPlaylist(ctx context.Context, base *url.URL, text string) (target, error) {
+	isMediaPlaylist := strings.Contains(text, "#EXT-X-TARGETDURATION") || strings.Contains(text, "#EXT-X-MEDIA-SEQUENCE")
+	hasOnlyHLSTags := strings.Contains(text, "#EXT-X-") && !strings.Contains(text, "://")
+	switch {
 	case isMultivariant(text):
-		return r.followVariants(ctx, final, text)
-	case strings.Contains(text, "#EXT-X-TARGETDURATION"), strings.Contains(text, "#EXT-X-MEDIA-SEQUENCE"):
-		return target{variants: []*variant{{playlists: []*url.URL{final}}}}, nil
-	case strings.TrimSpace(text) == "", strings.Contains(text, "#EXT-X-") && !strings.Contains(text, "://"):
+		return r.followVariants(ctx, base, text)
+	case isMediaPlaylist:
+		return target{variants: []*variant{{playlists: []*url.URL{base}}}}, nil
+	case strings.TrimSpace(text) == "", hasOnlyHLSTags:
 		return target{}, ErrOffline // the encoder has not written the playlist yet
 	}
 	// What remains is an M3U or PLS list of URLs. Use the first that works, or report the first
 	// error.
-	for _, entry := range parseStationList(final, text) {
+	var err error
+	for _, entry := range parseStationList(base, text) {
 		t, entryErr := r.follow(ctx, entry)
 		if entryErr == nil {
 			return t, nil

@@ -110,7 +110,8 @@ func (s *selector) isFailing() bool {
 func (s *selector) choose(v *variant, verified bool) {
 	next := &choice{variant: v, verified: verified}
 	next.ctx, next.cancel = context.WithCancel(context.Background())
-	s.source.isLowerQuality.Store(verified && leaves(s.source.variants)[0].isBetterThan(v))
+	isLowerQuality := verified && leaves(s.source.variants)[0].isBetterThan(v)
+	s.source.isLowerQuality.Store(isLowerQuality)
 	s.mu.Lock()
 	previous := s.current
 	s.current, s.progress = next, [2]progress{}
@@ -186,7 +187,8 @@ func (s *selector) replace(ctx context.Context) bool {
 // searchAndRefresh is like search. If no known variant works, it requests the entered URL again,
 // because a playlist's URL can expire or change when its server restarts.
 func (s *selector) searchAndRefresh(ctx context.Context, needed func() bool, eligible func(*variant) bool) (*variant, error) {
-	if found := s.search(ctx, needed, eligible); found != nil || !needed() {
+	found := s.search(ctx, needed, eligible)
+	if found != nil || !needed() {
 		return found, nil
 	}
 	t, err := s.source.resolve(ctx)

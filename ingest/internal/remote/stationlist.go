@@ -30,12 +30,10 @@ var (
 func parseStationList(base *url.URL, text string) []*url.URL {
 	var absolute, relative []*url.URL
 	for line := range lines(text) {
-		line = strings.Trim(plsEntry.ReplaceAllString(line, ""), `"'`)
-		if rest, ok := strings.CutPrefix(line, "icy://"); ok || hostAndPort.MatchString(line) {
-			line = "http://" + rest
-		}
-		switch u, err := url.Parse(strings.ReplaceAll(line, " ", "%20")); {
-		case err != nil:
+		line = entryURL(line)
+		u, err := url.Parse(strings.ReplaceAll(line, " ", "%20"))
+		switch {
+		case err != nil: // not a URL, so ignore the line
 		case isHTTP(u):
 			absolute = append(absolute, u)
 			if len(absolute) == maxLookups {
@@ -49,4 +47,17 @@ func parseStationList(base *url.URL, text string) []*url.URL {
 		return relative
 	}
 	return absolute
+}
+
+// entryURL removes the "File1=" of a PLS file and any quotes from a line. It turns icy:// URLs, and
+// addresses that start with host:port, into HTTP URLs.
+func entryURL(line string) string {
+	line = strings.Trim(plsEntry.ReplaceAllString(line, ""), `"'`)
+	if rest, ok := strings.CutPrefix(line, "icy://"); ok {
+		return "http://" + rest
+	}
+	if hostAndPort.MatchString(line) {
+		return "http://" + line
+	}
+	return line
 }

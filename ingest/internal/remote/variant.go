@@ -139,49 +139,47 @@ func (v streamInfo) exceeds(maxHeight, maxBitRate int) bool {
 // rank orders variants: those with video first, then those that every browser plays, and then the
 // best within the limits, or else the smallest.
 func (v streamInfo) rank(maxHeight, maxBitRate int) []int {
-	// The elements are compared in order, and higher is better: has video, is H.264, has no Dolby
-	// audio, is within the limits, height, bit rate.
-	rank := []int{0, 0, 0, 1, v.height, v.bitRate}
+	var video, h264, noDolby int
 	if v.hasVideo() {
-		rank[0] = 2
+		video = 2
 	} else if v.codecs == "" { // unknown
-		rank[0] = 1
+		video = 1
 	}
 	if v.codecs == "" || strings.Contains(v.codecs, "avc") {
-		rank[1] = 1
+		h264 = 1
 	}
-	if !strings.Contains(v.codecs, "c-3") { // Dolby audio
-		rank[2] = 1
+	if !strings.Contains(v.codecs, "c-3") { // Dolby audio is ac-3 or ec-3
+		noDolby = 1
 	}
+	withinLimits, height, bitRate := 1, v.height, v.bitRate
 	if v.exceeds(maxHeight, maxBitRate) {
-		// Mark the variant as outside the limits, and negate the rest so that the smallest wins.
-		rank = append(rank[:3], 0, -v.height, -v.bitRate)
+		withinLimits = 0
+		height, bitRate = -height, -bitRate // so that the smallest wins
 	}
-	return rank
+	// The elements are compared in order, and higher is better.
+	return []int{video, h264, noDolby, withinLimits, height, bitRate}
 }
 
 // parseVariants returns a multivariant playlist's best variant, followed by those that may replace it.
 func parseVariants(text string, maxHeight, maxBitRate int) ([]streamInfo, error) {
 	var variants []streamInfo
-	var next *streamInfo
+	var next *streamInfo         // an entry that waits for its URI, which is on a line of its own
 	audio := map[string]string{} // URIs by group
 	for line := range lines(text) {
-		switch tag, value, _ := strings.Cut(line, ":"); {
+		tag, value, _ := strings.Cut(line, ":")
+		switch {
 		case len(variants)+len(audio) > maxVariants:
 			return nil, fail(reasonTooLarge, "the playlist has more than %d variants", maxVariants)
 		case tag == "#EXT-X-MEDIA":
 			a := attributes(value)
-			if _, known := audio[a["GROUP-ID"]]; a["TYPE"] == "AUDIO" && (!known || a["DEFAULT"] == "YES") {
-				audio[a["GROUP-ID"]] = a["URI"]
+			// Of a group's audio playlists, use the default one, or else the first.
+			group := a["GROUP-ID"]
+			_, known := audio[group]
+			if a["TYPE"] == "AUDIO" && (!known || a["DEFAULT"] == "YES") {
+				audio[group] = a["URI"]
 			}
 		case tag == "#EXT-X-STREAM-INF":
-			a := attributes(value)
-			next = &streamInfo{codecs: a["CODECS"], audioGroup: a["AUDIO"]}
-			next.bitRate, _ = strconv.Atoi(cmp.Or(a["AVERAGE-BANDWIDTH"], a["BANDWIDTH"]))
-			width, height, _ := strings.Cut(a["RESOLUTION"], "x")
-			w, _ := strconv.Atoi(width)
-			h, _ := strconv.Atoi(height)
-			next.height = min(w, h) // portrait video is named by its width
+			next = parseStreamInfo(value)
 		case line[0] != '#' && next != nil:
 			next.uri = line
 			variants, next = append(variants, *next), nil
@@ -198,6 +196,18 @@ func parseVariants(text string, maxHeight, maxBitRate int) ([]streamInfo, error)
 		}
 	}
 	return candidates(variants, maxHeight, maxBitRate), nil
+}
+
+// parseStreamInfo reads the attributes of an EXT-X-STREAM-INF tag. Missing numbers are 0.
+func parseStreamInfo(text string) *streamInfo {
+	a := attributes(text)
+	info := &streamInfo{codecs: a["CODECS"], audioGroup: a["AUDIO"]}
+	info.bitRate, _ = strconv.Atoi(cmp.Or(a["AVERAGE-BANDWIDTH"], a["BANDWIDTH"]))
+	width, height, _ := strings.Cut(a["RESOLUTION"], "x")
+	w, _ := strconv.Atoi(width)
+	h, _ := strconv.Atoi(height)
+	info.height = min(w, h) // portrait video is named by its width
+	return info
 }
 
 // candidates sorts variants by rank. It leaves out those that lack video or exceed the limits,
