@@ -99,20 +99,13 @@ func (o Options) run(ctx context.Context, job *jobs.Job, s Setting) error {
 // Play runs a Player as a job. The function argument becomes Player.Programs.
 func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.Context) ([]Program, error)) error {
 	p, id := o.Player, job.Stream
-	p.Stream, p.Key, p.Programs, p.OnIdle = id, job.Key, programs, job.Waiting
+	p.Stream, p.Key = id, job.Key
+	p.Programs = programs
+	p.OnIdle = job.Waiting
 	p.Needed = func() bool { return o.Needed(id) }
 	p.Init = func() []byte { return o.Init(id) }
 	p.OnPlay = func(title string) { o.SetTitle(id, title) }
-	p.onProblem = func(problem error) {
-		reasons := map[string]error{"empty_playlist": ErrEmptyProgram, "unreadable": ErrUnreadable, "relay_failed": errRelayFailed}
-		// If the scheduled program is on the air despite the problem, as after a skipped track,
-		// report the problem as past. Otherwise report it as current. Degraded(nil) clears it.
-		if problem != nil && !p.isOffSchedule() {
-			job.Recovered(jobs.WithReason(problem, reasons))
-			return
-		}
-		job.Degraded(jobs.WithReason(problem, reasons))
-	}
+	p.onProblem = func(problem error) { p.reportToJob(job, problem) }
 	if o.Deck != nil {
 		p.deck = o.Deck(id)
 	}
@@ -129,6 +122,18 @@ func (o Options) Play(ctx context.Context, job *jobs.Job, programs func(context.
 		p.MediaDeficit = func() time.Duration { return o.MediaDeficit(id) }
 	}
 	return jobs.WithReason(p.Run(ctx), map[string]error{"nothing_to_play": ErrNothingToPlay})
+}
+
+// reportToJob shows a problem in the job's status. If the scheduled program is on the air despite
+// the problem, as after a skipped track, the problem is reported as past. Otherwise it is reported
+// as current. A nil problem clears it.
+func (p *Player) reportToJob(job *jobs.Job, problem error) {
+	reasons := map[string]error{"empty_playlist": ErrEmptyProgram, "unreadable": ErrUnreadable, "relay_failed": errRelayFailed}
+	if problem != nil && !p.isOffSchedule() {
+		job.Recovered(jobs.WithReason(problem, reasons))
+		return
+	}
+	job.Degraded(jobs.WithReason(problem, reasons))
 }
 
 // save validates a choice and converts it to the stored Setting.

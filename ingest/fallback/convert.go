@@ -84,62 +84,98 @@ func convertAudio(ctx context.Context, box *sandbox.Sandbox, in fragments, want 
 	return func(yield func(recording.Fragment, error) bool) {
 		next, stop := iter.Pull2(in)
 		defer stop()
+		source := &fragmentCursor{next: next}
+		source.advance()
 		var got audioFormat
-		for f, err, ok := next(); ok; {
-			if f.StartsRun {
-				got, _ = formatOf(f.Init)
+		for source.ok {
+			if source.fragment.StartsRun {
+				got, _ = formatOf(source.fragment.Init)
 			}
-			if err != nil {
-				yield(f, err)
+			if source.err != nil {
+				yield(source.fragment, source.err)
 				return
 			}
 			isAsWanted := got == want && gain == 0
 			hasNoAudio := got.encoder == ""
 			if isAsWanted || hasNoAudio {
-				if !yield(f, nil) {
+				if !yield(source.fragment, nil) {
 					return
 				}
-				f, err, ok = next()
+				source.advance()
 				continue
 			}
-			// Convert one run. The feeder goroutine passes the run's fragments to ffmpeg. When it
-			// returns, f holds the first fragment of the next run.
-			runCtx, cancel := context.WithCancel(ctx)
-			input := make(chan []byte, 1)
-			input <- f.Init
-			var feeder sync.WaitGroup
-			feeder.Go(func() {
-				defer close(input)
-				for first := true; ok && err == nil && (first || !f.StartsRun); first = false {
-					select {
-					case input <- f.Data:
-						f, err, ok = next()
-					case <-runCtx.Done():
-						return
-					}
-				}
-			})
-			stopped := false
-			runErr := ffmpeg.Run(runCtx, box, ffmpeg.Command{
-				Args: want.ffmpegArgs(encoderDelays[got.encoder], gain), Limits: ffmpegLimits, Input: input,
-				Output: func(r io.Reader) error {
-					return readFragments(r, func(f recording.Fragment, _ error) bool {
-						stopped = !yield(f, nil)
-						return !stopped
-					})
-				},
-			})
-			cancel()
-			feeder.Wait()
-			if runErr != nil {
-				// If the consumer has stopped the loop, yield must not be called again.
-				if !stopped {
-					yield(recording.Fragment{}, runErr)
-				}
+			args := want.ffmpegArgs(encoderDelays[got.encoder], gain)
+			if !convertRun(ctx, box, args, source, yield) {
 				return
 			}
 		}
 	}
+}
+
+// fragmentCursor holds the current element of a sequence of fragments.
+type fragmentCursor struct {
+	next     func() (recording.Fragment, error, bool)
+	fragment recording.Fragment
+	err      error
+	ok       bool // false after the last element
+}
+
+func (c *fragmentCursor) advance() { c.fragment, c.err, c.ok = c.next() }
+
+// feedRun sends the fragments from the current one to the end of its run. Unless ctx or the
+// sequence ends or fails, it leaves the cursor at the first fragment of the next run.
+func (c *fragmentCursor) feedRun(ctx context.Context, input chan<- []byte) {
+	for c.ok && c.err == nil {
+		select {
+		case input <- c.fragment.Data:
+		case <-ctx.Done():
+			return
+		}
+		c.advance()
+		if c.fragment.StartsRun {
+			return
+		}
+	}
+}
+
+// convertRun passes the source's current run through ffmpeg and yields the output. It reports
+// whether the sequence may continue, which it may not after an error.
+func convertRun(
+	ctx context.Context,
+	box *sandbox.Sandbox,
+	args []string,
+	source *fragmentCursor,
+	yield func(recording.Fragment, error) bool,
+) bool {
+	runCtx, cancel := context.WithCancel(ctx)
+	input := make(chan []byte, 1)
+	input <- source.fragment.Init
+	var feeder sync.WaitGroup
+	feeder.Go(func() {
+		defer close(input)
+		source.feedRun(runCtx, input)
+	})
+	stopped := false
+	forward := func(f recording.Fragment, _ error) bool {
+		stopped = !yield(f, nil)
+		return !stopped
+	}
+	err := ffmpeg.Run(runCtx, box, ffmpeg.Command{
+		Args:   args,
+		Limits: ffmpegLimits,
+		Input:  input,
+		Output: func(r io.Reader) error { return readFragments(r, forward) },
+	})
+	cancel()
+	feeder.Wait()
+	if err == nil {
+		return true
+	}
+	// If the consumer has stopped the loop, yield must not be called again.
+	if !stopped {
+		yield(recording.Fragment{}, err)
+	}
+	return false
 }
 
 // ffmpegArgs returns the command line that converts fragmented MP4 audio to format f and applies a

@@ -18,19 +18,7 @@ var encoderDelays = map[string]int{mp3Encoder: 1105, aacEncoder: 1024}
 // dropLeadIn removes the first frame of an audio track. It holds the encoder's delay, which would be
 // heard as a gap between two tracks.
 func (s *sender) dropLeadIn(parts fmp4.Parts) {
-	// Find the track's first chunk and at least two frames, which may be in different chunks.
-	var first *fmp4.PartTrack
-	var frames []*fmp4.Sample
-	for _, part := range parts {
-		for _, chunk := range part.Tracks {
-			if _, ok := s.tracks[chunk.ID]; ok && len(frames) < 2 {
-				if len(frames) == 0 {
-					first = chunk
-				}
-				frames = append(frames, chunk.Samples...)
-			}
-		}
-	}
+	first, frames := s.leadingFrames(parts)
 	if len(frames) < 2 {
 		return
 	}
@@ -47,7 +35,28 @@ func (s *sender) dropLeadIn(parts fmp4.Parts) {
 	default:
 		return
 	}
-	first.BaseTime, first.Samples = first.BaseTime+uint64(frames[0].Duration), first.Samples[1:]
+	first.BaseTime += uint64(frames[0].Duration)
+	first.Samples = first.Samples[1:]
+}
+
+// leadingFrames returns the chunk with the track's first frame, and at least the first two frames if
+// there are that many. They may be in different chunks.
+func (s *sender) leadingFrames(parts fmp4.Parts) (first *fmp4.PartTrack, frames []*fmp4.Sample) {
+	for _, part := range parts {
+		for _, chunk := range part.Tracks {
+			if _, ok := s.tracks[chunk.ID]; !ok {
+				continue
+			}
+			if len(frames) == 0 {
+				first = chunk
+			}
+			frames = append(frames, chunk.Samples...)
+			if len(frames) >= 2 {
+				return first, frames
+			}
+		}
+	}
+	return first, frames
 }
 
 // dropLeadOut removes the last frame of an audio track, which the encoder has filled up with silence.

@@ -108,34 +108,30 @@ func (l Library) choose(
 	if err != nil {
 		return Setting{}, err
 	}
-	isOwner, account := userID == stream.Channel.Account.UserID, stream.Channel.Account.ID
+	isOwner := userID == stream.Channel.Account.UserID
+	hasOwnerConsent := hasConsent && isOwner
 	var hasPublic bool
-	var restricted map[string]catalog.Privacy
-	if playlist == nil {
+	var restricted map[string]catalog.Privacy // videos that are not public, by UUID
+	switch {
+	case playlist == nil:
 		v, err := l.video(ctx, stream, setting.Video)
 		if err != nil {
 			return Setting{}, err
 		}
-		setting.Video, hasPublic = v.UUID, isForEveryone(v.Privacy)
+		setting.Video = v.UUID
+		hasPublic = isForEveryone(v.Privacy)
 		if !hasPublic {
 			restricted = map[string]catalog.Privacy{v.UUID: v.Privacy}
 		}
-	} else if hasConsent && isOwner && isStation && playlist.Account == account {
+	case hasOwnerConsent && isStation && playlist.Account == stream.Channel.Account.ID:
 		return l.chooseWhole(ctx, stream, playlist)
-	} else {
-		// To reject the choice, it is enough to find one video that is not public. Consent must
-		// list all of them, which a limit of -1 requests.
-		limit := 1
-		if hasConsent && isOwner {
-			limit = -1
+	default:
+		hasPublic, restricted, err = l.playlistPrivacy(ctx, stream, playlist, hasOwnerConsent)
+		if err != nil {
+			return Setting{}, err
 		}
-		public, publicErr := l.Tracks.Find(ctx, playlist.ID, account, tracks.Public, 1)
-		restricted, err = l.Tracks.Find(ctx, playlist.ID, account, tracks.NotPublic, limit)
-		hasPublic, err = len(public) > 0, errors.Join(publicErr, err)
 	}
 	switch {
-	case err != nil:
-		return Setting{}, err
 	case len(restricted) == 0 && !hasPublic:
 		return Setting{}, ErrNothingToPlay
 	case len(restricted) == 0: // all videos are public, so no consent is needed
@@ -148,6 +144,26 @@ func (l Library) choose(
 		return Setting{}, ErrConsent
 	}
 	return setting, nil
+}
+
+// playlistPrivacy reports whether a playlist has a public video, and returns its eligible videos
+// that are not public. To reject a choice, it is enough to find one of those. Consent must list all
+// of them, which listAll requests.
+func (l Library) playlistPrivacy(
+	ctx context.Context,
+	stream *catalog.Video,
+	playlist *playlists.Playlist,
+	listAll bool,
+) (hasPublic bool, restricted map[string]catalog.Privacy, _ error) {
+	const noLimit = -1
+	limit := 1
+	if listAll {
+		limit = noLimit
+	}
+	account := stream.Channel.Account.ID
+	public, publicErr := l.Tracks.Find(ctx, playlist.ID, account, tracks.Public, 1)
+	restricted, restrictedErr := l.Tracks.Find(ctx, playlist.ID, account, tracks.NotPublic, limit)
+	return len(public) > 0, restricted, errors.Join(publicErr, restrictedErr)
 }
 
 // chooseWhole records the owner's consent to a whole playlist, including its private videos and

@@ -60,17 +60,9 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 	found := false
 	err = p.Library.Plan(ctx, p.Stream, func(plan func([]Program) rotation.Plan) {
 		for i, source := range plan(programs) {
-			// Sample a long playlist evenly, so that at most maxAttempts tracks are looked up.
-			for at := 0; !found && source.Jingles == nil && at < source.List().Len(); at += 1 + source.List().Len()/maxAttempts {
-				it := &item{setting: programs[i].Setting}
-				it.Choice.Track = source.List().At(at)
-				err := p.lookUp(ctx, it)
-				found = err == nil
-				// Report only the first video. After a restore without recordings, every video of
-				// the playlist would fail.
-				if at == 0 {
-					p.reportUnreadable(it, err)
-				}
+			if source.Jingles == nil && p.hasPlayable(ctx, &programs[i], source) {
+				found = true
+				return
 			}
 		}
 	})
@@ -78,6 +70,25 @@ func (p *Player) checkPrograms(ctx context.Context) error {
 		return ErrNothingToPlay
 	}
 	return err
+}
+
+// hasPlayable reports whether a program's track list has a video that can be played. It samples a
+// long playlist evenly, so that at most maxAttempts tracks are looked up.
+func (p *Player) hasPlayable(ctx context.Context, program *Program, source rotation.Source) bool {
+	for at := 0; at < source.List().Len(); at += 1 + source.List().Len()/maxAttempts {
+		it := &item{setting: program.Setting}
+		it.Choice.Track = source.List().At(at)
+		err := p.lookUp(ctx, it)
+		// Report only the first video. After a restore without recordings, every video of the
+		// playlist would fail.
+		if at == 0 {
+			p.reportUnreadable(it, err)
+		}
+		if err == nil {
+			return true
+		}
+	}
+	return false
 }
 
 // lookUp completes an item. It returns ErrNotFound if the video is deleted or no longer allowed.
@@ -155,11 +166,13 @@ func (p *Player) playOne(ctx context.Context, out *sender, programs []Program, p
 	var cause error
 	failures := make([]int, len(plan))
 	for ctx.Err() == nil {
-		it := p.choose(programs, plan, failures[0] > 0)
+		hasScheduledFailed := failures[0] > 0
+		it := p.choose(programs, plan, hasScheduledFailed)
 		if it == nil {
 			return errors.Join(ErrNothingToPlay, cause)
 		}
-		started, before := false, out.end
+		started := false
+		before := out.end // the position in the broadcast at which the item starts
 		err := p.lookUp(ctx, it)
 		if err == nil {
 			started, err = p.play(ctx, it, out, p.interrupter(ctx, programs[0], it))
@@ -265,16 +278,21 @@ func (p *Player) interrupter(ctx context.Context, scheduled Program, it *item) f
 		if showChanges || checkedAt.Sub(lastScheduledAt) >= maxOverrun {
 			return true
 		}
-		if it.Choice.Kind == rotation.Requested {
-			programs = []Program{{Setting: it.setting}}
-		}
-		// Stop unless a program with the item's video or playlist still allows the video.
-		return !slices.ContainsFunc(programs, func(other Program) bool {
-			if other.sourceID() != it.setting.sourceID() {
-				return false
-			}
-			_, err := p.Library.allowed(ctx, p.Stream, &other.Setting, it.video.ID)
-			return err == nil
-		})
+		return !p.isStillAllowed(ctx, programs, it)
 	}
+}
+
+// isStillAllowed reports whether a program with the item's video or playlist still allows the
+// video. A requested track belongs to no program, and is checked against its own setting.
+func (p *Player) isStillAllowed(ctx context.Context, programs []Program, it *item) bool {
+	if it.Choice.Kind == rotation.Requested {
+		programs = []Program{{Setting: it.setting}}
+	}
+	return slices.ContainsFunc(programs, func(other Program) bool {
+		if other.sourceID() != it.setting.sourceID() {
+			return false
+		}
+		_, err := p.Library.allowed(ctx, p.Stream, &other.Setting, it.video.ID)
+		return err == nil
+	})
 }

@@ -27,19 +27,21 @@ func (l Library) Plan(ctx context.Context, id media.LiveID, f func(func([]Progra
 		return err
 	}
 	lists := map[Setting]*rotation.List{}
+	loadOnce := func(s Setting) *rotation.List {
+		if lists[s] != nil {
+			return lists[s]
+		}
+		list, listErr := l.list(ctx, &stream, s)
+		lists[s] = cmp.Or(list, new(rotation.List))
+		// A deleted or forbidden playlist counts as empty, and is not an error.
+		if !errors.Is(listErr, ErrNotFound) {
+			err = errors.Join(err, listErr)
+		}
+		return lists[s]
+	}
 	f(func(programs []Program) (plan rotation.Plan) {
 		for _, p := range programs {
-			load := func() *rotation.List {
-				if lists[p.Setting] == nil {
-					list, listErr := l.list(ctx, &stream, p.Setting)
-					lists[p.Setting] = cmp.Or(list, new(rotation.List))
-					// A deleted or forbidden playlist counts as empty, and is not an error.
-					if !errors.Is(listErr, ErrNotFound) {
-						err = errors.Join(err, listErr)
-					}
-				}
-				return lists[p.Setting]
-			}
+			load := func() *rotation.List { return loadOnce(p.Setting) }
 			plan = append(plan, rotation.Source{ID: p.sourceID(), Shuffle: p.Shuffle, Show: p.Show, Jingles: p.Jingles, List: load})
 		}
 		return plan
@@ -62,12 +64,16 @@ func (l Library) list(ctx context.Context, stream *catalog.Video, s Setting) (*r
 		return s.filter(stream, entries), nil
 	}
 	// A schedule and a fallback may have the same playlist, one with consent and one without.
-	key, version := fmt.Sprint(s.Playlist, s.Consent.covers(stream)), []any{playlist, s.Consent}
+	key := fmt.Sprint(s.Playlist, s.Consent.covers(stream))
+	version := []any{playlist, s.Consent}
 	// Use the cached list if the playlist and the consent are unchanged. A list that lacks some of
 	// the videos also expires; see recheckPerTrack.
-	if c := l.Cache.Get(key); c != nil && reflect.DeepEqual(c.Version, version) &&
-		(c.Len() == playlist.Videos || time.Since(c.Loaded) < time.Duration(c.Len())*recheckPerTrack) {
-		return c.List, nil
+	if c := l.Cache.Get(key); c != nil && reflect.DeepEqual(c.Version, version) {
+		isComplete := c.Len() == playlist.Videos
+		lifetime := time.Duration(c.Len()) * recheckPerTrack
+		if isComplete || time.Since(c.Loaded) < lifetime {
+			return c.List, nil
+		}
 	}
 	entries, err := l.entries(ctx, stream, &s, playlist)
 	if err != nil {

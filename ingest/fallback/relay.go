@@ -90,15 +90,17 @@ func (p *Player) playRelay(ctx context.Context, program *Program, out *sender) e
 				playing := playout.Playing{Relay: true, Program: program.Name, Track: tracks.Track{Name: titles.Clean(f.Title)}}
 				p.reportStarted(playing, p.relay.ID)
 			}
-			out.err = out.forward(f, f.Codec != last.Codec)
+			hasNewCodec := f.Codec != last.Codec
+			out.err = out.forward(f, hasNewCodec)
 			last, lastFrameAt = f, time.Now()
 		case <-check:
 			programs, err := p.programs(ctx)
 			if err != nil {
 				return err
 			}
+			hasSlotEnded := !p.isTunedTo(&programs[0]) || programs[0].Name != program.Name
 			switch {
-			case !p.isTunedTo(&programs[0]) || programs[0].Name != program.Name:
+			case hasSlotEnded:
 				return nil
 			// Users cannot skip a relay. The station skips it only when it has detected silence.
 			case p.deck.Skipped():

@@ -124,22 +124,31 @@ func (l *List) shuffle(h *History, c Cursor, nextRound uint32) (_ Cursor, ok boo
 	}
 	// The seed ignores other lists, so that a jingle or a request does not reorder what follows.
 	c.Count++
-	random, n := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(c.List))), c.Count)), l.Len()
-	i, stride := random.IntN(n), 1+random.IntN(n)
+	random := rand.New(rand.NewPCG(uint64(crc32.ChecksumIEEE([]byte(c.List))), c.Count))
+	return l.moveTo(c, l.pick(h, c.Round, &r, random)), true
+}
+
+// pick returns the index of a track that the round has yet to play. It visits the tracks in a random
+// order, and takes the first with the lowest penalty.
+func (l *List) pick(h *History, round uint32, r *remainder, random *rand.Rand) (best int) {
+	// The order is given by a random start and a random stride.
+	n := l.Len()
+	i := random.IntN(n)
+	stride := 1 + random.IntN(n)
 	for gcd(stride, n) != 1 { // or it would not visit every track
 		stride++
 	}
-	// Visit the tracks in that random order, and take the first unplayed one with the lowest
-	// penalty.
-	turns, best, least := turnReader{turns: h.turns}, 0, math.MaxInt
-	for left := n; left > 0 && least > 0; left, i = left-1, (i+stride)%n {
-		if turn := turns.of(l.tracks[i].Video); turn <= c.Round {
-			if p := r.penalty(h, l.tracks[i].Artist, turn); p < least {
-				best, least = i, p
+	turns := turnReader{turns: h.turns}
+	leastPenalty := math.MaxInt
+	for visited := 0; visited < n && leastPenalty > 0; visited++ {
+		if turn := turns.of(l.tracks[i].Video); turn <= round {
+			if p := r.penalty(h, l.tracks[i].Artist, turn); p < leastPenalty {
+				best, leastPenalty = i, p
 			}
 		}
+		i = (i + stride) % n
 	}
-	return l.moveTo(c, best), true
+	return best
 }
 
 // penalty rates a track as the next one; lower is better. From worst to least bad, a track is

@@ -82,7 +82,8 @@ func Next(plan Plan, h History, now time.Time) (Choice, bool) {
 			return c, true
 		}
 	}
-	program := slices.IndexFunc(plan, func(s Source) bool { return s.Show == "" && s.Jingles == nil && s.List().Len() > 0 })
+	hasMusic := func(s Source) bool { return s.Show == "" && s.Jingles == nil && s.List().Len() > 0 }
+	program := slices.IndexFunc(plan, hasMusic)
 	if len(h.Queue) > 0 {
 		return Choice{Track: h.Queue[0].Track, Kind: Requested, Source: -1, Program: program}, true
 	}
@@ -90,7 +91,8 @@ func Next(plan Plan, h History, now time.Time) (Choice, bool) {
 		return Choice{}, false
 	}
 	kind, index := Music, program
-	if i := slices.IndexFunc(plan, func(s Source) bool { return s.Jingles.due(&h, now) && s.List().Len() > 0 }); i >= 0 {
+	hasDueJingle := func(s Source) bool { return s.Jingles.due(&h, now) && s.List().Len() > 0 }
+	if i := slices.IndexFunc(plan, hasDueJingle); i >= 0 {
 		kind, index = Jingle, i
 	}
 	s := &plan[index]
@@ -139,11 +141,8 @@ func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 	// If the previous track has not finished, it was interrupted. Go back to it, and skip the time
 	// that has passed since it began, which may cover further tracks.
 	if !a.Began.IsZero() && i > 0 && list.tracks[i-1].Video == a.Cursor.Video {
-		i, c.Offset = i-1, max(now.Sub(a.Began), 0)
-		// Skip each track that would be over by now, or would have less than minRemainder left.
-		for ; i < list.Len() && c.Offset > 0 && c.Offset+minRemainder > list.tracks[i].Length; i++ {
-			c.Offset = max(c.Offset-list.tracks[i].Length, 0)
-		}
+		elapsed := max(now.Sub(a.Began), 0)
+		i, c.Offset = list.seek(i-1, elapsed)
 	}
 	if i == list.Len() {
 		return c, false
@@ -151,4 +150,15 @@ func nextInShow(s *Source, h *History, now time.Time) (c Choice, ok bool) {
 	a.Cursor, a.Began = list.moveTo(a.Cursor, i), now.Add(-c.Offset)
 	c.Track, c.airing = list.tracks[i], a
 	return c, true
+}
+
+// seek returns the position that lies offset after the start of track i, as a track's index and an
+// offset into that track. It skips a track that would have less than minRemainder left. The index
+// is Len at the end of the list.
+func (l *List) seek(i int, offset time.Duration) (int, time.Duration) {
+	for i < l.Len() && offset > 0 && offset+minRemainder > l.tracks[i].Length {
+		offset = max(offset-l.tracks[i].Length, 0)
+		i++
+	}
+	return i, offset
 }
