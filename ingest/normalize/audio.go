@@ -152,19 +152,16 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 	if a.started && aheadMillis >= overlapLimitMillis && aheadMillis <= jumpThresholdMillis {
 		return audioNext // regardless of video, which may have stopped
 	}
-	behindVideoMillis := v.time - s.time
+	jumpedForward := aheadMillis > jumpThresholdMillis
+	jumpedBack := aheadMillis < minAheadMillis
+	if v.started && n.isOffVideoClock(s, jumpedForward, jumpedBack) {
+		return audioOffClock
+	}
+	// The first audio of a run may come up to maxTrackSkewMillis after the run's start.
+	isGapTooLong := (jumpedForward && a.started) || aheadMillis > maxTrackSkewMillis
 	switch {
-	// There is no video, and the timestamp has jumped forward or backward.
-	case !v.started && (aheadMillis > jumpThresholdMillis && a.started || aheadMillis > maxTrackSkewMillis || aheadMillis < minAheadMillis):
+	case !v.started && (isGapTooLong || jumpedBack):
 		return audioDiscontinuous
-	// The frame is too far from the video.
-	case v.started && (behindVideoMillis > maxTrackSkewMillis || behindVideoMillis < -maxTrackSkewMillis):
-		return audioOffClock
-	// The frame has jumped ahead of the video.
-	case v.started && aheadMillis > jumpThresholdMillis && behindVideoMillis < -maxAudioLeadMillis:
-		return audioOffClock
-	case v.started && aheadMillis < minAheadMillis && s.arrival.Sub(v.arrival) > holdTimeout:
-		return audioOffClock // video has stalled and cannot confirm the jump
 	case a.startsRun && !a.started && aheadMillis >= overlapLimitMillis:
 		return audioNext // jitter may put it before the origin
 	case s.time < n.run.origin:
@@ -173,4 +170,18 @@ func (n *Normalizer) classifyAudio(s *sample) audioClass {
 		return audioOverlaps
 	}
 	return audioNext
+}
+
+// isOffVideoClock reports whether an audio frame's timestamp does not fit the video's. The flags
+// say whether it has jumped in relation to the earlier audio.
+func (n *Normalizer) isOffVideoClock(s *sample, jumpedForward, jumpedBack bool) bool {
+	behindVideoMillis := n.video.time - s.time
+	if behindVideoMillis > maxTrackSkewMillis || behindVideoMillis < -maxTrackSkewMillis {
+		return true // the frame is too far from the video
+	}
+	if jumpedForward && behindVideoMillis < -maxAudioLeadMillis {
+		return true // the frame has jumped ahead of the video
+	}
+	// Video that has stalled cannot confirm a jump back.
+	return jumpedBack && s.arrival.Sub(n.video.arrival) > holdTimeout
 }

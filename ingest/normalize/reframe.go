@@ -41,27 +41,38 @@ func (n *Normalizer) reframe(p ingest.Packet, t int64) error {
 func (n *Normalizer) splitADTS(p ingest.Packet, millis int64) error {
 	current, _ := n.audio.codec.(*codec.AAC)
 	c, err := codec.ADTSParameters(p.Data, current)
-	// micros is the frame's offset within the packet. It is rounded to milliseconds for each frame.
-	for rest, micros := p.Data, int64(0); err == nil && len(rest) > 0; micros += c.FrameTicks(1e6) {
-		if p.Data, rest, err = codec.CutADTS(rest); err != nil {
-			break
+	if err != nil {
+		n.drop(media.Audio, DropDamaged)
+		return nil
+	}
+	var offsetMicros int64 // of the frame within the packet
+	for rest := p.Data; len(rest) > 0; {
+		p.Data, rest, err = codec.CutADTS(rest)
+		if err != nil {
+			n.drop(media.Audio, DropDamaged)
+			return nil
 		}
 		if err := n.setCodec(c); err != nil {
 			return err
 		}
-		if err := n.handleAccessUnit(p, millis+(micros+500)/1000); err != nil {
+		if err := n.handleAccessUnit(p, millis+roundToMillis(offsetMicros)); err != nil {
 			return err
 		}
-	}
-	if err != nil {
-		n.drop(media.Audio, DropDamaged)
+		offsetMicros += c.FrameTicks(microsPerSecond)
 	}
 	return nil
 }
 
+// The frames within a packet are timed in microseconds, so that the errors of rounding each to
+// milliseconds do not add up.
+const microsPerSecond = 1e6
+
+func roundToMillis(micros int64) int64 { return (micros + 500) / 1000 }
+
 // splitMP3 passes on each frame of a packet.
 func (n *Normalizer) splitMP3(p ingest.Packet, millis int64) error {
-	for rest, micros := p.Data, int64(0); len(rest) > 0; micros += n.audio.codec.FrameTicks(1e6) {
+	var offsetMicros int64 // of the frame within the packet
+	for rest := p.Data; len(rest) > 0; {
 		size, err := codec.MP3FrameSize(rest)
 		if err != nil {
 			n.drop(media.Audio, DropDamaged)
@@ -72,9 +83,10 @@ func (n *Normalizer) splitMP3(p ingest.Packet, millis int64) error {
 			break
 		}
 		p.Data, rest = rest[:size:size], rest[size:]
-		if err := n.handleAccessUnit(p, millis+(micros+500)/1000); err != nil {
+		if err := n.handleAccessUnit(p, millis+roundToMillis(offsetMicros)); err != nil {
 			return err
 		}
+		offsetMicros += n.audio.codec.FrameTicks(microsPerSecond)
 	}
 	return nil
 }

@@ -84,6 +84,32 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 	if s.key && (!fill.hasReorderDelay || pts-dts < fill.reorderDelay) {
 		fill.reorderDelay, fill.hasReorderDelay = pts-dts, true
 	}
+	pts = n.fitPresentationTime(s, dts, pts)
+	fill.lastPTS = max(fill.lastPTS, pts)
+
+	// A contiguous frame closely follows the previous real frame.
+	contiguous := s.time-fill.realTime <= jumpThresholdMillis
+	fill.detectLateVideo(s, contiguous)
+	if !fill.realArrival.IsZero() {
+		interval := time.Duration(s.time-fill.realTime) * time.Millisecond
+		fill.overdue = max(0, fill.overdue+s.arrival.Sub(fill.realArrival)-interval)
+	}
+	fill.realTime, fill.realArrival = s.time, s.arrival
+	// Measure how far the audio is ahead only from a frame that starts the run or is contiguous,
+	// because muxers may hold back a still indefinitely.
+	fill.lag = 0
+	if n.audio.started && (contiguous || dts == 0) {
+		fill.lag = max(0, n.audio.lastTime-s.time)
+	}
+	fill.sparse = fill.repeated && !contiguous
+	fill.repeated = false
+	return pts
+}
+
+// fitPresentationTime returns a real frame's presentation time, moved to fit after a pause, the
+// previous run or repeated frames.
+func (n *Normalizer) fitPresentationTime(s *sample, dts, pts int64) int64 {
+	fill := &n.fill
 	// The frame's presentation delay is longer than frame reordering can explain.
 	isDelayed := pts-dts-fill.reorderDelay > max(maxReorder*n.video.duration, jumpThresholdMillis*ticksPerMilli)
 	if n.audio.started && isDelayed && pts-fill.lastPTS > maxPresentationGap {
@@ -99,36 +125,27 @@ func (n *Normalizer) observeVideo(s *sample, dts, pts int64) int64 {
 		// Frames that an encoder held back during the pause are needed as references. They are
 		// presented right after the repeated frames, one tick apart.
 		encoderPTS := (s.time + int64(s.offset) - n.run.origin) * ticksPerMilli
-		if pts = min(pts, max(encoderPTS, dts)); pts <= fill.minPTS {
+		pts = min(pts, max(encoderPTS, dts))
+		if pts <= fill.minPTS {
 			pts = fill.minPTS
 			fill.minPTS++
 		}
 	}
-	fill.lastPTS = max(fill.lastPTS, pts)
+	return pts
+}
 
-	// If frames keep arriving for the time that was assumed to be a pause, the video was only late.
-	// Once it has caught up, suspend repetition for burstBackoff.
-	contiguous := s.time-fill.realTime <= jumpThresholdMillis
+// detectLateVideo tells late video from a pause. If frames keep arriving for the time that was
+// assumed to be a pause, the video was only late. Once it has caught up, repetition is suspended
+// for burstBackoff.
+func (fill *videoFill) detectLateVideo(s *sample, contiguous bool) {
 	if fill.pausing && contiguous && s.time < fill.overdueUntil {
 		fill.arrivedLate = true
-	} else {
-		if fill.arrivedLate && contiguous {
-			fill.backoffUntil = s.arrival.Add(burstBackoff)
-		}
-		fill.pausing, fill.arrivedLate = false, false
+		return
 	}
-	if !fill.realArrival.IsZero() {
-		interval := time.Duration(s.time-fill.realTime) * time.Millisecond
-		fill.overdue = max(0, fill.overdue+s.arrival.Sub(fill.realArrival)-interval)
+	if fill.arrivedLate && contiguous {
+		fill.backoffUntil = s.arrival.Add(burstBackoff)
 	}
-	fill.realTime, fill.realArrival, fill.lag = s.time, s.arrival, 0
-	// Measure how far the audio is ahead only from a frame that starts the run or closely follows
-	// the previous frame.
-	if n.audio.started && (contiguous || dts == 0) { // muxers may hold back a still indefinitely
-		fill.lag = max(0, n.audio.lastTime-s.time)
-	}
-	fill.sparse, fill.repeated = fill.repeated && !contiguous, false
-	return pts
+	fill.pausing, fill.arrivedLate = false, false
 }
 
 // repeatIfVideoPaused repeats the last frame if audio has continued without video for too long.
@@ -140,7 +157,9 @@ func (n *Normalizer) repeatIfVideoPaused(s *sample) error {
 	expectedVideoTime := s.time - fill.lag
 	// Video counts as paused once it is jumpThresholdMillis overdue. That wait is skipped while
 	// frames are already being repeated, or if the last real frame ended a pause.
-	if !fill.sparse && !fill.repeated && expectedVideoTime-fill.realTime-v.duration/ticksPerMilli <= jumpThresholdMillis {
+	overdueMillis := expectedVideoTime - fill.realTime - v.duration/ticksPerMilli
+	isPaused := overdueMillis > jumpThresholdMillis || fill.repeated || fill.sparse
+	if !isPaused {
 		return nil
 	}
 	// Repeats could harm the B-frames that are still to come, so they begin as late as possible.
@@ -164,7 +183,8 @@ func (n *Normalizer) repeatUntil(until, duration, delay int64, arrival time.Time
 	fill, v := &n.fill, &n.video
 	// Do not fill a gap that exceeds the allowed skew between tracks, or a gap of more than a
 	// second in which nothing has been repeated yet.
-	if gap := until - v.time - v.duration/ticksPerMilli; gap > maxTrackSkewMillis || gap > maxVideoWaitMillis && !fill.repeated {
+	gap := until - v.time - v.duration/ticksPerMilli
+	if gap > maxTrackSkewMillis || (gap > maxVideoWaitMillis && !fill.repeated) {
 		return nil // the segmenter has already continued with audio alone
 	}
 	end := n.videoTicks(until)
@@ -189,7 +209,9 @@ func (n *Normalizer) repeatUntil(until, duration, delay int64, arrival time.Time
 		v.sampleLag = v.sampleLagAt(dts)
 		v.dts, v.time = dts, n.run.origin+dts/ticksPerMilli
 		v.interval, v.duration = duration, duration
-		fill.repeated, fill.lastPTS, fill.minPTS = true, max(fill.lastPTS, u.PTS), u.PTS+1
+		fill.repeated = true
+		fill.lastPTS = max(fill.lastPTS, u.PTS)
+		fill.minPTS = u.PTS + 1
 		n.stats.Repeated++
 		n.cfg.Metrics.countUnit(media.Video)
 		if err := n.sink.Unit(u); err != nil {

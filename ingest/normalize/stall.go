@@ -49,6 +49,18 @@ func (b *stallBuffer) frames() int { return len(b.video) + len(b.audio) }
 
 func (b *stallBuffer) isFull() bool { return b.bytes > maxStallBytes || b.frames() >= maxStallFrames }
 
+func (b *stallBuffer) add(s sample) {
+	if b.frames() == 0 {
+		b.since = s.arrival
+	}
+	b.bytes += len(s.payload)
+	if s.kind == media.Video {
+		b.video = append(b.video, s)
+	} else {
+		b.audio = append(b.audio, s)
+	}
+}
+
 // takeFirst removes the first frame of one of the buffer's tracks.
 func (b *stallBuffer) takeFirst(track *[]sample) sample {
 	s := (*track)[0]
@@ -64,25 +76,17 @@ func (n *Normalizer) admit(s sample) error {
 	if s.kind == media.Audio {
 		b.audioArrival = s.arrival
 		n.wait.outage.observeArrival(s.arrival)
-	}
-	if s.kind == media.Audio && b.catchUp == nil && n.mayStartBacklog(&s) {
-		b.catchUp = &catchUp{}
+		if b.catchUp == nil && n.mayStartBacklog(&s) {
+			b.catchUp = &catchUp{}
+		}
 	}
 	awaitsAudio := s.kind == media.Video && n.awaitsAudio(&s)
 	if b.frames() == 0 && b.catchUp == nil && !awaitsAudio {
 		return n.dispatch(s) // the usual case: nothing waits, and this frame need not either
 	}
-	if b.frames() == 0 {
-		b.since = s.arrival
-	}
-	b.bytes += len(s.payload)
-	if s.kind == media.Video {
-		b.video = append(b.video, s)
-	} else {
-		b.audio = append(b.audio, s)
-		if b.catchUp != nil {
-			n.observeCatchUp(&s)
-		}
+	b.add(s)
+	if s.kind != media.Video && b.catchUp != nil {
+		n.observeCatchUp(&s)
 	}
 	if b.isFull() {
 		return n.releaseAll()
@@ -161,13 +165,18 @@ func (n *Normalizer) releaseUntil(mustWait func(video *sample) bool) error {
 		b.catchUp = nil
 	}
 	for b.frames() > 0 {
+		hasAudio, hasVideo := len(b.audio) > 0, len(b.video) > 0
 		track := &b.video
 		switch {
-		case len(b.audio) == 0 && mustWait(&b.video[0]):
-			return nil
-		case len(b.video) == 0, len(b.audio) > 0 && b.audio[0].time+n.audio.shift < b.video[0].time:
+		case !hasVideo:
 			track = &b.audio
-		case len(b.audio) == 0 && n.awaitsAudio(&b.video[0]):
+		case hasAudio:
+			if b.audio[0].time+n.audio.shift < b.video[0].time {
+				track = &b.audio
+			}
+		case mustWait(&b.video[0]):
+			return nil
+		case n.awaitsAudio(&b.video[0]):
 			// The frame has waited in vain, and will cause silence.
 			n.wait.outage = audioOutage{start: b.video[0].arrival}
 		}

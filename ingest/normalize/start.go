@@ -20,7 +20,8 @@ func (n *Normalizer) handleBeforeStart(s sample) error {
 		n.enqueue(&n.startQueue, s)
 	}
 	timedOut := full || s.arrival.Sub(n.firstArrival) >= trackWait
-	if index := n.startIndex(timedOut, s.arrival); index >= 0 && (timedOut || n.hasAllParameters()) {
+	index := n.startIndex(timedOut, s.arrival)
+	if index >= 0 && (timedOut || n.hasAllParameters()) {
 		if err := n.startFirstRun(n.startQueue.remove(index)); err != nil {
 			return err
 		}
@@ -60,7 +61,8 @@ func (n *Normalizer) startIndex(timedOut bool, now time.Time) int {
 	}
 	waitStart := n.video.awaitingKeySince
 	awaitingKey := !waitStart.IsZero() && now.Sub(waitStart) < keyframeWait
-	if awaitingKey || !timedOut && (n.video.codec != nil || n.announced.Video) {
+	expectsVideo := n.video.codec != nil || n.announced.Video
+	if awaitingKey || (expectsVideo && !timedOut) {
 		return -1
 	}
 	return n.startQueue.first(media.Audio)

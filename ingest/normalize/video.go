@@ -79,7 +79,8 @@ func codecFrameRate(c media.Codec) float64 {
 // call that returns false starts that wait.
 func (n *Normalizer) mayStart(s *sample) bool {
 	v := &n.video
-	if s.independent() || !v.awaitingKeySince.IsZero() && s.arrival.Sub(v.awaitingKeySince) >= keyframeWait {
+	hasTimedOut := !v.awaitingKeySince.IsZero() && s.arrival.Sub(v.awaitingKeySince) >= keyframeWait
+	if s.independent() || hasTimedOut {
 		return true
 	}
 	if v.awaitingKeySince.IsZero() {
@@ -135,18 +136,20 @@ func (n *Normalizer) handleVideo(s sample) error {
 // restartOnCodecChange starts a new run if video or held audio needs different tracks or
 // parameters. It waits for a random access point, but no longer than keyframeWait.
 func (n *Normalizer) restartOnCodecChange(s *sample) error {
-	reason := ""
-	// In the first case the video's parameters have changed. In the second, the audio's have.
-	switch {
-	case n.run.video != s.codec && n.mayStart(s):
-		reason = changeReason(n.run.video)
-	case n.run.video == s.codec && n.audio.changePending() &&
-		(s.independent() || s.arrival.Sub(n.audio.changePendingSince) >= keyframeWait):
-		reason = changeReason(n.run.audio)
-	default:
+	if n.run.video != s.codec {
+		if !n.mayStart(s) {
+			return nil
+		}
+		return n.beginRun(changeReason(n.run.video), s.time)
+	}
+	if !n.audio.changePending() {
 		return nil
 	}
-	return n.beginRun(reason, s.time)
+	hasTimedOut := s.arrival.Sub(n.audio.changePendingSince) >= keyframeWait
+	if !s.independent() && !hasTimedOut {
+		return nil
+	}
+	return n.beginRun(changeReason(n.run.audio), s.time)
 }
 
 // changeReason returns the reason for a new run caused by an added track or by changed parameters.
@@ -161,29 +164,37 @@ func changeReason(previous media.Codec) string {
 func (n *Normalizer) videoJump(s *sample) string {
 	v, a := &n.video, &n.audio
 	if !v.started {
-		// This is the run's first video frame. Audio may have started the run.
-		ahead := s.time - n.run.origin
-		if a.started {
-			ahead = s.time - a.lastTime
-		}
-		if s.time < n.run.origin-jumpThresholdMillis || ahead > maxTrackSkewMillis || ahead < -maxTrackSkewMillis {
-			return jumpReason(ahead, s.arrival.Sub(a.arrival))
-		}
-		return ""
+		return n.firstVideoJump(s)
 	}
 	if n.replacedByRepeats(s) {
 		return ""
 	}
-	step := s.time - v.time - v.interval/ticksPerMilli
+	// gapMillis is how much later than expected the timestamp is.
+	gapMillis := s.time - v.time - v.interval/ticksPerMilli
+	hasAudioContinued := a.started && s.time-a.lastTime <= jumpThresholdMillis && a.lastTime-v.time > jumpThresholdMillis
 	switch {
 	case s.time-v.time < -jumpThresholdMillis:
 		return "clock"
-	case step <= jumpThresholdMillis, n.isReorderedPause(s.time):
+	case gapMillis <= jumpThresholdMillis, n.isReorderedPause(s.time):
 		return ""
-	case a.started && s.time-a.lastTime <= jumpThresholdMillis && a.lastTime-v.time > jumpThresholdMillis:
-		return "late" // audio continued meanwhile
+	case hasAudioContinued:
+		return "late"
 	}
 	return jumpReason(s.time-v.time, s.arrival.Sub(v.arrival))
+}
+
+// firstVideoJump is videoJump for a run's first video frame. Audio may have started the run.
+func (n *Normalizer) firstVideoJump(s *sample) string {
+	a := &n.audio
+	ahead := s.time - n.run.origin
+	if a.started {
+		ahead = s.time - a.lastTime
+	}
+	precedesRun := s.time < n.run.origin-jumpThresholdMillis
+	if precedesRun || ahead > maxTrackSkewMillis || ahead < -maxTrackSkewMillis {
+		return jumpReason(ahead, s.arrival.Sub(a.arrival))
+	}
+	return ""
 }
 
 // restartAfterJump begins a new run because the video's timestamps have jumped to s.
@@ -237,7 +248,8 @@ func (n *Normalizer) emitVideo(s *sample) error {
 	v.dts, v.arrival = dts, s.arrival
 	n.updateKeyframeStats(s)
 	offset := min(max(int64(s.offset), -maxOffsetMillis), maxOffsetMillis) * (videoTimescale / 1000)
-	return n.emit(s, VideoTrack, dts, n.observeVideo(s, dts, dts+offset), v.duration)
+	pts := n.observeVideo(s, dts, dts+offset)
+	return n.emit(s, VideoTrack, dts, pts, v.duration)
 }
 
 // updateKeyframeStats updates the measured keyframe interval and frame rate.
