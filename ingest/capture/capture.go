@@ -143,20 +143,7 @@ func (c *Capturer) runFFmpeg(
 		exited <- ffmpeg.Run(runCtx, c.Sandbox, ffmpeg.Command{
 			Args:   append(inputs(r.origin), plan.outputArgs()...),
 			Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Devices: plan.deviceFiles()},
-			Output: func(out io.Reader) error {
-				read := encoder.ReadFLV
-				if plan.speech {
-					read = readSpeech
-				}
-				return read(out, func(t encoder.Tag) error {
-					select {
-					case tags <- t:
-						return nil
-					case <-runCtx.Done():
-						return runCtx.Err()
-					}
-				})
-			},
+			Output: func(out io.Reader) error { return plan.readOutput(runCtx, out, tags) },
 		})
 	}()
 	err = r.loop(ctx, tags, exited)
@@ -170,6 +157,22 @@ func (c *Capturer) runFFmpeg(
 	started = len(r.lastPacket) > 0
 	// An unplugged device explains the failure better than ffmpeg's error, so it takes precedence.
 	return started, cmp.Or(plan.checkDevices(), err)
+}
+
+// readOutput splits ffmpeg's output into tags, and sends them until it or ctx ends.
+func (p commandPlan) readOutput(ctx context.Context, out io.Reader, tags chan<- encoder.Tag) error {
+	read := encoder.ReadFLV
+	if p.speech {
+		read = readSpeech
+	}
+	return read(out, func(t encoder.Tag) error {
+		select {
+		case tags <- t:
+			return nil
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	})
 }
 
 // captureRun is the state of one ffmpeg process.

@@ -155,7 +155,9 @@ func (s *Stream) startFFmpeg() {
 	if len(s.clock.silence) > 0 { // only raw formats have a silent sample
 		size = rawQueueLength
 	}
-	s.input, s.output, s.primed = make(chan []byte, size), make(chan []byte, outputQueueLength), false
+	s.input = make(chan []byte, size)
+	s.output = make(chan []byte, outputQueueLength)
+	s.primed = false
 	go func() {
 		defer close(s.output)
 		s.err = s.restarts.Run(s.ctx, s.sandbox, ffmpeg.Command{Args: s.args, Limits: ffmpegLimits, Input: s.input, Output: s.readFrames})
@@ -349,8 +351,9 @@ func (s *Stream) emitFrame(frame []byte) {
 func (s *Stream) send(p ingest.Packet, position int64) {
 	p.Kind, p.Arrival, p.Timescale = media.Audio, time.Now(), uint32(s.clock.outputRate)
 	p.DTS = s.clock.timestamp(position)
+	p.PTS = p.DTS
 	// Delay is how far the converter's input is ahead of this packet.
-	p.PTS, p.Delay = p.DTS, media.TicksToDuration(max(s.lastInputPTS-p.DTS, 0), p.Timescale)
+	p.Delay = media.TicksToDuration(max(s.lastInputPTS-p.DTS, 0), p.Timescale)
 	s.emit(p)
 }
 

@@ -37,65 +37,87 @@ const maxVideoGap = 3 * time.Second
 // Play still reads it to the end, so that the error can report the file's duration. Video with open
 // GOPs or corrupt frames is an error too, so that the caller can transcode it.
 func Play(ctx context.Context, file io.Reader, onProgress func(time.Duration), normalizer *normalize.Normalizer) error {
-	var parser flv.Parser
-	var videoCodec media.Codec
-	corruptFrames := 0
-	var videoTime, audioTime time.Duration // last video and audio timestamps
-	start, uneven := time.Now(), false
+	f := feeder{normalizer: normalizer, start: time.Now()}
 	err := encoder.ReadFLV(file, func(t encoder.Tag) error {
 		if err := ctx.Err(); err != nil {
 			return err
 		}
 		timestamp := time.Duration(t.Time) * time.Millisecond
 		onProgress(timestamp)
-		parse := parser.Audio
-		switch t.Type {
-		case encoder.Script:
-			if meta, ok, err := flv.Metadata(t.Data); err == nil && ok {
-				normalizer.Announce(meta)
-			}
-			return nil
-		case encoder.Video:
-			parse = parser.Video
-		}
-		p, ok, err := parse(t.Data, uint32(t.Time), start.Add(timestamp))
-		if err != nil {
-			return err
-		}
-		if !ok {
-			return nil
-		}
-		switch {
-		case p.Codec != nil && p.Kind == media.Video:
-			videoCodec = p.Codec
-		case p.Codec != nil: // audio parameters need no check
-		case p.Kind == media.Video:
-			videoTime = timestamp
-			if err := checkFrame(videoCodec, p.Data); err != nil {
-				corruptFrames++
-				if corruptFrames > maxCorruptFrames || errors.Is(err, errOpenGOP) {
-					return err
-				}
-			}
-		default:
-			audioTime = timestamp
-		}
-		if uneven {
-			return nil // the rest is read only to find the file's duration
-		}
-		err = normalizer.Packet(p)
-		// The normalizer starts a second run at a timestamp jump or a change of codec parameters.
-		uneven = normalizer.Stats().Runs > 1
-		return err
+		return f.feed(t, timestamp)
 	})
 	if err == nil {
 		err = normalizer.Drain()
 	}
-	videoStalled := normalizer.Stats().Video.Units > 0 && audioTime-videoTime > maxVideoGap
-	if err == nil && (uneven || videoStalled) {
-		err = &UnevenError{End: max(videoTime, audioTime)}
+	videoStalled := normalizer.Stats().Video.Units > 0 && f.audioTime-f.videoTime > maxVideoGap
+	if err == nil && (f.uneven || videoStalled) {
+		err = &UnevenError{End: max(f.videoTime, f.audioTime)}
 	}
 	return err
+}
+
+// feeder passes the tags of one file to a normalizer.
+type feeder struct {
+	normalizer *normalize.Normalizer
+	start      time.Time // the arrival time for timestamp 0
+	parser     flv.Parser
+
+	videoCodec           media.Codec
+	videoTime, audioTime time.Duration // last video and audio timestamps
+	corruptFrames        int
+	uneven               bool // the timestamps have jumped, or the codec parameters have changed
+}
+
+func (f *feeder) feed(t encoder.Tag, timestamp time.Duration) error {
+	parse := f.parser.Audio
+	switch t.Type {
+	case encoder.Script:
+		if meta, ok, err := flv.Metadata(t.Data); err == nil && ok {
+			f.normalizer.Announce(meta)
+		}
+		return nil
+	case encoder.Video:
+		parse = f.parser.Video
+	}
+	p, ok, err := parse(t.Data, uint32(t.Time), f.start.Add(timestamp))
+	if err != nil {
+		return err
+	}
+	if !ok {
+		return nil
+	}
+	switch {
+	case p.Codec != nil && p.Kind == media.Video:
+		f.videoCodec = p.Codec
+	case p.Codec != nil: // audio parameters need no check
+	case p.Kind == media.Video:
+		f.videoTime = timestamp
+		if err := f.checkVideo(p.Data); err != nil {
+			return err
+		}
+	default:
+		f.audioTime = timestamp
+	}
+	if f.uneven {
+		return nil // the rest is read only to find the file's duration
+	}
+	err = f.normalizer.Packet(p)
+	// The normalizer starts a second run at a timestamp jump or a change of codec parameters.
+	f.uneven = f.normalizer.Stats().Runs > 1
+	return err
+}
+
+// checkVideo is like checkFrame, but tolerates maxCorruptFrames corrupt frames.
+func (f *feeder) checkVideo(frame []byte) error {
+	err := checkFrame(f.videoCodec, frame)
+	if err == nil {
+		return nil
+	}
+	f.corruptFrames++
+	if f.corruptFrames > maxCorruptFrames || errors.Is(err, errOpenGOP) {
+		return err
+	}
+	return nil
 }
 
 // checkFrame returns an error if a video frame is corrupt, or errOpenGOP if it is a non-IDR

@@ -96,41 +96,12 @@ func firstPrimary(packets []ingest.Packet, err error) (ingest.Packet, bool, erro
 
 // appendVideo appends the packets for one video tag of this track. Each packet starts as a copy of
 // p.
-func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_ []ingest.Packet, err error) {
+func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) ([]ingest.Packet, error) {
 	switch t.packetType {
 	case exSequenceStart:
-		switch {
-		case t.codec != fourCCAV1 && codec.HasStartCode(t.data):
-			// The tag holds bare parameter sets instead of a configuration record.
-			return tr.appendFrame(packets, p, t.data), nil
-		case isPlaceholder(t.data):
-			return packets, nil
-		}
-		if err := tr.parseVideoHeader(t.data); err != nil {
-			return packets, err
-		}
-		if tr.codec == nil {
-			return packets, nil
-		}
-		p.Codec = tr.codec
-		return append(packets, p), nil
+		return tr.appendVideoHeader(packets, p, t)
 	case exCodedFrames, exFramesX:
-		// An exCodedFrames packet starts with a 3-byte composition time offset, except for AV1. An
-		// exFramesX packet has no offset.
-		if t.packetType == exCodedFrames && t.codec != fourCCAV1 {
-			if len(t.data) < 3 {
-				return packets, malformed("truncated composition time in enhanced video tag")
-			}
-			t.offset, t.data = int24(t.data), t.data[3:]
-		}
-		p.Offset = t.offset
-		if len(t.data) == 0 {
-			return packets, nil
-		}
-		if t.data, err = widenNALLengths(t.data, cmp.Or(tr.nalLengthSize, 4)); err != nil {
-			return packets, err
-		}
-		return tr.appendFrame(packets, p, t.data), nil
+		return tr.appendVideoFrame(packets, p, t)
 	case exSequenceEnd:
 		p.End = p.Track > 0 // track 0 lasts until the encoder disconnects
 		if p.End {
@@ -142,6 +113,45 @@ func (tr *track) appendVideo(packets []ingest.Packet, p ingest.Packet, t tag) (_
 		return packets, nil
 	}
 	return packets, malformed("unknown enhanced video packet type")
+}
+
+// appendVideoHeader appends a packet that declares the codec of a sequence header, if it has one.
+func (tr *track) appendVideoHeader(packets []ingest.Packet, p ingest.Packet, t tag) ([]ingest.Packet, error) {
+	if t.codec != fourCCAV1 && codec.HasStartCode(t.data) {
+		// The tag holds bare parameter sets instead of a configuration record.
+		return tr.appendFrame(packets, p, t.data), nil
+	}
+	if isPlaceholder(t.data) {
+		return packets, nil
+	}
+	if err := tr.parseVideoHeader(t.data); err != nil {
+		return packets, err
+	}
+	if tr.codec == nil { // the record has no parameter sets
+		return packets, nil
+	}
+	p.Codec = tr.codec
+	return append(packets, p), nil
+}
+
+func (tr *track) appendVideoFrame(packets []ingest.Packet, p ingest.Packet, t tag) ([]ingest.Packet, error) {
+	// An exCodedFrames packet starts with a 3-byte composition time offset, except for AV1. An
+	// exFramesX packet has no offset.
+	if t.packetType == exCodedFrames && t.codec != fourCCAV1 {
+		if len(t.data) < 3 {
+			return packets, malformed("truncated composition time in enhanced video tag")
+		}
+		t.offset, t.data = int24(t.data), t.data[3:]
+	}
+	p.Offset = t.offset
+	if len(t.data) == 0 {
+		return packets, nil
+	}
+	frame, err := widenNALLengths(t.data, cmp.Or(tr.nalLengthSize, 4))
+	if err != nil {
+		return packets, err
+	}
+	return tr.appendFrame(packets, p, frame), nil
 }
 
 // appendAudio is like appendVideo for an audio tag.

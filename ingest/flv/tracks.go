@@ -23,9 +23,12 @@ func appendEnhanced(tags []tag, kind byte, multitrack bool, b []byte) (_ []tag, 
 		if len(b) == 0 || b[0]>>4 > manyTracksManyCodecs {
 			return nil, malformed("invalid multitrack header")
 		}
-		layout, t.packetType, b = b[0]>>4, b[0]&0x0f, b[1:]
+		layout = b[0] >> 4
+		t.packetType = b[0] & 0x0f
+		b = b[1:]
 	}
 	for first := true; first || len(b) > 0; first = false {
+		// The codec is named once for all tracks, unless each track has its own.
 		if first || layout == manyTracksManyCodecs {
 			if t.codec, b, err = cutFourCC(b); err != nil {
 				return nil, err
@@ -37,22 +40,29 @@ func appendEnhanced(tags []tag, kind byte, multitrack bool, b []byte) (_ []tag, 
 			}
 			t.trackID, b = b[0], b[1:]
 		}
-		size := len(b)
-		// With several tracks in one tag, each track's data follows its 24-bit size.
-		if layout != oneTrack {
-			var ok bool
-			if len(b) >= 3 {
-				size, ok = unitLength(b, 3)
-			}
-			if !ok {
-				return nil, malformed("truncated track in multitrack tag")
-			}
-			b = b[3:]
+		if t.data, b, err = cutTrackData(b, layout); err != nil {
+			return nil, err
 		}
-		t.data, b = b[:size:size], b[size:]
 		tags = append(tags, t)
 	}
 	return tags, nil
+}
+
+// cutTrackData splits off one track's data. With several tracks in one tag, each track's data
+// follows its 24-bit size. A single track takes the rest of the tag.
+func cutTrackData(b []byte, layout byte) (data, rest []byte, err error) {
+	size := len(b)
+	if layout != oneTrack {
+		var ok bool
+		if len(b) >= 3 {
+			size, ok = unitLength(b, 3)
+		}
+		if !ok {
+			return nil, nil, malformed("truncated track in multitrack tag")
+		}
+		b = b[3:]
+	}
+	return b[:size:size], b[size:], nil
 }
 
 // track is the state of one of the encoder's tracks.

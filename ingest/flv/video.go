@@ -36,16 +36,28 @@ func readVideo(tags []tag, b []byte) ([]tag, error) {
 	if len(b) < 1 {
 		return nil, malformed("empty video tag")
 	}
-	if b[0]&0x80 != 0 { // an enhanced tag (E-RTMP, IsExVideoHeader)
-		kind, rest, err := skipModEx(b[0]&0x0f, b[1:])
-		if err != nil {
-			return tags, err
-		}
-		if b[0]>>4&7 == frameCommand { // a command or metadata
-			return tags, nil
-		}
-		return appendEnhanced(tags, kind, kind == exVideoMultitrack, rest)
+	if b[0]&0x80 != 0 { // E-RTMP, IsExVideoHeader
+		return readEnhancedVideo(tags, b)
 	}
+	return readLegacyVideo(tags, b)
+}
+
+// readEnhancedVideo is readVideo for an enhanced tag. Its first byte has the frame type in the three
+// bits below the top one, and the packet type in the low four.
+func readEnhancedVideo(tags []tag, b []byte) ([]tag, error) {
+	kind, rest, err := skipModEx(b[0]&0x0f, b[1:])
+	if err != nil {
+		return tags, err
+	}
+	if b[0]>>4&7 == frameCommand { // a command or metadata
+		return tags, nil
+	}
+	return appendEnhanced(tags, kind, kind == exVideoMultitrack, rest)
+}
+
+// readLegacyVideo is readVideo for a legacy tag. Its first byte has the frame type in the high four
+// bits, and the codec ID in the low four.
+func readLegacyVideo(tags []tag, b []byte) ([]tag, error) {
 	if b[0]>>4 == frameCommand {
 		return tags, nil
 	}

@@ -96,9 +96,12 @@ func (c *oggChain) startLink(ctx context.Context, page ogg.Page) error {
 			return conversionFailed(err)
 		}
 	}
-	c.started, c.serial, c.commentSignature, c.packets, c.packetCount = true, page.Serial(), tags, ogg.Assembler{}, 0
+	c.started = true
+	c.serial = page.Serial()
+	c.commentSignature = tags
+	c.packets, c.packetCount = ogg.Assembler{}, 0
 	if c.vorbis != nil {
-		c.vorbis.Header = nil // readPage collects the header pages of the new link
+		c.vorbis.Header = nil // convertPage collects the header pages of the new link
 	}
 	return nil
 }
@@ -109,10 +112,20 @@ func (c *oggChain) readPage(page ogg.Page) error {
 	isHeader := c.packetCount < vorbisHeaders
 	packets := c.packets.Packets(page)
 	// isHeader assumes the three headers of Vorbis. In an Opus link, audio follows the second.
-	isAudio := !isHeader || c.packetCount == opusHeaders && bytes.Equal(c.commentSignature, opusTags)
+	isOpus := bytes.Equal(c.commentSignature, opusTags)
+	isAudio := !isHeader || (isOpus && c.packetCount == opusHeaders)
 	if isAudio && c.skip != nil && c.skip(page) {
 		return nil
 	}
+	if err := c.readPackets(page, packets); err != nil {
+		return err
+	}
+	return c.convertPage(page, isHeader)
+}
+
+// readPackets handles the packets that end on a page: a comment header, or Opus audio that needs no
+// conversion.
+func (c *oggChain) readPackets(page ogg.Page, packets [][]byte) error {
 	for _, packet := range packets {
 		c.packetCount++
 		if comments, ok := bytes.CutPrefix(packet, c.commentSignature); ok {
@@ -125,6 +138,11 @@ func (c *oggChain) readPage(page ogg.Page) error {
 			}
 		}
 	}
+	return nil
+}
+
+// convertPage passes a page to ffmpeg, if the link is being converted.
+func (c *oggChain) convertPage(page ogg.Page, isHeader bool) error {
 	if c.transcoder != nil {
 		return c.transcoder.write(bytes.Clone(page))
 	}

@@ -57,7 +57,8 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 		refuse(w, err)
 		return
 	}
-	if w.accept(strings.EqualFold(r.Header.Get("Expect"), "100-continue")) != nil {
+	expectsContinue := strings.EqualFold(r.Header.Get("Expect"), "100-continue")
+	if w.accept(expectsContinue) != nil {
 		return
 	}
 
@@ -72,7 +73,10 @@ func (s *Server) serveSource(w *response, r *http.Request, in *bufio.Reader, pee
 		case <-ctx.Done():
 		}
 	}()
-	defer func() { cancel(); <-watchDone }()
+	defer func() {
+		cancel()
+		<-watchDone
+	}()
 
 	session.Announce(ingest.Announcement{Audio: true})
 	d := demuxer{emit: session.Packet, converter: s.opts.Converter, setTitle: func(title string) { s.opts.SetTitle(id, title) }}

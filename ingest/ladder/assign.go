@@ -33,13 +33,7 @@ func (l *Ladder) assignWorker(ctx context.Context, r request) (offer, error) {
 	case <-ctx.Done():
 		return offer{}, ctx.Err()
 	}
-	nodes := append([]string{""}, l.opts.Peers()...)
-	offers := make([]offer, len(nodes))
-	var wg sync.WaitGroup
-	for i, node := range nodes {
-		wg.Go(func() { offers[i] = l.requestOffer(ctx, node) })
-	}
-	wg.Wait()
+	offers := l.requestOffers(ctx)
 	err := offers[0].err // this node's error is reported if no node makes an offer
 	offers = slices.DeleteFunc(offers, func(o offer) bool { return o.err != nil })
 	for i, o := range offers {
@@ -63,6 +57,18 @@ func (l *Ladder) assignWorker(ctx context.Context, r request) (offer, error) {
 		return offer{}, fmt.Errorf("%w: %w", ErrNoWorker, err)
 	}
 	return chosen, nil
+}
+
+// requestOffers asks all nodes in parallel. The first offer is this node's.
+func (l *Ladder) requestOffers(ctx context.Context) []offer {
+	nodes := append([]string{""}, l.opts.Peers()...)
+	offers := make([]offer, len(nodes))
+	var wg sync.WaitGroup
+	for i, node := range nodes {
+		wg.Go(func() { offers[i] = l.requestOffer(ctx, node) })
+	}
+	wg.Wait()
+	return offers
 }
 
 // requestOffer connects to a node's worker, or the local one if node is "", and reads its load.

@@ -95,7 +95,8 @@ func (l *Ladder) transcode(ctx context.Context, source *videoRun, size int, stat
 	default: // no room for the end marker, but the stream also drops a rendition that gets no frames
 	}
 	// If the rung has really failed, avoid its node for a while when workers are chosen.
-	if err = context.Cause(runCtx); !errors.Is(err, errRestart) && ctx.Err() == nil {
+	err = context.Cause(runCtx)
+	if !errors.Is(err, errRestart) && ctx.Err() == nil {
 		l.markFailed(worker.node)
 	}
 	return err
@@ -121,12 +122,14 @@ func (r *rung) send(ctx context.Context) error {
 			if !ok { // the queue is closed when it overflows
 				return ErrOverloaded
 			}
-			err = write(&fmp4.Part{SequenceNumber: sequence, Tracks: []*fmp4.PartTrack{{
-				ID: 1, BaseTime: uint64(u.DTS), Samples: []*fmp4.Sample{{
-					Duration: uint32(u.Duration), PTSOffset: int32(u.PTS - u.DTS + ptsBias*int64(track.Timescale)),
-					IsNonSyncSample: !u.Independent(), Payload: u.Payload,
-				}},
-			}}})
+			sample := &fmp4.Sample{
+				Duration:        uint32(u.Duration),
+				PTSOffset:       int32(u.PTS - u.DTS + ptsBias*int64(track.Timescale)),
+				IsNonSyncSample: !u.Independent(),
+				Payload:         u.Payload,
+			}
+			chunk := &fmp4.PartTrack{ID: 1, BaseTime: uint64(u.DTS), Samples: []*fmp4.Sample{sample}}
+			err = write(&fmp4.Part{SequenceNumber: sequence, Tracks: []*fmp4.PartTrack{chunk}})
 		case <-r.source.ending:
 			if len(r.queue.units) == 0 {
 				_ = writeMessage(r.conn, msgInput) // an empty message ends the input
@@ -150,6 +153,7 @@ func (r *rung) receive(ctx context.Context, status Status) error {
 		} else if err != nil {
 			return fmt.Errorf("lost the transcoding node: %w", err)
 		}
+		// The message is a 4-byte timestamp in milliseconds, followed by the body of an FLV video tag.
 		p, ok, err := parser.Video(body[4:], binary.BigEndian.Uint32(body), time.Now())
 		if err != nil {
 			return fmt.Errorf("read transcoded video: %w", err)
@@ -158,8 +162,12 @@ func (r *rung) receive(ctx context.Context, status Status) error {
 		}
 		_, lastSourceDTS := r.source.progress(r.queue)
 		// Remove ptsBias, and convert FLV's milliseconds to ticks of the source's track.
-		pts := unwrapFLVTime(p.Time-ptsBias*1000, lastSourceDTS*1000/int64(timescale)) * int64(timescale) / 1000
-		p.Track, p.Timescale, p.DTS, p.PTS = r.trackID, timescale, r.source.origin+pts, r.source.origin+pts
+		sourceMillis := lastSourceDTS * 1000 / int64(timescale)
+		millis := unwrapFLVTime(p.Time-ptsBias*1000, sourceMillis)
+		pts := millis * int64(timescale) / 1000
+		p.Track, p.Timescale = r.trackID, timescale
+		p.DTS = r.source.origin + pts
+		p.PTS = p.DTS
 		if isFrame := p.Codec == nil; isFrame {
 			r.lastPTS.Store(pts)
 			if r.frameCount.Add(1) == 1 {

@@ -142,26 +142,29 @@ func (w *Worker) transcode(c net.Conn, r request) error {
 	ctx, cancel := context.WithCancel(w.ctx)
 	input := make(chan []byte)
 	var reader sync.WaitGroup
-	reader.Go(func() { receiveInput(ctx, c, input); cancel() })
+	reader.Go(func() {
+		receiveInput(ctx, c, input)
+		cancel()
+	})
 	defer func() {
 		cancel()
-		_ = c.SetReadDeadline(time.Now())
+		_ = c.SetReadDeadline(time.Now()) // interrupts receiveInput's read
 		reader.Wait()
 	}()
+	sendFrame := func(t encoder.Tag) error {
+		if t.Type != encoder.Video {
+			return nil
+		}
+		timestamp := binary.BigEndian.AppendUint32(nil, uint32(t.Time))
+		if writeMessage(c, msgFrame, timestamp, t.Data) != nil {
+			cancel() // the client is gone, which must not count as a failure of the encoder below
+		}
+		return ctx.Err()
+	}
 	err := ffmpeg.Run(ctx, w.sandbox, ffmpeg.Command{
 		Args: ffmpegArgs(r, enc), Input: input,
 		Limits: sandbox.Limits{Memory: 1 << 30, Time: ffmpeg.NoTimeLimit, Nice: niceness(r), Devices: enc.Devices},
-		Output: func(out io.Reader) error {
-			return encoder.ReadFLV(out, func(t encoder.Tag) error {
-				if t.Type != encoder.Video {
-					return nil
-				}
-				if writeMessage(c, msgFrame, binary.BigEndian.AppendUint32(nil, uint32(t.Time)), t.Data) != nil {
-					cancel()
-				}
-				return ctx.Err()
-			})
-		},
+		Output: func(out io.Reader) error { return encoder.ReadFLV(out, sendFrame) },
 	})
 	if enc.Hardware() && err != nil && ctx.Err() == nil {
 		w.hardwareFailedAt.Store(new(time.Now()))

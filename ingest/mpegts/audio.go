@@ -127,7 +127,8 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 	continuesFrame := len(a.partial) > 0
 	// Join the payload to the incomplete frame from the previous payload. If the payload starts
 	// with a frame header of its own, the incomplete frame is dropped instead.
-	if _, aligned := parseFrame(data); continuesFrame && !aligned {
+	_, startsWithHeader := parseFrame(data)
+	if continuesFrame && !startsWithHeader {
 		data = slices.Concat(a.partial, data)
 	} else {
 		continuesFrame, a.nextPTS = false, pts
@@ -157,7 +158,8 @@ func (a *audioTrack) writeFrames(pts int64, data []byte) error {
 
 func (a *audioTrack) writeFrame(info audioFrameInfo, data []byte) (err error) {
 	c := a.codec
-	switch current, _ := c.(*codec.AAC); {
+	current, _ := c.(*codec.AAC)
+	switch {
 	case info.name == "LATM":
 		return a.writeLATM(data[loasHeaderSize:])
 	case info.samples == 0: // an E-AC-3 substream with extra channels
@@ -204,28 +206,47 @@ func (a *audioTrack) writeOpus(pts int64, data []byte) error {
 	if err != nil {
 		return reject(vitals.RejectedAudioConfig, err)
 	}
-	// A control header starts with 0x7f and three set bits. In the rest of its second byte, 0x10
-	// and 0x08 each announce a 2-byte trim count, and 0x04 announces an extension.
-	for a.nextPTS = pts; len(data) > 2 && data[0] == 0x7f && data[1] >= 0xe0; {
-		// The size follows the two header bytes. It is the sum of n bytes of 255 and one smaller
-		// byte.
-		n := slices.IndexFunc(data[2:], func(b byte) bool { return b != 255 })
-		if n < 0 {
-			break
+	a.nextPTS = pts
+	for {
+		frame, rest, ok := cutOpusPacket(data)
+		if !ok {
+			return a.out.err
 		}
-		flags, size := data[1], 255*n+int(data[2+n])
-		// Skip the numbers of samples to trim at the start and the end.
-		_, rest := splitAt(data[3+n:], 2*int(flags>>4&1+flags>>3&1))
-		if flags&4 != 0 && len(rest) > 0 {
-			_, rest = splitAt(rest[1:], int(rest[0])) // an extension
-		}
-		if size == 0 || size > len(rest) {
-			break
-		}
-		a.send(c, rest[:size:size], opus.PacketDuration2(rest[:size])*clockRate/opusRate)
-		data = rest[size:]
+		a.send(c, frame, opus.PacketDuration2(frame)*clockRate/opusRate)
+		data = rest
 	}
-	return a.out.err
+}
+
+// cutOpusPacket reads a control header and splits off the Opus packet after it. ok is false if data
+// does not start with a whole packet.
+func cutOpusPacket(data []byte) (frame, rest []byte, ok bool) {
+	// A control header starts with 0x7f and three set bits. The rest of its second byte holds flags.
+	const startTrimFlag, endTrimFlag, extensionFlag = 0x10, 0x08, 0x04
+	if len(data) <= 2 || data[0] != 0x7f || data[1] < 0xe0 {
+		return nil, nil, false
+	}
+	flags := data[1]
+	// The size follows the two header bytes. It is the sum of n bytes of 255 and one smaller byte.
+	n := slices.IndexFunc(data[2:], func(b byte) bool { return b != 255 })
+	if n < 0 {
+		return nil, nil, false
+	}
+	size := 255*n + int(data[2+n])
+	rest = data[3+n:]
+	// Skip the 2-byte numbers of samples to trim at the start and the end, and any extension.
+	if flags&startTrimFlag != 0 {
+		_, rest = splitAt(rest, 2)
+	}
+	if flags&endTrimFlag != 0 {
+		_, rest = splitAt(rest, 2)
+	}
+	if flags&extensionFlag != 0 && len(rest) > 0 {
+		_, rest = splitAt(rest[1:], int(rest[0]))
+	}
+	if size == 0 || size > len(rest) {
+		return nil, nil, false
+	}
+	return rest[:size:size], rest[size:], true
 }
 
 // send passes on a frame that needs no conversion. If the codec has changed, it declares the new
@@ -239,7 +260,9 @@ func (a *audioTrack) send(c media.Codec, data []byte, duration int64) {
 	}
 	p.Codec, p.Data = nil, data
 	a.out.writeAudio(p)
-	a.codec, a.nextPTS, a.unreadableCount = c, a.nextPTS+duration, 0
+	a.codec = c
+	a.nextPTS += duration
+	a.unreadableCount = 0
 }
 
 // convert passes a frame to ffmpeg. It starts a new conversion if the format has changed.
@@ -262,7 +285,8 @@ func (a *audioTrack) convert(info audioFrameInfo, data []byte) (err error) {
 	if err := a.conversion.WriteFrame(a.nextPTS*int64(info.rate)/clockRate, info.samples, data); err != nil {
 		return reject(vitals.RejectedInternal, err)
 	}
-	a.nextPTS, a.unreadableCount = a.nextPTS+int64(info.samples)*clockRate/int64(info.rate), 0
+	a.nextPTS += int64(info.samples) * clockRate / int64(info.rate)
+	a.unreadableCount = 0
 	return nil
 }
 

@@ -58,25 +58,32 @@ func Demux(ctx context.Context, r io.Reader, sink Sink, converter *convert.Conve
 	return demultiplex(ctx, r, sink, converter)
 }
 
-func demultiplex(ctx context.Context, r io.Reader, sink Sink, converter *convert.Converter) (err error) {
+func demultiplex(ctx context.Context, r io.Reader, sink Sink, converter *convert.Converter) error {
 	d := &demuxer{tables: newProgramTables(), out: interleaver{sink: sink}}
 	d.audio = audioTrack{ctx: ctx, converter: converter, out: &d.out}
-	defer d.audio.close()
-	for in := (packetReader{r: bufio.NewReader(r)}); err == nil; {
-		var p packet
-		p, err = in.next()
-		if err == nil {
-			err = d.route(p)
-		} else if errors.Is(err, io.EOF) {
-			err = d.endStreams(nil) // the input has ended normally, so keep no stream
-			break
-		} else {
-			_ = d.endStreams(nil) // the input's error says more
-		}
-	}
+	defer d.audio.close() // in case of a panic, which Demux recovers from
+	err := d.readPackets(r)
 	d.audio.close()
 	d.out.flush()
 	return cmp.Or(err, d.out.err)
+}
+
+// readPackets routes the transport packets in r until it ends or an error occurs.
+func (d *demuxer) readPackets(r io.Reader) error {
+	in := packetReader{r: bufio.NewReader(r)}
+	for {
+		p, err := in.next()
+		if errors.Is(err, io.EOF) {
+			return d.endStreams(nil) // the input has ended normally, so keep no stream
+		}
+		if err != nil {
+			_ = d.endStreams(nil) // the input's error says more
+			return err
+		}
+		if err := d.route(p); err != nil {
+			return err
+		}
+	}
 }
 
 // demuxer is the state of one call to Demux.
@@ -151,14 +158,18 @@ func (d *demuxer) selectTracks(p *program) error {
 	}
 	// While video or audio is missing (PID 0), also read tracks of unknown type, which
 	// handlePayload may identify. A track that has not changed keeps its stream.
+	isTrackMissing := video.pid == 0 || audio.pid == 0
 	streams := map[uint16]*pesStream{}
 	for _, t := range p.tracks {
-		if t == video || t == audio || t.kind == unknownTrack && (video.pid == 0 || audio.pid == 0) {
-			streams[t.pid] = d.streams[t.pid]
-			if streams[t.pid] == nil || streams[t.pid].track != t {
-				streams[t.pid] = &pesStream{track: t}
-			}
+		isWanted := t == video || t == audio || (t.kind == unknownTrack && isTrackMissing)
+		if !isWanted {
+			continue
 		}
+		s := d.streams[t.pid]
+		if s == nil || s.track != t {
+			s = &pesStream{track: t}
+		}
+		streams[t.pid] = s
 	}
 	if err := d.endStreams(streams); err != nil {
 		return err

@@ -100,7 +100,8 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 	adaptation, payload := p.split()
 	counter := p[3] & 0x0f
 	restarted := len(adaptation) > 0 && adaptation[0]&0x80 != 0 // the discontinuity indicator
-	if s.started && !restarted && counter != (s.counter+1)&0x0f {
+	isOutOfSequence := s.started && !restarted && counter != (s.counter+1)&0x0f
+	if isOutOfSequence {
 		if counter == s.counter && bytes.HasSuffix(s.pes, payload) {
 			return nil // a packet may be sent twice
 		}
@@ -117,20 +118,27 @@ func (d *demuxer) assemble(s *pesStream, p packet) (err error) {
 		return err
 	}
 	if len(s.pes) == 0 && !p.startsPayloadUnit() {
-		return nil
+		return nil // no PES packet is in progress, so wait for the start of the next one
 	}
 	s.pes = append(s.pes, payload...)
-	if d.unfinishedBytes += len(payload); d.unfinishedBytes > maxUnfinishedBytes {
+	d.unfinishedBytes += len(payload)
+	if d.unfinishedBytes > maxUnfinishedBytes {
 		return reject(vitals.RejectedFrameSize, errors.New("a frame is too large"))
 	}
-	// A PES packet that declares its length ends there. With a length of 0, it ends at the next
-	// one.
-	if len(s.pes) >= pesPrefixSize {
-		if size := pesPrefixSize + int(binary.BigEndian.Uint16(s.pes[4:])); size > pesPrefixSize && len(s.pes) >= size {
-			return d.finishPES(s, true)
-		}
+	if hasReachedLength(s.pes) {
+		return d.finishPES(s, true)
 	}
 	return nil
+}
+
+// hasReachedLength reports whether a PES packet has reached the length that it declares. A packet
+// with a length of 0 ends only where the next one starts.
+func hasReachedLength(pes []byte) bool {
+	if len(pes) < pesPrefixSize {
+		return false
+	}
+	length := int(binary.BigEndian.Uint16(pes[4:]))
+	return length > 0 && len(pes) >= pesPrefixSize+length
 }
 
 // finishPES ends a stream's current PES packet, and passes it on if it is whole.
@@ -158,19 +166,26 @@ func splitPES(pes []byte) (pts, dts int64, payload []byte, ok bool) {
 	if size := int(binary.BigEndian.Uint16(pes[4:])); size > fixedHeaderSize && len(pes)-pesPrefixSize-size < packetSize {
 		pes, _ = splitAt(pes, pesPrefixSize+size) // some muxers fill the last packet's payload
 	}
-	// pes[8] is the size of the optional fields. In pes[7], 0x80 flags a PTS and 0x40 a DTS.
-	if len(pes) <= fixedHeaderSize+int(pes[8]) || pes[7]&0x80 == 0 || pes[8] < stampSize {
+	hasPTS, hasDTS := pes[7]&0x80 != 0, pes[7]&0x40 != 0
+	optionalSize := int(pes[8]) // of the optional fields, which start with the timestamps
+	headerSize := fixedHeaderSize + optionalSize
+	if len(pes) <= headerSize || !hasPTS || optionalSize < stampSize {
 		return 0, 0, nil, false
-	}
-	readStamp := func(b []byte) int64 {
-		return int64(b[0]>>1&7)<<30 | int64(binary.BigEndian.Uint16(b[1:])>>1)<<15 | int64(binary.BigEndian.Uint16(b[3:])>>1)
 	}
 	pts = readStamp(pes[fixedHeaderSize:])
 	dts = pts
-	if pes[7]&0x40 != 0 && pes[8] >= 2*stampSize {
+	if hasDTS && optionalSize >= 2*stampSize {
 		dts = readStamp(pes[fixedHeaderSize+stampSize:])
 	}
-	return pts, dts, pes[fixedHeaderSize+int(pes[8]):], true
+	return pts, dts, pes[headerSize:], true
+}
+
+// readStamp reads a 33-bit timestamp. It is stored as 3, 15 and 15 bits, each followed by a marker bit.
+func readStamp(b []byte) int64 {
+	high := int64(b[0] >> 1 & 7)
+	middle := int64(binary.BigEndian.Uint16(b[1:]) >> 1)
+	low := int64(binary.BigEndian.Uint16(b[3:]) >> 1)
+	return high<<30 | middle<<15 | low
 }
 
 // timeline extends 33-bit timestamps to 64 bits. It starts at 0.

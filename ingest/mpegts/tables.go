@@ -81,15 +81,24 @@ func (t *programTables) isTablePID(pid uint16) bool {
 // CRC check discards the section.
 func (t *programTables) write(pid uint16, start bool, payload []byte) {
 	if !start {
-		if len(t.partial[pid]) > 0 {
-			t.appendSection(pid, payload)
-		}
-	} else if len(payload) > 0 && int(payload[0]) < len(payload) {
-		// The first byte counts the bytes that still belong to the previous section.
-		next := 1 + int(payload[0]) // the pointer field
-		t.write(pid, false, payload[1:next])
-		t.partial[pid] = nil
-		t.appendSection(pid, payload[next:])
+		t.continueSection(pid, payload)
+		return
+	}
+	// A packet that starts a section begins with the pointer field. That byte counts the bytes
+	// that still belong to the previous section.
+	if len(payload) == 0 || int(payload[0]) >= len(payload) {
+		return
+	}
+	next := 1 + int(payload[0])
+	t.continueSection(pid, payload[1:next])
+	t.partial[pid] = nil
+	t.appendSection(pid, payload[next:])
+}
+
+// continueSection is like appendSection, but ignores the payload if no section has been started.
+func (t *programTables) continueSection(pid uint16, payload []byte) {
+	if len(t.partial[pid]) > 0 {
+		t.appendSection(pid, payload)
 	}
 }
 
@@ -109,9 +118,13 @@ func (t *programTables) appendSection(pid uint16, payload []byte) {
 }
 
 func (t *programTables) parseSection(pid uint16, section []byte) {
-	// Use only the intact first section of a table that is marked as current. The lowest bit of
-	// byte 5 is current_next_indicator, and byte 6 is section_number.
-	if len(section) < sectionHeaderSize+crcSize || section[5]&1 == 0 || section[6] != 0 || crc(section) != 0 {
+	if len(section) < sectionHeaderSize+crcSize {
+		return
+	}
+	// Use only the intact first section of a table that is marked as current.
+	isCurrent := section[5]&1 != 0 // current_next_indicator
+	isFirst := section[6] == 0     // section_number
+	if !isCurrent || !isFirst || crc(section) != 0 {
 		return
 	}
 	entries := section[sectionHeaderSize : len(section)-crcSize]
@@ -153,7 +166,8 @@ func readTracks(entries []byte) (tracks []track) {
 	for len(entries) >= 5 && len(tracks) < maxTracks {
 		t := track{pid: pidOf(entries[1:]), kind: streamTypes[entries[0]]}
 		var descriptors []byte
-		if descriptors, entries = splitAt(entries[5:], sectionLength(entries[3:])); t.kind == unknownTrack {
+		descriptors, entries = splitAt(entries[5:], sectionLength(entries[3:]))
+		if t.kind == unknownTrack {
 			t.applyDescriptors(descriptors)
 		}
 		if t.pid != patPID {
@@ -168,22 +182,29 @@ func readTracks(entries []byte) (tracks []track) {
 func (t *track) applyDescriptors(descriptors []byte) {
 	const registration, ac3, eac3, extension, opusExtension = 0x05, 0x6a, 0x7a, 0x7f, 0x80
 	for len(descriptors) >= 2 {
-		tag := descriptors[0]
+		tag, length := descriptors[0], int(descriptors[1])
 		var data []byte
-		switch data, descriptors = splitAt(descriptors[2:], int(descriptors[1])); {
+		data, descriptors = splitAt(descriptors[2:], length)
+		switch {
 		case tag == ac3, tag == eac3:
 			t.kind = framedTrack
 		case tag == registration && bytes.HasPrefix(data, []byte("Opus")):
 			t.kind = opusTrack
 		case tag == extension && len(data) >= 2 && data[0] == opusExtension:
-			t.channels = int(data[1])
-			if t.channels&0x7f == 0 { // dual mono
-				t.channels = 2
-			} else if t.channels == 0x81 && len(data) > 2 { // an explicit count follows
-				t.channels = int(data[2])
-			}
+			t.channels = opusChannelCount(data[1], data[2:])
 		}
 	}
+}
+
+// opusChannelCount decodes the channel_config_code of an Opus descriptor. rest holds the bytes after it.
+func opusChannelCount(code byte, rest []byte) int {
+	switch {
+	case code&0x7f == 0: // dual mono
+		return 2
+	case code == 0x81 && len(rest) > 0: // an explicit count follows
+		return int(rest[0])
+	}
+	return int(code)
 }
 
 // chooseProgram returns the program to use, or nil while tables are missing. It prefers a program
