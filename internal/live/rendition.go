@@ -254,10 +254,15 @@ func (r *rendition) endAlignedSegment(main *media.Segment) {
 		start = r.retained[n-1].Start + r.retained[n-1].Duration
 	}
 	r.retain(&media.Segment{
-		Number: main.Number, Init: main.Init,
-		Discontinuity: r.awaitingSegment && main.Init.Discontinuity, DiscontinuitySequence: r.discontinuitySeq,
-		Date: main.Date.Add(start - main.Start), Start: start, Duration: main.Duration, Complete: true,
-		Unrecorded: main.Unrecorded,
+		Number:                main.Number,
+		Init:                  main.Init,
+		Discontinuity:         r.awaitingSegment && main.Init.Discontinuity,
+		DiscontinuitySequence: r.discontinuitySeq,
+		Date:                  main.Date.Add(start - main.Start),
+		Start:                 start,
+		Duration:              main.Duration,
+		Complete:              true,
+		Unrecorded:            main.Unrecorded,
 	})
 	r.awaitingSegment, r.dirty = false, true
 }
@@ -311,9 +316,9 @@ func (r *rendition) expire(cfg Config) uint64 {
 	dropCount := 0
 	for size := r.retainedBytes; dropCount < len(r.retained); dropCount++ {
 		s := r.retained[dropCount]
-		// Stop once the rest is within both limits, or if dropping s would leave less than the
-		// floor.
-		if length <= cfg.Window && size <= cfg.Bytes || length-s.Duration < cfg.Floor && size <= floorBytesFactor*cfg.Bytes {
+		isWithinLimits := length <= cfg.Window && size <= cfg.Bytes
+		isNeededForFloor := length-s.Duration < cfg.Floor && size <= floorBytesFactor*cfg.Bytes
+		if isWithinLimits || isNeededForFloor {
 			break
 		}
 		length -= s.Duration
@@ -337,92 +342,4 @@ func (r *rendition) dropBefore(first uint64) {
 		// The spare capacity is for the next few segments.
 		r.retained = append(make([]*media.Segment, 0, len(r.retained)+8), r.retained[n:]...)
 	}
-}
-
-// publish creates the next window and wakes the readers that wait for it.
-func (r *rendition) publish(version uint64, listedDuration time.Duration, ended, dropped bool, groups []Group) {
-	r.dirty = false
-	all := slices.Clip(r.retained)
-	if r.hasOpenSegment() && len(r.segment.Parts) > 0 {
-		all = append(all, r.segment)
-	}
-	if r.listFrom > 0 {
-		all = r.dropRelisted(all)
-	}
-	if len(all) == 0 {
-		return
-	}
-	// Segments must stay available after they leave the playlist (RFC 8216, section 6.2.2), so list
-	// only half of what is kept.
-	var total time.Duration
-	for _, s := range all {
-		total += s.Duration
-	}
-	// List at least six target durations (12 s), which delta updates need, unless the caller asks
-	// for less.
-	listedDuration = min(listedDuration, max(6*TargetDuration, total/2))
-	// Extend the list backwards while it fits. A segment that has left the playlist never returns.
-	first := len(all) - 1
-	for length := all[first].Duration; first > 0; first-- {
-		previous := all[first-1]
-		if length+previous.Duration > listedDuration || previous.Number < r.firstListed {
-			break
-		}
-		length += previous.Duration
-	}
-	r.firstListed = all[first].Number
-	w := &Window{
-		Rendition: r.id, Version: version, PartTarget: r.partTarget, Ended: ended, Dropped: dropped,
-		Segments: all[first:], Groups: groups, Recordable: r.recordable, retained: all, changed: make(chan struct{}),
-	}
-	w.HintSegment, w.HintPart = r.predictNextPart(all)
-	old := r.window
-	r.window = w
-	if old != nil {
-		close(old.changed)
-	}
-}
-
-// dropRelisted filters the segments of a rendition whose numbering restarted below numbers that
-// were already listed. It returns nil until a segment reaches r.listFrom. It then drops the earlier
-// segments and marks that segment as a discontinuity.
-func (r *rendition) dropRelisted(all []*media.Segment) []*media.Segment {
-	i := slices.IndexFunc(all, func(s *media.Segment) bool { return s.Number >= r.listFrom })
-	if i < 0 {
-		return nil
-	}
-	s := *all[i]
-	s.Discontinuity = true
-	// Segments are immutable, so the marked copy replaces the original, whether open or complete.
-	if r.hasOpenSegment() && r.segment == all[i] {
-		r.segment = &s
-	}
-	r.dropBefore(s.Number)
-	if len(r.retained) > 0 && r.retained[0].Number == s.Number {
-		r.retained = slices.Clone(r.retained)
-		r.retained[0] = &s
-	}
-	r.listFrom = 0
-	return append([]*media.Segment{&s}, all[i+1:]...)
-}
-
-// predictNextPart predicts the numbers of the next part. If the open segment is as long as the
-// previous segment and both started with a keyframe, another keyframe is due, so the next part
-// starts a new segment.
-func (r *rendition) predictNextPart(all []*media.Segment) (segment uint64, part uint32) {
-	s := all[len(all)-1]
-	if s.Complete {
-		return s.Number + 1, 0
-	}
-	if n := len(all); n > 1 && len(r.chunks) == 0 && r.init != nil && r.video() != nil {
-		previous := all[n-2]
-		// The tolerance is about one frame at 50 fps, and well above the error from rounding
-		// timestamps to milliseconds.
-		const tolerance = 20 * time.Millisecond
-		// The segment before a discontinuity was cut short, so its length means nothing.
-		if s.Independent && previous.Independent && !s.Discontinuity && s.Duration > previous.Duration-tolerance {
-			return s.Number + 1, 0
-		}
-	}
-	return s.Number, uint32(len(s.Parts))
 }

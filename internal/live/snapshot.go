@@ -139,10 +139,7 @@ func (s *Stream) Subscribe(from *Cursor) (*Snapshot, *Reader) {
 // chunksSince returns the chunks from a cursor onward, if all are in memory and the cursor is
 // recent enough.
 func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
-	// A cursor is usable only within the current epoch and init, and must not be ahead of the
-	// stream.
-	if cursor == nil || s.init == nil || s.init.Epoch != s.epoch ||
-		cursor.Epoch != s.epoch || cursor.Init != s.init.Index || cursor.Chunk > s.nextChunkSeq {
+	if !s.hasReached(cursor) {
 		return nil, false
 	}
 	var all []*media.Chunk
@@ -171,6 +168,16 @@ func (s *Stream) chunksSince(cursor *Cursor) ([]*media.Chunk, bool) {
 	}
 	slices.SortFunc(all, func(a, b *media.Chunk) int { return int(int64(a.Seq) - int64(b.Seq)) })
 	return all, s.isResumable(all, size)
+}
+
+// hasReached reports whether a cursor is within the current epoch and init, and not ahead of the
+// stream.
+func (s *Stream) hasReached(cursor *Cursor) bool {
+	epochHasInit := s.init != nil && s.init.Epoch == s.epoch
+	if cursor == nil || !epochHasInit {
+		return false
+	}
+	return cursor.Epoch == s.epoch && cursor.Init == s.init.Index && cursor.Chunk <= s.nextChunkSeq
 }
 
 // isResumable reports whether the chunks that a reader has missed may still be sent as live media.
@@ -244,14 +251,20 @@ func (snap *Snapshot) mainInits() (all []*media.Init) {
 
 // isAheadOf reports whether a snapshot of the same epoch is ahead of the stream.
 func (snap *Snapshot) isAheadOf(s *Stream) bool {
-	return snap.Init != nil && (snap.Chunks > s.nextChunkSeq || snap.Chunks == s.nextChunkSeq && snap.Init.Index > s.init.Index)
+	if snap.Init == nil {
+		return false
+	}
+	if snap.Chunks != s.nextChunkSeq {
+		return snap.Chunks > s.nextChunkSeq
+	}
+	return snap.Init.Index > s.init.Index
 }
 
 // continues reports whether the snapshot has more parts of the local open segment. The local open
 // part is then a prefix of one of the snapshot's parts.
 func (snap *Snapshot) continues(open *media.Segment) bool {
 	return open != nil && slices.ContainsFunc(snap.Renditions[0].Segments, func(segment *media.Segment) bool {
-		sameInit := segment.Init.Epoch == open.Init.Epoch && segment.Init.Index == open.Init.Index
+		sameInit := isSameInit(segment.Init, open.Init)
 		return segment.Number == open.Number && sameInit && len(segment.Parts) > len(open.Parts)
 	})
 }
@@ -268,315 +281,4 @@ func (s *Stream) applyEnd(snap *Snapshot) {
 		s.runClosed = true
 		s.broadcast(Event{Interrupted: true, Epoch: s.epoch}, now)
 	}
-}
-
-// mergePlan describes how a snapshot is fitted to the segments already listed.
-type mergePlan struct {
-	listFrom uint64 // segments below this number must not be listed; 0 if none
-	// shift is added to the snapshot's discontinuity sequence numbers, so that they never decrease.
-	shift uint64
-	// reusesNumbers reports that the snapshot's epoch reuses segment numbers that this node has
-	// listed. The local segments are then replaced instead of merged.
-	reusesNumbers bool
-}
-
-// planMerge computes the mergePlan for a snapshot. The boolean argument is true if the snapshot's
-// epoch is higher than the stream's epoch.
-func (s *Stream) planMerge(snap *Snapshot, isNewerEpoch bool) mergePlan {
-	plan := mergePlan{listFrom: max(snap.Hold, s.main.listFrom)}
-	var lastListed *media.Segment
-	firstUnused := s.firstListable // lower numbers have already been used
-	for _, r := range s.renditions {
-		if r.window != nil && r.window.Last().Number >= firstUnused {
-			lastListed = r.window.Last()
-			firstUnused = lastListed.Number + 1
-		}
-	}
-	// seed may have just closed a segment before its first part was published. No window has that
-	// segment yet, but a merge would list it, so it counts as listed.
-	if n := len(s.main.retained); n > 0 && s.main.retained[n-1].Number >= firstUnused {
-		lastListed = s.main.retained[n-1]
-		firstUnused = lastListed.Number + 1
-	}
-	// Numbers can conflict only if the epoch changes and this node has already used some.
-	if !isNewerEpoch || firstUnused == 0 {
-		return plan
-	}
-	// Check whether the new epoch reuses segment numbers that this node has already listed.
-	plan.reusesNumbers = snap.Position.Segment < firstUnused
-	var firstNew *media.Segment // the first segment of a newer epoch
-	for _, segment := range snap.Renditions[0].Segments {
-		if segment.Init.Epoch.Compare(s.epoch) <= 0 {
-			continue
-		}
-		plan.reusesNumbers = plan.reusesNumbers || segment.Number < firstUnused
-		if firstNew == nil {
-			firstNew = segment
-		}
-	}
-	if plan.reusesNumbers {
-		plan.listFrom = max(plan.listFrom, s.position.Segment, firstUnused)
-	}
-	if lastListed == nil {
-		return plan
-	}
-	// sequence is the discontinuity sequence number with which this node would list the new epoch.
-	sequence := snap.Position.DiscontinuitySequence
-	if firstNew != nil && !plan.reusesNumbers {
-		sequence = firstNew.DiscontinuitySequence
-	}
-	// The new epoch starts with a discontinuity, so its discontinuity sequence number must exceed
-	// that of the last listed segment.
-	hasNewInit := snap.Init != nil && snap.Init.Epoch.Compare(s.epoch) > 0
-	startsEpoch := hasNewInit || firstNew != nil || plan.reusesNumbers
-	if startsEpoch && sequence <= lastListed.DiscontinuitySequence {
-		plan.shift = lastListed.DiscontinuitySequence + 1 - sequence
-	}
-	return plan
-}
-
-// adoptSnapshot replaces the stream's state with a snapshot's.
-func (s *Stream) adoptSnapshot(snap *Snapshot, plan mergePlan) {
-	inits := s.knownInits()
-	position := snap.Position
-	position.DiscontinuitySequence += plan.shift
-	if snap.Ungrouped {
-		position.Omitted = s.position.Omitted
-	}
-	// This node's playlists must stay consistent: fillers count towards their sequence numbers, and
-	// a playlist's part target cannot change.
-	position.Omitted.Fillers = max(position.Omitted.Fillers, s.position.Omitted.Fillers)
-	if s.position.PartTarget != 0 {
-		position.PartTarget, position.AudioPartTarget = s.position.PartTarget, s.position.AudioPartTarget
-	}
-	nextSegment := position.Segment // the number that follows a rendition's last complete segment
-	previousEpoch := s.epoch
-	s.epoch, s.nextChunkSeq, s.position = snap.Epoch, snap.Chunks, position
-	s.init, s.ended, s.runClosed = inits.intern(snap.Init), snap.Ended, snap.Interrupted
-	for i := range snap.Renditions {
-		s.ensureRendition(snap.Renditions[i].ID, snap.Renditions[i].PartTarget)
-	}
-	for _, r := range s.renditions {
-		i := slices.IndexFunc(snap.Renditions, func(incoming RenditionSnapshot) bool { return incoming.ID == r.id })
-		// The snapshot lacks this rendition, so the rendition gets no more chunks.
-		if i < 0 {
-			r.endSegment()
-			r.init = nil
-			continue
-		}
-		incoming := &snap.Renditions[i]
-		if r.partTarget == 0 {
-			r.partTarget = incoming.PartTarget
-		}
-		r.init, r.awaitingSegment, r.lastPartEnd = nil, incoming.Fresh, incoming.End
-		if incoming.Fed {
-			r.init = s.init
-		}
-		r.discontinuitySeq = incoming.Discontinuity + plan.shift
-		if len(incoming.Segments) > 0 && incoming.First > incoming.Segments[0].Number {
-			// The sending node has already unlisted the older segments.
-			r.firstListed = max(r.firstListed, incoming.First)
-		}
-		r.listFrom = max(r.listFrom, plan.listFrom)
-		r.peakBitRate = max(r.peakBitRate, incoming.Peak)
-		r.measuredBytes = max(r.measuredBytes, incoming.Bytes)
-		r.measuredDuration = max(r.measuredDuration, incoming.Listening)
-		segments := incoming.segments(inits, previousEpoch, plan.shift)
-		if !plan.reusesNumbers {
-			segments = r.dropConflicting(r.mergeSegments(segments))
-		}
-		// Check that the next segment will follow the last merged one directly, in both its segment
-		// number and its discontinuity sequence number.
-		if n := len(segments); n > 0 && r.init != nil && segments[n-1].Complete {
-			last := segments[n-1]
-			skipsSegments := last.Number+1 < nextSegment
-			skipsDiscontinuity := r.awaitingSegment && r.init.Discontinuity && last.DiscontinuitySequence+1 != r.discontinuitySeq
-			if skipsSegments || skipsDiscontinuity {
-				segments = nil // a playlist cannot skip either number, so it starts afresh
-			}
-		}
-		r.replace(consistentSuffix(segments), incoming.Pending)
-		if r == s.main && r.hasOpenSegment() {
-			nextSegment = r.segment.Number // the other renditions may not have started it yet
-		}
-	}
-	s.adoptGroups(snap)
-	s.updatedAt, s.videoDropped = time.Now(), false
-	s.publish()
-	s.finishAlternates()
-}
-
-// segments copies the snapshot's segments, reusing the stream's inits. For segments that are newer
-// than the given epoch, it adds the shift to the discontinuity sequence number.
-func (rs *RenditionSnapshot) segments(inits initSet, epoch media.Epoch, shift uint64) []*media.Segment {
-	all := make([]*media.Segment, 0, len(rs.Segments))
-	for _, segment := range rs.Segments {
-		c := *segment
-		c.Init = inits.intern(segment.Init)
-		if segment.Init.Epoch.Compare(epoch) > 0 {
-			c.DiscontinuitySequence += shift
-		}
-		all = append(all, &c)
-	}
-	return all
-}
-
-// mergeSegments merges the local segments with the snapshot's. Earlier local segments are kept if
-// the numbers are contiguous. Listed segments stay unchanged, except that an open segment gains the
-// snapshot's further parts.
-func (r *rendition) mergeSegments(incoming []*media.Segment) []*media.Segment {
-	local := slices.Clone(r.retained)
-	if r.hasOpenSegment() && len(r.segment.Parts) > 0 {
-		s := *r.segment
-		local = append(local, &s)
-	}
-	if len(local) == 0 {
-		return incoming
-	}
-	first, next := local[0].Number, local[len(local)-1].Number+1
-	// The snapshot has no segments, or ends with a gap before the local ones, so only those remain.
-	if len(incoming) == 0 || incoming[len(incoming)-1].Number+1 < first {
-		local[len(local)-1] = completedCopy(local[len(local)-1])
-		return local
-	}
-	if incoming[0].Number > next {
-		return incoming // there is a gap, and a playlist must not skip numbers
-	}
-	merged := make([]*media.Segment, 0, len(incoming)+len(local))
-	// Keep the local segments that precede the snapshot's first one.
-	if incoming[0].Number > first {
-		merged = append(merged, local[:incoming[0].Number-first]...)
-		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])
-	}
-	var lastShared *media.Segment // the last segment that is both local and in the snapshot
-	for _, incomingSegment := range incoming {
-		if incomingSegment.Number < first || incomingSegment.Number >= next {
-			if lastShared != nil &&
-				incomingSegment.Init.Epoch == lastShared.Init.Epoch && incomingSegment.Init.Index == lastShared.Init.Index {
-				// The sending node may number its discontinuities from a different base.
-				incomingSegment.DiscontinuitySequence = lastShared.DiscontinuitySequence
-			}
-			merged = append(merged, incomingSegment)
-			continue
-		}
-		// Both sides have this segment number. The discontinuity values that were listed here must
-		// stay.
-		localSegment := local[incomingSegment.Number-first]
-		if localSegment.Init.Epoch == incomingSegment.Init.Epoch {
-			incomingSegment.Discontinuity = localSegment.Discontinuity
-			incomingSegment.DiscontinuitySequence = localSegment.DiscontinuitySequence
-			lastShared = incomingSegment
-		}
-		isOpen := localSegment.Init.Epoch == incomingSegment.Init.Epoch && !localSegment.Complete
-		switch {
-		case isOpen && len(localSegment.Parts) < len(incomingSegment.Parts): // extend it
-			incomingSegment.Parts = slices.Concat(localSegment.Parts, incomingSegment.Parts[len(localSegment.Parts):])
-			merged = append(merged, incomingSegment)
-		case isOpen && !incomingSegment.Complete: // both are open, and the local one is no shorter
-			merged = append(merged, localSegment)
-		default: // keep the local segment, and close it
-			merged = append(merged, completedCopy(localSegment))
-		}
-	}
-	// Keep the local segments that follow the snapshot's last one.
-	if end := incoming[len(incoming)-1].Number + 1; end < next {
-		merged = append(merged, local[max(end, first)-first:]...)
-		merged[len(merged)-1] = completedCopy(merged[len(merged)-1])
-	}
-	return merged
-}
-
-// dropConflicting drops all segments up to the last segment whose number this node has listed with
-// a different epoch or discontinuity sequence number.
-func (r *rendition) dropConflicting(all []*media.Segment) []*media.Segment {
-	if r.window == nil {
-		return all
-	}
-	first, last := r.window.First().Number, r.window.Last().Number
-	for i := len(all) - 1; i >= 0; i-- {
-		n := all[i].Number
-		if n < first || n > last {
-			continue
-		}
-		listed := r.window.Segments[n-first]
-		if listed.Init.Epoch != all[i].Init.Epoch || listed.DiscontinuitySequence != all[i].DiscontinuitySequence {
-			return all[i+1:]
-		}
-	}
-	return all
-}
-
-// consistentSuffix drops the segments before the last inconsistency: a jump in the discontinuity
-// sequence, which a playlist cannot express, or a change of epoch without a discontinuity. Either
-// inconsistency means that two nodes listed different media under the earlier numbers.
-func consistentSuffix(all []*media.Segment) []*media.Segment {
-	for i := len(all) - 1; i > 0; i-- {
-		count := all[i-1].DiscontinuitySequence
-		if all[i].Discontinuity {
-			count++
-		}
-		if all[i].DiscontinuitySequence != count || all[i].Init.Epoch != all[i-1].Init.Epoch && !all[i].Discontinuity {
-			return all[i:]
-		}
-	}
-	return all
-}
-
-// completedCopy returns a copy of s that is marked as complete.
-func completedCopy(s *media.Segment) *media.Segment {
-	c := *s
-	c.Finish()
-	return &c
-}
-
-// replace replaces the rendition's segments and open part.
-func (r *rendition) replace(all []*media.Segment, pending []*media.Chunk) {
-	r.retained, r.retainedBytes, r.segment, r.chunks, r.dirty = nil, 0, nil, nil, true
-	if len(all) > 0 {
-		// Earlier segments must not be listed later, because another snapshot may have other media
-		// under their numbers. publish also advances firstListed, but not until it has a part to list.
-		r.firstListed = max(r.firstListed, all[0].Number)
-	}
-	for _, segment := range all {
-		if !segment.Complete {
-			r.segment, r.chunks = segment, slices.Clone(pending)
-			break
-		}
-		r.retained = append(r.retained, segment)
-		r.retainedBytes += segment.Size
-	}
-}
-
-// initSet is the set of a stream's inits. It is used to deduplicate them, because inits are
-// compared by pointer.
-type initSet []*media.Init
-
-func (s *Stream) knownInits() initSet {
-	var all initSet
-	add := func(i *media.Init) {
-		if i != nil && !slices.Contains(all, i) {
-			all = append(all, i)
-		}
-	}
-	add(s.init)
-	for _, r := range s.renditions {
-		for _, segment := range r.retained {
-			add(segment.Init)
-		}
-		if r.hasOpenSegment() {
-			add(r.segment.Init)
-		}
-	}
-	return all
-}
-
-// intern returns the init in the set that has the same epoch and index as i. If there is no such
-// init, it returns i.
-func (set initSet) intern(i *media.Init) *media.Init {
-	for _, o := range set {
-		if i != nil && o.Epoch == i.Epoch && o.Index == i.Index {
-			return o
-		}
-	}
-	return i
 }

@@ -227,11 +227,7 @@ func (s *Stream) begin(init *media.Init) error {
 		if epochOrder == 0 {
 			return fmt.Errorf("init for segment %d when %d is next: %w", init.Segment, s.position.Segment, ErrOutOfOrder)
 		}
-		for _, r := range s.renditions {
-			r.dropSegments()
-			r.listFrom = max(r.listFrom, s.position.Segment)
-		}
-		s.position.Segment, s.groups = init.Segment, nil
+		s.reuseSegmentNumbers(init.Segment)
 	}
 	if init.Segment > s.position.Segment {
 		s.skipSegments()
@@ -247,6 +243,25 @@ func (s *Stream) begin(init *media.Init) error {
 		s.position.DiscontinuitySequence++
 	}
 	s.position.Discontinuity = true // the next epoch must start with a discontinuity
+	s.beginRenditions(init)
+	s.init, s.ended, s.runClosed = init, false, false
+	s.broadcast(Event{Init: init}, time.Now())
+	return nil
+}
+
+// reuseSegmentNumbers moves the position back to an earlier segment number. It drops the segments
+// in memory, and keeps the numbers that were already used from being listed again.
+func (s *Stream) reuseSegmentNumbers(from uint64) {
+	for _, r := range s.renditions {
+		r.dropSegments()
+		r.listFrom = max(r.listFrom, s.position.Segment)
+	}
+	s.position.Segment, s.groups = from, nil
+}
+
+// beginRenditions starts a run in each rendition that the init describes, and adds those that are
+// new. The other renditions lose their init, and so get no more chunks.
+func (s *Stream) beginRenditions(init *media.Init) {
 	s.main.partTarget = s.position.PartTarget
 	s.main.begin(init, s.position.DiscontinuitySequence)
 	for _, described := range init.Renditions() {
@@ -265,9 +280,6 @@ func (s *Stream) begin(init *media.Init) error {
 		}
 		r.begin(init, s.position.DiscontinuitySequence)
 	}
-	s.init, s.ended, s.runClosed = init, false, false
-	s.broadcast(Event{Init: init}, time.Now())
-	return nil
 }
 
 // Append adds the next chunk, which the caller must not modify afterwards. It returns ErrStaleEpoch
@@ -279,7 +291,8 @@ func (s *Stream) Append(c *media.Chunk) error {
 	return s.append(c)
 }
 
-func (s *Stream) append(c *media.Chunk) error {
+// checkChunk returns the error with which Append refuses a chunk, or nil.
+func (s *Stream) checkChunk(c *media.Chunk) error {
 	switch {
 	case s.alt != nil && s.alt.dropped:
 		return ErrAlternateInactive
@@ -294,6 +307,13 @@ func (s *Stream) append(c *media.Chunk) error {
 		return fmt.Errorf("chunk %d opens segment %d ahead of the main rendition: %w", c.Seq, c.Segment, ErrOutOfOrder)
 	case slices.ContainsFunc(s.renditions, func(r *rendition) bool { return r.openSize()+c.Size() > s.cfg.Bytes }):
 		return fmt.Errorf("chunk %d for segment %d: %w", c.Seq, c.Segment, ErrTooLarge)
+	}
+	return nil
+}
+
+func (s *Stream) append(c *media.Chunk) error {
+	if err := s.checkChunk(c); err != nil {
+		return err
 	}
 	s.nextChunkSeq++
 	if s.init.IsVideo(c) {

@@ -147,46 +147,54 @@ func (s *Stream) sinceKeyframe(id media.RenditionID, backlog time.Duration) (sin
 	if s.init == nil || s.runClosed {
 		return nil
 	}
-	var chunks []*media.Chunk
+	chunks, edge := s.recentChunks(id, backlog)
+	// Start at the latest usable keyframe, and move to earlier ones while the backlog is too short.
+	for i, c := range slices.Backward(chunks) {
+		// The count of chunks shows whether any chunk after the keyframe is missing.
+		isUnbroken := uint64(len(chunks)-i) == s.nextChunkSeq-c.Seq
+		if !startsPlayback(s.init, id, c) || !isUnbroken {
+			continue
+		}
+		// Keep the keyframe already chosen if it is old enough, or if this one is too old.
+		hasEnoughBacklog := since != nil && edge-since[0].Start() >= backlog
+		isTooOld := since != nil && edge-c.Start() > backlog+MaxExtraBacklog
+		if hasEnoughBacklog || isTooOld {
+			break
+		}
+		since = chunks[i:]
+	}
+	return since
+}
+
+// recentChunks returns the latest chunks of all renditions in order, and the live edge, which is
+// their latest start time. It goes back segment by segment, until rendition id has a keyframe at
+// least backlog before the edge, or the current init has no earlier segment in memory.
+func (s *Stream) recentChunks(id media.RenditionID, backlog time.Duration) (chunks []*media.Chunk, edge time.Duration) {
 	for _, r := range s.renditions {
 		chunks = append(chunks, r.chunks...)
 	}
-	isKey := func(c *media.Chunk) bool { return startsPlayback(s.init, id, c) }
-	var edge time.Duration
-	suffices := func(c *media.Chunk) bool { return isKey(c) && edge-c.Start() >= backlog }
-	// Collect segments backwards until one has a keyframe that is at least backlog before the live
-	// edge.
+	isEarlyKeyframe := func(c *media.Chunk) bool { return startsPlayback(s.init, id, c) && edge-c.Start() >= backlog }
 	for n := s.position.Segment - 1; ; n-- {
 		found := false
 		for _, r := range s.renditions {
-			if segment := r.segmentByNumber(n); segment != nil && segment.Init == s.init {
-				found = true
-				for _, p := range segment.Parts {
-					chunks = append(chunks, p.Chunks...)
-				}
+			segment := r.segmentByNumber(n)
+			if segment == nil || segment.Init != s.init {
+				continue
+			}
+			found = true
+			for _, p := range segment.Parts {
+				chunks = append(chunks, p.Chunks...)
 			}
 		}
 		edge = latestStart(chunks)
-		if !found || slices.ContainsFunc(chunks, suffices) {
+		if !found || slices.ContainsFunc(chunks, isEarlyKeyframe) {
 			break
 		}
 	}
 	// Renditions share chunks, so sort them and remove the duplicates.
 	slices.SortFunc(chunks, func(a, b *media.Chunk) int { return cmp.Compare(a.Seq, b.Seq) })
 	chunks = slices.CompactFunc(chunks, func(a, b *media.Chunk) bool { return a.Seq == b.Seq })
-	// Start at the latest usable keyframe, and move to earlier ones while the backlog is too short.
-	for i, c := range slices.Backward(chunks) {
-		// The count of chunks shows whether any chunk after the keyframe is missing.
-		if !isKey(c) || uint64(len(chunks)-i) != s.nextChunkSeq-c.Seq {
-			continue
-		}
-		// Keep the keyframe already chosen if it is old enough, or if this one is too old.
-		if since != nil && (suffices(since[0]) || edge-c.Start() > backlog+MaxExtraBacklog) {
-			break
-		}
-		since = chunks[i:]
-	}
-	return since
+	return chunks, edge
 }
 
 // segmentByNumber returns segment n, open or complete, or nil if it is not in memory.
@@ -281,15 +289,19 @@ func (v *Viewer) push(init *media.Init, e Event, now time.Time) {
 // the next keyframe.
 func (v *Viewer) enqueue(item Item, now time.Time) {
 	size := len(item.Chunk.Data)
-	if len(v.queue) > 0 && (v.queuedBytes+size > v.opts.MaxBytes || now.Sub(v.queue[0].at) > v.opts.MaxLag) {
+	hasFallenBehind := len(v.queue) > 0 && (v.queuedBytes+size > v.opts.MaxBytes || now.Sub(v.queue[0].at) > v.opts.MaxLag)
+	if hasFallenBehind {
 		v.queue, v.queuedBytes, v.synced = nil, 0, false
 		v.skips++
 	}
 	if !v.synced && !item.Keyframe {
 		return
 	}
-	item.Restart, v.synced = !v.synced, true
-	v.videoPaused = v.videoPaused && !item.Keyframe
+	item.Restart = !v.synced
+	v.synced = true
+	if item.Keyframe {
+		v.videoPaused = false
+	}
 	v.epoch, v.nextSeq = item.Init.Epoch, item.Chunk.Seq+1
 	v.queue = append(v.queue, queuedItem{item, now})
 	v.queuedBytes += size

@@ -94,17 +94,7 @@ func (m *MediaPlaylist) append(dst []byte, skipCount int) []byte {
 	// EXT-X-SKIP needs version 9 (the draft, section 8), and a playlist must declare the same
 	// version as its delta updates.
 	dst = appendHead(dst, 9, live.TargetDuration)
-	dst = append(dst, "#EXT-X-SERVER-CONTROL:CAN-BLOCK-RELOAD=YES,PART-HOLD-BACK="...)
-	dst = appendPartHoldBack(dst, m.PartHoldBack, cmp.Or(m.SharedPartTarget, w.PartTarget))
-	dst = append(dst, ",HOLD-BACK="...)
-	dst = appendSeconds(dst, HoldBack)
-	dst = append(dst, ",CAN-SKIP-UNTIL="...)
-	dst = appendSeconds(dst, SkipUntil)
-	if !m.NoParts {
-		dst = append(dst, "\n#EXT-X-PART-INF:PART-TARGET="...)
-		dst = appendSeconds(dst, w.PartTarget)
-	}
-	dst = append(dst, '\n')
+	dst = m.appendServerControl(dst)
 	dst = appendSequences(dst, w.First())
 	var init *media.Init
 	if skipCount > 0 {
@@ -140,6 +130,22 @@ func (m *MediaPlaylist) append(dst []byte, skipCount int) []byte {
 		dst = appendReport(dst, r)
 	}
 	return dst
+}
+
+// appendServerControl appends EXT-X-SERVER-CONTROL and, if parts are listed, EXT-X-PART-INF.
+func (m *MediaPlaylist) appendServerControl(dst []byte) []byte {
+	partTarget := m.Window.PartTarget
+	dst = append(dst, "#EXT-X-SERVER-CONTROL:CAN-BLOCK-RELOAD=YES,PART-HOLD-BACK="...)
+	dst = appendPartHoldBack(dst, m.PartHoldBack, cmp.Or(m.SharedPartTarget, partTarget))
+	dst = append(dst, ",HOLD-BACK="...)
+	dst = appendSeconds(dst, HoldBack)
+	dst = append(dst, ",CAN-SKIP-UNTIL="...)
+	dst = appendSeconds(dst, SkipUntil)
+	if !m.NoParts {
+		dst = append(dst, "\n#EXT-X-PART-INF:PART-TARGET="...)
+		dst = appendSeconds(dst, partTarget)
+	}
+	return append(dst, '\n')
 }
 
 // AppendClassic appends a media playlist for players that do not support parts, with segments

@@ -42,6 +42,31 @@ type PartlessPlaylist struct {
 
 // AppendPartless appends a media playlist without parts.
 func AppendPartless(dst []byte, p *PartlessPlaylist) []byte {
+	dst = p.appendHeader(dst)
+	var init *media.Init // of the previous segment; nil at the start and after MPEG-TS
+	for _, s := range p.Segments {
+		name := ClassicName(p.Rendition, s)
+		name.TS = name.TS && !p.MP4Only
+		if name.TS {
+			afterMP4 := init != nil
+			dst = appendTSSegmentTags(dst, name, s.Segment, afterMP4)
+			init = nil
+		} else {
+			dst = appendSegmentTags(dst, p.Rendition, s.Segment, init, s.InitEpoch, s.InitIndex)
+			init = s.Init
+		}
+		dst = appendDropped(dst, s.Segment)
+		dst = appendExtinf(dst, s.Duration)
+		dst = append(name.Append(dst), '\n')
+	}
+	if p.Ended {
+		dst = append(dst, "#EXT-X-ENDLIST\n"...)
+	}
+	return dst
+}
+
+// appendHeader appends the tags that describe the whole playlist.
+func (p *PartlessPlaylist) appendHeader(dst []byte) []byte {
 	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
 	// Players reject versions that they do not know, so declare the lowest possible (the draft,
 	// section 6.2.1).
@@ -63,25 +88,6 @@ func AppendPartless(dst []byte, p *PartlessPlaylist) []byte {
 	dst = appendSequenceTags(dst, first.Sequence, first.DiscontinuitySequence, first.Discontinuity)
 	if allIndependent {
 		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
-	}
-	var init *media.Init
-	for _, s := range p.Segments {
-		name := ClassicName(p.Rendition, s)
-		name.TS = name.TS && !p.MP4Only
-		if name.TS {
-			afterMP4 := init != nil
-			dst = appendTSSegmentTags(dst, name, s.Segment, afterMP4)
-			init = nil
-		} else {
-			dst = appendSegmentTags(dst, p.Rendition, s.Segment, init, s.InitEpoch, s.InitIndex)
-			init = s.Init
-		}
-		dst = appendDropped(dst, s.Segment)
-		dst = appendExtinf(dst, s.Duration)
-		dst = append(name.Append(dst), '\n')
-	}
-	if p.Ended {
-		dst = append(dst, "#EXT-X-ENDLIST\n"...)
 	}
 	return dst
 }

@@ -67,30 +67,44 @@ func AppendPathways(dst, playlist []byte, serverURI string, pathways []Pathway) 
 		_, variants, _ = bytes.Cut(variants, []byte("\n"))
 	}
 	// ok is false if the playlist does not start with the header that this package writes.
-	if !ok || len(variants) == 0 {
+	if !ok || len(variants) == 0 || !arePlainVariants(variants) {
 		return dst, false
-	}
-	for rest := variants; len(rest) > 0; {
-		var attributes, uri []byte
-		attributes, uri, rest, ok = cutVariant(rest)
-		isPlainVariant := bytes.HasPrefix(attributes, []byte(streamInf)) && !bytes.Contains(attributes, []byte("PATHWAY-ID="))
-		isFileName := len(uri) > 0 && uri[0] != '#' && !bytes.ContainsAny(uri, "/:")
-		if !ok || !isPlainVariant || !isFileName {
-			return dst, false
-		}
 	}
 	dst = appendSteering(dst, serverURI, pathways)
 	dst = append(dst, body[:len(body)-len(variants)]...) // all pathways share the captions
 	for i := range pathways {
-		for rest := variants; len(rest) > 0; {
-			var attributes, uri []byte
-			attributes, uri, rest, _ = cutVariant(rest)
-			dst = append(pathways[i].append(append(dst, attributes...)), '\n')
-			dst = append(dst, pathways[i].Base...)
-			dst = append(append(dst, uri...), '\n')
-		}
+		dst = pathways[i].appendVariants(dst, variants)
 	}
 	return dst, true
+}
+
+// arePlainVariants reports whether a text consists only of variants that have no pathway yet, and
+// whose URIs are file names.
+func arePlainVariants(variants []byte) bool {
+	for len(variants) > 0 {
+		attributes, uri, rest, ok := cutVariant(variants)
+		isPlainVariant := bytes.HasPrefix(attributes, []byte(streamInf)) && !bytes.Contains(attributes, []byte("PATHWAY-ID="))
+		isFileName := len(uri) > 0 && uri[0] != '#' && !bytes.ContainsAny(uri, "/:")
+		if !ok || !isPlainVariant || !isFileName {
+			return false
+		}
+		variants = rest
+	}
+	return true
+}
+
+// appendVariants appends the variants on this pathway. They must satisfy arePlainVariants.
+func (p *Pathway) appendVariants(dst, variants []byte) []byte {
+	for len(variants) > 0 {
+		attributes, uri, rest, _ := cutVariant(variants)
+		dst = append(dst, attributes...)
+		dst = append(p.append(dst), '\n')
+		dst = append(dst, p.Base...)
+		dst = append(dst, uri...)
+		dst = append(dst, '\n')
+		variants = rest
+	}
+	return dst
 }
 
 // cutVariant splits off the two lines of the first entry.

@@ -32,14 +32,7 @@ func IsToken(s string) bool {
 // takes linear time, and handles only the syntax that this package writes.
 func AppendToken(dst, playlist []byte, token string) []byte {
 	for len(playlist) > 0 {
-		line := playlist
-		if end := bytes.IndexByte(playlist, '\n'); end >= 0 {
-			line = playlist[:end]
-		}
-		rest := playlist[len(line):]
-		if len(rest) > 0 {
-			rest = rest[1:]
-		}
+		line, rest, hasNewline := bytes.Cut(playlist, newline)
 		switch {
 		case len(line) == 0:
 		case line[0] != '#':
@@ -49,7 +42,7 @@ func AppendToken(dst, playlist []byte, token string) []byte {
 		default:
 			dst = append(dst, line...)
 		}
-		if len(line) < len(playlist) {
+		if hasNewline {
 			dst = append(dst, '\n')
 		}
 		playlist = rest
@@ -58,6 +51,7 @@ func AppendToken(dst, playlist []byte, token string) []byte {
 }
 
 var (
+	newline      = []byte("\n")
 	tagPrefix    = []byte("#EXT-X-")
 	uriAttribute = []byte("URI=")
 	serverPrefix = []byte("SERVER-")

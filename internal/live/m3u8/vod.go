@@ -68,32 +68,56 @@ type FileSegment struct {
 // duration is at least the given duration, so that all renditions can have the same target
 // duration.
 func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
+	summary := summarizeFiles(files, longest)
+	if !summary.hasMedia {
+		return dst, false
+	}
 	// EXT-X-MAP needs version 6 and EXT-X-GAP version 8 (Apple, "About the EXT-X-VERSION tag").
 	// Players reject versions that they do not know, so declare the lowest possible (the draft,
 	// section 6.2.1).
-	version, allIndependent, hasSegments := 6, true, false
+	version := 6
+	if summary.hasGap {
+		version = 8
+	}
+	// Durations are truncated to microseconds in the playlist too.
+	dst = appendHead(dst, version, max(summary.longest.Truncate(time.Microsecond), time.Second))
+	// Both sequence numbers start at 0, and no discontinuity precedes the first segment.
+	dst = append(appendSequenceTags(dst, 0, 0, false), "#EXT-X-PLAYLIST-TYPE:VOD\n"...)
+	if summary.allIndependent {
+		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
+	}
+	dst = appendFiles(dst, files)
+	return append(dst, "#EXT-X-ENDLIST\n"...), true
+}
+
+// filesSummary is what the head of a playlist must know about all of its segments.
+type filesSummary struct {
+	longest        time.Duration
+	hasMedia       bool
+	hasGap         bool
+	allIndependent bool // every segment with media starts with a keyframe
+}
+
+// summarizeFiles examines all segments. The longest duration in the result is no less than atLeast.
+func summarizeFiles(files []File, atLeast time.Duration) filesSummary {
+	summary := filesSummary{longest: atLeast, allIndependent: true}
 	for i := range files {
 		for j := range files[i].Segments {
 			s := &files[i].Segments[j]
-			longest = max(longest, s.Duration)
+			summary.longest = max(summary.longest, s.Duration)
 			if s.Size == 0 {
-				version = 8
+				summary.hasGap = true
 				continue
 			}
-			hasSegments = true
-			allIndependent = allIndependent && s.Independent
+			summary.hasMedia = true
+			summary.allIndependent = summary.allIndependent && s.Independent
 		}
 	}
-	if !hasSegments {
-		return dst, false
-	}
-	// Durations are truncated to microseconds in the playlist too.
-	dst = appendHead(dst, version, max(longest.Truncate(time.Microsecond), time.Second))
-	// Both sequence numbers start at 0, and no discontinuity precedes the first segment.
-	dst = append(appendSequenceTags(dst, 0, 0, false), "#EXT-X-PLAYLIST-TYPE:VOD\n"...)
-	if allIndependent {
-		dst = append(dst, "#EXT-X-INDEPENDENT-SEGMENTS\n"...)
-	}
+	return summary
+}
+
+// appendFiles appends the segments, with the discontinuities and init segments between them.
+func appendFiles(dst []byte, files []File) []byte {
 	first, hasMap := true, false
 	for i := range files {
 		f := &files[i]
@@ -111,17 +135,22 @@ func AppendVOD(dst []byte, files []File, longest time.Duration) ([]byte, bool) {
 				hasMap = false
 			} else if !hasMap || j == 0 && !f.SameInit {
 				hasMap = true
-				dst = append(dst, `#EXT-X-MAP:URI="`...)
-				dst = append(dst, cmp.Or(f.InitURI, f.URI)...)
-				dst = append(dst, `",BYTERANGE="`...)
-				dst = appendRange(dst, f.InitSize, 0)
-				dst = append(dst, "\"\n"...)
+				dst = f.appendMap(dst)
 			}
 			first = false
 			dst = f.appendSegment(dst, s)
 		}
 	}
-	return append(dst, "#EXT-X-ENDLIST\n"...), true
+	return dst
+}
+
+// appendMap appends the EXT-X-MAP tag for the file's MP4 init segment.
+func (f *File) appendMap(dst []byte) []byte {
+	dst = append(dst, `#EXT-X-MAP:URI="`...)
+	dst = append(dst, cmp.Or(f.InitURI, f.URI)...)
+	dst = append(dst, `",BYTERANGE="`...)
+	dst = appendRange(dst, f.InitSize, 0)
+	return append(dst, "\"\n"...)
 }
 
 // breaksBefore reports whether the file's ith segment does not continue the media before it.

@@ -65,7 +65,9 @@ func (s *Store) sweep() (updates []update) {
 		// Drop the history of a stream that is not live, unless it has changed since the copy
 		// above. A new history may also arrive before this node learns that its stream is live, so
 		// it is kept until it is resendInterval old. Version is a Unix time in nanoseconds.
-		if !live && s.streams[id].Version == h.Version && time.Since(time.Unix(0, h.Version)) > resendInterval {
+		isUnchanged := s.streams[id].Version == h.Version
+		isOld := time.Since(time.Unix(0, h.Version)) > resendInterval
+		if !live && isUnchanged && isOld {
 			delete(s.streams, id)
 		}
 		s.mu.Unlock()

@@ -92,7 +92,8 @@ func (m *Monitor) checkKeyframes(longest time.Duration) {
 func (m *Monitor) checkFrames() {
 	t := m.seconds.sum(min(frameSpan, m.connectedSeconds()-warmupSeconds))
 	frameCount := float64(t.frames)
-	isIrregular, hasOddIntervals := float64(t.irregular) > irregularRatio*frameCount, float64(t.nonMultiple) > oddRatio*frameCount
+	isIrregular := float64(t.irregular) > irregularRatio*frameCount
+	hasOddIntervals := float64(t.nonMultiple) > oddRatio*frameCount
 	hasEnoughFrames := t.frames >= frameSpan // at least one per second
 	m.evaluate(frameRateVariable, hasEnoughFrames && isIrregular, m.timing.rate(), percent(t.irregular, t.frames))
 	ratio := float64(t.missingFrames) / max(1, frameCount+float64(t.missingFrames))
@@ -108,37 +109,54 @@ func (m *Monitor) checkTracks() {
 	if m.connectedSeconds() < quietSpan {
 		return
 	}
-	run, recent := &m.run, m.seconds.sum(quietSpan)
-	realAudioFrames := recent.audioFrames - recent.silentFrames
-	hasVideo, hasAudio := run.video.ID != 0, run.audio.ID != 0
+	recent := m.seconds.sum(quietSpan)
+	m.checkVideoTrack(&recent)
+	m.checkAudioTrack(&recent)
+}
 
-	// The value of the NoVideo finding is 0 for an audio-only encoder, and 1 otherwise.
-	expected := 1.0
-	if run.open && !hasVideo && !run.videoExpected {
-		expected = 0
-	}
-	badVideo := recent.frames == 0 && m.secondEnd() < m.format.unreadableVideoUntil
-	badAudio := realAudioFrames == 0 && m.secondEnd() < m.format.unreadableAudioUntil
-	m.evaluate(videoUnreadable, badVideo)
-	m.evaluate(audioUnreadable, badAudio)
+// awaitsAnnouncedAudio reports whether an encoder has announced only audio, and has sent nothing.
+func (m *Monitor) awaitsAnnouncedAudio() bool {
 	announced := m.format.announced
-	announcedAudioOnly := announced.Audio && !announced.Video
+	return announced.Audio && !announced.Video && !m.run.open
+}
+
+func (m *Monitor) checkVideoTrack(recent *totals) {
+	run := &m.run
+	isUnreadable := recent.frames == 0 && m.secondEnd() < m.format.unreadableVideoUntil
+	m.evaluate(videoUnreadable, isUnreadable)
+
+	onlyAudioArrives := recent.frames == 0 && recent.audioFrames > 0
+	videoAbsent := !run.open || onlyAudioArrives
 	// Do not report missing video if another finding explains it.
-	explained := badVideo || m.conditions[frameRateLow].active || announcedAudioOnly && !run.open
-	m.evaluate(noVideo, !explained && (!run.open || recent.frames == 0 && recent.audioFrames > 0), expected)
+	explained := isUnreadable || m.conditions[frameRateLow].active || m.awaitsAnnouncedAudio()
+	// The value of the NoVideo finding is 0 for an audio-only encoder, and 1 otherwise.
+	isAudioOnlyEncoder := run.open && run.video.ID == 0 && !run.videoExpected
+	m.evaluate(noVideo, videoAbsent && !explained, boolToFloat(!isAudioOnlyEncoder))
+}
+
+func (m *Monitor) checkAudioTrack(recent *totals) {
+	run, announced := &m.run, m.format.announced
+	hasVideo, hasAudio := run.video.ID != 0, run.audio.ID != 0
+	realAudioFrames := recent.audioFrames - recent.silentFrames
+	isUnreadable := realAudioFrames == 0 && m.secondEnd() < m.format.unreadableAudioUntil
+	m.evaluate(audioUnreadable, isUnreadable)
+
 	// Audio counts as absent if at least three quarters of it is silence that ingest inserted, or
 	// if video arrives without an audio track.
-	isSilent := hasAudio && recent.frames+recent.audioFrames > 0 && recent.silentFrames >= 3*realAudioFrames
+	isMostlyInserted := hasAudio && recent.frames+recent.audioFrames > 0 && recent.silentFrames >= 3*realAudioFrames
 	isVideoOnly := !hasAudio && recent.frames > 0
-	audioAbsent := run.open && (isSilent || isVideoOnly)
-	mismatch := announced.Mismatch.Format != ""
+	audioAbsent := run.open && (isMostlyInserted || isVideoOnly)
 	// The encoder announced audio, but there is no audio track: either video arrives alone, or an
-	// audio-only encoder has sent nothing. The three findings below exclude each other, and the
-	// most specific one is reported.
-	announcedAudioAbsent := announced.Audio && !hasAudio && (audioAbsent || announcedAudioOnly && !run.open)
+	// audio-only encoder has sent nothing.
+	announcedAudioAbsent := announced.Audio && !hasAudio && (audioAbsent || m.awaitsAnnouncedAudio())
+
+	// The three findings below exclude each other, and the most specific one is reported.
+	mismatch := announced.Mismatch.Format != ""
+	explained := isUnreadable || mismatch
 	m.evaluate(audioMismatch, mismatch, float64(announced.Mismatch.PayloadType))
-	m.evaluate(audioMissing, announcedAudioAbsent && !badAudio && !mismatch, boolToFloat(hasVideo))
-	m.evaluate(noAudio, audioAbsent && !badAudio && !mismatch && !announcedAudioAbsent, boolToFloat(hasAudio))
+	m.evaluate(audioMissing, announcedAudioAbsent && !explained, boolToFloat(hasVideo))
+	m.evaluate(noAudio, audioAbsent && !explained && !announcedAudioAbsent, boolToFloat(hasAudio))
+
 	silent := recent.audioFrames > 0 && recent.audioBytes < int64(silentFrameBytes*recent.audioFrames)
 	c := &m.conditions[audioSilent]
 	// The silence began quietSpan seconds before the condition first held.
