@@ -45,79 +45,113 @@ const badTiming = "expected a start and end time, such as 00:00:01,000 --> 00:00
 // by its form and its neighbors. After an invalid cue it continues with the next one, but it
 // returns no cues at all if a size limit is exceeded.
 func parse(lines []string) (cues []*cue, err error) {
-	var (
-		current   *cue // nil before the first cue and after an invalid one
-		isVTT     bool
-		numbered  bool // a cue number has been seen
-		inComment bool
-		textSize  int // escaping can make text several times larger
-	)
-	// fail ends the current cue, and records an error for lines[i] unless there is an earlier one.
-	fail := func(i int, reason string) {
-		current = nil
-		if err == nil {
-			err = lineError(i+1, reason)
-		}
-	}
+	p := cueParser{lines: lines}
 	for i, line := range lines {
-		if line = strings.TrimSpace(line); line == "" {
-			inComment = false
+		line = strings.TrimSpace(line)
+		if line == "" {
+			p.inComment = false
 			continue
 		}
 		if len(line) > maxLineSize {
 			return nil, lineError(i+1, "the line is longer than 1 MiB")
 		}
-		startsBlock := i == 0 || strings.TrimSpace(lines[i-1]) == ""
-		awaitsText := current != nil && len(current.text) == 0
-		isVTT = isVTT || len(cues) == 0 && strings.HasPrefix(line, "WEBVTT")
-		// A line of only spaces does not end a cue that has no text yet, but an empty line does.
-		mayStartMetadata := i == 0 || lines[i-1] == "" || startsBlock && !awaitsText
-		switch {
-		case isVTT && mayStartMetadata && metadataBlock.MatchString(line):
-			inComment = true
-		case isTiming(line):
-			inComment = false
-			switch current = parseTiming(line); {
-			case current == nil:
-				fail(i, badTiming)
-			case current.end < current.start:
-				fail(i, "the cue ends before it starts")
-			case current.end > maxTime:
-				fail(i, "the cue ends after more than 100 hours")
-			default:
-				cues = append(cues, current)
-			}
-		case inComment: // skip the rest of a header, note, style or region
-		case isVTT && startsBlock && timingDistance(lines[i:]) == 1: // a cue identifier
-		case cueNumber.MatchString(line) && (startsBlock || numbered):
-			// A line of digits gets here if it starts a block, or if the file numbers its cues and
-			// may have omitted the blank line. It is a SubRip cue number if a timing line follows
-			// directly, or follows after blank lines while the digits start a block. Otherwise the
-			// digits are text, such as a year, unless they start a block for which no cue is
-			// waiting.
-			switch distance := timingDistance(lines[i:]); {
-			case distance == 1 || distance > 1 && startsBlock:
-				numbered = true
-			case startsBlock && !awaitsText:
-				fail(i+1, badTiming) // the next line should have been a timing line
-			case current != nil:
-				current.text = append(current.text, line)
-			}
-		// A timestamp outside a cue, or at the start of a block after a cue's text, is a broken
-		// timing line.
-		case (current == nil || startsBlock && !awaitsText) && strayTiming.MatchString(line):
-			fail(i, badTiming)
-		case current != nil: // also after a blank line, which people leave inside cues
-			for _, text := range cueText(line) {
-				current.text = append(current.text, text)
-				textSize += len(text)
-			}
-		}
-		if len(cues) > maxCues || textSize > MaxTrackSize {
+		p.readLine(i, line)
+		if len(p.cues) > maxCues || p.textSize > MaxTrackSize {
 			return nil, errTooLarge
 		}
 	}
-	return slices.DeleteFunc(cues, func(c *cue) bool { return len(c.text) == 0 }), err
+	return slices.DeleteFunc(p.cues, func(c *cue) bool { return len(c.text) == 0 }), p.firstErr
+}
+
+// cueParser is the state that parse keeps from one line to the next.
+type cueParser struct {
+	lines     []string
+	cues      []*cue
+	current   *cue // nil before the first cue and after an invalid one
+	isVTT     bool
+	numbered  bool // a cue number has been seen
+	inComment bool
+	textSize  int // escaping can make text several times larger
+	firstErr  error
+}
+
+// readLine classifies line, which is lines[i] without the surrounding space and is not empty.
+func (p *cueParser) readLine(i int, line string) {
+	if len(p.cues) == 0 && strings.HasPrefix(line, "WEBVTT") {
+		p.isVTT = true
+	}
+	startsBlock := p.startsBlock(i)
+	// A line of only spaces does not end a cue that has no text yet, but an empty line does.
+	mayStartMetadata := i == 0 || p.lines[i-1] == "" || p.startsBlockAfterCue(i)
+	isOutsideCue := p.current == nil || p.startsBlockAfterCue(i)
+	switch {
+	case p.isVTT && mayStartMetadata && metadataBlock.MatchString(line):
+		p.inComment = true
+	case isTiming(line):
+		p.inComment = false
+		p.startCue(i, line)
+	case p.inComment: // skip the rest of a header, note, style or region
+	case p.isVTT && startsBlock && timingDistance(p.lines[i:]) == 1: // a cue identifier
+	case cueNumber.MatchString(line) && (startsBlock || p.numbered):
+		// A file that numbers its cues may have omitted the blank line before a number.
+		p.readDigits(i, line)
+	case isOutsideCue && strayTiming.MatchString(line): // a broken timing line
+		p.fail(i, badTiming)
+	case p.current != nil: // also after a blank line, which people leave inside cues
+		for _, text := range cueText(line) {
+			p.current.text = append(p.current.text, text)
+			p.textSize += len(text)
+		}
+	}
+}
+
+// startsBlock reports whether lines[i] is the first line or follows a blank one.
+func (p *cueParser) startsBlock(i int) bool {
+	return i == 0 || strings.TrimSpace(p.lines[i-1]) == ""
+}
+
+// startsBlockAfterCue reports whether lines[i] starts a block while no cue is waiting for its text.
+func (p *cueParser) startsBlockAfterCue(i int) bool {
+	awaitsText := p.current != nil && len(p.current.text) == 0
+	return p.startsBlock(i) && !awaitsText
+}
+
+// startCue reads the timing line at lines[i].
+func (p *cueParser) startCue(i int, line string) {
+	p.current = parseTiming(line)
+	switch {
+	case p.current == nil:
+		p.fail(i, badTiming)
+	case p.current.end < p.current.start:
+		p.fail(i, "the cue ends before it starts")
+	case p.current.end > maxTime:
+		p.fail(i, "the cue ends after more than 100 hours")
+	default:
+		p.cues = append(p.cues, p.current)
+	}
+}
+
+// readDigits reads a line of digits at lines[i]. It is a SubRip cue number if a timing line follows
+// directly, or follows after blank lines while the digits start a block. Otherwise the digits are
+// text, such as a year, unless they start a block for which no cue is waiting.
+func (p *cueParser) readDigits(i int, line string) {
+	distance := timingDistance(p.lines[i:])
+	switch {
+	case distance == 1, distance > 1 && p.startsBlock(i):
+		p.numbered = true
+	case p.startsBlockAfterCue(i):
+		p.fail(i+1, badTiming) // the next line should have been a timing line
+	case p.current != nil:
+		p.current.text = append(p.current.text, line)
+	}
+}
+
+// fail ends the current cue, and records an error for lines[i] unless there is an earlier one.
+func (p *cueParser) fail(i int, reason string) {
+	p.current = nil
+	if p.firstErr == nil {
+		p.firstErr = lineError(i+1, reason)
+	}
 }
 
 func isTiming(line string) bool {

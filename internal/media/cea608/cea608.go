@@ -80,25 +80,33 @@ func (d *Decoder) Decode(pairs []byte, at time.Duration) []Piece {
 		d.finishErasing()
 	}
 	for ; len(pairs) >= 2; pairs = pairs[2:] {
-		a, b := pairs[0]&0x7f, pairs[1]&0x7f // without the parity bits
-		previous := d.lastControl
-		d.lastControl = [2]byte{}
-		switch {
-		case a&0x70 != 0x10: // two characters, not a control code
-			for _, c := range [...]byte{a, b} {
-				if c >= 0x20 && !d.otherChannel {
-					d.write(basic[c-0x20])
-				}
-			}
-		case previous != [2]byte{a, b} && b >= 0x20: // control codes are normally sent twice; ignore the repeat
-			d.lastControl = [2]byte{a, b}
-			d.otherChannel = a&0x08 != 0 // this bit selects channel CC2
-			if !d.otherChannel {
-				d.control(a, b)
-			}
-		}
+		d.decodePair(pairs[0]&0x7f, pairs[1]&0x7f) // without the parity bits
 	}
 	return d.text.take()
+}
+
+// decodePair handles either two characters or one control code.
+func (d *Decoder) decodePair(a, b byte) {
+	// Control codes are normally sent twice, and the repeat is ignored.
+	isRepeat := d.lastControl == [2]byte{a, b}
+	d.lastControl = [2]byte{}
+	isControl := a&0x70 == 0x10
+	if !isControl {
+		for _, c := range [...]byte{a, b} {
+			if c >= 0x20 && !d.otherChannel {
+				d.write(basic[c-0x20])
+			}
+		}
+		return
+	}
+	if isRepeat || b < 0x20 {
+		return
+	}
+	d.lastControl = [2]byte{a, b}
+	d.otherChannel = a&0x08 != 0 // this bit selects channel CC2
+	if !d.otherChannel {
+		d.control(a, b)
+	}
 }
 
 // Pause tells the decoder that no data has arrived for the given time since the last frame. Once

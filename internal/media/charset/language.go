@@ -99,7 +99,8 @@ func DecodeLines(data []byte, lang string) (lines []string, badLine int) {
 	// every encoding that can decode the text beats it.
 	best, fewestGarbled := strings.Split(strings.ToValidUTF8(text, "\ufffd"), "\n"), len(lines)+1
 	for _, enc := range legacyEncodings(lang) {
-		if decoded, garbledLines, ok := decodeLegacy(enc, lines, mostlyUTF8(text)); ok && garbledLines < fewestGarbled {
+		decoded, garbledLines, ok := decodeLegacy(enc, lines, mostlyUTF8(text))
+		if ok && garbledLines < fewestGarbled {
 			best, fewestGarbled = decoded, garbledLines
 		}
 	}

@@ -34,20 +34,7 @@ func RepairTags(fileName string, tags ...*string) {
 	var samples []string
 	for _, text := range tags {
 		if utf8.ValidString(*text) {
-			// Valid UTF-8 may be the result of misreading other bytes as Latin-1. Encoding the text
-			// as Latin-1 recovers those bytes.
-			raw, err := charmap.ISO8859_1.NewEncoder().String(*text)
-			switch {
-			case strings.ContainsRune(*text, utf8.RuneError):
-				*text = "" // an earlier decoder has already lost characters
-			case err != nil: // the text has characters beyond Latin-1, so it was decoded correctly
-			case utf8.ValidString(raw), otherScript.MatchString(*text):
-				*text = raw // the bytes are UTF-8 or another script, and are decoded below
-			default:
-				// The text is Western. Windows-1252 agrees with Latin-1, but also turns Latin-1's
-				// control characters into the quotes and dashes that were meant.
-				*text = decodeAs(charmap.Windows1252, raw)
-			}
+			*text = undoLatin1(*text)
 		}
 		if mostlyUTF8(*text) {
 			*text = repairUTF8(*text)
@@ -70,6 +57,24 @@ func RepairTags(fileName string, tags ...*string) {
 			*text = ""
 		}
 	}
+}
+
+// undoLatin1 handles valid UTF-8 that may be the result of misreading other bytes as Latin-1. It
+// returns the correct text, or those bytes if they have yet to be decoded, or "" if they are lost.
+func undoLatin1(text string) string {
+	// Encoding the text as Latin-1 recovers the bytes.
+	raw, err := charmap.ISO8859_1.NewEncoder().String(text)
+	switch {
+	case strings.ContainsRune(text, utf8.RuneError):
+		return "" // an earlier decoder has already lost characters
+	case err != nil:
+		return text // it has characters beyond Latin-1, so it was decoded correctly
+	case utf8.ValidString(raw), otherScript.MatchString(text):
+		return raw // the bytes are UTF-8 or another script
+	}
+	// The text is Western. Windows-1252 agrees with Latin-1, but also turns Latin-1's control
+	// characters into the quotes and dashes that were meant.
+	return decodeAs(charmap.Windows1252, raw)
 }
 
 // codePageOfName returns the only code page with which a sample occurs in a file's name, or nil.

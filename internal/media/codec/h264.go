@@ -80,46 +80,12 @@ func ParseH264(avcC []byte) (*H264, error) {
 // H264FromParameterSets builds an H264 from copies of SPS and PPS NAL units without length prefixes
 // or start codes. The init segment uses the first SPS and the first PPS. Errors wrap ErrH264Config.
 func H264FromParameterSets(sps, pps [][]byte) (*H264, error) {
-	if len(sps) == 0 || len(pps) == 0 {
-		return nil, fmt.Errorf("%w: missing SPS or PPS", ErrH264Config)
-	}
-	if len(sps) > maxSPS || len(pps) > maxPPS {
-		return nil, fmt.Errorf("%w: too many parameter sets (%d SPS, %d PPS)", ErrH264Config, len(sps), len(pps))
-	}
-	total := 0
-	for _, s := range sps {
-		total += len(s)
-		if _, ok := spsID(s); nalType(s) != nalSPS || !ok {
-			return nil, fmt.Errorf("%w: invalid SPS (NAL unit type %d)", ErrH264Config, nalType(s))
-		}
-	}
-	for _, p := range pps {
-		total += len(p)
-		if _, _, ok := ppsIDs(p); nalType(p) != nalPPS || !ok {
-			return nil, fmt.Errorf("%w: invalid PPS (NAL unit type %d)", ErrH264Config, nalType(p))
-		}
-	}
-	if total > maxParameterSets {
-		return nil, fmt.Errorf("%w: parameter sets too large (%d bytes)", ErrH264Config, total)
+	if err := checkH264Sets(sps, pps); err != nil {
+		return nil, err
 	}
 	c := &H264{sps: cloneAll(sps), pps: cloneAll(pps)}
-	if err := c.info.Unmarshal(c.sps[0]); err != nil {
-		return nil, fmt.Errorf("%w: parse SPS: %w", ErrH264Config, err)
-	}
-	if c.info.PicWidthInMbsMinus1 >= maxMacroblocks || c.info.PicHeightInMapUnitsMinus1 >= maxMacroblocks {
-		return nil, fmt.Errorf("%w: width or height exceeds 16,384 pixels", ErrH264Config)
-	}
-	if c.info.ChromaFormatIdc > 3 || c.info.BitDepthLumaMinus8 > 6 || c.info.BitDepthChromaMinus8 > 6 {
-		return nil, fmt.Errorf("%w: invalid chroma format or bit depth", ErrH264Config)
-	}
-	c.width, c.height = c.info.Width(), c.info.Height()
-	// The height limit is twice the width's, because interlaced video counts its height in pairs of
-	// macroblocks.
-	if c.width <= 0 || c.height <= 0 || c.width > 16*maxMacroblocks || c.height > 32*maxMacroblocks {
-		return nil, fmt.Errorf("%w: invalid cropped resolution %dx%d", ErrH264Config, c.width, c.height)
-	}
-	if f := c.info.FPS(); f >= minFrameRate && f <= maxFrameRate {
-		c.frameRate = f
+	if err := c.readVideoFormat(); err != nil {
+		return nil, err
 	}
 	c.config = c.encodeAVCC()
 	c.entry = codecs.H264{SPS: c.sps[0], PPS: c.pps[0]}
@@ -127,6 +93,56 @@ func H264FromParameterSets(sps, pps [][]byte) (*H264, error) {
 		c.extraSets = append(binary.BigEndian.AppendUint32(c.extraSets, uint32(len(s))), s...)
 	}
 	return c, nil
+}
+
+// checkH264Sets checks the number, types, IDs and total size of parameter sets.
+func checkH264Sets(sps, pps [][]byte) error {
+	if len(sps) == 0 || len(pps) == 0 {
+		return fmt.Errorf("%w: missing SPS or PPS", ErrH264Config)
+	}
+	if len(sps) > maxSPS || len(pps) > maxPPS {
+		return fmt.Errorf("%w: too many parameter sets (%d SPS, %d PPS)", ErrH264Config, len(sps), len(pps))
+	}
+	total := 0
+	for _, s := range sps {
+		total += len(s)
+		if _, ok := spsID(s); nalType(s) != nalSPS || !ok {
+			return fmt.Errorf("%w: invalid SPS (NAL unit type %d)", ErrH264Config, nalType(s))
+		}
+	}
+	for _, p := range pps {
+		total += len(p)
+		if _, _, ok := ppsIDs(p); nalType(p) != nalPPS || !ok {
+			return fmt.Errorf("%w: invalid PPS (NAL unit type %d)", ErrH264Config, nalType(p))
+		}
+	}
+	if total > maxParameterSets {
+		return fmt.Errorf("%w: parameter sets too large (%d bytes)", ErrH264Config, total)
+	}
+	return nil
+}
+
+// readVideoFormat parses and checks the first SPS, and sets the resolution and frame rate from it.
+func (c *H264) readVideoFormat() error {
+	if err := c.info.Unmarshal(c.sps[0]); err != nil {
+		return fmt.Errorf("%w: parse SPS: %w", ErrH264Config, err)
+	}
+	if c.info.PicWidthInMbsMinus1 >= maxMacroblocks || c.info.PicHeightInMapUnitsMinus1 >= maxMacroblocks {
+		return fmt.Errorf("%w: width or height exceeds 16,384 pixels", ErrH264Config)
+	}
+	if c.info.ChromaFormatIdc > 3 || c.info.BitDepthLumaMinus8 > 6 || c.info.BitDepthChromaMinus8 > 6 {
+		return fmt.Errorf("%w: invalid chroma format or bit depth", ErrH264Config)
+	}
+	c.width, c.height = c.info.Width(), c.info.Height()
+	// The height limit is twice the width's, because interlaced video counts its height in pairs of
+	// macroblocks.
+	if c.width <= 0 || c.height <= 0 || c.width > 16*maxMacroblocks || c.height > 32*maxMacroblocks {
+		return fmt.Errorf("%w: invalid cropped resolution %dx%d", ErrH264Config, c.width, c.height)
+	}
+	if f := c.info.FPS(); f >= minFrameRate && f <= maxFrameRate {
+		c.frameRate = f
+	}
+	return nil
 }
 
 // readSets reads n parameter sets with 2-byte length prefixes, skipping empty ones.

@@ -50,9 +50,7 @@ func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 	var (
 		access     media.ParsedUnit
 		sets       h264Sets
-		from, to   int  // range of the kept units, while contiguous
-		needsCopy  bool // the kept units are not contiguous
-		size       int  // bytes kept, including length prefixes
+		kept       keptUnits
 		hasPicture bool
 	)
 	for pos := 0; pos < len(data); {
@@ -76,14 +74,7 @@ func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 			return media.ParsedUnit{}, fmt.Errorf("%w: too many parameter sets", ErrH264Unit)
 		}
 		if belongsInSample(nal) {
-			// The first kept unit starts the range. A later one that does not begin at the end of
-			// the range follows a removed unit, so the payload must be copied.
-			if size == 0 {
-				from, to = pos, pos
-			}
-			needsCopy = needsCopy || to != pos
-			to = end
-			size += 4 + len(nal)
+			kept.add(pos, end)
 		}
 		pos = end
 	}
@@ -99,13 +90,32 @@ func (c *H264) Access(data []byte) (media.ParsedUnit, error) {
 	case !hasPicture:
 		access.Key, access.Recovery = false, false
 	case len(active.extraSets) > 0 && (access.Key || access.Recovery):
-		access.Payload = append(slices.Grow(slices.Clone(active.extraSets), size), copyKept(data, size)...)
-	case needsCopy:
-		access.Payload = copyKept(data, size)
+		payload := slices.Grow(slices.Clone(active.extraSets), kept.size)
+		access.Payload = append(payload, copyKept(data, kept.size)...)
+	case kept.needsCopy:
+		access.Payload = copyKept(data, kept.size)
 	default:
-		access.Payload = data[from:to:to]
+		access.Payload = data[kept.from:kept.to:kept.to]
 	}
 	return access, nil
+}
+
+// keptUnits tracks where the NAL units that belong in a sample lie in their access unit.
+type keptUnits struct {
+	from, to  int  // range of the kept units, while contiguous
+	needsCopy bool // the kept units are not contiguous
+	size      int  // bytes kept, including length prefixes
+}
+
+// add keeps the unit that lies between two offsets, including its length prefix.
+func (k *keptUnits) add(start, end int) {
+	if k.size == 0 {
+		k.from = start
+	} else if start != k.to { // a removed unit lies in between
+		k.needsCopy = true
+	}
+	k.to = end
+	k.size += end - start
 }
 
 // belongsInSample reports whether a NAL unit belongs in a sample.

@@ -45,14 +45,10 @@ func (r *H264Repeater) Observe(c *H264, payload []byte) {
 // It updates the counters in r, and also returns false until a reference frame with the parameters
 // c has been seen, because there is nothing to repeat before that.
 func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
-	const maxFrameSize = 36864 // macroblocks at level 5.2; bounds the work of Frame
-	sps := &c.info
-	// Give up on the SPS features that writeSliceHeader does not handle, on counters wider than the
-	// standard's 16 bits, and on oversized frames.
-	if len(c.sps) > 1 || sps.SeparateColourPlaneFlag || sps.PicOrderCntType == 1 ||
-		sps.Log2MaxFrameNumMinus4 > 12 || sps.Log2MaxPicOrderCntLsbMinus4 > 12 || c.macroblocks() > maxFrameSize {
+	if !c.supportsRepeats() {
 		return false
 	}
+	sps := &c.info
 	in := syntaxReader{data: rbspReader{data: nal[1:]}}
 	in.ue() // first_mb_in_slice
 	in.ue() // slice_type
@@ -85,6 +81,16 @@ func (r *H264Repeater) readSliceHeader(c *H264, nal []byte) bool {
 		r.codec, r.frameNum = c, frameNum
 	}
 	return !in.failed && r.codec == c
+}
+
+// supportsRepeats reports whether the SPS allows building a repeat. It excludes the features that
+// writeSliceHeader does not handle, counters wider than the standard's 16 bits, and oversized frames.
+func (c *H264) supportsRepeats() bool {
+	const maxFrameSize = 36864 // macroblocks at level 5.2; bounds the work of Frame
+	sps := &c.info
+	hasUnhandledFeature := len(c.sps) > 1 || sps.SeparateColourPlaneFlag || sps.PicOrderCntType == 1
+	hasWideCounter := sps.Log2MaxFrameNumMinus4 > 12 || sps.Log2MaxPicOrderCntLsbMinus4 > 12
+	return !hasUnhandledFeature && !hasWideCounter && c.macroblocks() <= maxFrameSize
 }
 
 // Frame returns an immutable access unit that repeats the latest frame. It returns nil if the

@@ -104,15 +104,22 @@ func (c *H265) mergeSets(inBand h265Sets) (sets h265Sets, changed bool) {
 				sets[i] = list
 				break
 			}
-			sets[i] = slices.Clone(sets[i])
-			if at := slices.IndexFunc(sets[i], func(p []byte) bool { return h265PPSID(p) == h265PPSID(nal) }); at >= 0 {
-				sets[i][at] = nal
-			} else {
-				sets[i] = append(sets[i], nal)
-			}
+			sets[i] = withH265PPS(sets[i], nal)
 		}
 	}
 	return sets, changed
+}
+
+// withH265PPS returns a copy of list in which pps replaces the PPS with the same identifier, or is
+// appended if there is none.
+func withH265PPS(list [][]byte, pps []byte) [][]byte {
+	list = slices.Clone(list)
+	at := slices.IndexFunc(list, func(p []byte) bool { return h265PPSID(p) == h265PPSID(pps) })
+	if at < 0 {
+		return append(list, pps)
+	}
+	list[at] = pps
+	return list
 }
 
 func h265PPSID(pps []byte) uint32 {

@@ -175,18 +175,15 @@ func wrapText(face font.Face, s string, width, maxLines int) (lines []string, wh
 	words := strings.Fields(s)
 	for len(words) > 0 {
 		if len(lines) == maxLines {
-			last := lines[maxLines-1]
-			if !fits(last + ellipsis) {
-				last = last[:fittingBytes(face, last, width-font.MeasureString(face, ellipsis).Ceil())]
-			}
-			lines[maxLines-1] = strings.TrimRightFunc(last, unicode.IsSpace) + ellipsis
+			lines[maxLines-1] = withEllipsis(face, lines[maxLines-1], width)
 			return lines, false
 		}
 		line := words[0]
 		if !fits(line) { // break a word that is wider than a line
 			n := fittingBytes(face, line, width)
 			lines = append(lines, line[:n])
-			if words[0] = line[n:]; words[0] == "" {
+			words[0] = line[n:]
+			if words[0] == "" {
 				words = words[1:]
 			}
 			continue
@@ -198,6 +195,15 @@ func wrapText(face font.Face, s string, width, maxLines int) (lines []string, wh
 		lines = append(lines, line)
 	}
 	return lines, true
+}
+
+// withEllipsis ends a line with an ellipsis, and shortens it if both would not fit in width.
+func withEllipsis(face font.Face, line string, width int) string {
+	if font.MeasureString(face, line+ellipsis).Ceil() > width {
+		room := width - font.MeasureString(face, ellipsis).Ceil()
+		line = line[:fittingBytes(face, line, room)]
+	}
+	return strings.TrimRightFunc(line, unicode.IsSpace) + ellipsis
 }
 
 // fittingBytes returns how many bytes of s fit in width. It includes at least one rune.

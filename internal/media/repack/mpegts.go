@@ -91,16 +91,23 @@ func (w *tsWriter) writeTable(pid uint16, tableID byte, body ...byte) {
 	// The header holds the table ID, the length of the rest (5 more header bytes, the body and the
 	// CRC), the ID 1, version 0 with the "current" flag, and section number 0 of 0.
 	section := append([]byte{tableID, 0xb0, byte(5 + len(body) + 4), 0, 1, 0xc1, 0, 0}, body...)
-	crc := ^uint32(0) // annex A; hash/crc32 has only the reflected form
+	const pointerField = 0
+	payload := append([]byte{pointerField}, section...)
+	payload = binary.BigEndian.AppendUint32(payload, sectionCRC(section))
+	// The table starts in this packet, which is the first on its PID and so has counter 0.
+	w.writePacket(pid, true, 0, []byte{discontinuityFlag}, payload)
+}
+
+// sectionCRC returns a section's CRC-32 (annex A). hash/crc32 has only the reflected form.
+func sectionCRC(section []byte) uint32 {
+	crc := ^uint32(0)
 	for _, b := range section {
 		crc ^= uint32(b) << 24
 		for range 8 {
 			crc = crc<<1 ^ 0x04c11db7*(crc>>31)
 		}
 	}
-	const pointerField = 0
-	// The table starts in this packet, which is the first on its PID and so has counter 0.
-	w.writePacket(pid, true, 0, []byte{discontinuityFlag}, binary.BigEndian.AppendUint32(append([]byte{pointerField}, section...), crc))
+	return crc
 }
 
 // writePES writes a PES packet (section 2.4.3.6). Timestamps wrap at 33 bits.
