@@ -68,25 +68,16 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 	h := &heldLock{owner: uuid.NewString(), stop: stop}
 	request := acquireLock{name, h.owner, leaseDuration.Milliseconds()}
 	// First wait until no other goroutine of this process uses the name. Then compete for the lock
-	// with the other nodes. An error, such as a missing quorum, only leads to another attempt.
+	// with the other nodes.
 	for !l.reserve(name, h) {
 		if retry.Sleep(ctx, pollInterval) != nil {
 			stop()
 			return fmt.Errorf("wait for lock %s: %w", name, ctx.Err())
 		}
 	}
-	for {
-		acquired, err := state.Do[bool](ctx, l.proposer, request)
-		if err == nil && acquired {
-			break
-		}
-		if err == nil {
-			l.awaitRelease(ctx, name)
-		}
-		if retry.Sleep(ctx, pollInterval) != nil {
-			l.remove(name)
-			return fmt.Errorf("wait for lock %s: %w", name, errors.Join(ctx.Err(), err))
-		}
+	if err := l.acquire(ctx, name, request); err != nil {
+		l.remove(name)
+		return fmt.Errorf("wait for lock %s: %w", name, err)
 	}
 	// If the caller's context comes from cancelOnLockLoss, abort cancels it when the lock is lost.
 	abort, _ := ctx.Value(lockLossKey{}).(context.CancelCauseFunc)
@@ -96,6 +87,23 @@ func (l *locker) Lock(ctx context.Context, name string) error {
 		}
 	})
 	return nil
+}
+
+// acquire requests a lease until the cluster grants it or ctx ends. An error, such as a missing
+// quorum, only leads to another attempt.
+func (l *locker) acquire(ctx context.Context, name string, request acquireLock) error {
+	for {
+		acquired, err := state.Do[bool](ctx, l.proposer, request)
+		if err == nil && acquired {
+			return nil
+		}
+		if err == nil {
+			l.awaitRelease(ctx, name)
+		}
+		if retry.Sleep(ctx, pollInterval) != nil {
+			return errors.Join(ctx.Err(), err)
+		}
+	}
 }
 
 // reserve claims a lock name within this process, and returns false if it is already claimed. Only

@@ -78,14 +78,12 @@ func Dial(ctx context.Context, urls []string, config *tls.Config, limits Limits)
 		}()
 	}
 	var winner Conn
-	// If all attempts fail, report the one that got furthest: a failed TLS handshake with a node,
-	// or else a web server that refused the WebSocket. Other errors are ignored.
+	// If all attempts fail, report the one that got furthest.
 	failure := errors.New("no answer on the web port")
 	for range urls {
 		switch r := <-results; {
-		case errors.Is(r.err, ErrHandshake), errors.Is(r.err, websocket.ErrBadHandshake) && !errors.Is(failure, ErrHandshake):
-			failure = r.err
 		case r.err != nil:
+			failure = furthestFailure(failure, r.err)
 		case winner == nil:
 			winner = r.conn
 			cancel()
@@ -97,6 +95,18 @@ func Dial(ctx context.Context, urls []string, config *tls.Config, limits Limits)
 		return nil, failure
 	}
 	return winner, nil
+}
+
+// furthestFailure returns the error of the attempt that got further: a failed TLS handshake with a
+// node, or else a web server that refused the WebSocket. Any other latest error is ignored.
+func furthestFailure(previous, latest error) error {
+	if errors.Is(latest, ErrHandshake) {
+		return latest
+	}
+	if errors.Is(latest, websocket.ErrBadHandshake) && !errors.Is(previous, ErrHandshake) {
+		return latest
+	}
+	return previous
 }
 
 // dialURL opens a WebSocket to u, performs the cluster's own ("inner") TLS handshake inside it, and
@@ -130,10 +140,12 @@ func dialURL(ctx context.Context, u string, config *tls.Config, limits Limits) (
 	}
 	raw.upgraded = true
 	secure := tls.Client(newSocket(ws), config)
+	err = secure.Handshake()
 	// Check ctx first. Its end closes the socket, which must not count as a rejected handshake.
-	if err := secure.Handshake(); ctx.Err() != nil {
+	if ctx.Err() != nil {
 		return nil, ctx.Err()
-	} else if err != nil {
+	}
+	if err != nil {
 		return nil, fmt.Errorf("%w: %w", ErrHandshake, err)
 	}
 	const isClient = true

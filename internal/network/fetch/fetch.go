@@ -210,13 +210,43 @@ func (c *Client) roundTrip(ctx context.Context, r *Request, u *url.URL, limit in
 	}
 	defer release()
 	ctx = context.WithValue(ctx, plaintextKey{}, u.Scheme == "http")
+	req, err := c.buildRequest(ctx, r, u)
+	if err != nil {
+		return nil, nil, err
+	}
+	resp, err := c.http.Do(req)
+	if err != nil {
+		var outer *url.Error
+		if errors.As(err, &outer) {
+			err = outer.Err // the wrapper repeats the full URL
+		}
+		return nil, nil, err
+	}
+	defer func() { _ = resp.Body.Close() }()
+	switch resp.StatusCode {
+	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
+		next, err = c.redirectTarget(u, resp)
+		return next, nil, err
+	}
+	if resp.StatusCode < 200 || resp.StatusCode > 299 {
+		return nil, nil, &StatusError{resp.StatusCode, retryAfter(resp.Header.Get("Retry-After"))}
+	}
+	data, err := readLimitedBody(ctx, resp, limit)
+	if err != nil {
+		return nil, nil, err
+	}
+	return nil, &Response{URL: u, Status: resp.StatusCode, Header: resp.Header, Body: data}, nil
+}
+
+// buildRequest builds and signs the HTTP request for u, which is r's URL or a redirect target.
+func (c *Client) buildRequest(ctx context.Context, r *Request, u *url.URL) (*http.Request, error) {
 	var body io.Reader
 	if r.Body != nil {
 		body = bytes.NewReader(r.Body)
 	}
 	req, err := http.NewRequestWithContext(ctx, r.Method, u.String(), body)
 	if err != nil {
-		return nil, nil, ErrInvalidURL
+		return nil, ErrInvalidURL
 	}
 	req.Header.Set("User-Agent", c.o.UserAgent)
 	if r.Accept != "" {
@@ -230,46 +260,41 @@ func (c *Client) roundTrip(ctx context.Context, r *Request, u *url.URL, limit in
 	}
 	if r.Sign != nil {
 		if err := r.Sign(req); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
 	}
-	resp, err := c.http.Do(req)
+	return req, nil
+}
+
+// redirectTarget returns the validated target of a redirect.
+func (c *Client) redirectTarget(from *url.URL, resp *http.Response) (*url.URL, error) {
+	location, err := resp.Location()
 	if err != nil {
-		var outer *url.Error
-		if errors.As(err, &outer) {
-			err = outer.Err // the wrapper repeats the full URL
-		}
-		return nil, nil, err
+		return nil, ErrRedirect
 	}
-	defer func() { _ = resp.Body.Close() }()
-	switch resp.StatusCode {
-	case http.StatusMovedPermanently, http.StatusFound, http.StatusSeeOther, http.StatusTemporaryRedirect, http.StatusPermanentRedirect:
-		to, err := resp.Location()
-		if err != nil {
-			return nil, nil, ErrRedirect
-		}
-		if to, err = c.parseURL(to.String()); err != nil {
-			return nil, nil, err
-		}
-		if u.Scheme == "https" && to.Scheme != "https" {
-			return nil, nil, fmt.Errorf("%w: downgrade from HTTPS to HTTP", ErrRedirect)
-		}
-		return to, nil, nil
+	to, err := c.parseURL(location.String())
+	if err != nil {
+		return nil, err
 	}
-	if resp.StatusCode < 200 || resp.StatusCode > 299 {
-		return nil, nil, &StatusError{resp.StatusCode, retryAfter(resp.Header.Get("Retry-After"))}
+	if from.Scheme == "https" && to.Scheme != "https" {
+		return nil, fmt.Errorf("%w: downgrade from HTTPS to HTTP", ErrRedirect)
 	}
+	return to, nil
+}
+
+// readLimitedBody reads a response's body, or returns ErrTooLarge if it exceeds limit bytes.
+func readLimitedBody(ctx context.Context, resp *http.Response, limit int64) ([]byte, error) {
 	if resp.ContentLength > limit {
-		return nil, nil, ErrTooLarge
+		return nil, ErrTooLarge
 	}
 	data, err := io.ReadAll(io.LimitReader(resp.Body, limit+1))
 	if err = cmp.Or(err, ctx.Err()); err != nil { // a canceled response can look complete
-		return nil, nil, fmt.Errorf("read response: %w", err)
+		return nil, fmt.Errorf("read response: %w", err)
 	}
 	if int64(len(data)) > limit {
-		return nil, nil, ErrTooLarge
+		return nil, ErrTooLarge
 	}
-	return nil, &Response{u, resp.StatusCode, resp.Header, data}, nil
+	return data, nil
 }
 
 // retryAfter parses a Retry-After value in seconds (RFC 9110, section 10.2.3), capped at one day.

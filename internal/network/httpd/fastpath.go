@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net"
 	"net/http"
@@ -15,8 +14,6 @@ import (
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
-
-	"shoal/internal/network/netconn"
 )
 
 const (
@@ -220,17 +217,13 @@ func (c *fastConn) serve() (handOver bool) {
 	timeout := headerTimeout // a new connection must send a request promptly
 	for {
 		n := c.readHead(timeout)
-		if n <= 0 {
-			return n < 0 // a head that is too long for buf goes to net/http
+		switch n {
+		case headConnectionEnded:
+			return false
+		case headTooLong:
+			return true
 		}
-		var r plainRequest
-		var plain bool
-		// Try each route's prefix. The loop leaves the matching route in c.route.
-		for _, c.route = range c.fastPath.routes {
-			if r, plain = parseHead(c.buf[:n], c.route.prefix); plain {
-				break
-			}
-		}
+		r, plain := c.matchRoute(c.buf[:n])
 		if !plain {
 			return true
 		}
@@ -256,8 +249,26 @@ func (c *fastConn) serve() (handOver bool) {
 	}
 }
 
-// readHead waits for a request head and returns its length. It returns 0 if the connection ended,
-// and -1 if the head does not fit in buf.
+// matchRoute parses a request head with each route's prefix in turn. If the request is plain for
+// one of them, it leaves that route in c.route.
+func (c *fastConn) matchRoute(head []byte) (r plainRequest, plain bool) {
+	for _, route := range c.fastPath.routes {
+		c.route = route
+		r, plain = parseHead(head, route.prefix)
+		if plain {
+			break
+		}
+	}
+	return r, plain
+}
+
+// The results of readHead that are not a length.
+const (
+	headConnectionEnded = 0
+	headTooLong         = -1 // the head does not fit in buf
+)
+
+// readHead waits for a request head and returns its length, headConnectionEnded or headTooLong.
 func (c *fastConn) readHead(timeout time.Duration) int {
 	// scanned counts the bytes that were already searched for the end of the head. Once a request
 	// has started to arrive, the rest must follow within the shorter headerTimeout.
@@ -273,7 +284,7 @@ func (c *fastConn) readHead(timeout time.Duration) int {
 		}
 		scanned = c.buffered
 		if c.buffered == len(c.buf) {
-			return -1
+			return headTooLong
 		}
 		if c.buffered > 0 && !started { // do not let a slow client hold the goroutine
 			started = true
@@ -282,7 +293,7 @@ func (c *fastConn) readHead(timeout time.Duration) int {
 		n, err := c.Conn.Read(c.buf[c.buffered:])
 		c.buffered += n
 		if err != nil && n == 0 {
-			return 0
+			return headConnectionEnded
 		}
 	}
 }
@@ -325,15 +336,7 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 		clear(raw.Body) // release the unsent buffers
 		raw.Body, raw.Size = raw.Body[:0], 0
 	}
-	h := append(c.header[:0], "HTTP/1.1 "...)
-	h = strconv.AppendInt(h, int64(raw.Status), 10)
-	h = append(append(append(h, ' '), http.StatusText(raw.Status)...), "\r\n"...)
-	h = append(h, raw.Fields...)
-	h = append(h, "X-Content-Type-Options: nosniff\r\n"...)
-	if r.close {
-		h = append(h, "Connection: close\r\n"...)
-	}
-	h = append(append(append(h, "Date: "...), dateHeader()...), "\r\n\r\n"...)
+	h := appendResponseHead(c.header[:0], raw, r.close)
 
 	c.extendWriteDeadline(raw.Size)
 	// A small body is copied behind the header and sent with a plain write.
@@ -351,6 +354,23 @@ func (c *fastConn) respond(r *plainRequest) (handled bool, err error) {
 	f.metrics.countSent(r.From, raw.Size)
 	f.recordResponse(c.route, r.Method, raw.Status, raw.Size)
 	return true, err
+}
+
+// appendResponseHead appends the status line, the header fields and the empty line after them.
+func appendResponseHead(h []byte, raw *RawResponse, closes bool) []byte {
+	h = append(h, "HTTP/1.1 "...)
+	h = strconv.AppendInt(h, int64(raw.Status), 10)
+	h = append(h, ' ')
+	h = append(h, http.StatusText(raw.Status)...)
+	h = append(h, "\r\n"...)
+	h = append(h, raw.Fields...)
+	h = append(h, "X-Content-Type-Options: nosniff\r\n"...)
+	if closes {
+		h = append(h, "Connection: close\r\n"...)
+	}
+	h = append(h, "Date: "...)
+	h = append(h, dateHeader()...)
+	return append(h, "\r\n\r\n"...)
 }
 
 // extendWriteDeadline allows the client one write timeout for each 256 KiB of the response. To save
@@ -389,77 +409,3 @@ func dateHeader() []byte {
 	}
 	return s.text
 }
-
-// handoffListener passes to net/http the connections that the fast path hands over.
-type handoffListener struct {
-	net.Listener
-	conns  chan net.Conn
-	failed chan error
-	once   sync.Once
-	closed chan struct{}
-}
-
-// push passes c to net/http, or closes it if the listener is closed.
-func (h *handoffListener) push(c net.Conn) {
-	select {
-	case h.conns <- c:
-	case <-h.closed:
-		_ = c.Close()
-	}
-}
-
-// Accept returns the next connection that the fast path hands over.
-func (h *handoffListener) Accept() (net.Conn, error) {
-	select {
-	case c := <-h.conns:
-		return c, nil
-	case err := <-h.failed:
-		return nil, err
-	case <-h.closed:
-		return nil, net.ErrClosed
-	}
-}
-
-// Close also closes the underlying listener.
-func (h *handoffListener) Close() error {
-	h.once.Do(func() { close(h.closed) })
-	return h.Listener.Close()
-}
-
-// replayConn is a connection that first replays the bytes that the fast path has read.
-type replayConn struct {
-	net.Conn
-	unread []byte
-}
-
-var (
-	_ netconn.Wrapper    = (*replayConn)(nil)
-	_ netconn.HalfCloser = (*replayConn)(nil)
-	_ io.ReaderFrom      = (*replayConn)(nil)
-)
-
-func (c *replayConn) Read(p []byte) (int, error) {
-	if len(c.unread) > 0 {
-		n := copy(p, c.unread)
-		if c.unread = c.unread[n:]; len(c.unread) == 0 {
-			c.unread = nil // release the buffer
-		}
-		return n, nil
-	}
-	return c.Conn.Read(p)
-}
-
-// NetConn returns the underlying connection, for setting socket options.
-func (c *replayConn) NetConn() net.Conn { return c.Conn }
-
-// CloseWrite half-closes the connection. net/http calls it after an error response, so that the
-// client can read the response.
-func (c *replayConn) CloseWrite() error {
-	if halfCloser, ok := c.Conn.(netconn.HalfCloser); ok {
-		return halfCloser.CloseWrite()
-	}
-	return c.Conn.Close()
-}
-
-// ReadFrom preserves the underlying connection's sendfile support.
-func (c *replayConn) ReadFrom(r io.Reader) (int64, error) { return io.Copy(c.Conn, r) }

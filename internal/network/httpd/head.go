@@ -22,17 +22,16 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 	line, rest, _ := strings.Cut(head, "\r\n")
 	method, line, _ := strings.Cut(line, " ")
 	target, version, _ := strings.Cut(line, " ")
-	if method != "GET" && method != "HEAD" || version != "HTTP/1.1" || !strings.HasPrefix(target, prefix) {
+	isGetOrHead := method == "GET" || method == "HEAD"
+	if !isGetOrHead || version != "HTTP/1.1" || !strings.HasPrefix(target, prefix) {
 		return r, false
 	}
 	r.Method = method
 	r.Path, r.Query, _ = strings.Cut(target, "?")
-	for i := range len(target) {
-		if c := target[i]; c <= ' ' || c >= 0x7f || c == '%' || c == '#' {
-			return r, false
-		}
+	if !isPlainTarget(target) {
+		return r, false
 	}
-	var hasHost, hasIfRange bool
+	var seen seenFields
 	for rest != "" {
 		line, rest, _ = strings.Cut(rest, "\r\n")
 		if line == "" {
@@ -45,67 +44,93 @@ func parseHead(b []byte, prefix string) (r plainRequest, plain bool) {
 		value = strings.Trim(value, " \t")
 		// Note any credentials, cookies or signs of a proxy in this field.
 		r.Sender.readField(name, value)
-		// field points to where the value is stored, if it is one that the fast path needs.
-		var field *string
-		switch len(name) { // few fields matter, and the length rules out most
-		case len("Host"):
-			if strings.EqualFold(name, "Host") {
-				if hasHost || !IsHost(value) {
-					return r, false
-				}
-				hasHost = true
-			}
-		case len("Range"):
-			if strings.EqualFold(name, "Range") {
-				field = &r.Range
-			}
-		case len("Expect"):
-			if strings.EqualFold(name, "Expect") {
-				return r, false
-			}
-		case len("Upgrade"): // Trailer has the same length
-			if strings.EqualFold(name, "Upgrade") || strings.EqualFold(name, "Trailer") {
-				return r, false
-			}
-		case len("If-Range"):
-			hasIfRange = hasIfRange || strings.EqualFold(name, "If-Range")
-		case len("Connection"):
-			if strings.EqualFold(name, "Connection") {
-				switch {
-				case strings.EqualFold(value, "close"):
-					r.close = true
-				case !strings.EqualFold(value, "keep-alive"):
-					return r, false
-				}
-			}
-		case len("Content-Length"):
-			if strings.EqualFold(name, "Content-Length") {
-				return r, false
-			}
-		case len("Accept-Encoding"): // X-Forwarded-For has the same length
-			if strings.EqualFold(name, "Accept-Encoding") {
-				field = &r.AcceptEncoding
-			} else if strings.EqualFold(name, "X-Forwarded-For") {
-				field = &r.forwardedFor
-			}
-		case len("Transfer-Encoding"):
-			if strings.EqualFold(name, "Transfer-Encoding") {
-				return r, false
-			}
-		}
-		if field != nil {
-			if *field != "" {
-				return r, false // the field is repeated
-			}
-			*field = value
+		if !r.addField(name, value, &seen) {
+			return r, false
 		}
 	}
 	// The fast path does not evaluate If-Range. Ignoring the range, and so sending the whole
 	// response, is always correct.
-	if hasIfRange {
+	if seen.ifRange {
 		r.Range = ""
 	}
-	return r, hasHost
+	return r, seen.host
+}
+
+// isPlainTarget reports whether a request target is printable ASCII without an escape or a
+// fragment.
+func isPlainTarget(target string) bool {
+	for i := range len(target) {
+		if c := target[i]; c <= ' ' || c >= 0x7f || c == '%' || c == '#' {
+			return false
+		}
+	}
+	return true
+}
+
+// seenFields records the header fields whose presence matters, although their values are not kept.
+type seenFields struct{ host, ifRange bool }
+
+// addField stores a header field if the fast path needs it. It returns false if the field means
+// that the request is not plain.
+func (r *plainRequest) addField(name, value string, seen *seenFields) (plain bool) {
+	switch len(name) { // few fields matter, and the length rules out most
+	case len("Host"):
+		if strings.EqualFold(name, "Host") {
+			if seen.host || !IsHost(value) {
+				return false
+			}
+			seen.host = true
+		}
+	case len("Range"):
+		if strings.EqualFold(name, "Range") {
+			return storeOnce(&r.Range, value)
+		}
+	case len("Expect"):
+		if strings.EqualFold(name, "Expect") {
+			return false
+		}
+	case len("Upgrade"): // Trailer has the same length
+		if strings.EqualFold(name, "Upgrade") || strings.EqualFold(name, "Trailer") {
+			return false
+		}
+	case len("If-Range"):
+		if strings.EqualFold(name, "If-Range") {
+			seen.ifRange = true
+		}
+	case len("Connection"):
+		if strings.EqualFold(name, "Connection") {
+			if strings.EqualFold(value, "close") {
+				r.close = true
+				return true
+			}
+			return strings.EqualFold(value, "keep-alive")
+		}
+	case len("Content-Length"):
+		if strings.EqualFold(name, "Content-Length") {
+			return false
+		}
+	case len("Accept-Encoding"): // X-Forwarded-For has the same length
+		if strings.EqualFold(name, "Accept-Encoding") {
+			return storeOnce(&r.AcceptEncoding, value)
+		}
+		if strings.EqualFold(name, "X-Forwarded-For") {
+			return storeOnce(&r.forwardedFor, value)
+		}
+	case len("Transfer-Encoding"):
+		if strings.EqualFold(name, "Transfer-Encoding") {
+			return false
+		}
+	}
+	return true
+}
+
+// storeOnce stores a header field's value. It returns false if the field is repeated.
+func storeOnce(field *string, value string) bool {
+	if *field != "" {
+		return false
+	}
+	*field = value
+	return true
 }
 
 // headLength returns the length of the request head at the start of b, including its empty line, or

@@ -74,18 +74,6 @@ func (b *Balancer) Assign(a Assignment) string {
 		return ""
 	}
 	leastLoad := slices.MinFunc(routes, func(x, y Route) int { return cmp.Compare(x.Load, y.Load) }).Load
-	overloaded := func(route Route) bool { return route.Load >= overloadThreshold && route.Load >= leastLoad+loadMargin }
-	// penalty sets one bit for each drawback of a route. More serious drawbacks use higher bits.
-	penalty := func(route Route) (p int) {
-		drawbacks := []bool{route.Full, route.Draining, overloaded(route), !slices.Contains(a.Holders, route.Node), route.Site != a.Site}
-		for _, bad := range drawbacks {
-			p *= 2
-			if bad {
-				p++
-			}
-		}
-		return p
-	}
 
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -98,36 +86,73 @@ func (b *Balancer) Assign(a Assignment) string {
 		freeSlots[route.Node] = swarmSize - route.heldStream(a.Swarm).Viewers - pending
 	}
 	// Choose the node with the lowest penalty, then the highest swarm rank, then the fewest viewers
-	// per core. b.pending has created an entry in b.arrivals for every route.
+	// per core.
 	swarmRank := swarmOrder(a.Swarm, routes, freeSlots)
 	best := slices.MinFunc(routes, func(x, y Route) int {
 		return cmp.Or(
-			cmp.Compare(penalty(x), penalty(y)),
+			cmp.Compare(a.penalty(x, leastLoad), a.penalty(y, leastLoad)),
 			cmp.Compare(swarmRank[y.Node], swarmRank[x.Node]),
 			cmp.Compare(viewersPerCore[x.Node], viewersPerCore[y.Node]),
 		)
 	})
 	// A viewer whose node is online stays there, unless there is a reason to leave and the best node
-	// can take the viewer. Delivery.Mesh is the number of a node's viewers who share peer to peer.
+	// can take the viewer.
 	if i := slices.IndexFunc(routes, func(route Route) bool { return route.Node == a.Current }); i >= 0 {
-		currentSwarm, bestSwarm := routes[i].heldStream(a.Swarm), best.heldStream(a.Swarm)
-		fitsOneSwarm := currentSwarm.Viewers+bestSwarm.Viewers <= swarmSize
-		// The viewer moves to merge two swarms if the best node's swarm ranks higher, already has
-		// peers, and has room for all viewers of the current node.
-		canMerge := swarmRank[best.Node] > swarmRank[a.Current] && bestSwarm.Delivery.Mesh > 0 && fitsOneSwarm
-		shouldLeave := routes[i].Draining || canMerge
-		if overloaded(routes[i]) {
-			b.overloadedRequests++
-			shouldLeave = shouldLeave || b.overloadedRequests%shedOneIn == 0
-		}
-		if !shouldLeave || best.Full || best.Draining || overloaded(best) {
+		current := routes[i]
+		isShed := b.sheds(current, leastLoad)
+		shouldLeave := current.Draining || isShed || canMergeSwarms(a.Swarm, current, best, swarmRank)
+		bestHasRoom := !best.Full && !best.Draining && !isOverloaded(best, leastLoad)
+		if !shouldLeave || !bestHasRoom {
 			return a.Current
 		}
 	}
+	// b.pending has created an entry in b.arrivals for every route.
 	if queue := b.arrivals[best.Node]; len(queue.assigned) < maxArrivals {
 		queue.assigned = append(queue.assigned, now)
 	}
 	return best.Node
+}
+
+// isOverloaded reports whether a node is overloaded, given the lowest load of any online node.
+func isOverloaded(route Route, leastLoad float64) bool {
+	return route.Load >= overloadThreshold && route.Load >= leastLoad+loadMargin
+}
+
+// penalty sets one bit for each drawback of a route. More serious drawbacks use higher bits.
+func (a *Assignment) penalty(route Route, leastLoad float64) (p int) {
+	drawbacks := []bool{
+		route.Full,
+		route.Draining,
+		isOverloaded(route, leastLoad),
+		!slices.Contains(a.Holders, route.Node),
+		route.Site != a.Site,
+	}
+	for _, bad := range drawbacks {
+		p *= 2
+		if bad {
+			p++
+		}
+	}
+	return p
+}
+
+// sheds counts a request from a viewer of an overloaded node, and reports whether it is the one in
+// shedOneIn that moves its viewer. It returns false for other nodes. The caller must hold b.mu.
+func (b *Balancer) sheds(current Route, leastLoad float64) bool {
+	if !isOverloaded(current, leastLoad) {
+		return false
+	}
+	b.overloadedRequests++
+	return b.overloadedRequests%shedOneIn == 0
+}
+
+// canMergeSwarms reports whether a viewer should move in order to merge two swarms. The best node's
+// swarm must rank higher, already have peers, and have room for all viewers of the current node.
+func canMergeSwarms(stream string, current, best Route, swarmRank map[string]int) bool {
+	currentSwarm, bestSwarm := current.heldStream(stream), best.heldStream(stream)
+	hasPeers := bestSwarm.Delivery.Mesh > 0 // Mesh counts the viewers who share peer to peer
+	fitsOneSwarm := currentSwarm.Viewers+bestSwarm.Viewers <= swarmSize
+	return swarmRank[best.Node] > swarmRank[current.Node] && hasPeers && fitsOneSwarm
 }
 
 // swarmOrder numbers the nodes whose swarms have room, with the highest number for the largest

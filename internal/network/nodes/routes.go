@@ -45,22 +45,7 @@ func (b *Board) Routes() []Route {
 		if m.Role == Witness {
 			continue
 		}
-		route := Route{
-			Node: m.ID, Self: m.ID == b.o.Self, Site: m.Site, URL: strings.TrimRight(m.URL, "/"),
-			Alive: b.alive(m.ID), Draining: m.Draining, Short: shortID(members, m.ID),
-		}
-		for _, a := range m.RTMP {
-			if !strings.Contains(a, "://") {
-				a = "rtmp://" + a
-			}
-			route.RTMP = append(route.RTMP, strings.TrimRight(a, "/"))
-		}
-		if s, ok := b.statusOf(m.ID); ok {
-			route.Load, route.Full, route.Held = s.Load, s.Full, s.Held
-			route.HTTP, route.Viewers, route.Cores = httpAddresses(m, &s), s.Viewers, s.Cores
-			route.OtherVersion = truncateVersion(s.Version) != truncateVersion(b.o.Version)
-		}
-		all = append(all, route)
+		all = append(all, b.routeTo(m, shortID(members, m.ID)))
 	}
 	slices.SortStableFunc(all, func(x, y Route) int {
 		switch {
@@ -72,6 +57,31 @@ func (b *Board) Routes() []Route {
 		return 1
 	})
 	return all
+}
+
+// routeTo describes a member, including its latest reported status if there is one.
+func (b *Board) routeTo(m *Member, short string) Route {
+	route := Route{
+		Node:     m.ID,
+		Self:     m.ID == b.o.Self,
+		Site:     m.Site,
+		URL:      strings.TrimRight(m.URL, "/"),
+		Alive:    b.alive(m.ID),
+		Draining: m.Draining,
+		Short:    short,
+	}
+	for _, a := range m.RTMP {
+		if !strings.Contains(a, "://") {
+			a = "rtmp://" + a
+		}
+		route.RTMP = append(route.RTMP, strings.TrimRight(a, "/"))
+	}
+	if s, ok := b.statusOf(m.ID); ok {
+		route.Load, route.Full, route.Held = s.Load, s.Full, s.Held
+		route.HTTP, route.Viewers, route.Cores = httpAddresses(m, &s), s.Viewers, s.Cores
+		route.OtherVersion = truncateVersion(s.Version) != truncateVersion(b.o.Version)
+	}
+	return route
 }
 
 // minShortID is the minimum length of a shortened node ID.

@@ -162,13 +162,13 @@ func (s *SoftState) Append(dst []byte) []byte {
 	e.numbers(fieldViewers, clamp(float64(s.Viewers), maxViewers))
 	held := e.held(s.Held)
 	// The remaining fields get whatever room is left, in this order.
-	// The second argument is that room: the size limit, less the bytes that this call has appended.
-	e.connectivity(s.Connectivity, MaxSoftStateSize-(len(e.dst)-len(dst)))
-	e.remoteViewers(s.RemoteViewers, MaxSoftStateSize-(len(e.dst)-len(dst)))
-	e.deliveries(fieldDelivery, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
-	e.deliveries(fieldPlayers, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
-	e.deliveries(fieldFreezing, held, MaxSoftStateSize-(len(e.dst)-len(dst)))
-	e.traffic(s.Traffic, MaxSoftStateSize-(len(e.dst)-len(dst)))
+	room := func() int { return MaxSoftStateSize - (len(e.dst) - len(dst)) }
+	e.connectivity(s.Connectivity, room())
+	e.remoteViewers(s.RemoteViewers, room())
+	e.deliveries(fieldDelivery, held, room())
+	e.deliveries(fieldPlayers, held, room())
+	e.deliveries(fieldFreezing, held, room())
+	e.traffic(s.Traffic, room())
 	return e.dst
 }
 
@@ -293,7 +293,9 @@ func (e *encoder) remoteViewers(all []RemoteViewerCount, availableBytes int) {
 		if !t.Until.IsZero() {
 			until = clamp(float64(t.Until.Unix()), maxSeconds)
 		}
-		e.field = binary.AppendUvarint(binary.AppendUvarint(append(e.field, id[:]...), clamp(float64(t.Viewers), maxViewers)), until)
+		e.field = append(e.field, id[:]...)
+		e.field = binary.AppendUvarint(e.field, clamp(float64(t.Viewers), maxViewers))
+		e.field = binary.AppendUvarint(e.field, until)
 	}
 	e.bytes(fieldRemoteViewers, e.field)
 }
@@ -406,7 +408,8 @@ func (d *decoder) held() []HeldStream {
 			d.failed = true
 			break
 		}
-		h := HeldStream{Live: formatUUID([16]byte(d.rest)), Owned: d.rest[16]&flagOwned != 0, Followed: d.rest[16]&flagFollowed != 0}
+		id, flags := [16]byte(d.rest), d.rest[16]
+		h := HeldStream{Live: formatUUID(id), Owned: flags&flagOwned != 0, Followed: flags&flagFollowed != 0}
 		d.rest = d.rest[17:]
 		h.Viewers = int(d.number(maxViewers))
 		all = append(all, h)

@@ -113,7 +113,9 @@ func (v Viewer) URL(route *Route) string {
 	if u, err := url.Parse(route.URL); err == nil && u.Host != "" {
 		// A page that was loaded over TLS cannot use plain HTTP, and a viewer on the Internet
 		// cannot reach a local host.
-		if v.tls && u.Scheme != "https" || v.scope == publicScope && scopeOfHost(u.Hostname()) != publicScope {
+		isMixedContent := v.tls && u.Scheme != "https"
+		isOutOfReach := v.scope == publicScope && scopeOfHost(u.Hostname()) != publicScope
+		if isMixedContent || isOutOfReach {
 			return ""
 		}
 		return u.Scheme + "://" + u.Host

@@ -83,19 +83,7 @@ func (r *upnpRouter) externalAddress(ctx context.Context) (netip.Addr, error) {
 func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) (_ uint16, err error) {
 	lease := leaseSeconds
 	for range maxAttempts {
-		err = r.call(ctx, "AddPortMapping", &struct {
-			NewRemoteHost, NewExternalPort, NewProtocol, NewInternalPort, NewInternalClient string
-			NewEnabled, NewPortMappingDescription, NewLeaseDuration                         string
-		}{
-			NewRemoteHost:             "",
-			NewExternalPort:           strconv.Itoa(int(external)),
-			NewProtocol:               strings.ToUpper(r.network),
-			NewInternalPort:           strconv.Itoa(int(internal)),
-			NewInternalClient:         listen.SourceFor(r.gateway).String(),
-			NewEnabled:                "1",
-			NewPortMappingDescription: r.description,
-			NewLeaseDuration:          strconv.Itoa(lease),
-		}, nil)
+		err = r.requestMapping(ctx, internal, external, lease)
 		fault, ok := errors.AsType[*soap.SOAPFaultError](err)
 		if !ok {
 			break // success, or a failure other than a refusal by the router
@@ -118,6 +106,24 @@ func (r *upnpRouter) addMapping(ctx context.Context, internal, external uint16) 
 		}
 	}
 	return external, err
+}
+
+// requestMapping calls AddPortMapping once. The lease is in seconds, and 0 means permanent.
+func (r *upnpRouter) requestMapping(ctx context.Context, internal, external uint16, lease int) error {
+	request := struct {
+		NewRemoteHost, NewExternalPort, NewProtocol, NewInternalPort, NewInternalClient string
+		NewEnabled, NewPortMappingDescription, NewLeaseDuration                         string
+	}{
+		NewRemoteHost:             "",
+		NewExternalPort:           strconv.Itoa(int(external)),
+		NewProtocol:               strings.ToUpper(r.network),
+		NewInternalPort:           strconv.Itoa(int(internal)),
+		NewInternalClient:         listen.SourceFor(r.gateway).String(),
+		NewEnabled:                "1",
+		NewPortMappingDescription: r.description,
+		NewLeaseDuration:          strconv.Itoa(lease),
+	}
+	return r.call(ctx, "AddPortMapping", &request, nil)
 }
 
 func (r *upnpRouter) remove(ctx context.Context, _, external uint16) {
@@ -147,13 +153,15 @@ func (r *upnpRouter) discover(ctx context.Context) (services []*goupnp.Service, 
 	const searchPackets = 2 // UDP packets can be lost
 	answers, err := ssdp.RawSearch(searchCtx, socket, ssdp.UPNPRootDevice, searchPackets)
 	for _, answer := range answers {
-		if root, err := r.describe(ctx, answer.Header.Get("Location")); err == nil {
-			root.Device.VisitServices(func(s *goupnp.Service) {
-				if strings.Contains(s.ServiceType, ":WANIPConnection:") || strings.Contains(s.ServiceType, ":WANPPPConnection:") {
-					services = append(services, s)
-				}
-			})
+		root, err := r.describe(ctx, answer.Header.Get("Location"))
+		if err != nil {
+			continue
 		}
+		root.Device.VisitServices(func(s *goupnp.Service) {
+			if strings.Contains(s.ServiceType, ":WANIPConnection:") || strings.Contains(s.ServiceType, ":WANPPPConnection:") {
+				services = append(services, s)
+			}
+		})
 	}
 	return services, err
 }

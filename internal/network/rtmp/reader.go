@@ -29,7 +29,7 @@ type reader struct {
 type partialMessage struct {
 	message
 	length   int
-	extended bool
+	extended bool // its chunks have an extended timestamp
 }
 
 func newReader(r io.Reader) *reader {
@@ -70,58 +70,92 @@ func (r *reader) next() (message, error) {
 
 // readChunk reads one chunk and returns the message that it belongs to (section 5.3.1).
 func (r *reader) readChunk() (*partialMessage, error) {
-	var b [11]byte
-	if err := r.read(b[:1]); err != nil {
+	var buf [maxHeaderSize]byte
+	format, id, err := r.readBasicHeader(&buf)
+	if err != nil {
 		return nil, err
 	}
-	format, id := b[0]>>6, uint32(b[0]&0x3f)
-	if id < 2 { // the chunk stream ID is in the next one or two bytes
-		n := int(id) + 1
-		if err := r.read(b[:n]); err != nil {
-			return nil, err
-		}
-		id = 64 + uint32(b[0])
-		if n == 2 {
-			id += uint32(b[1]) << 8
-		}
+	p, err := r.messageOn(id, format)
+	if err != nil {
+		return nil, err
 	}
-	p := r.streams[id]
-	if p == nil {
-		if format != 0 {
-			return nil, fmt.Errorf("%w: chunk stream %d begins with a compressed header", ErrProtocol, id)
-		}
-		if len(r.streams) == maxStreams {
-			return nil, fmt.Errorf("%w: more than %d chunk streams", ErrProtocol, maxStreams)
-		}
-		p = &partialMessage{}
-		r.streams[id] = p
-	}
-	// The format selects the header's size. The header has a 3-byte timestamp, then a 3-byte length
-	// and the type, then the message stream ID. Omitted fields keep their previous values.
-	if size := [...]int{11, 7, 3, 0}[format]; size > 0 {
-		if err := r.read(b[:size]); err != nil {
-			return nil, err
-		}
-		p.body = nil
-		p.extended = b[0] == 0xff && b[1] == 0xff && b[2] == 0xff
-		if size >= 7 {
-			p.length = int(b[3])<<16 | int(b[4])<<8 | int(b[5])
-			p.typ = Type(b[6])
-		}
-		if size == 11 {
-			p.stream = binary.LittleEndian.Uint32(b[7:])
-		}
+	if err := r.readMessageHeader(&buf, format, p); err != nil {
+		return nil, err
 	}
 	if p.length > maxMessage {
 		return nil, fmt.Errorf("%w: message too large (%d bytes)", ErrProtocol, p.length)
 	}
 	// Skip the extended timestamp.
 	if p.extended {
-		if err := r.read(b[:4]); err != nil {
+		if err := r.read(buf[:4]); err != nil {
 			return nil, err
 		}
 	}
 	return p, r.readPayload(p)
+}
+
+// maxHeaderSize is the size of a chunk's message header when no field is omitted.
+const maxHeaderSize = 11
+
+// readBasicHeader reads a chunk's header format and its chunk stream ID, using b as a buffer.
+func (r *reader) readBasicHeader(b *[maxHeaderSize]byte) (format byte, id uint32, err error) {
+	if err := r.read(b[:1]); err != nil {
+		return 0, 0, err
+	}
+	format, id = b[0]>>6, uint32(b[0]&0x3f)
+	if id >= 2 {
+		return format, id, nil
+	}
+	// The values 0 and 1 mean that the ID is in the next one or two bytes.
+	n := int(id) + 1
+	if err := r.read(b[:n]); err != nil {
+		return 0, 0, err
+	}
+	id = 64 + uint32(b[0])
+	if n == 2 {
+		id += uint32(b[1]) << 8
+	}
+	return format, id, nil
+}
+
+// messageOn returns a chunk stream's current message. It adds the chunk stream if that is new,
+// which requires a full header (format 0).
+func (r *reader) messageOn(id uint32, format byte) (*partialMessage, error) {
+	if p := r.streams[id]; p != nil {
+		return p, nil
+	}
+	if format != 0 {
+		return nil, fmt.Errorf("%w: chunk stream %d begins with a compressed header", ErrProtocol, id)
+	}
+	if len(r.streams) == maxStreams {
+		return nil, fmt.Errorf("%w: more than %d chunk streams", ErrProtocol, maxStreams)
+	}
+	p := &partialMessage{}
+	r.streams[id] = p
+	return p, nil
+}
+
+// readMessageHeader reads a chunk's message header into p, using b as a buffer. The format selects
+// the header's size. The header has a 3-byte timestamp, then a 3-byte length and the type, then the
+// message stream ID. Omitted fields keep their previous values.
+func (r *reader) readMessageHeader(b *[maxHeaderSize]byte, format byte, p *partialMessage) error {
+	size := [...]int{maxHeaderSize, 7, 3, 0}[format]
+	if size == 0 {
+		return nil
+	}
+	if err := r.read(b[:size]); err != nil {
+		return err
+	}
+	p.body = nil
+	p.extended = b[0] == 0xff && b[1] == 0xff && b[2] == 0xff
+	if size >= 7 {
+		p.length = int(b[3])<<16 | int(b[4])<<8 | int(b[5])
+		p.typ = Type(b[6])
+	}
+	if size == maxHeaderSize {
+		p.stream = binary.LittleEndian.Uint32(b[7:])
+	}
+	return nil
 }
 
 // readPayload reads one chunk's payload. The buffer grows with the actual data, not the declared

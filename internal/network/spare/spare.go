@@ -61,22 +61,35 @@ func (m *monitor) run(ctx context.Context) {
 	for range retry.Poll(ctx, checkInterval) {
 		addresses, connected := m.Servers()
 		table := m.routes()
-		var preferred line // stays zero if the routes' own order is to apply
-		if len(addresses) > 0 && len(table.lines) > 0 {
-			m.report(table.active())
-			m.sawWired = m.sawWired || table.lines[0].metric < wifiMetric
-			// A spare line is marked as preferred even if it is the only one. Otherwise a cable
-			// would take over as soon as it is plugged in, whether or not it works.
-			if l := m.choose(ctx, table, addresses, connected); l != table.lines[0] || m.countsAsSpare(l) {
-				preferred = l
-			}
-		} else if len(addresses) == 0 {
-			m.report(line{}) // without a public server, no line counts as a spare
-		}
+		preferred := m.lineToPrefer(ctx, table, addresses, connected)
 		if preferred.route != table.preferred {
 			m.prefer(ctx, preferred)
 		}
 	}
+}
+
+// lineToPrefer reports the active line and chooses the one to use. It returns the zero line if the
+// routes' own order is to apply.
+func (m *monitor) lineToPrefer(ctx context.Context, table routes, addresses []string, connected bool) line {
+	if len(addresses) == 0 {
+		m.report(line{}) // without a public server, no line counts as a spare
+		return line{}
+	}
+	if len(table.lines) == 0 {
+		return line{}
+	}
+	m.report(table.active())
+	best := table.lines[0]
+	if best.metric < wifiMetric {
+		m.sawWired = true
+	}
+	chosen := m.choose(ctx, table, addresses, connected)
+	// A spare line is marked as preferred even if it is the only one. Otherwise a cable would take
+	// over as soon as it is plugged in, whether or not it works.
+	if chosen != best || m.countsAsSpare(chosen) {
+		return chosen
+	}
+	return line{}
 }
 
 // choose tests the lines that could replace the active one, and returns the line to use.
